@@ -95,14 +95,16 @@ int files_trash_new(struct files_trash **out, struct uv_loop_s *loop, const char
                     struct sw_err *err)
 {
     struct files_trash *t = sw_calloc(1, sizeof(*t));
+    int r;
 
     if (t == NULL)
         return sw_err_set(err, -ENOMEM, "clients' folders");
     t->loop = loop;
     t->dir = sw_strdup(dir);
-    if (t->dir == NULL || sw_dir_make(dir, 0700, err) < 0) {
+    r = t->dir != NULL ? sw_dir_make(dir, 0700, err) : sw_err_set(err, -ENOMEM, "clients' folders");
+    if (r < 0) {
         files_trash_free(t);
-        return t->dir == NULL ? sw_err_set(err, -ENOMEM, "clients' folders") : err->code;
+        return r;
     }
     start(t);
     *out = t;
