@@ -8,7 +8,7 @@ import signal
 import struct
 import subprocess
 
-from conftest import UnixHTTP
+from conftest import ApiError, UnixHTTP
 from inside import Netns
 
 
@@ -31,6 +31,8 @@ class Program:
             text = r.read().decode()
         finally:
             c.close()
+        if r.status == 503:  # it listens before it is ready; wait_for() asks again
+            raise ApiError(r.status, text)
         return json.loads(text) if "json" in (r.headers.get("Content-Type") or "") else text
 
     def end(self):
