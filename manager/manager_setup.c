@@ -488,6 +488,7 @@ static int begin(struct manager *m, struct sw_err *err)
         return join(m, err);
     case SWARM__V1__MANAGER_SETUP__MODE__OPEN:
     case SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW:
+    case SWARM__V1__MANAGER_SETUP__MODE__RESTORE:
     case _SWARM__V1__MANAGER_SETUP__MODE_IS_INT_SIZE:
         break;
     }

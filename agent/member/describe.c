@@ -10,6 +10,7 @@
 #include "agent/member/member_priv.h"
 #include "agent/net/site.h"
 #include "common/base/alloc.h"
+#include "common/base/level.h"
 #include "common/base/time.h"
 #include "common/base/version.h"
 #include "common/rules/log_driver.h"
@@ -85,6 +86,7 @@ static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
     d->resources->memory_bytes = (int64_t)si.totalram * si.mem_unit;
     d->data_workers = net_data_workers(m->with.net);
     d->ports_at_start = true;
+    d->feature_level = SW_LEVEL_OWN;
     if (node != NULL) {
         address_host(node->advertise_addr, host, sizeof(host));
         (void)snprintf(peer, sizeof(peer), "%s:%d", host, MEMBER_PEER_PORT);

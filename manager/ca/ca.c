@@ -9,6 +9,7 @@
 #include "common/crypto/secret.h"
 #include "common/log/log.h"
 #include "manager/ca/site.h"
+#include "manager/view/level.h"
 #include "proto/pb.h"
 
 struct ca {
@@ -248,6 +249,8 @@ static int admit(struct ca *ca, struct grant *g, const Swarm__V1__JoinRequest *r
                           "rpc error: code = InvalidArgument desc = A valid join token is "
                           "necessary to join this cluster");
     if (site_check(ca->o.view, req->description, err) < 0)
+        return err->code;
+    if (role == SW_ROLE_MANAGER && level_admit_manager(ca->o.view, req->description, err) < 0)
         return err->code;
     sw_id_random(&g->node_id);
     r = issue(ca, g, &req->request, role, 1, err);

@@ -6,6 +6,7 @@
 #include "common/base/time.h"
 #include "common/rules/name.h"
 #include "manager/control/submit.h"
+#include "manager/view/level.h"
 #include "proto/pb.h"
 
 static size_t count_managers(const struct view *v)
@@ -49,6 +50,9 @@ static int update_check(const struct control *c, const Swarm__V1__Node *n,
             err, SW_E_PRECONDITION,
             "rpc error: code = FailedPrecondition desc = attempting to demote the last "
             "manager of the swarm");
+    if (n->spec->desired_role == SWARM__V1__NODE_ROLE__WORKER &&
+        next->desired_role == SWARM__V1__NODE_ROLE__MANAGER)
+        return level_admit_manager(c->view, n->description, err);
     return 0;
 }
 
