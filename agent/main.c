@@ -17,6 +17,7 @@
 #include "agent/preflight/preflight.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
+#include "common/base/loaded.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"
 #include "common/conf/program.h"
@@ -297,6 +298,7 @@ int main(int argc, char **argv)
         o.a.libexec_dir = dirname(self);
     sw_log_init("swarmd", (enum sw_log_level)o.log_level);
     sw_heap_frugal();
+    sw_loaded_release();
     (void)signal(SIGPIPE, SIG_IGN);
     sw_fd_allow(FILES);
     if (o.stop_all)

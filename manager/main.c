@@ -5,6 +5,7 @@
 #include <uv.h>
 
 #include "common/base/alloc.h"
+#include "common/base/loaded.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"
 #include "common/conf/program.h"
@@ -78,6 +79,7 @@ int main(int argc, char **argv)
         return status;
     sw_log_init("swarm-manager", (enum sw_log_level)o.log_level);
     sw_heap_frugal();
+    sw_loaded_release();
     (void)signal(SIGPIPE, SIG_IGN);
     r = sw_crypto_init(&err);
     if (r == 0 && (r = uv_loop_init(&loop)) < 0)

@@ -12,6 +12,7 @@
 #include "agent/netd/sandbox.h"
 #include "agent/netd/worker.h"
 #include "common/base/alloc.h"
+#include "common/base/loaded.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"
 #include "common/conf/program.h"
@@ -151,6 +152,7 @@ int main(int argc, char **argv)
         return status;
     sw_log_init("swarm-netd", (enum sw_log_level)o.log_level);
     sw_heap_frugal();
+    sw_loaded_release();
     (void)signal(SIGPIPE, SIG_IGN);
     if (run(&o, &err) < 0) {
         log_error("can't start: %s", err.msg);

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "common/base/loaded.h"
+
+#include <link.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+/* Then the loader has written into pages that are read-only now: the file can't bring them back. */
+static bool has_text_relocations(const struct dl_phdr_info *lib)
+{
+    for (const ElfW(Phdr) *p = lib->dlpi_phdr; p < lib->dlpi_phdr + lib->dlpi_phnum; p++) {
+        const ElfW(Dyn) *d = (const void *)(lib->dlpi_addr + p->p_vaddr);
+
+        for (; p->p_type == PT_DYNAMIC && d->d_tag != DT_NULL; d++) {
+            if (d->d_tag == DT_TEXTREL || (d->d_tag == DT_FLAGS && (d->d_un.d_val & DF_TEXTREL)))
+                return true;
+        }
+    }
+    return false;
+}
+
+static int release(struct dl_phdr_info *lib, size_t size, void *arg)
+{
+    const uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
+
+    (void)size;
+    (void)arg;
+    if (lib->dlpi_name[0] != '/' || has_text_relocations(lib)) /* no path: the program, the vDSO */
+        return 0;
+    for (const ElfW(Phdr) *p = lib->dlpi_phdr; p < lib->dlpi_phdr + lib->dlpi_phnum; p++) {
+        /* Whole pages only: one at its edge may be a writable segment's, too. */
+        const uintptr_t from = (lib->dlpi_addr + p->p_vaddr + page - 1) / page * page;
+        const uintptr_t to = (lib->dlpi_addr + p->p_vaddr + p->p_filesz) / page * page;
+
+        if (p->p_type == PT_LOAD && !(p->p_flags & PF_W) && from < to)
+            (void)madvise((void *)from, to - from, MADV_DONTNEED);
+    }
+    return 0;
+}
+
+void sw_loaded_release(void)
+{
+    (void)dl_iterate_phdr(release, NULL);
+}

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "common/base/loaded.h"
+
+#include <fcntl.h>
+#include <link.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+/* proc(5): 8 bytes a page, bit 63 is "present". */
+static bool is_mapped(int pagemap, off_t page)
+{
+    uint64_t entry = 0;
+
+    return pread(pagemap, &entry, sizeof(entry), page * 8) != sizeof(entry) || entry >> 63;
+}
+
+static int find_cmocka(struct dl_phdr_info *lib, size_t size, void *out)
+{
+    (void)size;
+    *(const char **)out = (const char *)lib->dlpi_addr + lib->dlpi_phdr[1].p_vaddr; /* its code */
+    return strstr(lib->dlpi_name, "libcmocka") != NULL;
+}
+
+static void a_page_of_a_library_goes_and_comes_back(void **state)
+{
+    const int pagemap = open("/proc/self/pagemap", O_RDONLY | O_CLOEXEC);
+    const char *code = NULL;
+    char before[64];
+    off_t page;
+
+    (void)state;
+    assert_true(dl_iterate_phdr(find_cmocka, &code));
+    page = (uintptr_t)code / sysconf(_SC_PAGESIZE);
+    memcpy(before, code, sizeof(before));
+    assert_true(is_mapped(pagemap, page));
+    sw_loaded_release();
+    assert_false(is_mapped(pagemap, page));
+    assert_memory_equal(before, code, sizeof(before));
+    close(pagemap);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = { cmocka_unit_test(a_page_of_a_library_goes_and_comes_back) };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
