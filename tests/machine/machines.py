@@ -15,6 +15,7 @@ from machine import Failed, Machine
 HERE = os.path.dirname(os.path.abspath(__file__))
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "swarm-machine")
 ADDRESS = "10.0.2.15"
+FOR_CASES = ["ksmbd-tools", "nfs-kernel-server", "socat"]  # in the archive, for those that install them
 
 
 def needed_by(deb: str) -> list[str]:
@@ -35,7 +36,7 @@ def recipe(packages: list[str]) -> str:
 
 def base(deb: str) -> str:
     """Folder of the disk, kernel and ramdisk that all start from; made when the cache has none."""
-    packages = needed_by(deb)
+    packages = needed_by(deb) + FOR_CASES
     folder = f"{CACHE}/{recipe(packages)}"
     os.makedirs(CACHE, exist_ok=True)
     with open(f"{CACHE}/lock", "w") as lock:
