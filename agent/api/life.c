@@ -548,10 +548,11 @@ static void on_update(struct http_request *req, void *arg)
 
 /* ---- remove ---------------------------------------------------------------------------------- */
 
-/* "v" says nothing here: what a volume without a name holds goes with its container. */
 static void on_delete(struct http_request *req, void *arg)
 {
-    struct plain_order o = { .what = PLAIN_REMOVE, .force = http_query_bool(req, "force", false) };
+    struct plain_order o = { .what = PLAIN_REMOVE,
+                             .force = http_query_bool(req, "force", false),
+                             .volumes = http_query_bool(req, "v", false) };
     struct plain *p;
 
     if (http_query_bool(req, "link", false)) {

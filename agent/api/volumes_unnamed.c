@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volumes_unnamed.c - volumes without a name: they go with their container, which is where they are
- * looked up, and are listed beside the others. */
+ * volumes_unnamed.c - volumes without a name: while a container has one it lies among that one's files,
+ * is looked up there, and listed beside the others. */
 #include <string.h>
 
 #include "agent/api/api_priv.h"

@@ -30,6 +30,7 @@ struct box {
     bool starting;               /* it is being attached inside the order to start */
     bool again;                  /* box_revive(): made of its files, with the ports it had */
     bool attach_open;            /* net_attach()'s callback has not come yet */
+    bool leaving;                /* box_remove() was called */
     bool remove_open;            /* container_remove()'s callback has not come yet */
     bool freed;                  /* only those callbacks are waited for */
     int64_t grace_ms;

@@ -217,6 +217,7 @@ static void remove_files(struct box *b)
 
 void box_remove(struct box *b)
 {
+    b->leaving = true;
     box_restart_stop(b);
     detach(b);
     forget_container(b);

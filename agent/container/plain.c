@@ -230,6 +230,16 @@ static void begin_stop(struct plain *p, struct job *j)
         stop_box(p, 0); /* it is dead already */
 }
 
+static void begin_remove(struct plain *p, const struct job *j)
+{
+    struct sw_err err;
+
+    if (!j->o.volumes && !goes_by_itself(p) && box_keep_volumes(p->box, &err) < 0)
+        finish(p, &err);
+    else
+        box_remove(p->box);
+}
+
 static void run(struct plain *p, struct job *j)
 {
     bool running = plain_is_running(p);
@@ -264,7 +274,7 @@ static void run(struct plain *p, struct job *j)
         } else if (running) {
             stop_box(p, 0);
         } else {
-            box_remove(p->box);
+            begin_remove(p, j);
         }
         return;
     }
@@ -326,7 +336,7 @@ static void on_stopped(struct plain *p, const struct job *j)
 {
     sw_timer_stop(&p->limit);
     if (j->o.what == PLAIN_REMOVE)
-        box_remove(p->box);
+        begin_remove(p, j);
     else if (j->o.what == PLAIN_STOP)
         finish(p, NULL);
     else

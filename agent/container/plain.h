@@ -55,6 +55,7 @@ struct plain_order {
     int signo;        /* 0: its stop signal */
     int64_t grace_ms; /* -1: its own; 0 kills; at most PLAIN_FOREVER_MS */
     bool force;       /* PLAIN_REMOVE: also a running one */
+    bool volumes;     /* PLAIN_REMOVE: also its volumes without a name */
     /** done() - once, never inside plain_order(). @err: NULL: it is done; SW_E_NOT_MODIFIED: it was
      * so; SW_E_CONFLICT; SW_E_INTERNAL: it does not end, though it was killed ... May be NULL. */
     void (*done)(void *arg, const struct sw_err *err);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "agent/container/box_priv.h"
+#include "agent/volume/volume.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/io/file.h"
@@ -146,14 +147,9 @@ static void tell_owner(struct box *b, const char *was, const char *volume, const
     (void)box_save(b);
 }
 
-/* Its own files are about to go, or have gone. */
-static bool is_leaving(const struct box *b)
-{
-    return b->remove_open || (b->pending && b->order == BOX_REMOVE);
-}
-
-/* Its next owner is the first who has it, too; who has it mounted notices nothing. */
-static void leave(const struct box *b, const char *volume)
+/* Its next owner is the first who has it, too; who has it mounted notices nothing.
+ * Return: false: it is where it was. */
+static bool leave(const struct box *b, const char *volume)
 {
     const char *dir = b->all->data_dir;
     SW_CLEANUP(sw_free_ptr) char *from = NULL;
@@ -166,11 +162,11 @@ static void leave(const struct box *b, const char *volume)
     {
         const struct box *h = sw_list_entry(l, struct box, link);
 
-        if (heir == NULL && h != b && h->id[0] != '\0' && !is_leaving(h) && has(h, b->id, volume))
+        if (heir == NULL && h != b && h->id[0] != '\0' && !h->leaving && has(h, b->id, volume))
             heir = h->id;
     }
     if (heir == NULL)
-        return;
+        return false;
     from = sw_asprintf("%s/containers/%s/volumes/%s", dir, b->id, volume);
     folder = sw_asprintf("%s/containers/%s/volumes", dir, heir);
     to = sw_asprintf("%s/containers/%s/volumes/%s", dir, heir, volume);
@@ -178,7 +174,7 @@ static void leave(const struct box *b, const char *volume)
         rename(from, to) < 0) {
         log_warn("volume=%.12s of container=%.12s not kept for container=%.12s: %s", volume, b->id,
                  heir, strerror(errno));
-        return;
+        return false;
     }
     sw_list_each(l, &b->all->list)
     {
@@ -187,6 +183,7 @@ static void leave(const struct box *b, const char *volume)
         if (h != b && has(h, b->id, volume))
             tell_owner(h, b->id, volume, heir);
     }
+    return true;
 }
 
 static bool is_there(const struct box *b, const char *owner, const char *volume)
@@ -221,16 +218,44 @@ void box_find_volumes(struct box *b)
         (void)box_save(b);
 }
 
-void box_leave_volumes(const struct box *b)
+/* @node: takes those that no other container has; NULL: they stay in the bundle. */
+static int leave_all(const struct box *b, struct volumes *node, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
     char *path = sw_asprintf("%s/containers/%s/volumes", b->all->data_dir, b->id);
-    DIR *d = path != NULL && b->id[0] != '\0' ? opendir(path) : NULL;
     const struct dirent *e;
+    DIR *d;
+    int r = 0;
 
-    while (d != NULL && (e = readdir(d)) != NULL)
-        if (e->d_name[0] != '.')
-            leave(b, e->d_name);
-    if (d != NULL)
-        (void)closedir(d);
+    if (path == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    d = opendir(path);
+    if (d == NULL)
+        return errno == ENOENT ? 0 : sw_err_errno(err, errno, "read '%s'", path);
+    while (r == 0 && (e = readdir(d)) != NULL) {
+        SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", path, e->d_name);
+
+        if (e->d_name[0] == '.' || leave(b, e->d_name) || node == NULL)
+            continue;
+        r = dir != NULL ? volume_take(node, e->d_name, dir, err)
+                        : sw_err_set(err, -ENOMEM, "out of memory");
+    }
+    (void)closedir(d);
+    return r;
+}
+
+void box_leave_volumes(const struct box *b)
+{
+    struct sw_err err;
+
+    if (b->id[0] != '\0' && leave_all(b, NULL, &err) < 0)
+        log_warn("volumes not left to others: container=%.12s error=\"%s\"", b->id, err.msg);
+}
+
+int box_keep_volumes(const struct box *b, struct sw_err *err)
+{
+    if (b->id[0] != '\0' && leave_all(b, b->all->o.volumes, err) < 0)
+        return sw_err_wrap(err, "cannot keep an anonymous volume of %s (\"rm -v\" removes both)",
+                           box_spec(b)->name);
+    return 0;
 }

@@ -12,6 +12,7 @@
 #include "common/base/id.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
+#include "common/log/log.h"
 #include "proto/pb.h"
 
 /* ---- its record ------------------------------------------------------------------------------ */
@@ -139,6 +140,23 @@ int volume_create(struct volumes *all, const struct volume_wish *w, const struct
     if (create(all, w, name, err) < 0)
         return sw_err_wrap(err, "create %s", name);
     *out = volume_find(all, name);
+    return 0;
+}
+
+int volume_take(struct volumes *all, const char *name, const char *dir, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" VOLUME_RECORD, dir);
+    SW_CLEANUP(sw_free_ptr) char *whole = sw_asprintf("%s/%s", all->dir, name);
+    struct sw_err lesser;
+
+    if (path == NULL || whole == NULL || pack_record(&(struct volume_wish){ 0 }, true, &record) < 0)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    (void)sw_file_write(path, record.data, record.len, 0600, &lesser); /* else it has no label */
+    if (renameat2(AT_FDCWD, dir, AT_FDCWD, whole, RENAME_NOREPLACE) < 0)
+        return sw_err_errno(err, errno, "move it to '%s'", all->dir);
+    if (volume_load(all, name, &lesser) < 0 || sync_dir(all->dir, &lesser) < 0)
+        log_warn("volume kept, with a fault: volume=%s error=\"%s\"", name, lesser.msg);
     return 0;
 }
 

@@ -72,6 +72,10 @@ struct volume_wish {
 int volume_create(struct volumes *all, const struct volume_wish *w, const struct volume **out,
                   struct sw_err *err);
 
+/** volume_take() - @dir, which has a "_data", moves here as the anonymous volume @name. Needs no room
+ * on the disk. Return: 0; -errno: @dir is where it was. */
+int volume_take(struct volumes *all, const char *name, const char *dir, struct sw_err *err);
+
 /** volumes_settle() - before anything is made of @c: its mounts get the options of the volumes that
  * they name. Return: 0; -ENOMEM. */
 int volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c, struct sw_err *err);

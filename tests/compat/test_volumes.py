@@ -120,5 +120,21 @@ def test_one_without_a_name_stays_when_its_container_is_made_anew(lab, when):
         assert sorted(lab.docker("start", "-a", "new").stdout.split()) == ["mine", "of-image"]
         lab.docker("rm", "-f", "old", check=False)
     assert name in names(lab)
-    lab.docker("rm", "new")
+    lab.docker("rm", "-v", "new")
     assert name not in names(lab)
+
+
+@pytest.mark.parametrize("removal", ("rm db", "rm -f db", "container prune -f"))
+def test_one_without_a_name_outlives_its_container_until_it_is_pruned(lab, removal):
+    lab.docker("run", "-d", "--name", "db", "-v", "/data", "files:1", "sleep", "1000")
+    lab.docker("exec", "db", "touch", "/data/mine")
+    name = lab.docker("inspect", "-f", "{{(index .Mounts 0).Name}}", "db").stdout.strip()
+    if removal != "rm -f db":
+        lab.docker("stop", "-t", "0", "db")
+    lab.docker(*removal.split())
+    assert names(lab, "dangling=true") == {name}
+    found = lab.docker("run", "--rm", "-v", name + ":/d", "-v", "/own", "files:1", "ls", "/d")
+    assert found.stdout == "mine\nof-image\n"
+    wait_for("--rm takes its own with it", lambda: names(lab) == names(lab, "dangling=true") == {name})
+    assert name in lab.docker("volume", "prune", "-f").stdout
+    assert names(lab) == set()
