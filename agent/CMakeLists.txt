@@ -12,7 +12,7 @@ foreach(dir event tls task dockerfile sandbox logger unpack image registry volum
 endforeach()
 
 swarm_program(swarmd
-    SOURCES main.c agent.c halt.c hosts.c pull.c
+    SOURCES main.c agent.c halt.c hosts.c options.c pull.c
     USES agent_preflight agent_api agent_buildkit agent_build agent_member agent_worker agent_container agent_session agent_registry
          agent_image agent_net
          agent_volume agent_netd_client agent_event agent_tls agent_sandbox
