@@ -10,6 +10,7 @@
 #include "common/io/file.h"
 #include "common/log/log.h"
 #include "manager/api/forward.h"
+#include "manager/ca/standing.h"
 #include "manager/manager_priv.h"
 #include "proto/pb.h"
 
@@ -114,6 +115,11 @@ static int managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out)
     return manager_list_managers(arg, n, out);
 }
 
+static Swarm__V1__Roster *roster(void *arg)
+{
+    return standing_roster(((struct manager *)arg)->view, true);
+}
+
 static int data_key(void *arg, Swarm__V1__RaftJoinReply *reply)
 {
     const struct manager *m = arg;
@@ -149,9 +155,12 @@ static int build_core(struct manager *m, struct sw_err *err)
     struct leader_link_options l = {
         .loop = m->loop, .identity = identity, .on_up = on_link_up, .arg = m
     };
-    struct roles_options r = {
-        .loop = m->loop, .identity = identity, .managers = managers, .data_key = data_key, .arg = m
-    };
+    struct roles_options r = { .loop = m->loop,
+                               .identity = identity,
+                               .managers = managers,
+                               .roster = roster,
+                               .data_key = data_key,
+                               .arg = m };
     struct rally_options y = { .loop = m->loop,
                                .identity = identity,
                                .has_session = has_session,
@@ -262,6 +271,7 @@ void manager_stop(struct manager *m)
     log_info("manager stopping");
     manager_setup_cancel(m);
     sw_timer_fini(&m->outcast_timer);
+    sw_timer_fini(&m->sweep_timer);
     sw_timer_fini(&m->retired);
     roles_stop(m->roles);
     rally_free(m->rally);

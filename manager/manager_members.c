@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/rpc/roster.h"
 #include "manager/ca/ca.h"
 
 bool manager_members_is_current(const struct view *view, const Swarm__V1__ManagerFile *file,
@@ -52,10 +53,18 @@ static bool is_taken(const struct view *view, const Swarm__V1__ManagerFile *file
 int manager_members_verify(const struct view *view, const Swarm__V1__ManagerFile *file,
                            bool current, struct sw_rpc_peer *peer, struct sw_err *err)
 {
-    if (file != NULL && peer->purpose == SW_RPC_RAFT && peer->role == SW_ROLE_MANAGER &&
-        (is_news(view, file, peer) ||
-         (!current && manager_members_listed(file, &peer->node_id) != 0)))
+    int r = sw_roster_verify(file != NULL ? file->managers : NULL, peer, err);
+
+    if (r < 0)
+        return r;
+    if (file == NULL || peer->purpose != SW_RPC_RAFT || peer->role != SW_ROLE_MANAGER)
+        return ca_verify(view, peer, err);
+    if (is_news(view, file, peer) ||
+        (!current &&
+         (r != SW_ROSTER_UNLISTED || manager_members_listed(file, &peer->node_id) != 0)))
         return 0;
+    if (!current && file->managers != NULL && view_time(view) <= (int64_t)file->members_ns)
+        return sw_roster_not_member(peer, err);
     return ca_verify(view, peer, err);
 }
 
@@ -65,7 +74,8 @@ bool manager_members_keeps(const struct view *view, const Swarm__V1__ManagerFile
     struct sw_rpc_peer now = *peer;
     struct sw_err err;
 
-    return manager_members_verify(view, file, current, &now, &err) == 0 && now.kind == peer->kind;
+    return manager_members_verify(view, file, current, &now, &err) == 0 && now.kind == peer->kind &&
+           now.retired == peer->retired;
 }
 
 static bool is_lost(const Swarm__V1__Node *n, const uint64_t *members, size_t n_members)

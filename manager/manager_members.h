@@ -5,7 +5,10 @@
  * the last run or of the leader that admitted this manager. After a start the store first shows
  * what was true long ago: a snapshot, then the log from there on. Whoever became a manager since is
  * not in it, and may be the leader, without whom it never gets any newer. Until the store is as new
- * as the list, a node in the list is therefore taken for a Raft member whatever the store says.
+ * as the list, a node in the list is therefore taken for a Raft member whatever the store says,
+ * and one that is not in it is not, though an empty or old store would let it in: it was demoted or
+ * removed. For this the list comes with a roster (ManagerFile.managers), which also has those who
+ * are about to join, and the keys that have ended. Earlier builds neither sent nor kept one.
  *
  * Whoever became a manager while this one was away is in neither, and may be the leader, too. It
  * shows by its certificate: issued after everything known here, it can't have been withdrawn by

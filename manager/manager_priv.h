@@ -70,6 +70,7 @@ struct manager {
     struct sw_rpc_method methods[12];
     struct sw_rpc_method local_methods[3];
     struct sw_timer outcast_timer;
+    struct sw_timer sweep_timer;
     struct sw_buf outcasts; /* ids of nodes that lost rights: their connections are closed soon */
 
     uint64_t start_index; /* end of the log when it was opened */
@@ -140,6 +141,8 @@ void manager_poll_usage(void *arg);
  * peer may do is decided when it connects. @before, @after: NULL when there was or is none. */
 void manager_watch_node(struct manager *m, const Swarm__V1__Node *before,
                         const Swarm__V1__Node *after);
+/* manager_set_identity() - the node has a new certificate, or trusts other roots. @id: owned. */
+void manager_set_identity(struct manager *m, struct sw_identity *id);
 /* manager_cast_out() - close its connections soon. */
 void manager_cast_out(struct manager *m, const uint8_t *node_id);
 /* manager_judge_again() - cast out whoever would not get the rights now that it was let in with. */

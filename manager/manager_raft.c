@@ -8,6 +8,7 @@
 
 #include "common/base/alloc.h"
 #include "common/log/log.h"
+#include "manager/ca/standing.h"
 #include "manager/manager_members.h"
 #include "manager/manager_priv.h"
 #include "proto/pb.h"
@@ -117,14 +118,15 @@ int manager_list_managers(const struct manager *m, size_t *n, Swarm__V1__Manager
  * the leader has been heard, and the leader is only heard when its node is known as a member. */
 static void keep_members(struct manager *m)
 {
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Roster *roster = standing_roster(m->view, true);
     Swarm__V1__ManagerPeer **list = NULL;
     struct sw_err err;
     size_t n = 0;
     bool same;
 
-    if (m->file == NULL || manager_list_managers(m, &n, &list) < 0)
+    if (m->file == NULL || roster == NULL || manager_list_managers(m, &n, &list) < 0)
         return;
-    same = n == m->file->n_members;
+    same = n == m->file->n_members && pb_equal(roster, m->file->managers);
     for (size_t i = 0; i < n; i++) {
         list[i]->leader = false; /* changes too often to be kept */
         same = same && pb_equal(list[i], m->file->members[i]);
@@ -140,6 +142,8 @@ static void keep_members(struct manager *m)
     sw_free(m->file->members);
     m->file->members = list;
     m->file->n_members = n;
+    pb_free(m->file->managers);
+    m->file->managers = sw_steal(roster);
     m->file->members_ns = (uint64_t)view_time(m->view);
     if (manager_file_save(m->state_dir, m->file, &err) < 0)
         log_error("%s", err.msg);

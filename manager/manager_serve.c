@@ -11,6 +11,8 @@
 #include "manager/manager_priv.h"
 #include "proto/pb.h"
 
+#define SWEEP_MS 5000
+
 static void on_raft(struct sw_rpc_stream *s, void *arg)
 {
     struct manager *m = arg;
@@ -164,6 +166,21 @@ static int verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)
     return manager_members_verify(m->view, m->file, manager_is_current(m), peer, err);
 }
 
+/* Until the store has come, anybody may be a member. */
+static bool knows(const char *host, void *arg)
+{
+    const struct manager *m = arg;
+
+    sw_list_each(l, view_list(m->view, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = view_as_node(sw_list_entry(l, struct view_object, link))->n;
+
+        if (n->status != NULL && strcmp(n->status->addr, host) == 0)
+            return true;
+    }
+    return view_cluster(m->view) == NULL || strcmp(host, "127.0.0.1") == 0;
+}
+
 enum { METHODS = 12 };
 
 static void fill_methods(struct manager *m)
@@ -193,6 +210,60 @@ static void fill_methods(struct manager *m)
     };
 
     memcpy(m->methods, table, sizeof(table));
+}
+
+/* ---- keys and roots that were replaced ------------------------------------------------------- */
+
+static void sweep_soon(struct manager *m)
+{
+    if (m->server != NULL && !sw_timer_is_running(&m->sweep_timer))
+        sw_timer_start(&m->sweep_timer, SWEEP_MS);
+}
+
+/* A connection made with a key that has ended since is marked, and closed at the next sweep: its
+ * node has made a new one, and what it had asked before is still answered. */
+static void sweep(struct sw_rpc_conn *conn, void *arg)
+{
+    struct manager *m = arg;
+    struct sw_err why;
+
+    if (manager_members_keeps(m->view, m->file, manager_is_current(m), sw_rpc_conn_peer(conn)))
+        return;
+    if (sw_rpc_conn_data(conn) == NULL) {
+        sw_rpc_conn_set_data(conn, m);
+        sweep_soon(m);
+        return;
+    }
+    (void)sw_err_set(&why, SW_E_UNAVAILABLE, "the node's certificate was replaced");
+    sw_rpc_conn_fail(conn, &why);
+}
+
+static void on_sweep(void *arg)
+{
+    struct manager *m = arg;
+
+    sw_rpc_server_each(m->server, sweep, m);
+}
+
+void manager_set_identity(struct manager *m, struct sw_identity *id)
+{
+    bool renewed;
+
+    if (m->identity == NULL) { /* not set up yet: it is told again after that */
+        sw_identity_unref(id);
+        return;
+    }
+    renewed = m->identity->cert.serial != id->cert.serial;
+    sw_identity_unref(m->identity);
+    m->identity = id;
+    if (m->server == NULL)
+        return;
+    sw_rpc_server_set_identity(m->server, id);
+    sweep_soon(m);
+    if (renewed && m->peers != NULL) {
+        raft_peers_redial(m->peers);
+        leader_link_redial(m->link);
+    }
 }
 
 /* ---- nodes that lost rights ------------------------------------------------------------------ */
@@ -225,6 +296,11 @@ void manager_watch_node(struct manager *m, const Swarm__V1__Node *before,
                  (before->role == SWARM__V1__NODE_ROLE__MANAGER && after->role != before->role));
     struct sw_id id;
 
+    if (before == NULL || after == NULL || before->role != after->role ||
+        !pb_equal(before->certificate, after->certificate)) {
+        manager_keep_members(m);
+        sweep_soon(m);
+    }
     if (!lost)
         return;
     memcpy(id.b, before->meta->id.data, SW_ID_BYTES);
@@ -286,6 +362,7 @@ int manager_serve(struct manager *m, struct sw_err *err)
         .methods = m->methods,
         .n_methods = METHODS,
         .verify = verify,
+        .knows = knows,
         .arg = m,
     };
     int r;
@@ -295,9 +372,13 @@ int manager_serve(struct manager *m, struct sw_err *err)
     fill_methods(m);
     r = sw_timer_init(&m->outcast_timer, m->loop, on_outcasts, m, err);
     if (r == 0)
+        r = sw_timer_init(&m->sweep_timer, m->loop, on_sweep, m, err);
+    if (r == 0)
         r = sw_rpc_server_new(&m->server, &l, err);
-    if (r < 0)
+    if (r < 0) {
         sw_timer_fini(&m->outcast_timer);
+        sw_timer_fini(&m->sweep_timer);
+    }
     if (r == 0)
         on_visualizer(m);
     return r;

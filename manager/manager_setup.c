@@ -292,6 +292,12 @@ static int keep_reply(struct manager *m, const Swarm__V1__RaftJoinReply *r, stru
     m->file->data_key_id = r->data_key_id;
     if (pb_set_bytes(&m->file->data_key, r->data_key.data, r->data_key.len) < 0)
         return sw_err_set(err, -ENOMEM, "join raft");
+    if (r->managers != NULL) {
+        m->file->members_ns = r->managers->time_ns;
+        m->file->managers = pb_clone(r->managers);
+        if (m->file->managers == NULL)
+            return sw_err_set(err, -ENOMEM, "join raft");
+    }
     for (size_t i = 0; i < r->n_members; i++) {
         void *copy = pb_clone(r->members[i]);
 
@@ -531,9 +537,6 @@ void manager_on_identity(struct sw_rpc_stream *s, const uint8_t *bytes, size_t l
         sw_rpc_stream_fail(s, &err);
         return;
     }
-    sw_identity_unref(m->identity);
-    m->identity = id;
-    if (m->server != NULL)
-        sw_rpc_server_set_identity(m->server, id);
+    manager_set_identity(m, id);
     sw_rpc_reply_msg(s, &empty.base);
 }

@@ -79,8 +79,11 @@ int bootstrap_fill(struct member *m, const json_t *body, const struct sw_root_ke
     return 0;
 }
 
-int bootstrap_cluster(struct member *m, struct sw_root_key *root, struct sw_err *err)
+int bootstrap_cluster(struct member *m, const json_t *body, struct sw_root_key *root,
+                      struct sw_err *err)
 {
+    const json_t *ca = docker_json_get(docker_json_get(body, "Spec"), "CAConfig");
+    int64_t expiry_ns = docker_json_int(ca, "NodeCertExpiry", 0);
     struct sw_identity *keys = NULL;
     struct sw_identity *id = NULL;
     struct sw_cert_grant grant = { .role = SW_ROLE_MANAGER, .serial = 1, .now_ns = sw_now_ns() };
@@ -89,6 +92,8 @@ int bootstrap_cluster(struct member *m, struct sw_root_key *root, struct sw_err 
     struct sw_cert cert;
     int r;
 
+    if (expiry_ns > 0 && expiry_ns < INT64_MAX - grant.now_ns) /* the manager refuses the rest */
+        grant.expiry_ns = expiry_ns;
     sw_id_random(&cluster);
     sw_id_random(&grant.node_id);
     r = sw_root_key_make(root, &cluster, grant.now_ns, err);

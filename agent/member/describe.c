@@ -102,6 +102,9 @@ static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
         add_plugin(d, "Network", "host") < 0 || add_plugin(d, "Volume", "local") < 0 ||
         site_describe(d) < 0 || net_guests(m->with.net, d) < 0)
         return -ENOMEM;
+    if (m->identity != NULL && pb_set_bytes(&d->trust_root, m->identity->roots[0].record,
+                                            m->identity->roots[0].record_len) < 0)
+        return -ENOMEM;
     return add_images(m, d);
 }
 

@@ -155,7 +155,7 @@ static int begin_init(struct member *m, const json_t *body, struct sw_err *err)
         return sw_err_set(err, -ENOMEM, "out of memory");
     r = address_fill_data(m->node, body, err);
     if (r == 0)
-        r = bootstrap_cluster(m, &root, err);
+        r = bootstrap_cluster(m, body, &root, err);
     if (r == 0)
         r = promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__BOOTSTRAP, &setup, err);
     if (r == 0) {

@@ -46,22 +46,17 @@ static int take_certificate(struct join *j, const Swarm__V1__JoinReply *reply,
                             struct sw_identity **out, struct sw_err *err)
 {
     const struct sw_root *known = sw_rpc_conn_root(j->conn);
-    struct sw_root roots[SW_ROOTS_MAX];
+    const struct sw_trust_offer offer = { reply->n_roots, reply->roots, reply->succession };
+    struct sw_trust trust;
     struct sw_cert cert;
-    size_t n = 0;
     int r = sw_cert_decode(&cert, reply->certificate.data, reply->certificate.len, err);
 
-    for (size_t i = 0; r == 0 && i < reply->n_roots && n < SW_ROOTS_MAX; i++) {
-        r = sw_root_decode(&roots[n], reply->roots[i].data, reply->roots[i].len, err);
-        n++;
-    }
-    if (r == 0 && (n == 0 || known == NULL ||
-                   memcmp(roots[0].digest, known->digest, sizeof(roots[0].digest)) != 0))
-        r = sw_err_set(err, SW_E_CRYPTO, "the manager sent another root than the token names");
+    if (r == 0 && (known == NULL || sw_trust_follow(&trust, known, 1, &offer, err) < 0))
+        return sw_err_set(err, SW_E_CRYPTO, "the manager sent another root than the token names");
     if (r == 0)
-        r = sw_cert_verify(&cert, roots, n, sw_now_ns(), err);
+        r = sw_cert_check_time(&cert, sw_now_ns(), err);
     if (r == 0)
-        r = sw_identity_renew(out, j->keys, &cert, roots, n, err);
+        r = sw_identity_certify(out, j->keys, &cert, &trust, err);
     return r;
 }
 

@@ -43,6 +43,7 @@ static void take_info(struct member *m, const Swarm__V1__SessionInfo *i)
     struct role_news news;
 
     keep_managers(m);
+    renew_take_roots(m, i);
     for (size_t k = 0; k < i->n_refused; k++)
         net_guest_refused(m->with.net, i->refused[k]->container_id, i->refused[k]->why);
     news = role_by_leader(&m->identity->cert, m->node->manager, i);
@@ -84,6 +85,8 @@ static void on_down(void *arg, const Swarm__V1__SessionDown *down)
     struct member *m = arg;
     struct sw_err err;
 
+    if (down->data_plane != NULL)
+        peers_take(m, down->roster);
     if (down->data_plane != NULL && net_apply_keys(m->with.net, down->data_plane, &err) < 0)
         log_error("keys of the data plane: %s", err.msg);
     take_networks(m, down);
@@ -112,6 +115,10 @@ static void on_refused(void *arg, const struct sw_err *err)
 {
     struct member *m = arg;
 
+    if (err->code == SW_E_PRECONDITION) { /* it has missed a rotation of the root */
+        renew_now(m);
+        return;
+    }
     /* Removed from the cluster, or too old a certificate: keep trying, quietly, and say so in info;
      * only the operator ends a membership. */
     if (!sw_cert_is_current(&m->identity->cert, sw_now_ns()))
@@ -144,6 +151,7 @@ int life_new_session(struct member *m, struct sw_err *err)
         .on_down = on_down,
         .on_state = on_state,
         .on_refused = on_refused,
+        .verify = peers_verify_manager,
         .reach = reach,
         .self = own_address,
         .methods = m->session_methods,
@@ -186,6 +194,8 @@ int life_listen(struct member *m, struct sw_err *err)
         .identity = m->identity,
         .methods = m->peer_methods,
         .n_methods = IMAGE_PEER_METHODS + 1,
+        .verify = peers_verify,
+        .arg = m,
     };
 
     if (m->peers != NULL)
@@ -194,7 +204,7 @@ int life_listen(struct member *m, struct sw_err *err)
     m->peer_methods[IMAGE_PEER_METHODS] =
         (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_RALLY,
                                 .name = "node.rally",
-                                .allow = SW_RPC_MANAGER,
+                                .allow = SW_RPC_MANAGER | SW_RPC_ANONYMOUS, /* see peers.c */
                                 .on_call = on_rally,
                                 .arg = m };
     return sw_rpc_server_new(&m->peers, &l, err);
@@ -256,6 +266,7 @@ void life_end(struct member *m)
     m->fetcher = NULL;
     sw_rpc_server_free(m->peers);
     m->peers = NULL;
+    peers_forget(m);
 }
 
 /* Until the containers of an earlier run are known, a member is not at work yet; its manager is. */

@@ -288,6 +288,8 @@ static void set_up(struct manager_process *p)
 
     if (sw_rpc_call(p->conn, &call, &err) < 0)
         report(p, NULL, &err);
+    else /* no leader would hear it with keys that have ended since the setup was made */
+        manager_process_set_identity(p);
 }
 
 static void drop_conn(struct manager_process *p, uint64_t again_ms)
@@ -513,7 +515,7 @@ void manager_process_set_identity(struct manager_process *p)
                                 .done = on_identity_taken };
     struct sw_err err;
 
-    if (!p->running || p->conn == NULL ||
+    if (p->conn == NULL || !sw_rpc_conn_is_up(p->conn) ||
         sw_identity_encode(p->o.identity(p->o.arg), &id, &err) < 0)
         return;
     m.identity.data = id.data;

@@ -7,7 +7,6 @@
 #include "agent/member/address.h"
 #include "agent/member/files.h"
 #include "agent/member/member_priv.h"
-#include "agent/netd/netd_client.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
@@ -224,23 +223,20 @@ void member_data_keys(struct member *m, const struct net_data_key *keys, size_t 
     Swarm__V1__NodeDataKey made[8];
     Swarm__V1__NodeDataKey *list[8];
     uint8_t sig[8][SW_SIGNATURE_BYTES];
-    uint8_t msg[NETD_KEY_MSG_BYTES];
 
     if (m->identity == NULL || m->session == NULL)
         return;
     n = SW_MIN(n, SW_ARRAY_LEN(made));
     for (size_t i = 0; i < n; i++) {
         swarm__v1__node_data_key__init(&made[i]);
-        netd_key_message(&m->identity->cert.node_id, keys[i].epoch, keys[i].start_key,
-                         keys[i].suites, msg);
-        if (sw_sign(&m->identity->sign, NETD_KEY_DOMAIN, msg, sizeof(msg), sig[i]) < 0)
-            return;
         made[i].epoch = keys[i].epoch;
         made[i].suites = keys[i].suites;
         made[i].start_key.data = (uint8_t *)(uintptr_t)keys[i].start_key;
         made[i].start_key.len = sizeof(keys[i].start_key);
         made[i].signature.data = sig[i];
         made[i].signature.len = sizeof(sig[i]);
+        if (renew_sign_data_key(m, &made[i]) < 0)
+            return;
         list[i] = &made[i];
     }
     if (session_data_keys(m->session, n, list) < 0)

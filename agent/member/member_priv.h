@@ -5,7 +5,7 @@
  *   enter.c  leave.c                  orders
  *   force.c  bootstrap.c  withdraw.c  parts of them
  *   life.c                            as a member: session, peers
- *   renew.c                           certificate
+ *   renew.c  peers.c                  certificate; who is heard
  *   promote.c                         this node's manager
  *   describe.c  order.c
  *
@@ -73,13 +73,18 @@ struct member {
     struct image_fetcher *fetcher;
     struct sw_rpc_server *peers; /* 7946 */
     struct sw_rpc_method peer_methods[IMAGE_PEER_METHODS + 1];
-    struct sw_timer resume;   /* life_resume() failed: again */
-    struct sw_timer describe; /* it looks at itself from time to time */
+    Swarm__V1__Roster *roster; /* NULL: not told since this process began */
+    bool rosterless;           /* the leader is of a build that tells none */
+    struct sw_timer resume;    /* life_resume() failed: again */
+    struct sw_timer describe;  /* it looks at itself from time to time */
 
     struct sw_timer renew;
     int64_t renew_at_ns; /* wall clock: its certificate is due */
     bool renewing;
-    struct ask *renewal; /* without a session */
+    bool renew_pauses;         /* the last answer was of no use: not again before the timer */
+    bool keeps_keys;           /* new ones could not be saved: the next try is with the old */
+    struct sw_identity *fresh; /* the keys that a certificate is asked for */
+    struct ask *renewal;       /* without a session */
 
     struct order order;
 };
@@ -121,6 +126,20 @@ void renew_in_time(struct member *m);
 void renew_look(void *arg); /* callback of member.renew */
 void renew_now(struct member *m);
 void renew_stop(struct member *m);
+/** renew_take_roots() - trust what the leader says, as far as it follows from what is trusted. */
+void renew_take_roots(struct member *m, const Swarm__V1__SessionInfo *i);
+/** renew_sign_data_key() - into the room that @key has; @arg: the member. Return: 0, -ENOMEM. */
+int renew_sign_data_key(void *arg, Swarm__V1__NodeDataKey *key);
+
+/* ---- peers.c: which other nodes are heard ---- */
+
+/** peers_take() - @roster: copied; NULL: the leader tells none. Who is not on it is cut off. */
+void peers_take(struct member *m, const Swarm__V1__Roster *roster);
+void peers_forget(struct member *m);
+/** peers_verify() - sw_rpc_listen.verify of port 7946; @arg: the member. */
+int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err);
+/** peers_verify_manager() - session_options.verify. */
+int peers_verify_manager(void *arg, const struct sw_rpc_peer *peer, struct sw_err *err);
 
 /* ---- life.c: as a member ---- */
 
@@ -141,7 +160,8 @@ bool life_is_stranded(const struct member *m); /* member_facts.stranded */
 int bootstrap_availability(const json_t *body, Swarm__V1__NodeAvailability *out,
                            struct sw_err *err);
 /** bootstrap_cluster() - a new root; this node certifies itself, as the first of its cluster. */
-int bootstrap_cluster(struct member *m, struct sw_root_key *root, struct sw_err *err);
+int bootstrap_cluster(struct member *m, const json_t *body, struct sw_root_key *root,
+                      struct sw_err *err);
 int bootstrap_fill(struct member *m, const json_t *body, const struct sw_root_key *root,
                    Swarm__V1__Bootstrap *b, struct sw_err *err);
 

@@ -5,11 +5,15 @@
  * ended has none, and gets none: it asks the managers directly, which know it as a member
  * (manager/manager_members.h). The same for a certificate that is not valid yet, as the clock of
  * whoever issued it was ahead. Clocks are set while we run: the time is looked at again and again.
+ *
+ * Each certificate is for new keys, whose first use ends the old ones (manager/ca/standing.h). So
+ * they are on disk before they are used; a node that can't write keeps the keys it has.
  */
 #include <string.h>
 
 #include "agent/member/files.h"
 #include "agent/member/member_priv.h"
+#include "agent/netd/netd_client.h"
 #include "common/base/time.h"
 #include "common/io/backoff.h"
 #include "common/log/log.h"
@@ -36,6 +40,7 @@ void renew_look(void *arg)
     struct member *m = arg;
     int64_t now = sw_now_ns();
 
+    m->renew_pauses = false;
     if (m->identity == NULL)
         return;
     if (now >= m->renew_at_ns || !sw_cert_is_current(&m->identity->cert, now))
@@ -53,35 +58,78 @@ void renew_in_time(struct member *m)
     sw_timer_start(&m->renew, 0);
 }
 
-/* @proven: by a manager whose certificate is valid: that one may name other roots, too. */
-static int take_certificate(struct member *m, const Swarm__V1__JoinReply *r, bool proven,
-                            struct sw_err *err)
+static int follow(const struct member *m, const struct sw_trust_offer *offer, struct sw_trust *out,
+                  struct sw_err *err)
 {
-    struct sw_identity *id = NULL;
-    struct sw_root roots[SW_ROOTS_MAX];
-    struct sw_cert cert;
-    size_t n = 0;
-    int rc = sw_cert_decode(&cert, r->certificate.data, r->certificate.len, err);
-
-    for (size_t i = 0; rc == 0 && proven && i < r->n_roots && n < SW_ROOTS_MAX; i++, n++)
-        rc = sw_root_decode(&roots[n], r->roots[i].data, r->roots[i].len, err);
-    if (rc == 0 && n == 0 && proven)
-        rc = sw_err_set(err, SW_E_PROTOCOL, "a certificate without a root");
-    if (rc == 0)
-        rc = sw_cert_verify(&cert, proven ? roots : m->identity->roots,
-                            proven ? n : m->identity->n_roots, sw_now_ns(), err);
-    if (rc == 0)
-        rc = sw_identity_renew(&id, m->identity, &cert, roots, n, err);
-    if (rc != 0)
-        return rc;
-    renew_set_identity(m, id);
-    return member_files_save(m->o.state_dir, m->identity, m->node, err);
+    return sw_trust_follow(out, m->identity->roots, m->identity->n_roots, offer, err);
 }
 
-static void renewed(struct member *m, const uint8_t *bytes, size_t len, const struct sw_err *err,
-                    bool proven)
+static bool trusts_just(const struct sw_identity *id, const struct sw_trust *t)
+{
+    return id->n_roots == t->n_roots && id->succession.len == t->succession.len &&
+           memcmp(id->roots[0].digest, t->roots[0].digest, SW_SHA256_BYTES) == 0 &&
+           memcmp(id->succession.bytes, t->succession.bytes, t->succession.len) == 0;
+}
+
+void renew_take_roots(struct member *m, const Swarm__V1__SessionInfo *i)
+{
+    const struct sw_trust_offer offer = { i->n_roots, i->roots, i->succession };
+    struct sw_identity *id = NULL;
+    struct sw_trust trust;
+    struct sw_err err;
+
+    /* Roots that did not issue this node's certificate come with its next one. */
+    if (follow(m, &offer, &trust, &err) < 0 || trusts_just(m->identity, &trust) ||
+        sw_identity_certify(&id, m->identity, &m->identity->cert, &trust, &err) < 0)
+        return;
+    log_info("trusted roots changed count=%zu", trust.n_roots);
+    renew_set_identity(m, id);
+    if (member_files_save(m->o.state_dir, id, m->node, &err) < 0)
+        log_error("%s", err.msg);
+    manager_process_set_identity(m->manager);
+    session_describe(m->session);
+}
+
+/* Whoever answered: the certificate proves itself by a root that follows from ours. */
+static int take_certificate(struct member *m, const Swarm__V1__JoinReply *r, struct sw_err *err)
+{
+    SW_CLEANUP(sw_identity_unref_ptr) struct sw_identity *id = NULL;
+    const struct sw_trust_offer offer = { r->n_roots, r->roots, r->succession };
+    struct sw_trust trust;
+    struct sw_cert cert;
+    struct sw_err disk;
+    bool fresh;
+
+    if (sw_cert_decode(&cert, r->certificate.data, r->certificate.len, err) < 0 ||
+        sw_cert_check_time(&cert, sw_now_ns(), err) < 0 || follow(m, &offer, &trust, err) < 0)
+        return err->code;
+    fresh = m->fresh != NULL && memcmp(cert.static_key, m->fresh->dh.public_key, SW_KEY_BYTES) == 0;
+    if (sw_identity_certify(&id, fresh ? m->fresh : m->identity, &cert, &trust, err) < 0)
+        return err->code;
+    m->keeps_keys = false;
+    if (member_files_save(m->o.state_dir, id, m->node, &disk) < 0) {
+        m->keeps_keys = fresh;
+        if (fresh)
+            return sw_err_set(err, disk.code, "%s", disk.msg);
+        log_error("%s", disk.msg);
+    }
+    renew_set_identity(m, sw_steal(id));
+    return 0;
+}
+
+int renew_sign_data_key(void *arg, Swarm__V1__NodeDataKey *key)
+{
+    const struct sw_identity *id = ((struct member *)arg)->identity;
+    uint8_t msg[NETD_KEY_MSG_BYTES];
+
+    netd_key_message(&id->cert.node_id, key->epoch, key->start_key.data, key->suites, msg);
+    return sw_sign(&id->sign, NETD_KEY_DOMAIN, msg, sizeof(msg), key->signature.data);
+}
+
+static void on_renewed(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__JoinReply *r = NULL;
+    struct member *m = arg;
     struct sw_err local = { 0 };
 
     m->renewing = false;
@@ -90,13 +138,15 @@ static void renewed(struct member *m, const uint8_t *bytes, size_t len, const st
     if (err != NULL)
         local = *err;
     else if (pb_unpack(&swarm__v1__join_reply__descriptor, bytes, len, &r, &local) == 0)
-        (void)take_certificate(m, r, proven, &local);
+        (void)take_certificate(m, r, &local);
+    sw_identity_unref(sw_steal(m->fresh));
+    m->renew_pauses = local.code != 0 && r != NULL;
     if (local.code != 0) {
         log_warn("certificate not renewed: %s", local.msg);
         if (!sw_cert_is_current(&m->identity->cert, sw_now_ns()))
             m->trouble = local;
         /* One that is refused here, as clocks differ, was written into the managers' log. */
-        sw_timer_start(&m->renew, r != NULL ? REFUSED_MS : AGAIN_MS);
+        sw_timer_start(&m->renew, r != NULL && !m->keeps_keys ? REFUSED_MS : AGAIN_MS);
         return;
     }
     log_info("certificate renewed role=%s serial=%llu", sw_role_name(m->identity->cert.role),
@@ -105,18 +155,15 @@ static void renewed(struct member *m, const uint8_t *bytes, size_t len, const st
     m->renew_at_ns = sw_cert_renew_at(&m->identity->cert, sw_random_unit());
     sw_timer_start(&m->renew, LOOK_MS); /* not at once: where clocks disagree it may be due again */
     promote_follow(m);
-    session_again(m->session); /* the leader knows us by the new one from now on */
-}
-
-static void on_renewed(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
-{
-    renewed(arg, bytes, len, err, true);
+    if (session_sign_keys(m->session, renew_sign_data_key, m) < 0)
+        log_error("no memory for the data plane's keys");
+    session_renew(m->session); /* the leader knows us by the new one from now on */
 }
 
 static void on_asked(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
 {
     ((struct member *)arg)->renewal = NULL;
-    renewed(arg, bytes, len, err, false);
+    on_renewed(bytes, len, err, arg);
 }
 
 /* Also when the managers' own certificates have ended: what comes back is signed by a root that
@@ -137,10 +184,19 @@ static int ask_managers(struct member *m, const ProtobufCMessage *req, struct sw
     return ask_start(&m->renewal, &o, err);
 }
 
+/* @out->data: has room for a request. */
+static int wish_fresh(struct member *m, ProtobufCBinaryData *out, struct sw_err *err)
+{
+    if (m->fresh == NULL && sw_identity_new(&m->fresh, err) < 0)
+        return err->code;
+    return sw_cert_request_make(&m->fresh->sign, &m->fresh->dh, out->data, &out->len, err);
+}
+
 void renew_now(struct member *m)
 {
     Swarm__V1__RenewRequest req = SWARM__V1__RENEW_REQUEST__INIT;
     uint8_t wish[SW_CERT_REQUEST_MAX];
+    uint8_t fresh[SW_CERT_REQUEST_MAX];
     struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_RENEW,
                                 .deadline_ms = ASK_MS,
                                 .msg = &req.base,
@@ -149,10 +205,14 @@ void renew_now(struct member *m)
     struct sw_err err;
     int r;
 
-    if (m->state != MEMBER_IN || m->renewing)
+    if (m->state != MEMBER_IN || m->renewing || m->renew_pauses)
         return;
+    m->renew_at_ns = 0; /* due until it succeeds */
+    req.fresh.data = fresh;
     req.request.data = wish;
     r = sw_cert_request_make(&m->identity->sign, &m->identity->dh, wish, &req.request.len, &err);
+    if (r == 0 && !m->keeps_keys)
+        r = wish_fresh(m, &req.fresh, &err);
     if (r == 0)
         r = session_is_up(m->session) ? session_call(m->session, &call, &err)
                                       : ask_managers(m, &req.base, &err);
@@ -164,6 +224,7 @@ void renew_now(struct member *m)
 void renew_stop(struct member *m)
 {
     sw_timer_stop(&m->renew);
+    sw_identity_unref(sw_steal(m->fresh));
     if (m->renewal != NULL) {
         ask_cancel(m->renewal);
         m->renewal = NULL;

@@ -17,5 +17,6 @@ struct role_news role_by_leader(const struct sw_cert *cert, bool manager,
     bool outdated = cert->serial < i->min_serial;
 
     return (struct role_news){ .manager_ends = outdated && manager,
-                               .renew = outdated || should != (cert->role == SW_ROLE_MANAGER) };
+                               .renew = i->renew || outdated ||
+                                        should != (cert->role == SW_ROLE_MANAGER) };
 }

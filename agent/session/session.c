@@ -19,6 +19,7 @@
 #define HEARTBEAT_MS 2000 /* until the leader says otherwise */
 #define PING_MIN_MS  1000
 #define PING_MAX_MS  10000
+#define LINGER_MS    10000
 #define FAITH_MS     10000
 
 enum state { IDLE, DIALING, OPENING, UP };
@@ -27,6 +28,8 @@ struct session {
     struct session_options o;
     enum state state;
     struct sw_rpc_conn *conn;
+    struct sw_rpc_conn *last; /* before session_renew(): it carries calls until the next is UP */
+    struct sw_timer linger;   /* then it is closed */
     struct sw_rpc_stream *stream;
     struct sw_timer retry;
     struct sw_timer beat;
@@ -42,6 +45,7 @@ struct session {
     uint64_t sequence;
     Swarm__V1__StatusUpdate *statuses; /* waiting for the flush */
     Swarm__V1__DataKeyUpdate *keys;    /* last known */
+    bool keys_late;                    /* they changed after the session's request was sent */
 };
 
 static void lost(struct session *s, const struct sw_err *err);
@@ -132,6 +136,7 @@ static void send_keys(struct session *s)
 
     if (s->keys == NULL)
         return;
+    s->keys_late = s->state == OPENING;
     up.what_case = SWARM__V1__NODE_UP__WHAT_DATA_KEYS;
     up.data_keys = s->keys;
     send_up(s, &up);
@@ -158,6 +163,16 @@ int session_data_keys(struct session *s, size_t n, Swarm__V1__NodeDataKey *const
     s->keys = sw_steal(u);
     send_keys(s);
     return 0;
+}
+
+int session_sign_keys(struct session *s, int (*sign)(void *arg, Swarm__V1__NodeDataKey *key),
+                      void *arg)
+{
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && s->keys != NULL && i < s->keys->n_keys; i++)
+        r = sign(arg, s->keys->keys[i]);
+    return r;
 }
 
 void session_epoch_installed(struct session *s, uint64_t epoch)
@@ -243,6 +258,8 @@ static void become_up(struct session *s)
     s->state = UP;
     sw_backoff_reset(&s->backoff);
     on_beat(s);
+    if (s->keys_late)
+        send_keys(s);
     if (s->state == UP)
         s->o.on_state(s->o.arg, true, NULL);
 }
@@ -338,10 +355,10 @@ static void on_up(struct sw_rpc_conn *conn, void *arg)
     struct session *s = arg;
     struct sw_err err;
 
-    (void)conn;
     s->state = OPENING;
     s->sequence = 0;
-    if (open_stream(s, &err) < 0)
+    if ((s->o.verify != NULL && s->o.verify(s->o.arg, sw_rpc_conn_peer(conn), &err) < 0) ||
+        open_stream(s, &err) < 0)
         lost(s, &err);
 }
 
@@ -349,7 +366,10 @@ static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *ar
 {
     struct session *s = arg;
 
-    (void)conn;
+    if (conn == s->last) {
+        s->last = NULL;
+        return;
+    }
     s->conn = NULL;
     s->stream = NULL;
     lost(s, err);
@@ -406,6 +426,14 @@ static void disconnect(struct session *s)
     sw_rpc_conn_close(conn);
 }
 
+static void close_last(void *arg)
+{
+    struct session *s = arg;
+
+    sw_timer_stop(&s->linger);
+    sw_rpc_conn_close(sw_steal(s->last));
+}
+
 static void go_idle(struct session *s)
 {
     if (s->state == UP)
@@ -429,7 +457,7 @@ static void lost(struct session *s, const struct sw_err *err)
     } else {
         log_debug("session not opened: %s", why.msg);
     }
-    if (why.code == SW_E_PERMISSION)
+    if (why.code == SW_E_PERMISSION || why.code == SW_E_PRECONDITION)
         s->o.on_refused(s->o.arg, &why);
     if (s->state != IDLE || sw_timer_is_running(&s->retry))
         return; /* somebody started or stopped it meanwhile */
@@ -452,6 +480,7 @@ int session_new(struct session **out, const struct session_options *o, struct sw
     s->heartbeat_ms = HEARTBEAT_MS;
     sw_backoff_init(&s->backoff, BACKOFF_MS, BACKOFF_MAX);
     if (sw_timer_init(&s->retry, o->loop, dial, s, err) < 0 ||
+        sw_timer_init(&s->linger, o->loop, close_last, s, err) < 0 ||
         sw_timer_init(&s->beat, o->loop, on_beat, s, err) < 0 ||
         sw_timer_init(&s->flush, o->loop, on_flush, s, err) < 0) {
         session_free(s);
@@ -477,6 +506,7 @@ void session_stop(struct session *s)
     go_idle(s);
     sw_timer_stop(&s->retry);
     disconnect(s);
+    close_last(s);
 }
 
 void session_again(struct session *s)
@@ -484,6 +514,20 @@ void session_again(struct session *s)
     session_stop(s);
     sw_backoff_reset(&s->backoff);
     sw_timer_start(&s->retry, 1);
+}
+
+void session_renew(struct session *s)
+{
+    struct sw_rpc_conn *last = s->state == UP ? sw_steal(s->conn) : NULL;
+
+    if (last != NULL) {
+        sw_rpc_stream_cancel(s->stream);
+        s->next--; /* the same manager again */
+    }
+    session_again(s);
+    s->last = last;
+    if (last != NULL)
+        sw_timer_start(&s->linger, LINGER_MS);
 }
 
 void session_told(struct session *s, const Swarm__V1__SessionInfo *info)
@@ -500,6 +544,7 @@ void session_free(struct session *s)
         return;
     session_stop(s);
     sw_timer_fini(&s->retry);
+    sw_timer_fini(&s->linger);
     sw_timer_fini(&s->beat);
     sw_timer_fini(&s->flush);
     drop_managers(s);
@@ -519,15 +564,19 @@ uint64_t session_down_ms(const struct session *s)
 
 int session_call(struct session *s, const struct sw_rpc_call *call, struct sw_err *err)
 {
-    if (s->state != UP)
+    struct sw_rpc_conn *conn = s->state == UP ? s->conn : s->last;
+
+    if (conn == NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE, "this node has no session with a manager");
-    return sw_rpc_call(s->conn, call, err);
+    return sw_rpc_call(conn, call, err);
 }
 
 int session_open(struct session *s, struct sw_rpc_stream **out, const struct sw_rpc_open *open,
                  struct sw_err *err)
 {
-    if (s->state != UP)
+    struct sw_rpc_conn *conn = s->state == UP ? s->conn : s->last;
+
+    if (conn == NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE, "this node has no session with a manager");
-    return sw_rpc_stream_open(out, s->conn, open, err);
+    return sw_rpc_stream_open(out, conn, open, err);
 }

@@ -29,8 +29,11 @@ struct session_options {
     void (*on_down)(void *arg, const Swarm__V1__SessionDown *down);
     /** on_state() - the session is up or not; with why it is not. */
     void (*on_state)(void *arg, bool up, const struct sw_err *err);
-    /** on_refused() - this node is no member any more (removed, certificate withdrawn). */
+    /** on_refused() - this node is no member any more (removed, certificate withdrawn), or
+     * with SW_E_PRECONDITION: it must renew its certificate first. */
     void (*on_refused)(void *arg, const struct sw_err *err);
+    /** verify() - last word on the manager that answered. Return: 0, or < 0. May be NULL. */
+    int (*verify)(void *arg, const struct sw_rpc_peer *peer, struct sw_err *err);
     /** reach() - where to dial for a manager's @address: that of this very node may be one that
      * only others reach. Valid for the call. May be NULL. */
     const char *(*reach)(void *arg, const char *address);
@@ -52,6 +55,8 @@ int session_start(struct session *s, const char *const *managers, size_t n, stru
 void session_stop(struct session *s);
 /** session_again() - close and connect anew, with the identity as of now. */
 void session_again(struct session *s);
+/** session_renew() - the same, but calls under way and those made meanwhile are answered. */
+void session_renew(struct session *s);
 bool session_is_up(const struct session *s);
 /** session_down_ms() - how long this node has been without one; 0: it is up. */
 uint64_t session_down_ms(const struct session *s);
@@ -69,6 +74,10 @@ void session_report(struct session *s, uint64_t task, const Swarm__V1__TaskStatu
 void session_describe(struct session *s);
 /** session_data_keys() - public halves of the overlay's keys, signed. Kept for later sessions. */
 int session_data_keys(struct session *s, size_t n, Swarm__V1__NodeDataKey *const *keys);
+/** session_sign_keys() - have the kept ones signed anew, for the next session.
+ * Return: 0, or the first failure of @sign. */
+int session_sign_keys(struct session *s, int (*sign)(void *arg, Swarm__V1__NodeDataKey *key),
+                      void *arg);
 void session_epoch_installed(struct session *s, uint64_t epoch);
 
 /** session_open() - a stream to the leader. Return: as sw_rpc_stream_open(); SW_E_UNAVAILABLE. */

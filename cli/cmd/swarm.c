@@ -5,8 +5,10 @@
 
 #include "cli/cmd/names.h"
 #include "cli/spec/text.h"
+#include "common/base/text.h"
 
-#define LISTEN "0.0.0.0:2377"
+#define TOKEN_FILE_MAX 4096
+#define LISTEN         "0.0.0.0:2377"
 
 void swarm_settings(json_t *spec, const struct args *args)
 {
@@ -150,6 +152,46 @@ static int run_init(struct cli *cli, const struct args *args, struct sw_err *err
     return 0;
 }
 
+/* The one token in @text, whatever stands around it: quotes, TOKEN=, the output of join-token.
+ * Lines that begin with # don't count. @text is cut up. */
+static int find_token(json_t *body, char *text, struct sw_err *err)
+{
+    for (unsigned number = 1; text != NULL; number++) {
+        char *line = strsep(&text, "\n");
+        char *token = line[strspn(line, " \t")] != '#' ? strstr(line, "SWMTKN-") : NULL;
+
+        if (token == NULL)
+            continue;
+        if (js_get(body, "JoinToken") != NULL || strstr(token + 1, "SWMTKN-") != NULL)
+            return sw_err_set(err, SW_E_INVALID, "line %u: a second join token", number);
+        token[strspn(token, "-0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ")] =
+            '\0';
+        js_set_str(body, "JoinToken", token);
+    }
+    if (js_get(body, "JoinToken") == NULL)
+        return sw_err_set(err, SW_E_INVALID, "no join token found: one begins with SWMTKN-");
+    return 0;
+}
+
+/* Every user of the machine can read a program's arguments. */
+static int put_token(json_t *body, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    const char *path = args_str(args, "token-file");
+
+    if (!args_set(args, "token-file")) {
+        js_set_str(body, "JoinToken", args_str(args, "token"));
+        return 0;
+    }
+    if (args_set(args, "token"))
+        return sw_err_set(err, SW_E_INVALID, "--token and --token-file can't be used together");
+    if (cmd_read(path, TOKEN_FILE_MAX, &text, err) < 0)
+        return err->code;
+    if (sw_text_clean(&text, err) < 0 || find_token(body, (char *)text.data, err) < 0)
+        return sw_err_wrap(err, "%s", strcmp(path, "-") == 0 ? "STDIN" : path);
+    return 0;
+}
+
 static int run_join(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     json_auto_t *b = json_object();
@@ -162,7 +204,8 @@ static int run_join(struct cli *cli, const struct args *args, struct sw_err *err
     js_set_str(b, "AdvertiseAddr", args_str(args, "advertise-addr"));
     js_set_str(b, "DataPathAddr", args_str(args, "data-path-addr"));
     js_append_str(js_arr(b, "RemoteAddrs"), args->pos.v[0]);
-    js_set_str(b, "JoinToken", args_str(args, "token"));
+    if (put_token(b, args, err) < 0)
+        return err->code;
     js_set_str(b, "Availability", args_str(args, "availability"));
     if (cmd_post(cli, "/swarm/join", b, err) < 0 || cli_get(cli, "/info", &info, err) < 0)
         return err->code;
@@ -279,6 +322,8 @@ static const struct option join_options[] = {
     { "listen-addr", 0, OPT_STRING, "node-addr",
       "Listen address (format: \"<ip|interface>[:port]\")", LISTEN, NULL, false },
     { "token", 0, OPT_STRING, NULL, "Token for entry into the swarm", NULL, NULL, false },
+    { "token-file", 0, OPT_STRING, "file", "Read the token from a file (\"-\" for STDIN)", NULL,
+      NULL, false },
     OPTION_END,
 };
 static const struct option token_options[] = {
@@ -297,6 +342,7 @@ static const struct option leave_options[] = {
     OPTION_END,
 };
 static const struct option ca_options[] = {
+    SWARM_EXTERNAL_CA,
     { "ca-cert", 0, OPT_STRING, "pem-file",
       "Path to the PEM-formatted root CA certificate to use for the new cluster", NULL, NULL,
       false },

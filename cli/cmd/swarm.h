@@ -7,10 +7,12 @@
 
 /* Settings that init and update have in common. STD(x): the default its help shows. */
 /* clang-format off */
+#define SWARM_EXTERNAL_CA { "external-ca", 0, OPT_LIST, NULL, "", NULL, swarm_refuse_external_ca, true }
 #define SWARM_OPTIONS                                                                              \
     { "autolock", 0, OPT_BOOL, NULL, AUTOLOCK_HELP, NULL, NULL, false },                           \
     { "cert-expiry", 0, OPT_DURATION, NULL, "Validity period for node certificates (ns|us|ms|s|m|h)", "2160h0m0s", NULL, false }, \
     { "dispatcher-heartbeat", 0, OPT_DURATION, NULL, "Dispatcher heartbeat period (ns|us|ms|s|m|h)", "5s", NULL, false }, \
+    SWARM_EXTERNAL_CA, \
     { "max-snapshots", 0, OPT_UINT, NULL, "Number of additional Raft snapshots to retain", NULL, NULL, false }, \
     { "snapshot-interval", 0, OPT_UINT, NULL, "Number of log entries between Raft snapshots", "10000", NULL, false }, \
     { "task-history-limit", 0, OPT_INT, NULL, "Task history retention limit", "5", NULL, false }
@@ -18,6 +20,8 @@
 
 /** swarm_settings() - put the SWARM_OPTIONS that were given into a cluster spec. */
 void swarm_settings(json_t *spec, const struct args *args);
+/** swarm_refuse_external_ca() - option.check of --external-ca. */
+int swarm_refuse_external_ca(const char *value, struct sw_err *err);
 /** swarm_inspect() - GET /swarm. */
 int swarm_inspect(struct cli *cli, json_t **out, struct sw_err *err);
 /** swarm_update() - POST the spec of @cluster back. @rotate: "", "Worker", "Manager" (tokens),

@@ -137,40 +137,83 @@ static int read_pem(json_t *spec, const struct args *args, const char *option, c
     return 0;
 }
 
-/* Every node has to be given a certificate of the new root. */
+struct rotation {
+    size_t certs; /* nodes with a certificate of the new root */
+    size_t roots; /* nodes that trust no other */
+    bool waits;
+};
+
+static bool agrees(const json_t *cluster, const json_t *node, const char *field)
+{
+    return strcmp(js_str(js_get(node, "Description.TLSInfo"), field),
+                  js_str(js_get(cluster, "TLSInfo"), field)) == 0;
+}
+
+static void count_node(struct rotation *r, struct progress *p, const json_t *cluster,
+                       const json_t *node)
+{
+    bool cert = agrees(cluster, node, "CertIssuerPublicKey");
+    bool root = !js_bool(cluster, "RootRotationInProgress") && agrees(cluster, node, "TrustRoot");
+    const char *name = js_str(node, "Description.Hostname");
+
+    r->certs += cert;
+    r->roots += root;
+    if (strcmp(js_str(node, "Status.State"), "ready") == 0)
+        r->waits |= !cert || !root;
+    else if (!cert && js_get(node, "ManagerStatus") != NULL)
+        progress_put(p, name,
+                     "this manager is down: the rotation waits until it is back or demoted", 0, 0);
+    else if (!cert)
+        progress_put(p, name, "down: it gets its certificate when it is back", 0, 0);
+}
+
+static void put_count(struct progress *p, const char *what, size_t n, const json_t *nodes)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = cli_printf("%zu/%zu nodes", n, json_array_size(nodes));
+
+    progress_put(p, what, text, 0, 0);
+}
+
+/* Until the old root is gone, and no node that is up trusts it. */
 static int wait_rotation(struct cli *cli, bool quiet, struct sw_err *err)
 {
     const struct timespec pause = { 0, 200 * SW_NS_PER_MS };
-    struct progress p;
-    int r = 0;
+    SW_CLEANUP(progress_fini) struct progress p = { 0 };
 
     progress_init(&p, stdout, quiet);
+    p.once = true;
     for (;;) {
         json_auto_t *cluster = NULL;
         json_auto_t *nodes = NULL;
-        SW_CLEANUP(sw_free_ptr) char *text = NULL;
-        size_t done = 0;
-        size_t i;
-        json_t *n;
+        struct rotation r = { 0 };
 
-        if (swarm_inspect(cli, &cluster, err) < 0 ||
-            cmd_list(cli, "/nodes", NULL, &nodes, err) < 0) {
-            r = err->code;
-            break;
-        }
-        json_array_foreach(nodes, i, n)
-        {
-            done +=
-                json_equal(js_get(n, "Description.TLSInfo"), js_get(cluster, "TLSInfo")) ? 1 : 0;
-        }
-        text = cli_printf("%zu/%zu nodes", done, json_array_size(nodes));
-        progress_put(&p, "rotated TLS certificates", text, 0, 0);
-        if (!js_bool(cluster, "RootRotationInProgress"))
-            break;
         nanosleep(&pause, NULL);
+        if (swarm_inspect(cli, &cluster, err) < 0 || cmd_list(cli, "/nodes", NULL, &nodes, err) < 0)
+            return err->code;
+        for (size_t i = 0; i < json_array_size(nodes); i++)
+            count_node(&r, &p, cluster, json_array_get(nodes, i));
+        put_count(&p, "rotated TLS certificates", r.certs, nodes);
+        put_count(&p, "rotated CA certificates", r.roots, nodes);
+        if (!r.waits && !js_bool(cluster, "RootRotationInProgress"))
+            return 0;
     }
-    progress_fini(&p);
-    return r;
+}
+
+static int say_root(const json_t *cluster, struct sw_err *err)
+{
+    const char *root = js_str(cluster, "TLSInfo.TrustRoot");
+
+    if (*root == '\0')
+        return sw_err_set(err, SW_E_NOT_FOUND, "No CA information available");
+    printf("%s%s", root, text_suffix(root, "\n") ? "" : "\n");
+    return 0;
+}
+
+int swarm_refuse_external_ca(const char *value, struct sw_err *err)
+{
+    (void)value;
+    return sw_err_set(err, SW_E_INVALID,
+                      "an external CA is not supported: node certificates are not X.509");
 }
 
 int swarm_run_ca(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -189,11 +232,7 @@ int swarm_run_ca(struct cli *cli, const struct args *args, struct sw_err *err)
                                   "`--%s` flag requires the `--rotate` flag to update the CA",
                                   needs_rotate[i]);
         }
-        if (*js_str(cluster, "TLSInfo.TrustRoot") == '\0')
-            return sw_err_set(err, SW_E_NOT_FOUND, "No CA information available");
-        printf("%s%s", js_str(cluster, "TLSInfo.TrustRoot"),
-               text_suffix(js_str(cluster, "TLSInfo.TrustRoot"), "\n") ? "" : "\n");
-        return 0;
+        return say_root(cluster, err);
     }
     spec = js_obj(cluster, "Spec");
     js_set_int(spec, "CAConfig.ForceRotate", js_int(spec, "CAConfig.ForceRotate") + 1);
@@ -210,6 +249,5 @@ int swarm_run_ca(struct cli *cli, const struct args *args, struct sw_err *err)
     if (wait_rotation(cli, args_bool(args, "quiet"), err) < 0 ||
         swarm_inspect(cli, &after, err) < 0)
         return err->code;
-    printf("%s\n", js_str(after, "TLSInfo.TrustRoot"));
-    return 0;
+    return say_root(after, err);
 }

@@ -61,6 +61,9 @@ struct sw_cert {
 /** sw_root_key_make() - a new root for @cluster_id. Return: 0, -ENOMEM. */
 int sw_root_key_make(struct sw_root_key *out, const struct sw_id *cluster_id, int64_t now_ns,
                      struct sw_err *err);
+/** sw_root_key_from_seed() - the same from random bytes of the caller's. */
+int sw_root_key_from_seed(struct sw_root_key *out, const uint8_t seed[SW_KEY_BYTES],
+                          const struct sw_id *cluster_id, int64_t now_ns, struct sw_err *err);
 /** sw_root_key_load() - from what the store keeps: record and the 64-byte secret.
  * Return: 0; SW_E_CORRUPT when they do not belong together; -ENOMEM. */
 int sw_root_key_load(struct sw_root_key *out, const void *record, size_t record_len,

@@ -86,6 +86,19 @@ int sw_identity_renew(struct sw_identity **out, const struct sw_identity *old,
     return 0;
 }
 
+int sw_identity_certify(struct sw_identity **out, const struct sw_identity *keys,
+                        const struct sw_cert *cert, const struct sw_trust *trust,
+                        struct sw_err *err)
+{
+    int r = sw_cert_verify_issuer(cert, trust->roots, trust->n_roots, err);
+
+    if (r == 0)
+        r = sw_identity_renew(out, keys, cert, trust->roots, trust->n_roots, err);
+    if (r == 0)
+        (*out)->succession = trust->succession;
+    return r;
+}
+
 int sw_identity_encode(const struct sw_identity *id, struct sw_buf *out, struct sw_err *err)
 {
     Swarm__V1__IdentityFile f = SWARM__V1__IDENTITY_FILE__INIT;
@@ -103,6 +116,7 @@ int sw_identity_encode(const struct sw_identity *id, struct sw_buf *out, struct 
         roots[i] = sw_certpb_field(id->roots[i].record, id->roots[i].record_len);
     f.n_roots = id->n_roots;
     f.roots = roots;
+    f.succession = sw_succession_chain(&id->succession);
     r = pb_pack(&f, out);
     sw_wipe(seed, sizeof(seed));
     return r < 0 ? sw_err_set(err, r, "no memory for a node identity") : 0;
@@ -129,6 +143,8 @@ static int take_file(struct sw_identity *id, const Swarm__V1__IdentityFile *f, s
         if (r < 0)
             return sw_err_set(err, SW_E_CORRUPT, "a trusted root of the node identity is damaged");
     }
+    if (sw_succession_set(&id->succession, f->succession, err) < 0)
+        return sw_err_set(err, SW_E_CORRUPT, "the earlier roots of the node identity are damaged");
     if (f->certificate.len == 0)
         return 0;
     r = sw_cert_decode(&id->cert, f->certificate.data, f->certificate.len, err);

@@ -16,6 +16,7 @@
 #include "common/base/err.h"
 #include "common/crypto/cert.h"
 #include "common/crypto/keys.h"
+#include "common/crypto/succession.h"
 
 struct sw_identity {
     struct sw_sign_key sign; /* secret */
@@ -24,6 +25,7 @@ struct sw_identity {
     struct sw_cert cert;
     size_t n_roots;
     struct sw_root roots[SW_ROOTS_MAX];
+    struct sw_succession succession;
     unsigned refs; /* private */
 };
 
@@ -49,6 +51,12 @@ SW_DEFINE_CLEANUP(sw_identity_unref, struct sw_identity *);
 int sw_identity_renew(struct sw_identity **out, const struct sw_identity *old,
                       const struct sw_cert *cert, const struct sw_root *roots, size_t n,
                       struct sw_err *err);
+
+/** sw_identity_certify() - sw_identity_renew() with all that @trust has, one of whose roots must
+ * have issued @cert. Return: as that, and as sw_cert_verify_issuer(). */
+int sw_identity_certify(struct sw_identity **out, const struct sw_identity *keys,
+                        const struct sw_cert *cert, const struct sw_trust *trust,
+                        struct sw_err *err);
 
 /**
  * sw_identity_save() - write the file (mode 0600) so that a crash leaves the old or the new one

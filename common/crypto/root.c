@@ -44,12 +44,24 @@ int sw_root_decode(struct sw_root *out, const void *bytes, size_t len, struct sw
 int sw_root_key_make(struct sw_root_key *out, const struct sw_id *cluster_id, int64_t now_ns,
                      struct sw_err *err)
 {
+    uint8_t seed[SW_KEY_BYTES];
+    int r;
+
+    sw_random(seed, sizeof(seed));
+    r = sw_root_key_from_seed(out, seed, cluster_id, now_ns, err);
+    sw_wipe(seed, sizeof(seed));
+    return r;
+}
+
+int sw_root_key_from_seed(struct sw_root_key *out, const uint8_t seed[SW_KEY_BYTES],
+                          const struct sw_id *cluster_id, int64_t now_ns, struct sw_err *err)
+{
     Swarm__V1__RootRecord record = SWARM__V1__ROOT_RECORD__INIT;
     uint8_t bytes[SW_ROOT_RECORD_MAX];
     struct sw_root_key key;
     int r;
 
-    sw_sign_key_make(&key.key);
+    sw_sign_key_from_seed(&key.key, seed);
     record.version = 1;
     record.cluster_id = sw_certpb_field(cluster_id->b, SW_ID_BYTES);
     record.public_key = sw_certpb_field(key.key.public_key, SW_KEY_BYTES);

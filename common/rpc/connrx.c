@@ -42,6 +42,9 @@ static int authorise(const struct sw_rpc_conn *c, const struct sw_rpc_method *m,
         return sw_err_set(err, SW_E_UNSUPPORTED, "method %u is not offered here", method);
     if ((m->allow & c->peer.kind) == 0)
         return sw_err_set(err, SW_E_PERMISSION, "a %s may not call %s", kind_name(c), m->name);
+    if (c->peer.retired && (m->allow & SW_RPC_OUTDATED) == 0)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "the swarm has a new root: this node must renew its certificate first");
     if (c->peer.outdated && (m->allow & SW_RPC_OUTDATED) == 0)
         return sw_err_set(
             err, SW_E_PERMISSION,

@@ -9,7 +9,7 @@
 #include "proto/pb.h"
 #include "swarm/v1/rpc.pb-c.h"
 
-#define HELLO_MAX 2048u
+#define HELLO_MAX 2304u
 
 static const uint8_t magic[6] = { 's', 'w', 'a', 'r', 'm', 1 };
 
@@ -30,6 +30,7 @@ struct handshake {
     size_t received;
     struct sw_cert peer; /* zero for a joiner */
     bool peer_has_cert;
+    bool peer_retired;
     struct sw_root root; /* joiner: what matched the token */
 };
 
@@ -122,8 +123,10 @@ static int send_hello(struct handshake *h, struct sw_buf *out, struct sw_err *er
     size_t n;
     int r;
 
-    if (id != NULL)
+    if (id != NULL) {
         hello.certificate = (ProtobufCBinaryData){ id->cert.len, id->cert.bytes };
+        hello.succession = sw_succession_chain(&id->succession);
+    }
     if (!h->dialer && h->purpose == SW_RPC_JOIN) {
         for (size_t i = 0; i < id->n_roots; i++)
             roots[i] = (ProtobufCBinaryData){ id->roots[i].record_len, id->roots[i].record };
@@ -140,6 +143,19 @@ static int send_hello(struct handshake *h, struct sw_buf *out, struct sw_err *er
     return sw_buf_failed(out) ? sw_err_set(err, -ENOMEM, "no memory for a handshake") : 0;
 }
 
+/* Raft is never spoken under a retired root: no rotation ends while a manager is behind. */
+static int check_issuer(struct handshake *h, const Swarm__V1__RpcHello *hello,
+                        const struct sw_root *roots, size_t n, struct sw_err *err)
+{
+    struct sw_root issuer = roots[0]; /* where none is found, this one words the refusal */
+
+    if (!sw_succession_reach(hello->succession, roots, n, h->peer.issuer, &issuer) &&
+        h->allow_outdated && h->purpose == SW_RPC_NODE)
+        h->peer_retired = sw_succession_retired(sw_succession_chain(&h->identity->succession),
+                                                roots[0].digest, h->peer.issuer, &issuer);
+    return sw_cert_verify_issuer(&h->peer, &issuer, 1, err);
+}
+
 /* The static key of the handshake must be the one that the certificate names. */
 static int check_cert(struct handshake *h, const Swarm__V1__RpcHello *hello,
                       const struct sw_root *roots, size_t n, struct sw_err *err)
@@ -147,8 +163,9 @@ static int check_cert(struct handshake *h, const Swarm__V1__RpcHello *hello,
     int r = sw_cert_decode(&h->peer, hello->certificate.data, hello->certificate.len, err);
 
     if (r == 0)
-        r = h->allow_outdated ? sw_cert_verify_issuer(&h->peer, roots, n, err)
-                              : sw_cert_verify(&h->peer, roots, n, h->now_ns, err);
+        r = check_issuer(h, hello, roots, n, err);
+    if (r == 0 && !h->allow_outdated)
+        r = sw_cert_check_time(&h->peer, h->now_ns, err);
     if (r < 0)
         return r;
     if (memcmp(h->peer.static_key, sw_noise_peer(&h->noise), SW_KEY_BYTES) != 0)
@@ -303,7 +320,9 @@ void rpc_handshake_peer(const struct handshake *h, struct sw_rpc_peer *peer)
     peer->serial = c->serial;
     peer->issued_ns = c->not_before_ns + SW_CERT_BACKDATE_NS;
     peer->not_after_ns = c->not_after_ns;
-    peer->outdated = !sw_cert_is_current(c, h->now_ns);
+    peer->retired = h->peer_retired;
+    peer->outdated = h->peer_retired || !sw_cert_is_current(c, h->now_ns);
+    memcpy(peer->static_key, c->static_key, SW_KEY_BYTES);
     memcpy(peer->public_key, c->public_key, SW_KEY_BYTES);
     memcpy(peer->issuer, c->issuer, SW_SHA256_BYTES);
 }

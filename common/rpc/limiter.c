@@ -24,14 +24,14 @@ static bool key_of(const char *address, uint8_t key[16])
     return true;
 }
 
-static void drain(struct limiter_entry *e, uint64_t now_ms)
+static void drain(const struct limiter *l, struct limiter_entry *e, uint64_t now_ms)
 {
-    uint64_t steps = (now_ms - e->since_ms) / LIMITER_DRAIN_MS;
+    uint64_t steps = (now_ms - e->since_ms) / l->drain_ms;
 
     if (e->failures == 0 || steps == 0)
         return;
     e->failures = steps >= e->failures ? 0 : e->failures - (unsigned)steps;
-    e->since_ms += steps * LIMITER_DRAIN_MS;
+    e->since_ms += steps * l->drain_ms;
 }
 
 /* The entry of @key, or NULL; *@room: the one to take for a new key. */
@@ -43,7 +43,7 @@ static struct limiter_entry *find(struct limiter *l, const uint8_t key[16], uint
     for (size_t i = 0; i < LIMITER_ENTRIES; i++) {
         struct limiter_entry *e = &l->entries[i];
 
-        drain(e, now_ms);
+        drain(l, e, now_ms);
         if (e->failures > 0 && memcmp(e->key, key, sizeof(e->key)) == 0)
             return e;
         if (e->failures < emptiest->failures)
@@ -72,6 +72,16 @@ void rpc_limiter_fail(struct limiter *l, const char *address, uint64_t now_ms)
         e->failures++;
 }
 
+void rpc_limiter_pardon(struct limiter *l, const char *address, uint64_t now_ms)
+{
+    struct limiter_entry *room;
+    uint8_t key[16];
+    struct limiter_entry *e = key_of(address, key) ? find(l, key, now_ms, &room) : NULL;
+
+    if (e != NULL)
+        e->failures--;
+}
+
 uint64_t rpc_limiter_blocked(struct limiter *l, const char *address, uint64_t now_ms)
 {
     struct limiter_entry *room;
@@ -83,5 +93,5 @@ uint64_t rpc_limiter_blocked(struct limiter *l, const char *address, uint64_t no
     e = find(l, key, now_ms, &room);
     if (e == NULL || e->failures < l->max)
         return 0;
-    return e->since_ms + LIMITER_DRAIN_MS - now_ms;
+    return e->since_ms + l->drain_ms - now_ms;
 }

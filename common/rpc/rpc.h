@@ -21,8 +21,8 @@
  * - Flow control: each direction of a stream starts with 256 KB of credit. A sender that gets
  *   SW_RPC_FULL should wait for on_writable; what it sends all the same is queued up to 16 MB.
  * - Who may call what is one table (struct sw_rpc_method), checked before a payload is looked at.
- * - A certificate that is not valid now (expired, or issued by a clock that was ahead) opens
- * nothing, but where both ends say that they allow it: see allow_outdated.
+ * - A certificate that is not valid now (expired, issued by a clock that was ahead or by a root
+ *   that was replaced) opens nothing, but where both ends say that they allow it: see allow_outdated.
  */
 #ifndef SWARM_COMMON_RPC_RPC_H
 #define SWARM_COMMON_RPC_RPC_H
@@ -78,10 +78,12 @@ struct sw_rpc_peer {
     uint64_t serial;   /* of its certificate */
     int64_t issued_ns; /* by the clock of the manager that issued it */
     int64_t not_after_ns;
-    bool outdated;                    /* its certificate is not valid now: good for few methods */
-    uint8_t public_key[SW_KEY_BYTES]; /* Ed25519 of its certificate */
-    uint8_t issuer[SW_SHA256_BYTES];  /* root that issued it */
-    char address[SW_RPC_ADDRESS_MAX]; /* "10.0.0.7:51234", "[fd00::1]:2377", "unix", "pair" */
+    bool outdated; /* its certificate is not valid now: good for few methods */
+    bool retired;  /* outdated, as its root was replaced: only static_key shows who it is */
+    uint8_t public_key[SW_KEY_BYTES];    /* Ed25519 of its certificate */
+    uint8_t static_key[SW_KEY_BYTES];    /* X25519: the one that it has proved to hold */
+    uint8_t issuer[SW_SHA256_BYTES];     /* root that issued it */
+    char address[SW_RPC_ADDRESS_MAX];    /* "10.0.0.7:51234", "[fd00::1]:2377", "unix", "pair" */
     char my_address[SW_RPC_ADDRESS_MAX]; /* dialer only: how the server sees us, else "" */
     uid_t uid;                           /* local only */
     gid_t gid;
@@ -226,7 +228,9 @@ struct sw_rpc_limits {
     unsigned conns;          /* 20 000 connections of a server */
     unsigned streams;        /* 4 096 streams the peer may have open on one connection */
     unsigned token_failures; /* 10 wrong tokens per address, then one more every 10 s */
-    uint64_t join_ms;        /* 60 000: how long an anonymous peer may stay */
+    unsigned per_second; /* 20 new connections per address, three seconds' worth at once; those that
+                          * turn out to be a member's are not counted */
+    uint64_t join_ms;    /* 60 000: how long an anonymous peer may stay */
     int64_t (*now_ns)(void); /* wall clock for certificates; NULL = sw_now_ns */
 };
 
@@ -295,6 +299,9 @@ struct sw_rpc_listen {
      * @peer: kind and role may be lowered, never raised.
      * Return: 0, or < 0 with @err, which the peer is told. NULL = all are welcome. */
     int (*verify)(struct sw_rpc_peer *peer, void *arg, struct sw_err *err);
+    /** knows() - has a member been at @host ("10.0.0.7")? The last quarter of the places for
+     * handshakes is kept for those. NULL = none are kept. */
+    bool (*knows)(const char *host, void *arg);
     void (*on_up)(struct sw_rpc_conn *conn, void *arg); /* may be NULL, as on_down */
     void (*on_down)(struct sw_rpc_conn *conn, const struct sw_err *err, void *arg);
     void *arg;
@@ -325,9 +332,9 @@ unsigned sw_rpc_server_close_node(struct sw_rpc_server *server, const struct sw_
 /** sw_rpc_server_each() - visit connections that are up; closing the visited one is allowed. */
 void sw_rpc_server_each(struct sw_rpc_server *server,
                         void (*visit)(struct sw_rpc_conn *conn, void *arg), void *arg);
-/** sw_rpc_token_failed() - the anonymous peer of @conn showed a wrong token: count it. Beyond the
- * limit its address is refused for a while. Call before failing the stream. */
-void sw_rpc_token_failed(struct sw_rpc_conn *conn);
+/** sw_rpc_token_failed() - the anonymous peer of @conn showed a wrong token: count it, and end
+ * the connection with @error, inside this call. Beyond the limit its address is refused for a while. */
+void sw_rpc_token_failed(struct sw_rpc_conn *conn, const struct sw_err *error);
 
 /* ------------------------------------------------------------------------------------- tests */
 

@@ -4,7 +4,10 @@
  * certificate, until they end). Those stand in a queue of limited length. When it is full, the next
  * ones wait in the kernel's queue until one is done, or until the oldest has tried the others'
  * patience and is dropped: thousands of nodes that come back at once all get in, and a flood of
- * silent peers costs an honest one a moment and not the service. */
+ * silent peers costs an honest one a moment and not the service.
+ *
+ * Before any cryptography a new connection is charged to its address, and closed when that has had
+ * its share. Where the owner knows its members' addresses, strangers can't fill the queue. */
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
@@ -24,9 +27,16 @@
 #define BACKLOG         4096
 #define SILENT_MS       250
 #define SLOW_MS         1500
+#define TOKEN_DRAIN_MS  10000
+#define BURST_S         3
 #define RETRY_MS        5
 #define NO_FD_PAUSE_MS  200
 #define REFUSALS_LOGGED 20u /* a minute; the rest is logged at level debug */
+
+struct budgets {
+    struct limiter tokens;
+    struct limiter conns;
+};
 
 struct sw_rpc_server {
     struct uv_loop_s *loop;
@@ -49,6 +59,7 @@ struct sw_rpc_server {
     const struct sw_rpc_method *methods;
     size_t n_methods;
     int (*verify)(struct sw_rpc_peer *peer, void *arg, struct sw_err *err);
+    bool (*knows)(const char *host, void *arg);
     void (*on_up)(struct sw_rpc_conn *conn, void *arg);
     void (*on_down)(struct sw_rpc_conn *conn, const struct sw_err *err, void *arg);
     void *arg;
@@ -56,8 +67,8 @@ struct sw_rpc_server {
     struct sw_list half_open;
     unsigned n_half_open;
     struct sw_list conns;
-    unsigned n_conns; /* all */
-    struct limiter *limiter;
+    unsigned n_conns;        /* all */
+    struct budgets *budgets; /* TCP */
     uint64_t logged_since_ms;
     unsigned logged;
 };
@@ -76,6 +87,8 @@ void rpc_server_conn_up(struct sw_rpc_conn *c)
 
     if (c->peer.kind == SW_RPC_ANONYMOUS || !c->half_open)
         return;
+    if (!s->is_unix)
+        rpc_limiter_pardon(&s->budgets->conns, c->peer.address, uv_now(s->loop));
     c->half_open = false;
     s->n_half_open--;
     sw_list_del(&c->server_link);
@@ -120,7 +133,7 @@ int rpc_server_verify(struct sw_rpc_conn *c, struct sw_err *err)
     uint64_t wait_ms;
 
     if (c->peer.purpose == SW_RPC_JOIN) {
-        wait_ms = rpc_limiter_blocked(s->limiter, c->peer.address, rpc_conn_now_ms(c));
+        wait_ms = rpc_limiter_blocked(&s->budgets->tokens, c->peer.address, rpc_conn_now_ms(c));
         if (wait_ms > 0)
             return sw_err_set(err, SW_E_PERMISSION,
                               "too many wrong join tokens from your address, try again in %llu s",
@@ -130,10 +143,11 @@ int rpc_server_verify(struct sw_rpc_conn *c, struct sw_err *err)
     return s->verify != NULL ? s->verify(&c->peer, s->arg, err) : 0;
 }
 
-void sw_rpc_token_failed(struct sw_rpc_conn *c)
+void sw_rpc_token_failed(struct sw_rpc_conn *c, const struct sw_err *error)
 {
-    if (c->server != NULL)
-        rpc_limiter_fail(c->server->limiter, c->peer.address, rpc_conn_now_ms(c));
+    if (c->server != NULL && !c->server->is_unix)
+        rpc_limiter_fail(&c->server->budgets->tokens, c->peer.address, rpc_conn_now_ms(c));
+    rpc_conn_die(c, error, true, true);
 }
 
 /* ------------------------------------------------------------------ accepting */
@@ -145,30 +159,52 @@ static uint64_t patience_ms(const struct sw_rpc_conn *c)
     return c->heard_ms == c->started_ms ? SILENT_MS : SLOW_MS;
 }
 
-/* Return: false when the next connection must wait; the timer then says for how long. */
-static bool make_room(struct sw_rpc_server *s)
+static unsigned places(const struct sw_rpc_server *s)
 {
-    unsigned max = s->limits.half_open != 0 ? s->limits.half_open : 256;
-    struct sw_rpc_conn *oldest;
-    struct sw_err why;
-    uint64_t age_ms;
+    return s->limits.half_open != 0 ? s->limits.half_open : 256;
+}
 
-    s->waits = false;
-    if (s->n_half_open < max)
-        return true;
-    oldest = sw_list_entry(s->half_open.next, struct sw_rpc_conn, server_link);
-    age_ms = uv_now(s->loop) - oldest->started_ms;
+/* Return: 0 when the oldest half-open one was dropped; else in how many ms it can be. */
+static uint64_t drop_oldest(struct sw_rpc_server *s)
+{
+    struct sw_rpc_conn *oldest = sw_list_entry(s->half_open.next, struct sw_rpc_conn, server_link);
+    uint64_t age_ms = uv_now(s->loop) - oldest->started_ms;
+    struct sw_err why;
+
     if (age_ms >= patience_ms(oldest) && oldest->overdue) {
         (void)sw_err_set(&why, SW_E_EXHAUSTED, "too many unfinished handshakes");
         rpc_conn_die(oldest, &why, false, true);
-        s->waits = false; /* that one's place is taken now */
-        return true;
+        return 0;
     }
     /* If this loop was busy, the oldest one's bytes may be waiting: it gets one more turn. */
     oldest->overdue = age_ms >= patience_ms(oldest);
-    s->waits = true;
-    sw_timer_start(&s->pause, oldest->overdue ? RETRY_MS : patience_ms(oldest) - age_ms);
-    return false;
+    return oldest->overdue ? RETRY_MS : patience_ms(oldest) - age_ms;
+}
+
+/* Return: false when the next connection must wait; the timer then says for how long. */
+static bool make_room(struct sw_rpc_server *s)
+{
+    uint64_t wait_ms;
+
+    s->waits = false; /* the place of one that is dropped now is taken */
+    wait_ms = s->n_half_open < places(s) ? 0 : drop_oldest(s);
+    s->waits = wait_ms > 0;
+    if (s->waits)
+        sw_timer_start(&s->pause, wait_ms);
+    return !s->waits;
+}
+
+static bool may_try(struct sw_rpc_server *s, const char *address)
+{
+    struct sw_hostport hp;
+    struct sw_err err;
+
+    if (rpc_limiter_blocked(&s->budgets->conns, address, uv_now(s->loop)) > 0)
+        return false;
+    rpc_limiter_fail(&s->budgets->conns, address, uv_now(s->loop));
+    return s->knows == NULL || s->n_half_open < places(s) - places(s) / 4 ||
+           (sw_hostport_parse(address, 1, &hp, &err) == 0 && s->knows(hp.host, s->arg)) ||
+           drop_oldest(s) == 0;
 }
 
 static struct sw_rpc_conn *new_conn(struct sw_rpc_server *s, struct sw_err *err)
@@ -244,7 +280,7 @@ static void on_connection(uv_stream_t *stream, int status)
         sw_timer_start(&s->pause, NO_FD_PAUSE_MS); /* libuv waits until this one is taken */
         return;
     }
-    if (is_full(s)) {
+    if (is_full(s) || !may_try(s, address)) {
         t->ops->close(t, false);
         log_debug("connection refused address=%s reason=\"too many\"", address);
         return;
@@ -336,7 +372,7 @@ static void on_pause_over(void *arg)
 static void server_release(struct sw_rpc_server *s)
 {
     sw_identity_unref(s->identity);
-    sw_free(s->limiter);
+    sw_free(s->budgets);
     sw_free(s->path);
     sw_free(s);
 }
@@ -412,6 +448,20 @@ static int listen_unix(struct sw_rpc_server *s, const char *path, unsigned mode,
     return 0;
 }
 
+static struct budgets *budgets_new(const struct sw_rpc_limits *limits)
+{
+    unsigned per_second = limits->per_second != 0 ? limits->per_second : 20;
+    struct budgets *b = sw_calloc(1, sizeof(*b));
+
+    if (b == NULL)
+        return NULL;
+    b->tokens.max = limits->token_failures != 0 ? limits->token_failures : 10;
+    b->tokens.drain_ms = TOKEN_DRAIN_MS;
+    b->conns.max = BURST_S * per_second;
+    b->conns.drain_ms = SW_MAX(1000 / per_second, 1u);
+    return b;
+}
+
 static struct sw_rpc_server *server_new(const struct sw_rpc_listen *o, bool is_unix,
                                         struct sw_err *err)
 {
@@ -419,9 +469,12 @@ static struct sw_rpc_server *server_new(const struct sw_rpc_listen *o, bool is_u
 
     if (s == NULL)
         return NULL;
-    s->limiter = sw_calloc(1, sizeof(*s->limiter));
-    if (s->limiter == NULL || sw_timer_init(&s->pause, o->loop, on_pause_over, s, err) < 0) {
-        sw_free(s->limiter);
+    if (o->limits != NULL)
+        s->limits = *o->limits;
+    s->budgets = is_unix ? NULL : budgets_new(&s->limits);
+    if ((!is_unix && s->budgets == NULL) ||
+        sw_timer_init(&s->pause, o->loop, on_pause_over, s, err) < 0) {
+        sw_free(s->budgets);
         sw_free(s);
         return NULL;
     }
@@ -433,12 +486,10 @@ static struct sw_rpc_server *server_new(const struct sw_rpc_listen *o, bool is_u
     s->methods = o->methods;
     s->n_methods = o->n_methods;
     s->verify = o->verify;
+    s->knows = o->knows;
     s->on_up = o->on_up;
     s->on_down = o->on_down;
     s->arg = o->arg;
-    if (o->limits != NULL)
-        s->limits = *o->limits;
-    s->limiter->max = s->limits.token_failures != 0 ? s->limits.token_failures : 10;
     sw_list_init(&s->half_open);
     sw_list_init(&s->conns);
     return s;

@@ -68,8 +68,8 @@ json_t *api_node_json(const struct api *a, const struct view_node *n);
 const char *api_node_name(const struct view_node *n);
 /** api_node_host() - its hostname, by which it is found as well; "" when unknown; borrowed. */
 const char *api_node_host(const struct view_node *n);
-/** api_tls_json() - "TLSInfo". @issuer: of a node's certificate; NULL: the swarm's own. */
-json_t *api_tls_json(const struct view *v, const ProtobufCBinaryData *issuer);
+/** api_tls_json() - "TLSInfo". @n: a node; NULL: the swarm's own. */
+json_t *api_tls_json(const struct view *v, const Swarm__V1__Node *n);
 json_t *api_network_json(const struct view *v, const struct view_object *o);
 const char *api_task_state(int state);
 

@@ -171,13 +171,13 @@ static const struct codec_field dispatcher_fields[] = {
 static const struct codec codec_dispatcher =
     CODEC("DispatcherConfig", swarm__v1__cluster_spec__descriptor, dispatcher_fields);
 
-#define ROTATING "rotating the root certificate"
+#define OWN_ROOT "an X.509 root certificate or key"
 static const struct codec_field ca_fields[] = {
     F_SWARM(node_cert_expiry_ns, "NodeCertExpiry", CODEC_I64),
     F_REFUSED_AS("ExternalCAs", "an external CA"),
-    F_REFUSED_AS("SigningCACert", ROTATING),
-    F_REFUSED_AS("SigningCAKey", ROTATING),
-    F_REFUSED_AS("ForceRotate", ROTATING),
+    F_REFUSED_AS("SigningCACert", OWN_ROOT),
+    F_REFUSED_AS("SigningCAKey", OWN_ROOT),
+    F_FLAGS(S, force_rotate, "ForceRotate", CODEC_U64, CODEC_NO_ZERO),
 };
 static const struct codec codec_ca =
     CODEC("CAConfig", swarm__v1__cluster_spec__descriptor, ca_fields);

@@ -35,9 +35,7 @@ static json_t *description_json(const struct api *a, const Swarm__V1__Node *n)
                               d->resources != NULL ? codec_write(&codec_resources, d->resources)
                                                    : json_object());
     (void)json_object_set_new(o, "Engine", engine_json(d));
-    (void)json_object_set_new(
-        o, "TLSInfo",
-        api_tls_json(a->view, n->certificate != NULL ? &n->certificate->issuer_key : NULL));
+    (void)json_object_set_new(o, "TLSInfo", api_tls_json(a->view, n));
     return o;
 }
 

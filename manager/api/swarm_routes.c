@@ -7,6 +7,7 @@
 #include "common/base/ip.h"
 #include "manager/api/api_priv.h"
 #include "manager/ca/ca.h"
+#include "manager/leader/rotation.h"
 #include "proto/pb.h"
 
 #define DEFAULT_POOL     0x0a000000u /* 10.0.0.0/8 */
@@ -32,7 +33,7 @@ static json_t *swarm_json(const struct api *a, bool tokens)
 
     (void)json_object_set_new(o, "Spec", codec_write(&codec_cluster_spec, c->spec));
     (void)json_object_set_new(o, "TLSInfo", api_tls_json(a->view, NULL));
-    (void)json_object_set_new(o, "RootRotationInProgress", json_false());
+    (void)json_object_set_new(o, "RootRotationInProgress", json_boolean(rotation_is_on(c)));
     (void)json_object_set_new(o, "DefaultAddrPool", pool_json(c));
     (void)json_object_set_new(o, "SubnetSize", json_integer(c->subnet_len));
     (void)json_object_set_new(o, "DataPathPort", json_integer(c->data_path_port));

@@ -4,7 +4,8 @@
  * The root is a record of ours, no X.509 certificate. Clients print it, keep it in files and
  * compare it between the swarm and a node, so it comes in the armour they know (RFC 7468), with a
  * label of its own: what takes it for an X.509 certificate fails at once. The issuer is named by
- * the digest of its root, as in certificates and join tokens. */
+ * the digest of its root, as in certificates and join tokens. During a rotation the swarm shows
+ * the old root and the new issuer, as Docker does: clients count the nodes that agree. */
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -13,6 +14,7 @@
 #include "common/crypto/secret.h"
 #include "common/json/base64.h"
 #include "manager/api/api_priv.h"
+#include "manager/leader/rotation.h"
 
 #define LABEL      "SWARM ROOT"
 #define LINE_CHARS 64
@@ -42,17 +44,21 @@ static json_t *armour(const ProtobufCBinaryData *record)
     return json_string(sw_buf_failed(&b) ? "" : sw_buf_str(&b));
 }
 
-json_t *api_tls_json(const struct view *v, const ProtobufCBinaryData *issuer)
+json_t *api_tls_json(const struct view *v, const Swarm__V1__Node *n)
 {
     const Swarm__V1__Cluster *c = view_cluster(v);
     const Swarm__V1__RootCa *ca = c != NULL ? c->root_ca : NULL;
+    const ProtobufCBinaryData *issuer =
+        n != NULL && n->certificate != NULL ? &n->certificate->issuer_key : NULL;
+    const ProtobufCBinaryData *root = ca != NULL ? &ca->root_record : NULL;
     uint8_t digest[SW_SHA256_BYTES] = { 0 };
     json_t *o = json_object();
 
     if (ca != NULL)
-        sw_sha256(ca->root_record.data, ca->root_record.len, digest);
-    (void)json_object_set_new(o, "TrustRoot",
-                              ca != NULL ? armour(&ca->root_record) : json_string(""));
+        rotation_issuer(ca, digest);
+    if (n != NULL && n->description != NULL && n->description->trust_root.len > 0)
+        root = &n->description->trust_root;
+    (void)json_object_set_new(o, "TrustRoot", root != NULL ? armour(root) : json_string(""));
     (void)json_object_set_new(o, "CertIssuerSubject", text_of("swarm-ca", strlen("swarm-ca")));
     (void)json_object_set_new(o, "CertIssuerPublicKey",
                               issuer != NULL ? text_of(issuer->data, issuer->len)

@@ -95,6 +95,7 @@ static int add_cluster(struct txn *x, const Swarm__V1__Bootstrap *b, const struc
         pb_free(c);
         return -ENOMEM;
     }
+    c->root_ca->force_rotate = c->spec->force_rotate;
     return txn_create(x, VIEW_CLUSTER, c) != 0 ? 0 : -ENOMEM;
 }
 

@@ -8,7 +8,10 @@
 #include "common/base/time.h"
 #include "common/crypto/secret.h"
 #include "common/log/log.h"
+#include "common/rpc/roster.h"
 #include "manager/ca/site.h"
+#include "manager/ca/standing.h"
+#include "manager/leader/rotation.h"
 #include "manager/view/level.h"
 #include "proto/pb.h"
 
@@ -42,6 +45,7 @@ struct grant {
     struct sw_id node_id;
     uint64_t node_key;                /* of a new node */
     Swarm__V1__RenewRequest *renewal; /* NULL: a join */
+    struct sw_rpc_peer peer;          /* who renews */
     unsigned tries;
 };
 
@@ -79,18 +83,15 @@ static void refuse(struct sw_rpc_stream *s, const struct sw_err *err)
     sw_rpc_stream_fail(s, err);
 }
 
-static int add_root(Swarm__V1__JoinReply *r, const ProtobufCBinaryData *record)
+/* One guess a connection. */
+static void refuse_joiner(struct sw_rpc_stream *s, const struct sw_err *err)
 {
-    ProtobufCBinaryData *p = sw_realloc(r->roots, (r->n_roots + 1) * sizeof(*p));
-
-    if (p == NULL)
-        return -ENOMEM;
-    r->roots = p;
-    memset(&p[r->n_roots], 0, sizeof(*p));
-    if (pb_set_bytes(&p[r->n_roots], record->data, record->len) < 0)
-        return -ENOMEM;
-    r->n_roots++;
-    return 0;
+    if (err->code != SW_E_INVALID || sw_rpc_stream_peer(s)->kind != SW_RPC_ANONYMOUS) {
+        refuse(s, err);
+        return;
+    }
+    log_info("join refused peer=%s: %s", sw_rpc_stream_peer(s)->address, err->msg);
+    sw_rpc_token_failed(sw_rpc_stream_conn(s), err);
 }
 
 static int fill_reply(struct grant *g, Swarm__V1__JoinReply *r)
@@ -103,12 +104,8 @@ static int fill_reply(struct grant *g, Swarm__V1__JoinReply *r)
     if (c == NULL || pb_set_bytes(&r->certificate, g->cert.bytes, g->cert.len) < 0 ||
         pb_set_bytes(&r->node_id, g->node_id.b, sizeof(g->node_id.b)) < 0 ||
         pb_set_bytes(&r->cluster_id, c->meta->id.data, c->meta->id.len) < 0 ||
-        add_root(r, &c->root_ca->root_record) < 0)
+        standing_roots(g->ca->o.view, &r->n_roots, &r->roots, &r->succession) < 0)
         return -ENOMEM;
-    for (size_t i = 0; i < c->root_ca->n_trusted_roots; i++) {
-        if (add_root(r, &c->root_ca->trusted_roots[i]) < 0)
-            return -ENOMEM;
-    }
     return g->ca->o.managers(g->ca->o.arg, &r->n_managers, &r->managers);
 }
 
@@ -160,8 +157,7 @@ static int issue(struct ca *ca, struct grant *g, const ProtobufCBinaryData *requ
         return sw_err_set(err, SW_E_UNAVAILABLE, "the cluster is not ready yet");
     r = sw_cert_request_decode(&req, request->data, request->len, err);
     if (r == 0)
-        r = sw_root_key_load(&root, c->root_ca->root_record.data, c->root_ca->root_record.len,
-                             c->root_ca->root_key.data, c->root_ca->root_key.len, err);
+        r = rotation_issuer_key(c->root_ca, &root, err);
     if (r < 0)
         return r;
     memset(&grant, 0, sizeof(grant));
@@ -286,9 +282,7 @@ static void join(struct ca *ca, struct sw_rpc_stream *s, const Swarm__V1__JoinRe
         sw_rpc_stream_set_cb(s, &grant_cb, g);
         return;
     }
-    if (r == SW_E_INVALID && sw_rpc_stream_peer(s)->kind == SW_RPC_ANONYMOUS)
-        sw_rpc_token_failed(sw_rpc_stream_conn(s));
-    refuse(s, &err);
+    refuse_joiner(s, &err);
     sw_free(g);
 }
 
@@ -316,9 +310,7 @@ static void relay_done(const uint8_t *bytes, size_t len, const struct sw_err *er
             detach(r->stream);
             sw_rpc_reply(r->stream, bytes, len);
         } else {
-            if (err->code == SW_E_INVALID)
-                sw_rpc_token_failed(sw_rpc_stream_conn(r->stream));
-            refuse(r->stream, err);
+            refuse_joiner(r->stream, err);
         }
     }
     sw_free(r);
@@ -378,29 +370,54 @@ void ca_on_join_forward(struct sw_rpc_stream *s, const uint8_t *bytes, size_t le
 
 /* ---- renewal --------------------------------------------------------------------------------- */
 
-/* From the node as it is now. */
+/* An earlier build that led next would not notice when the node begins to use new keys. */
+static const ProtobufCBinaryData *wish_of(const struct grant *g)
+{
+    static const struct level_feature new_keys = { "a new node key", SW_LEVEL_ROTATION, false };
+    struct sw_err err;
+
+    return g->renewal->fresh.len > 0 && level_check(g->ca->o.view, &new_keys, &err) == 0
+               ? &g->renewal->fresh
+               : &g->renewal->request;
+}
+
+static int renew_node(struct grant *g, Swarm__V1__Node *n, struct sw_err *err)
+{
+    Swarm__V1__NodeCertificate *c = n != NULL ? n->certificate : NULL;
+    enum sw_role role;
+    int r;
+
+    if (c == NULL || standing_note_use(g->ca->o.view, c, &g->peer) < 0)
+        return sw_err_set(err, -ENOMEM, "renew a certificate");
+    role = n->role == SWARM__V1__NODE_ROLE__MANAGER ? SW_ROLE_MANAGER : SW_ROLE_WORKER;
+    r = issue(g->ca, g, wish_of(g), role, c->serial + 1, err);
+    if (r < 0)
+        return r;
+    c->serial = g->cert.serial;
+    c->not_before_ns = (uint64_t)g->cert.not_before_ns;
+    /* A revocation must outlast all of them, also after the cluster's period was shortened. */
+    c->not_after_ns = SW_MAX(c->not_after_ns, (uint64_t)g->cert.not_after_ns);
+    if (pb_set_bytes(&c->next_static_key, g->cert.static_key, SW_KEY_BYTES) < 0)
+        return sw_err_set(err, -ENOMEM, "renew a certificate");
+    return 0;
+}
+
+/* From the node as it is now: the caller's key may have ended since it connected. */
 static int renew(struct grant *g, struct sw_err *err)
 {
     struct ca *ca = g->ca;
     struct view_node *n = view_node_by_id(ca->o.view, g->node_id.b);
-    Swarm__V1__Node *copy;
-    enum sw_role role;
     struct txn *x;
-    int r;
 
     if (n == NULL)
         return sw_err_set(err, SW_E_PERMISSION, "this node was removed from the swarm");
-    role = n->n->role == SWARM__V1__NODE_ROLE__MANAGER ? SW_ROLE_MANAGER : SW_ROLE_WORKER;
+    if (standing_verify(ca->o.view, n->n, &g->peer, err) < 0)
+        return err->code;
     g->node_key = n->o->key;
-    r = issue(ca, g, &g->renewal->request, role,
-              (n->n->certificate != NULL ? n->n->certificate->serial : 0) + 1, err);
-    if (r < 0)
-        return r;
     x = txn_new(proposer_keys(ca->o.proposer), sw_now_ns(), proposer_random());
-    copy = x != NULL ? txn_edit_node(x, n) : NULL;
-    if (copy == NULL || record(copy, &g->cert) < 0) {
+    if (renew_node(g, x != NULL ? txn_edit_node(x, n) : NULL, err) < 0) {
         txn_free(x);
-        return sw_err_set(err, -ENOMEM, "renew a certificate");
+        return err->code;
     }
     return proposer_propose_all(ca->o.proposer, x, on_granted, g, err);
 }
@@ -420,6 +437,7 @@ void ca_on_renew(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void
         g->ca = ca;
         g->stream = s;
         g->node_id = sw_rpc_stream_peer(s)->node_id;
+        g->peer = *sw_rpc_stream_peer(s);
         r = pb_unpack(&swarm__v1__renew_request__descriptor, bytes, len, &g->renewal, &err);
         if (r == 0)
             r = renew(g, &err);
@@ -466,8 +484,10 @@ static int withdraw(struct ca *ca, struct grant *g, struct sw_err *err)
         return sw_err_set(err, SW_E_PRECONDITION, "only a node that never took part may withdraw");
     log_info("node=%s could not finish joining: its record goes", n->o->id);
     x = txn_new(proposer_keys(ca->o.proposer), sw_now_ns(), proposer_random());
-    if (x == NULL)
+    if (x == NULL || standing_revoke(ca->o.view, n->n, sw_now_ns(), x) < 0) {
+        txn_free(x);
         return sw_err_set(err, -ENOMEM, "withdraw a node");
+    }
     txn_delete(x, VIEW_NODE, n->n);
     return proposer_propose_all(ca->o.proposer, x, on_withdrawn, g, err);
 }
@@ -498,25 +518,17 @@ void ca_on_leave(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void
 int ca_verify(const struct view *view, struct sw_rpc_peer *peer, struct sw_err *err)
 {
     const struct view_node *n;
-    char id[SW_ID_CHARS + 1];
 
     if (peer->kind == SW_RPC_ANONYMOUS)
         return 0;
-    sw_id_format(&peer->node_id, id);
     if (view_cluster(view) == NULL)
         return peer->role == SW_ROLE_MANAGER && !peer->outdated
                    ? 0
                    : sw_err_set(err, SW_E_UNAVAILABLE, "this manager is still joining");
     n = view_node_by_id(view, peer->node_id.b);
     if (n == NULL)
-        return sw_err_set(err, SW_E_PERMISSION, "node %s is not a member of the swarm", id);
-    /* Demoted while it was away: it is a worker that has yet to get its new certificate. */
-    if (n->n->role != SWARM__V1__NODE_ROLE__MANAGER ||
-        (n->n->certificate != NULL && peer->serial < n->n->certificate->min_serial)) {
-        peer->role = SW_ROLE_WORKER;
-        peer->kind = SW_RPC_WORKER;
-    }
-    return 0;
+        return sw_roster_not_member(peer, err);
+    return standing_verify(view, n->n, peer, err);
 }
 
 int ca_token(const struct view *view, enum sw_role role, char out[SW_TOKEN_CHARS + 1],

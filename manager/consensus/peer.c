@@ -3,7 +3,6 @@
 #include "manager/consensus/peer.h"
 
 #include <assert.h>
-#include <endian.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -19,17 +18,12 @@
 #include "common/base/macro.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
+#include "manager/consensus/peer_hello.h"
 
 #define DIAL_MS      3000u /* until the peer has taken the connection */
 #define RETRY_MIN_MS 100u
 #define RETRY_MAX_MS 1000u
 #define PATIENCE_MS  1000u /* the higher id dials when there was no connection for so long */
-
-/* First message of each stream, and its answer: this, and the ids of the sender and of the member
- * it is meant for. */
-#define HELLO_MAIN  'M'
-#define HELLO_BULK  'B'
-#define HELLO_BYTES 17
 
 enum link_state { LINK_DOWN, LINK_DIALING, LINK_GREETING, LINK_UP, LINK_STATES };
 
@@ -210,26 +204,11 @@ static struct channel *new_channel(struct raft_peers *p, struct link *to)
 
 static int send_hello(struct channel *ch, char kind)
 {
-    uint8_t hello[HELLO_BYTES] = { (uint8_t)kind };
-    uint64_t from = htole64(ch->p->o.member);
-    uint64_t to = htole64(ch->to->member);
+    uint8_t hello[HELLO_BYTES];
     struct sw_err err;
 
-    memcpy(hello + 1, &from, sizeof(from));
-    memcpy(hello + 1 + sizeof(from), &to, sizeof(to));
+    peer_hello_write(hello, kind, ch->p->o.member, ch->to->member);
     return sw_rpc_stream_send(ch->stream, hello, sizeof(hello), &err);
-}
-
-/* Return: the kind; 0 when it is none. */
-static char read_hello(const uint8_t *bytes, size_t len, uint64_t *from, uint64_t *to)
-{
-    if (len != HELLO_BYTES || (bytes[0] != HELLO_MAIN && bytes[0] != HELLO_BULK))
-        return 0;
-    memcpy(from, bytes + 1, sizeof(*from));
-    memcpy(to, bytes + 1 + sizeof(*from), sizeof(*to));
-    *from = le64toh(*from);
-    *to = le64toh(*to);
-    return (char)bytes[0];
 }
 
 static struct channel *open_channel(struct link *k, struct sw_rpc_conn *conn, char hello)
@@ -293,7 +272,7 @@ static void greet(struct channel *ch, const uint8_t *bytes, size_t len)
     struct link *k = NULL;
     uint64_t member = 0;
     uint64_t to = 0;
-    char hello = read_hello(bytes, len, &member, &to);
+    char hello = peer_hello_read(bytes, len, &member, &to);
 
     if (hello == 0) {
         refuse(ch, SW_E_PROTOCOL, "raft stream without greeting");
@@ -332,7 +311,7 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
         return;
     }
     if (k->main == ch && k->state == LINK_GREETING) {
-        if (read_hello(bytes, len, &member, &to) != HELLO_MAIN || member != k->member) {
+        if (peer_hello_read(bytes, len, &member, &to) != HELLO_MAIN || member != k->member) {
             link_down(k);
             return;
         }
@@ -450,6 +429,19 @@ static void dial(struct link *k)
     if (sw_rpc_dial(&k->conn, &d, &err) < 0) {
         log_warn("cannot dial raft member member=%" PRIu64 " reason=%s", k->member, err.msg);
         link_down(k);
+    }
+}
+
+void raft_peers_redial(struct raft_peers *p)
+{
+    sw_list_each(l, &p->links)
+    {
+        struct link *k = sw_list_entry(l, struct link, link);
+
+        if (k->state != LINK_DOWN && !k->forgotten) {
+            link_down(k);
+            dial(k);
+        }
     }
 }
 

@@ -44,6 +44,8 @@ struct consensus_transport raft_peers_transport(struct raft_peers *p);
 void raft_peers_attach(struct raft_peers *p, struct consensus *c);
 /** raft_peers_on_open() - for the server's method METHOD_RAFT: purpose raft, managers only. */
 void raft_peers_on_open(struct sw_rpc_stream *s, struct raft_peers *p);
+/** raft_peers_redial() - replace all connections at once, with the identity as of now. */
+void raft_peers_redial(struct raft_peers *p);
 /** raft_peers_is_up() - is there a connection with @member? */
 bool raft_peers_is_up(const struct raft_peers *p, uint64_t member);
 

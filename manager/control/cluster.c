@@ -6,10 +6,13 @@
 #include "common/base/time.h"
 #include "common/crypto/token.h"
 #include "manager/control/submit.h"
+#include "manager/view/level.h"
 #include "proto/pb.h"
 
 #define DATA_KEY_PERIOD_MIN_NS (10 * SW_NS_PER_S)
 #define PERIOD_MAX_NS          (100ll * 365 * 24 * 3600 * SW_NS_PER_S)
+
+static const struct level_feature new_root = { "rotating the root", SW_LEVEL_ROTATION, true };
 
 static int rotate(ProtobufCBinaryData *field)
 {
@@ -84,11 +87,13 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
     Swarm__V1__Cluster *copy;
     int r = control_spec_version(o, u->version, cur->spec_base, err);
 
-    (void)c;
     if (r == 0 && u->spec != NULL)
         r = control_validate_cluster(u->spec, cur->spec, err);
     if (r == 0 && u->rotate_unlock_key)
         r = sw_err_set(err, SW_E_UNSUPPORTED, "autolock is not supported by swarmd");
+    if (r == 0 && u->spec != NULL && cur->spec != NULL &&
+        u->spec->force_rotate != cur->spec->force_rotate)
+        r = level_use(c->view, &new_root, x, err);
     if (r < 0)
         return r;
     copy = txn_edit(x, o);

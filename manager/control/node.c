@@ -5,6 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/rules/name.h"
+#include "manager/ca/standing.h"
 #include "manager/control/submit.h"
 #include "manager/view/level.h"
 #include "proto/pb.h"
@@ -151,9 +152,9 @@ static int check_worker(const struct view_object *o, struct sw_err *err)
 static int drop(struct control *c, void *op, const struct view_object *o, struct txn *x,
                 struct sw_err *err)
 {
-    (void)c;
     (void)op;
-    if (orphan_tasks(x, view_as_node(o)) < 0)
+    if (orphan_tasks(x, view_as_node(o)) < 0 ||
+        standing_revoke(c->view, o->msg, sw_now_ns(), x) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
     txn_delete(x, VIEW_NODE, o->msg);
     return 0;

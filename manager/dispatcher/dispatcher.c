@@ -8,6 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
+#include "manager/ca/standing.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/session.h"
 #include "manager/dispatcher/tables.h"
@@ -141,9 +142,17 @@ static void mark_networks_of(struct dispatcher *d, uint64_t node)
     mark_guests(d, n->n);
 }
 
+static bool standing_differs(const Swarm__V1__NodeCertificate *a,
+                             const Swarm__V1__NodeCertificate *b)
+{
+    return a != NULL && b != NULL &&
+           (a->ended_serial != b->ended_serial || a->min_serial != b->min_serial);
+}
+
 static bool node_keys_differ(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
 {
-    if (a == NULL || b == NULL || a->n_data_keys != b->n_data_keys)
+    if (a == NULL || b == NULL || a->n_data_keys != b->n_data_keys ||
+        standing_differs(a->certificate, b->certificate))
         return true;
     for (size_t i = 0; i < a->n_data_keys; i++) {
         if (!pb_equal(a->data_keys[i], b->data_keys[i]))
@@ -399,12 +408,17 @@ static void refuse_not_leader(struct dispatcher *d, struct sw_rpc_stream *stream
 void dispatcher_on_session(struct sw_rpc_stream *stream, void *arg)
 {
     struct dispatcher *d = arg;
-    struct view_node *n = view_node_by_id(d->view, sw_rpc_stream_peer(stream)->node_id.b);
+    struct sw_rpc_peer peer = *sw_rpc_stream_peer(stream);
+    struct view_node *n = view_node_by_id(d->view, peer.node_id.b);
     struct session *s;
     struct sw_err err;
 
     if (!d->leading) {
         refuse_not_leader(d, stream);
+        return;
+    }
+    if (n != NULL && standing_verify(d->view, n->n, &peer, &err) < 0) {
+        sw_rpc_stream_fail(stream, &err);
         return;
     }
     s = n != NULL ? session_get(d, n->o->key) : NULL;
@@ -418,6 +432,8 @@ void dispatcher_on_session(struct sw_rpc_stream *stream, void *arg)
     session_close(s, &err);
     pb_free(s->request);
     s->request = NULL;
+    pb_free(sw_steal(s->sent)); /* not to be tried again: it may be signed by an earlier key */
+    s->peer = peer;
     s->stream = stream;
     s->greeted = false;
     s->sequence = 0;

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/ca/standing.h"
 #include "manager/dispatcher/tables.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
@@ -76,9 +77,12 @@ int packed_keys(struct packed *p, const struct view *v, struct sw_buf *out)
         SW_CLEANUP(pb_free_ptr)
         Swarm__V1__SessionDown *down = pb_new(&swarm__v1__session_down__descriptor);
 
-        if (down != NULL)
+        if (down != NULL) {
             down->data_plane = tables_keys(v);
-        if (down == NULL || down->data_plane == NULL || pb_pack(down, &p->keys) < 0) {
+            down->roster = standing_roster(v, false);
+        }
+        if (down == NULL || down->data_plane == NULL || down->roster == NULL ||
+            pb_pack(down, &p->keys) < 0) {
             sw_buf_fini(&p->keys);
             return -ENOMEM;
         }

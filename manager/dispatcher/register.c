@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
+#include "manager/ca/standing.h"
 #include "manager/dispatcher/session.h"
 #include "proto/pb.h"
 
@@ -63,11 +64,23 @@ static int set_keys(Swarm__V1__Node *n, size_t count, Swarm__V1__NodeDataKey **k
     return 0;
 }
 
+/* The overlay's keys and the key that signs them change in one write, so that no node ever has the
+ * one without the other. */
+static int set_certificate(const struct session *s, Swarm__V1__Node *n)
+{
+    if (n->certificate == NULL)
+        return 0;
+    if (s->request->n_data_keys > 0 &&
+        pb_set_bytes(&n->certificate->public_key, s->peer.public_key, SW_KEY_BYTES) < 0)
+        return -ENOMEM;
+    return standing_note_use(s->d->view, n->certificate, &s->peer);
+}
+
 static int fill(struct session *s, Swarm__V1__Node *n)
 {
     char host[SW_RPC_ADDRESS_MAX];
 
-    if (set_status(n, SWARM__V1__NODE_STATE__NODE_READY, "") < 0)
+    if (set_status(n, SWARM__V1__NODE_STATE__NODE_READY, "") < 0 || set_certificate(s, n) < 0)
         return -1;
     if (s->request->description != NULL) {
         void *copy = pb_clone(s->request->description);
@@ -97,6 +110,7 @@ static void registered(struct session *s);
 static void on_registered(void *arg, uint64_t index, const struct sw_err *err)
 {
     struct session *s = arg;
+    bool current = s->sent != NULL; /* no other stream has come since */
 
     (void)index;
     s->writing = false;
@@ -116,7 +130,8 @@ static void on_registered(void *arg, uint64_t index, const struct sw_err *err)
         register_node(s);
         return;
     }
-    registered(s);
+    if (current)
+        registered(s);
     if (s->request != NULL)
         register_node(s); /* something newer came in meanwhile */
 }
@@ -141,6 +156,10 @@ void register_node(struct session *s)
 
     if (n == NULL || s->request == NULL || s->writing)
         return;
+    if (standing_verify(s->d->view, n->n, &s->peer, &err) < 0) {
+        session_close(s, &err);
+        return;
+    }
     copy = pb_clone(n->n);
     x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
     if (copy == NULL || x == NULL || fill(s, copy) < 0) {

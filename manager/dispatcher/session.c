@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
+#include "manager/ca/standing.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/tables.h"
 #include "proto/pb.h"
@@ -194,6 +195,9 @@ static int fill_info(struct session *s, struct view_node *n, Swarm__V1__SessionD
     if (pb_set_bytes(&i->node_id, n->n->meta->id.data, n->n->meta->id.len) < 0)
         return -ENOMEM;
     if (c != NULL && pb_set_bytes(&i->cluster_id, c->meta->id.data, c->meta->id.len) < 0)
+        return -ENOMEM;
+    i->renew = standing_must_renew(s->d->view, n->n);
+    if (standing_roots(s->d->view, &i->n_roots, &i->roots, &i->succession) < 0)
         return -ENOMEM;
     return s->d->o.managers(s->d->o.arg, i);
 }

@@ -22,6 +22,7 @@ struct session {
     struct dispatcher *d;
     uint64_t node;
     struct sw_rpc_stream *stream; /* NULL: absent */
+    struct sw_rpc_peer peer;      /* of the last stream */
     bool up;                      /* registered: pushes go out */
     bool writing;                 /* a transaction about this node is under way */
     int64_t deadline_ns;          /* monotonic; 0: no lease, the node is down */

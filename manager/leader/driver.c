@@ -10,6 +10,7 @@
 #include "manager/allocator/allocator.h"
 #include "manager/leader/epoch.h"
 #include "manager/leader/predefined.h"
+#include "manager/leader/rotation.h"
 #include "manager/orchestrator/orchestrator.h"
 #include "manager/scheduler/scheduler.h"
 #include "proto/pb.h"
@@ -135,6 +136,7 @@ static void run(uv_timer_t *timer)
     struct driver *d = timer->data;
     int64_t now = driver_clock_read(&d->clock, sw_now_ns(), sw_mono_ns());
     struct txn *x;
+    struct sw_err err;
     int64_t next;
 
     if (!d->leading || d->pending > 0)
@@ -149,6 +151,8 @@ static void run(uv_timer_t *timer)
     next = earlier(next, scheduler_step(d->scheduler, d->view, now, x));
     next = earlier(next, epoch_step(d->view, now, proposer_random(), x));
     predefined_step(d->view, x);
+    if (rotation_step(d->view, now, proposer_random(), x, &err) < 0)
+        log_error("root not rotated: %s", err.msg);
     if (txn_failed(x)) {
         log_error("memory is short: control loops start again");
         orchestrator_reset(d->orchestrator, d->view);
@@ -182,6 +186,13 @@ static void tell_epoch(const struct view_change *c)
         log_info("overlay keys: epoch in use epoch=%llu", (unsigned long long)is->epoch);
 }
 
+static void tell_rotation(const struct view_change *c)
+{
+    if (c->before != NULL && c->after != NULL &&
+        rotation_is_on(c->before) != rotation_is_on(c->after))
+        log_info("root rotation %s", rotation_is_on(c->after) ? "begins" : "is complete");
+}
+
 static void on_change(void *arg, const struct view *v, const struct view_change *c)
 {
     struct driver *d = arg;
@@ -189,8 +200,10 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     (void)v;
     if (!d->leading)
         return;
-    if (c->kind == VIEW_CLUSTER)
+    if (c->kind == VIEW_CLUSTER) {
         tell_epoch(c);
+        tell_rotation(c);
+    }
     orchestrator_note(d->orchestrator, c);
     allocator_note(d->allocator, c);
     scheduler_note(d->scheduler, c);

@@ -111,6 +111,12 @@ void leader_link_set(struct leader_link *l, const char *address)
 {
     if (strcmp(l->address, address) == 0)
         return;
+    (void)snprintf(l->address, sizeof(l->address), "%s", address);
+    leader_link_redial(l);
+}
+
+void leader_link_redial(struct leader_link *l)
+{
     if (l->up) {
         close_last(l);
         l->last = l->conn;
@@ -121,7 +127,6 @@ void leader_link_set(struct leader_link *l, const char *address)
     l->conn = NULL;
     l->up = false;
     sw_timer_stop(&l->redial);
-    (void)snprintf(l->address, sizeof(l->address), "%s", address);
     dial(l);
 }
 

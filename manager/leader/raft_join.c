@@ -62,13 +62,16 @@ static void reply(struct join *j)
     const struct roles_options *o = &j->r->o;
     struct sw_err err;
 
-    if (m == NULL || o->managers(o->arg, &m->n_members, &m->members) < 0 ||
+    if (m != NULL)
+        m->managers = o->roster(o->arg);
+    if (m == NULL || m->managers == NULL || o->managers(o->arg, &m->n_members, &m->members) < 0 ||
         o->data_key(o->arg, m) < 0) {
         (void)sw_err_set(&err, -ENOMEM, "answer a new manager");
         join_end(j, &err);
         return;
     }
     m->raft_id = j->raft_id;
+    m->managers->time_ns = (uint64_t)view_time(o->view);
     log_info("manager admitted to raft addr=%s raft=%llx", j->addr, (unsigned long long)j->raft_id);
     if (j->stream != NULL) {
         sw_rpc_stream_set_cb(j->stream, NULL, NULL);

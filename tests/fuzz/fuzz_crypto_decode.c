@@ -45,6 +45,35 @@ static void certificates(const uint8_t *data, size_t size)
         sw_identity_unref(id);
 }
 
+static void succession(const uint8_t *data, size_t size)
+{
+    static const uint8_t seed[SW_KEY_BYTES] = { 1 };
+    static const struct sw_id cluster = { { 1 } };
+    static struct sw_root_key roots[2];
+    static struct sw_succession good;
+    struct sw_succession s;
+    struct sw_root found;
+    struct sw_err err;
+
+    if (good.len == 0 && (sw_root_key_from_seed(&roots[0], seed, &cluster, 1, &err) < 0 ||
+                          sw_root_key_from_seed(&roots[1], seed, &cluster, 2, &err) < 0 ||
+                          sw_succession_extend(&good, &roots[0], &roots[1].root, &err) < 0))
+        abort();
+    s = good; /* the input changes a chain that holds, and goes on behind it */
+    for (size_t i = 0; i < size && i < sizeof(s.bytes); i++) {
+        s.bytes[i] ^= data[i];
+        s.len += i == s.len;
+    }
+    (void)sw_succession_reach(sw_succession_chain(&s), &roots[0].root, 1, roots[1].root.digest,
+                              &found);
+    if (sw_succession_reach(sw_succession_chain(&s), &roots[1].root, 1, roots[0].root.digest,
+                            &found))
+        abort(); /* no way leads back */
+    (void)sw_succession_retired(sw_succession_chain(&s), roots[1].root.digest, roots[0].root.digest,
+                                &found);
+    (void)sw_succession_set(&s, sw_succession_chain(&s), &err);
+}
+
 static void sealed(const uint8_t *data, size_t size)
 {
     static const struct sw_id cluster = { { 1 } };
@@ -83,6 +112,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         break;
     case 1:
         certificates(data + 1, size - 1);
+        succession(data + 1, size - 1);
         break;
     default:
         sealed(data + 1, size - 1);

@@ -175,6 +175,12 @@ void renew_now(struct member *m)
     hear("renew", 0);
 }
 
+void renew_take_roots(struct member *m, const Swarm__V1__SessionInfo *i)
+{
+    (void)m;
+    (void)i;
+}
+
 void renew_in_time(struct member *m)
 {
     (void)m;

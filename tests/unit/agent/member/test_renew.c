@@ -15,6 +15,7 @@
 #include "tests/unit/common/rpc/world.h"
 
 static struct ask_options asked;
+static bool disk_full;
 
 int ask_start(struct ask **out, const struct ask_options *o, struct sw_err *err)
 {
@@ -35,8 +36,7 @@ int member_files_save(const char *dir, const struct sw_identity *id,
     (void)dir;
     (void)id;
     (void)node;
-    (void)err;
-    return 0;
+    return disk_full ? sw_err_set(err, SW_E_EXHAUSTED, "no room") : 0;
 }
 
 void promote_follow(struct member *m)
@@ -65,12 +65,16 @@ static void answer(struct member *m, const struct sw_root_key *root)
                                    .serial = 8,
                                    .now_ns = sw_now_ns() };
     ProtobufCBinaryData record = { root->root.record_len, (uint8_t *)(uintptr_t)root->root.record };
+    const struct sw_identity *keys;
     struct sw_cert_request wish;
     struct sw_cert cert;
     struct sw_err err;
 
-    memcpy(wish.public_key, m->identity->sign.public_key, SW_KEY_BYTES);
-    memcpy(wish.static_key, m->identity->dh.public_key, SW_KEY_BYTES);
+    m->renew_at_ns = 0;
+    renew_look(m);
+    keys = m->fresh != NULL ? m->fresh : m->identity;
+    memcpy(wish.public_key, keys->sign.public_key, SW_KEY_BYTES);
+    memcpy(wish.static_key, keys->dh.public_key, SW_KEY_BYTES);
     assert_int_equal(sw_cert_issue(&cert, root, &wish, &grant, &err), 0);
     assert_int_equal(pb_set_bytes(&r->certificate, cert.bytes, cert.len), 0);
     r->n_roots = 1;
@@ -78,7 +82,6 @@ static void answer(struct member *m, const struct sw_root_key *root)
     assert_int_equal(pb_pack(r, &bytes), 0);
     r->n_roots = 0;
     r->roots = NULL;
-    renew_now(m);
     asked.done(bytes.data, bytes.len, NULL, asked.arg);
 }
 
@@ -100,9 +103,16 @@ static void only_a_known_root_renews(void **state)
         sw_root_key_make(&other, &f->w.worker->cert.cluster_id, sw_now_ns(), &f->w.err), 0);
     answer(m, &other);
     assert_int_equal(m->identity->cert.serial, 7);
+    disk_full = true;
+    answer(m, &f->w.root); /* new keys that a restart would lose are not used */
+    assert_int_equal(m->identity->cert.serial, 7);
     answer(m, &f->w.root);
+    assert_memory_equal(m->identity->dh.public_key, f->w.worker->dh.public_key, SW_KEY_BYTES);
     assert_int_equal(m->identity->cert.serial, 8);
     assert_memory_equal(m->identity->roots[0].digest, f->w.root.root.digest, SW_SHA256_BYTES);
+    disk_full = false;
+    answer(m, &f->w.root);
+    assert_memory_not_equal(m->identity->dh.public_key, f->w.worker->dh.public_key, SW_KEY_BYTES);
 
     sw_timer_fini(&m->renew);
     session_free(m->session);

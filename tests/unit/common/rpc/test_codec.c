@@ -303,6 +303,7 @@ static void wrong_tokens_fill_a_bucket_that_drains(void **state)
 
     (void)state;
     l->max = 3;
+    l->drain_ms = 10000;
     for (int i = 0; i < 3; i++) {
         assert_int_equal(rpc_limiter_blocked(l, "10.0.0.7:1000", 5000), 0);
         rpc_limiter_fail(l, "10.0.0.7:1234", 5000); /* any port */
@@ -323,6 +324,7 @@ static void ipv6_counts_by_subnet(void **state)
 
     (void)state;
     l->max = 1;
+    l->drain_ms = 10000;
     rpc_limiter_fail(l, "[2001:db8:1:2::1]:5", 0);
     assert_true(rpc_limiter_blocked(l, "[2001:db8:1:2:ffff::9]:7", 0) > 0);
     assert_int_equal(rpc_limiter_blocked(l, "[2001:db8:1:3::1]:5", 0), 0);
@@ -337,6 +339,7 @@ static void noise_does_not_free_the_worst_offender(void **state)
 
     (void)state;
     l->max = 2;
+    l->drain_ms = 10000;
     rpc_limiter_fail(l, "10.9.9.9:1", 0);
     rpc_limiter_fail(l, "10.9.9.9:1", 0);
     for (int i = 0; i < 5000; i++) {

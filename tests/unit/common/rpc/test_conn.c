@@ -316,8 +316,9 @@ static void wrong_tokens_are_counted_by_address(void **state)
         ask(&f->w, c, METHOD_JOIN, "guess", &a);
         assert_int_equal(a.err.code, SW_E_PERMISSION);
         assert_string_equal(a.err.msg, "wrong token");
-        sw_rpc_conn_close(c);
+        run_until(&f->w, &f->at_dialer.downs, (unsigned)i + 1); /* no second guess on this one */
     }
+    f->at_dialer.downs = 0;
     f->at_dialer.ups = 0;
     dial_fails(f, &(struct sw_rpc_dial){ .purpose = SW_RPC_JOIN, .token = &token }, SW_E_PERMISSION,
                "too many wrong join tokens from your address, try again in ");

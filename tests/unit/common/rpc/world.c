@@ -61,9 +61,8 @@ static void join(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void
         sw_rpc_reply(s, "welcome", 7);
         return;
     }
-    sw_rpc_token_failed(sw_rpc_stream_conn(s));
     (void)sw_err_set(&err, SW_E_PERMISSION, "wrong token");
-    sw_rpc_stream_fail(s, &err);
+    sw_rpc_token_failed(sw_rpc_stream_conn(s), &err);
 }
 
 const struct sw_rpc_method world_methods[] = {

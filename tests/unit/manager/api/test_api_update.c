@@ -158,8 +158,8 @@ static void what_cannot_be_set_is_refused_by_name(void **state)
     (void)state;
     post("/swarm/update", key, "{\"Raft\":{\"ElectionTick\":3}}", 501,
          "Raft.ElectionTick is not supported by swarmd");
-    post("/swarm/update", key, "{\"CAConfig\":{\"ForceRotate\":1}}", 501,
-         "rotating the root certificate is not supported by swarmd: CAConfig.ForceRotate");
+    post("/swarm/update", key, "{\"CAConfig\":{\"SigningCAKey\":\"x\"}}", 501,
+         "an X.509 root certificate or key is not supported by swarmd: CAConfig.SigningCAKey");
     post("/swarm/update", key, "{\"TaskDefaults\":{\"LogDriver\":{\"Name\":\"local\"}}}", 501,
          "TaskDefaults.LogDriver is not supported by swarmd");
 }

@@ -165,7 +165,7 @@ static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *ar
     }
 }
 
-/* A connection of @node, NULL: of nobody yet. */
+/* A connection of @node, NULL: of nobody yet. It shows f->cert. */
 void dial(struct fixture *f, const struct sw_id *node, enum sw_role role)
 {
     static struct sw_rpc_method table[4];
@@ -188,6 +188,9 @@ void dial(struct fixture *f, const struct sw_id *node, enum sw_role role)
     (void)strcpy(server.sees.address, "10.0.0.9:1234");
     if (node != NULL)
         server.sees.node_id = *node;
+    server.sees.serial = f->cert.serial;
+    memcpy(server.sees.static_key, f->cert.static_key, SW_KEY_BYTES);
+    memcpy(server.sees.issuer, f->cert.issuer, SW_SHA256_BYTES);
     hang_up(f);
     turn(f);
     assert_int_equal(sw_rpc_pair(&f->loop, &client, &server, f->conn, &f->err), 0);

@@ -45,9 +45,10 @@ static void a_wrong_secret_admits_nobody(void **state)
                                          "00000000000000000000000000000" };
     struct fixture *f = *state;
 
-    dial(f, NULL, SW_ROLE_NONE);
     for (size_t i = 0; i < SW_ARRAY_LEN(wrong); i++) {
+        dial(f, NULL, SW_ROLE_NONE);
         ask_join(f, wrong[i]);
+        assert_null(f->conn[1]); /* closed */
         assert_int_equal(f->answers, 1);
         assert_int_equal(f->err.code, SW_E_INVALID);
     }
@@ -291,6 +292,7 @@ static void a_rotated_token_admits_nobody(void **state)
     dial(f, NULL, SW_ROLE_NONE);
     ask_join(f, old);
     assert_int_equal(f->err.code, SW_E_INVALID);
+    dial(f, NULL, SW_ROLE_NONE);
     ask_join(f, secret_of(f, SW_ROLE_WORKER));
     answered(f);
     assert_int_equal(f->err.code, 0);

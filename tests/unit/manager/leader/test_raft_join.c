@@ -98,6 +98,12 @@ static int managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out)
     return 0;
 }
 
+static Swarm__V1__Roster *roster(void *arg)
+{
+    (void)arg;
+    return pb_new(&swarm__v1__roster__descriptor);
+}
+
 static int data_key(void *arg, Swarm__V1__RaftJoinReply *reply)
 {
     (void)arg;
@@ -122,9 +128,11 @@ static int begin(void **state)
 {
     static struct sw_rpc_method method;
     struct sw_rpc_listen listen;
-    struct roles_options o = {
-        .loop = &t.w.loop, .identity = identity, .managers = managers, .data_key = data_key
-    };
+    struct roles_options o = { .loop = &t.w.loop,
+                               .identity = identity,
+                               .managers = managers,
+                               .roster = roster,
+                               .data_key = data_key };
 
     memset(&t, 0, sizeof(t));
     (void)fake_setup(state);

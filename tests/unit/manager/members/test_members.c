@@ -8,6 +8,7 @@
 
 #include <cmocka.h>
 
+#include "manager/ca/standing.h"
 #include "manager/manager_members.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
@@ -287,6 +288,50 @@ static void who_goes_on_alone_hears_no_managers_of_the_others(void **state)
     assert_true(manager_members_may_claim(f->file, 77, NULL, 0, 77));
 }
 
+/* Its store is empty, and then shows the time when the other one was a manager. */
+static void a_joiner_hears_only_those_that_the_leader_named(void **state)
+{
+    struct sw_rpc_peer peer = { .purpose = SW_RPC_RAFT,
+                                .kind = SW_RPC_MANAGER,
+                                .role = SW_ROLE_MANAGER };
+    struct fixture *f = *state;
+    struct view *empty = view_new();
+
+    peer.node_id = id_of(f, f->other);
+    peer.issued_ns = view_time(f->m.view);
+    assert_int_equal(manager_members_raft_id(empty, f->file, false, &peer, 77),
+                     77); /* an earlier build's answer */
+    set_manager(f, f->self, 10);
+    f->file->managers = standing_roster(f->m.view, true);
+    f->file->members_ns = (uint64_t)(view_time(f->m.view) + MODEL_S(60));
+    set_manager(f, f->other, 77);
+    assert_int_equal(manager_members_raft_id(empty, f->file, false, &peer, 77), 0);
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, false, &peer, 77), 0);
+
+    pb_free(f->file->managers);
+    f->file->managers = standing_roster(f->m.view, true); /* named, though no Raft member yet */
+    assert_int_equal(manager_members_raft_id(empty, f->file, false, &peer, 77), 77);
+    view_free(empty);
+}
+
+static void a_revoked_manager_is_no_news_whatever_the_time_of_its_certificate(void **state)
+{
+    struct sw_rpc_peer peer = { .purpose = SW_RPC_RAFT,
+                                .kind = SW_RPC_MANAGER,
+                                .role = SW_ROLE_MANAGER,
+                                .issued_ns = INT64_MAX };
+    ProtobufCBinaryData id = { SW_ID_BYTES, peer.node_id.b };
+    Swarm__V1__Roster roster = SWARM__V1__ROSTER__INIT;
+    struct fixture *f = *state;
+
+    sw_id_random(&peer.node_id);
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 77), 77);
+    roster.n_removed = 1;
+    roster.removed = &id;
+    f->file->managers = pb_clone(&roster);
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 77), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -301,6 +346,8 @@ int main(void)
         T(one_that_was_removed_stays_out),
         T(managers_that_are_no_members_are_lost),
         T(who_goes_on_alone_hears_no_managers_of_the_others),
+        T(a_joiner_hears_only_those_that_the_leader_named),
+        T(a_revoked_manager_is_no_news_whatever_the_time_of_its_certificate),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * peers.c - which other nodes this one listens to: those on the leader's roster.
+ *
+ * A node that was away may know none of today's managers. So a manager that is not on the roster
+ * may still say where the managers are, and lead the session, unless it is known to be removed.
+ * That much is kept on disk; the rest comes with each session. */
+#include "agent/member/files.h"
+#include "agent/member/member_priv.h"
+#include "common/log/log.h"
+#include "common/rpc/roster.h"
+#include "proto/pb.h"
+
+static int look_up(const struct member *m, struct sw_rpc_peer *peer, struct sw_err *err)
+{
+    const Swarm__V1__Roster *kept = m->node != NULL ? m->node->revoked : NULL;
+
+    return sw_roster_verify(m->roster != NULL ? m->roster : kept, peer, err);
+}
+
+int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)
+{
+    const struct member *m = arg;
+    int r = look_up(m, peer, err);
+
+    if (r != SW_ROSTER_UNLISTED)
+        return r;
+    if (m->rosterless)
+        return 0;
+    if (peer->role != SW_ROLE_MANAGER)
+        return sw_roster_not_member(peer, err);
+    peer->kind = SW_RPC_ANONYMOUS; /* good for METHOD_RALLY alone */
+    return 0;
+}
+
+int peers_verify_manager(void *arg, const struct sw_rpc_peer *peer, struct sw_err *err)
+{
+    struct sw_rpc_peer now = *peer;
+
+    if (look_up(arg, &now, err) < 0 || now.role != SW_ROLE_MANAGER)
+        return sw_err_set(err, SW_E_UNAVAILABLE, "%s is no manager any more", peer->address);
+    return 0;
+}
+
+/* A member that has renewed its key goes on with the image that it is fetching. */
+static void judge(struct sw_rpc_conn *conn, void *arg)
+{
+    const struct member *m = arg;
+    struct sw_err why;
+
+    if (sw_roster_find(m->roster, sw_rpc_conn_peer(conn)) != NULL)
+        return;
+    (void)sw_roster_not_member(sw_rpc_conn_peer(conn), &why);
+    sw_rpc_conn_fail(conn, &why);
+}
+
+static void keep_removed(struct member *m)
+{
+    Swarm__V1__Roster removed = SWARM__V1__ROSTER__INIT;
+    Swarm__V1__Roster *copy;
+    struct sw_err err;
+
+    removed.n_removed = m->roster->n_removed;
+    removed.removed = m->roster->removed;
+    if (m->node->revoked != NULL ? pb_equal(&removed, m->node->revoked) : removed.n_removed == 0)
+        return;
+    copy = pb_clone(&removed);
+    if (copy == NULL)
+        return; /* with the next roster */
+    pb_free(m->node->revoked);
+    m->node->revoked = copy;
+    if (member_files_save(m->o.state_dir, m->identity, m->node, &err) < 0)
+        log_error("%s", err.msg);
+}
+
+void peers_take(struct member *m, const Swarm__V1__Roster *roster)
+{
+    peers_forget(m);
+    m->rosterless = roster == NULL;
+    if (roster == NULL)
+        return;
+    m->roster = pb_clone(roster); /* without memory nobody is on it */
+    if (m->roster != NULL)
+        keep_removed(m);
+    if (m->peers != NULL)
+        sw_rpc_server_each(m->peers, judge, m);
+}
+
+void peers_forget(struct member *m)
+{
+    pb_free(sw_steal(m->roster));
+    m->rosterless = false;
+}

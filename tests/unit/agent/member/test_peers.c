@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Who is heard on the port between nodes. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "agent/member/files.h"
+#include "agent/member/member_priv.h"
+#include "proto/pb.h"
+#include "tests/unit/common/rpc/world.h"
+
+static struct member m;
+static unsigned saves;
+
+int member_files_save(const char *dir, const struct sw_identity *id,
+                      const Swarm__V1__NodeFile *node, struct sw_err *err)
+{
+    (void)dir;
+    (void)id;
+    (void)node;
+    (void)err;
+    saves++;
+    return 0;
+}
+
+static void begin(struct fixture *f)
+{
+    f->server = world_listen(&f->w, &(struct sw_rpc_listen){ .verify = peers_verify, .arg = &m },
+                             NULL, f->address);
+    m = (struct member){ .node = pb_new(&swarm__v1__node_file__descriptor), .peers = f->server };
+    saves = 0;
+}
+
+static void end(void)
+{
+    peers_forget(&m);
+    pb_free(m.node);
+}
+
+static void tell(struct sw_identity *listed, struct sw_identity *removed)
+{
+    Swarm__V1__Roster roster = SWARM__V1__ROSTER__INIT;
+    Swarm__V1__RosterEntry entry = SWARM__V1__ROSTER_ENTRY__INIT;
+    Swarm__V1__RosterEntry *list = &entry;
+    ProtobufCBinaryData gone = { SW_ID_BYTES, removed != NULL ? removed->cert.node_id.b : NULL };
+
+    entry.node_id = (ProtobufCBinaryData){ SW_ID_BYTES, listed->cert.node_id.b };
+    roster.n_nodes = 1;
+    roster.nodes = &list;
+    roster.n_removed = removed != NULL;
+    roster.removed = &gone;
+    peers_take(&m, &roster);
+}
+
+static void refused(struct fixture *f, struct sw_identity *id)
+{
+    memset(&f->at_dialer, 0, sizeof(f->at_dialer));
+    dial_fails(f, &(struct sw_rpc_dial){ .identity = id }, SW_E_PERMISSION, "is not a member");
+    memset(&f->at_dialer, 0, sizeof(f->at_dialer));
+}
+
+static void a_removed_node_is_cut_off_and_stays_out(void **state)
+{
+    struct fixture *f = *state;
+    struct answer a;
+
+    begin(f);
+    refused(f, f->w.worker); /* no roster yet */
+    tell(f->w.worker, NULL);
+    ask(&f->w, dial_up(f, &(struct sw_rpc_dial){ 0 }), METHOD_ECHO, "x", &a);
+    assert_int_equal(a.err.code, 0);
+    tell(f->w.manager, NULL);
+    run_until(&f->w, &f->at_dialer.downs, 1);
+    refused(f, f->w.worker);
+    assert_int_equal(saves, 0);
+    end();
+}
+
+static void an_unknown_manager_reads_nothing_and_a_removed_one_is_not_heard(void **state)
+{
+    struct fixture *f = *state;
+    struct sw_rpc_peer manager;
+    struct sw_rpc_conn *c;
+    struct answer a;
+
+    begin(f);
+    c = dial_up(f, &(struct sw_rpc_dial){ .identity = f->w.manager });
+    manager = f->at_dialer.peer;
+    ask(&f->w, c, METHOD_ECHO, "x", &a);
+    assert_int_equal(a.err.code, SW_E_PERMISSION);
+    sw_rpc_conn_close(c);
+    assert_int_equal(peers_verify_manager(&m, &manager, &f->w.err), 0);
+    tell(f->w.worker, f->w.manager);
+    assert_int_equal(saves, 1);
+    peers_forget(&m); /* as after a restart */
+    refused(f, f->w.manager);
+    assert_int_equal(peers_verify_manager(&m, &manager, &f->w.err), SW_E_UNAVAILABLE);
+    end();
+}
+
+static void under_a_leader_of_an_earlier_build_the_certificate_counts(void **state)
+{
+    struct fixture *f = *state;
+
+    begin(f);
+    peers_take(&m, NULL);
+    sw_rpc_conn_close(dial_up(f, &(struct sw_rpc_dial){ 0 }));
+    assert_int_equal(f->at_dialer.downs, 0);
+    end();
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T(a_removed_node_is_cut_off_and_stays_out),
+        T(an_unknown_manager_reads_nothing_and_a_removed_one_is_not_heard),
+        T(under_a_leader_of_an_earlier_build_the_certificate_counts),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

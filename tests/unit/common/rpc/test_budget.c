@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * What one address, and all strangers together, may take of a server. All on loopback. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "tests/unit/common/rpc/world.h"
+
+/* Connects from 127.0.0.@host and says nothing. */
+static int silent(struct fixture *f, uint32_t host)
+{
+    struct sockaddr_in sa = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(0x7f000000u | host) };
+    int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+    assert_int_equal(bind(fd, (struct sockaddr *)&sa, sizeof(sa)), 0);
+    assert_int_equal(uv_ip4_addr("127.0.0.1", sw_rpc_server_port(f->server), &sa), 0);
+    assert_int_equal(connect(fd, (struct sockaddr *)&sa, sizeof(sa)), 0);
+    return fd;
+}
+
+/* A member gets in behind them. Return: how many of them the server had kept by then. */
+static size_t kept(struct fixture *f, const int *fds, size_t n)
+{
+    size_t count = 0;
+    char c;
+
+    sw_rpc_conn_close(dial_up(f, &(struct sw_rpc_dial){ 0 }));
+    for (size_t i = 0; i < n; i++) {
+        count += recv(fds[i], &c, 1, MSG_DONTWAIT) != 0;
+        (void)close(fds[i]);
+    }
+    return count;
+}
+
+static void an_address_has_its_share_and_no_more(void **state)
+{
+    const struct sw_rpc_limits limits = { .per_second = 1, .handshake_ms = 60000 };
+    struct fixture *f = *state;
+    int fds[40];
+
+    f->server = world_listen(&f->w, &(struct sw_rpc_listen){ .limits = &limits }, NULL, f->address);
+    for (size_t i = 0; i < 40; i++)
+        fds[i] = silent(f, 2);
+    assert_in_range(kept(f, fds, 40), 3, 13); /* one more for each second that this takes */
+}
+
+static void the_connections_of_members_are_not_counted(void **state)
+{
+    const struct sw_rpc_limits limits = { .per_second = 1 };
+    struct fixture *f = *state;
+
+    f->server = world_listen(&f->w, &(struct sw_rpc_listen){ .limits = &limits }, NULL, f->address);
+    for (int i = 0; i < 20; i++)
+        sw_rpc_conn_close(dial_up(f, &(struct sw_rpc_dial){ 0 }));
+    assert_int_equal(f->at_dialer.ups, 20);
+}
+
+static bool knows(const char *host, void *arg)
+{
+    (void)arg;
+    return strcmp(host, "127.0.0.1") == 0;
+}
+
+static void places_are_kept_for_members(void **state)
+{
+    const struct sw_rpc_limits limits = { .half_open = 8, .handshake_ms = 60000 };
+    struct fixture *f = *state;
+    int fds[100];
+
+    f->server = world_listen(&f->w, &(struct sw_rpc_listen){ .limits = &limits, .knows = knows },
+                             NULL, f->address);
+    for (uint32_t i = 0; i < 100; i++)
+        fds[i] = silent(f, 2 + i);
+    assert_int_equal(kept(f, fds, 100), 6);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T(an_address_has_its_share_and_no_more),
+        T(the_connections_of_members_are_not_counted),
+        T(places_are_kept_for_members),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
