@@ -1,0 +1,86 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Three managers and twenty workers get a new root in the middle of a rolling update."""
+import http.client
+import itertools
+import os
+import sys
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
+from conftest import Lab, wait_for  # noqa: E402
+from inside import Netns  # noqa: E402
+
+NODES = range(1, 24)
+
+
+@pytest.fixture(scope="module")
+def lab():
+    lab = Lab("rotation")
+    try:
+        lab.run("up", len(NODES), "--managers", 3, timeout=400)
+        lab.images("web", "redis")
+        yield lab
+    finally:
+        lab.run("down", timeout=300)
+
+
+def page(lab, node):
+    c = http.client.HTTPConnection(lab.ip(node), 8081, timeout=30)
+    try:
+        with Netns(name=f"swl-{lab.name}-client"):
+            c.request("GET", "/")
+        text = c.getresponse().read().decode()
+    finally:
+        c.close()
+    return text if "Version" in text else None
+
+
+def all_ready(lab, manager):
+    return [n["Status"]["State"] for n in lab.nodes(manager)] == ["ready"] * len(NODES)
+
+
+def keep_asking(ask, lab, nodes, stop):
+    """Each of the nodes in turn; the first request that fails ends it. Returns how many were made."""
+    for made, node in enumerate(itertools.cycle(nodes)):
+        if stop.wait(0.005) and made >= len(nodes):
+            return made
+        assert ask(lab, node), f"request {made}, to node {node}"
+
+
+def roll(lab, delay_s):
+    def change(spec):
+        spec["TaskTemplate"]["ContainerSpec"]["Image"] = "web:2"
+        spec["UpdateConfig"] = {"Parallelism": 2, "Monitor": 10**8, "Delay": int(delay_s * 1e9), "Order": "start-first"}
+    lab.update("web", change)
+
+
+def test_no_request_is_lost_and_no_node_goes_down(lab):
+    lab.api("POST", "/networks/create", {"Name": "net", "Driver": "overlay"})
+    lab.create("redis", image="redis:7", command=None, networks=["net"])
+    lab.create("web", image="web:1", command=None, replicas=12, networks=["net"], ports=[(8081, 80)])
+    lab.wait_running("redis", 1, 120)
+    lab.wait_running("web", 12, 120)
+    wait_for("every node serves", lambda: all(page(lab, i) for i in NODES), 120)
+    old = lab.docker("swarm", "ca").stdout
+    seen = {i: len(lab.log(i)) for i in NODES}
+    stop = threading.Event()
+    with ThreadPoolExecutor() as pool:
+        clients = [pool.submit(keep_asking, page, lab, NODES, stop),
+                   pool.submit(keep_asking, all_ready, lab, (1, 2, 3), stop)]
+        try:
+            roll(lab, 0.3)
+            said = lab.docker("swarm", "ca", "--rotate", node=2, timeout=180).stdout
+            wait_for("the update", lambda: lab.service("web").get("UpdateStatus", {}).get("State") == "completed", 180)
+        finally:
+            stop.set()
+    print("requests to the service, to the API:", [c.result() for c in clients])
+    new = lab.docker("swarm", "ca").stdout
+    assert new != old and said.endswith(new) and "rotated TLS certificates" in said
+    assert lab.docker("node", "ls", "--format", "{{.TLSStatus}}").stdout.split() == ["Ready"] * len(NODES)
+    assert not [t["Status"] for t in lab.tasks("web") if t["Status"]["State"] in ("failed", "rejected")]
+    for i in NODES:
+        log = lab.log(i)[seen[i]:]
+        assert "certificate renewed" in log and "node down" not in log and "not signed by it" not in log
