@@ -174,13 +174,13 @@ static void return_base(struct sw_buf *b, const struct table *t, const char *ifn
         ifname, ifname, RULES_MARK_MASK, RULES_MARK);
     if (egress == 0 || t == NULL)
         return;
-    /* An unbound UDP socket answers a client from outside under the address of the default route.
-     * That address it shall have been called by; conntrack puts the other one back on the way out.
-     */
+    /* An unbound socket of UDP or SCTP answers a client from outside under the address of the default
+     * route. That address it shall have been called by; conntrack puts the other one back on the way
+     * out. */
     sw_buf_printf(b,
                   "add chain " T "ret_udp { type nat hook prerouting priority -100 ; }\n"
-                  "add rule " T "ret_udp iifname \"%s\" meta l4proto udp ip saddr != %s/%u "
-                  "dnat to %s\n",
+                  "add rule " T "ret_udp iifname \"%s\" meta l4proto { udp, sctp } "
+                  "ip saddr != %s/%u dnat to %s\n",
                   ifname, sw_ip4_text(t->subnet).s, t->subnet_len, sw_ip4_text(egress).s);
 }
 
