@@ -43,8 +43,16 @@ def write(folder, name, text):
 def timed(lab, buildkit, folder, *args):
     t = time.monotonic()
     subprocess.run([find_version2(), "build", "-t", "built", *args, folder], check=True, timeout=600,
-                   stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
+                   stdin=subprocess.DEVNULL, capture_output=True,  # without pipes, the end is polled for each 50 ms
                    env=dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1), DOCKER_BUILDKIT=str(int(buildkit))))
+    return time.monotonic() - t
+
+
+def client_alone(lab, _):
+    """What no daemon can go below: the client starts, asks one small question and ends."""
+    t = time.monotonic()
+    subprocess.run([find_version2(), "-H", "unix://" + lab.sock(1), "ps", "-q"], check=True, timeout=60,
+                   stdin=subprocess.DEVNULL, capture_output=True)
     return time.monotonic() - t
 
 
@@ -62,6 +70,7 @@ def small_steps(sides, folder):
     for name in ("a.txt", "b.txt", "c.txt", "lib/d.txt", "lib/e.txt"):
         write(folder, name, name.encode())
     write(folder, "Dockerfile", STEPS.encode())
+    measure("client_alone", sides, client_alone)
     for buildkit, name in ((True, "buildkit"), (False, "classic")):
         measure(f"12_steps_cold_{name}", sides, lambda lab, _, b=buildkit: timed(lab, b, folder, "--no-cache"))
         measure(f"12_steps_cached_{name}", sides, lambda lab, _, b=buildkit: timed(lab, b, folder))
