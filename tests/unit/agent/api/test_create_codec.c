@@ -90,6 +90,8 @@ static void what_to_run(void **state)
     assert_true(t.c->open_stdin && t.c->tty_rows == 24 && t.c->tty_cols == 80);
     assert_int_equal(made("\"StopSignal\":\"INT\",\"StopTimeout\":3", "")->stop_signal, 2);
     assert_int_equal(t.c->stop_grace_ms, 3000);
+    assert_int_equal(decode("\"StopSignal\":\"SIGNONE\"", ""), SW_E_INVALID);
+    assert_non_null(strstr(t.err.msg, "SIGNONE"));
 }
 
 static void how_it_is_confined(void **state)
@@ -129,7 +131,7 @@ static void what_it_may_use(void **state)
     (void)state;
     r = &made("", "\"Memory\":67108864,\"MemorySwap\":134217728,\"MemoryReservation\":8388608,"
                   "\"NanoCpus\":500000000,\"PidsLimit\":50,\"CpuShares\":7,\"CpusetCpus\":\"0\","
-                  "\"CpusetMems\":\"0\"")
+                  "\"CpusetMems\":\"0-0\"")
              ->resources;
     assert_int_equal(r->memory_bytes, 67108864);
     assert_int_equal(r->memory_swap_bytes, 134217728);
@@ -138,7 +140,7 @@ static void what_it_may_use(void **state)
     assert_int_equal(r->pids, 50);
     assert_int_equal(r->cpu_shares, 7);
     assert_string_equal(r->cpuset_cpus, "0");
-    assert_string_equal(r->cpuset_mems, "0");
+    assert_string_equal(r->cpuset_mems, "0-0");
     r = &made("", "\"BlkioWeight\":50,\"MemorySwappiness\":0,\"OomKillDisable\":true,"
                   "\"BlkioDeviceWriteIOps\":[{\"Path\":\"/dev/x\",\"Rate\":9}]")
              ->resources;
@@ -266,6 +268,9 @@ static void the_rest_is_refused_by_name(void **state)
           SW_E_UNSUPPORTED, "could not select device driver \"cdi\" with capabilities: [[gpu x]]" },
         { "\"BlkioWeight\":5", SW_E_INVALID, "Range of blkio weight" },
         { "\"BlkioWeightDevice\":[{\"Path\":\"/dev/x\",\"Weight\":5}]", SW_E_INVALID,
+          "Range of blkio weight" },
+        { "\"BlkioWeight\":1001", SW_E_INVALID, "Range of blkio weight" },
+        { "\"BlkioWeightDevice\":[{\"Path\":\"/dev/x\",\"Weight\":1001}]", SW_E_INVALID,
           "Range of blkio weight" },
         { "\"MemorySwappiness\":101", SW_E_INVALID, "range is 0-100" },
         { "\"CgroupParent\":\"/a/../b\"", SW_E_INVALID, "CgroupParent" },

@@ -431,6 +431,10 @@ static void what_nobody_uses_is_pruned(void **state)
     assert_string_equal(f->err.msg, "a prune operation is already running");
     heard(f, "a1:5, a3:2, ");
     assert_string_equal(names(f), "a2, b1, ");
+    f->unreadable = true; /* a container that may have any of them */
+    assert_int_equal(volumes_prune(f->all, NULL, on_done, f, &f->err), 0);
+    heard(f, "");
+    f->unreadable = false;
     assert_int_equal(volumes_prune(f->all, NULL, on_done, f, &f->err), 0);
     heard(f, "b1:0, ");
 }
