@@ -341,6 +341,8 @@ static void on_end(void *transport, enum http_end how)
 
     c->req = NULL;
     c->ended = true;
+    if (c->arrived)
+        deadline_set(c->mhd, c->server->opt.answer_ms);
     if (how == HTTP_END_ABORT)
         c->drop = true;
     if (c->raw != NULL)
@@ -437,6 +439,8 @@ static enum MHD_Result last_call(struct conn *c)
 {
     enum MHD_Result r;
 
+    c->arrived = true;
+    deadline_set(c->mhd, c->ended ? c->server->opt.answer_ms : 0);
     if (!c->started) {
         suspend(c);
         return MHD_YES;
@@ -509,6 +513,7 @@ void conn_on_completed(void *cls, struct MHD_Connection *mhd, void **con_cls,
     if (toe == MHD_REQUEST_TERMINATED_COMPLETED_OK && c->kind != HTTP_ANSWER_HIJACK)
         MHD_set_connection_option(mhd, MHD_CONNECTION_OPTION_TIMEOUT,
                                   l->server->opt.idle_timeout_s);
+    deadline_set(mhd, l->server->opt.request_ms);
     c->mhd = NULL;
     c->upgrade = NULL;
     sw_list_del(&c->link);

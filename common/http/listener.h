@@ -67,6 +67,7 @@ struct conn {
     bool reading;   /* the request takes body bytes */
     bool paused;    /* it said that it does not */
     bool body_end;
+    bool arrived; /* the whole request */
     bool started; /* answer head known */
     bool ended;   /* end() was called */
     bool queued;  /* the answer was given to libmicrohttpd */
@@ -95,6 +96,13 @@ void conn_on_completed(void *cls, struct MHD_Connection *mhd, void **con_cls,
 /** conn_gone() - the client left, or the server closes. May free @c. */
 void conn_gone(struct conn *c);
 void conn_unref(struct conn *c);
+
+/* deadline.c */
+void deadline_on_connection(void *cls, struct MHD_Connection *mhd, void **context,
+                            enum MHD_ConnectionNotificationCode what);
+/** deadline_set() - cut the connection in @ms; 0: never. Does nothing for NULL, or where the server
+ * has no request_ms. */
+void deadline_set(struct MHD_Connection *mhd, unsigned ms);
 
 /* raw.c */
 struct raw_ops {

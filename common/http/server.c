@@ -125,10 +125,10 @@ static int listener_start(struct listener *l, int fd, struct sw_err *err)
         MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | MHD_ALLOW_UPGRADE | MHD_USE_ERROR_LOG, 0, NULL,
         NULL, conn_on_access, l, MHD_OPTION_EXTERNAL_LOGGER, on_mhd_log, NULL,
         MHD_OPTION_LISTEN_SOCKET, fd, MHD_OPTION_URI_LOG_CALLBACK, conn_on_uri, l,
-        MHD_OPTION_NOTIFY_COMPLETED, conn_on_completed, l, MHD_OPTION_CONNECTION_MEMORY_LIMIT,
-        HTTP_HEAD_MAX, MHD_OPTION_CONNECTION_LIMIT, s->opt.max_connections,
-        MHD_OPTION_CONNECTION_TIMEOUT, s->opt.idle_timeout_s, MHD_OPTION_STRICT_FOR_CLIENT, -1,
-        MHD_OPTION_END);
+        MHD_OPTION_NOTIFY_COMPLETED, conn_on_completed, l, MHD_OPTION_NOTIFY_CONNECTION,
+        deadline_on_connection, l, MHD_OPTION_CONNECTION_MEMORY_LIMIT, HTTP_HEAD_MAX,
+        MHD_OPTION_CONNECTION_LIMIT, s->opt.max_connections, MHD_OPTION_CONNECTION_TIMEOUT,
+        s->opt.idle_timeout_s, MHD_OPTION_STRICT_FOR_CLIENT, -1, MHD_OPTION_END);
     if (l->daemon == NULL)
         return sw_err_set(err, SW_E_INTERNAL, "start http listener");
     info = MHD_get_daemon_info(l->daemon, MHD_DAEMON_INFO_EPOLL_FD);

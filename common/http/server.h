@@ -14,6 +14,10 @@ struct uv_loop_s;
 struct http_server_options {
     unsigned max_connections; /* per listener, 0: 1024 */
     unsigned idle_timeout_s;  /* between requests and while a head is read, 0: 300 */
+    /* For a port that strangers reach; 0: no limit. A connection is closed when a request, head and
+     * body, is not there so long after its opening or the last answer, */
+    unsigned request_ms;
+    unsigned answer_ms; /* or a finished answer is not taken. Only with request_ms */
 };
 
 /**
