@@ -127,6 +127,8 @@ static void decide(struct task *t, Swarm__V1__TaskState state, const char *messa
     if (t->verdict != STATE(NEW) || has_ended(t))
         return;
     t->verdict = state;
+    if (state != STATE(SHUTDOWN))
+        t->status->halted = false; /* it has a reason of its own */
     (void)snprintf(t->verdict_message, sizeof(t->verdict_message), "%s", message);
     (void)snprintf(t->verdict_err, sizeof(t->verdict_err), "%s", err);
 }
@@ -153,12 +155,15 @@ static void adopt(struct task *t, const struct task_adopt *a)
         break;
     case TASK_FOUND_EXITED:
         t->phase = has_ended(t) ? STOPPED : STARTED;
-        if (!has_ended(t))
+        if (!has_ended(t)) {
             task_on_exited(t, a->exit_code, a->why);
+            t->status->halted = a->with_node;
+        }
         break;
     case TASK_FOUND_HALTED:
         t->phase = has_ended(t) ? STOPPED : IDLE;
         t->held = t->again = !has_ended(t);
+        t->status->halted |= t->again;
         break;
     }
 }
@@ -327,6 +332,7 @@ void task_on_exited(struct task *t, int exit_code, const char *why)
 {
     t->status->exit_code = exit_code;
     t->status->has_exit_code = true;
+    t->status->halted = false;
     if (t->phase == STOPPING || t->phase >= STOPPED)
         return; /* told to, or after an unhealthy verdict */
     if (exit_code == 0 && why == NULL) {
@@ -338,6 +344,16 @@ void task_on_exited(struct task *t, int exit_code, const char *why)
                        why != NULL ? ": " : "", why != NULL ? why : "");
         decide(t, STATE(FAILED), "started", text);
     }
+}
+
+bool task_is_failing(const struct task *t)
+{
+    return t->verdict == STATE(FAILED) && t->status->has_exit_code && !has_ended(t);
+}
+
+void task_set_output(struct task *t, const char *text)
+{
+    (void)pb_set_string(&t->status->output, text);
 }
 
 void task_on_stopped(struct task *t, int result, const struct sw_err *err)

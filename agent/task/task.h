@@ -56,6 +56,7 @@ struct task_adopt {
     enum task_found found;
     bool healthy; /* or has no health check */
     int exit_code;
+    bool with_node;                      /* EXITED: all that could have told how was ended too */
     const char *why;                     /* as of task_on_exited(); borrowed for the call */
     const Swarm__V1__TaskStatus *status; /* the last one reported; NULL: none. Copied */
 };
@@ -110,6 +111,10 @@ void task_on_broken(struct task *t, const char *why);
 /** task_on_exited() - the process ended, by itself or by stop(). @why: extra text such as "out of
  * memory", or NULL. */
 void task_on_exited(struct task *t, int exit_code, const char *why);
+/** task_is_failing() - its process has ended, and it will be FAILED once it is stopped. */
+bool task_is_failing(const struct task *t);
+/** task_set_output() - its last lines, for that status. Copied; without memory there are none. */
+void task_set_output(struct task *t, const char *text);
 void task_on_stopped(struct task *t, int result, const struct sw_err *err);
 void task_on_removed(struct task *t, int result, const struct sw_err *err);
 /** task_set_container() - known earlier than the start: container id and host ports. Copied. */

@@ -94,6 +94,7 @@ static void look_at_box(struct unit *u, const struct box_info *i, struct task_ad
     } else if (i->stage == BOX_DEAD) {
         out->found = TASK_FOUND_EXITED;
         out->exit_code = i->exit->code;
+        out->with_node = i->exit->lost;
         out->why = box_exit_reason(i->exit);
     }
 }

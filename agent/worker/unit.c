@@ -65,6 +65,7 @@ void unit_free(struct unit *u)
     if (u->box != NULL)
         box_claim(u->box, NULL, NULL);
     contents_free(u->contents);
+    last_words_free(u->words);
     sw_timer_fini(&u->step);
     sw_timer_fini(&u->answer);
     sw_list_del(&u->link);

@@ -10,6 +10,7 @@
 #include "agent/task/task.h"
 #include "agent/worker/contents.h"
 #include "agent/worker/db.h"
+#include "agent/worker/last_words.h"
 #include "agent/worker/translate.h"
 #include "agent/worker/worker.h"
 #include "common/base/list.h"
@@ -23,6 +24,7 @@ struct unit {
     struct task *task;         /* NULL until its container is found again */
     struct box *box;           /* NULL: nothing was ordered for it yet, or it is removed */
     struct contents *contents; /* until the container is made; NULL: none */
+    struct last_words *words;  /* while they are read; the machine waits for its stop */
     struct sw_timer step;      /* when the machine wants to be called again */
     struct sw_timer answer;    /* to orders that came to no container */
     unsigned unanswered;       /* those: SW_BIT() of enum box_order */

@@ -79,6 +79,25 @@ static void on_started(struct unit *u, int result, const struct sw_err *err)
     task_on_started(u->task, result, i.id, i.pid, i.health == NULL, err);
 }
 
+static void on_last_words(void *arg, const char *text)
+{
+    struct unit *u = arg;
+
+    task_set_output(u->task, text);
+    last_words_free(u->words);
+    u->words = NULL;
+    task_on_stopped(u->task, 0, NULL);
+    unit_run(u);
+}
+
+static void on_stopped(struct unit *u, int result, const struct sw_err *err)
+{
+    if (result == 0 && u->words == NULL && task_is_failing(u->task))
+        u->words = last_words_read(u->w->o.loop, u->box, on_last_words, u);
+    if (u->words == NULL)
+        task_on_stopped(u->task, result, err);
+}
+
 static void on_done(void *arg, enum box_order order, const struct sw_err *err)
 {
     struct unit *u = arg;
@@ -92,7 +111,7 @@ static void on_done(void *arg, enum box_order order, const struct sw_err *err)
         on_started(u, result, err);
         break;
     case BOX_STOP:
-        task_on_stopped(u->task, result, err);
+        on_stopped(u, result, err);
         break;
     case BOX_REMOVE:
         u->box = NULL;

@@ -303,6 +303,46 @@ void world_probe(struct world *w, int code, const char *text)
     x->ev.exited(x, code, x->ev.data);
 }
 
+/* ---- logs ------------------------------------------------------------------------------------ */
+
+typedef void log_batch(struct container_log *log, int status,
+                       const struct container_log_entry *entries, size_t n, void *data);
+
+struct container_log {
+    log_batch *batch;
+    void *data;
+};
+
+int container_log_open(struct container_log **out, struct container_host *host, const char *bundle,
+                       const struct container_log_options *opts, struct sw_err *err)
+{
+    (void)host;
+    (void)opts;
+    if (!world.has_log)
+        return sw_err_set(err, SW_E_NOT_FOUND, "no log in %s", bundle);
+    *out = world.log = calloc(1, sizeof(**out));
+    return 0;
+}
+
+void container_log_next(struct container_log *log, log_batch *batch, void *data)
+{
+    *log = (struct container_log){ batch, data };
+}
+
+void container_log_close(struct container_log *log)
+{
+    free(log);
+    world.log = NULL;
+}
+
+void world_log(struct world *w, const char *line)
+{
+    struct container_log_entry e = { .p = (const uint8_t *)line, .len = line ? strlen(line) : 0 };
+
+    assert_non_null(w->log);
+    w->log->batch(w->log, 0, &e, line != NULL, w->log->data);
+}
+
 /* ---- answers --------------------------------------------------------------------------------- */
 
 static void answer_container(struct order *o, const struct sw_err *err)
@@ -415,6 +455,8 @@ static void on_report(void *arg, uint64_t task, const Swarm__V1__TaskStatus *s)
     assert_true(strlen(w->told) + strlen(v->name) < sizeof(w->told));
     strcat(strcat(w->told, v->name + strlen("TASK_")), ", ");
     (void)snprintf(w->why, sizeof(w->why), "%s", s->err);
+    (void)snprintf(w->output, sizeof(w->output), "%s", s->output);
+    w->halted = s->halted;
     w->exit_code = s->exit_code;
     w->told_ns = (int64_t)s->timestamp_ns;
 }

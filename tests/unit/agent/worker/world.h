@@ -48,6 +48,10 @@ struct world {
     char why[512];     /* the last one's error, */
     int exit_code;     /* exit status */
     int64_t told_ns;   /* and time */
+    char output[2048]; /* ... and what it printed */
+    bool halted;
+    bool has_log;
+    struct container_log *log; /* that is being read */
     struct world_body body[WORLD_BODIES];
     size_t n_bodies;
     char mounted[128];            /* options of the last container's first file system */
@@ -86,6 +90,8 @@ void world_fail(struct world *w, int code, const char *why);
 void world_answer_now(struct world *w);
 /** world_exit() - a container's process ends by itself. */
 void world_exit(struct world_body *b, int code);
+/** world_log() - the log that is being read has this line next; NULL: it ends. */
+void world_log(struct world *w, const char *line);
 /** world_probe() - the health check that runs says @text and ends. */
 void world_probe(struct world *w, int code, const char *text);
 
