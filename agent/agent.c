@@ -213,12 +213,17 @@ static int build_events(struct agent *a, struct sw_err *err)
 
 static int build_member(struct agent *a, struct sw_err *err)
 {
+    const struct page_options page = { .output = a->o.visualizer_output,
+                                       .hosts = a->o.visualizer_hosts.items,
+                                       .n_hosts = a->o.visualizer_hosts.n,
+                                       .password_file = a->o.visualizer_password_file };
     const struct member_options o = { .loop = a->loop,
                                       .state_dir = a->o.state_dir,
                                       .run_dir = a->o.run_dir,
                                       .libexec_dir = a->o.libexec_dir,
                                       .manager_user = a->o.manager_user,
                                       .visualizer_addr = a->o.visualizer_addr,
+                                      .page = page,
                                       .log_level = a->o.log_level,
                                       .hostname = a->hostname,
                                       .events = a->swarm_events,

@@ -29,6 +29,9 @@ struct agent_options { /* all borrowed */
     const char *advertise_addr;  /* of a node that has moved; NULL: see address_follow() */
     const char *hostname;        /* NULL: the machine's */
     const char *cgroup_parent;   /* of the containers; "swarm" */
+    struct sw_opt_list visualizer_hosts;
+    const char *visualizer_password_file;
+    bool visualizer_output;
     const char *log_level;
     const char *log_driver;      /* of containers that name none */
     const char *const *log_opts; /* "max-size=10m" */

@@ -339,6 +339,7 @@ static void on_visualizer(struct manager *m)
     struct visualizer_options o = { .loop = m->loop,
                                     .view = m->view,
                                     .address = m->file->visualizer_addr,
+                                    .setup = m->setup->visualizer,
                                     .poll = manager_poll_usage,
                                     .arg = m };
     struct sw_err err;

@@ -532,6 +532,8 @@ void manager_on_identity(struct sw_rpc_stream *s, const uint8_t *bytes, size_t l
     int r = pb_unpack(&swarm__v1__manager_identity__descriptor, bytes, len, &msg, &err);
 
     if (r == 0)
+        r = visualizer_configure(m->visualizer, msg->visualizer, &err);
+    if (r == 0)
         r = sw_identity_decode(&id, msg->identity.data, msg->identity.len, &err);
     if (r < 0) {
         sw_rpc_stream_fail(s, &err);

@@ -49,6 +49,7 @@ struct manager_process {
     bool unanswered;       /* its setup was not confirmed: the status tells more */
     struct sw_err trouble; /* why it does not run, as far as the last attempt told */
     Swarm__V1__ManagerSetup *setup;
+    Swarm__V1__VisualizerSetup *page;
     manager_process_done *done;
     void (*stopped)(void *arg);
 };
@@ -279,13 +280,15 @@ static void on_setup_reply(const uint8_t *bytes, size_t len, const struct sw_err
 
 static void set_up(struct manager_process *p)
 {
+    Swarm__V1__ManagerSetup setup = *p->setup;
     struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_LOCAL_SETUP,
                                 .deadline_ms = SETUP_MS,
-                                .msg = &p->setup->base,
+                                .msg = &setup.base,
                                 .done = on_setup_reply,
                                 .arg = p };
     struct sw_err err;
 
+    setup.visualizer = p->page;
     if (sw_rpc_call(p->conn, &call, &err) < 0)
         report(p, NULL, &err);
     else /* no leader would hear it with keys that have ended since the setup was made */
@@ -520,6 +523,7 @@ void manager_process_set_identity(struct manager_process *p)
         return;
     m.identity.data = id.data;
     m.identity.len = id.len;
+    m.visualizer = p->page;
     if (sw_rpc_call(p->conn, &call, &err) < 0)
         log_warn("manager did not take the new certificate: %s", err.msg);
     sw_wipe(id.data, id.len);
@@ -543,8 +547,9 @@ int manager_process_new(struct manager_process **out, const struct manager_proce
     if (p == NULL)
         return sw_err_set(err, -ENOMEM, "look after the manager process");
     p->o = *o;
-    if (sw_timer_init(&p->retry, o->loop, attempt, p, err) < 0) {
-        sw_free(p);
+    if (page_setup(&p->page, &o->page, err) < 0 ||
+        sw_timer_init(&p->retry, o->loop, attempt, p, err) < 0) {
+        manager_process_free(p);
         return err->code;
     }
     *out = p;
@@ -567,5 +572,7 @@ void manager_process_stop(struct manager_process *p)
 
 void manager_process_free(struct manager_process *p)
 {
+    if (p != NULL)
+        pb_free(p->page);
     sw_free(p);
 }

@@ -12,6 +12,7 @@
 
 #include <stdbool.h>
 
+#include "agent/member/page.h"
 #include "common/crypto/identity.h"
 #include "swarm/v1/local.pb-c.h"
 
@@ -26,6 +27,7 @@ struct manager_process_options { /* all borrowed */
     const char *libexec_dir; /* where the program is */
     const char *user;        /* NULL or "": as swarmd itself */
     const char *log_level;
+    struct page_options page;
     struct event_swarm *events; /* told when there is one to listen to; NULL: nobody is */
     /** setup_again() - what one needs that ended by itself, to open what it has. @out: returned. */
     int (*setup_again)(void *arg, Swarm__V1__ManagerSetup **out, struct sw_err *err);
@@ -56,7 +58,8 @@ void manager_process_replace(struct manager_process *p, Swarm__V1__ManagerSetup 
 /** manager_process_end() - stop it and, when it is gone, remove its state. A start meanwhile waits
  * for that. @stopped: once, may be NULL. */
 void manager_process_end(struct manager_process *p, void (*stopped)(void *arg));
-/** manager_process_set_identity() - hand over the node's certificate as of now, if it runs. */
+/** manager_process_set_identity() - hand over the node's certificate as of now, and the page's
+ * options, if it runs. */
 void manager_process_set_identity(struct manager_process *p);
 
 /** manager_process_is_wanted() - started, and not ended since. */

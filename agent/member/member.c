@@ -45,6 +45,7 @@ static int new_manager(struct member *m, struct sw_err *err)
                                                .libexec_dir = m->o.libexec_dir,
                                                .user = m->o.manager_user,
                                                .log_level = m->o.log_level,
+                                               .page = m->o.page,
                                                .events = m->o.events,
                                                .setup_again = setup_again,
                                                .identity = identity,

@@ -17,6 +17,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "agent/member/page.h"
 #include "common/base/err.h"
 #include "common/base/id.h"
 
@@ -43,6 +44,7 @@ struct member_options { /* all borrowed */
     const char *libexec_dir;     /* where swarm-manager is */
     const char *manager_user;    /* whom it becomes; NULL or "": stays as swarmd is */
     const char *visualizer_addr; /* "": none */
+    struct page_options page;
     const char *log_level;
     const char *hostname;
     struct event_swarm *events; /* told whether there is a manager to listen to; NULL: nobody is */

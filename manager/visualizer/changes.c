@@ -143,23 +143,15 @@ static int observed(const Swarm__V1__Task *t)
 
 static const char *shown(const Swarm__V1__Task *t)
 {
+    if (t->status != NULL && t->status->halted && observed(t) > (int)RUNNING)
+        return "interrupted";
     return t->desired >= SHUTDOWN && observed(t) <= (int)RUNNING ? "stopping"
                                                                  : state_task_word(observed(t));
-}
-
-static const char *error_of(const Swarm__V1__Task *t)
-{
-    return t->status != NULL && t->status->err != NULL ? t->status->err : "";
 }
 
 static const char *node_name(const struct view_node *n)
 {
     return n != NULL && n->n->description != NULL ? n->n->description->hostname : "";
-}
-
-static const char *service_name(const Swarm__V1__Service *s)
-{
-    return s->spec != NULL && s->spec->annotations != NULL ? s->spec->annotations->name : "";
 }
 
 /* Borrowed. */
@@ -168,7 +160,7 @@ static const char *name_of(const struct changes *c, const struct view *v, uint64
     const struct view_service *s = view_service(v, service);
 
     if (s != NULL)
-        return service_name(s->s);
+        return state_service_name(s->s);
     for (size_t i = 0; i < GONE_MAX; i++) {
         if (c->gone[i].key == service)
             return c->gone[i].name;
@@ -179,7 +171,8 @@ static const char *name_of(const struct changes *c, const struct view *v, uint64
 static void keep_name(struct changes *c, const Swarm__V1__Service *s)
 {
     c->gone[c->next_gone].key = s->meta->key;
-    (void)snprintf(c->gone[c->next_gone].name, sizeof(c->gone[0].name), "%s", service_name(s));
+    (void)snprintf(c->gone[c->next_gone].name, sizeof(c->gone[0].name), "%s",
+                   state_service_name(s));
     c->next_gone = (c->next_gone + 1) % GONE_MAX;
 }
 
@@ -195,7 +188,7 @@ static void task_news(struct changes *c, const struct view *v, const Swarm__V1__
         .name = name,
         .from = from,
         .to = shown(t),
-        .error = error_of(t),
+        .error = state_task_error(t),
         .at_ms = (int64_t)(t->meta->updated_ns / (uint64_t)SW_NS_PER_MS),
     };
 
@@ -211,7 +204,7 @@ static void task_change(struct changes *c, const struct view *v, const Swarm__V1
     if (after == NULL)
         return; /* history is pruned all the time */
     if (before != NULL && strcmp(shown(before), shown(after)) == 0 &&
-        (after->status == NULL || strcmp(error_of(before), error_of(after)) == 0))
+        (after->status == NULL || strcmp(state_task_error(before), state_task_error(after)) == 0))
         return;
     task_news(c, v, after, before != NULL ? shown(before) : "");
 }
@@ -240,7 +233,7 @@ static void service_change(struct changes *c, const Swarm__V1__Service *before,
         .kind = "service",
         .key = s->meta->key,
         .service = s->meta->key,
-        .name = service_name(s),
+        .name = state_service_name(s),
         .from = from,
         .to = to,
         .at_ms = after == NULL ? now_ms : (int64_t)(s->meta->updated_ns / (uint64_t)SW_NS_PER_MS),

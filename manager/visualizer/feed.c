@@ -9,16 +9,27 @@
 #include "common/base/map.h"
 #include "manager/view/status.h"
 #include "manager/visualizer/changes.h"
+#include "manager/visualizer/problems.h"
+#include "manager/visualizer/spans.h"
 #include "manager/visualizer/state.h"
+
+#define PRESENT  INT64_MAX /* as a moment */
+#define RETRY_MS 1000      /* when memory was gone */
 
 struct feed {
     struct feed_options o;
     struct view_observer observer;
     struct changes *changes;
+    struct failures failures;
+    struct past past;
+    struct spans spans;
+    bool output;
     struct sw_map usage; /* node key -> struct state_usage, owned */
     uint64_t self;
     uint64_t leader;
-    bool roles_moved; /* self or leader, since they were told */
+    int64_t leader_ms; /* since when that is so */
+    bool was_led;      /* at any time since the start */
+    bool roles_moved;  /* self or leader, since they were told */
     uint64_t told_change;
     uint64_t dirty[FEED_DIRTY_MAX]; /* keys, each once */
     struct sw_map is_dirty;
@@ -26,12 +37,116 @@ struct feed {
     bool overflow;
 };
 
-/* ---- what changed ---------------------------------------------------------------------------- */
+/* ---- objects --------------------------------------------------------------------------------- */
 
-static bool is_shown(enum view_kind kind)
+static const char *const fields[VIEW_KINDS] = {
+    [VIEW_NODE] = "nodes",
+    [VIEW_SERVICE] = "services",
+    [VIEW_TASK] = "tasks",
+};
+
+/* What nodes use is known of the present alone. */
+static json_t *object_json(const struct feed *f, enum view_kind kind, const void *msg, bool present)
 {
-    return kind == VIEW_NODE || kind == VIEW_SERVICE || kind == VIEW_TASK;
+    json_t *j;
+
+    if (kind == VIEW_NODE)
+        return state_node(msg, present ? sw_map_get(&f->usage, view_meta(msg)->key) : NULL);
+    if (kind == VIEW_SERVICE)
+        return state_service(msg);
+    j = state_task(f->o.view, msg, f->output);
+    state_put_int(j, "restarts", failures_before(&f->failures, msg));
+    return j;
 }
+
+static json_t *raft_json(uint64_t raft_id)
+{
+    char text[STATE_RAFT_MAX];
+
+    state_raft(raft_id, text);
+    return json_string(text);
+}
+
+static int64_t written_ms(const void *msg)
+{
+    return state_ms(view_meta(msg)->updated_ns);
+}
+
+/* ---- the past, and what is wrong ------------------------------------------------------------- */
+
+/* By the times in the objects, so that what a manager catches up with falls where it happened.
+ * A deletion carries none. */
+static void remember(struct feed *f, const struct view_change *c, int64_t now_ms)
+{
+    int64_t to_ms = c->after != NULL ? written_ms(c->after) : now_ms;
+    json_t *look;
+
+    if (c->before == NULL || !past_wants(&f->past, written_ms(c->before), to_ms))
+        return;
+    look = object_json(f, c->kind, c->before, false);
+    past_keep(&f->past, fields[c->kind], look, written_ms(c->before), to_ms);
+    json_decref(look);
+}
+
+static void remember_leader(struct feed *f, int64_t now_ms)
+{
+    json_t *look = raft_json(f->leader);
+
+    past_keep(&f->past, "leader", look, f->leader_ms, now_ms);
+    json_decref(look);
+    f->leader_ms = now_ms;
+}
+
+static void forget_past(struct feed *f)
+{
+    past_fini(&f->past);
+    past_init(&f->past, f->o.now_ms());
+}
+
+/* Since when nothing new can have come; 0: there is a leader. One that was started without knows
+ * no more than its disk has. */
+static int64_t cut_ms(const struct feed *f)
+{
+    int64_t stored_ms = state_ms((uint64_t)view_time(f->o.view));
+
+    if (f->leader != 0)
+        return 0;
+    return f->was_led || stored_ms == 0 ? f->leader_ms : stored_ms;
+}
+
+int64_t feed_judge(struct feed *f)
+{
+    const struct problems_input in = { f->o.view, &f->failures, f->o.now_ms(),
+                                       f->leader == 0 ? f->leader_ms : 0 };
+    int64_t due_ms;
+    json_t *problems;
+
+    failures_sweep(&f->failures, f->o.view);
+    problems = problems_find(&in, &due_ms);
+    if (problems == NULL)
+        return RETRY_MS;
+    spans_update(&f->spans, problems, in.now_ms);
+    json_decref(problems);
+    return due_ms != 0 ? due_ms - in.now_ms : 0;
+}
+
+void feed_expire(struct feed *f)
+{
+    past_expire(&f->past, f->o.now_ms());
+}
+
+void feed_set_output(struct feed *f, bool output)
+{
+    if (f->output == output)
+        return;
+    if (!output)
+        forget_past(f); /* it has what is no longer to be shown */
+    f->output = output;
+    f->overflow = true;
+    f->o.changed(f->o.arg);
+}
+
+/* ---- what changed ---------------------------------------------------------------------------- */
 
 static void dirty(struct feed *f, uint64_t key)
 {
@@ -50,7 +165,7 @@ void feed_forget(struct feed *f)
     sw_map_init(&f->is_dirty);
     f->n_dirty = 0;
     f->overflow = false;
-    f->roles_moved = false;
+    f->roles_moved = f->spans.problems_moved = f->spans.spans_moved = false;
     f->told_change = changes_last(f->changes);
 }
 
@@ -63,8 +178,10 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
 {
     struct feed *f = arg;
 
-    if (!is_shown(c->kind))
+    if (fields[c->kind] == NULL)
         return;
+    remember(f, c, f->o.now_ms());
+    failures_add(&f->failures, c);
     changes_add(f->changes, v, c, f->o.now_ms());
     dirty(f, c->key);
     if (c->kind == VIEW_NODE && c->after == NULL)
@@ -84,6 +201,8 @@ static void on_reset(void *arg, const struct view *v)
     struct feed *f = arg;
 
     changes_reset(f->changes, v);
+    failures_reset(&f->failures, v);
+    forget_past(f); /* what the snapshot passed over is not known */
     f->overflow = true;
     f->o.changed(f->o.arg);
 }
@@ -94,6 +213,9 @@ void feed_set_raft(struct feed *f, uint64_t self, uint64_t leader)
 
     if (!news && f->self == self)
         return;
+    if (news)
+        remember_leader(f, f->o.now_ms());
+    f->was_led |= leader != 0;
     f->self = self;
     f->leader = leader;
     f->roles_moved = true;
@@ -148,57 +270,72 @@ static char *event(const char *name, json_t *data)
     return text;
 }
 
-static json_t *node_json(const struct feed *f, const struct view_node *n)
+/* With the latest changes behind number @after, and no objects yet. */
+static json_t *head(const struct feed *f, int64_t now_ms, uint64_t after)
 {
-    return state_node(n, sw_map_get(&f->usage, n->o->key));
+    return json_pack("{s:I,s:o,s:o,s:I,s:I,s:[],s:[],s:[],s:o}", "now", (json_int_t)now_ms, "self",
+                     raft_json(f->self), "leader", raft_json(f->leader), "cut",
+                     (json_int_t)cut_ms(f), "kept", (json_int_t)f->past.begin_ms, "nodes",
+                     "services", "tasks", "changes", changes_json(f->changes, after));
 }
 
-static json_t *head(const struct feed *f, json_t *nodes, json_t *services, json_t *tasks,
-                    uint64_t after)
+/* Those that have not changed after @at_ms; of tasks, those that have @ended or the others. */
+static void add_objects(const struct feed *f, json_t *state, enum view_kind kind, int64_t at_ms,
+                        bool ended)
 {
-    char self[STATE_RAFT_MAX];
-    char leader[STATE_RAFT_MAX];
+    json_t *list = json_object_get(state, fields[kind]);
 
-    state_raft(f->self, self);
-    state_raft(f->leader, leader);
-    return json_pack("{s:I,s:s,s:s,s:o,s:o,s:o,s:o}", "now", (json_int_t)f->o.now_ms(), "self",
-                     self, "leader", leader, "nodes", nodes, "services", services, "tasks", tasks,
-                     "changes", changes_json(f->changes, after));
-}
-
-static void add_tasks(const struct feed *f, json_t *tasks, bool ended)
-{
-    sw_list_each(l, view_list(f->o.view, VIEW_TASK))
+    sw_list_each(l, view_list(f->o.view, kind))
     {
-        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
+        const void *msg = sw_list_entry(l, struct view_object, link)->msg;
 
-        if (json_array_size(tasks) >= FEED_TASKS_MAX)
+        if (kind == VIEW_TASK && json_array_size(list) >= FEED_TASKS_MAX)
             return;
-        if (status_ended(t->t) == ended)
-            (void)json_array_append_new(tasks, state_task(t));
+        if (written_ms(msg) <= at_ms && (kind != VIEW_TASK || status_ended(msg) == ended))
+            (void)json_array_append_new(list, object_json(f, kind, msg, at_ms == PRESENT));
     }
+}
+
+static void add_unchanged(const struct feed *f, json_t *state, int64_t at_ms)
+{
+    size_t all = view_count(f->o.view, VIEW_TASK);
+    bool full;
+
+    add_objects(f, state, VIEW_NODE, at_ms, false);
+    add_objects(f, state, VIEW_SERVICE, at_ms, false);
+    add_objects(f, state, VIEW_TASK, at_ms, false);
+    add_objects(f, state, VIEW_TASK, at_ms, true);
+    full = json_array_size(json_object_get(state, "tasks")) == FEED_TASKS_MAX;
+    (void)json_object_set_new(state, "problems", spans_problems(&f->spans, at_ms));
+    (void)json_object_set_new(state, "output", json_boolean(f->output));
+    (void)json_object_set_new(state, "hidden",
+                              json_integer(full ? (json_int_t)(all - FEED_TASKS_MAX) : 0));
 }
 
 json_t *feed_state_json(const struct feed *f)
 {
-    json_t *nodes = json_array();
-    json_t *services = json_array();
-    json_t *tasks = json_array();
-    json_t *j;
-    size_t all = view_count(f->o.view, VIEW_TASK);
+    json_t *j = head(f, f->o.now_ms(), 0);
 
-    sw_list_each(l, view_list(f->o.view, VIEW_NODE))(void) json_array_append_new(
-        nodes, node_json(f, view_as_node(sw_list_entry(l, struct view_object, link))));
-    sw_list_each(l, view_list(f->o.view, VIEW_SERVICE))(void) json_array_append_new(
-        services, state_service(view_as_service(sw_list_entry(l, struct view_object, link))));
-    add_tasks(f, tasks, false);
-    add_tasks(f, tasks, true);
-    all -= json_array_size(tasks);
-    j = head(f, nodes, services, tasks, 0);
-    if (j != NULL) {
-        (void)json_object_set_new(j, "hidden", json_integer((json_int_t)all));
-    }
+    if (j == NULL)
+        return NULL;
+    add_unchanged(f, j, PRESENT);
+    (void)json_object_set_new(j, "spans", spans_json(&f->spans));
     return j;
+}
+
+json_t *feed_past_json(const struct feed *f, int64_t at_ms)
+{
+    int64_t moment_ms = past_moment(&f->past, SW_MIN(at_ms, f->o.now_ms()));
+    json_t *j = head(f, moment_ms, changes_last(f->changes));
+
+    if (j == NULL)
+        return NULL;
+    (void)json_object_del(j, "cut");
+    add_unchanged(f, j, moment_ms);
+    if (past_fill(&f->past, moment_ms, j) == 0)
+        return j;
+    json_decref(j);
+    return NULL;
 }
 
 char *feed_state(const struct feed *f)
@@ -208,35 +345,30 @@ char *feed_state(const struct feed *f)
 
 static json_t *change_json(const struct feed *f)
 {
-    json_t *nodes = json_array();
-    json_t *services = json_array();
-    json_t *tasks = json_array();
+    json_t *j = head(f, f->o.now_ms(), f->told_change);
     json_t *gone = json_array();
-    json_t *j;
 
     for (size_t i = 0; i < f->n_dirty; i++) {
         const struct view_object *o = view_object(f->o.view, f->dirty[i]);
 
         if (o == NULL)
             (void)json_array_append_new(gone, json_integer((json_int_t)f->dirty[i]));
-        else if (o->kind == VIEW_NODE)
-            (void)json_array_append_new(nodes, node_json(f, view_as_node(o)));
-        else if (o->kind == VIEW_SERVICE)
-            (void)json_array_append_new(services, state_service(view_as_service(o)));
         else
-            (void)json_array_append_new(tasks, state_task(view_as_task(o)));
+            (void)json_array_append_new(json_object_get(j, fields[o->kind]),
+                                        object_json(f, o->kind, o->msg, true));
     }
-    j = head(f, nodes, services, tasks, f->told_change);
-    if (j == NULL)
-        json_decref(gone);
-    else
-        (void)json_object_set_new(j, "gone", gone);
+    (void)json_object_set_new(j, "gone", gone);
+    if (f->spans.problems_moved)
+        (void)json_object_set_new(j, "problems", spans_problems(&f->spans, PRESENT));
+    if (f->spans.spans_moved)
+        (void)json_object_set_new(j, "spans", spans_json(&f->spans));
     return j;
 }
 
 int feed_change(struct feed *f, char **out)
 {
-    bool some = f->n_dirty > 0 || f->roles_moved || changes_last(f->changes) != f->told_change;
+    bool some = f->n_dirty > 0 || f->roles_moved || f->spans.problems_moved ||
+                changes_last(f->changes) != f->told_change;
 
     *out = some ? event("change", change_json(f)) : NULL;
     if (some && *out == NULL)
@@ -267,6 +399,10 @@ int feed_new(struct feed **out, const struct feed_options *o, struct sw_err *err
     sw_map_init(&f->usage);
     sw_map_init(&f->is_dirty);
     changes_reset(f->changes, o->view);
+    failures_reset(&f->failures, o->view);
+    f->leader_ms = o->now_ms();
+    past_init(&f->past, f->leader_ms);
+    spans_init(&f->spans, &f->past);
     f->observer.on_change = on_change;
     f->observer.on_commit = on_commit;
     f->observer.on_reset = on_reset;
@@ -290,5 +426,8 @@ void feed_free(struct feed *f)
     sw_map_fini(&f->usage);
     sw_map_fini(&f->is_dirty);
     changes_free(f->changes);
+    failures_fini(&f->failures);
+    spans_fini(&f->spans);
+    past_fini(&f->past);
     sw_free(f);
 }

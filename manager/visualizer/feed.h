@@ -7,11 +7,14 @@
  * is bounded too: FEED_TASKS_MAX tasks at most, those that have not ended first. No I/O, no timers.
  *
  * Events (HTML standard, 9.2.6):
- *   event: state   {now, self, leader, nodes, services, tasks, hidden, changes}
- *   event: change  {now, self, leader, nodes, services, tasks, gone, changes}; the new changes only
+ *   event: state   {now, self, leader, cut, kept, nodes, services, tasks, changes, problems, spans,
+ *                   output, hidden}
+ *   event: change  {now, self, leader, cut, kept, nodes, services, tasks, changes, gone}: the new
+ *                  changes only; all problems, or all spans, when one of them is different
  *   event: beat    {now}
- * now: this manager's clock, ms; self, leader: Raft ids as text, "": unknown; hidden: tasks left
- * out; gone: keys. The objects are state.h's, the changes changes.h's. */
+ * now: this manager's clock, ms; self, leader: Raft ids as text, "": unknown; cut: since when it
+ * knows nothing, 0: it has a leader; kept: where its past begins; output: tasks come with theirs;
+ * hidden: tasks left out; gone: keys. See state.h, changes.h, problems.h and spans.h. */
 #ifndef SWARM_MANAGER_VISUALIZER_FEED_H
 #define SWARM_MANAGER_VISUALIZER_FEED_H
 
@@ -44,7 +47,18 @@ void feed_free(struct feed *f);
 void feed_set_raft(struct feed *f, uint64_t self, uint64_t leader);
 /** feed_set_usage() - what a node uses now; told when it moved by a hundredth of what it has. */
 void feed_set_usage(struct feed *f, uint64_t node, int64_t nano_cpus, int64_t memory_bytes);
+/** feed_set_output() - whether tasks come with what they printed; at first they do not. */
+void feed_set_output(struct feed *f, bool output);
 
+/** feed_judge() - find the problems; due after changed(), also while nobody listens. It goes over
+ * all tasks. Return: in how many ms it is due without a change; 0: never. */
+int64_t feed_judge(struct feed *f);
+/** feed_expire() - let go of what is older than an hour; now and then. */
+void feed_expire(struct feed *f);
+
+/** feed_past_json() - the state at the moment known for @at_ms (past.h), which is its "now";
+ * without changes, spans, cut and usage. json_decref(); NULL: memory. */
+json_t *feed_past_json(const struct feed *f, int64_t at_ms);
 /** feed_state_json() - everything, as in the state event. json_decref(); NULL: memory. */
 json_t *feed_state_json(const struct feed *f);
 /** feed_state() - the state event. Return: sw_free(); NULL when memory is gone. */

@@ -49,11 +49,16 @@ static void viewer_end(struct viewer *w)
     http_abort(req);
 }
 
+void hub_clear(struct hub *h)
+{
+    sw_list_each_safe(l, &h->viewers) viewer_end(sw_list_entry(l, struct viewer, link));
+}
+
 void hub_free(struct hub *h)
 {
     if (h == NULL)
         return;
-    sw_list_each_safe(l, &h->viewers) viewer_end(sw_list_entry(l, struct viewer, link));
+    hub_clear(h);
     sw_free(h);
 }
 

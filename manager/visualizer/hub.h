@@ -27,6 +27,8 @@ struct hub; /* opaque */
 struct hub *hub_new(struct feed *feed, void (*wake)(void *arg), void *arg);
 /** hub_free() - cuts every viewer off. */
 void hub_free(struct hub *h);
+/** hub_clear() - cuts every viewer off, and takes new ones. */
+void hub_clear(struct hub *h);
 /** hub_join() - the request becomes a viewer, or is answered 503 when there are too many. Its
  * headers must be set already. */
 void hub_join(struct hub *h, struct http_request *req);

@@ -5,17 +5,13 @@
 
 #include <stddef.h>
 
-extern const unsigned char page_index_html[];
-extern const size_t page_index_html_len;
-extern const unsigned char page_style_css[];
-extern const size_t page_style_css_len;
-extern const unsigned char page_model_js[];
-extern const size_t page_model_js_len;
-extern const unsigned char page_link_js[];
-extern const size_t page_link_js_len;
-extern const unsigned char page_app_js[];
-extern const size_t page_app_js_len;
-extern const unsigned char page_icon_svg[];
-extern const size_t page_icon_svg_len;
+struct page_file {
+    const char *path; /* "/", "/app.js"; NULL behind the last */
+    const char *type;
+    const unsigned char *bytes;
+    size_t len;
+};
+
+extern const struct page_file page_files[];
 
 #endif

@@ -3,9 +3,12 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "common/base/time.h"
+#include "manager/view/status.h"
 #include "manager/visualizer/text.h"
+#include "proto/pb.h"
 
 /* ---- words ----------------------------------------------------------------------------------- */
 
@@ -71,6 +74,31 @@ void state_raft(uint64_t raft_id, char out[STATE_RAFT_MAX])
     (void)snprintf(out, STATE_RAFT_MAX, "%.0" PRIu64, raft_id);
 }
 
+int64_t state_ms(uint64_t ns)
+{
+    return (int64_t)(ns / (uint64_t)SW_NS_PER_MS);
+}
+
+const char *state_service_name(const Swarm__V1__Service *s)
+{
+    return s->spec != NULL && s->spec->annotations != NULL ? s->spec->annotations->name : "";
+}
+
+const char *state_task_error(const Swarm__V1__Task *t)
+{
+    if (t->status == NULL || t->status->err == NULL)
+        return "";
+    return t->status->halted && status_ended(t) ? "its node lost power or was restarted"
+                                                : t->status->err;
+}
+
+int state_task_exit(const Swarm__V1__Task *t)
+{
+    const Swarm__V1__TaskStatus *s = t->status;
+
+    return s != NULL && s->has_exit_code && !s->halted ? s->exit_code : 0;
+}
+
 int64_t state_task_ms(const Swarm__V1__Task *t)
 {
     const Swarm__V1__TaskStatus *s = t->status;
@@ -78,51 +106,56 @@ int64_t state_task_ms(const Swarm__V1__Task *t)
                   : s != NULL && s->timestamp_ns != 0 ? s->timestamp_ns
                                                       : t->meta->created_ns;
 
-    return (int64_t)(ns / (uint64_t)SW_NS_PER_MS);
+    return state_ms(ns);
 }
 
 /* ---- objects --------------------------------------------------------------------------------- */
 
-static void put_int(json_t *o, const char *key, int64_t n)
+void state_put_int(json_t *o, const char *key, int64_t n)
 {
     if (n != 0)
         (void)json_object_set_new(o, key, json_integer(n));
 }
 
-static json_t *object(const struct view_object *o)
+static json_t *object(const Swarm__V1__Meta *meta)
 {
     json_t *j = json_object();
+    char text[SW_ID_CHARS + 1];
+    struct sw_id id = { 0 };
 
-    put_int(j, "key", (int64_t)o->key);
-    text_put(j, "id", o->id, SW_ID_CHARS);
+    if (meta->id.len == sizeof(id))
+        memcpy(&id, meta->id.data, sizeof(id));
+    sw_id_format(&id, text);
+    state_put_int(j, "key", (int64_t)meta->key);
+    text_put(j, "id", text, SW_ID_CHARS);
     return j;
 }
 
-json_t *state_node(const struct view_node *n, const struct state_usage *used)
+json_t *state_node(const Swarm__V1__Node *n, const struct state_usage *used)
 {
-    const Swarm__V1__NodeDescription *d = n->n->description;
+    const Swarm__V1__NodeDescription *d = n->description;
     const Swarm__V1__Resources *r = d != NULL ? d->resources : NULL;
-    const Swarm__V1__NodeStatus *s = n->n->status;
+    const Swarm__V1__NodeStatus *s = n->status;
     char raft[STATE_RAFT_MAX];
-    bool manager = n->n->role == SWARM__V1__NODE_ROLE__MANAGER;
-    json_t *j = object(n->o);
+    bool manager = n->role == SWARM__V1__NODE_ROLE__MANAGER;
+    json_t *j = object(n->meta);
 
     text_put(j, "name", d != NULL ? d->hostname : NULL, STATE_NAME_MAX);
     text_put(j, "role", manager ? "manager" : "worker", STATE_NAME_MAX);
-    state_raft(n->n->manager != NULL ? n->n->manager->raft_id : 0, raft);
+    state_raft(n->manager != NULL ? n->manager->raft_id : 0, raft);
     text_put(j, "raft", raft, STATE_RAFT_MAX);
     text_put(j, "availability",
-             state_availability_word(n->n->spec != NULL ? (int)n->n->spec->availability : 0),
+             state_availability_word(n->spec != NULL ? (int)n->spec->availability : 0),
              STATE_NAME_MAX);
     text_put(j, "state", state_node_word(s != NULL ? (int)s->state : 0), STATE_NAME_MAX);
     text_put(j, "message", s != NULL ? s->message : NULL, STATE_ERROR_MAX);
     text_put(j, "addr", s != NULL ? s->addr : NULL, STATE_NAME_MAX);
-    put_int(j, "since", s != NULL ? (int64_t)(s->since_ns / (uint64_t)SW_NS_PER_MS) : 0);
-    put_int(j, "cpus", r != NULL ? r->nano_cpus : 0);
-    put_int(j, "memory", r != NULL ? r->memory_bytes : 0);
+    state_put_int(j, "since", s != NULL ? state_ms(s->since_ns) : 0);
+    state_put_int(j, "cpus", r != NULL ? r->nano_cpus : 0);
+    state_put_int(j, "memory", r != NULL ? r->memory_bytes : 0);
     if (used != NULL) {
-        put_int(j, "usedCpus", used->nano_cpus);
-        put_int(j, "usedMemory", used->memory_bytes);
+        state_put_int(j, "usedCpus", used->nano_cpus);
+        state_put_int(j, "usedMemory", used->memory_bytes);
     }
     return j;
 }
@@ -143,11 +176,41 @@ static json_t *ports_json(const Swarm__V1__Endpoint *e)
     return ports;
 }
 
-json_t *state_service(const struct view_service *s)
+static bool is_as_now(const Swarm__V1__Service *s, const Swarm__V1__ServiceSpecVersion *old)
 {
-    const Swarm__V1__ServiceSpec *spec = s->s->spec;
-    const Swarm__V1__UpdateStatus *u = s->s->update_status;
-    json_t *j = object(s->o);
+    static const Swarm__V1__EndpointSpec none = SWARM__V1__ENDPOINT_SPEC__INIT;
+
+    return s->spec != NULL && pb_equal(old->task, s->spec->task) &&
+           pb_equal(old->endpoint != NULL ? old->endpoint : &none,
+                    s->spec->endpoint != NULL ? s->spec->endpoint : &none);
+}
+
+bool state_is_current(const Swarm__V1__Service *s, uint64_t version)
+{
+    for (size_t i = 0; i < s->n_history; i++) {
+        if (s->history[i]->spec_version == version)
+            return is_as_now(s, s->history[i]);
+    }
+    return version == s->spec_version;
+}
+
+static json_t *specs_json(const Swarm__V1__Service *s)
+{
+    json_t *specs = json_pack("[I]", (json_int_t)s->spec_version);
+
+    for (size_t i = 0; i < s->n_history; i++) {
+        if (is_as_now(s, s->history[i]))
+            (void)json_array_append_new(specs,
+                                        json_integer((json_int_t)s->history[i]->spec_version));
+    }
+    return specs;
+}
+
+json_t *state_service(const Swarm__V1__Service *s)
+{
+    const Swarm__V1__ServiceSpec *spec = s->spec;
+    const Swarm__V1__UpdateStatus *u = s->update_status;
+    json_t *j = object(s->meta);
     const char *mode = "global";
     uint64_t replicas = 0;
 
@@ -162,42 +225,47 @@ json_t *state_service(const struct view_service *s)
     } else if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_GLOBAL_JOB) {
         mode = "global-job";
     }
-    text_put(j, "name", spec->annotations != NULL ? spec->annotations->name : NULL, STATE_NAME_MAX);
+    text_put(j, "name", state_service_name(s), STATE_NAME_MAX);
     text_put(j, "mode", mode, STATE_NAME_MAX);
-    put_int(j, "replicas", (int64_t)replicas);
+    state_put_int(j, "replicas", (int64_t)replicas);
     if (spec->task != NULL && spec->task->container != NULL)
         text_put(j, "image", spec->task->container->image, STATE_IMAGE_MAX);
-    (void)json_object_set_new(j, "ports", ports_json(s->s->endpoint));
+    (void)json_object_set_new(j, "ports", ports_json(s->endpoint));
     if (u != NULL) {
+        (void)json_object_set_new(j, "specs", specs_json(s));
         text_put(j, "update", state_update_word((int)u->state), STATE_NAME_MAX);
         text_put(j, "updateMessage", u->message, STATE_ERROR_MAX);
     }
     return j;
 }
 
-json_t *state_task(const struct view_task *t)
+json_t *state_task(const struct view *v, const Swarm__V1__Task *t, bool output)
 {
-    const Swarm__V1__TaskSpec *spec = view_task_spec(t, NULL);
-    const Swarm__V1__TaskStatus *s = t->t->status;
+    const struct view_task linked = { .t = t, .service = view_service(v, t->service) };
+    const Swarm__V1__TaskSpec *spec = view_task_spec(&linked, NULL);
+    const Swarm__V1__TaskStatus *s = t->status;
     const Swarm__V1__Resources *r =
         spec != NULL && spec->resources != NULL ? spec->resources->reservations : NULL;
-    json_t *j = object(t->o);
+    json_t *j = object(t->meta);
 
-    put_int(j, "service", (int64_t)t->t->service);
-    put_int(j, "slot", (int64_t)t->t->slot);
-    put_int(j, "node", (int64_t)t->t->node);
+    state_put_int(j, "service", (int64_t)t->service);
+    state_put_int(j, "slot", (int64_t)t->slot);
+    state_put_int(j, "spec", (int64_t)t->spec_version);
+    state_put_int(j, "node", (int64_t)t->node);
     text_put(j, "state", state_task_word(s != NULL ? (int)s->state : 0), STATE_NAME_MAX);
-    text_put(j, "desired", state_task_word((int)t->t->desired), STATE_NAME_MAX);
+    text_put(j, "desired", state_task_word((int)t->desired), STATE_NAME_MAX);
     if (spec != NULL && spec->container != NULL)
         text_put(j, "image", spec->container->image, STATE_IMAGE_MAX);
-    put_int(j, "since", state_task_ms(t->t));
-    put_int(j, "created", (int64_t)(t->t->meta->created_ns / (uint64_t)SW_NS_PER_MS));
+    state_put_int(j, "since", state_task_ms(t));
+    state_put_int(j, "created", state_ms(t->meta->created_ns));
     if (s != NULL) {
-        text_put(j, "error", s->err, STATE_ERROR_MAX);
+        text_put(j, "error", state_task_error(t), STATE_ERROR_MAX);
         text_put(j, "message", s->message, STATE_ERROR_MAX);
-        put_int(j, "exit", s->has_exit_code ? s->exit_code : 0);
+        state_put_int(j, "exit", state_task_exit(t));
+        state_put_int(j, "halted", s->halted);
+        text_put(j, "output", output ? s->output : NULL, STATE_OUTPUT_MAX);
     }
-    put_int(j, "cpus", r != NULL ? r->nano_cpus : 0);
-    put_int(j, "memory", r != NULL ? r->memory_bytes : 0);
+    state_put_int(j, "cpus", r != NULL ? r->nano_cpus : 0);
+    state_put_int(j, "memory", r != NULL ? r->memory_bytes : 0);
     return j;
 }

@@ -18,23 +18,31 @@
 #include "manager/visualizer/feed.h"
 #include "manager/visualizer/hub.h"
 #include "manager/visualizer/page.h"
+#include "proto/pb.h"
 
 #define COALESCE_MS     100
 #define BEAT_MS         10000 /* the page takes 25 s of silence for a lost connection */
 #define CONNECTIONS_MAX 128
+#define REQUEST_MS      10000
+#define ANSWER_MS       60000
+#define JUDGE_MS        200 /* from a change until problems are looked for, */
+#define JUDGED_PER_MS   50  /* and one more for so many tasks: it goes over all */
 
 struct visualizer {
+    const struct view *view;
+    Swarm__V1__VisualizerSetup *setup;
     struct feed *feed;
     struct hub *hub;
     struct http_router *router;
     struct http_server *http;
     struct sw_timer push;
     struct sw_timer beat;
+    struct sw_timer judge;
     struct sw_timer poll; /* runs while somebody watches */
     void (*on_poll)(void *arg);
     void *poll_arg;
     int64_t pushed_ms;
-    bool loopback;
+    bool unjudged; /* there was a change, and the timer runs for it */
     uint16_t port;
 };
 
@@ -54,8 +62,9 @@ static void security(struct http_request *req)
 {
     http_set_header(req, "Content-Security-Policy",
                     "default-src 'none'; style-src 'self'; script-src 'self'; connect-src 'self'; "
-                    "img-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
-                    "require-trusted-types-for 'script'; trusted-types 'none'");
+                    "img-src 'self' data:; base-uri 'none'; form-action 'none'; "
+                    "frame-ancestors 'none'; require-trusted-types-for 'script'; "
+                    "trusted-types worker");
     http_set_header(req, "X-Content-Type-Options", "nosniff");
     http_set_header(req, "X-Frame-Options", "DENY");
     http_set_header(req, "Referrer-Policy", "no-referrer");
@@ -73,30 +82,23 @@ static void refuse(struct http_request *req, int status, const char *text)
 static bool admit(const struct visualizer *v, struct http_request *req)
 {
     security(req);
-    if (v->loopback && !admit_host(http_header(req, "Host"))) {
-        refuse(req, 421, "this page is served under the name localhost or a loopback address\n");
+    if (!admit_host(http_header(req, "Host"), v->view, v->setup->hosts, v->setup->n_hosts)) {
+        refuse(req, 421,
+               "this page is served under an address, localhost, the name of a node, "
+               "or a name given to swarmd with --visualizer-host\n");
         return false;
     }
     if (!admit_site(http_header(req, "Sec-Fetch-Site"), http_header(req, "Sec-Fetch-Mode"))) {
         refuse(req, 403, "not for other sites\n");
         return false;
     }
+    if (!admit_login(http_header(req, "Authorization"), v->setup->password)) {
+        http_set_header(req, "WWW-Authenticate", "Basic realm=\"swarm\", charset=\"UTF-8\"");
+        refuse(req, 401, "this page needs its password; any user name will do\n");
+        return false;
+    }
     return true;
 }
-
-static const struct file {
-    const char *path;
-    const char *type;
-    const unsigned char *bytes;
-    const size_t *len;
-} files[] = {
-    { "/", "text/html; charset=utf-8", page_index_html, &page_index_html_len },
-    { "/style.css", "text/css; charset=utf-8", page_style_css, &page_style_css_len },
-    { "/model.js", "text/javascript; charset=utf-8", page_model_js, &page_model_js_len },
-    { "/link.js", "text/javascript; charset=utf-8", page_link_js, &page_link_js_len },
-    { "/app.js", "text/javascript; charset=utf-8", page_app_js, &page_app_js_len },
-    { "/icon.svg", "image/svg+xml", page_icon_svg, &page_icon_svg_len },
-};
 
 static void state(struct http_request *req, void *arg)
 {
@@ -104,6 +106,20 @@ static void state(struct http_request *req, void *arg)
 
     if (admit(v, req))
         http_reply_json(req, 200, feed_state_json(v->feed));
+}
+
+static void past(struct http_request *req, void *arg)
+{
+    struct visualizer *v = arg;
+    struct sw_err err;
+    int64_t at_ms;
+
+    if (!admit(v, req))
+        return;
+    if (http_query_int(req, "at", -1, &at_ms, &err) < 0 || at_ms < 0)
+        refuse(req, 400, "at: give a time in milliseconds since 1970\n");
+    else
+        http_reply_json(req, 200, feed_past_json(v->feed, at_ms));
 }
 
 static void watch(struct visualizer *v, struct http_request *req)
@@ -135,9 +151,9 @@ static void file(struct http_request *req, void *arg)
         refuse(req, 405, "only GET and HEAD\n");
         return;
     }
-    for (size_t i = 0; i < SW_ARRAY_LEN(files); i++) {
-        if (strcmp(http_path(req), files[i].path) == 0) {
-            http_reply(req, 200, files[i].type, files[i].bytes, *files[i].len);
+    for (const struct page_file *f = page_files; f->path != NULL; f++) {
+        if (strcmp(http_path(req), f->path) == 0) {
+            http_reply(req, 200, f->type, f->bytes, f->len);
             return;
         }
     }
@@ -146,6 +162,7 @@ static void file(struct http_request *req, void *arg)
 
 static const struct http_route routes[] = {
     { "GET", "/state.json", state, HTTP_BODY_STREAM, 0 },
+    { "GET", "/past.json", past, HTTP_BODY_STREAM, 0 },
     { "GET", "/events", events, HTTP_BODY_STREAM, 0 },
     { "*", "/", file, HTTP_BODY_STREAM, 0 },
     { "*", "/{path:.*}", file, HTTP_BODY_STREAM, 0 },
@@ -165,6 +182,7 @@ static void on_beat(void *arg)
 {
     struct visualizer *v = arg;
 
+    feed_expire(v->feed);
     hub_beat(v->hub, mono_ms());
     sw_timer_start(&v->beat, BEAT_MS);
 }
@@ -191,22 +209,51 @@ static void wake(void *arg)
     sw_timer_start(&v->push, wait_ms > 0 ? (uint64_t)wait_ms : 0);
 }
 
+static uint64_t judge_pause_ms(const struct visualizer *v)
+{
+    return JUDGE_MS + view_count(v->view, VIEW_TASK) / JUDGED_PER_MS;
+}
+
+static void on_judge(void *arg)
+{
+    struct visualizer *v = arg;
+    int64_t again_ms = feed_judge(v->feed);
+
+    v->unjudged = false;
+    if (again_ms > 0)
+        sw_timer_start(&v->judge, SW_MAX((uint64_t)again_ms, judge_pause_ms(v)));
+    wake(v);
+}
+
+static void on_changed(void *arg)
+{
+    struct visualizer *v = arg;
+
+    if (!v->unjudged)
+        sw_timer_start(&v->judge, judge_pause_ms(v));
+    v->unjudged = true;
+    wake(v);
+}
+
 /* ---- life ------------------------------------------------------------------------------------ */
 
 int visualizer_new(struct visualizer **out, const struct visualizer_options *o, struct sw_err *err)
 {
     struct http_router_options router = { .engine = false };
-    struct http_server_options server = { .max_connections = CONNECTIONS_MAX };
+    struct http_server_options server = { .max_connections = CONNECTIONS_MAX,
+                                          .request_ms = REQUEST_MS,
+                                          .answer_ms = ANSWER_MS };
     struct visualizer *v = sw_calloc(1, sizeof(*v));
-    struct feed_options feed = { o->view, wall_ms, wake, v };
+    struct feed_options feed = { o->view, wall_ms, on_changed, v };
 
     if (v == NULL)
         return sw_err_set(err, -ENOMEM, "create the visualizer");
     v->on_poll = o->poll;
     v->poll_arg = o->arg;
-    v->loopback = admit_is_loopback(o->address);
+    v->view = o->view;
     if (sw_timer_init(&v->push, o->loop, on_push, v, err) < 0 ||
         sw_timer_init(&v->beat, o->loop, on_beat, v, err) < 0 ||
+        sw_timer_init(&v->judge, o->loop, on_judge, v, err) < 0 ||
         sw_timer_init(&v->poll, o->loop, on_poll, v, err) < 0 ||
         feed_new(&v->feed, &feed, err) < 0 || http_router_new(&v->router, &router, err) < 0 ||
         http_router_add(v->router, routes, SW_ARRAY_LEN(routes), v, err) < 0)
@@ -216,7 +263,8 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
         sw_err_set(err, -ENOMEM, "create the visualizer");
         goto fail;
     }
-    if (http_server_new(&v->http, o->loop, v->router, &server, err) < 0 ||
+    if (visualizer_configure(v, o->setup, err) < 0 ||
+        http_server_new(&v->http, o->loop, v->router, &server, err) < 0 ||
         http_server_listen_tcp(v->http, o->address, &v->port, err) < 0)
         goto fail;
     sw_timer_start(&v->beat, BEAT_MS);
@@ -226,6 +274,26 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
 fail:
     visualizer_free(v);
     return err->code;
+}
+
+int visualizer_configure(struct visualizer *v, const Swarm__V1__VisualizerSetup *setup,
+                         struct sw_err *err)
+{
+    static const Swarm__V1__VisualizerSetup none = SWARM__V1__VISUALIZER_SETUP__INIT;
+    Swarm__V1__VisualizerSetup *copy;
+
+    if (setup == NULL)
+        setup = &none;
+    if (v == NULL || pb_equal(v->setup, setup))
+        return 0;
+    copy = pb_clone(setup);
+    if (copy == NULL)
+        return sw_err_set(err, -ENOMEM, "configure the visualizer");
+    pb_free(v->setup);
+    v->setup = copy;
+    hub_clear(v->hub);
+    feed_set_output(v->feed, copy->output);
+    return 0;
 }
 
 void visualizer_set_raft(struct visualizer *v, uint64_t self, uint64_t leader)
@@ -251,6 +319,7 @@ static void on_http_closed(void *arg)
     struct visualizer *v = arg;
 
     http_router_free(v->router);
+    pb_free(v->setup);
     sw_free(v);
 }
 
@@ -260,13 +329,12 @@ void visualizer_free(struct visualizer *v)
         return;
     sw_timer_fini(&v->push);
     sw_timer_fini(&v->beat);
+    sw_timer_fini(&v->judge);
     sw_timer_fini(&v->poll);
     hub_free(sw_steal(v->hub));
     feed_free(sw_steal(v->feed));
-    if (v->http != NULL) {
+    if (v->http != NULL)
         http_server_close(v->http, on_http_closed, v);
-    } else {
-        http_router_free(v->router);
-        sw_free(v);
-    }
+    else
+        on_http_closed(v);
 }

@@ -11,6 +11,7 @@
 
 #include "common/base/err.h"
 #include "manager/view/view.h"
+#include "swarm/v1/local.pb-c.h"
 
 #define VISUALIZER_POLL_MS 5000
 
@@ -18,9 +19,10 @@ struct uv_loop_s;
 struct visualizer; /* opaque */
 
 struct visualizer_options {
-    struct uv_loop_s *loop; /* borrowed */
-    struct view *view;      /* borrowed, observed */
-    const char *address;    /* "127.0.0.1:8080"; port 0: any. On loopback, Host is checked */
+    struct uv_loop_s *loop;                  /* borrowed */
+    struct view *view;                       /* borrowed, observed */
+    const char *address;                     /* "127.0.0.1:8080"; port 0: any */
+    const Swarm__V1__VisualizerSetup *setup; /* as of visualizer_configure() */
     /** poll() - every VISUALIZER_POLL_MS while somebody watches, and when one begins to: time for
      * visualizer_set_usage(). May be NULL. */
     void (*poll)(void *arg);
@@ -33,6 +35,14 @@ struct visualizer_options {
  * Return: 0; -EADDRINUSE and other errno of bind; SW_E_INVALID; -ENOMEM.
  */
 int visualizer_new(struct visualizer **out, const struct visualizer_options *o, struct sw_err *err);
+/**
+ * visualizer_configure() - names, password and output from now on; NULL for @v is fine
+ * @setup: copied; NULL: none of them. When it differs, viewers are cut off and have to ask again
+ *
+ * Return: 0; -ENOMEM: all stays as it was.
+ */
+int visualizer_configure(struct visualizer *v, const Swarm__V1__VisualizerSetup *setup,
+                         struct sw_err *err);
 /** visualizer_set_raft() - Raft ids of this manager and of the leader, 0: unknown. NULL is fine. */
 void visualizer_set_raft(struct visualizer *v, uint64_t self, uint64_t leader);
 /** visualizer_set_usage() - what a node uses, in billionths of a CPU and bytes. NULL is fine. */

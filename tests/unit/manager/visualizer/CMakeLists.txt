@@ -1,5 +1,7 @@
 swarm_test(test_visualizer_text SOURCES test_text.c USES manager_visualizer)
-swarm_test(test_visualizer_admit SOURCES test_admit.c USES manager_visualizer)
+swarm_test(test_visualizer_admit SOURCES test_admit.c USES manager_visualizer sim_model)
+swarm_test(test_visualizer_problems SOURCES test_problems.c USES manager_visualizer sim_model)
+swarm_test(test_visualizer_past SOURCES test_past.c USES manager_visualizer)
 swarm_test(test_visualizer_feed SOURCES test_feed.c USES manager_visualizer sim_model)
 swarm_test(test_visualizer_hub SOURCES test_hub.c USES manager_visualizer sim_model)
 swarm_test(test_visualizer_http SOURCES test_http.c USES manager_visualizer)

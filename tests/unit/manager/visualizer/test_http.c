@@ -172,6 +172,35 @@ static void a_viewer_gets_the_state_at_once(void **state)
     assert_non_null(strstr(got, "event: state\ndata: {"));
 }
 
+static void a_password_guards_every_route(void **state)
+{
+    static const char *const paths[] = { "/", "/app.js", "/state.json", "/past.json?at=0",
+                                         "/events" };
+    Swarm__V1__VisualizerSetup s = SWARM__V1__VISUALIZER_SETUP__INIT;
+    struct fixture *f = *state;
+    struct sw_err err;
+    char text[256];
+
+    s.password = (char[]){ "open sesame" };
+    assert_int_equal(visualizer_configure(f->v, &s, &err), 0);
+    for (size_t i = 0; i < SW_ARRAY_LEN(paths); i++) {
+        (void)snprintf(text, sizeof(text), "GET %s HTTP/1.1\r\n" END, paths[i]);
+        assert_non_null(strstr(ask(f, text, NULL), "HTTP/1.1 401"));
+        assert_non_null(strstr(f->answer, "WWW-Authenticate: Basic"));
+        (void)snprintf(text, sizeof(text),
+                       "GET %s HTTP/1.1\r\nAuthorization: Bearer open sesame\r\n" END, paths[i]);
+        assert_non_null(strstr(ask(f, text, "\r\n\r\n"), "HTTP/1.1 200"));
+    }
+}
+
+static void the_past_needs_a_time(void **state)
+{
+    assert_non_null(strstr(ask(*state, "GET /past.json HTTP/1.1\r\n" END, NULL), "1.1 400"));
+    assert_non_null(strstr(ask(*state, "GET /past.json?at=x HTTP/1.1\r\n" END, NULL), "1.1 400"));
+    ask(*state, "GET /past.json?at=9223372036854775807 HTTP/1.1\r\n" END, NULL);
+    assert_non_null(strstr(((struct fixture *)*state)->answer, "1.1 200"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -180,6 +209,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(nothing_but_reading_is_allowed, setup, teardown),
         cmocka_unit_test_setup_teardown(other_names_and_sites_are_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(a_viewer_gets_the_state_at_once, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_password_guards_every_route, setup, teardown),
+        cmocka_unit_test_setup_teardown(the_past_needs_a_time, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

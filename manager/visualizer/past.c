@@ -1,0 +1,151 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/visualizer/past.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+
+#define BYTES_LOW   (PAST_BYTES_MAX / 4 * 3) /* room is made for many looks at once */
+#define HEAP_HEADER 16
+
+struct look {
+    struct sw_list link;
+    const char *field;
+    int64_t from_ms;
+    int64_t to_ms;
+    char json[];
+};
+
+static size_t cost(const struct look *k)
+{
+    return HEAP_HEADER + sizeof(*k) + strlen(k->json) + 1;
+}
+
+static void drop(struct past *p, struct look *k)
+{
+    p->bytes -= cost(k);
+    sw_list_del(&k->link);
+    sw_free(k);
+}
+
+void past_init(struct past *p, int64_t now_ms)
+{
+    *p = (struct past){ .begin_ms = now_ms };
+    sw_list_init(&p->looks);
+}
+
+void past_fini(struct past *p)
+{
+    sw_list_each_safe(l, &p->looks) drop(p, sw_list_entry(l, struct look, link));
+}
+
+/* From one moment to the next, around @at_ms. */
+static int64_t step_ms(const struct past *p, int64_t at_ms)
+{
+    unsigned level = PAST_LEVELS - 1;
+
+    while (level > 0 && at_ms >= p->thinned_ms[level])
+        level--;
+    return (int64_t)1000 << level;
+}
+
+static int64_t round_down(const struct past *p, int64_t at_ms)
+{
+    return at_ms - at_ms % step_ms(p, at_ms);
+}
+
+int64_t past_moment(const struct past *p, int64_t at_ms)
+{
+    int64_t moment = round_down(p, SW_MAX(at_ms, p->begin_ms));
+
+    return moment >= p->begin_ms ? moment : moment + step_ms(p, moment);
+}
+
+bool past_wants(const struct past *p, int64_t from_ms, int64_t to_ms)
+{
+    return round_down(p, to_ms - 1) >= SW_MAX(from_ms, p->begin_ms);
+}
+
+static void drop_unwanted(struct past *p)
+{
+    sw_list_each_safe(l, &p->looks)
+    {
+        struct look *k = sw_list_entry(l, struct look, link);
+
+        if (!past_wants(p, k->from_ms, k->to_ms))
+            drop(p, k);
+    }
+}
+
+static void make_room(struct past *p, int64_t now_ms)
+{
+    for (unsigned level = 1; level < PAST_LEVELS && p->bytes > BYTES_LOW; level++) {
+        int64_t until_ms = now_ms - now_ms % ((int64_t)1000 << level);
+
+        p->thinned_ms[level] = SW_MAX(p->thinned_ms[level], until_ms);
+        drop_unwanted(p);
+    }
+    sw_list_each_safe(l, &p->looks)
+    {
+        struct look *k = sw_list_entry(l, struct look, link);
+
+        if (p->bytes <= BYTES_LOW)
+            return;
+        p->begin_ms = SW_MAX(p->begin_ms, k->to_ms);
+        drop(p, k);
+    }
+}
+
+void past_keep(struct past *p, const char *field, const json_t *look, int64_t from_ms,
+               int64_t to_ms)
+{
+    struct look *k;
+    char *json;
+
+    if (!past_wants(p, from_ms, to_ms))
+        return;
+    json = json_dumps(look, JSON_COMPACT | JSON_ENCODE_ANY);
+    k = json != NULL ? sw_malloc(sizeof(*k) + strlen(json) + 1) : NULL;
+    if (k != NULL) {
+        *k = (struct look){ .field = field, .from_ms = from_ms, .to_ms = to_ms };
+        memcpy(k->json, json, strlen(json) + 1);
+        sw_list_push_back(&p->looks, &k->link);
+        p->bytes += cost(k);
+    } else {
+        p->begin_ms = to_ms;
+    }
+    free(json); /* jansson's allocator */
+    if (p->bytes > PAST_BYTES_MAX)
+        make_room(p, to_ms);
+}
+
+void past_expire(struct past *p, int64_t now_ms)
+{
+    if (p->begin_ms > now_ms + PAST_MS) { /* the clock was set back */
+        past_fini(p);
+        past_init(p, now_ms);
+    }
+    p->begin_ms = SW_MAX(p->begin_ms, round_down(p, now_ms - PAST_MS));
+    drop_unwanted(p);
+}
+
+int past_fill(const struct past *p, int64_t moment_ms, json_t *state)
+{
+    sw_list_each(l, &p->looks)
+    {
+        const struct look *k = sw_list_entry(l, struct look, link);
+        json_t *list;
+        json_t *look;
+
+        if (moment_ms < k->from_ms || moment_ms >= k->to_ms)
+            continue;
+        list = json_object_get(state, k->field);
+        look = json_loads(k->json, JSON_DECODE_ANY, NULL);
+        if ((json_is_array(list) ? json_array_append_new(list, look)
+                                 : json_object_set_new(state, k->field, look)) < 0)
+            return -ENOMEM;
+    }
+    return 0;
+}

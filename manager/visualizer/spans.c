@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/visualizer/spans.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "manager/visualizer/state.h"
+#include "manager/visualizer/text.h"
+
+struct span {
+    struct sw_list link;
+    json_t *problem; /* NULL: it has ended */
+    bool found;      /* in this update */
+    json_int_t key;
+    int64_t from_ms;
+    int64_t changed_ms; /* of its problem; or its end */
+    char kind[12];
+    char name[STATE_NAME_MAX + 1];
+};
+
+static const char *text_of(const json_t *problem, const char *field)
+{
+    const char *text = json_string_value(json_object_get(problem, field));
+
+    return text != NULL ? text : "";
+}
+
+static void drop(struct spans *s, struct span *span)
+{
+    json_decref(span->problem);
+    sw_list_del(&span->link);
+    sw_free(span);
+    s->n--;
+}
+
+void spans_init(struct spans *s, struct past *past)
+{
+    *s = (struct spans){ .past = past };
+    sw_list_init(&s->list);
+}
+
+void spans_fini(struct spans *s)
+{
+    sw_list_each_safe(l, &s->list) drop(s, sw_list_entry(l, struct span, link));
+}
+
+/* The one that lasts, or a new one. */
+static struct span *span_of(struct spans *s, const json_t *problem, int64_t now_ms)
+{
+    json_int_t key = json_integer_value(json_object_get(problem, "key"));
+    const char *kind = text_of(problem, "kind");
+    struct span *span;
+
+    sw_list_each(l, &s->list)
+    {
+        span = sw_list_entry(l, struct span, link);
+        if (span->problem != NULL && span->key == key && strcmp(span->kind, kind) == 0)
+            return span;
+    }
+    span = sw_calloc(1, sizeof(*span));
+    if (span == NULL)
+        return NULL;
+    span->key = key;
+    span->from_ms = now_ms;
+    (void)snprintf(span->kind, sizeof(span->kind), "%s", kind);
+    (void)snprintf(span->name, sizeof(span->name), "%s", text_of(problem, "name"));
+    sw_list_push_back(&s->list, &span->link);
+    s->n++;
+    return span;
+}
+
+/* @problem: NULL ends it. */
+static void change(struct spans *s, struct span *span, json_t *problem, int64_t now_ms)
+{
+    s->problems_moved = true;
+    if (span->problem == NULL || problem == NULL)
+        s->spans_moved = true;
+    if (span->problem != NULL)
+        past_keep(s->past, "problems", span->problem, span->changed_ms, now_ms);
+    json_decref(span->problem);
+    span->problem = json_incref(problem);
+    span->changed_ms = now_ms;
+}
+
+void spans_update(struct spans *s, const json_t *problems, int64_t now_ms)
+{
+    for (size_t i = 0; i < json_array_size(problems); i++) {
+        json_t *problem = json_array_get(problems, i);
+        struct span *span = span_of(s, problem, now_ms);
+
+        if (span == NULL)
+            continue;
+        span->found = true;
+        if (!json_equal(span->problem, problem))
+            change(s, span, problem, now_ms);
+    }
+    sw_list_each_safe(l, &s->list)
+    {
+        struct span *span = sw_list_entry(l, struct span, link);
+
+        if (span->problem != NULL && !span->found)
+            change(s, span, NULL, now_ms);
+        span->found = false;
+        if (span->problem == NULL && (s->n > SPANS_MAX || span->changed_ms < now_ms - PAST_MS))
+            drop(s, span);
+    }
+}
+
+json_t *spans_json(const struct spans *s)
+{
+    json_t *list = json_array();
+
+    sw_list_each(l, &s->list)
+    {
+        const struct span *span = sw_list_entry(l, struct span, link);
+        json_t *j = json_pack("{s:s,s:I,s:I}", "kind", span->kind, "key", span->key, "from",
+                              (json_int_t)span->from_ms);
+
+        text_put(j, "name", span->name, STATE_NAME_MAX);
+        state_put_int(j, "to", span->problem == NULL ? span->changed_ms : 0);
+        (void)json_array_append_new(list, j);
+    }
+    return list;
+}
+
+json_t *spans_problems(const struct spans *s, int64_t at_ms)
+{
+    json_t *list = json_array();
+
+    sw_list_each(l, &s->list)
+    {
+        const struct span *span = sw_list_entry(l, struct span, link);
+
+        if (span->problem != NULL && span->changed_ms <= at_ms)
+            (void)json_array_append(list, span->problem);
+    }
+    return list;
+}

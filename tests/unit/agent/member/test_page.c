@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * The page's options as people type them, and its password as they save it. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#include "agent/member/page.h"
+#include "proto/pb.h"
+
+static struct sw_err err;
+
+/* Return: the password, or what is wrong with the file. */
+static const char *saved(const char *bytes, size_t len)
+{
+    char path[] = "/tmp/swarm-page-XXXXXX";
+    Swarm__V1__VisualizerSetup *s = NULL;
+    int fd = mkstemp(path);
+
+    assert_int_equal(write(fd, bytes, len), len);
+    close(fd);
+    if (page_setup(&s, &(struct page_options){ .password_file = path }, &err) == 0)
+        (void)snprintf(err.msg, sizeof(err.msg), "%s", s->password);
+    unlink(path);
+    pb_free(s);
+    return err.msg;
+}
+
+#define SAVED(text) saved(text, sizeof(text) - 1)
+
+static void the_password_is_the_same_from_every_editor(void **state)
+{
+    (void)state;
+    assert_string_equal(SAVED("pass #word"), "pass #word");
+    assert_string_equal(SAVED("\xef\xbb\xbf\r\n password \r\n\r\n"), "password");
+    assert_string_equal(SAVED("\xff\xfep\0a\0s\0s\0w\0o\0r\0d\0\r\0\n\0"), "password");
+}
+
+static void a_bad_file_never_means_no_password(void **state)
+{
+    Swarm__V1__VisualizerSetup *s = NULL;
+
+    (void)state;
+    assert_non_null(strstr(SAVED(""), "8 to 256"));
+    assert_non_null(strstr(SAVED("short\n"), "8 to 256"));
+    assert_non_null(strstr(SAVED("# the page\npassword\n"), "line 2: only the password"));
+    assert_non_null(strstr(SAVED("passw\xf6rd\n"), "line 1: not UTF-8"));
+    assert_true(page_setup(&s, &(struct page_options){ .password_file = "/no/such" }, &err) < 0);
+    assert_string_equal(err.msg, "--visualizer-password-file /no/such: no such file");
+}
+
+static void names_may_have_ports_and_commas_but_no_scheme(void **state)
+{
+    const char *hosts[] = { "a.example:8080, b.example", "*", "https://c.example/" };
+    struct page_options o = { .hosts = hosts, .n_hosts = 2 };
+    Swarm__V1__VisualizerSetup *s = NULL;
+
+    (void)state;
+    assert_int_equal(page_setup(&s, &o, &err), 0);
+    assert_int_equal(s->n_hosts, 3);
+    assert_string_equal(s->hosts[0], "a.example");
+    assert_string_equal(s->hosts[1], "b.example");
+    pb_free(s);
+    o.n_hosts = 3;
+    assert_int_equal(page_setup(&s, &o, &err), SW_E_INVALID);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_password_is_the_same_from_every_editor),
+        cmocka_unit_test(a_bad_file_never_means_no_password),
+        cmocka_unit_test(names_may_have_ports_and_commas_but_no_scheme),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * What the feed calls a problem, for how long, and what it knows of it afterwards. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "manager/visualizer/feed.h"
+#include "tests/sim/model.h"
+
+static struct model m;
+static struct feed *feed;
+static json_t *seen; /* the last state asked for */
+static uint64_t nodes[2];
+
+static int64_t now_ms(void)
+{
+    return m.now_ns / 1000000;
+}
+
+static void on_changed(void *arg)
+{
+    (void)arg;
+}
+
+static int setup(void **state)
+{
+    struct sw_err err;
+
+    (void)state;
+    model_init(&m, 1);
+    nodes[0] = model_node(&m, "n1", 4000000000ll, 4ll << 30);
+    nodes[1] = model_node(&m, "n2", 4000000000ll, 4ll << 30);
+    assert_int_equal(
+        feed_new(&feed, &(struct feed_options){ m.view, now_ms, on_changed, NULL }, &err), 0);
+    feed_set_raft(feed, 1, 1);
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    json_decref(seen);
+    seen = NULL;
+    feed_free(feed);
+    model_fini(&m);
+    return 0;
+}
+
+static void pass(int seconds)
+{
+    model_run(&m);
+    (void)feed_judge(feed);
+    model_advance(&m, MODEL_S(seconds));
+    model_run(&m);
+    (void)feed_judge(feed);
+    json_decref(seen);
+    seen = feed_state_json(feed);
+}
+
+static uint64_t start(Swarm__V1__Service *s)
+{
+    uint64_t key = model_create(&m, VIEW_SERVICE, s);
+
+    pass(10);
+    return key;
+}
+
+static void crash(uint64_t service, int times, int seconds_each)
+{
+    while (times-- > 0) {
+        model_report(&m, model_in_slot(&m, service, 1), TASK_STATE(FAILED));
+        pass(seconds_each);
+    }
+}
+
+static size_t count(const char *list)
+{
+    return json_array_size(json_object_get(seen, list));
+}
+
+static const json_t *of_last(const char *list, const char *field)
+{
+    return json_object_get(json_array_get(json_object_get(seen, list), count(list) - 1), field);
+}
+
+static int64_t number(const char *list, const char *field)
+{
+    return json_integer_value(of_last(list, field));
+}
+
+static void only_problem(const char *kind)
+{
+    assert_int_equal(count("problems"), 1);
+    assert_string_equal(json_string_value(of_last("problems", "kind")), kind);
+}
+
+static void three_failures_in_five_minutes_are_a_loop_until_five_are_calm(void **state)
+{
+    uint64_t web = start(build_service("web", 2));
+
+    (void)state;
+    crash(web, 2, 100);
+    assert_int_equal(count("problems"), 0);
+    crash(web, 1, 100);
+    only_problem("loop");
+    crash(web, 9, 10); /* more than the store keeps */
+    assert_int_equal(number("problems", "failures"), 12);
+    assert_int_equal(number("tasks", "restarts"), 11); /* before the one that failed last */
+    assert_int_equal(feed_judge(feed), 290000);
+    pass(290);
+    assert_int_equal(count("problems"), 0);
+    assert_int_equal(count("spans"), 1);
+    assert_int_equal(number("spans", "to"), now_ms());
+    pass(3601);
+    assert_int_equal(count("spans"), 0);
+}
+
+static void rarer_failures_are_only_counted(void **state)
+{
+    (void)state;
+    crash(start(build_service("web", 1)), 4, 151);
+    assert_int_equal(count("spans"), 0);
+    assert_int_equal(number("tasks", "restarts"), 3);
+}
+
+static void a_loop_outlasts_scaling_and_a_snapshot_but_not_a_new_image(void **state)
+{
+    uint64_t web = start(build_service("web", 1));
+    Swarm__V1__Service *s;
+
+    (void)state;
+    crash(web, 3, 10);
+    model_scale(&m, web, 2);
+    view_told_reset(m.view);
+    pass(1);
+    only_problem("loop");
+    s = model_edit(&m, web);
+    build_image(s, "web:mended");
+    model_update(&m, s);
+    pass(1);
+    assert_int_equal(count("problems"), 0);
+}
+
+static void what_is_given_up_is_a_problem_until_it_is_removed(void **state)
+{
+    Swarm__V1__Service *s = build_service("once", 1);
+    uint64_t once;
+
+    (void)state;
+    build_restart(s, SWARM__V1__RESTART_POLICY__CONDITION__NONE, 0, 0, 0);
+    once = start(s);
+    crash(once, 1, 1000);
+    only_problem("failed");
+    model_delete(&m, once);
+    pass(1);
+    assert_int_equal(count("problems"), 0);
+}
+
+static void what_finds_no_node_is_one_problem(void **state)
+{
+    Swarm__V1__Service *s = build_service("big", 3);
+
+    (void)state;
+    build_reserve(s, 0, 8ll << 30);
+    (void)start(s);
+    only_problem("waiting");
+    assert_int_equal(number("problems", "count"), 3);
+}
+
+static void an_election_is_no_problem_but_a_long_one_is(void **state)
+{
+    (void)state;
+    feed_set_raft(feed, 1, 0);
+    pass(2);
+    assert_int_equal(count("problems"), 0);
+    pass(2);
+    only_problem("cut");
+    assert_int_equal(json_integer_value(json_object_get(seen, "cut")), now_ms() - 4000);
+}
+
+static void a_lost_node_and_its_tasks_are_seen_later_as_they_were(void **state)
+{
+    uint64_t web = start(build_service("web", 6));
+    int64_t then_ms;
+
+    (void)state;
+    model_node_state(&m, nodes[1], NODE_STATE(DOWN));
+    pass(10);
+    pass(10);
+    only_problem("down");
+    then_ms = now_ms() - 2000;
+    model_node_state(&m, nodes[1], NODE_STATE(READY));
+    model_delete(&m, web);
+    feed_set_raft(feed, 1, 2);
+    pass(10);
+    assert_int_equal(count("problems") + count("tasks"), 0);
+    json_decref(seen);
+    seen = feed_past_json(feed, then_ms);
+    only_problem("down");
+    assert_int_equal(number("problems", "moved"), 3);
+    assert_int_equal(number("problems", "running"), 3);
+    assert_int_equal(count("nodes"), 2);
+    assert_int_equal(count("services"), 1);
+    assert_int_equal(count("tasks"), 9);
+    assert_string_equal(json_string_value(json_object_get(seen, "leader")), "1");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            three_failures_in_five_minutes_are_a_loop_until_five_are_calm, setup, teardown),
+        cmocka_unit_test_setup_teardown(rarer_failures_are_only_counted, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_loop_outlasts_scaling_and_a_snapshot_but_not_a_new_image,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(what_is_given_up_is_a_problem_until_it_is_removed, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(what_finds_no_node_is_one_problem, setup, teardown),
+        cmocka_unit_test_setup_teardown(an_election_is_no_problem_but_a_long_one_is, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(a_lost_node_and_its_tasks_are_seen_later_as_they_were,
+                                        setup, teardown),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
