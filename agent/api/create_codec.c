@@ -15,6 +15,7 @@
 #include "common/json/container.h"
 #include "common/json/member.h"
 #include "common/json/table.h"
+#include "common/rules/signal_name.h"
 #include "proto/pb.h"
 
 typedef Swarm__V1__ContainerSpec C;
@@ -488,7 +489,7 @@ static int check(const C *c, struct sw_err *err)
         r = check_health(c->health, err);
     if (r < 0)
         return r;
-    if (c->stop_signal[0] != '\0' && spec_signal(c->stop_signal) == 0)
+    if (c->stop_signal[0] != '\0' && sw_signal(c->stop_signal) == 0)
         return sw_err_set(err, SW_E_INVALID, "Invalid signal: %s", c->stop_signal);
     if (c->dir[0] != '\0' && c->dir[0] != '/')
         return sw_err_set(err, SW_E_INVALID,

@@ -14,6 +14,7 @@
 #include "agent/container/spec.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/rules/signal_name.h"
 #include "proto/pb.h"
 
 /* Return: NULL: replied. */
@@ -223,7 +224,7 @@ static int read_stop(const struct http_request *req, struct plain_order *o, stru
                       : (s < 0 ? PLAIN_FOREVER_MS : SW_MIN(s, PLAIN_FOREVER_MS / 1000) * 1000);
     if (signal == NULL || signal[0] == '\0')
         return 0;
-    o->signo = spec_signal(signal);
+    o->signo = sw_signal(signal);
     return o->signo != 0 ? 0 : sw_err_set(err, SW_E_INVALID, "Invalid signal: %s", signal);
 }
 
@@ -267,7 +268,7 @@ static void on_kill(struct http_request *req, void *arg)
     const struct agent_api_node *n = arg;
     const char *name = http_arg(req, "id");
     const char *text = http_query(req, "signal");
-    int signo = text != NULL && text[0] != '\0' ? spec_signal(text) : SIGKILL;
+    int signo = text != NULL && text[0] != '\0' ? sw_signal(text) : SIGKILL;
     struct node_found c;
     struct sw_err err;
     int r = node_container_find(n, name, &c, &err);

@@ -11,6 +11,7 @@
 #include "agent/dockerfile/expand.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/rules/signal_name.h"
 
 #define WORDS_MAX        (1u << 20)  /* bytes; kernels take fewer in a command's environment */
 #define WORDS_OF_ALL_MAX (64u << 20) /* of all stages, each with those that it goes on from */
@@ -141,7 +142,7 @@ static int configure(struct stage_work *w, struct sw_err *err)
 
     if (r == 0)
         r = config_change(w->image, &w->in, &w->cmd_set, err);
-    if (r == 0 && w->in.kind == INSTRUCTION_STOPSIGNAL && spec_signal(w->in.args.v[0]) == 0)
+    if (r == 0 && w->in.kind == INSTRUCTION_STOPSIGNAL && sw_signal(w->in.args.v[0]) == 0)
         r = sw_err_set(err, SW_E_INVALID, "Invalid signal: %s", w->in.args.v[0]);
     if (r == 0 && w->in.kind == INSTRUCTION_ARG)
         r = take_args(w, err);

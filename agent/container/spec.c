@@ -12,6 +12,7 @@
 #include "agent/container/spec_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/rules/signal_name.h"
 
 void spec_push(struct spec *s, struct strings *l, const char *text)
 {
@@ -59,34 +60,6 @@ void spec_free(struct spec *s)
     sw_free(s->ulimits);
     sw_free(s->sysctls);
     sw_free(s);
-}
-
-int spec_signal(const char *name)
-{
-    static const struct {
-        const char *name;
-        int number;
-    } signals[] = {
-        { "HUP", SIGHUP },   { "INT", SIGINT },   { "QUIT", SIGQUIT }, { "KILL", SIGKILL },
-        { "USR1", SIGUSR1 }, { "USR2", SIGUSR2 }, { "TERM", SIGTERM }, { "WINCH", SIGWINCH },
-        { "STOP", SIGSTOP }, { "CONT", SIGCONT }, { "ABRT", SIGABRT }, { "PWR", SIGPWR },
-    };
-    char *end;
-    long n = strtol(name, &end, 10);
-
-    if (name[0] != '\0' && *end == '\0')
-        return n > 0 && n <= 64 ? (int)n : 0;
-    if (strncasecmp(name, "SIG", 3) == 0)
-        name += 3;
-    for (size_t i = 0; i < SW_ARRAY_LEN(signals); i++) {
-        if (strcasecmp(signals[i].name, name) == 0)
-            return signals[i].number;
-    }
-    if (strncasecmp(name, "RTMIN+", 6) == 0) {
-        n = strtol(name + 6, &end, 10);
-        return name[6] != '\0' && *end == '\0' && n >= 0 && n <= 30 ? 34 + (int)n : 0;
-    }
-    return 0;
 }
 
 /* Command replaces the entrypoint and the image's arguments; Args alone replace the
@@ -232,7 +205,7 @@ static int build_process(struct spec *s, const struct spec_input *in, struct sw_
     s->c.init = c->init != NULL && c->init->value;
     s->c.read_only = c->read_only;
     if (stop != NULL && stop[0] != '\0') {
-        s->c.stop_signal = spec_signal(stop);
+        s->c.stop_signal = sw_signal(stop);
         if (s->c.stop_signal == 0)
             return sw_err_set(err, SW_E_INVALID, "invalid signal: %s", stop);
     }

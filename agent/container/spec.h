@@ -32,7 +32,4 @@ size_t spec_volumes(const struct spec *s, const char *const **dirs);
 /** spec_network() - HOST or NONE: the container has no interfaces of ours; else OVERLAY. */
 Swarm__V1__NetworkAttachment__Kind spec_network(const Swarm__V1__BoxSpec *b);
 
-/** spec_signal() - "SIGTERM", "TERM", "15" to a number; 0 when unknown. */
-int spec_signal(const char *name);
-
 #endif

@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/rules/predefined.h"
+#include "common/rules/signal_name.h"
 
 /* ---- containers ------------------------------------------------------------------------------ */
 
@@ -98,7 +99,7 @@ static int stop_signal(const struct box *b, const struct image_config *image)
 
     if (name[0] == '\0' && image != NULL)
         name = image->stop_signal;
-    signo = spec_signal(name);
+    signo = sw_signal(name);
     return signo != 0 ? signo : SIGTERM;
 }
 
