@@ -86,6 +86,7 @@ static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
     d->resources->memory_bytes = (int64_t)si.totalram * si.mem_unit;
     d->data_workers = net_data_workers(m->with.net);
     d->ports_at_start = true;
+    d->reloads_files = true;
     d->feature_level = SW_LEVEL_OWN;
     if (node != NULL) {
         address_host(node->advertise_addr, host, sizeof(host));

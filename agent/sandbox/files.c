@@ -4,10 +4,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <string.h>
+#include <sys/mman.h>
 #include <sys/mount.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/sandbox/container_priv.h"
 #include "agent/sandbox/mounts.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
@@ -61,5 +65,80 @@ int files_mount(const struct container_spec *spec, int *out, struct sw_err *err)
             return sw_err_errno(err, -r, "write '%s' to memory", spec->files[i].target);
     }
     *out = sw_steal_fd(&dir);
+    return 0;
+}
+
+/* Through the shim, which keeps the file system open: a path in the container may lead anywhere.
+ * Return: descriptor or -errno. */
+static int open_kept(const struct container *c)
+{
+    SW_CLEANUP(sw_close_ptr) int link = shimlink_connect(c->dir);
+    struct ucred shim;
+    socklen_t len = sizeof(shim);
+    char path[48];
+    int fd;
+
+    if (link < 0)
+        return link;
+    if (getsockopt(link, SOL_SOCKET, SO_PEERCRED, &shim, &len) < 0)
+        return -errno;
+    (void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int)shim.pid, MOUNTS_FILES_FD);
+    fd = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    return fd >= 0 ? fd : -errno;
+}
+
+static bool holds(int fd, const struct container_file *f)
+{
+    struct stat st;
+    bool same;
+    void *p;
+
+    if (fstat(fd, &st) < 0 || (size_t)st.st_size != f->len)
+        return false;
+    if (f->len == 0)
+        return true;
+    p = mmap(NULL, f->len, PROT_READ, MAP_SHARED, fd, 0); /* no copy that could be swapped */
+    if (p == MAP_FAILED)
+        return false;
+    same = memcmp(p, f->data, f->len) == 0;
+    (void)munmap(p, f->len);
+    return same;
+}
+
+static int rewrite_one(int dir, size_t i, const struct container_file *f)
+{
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    char name[24];
+    int r;
+
+    (void)snprintf(name, sizeof(name), FILES_NAME, i);
+    fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    if (fd < 0)
+        return -errno;
+    if (holds(fd, f))
+        return 0;
+    (void)close(fd);
+    fd = openat(dir, name, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC); /* waits for no lease */
+    if (fd < 0)
+        return -errno;
+    r = sw_write_all(fd, f->data, f->len);
+    return r == 0 && ftruncate(fd, (off_t)f->len) < 0 ? -errno : r;
+}
+
+int files_rewrite(const struct container *c, const struct container_file *files, size_t n,
+                  struct sw_err *err)
+{
+    SW_CLEANUP(sw_close_ptr) int dir = open_kept(c);
+
+    if (dir == -ENOENT || dir == -ENOTDIR)
+        return sw_err_set(err, SW_E_UNSUPPORTED, "an earlier version started its container");
+    if (dir < 0)
+        return sw_err_errno(err, -dir, "open the files in memory");
+    for (size_t i = 0; i < n; i++) {
+        int r = rewrite_one(dir, i, &files[i]);
+
+        if (r < 0)
+            return sw_err_errno(err, -r, "write '%s' to memory", files[i].target);
+    }
     return 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * files.h - a container's files that are only in memory (private to the folder). */
+ * files.h - a container's files that are only in memory. */
 #ifndef SWARM_AGENT_SANDBOX_FILES_H
 #define SWARM_AGENT_SANDBOX_FILES_H
 
@@ -16,5 +16,16 @@
  * Return: 0 or -errno.
  */
 int files_mount(const struct container_spec *spec, int *out, struct sw_err *err);
+
+/**
+ * files_rewrite() - new contents for the files of a container that is made or runs
+ * @files: borrowed; those of its specification, in that order
+ *
+ * They stay the same files, so one that is read at this very moment may be part old, part new.
+ * Those that have their content already are not touched.
+ * Return: 0; SW_E_UNSUPPORTED: its shim is of a version that does not keep them; -errno.
+ */
+int files_rewrite(const struct container *c, const struct container_file *files, size_t n,
+                  struct sw_err *err);
 
 #endif

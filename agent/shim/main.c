@@ -429,7 +429,7 @@ static void set_up_process(struct shim *s)
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0);
     (void)close_range(MOUNTS_FILES_FD + 1, ~0u, 0);
     (void)fcntl(SHIM_CONTROL_FD, F_SETFD, FD_CLOEXEC);
-    s->files = fcntl(MOUNTS_FILES_FD, F_SETFD, FD_CLOEXEC) == 0;
+    (void)fcntl(MOUNTS_FILES_FD, F_SETFD, FD_CLOEXEC); /* stays open for files_rewrite() */
     (void)signal(SIGPIPE, SIG_IGN);
     /* one end only: a request, the machine's, or the container's own. No signal shall orphan it. */
     (void)sigemptyset(&mask);
@@ -470,8 +470,6 @@ static int create(struct shim *s, struct sw_err *err)
     args.sync = pair[1];
     pid = child_spawn(s, &args, err);
     (void)close(pair[1]);
-    if (s->files)
-        (void)close(MOUNTS_FILES_FD); /* the container alone holds them now */
     for (int i = 0; i < 3; i++)
         if (args.stdio[i] >= 0)
             (void)close(args.stdio[i]);

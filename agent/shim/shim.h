@@ -74,7 +74,6 @@ struct shim {
     unsigned setns_flags; /* namespaces an exec has to enter */
     unsigned tty_rows, tty_cols;
 
-    bool files; /* descriptor MOUNTS_FILES_FD is open, until the child is forked */
     struct cgroup cg;
     char node_cgroup[sizeof(((struct cgroup *)0)->parent)]; /* parent of our own */
     pid_t pid;

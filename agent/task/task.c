@@ -328,6 +328,12 @@ void task_on_broken(struct task *t, const char *why)
         decide(t, STATE(FAILED), "started", why);
 }
 
+void task_on_trouble(struct task *t, const char *what)
+{
+    if (!has_ended(t))
+        explain(t, what);
+}
+
 void task_on_exited(struct task *t, int exit_code, const char *why)
 {
     t->status->exit_code = exit_code;

@@ -108,6 +108,8 @@ void task_on_health(struct task *t, enum task_health health);
 /** task_on_broken() - the container is there and of no use any more: it is stopped, and its task
  * fails for this reason. @why: copied. */
 void task_on_broken(struct task *t, const char *why);
+/** task_on_trouble() - it runs on, with @what as its status' error; "": that is over. Copied. */
+void task_on_trouble(struct task *t, const char *what);
 /** task_on_exited() - the process ended, by itself or by stop(). @why: extra text such as "out of
  * memory", or NULL. */
 void task_on_exited(struct task *t, int exit_code, const char *why);

@@ -67,6 +67,7 @@ static void visit(void *arg, Swarm__V1__AssignedTask *t, Swarm__V1__TaskStatus *
         return;
     }
     u->old_task = t;
+    u->signals_due = t->signals_due;
     u->old_status = s;
     if (container_id[0] != '\0' && take_box(u, container_id, image_id) < 0) {
         r->complete = false;

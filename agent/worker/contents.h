@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * contents.h - what the secrets and configs of one task hold.
  *
- * They are asked for one after the other when the task's container is made, held in locked memory
- * and released with the files of the container in place: nothing else on a node keeps them. While
- * no manager answers it is tried again; the owner ends that when the task is to stop.
+ * They are asked for one after the other when the task's container is made or is to get new ones,
+ * held in locked memory and released with the files in place: nothing else on a node keeps them.
+ * While no manager answers it is tried again; the owner ends that when the task is to stop.
  *
  *   ASKING --answer--> the next one ... --last--> READY
  *     |  ^--- no manager answers: a moment later

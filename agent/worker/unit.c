@@ -37,6 +37,26 @@ struct template_node unit_node(const struct worker *w)
     return (struct template_node){ w->hostname, "linux", w->machine.machine };
 }
 
+void unit_save(struct unit *u)
+{
+    Swarm__V1__AssignedTask t = *task_assigned(u->task);
+
+    t.signals_due = u->signals_due;
+    (void)db_put(&u->w->db, &t);
+}
+
+int unit_ask_contents(struct unit *u, struct contents **out,
+                      void (*done)(void *arg, const struct sw_err *err), struct sw_err *err)
+{
+    struct contents_options o = { .worker = &u->w->o,
+                                  .task = task_assigned(u->task),
+                                  .node = unit_node(u->w),
+                                  .done = done,
+                                  .arg = u };
+
+    return contents_new(out, &o, err);
+}
+
 struct unit *unit_new(struct worker *w, uint64_t key)
 {
     struct unit *u = sw_calloc(1, sizeof(*u));
@@ -66,6 +86,7 @@ void unit_free(struct unit *u)
         box_claim(u->box, NULL, NULL);
     contents_free(u->contents);
     last_words_free(u->words);
+    contents_free(u->reloading);
     sw_timer_fini(&u->step);
     sw_timer_fini(&u->answer);
     sw_list_del(&u->link);
@@ -89,6 +110,7 @@ void unit_run(struct unit *u)
         worker_unit_gone(w);
         return;
     }
+    unit_reload(u);
     if (next != 0)
         sw_timer_start(&u->step, next > now ? (uint64_t)((next - now) / SW_NS_PER_MS) + 1 : 0);
 }

@@ -21,14 +21,16 @@ struct unit {
     struct sw_list link; /* worker.units */
     struct worker *w;
     uint64_t key;
-    struct task *task;         /* NULL until its container is found again */
-    struct box *box;           /* NULL: nothing was ordered for it yet, or it is removed */
-    struct contents *contents; /* until the container is made; NULL: none */
-    struct last_words *words;  /* while they are read; the machine waits for its stop */
-    struct sw_timer step;      /* when the machine wants to be called again */
-    struct sw_timer answer;    /* to orders that came to no container */
-    unsigned unanswered;       /* those: SW_BIT() of enum box_order */
-    struct sw_err refusal;     /* why there is none */
+    struct task *task;          /* NULL until its container is found again */
+    struct box *box;            /* NULL: nothing was ordered for it yet, or it is removed */
+    struct contents *contents;  /* until the container is made; NULL: none */
+    struct last_words *words;   /* while they are read; the machine waits for its stop */
+    struct contents *reloading; /* new ones for a container that runs; NULL: none */
+    uint64_t signals_due;       /* as of AssignedTask */
+    struct sw_timer step;       /* when the machine wants to be called again */
+    struct sw_timer answer;     /* to orders that came to no container */
+    unsigned unanswered;        /* those: SW_BIT() of enum box_order */
+    struct sw_err refusal;      /* why there is none */
     /* of before a restart, until there is a machine */
     Swarm__V1__AssignedTask *old_task;
     Swarm__V1__TaskStatus *old_status;
@@ -58,6 +60,16 @@ void unit_free(struct unit *u);
 void unit_answer(struct unit *u, enum box_order order);
 /* unit_node() - this node, for placeholders; borrowed from the worker. */
 struct template_node unit_node(const struct worker *w);
+/* unit_save() - its task, to the node's file. */
+void unit_save(struct unit *u);
+/* unit_ask_contents() - contents_new() for its task; @done gets the unit. */
+int unit_ask_contents(struct unit *u, struct contents **out,
+                      void (*done)(void *arg, const struct sw_err *err), struct sw_err *err);
+
+/* unit_reload.c: note what @next changes, before it is taken; begin with what is due; forget that. */
+void unit_note_revisions(struct unit *u, const Swarm__V1__AssignedTask *next);
+void unit_reload(struct unit *u);
+void unit_reloaded(struct unit *u);
 
 /* unit_exec.c: the machine's orders, and what its container tells. */
 extern const struct task_exec_ops unit_ops;

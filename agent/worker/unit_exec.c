@@ -174,13 +174,11 @@ static void on_contents(void *arg, const struct sw_err *err)
 static int ask_files(void *arg, struct sw_err *err)
 {
     struct unit *u = arg;
-    struct contents_options o = { .worker = &u->w->o,
-                                  .task = task_assigned(u->task),
-                                  .node = unit_node(u->w),
-                                  .done = on_contents,
-                                  .arg = u };
 
-    return contents_wanted(o.task) ? contents_new(&u->contents, &o, err) : BOX_NO_FILES;
+    if (!contents_wanted(task_assigned(u->task)))
+        return BOX_NO_FILES;
+    unit_reloaded(u); /* it starts with the newest */
+    return unit_ask_contents(u, &u->contents, on_contents, err);
 }
 
 static const struct container_file *files(void *arg, size_t *n)

@@ -61,9 +61,10 @@ static void assign_one(struct worker *w, const Swarm__V1__AssignedTask *t)
     struct unit *u = sw_map_get(&w->by_key, t->key);
 
     if (u != NULL) {
+        unit_note_revisions(u, t);
         if (task_update(u->task, t) < 0)
             log_error("no memory to update task=%s", t->id);
-        (void)db_put(&w->db, task_assigned(u->task));
+        unit_save(u);
         unit_run(u);
         return;
     }

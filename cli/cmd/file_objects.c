@@ -1,17 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
  * Secrets and configs: the same commands on two kinds of named files. */
-#include <string.h>
-
 #include "cli/cmd/common.h"
+#include "cli/cmd/file_update.h"
 #include "cli/cmd/natural.h"
 #include "cli/cmd/pretty.h"
-#include "cli/spec/base64.h"
 #include "cli/spec/parts.h"
 #include "common/base/macro.h"
-
-#define SECRET_MAX (500u << 10)
-#define CONFIG_MAX (1000u << 10)
 
 static const struct table_column columns[] = {
     { "ID", "ID" },
@@ -74,7 +69,6 @@ static int create(struct cli *cli, const struct args *args, bool secret, struct 
 {
     const struct strv *labels = args_list(args, "label");
     const char *file = args->pos.n > 1 ? args->pos.v[1] : NULL;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf data = SW_BUF_INIT;
     json_auto_t *b = json_object();
     json_auto_t *answer = NULL;
     struct client *c = NULL;
@@ -85,18 +79,8 @@ static int create(struct cli *cli, const struct args *args, bool secret, struct 
     js_obj(b, "Labels");
     for (size_t i = 0; i < labels->n; i++)
         js_map_set(js_obj(b, "Labels"), labels->v[i]);
-    if (file != NULL) {
-        const char *shown = strcmp(file, "-") == 0 ? "STDIN" : file;
-        SW_CLEANUP(sw_free_ptr) char *text = NULL;
-
-        if (cmd_read(file, secret ? SECRET_MAX : CONFIG_MAX, &data, err) < 0)
-            return sw_err_wrap(err, "error reading from %s", shown);
-        if (data.len == 0)
-            return sw_err_set(err, SW_E_INVALID, "error reading from %s: data is empty", shown);
-        text = base64_encode(data.data, data.len, false);
-        explicit_bzero(data.data, data.len);
-        js_set_str(b, "Data", text);
-    }
+    if (file != NULL && file_read(secret ? "secret" : "config", file, b, err) < 0)
+        return err->code;
     if (args_set(args, "driver"))
         js_set_str(b, "Driver.Name", args_str(args, "driver"));
     if (args_set(args, "template-driver"))
@@ -150,6 +134,11 @@ static int secret_create(struct cli *cli, const struct args *args, struct sw_err
     return create(cli, args, true, err);
 }
 
+static int secret_update(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    return file_update(cli, args, "secret", err);
+}
+
 static int secret_ls(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     return list(cli, args, true, err);
@@ -169,6 +158,11 @@ static int secret_inspect(struct cli *cli, const struct args *args, struct sw_er
 static int config_create(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     return create(cli, args, false, err);
+}
+
+static int config_update(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    return file_update(cli, args, "config", err);
 }
 
 static int config_ls(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -230,6 +224,13 @@ const struct command cmd_secret[] = {
       .min = 1,
       .max = CMD_ANY,
       .run = secret_rm },
+    { .name = "update",
+      .usage = "[OPTIONS] SECRET file|-",
+      .summary = "Replace the content of a secret and update the services that use it",
+      .options = file_update_options,
+      .min = 2,
+      .max = 2,
+      .run = secret_update },
     { .name = NULL },
 };
 
@@ -261,5 +262,12 @@ const struct command cmd_config[] = {
       .min = 1,
       .max = CMD_ANY,
       .run = config_rm },
+    { .name = "update",
+      .usage = "[OPTIONS] CONFIG file|-",
+      .summary = "Replace the content of a config and update the services that use it",
+      .options = file_update_options,
+      .min = 2,
+      .max = 2,
+      .run = config_update },
     { .name = NULL },
 };

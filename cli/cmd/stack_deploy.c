@@ -5,6 +5,7 @@
  * come. What a run made goes again when it fails before its first service. */
 #include <string.h>
 
+#include "cli/cmd/file_update.h"
 #include "cli/cmd/service.h"
 #include "cli/cmd/stack_deploy.h"
 #include "cli/cmd/wait.h"
@@ -52,6 +53,19 @@ static int existing(struct deploy *d, const char *path, const char *name_path, j
     return 0;
 }
 
+static bool is_wanted(const struct deploy *d, const char *service)
+{
+    size_t i;
+    json_t *s;
+
+    json_array_foreach(js_get(d->wanted, "services"), i, s)
+    {
+        if (strcmp(js_str(s, "Name"), service) == 0)
+            return true;
+    }
+    return false;
+}
+
 static int prune(struct deploy *d, struct sw_err *err)
 {
     const char *name;
@@ -61,15 +75,8 @@ static int prune(struct deploy *d, struct sw_err *err)
     json_object_foreach_safe(d->services, next, name, old)
     {
         SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
-        bool wanted = false;
-        size_t i;
-        json_t *s;
 
-        json_array_foreach(js_get(d->wanted, "services"), i, s)
-        {
-            wanted |= strcmp(js_str(s, "Name"), name) == 0;
-        }
-        if (wanted)
+        if (is_wanted(d, name))
             continue;
         printf("Removing service %s\n", name);
         url_path(&url, "/services/", js_str(old, "ID"), "");
@@ -127,9 +134,9 @@ static int create_networks(struct deploy *d, struct sw_err *err)
     return 0;
 }
 
-/* Secrets and configs: the labels of an existing one may change, its content may not. */
+/* Secrets and configs. @renewed: gets the names of those that had another content. */
 static int put_file_objects(struct deploy *d, const char *section, const char *kind,
-                            struct sw_err *err)
+                            struct strv *renewed, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *base = cli_printf("/%s/", section);
     SW_CLEANUP(sw_free_ptr) char *create = cli_printf("/%s/create", section);
@@ -139,7 +146,6 @@ static int put_file_objects(struct deploy *d, const char *section, const char *k
     json_array_foreach(js_get(d->wanted, section), i, spec)
     {
         const char *name = js_str(spec, "Name");
-        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
         json_auto_t *answer = NULL;
         json_auto_t *old = NULL;
         int r = cmd_get(d->cli, base, name, &old, err);
@@ -154,12 +160,34 @@ static int put_file_objects(struct deploy *d, const char *section, const char *k
         }
         if (r < 0)
             return r;
-        SW_CLEANUP(sw_free_ptr)
-        char *version = cli_printf("%lld", (long long)js_int(old, "Version.Index"));
-        url_path(&url, base, js_str(old, "ID"), "/update");
-        url_query(&url, "version", version);
-        if (client_call(d->client, "POST", sw_buf_str(&url), spec, NULL, err) < 0)
+        r = file_post(d->cli, &(struct file_post){ .kind = kind, .old = old, .spec = spec }, err);
+        if (r < 0)
             return stack_fail(d, kind, name, "update", err);
+        if (r == FILE_NEW_CONTENT) {
+            printf("Updating %s %s (id: %s)\n", kind, name, js_str(old, "ID"));
+            strv_add(renewed, name);
+        }
+    }
+    return 0;
+}
+
+/* Services of the stack that these files don't have were not posted: new content is for them, too. */
+static int renew_the_rest(struct deploy *d, const char *kind, const struct strv *renewed,
+                          struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *base = cli_printf("/%ss/", kind);
+    json_auto_t *same = json_object();
+    const char *name;
+    bool any = false;
+    json_t *service;
+
+    json_object_foreach(d->services, name, service) any |= !is_wanted(d, name);
+    for (size_t i = 0; any && i < renewed->n; i++) {
+        json_auto_t *old = NULL;
+
+        if (cmd_get(d->cli, base, renewed->v[i], &old, err) < 0 ||
+            file_post(d->cli, &(struct file_post){ kind, old, same, true, NULL }, err) < 0)
+            return stack_fail(d, kind, renewed->v[i], "update", err);
     }
     return 0;
 }
@@ -278,17 +306,23 @@ static int wait_all(struct deploy *d, struct sw_err *err)
 
 static int run(struct deploy *d, struct sw_err *err)
 {
+    SW_CLEANUP(strv_fini) struct strv secrets = { 0 };
+    SW_CLEANUP(strv_fini) struct strv configs = { 0 };
     bool wait = args_set(d->args, "detach") && !args_bool(d->args, "detach");
 
     if (check_manager(d, err) < 0 || existing(d, "/services", "Spec.Name", &d->services, err) < 0 ||
         stack_check(d, err) < 0 || (args_bool(d->args, "prune") && prune(d, err) < 0))
         return err->code;
-    if (create_networks(d, err) < 0 || put_file_objects(d, "secrets", "secret", err) < 0 ||
-        put_file_objects(d, "configs", "config", err) < 0 || put_services(d, err) < 0) {
+    if (create_networks(d, err) < 0 ||
+        put_file_objects(d, "secrets", "secret", &secrets, err) < 0 ||
+        put_file_objects(d, "configs", "config", &configs, err) < 0 || put_services(d, err) < 0) {
         if (d->ids.n == 0)
             take_back(d);
         return err->code;
     }
+    if (renew_the_rest(d, "secret", &secrets, err) < 0 ||
+        renew_the_rest(d, "config", &configs, err) < 0)
+        return err->code;
     return wait ? wait_all(d, err) : 0;
 }
 

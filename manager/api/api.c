@@ -145,13 +145,7 @@ int api_version_of(struct http_request *req, const char *kind, uint64_t *out, st
 
 const char *api_label(const void *annotations, const char *name)
 {
-    const Swarm__V1__Annotations *a = annotations;
-
-    for (size_t i = 0; a != NULL && i < a->n_labels; i++) {
-        if (strcmp(a->labels[i]->key, name) == 0)
-            return a->labels[i]->value;
-    }
-    return NULL;
+    return view_label(annotations, name);
 }
 
 /* ---- writes ---------------------------------------------------------------------------------- */

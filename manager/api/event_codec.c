@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/id.h"
+#include "manager/view/revision.h"
 #include "proto/pb.h"
 
 static void set(json_t *attributes, const char *name, const char *value)
@@ -177,7 +178,7 @@ json_t *event_of(const struct view *v, const struct view_change *c)
     struct sw_id raw;
     json_t *attributes;
 
-    if (!is_told(c->kind))
+    if (!is_told(c->kind) || revision_owner(c->kind, msg) != 0)
         return NULL;
     attributes = json_object();
     set(attributes, "name", name_of(c->kind, msg));

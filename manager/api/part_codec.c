@@ -169,10 +169,27 @@ static const struct codec_field file_fields[] = {
 static const struct codec codec_file =
     CODEC("FileTarget", swarm__v1__file_target__descriptor, file_fields);
 
+/* Ours; shown, never read. */
+static int write_revision(const Swarm__V1__Revision *r, json_t *o, const char *name)
+{
+    return r != NULL ? json_object_set_new(o, name, json_integer((json_int_t)r->number)) : 0;
+}
+
+static int write_secret_revision(const void *msg, json_t *o, const char *name)
+{
+    return write_revision(((const Swarm__V1__SecretReference *)msg)->revision, o, name);
+}
+
+static int write_config_revision(const void *msg, json_t *o, const char *name)
+{
+    return write_revision(((const Swarm__V1__ConfigReference *)msg)->revision, o, name);
+}
+
 static const struct codec_field secret_ref_fields[] = {
     F_MSG(Swarm__V1__SecretReference, file, "File", codec_file),
     F_ALWAYS(Swarm__V1__SecretReference, id, "SecretID", CODEC_STRING),
     F_ALWAYS(Swarm__V1__SecretReference, name, "SecretName", CODEC_STRING),
+    F_CUSTOM("Revision", NULL, write_secret_revision),
 };
 const struct codec codec_secret_ref =
     CODEC("SecretReference", swarm__v1__secret_reference__descriptor, secret_ref_fields);
@@ -197,6 +214,7 @@ static const struct codec_field config_ref_fields[] = {
     F_CUSTOM("Runtime", read_runtime, write_runtime),
     F_ALWAYS(Swarm__V1__ConfigReference, id, "ConfigID", CODEC_STRING),
     F_ALWAYS(Swarm__V1__ConfigReference, name, "ConfigName", CODEC_STRING),
+    F_CUSTOM("Revision", NULL, write_config_revision),
 };
 const struct codec codec_config_ref =
     CODEC("ConfigReference", swarm__v1__config_reference__descriptor, config_ref_fields);

@@ -1,9 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  * secret_routes.c - secrets and configs: the same calls, but only a config shows its data. */
+#include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/crypto/secret.h"
+#include "common/json/member.h"
+#include "common/rules/signal_name.h"
 #include "manager/api/api_priv.h"
+#include "manager/view/revision.h"
 #include "proto/pb.h"
 
 static enum view_kind kind_of(const struct http_request *req)
@@ -11,7 +16,23 @@ static enum view_kind kind_of(const struct http_request *req)
     return strncmp(http_path(req), "/secrets", 8) == 0 ? VIEW_SECRET : VIEW_CONFIG;
 }
 
-static json_t *object_json(const struct view_object *o)
+/* Ours, and only once its content was replaced. */
+static void add_revisions(json_t *j, const struct view *v, const struct view_object *o)
+{
+    json_t *kept = json_array();
+
+    sw_list_each(l, view_list(v, o->kind))
+    {
+        const struct view_object *each = sw_list_entry(l, struct view_object, link);
+
+        if (revision_owner(each->kind, each->msg) == o->key)
+            (void)json_array_append_new(kept, json_integer((json_int_t)revision_held(each)));
+    }
+    (void)json_object_set_new(j, "Revision", json_integer((json_int_t)revision_held(o)));
+    (void)json_object_set_new(j, "KeptRevisions", kept);
+}
+
+static json_t *object_json(const struct view *v, const struct view_object *o)
 {
     json_t *j = api_head(o);
 
@@ -20,6 +41,8 @@ static json_t *object_json(const struct view_object *o)
         o->kind == VIEW_SECRET
             ? codec_write(&codec_secret_spec, ((const Swarm__V1__Secret *)o->msg)->spec)
             : codec_write(&codec_config_spec, ((const Swarm__V1__Config *)o->msg)->spec));
+    if (revision_held(o) > 1)
+        add_revisions(j, v, o);
     return j;
 }
 
@@ -44,10 +67,12 @@ static void list(struct http_request *req, void *arg)
         const struct view_object *o = sw_list_entry(l, struct view_object, link);
         const Swarm__V1__Annotations *ann = view_annotations(kind, o->msg);
 
+        if (revision_owner(kind, o->msg) != 0)
+            continue;
         if (docker_filters_prefix(f, "id", o->id) && docker_filters_prefix(f, "name", ann->name) &&
             docker_filters_match(f, "names", ann->name) &&
             docker_filters_labels(f, "label", api_label, ann))
-            (void)json_array_append_new(out, object_json(o));
+            (void)json_array_append_new(out, object_json(a->view, o));
     }
     docker_filters_free(f);
     http_reply_json(req, 200, out);
@@ -62,19 +87,22 @@ static void inspect(struct http_request *req, void *arg)
         return;
     o = api_find(a, req, kind_of(req));
     if (o != NULL)
-        http_reply_json(req, 200, object_json(o));
+        http_reply_json(req, 200, object_json(a->view, o));
 }
 
-/* @spec: NULL, or what there is, to be changed by what is given. */
+static const struct codec *codec_of(enum view_kind kind)
+{
+    return kind == VIEW_SECRET ? &codec_secret_spec : &codec_config_spec;
+}
+
 static int read_spec(struct http_request *req, enum view_kind kind, void **spec, struct sw_err *err)
 {
-    const struct codec *c = kind == VIEW_SECRET ? &codec_secret_spec : &codec_config_spec;
     json_t *body;
     int r = http_body_json(req, false, &body, err);
 
     if (r < 0)
         return r;
-    r = *spec != NULL ? codec_read(c, *spec, body, err) : codec_decode(c, body, spec, err);
+    r = codec_decode(codec_of(kind), body, spec, err);
     json_decref(body);
     return r;
 }
@@ -105,52 +133,73 @@ static void create(struct http_request *req, void *arg)
         api_refuse(w, &err);
 }
 
-/* Clients send the whole specification back; a config's data must then be what is stored. */
-static int submit_update(struct api *a, struct http_request *req, enum view_kind kind,
-                         uint64_t version, void *spec, struct api_write *w, struct sw_err *err)
+/* Ours: users=all|others (outside its stack, the default), signal=HUP. */
+static int read_query(struct http_request *req, struct control_data_update *u, struct sw_err *err)
 {
-    Swarm__V1__Annotations **ann = kind == VIEW_SECRET
-                                       ? &((Swarm__V1__SecretSpec *)spec)->annotations
-                                       : &((Swarm__V1__ConfigSpec *)spec)->annotations;
-    const ProtobufCBinaryData *data = kind == VIEW_SECRET ? &((Swarm__V1__SecretSpec *)spec)->data
-                                                          : &((Swarm__V1__ConfigSpec *)spec)->data;
+    const char *users = http_query(req, "users");
+    const char *signal = http_query(req, "signal");
 
-    if (*ann == NULL)
-        return sw_err_set(err, SW_E_INVALID,
-                          "rpc error: code = InvalidArgument desc = meta: name must be provided");
-    return control_data_update(a->control, kind, http_arg(req, "id"), version, sw_steal(*ann),
-                               data->len > 0 ? data : NULL, api_done, w, err);
+    u->all_users = users != NULL ? strcmp(users, "all") == 0 : signal != NULL;
+    u->signal = signal != NULL ? (uint32_t)sw_signal(signal) : 0;
+    if (users != NULL && !u->all_users && strcmp(users, "others") != 0)
+        return sw_err_set(err, SW_E_INVALID, "invalid users: %s: must be all or others", users);
+    if (signal != NULL && u->signal == 0)
+        return sw_err_set(err, SW_E_INVALID, "invalid signal: %s", signal);
+    return api_version_of(req, view_kind_name(u->kind), &u->version, err);
+}
+
+/* What is not given keeps its value, but content and template driver come together. Docker's clients
+ * mean no content by an empty one. @copy: of the object; @u borrows from it. */
+static int read_update(struct http_request *req, void *copy, struct control_data_update *u,
+                       struct sw_err *err)
+{
+    struct revision_fields f = revision_fields(u->kind, copy);
+    void *spec = u->kind == VIEW_SECRET ? (void *)((Swarm__V1__Secret *)copy)->spec
+                                        : (void *)((Swarm__V1__Config *)copy)->spec;
+    json_auto_t *body = NULL;
+
+    sw_wipe(f.data->data, f.data->len);
+    f.data->len = 0;
+    if (pb_set_string(f.templating, "") < 0)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    if (read_query(req, u, err) < 0 || http_body_json(req, false, &body, err) < 0 ||
+        codec_read(codec_of(u->kind), spec, body, err) < 0)
+        return err->code;
+    u->annotations = *f.annotations;
+    u->data = *f.data;
+    u->templating = *f.templating;
+    u->has_data = u->data.len > 0 ||
+                  (http_query(req, "users") != NULL && docker_json_str(body, "Data") != NULL);
+    return 0;
 }
 
 static void update(struct http_request *req, void *arg)
 {
-    SW_CLEANUP(pb_free_ptr) void *spec = NULL;
-    enum view_kind kind = kind_of(req);
+    SW_CLEANUP(pb_free_ptr) void *copy = NULL;
+    struct control_data_update u = { .kind = kind_of(req) };
     struct view_object *o;
     struct api *a = arg;
     struct api_write *w;
     struct sw_err err;
-    uint64_t version;
 
     if (!api_enter(a, req))
         return;
-    o = api_find(a, req, kind);
+    o = api_find(a, req, u.kind);
     if (o == NULL)
         return;
-    spec = kind == VIEW_SECRET ? pb_clone(((const Swarm__V1__Secret *)o->msg)->spec)
-                               : pb_clone(((const Swarm__V1__Config *)o->msg)->spec);
-    if (spec == NULL) {
+    copy = pb_clone(o->msg);
+    if (copy == NULL) {
         http_reply_error(req, 500, "out of memory");
         return;
     }
-    if (api_version_of(req, view_kind_name(kind), &version, &err) < 0 ||
-        read_spec(req, kind, &spec, &err) < 0) {
+    if (read_update(req, copy, &u, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
     w = api_write_new(a, req, api_ok_empty);
-    if (w != NULL && submit_update(a, req, kind, version, spec, w, &err) < 0)
+    if (w != NULL && control_data_update(a->control, o->id, &u, api_done, w, &err) < 0)
         api_refuse(w, &err);
+    sw_wipe(u.data.data, u.data.len);
 }
 
 static void remove_data(struct http_request *req, void *arg)

@@ -86,10 +86,19 @@ int control_secret_create(struct control *c, Swarm__V1__SecretSpec *spec, contro
                           void *arg, struct sw_err *err);
 int control_config_create(struct control *c, Swarm__V1__ConfigSpec *spec, control_done *done,
                           void *arg, struct sw_err *err);
-/** control_data_update() - labels only. @labels: owned annotations; @data: what the client sent
- * back (must be the stored bytes), NULL when it sent none. @kind: VIEW_SECRET or VIEW_CONFIG. */
-int control_data_update(struct control *c, enum view_kind kind, const char *what, uint64_t version,
-                        Swarm__V1__Annotations *labels, const ProtobufCBinaryData *data,
+
+struct control_data_update { /* all copied */
+    enum view_kind kind;     /* VIEW_SECRET or VIEW_CONFIG */
+    uint64_t version;        /* expected */
+    Swarm__V1__Annotations *annotations;
+    bool has_data; /* false: the next two stay as they are */
+    ProtobufCBinaryData data;
+    char *templating;
+    bool all_users;  /* also the services of its own stack, and any that stayed behind */
+    uint32_t signal; /* for their tasks, which get the content in place; 0: they are replaced */
+};
+/** control_data_update() - new labels; other content makes a new revision, and its users follow. */
+int control_data_update(struct control *c, const char *what, const struct control_data_update *u,
                         control_done *done, void *arg, struct sw_err *err);
 int control_data_remove(struct control *c, enum view_kind kind, const char *what,
                         control_done *done, void *arg, struct sw_err *err);

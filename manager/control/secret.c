@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * secret.c - secrets and configs: data is immutable, only labels change. */
+ * secret.c - secrets and configs are made, changed and removed. */
 #include <errno.h>
 #include <string.h>
 
@@ -8,10 +8,20 @@
 #include "common/crypto/secret.h"
 #include "common/rules/limit.h"
 #include "common/rules/name.h"
+#include "manager/control/rotate.h"
 #include "manager/control/submit.h"
+#include "manager/view/revision.h"
 #include "proto/pb.h"
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
+
+static int check_size(enum view_kind kind, size_t len, struct sw_err *err)
+{
+    struct sw_err why;
+    int r = kind == VIEW_SECRET ? sw_limit_secret(len, &why) : sw_limit_config(len, &why);
+
+    return r < 0 ? sw_err_set(err, r, INVALID "%.400s", why.msg) : 0;
+}
 
 static int check_new(struct control *c, enum view_kind kind, const Swarm__V1__Annotations *a,
                      size_t len, struct sw_err *err)
@@ -20,9 +30,10 @@ static int check_new(struct control *c, enum view_kind kind, const Swarm__V1__An
     const char *name = a != NULL ? a->name : "";
     struct sw_err why;
 
-    if (sw_name_data(name, &why) < 0 || (kind == VIEW_SECRET && sw_limit_secret(len, &why) < 0) ||
-        (kind == VIEW_CONFIG && sw_limit_config(len, &why) < 0))
+    if (sw_name_data(name, &why) < 0)
         return sw_err_set(err, why.code, INVALID "%.400s", why.msg);
+    if (check_size(kind, len, err) < 0)
+        return err->code;
     if (view_by_name(c->view, kind, name) != NULL)
         return sw_err_set(err, SW_E_CONFLICT,
                           "rpc error: code = AlreadyExists desc = %s %s already exists", what,
@@ -60,66 +71,56 @@ int control_config_create(struct control *c, Swarm__V1__ConfigSpec *spec, contro
     return r < 0 ? r : control_create(c, VIEW_CONFIG, sw_steal(s), done, arg, err);
 }
 
-static bool changes_more_than_labels(enum view_kind kind, const void *msg,
-                                     const Swarm__V1__Annotations *labels,
-                                     const ProtobufCBinaryData *data)
+static int update_make(struct control *c, void *op, const struct view_object *o, struct txn *x,
+                       struct sw_err *err)
 {
-    const Swarm__V1__Annotations *old = view_annotations(kind, msg);
-    const ProtobufCBinaryData *have = kind == VIEW_SECRET
-                                          ? &((const Swarm__V1__Secret *)msg)->spec->data
-                                          : &((const Swarm__V1__Config *)msg)->spec->data;
+    const struct control_data_update *u = op;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Annotations *next = pb_clone(u->annotations);
+    void *edit = txn_edit(x, o);
 
-    if (strcmp(old->name, labels->name) != 0)
-        return true;
-    return data != NULL && (data->len != have->len ||
-                            (data->len > 0 && !sw_secret_equal(data->data, have->data, data->len)));
+    if (next == NULL || edit == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    if (control_version(o, u->version, err) < 0 ||
+        (u->has_data && check_size(o->kind, u->data.len, err) < 0))
+        return err->code;
+    if (strcmp(view_annotations(o->kind, o->msg)->name, next->name) != 0)
+        return sw_err_set(err, SW_E_INVALID, INVALID "a %s can't be renamed",
+                          view_kind_name(o->kind));
+    pb_free(*revision_fields(o->kind, edit).annotations);
+    *revision_fields(o->kind, edit).annotations = sw_steal(next);
+    return rotate_content(c->view, o, u, x, err);
 }
 
-int control_data_update(struct control *c, enum view_kind kind, const char *what, uint64_t version,
-                        Swarm__V1__Annotations *labels, const ProtobufCBinaryData *data,
+static void update_free(void *op)
+{
+    struct control_data_update *u = op;
+
+    sw_wipe(u->data.data, u->data.len);
+    sw_free(u->data.data);
+    sw_free(u->templating);
+    pb_free(u->annotations);
+    sw_free(u);
+}
+
+int control_data_update(struct control *c, const char *what, const struct control_data_update *u,
                         control_done *done, void *arg, struct sw_err *err)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Annotations *next = labels;
-    struct view_object *o;
-    struct txn *x;
-    void *copy;
-    int r = view_find(c->view, kind, what, &o, err);
+    static const struct control_change secret = { VIEW_SECRET, update_make, update_free };
+    static const struct control_change config = { VIEW_CONFIG, update_make, update_free };
+    struct control_data_update *op = sw_malloc(sizeof(*op));
 
-    if (r == 0)
-        r = control_version(o, version, err);
-    if (r < 0)
-        return r;
-    if (changes_more_than_labels(kind, o->msg, next, data))
-        return sw_err_set(err, SW_E_INVALID, INVALID "only updates to Labels are allowed");
-    x = control_txn(c);
-    copy = x != NULL ? txn_edit(x, o) : NULL;
-    if (copy == NULL) {
-        txn_free(x);
+    if (op == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    *op = *u;
+    op->data = (ProtobufCBinaryData){ 0 };
+    op->annotations = pb_clone(u->annotations);
+    op->templating = sw_strdup(u->has_data ? u->templating : "");
+    if (op->annotations == NULL || op->templating == NULL ||
+        pb_set_bytes(&op->data, u->data.data, u->data.len) < 0) {
+        update_free(op);
         return sw_err_set(err, -ENOMEM, "out of memory");
     }
-    if (kind == VIEW_SECRET) {
-        pb_free(((Swarm__V1__Secret *)copy)->spec->annotations);
-        ((Swarm__V1__Secret *)copy)->spec->annotations = sw_steal(next);
-    } else {
-        pb_free(((Swarm__V1__Config *)copy)->spec->annotations);
-        ((Swarm__V1__Config *)copy)->spec->annotations = sw_steal(next);
-    }
-    return control_submit(c, x, o->id, done, arg, err);
-}
-
-static bool service_uses(const Swarm__V1__Service *s, enum view_kind kind, uint64_t key)
-{
-    const Swarm__V1__ContainerSpec *cs = s->spec->task != NULL ? s->spec->task->container : NULL;
-
-    for (size_t i = 0; cs != NULL && kind == VIEW_SECRET && i < cs->n_secrets; i++) {
-        if (cs->secrets[i]->key == key)
-            return true;
-    }
-    for (size_t i = 0; cs != NULL && kind == VIEW_CONFIG && i < cs->n_configs; i++) {
-        if (cs->configs[i]->key == key)
-            return true;
-    }
-    return false;
+    return control_change(c, u->kind == VIEW_SECRET ? &secret : &config, what, op, done, arg, err);
 }
 
 static int check_unused(struct control *c, const struct view_object *o, struct sw_err *err)
@@ -131,7 +132,7 @@ static int check_unused(struct control *c, const struct view_object *o, struct s
     {
         const Swarm__V1__Service *s = sw_list_entry(l, struct view_object, link)->msg;
 
-        if (service_uses(s, o->kind, o->key))
+        if (revision_ref_to(s->spec->task, o->key).number != 0)
             sw_buf_printf(&users, "%s%s", n++ > 0 ? ", " : "", s->spec->annotations->name);
     }
     if (n == 0)

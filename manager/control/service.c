@@ -8,6 +8,7 @@
 #include "common/base/time.h"
 #include "common/rules/predefined.h"
 #include "manager/control/names.h"
+#include "manager/control/rotate.h"
 #include "manager/control/submit.h"
 #include "proto/pb.h"
 
@@ -263,6 +264,8 @@ int control_service_create(struct control *c, Swarm__V1__ServiceSpec *spec, cont
     r = give_name(c, spec, err);
     if (r == 0)
         r = check(c, spec, NULL, 0, err);
+    if (r == 0)
+        r = rotate_settle(c->view, NULL, spec->task, err);
     if (r < 0)
         return r;
     if (view_by_name(c->view, VIEW_SERVICE, spec->annotations->name) != NULL)
@@ -319,6 +322,19 @@ static int replace_spec(Swarm__V1__Service *s, Swarm__V1__ServiceSpec *next)
         s->job_status->last_execution_ns = (uint64_t)sw_now_ns();
     }
     return 0;
+}
+
+Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *s,
+                                      Swarm__V1__ServiceSpec *next)
+{
+    Swarm__V1__Service *copy = txn_edit_service(x, s);
+
+    if (copy == NULL || replace_spec(copy, next) < 0) {
+        pb_free(next);
+        return NULL;
+    }
+    copy->spec_base = s->s->meta->version;
+    return copy;
 }
 
 static int start_rollback(Swarm__V1__Service *s)
@@ -425,16 +441,14 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
         r = check_update(vs->s, next, err);
     if (r == 0 && !u->rollback)
         r = keep_digest(vs->s->spec->task, next->task, err);
+    if (r == 0 && !u->rollback)
+        r = rotate_settle(c->view, vs->s, next->task, err);
     if (r == 0)
         r = keep_auth(vs->s->spec, next, err);
     if (r < 0)
         return r;
-    copy = txn_edit_service(x, vs);
-    if (copy == NULL || replace_spec(copy, next) < 0)
-        return sw_err_set(err, -ENOMEM, "out of memory");
-    next = NULL; /* the copy owns it */
-    copy->spec_base = vs->s->meta->version;
-    if (u->rollback && start_rollback(copy) < 0)
+    copy = control_respecify(x, vs, sw_steal(next));
+    if (copy == NULL || (u->rollback && start_rollback(copy) < 0))
         return sw_err_set(err, -ENOMEM, "out of memory");
     return 0;
 }

@@ -37,6 +37,11 @@ int control_spec_version(const struct view_object *o, uint64_t version, uint64_t
 /** control_version() - Return: 0 or SW_E_SEQUENCE with the text clients match. */
 int control_version(const struct view_object *o, uint64_t version, struct sw_err *err);
 
+/** control_respecify() - @next (owned) becomes the specification of @s, and that the previous one.
+ * Return: the copy in @x, borrowed; NULL: memory is gone. */
+Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *s,
+                                      Swarm__V1__ServiceSpec *next);
+
 /** control_ingress() - the network that carries published ports, NULL: there is none. */
 const struct view_object *control_ingress(const struct view *v);
 /** control_needs_ingress() - does it publish a port on all nodes? */

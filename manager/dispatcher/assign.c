@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "manager/view/revision.h"
 #include "proto/pb.h"
 
 bool assign_is_for_node(const Swarm__V1__Task *t)
@@ -106,6 +107,20 @@ bool assign_differs(const Swarm__V1__Task *before, const Swarm__V1__Task *after)
     for (size_t i = 0; i < after->n_networks; i++) {
         if (before->networks[i]->addr != after->networks[i]->addr ||
             before->networks[i]->network != after->networks[i]->network)
+            return true;
+    }
+    return false;
+}
+
+bool assign_reloads(const Swarm__V1__Service *before, const Swarm__V1__Service *after)
+{
+    if (before == NULL || after == NULL || before->spec == NULL || after->spec == NULL)
+        return false;
+    for (size_t i = 0; i < revision_refs(after->spec->task); i++) {
+        struct revision_ref ref = revision_ref_at(after->spec->task, i);
+
+        if (*ref.revision != NULL && (*ref.revision)->signal != 0 &&
+            revision_ref_to(before->spec->task, ref.key).number != ref.number)
             return true;
     }
     return false;

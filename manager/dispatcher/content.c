@@ -6,6 +6,7 @@
 
 #include "common/crypto/secret.h"
 #include "manager/dispatcher/assign.h"
+#include "manager/view/revision.h"
 #include "proto/pb.h"
 
 static bool uses(const Swarm__V1__ContainerSpec *c, const Swarm__V1__ContentRequest *req)
@@ -42,34 +43,38 @@ static const char *auth_of(const struct view *v, uint64_t task)
     return t != NULL && t->service != NULL ? t->service->s->spec->registry_auth : "";
 }
 
-static int fill(Swarm__V1__ContentReply *r, const ProtobufCBinaryData *data, const char *templating)
+/* The revision that the task names. */
+static const struct view_object *holder(const struct view *v, const Swarm__V1__ContentRequest *req)
 {
-    return pb_set_bytes(&r->data, data->data, data->len) < 0 ||
-                   pb_set_string(&r->templating, templating) < 0
-               ? -ENOMEM
-               : 0;
+    const Swarm__V1__TaskSpec *spec = view_task_spec(view_task(v, req->task), NULL);
+
+    return revision_find(v, req->key, revision_ref_to(spec, req->key).number);
+}
+
+static int fill(Swarm__V1__ContentReply *r, struct revision_fields f)
+{
+    if (pb_set_bytes(&r->data, f.data->data, f.data->len) < 0)
+        return -ENOMEM;
+    return pb_set_string(&r->templating, *f.templating);
 }
 
 int content_for(const struct view *v, uint64_t node, const Swarm__V1__ContentRequest *req,
                 Swarm__V1__ContentReply **out, struct sw_err *err)
 {
-    const Swarm__V1__Secret *s =
-        req->config || req->registry_auth ? NULL : view_secret(v, req->key);
-    const Swarm__V1__Config *c = req->config ? view_config(v, req->key) : NULL;
+    const struct view_object *o;
     Swarm__V1__ContentReply *r;
     int filled;
 
     if (!may_know(v, node, req))
         return sw_err_set(err, SW_E_PERMISSION, "no task of this node uses it");
-    if (s == NULL && c == NULL && !req->registry_auth)
+    o = req->registry_auth ? NULL : holder(v, req);
+    if (o == NULL && !req->registry_auth)
         return sw_err_set(err, SW_E_NOT_FOUND, "it was removed");
     r = pb_new(&swarm__v1__content_reply__descriptor);
     if (r == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    if (s != NULL)
-        filled = fill(r, &s->spec->data, s->spec->templating);
-    else if (c != NULL)
-        filled = fill(r, &c->spec->data, c->spec->templating);
+    if (o != NULL)
+        filled = fill(r, revision_fields(o->kind, o->msg));
     else
         filled = pb_set_bytes(&r->data, auth_of(v, req->task), strlen(auth_of(v, req->task)));
     if (filled < 0) {

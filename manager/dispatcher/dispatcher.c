@@ -48,6 +48,18 @@ static void task_changed(struct dispatcher *d, uint64_t key, const Swarm__V1__Ta
         dispatcher_mark_network(d, t->networks[i]->network);
 }
 
+static void mark_tasks_of(struct dispatcher *d, const struct view_service *service)
+{
+    sw_list_each(l, &service->tasks)
+    {
+        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
+        struct session *s = sw_map_get(&d->by_node, t->node);
+
+        if (s != NULL && assign_is_for_node(t))
+            session_mark_task(s, t->meta->key);
+    }
+}
+
 static void service_changed(struct dispatcher *d, const Swarm__V1__Service *before,
                             const Swarm__V1__Service *after)
 {
@@ -56,6 +68,8 @@ static void service_changed(struct dispatcher *d, const Swarm__V1__Service *befo
     if (before != NULL && after != NULL && pb_equal(before->endpoint, after->endpoint) &&
         before->spec_version == after->spec_version)
         return;
+    if (after != NULL && assign_reloads(before, after))
+        mark_tasks_of(d, view_service(d->view, after->meta->key));
     for (unsigned k = 0; k < 2; k++) {
         const Swarm__V1__Service *s = both[k];
         const Swarm__V1__TaskSpec *spec = s != NULL && s->spec != NULL ? s->spec->task : NULL;

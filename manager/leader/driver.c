@@ -13,6 +13,7 @@
 #include "manager/leader/rotation.h"
 #include "manager/orchestrator/orchestrator.h"
 #include "manager/scheduler/scheduler.h"
+#include "manager/view/revision.h"
 #include "proto/pb.h"
 
 #define RETRY_MS 50 /* after a proposal that was refused at once: leadership is in doubt */
@@ -27,6 +28,7 @@ struct driver {
     struct scheduler *scheduler;
     struct orchestrator *orchestrator;
     bool leading;
+    bool sweep;     /* an earlier content of a secret may have lost its last user */
     size_t pending; /* transactions of this round that are not decided yet */
     bool applied;   /* one of them was */
     unsigned vain;  /* rounds in a row of which nothing was: no race is lost that often */
@@ -61,6 +63,7 @@ static void entry_failed(struct driver *d, const Swarm__V1__Transaction *txn,
                          const struct sw_err *err)
 {
     log_debug("control loop transaction refused changes=%zu: %s", txn->n_changes, err->msg);
+    d->sweep = true;
     allocator_retry(d->allocator, d->view, txn);
     scheduler_retry(d->scheduler, d->view, txn);
     orchestrator_retry(d->orchestrator, d->view, txn);
@@ -153,6 +156,9 @@ static void run(uv_timer_t *timer)
     predefined_step(d->view, x);
     if (rotation_step(d->view, now, proposer_random(), x, &err) < 0)
         log_error("root not rotated: %s", err.msg);
+    if (d->sweep)
+        revision_sweep(d->view, x);
+    d->sweep = txn_failed(x);
     if (txn_failed(x)) {
         log_error("memory is short: control loops start again");
         orchestrator_reset(d->orchestrator, d->view);
@@ -204,6 +210,7 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
         tell_epoch(c);
         tell_rotation(c);
     }
+    d->sweep |= c->kind == VIEW_SERVICE || c->kind == VIEW_SECRET || c->kind == VIEW_CONFIG;
     orchestrator_note(d->orchestrator, c);
     allocator_note(d->allocator, c);
     scheduler_note(d->scheduler, c);
@@ -246,6 +253,7 @@ int driver_new(struct driver **out, struct uv_loop_s *loop, struct view *view,
 void driver_start(struct driver *d)
 {
     d->leading = true;
+    d->sweep = true;
     orchestrator_reset(d->orchestrator, d->view);
     allocator_reset(d->allocator, d->view);
     scheduler_reset(d->scheduler, d->view);

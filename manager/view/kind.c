@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * kind.c - what the kinds of object have in common: meta, name, descriptor. */
 #include <assert.h>
+#include <string.h>
 
 #include "manager/view/view.h"
 
@@ -91,6 +92,15 @@ const Swarm__V1__Annotations *view_annotations(enum view_kind kind, const void *
     case VIEW_TASK:
     case VIEW_KINDS:
         break;
+    }
+    return NULL;
+}
+
+const char *view_label(const Swarm__V1__Annotations *a, const char *key)
+{
+    for (size_t i = 0; a != NULL && i < a->n_labels; i++) {
+        if (strcmp(a->labels[i]->key, key) == 0)
+            return a->labels[i]->value;
     }
     return NULL;
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/view/revision.h"
 #include "manager/view/status.h"
 #include "manager/view/view.h"
 #include "proto/pb.h"
@@ -111,6 +112,8 @@ int view_expand(const struct view *v, Swarm__V1__Transaction *txn)
         struct view_service *s;
         size_t before = txn->n_changes;
 
+        if (revision_expand(v, txn->changes[i]) < 0)
+            return -ENOMEM;
         if (txn->changes[i]->action != SWARM__V1__CHANGE__ACTION__DELETE)
             continue;
         s = view_service(v, txn->changes[i]->key);

@@ -6,6 +6,7 @@
  * every manager. A reference that stood in the service already, or in the specification that it may
  * be rolled back to, is not asked about again: control loops must be able to write a service
  * whatever has happened. */
+#include "manager/view/revision.h"
 #include "manager/view/view.h"
 #include "manager/view/view_private.h"
 
@@ -45,6 +46,20 @@ static int check_one(const struct view *v, const Swarm__V1__Service *old, enum v
     return sw_err_set(err, SW_E_NOT_FOUND, "%s %s not found", view_kind_name(kind), name);
 }
 
+/* A service that comes to a revision just as the next one is made would stay behind unnoticed. */
+static int check_revision(const struct view *v, const Swarm__V1__Service *old,
+                          struct revision_ref ref, struct sw_err *err)
+{
+    const struct view_object *o = view_object(v, ref.key);
+
+    if (o == NULL || ref.number >= revision_held(o) ||
+        (old != NULL &&
+         (revision_ref_to(task_of(old->spec), ref.key).number == ref.number ||
+          revision_ref_to(task_of(old->previous_spec), ref.key).number == ref.number)))
+        return 0;
+    return sw_err_set(err, SW_E_SEQUENCE, "update out of sequence");
+}
+
 static int check_service(const struct view *v, const Swarm__V1__Service *s, struct sw_err *err)
 {
     const struct view_object *o = s->meta != NULL ? view_object(v, s->meta->key) : NULL;
@@ -59,6 +74,8 @@ static int check_service(const struct view *v, const Swarm__V1__Service *s, stru
         r = check_one(v, old, VIEW_SECRET, c->secrets[i]->key, c->secrets[i]->name, err);
     for (size_t i = 0; r == 0 && c != NULL && i < c->n_configs; i++)
         r = check_one(v, old, VIEW_CONFIG, c->configs[i]->key, c->configs[i]->name, err);
+    for (size_t i = 0; r == 0 && i < revision_refs(t); i++)
+        r = check_revision(v, old, revision_ref_at(t, i), err);
     return r;
 }
 

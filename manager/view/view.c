@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "common/base/alloc.h"
+#include "manager/view/revision.h"
 #include "manager/view/view_private.h"
 #include "proto/pb.h"
 
@@ -212,7 +213,7 @@ int view_find(const struct view *v, enum view_kind kind, const char *what, struc
         {
             struct view_object *o = sw_list_entry(l, struct view_object, link);
 
-            if (strncmp(o->id, what, len) == 0) {
+            if (strncmp(o->id, what, len) == 0 && revision_owner(kind, o->msg) == 0) {
                 found = o;
                 matches++;
             }

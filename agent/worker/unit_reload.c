@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * unit_reload.c - new content of a secret or config for a task that runs on.
+ *
+ * How it works. The managers send the task again, and a reference in it names another revision and
+ * a signal. That signal is due from then on, also across a restart of swarmd. Once the task runs,
+ * all its contents are asked for, since templates quote each other; the files are rewritten and the
+ * signal is sent. When that fails the task runs on and its status says why: all tasks of a service
+ * get here at the same moment, and must not end together. */
+#include "agent/sandbox/files.h"
+#include "agent/worker/unit.h"
+#include "common/base/alloc.h"
+#include "common/log/log.h"
+#include "common/rules/signal_name.h"
+#include "proto/pb.h"
+
+static uint64_t bit_of(uint32_t signo)
+{
+    return signo >= 1 && signo <= SW_SIGNAL_MAX ? UINT64_C(1) << (signo - 1) : 0;
+}
+
+static uint64_t signal_for(const Swarm__V1__Revision *was, const Swarm__V1__Revision *is)
+{
+    return is != NULL && !pb_equal(was, is) ? bit_of(is->signal) : 0;
+}
+
+void unit_note_revisions(struct unit *u, const Swarm__V1__AssignedTask *next)
+{
+    const Swarm__V1__AssignedTask *had = task_assigned(u->task);
+    const Swarm__V1__ContainerSpec *was, *is;
+    uint64_t due = 0;
+
+    if (!contents_wanted(had) || !contents_wanted(next))
+        return;
+    was = had->spec->container;
+    is = next->spec->container;
+    for (size_t i = 0; i < was->n_secrets && i < is->n_secrets; i++)
+        due |= signal_for(was->secrets[i]->revision, is->secrets[i]->revision);
+    for (size_t i = 0; i < was->n_configs && i < is->n_configs; i++)
+        due |= signal_for(was->configs[i]->revision, is->configs[i]->revision);
+    if (due != 0)
+        contents_free(sw_steal(u->reloading)); /* what it has got so far is old */
+    u->signals_due |= due;
+}
+
+void unit_reloaded(struct unit *u)
+{
+    contents_free(sw_steal(u->reloading));
+    if (u->signals_due == 0)
+        return;
+    u->signals_due = 0;
+    unit_save(u);
+}
+
+/* NULL: not now. A task that is not healthy yet may be waiting for just this content. */
+static struct container *running(const struct unit *u)
+{
+    struct box_info i;
+
+    if (u->box == NULL || task_assigned(u->task)->desired > SWARM__V1__TASK_STATE__TASK_COMPLETE)
+        return NULL;
+    box_tell(u->box, &i);
+    return i.stage == BOX_RUNNING ? i.container : NULL;
+}
+
+static int deliver(struct unit *u, struct container *c, struct sw_err *err)
+{
+    size_t n;
+    const struct container_file *files = contents_files(u->reloading, &n);
+
+    if (files_rewrite(c, files, n, err) < 0)
+        return err->code;
+    for (uint32_t signo = 1; signo <= SW_SIGNAL_MAX; signo++) {
+        if ((u->signals_due & bit_of(signo)) == 0)
+            continue;
+        if (container_signal(c, (int)signo, err) < 0)
+            return err->code;
+        box_sent(u->box, (int)signo);
+    }
+    return 0;
+}
+
+static void give_up(struct unit *u, struct sw_err *why)
+{
+    (void)sw_err_wrap(why, "files not updated");
+    log_warn("task=%s: %s", task_assigned(u->task)->id, why->msg);
+    task_on_trouble(u->task, why->msg);
+}
+
+static void on_contents(void *arg, const struct sw_err *err)
+{
+    struct unit *u = arg;
+    struct container *c = running(u);
+    struct sw_err why = *err;
+
+    if (c != NULL && why.code == 0 && deliver(u, c, &why) == 0)
+        task_on_trouble(u->task, "");
+    else if (c != NULL)
+        give_up(u, &why);
+    unit_reloaded(u);
+    unit_run(u);
+}
+
+void unit_reload(struct unit *u)
+{
+    struct sw_err err;
+
+    if (u->signals_due == 0)
+        return;
+    if (running(u) == NULL)
+        contents_free(sw_steal(u->reloading));
+    else if (u->reloading == NULL && unit_ask_contents(u, &u->reloading, on_contents, &err) < 0)
+        give_up(u, &err);
+}
