@@ -167,7 +167,7 @@ static void on_epoch_installed(void *arg, uint64_t epoch)
     member_epoch_installed(a->member, epoch);
 }
 
-static void on_guests(void *arg)
+static void describe_again(void *arg)
 {
     const struct agent *a = arg;
 
@@ -236,7 +236,7 @@ static int build_member(struct agent *a, struct sw_err *err)
 
 static int open_member(struct agent *a, struct sw_err *err)
 {
-    const struct member_modules with = { a->images, a->net, a->worker };
+    const struct member_modules with = { a->images, a->net, a->worker, a->volumes };
 
     return member_open(a->member, &with, a->o.advertise_addr, err);
 }
@@ -269,7 +269,7 @@ static int build_net(struct agent *a, struct sw_err *err)
     char netd[512];
     struct net_options o = { .state_dir = a->o.state_dir, .run_dir = a->o.run_dir };
     struct net_callbacks cb = { a, on_data_keys, on_epoch_installed, on_program_started,
-                                on_guests };
+                                describe_again };
 
     (void)snprintf(netd, sizeof(netd), "%s/swarm-netd", a->o.libexec_dir);
     o.netd_path = netd;
@@ -280,9 +280,11 @@ static int build_net(struct agent *a, struct sw_err *err)
 static int build_volumes(struct agent *a, struct sw_err *err)
 {
     char dir[512];
-    struct volumes_options o = {
-        .loop = a->loop, .events = a->events, .users = volume_users_of, .arg = a
-    };
+    struct volumes_options o = { .loop = a->loop,
+                                 .events = a->events,
+                                 .users = volume_users_of,
+                                 .on_change = describe_again,
+                                 .arg = a };
 
     (void)snprintf(dir, sizeof(dir), "%s/volumes", a->o.state_dir);
     o.dir = dir;

@@ -9,12 +9,16 @@
 #include "agent/member/address.h"
 #include "agent/member/member_priv.h"
 #include "agent/net/site.h"
+#include "agent/volume/volume.h"
 #include "common/base/alloc.h"
 #include "common/base/level.h"
 #include "common/base/time.h"
 #include "common/base/version.h"
 #include "common/rules/log_driver.h"
 #include "proto/pb.h"
+
+#define VOLUMES_BYTES (12 * 1024)
+#define ITEM_BYTES    10 /* tags and lengths around a name, at most */
 
 static int add_plugin(Swarm__V1__NodeDescription *d, const char *type, const char *name)
 {
@@ -55,6 +59,38 @@ static int add_images(const struct member *m, Swarm__V1__NodeDescription *d)
         }
         if (r < 0)
             return r;
+    }
+    return 0;
+}
+
+static bool is_anonymous(const struct volume *v)
+{
+    for (size_t i = 0; i < v->record->n_labels; i++) {
+        if (strcmp(v->record->labels[i]->key, VOLUME_ANONYMOUS) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Tasks go where their volumes are. One that is left out is still found by where its task ran. */
+static int add_volumes(const struct member *m, Swarm__V1__NodeDescription *d)
+{
+    size_t bytes = 0;
+
+    for (size_t i = 0; i < volumes_count(m->with.volumes) && bytes < VOLUMES_BYTES; i++) {
+        const struct volume *v = volumes_at(m->with.volumes, i);
+        Swarm__V1__NodeVolume *told;
+
+        if (is_anonymous(v))
+            continue;
+        told = pb_new(&swarm__v1__node_volume__descriptor);
+        if (told == NULL || pb_set_string(&told->name, v->name) < 0 ||
+            pb_add(&d->n_volumes, &d->volumes, told) < 0) {
+            pb_free(told);
+            return -ENOMEM;
+        }
+        told->mounted = v->record->n_options > 0;
+        bytes += strlen(v->name) + ITEM_BYTES;
     }
     return 0;
 }
@@ -101,7 +137,7 @@ static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
         pb_set_string(&d->peer_addr, peer) < 0 || add_log_drivers(d) < 0 ||
         add_plugin(d, "Network", "overlay") < 0 || add_plugin(d, "Network", "bridge") < 0 ||
         add_plugin(d, "Network", "host") < 0 || add_plugin(d, "Volume", "local") < 0 ||
-        site_describe(d) < 0 || net_guests(m->with.net, d) < 0)
+        add_volumes(m, d) < 0 || site_describe(d) < 0 || net_guests(m->with.net, d) < 0)
         return -ENOMEM;
     if (m->identity != NULL && pb_set_bytes(&d->trust_root, m->identity->roots[0].record,
                                             m->identity->roots[0].record_len) < 0)

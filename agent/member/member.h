@@ -58,6 +58,7 @@ struct member_modules {
     struct image_store *images;
     struct net *net;
     struct worker *worker;
+    struct volumes *volumes;
 };
 
 /** member_new() - read who this node is. Return: 0; SW_E_CORRUPT; -errno. */

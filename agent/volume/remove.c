@@ -124,6 +124,8 @@ int volume_remove(struct volumes *all, const char *name, bool force, struct sw_e
         return sw_err_wrap(err, "remove %s", name);
     volume_tell(all, "destroy", name, "driver", "local");
     volume_forget(all, name);
+    if (all->o.on_change != NULL)
+        all->o.on_change(all->o.arg);
     volume_sweep_start(all);
     return 0;
 }

@@ -42,6 +42,8 @@ struct volumes_options {
      * Return: false: there are containers that can't be read, so nobody knows. */
     bool (*users)(void *arg, const char *name, void (*seen)(void *seen_arg, const char *id),
                   void *seen_arg);
+    /** on_change() - one was made or removed. May be NULL. */
+    void (*on_change)(void *arg);
     void *arg;
 };
 

@@ -24,6 +24,7 @@ static const struct table_column columns[] = {
     { "CurrentState", "CURRENT STATE" },
     { "Error", "ERROR" },
     { "Ports", "PORTS" },
+    { "Volume", "VOLUME" },
 };
 const struct table task_table = {
     columns,
@@ -32,6 +33,23 @@ const struct table task_table = {
     "{.Ports}}",
     "ID",
 };
+
+/* Ours, while a task that is listed has something to say there. */
+static int print_with_volumes(json_t *rows, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *format = cli_printf("%s\t{{.Volume}}", task_table.standard);
+    struct table table = task_table;
+    size_t i;
+    json_t *row;
+
+    table.standard = format;
+    json_array_foreach(rows, i, row)
+    {
+        if (js_get(row, "Volume") == NULL)
+            js_set_str(row, "Volume", "");
+    }
+    return cmd_table(&table, rows, args, err);
+}
 
 static char *task_name(struct names *names, const json_t *task)
 {
@@ -103,6 +121,8 @@ static json_t *row_of(struct names *names, const json_t *task, bool full)
     js_set_str(row, "CurrentState", current);
     js_set_str(row, "Error", error);
     js_set_str(row, "Ports", ports);
+    if (js_get(task, "VolumeNote") != NULL)
+        js_set_str(row, "Volume", js_str(task, "VolumeNote"));
     return row;
 }
 
@@ -137,6 +157,7 @@ int tasks_print(struct cli *cli, const json_t *tasks, const struct args *args, b
     json_auto_t *sorted = by_age(tasks);
     json_auto_t *rows = json_array();
     SW_CLEANUP(sw_free_ptr) char *previous = cli_strdup("");
+    bool volumes = strstr(format, ".Volume") != NULL;
     struct names names;
     size_t i;
     json_t *each;
@@ -157,8 +178,9 @@ int tasks_print(struct cli *cli, const json_t *tasks, const struct args *args, b
 
             js_set_str(each, "Name", indented);
         }
+        volumes |= js_get(each, "Volume") != NULL && strcmp(cli->program, "docker") != 0;
         sw_free(previous);
         previous = sw_steal(name);
     }
-    return cmd_table(&task_table, rows, args, err);
+    return volumes ? print_with_volumes(rows, args, err) : cmd_table(&task_table, rows, args, err);
 }

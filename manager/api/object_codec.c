@@ -269,6 +269,16 @@ static json_t *attachments_json(const struct view *v, const Swarm__V1__Task *t)
     return list;
 }
 
+/* Ours. That data stayed behind is also the task's error, which every client shows. */
+static void add_volume_note(json_t *task, const Swarm__V1__TaskVolume *volume)
+{
+    json_t *status = json_object_get(task, "Status");
+
+    (void)json_object_set_new(task, "VolumeNote", json_string(volume->note));
+    if (volume->left && json_object_get(status, "Err") == NULL)
+        (void)json_object_set_new(status, "Err", json_string(volume->note));
+}
+
 json_t *api_task_json(const struct view *v, const struct view_task *t)
 {
     const Swarm__V1__TaskSpec *spec = view_task_spec(t, NULL);
@@ -287,6 +297,8 @@ json_t *api_task_json(const struct view *v, const struct view_task *t)
         (void)json_object_set_new(o, "NodeID", json_string(t->node->o->id));
     (void)json_object_set_new(o, "Status", task_status_json(task->status));
     (void)json_object_set_new(o, "DesiredState", json_string(api_task_state((int)task->desired)));
+    if (task->volume != NULL)
+        add_volume_note(o, task->volume);
     if (task->n_networks > 0)
         (void)json_object_set_new(o, "NetworksAttachments", attachments_json(v, task));
     if (task->n_assigned_generic > 0) {

@@ -10,6 +10,8 @@
 #include "manager/control/names.h"
 #include "manager/control/rotate.h"
 #include "manager/control/submit.h"
+#include "manager/scheduler/local_volume.h"
+#include "manager/view/level.h"
 #include "proto/pb.h"
 
 #define INVALID   "rpc error: code = InvalidArgument desc = "
@@ -192,12 +194,24 @@ static int check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, u
     return 0;
 }
 
+static bool waits_for_volume(const Swarm__V1__ServiceSpec *s)
+{
+    struct local_volume_policy policy;
+    struct sw_err err;
+
+    return s != NULL && local_volume_policy(s->annotations, &policy, &err) == 0 && policy.wait;
+}
+
 /* @was: service @self as it was taken before, NULL: a new one. */
 static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
                  uint64_t self, struct sw_err *err)
 {
+    static const struct level_feature waiting = { LOCAL_VOLUME_LOST "=wait", SW_LEVEL_ROTATION,
+                                                  false };
     int r = control_validate_service(spec, was, err);
 
+    if (r == 0 && waits_for_volume(spec) && !waits_for_volume(was))
+        r = level_check(c->view, &waiting, err); /* an older leader would not wait */
     if (r == 0)
         r = resolve_networks(c, spec->task, err);
     if (r == 0)

@@ -13,6 +13,7 @@
 #include "common/rules/name.h"
 #include "manager/control/control.h"
 #include "manager/scheduler/constraint.h"
+#include "manager/scheduler/local_volume.h"
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
 
@@ -176,17 +177,6 @@ static int check_targets(const Swarm__V1__ContainerSpec *c, struct sw_err *err)
 
 /* ---- placeholders: filled in with something, so that a slip shows now and not in every task -- */
 
-static const char *label_of(const void *arg, const char *key, size_t n)
-{
-    const Swarm__V1__Annotations *a = arg;
-
-    for (size_t i = 0; i < a->n_labels; i++) {
-        if (strlen(a->labels[i]->key) == n && memcmp(a->labels[i]->key, key, n) == 0)
-            return a->labels[i]->value;
-    }
-    return NULL;
-}
-
 static int check_template(const struct sw_template *t, const char *text, const char *what,
                           struct sw_err *err)
 {
@@ -203,7 +193,7 @@ static int check_templates(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
     const Swarm__V1__ContainerSpec *c = s->task->container;
     const struct sw_template t = { "serviceid", "servicename",  "nodeid",       "nodehostname",
                                    "os",        "architecture", "taskid",       "taskname",
-                                   "1",         label_of,       s->annotations, NULL,
+                                   "1",         view_label_n,   s->annotations, NULL,
                                    NULL };
     int r = check_template(&t, c->hostname, "hostname", err);
 
@@ -357,10 +347,18 @@ static int check_log(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
     return told(sw_log_driver_check(d->name, o, d->n_options, err), err);
 }
 
+static int check_volume_labels(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
+{
+    struct local_volume_policy policy;
+
+    return told(local_volume_policy(s->annotations, &policy, err), err);
+}
+
 /* In the order in which clients expect to hear of them. */
 static int (*const parts[])(const Swarm__V1__ServiceSpec *s, struct sw_err *err) = {
-    check_endpoint, check_mode,   check_limits,    check_reservations, check_swap,   check_task,
-    check_image,    check_mounts, check_container, check_templates,    check_update, check_log,
+    check_endpoint, check_mode,  check_limits,        check_reservations, check_swap,
+    check_task,     check_image, check_mounts,        check_container,    check_templates,
+    check_update,   check_log,   check_volume_labels,
 };
 
 int control_validate_service(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,

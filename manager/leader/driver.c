@@ -199,17 +199,31 @@ static void tell_rotation(const struct view_change *c)
         log_info("root rotation %s", rotation_is_on(c->after) ? "begins" : "is complete");
 }
 
+static void tell_volume(const struct view *v, const struct view_change *c)
+{
+    const Swarm__V1__Task *was = c->before;
+    const Swarm__V1__Task *is = c->after;
+    const struct view_task *t;
+
+    if (was == NULL || is == NULL || was->volume != NULL || is->volume == NULL || !is->volume->left)
+        return;
+    t = view_task(v, c->key);
+    log_warn("task leaves its data behind task=%s service=%s: %s", t->o->id,
+             t->service != NULL ? t->service->o->name : "", is->volume->note);
+}
+
 static void on_change(void *arg, const struct view *v, const struct view_change *c)
 {
     struct driver *d = arg;
 
-    (void)v;
     if (!d->leading)
         return;
     if (c->kind == VIEW_CLUSTER) {
         tell_epoch(c);
         tell_rotation(c);
     }
+    if (c->kind == VIEW_TASK)
+        tell_volume(v, c);
     d->sweep |= c->kind == VIEW_SERVICE || c->kind == VIEW_SECRET || c->kind == VIEW_CONFIG;
     orchestrator_note(d->orchestrator, c);
     allocator_note(d->allocator, c);

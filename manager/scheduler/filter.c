@@ -90,7 +90,19 @@ static bool replicas_fit(const struct filter_run *f, uint32_t i)
     return f->spec->max_replicas == 0 || specs_count(f->svc, i) - f->gone < f->spec->max_replicas;
 }
 
-static enum filter first_refusal(const struct filter_run *f, uint32_t i)
+static bool constraints_fit(const struct filter_run *f, const Swarm__V1__Node *n)
+{
+    return !f->spec->unsatisfiable && constraint_match(&f->spec->constraints, n);
+}
+
+bool filter_allows(const struct filter_run *f, uint32_t node)
+{
+    const Swarm__V1__Node *n = f->nodes->rare[node].msg;
+
+    return constraints_fit(f, n) && platform_fits(f, n);
+}
+
+enum filter filter_refusal(const struct filter_run *f, uint32_t i)
 {
     const Swarm__V1__Node *n = f->nodes->rare[i].msg;
 
@@ -102,7 +114,7 @@ static enum filter first_refusal(const struct filter_run *f, uint32_t i)
         return FILTER_RESOURCES;
     if (!plugins_present(f, n))
         return FILTER_PLUGINS;
-    if (f->spec->unsatisfiable || !constraint_match(&f->spec->constraints, n))
+    if (!constraints_fit(f, n))
         return FILTER_CONSTRAINTS;
     if (!platform_fits(f, n))
         return FILTER_PLATFORM;
@@ -119,7 +131,7 @@ bool filter_node(struct filter_run *f, uint32_t node)
 
     if (f->nodes->rare[node].msg == NULL)
         return false; /* no such node any more: nothing to explain */
-    r = first_refusal(f, node);
+    r = filter_refusal(f, node);
     if (r == FILTERS)
         return true;
     f->refused[r]++;

@@ -48,6 +48,10 @@ static inline uint32_t filter_leaving(const struct filter_run *f, uint32_t node)
     return (uint32_t)(uintptr_t)sw_map_get(&f->leaving, (uint64_t)node + 1);
 }
 
+/** filter_allows() - constraints and platform alone: what the user said. The node must exist. */
+bool filter_allows(const struct filter_run *f, uint32_t node);
+/** filter_refusal() - the first filter that refuses node @i, which must exist; FILTERS: none. */
+enum filter filter_refusal(const struct filter_run *f, uint32_t i);
 /** filter_node() - do all filters pass? Counts the one that did not. */
 bool filter_node(struct filter_run *f, uint32_t node);
 /** filter_still_fits() - the filters whose answer changes while tasks are being placed. */

@@ -10,6 +10,7 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "manager/scheduler/filter.h"
+#include "manager/scheduler/homes.h"
 #include "manager/scheduler/nodes.h"
 #include "manager/scheduler/scheduler.h"
 #include "manager/scheduler/specs.h"
@@ -27,6 +28,7 @@ struct tentative {
 struct scheduler {
     struct nodes nodes;
     struct specs specs;
+    struct homes homes;
     struct sw_map tentative; /* task -> struct tentative */
     struct sw_list dirty;    /* spec.dirty: to be tried */
     struct sw_list blocked;  /* spec.blocked: fitted nowhere */

@@ -96,13 +96,20 @@ const Swarm__V1__Annotations *view_annotations(enum view_kind kind, const void *
     return NULL;
 }
 
-const char *view_label(const Swarm__V1__Annotations *a, const char *key)
+const char *view_label_n(const void *annotations, const char *key, size_t n)
 {
+    const Swarm__V1__Annotations *a = annotations;
+
     for (size_t i = 0; a != NULL && i < a->n_labels; i++) {
-        if (strcmp(a->labels[i]->key, key) == 0)
+        if (strlen(a->labels[i]->key) == n && memcmp(a->labels[i]->key, key, n) == 0)
             return a->labels[i]->value;
     }
     return NULL;
+}
+
+const char *view_label(const Swarm__V1__Annotations *a, const char *key)
+{
+    return view_label_n(a, key, strlen(key));
 }
 
 bool view_change_object(const Swarm__V1__Change *c, enum view_kind *kind, void **msg)

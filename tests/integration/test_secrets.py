@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Secrets and configs in tasks: what a container reads, and that no disk ever has it."""
+import contextlib
 import glob
 import hashlib
 import os
@@ -8,16 +9,32 @@ import subprocess
 import pytest
 
 from conftest import make_lab, wait_for
+from task_files import QUICK, inside, swarm, wait_content
 
 SECRET = "perplexing-walrus-of-" + os.urandom(8).hex()
 CONFIG = "harmless-otter-" + os.urandom(8).hex() + " in {{.Task.Slot}} beside {{secret \"key\"}}\n"
 LOOK = ("stat -c '%u:%g %a %n' /run/secrets/key /etc/app/app.conf; sha256sum < /run/secrets/key; "
         "sha256sum < /etc/app/app.conf; echo x > /run/secrets/key; exec sleep 100000")
+STACK = """services:
+  app:
+    image: busybox:1
+    command: sleep 100000
+    environment: [WHO=me]
+    secrets: [filed, outer, {source: typed, target: /etc/typed, uid: "5", gid: "6", mode: 0440}]
+    configs: [{source: inline, target: /etc/inline}, variable]
+secrets:
+  filed: {file: ./filed, name: its-own-name}
+  outer: {external: true, name: made-before}
+  typed: {environment: TYPED}
+configs:
+  inline: {content: '{{env "WHO"}} {{secret "filed"}} ${TYPED}', template_driver: golang}
+  variable: {environment: TYPED}
+"""
 
 
 @pytest.fixture(scope="module")
 def lab():
-    lab = make_lab("secrets", 2, managers=1)
+    lab = make_lab("secrets", 3, managers=1)
     yield lab
     lab.down()
 
@@ -91,3 +108,68 @@ def test_a_secret_in_use_stays(lab):
     lab.docker("service", "rm", "user")
     lab.docker("secret", "rm", "key")
     lab.docker("config", "rm", "app")
+
+
+def test_each_way_to_declare_one_in_a_stack(lab, tmp_path):
+    (tmp_path / "stack.yml").write_text(STACK)
+    (tmp_path / "filed").write_text("of a file")
+    lab.docker("secret", "create", "made-before", "-", stdin="from outside")
+    swarm(lab, "stack", "deploy", "--resolve-image", "never", "-c", str(tmp_path / "stack.yml"), "all", TYPED="typed")
+    for path, text in {"/run/secrets/filed": "of a file", "/run/secrets/outer": "from outside", "/etc/typed": "typed",
+                       "/etc/inline": "me of a file typed", "/variable": "typed"}.items():
+        wait_content(lab, "all_app", path, text)
+    has = os.stat(inside(lab.running("all_app")[0], "/etc/typed"))
+    assert (has.st_uid, has.st_gid, has.st_mode & 0o777) == (5, 6, 0o440)
+    lab.docker("secret", "inspect", "its-own-name")
+    lab.docker("stack", "rm", "all")
+    assert lab.docker("secret", "ls", "--format", "{{.Name}}").stdout == "made-before\n"
+
+
+def in_memory(pid, text):
+    """Has that process the text anywhere it can write? The sanitizers' vast ranges are left out."""
+    with open(f"/proc/{pid}/maps") as maps, open(f"/proc/{pid}/mem", "rb", 0) as memory:
+        for span, rights, *_ in map(str.split, maps.readlines()):
+            start, end = (int(x, 16) for x in span.split("-"))
+            with contextlib.suppress(OSError):
+                if "w" in rights and end - start < 1 << 27 and text.encode() in os.pread(memory.fileno(), end - start, start):
+                    return True
+    return False
+
+
+def holders(device):
+    """Processes that have that file system mounted, or open as a shim has."""
+    found = []
+    for process in glob.glob("/proc/[0-9]*"):
+        for path in ("/root/run/secrets/confined", "/fd/4"):
+            with contextlib.suppress(OSError):
+                found += [process] if os.stat(process + path).st_dev == device else []
+    return found
+
+
+def test_only_the_node_of_a_user_has_it_and_only_as_long(lab):
+    first, second = (os.urandom(64).hex() + "perplexing-walrus-" + x + os.urandom(64).hex() for x in "ab")
+    made = lab.docker("secret", "create", "confined", "-", stdin=first).stdout.strip()
+    for name, node, more in (("insider", 2, ("--secret", "confined")), ("bystander", 3, ())):
+        lab.docker("service", "create", *QUICK, "--name", name, "--constraint", f"node.hostname==node{node}", *more,
+                   "busybox:1", "sleep", "100000")
+        lab.wait_running(name, 1)
+    swarm(lab, "secret", "update", "--signal", "WINCH", "confined", "-", stdin=second)
+    wait_content(lab, "insider", "/run/secrets/confined", second)
+
+    # A node keeps its assignments as they came: those of node3 don't even name it.
+    assert on_disk(lab, 2, made) and on_disk(lab, 3, "bystander") and not on_disk(lab, 3, made)
+    assert in_memory(lab.pid("swarmd", 3), "bystander")
+    assert not in_memory(lab.pid("swarmd", 3), "perplexing-walrus")
+
+    task = lab.running("insider")[0]
+    with open(f"/proc/{task['Status']['ContainerStatus']['PID']}/mounts") as f:
+        mount = next(line for line in f if "/run/secrets/confined" in line)
+    assert "noswap" in mount or "ramfs" in mount
+    have_it = holders(os.stat(inside(task, "/run/secrets/confined")).st_dev)
+    assert len(have_it) == 2
+    lab.docker("service", "scale", "-d", "insider=0")
+    wait_for("their end", lambda: not any(os.path.exists(p + "/root") for p in have_it))
+    assert not in_memory(lab.pid("swarmd", 2), "perplexing-walrus")
+    for node in (1, 2, 3):
+        lab.run("kill", node, "all")
+        assert on_disk(lab, node) == []

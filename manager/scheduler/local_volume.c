@@ -1,0 +1,123 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/scheduler/local_volume.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "common/base/alloc.h"
+#include "common/base/template.h"
+#include "proto/pb.h"
+
+#define UNKNOWN "?" /* of a task that is not placed yet; no volume has it in its name */
+
+/* Return: 0: @usual; 1: @other; SW_E_INVALID. */
+static int choice(const Swarm__V1__Annotations *a, const char *label, const char *usual,
+                  const char *other, struct sw_err *err)
+{
+    const char *value = view_label(a, label);
+
+    if (value == NULL || strcasecmp(value, usual) == 0)
+        return 0;
+    if (strcasecmp(value, other) == 0)
+        return 1;
+    return sw_err_set(err, SW_E_INVALID, "label %s must be %s or %s, not \"%.64s\"", label, usual,
+                      other, value);
+}
+
+int local_volume_policy(const Swarm__V1__Annotations *service, struct local_volume_policy *out,
+                        struct sw_err *err)
+{
+    int stay = choice(service, LOCAL_VOLUME_FOLLOW, "true", "false", err);
+    int lost = choice(service, LOCAL_VOLUME_LOST, "new", "wait", err);
+
+    *out = (struct local_volume_policy){ .follow = stay != 1, .wait = lost == 1 };
+    return stay < 0 || lost < 0 ? SW_E_INVALID : 0;
+}
+
+static bool is_local(const Swarm__V1__Mount *m)
+{
+    return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
+           m->n_volume_driver_opts == 0 &&
+           (m->volume_driver[0] == '\0' || strcmp(m->volume_driver, "local") == 0);
+}
+
+bool local_volume_any(const Swarm__V1__TaskSpec *spec)
+{
+    const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
+
+    for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+        if (is_local(c->mounts[i]))
+            return true;
+    }
+    return false;
+}
+
+static int add(struct local_volumes *l, const char *source, const struct sw_template *values)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = NULL;
+    struct sw_err err;
+    int r = sw_template_expand(source, values, &name, &err);
+
+    if (r < 0)
+        return r == -ENOMEM ? r : 0; /* its node will say what is wrong with it */
+    if (strstr(name, UNKNOWN) != NULL)
+        return 0;
+    if (pb_add(&l->n, &l->names, name) < 0)
+        return -ENOMEM;
+    name = NULL;
+    l->of_slot |= strstr(source, ".Task.Slot") != NULL;
+    return 0;
+}
+
+int local_volumes_of(const struct view_task *t, struct local_volumes *out)
+{
+    const Swarm__V1__TaskSpec *spec = view_task_spec(t, NULL);
+    const Swarm__V1__Annotations *service = view_task_service(t);
+    char id[SW_ID_CHARS + 1];
+    char slot[24];
+    const struct sw_template values = {
+        .service_id = view_task_service_id(t, id),
+        .service_name = service != NULL ? service->name : UNKNOWN,
+        .node_id = UNKNOWN,
+        .node_hostname = UNKNOWN,
+        .node_os = UNKNOWN,
+        .node_arch = UNKNOWN,
+        .task_id = UNKNOWN,
+        .task_name = UNKNOWN,
+        .task_slot = slot,
+        .label = view_label_n,
+        .arg = service,
+    };
+    int r = 0;
+
+    *out = (struct local_volumes){ 0 };
+    if (!local_volume_any(spec))
+        return 0;
+    (void)snprintf(slot, sizeof(slot), "%llu", (unsigned long long)t->t->slot);
+    for (size_t i = 0; r == 0 && i < spec->container->n_mounts; i++) {
+        if (is_local(spec->container->mounts[i]))
+            r = add(out, spec->container->mounts[i]->source, &values);
+    }
+    return r;
+}
+
+void local_volumes_fini(struct local_volumes *l)
+{
+    for (size_t i = 0; i < l->n; i++)
+        sw_free(l->names[i]);
+    sw_free(l->names);
+    *l = (struct local_volumes){ 0 };
+}
+
+const Swarm__V1__NodeVolume *local_volume_on(const struct view_node *node, const char *name)
+{
+    const Swarm__V1__NodeDescription *d = node != NULL ? node->n->description : NULL;
+
+    for (size_t i = 0; d != NULL && i < d->n_volumes; i++) {
+        if (strcmp(d->volumes[i]->name, name) == 0)
+            return d->volumes[i];
+    }
+    return NULL;
+}

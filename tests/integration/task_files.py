@@ -1,0 +1,33 @@
+# SPDX-License-Identifier: Apache-2.0
+"""For tests of what tasks find in their files: our own client, and a look inside."""
+import os
+import subprocess
+
+from conftest import wait_for
+from earlier import TODAYS
+
+QUICK = ("--detach", "--no-resolve-image", "--stop-grace-period", "0s", "--update-monitor", "1ms",
+         "--rollback-monitor", "1ms")
+
+
+def swarm(lab, *args, stdin="", check=True, **env):
+    r = subprocess.run([TODAYS + "/swarm", "-H", "unix://" + lab.sock(1), *args], input=stdin, text=True,
+                       capture_output=True, timeout=120, env=dict(os.environ, **env))
+    assert r.returncode == 0 or not check, r.stdout + r.stderr
+    return r
+
+
+def inside(task, path):
+    return f"/proc/{task['Status']['ContainerStatus']['PID']}/root{path}"
+
+
+def wait_content(lab, service, path, *texts):
+    """Until its tasks have these there. Return: their ids."""
+    def read(task):
+        with open(inside(task, path)) as f:
+            return f.read()
+
+    def check():
+        tasks = lab.running(service)
+        return tuple(map(read, tasks)) == texts and {t["ID"] for t in tasks}
+    return wait_for(f"{texts[0][:20]!r} in {path} of {service}", check, 60)

@@ -1,0 +1,66 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Tasks go back to the node that has their volume, and what happens when it is lost."""
+import pytest
+
+from conftest import make_lab, wait_for
+from task_files import QUICK, swarm, wait_content
+
+
+@pytest.fixture(scope="module")
+def lab():
+    lab = make_lab("homes", 2, managers=1)
+    try:  # nothing but a volume speaks for node2
+        lab.create("crowd", replicas=4, Placement={"Constraints": ["node.hostname==node2"]})
+        lab.wait_running("crowd", 4)
+        yield lab
+    finally:
+        lab.down()
+
+
+def create(lab, name, *more, **how):
+    """Each task leaves the name of its node in the volume."""
+    return lab.docker("service", "create", *QUICK, "--name", name, "--mount", f"source={name}-data,target=/data",
+                      "-e", "NODE={{.Node.Hostname}}", *more, "busybox:1", "sh", "-c",
+                      "echo $NODE >> /data/log; exec sleep 100000", **how)
+
+
+def begin_on_node2(lab, name, *more):
+    create(lab, name, "--constraint", "node.hostname==node2", *more)
+    wait_content(lab, name, "/data/log", "node2\n")
+    lab.docker("service", "update", "-d", "--constraint-rm", "node.hostname==node2", "--force", name)
+    wait_content(lab, name, "/data/log", "node2\n" * 2)
+
+
+def ps(lab, name):
+    return lab.docker("service", "ps", "--no-trunc", name).stdout
+
+
+def test_a_task_goes_back_to_its_data(lab):
+    begin_on_node2(lab, "db")
+    assert "placed on node2, which has volume db-data" in swarm(lab, "service", "ps", "db").stdout
+    assert "VOLUME" not in swarm(lab, "service", "ps", "crowd").stdout
+    lab.docker("service", "rm", "db")
+    create(lab, "db")
+    wait_content(lab, "db", "/data/log", "node2\n" * 3)
+
+
+def test_a_slip_in_the_label_is_refused(lab):
+    r = create(lab, "slip", "--label", "swarm.lost-volume=weight", check=False)
+    assert 'label swarm.lost-volume must be new or wait, not "weight"' in r.stderr
+
+
+def test_when_its_node_is_lost_the_label_decides(lab):
+    begin_on_node2(lab, "hasty")
+    begin_on_node2(lab, "patient", "--label", "swarm.lost-volume=wait")
+    lab.docker("volume", "create", "restored-data", node=2)
+    lab.run("kill", 2, "all")
+    wait_content(lab, "hasty", "/data/log", "node1\n")
+    said = "started with an empty volume hasty-data: its data is on node2, which is down"
+    assert said in ps(lab, "hasty") and said in lab.log(1)
+    wait_for("the reason", lambda: "waiting for volume patient-data: it is on node2, which is down" in ps(lab, "patient"))
+
+    lab.run("start", 2)
+    wait_content(lab, "patient", "/data/log", "node2\n" * 3)
+    lab.wait_running("crowd", 4)
+    create(lab, "restored")
+    wait_content(lab, "restored", "/data/log", "node2\n")
