@@ -330,8 +330,9 @@ void task_on_broken(struct task *t, const char *why)
 
 void task_on_trouble(struct task *t, const char *what)
 {
-    if (!has_ended(t))
-        explain(t, what);
+    if (!has_ended(t) && strcmp(t->status->err, what) != 0 &&
+        pb_set_string(&t->status->err, what) == 0)
+        t->unreported = true; /* the time stays: it says since when the task runs */
 }
 
 void task_on_exited(struct task *t, int exit_code, const char *why)

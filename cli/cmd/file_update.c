@@ -6,6 +6,7 @@
 
 #include "cli/cmd/wait.h"
 #include "cli/spec/base64.h"
+#include "cli/spec/text.h"
 #include "common/rules/limit.h"
 
 const struct option file_update_options[] = {
@@ -91,6 +92,19 @@ static int users_of(struct cli *cli, const struct file_post *p, json_t *out, str
     return 0;
 }
 
+/* A service that was rolled back converges, too. */
+static int wait_for_content(struct cli *cli, const char *service, bool quiet, struct sw_err *err)
+{
+    json_auto_t *now = NULL;
+
+    if (wait_service(cli, service, quiet, err) < 0 ||
+        cmd_get(cli, "/services/", service, &now, err) < 0)
+        return err->code;
+    if (text_prefix(js_str(now, "UpdateStatus.State"), "rollback"))
+        return sw_err_set(err, SW_E_INTERNAL, "service rolled back: it keeps the earlier content");
+    return 0;
+}
+
 /* Return: whether it went well. */
 static bool follow(struct cli *cli, const struct args *args, const char *service)
 {
@@ -101,7 +115,7 @@ static bool follow(struct cli *cli, const struct args *args, const char *service
         printf("%s service %s\n", args_set(args, "signal") ? "Signaling" : "Updating", service);
     fflush(stdout);
     if (args_set(args, "signal") || args_bool(args, "detach") ||
-        wait_service(cli, service, quiet, &err) >= 0)
+        wait_for_content(cli, service, quiet, &err) == 0)
         return true;
     fflush(stdout);
     fprintf(stderr, "%s: %s\n", service, err.msg);

@@ -23,7 +23,7 @@ secrets:
 
 @pytest.fixture(scope="module")
 def lab():
-    lab = make_lab("rotation", 2, managers=1)
+    lab = make_lab("content", 2, managers=1)
     yield lab
     lab.down()
 
@@ -55,7 +55,7 @@ def test_users_are_rolled_and_can_be_rolled_back(lab):
 
 def test_content_that_breaks_a_service_is_rolled_back_and_the_command_fails(lab):
     lab.docker("config", "create", "script", "-", stdin="exec sleep 100000")
-    lab.docker("service", "create", *QUICK, "--update-monitor", "1m", "--update-failure-action", "rollback",
+    lab.docker("service", "create", *QUICK, "--update-monitor", "5s", "--update-failure-action", "rollback",
                "--name", "picky", "--config", "script", "busybox:1", "sh", "/script")
     lab.wait_running("picky", 1)
     r = swarm(lab, "config", "update", "script", "-", stdin="exit 3", check=False)
