@@ -3,7 +3,10 @@
  *
  * A node that was away may know none of today's managers. So a manager that is not on the roster
  * may still say where the managers are, and lead the session, unless it is known to be removed.
- * That much is kept on disk; the rest comes with each session. */
+ * That much is kept on disk; the rest comes with each session.
+ *
+ * A manager with a key that has ended counts as not on the roster: it may have been restored from a
+ * backup. Whoever else has a manager's old state has the root's key too, until that is rotated. */
 #include "agent/member/files.h"
 #include "agent/member/member_priv.h"
 #include "common/log/log.h"
@@ -13,8 +16,12 @@
 static int look_up(const struct member *m, struct sw_rpc_peer *peer, struct sw_err *err)
 {
     const Swarm__V1__Roster *kept = m->node != NULL ? m->node->revoked : NULL;
+    const Swarm__V1__RosterEntry *e = sw_roster_find(m->roster, peer);
+    int r = sw_roster_verify(m->roster != NULL ? m->roster : kept, peer, err);
 
-    return sw_roster_verify(m->roster != NULL ? m->roster : kept, peer, err);
+    if (r < 0 && e != NULL && peer->role == SW_ROLE_MANAGER && peer->serial >= e->min_serial)
+        return SW_ROSTER_UNLISTED;
+    return r;
 }
 
 int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)

@@ -118,6 +118,7 @@ def test_a_rotation_waits_for_a_manager_that_is_down_but_for_no_worker(lab, tmp_
 
 
 def test_a_worker_comes_back_after_two_rotations(lab):
+    wait_for("the others", lambda: [n["Status"]["State"] for n in lab.nodes()].count("ready") == 4, 90)
     said = swarm(lab, "ca", "--rotate")
     assert "rotated TLS certificates: 4/5 nodes" in said and said.endswith(lab.docker("swarm", "ca").stdout)
     lab.run("start", 4)

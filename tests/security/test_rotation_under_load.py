@@ -50,10 +50,10 @@ def keep_asking(ask, lab, nodes, stop):
         assert ask(lab, node), f"request {made}, to node {node}"
 
 
-def roll(lab, delay_s):
+def roll(lab):
     def change(spec):
         spec["TaskTemplate"]["ContainerSpec"]["Image"] = "web:2"
-        spec["UpdateConfig"] = {"Parallelism": 2, "Monitor": 10**8, "Delay": int(delay_s * 1e9), "Order": "start-first"}
+        spec["UpdateConfig"] = {"Parallelism": 2, "Monitor": 10**8, "Delay": 3 * 10**8, "Order": "start-first"}
     lab.update("web", change)
 
 
@@ -71,7 +71,7 @@ def test_no_request_is_lost_and_no_node_goes_down(lab):
         clients = [pool.submit(keep_asking, page, lab, NODES, stop),
                    pool.submit(keep_asking, all_ready, lab, (1, 2, 3), stop)]
         try:
-            roll(lab, 0.3)
+            roll(lab)
             said = lab.docker("swarm", "ca", "--rotate", node=2, timeout=180).stdout
             wait_for("the update", lambda: lab.service("web").get("UpdateStatus", {}).get("State") == "completed", 180)
         finally:

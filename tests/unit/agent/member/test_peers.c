@@ -101,6 +101,24 @@ static void an_unknown_manager_reads_nothing_and_a_removed_one_is_not_heard(void
     end();
 }
 
+static void a_manager_from_a_backup_leads_unless_it_was_demoted(void **state)
+{
+    struct fixture *f = *state;
+    struct sw_rpc_peer old = { .role = SW_ROLE_MANAGER,
+                               .node_id = f->w.manager->cert.node_id,
+                               .serial = 1 };
+
+    begin(f);
+    tell(f->w.manager, NULL);
+    m.roster->nodes[0]->ended_serial = 2;
+    assert_int_equal(peers_verify_manager(&m, &old, &f->w.err), 0);
+    assert_int_equal(peers_verify(&old, &m, &f->w.err), 0);
+    assert_int_equal(old.kind, SW_RPC_ANONYMOUS);
+    m.roster->nodes[0]->min_serial = 3;
+    assert_int_equal(peers_verify_manager(&m, &old, &f->w.err), SW_E_UNAVAILABLE);
+    end();
+}
+
 static void under_a_leader_of_an_earlier_build_the_certificate_counts(void **state)
 {
     struct fixture *f = *state;
@@ -117,6 +135,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(a_removed_node_is_cut_off_and_stays_out),
         T(an_unknown_manager_reads_nothing_and_a_removed_one_is_not_heard),
+        T(a_manager_from_a_backup_leads_unless_it_was_demoted),
         T(under_a_leader_of_an_earlier_build_the_certificate_counts),
     };
 
