@@ -22,7 +22,7 @@ struct image_fetcher; /* opaque, peer_fetch.c */
 
 /**
  * image_fetcher_new() - @s and @loop are borrowed
- * @identity: a reference is taken; NULL: only "unix:" addresses work
+ * @identity: a reference is taken; NULL, in tests: "unix:" addresses work, and only those
  */
 int image_fetcher_new(struct image_fetcher **out, struct uv_loop_s *loop, struct image_store *s,
                       struct sw_identity *identity, struct sw_err *err);
@@ -34,7 +34,7 @@ void image_fetcher_free(struct image_fetcher *f);
 struct image_fetch; /* one who waits, opaque */
 struct image_fetch_options {
     const char *reference;
-    const char *const *addresses; /* "10.0.0.2:7946", "unix:/path"; copied; tried in this order */
+    const char *const *addresses; /* "10.0.0.2:7946"; copied; tried in this order */
     size_t n_addresses;
     uint64_t stall_ms; /* without a byte from a peer, 0: 10 000 */
     image_done *done;  /* once, unless canceled; SW_E_NOT_FOUND when no peer has it */

@@ -17,6 +17,7 @@
 #include "agent/image/disk.h"
 #include "agent/image/peer.h"
 #include "common/base/macro.h"
+#include "common/crypto/identity.h"
 #include "tests/unit/agent/image/archives.h"
 
 struct fixture {
@@ -343,6 +344,31 @@ static void fetches_can_be_canceled_at_any_time(void **state)
     assert_int_equal(image_fetch(f->fetcher, NULL, &opt, &f->err), 0); /* teardown ends this one */
 }
 
+static void on_any_facts(const struct image_facts *facts, const struct sw_err *err, void *arg)
+{
+    on_done(facts != NULL ? NULL : err, arg);
+}
+
+static void a_node_takes_no_socket_file_for_a_peer(void **state)
+{
+    struct fixture *f = *state;
+    const char *addresses[] = { f->address };
+    struct image_fetch_options opt = options(f, addresses, 1);
+    struct sw_identity *node;
+
+    load_into_a(f, 100);
+    assert_int_equal(sw_identity_new(&node, &f->err), 0);
+    image_fetcher_set_identity(f->fetcher, node);
+    sw_identity_unref(node);
+    assert_int_equal(image_fetch(f->fetcher, NULL, &opt, &f->err), 0);
+    wait_done(f, 1);
+    assert_non_null(strstr(f->err.msg, "is no address for this purpose"));
+    assert_int_equal(image_count(f->b), 0);
+    assert_int_equal(image_ask(f->fetcher, &opt, on_any_facts, f, &f->err), 0);
+    wait_done(f, 1);
+    assert_int_not_equal(f->err.code, 0);
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -355,6 +381,7 @@ int main(void)
         T(a_question_names_the_digest_and_fetches_nothing),
         T(a_damaged_blob_is_not_taken),
         T(fetches_can_be_canceled_at_any_time),
+        T(a_node_takes_no_socket_file_for_a_peer),
     };
 
     if (geteuid() != 0) {
