@@ -300,11 +300,13 @@ void net_netd_end(struct net *net, bool off)
 void net_netd_upgrade(struct net *net)
 {
     pid_t pid = net->netd.up ? netd_client_pid(net->netd.client) : 0;
+    struct sw_err err;
 
     if (pid <= 1 || net->netd_path == NULL || !sw_exe_is_replaced(pid, net->netd_path))
         return;
     log_info("swarm-netd is of an earlier version: replaced pid=%d", (int)pid);
-    (void)kill(pid, SIGTERM);
+    if (netd_client_signal(net->netd.client, SIGTERM, &err) < 0)
+        log_warn("swarm-netd not replaced error=%s", err.msg);
 }
 
 uint32_t net_data_workers(const struct net *net)

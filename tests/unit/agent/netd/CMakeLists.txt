@@ -10,3 +10,4 @@ swarm_test(test_netd_answer SOURCES test_answer.c USES agent_netd_dns PkgConfig:
 foreach(t keyring worker pipe client pulse)
     swarm_test(test_netd_${t} SOURCES test_${t}.c USES agent_netd)
 endforeach()
+target_link_options(test_netd_client PRIVATE -Wl,--wrap=getpid)

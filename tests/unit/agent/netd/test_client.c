@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <sys/socket.h>
 #include <sys/un.h>
 #include <unistd.h>
@@ -31,7 +32,7 @@ struct fixture {
     struct netd_client *client;
     unsigned ups, downs, closed;
     uint8_t instance[16];
-    uint32_t workers;
+    uint32_t workers, said_pid;
     bool udp;
     char udp_addr[64];
     uint32_t udp_port;
@@ -48,6 +49,7 @@ static void on_up(void *ctx, const Swarm__V1__NetdHelloReply *hello)
     struct fixture *f = ctx;
 
     f->ups++;
+    f->said_pid = hello->pid;
     assert_int_equal(hello->instance.len, 16);
     memcpy(f->instance, hello->instance.data, 16);
     f->workers = hello->workers;
@@ -370,6 +372,33 @@ static void what_is_signed_about_a_key_has_fixed_bytes(void **state)
     assert_memory_equal(out + 56, "\3\0\0\0", 4);
 }
 
+static volatile sig_atomic_t signaled;
+
+static void on_signal(int signo)
+{
+    signaled = signo;
+}
+
+/* What netd says of itself in its greeting: a number that no process has. */
+pid_t __wrap_getpid(void);
+pid_t __wrap_getpid(void)
+{
+    return INT32_MAX;
+}
+
+static void a_signal_goes_to_who_listens_whatever_it_says(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(f->said_pid, INT32_MAX);
+    assert_int_not_equal(netd_client_pid(f->client), INT32_MAX);
+    (void)signal(SIGUSR1, on_signal);
+    assert_int_equal(netd_client_signal(f->client, SIGUSR1, &f->err), 0);
+    for (unsigned i = 0; i < 5000 && signaled == 0; i++)
+        (void)usleep(1000);
+    assert_int_equal(signaled, SIGUSR1);
+}
+
 int main(void)
 {
 #define TEST(t) cmocka_unit_test_setup_teardown(t, setup, teardown)
@@ -384,6 +413,7 @@ int main(void)
         TEST(a_swarmd_that_does_not_read_costs_a_bounded_number_of_events),
         TEST(the_greeting_tells_what_the_sockets_were_made_for),
         cmocka_unit_test(what_is_signed_about_a_key_has_fixed_bytes),
+        TEST(a_signal_goes_to_who_listens_whatever_it_says),
     };
     struct sw_err err;
 
