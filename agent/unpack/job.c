@@ -14,6 +14,29 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
+/* Deflate ends at 1032 to 1, so no gzip is refused. Others get further on zeros, and images do have
+ * empty databases in them: a share of the size limit is free of the ratio. */
+#define RATIO_MAX      1100
+#define FREE_SHARE     16
+#define FREE_BYTES_MAX (UINT64_C(4) << 30)
+
+int job_check_size(const struct job_limits *limits, struct archive *a, uint64_t bytes,
+                   struct sw_err *err)
+{
+    uint64_t free_bytes = SW_MIN(limits->bytes / FREE_SHARE, FREE_BYTES_MAX);
+    uint64_t packed = (uint64_t)archive_filter_bytes(a, -1);
+
+    if (bytes > limits->bytes)
+        return sw_err_set(err, SW_E_INVALID, "the archive is larger than %llu bytes",
+                          (unsigned long long)limits->bytes);
+    if (bytes > free_bytes && (bytes - free_bytes) / RATIO_MAX > packed)
+        return sw_err_set(err, SW_E_INVALID,
+                          "the archive unpacks to more than %d times its size (%llu bytes from "
+                          "%llu); if that is meant, pack it with gzip",
+                          RATIO_MAX, (unsigned long long)bytes, (unsigned long long)packed);
+    return 0;
+}
+
 int job_fail(const char *fmt, ...)
 {
     char text[1024];

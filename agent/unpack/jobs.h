@@ -9,11 +9,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/base/err.h"
+
 #define JOB_OUT  3 /* where the tar goes; of COPY_IN: its folder */
 #define JOB_ROOT 4 /* of COPY_IN; of COPY_OUT: the list of UNPACK_DIFF or UNPACK_WITHOUT */
 
 struct job_limits {
-    uint64_t bytes; /* of all files together */
+    uint64_t bytes; /* of all that comes out of the compression */
     uint64_t files;
     int alive_ms; /* a frame at least this often, while there is progress */
 };
@@ -44,5 +46,9 @@ struct archive;
 struct archive *job_reader(const struct job_limits *limits, bool raw);
 /** job_open() - read descriptor 0 by @a, whose formats are set. Return: 0; 1: reported. */
 int job_open(struct archive *a, const struct job_limits *limits);
+/** job_check_size() - may @bytes have come out of what @a has read so far?
+ * Return: 0; SW_E_INVALID, not reported yet. */
+int job_check_size(const struct job_limits *limits, struct archive *a, uint64_t bytes,
+                   struct sw_err *err);
 
 #endif

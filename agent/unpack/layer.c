@@ -47,11 +47,19 @@ struct unpack {
     struct archive *outer;       /* NULL: a plain tar, not hashed */
     struct archive *tar;
     struct sw_sha256 hash;
+    uint64_t inflated;      /* bytes out of @outer: headers and padding, too */
+    struct sw_err too_much; /* of them; a code of 0: not yet */
     uint8_t block[65536];
     struct folder *folders;
     size_t n_folders, cap_folders;
     struct frame_totals totals;
 };
+
+/* The reader of tar calls every failure of its input a truncation. */
+static const char *why_unread(const struct unpack *u)
+{
+    return u->too_much.code != 0 ? u->too_much.msg : archive_error_string(u->tar);
+}
 
 static int fail_entry(const char *path, const char *what)
 {
@@ -155,7 +163,7 @@ static int write_data(struct unpack *u, int fd, const char *path, uint64_t size)
         if (r == ARCHIVE_RETRY)
             continue;
         if (r < ARCHIVE_WARN)
-            return job_fail("%.300s: %s", path, archive_error_string(u->tar));
+            return job_fail("%.300s: %s", path, why_unread(u));
         u->totals.bytes += n;
         if (u->totals.bytes > u->limits->bytes || (uint64_t)offset > u->limits->bytes)
             return job_fail("the layer is larger than %llu bytes",
@@ -354,6 +362,10 @@ static la_ssize_t read_outer(struct archive *tar, void *arg, const void **block)
         archive_set_error(tar, EIO, "%s", archive_error_string(u->outer));
         return -1;
     }
+    u->inflated += (uint64_t)n;
+    if (job_check_size(u->limits, u->outer, u->inflated, &u->too_much) < 0)
+        return -1;
+    job_alive(u->limits);
     sw_sha256_add(&u->hash, u->block, (size_t)n);
     *block = u->block;
     return n;
@@ -378,7 +390,7 @@ static int unpack_entries(struct unpack *u)
         if (r == ARCHIVE_RETRY)
             continue;
         if (r < ARCHIVE_WARN)
-            return job_fail("%s", archive_error_string(u->tar));
+            return job_fail("%s", why_unread(u));
         if (u->copy != NULL && u->copy->look)
             return 0;
         if (++u->totals.entries > u->limits->files)
@@ -403,6 +415,8 @@ static int finish(struct unpack *u)
         sw_free(u->folders[i].path);
     }
     sw_free(u->folders);
+    if (u->too_much.code != 0)
+        return job_fail("%s", u->too_much.msg);
     sw_sha256_final(&u->hash, u->totals.sha256);
     frame_pack_totals(&u->totals, packed);
     return frame_write(1, FRAME_DONE, packed, sizeof(packed)) < 0;
@@ -425,7 +439,7 @@ static int open_layer(struct unpack *u, bool plain)
     if (archive_read_next_header(u->outer, &e) != ARCHIVE_OK)
         return job_fail("the layer is empty");
     if (archive_read_open(u->tar, u, NULL, read_outer, NULL) != ARCHIVE_OK)
-        return job_fail("%s", archive_error_string(u->tar));
+        return job_fail("%s", why_unread(u));
     return 0;
 }
 

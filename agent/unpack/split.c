@@ -10,11 +10,22 @@
 #include "agent/unpack/frame.h"
 #include "agent/unpack/jobs.h"
 #include "agent/unpack/tarpath.h"
+#include "common/base/macro.h"
 
 #define PATH_LEN 4096
 
+/* Headers count, and so do the holes of sparse files in @bytes. Return: 1: reported. */
+static int check_size(struct archive *a, uint64_t bytes, const struct job_limits *limits)
+{
+    uint64_t inflated = (uint64_t)archive_filter_bytes(a, 0);
+    struct sw_err err;
+
+    return job_check_size(limits, a, SW_MAX(bytes, inflated), &err) < 0 ? job_fail("%s", err.msg)
+                                                                        : 0;
+}
+
 /* Return: 0, or the exit status: the parent went away, or the failure was reported. */
-static int send_data(struct archive *a, uint64_t *bytes, const struct job_limits *limits)
+static int read_data(struct archive *a, bool send, uint64_t *bytes, const struct job_limits *limits)
 {
     static uint8_t block[FRAME_MAX];
 
@@ -26,12 +37,11 @@ static int send_data(struct archive *a, uint64_t *bytes, const struct job_limits
         if (n < 0)
             return job_fail("%s", archive_error_string(a));
         if (n == 0)
-            return 0;
+            return check_size(a, *bytes, limits);
         *bytes += (uint64_t)n;
-        if (*bytes > limits->bytes)
-            return job_fail("the archive is larger than %llu bytes",
-                            (unsigned long long)limits->bytes);
-        if (frame_write(1, FRAME_DATA, block, (size_t)n) < 0)
+        if (check_size(a, *bytes, limits) != 0)
+            return 1;
+        if (send && frame_write(1, FRAME_DATA, block, (size_t)n) < 0)
             return 1;
     }
 }
@@ -43,7 +53,7 @@ static int send_file(struct archive *a, const char *path, uint64_t *bytes,
 
     if (frame_write(1, FRAME_FILE, path, strlen(path)) < 0)
         return 1;
-    r = send_data(a, bytes, limits);
+    r = read_data(a, true, bytes, limits);
     if (r == 0 && frame_write(1, FRAME_END, NULL, 0) < 0)
         return 1;
     return r;
@@ -75,11 +85,15 @@ static int send_entry(struct archive *a, struct archive_entry *e, uint64_t *byte
 
     if (name == NULL || !tarpath_clean(name, path, sizeof(path)))
         return job_fail("%.200s: the path is outside of the archive", name == NULL ? "?" : name);
+    if (archive_entry_hardlink(e) == NULL && archive_entry_filetype(e) == AE_IFREG)
+        return send_file(a, path, bytes, limits);
+    if (read_data(a, false, bytes, limits) != 0) /* what libarchive skips, nobody counts */
+        return 1;
     if (archive_entry_hardlink(e) != NULL)
         return send_link(path, archive_entry_hardlink(e), false);
     if (archive_entry_filetype(e) == AE_IFLNK && archive_entry_symlink(e) != NULL)
         return send_link(path, archive_entry_symlink(e), true);
-    return archive_entry_filetype(e) == AE_IFREG ? send_file(a, path, bytes, limits) : 0;
+    return 0;
 }
 
 static int send_done(uint64_t bytes, uint64_t entries)

@@ -287,6 +287,48 @@ static void the_last_of_a_disk_is_not_for_images(void **state)
     free(zeros);
 }
 
+static int load_packed(struct fixture *f, struct bytes plain, struct bytes packed)
+{
+    int r = load(f, oci_archive(&plain, &packed, 1, "zeros:1"));
+
+    free(plain.p);
+    free(packed.p);
+    return r;
+}
+
+static struct bytes joined(struct bytes a, struct bytes b)
+{
+    struct bytes both = { realloc(a.p, a.n + b.n), a.n + b.n };
+
+    memcpy(both.p + a.n, b.p, b.n);
+    free(b.p);
+    return both;
+}
+
+static void what_unpacks_beyond_all_measure_is_refused(void **state)
+{
+    static char zeros[12 << 20];
+    const struct entry small = { 'f', "small", "x", 0, 0 };
+    const struct entry large = { 'f', "large", zeros, sizeof(zeros), 0 };
+    struct fixture *f = *state;
+
+    close_store(f);
+    f->limits = (struct image_limits){ .archive_bytes = 16 << 20 };
+    open_store(f);
+    assert_int_equal(load_packed(f, make_tar(&large, 1, PLAIN), make_tar(&large, 1, ZSTD)),
+                     SW_E_INVALID);
+    assert_non_null(strstr(f->err.msg, "unpacks to more than 1100 times its size"));
+    assert_int_equal(load(f, make_tar(&large, 1, ZSTD)), SW_E_INVALID);
+    assert_non_null(strstr(f->err.msg, "unpacks to more than 1100 times its size"));
+    /* behind the end of the tar */
+    assert_int_equal(load_packed(f, joined(make_tar(&small, 1, PLAIN), make_tar(&large, 1, PLAIN)),
+                                 joined(make_tar(&small, 1, ZSTD), make_tar(&large, 1, ZSTD))),
+                     SW_E_INVALID);
+    assert_non_null(strstr(f->err.msg, "unpacks to more than 1100 times its size"));
+    assert_int_equal(image_count(f->store), 0);
+    assert_int_equal(load_packed(f, make_tar(&large, 1, PLAIN), make_tar(&large, 1, GZIP)), 0);
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, fixture_setup, fixture_teardown)
@@ -300,6 +342,7 @@ int main(void)
         T(what_is_no_image_is_refused),
         T(limits_hold),
         T(the_last_of_a_disk_is_not_for_images),
+        T(what_unpacks_beyond_all_measure_is_refused),
     };
 
     if (geteuid() != 0) {
