@@ -12,6 +12,7 @@
 #include "manager/ca/site.h"
 #include "manager/ca/standing.h"
 #include "manager/leader/rotation.h"
+#include "manager/view/description.h"
 #include "manager/view/level.h"
 #include "proto/pb.h"
 
@@ -244,7 +245,8 @@ static int admit(struct ca *ca, struct grant *g, const Swarm__V1__JoinRequest *r
         return sw_err_set(err, SW_E_INVALID,
                           "rpc error: code = InvalidArgument desc = A valid join token is "
                           "necessary to join this cluster");
-    if (site_check(ca->o.view, req->description, err) < 0)
+    if (description_fit(req->description, err) < 0 ||
+        site_check(ca->o.view, req->description, err) < 0)
         return err->code;
     if (role == SW_ROLE_MANAGER && level_admit_manager(ca->o.view, req->description, err) < 0)
         return err->code;

@@ -293,6 +293,8 @@ void dispatcher_look(struct dispatcher *d, int64_t now_ns)
 
         if (s->deadline_ns != 0)
             s->deadline_ns += deaf;
+        if (s->put_off && now_ns < s->deadline_ns)
+            register_node(s);
         if (s->deadline_ns == 0 || now_ns < s->deadline_ns)
             continue;
         (void)sw_err_set(&err, SW_E_DEADLINE, "no heartbeat");

@@ -9,9 +9,17 @@
 #include "common/log/log.h"
 #include "manager/ca/standing.h"
 #include "manager/dispatcher/session.h"
+#include "manager/view/description.h"
 #include "proto/pb.h"
 
 #define PERIOD_MAX_NS (24 * 3600 * SW_NS_PER_S) /* users may write any number */
+
+/* What a node may put into the log: one description of the largest size in PACE_NS. Small ones go
+ * more often, and a quiet node has some in hand: `docker run` on an overlay network waits for one.
+ * What comes too soon waits, and is replaced by what comes after it. */
+#define PACE_NS        (10 * SW_NS_PER_S)
+#define IN_HAND_NS     (8 * PACE_NS)
+#define KEYS_BYTES_MAX 4096
 
 int64_t register_heartbeat_ms(const struct dispatcher *d)
 {
@@ -147,6 +155,34 @@ static void registered(struct session *s)
     }
 }
 
+/* The node keeps its session and what was known of it: its tasks are not to blame. */
+static void drop_excess(Swarm__V1__SessionRequest *r, const struct view_node *n, struct session *s)
+{
+    struct sw_err err = { 0 };
+    size_t keys = 0;
+
+    if (description_fit(r->description, &err) < 0)
+        pb_free(sw_steal(r->description));
+    for (size_t i = 0; i < r->n_data_keys; i++)
+        keys += protobuf_c_message_get_packed_size(&r->data_keys[i]->base) + 2;
+    if (keys > KEYS_BYTES_MAX)
+        (void)sw_err_set(&err, SW_E_INVALID, "its keys have %zu bytes", keys);
+    while (keys > KEYS_BYTES_MAX && r->n_data_keys > 0)
+        pb_free(r->data_keys[--r->n_data_keys]);
+    if (err.code != 0 && !s->warned)
+        log_warn("not recorded node=%s: %s", n->o->id, err.msg);
+    s->warned |= err.code != 0;
+}
+
+static void charge(struct session *s, const Swarm__V1__Node *written)
+{
+    int64_t bytes = (int64_t)protobuf_c_message_get_packed_size(&written->base);
+    int64_t now = sw_mono_ns();
+
+    s->paid_ns = SW_MAX(s->paid_ns, now) +
+                 SW_MIN(bytes, DESCRIPTION_BYTES_MAX) * PACE_NS / DESCRIPTION_BYTES_MAX;
+}
+
 void register_node(struct session *s)
 {
     struct view_node *n = view_node(s->d->view, s->node);
@@ -160,6 +196,10 @@ void register_node(struct session *s)
         session_close(s, &err);
         return;
     }
+    drop_excess(s->request, n, s);
+    s->put_off = s->paid_ns - sw_mono_ns() > IN_HAND_NS;
+    if (s->put_off)
+        return;
     copy = pb_clone(n->n);
     x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
     if (copy == NULL || x == NULL || fill(s, copy) < 0) {
@@ -177,6 +217,7 @@ void register_node(struct session *s)
         registered(s);
         return;
     }
+    charge(s, copy);
     txn_update(x, VIEW_NODE, copy);
     s->sent = sw_steal(s->request);
     s->writing = true;
@@ -212,6 +253,7 @@ void register_down(struct session *s)
 
     if (n == NULL || s->writing)
         return;
+    pb_free(sw_steal(s->request)); /* one that was put off would make it ready again */
     log_info("node down node=%s: heartbeat failure", n->o->id);
     x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
     copy = x != NULL ? txn_edit_node(x, n) : NULL;

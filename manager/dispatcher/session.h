@@ -26,6 +26,9 @@ struct session {
     bool up;                      /* registered: pushes go out */
     bool writing;                 /* a transaction about this node is under way */
     int64_t deadline_ns;          /* monotonic; 0: no lease, the node is down */
+    int64_t paid_ns;              /* monotonic: when its writes so far are within the pace */
+    bool put_off;                 /* @request waits for that */
+    bool warned;                  /* that it says too much */
     uint64_t sequence;
     int64_t used_cpus; /* billionths, as the last heartbeat said */
     int64_t used_memory;

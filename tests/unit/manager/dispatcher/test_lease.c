@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * How long a silent node is believed to be alive. */
+ * How long a silent node is believed to be alive, and how much a talkative one may write. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -8,7 +8,9 @@
 #include <cmocka.h>
 #include <uv.h>
 
+#include "common/base/alloc.h"
 #include "manager/dispatcher/session.h"
+#include "proto/pb.h"
 #include "tests/lib/test_clock.h"
 #include "tests/sim/model.h"
 #include "tests/unit/manager/dispatcher/proposals.h"
@@ -135,6 +137,71 @@ static void what_could_not_be_written_is_written_at_the_next_look(void **state)
     assert_int_equal(proposals.attempts, 2);
 }
 
+static void describes(struct fixture *f, unsigned images, size_t name_bytes, uint32_t change)
+{
+    struct session *s = session_get(f->d, f->node);
+    Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
+
+    d->hostname = sw_asprintf("%*s", (int)name_bytes, "n");
+    d->data_port = change;
+    for (unsigned i = 0; i < images; i++)
+        assert_int_equal(pb_add(&d->n_images, &d->images, sw_asprintf("sha256:%064u", i)), 0);
+    pb_free(s->request);
+    s->request = pb_new(&swarm__v1__session_request__descriptor);
+    s->request->description = d;
+    session_touch(s);
+    register_node(s);
+    written(0);
+}
+
+static const Swarm__V1__NodeDescription *known(struct fixture *f)
+{
+    return view_node(f->m.view, f->node)->n->description;
+}
+
+static void a_node_writes_no_more_than_its_share(void **state)
+{
+    struct fixture *f = *state;
+
+    dispatcher_start(f->d);
+    for (uint32_t i = 1; i <= 200; i++) { /* 25 s of news, then 15 s of heartbeats */
+        if (i <= 125)
+            describes(f, 1000, 2, i);
+        session_touch(session_get(f->d, f->node));
+        test_clock_pass(200);
+        dispatcher_look(f->d, sw_mono_ns());
+        written(0);
+    }
+    assert_int_equal(proposals.attempts, 9 + 3);
+    assert_int_equal(known(f)->data_port, 125);
+}
+
+static void a_description_is_cut_to_size_or_not_taken(void **state)
+{
+    struct fixture *f = *state;
+
+    dispatcher_start(f->d);
+    describes(f, 2000, 2, 1);
+    assert_in_range(protobuf_c_message_get_packed_size(&known(f)->base), 65400, 65536);
+    describes(f, 2000, 2, 1);
+    describes(f, 0, 70000, 2);
+    assert_int_equal(proposals.attempts, 1);
+    assert_int_equal(known(f)->data_port, 1);
+}
+
+static void what_was_put_off_does_not_revive_a_node(void **state)
+{
+    struct fixture *f = *state;
+
+    dispatcher_start(f->d);
+    for (uint32_t i = 1; i <= 12; i++)
+        describes(f, 1000, 2, i);
+    assert_int_equal(silent_ms(f), 6600);
+    test_clock_pass(20000);
+    written(0);
+    assert_int_equal(status(f)->state, NODE_STATE(DOWN));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -143,6 +210,9 @@ int main(void)
         T(after_an_election_it_has_twice_the_time),
         T(the_clusters_period_counts),
         T(what_could_not_be_written_is_written_at_the_next_look),
+        T(a_node_writes_no_more_than_its_share),
+        T(a_description_is_cut_to_size_or_not_taken),
+        T(what_was_put_off_does_not_revive_a_node),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
