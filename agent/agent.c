@@ -93,7 +93,7 @@ static void fetch_image(void *arg, const char *reference,
 {
     const struct agent *a = arg;
 
-    image_locate_and_fetch(&a->swarm, reference, done, done_arg);
+    image_locate_and_fetch(&a->swarm, reference, NULL, done, done_arg);
 }
 
 static void pull_image(void *arg, const char *reference, uint64_t task,

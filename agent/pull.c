@@ -22,8 +22,10 @@
 struct pull {
     const struct puller *by;
     char *reference;
-    uint64_t task; /* 0: none */
-    char *auth;    /* of a build */
+    uint64_t task;   /* 0: none */
+    char *auth;      /* of a build, or of the task's service */
+    bool on_workers; /* only they have that name */
+    char *pinned;    /* with the digest that its registry names */
     void (*done)(void *done_arg, const struct sw_err *err);
     void *done_arg;
     struct sw_err no_node; /* why none has it */
@@ -39,6 +41,7 @@ static void pull_free(struct pull *p)
     sw_free(p->auth);
     sw_timer_fini(&p->again);
     sw_free(p->reference);
+    sw_free(p->pinned);
     sw_free(p);
 }
 
@@ -80,25 +83,67 @@ static void on_moves(void *arg)
     session_turn_moves(((struct pull *)arg)->turn);
 }
 
-static void from_registry(struct pull *p, const char *auth)
+static void from_registry(struct pull *p)
 {
-    const struct registry_fetch what = { p->reference, auth, on_pulled, on_moves, p };
+    const struct registry_fetch what = { p->reference, p->auth, on_pulled, on_moves, p };
     struct sw_err ignored;
 
     if (registry_fetch(p->by->registry, p->by->images, &what, &ignored) < 0)
         pull_end(p, &p->no_node);
 }
 
+/* ---- a name that workers have: the registry says what it means, they send the layers ---- */
+
+static void on_tagged(const struct sw_err *err, void *arg)
+{
+    static const struct sw_err none;
+
+    pull_end(arg, err != NULL ? err : &none);
+}
+
+static void on_pinned_fetched(void *arg, const struct sw_err *err)
+{
+    struct pull *p = arg;
+    struct image_ref ref;
+    struct sw_err ignored;
+
+    if (err->code != 0 || image_ref_parse(&ref, p->reference, &ignored) < 0 ||
+        image_tag(p->by->images, p->pinned, &ref, on_tagged, p, &ignored) < 0)
+        from_registry(p);
+}
+
+static void on_described(void *arg, const json_t *answer, const struct sw_err *err)
+{
+    const char *digest =
+        json_string_value(json_object_get(json_object_get(answer, "Descriptor"), "digest"));
+    struct pull *p = arg;
+
+    (void)err; /* a pull is more patient, and has the words for it */
+    p->pinned = digest != NULL ? sw_asprintf("%s@%s", p->reference, digest) : NULL;
+    if (p->pinned != NULL)
+        image_locate_and_fetch(p->by->swarm, p->pinned, NULL, on_pinned_fetched, p);
+    else
+        from_registry(p);
+}
+
+static void ask_registry(struct pull *p)
+{
+    struct image_ref ref;
+    struct sw_err ignored;
+
+    if (!p->on_workers || image_ref_parse(&ref, p->reference, &ignored) < 0 ||
+        registry_describe(NULL, p->by->registry, p->by->swarm->loop, &ref, p->auth, on_described, p,
+                          &ignored) < 0)
+        from_registry(p);
+}
+
 static void on_auth(void *arg, const Swarm__V1__ContentReply *reply, const struct sw_err *err)
 {
     struct pull *p = arg;
-    char *auth =
-        err->code == 0 ? sw_strndup((const char *)reply->data.data, reply->data.len) : NULL;
 
-    from_registry(p, auth);
-    if (auth != NULL)
-        sw_wipe(auth, strlen(auth));
-    sw_free(auth);
+    if (err->code == 0)
+        p->auth = sw_strndup((const char *)reply->data.data, reply->data.len);
+    ask_registry(p);
 }
 
 /* Nodes that can't be asked now may have it, and are asked again; a registry need not wait. */
@@ -118,7 +163,7 @@ static void on_no_node(void *arg, const struct sw_err *err)
     req.registry_auth = true;
     if (p->task == 0 ||
         session_ask_content(member_session(*p->by->member), &req, on_auth, p, &ignored) < 0)
-        from_registry(p, p->auth);
+        ask_registry(p);
 }
 
 /* ---- its turn: a whole swarm that wants an image asks the registry about once ---- */
@@ -134,7 +179,7 @@ static void on_turn(void *arg, const struct sw_err *err)
     if (err->code != 0 && err->code != SW_E_UNSUPPORTED && p->lost++ < AGAIN_MAX)
         sw_timer_start(&p->again, AGAIN_MS);
     else
-        image_locate_and_fetch(p->by->swarm, p->reference, on_no_node, p);
+        image_locate_and_fetch(p->by->swarm, p->reference, &p->on_workers, on_no_node, p);
 }
 
 /* Without a leader nobody waits, but who did before. */
@@ -147,7 +192,7 @@ static void ask_turn(void *arg)
 
     if (s == NULL || image_locate_key(p->reference, key, &err) < 0 ||
         (session_turn_wait(&p->turn, s, key, on_turn, p, &err) < 0 && p->lost == 0))
-        image_locate_and_fetch(p->by->swarm, p->reference, on_no_node, p);
+        image_locate_and_fetch(p->by->swarm, p->reference, &p->on_workers, on_no_node, p);
     else if (p->turn == NULL)
         on_turn(p, &err);
 }
@@ -175,7 +220,7 @@ void pull_for_task(const struct puller *by, const char *reference, uint64_t task
     struct pull *p = pull_new(by, reference, NULL);
 
     if (p == NULL) { /* without the registry, then */
-        image_locate_and_fetch(by->swarm, reference, done, arg);
+        image_locate_and_fetch(by->swarm, reference, NULL, done, arg);
         return;
     }
     p->task = task;

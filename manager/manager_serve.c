@@ -7,6 +7,7 @@
 #include "common/log/log.h"
 #include "manager/api/forward.h"
 #include "manager/dispatcher/content.h"
+#include "manager/dispatcher/holders.h"
 #include "manager/manager_members.h"
 #include "manager/manager_priv.h"
 #include "proto/pb.h"
@@ -42,19 +43,6 @@ static void on_api(struct sw_rpc_stream *s, void *arg)
     sw_rpc_stream_fail(s, &err);
 }
 
-static void add_holder(Swarm__V1__LocateImageReply *reply, const Swarm__V1__NodeDescription *d,
-                       bool ready)
-{
-    char *copy = sw_strdup(ready ? d->peer_addr : d->hostname);
-    int r = -ENOMEM;
-
-    if (copy != NULL)
-        r = ready ? pb_add(&reply->n_peer_addrs, &reply->peer_addrs, copy)
-                  : pb_add(&reply->n_down, &reply->down, copy);
-    if (r < 0)
-        sw_free(copy);
-}
-
 static void on_image_turn(struct sw_rpc_stream *s, void *arg)
 {
     const struct manager *m = arg;
@@ -68,17 +56,6 @@ static void on_image_turn(struct sw_rpc_stream *s, void *arg)
     sw_rpc_stream_fail(s, &err);
 }
 
-/* Each time another one comes first, so that they share the work. */
-static void take_turns(Swarm__V1__LocateImageReply *r, size_t first)
-{
-    for (; r->n_peer_addrs > 1 && first % r->n_peer_addrs > 0; first--) {
-        char *address = r->peer_addrs[0];
-
-        memmove(r->peer_addrs, r->peer_addrs + 1, (r->n_peer_addrs - 1) * sizeof(char *));
-        r->peer_addrs[r->n_peer_addrs - 1] = address;
-    }
-}
-
 /* Which nodes have an image, as they reported it: peers to fetch it from. */
 static void on_locate_image(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
@@ -90,20 +67,11 @@ static void on_locate_image(struct sw_rpc_stream *s, const uint8_t *bytes, size_
 
     (void)sw_err_set(&err, -ENOMEM, "locate an image");
     if (reply == NULL ||
-        pb_unpack(&swarm__v1__locate_image_request__descriptor, bytes, len, &req, &err) < 0) {
+        pb_unpack(&swarm__v1__locate_image_request__descriptor, bytes, len, &req, &err) < 0 ||
+        holders_of(m->view, req->reference, m->located++, reply, &err) < 0) {
         sw_rpc_stream_fail(s, &err);
         return;
     }
-    sw_list_each(l, view_list(m->view, VIEW_NODE))
-    {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
-        bool ready =
-            n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
-
-        if (node_has_image(n->n, req->reference))
-            add_holder(reply, n->n->description, ready);
-    }
-    take_turns(reply, m->located++);
     sw_rpc_reply_msg(s, &reply->base);
 }
 

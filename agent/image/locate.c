@@ -55,6 +55,7 @@ struct fetch {
     void (*done)(void *done_arg, const struct sw_err *err);
     void *done_arg;
     char reference[IMAGE_REF_MAX + 32];
+    bool *on_workers;
     struct sw_timer later;
     struct sw_err err;
 };
@@ -115,7 +116,13 @@ static void on_located_fetch(const uint8_t *bytes, size_t len, const struct sw_e
     struct image_fetcher *fetcher = f->swarm->fetcher(f->swarm->arg);
 
     if (err != NULL) {
-        not_located(f, err);
+        if (err->code == SW_E_NOT_FOUND)
+            (void)sw_err_set(&f->err, SW_E_NOT_FOUND, "No such image: %.160s (%.200s)",
+                             image_name_familiar(f->reference), err->msg);
+        else
+            not_located(f, err);
+        if (f->on_workers != NULL)
+            *f->on_workers = err->code == SW_E_NOT_FOUND;
         fetch_end(f, &f->err);
         return;
     }
@@ -129,7 +136,7 @@ static void on_located_fetch(const uint8_t *bytes, size_t len, const struct sw_e
     fetch_end(f, &f->err);
 }
 
-void image_locate_and_fetch(const struct image_swarm *s, const char *reference,
+void image_locate_and_fetch(const struct image_swarm *s, const char *reference, bool *on_workers,
                             void (*done)(void *done_arg, const struct sw_err *err), void *done_arg)
 {
     struct fetch *f = sw_calloc(1, sizeof(*f));
@@ -142,6 +149,7 @@ void image_locate_and_fetch(const struct image_swarm *s, const char *reference,
         return;
     }
     f->swarm = s;
+    f->on_workers = on_workers;
     f->done = done;
     f->done_arg = done_arg;
     if (image_ref_parse(&ref, reference, &f->err) == 0) {

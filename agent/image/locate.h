@@ -29,8 +29,9 @@ int image_locate_key(const char *reference, char out[IMAGE_REF_MAX + 32], struct
  * @done: once, never inside the call; @err has a code of 0 when it is here. -EAGAIN: no manager
  *        could be asked, which says nothing of the image; SW_E_NOT_FOUND names it, and a node that
  *        has it and is down
+ * @on_workers: may be NULL; set before @done when only workers have that name: they are not believed
  */
-void image_locate_and_fetch(const struct image_swarm *s, const char *reference,
+void image_locate_and_fetch(const struct image_swarm *s, const char *reference, bool *on_workers,
                             void (*done)(void *done_arg, const struct sw_err *err), void *done_arg);
 
 /**

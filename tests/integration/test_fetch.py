@@ -20,6 +20,13 @@ def lab():
     lab.down()
 
 
+def pinned(lab, name):
+    """With its digest: a worker is not believed for a name."""
+    name += "@" + lab.api("GET", f"/distribution/{name}/json", node=3)["Descriptor"]["digest"]
+    wait_for("the manager to hear of it", lambda: lab.api("GET", f"/distribution/{name}/json"))
+    return name
+
+
 @contextlib.contextmanager
 def held_up(lab, node):
     """It has the image, and does not answer."""
@@ -41,7 +48,7 @@ def test_a_task_that_waits_for_its_image_can_be_removed(lab, tmp_path):
     with tarfile.open(tmp_path / "other.tar", "w") as tar:
         tar.add("/bin/busybox", "busybox")
     lab.docker("import", str(tmp_path / "other.tar"), "other:1", node=3)
-    lab.create("unwanted", "other:1", replicas=0, **ON_2)
+    lab.create("unwanted", pinned(lab, "other:1"), replicas=0, **ON_2)
     with held_up(lab, 3):
         begin(lab, "unwanted")
         lab.api("DELETE", "/services/unwanted")
@@ -50,7 +57,7 @@ def test_a_task_that_waits_for_its_image_can_be_removed(lab, tmp_path):
 
 
 def test_a_fetch_that_a_restart_broke_off_is_begun_again(lab):
-    lab.create("far", replicas=0, **ON_2)
+    lab.create("far", pinned(lab, "busybox:1"), replicas=0, **ON_2)
     with held_up(lab, 3):
         task = begin(lab, "far")
         os.kill(lab.pid("swarmd", 2), signal.SIGKILL)
@@ -65,7 +72,7 @@ def test_a_task_says_whose_image_it_waits_for(lab, tmp_path):
             tar.add("/bin/busybox", "busybox")
             tar.addfile(tarfile.TarInfo(name))  # two images
         lab.docker("import", str(tmp_path / "third.tar"), f"third:{name}", node=3)
-        lab.create(name, f"third:{name}", ("/busybox", "sleep", "1000"), replicas=0, **ON_2)
+        lab.create(name, pinned(lab, f"third:{name}"), ("/busybox", "sleep", "1000"), replicas=0, **ON_2)
 
     lab.run("partition", 2, 3)  # the manager sees both
     begin(lab, "cut")

@@ -91,6 +91,8 @@ def test_an_image_that_a_node_has_does_not_wait_for_a_silent_registry(lab):
     name = f"{lab.ip(1)}:5003/app:1"
     held = threading.Event()
     try:
+        lab.docker("node", "promote", "node2")  # a worker is not believed for a name
+        wait_for("two managers", lambda: str(lab.nodes()).count("'reachable'") == 2, 60)
         lab.docker("pull", name, node=2)
         odd.answer = lambda h: held.wait(30)
         wait_for("the manager to hear of it", lambda: lab.api("GET", f"/distribution/{name}/json"))
