@@ -8,11 +8,11 @@
 
 #include <jansson.h>
 
-#include "agent/buildkit/field.h"
 #include "agent/buildkit/session.h"
 #include "agent/image/ref.h"
 #include "common/base/alloc.h"
 #include "common/crypto/secret.h"
+#include "common/grpc/field.h"
 #include "common/grpc/grpc.h"
 #include "common/json/base64.h"
 

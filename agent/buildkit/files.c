@@ -16,13 +16,13 @@
 
 #include "agent/buildkit/files_kept.h"
 #include "agent/buildkit/files_tree.h"
-#include "agent/buildkit/packet.h"
 #include "agent/buildkit/session.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/crypto/secret.h"
 #include "common/grpc/grpc.h"
+#include "common/grpc/packet.h"
 
 #define METHOD        "/moby.filesync.v1.FileSync/DiffCopy"
 #define QUEUE_HIGH    ((size_t)8 << 20)

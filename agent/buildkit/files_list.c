@@ -5,9 +5,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "agent/buildkit/field.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/grpc/field.h"
 
 struct path {
     const char *p;

@@ -6,8 +6,8 @@
 #ifndef SWARM_AGENT_BUILDKIT_FILES_LIST_H
 #define SWARM_AGENT_BUILDKIT_FILES_LIST_H
 
-#include "agent/buildkit/packet.h"
 #include "common/base/err.h"
+#include "common/grpc/packet.h"
 
 #define FILES_LIST_MAX   2000000u            /* entries */
 #define FILES_LIST_BYTES ((size_t)512 << 20) /* of their names and the like */

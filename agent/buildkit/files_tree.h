@@ -9,8 +9,8 @@
 #ifndef SWARM_AGENT_BUILDKIT_FILES_TREE_H
 #define SWARM_AGENT_BUILDKIT_FILES_TREE_H
 
-#include "agent/buildkit/packet.h"
 #include "common/base/err.h"
+#include "common/grpc/packet.h"
 
 struct files_tree; /* opaque */
 

@@ -13,17 +13,17 @@
 
 #include <uv.h>
 
-#include "agent/buildkit/field.h"
 #include "agent/buildkit/files_kept.h"
 #include "agent/buildkit/output_tree.h"
-#include "agent/buildkit/packet.h"
 #include "agent/buildkit/session.h"
 #include "agent/container/copy.h"
 #include "agent/image/image.h"
 #include "agent/sandbox/rootfs.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/grpc/field.h"
 #include "common/grpc/grpc.h"
+#include "common/grpc/packet.h"
 #include "common/io/file.h"
 
 struct output {

@@ -10,13 +10,13 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "agent/buildkit/field.h"
 #include "agent/buildkit/files_list.h"
 #include "agent/sandbox/inroot.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/base/strs.h"
+#include "common/grpc/field.h"
 #include "common/io/file.h"
 
 #define DEPTH_MAX  1000

@@ -13,11 +13,11 @@
 
 #include <uv.h>
 
-#include "agent/buildkit/field.h"
 #include "agent/buildkit/files_kept.h"
 #include "agent/buildkit/session.h"
 #include "common/base/alloc.h"
 #include "common/base/list.h"
+#include "common/grpc/field.h"
 #include "common/grpc/grpc.h"
 #include "common/io/file.h"
 #include "common/io/unixsock.h"

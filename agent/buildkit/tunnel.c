@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <stdint.h>
 
-#include "agent/buildkit/field.h"
 #include "common/base/alloc.h"
+#include "common/grpc/field.h"
 #include "common/grpc/grpc.h"
 
 #define DATA 1 /* the one field of a BytesMessage */

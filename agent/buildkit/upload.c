@@ -6,11 +6,11 @@
 #include <fcntl.h>
 #include <string.h>
 
-#include "agent/buildkit/field.h"
 #include "agent/buildkit/files_kept.h"
 #include "agent/buildkit/session.h"
 #include "agent/container/copy.h"
 #include "common/base/alloc.h"
+#include "common/grpc/field.h"
 #include "common/grpc/grpc.h"
 #include "common/io/file.h"
 

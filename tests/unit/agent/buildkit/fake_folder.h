@@ -3,7 +3,7 @@
 #ifndef SWARM_TESTS_UNIT_AGENT_BUILDKIT_FAKE_FOLDER_H
 #define SWARM_TESTS_UNIT_AGENT_BUILDKIT_FAKE_FOLDER_H
 
-#include "agent/buildkit/packet.h"
+#include "common/grpc/packet.h"
 
 #define FAKE_FILES 200
 

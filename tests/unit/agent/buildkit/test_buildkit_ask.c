@@ -12,10 +12,10 @@
 
 #include <cmocka.h>
 
-#include "agent/buildkit/field.h"
 #include "agent/buildkit/files_kept.h"
 #include "agent/buildkit/ssh.h"
 #include "common/base/alloc.h"
+#include "common/grpc/field.h"
 #include "common/io/remove.h"
 #include "common/json/base64.h"
 #include "fake_client.h"

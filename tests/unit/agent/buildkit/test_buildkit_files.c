@@ -12,9 +12,9 @@
 
 #include <cmocka.h>
 
-#include "agent/buildkit/field.h"
 #include "agent/buildkit/files_kept.h"
 #include "common/base/macro.h"
+#include "common/grpc/field.h"
 #include "common/io/remove.h"
 #include "fake_client.h"
 #include "fake_folder.h"

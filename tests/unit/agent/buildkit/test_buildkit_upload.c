@@ -11,10 +11,10 @@
 
 #include <cmocka.h>
 
-#include "agent/buildkit/field.h"
 #include "agent/buildkit/files_kept.h"
 #include "agent/image/unpackers.h"
 #include "common/base/macro.h"
+#include "common/grpc/field.h"
 #include "common/io/remove.h"
 #include "fake_client.h"
 #include "tests/unit/agent/image/archives.h"

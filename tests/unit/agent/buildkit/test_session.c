@@ -9,11 +9,11 @@
 #include <cmocka.h>
 #include <uv.h>
 
-#include "agent/buildkit/field.h"
 #include "agent/buildkit/session.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
+#include "common/grpc/field.h"
 #include "common/grpc/grpc.h"
 #include "common/http/exchange.h"
 #include "common/io/timer.h"

@@ -2,8 +2,8 @@
  * packet.h - what travels in DiffCopy: a list of files, requests, their bytes. Pure.
  *
  * Source: tonistiigi/fsutil types/{wire,stat}.proto. */
-#ifndef SWARM_AGENT_BUILDKIT_PACKET_H
-#define SWARM_AGENT_BUILDKIT_PACKET_H
+#ifndef SWARM_COMMON_GRPC_PACKET_H
+#define SWARM_COMMON_GRPC_PACKET_H
 
 #include <stdbool.h>
 #include <stddef.h>

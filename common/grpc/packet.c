@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/buildkit/packet.h"
+#include "common/grpc/packet.h"
 
 #include <string.h>
 #include <sys/stat.h>
 
-#include "agent/buildkit/field.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/grpc/field.h"
 
 /* Go's bits of a mode (io/fs.FileMode); the lower nine are permissions. */
 #define GO_DIR     (1u << 31)

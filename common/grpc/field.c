@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/buildkit/field.h"
+#include "common/grpc/field.h"
 
 enum { NUMBER = 0, FIXED64 = 1, BYTES = 2, FIXED32 = 5 };
 

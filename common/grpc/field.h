@@ -5,8 +5,8 @@
  * more, and allocate for each of its files. Pure.
  *
  * Source: protobuf.dev/programming-guides/encoding. */
-#ifndef SWARM_AGENT_BUILDKIT_FIELD_H
-#define SWARM_AGENT_BUILDKIT_FIELD_H
+#ifndef SWARM_COMMON_GRPC_FIELD_H
+#define SWARM_COMMON_GRPC_FIELD_H
 
 #include <stddef.h>
 #include <stdint.h>
