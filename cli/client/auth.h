@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * auth.h - registry credentials that "docker login" left in config.json. */
+ * auth.h - logins (logins.h) as requests carry them. */
 #ifndef SWARM_CLI_CLIENT_AUTH_H
 #define SWARM_CLI_CLIENT_AUTH_H
 
 #include "cli/client/client.h"
 
 /** auth_header() - X-Registry-Auth for the registry of @image: base64url of
- * {"username","password","serveraddress"}; returned. NULL when config.json
- * ($DOCKER_CONFIG or ~/.docker) has nothing for it. Credential helpers are not asked. */
+ * {"username","password","serveraddress"}; returned. NULL: there is no login for it. */
 char *auth_header(const char *image);
 
 /** auth_headers() - X-Registry-Config: all of them, by registry. Returned; NULL: none. */

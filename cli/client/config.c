@@ -59,9 +59,9 @@ json_t *config_load(void)
     return load_file(path);
 }
 
-/* Return: an empty object when there is no file; NULL with @err. */
-static json_t *read_config(const char *path, struct sw_err *err)
+json_t *config_edit(struct sw_err *err)
 {
+    SW_CLEANUP(sw_free_ptr) char *path = config_path("config.json");
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     json_error_t why = { .text = "" };
     json_t *config;
@@ -75,26 +75,24 @@ static json_t *read_config(const char *path, struct sw_err *err)
     explicit_bzero(text.data, text.len); /* passwords */
     if (config == NULL)
         (void)sw_err_set(err, SW_E_INVALID, "%s:%d: %s", path, SW_MAX(why.line, 1), why.text);
+    if (json_is_array(config)) {
+        json_decref(sw_steal(config));
+        (void)sw_err_set(err, SW_E_INVALID, "%s:1: not a JSON object", path);
+    }
     return config;
 }
 
 char *config_context(void)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = config_path("config.json");
     struct sw_err ignored;
-    json_auto_t *config = read_config(path, &ignored);
+    json_auto_t *config = config_edit(&ignored);
 
     return cli_strdup(js_str(config, "currentContext"));
 }
 
 int config_set_context(const char *name, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = config_path("config.json");
-    SW_CLEANUP(sw_buf_fini) struct sw_buf raw = SW_BUF_INIT;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    json_auto_t *config = read_config(path, err);
-    char real[PATH_MAX]; /* it may be a link */
-    int r;
+    json_auto_t *config = config_edit(err);
 
     if (config == NULL)
         return err->code;
@@ -106,6 +104,17 @@ int config_set_context(const char *name, struct sw_err *err)
         js_set_str(config, "currentContext", name);
     else
         js_del(config, "currentContext");
+    return config_save(config, err);
+}
+
+int config_save(const json_t *config, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = config_path("config.json");
+    SW_CLEANUP(sw_buf_fini) struct sw_buf raw = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    char real[PATH_MAX]; /* it may be a link */
+    int r;
+
     gojson_compact(&raw, config, false);
     gojson_indent(&text, sw_buf_str(&raw), raw.len, "", "\t");
     r = sw_dir_make_for(path, 0700, err);

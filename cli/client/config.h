@@ -12,6 +12,11 @@ char *config_path(const char *name);
  * NULL: there is none, or a warning was printed. */
 json_t *config_load(void);
 
+/** config_edit() - the same for config_save(): an empty object where there is no file. Return: NULL
+ * with @err filled: it is damaged, and must not be written over. */
+json_t *config_edit(struct sw_err *err);
+/** config_save() - all or nothing, for its owner alone to read. Return: 0; -errno. */
+int config_save(const json_t *config, struct sw_err *err);
 /** config_proxies() - what "proxies" of @config has for the daemon at @host as HTTP_PROXY=... and the
  * like, but for names that @env has already. @env: appended. */
 void config_proxies(const json_t *config, const char *host, struct strv *env);

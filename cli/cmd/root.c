@@ -8,6 +8,7 @@
 #include "cli/cmd/build.h"
 #include "cli/cmd/complete.h"
 #include "cli/cmd/image.h"
+#include "cli/cmd/login.h"
 #include "cli/cmd/system.h"
 #include "common/base/macro.h"
 
@@ -90,6 +91,17 @@ static const struct command own[] = {
       .summary = "Load an image from a tar archive or STDIN",
       .options = image_load_options,
       .run = image_run_load },
+    { .name = "login",
+      .usage = "[OPTIONS] [SERVER]",
+      .summary = "Authenticate to a registry",
+      .options = login_options,
+      .max = 1,
+      .run = login_run },
+    { .name = "logout",
+      .usage = "[SERVER]",
+      .summary = "Log out from a registry",
+      .max = 1,
+      .run = logout_run },
     { .name = "pull",
       .usage = "[OPTIONS] NAME[:TAG|@DIGEST]",
       .summary = "Download an image from a registry",
