@@ -6,18 +6,20 @@
 
 #include "cli/compose/interp.h"
 #include "cli/compose/merge.h"
+#include "cli/compose/printed.h"
 #include "cli/compose/schema.h"
 #include "cli/compose/yaml.h"
 #include "cli/spec/text.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 
+#define USE_CONFIG    "Deploy what `compose config` prints of this file."
 #define USE_RESOURCES "Set resource limits using deploy.resources"
 
 static const struct {
     const char *key, *why;
 } forbidden[] = {
-    { "extends", "Support for `extends` is not implemented yet." },
+    { "extends", USE_CONFIG },
     { "volume_driver",
       "Instead of setting the volume driver on the service, define a volume using the top-level "
       "`volumes` option and specify the driver there." },
@@ -151,8 +153,12 @@ static int load_one(struct compose *c, const struct compose_source *src, struct 
                        root->kind == YN_NULL ? ", but the file is empty" : "");
     }
     yn_stamp(root, "");
-    if (check_version(root, err) < 0 || (x != NULL && interpolate_file(root, x, err) < 0) ||
-        sort_out(c, root, err) < 0 || schema_check(root, &schema_root, "", err) < 0 ||
+    if (check_version(root, err) < 0 || (x != NULL && interpolate_file(root, x, err) < 0))
+        return err->code;
+    if (yn_get(root, "include") != NULL)
+        return yn_fail(yn_get(root, "include"), err, "include is not for stacks. " USE_CONFIG);
+    printed_adapt(root, &c->unsupported);
+    if (sort_out(c, root, err) < 0 || schema_check(root, &schema_root, "", err) < 0 ||
         normalize_file(root, src->dir, w, err) < 0)
         return err->code;
     if (c->root == NULL)

@@ -100,7 +100,7 @@ static void bare(struct dotenv *d, struct sw_buf *b)
 static int value(struct dotenv *d, char **out, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-    struct interp x = { .lookup = known, .arg = d };
+    struct interp x = { .lookup = known, .arg = d, .nested = true };
     char quote = *d->at == '"' || *d->at == '\'' ? *d->at : '\0';
     bool changed;
     int r;
@@ -140,8 +140,11 @@ static int one(struct dotenv *d, struct sw_err *err)
     name = cli_strndup(d->at, n);
     d->at += n;
     skip_blanks(d);
-    if (n > 0 && (*d->at == '\n' || *d->at == '\0')) /* "export NAME": there already or not */
+    if (n > 0 && (*d->at == '\n' || *d->at == '\0')) { /* as the environment has it, if at all */
+        if (d->lookup(d->arg, name) != NULL)
+            strv_take(d->out, cli_printf("%s=%s", name, d->lookup(d->arg, name)));
         return 0;
+    }
     if (n == 0 || *d->at != '=')
         return sw_err_set(err, SW_E_INVALID, "not of the form NAME=value");
     d->at++;

@@ -7,6 +7,8 @@
 #include "cli/compose/compose.h"
 #include "common/base/macro.h"
 
+#define AS_IT_IS "=" /* begins the paths of a tree that keeps its own order */
+
 /* Orders of the maps whose members are fixed; each ends with NULL. */
 static const char *const service_order[] = {
     "build",
@@ -215,7 +217,7 @@ static void block_text(struct sw_buf *out, const char *s, unsigned depth)
     bool ends = s[n - 1] == '\n';
 
     sw_buf_puts(out, ends ? (n > 1 && s[n - 2] == '\n' ? "|+" : "|") : "|-");
-    for (size_t i = 0; i < n - ends;) {
+    for (size_t i = 0; i < n;) {
         size_t len = strcspn(s + i, "\n");
 
         sw_buf_putc(out, '\n');
@@ -262,7 +264,8 @@ static void members(struct sw_buf *out, const struct yn *map, const char *path, 
         if (!strv_has(&keys, map->items[i].key))
             strv_add(&rest, map->items[i].key);
     }
-    strv_sort(&rest);
+    if (*path != *AS_IT_IS)
+        strv_sort(&rest);
     for (size_t i = 0; i < rest.n; i++)
         strv_add(&keys, rest.v[i]);
     for (size_t i = 0; i < keys.n; i++) {
@@ -318,6 +321,11 @@ static void value(struct sw_buf *out, const struct yn *n, const char *path, unsi
             text(out, n->text, depth);
         sw_buf_putc(out, '\n');
     }
+}
+
+void compose_dump_tree(const struct yn *map, struct sw_buf *out)
+{
+    members(out, map, AS_IT_IS, 0, false);
 }
 
 void compose_dump(const struct compose *c, struct sw_buf *out)

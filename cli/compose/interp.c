@@ -4,6 +4,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#define NESTED_MAX 32
+
 static size_t name_len(const char *s)
 {
     size_t n = 0;
@@ -23,6 +25,32 @@ static void plain(struct sw_buf *out, const char *name, const char *value, struc
         strv_add(&x->unset, name);
 }
 
+/* What stands behind an operator. */
+static int instead(struct sw_buf *out, const char *text, struct interp *x, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *replaced = NULL;
+    bool changed;
+
+    if (x->nested && interp_string(text, x, &replaced, &changed, err) < 0)
+        return err->code;
+    sw_buf_puts(out, x->nested ? replaced : text);
+    return 0;
+}
+
+/* The brace that closes the one at @s; NULL: none. */
+static const char *closing(const char *s, bool nested)
+{
+    unsigned open = 0;
+
+    for (const char *p = s; nested && *p != '\0'; p++) {
+        if (*p == '{' && ++open > NESTED_MAX)
+            return NULL;
+        if (*p == '}' && --open == 0)
+            return p;
+    }
+    return strchr(s, '}');
+}
+
 /* What is between the braces. @body: "A:-default". */
 static int braced(struct sw_buf *out, const char *body, struct interp *x, struct sw_err *err)
 {
@@ -39,11 +67,11 @@ static int braced(struct sw_buf *out, const char *body, struct interp *x, struct
     if (*op == '\0')
         plain(out, name, value, x);
     else if (*op == '+')
-        sw_buf_puts(out, given ? op + 1 : "");
+        return instead(out, given ? op + 1 : "", x, err);
     else if (given)
         sw_buf_puts(out, value);
     else if (*op == '-')
-        sw_buf_puts(out, op + 1);
+        return instead(out, op + 1, x, err);
     else
         return sw_err_set(err, SW_E_NOT_FOUND, "required variable %s is missing a value: %s", name,
                           op + 1);
@@ -60,7 +88,7 @@ static int one(struct sw_buf *out, const char *s, struct interp *x, struct sw_er
         return 1;
     }
     if (*s == '{') {
-        const char *end = strchr(s, '}');
+        const char *end = closing(s, x->nested);
         SW_CLEANUP(sw_free_ptr) char *body = NULL;
         int r;
 
@@ -87,7 +115,7 @@ int interp_string(const char *s, struct interp *x, char **out, bool *changed, st
     while (*p != '\0') {
         int used;
 
-        if (*p != '$') {
+        if (*p != '$' || (x->nested && p[1] != '$' && p[1] != '{' && name_len(p + 1) == 0)) {
             sw_buf_putc(&b, *p++);
             continue;
         }

@@ -14,6 +14,9 @@ struct interp {
     void *arg;                                 /* for lookup and warn */
     struct strv unset;                         /* names that had no value, once each; strv_fini() */
     void (*warn)(void *arg, const char *text); /* for each of them; NULL: nobody wants to know */
+    /* As the Compose Specification has it: variables behind an operator are replaced, too, and a '$'
+ * that begins none stays. */
+    bool nested;
 };
 
 /** interp_string() - @out: returned. @changed: whether anything was substituted.

@@ -27,6 +27,8 @@ int normalize_service(struct yn *service, const char *name, const char *dir,
 /** normalize_mount() - the short form "src:dst:opts" of a volume as a map. @out: returned. */
 int normalize_mount(const struct yn *short_form, const char *dir, const struct compose_world *w,
                     struct yn **out, struct sw_err *err);
+/** normalize_source() - normalize_path() that knows "~". Returned. */
+char *normalize_source(const char *s, const char *dir, const struct compose_world *w);
 /** normalize_path() - @path seen from @dir, cleaned. Returned. */
 char *normalize_path(const char *path, const char *dir);
 

@@ -12,7 +12,7 @@ static bool is_path(const char *s)
     return *s == '.' || *s == '/' || *s == '~';
 }
 
-static char *source_path(const char *s, const char *dir, const struct compose_world *w)
+char *normalize_source(const char *s, const char *dir, const struct compose_world *w)
 {
     const char *home = w->getenv(w->arg, "HOME");
 
@@ -74,7 +74,7 @@ static int from_text(const struct yn *v, const char *dir, const struct compose_w
     bind = parts.n > 1 && is_path(parts.v[0]);
     yn_set(m, "type", yn_string(bind ? "bind" : "volume", v));
     if (bind) {
-        SW_CLEANUP(sw_free_ptr) char *path = source_path(parts.v[0], dir, w);
+        SW_CLEANUP(sw_free_ptr) char *path = normalize_source(parts.v[0], dir, w);
 
         yn_set(m, "source", yn_string(path, v));
     } else if (parts.n > 1) {
@@ -105,7 +105,7 @@ int normalize_mount(const struct yn *v, const char *dir, const struct compose_wo
             return yn_fail(
                 v, err, "invalid mount config for type \"bind\": field Source must not be empty");
         }
-        path = source_path(source, dir, w);
+        path = normalize_source(source, dir, w);
         yn_set(m, "source", yn_string(path, v));
     }
     size = yn_at(m, "tmpfs.size");

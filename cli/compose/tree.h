@@ -12,6 +12,9 @@
 
 enum yn_kind { YN_NULL, YN_BOOL, YN_INT, YN_FLOAT, YN_STRING, YN_SEQ, YN_MAP };
 
+/* What a value does to that of an earlier file: "!override" takes its place, "!reset" removes it. */
+enum yn_tag { YN_MERGE, YN_OVERRIDE, YN_RESET };
+
 struct yn;
 struct yn_item {
     char *key; /* NULL in a sequence */
@@ -20,6 +23,7 @@ struct yn_item {
 
 struct yn {
     enum yn_kind kind;
+    enum yn_tag tag;
     char *text; /* scalars: as written, or after substitution */
     bool flag;  /* YN_BOOL */
     int64_t number;

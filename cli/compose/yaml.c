@@ -72,6 +72,17 @@ static void leave(struct load *l, size_t n)
         l->path.data[n] = '\0';
 }
 
+static enum yn_tag tag_of(struct fy_node *f)
+{
+    size_t len = 0;
+    const char *tag = fy_node_get_tag(f, &len);
+    SW_CLEANUP(sw_free_ptr) char *text = tag != NULL ? cli_strndup(tag, len) : cli_strdup("");
+
+    return strcmp(text, "!reset") == 0      ? YN_RESET
+           : strcmp(text, "!override") == 0 ? YN_OVERRIDE
+                                            : YN_MERGE;
+}
+
 static int build_scalar(struct load *l, struct fy_node *f, struct yn *n)
 {
     size_t len = 0;
@@ -202,6 +213,7 @@ static int build(struct load *l, struct fy_node *f, unsigned depth, struct yn **
             return fail(l, n, "unknown anchor");
         return build(l, target, depth + 1, out);
     }
+    n->tag = tag_of(f);
     switch (fy_node_get_type(f)) {
     case FYNT_SCALAR:
         r = build_scalar(l, f, n);

@@ -186,6 +186,18 @@ bool js_array_has(const json_t *array, const char *s)
     return false;
 }
 
+const char *js_text(const json_t *v)
+{
+    return json_is_string(v) ? json_string_value(v) : "";
+}
+
+void js_put(json_t *object, const char *key, const char *s)
+{
+    json_auto_t *name = js_string(key);
+
+    json_object_set_new(object, js_text(name), js_string(s));
+}
+
 void js_map_set(json_t *object, const char *kv)
 {
     const char *eq = strchr(kv, '=');

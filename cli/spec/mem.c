@@ -82,6 +82,15 @@ void strv_fini(struct strv *l)
     *l = (struct strv){ 0 };
 }
 
+char *strv_join(const struct strv *l, const char *between)
+{
+    struct sw_buf b = SW_BUF_INIT;
+
+    for (size_t i = 0; i < l->n; i++)
+        sw_buf_printf(&b, "%s%s", i > 0 ? between : "", l->v[i]);
+    return cli_take(&b);
+}
+
 void strv_remove(struct strv *l, size_t i)
 {
     sw_free(l->v[i]);

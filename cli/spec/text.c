@@ -296,6 +296,11 @@ int text_mode(const char *s, uint32_t *mode, struct sw_err *err)
     return 0;
 }
 
+bool text_is_remote(const char *s)
+{
+    return strstr(s, "://") != NULL || text_prefix(s, "git@") || text_prefix(s, "github.com/");
+}
+
 bool text_is_ipv4(const char *s)
 {
     struct sw_ip ip;

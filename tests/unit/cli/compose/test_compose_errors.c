@@ -63,8 +63,8 @@ static void what_the_format_does_not_allow(void **state)
            "one.yml:1: services Additional property we b is not allowed");
     expect("version: '2.4'\n" WEB, "one.yml:1: unsupported Compose file version: 2.4");
     expect(WEB "    mem_limit: 1\n    extends: a\n",
-           "Compose file contains unsupported options:\n\nextends: Support for `extends` is not "
-           "implemented yet. (one.yml:5)\n\n"
+           "Compose file contains unsupported options:\n\nextends: Deploy what `compose config` "
+           "prints of this file. (one.yml:5)\n\n"
            "mem_limit: Set resource limits using deploy.resources (one.yml:4)");
 }
 
