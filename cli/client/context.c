@@ -5,9 +5,8 @@
 #include <dirent.h>
 #include <string.h>
 
-#include <openssl/sha.h>
-
 #include "cli/client/config.h"
+#include "cli/client/digest.h"
 #include "cli/render/gojson.h"
 #include "common/io/file.h"
 #include "common/io/remove.h"
@@ -33,15 +32,10 @@ int context_check_name(const char *name, struct sw_err *err)
 
 static char *dir_of(const char *part, const char *name)
 {
-    unsigned char hash[SHA256_DIGEST_LENGTH];
-    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *top = config_path("contexts");
+    SW_CLEANUP(sw_free_ptr) char *hash = digest_hex(name);
 
-    (void)SHA256((const unsigned char *)name, strlen(name), hash);
-    sw_buf_printf(&b, "%s/%s/", top, part);
-    for (size_t i = 0; i < sizeof(hash); i++)
-        sw_buf_printf(&b, "%02x", hash[i]);
-    return cli_take(&b);
+    return cli_printf("%s/%s/%s", top, part, hash);
 }
 
 char *context_meta_dir(const char *name)

@@ -134,7 +134,8 @@ static void read_body(struct hijack *h, struct sw_buf *in, size_t head)
     sw_buf_consume(in, head);
 }
 
-static int ask(struct hijack *h, const char *path, const json_t *body, struct sw_err *err)
+static int ask(struct hijack *h, const char *path, const char *headers, const json_t *body,
+               struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf in = SW_BUF_INIT;
@@ -147,8 +148,8 @@ static int ask(struct hijack *h, const char *path, const json_t *body, struct sw
     sw_buf_printf(&out,
                   "POST /v%s%s HTTP/1.1\r\nHost: localhost\r\nUser-Agent: " CLIENT_AGENT "\r\n"
                   "Content-Length: %zu\r\nContent-Type: application/json\r\nConnection: Upgrade\r\n"
-                  "Upgrade: tcp\r\n\r\n",
-                  client_api_version(h->c), path, text.len);
+                  "%s\r\n",
+                  client_api_version(h->c), path, text.len, headers);
     sw_buf_add(&out, text.data, text.len);
     head = send_all(h, &out) ? read_head(h, &in) : 0;
     if (head == 0)
@@ -187,11 +188,17 @@ int hijack_dial(struct hijack **out, struct client *c, struct sw_err *err)
 int hijack_open(struct hijack **out, struct client *c, const char *path, const json_t *body,
                 struct sw_err *err)
 {
+    return hijack_upgrade(out, c, path, "Upgrade: tcp\r\n", body, err);
+}
+
+int hijack_upgrade(struct hijack **out, struct client *c, const char *path, const char *headers,
+                   const json_t *body, struct sw_err *err)
+{
     struct hijack *h = NULL;
 
     if (client_negotiate(c, err) < 0 || hijack_dial(&h, c, err) < 0)
         return err->code;
-    if (ask(h, path, body, err) < 0) {
+    if (ask(h, path, headers, body, err) < 0) {
         hijack_close(h);
         return err->code;
     }

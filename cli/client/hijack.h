@@ -14,6 +14,10 @@ int hijack_dial(struct hijack **out, struct client *c, struct sw_err *err);
  * @c: says which daemon; free for other requests meanwhile. Return: as client_call(). */
 int hijack_open(struct hijack **out, struct client *c, const char *path, const json_t *body,
                 struct sw_err *err);
+/** hijack_upgrade() - the same for another protocol. @headers: lines that end in CR LF, "Upgrade"
+ * among them. */
+int hijack_upgrade(struct hijack **out, struct client *c, const char *path, const char *headers,
+                   const json_t *body, struct sw_err *err);
 void hijack_close(struct hijack *h);
 int hijack_fd(const struct hijack *h); /* for poll(2) */
 /** hijack_send() - Return: bytes taken, 0: none at the moment; < 0: the daemon went away. */
