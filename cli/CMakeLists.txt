@@ -1,5 +1,5 @@
 # The order is the order of dependence: spec and compose are pure, only client opens sockets.
-foreach(dir spec client render compose cmd)
+foreach(dir spec client render compose project solve cmd)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
         add_subdirectory(${dir})
     endif()
@@ -10,8 +10,8 @@ swarm_program(swarm SOURCES main.c USES cli_cmd)
 add_executable(swarm-manual manual.c)
 target_include_directories(swarm-manual PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(swarm-manual PRIVATE cli_cmd)
-foreach(page swarm swarm-config swarm-container swarm-context swarm-image swarm-network swarm-node swarm-secret swarm-service
-             swarm-stack swarm-system swarm-volume)
+foreach(page swarm swarm-builder swarm-compose swarm-config swarm-container swarm-context swarm-image swarm-network
+             swarm-node swarm-secret swarm-service swarm-stack swarm-system swarm-volume)
     swarm_printed(${page}.1 man/man1 swarm-manual ${page})
 endforeach()
 swarm_printed(swarm bash-completion/completions swarm completion bash)

@@ -52,8 +52,7 @@ uint64_t context_size(const struct context *x)
     return x->size;
 }
 
-/* @more: there may be more than @max. */
-static int read_some(int fd, size_t max, struct sw_buf *out)
+int context_read_some(int fd, size_t max, struct sw_buf *out)
 {
     while (out->len < max) {
         size_t want = SW_MIN(max - out->len, (size_t)65536);
@@ -73,7 +72,7 @@ static int read_some(int fd, size_t max, struct sw_buf *out)
 static int read_file(const char *path, struct sw_buf *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_CLOEXEC);
-    int r = fd < 0 ? -errno : read_some(fd, FILE_MAX + 1, out);
+    int r = fd < 0 ? -errno : context_read_some(fd, FILE_MAX + 1, out);
 
     if (r < 0)
         return sw_err_set(err, r, "unable to prepare context: open %s: %s", path, strerror(-r));
@@ -158,7 +157,7 @@ static int find_file(struct context *x, const char *folder, const char *file, st
             return 0;
         r = read_file(file, &text, err);
     } else {
-        r = read_some(STDIN_FILENO, FILE_MAX, &text);
+        r = context_read_some(STDIN_FILENO, FILE_MAX, &text);
         if (r < 0)
             r = sw_err_errno(err, -r, "read the Dockerfile");
     }
@@ -194,7 +193,7 @@ static int open_folder(struct context *x, const char *folder, const char *file, 
 
 /* ---- standard input -------------------------------------------------------------------------- */
 
-static bool is_archive(const struct sw_buf *b)
+bool context_is_archive(const struct sw_buf *b)
 {
     static const struct {
         const char *magic;
@@ -218,15 +217,15 @@ static bool is_archive(const struct sw_buf *b)
 static int open_stdin(struct context *x, const char *file, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    int r = read_some(STDIN_FILENO, TAR_BLOCK, &text);
+    int r = context_read_some(STDIN_FILENO, TAR_BLOCK, &text);
 
-    if (r == 0 && is_archive(&text)) {
+    if (r == 0 && context_is_archive(&text)) {
         sw_buf_add(&x->first, text.data, text.len);
         x->file = cli_strdup(*file != '\0' ? file : "Dockerfile");
         return 0;
     }
     if (r == 0)
-        r = read_some(STDIN_FILENO, FILE_MAX, &text);
+        r = context_read_some(STDIN_FILENO, FILE_MAX, &text);
     if (r < 0)
         return sw_err_errno(err, -r, "read standard input");
     if (*file != '\0')

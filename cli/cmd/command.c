@@ -113,6 +113,14 @@ static void help_subs(struct sw_buf *out, const struct command *subs, const char
     }
 }
 
+static void help_options(struct sw_buf *out, const struct cli *cli, const struct command *c)
+{
+    if (options_count(c->options) == 0)
+        return;
+    sw_buf_puts(out, "\nOptions:\n");
+    options_help(out, c->options, options_count(c->options), cli->width - 1);
+}
+
 static void help_leaf(const struct cli *cli, const struct path *p)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
@@ -120,7 +128,9 @@ static void help_leaf(const struct cli *cli, const struct path *p)
     const struct command *c = leaf(p);
 
     if (c->subs != NULL) {
-        sw_buf_printf(&out, "Usage:  %s COMMAND\n\n%s\n", path, c->summary);
+        sw_buf_printf(&out, "Usage:  %s %sCOMMAND\n\n%s\n", path,
+                      c->options != NULL ? "[OPTIONS] " : "", c->summary);
+        help_options(&out, cli, c);
         help_subs(&out, c->subs, "Commands");
         sw_buf_printf(&out, "\nRun '%s COMMAND --help' for more information on a command.\n", path);
     } else {
@@ -129,10 +139,7 @@ static void help_leaf(const struct cli *cli, const struct path *p)
         if (c->more != NULL)
             sw_buf_printf(&out, "\n%s\n", c->more);
         help_aliases(&out, cli, p);
-        if (options_count(c->options) > 0) {
-            sw_buf_puts(&out, "\nOptions:\n");
-            options_help(&out, c->options, options_count(c->options), cli->width - 1);
-        }
+        help_options(&out, cli, c);
     }
     fputs(sw_buf_str(&out), stdout);
 }
@@ -300,33 +307,55 @@ static int help_topic(struct cli *cli, char **argv, size_t argc)
     return 1;
 }
 
-/* From the first word on: groups, then the leaf. */
-static int dispatch(struct cli *cli, char **argv, size_t argc)
+static int enter(struct cli *cli, struct path *p, const struct command *c, char **argv,
+                 size_t argc);
+
+static int run_group(struct cli *cli, struct path *p, char **argv, size_t argc)
 {
-    struct path p = { .n = 0 };
-    const struct command *c = root_find(cli, argv[0]);
-    size_t i = 1;
+    const struct command *c = leaf(p);
+    const struct args *outer = cli->group;
+    struct sw_err err = { 0 };
+    struct args args;
+    int r = args_parse(&args, c->options, options_count(c->options), argv, argc, false, &err);
+
+    if (r < 0) {
+        fprintf(stderr, "%s\n", err.msg);
+        usage_hint(cli, p, "Run");
+        r = EXIT_USAGE;
+    } else if (r == ARGS_HELP || args.pos.n == 0) {
+        help_leaf(cli, p);
+        r = 0;
+    } else {
+        cli->group = &args;
+        r = enter(cli, p, root_find_in(c->subs, args.pos.v[0]), args.pos.v, args.pos.n);
+        cli->group = outer;
+    }
+    args_fini(&args);
+    return r;
+}
+
+/* @c: what the first of @argv stands for; NULL: nothing. */
+static int enter(struct cli *cli, struct path *p, const struct command *c, char **argv, size_t argc)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = NULL;
 
     if (c == NULL)
-        return unknown(cli, &p, argv[0]);
-    p.step[p.n++] = c;
-    while (c->subs != NULL) {
-        if (i == argc || strcmp(argv[i], "--help") == 0 || strcmp(argv[i], "-h") == 0) {
-            help_leaf(cli, &p);
-            return 0;
-        }
-        if (argv[i][0] == '-') {
-            fprintf(stderr, "unknown flag: %s\n", argv[i]);
-            usage_hint(cli, &p, "Run");
-            return EXIT_USAGE;
-        }
-        c = root_find_in(c->subs, argv[i]);
-        if (c == NULL)
-            return unknown(cli, &p, argv[i]);
-        p.step[p.n++] = c;
-        i++;
-    }
-    return run_leaf(cli, &p, argv + i, argc - i);
+        return unknown(cli, p, argv[0]);
+    p->step[p->n++] = c;
+    if (c->subs != NULL)
+        return run_group(cli, p, argv + 1, argc - 1);
+    if (c->run != NULL)
+        return run_leaf(cli, p, argv + 1, argc - 1);
+    path = path_text(cli, p);
+    fprintf(stderr, "'%s' is not supported: %s\n", path, c->summary);
+    return 1;
+}
+
+int command_call(struct cli *cli, const struct strv *words)
+{
+    struct path p = { .n = 0 };
+
+    return enter(cli, &p, root_find(cli, words->v[0]), words->v, words->n);
 }
 
 static size_t terminal_width(void)
@@ -409,7 +438,7 @@ int command_main(int argc, char **argv)
         cli.global = &global;
         if (r < 0)
             cli_report(&cli, &err);
-        r = r < 0 ? 1 : dispatch(&cli, global.pos.v, global.pos.n);
+        r = r < 0 ? 1 : command_call(&cli, &global.pos);
     }
     if (fflush(stdout) != 0 && r == 0)
         r = 1;

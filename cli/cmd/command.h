@@ -22,6 +22,7 @@ struct cli {
     struct client_tls tls;
     struct sw_err lost;        /* why there is no host; code 0: there is one */
     const struct args *global; /* options before the first word */
+    const struct args *group;  /* options between a group's word and the next */
     size_t width;              /* columns of the terminal, 80 when there is none */
 };
 
@@ -41,8 +42,18 @@ struct command {
     const char *more; /* for the help, below the summary; NULL: none */
 };
 
+/* The row of a word of docker that is not done. It has no run, and says so whatever follows it. */
+#define COMMAND_REFUSED(word, why)                                                                 \
+    {                                                                                              \
+        .name = (word), .usage = "", .summary = (why), .hidden = true                              \
+    }
+
 /** command_main() - find the command, parse, run, report. Return: the exit status. */
 int command_main(int argc, char **argv);
+/** command_call() - one command as a part of another. @words: as typed behind the program's name.
+ * Return: its exit status; it has said everything. */
+int command_call(struct cli *cli, const struct strv *words);
+
 /** command_path() - "docker service" or, for the swarm program, "swarm service". For the group
  * "swarm" itself the swarm program says "swarm" once. Returned, release with sw_free(). */
 char *command_say(const struct cli *cli, const char *words);
@@ -58,6 +69,9 @@ int cli_get(struct cli *cli, const char *path, json_t **out, struct sw_err *err)
 
 /* The groups, one per file. */
 extern const struct command cmd_swarm[];
+extern const struct command cmd_builder[];
+extern const struct command cmd_compose[];
+extern const struct option compose_options[];
 extern const struct command cmd_node[];
 extern const struct command cmd_service[];
 extern const struct command cmd_network[];

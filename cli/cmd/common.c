@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cli/render/human.h"
+#include "cli/spec/mounts.h"
 #include "cli/spec/parts.h"
 #include "common/base/time.h"
 
@@ -126,6 +127,25 @@ char *cmd_labels(const json_t *labels)
         sw_buf_printf(&b, i > 0 ? ",%s=%s" : "%s=%s", keys.v[i],
                       json_string_value(json_object_get(labels, keys.v[i])));
     return cli_take(&b);
+}
+
+int cmd_write(const char *path, const char *text, struct sw_err *err)
+{
+    FILE *f = fopen(path, "we");
+    bool done = f != NULL && fputs(text, f) >= 0;
+
+    if (f != NULL && fclose(f) != 0)
+        done = false;
+    return done ? 0 : sw_err_errno(err, errno, "write %s", path);
+}
+
+char *cmd_absolute(const char *path)
+{
+    char *cwd = *path != '/' ? get_current_dir_name() : NULL; /* through links, as the user came */
+    SW_CLEANUP(sw_free_ptr) char *joined = cli_printf("%s/%s", cwd != NULL ? cwd : "", path);
+
+    free(cwd);
+    return mounts_clean_path(joined);
 }
 
 int cmd_read(const char *path, size_t max, struct sw_buf *out, struct sw_err *err)

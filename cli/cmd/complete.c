@@ -18,6 +18,7 @@ struct complete {
     struct cli *cli;
     const char *word; /* begun */
     bool files;       /* names of files may stand here */
+    bool local;       /* services are those of a project, not of the swarm */
 };
 
 static void offer(const struct complete *c, const char *value, const char *text)
@@ -122,6 +123,8 @@ static void offer_meant(struct complete *c, const char *meant, bool is_new)
     const char *after = strchr(meant, ':') != NULL ? ":" : "";
     size_t n = strcspn(meant, ":");
 
+    if (c->local && text_prefix(meant, "SERVICE"))
+        return;
     if (strcmp(meant, "file") == 0 || (*after == '\0' && text_suffix(meant, "_PATH")))
         c->files = true;
     else if (islower((unsigned char)*meant))
@@ -207,6 +210,34 @@ static void complete_leaf(struct complete *c, const struct command *command, cha
     args_fini(&args);
 }
 
+/* @argv: the words behind that of @command, which is NULL when there is no such. */
+static void complete_command(struct complete *c, const struct command *command, char *const *argv,
+                             size_t argc)
+{
+    struct sw_err err;
+    struct args args;
+    size_t n;
+
+    if (command == NULL)
+        return;
+    if (command->subs == NULL) {
+        complete_leaf(c, command, argv, argc);
+        return;
+    }
+    n = options_count(command->options);
+    c->local = c->local || strcmp(command->name, "compose") == 0;
+    if (args_parse(&args, command->options, n, argv, argc, false, &err) < 0)
+        c->files = true;
+    else if (args.pos.n > 0)
+        complete_command(c, root_find_in(command->subs, args.pos.v[0]), args.pos.v + 1,
+                         args.pos.n - 1);
+    else if (c->word[0] == '-')
+        offer_options(c, command->options, n);
+    else
+        offer_commands(c, command->subs);
+    args_fini(&args);
+}
+
 static void complete_root(struct complete *c)
 {
     size_t n;
@@ -225,11 +256,9 @@ static void complete_root(struct complete *c)
 int complete_words(struct cli *cli, char *const *argv, size_t argc)
 {
     struct complete c = { .cli = cli, .word = argc > 0 ? argv[argc - 1] : "" };
-    const struct command *command = NULL;
     struct args global;
     struct sw_err err;
     size_t n;
-    size_t i = 0;
     const struct option *options = root_options(&n);
 
     if (args_parse(&global, options, n, argv, argc > 0 ? argc - 1 : 0, false, &err) < 0) {
@@ -238,13 +267,7 @@ int complete_words(struct cli *cli, char *const *argv, size_t argc)
         complete_root(&c);
     } else {
         (void)endpoint_find(cli, &global, &err);
-        command = root_find(cli, global.pos.v[i++]);
-        while (command != NULL && command->subs != NULL && i < global.pos.n)
-            command = root_find_in(command->subs, global.pos.v[i++]);
-        if (command != NULL && command->subs != NULL)
-            offer_commands(&c, command->subs);
-        else if (command != NULL)
-            complete_leaf(&c, command, global.pos.v + i, global.pos.n - i);
+        complete_command(&c, root_find(cli, global.pos.v[0]), global.pos.v + 1, global.pos.n - 1);
     }
     puts(c.files ? ":0" : ":4");
     args_fini(&global);

@@ -284,10 +284,8 @@ static int read_profile(const char *path, char **out, struct sw_err *err)
     return 0;
 }
 
-static int set_security(json_t *body, const struct args *args, struct sw_err *err)
+int container_security(json_t *body, const struct strv *given, struct sw_err *err)
 {
-    const struct strv *given = args_list(args, "security-opt");
-
     for (size_t i = 0; i < given->n; i++) {
         const char *s = given->v[i];
         const char *value = s + strcspn(s, strchr(s, '=') != NULL ? "=" : ":");
@@ -371,7 +369,8 @@ int container_body(const struct cli *cli, const struct args *args, json_t **out,
     if (set_volumes(body, args, err) < 0 || set_ports(body, args, err) < 0 ||
         set_objects(body, args, err) < 0 || set_devices(body, args, err) < 0 ||
         set_hosts(body, args, err) < 0 || set_texts(cli, body, args, err) < 0 ||
-        set_restart(body, args, err) < 0 || set_security(body, args, err) < 0 ||
+        set_restart(body, args, err) < 0 ||
+        container_security(body, args_list(args, "security-opt"), err) < 0 ||
         health_options(body, args, err) < 0 || container_networks(body, args, err) < 0)
         return err->code;
     *out = json_incref(body);

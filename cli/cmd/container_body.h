@@ -11,6 +11,9 @@
 int container_body(const struct cli *cli, const struct args *args, json_t **out,
                    struct sw_err *err);
 
+/** container_security() - options as --security-opt has them into @body. Reads seccomp profiles. */
+int container_security(json_t *body, const struct strv *given, struct sw_err *err);
+
 /** container_limits() - CPU, memory and the like into @host, as "update" also sets them. */
 void container_limits(json_t *host, const struct args *args);
 /** container_networks() - --network and what belongs to it: HostConfig.NetworkMode and

@@ -58,8 +58,7 @@ static void set_console(json_t *body)
         js_set(body, "HostConfig.ConsoleSize", json_pack("[i,i]", size.ws_row, size.ws_col));
 }
 
-/* The way out that config.json knows is meant for containers, too. */
-static void set_proxies(const struct cli *cli, json_t *body)
+void container_proxies(const struct cli *cli, json_t *body)
 {
     SW_CLEANUP(strv_fini) struct strv env = { 0 };
     json_auto_t *config = config_load();
@@ -146,7 +145,7 @@ int container_create(struct cli *cli, const struct args *args, json_t *body, cha
     json_auto_t *auths = NULL;
     int r;
 
-    set_proxies(cli, body);
+    container_proxies(cli, body);
     if (args_bool(args, "use-api-socket") && socket_prepare(cli, body, &auths, err) < 0)
         return err->code;
     if (open_id_file(id_file, &fd, err) < 0)

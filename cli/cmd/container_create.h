@@ -11,6 +11,9 @@
  * the daemon has none. @body: see container_body(). @id: returned. */
 int container_create(struct cli *cli, const struct args *args, json_t *body, char **id,
                      struct sw_err *err);
+/** container_proxies() - the way out that config.json knows is meant for containers, too. */
+void container_proxies(const struct cli *cli, json_t *body);
+
 int container_run_create(struct cli *cli, const struct args *args, struct sw_err *err);
 int container_run_run(struct cli *cli, const struct args *args, struct sw_err *err);
 

@@ -47,15 +47,12 @@ static ssize_t take(void *arg, char *out, size_t room)
     return (ssize_t)n;
 }
 
-int socket_hand_over(struct client *c, const char *id, const json_t *auths, struct sw_err *err)
+int container_put_file(struct client *c, const char *id, const struct tar_entry *e,
+                       const void *content, struct sw_err *err)
 {
     static const char zeros[TAR_BLOCK];
     SW_CLEANUP(sw_free_ptr) char *path = cli_printf("/containers/%s/archive?path=%%2F", id);
-    SW_CLEANUP(sw_free_ptr) char *name = cli_strdup(&FOLDER "/config.json"[1]);
-    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf archive = SW_BUF_INIT;
-    json_auto_t *config = json_pack("{s:O}", "auths", auths);
-    struct tar_entry e = { .type = TAR_FILE, .path = name, .mode = 0600 };
     struct client_stream s = { .method = "PUT",
                                .path = path,
                                .upload_fd = -1,
@@ -63,13 +60,23 @@ int socket_hand_over(struct client *c, const char *id, const json_t *auths, stru
                                .content_type = "application/x-tar",
                                .arg = &archive };
 
+    tar_put(&archive, e);
+    sw_buf_add(&archive, content, (size_t)e->size);
+    sw_buf_add(&archive, zeros, tar_padding(e->size));
+    tar_put_end(&archive);
+    return client_stream(c, &s, err);
+}
+
+int socket_hand_over(struct client *c, const char *id, const json_t *auths, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = cli_strdup(&FOLDER "/config.json"[1]);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_auto_t *config = json_pack("{s:O}", "auths", auths);
+    struct tar_entry e = { .type = TAR_FILE, .path = name, .mode = 0600 };
+
     gojson_compact(&text, config, false);
     e.size = text.len;
-    tar_put(&archive, &e);
-    sw_buf_add(&archive, text.data, text.len);
-    sw_buf_add(&archive, zeros, tar_padding(text.len));
-    tar_put_end(&archive);
-    return client_stream(c, &s, err) < 0
+    return container_put_file(c, id, &e, text.data, err) < 0
                ? sw_err_wrap(err, "injecting docker config.json into container failed")
                : 0;
 }

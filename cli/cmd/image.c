@@ -142,6 +142,7 @@ const struct command cmd_image[] = {
     { .name = "build",
       .usage = "[OPTIONS] PATH | URL | -",
       .summary = "Build an image from a Dockerfile",
+      .more = BUILD_MORE,
       .options = build_options,
       .min = 1,
       .max = 1,

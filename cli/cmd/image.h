@@ -22,6 +22,8 @@ int image_run_pull(struct cli *cli, const struct args *args, struct sw_err *err)
 /** image_pull() - @platform: "" for the daemon's own. Progress goes to @out. */
 int image_pull(struct cli *cli, const struct imageref *ref, const char *platform, FILE *out,
                bool quiet, struct sw_err *err);
+/** image_push() - the one tag of @name, "latest" without one. Progress goes to @out. */
+int image_push(struct cli *cli, const char *name, FILE *out, bool quiet, struct sw_err *err);
 /** image_bad_name() - what docker says to a name that imageref_parse() refused. */
 int image_bad_name(const char *name, struct sw_err *err);
 int image_run_push(struct cli *cli, const struct args *args, struct sw_err *err);

@@ -144,17 +144,39 @@ int image_run_pull(struct cli *cli, const struct args *args, struct sw_err *err)
     return 0;
 }
 
-int image_run_push(struct cli *cli, const struct args *args, struct sw_err *err)
+/* @tag: NULL: all. */
+static int push(struct cli *cli, const struct imageref *ref, const char *tag, FILE *out, bool quiet,
+                struct sw_err *err)
 {
-    const char *name = args->pos.v[0];
-    SW_CLEANUP(imageref_fini) struct imageref ref = { 0 };
-    SW_CLEANUP(sw_free_ptr) char *repository = NULL;
-    SW_CLEANUP(sw_free_ptr) char *found = auth_header(name);
+    SW_CLEANUP(sw_free_ptr) char *repository = imageref_familiar_name(ref);
+    SW_CLEANUP(sw_free_ptr) char *found = auth_header(repository);
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     /* A push always carries the header: "{}" is nobody. */
     struct client_stream s = { .method = "POST",
                                .upload_fd = -1,
                                .registry_auth = found != NULL ? found : "e30=" };
+
+    url_path(&url, "/images/", repository, "/push");
+    if (tag != NULL)
+        url_query(&url, "tag", tag);
+    fflush(stdout);
+    s.path = sw_buf_str(&url);
+    return stream_request(cli, &s, out, quiet, err);
+}
+
+int image_push(struct cli *cli, const char *name, FILE *out, bool quiet, struct sw_err *err)
+{
+    SW_CLEANUP(imageref_fini) struct imageref ref = { 0 };
+
+    if (!imageref_parse(name, &ref))
+        return image_bad_name(name, err);
+    return push(cli, &ref, ref.tag != NULL ? ref.tag : "latest", out, quiet, err);
+}
+
+int image_run_push(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    const char *name = args->pos.v[0];
+    SW_CLEANUP(imageref_fini) struct imageref ref = { 0 };
 
     if (!imageref_parse(name, &ref))
         return image_bad_name(name, err);
@@ -165,13 +187,8 @@ int image_run_push(struct cli *cli, const struct args *args, struct sw_err *err)
         if (!args_bool(args, "quiet"))
             printf("Using default tag: latest\n");
     }
-    repository = imageref_familiar_name(&ref);
-    url_path(&url, "/images/", repository, "/push");
-    if (!args_bool(args, "all-tags"))
-        url_query(&url, "tag", ref.tag);
-    fflush(stdout);
-    s.path = sw_buf_str(&url);
-    if (stream_request(cli, &s, stdout, args_bool(args, "quiet"), err) < 0)
+    if (push(cli, &ref, args_bool(args, "all-tags") ? NULL : ref.tag, stdout,
+             args_bool(args, "quiet"), err) < 0)
         return err->code;
     if (args_bool(args, "quiet"))
         printf("%s/%s%s%s\n", ref.domain, ref.path, ref.tag != NULL ? ":" : "",

@@ -332,6 +332,16 @@ static void wrapped(struct sw_buf *out, const char *s, size_t indent, size_t wid
     }
 }
 
+void args_pass_on(const struct args *a, const struct option *options, struct strv *words)
+{
+    for (const struct option *o = options; o->name != NULL; o++) {
+        const struct strv *values = args_list(a, o->name);
+
+        for (size_t i = 0; i < values->n; i++)
+            strv_take(words, cli_printf("--%s=%s", o->name, values->v[i]));
+    }
+}
+
 size_t options_count(const struct option *options)
 {
     size_t n = 0;

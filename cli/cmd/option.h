@@ -79,6 +79,9 @@ int64_t args_ns(const struct args *a, const char *name);
 int64_t args_bytes(const struct args *a, const char *name);
 int64_t args_nano(const struct args *a, const char *name);
 
+/** args_pass_on() - append as "--name=value" what @a has of the options of another command. */
+void args_pass_on(const struct args *a, const struct option *options, struct strv *words);
+
 size_t options_count(const struct option *options); /* rows before OPTION_END; 0 for NULL */
 
 /** option_arg_name() - how the help calls the value; "": there is none. */

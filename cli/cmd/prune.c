@@ -125,6 +125,20 @@ int prune_run_images(struct cli *cli, const struct args *args, struct sw_err *er
                "dangling", "true", err);
 }
 
+int prune_run_builds(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    bool all = args_bool(args, "all");
+    SW_CLEANUP(sw_free_ptr)
+    char *path = cli_printf("%s?all=%d&keep-storage=%lld", builds.path, all,
+                            (long long)args_bytes(args, "keep-storage"));
+    const struct kind some = { path, builds.list, builds.title };
+
+    return run(cli, args, &some,
+               all ? "WARNING! This will remove all build cache." SURE
+                   : "WARNING! This will remove all dangling build cache." SURE,
+               "", "", err);
+}
+
 /* ---- all together ---------------------------------------------------------------------------- */
 
 static char *question_of(const struct args *args, const json_t *filters)
@@ -221,6 +235,17 @@ const struct option prune_volumes_options[] = {
     OPTION_PRUNE_FORCE,
     OPTION_END,
 };
+const struct option prune_builds_options[] = {
+    { "all", 'a', OPT_BOOL, NULL, "Remove all unused build cache, not just dangling ones", NULL,
+      NULL, false },
+    OPTION_PRUNE_FILTER("until=24h"),
+    OPTION_PRUNE_FORCE,
+    { "keep-storage", 0, OPT_BYTES, NULL, "Amount of disk space to keep for cache", NULL, NULL,
+      false },
+    OPTION_ALIAS("reserved-space", "keep-storage"),
+    OPTION_END,
+};
+
 const struct option system_prune_options[] = {
     { "all", 'a', OPT_BOOL, NULL, "Remove all unused images not just dangling ones", NULL, NULL,
       false },

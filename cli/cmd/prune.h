@@ -12,6 +12,8 @@ int prune_run_containers(struct cli *cli, const struct args *args, struct sw_err
 int prune_run_networks(struct cli *cli, const struct args *args, struct sw_err *err);
 int prune_run_volumes(struct cli *cli, const struct args *args, struct sw_err *err);
 int prune_run_images(struct cli *cli, const struct args *args, struct sw_err *err);
+extern const struct option prune_builds_options[];
+int prune_run_builds(struct cli *cli, const struct args *args, struct sw_err *err);
 
 extern const struct option system_prune_options[];
 int system_run_prune(struct cli *cli, const struct args *args, struct sw_err *err);

@@ -18,6 +18,14 @@
     }
 
 const struct command root_groups[] = {
+    { .name = "builder",
+      .aliases = "buildx",
+      .summary = "Manage builds (also: buildx)",
+      .subs = cmd_builder },
+    { .name = "compose",
+      .summary = "Run the containers of a compose file on this node",
+      .options = compose_options,
+      .subs = cmd_compose },
     GROUP(config, "Manage Swarm configs"),
     GROUP(container, "Manage containers"),
     GROUP(context, "Manage contexts"),
@@ -38,6 +46,7 @@ static const struct command own[] = {
     { .name = "build",
       .usage = "[OPTIONS] PATH | URL | -",
       .summary = "Build an image from a Dockerfile",
+      .more = BUILD_MORE,
       .options = build_options,
       .min = 1,
       .max = 1,
@@ -148,6 +157,11 @@ static const struct command own[] = {
       .summary = "Show the version information",
       .options = system_info_options,
       .run = system_run_version },
+    COMMAND_REFUSED("bake", BUILD_NO_BAKE),
+    COMMAND_REFUSED("checkpoint", "containers are not saved while they run"),
+    COMMAND_REFUSED("manifest", "lists of images are pulled, but not made or shown"),
+    COMMAND_REFUSED("plugin", "swarmd has no plugins"),
+    COMMAND_REFUSED("trust", "images are not signed; name them by their digests"),
     { .name = NULL },
 };
 
@@ -160,7 +174,7 @@ static int by_name(const void *a, const void *b)
 
 const struct command *root_commands(const char *program)
 {
-    static struct command all[64];
+    static struct command all[80];
     bool swarm = strcmp(program, "swarm") == 0;
     size_t n = 0;
 

@@ -13,8 +13,8 @@ TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))
 BUILD = os.path.dirname(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")).rstrip("/"))
 PROGRAMS = ["swarm", "swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack",
             "swarm-logger", "swarm-registry", "swarm-tls"]
-GROUPS = ["config", "container", "context", "image", "network", "node", "secret", "service", "stack", "system",
-          "volume"]
+GROUPS = ["builder", "compose", "config", "container", "context", "image", "network", "node", "secret", "service",
+          "stack", "system", "volume"]
 FILES = {
     "lib/systemd/system/swarm-node.service": 0o644,
     "lib/systemd/system/swarmd.service": 0o644,
