@@ -185,6 +185,7 @@ static int finish(struct composing *x, const struct action *a, const json_t *c,
         if (a == &actions[ACT_STOP] && compose_interrupts() > 1)
             (void)cmd_post(x->cli, kill, NULL, &ignored);
         streams_turn(x->streams, 200);
+        (void)fflush(stdout); /* logs that came meanwhile */
     }
     if (outcome->code < 0 && outcome->code != a->harmless)
         return sw_err_wrap(outcome, "container %s", js_str(c, "Name"));

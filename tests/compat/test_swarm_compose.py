@@ -1,0 +1,218 @@
+# SPDX-License-Identifier: Apache-2.0
+"""swarm compose, alone and in turns with Docker's."""
+import json
+import re
+import signal
+
+import pytest
+
+from ours import SWARM, User
+from builders import find_clients
+from conftest import make_lab, wait_for
+from test_compose import FILES, MANY
+
+IDLE = "image: 'busybox:1', init: true, command: sleep 100000"
+
+
+@pytest.fixture(scope="module")
+def lab():
+    lab = make_lab("ourcompose", 1)
+    yield lab
+    lab.down()
+
+
+@pytest.fixture
+def compose(lab, tmp_path):
+    """Of the project "shop", which its name alone takes down."""
+    user = User(lab, tmp_path, "Shop", "compose")
+    yield user
+    user("-p", "shop", "down", "-v", "-t", "0", "--remove-orphans")
+    assert not containers(lab) and not objects(lab)
+
+
+def containers(lab):
+    return {c["Names"][0][1:]: c for c in lab.api("GET", "/containers/json?all=1")
+            if "com.docker.compose.config-hash" in c["Labels"]}
+
+
+def ids(lab):
+    return {name: c["Id"] for name, c in containers(lab).items()}
+
+
+def states(lab):
+    return {name: c["State"] for name, c in containers(lab).items()}
+
+
+def objects(lab):
+    found = lab.api("GET", "/networks") + (lab.api("GET", "/volumes")["Volumes"] or [])
+    return {o["Name"] for o in found if o["Name"].startswith("shop_")}
+
+
+def test_a_project_from_up_to_down(compose, lab):
+    compose.write(FILES)
+    compose("up", "-d", "--build", "--scale", "web=3", "--wait")
+    assert states(lab) == {"shop-db-1": "running", "shop-setup-1": "exited",
+                           **{f"shop-web-{n}": "running" for n in (1, 2, 3)}}
+    assert objects(lab) == {"shop_inner", "shop_outer", "shop_data"}
+    ports = {compose("port", "--index", n, "web", "80").stdout.strip().split(":")[1] for n in "123"}
+    assert len(ports) == 3 and ports < {str(p) for p in range(8100, 8105)}
+    for port in ports:
+        wait_for("its page", lambda p=port: lab.get(1, p) == "of .env\n")
+    wait_for("their words", lambda: compose("logs").stdout.count("| serving") == 3)
+    assert compose("logs", "setup").stdout == "setup-1  | kept\n"
+    assert compose("logs", "--no-log-prefix", "-n", "1", "web").stdout == 3 * "serving\n"
+    assert compose("ps").stdout.count(" Up ") == 4
+    assert json.loads(compose("ps", "--format", "json", "db").stdout)["Health"] == "healthy"
+    assert re.search(r"shop +exited\(1\), running\(4\) +/.*/compose.yaml", compose("ls", "-a").stdout)
+    assert "httpd" in compose("top").stdout and re.search("shop-web-2 +shop-web +latest", compose("images").stdout)
+
+    told = compose("exec", "--index", "2", "-e", "A=b", "web", "sh", "-c", "cat; echo $A $FROM_FILE; exit 5", ends=5,
+                   stdin="typed ")
+    assert told.stdout == "typed b of the file\n"
+    assert compose("run", "--rm", "tool").stdout == "a tool\n"
+    compose("run", "--rm", "-v", ".:/here", "web", "sh", "-c", "ls /data/setup /here/.env && exit 3", ends=3)
+    compose("cp", "web.env", "web:/copied")
+    compose("cp", "--index", "3", "web:/copied", "back")
+    assert (compose.folder / "back").read_text() == FILES["web.env"]
+
+    before = ids(lab)
+    assert len(before) == 5
+    compose("restart", "web")
+    wait_for("their words again", lambda: compose("logs").stdout.count("| serving") == 6)
+    compose("pause", "db")
+    assert states(lab)["shop-db-1"] == "paused"
+    compose("unpause")
+    with compose.start("logs", "-f", "db") as logs:
+        compose("exec", "db", "sh", "-c", "echo followed > /proc/1/fd/1")
+        wait_for("the line", lambda: "db-1  | followed\n" in logs.said())
+        assert compose("stop").stderr.endswith("shop-db-1  Stopped\n")
+        assert logs.wait(60) == 0
+    assert set(states(lab).values()) == {"exited"}
+    compose("up", "-d")
+    assert ids(lab) == {n: before[n] for n in ("shop-db-1", "shop-setup-1", "shop-web-1")}
+    compose("build", "--build-arg", "WORD=new")
+    compose("up", "-d")
+    assert compose("exec", "web", "cat", "/www/index.html").stdout == "new\n"
+    compose("down")
+    assert not containers(lab) and objects(lab) == {"shop_data"}
+    compose("down", "-v", "--rmi", "local")
+    assert not objects(lab) and "shop-web" not in lab.docker("images").stdout
+
+
+@pytest.mark.parametrize("ours_first", [True, False])
+def test_either_program_takes_over(compose, lab, tmp_path, ours_first):
+    theirs = [find_clients(tmp_path / "clients").compose]
+    first, second = (None, theirs) if ours_first else (theirs, None)
+    compose.write({**FILES, "compose.yaml": MANY, "compose.override.yaml":
+                   "services: {main: {volumes: ['data:/data']}}\nvolumes: {data: {labels: [a=b]}}"})
+    compose("up", "-d", program=first)
+    before = ids(lab)
+    inside = compose("exec", "-T", "main", "sh", "-c", "cat /etc/inline /run/secrets/key; ulimit -n; hostname",
+                     program=second)
+    assert inside.stdout == "in of .envFROM_FILE=of the file\n1000\nha\n"
+    wait_for("the linked one", lambda: "10.78.0.9" in compose("logs", "linked", program=second).stdout)
+    assert "WARNING" not in compose("up", "-d", program=second).stderr
+    assert ids(lab) == before and len(before) == 3
+    compose("down", "-v", "-t", "0", program=second)
+    assert not containers(lab) and not objects(lab)
+
+
+def test_only_what_has_changed_is_made_anew_and_data_stays(compose, lab):
+    text = "services:\n  a: {%s, volumes: [/own], hostname: '${H:-h}', cap_add: ['${C:-KILL}']}\n" % IDLE
+    compose.write({"compose.yaml": text + "  b: {%s}" % IDLE})
+    compose("up", "-d")
+    compose("exec", "a", "sh", "-c", "echo kept > /own/file")
+    before = ids(lab)
+    assert "NONSENSE" in compose("up", "-d", C="NONSENSE", ends=1).stderr
+    assert ids(lab) == before and set(states(lab).values()) == {"running"}
+    compose("up", "-d", H="other")
+    assert [name for name, now in ids(lab).items() if now != before[name]] == ["shop-a-1"]
+    compose.write({"compose.yaml": text})
+    assert "orphan container shop-b-1" in compose("up", "-d").stderr
+    compose.write({"compose.yaml": text + "networks: {default: {internal: true}}"})
+    assert "shop-b-1 runs in it" in compose("up", "-d", ends=1).stderr
+    compose("up", "-d", "--remove-orphans")
+    assert list(ids(lab)) == ["shop-a-1"] and lab.api("GET", "/networks/shop_default")["Internal"]
+    assert compose("exec", "a", "cat", "/own/file").stdout == "kept\n"
+    compose("up", "-d", "-V")
+    compose("exec", "a", "cat", "/own/file", ends=1)
+
+
+def test_one_interrupt_stops_and_a_second_kills(compose, lab):
+    compose.write({"compose.yaml": """
+services:
+  polite: {image: 'busybox:1', tty: true, command: "sh -c 'trap \\"echo bye; exit\\" TERM; echo up; sleep 999 & wait'"}
+  deaf: {image: 'busybox:1', command: "sh -c 'echo up; exec sleep 999'", stop_grace_period: 10m}
+"""})
+    with compose.start("up") as up:
+        wait_for("both", lambda: up.said().count("| up\n") == 2)
+        up.send_signal(signal.SIGINT)
+        wait_for("its last word", lambda: "polite-1  | bye\n" in up.said())
+        assert "Gracefully" in up.said() and states(lab)["shop-deaf-1"] == "running"
+        up.send_signal(signal.SIGINT)
+        assert up.wait(60) == 130
+    assert set(states(lab).values()) == {"exited"}
+
+
+def test_the_end_of_one_ends_all(compose, lab):
+    compose.write({"compose.yaml": """
+services:
+  server: {%s, post_start: [{command: echo hello hook}], pre_stop: [{command: echo bye hook}]}
+  check: {image: 'busybox:1', command: "sh -c 'printf checked; exit 7'", depends_on: [server]}
+  again: {image: 'busybox:1', command: "sh -c 'echo try; exit 1'", restart: 'on-failure:2', profiles: [x]}
+""" % IDLE})
+    for _ in range(2):  # nothing of the first time is shown again
+        said = compose("up", "--exit-code-from", "check", ends=7).stdout
+        assert said.count("| checked\n") == 1 and "check-1 exited with code 7" in said
+        assert "hello hook" in said and "bye hook" in said and set(states(lab).values()) == {"exited"}
+    assert compose("up", "again").stdout.count("| try\n") == 3
+
+
+def test_what_cannot_be_says_why(compose, lab):
+    assert "no configuration file provided" in compose("up", ends=1).stderr
+    compose.write({"compose.yaml": """
+services:
+  sick: {%s, healthcheck: {test: 'false', interval: 100ms, retries: 1}}
+  app: {%s, depends_on: {sick: {condition: service_healthy}}, container_name: app}
+  lost: {%s, volumes: ['gone:/x'], profiles: [x]}
+volumes: {gone: {external: true}}
+""" % (IDLE, IDLE, IDLE)})
+    for words, why in [("up -d lost", "volume gone declared as external"), ("up nobody", "no such service: nobody"),
+                       ("up --scale app=2", "container_name"), ("up --scale sick=1001", "at most 1000"),
+                       ("exec app true", 'service "app" is not running'), ("watch", "is not supported")]:
+        assert why in compose(*words.split(), ends=1).stderr
+    assert not containers(lab) and not objects(lab)
+    assert "dependency failed to start: container shop-sick-1 is unhealthy" in compose("up", "-d", ends=1).stderr
+    assert states(lab) == {"shop-sick-1": "running", "app": "created"}
+
+
+@pytest.mark.parametrize("whose", ["ours", "docker's"])
+def test_what_config_prints_is_a_stack(compose, lab, tmp_path, whose):
+    compose.write({"compose.yaml": "include: [part/c.yaml]", "part/.env": "WORD='a$b'", "part/c.yaml": """
+services:
+  base: {%s, profiles: [never]}
+  web:
+    extends: base
+    profiles: !reset []
+    environment: [WORD]
+    mem_limit: 64m
+    scale: 2
+    ports: ["8300-8301:80"]
+    extra_hosts: {there: 10.1.2.3}
+    configs: [{source: page, mode: 0440}]
+    develop: {watch: [{path: ., action: sync, target: /app}]}
+networks: {default: {driver: bridge}}
+configs: {page: {content: text}}
+""" % IDLE})
+    program = None if whose == "ours" else [find_clients(tmp_path / "clients").compose]
+    printed = compose("-p", whose[0], "config", program=program).stdout
+    said = compose("stack", "deploy", "-d", "-c", "-", whose[0], stdin=printed, program=[SWARM]).stderr
+    assert "Ignoring unsupported options: develop, driver" in said
+    lab.wait_running(whose[0] + "_web", 2)
+    spec = lab.service(whose[0] + "_web")["Spec"]
+    lab.api("DELETE", f"/services/{whose[0]}_web")
+    container = spec["TaskTemplate"]["ContainerSpec"]
+    assert (container["Env"], container["Hosts"]) == (["WORD=a$b"], ["10.1.2.3 there"])
+    assert container["Configs"][0]["File"]["Mode"] == 0o440
+    assert spec["TaskTemplate"]["Resources"]["Limits"]["MemoryBytes"] == 64 << 20
+    assert [p["PublishedPort"] for p in spec["EndpointSpec"]["Ports"]] == [8300, 8301]

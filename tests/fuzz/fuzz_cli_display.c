@@ -1,0 +1,15 @@
+// uses: cli_solve
+/* SPDX-License-Identifier: Apache-2.0
+ * fuzz_cli_display.c - the steps of a build as a daemon may tell them. */
+#include "cli/solve/display.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    FILE *out = fopen("/dev/null", "we");
+    struct display *d = display_new(out, (enum solve_progress)(size % 3));
+
+    display_put(d, data, size);
+    display_put(d, data, size);
+    display_end(d);
+    return fclose(out);
+}

@@ -1,0 +1,63 @@
+// uses: cli_project
+/* SPDX-License-Identifier: Apache-2.0
+ * fuzz_cli_project.c - compose files from anywhere, split at three zero bytes: the first is /a, the
+ * second every other file that is asked for. Loaded, printed and made into requests. */
+#include <errno.h>
+#include <string.h>
+
+#include "cli/project/request.h"
+#include "cli/spec/text.h"
+
+struct texts {
+    const uint8_t *p[2];
+    size_t n[2];
+};
+
+static const char *lookup(void *arg, const char *name)
+{
+    (void)arg;
+    return name[0] == 'A' ? "value" : NULL;
+}
+
+static int read_file(void *arg, const char *path, struct sw_buf *out, struct sw_err *err)
+{
+    const struct texts *t = arg;
+    bool other = strcmp(path, "/a") != 0;
+
+    if (t->n[other] == 0 || text_suffix(path, ".env"))
+        return sw_err_set(err, -ENOENT, "no such file");
+    sw_buf_add(out, t->p[other], t->n[other]);
+    return 0;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    const uint8_t *cut = size > 0 ? memmem(data, size, "\0\0\0", 3) : NULL;
+    size_t n = cut != NULL ? (size_t)(cut - data) : size;
+    struct texts t = { { data, cut != NULL ? cut + 3 : NULL },
+                       { n, cut != NULL ? size - n - 3 : 0 } };
+    const struct compose_world world = { lookup, read_file, NULL, NULL, &t };
+    const struct request_names names = { .container = "c", .service = "s" };
+    struct project_options o = { .name = "", .dir = "/p", .world = &world };
+    json_auto_t *model = NULL;
+    json_auto_t *dormant = NULL;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct sw_err err;
+    const char *name;
+    json_t *service;
+
+    js_setup();
+    strv_add(&o.files, "/a");
+    if (cut != NULL && size % 2 == 0)
+        strv_add(&o.files, "/b");
+    if (project_load(&o, &model, &dormant, &err) == 0)
+        project_yaml(model, &text);
+    json_object_foreach(js_get(model, "services"), name, service)
+    {
+        json_auto_t *body = NULL;
+
+        (void)request_container(model, service, &names, &body, &err);
+    }
+    strv_fini(&o.files);
+    return 0;
+}
