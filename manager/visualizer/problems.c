@@ -172,7 +172,9 @@ static void find_in_service(struct search *s, const struct view_service *v)
         const struct failed_replica *r = failures_of(s->in->failures, t);
         int64_t created_ms = state_ms(t->meta->created_ns);
 
-        if (is_held_up(t) && has_come(s, created_ms + PROBLEMS_GRACE_MS))
+        /* In a loop each attempt may be held up on its node anew: that is no second problem. */
+        if (is_held_up(t) && (t->node == 0 || r == NULL || r->in_loop == 0) &&
+            has_come(s, created_ms + PROBLEMS_GRACE_MS))
             join(&waiting, t, NULL, created_ms, created_ms);
         if (r == NULL || r->newest != t->meta->key)
             continue;

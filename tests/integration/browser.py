@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Headless Chromium, and what tests ask of a page in it."""
+import re
 import shutil
 
 from conftest import wait_for
@@ -33,7 +34,11 @@ class Browser:
 
     def open(self, url):
         self.driver.get(url)
-        wait_for("the first event", lambda: self.js("return ready"), 20)
+        wait_for("the first event", lambda: self.texts(".node, #empty"), 30)
+
+    def close_other_tabs(self):
+        for tab in set(self.driver.window_handles) - {self.driver.current_window_handle}:
+            self.driver.execute_cdp_cmd("Target.closeTarget", {"targetId": tab})
 
     def texts(self, selector):
         """Of what is visible, in one script: the page may change between two commands."""
@@ -50,7 +55,8 @@ class Browser:
 
     def key(self, name, **more):
         codes = {"Tab": 9, "Escape": 27, "Enter": 13, "ArrowDown": 40, "ArrowUp": 38,
-                 "ArrowLeft": 37, "ArrowRight": 39, "Home": 36, "End": 35}
+                 "ArrowLeft": 37, "ArrowRight": 39, "Home": 36, "End": 35,
+                 "PageUp": 33, "PageDown": 34, "/": 191}
         for kind in ("rawKeyDown", "keyUp"):
             event = {"type": kind, "key": name, "code": name,
                      "windowsVirtualKeyCode": codes[name], **more}
@@ -65,9 +71,42 @@ class Browser:
         self.driver.execute_cdp_cmd("Input.dispatchMouseEvent",
                                     {"type": "mouseMoved", "x": x, "y": y})
 
+    def drag(self, selector, *shares):
+        """The mouse goes down at the first share of an element's width, and up at the last."""
+        box = self.box(selector)
+        steps = [("mousePressed", shares[0]), *(("mouseMoved", s) for s in shares[1:]), ("mouseReleased", shares[-1])]
+        for kind, share in steps:
+            self.driver.execute_cdp_cmd("Input.dispatchMouseEvent", {
+                "type": kind, "button": "left", "clickCount": 1,
+                "x": box["left"] + box["width"] * share, "y": box["top"] + box["height"] / 2})
+
+    def click(self, selector):
+        self.js("document.querySelector(arguments[0]).click()", selector)
+
+    def focus(self, selector):
+        self.js("document.querySelector(arguments[0]).focus()", selector)
+
+    def type(self, text):
+        self.driver.execute_cdp_cmd("Input.insertText", {"text": text})
+
+    def box(self, selector):
+        return self.js("return document.querySelector(arguments[0]).getBoundingClientRect().toJSON()", selector)
+
+    def names(self, selector):
+        """Of cards or squares."""
+        return self.js("return [...document.querySelectorAll(arguments[0])].map(e => e.ariaLabel.split(' · ')[0])",
+                       selector)
+
+    def sees(self, selector, pattern, timeout=30):
+        """Waits for an element whose text has the pattern."""
+        try:
+            wait_for(pattern, lambda: any(re.search(pattern, t) for t in self.texts(selector)), timeout)
+        except AssertionError:
+            raise AssertionError(f"no {pattern!r} in {selector}: {self.texts(selector)}") from None
+
     def focused(self):
         return self.js("const e = document.activeElement;"
-                       "return e.id || (e.querySelector('b, .name') || e).textContent")
+                       "return e.id || (e.ariaLabel || e.textContent).split(' · ')[0]")
 
     def accessibility(self):
         """(role, name) of everything that a screen reader meets."""
@@ -105,7 +144,8 @@ for (const e of document.querySelectorAll('body *')) {
   if (e.tagName === 'INPUT') check(e, getComputedStyle(e, '::placeholder').color, 4.5, 'placeholder');
   if (e.tagName === 'svg') check(e, s.color, 3, 'glyph ' + e.className.baseVal);
   if (e.classList.contains('swatch')) check(e.parentElement, s.backgroundColor, 3, 'swatch');
-  if (e.classList.contains('task')) check(e, getComputedStyle(e, '::before').backgroundColor, 3, 'band');
+  if (e.matches('.overview .task.running:not(.unlit)')) check(e.parentElement, s.backgroundColor, 3, 'square');
+  if (e.matches('#board:not(.overview) .task')) check(e, getComputedStyle(e, '::before').backgroundColor, 3, 'band');
   if (e.matches('input, .chip')) check(e, s.borderTopColor, 3, 'edge ' + e.className);
 }
 return out;

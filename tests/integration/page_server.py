@@ -10,6 +10,7 @@ import queue
 import re
 import threading
 import time
+import urllib.parse
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PAGE = os.path.join(TOP, "manager/visualizer/page")
@@ -23,6 +24,10 @@ def csp():
     return "".join(re.findall(r'"([^"]*)"', m.group(1)))
 
 
+def page_bytes():
+    return sum(f.stat().st_size for f in os.scandir(PAGE))
+
+
 class PageServer:
     """state is what a new viewer gets; send() tells everybody who watches."""
 
@@ -30,38 +35,48 @@ class PageServer:
         self.state = state
         self.viewers = []
         self.opened = 0
+        self.past = lambda at: self.state  # the state at a moment
         self.refuse = False
         self.lock = threading.Lock()
         outer = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
             protocol_version = "HTTP/1.1"
+            disable_nagle_algorithm = True
 
             def log_message(self, *args):
                 pass
 
             def do_GET(self):
-                name = "index.html" if self.path == "/" else self.path[1:]
+                url = urllib.parse.urlsplit(self.path)
+                name = url.path[1:] or "index.html"
                 if name == "events":
                     outer.stream(self)
+                    return
+                if name == "past.json":
+                    at = int(url.query.removeprefix("at="))
+                    self.answer("application/json", json.dumps(dict(outer.past(at), now=at)).encode())
                     return
                 path = os.path.join(PAGE, name)
                 if "/" in name or not os.path.exists(path):
                     self.send_error(404)
                     return
                 with open(path, "rb") as f:
-                    body = f.read()
+                    self.answer(TYPES[name.split(".")[-1]], f.read())
+
+            def answer(self, kind, body):
                 self.send_response(200)
-                self.send_header("Content-Type", TYPES[name.split(".")[-1]] + "; charset=utf-8")
+                self.send_header("Content-Type", kind + "; charset=utf-8")
                 self.send_header("Content-Security-Policy", csp())
                 self.send_header("Content-Length", str(len(body)))
                 self.end_headers()
                 self.wfile.write(body)
 
         self.http = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
+        self.http.socket.listen(64)
         self.http.daemon_threads = True
         self.url = f"http://127.0.0.1:{self.http.server_address[1]}/"
-        threading.Thread(target=self.http.serve_forever, daemon=True).start()
+        threading.Thread(target=self.http.serve_forever, args=(0.02,), daemon=True).start()
 
     def stream(self, handler):
         q = queue.Queue()
@@ -95,7 +110,7 @@ class PageServer:
              "changes": [], **change}
         with self.lock:
             s = self.state
-            s["leader"] = c["leader"]
+            s.update({k: c[k] for k in ("leader", "cut", "problems", "spans") if k in c})
             for kind in ("nodes", "services", "tasks"):
                 new = {o["key"]: o for o in c[kind]}
                 s[kind] = [new.pop(o["key"], o) for o in s[kind] if o["key"] not in c["gone"]]
@@ -154,9 +169,9 @@ def entry(seq, key, name, frm, to, kind="task", **more):
             "to": to, **more}
 
 
-def cluster(nodes=(), services=(), tasks=(), changes=(), leader="1", own="1", hidden=0):
+def cluster(nodes=(), services=(), tasks=(), changes=(), leader="1", own="1", hidden=0, **more):
     return {"leader": leader, "self": own, "hidden": hidden, "nodes": list(nodes),
-            "services": list(services), "tasks": list(tasks), "changes": list(changes)}
+            "services": list(services), "tasks": list(tasks), "changes": list(changes), **more}
 
 
 def many(n, nodes=4, services=5):
@@ -180,7 +195,7 @@ def everything():
          task(1004, 100, 3, 0, "pending", 4, error="no suitable node (insufficient memory on 3 nodes; 1 node not available for new tasks)"),
          task(1005, 101, 1, 2, desired="shutdown"), task(1010, 101, 1, 4, "preparing", 1, cpus=2 * 10**9, memory=2**30),
          task(1006, 102, 1, 1, "failed", 33, desired="shutdown", error="task: non-zero exit (1)", exit=1),
-         task(1007, 102, 1, 1, "failed", 5, desired="shutdown", error="task: non-zero exit (1)", exit=1),
+         task(1007, 102, 1, 1, "failed", 5, desired="shutdown", error="task: non-zero exit (1)", exit=1, restarts=1),
          task(1008, 102, 2, 4, "complete", 50, desired="shutdown"),
          task(1009, 103, 0, 1), task(1011, 103, 0, 4), task(1012, 103, 0, 2, "rejected", 60, desired="shutdown", error="No such image: agent:9"),
          task(1013, 100, 4, 4, age=4000)]
@@ -190,3 +205,40 @@ def everything():
          entry(4, 3, "node3", "ready", "down", "node", node=3, error="heartbeat failure"),
          entry(5, 1004, "hello_web.3", "new", "pending", service=100, error="no suitable node (insufficient memory on 3 nodes)")]
     return cluster(n, s, t, c)
+
+
+def problem(kind, key, name, age=15, **more):
+    return {"kind": kind, "key": key, "name": name, "since": now() - age * 1000, **more}
+
+
+def span(kind, key, name, began, ended=None):
+    """began, ended: seconds ago"""
+    return {"kind": kind, "key": key, "name": name, "from": now() - began * 1000,
+            **({} if ended is None else {"to": now() - ended * 1000})}
+
+
+EXIT_3 = {"error": "task: non-zero exit (3)", "exit": 3}
+
+
+def crashed(times, on=1, **more):
+    """The change after which crasher.1 has failed so often, and runs again on that node."""
+    return {"services": [service(200, "crasher")],
+            "tasks": [*(task(5000 + i, 200, 1, 1, "failed", times - i, desired="shutdown", **EXIT_3, **more)
+                        for i in range(times)), task(5000 + times, 200, 1, on, age=0, restarts=times)],
+            "problems": [problem("loop", 200, "crasher", 25, last=now() + 500, count=1, replicas=[1], failures=times,
+                                 **EXIT_3)]}
+
+
+def trouble(state):
+    """The change after which node9 of twelve is down, crasher crashes, and an update is paused."""
+    c = crashed(4)
+    lost = [dict(t, desired="shutdown") for t in state["tasks"] if t["node"] == 9]
+    c["tasks"] += lost + [dict(t, key=6000 + i, node=1 + i % 8, desired="running") for i, t in enumerate(lost)]
+    c["nodes"] = [node(9, state="down", message="heartbeat failure")]
+    c["services"].append(service(201, "shop_api", replicas=2, image="shop/api:2", update="paused", specs=[2]))
+    c["tasks"] += [task(7000 + i, 201, i, i, spec=i, image=f"shop/api:{i}") for i in (1, 2)]
+    c["problems"] += [problem("paused", 201, "shop_api", error="No such image"),
+                      problem("down", 9, "node9", 60, moved=45, running=43)]
+    c["spans"] = [span("down", 4, "node4", 2000, 1600), span("paused", 201, "shop_api", 500),
+                  span("down", 9, "node9", 60), span("loop", 200, "crasher", 25)]
+    return c

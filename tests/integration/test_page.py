@@ -1,5 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The visualizer's page in a real browser, on streams that the test writes."""
+"""The visualizer's page in a real browser, on streams that the test writes.
+What it says of trouble is in test_page_trouble.py."""
+import re
+import shlex
+
 import pytest
 
 import browser as chromium
@@ -21,11 +25,11 @@ def page(chrome):
     """page(cluster): the server behind the page that is now open."""
     servers = []
 
-    def make(state, width=1280, height=800, **media):
+    def make(state, width=1280, height=800, query="", **media):
         chrome.size(width, height)
         chrome.media(**media)
         servers.append(ps.PageServer(state))
-        chrome.open(servers[-1].url)
+        chrome.open(servers[-1].url + query)
         return servers[-1]
     yield make
     for s in servers:
@@ -41,7 +45,7 @@ def names(chrome):
 
 @pytest.mark.parametrize("tasks", [0, 1, 500])
 def test_right_with_any_number_of_tasks(chrome, page, tasks):
-    page(ps.many(tasks))
+    page(ps.many(tasks), query="?view=cards")
     assert len(names(chrome)) == tasks
     assert f"{tasks} task{'' if tasks == 1 else 's'} running" in chrome.texts("#summary")[0]
     assert chrome.texts(".node h2") == ["node1", "node2", "node3", "node4"]
@@ -59,7 +63,7 @@ def test_an_empty_cluster_says_what_to_do(chrome, page):
 def test_nodes_show_role_leader_availability_health_and_resources(chrome, page):
     page(ps.everything())
     columns = {c.pop(0): c for c in chrome.js("""
-        return [...document.querySelectorAll('.node:not([hidden])')].map(n => [n.querySelector('h2').textContent,
+        return [...document.querySelectorAll('.node:not(.waiting)')].map(n => [n.querySelector('h2').textContent,
             n.querySelector('.badges').textContent, n.querySelector('.meta').textContent,
             ...[...n.querySelectorAll('.value, .why')].map(e => e.textContent)])""")}
     assert columns["node1"][0] == "★ leaderthis page" and columns["node1"][1].startswith("ready")
@@ -86,24 +90,24 @@ def test_states_are_told_apart_by_words_and_shapes(chrome, page):
         t.querySelector('.state').textContent, t.querySelector('use').getAttribute('href')])""")
     assert ["hello_web.2", "starting", "#g-starting"] in seen
     assert ["hello_redis.1", "stopping", "#g-stopping"] in seen
-    assert ["batch.1", "failed · 1 failure before", "#g-failed"] in seen
+    assert ["batch.1", "failed · 1 restart", "#g-failed"] in seen
     assert ["batch.2", "complete", "#g-complete"] in seen
     assert ["hello_web.3", "pending", "#g-pending"] in seen
-    assert ["hello_web.3", "was running", "#g-running"] in seen  # its node is down
+    assert ["hello_web.3", "was running", "#g-lost"] in seen  # its node is down
     assert sum(s[0] == "batch.1" for s in seen) == 1  # what was replaced is history
 
 
 def test_a_change_touches_its_own_card_only(chrome, page):
-    server = page(ps.many(500))
+    server = page(ps.many(500), query="?view=cards")
     chrome.js("""window.touched = new Set(); window.kept = document.querySelectorAll('.task')[250];
         new MutationObserver(l => l.forEach(m => {
             const t = (m.target.nodeType === 1 ? m.target : m.target.parentElement).closest('.task');
-            if (t && !(m.target.className === 'age')) touched.add(t.dataset.key); }))
+            if (t && !m.target.parentElement.closest('.age')) touched.add(t.dataset.stop); }))
           .observe(board, { subtree: true, childList: true, characterData: true, attributes: true });""")
     server.send(tasks=[ps.task(1007, 102, 2, 2, "failed", 0, error="boom")],
                 changes=[ps.entry(20, 1007, "worker.2", "running", "failed", service=102, node=2, error="boom")])
     wait_for("the error", lambda: "boom" in chrome.texts(".task .error"), 10)
-    assert chrome.js("return [...touched]") == ["1007"]
+    assert chrome.js("return [...touched]") == ["102/2"]
     assert chrome.js("return kept.isConnected")
     assert chrome.texts("#log li b")[0] == "worker.2"
 
@@ -132,7 +136,7 @@ def test_everything_can_be_done_by_keyboard(chrome, page):
     page(ps.everything())
     chrome.js("document.activeElement.blur()")
     stops = []
-    for _ in range(9):
+    for _ in range(12):
         chrome.key("Tab")
         stops.append(chrome.focused())
         # Visible focus, wherever it is.
@@ -140,11 +144,14 @@ def test_everything_can_be_done_by_keyboard(chrome, page):
                          "return s.outlineStyle !== 'none' && parseFloat(s.outlineWidth) >= 2"), stops
         if stops[-1] == "log-scroll":
             break
-    assert stops == ["search", "all", "agent", "batch", "hello_redis", "hello_web", "hello_web.3", "log-scroll"]
+    assert stops == ["search", "Cards", "Overview", "slider", "all", "agent", "batch", "hello_redis", "hello_web",
+                     "node3", "log-scroll"]
     # One stop for all cards, arrows inside.
-    assert chrome.js("return document.querySelectorAll('.task[tabindex=\"0\"]').length") == 1
+    assert chrome.js("return document.querySelectorAll('#board [tabindex=\"0\"]').length") == 1
     chrome.key("Tab", modifiers=8)
+    chrome.key("ArrowDown")
     assert chrome.focused() == "hello_web.3"
+    chrome.key("ArrowRight")
     chrome.key("ArrowRight")
     assert chrome.js("return document.activeElement.closest('section').querySelector('h2').textContent") == "node1"
     chrome.key("Home")
@@ -180,7 +187,7 @@ def test_hovering_shows_details_that_can_be_reached(chrome, page):
     wait_for("details", lambda: chrome.texts("#details"), 10)
     text = chrome.texts("#details")[0]
     assert "batch.1" in text and "task: non-zero exit (1)" in text and "Exit code1" in text
-    assert "Before" in text and "registry.example/team/web:1.4.2" in text
+    assert "1 restart" in text and "registry.example/team/web:1.4.2" in text
     chrome.point("#details dl")
     chrome.point("header")
     wait_for("gone", lambda: not chrome.texts("#details"), 10)
@@ -192,7 +199,7 @@ def test_a_screen_reader_is_told_everything_once(chrome, page):
     assert ("main", "Nodes and their tasks") in tree
     assert ("complementary", "Latest changes") in tree
     assert ("group", "Filter by service") in tree
-    assert ("searchbox", "Filter services by name") in tree
+    assert ("searchbox", "Search service, node, image, state or error") in tree
     assert ("region", "node3") in tree and ("heading", "node3") in tree
     assert any(r == "button" and n.startswith("batch.1") and "failed" in n and "non-zero exit" in n for r, n in tree)
     assert not any(r in ("button", "link", "searchbox") and not n for r, n in tree)
@@ -202,18 +209,54 @@ def test_a_screen_reader_is_told_everything_once(chrome, page):
 
 
 def test_the_live_region_does_not_flood(chrome, page):
-    server = page(ps.many(100))
-    chrome.js("""window.said = []; new MutationObserver(() => said.push(document.getElementById('live').textContent))
-        .observe(document.getElementById('live'), { childList: true, characterData: true, subtree: true });""")
-    server.send(nodes=[ps.node(2, state="down", message="heartbeat failure")],
-                changes=[ps.entry(10, 2, "node2", "ready", "down", "node", node=2, error="heartbeat failure")])
-    for i in range(100):
-        server.send(tasks=[ps.task(1000 + i, 100 + i % 5, i // 5 + 1, 1, "running", 0)],
-                    changes=[ps.entry(11 + i, 1000 + i, f"web.{i}", "new", "running", service=100, node=1)])
-    wait_for("all have come", lambda: chrome.js("return model.log[0].seq") == 110, 20)
-    said = wait_for("announced", lambda: chrome.js("return said"), 10)
-    assert len(said) <= 2
-    assert said[0].startswith("node node2 down, heartbeat failure")
+    server = page(ps.many(0, 12))
+    server.send(problems=[ps.problem("down", i, f"node{i}") for i in range(2, 13)])
+    chrome.sees("#live", r"^node2 down .* node5 down \d+ s. And 7 more$")
+
+
+def test_a_browser_without_shared_workers_has_its_own_stream(chrome, page):
+    script = chrome.driver.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": "delete SharedWorker"})
+    server = page(ps.many(5))
+    chrome.driver.execute_cdp_cmd("Page.removeScriptToEvaluateOnNewDocument", script)
+    assert chrome.js("return typeof SharedWorker") == "undefined"
+    server.send(gone=[1000])
+    chrome.sees("#summary", "4 tasks running")
+
+
+def test_seven_tabs_share_one_stream_which_outlives_the_first(chrome, page):
+    server = page(ps.many(5))
+    server.send(gone=[1000])
+    for _ in range(6):
+        chrome.driver.switch_to.new_window("tab")
+        chrome.open(server.url)
+        chrome.sees("#summary", "4 tasks running")
+    chrome.close_other_tabs()
+    server.send(gone=[1001])
+    chrome.sees("#summary", "3 tasks running")
+    assert server.opened == 1
+
+
+def test_a_tab_in_the_background_counts_and_tells_on_return(chrome, page):
+    server = page(ps.many(5, 12))
+    tab = chrome.driver.current_window_handle
+    other = chrome.driver.execute_cdp_cmd("Target.createTarget", {"url": "about:blank"})
+    wait_for("hidden", lambda: chrome.js("return document.hidden"))
+    server.send(**ps.trouble(server.state))
+    wait_for("the count", lambda: chrome.driver.title == "(3) swarm")
+    server.send(problems=[], spans=[ps.span("down", 4, "node4", 900, 800), ps.span("down", 9, "node9", 20, 0)],
+                changes=[ps.entry(50, 100, "web", "1", "5 replicas", "service")])
+    wait_for("no count", lambda: chrome.driver.title == "swarm")
+    chrome.driver.execute_cdp_cmd("Target.closeTarget", other)
+    chrome.driver.switch_to.window(tab)
+    chrome.sees("#away ul", r"^node9 down [\d:]+ to [\d:]+web 5 replicas$")
+    chrome.click("#away .link")
+    chrome.sees("#then", "As it was at")
+    chrome.click("[data-dismiss]")
+    assert not chrome.texts("#away")
+
+
+def test_the_page_is_small():
+    assert ps.page_bytes() <= 120000
 
 
 SCHEMES = [("light", 1280), ("dark", 1280), ("light", 400), ("dark", 400)]
@@ -227,10 +270,10 @@ def test_contrast_of_every_pair_of_colours(chrome, page, scheme, width):
     state["tasks"] += [ps.task(2000 + i, 200 + i, 1, 4, "failed" if i % 2 else "running", error="no" if i % 2 else "")
                        for i in range(12)]
     server = page(state, width=width, prefers_color_scheme=scheme, prefers_reduced_motion="reduce")
-    chrome.js("document.querySelector('.chip.failed').click(); document.querySelector('.task.failed').focus();"
-              "showDetails(firstCard(), true)")
+    chrome.js("document.querySelector('.chip.failed').click(); document.querySelector('.task.failed').focus()")
     rows = chrome.js(chromium.CONTRAST)
-    chrome.js("document.getElementById('all').click(); hideDetails()")
+    chrome.js("document.getElementById('all').click();"
+              "document.querySelectorAll('.fold').forEach(f => f.click())")
     server.cut(refuse=True)
     wait_for("the banner", lambda: chrome.texts("#banner-text"), 10)
     rows += chrome.js(chromium.CONTRAST)
@@ -243,7 +286,7 @@ def test_narrow_screens_do_not_scroll_sideways(chrome, page, width):
     state = ps.everything()
     state["services"].append(ps.service(150, "a-very-long-service-name-" + "x" * 60, ports=["8082→80/tcp"]))
     state["tasks"].append(ps.task(1500, 150, 1, 1, "failed", error="E" * 300, image="registry.example/" + "y" * 120))
-    page(state, width=width)
+    page(state, width=width, query="?q=e")  # unfolds the nodes
     assert chrome.js("return document.documentElement.scrollWidth") <= width
 
 
@@ -260,14 +303,17 @@ HOSTILE = ["<img src=x onerror=document.title='owned'>", "<script>document.title
 
 def test_names_are_text_never_markup(chrome, page):
     s = [ps.service(100 + i, h, ports=[h], update=h, updateMessage=h) for i, h in enumerate(HOSTILE)]
-    t = [ps.task(1000 + i, 100 + i, 1, 1, "failed", image=h, error=h, id=h, message=h) for i, h in enumerate(HOSTILE)]
+    t = [ps.task(1000 + i, 100 + i, 1, 1, "failed", image=h, error=h, id=h, message=h, output=h)
+         for i, h in enumerate(HOSTILE)]
     c = [ps.entry(i + 1, 1000 + i, h, h, h, service=100 + i, node=1, error=h) for i, h in enumerate(HOSTILE)]
     page(ps.cluster([ps.node(1, name=HOSTILE[0], addr=HOSTILE[0], message=HOSTILE[1], role=HOSTILE[2])], s, t, c))
     shown = chrome.texts(".task b")
     assert sorted(shown) == sorted(h + ".1" for h in HOSTILE)
     assert sorted(chrome.texts(".task .error")) == sorted(HOSTILE)
     for i in range(len(HOSTILE)):
-        chrome.js("showDetails(cards.get(arguments[0]), true)", 1000 + i)
+        chrome.click(f"[data-stop='{100 + i}/1']")
+        assert chrome.texts("#panel pre") == [HOSTILE[i]]
+        assert shlex.split(chrome.texts("#panel code")[0])[-1] == HOSTILE[i]
     assert chrome.js("return document.querySelectorAll('img, body script:not([src]), [onerror], [onload]').length") == 0
     assert chrome.js("return document.title") == "swarm"
 
@@ -288,13 +334,13 @@ def test_a_lost_connection_is_shown_and_made_again(chrome, page):
     wait_for("the banner", lambda: "No connection" in "".join(chrome.texts("#banner-text")), 10)
     assert chrome.texts("#link-text") == ["connection lost"]
     assert len(names(chrome)) == 5  # what was known stays
-    wait_for("longer and longer pauses", lambda: chrome.js("return link.wait") >= 2000, 20)
+    wait_for("longer and longer pauses", lambda: re.search("again in [3-9] s", chrome.texts("#banner-text")[0]), 30)
+    assert chrome.driver.title == "(?) swarm"
     server.state = ps.many(7)
     server.refuse = False
-    chrome.js("document.getElementById('retry').click()")
+    chrome.js("document.getElementById('retry')?.click()")
     wait_for("all of it", lambda: len(names(chrome)) == 7, 10)
     assert chrome.texts("#banner-text") == [] and chrome.texts("#link-text") == ["live"]
-    assert chrome.js("return link.wait === link.FIRST")
 
 
 def test_it_connects_again_by_itself(chrome, page):
@@ -307,17 +353,17 @@ def test_it_connects_again_by_itself(chrome, page):
 def test_silence_is_taken_for_a_lost_connection(chrome, page):
     server = page(ps.many(5))
     before = server.opened
-    chrome.js("link.SILENCE = 0; link.heard = 0")
-    wait_for("opened again", lambda: server.opened > before, 15)
+    chrome.js("import('./stream.js').then(m => new m.Stream(() => {}, 500).open())")
+    wait_for("opened again", lambda: server.opened > before + 1, 15)
 
 
 def test_a_manager_without_leader_says_so(chrome, page):
     server = page(ps.many(5))
     server.send(leader="")
-    wait_for("the banner", lambda: "sees no leader" in "".join(chrome.texts("#banner-text")), 10)
+    chrome.sees("#link-text", "no leader")
     server.send(leader="2")
     wait_for("the badge moves", lambda: chrome.texts("section[aria-labelledby=n2] .badge") == ["★ leader"], 10)
-    assert chrome.texts("#banner-text") == []
+    assert chrome.texts("#link-text") == ["live"]
 
 
 def test_ages_go_on_without_traffic(chrome, page):

@@ -3,7 +3,6 @@
 What the page does with a stream is in test_page.py."""
 import http.client
 import json
-import os
 
 import pytest
 
@@ -108,7 +107,7 @@ def test_a_hostile_command_is_text_in_its_error(lab, chrome):
     lab.create("hostile", command=(bad,))
     wait_for("the error as text", lambda: [t for t in chrome.texts("#log .error, .task .error") if bad in t], 30)
     assert chrome.js("return document.querySelectorAll('img').length") == 0
-    assert chrome.js("return document.title") == "swarm"
+    assert chrome.driver.title.endswith("swarm")
     lab.api("DELETE", "/services/hostile")
     wait_for("its cards go", lambda: not cards(chrome, "hostile"), 30)
 
@@ -160,5 +159,3 @@ def test_stays_live_when_the_leader_is_lost(lab, chrome):
     wait_for("its cards", lambda: len(cards(chrome, "after.")) == 2, 30)
     assert chrome.texts("#link-text") == ["live"]
     assert f"node node{lost}" in chrome.texts("#log b")
-    if os.environ.get("SWARM_SCREENSHOT"):
-        chrome.driver.save_screenshot(os.environ["SWARM_SCREENSHOT"])

@@ -1,108 +1,81 @@
-'use strict';
-// The stream: opened, watched, opened again with growing pauses; and what the screen reader is told.
+// This tab's share of the stream: from worker.js, or by an EventSource of its own where the browser has
+// no shared workers. And what the page says of the connection.
+import { $, fill, h, onClick } from './dom.js';
+import { Stream, beside } from './stream.js';
+import { duration, time } from './words.js';
 
-// Announces at most once in EVERY ms, the important first, the rest as a number.
-const speaker = {
-  EVERY: 5000,
-  waiting: [],
-  others: 0,
-  timer: 0,
-  say(text, important = true) {
-    if (important) this.waiting.push(text); else this.others++;
-    if (!this.timer) { this.timer = setTimeout(() => this.flush(), 500); }
-  },
-  flush() {
-    const first = this.waiting.slice(0, 3), more = this.waiting.length - first.length + this.others;
-    if (more) first.push(`${more} ${first.length ? 'more ' : ''}${more === 1 ? 'change' : 'changes'}`);
-    document.getElementById('live').textContent = first.join('. ');
-    this.waiting = [];
-    this.others = 0;
-    this.timer = setTimeout(() => { this.timer = 0; if (this.waiting.length || this.others) this.flush(); }, this.EVERY);
-  },
-};
+/** @typedef {import('./stream.js').Message} Message */
 
-function announce(changes) {
-  for (const e of changes) {
-    const w = news(e);
-    speaker.say(`${w.name} ${e.to}${w.error ? `, ${w.error}` : ''}`, e.kind !== 'task' || FAILED.has(e.to));
-  }
+const HIDDEN_MS = 60000; // so long a hidden tab keeps a stream of its own
+const WORKER_MS = 40000; // of silence: the worker is dead, as it tells even of a silent manager
+/** @type {{open: () => void, close: () => void}} */
+let source;
+let heardAt = 0;
+let retryAt = 0;
+
+export const isLost = () => retryAt !== 0;
+
+/** @param {(m: Message) => void} tell @param {() => void} failed */
+function shared(tell, failed) {
+  const url = beside('worker.js');
+  const policy = /** @type {any} */ (window).trustedTypes?.createPolicy('worker', { createScriptURL: () => url });
+  const worker = new SharedWorker(policy ? policy.createScriptURL('') : url, { type: 'module' });
+  let timer = 0;
+  const watch = () => { clearTimeout(timer); timer = setTimeout(failed, WORKER_MS); };
+  worker.onerror = failed;
+  worker.port.onmessage = e => { if (timer) { watch(); tell(e.data); } };
+  return {
+    open() { watch(); worker.port.postMessage('join'); },
+    close() { clearTimeout(timer); timer = 0; worker.port.postMessage('leave'); },
+  };
 }
 
-const link = {
-  FIRST: 500, LAST: 15000, SILENCE: 25000, HIDDEN: 60000,
-  source: null, state: 'connecting', wait: 500, timer: 0, retryAt: 0, heard: 0, hideTimer: 0,
+/** @param {(m: Message) => void} tell */
+function goAlone(tell) {
+  let timer = 0;
+  source?.close();
+  source = new Stream(tell);
+  source.open();
+  document.addEventListener('visibilitychange', () => {
+    clearTimeout(timer);
+    if (document.hidden) timer = setTimeout(() => source.close(), HIDDEN_MS); else source.open();
+  });
+}
 
-  start() {
-    document.addEventListener('visibilitychange', () => this.visible(!document.hidden));
-    addEventListener('online', () => this.now());
-    document.getElementById('retry').addEventListener('click', () => this.now());
-    this.open();
-  },
+/** @param {(m: Message) => void} take */
+export function start(take) {
+  /** @param {Message} m */
+  const tell = m => {
+    retryAt = m.name === 'lost' ? m.at : 0;
+    if (!isLost()) heardAt = m.at;
+    take(m);
+  };
+  const retry = () => { if (isLost() && !document.hidden) source.open(); };
+  try {
+    source = shared(tell, () => goAlone(tell));
+    source.open();
+  } catch {
+    goAlone(tell);
+  }
+  onClick('retry', retry);
+  addEventListener('online', retry);
+  document.addEventListener('visibilitychange', retry);
+  addEventListener('pagehide', () => source.close());
+  addEventListener('pageshow', e => { if (e.persisted) source.open(); });
+  document.addEventListener('freeze', () => source.close());
+  document.addEventListener('resume', () => source.open());
+}
 
-  open() {
-    clearTimeout(this.timer);
-    this.close();
-    this.heard = Date.now();
-    this.retryAt = 0;
-    const s = this.source = new EventSource('events');
-    s.addEventListener('state', e => this.event(s, e, d => {
-      const back = ready;
-      ready = true;
-      this.show('live');
-      if (back) speaker.say('Connected again');
-      draw(model.state(d));
-    }));
-    s.addEventListener('change', e => this.event(s, e, d => { draw(model.change(d)); announce(d.changes); }));
-    s.addEventListener('beat', e => this.event(s, e, d => model.tick(d.now)));
-    s.onerror = () => { if (s === this.source) this.lost(); };
-  },
-
-  event(s, e, fn) {
-    if (s !== this.source) return;
-    this.heard = Date.now();
-    const led = model.leader;
-    fn(JSON.parse(e.data));
-    if (this.state !== 'live' || led !== model.leader) this.show('live');
-  },
-
-  close() { if (this.source) this.source.close(); this.source = null; },
-
-  lost() {
-    this.close();
-    if (this.state !== 'lost') speaker.say('Connection lost');
-    const pause = this.wait * (0.75 + Math.random() / 2);
-    this.wait = Math.min(this.LAST, this.wait * 2);
-    this.retryAt = Date.now() + pause;
-    this.timer = setTimeout(() => this.open(), pause);
-    this.show('lost');
-  },
-
-  now() { if (this.state !== 'live') { this.wait = this.FIRST; this.open(); } },
-
-  // A hidden page needs no stream: browsers allow six to a server.
-  visible(yes) {
-    clearTimeout(this.hideTimer);
-    if (yes) { if (!this.source && this.state !== 'lost') this.open(); else this.now(); }
-    else this.hideTimer = setTimeout(() => { clearTimeout(this.timer); this.close(); this.state = 'paused'; }, this.HIDDEN);
-  },
-
-  show(state) {
-    this.state = state;
-    if (state === 'live') this.wait = this.FIRST;
-    document.body.classList.toggle('stale', state === 'lost');
-    document.getElementById('link').dataset.state = state;
-    this.tick();
-  },
-
-  tick() {
-    const put = (id, t) => { const e = document.getElementById(id); if (e.textContent !== t) e.textContent = t; };
-    if (this.source && this.state === 'live' && Date.now() - this.heard > this.SILENCE) { this.lost(); return; }
-    const lost = this.state === 'lost', headless = this.state === 'live' && ready && !model.leader;
-    const left = Math.max(0, Math.ceil((this.retryAt - Date.now()) / 1000));
-    put('link-text', lost ? 'connection lost' : this.state);
-    document.getElementById('banner').hidden = !lost && !headless;
-    document.getElementById('retry').hidden = !lost;
-    put('banner-text', lost ? `No connection to this manager. What is shown may be old. ${this.retryAt ? `Trying again ${left ? `in ${left} s` : 'now'}…` : 'Trying now…'}`
-      : headless ? 'This manager sees no leader. Nothing can be changed until there is one, and what is shown may be old.' : '');
-  },
-};
+/** @param {import('./model.js').Model | undefined} live @param {boolean} past is what is shown */
+export function draw(live, past) {
+  const [state, word] = isLost() ? ['lost', 'connection lost'] : !live ? ['connecting', 'connecting']
+    : past ? ['past', 'the past'] : live.leader ? ['live', 'live'] : ['cut', 'no leader'];
+  if ($('link').dataset.state !== state) $('link').dataset.state = state;
+  fill('link-text', word);
+  const left = retryAt - Date.now();
+  fill('banner',
+    isLost() && h('p', { id: 'banner-text' }, 'No connection to this manager. ',
+      heardAt && `What is shown is from ${time(heardAt)}. `,
+      left > 0 ? `Trying again in ${duration(left + 999)}…` : 'Trying now…'),
+    isLost() && h('button', { id: 'retry', class: 'small', 'data-retry': '' }, 'Try now'));
+}

@@ -1,0 +1,121 @@
+// The nodes and their tasks: as cards, as squares when they are many, folded on a phone.
+import * as choice from './choice.js';
+import { $, cuttable, glyph, h, onClick, patch } from './dom.js';
+import { colour } from './model.js';
+import { isBad, isLive, tally } from './scene.js';
+import { cause, cpus, dotted, duration, memory, order, shortImage } from './words.js';
+
+/** @typedef {import('./scene.js').Scene} Scene */
+/** @typedef {import('./scene.js').Card} Card */
+/** @typedef {import('./model.js').Node} Node */
+/** @typedef {{scene: Scene, overview: boolean, shown: string}} View shown: what the panel has */
+
+/** @type {Map<number, boolean>} nodes that the reader has unfolded, or folded */
+export const unfolded = new Map();
+
+/** @param {View} view @param {Card} c */
+function task({ scene, overview, shown }, c) {
+  const lit = !overview || !choice.isNarrowed() ? '' : choice.wants(scene, c) ? ' lit' : ' unlit';
+  const attributes = {
+    class: `task ${c.phase} ${colour(c.task.service)}${lit}`, tabindex: -1, 'data-stop': c.id,
+    'data-show': `replica ${c.replica}`, 'aria-expanded': shown === `replica ${c.replica}`,
+    'aria-label': dotted(c.name, c.phase === 'restarting' ? 'crash loop' : c.state, c.error),
+  };
+  return h('li', { key: c.id }, overview ? h('button', attributes) : h('button', attributes,
+    h('span', 'top', h('b', '', cuttable(c.name)), h('span', 'age', duration(scene.model.clock() - c.task.since))),
+    h('span', 'line', glyph(c.phase), h('span', 'state', c.state), h('span', 'image', cuttable(shortImage(c.task.image)))),
+    c.error && h('span', 'error', cause(c))));
+}
+
+/**
+ * @param {string} label
+ * @param {number[]} amounts used, reserved, all
+ * @param {{show: (n: number) => string, unit: string}} words
+ */
+function meter(label, [used, reserved, all], { show, unit }) {
+  /** @param {number} n */
+  const width = n => `width: ${all && n ? Math.min(100, Math.max(1, n / all * 100)).toFixed(1) : 0}%`;
+  const over = all && (reserved > all || (unit && used > all * 0.95)); // busy CPUs are no fault
+  return h('div', over ? 'meter over' : 'meter', h('span', 'label', label),
+    h('span', 'value', `${used ? `${show(used)} used, ` : ''}${reserved ? show(reserved) : 'none'} reserved of ${show(all)}${unit}`),
+    h('span', { class: 'bar', 'aria-hidden': true },
+      h('span', { class: 'reserved', style: width(reserved) }), h('span', { class: 'used', style: width(used) })));
+}
+
+/** @param {Scene} scene @param {Node} n */
+export function meters(scene, n) {
+  const live = (scene.byNode.get(n.key) || []).map(c => c.task).filter(isLive);
+  const heard = n.state !== 'down' && !scene.blind;
+  /** @param {'cpus' | 'memory'} what */
+  const amounts = (what, used = 0) => [heard ? used : 0, live.reduce((sum, t) => sum + (t[what] || 0), 0), n[what] || 0];
+  return h('div', 'meters', meter('CPU', amounts('cpus', n.usedCpus), { show: cpus, unit: '' }),
+    meter('Memory', amounts('memory', n.usedMemory), memory(n.memory || 0)));
+}
+
+/** @param {Scene} scene @param {Node} n */
+export function nodeState({ blind, model }, n) {
+  if (blind) return `was ${n.state}`;
+  return n.state !== 'ready' && n.since ? `${n.state} for ${duration(model.clock() - n.since)}` : n.state;
+}
+
+/** @param {Scene} scene @param {Node} n */
+function badges({ model }, n) {
+  return h('span', 'badges',
+    n.raft && n.raft === model.leader ? h('span', 'badge leader', '★ leader') : h('span', `badge ${n.role}`, n.role),
+    n.availability !== 'active' && h('span', 'badge held', n.availability === 'drain' ? 'drained' : 'paused'),
+    n.raft && n.raft === model.self && h('span', 'badge own', 'this page'));
+}
+
+/** A replica that the reader follows unfolds the node that it moves to.
+ * @param {View} view @param {number} node @param {Card[]} cards */
+function isUnfolded({ shown }, node, cards) {
+  const focused = document.activeElement?.getAttribute('data-stop');
+  if (cards.some(c => c.id === focused)) unfolded.set(node, true);
+  return unfolded.get(node) ?? cards.some(c => choice.isNarrowed() || shown === `replica ${c.id}`);
+}
+
+/** @param {View} view @param {Node | undefined} n none: the column of tasks that wait for one */
+function column(view, n) {
+  const { scene, overview } = view, key = n?.key || 0, all = scene.byNode.get(key) || [];
+  const name = n ? scene.model.nodeName(key) : 'Waiting for a node';
+  const cards = overview ? all : all.filter(c => choice.wants(scene, c));
+  if (!cards.length && !(n && (overview || choice.finds(name, n.state, n.availability, n.addr, n.message)))) return null;
+  const open = !choice.phone.matches || isUnfolded(view, key, cards);
+  const state = !n ? 'waiting' : scene.blind ? 'unknown' : n.state;
+  const mark = { waiting: 'pending', ready: 'running', down: 'failed' }[state] || 'unknown';
+  return h('section', { key, class: `node ${state}${open ? '' : ' folded'}`, 'aria-labelledby': `n${key}` },
+    h('div', 'head', glyph(mark),
+      h('h2', { id: `n${key}` }, n ? h('button', {
+        tabindex: -1, 'data-stop': `node ${key}`, 'data-show': `node ${key}`, 'aria-label': name,
+        'aria-expanded': view.shown === `node ${key}`,
+      }, cuttable(name)) : name),
+      n && badges(scene, n),
+      choice.phone.matches && h('button', {
+        class: 'fold', tabindex: -1, 'data-stop': `fold ${key}`, 'data-fold': key, 'aria-expanded': open,
+        'aria-label': `Tasks: ${name}`,
+      }, glyph('chevron'))),
+    h('p', 'meta', n && h('span', 'word', nodeState(scene, n)), n && h('span', 'addr', n.addr),
+      h('span', all.some(isBad) ? 'count bad' : 'count', tally(all))),
+    n && n.state !== 'ready' && n.message && h('p', 'why', n.message),
+    open && n && n.state !== 'down' && meters(scene, n),
+    open && (cards.length ? h('ul', { role: 'list' }, ...cards.map(c => task(view, c)))
+      : h('p', 'none', all.length ? 'None of the chosen tasks' : 'No tasks')));
+}
+
+/** @param {Scene} scene @param {string} shown what the panel has */
+export function draw(scene, shown) {
+  const view = { scene, shown, overview: choice.isOverview(scene) }, { model } = scene;
+  const nodes = [...model.nodes.values()]
+    .sort((a, b) => order.compare(model.nodeName(a.key), model.nodeName(b.key)) || a.key - b.key);
+  const columns = [...nodes.filter(n => n.state === 'down'), undefined, ...nodes.filter(n => n.state !== 'down')];
+  $('board').classList.toggle('overview', view.overview);
+  patch($('board'), columns.map(n => column(view, n)));
+}
+
+/** @param {() => void} redraw */
+export function start(redraw) {
+  onClick('fold', (key, button) => {
+    unfolded.set(Number(key), button.getAttribute('aria-expanded') !== 'true');
+    redraw();
+  });
+}

@@ -1,0 +1,83 @@
+// What the reader has chosen to see. It is kept in the address: ?q=words&service=name&view=cards
+import { $, onClick, within } from './dom.js';
+import { serviceName } from './model.js';
+import { cause } from './words.js';
+
+/** @typedef {import('./scene.js').Scene} Scene */
+
+const OVERVIEW_ABOVE = 100; // cards
+const search = /** @type {HTMLInputElement} */ ($('search'));
+const address = new URLSearchParams(location.search);
+export const phone = matchMedia('(max-width: 40rem)');
+export const services = new Set(address.getAll('service')); // names; none: all
+let view = address.get('view') || '';
+/** @type {string[]} */
+let words = [];
+let redraw = () => {};
+
+export const isSearching = () => words.length > 0;
+export const isNarrowed = () => isSearching() || services.size > 0;
+/** @param {number} service */
+export const isChosen = service => !services.size || services.has(serviceName(service));
+/** @param {Scene} scene */
+export const isOverview = scene => !phone.matches && (view ? view === 'overview' : scene.cards.length > OVERVIEW_ABOVE);
+
+/** Is each word of the search in one of these?
+ * @param {(string | undefined)[]} texts */
+export function finds(...texts) {
+  const all = texts.join(' ').toLowerCase();
+  // A number is meant whole: node1 is not node10.
+  return words.every(word => /\d$/.test(word) ? all.split(word).slice(1).some(rest => !/^\d/.test(rest)) : all.includes(word));
+}
+
+/** @param {Scene} scene @param {import('./scene.js').Card} c */
+export function wants(scene, c) {
+  if (!isChosen(c.task.service)) return false;
+  const node = scene.model.nodes.get(c.node);
+  return !isSearching() || finds(c.name, node?.name, node?.state === 'down' ? 'down' : '',
+    c.task.image?.replace(/@.*/, ''), c.phase, c.state, c.error, cause(c));
+}
+
+function readWords() {
+  words = [...search.value.toLowerCase().matchAll(/["“„]([^"“”]+)|[^\s"“”„]+/g)].map(m => (m[1] ?? m[0]).trim());
+}
+
+function changed() {
+  const query = new URLSearchParams([...services].map(name => ['service', name]));
+  if (search.value) query.set('q', search.value);
+  if (view) query.set('view', view);
+  const url = new URL(document.URL);
+  url.search = String(query);
+  readWords();
+  redraw();
+  history.replaceState(null, '', url);
+}
+
+export function clear() {
+  services.clear();
+  search.value = '';
+  changed();
+}
+
+/** @param {string} name @returns {boolean} it is chosen now */
+export function toggle(name) {
+  if (!services.delete(name)) services.add(name);
+  changed();
+  return services.has(name);
+}
+
+/** @param {() => void} draw */
+export function start(draw) {
+  redraw = draw;
+  search.value = address.get('q') || '';
+  readWords();
+  search.addEventListener('input', changed);
+  phone.addEventListener('change', draw);
+  onClick('view', wanted => { view = wanted; changed(); });
+  document.addEventListener('keydown', e => {
+    if (e.key !== '/' || e.ctrlKey || e.metaKey || within(e, '#search')) return;
+    e.preventDefault();
+    search.focus();
+    search.select();
+  });
+}

@@ -1,0 +1,128 @@
+// All there is to say of one replica, node or service.
+import { meters, nodeState } from './board.js';
+import { cuttable, glyph, h } from './dom.js';
+import { colour, serviceName, taskName } from './model.js';
+import { idOf, predicate, tone } from './problems.js';
+import { groups, isBad, isLive, phaseOf, stateOf, tally } from './scene.js';
+import { cause, cpus, dotted, duration, plain, quoted, size, time } from './words.js';
+
+/** @typedef {import('./dom.js').Child} Child */
+/** @typedef {import('./model.js').Task} Task */
+/** @typedef {import('./scene.js').Card} Card */
+/** @typedef {import('./scene.js').Scene} Scene */
+/** @typedef {{name: string, colour: string, body: Child[]} | undefined} Details none: it is not there */
+
+const LISTED_MAX = 100;
+
+/** @param {Record<string, Child>} rows */
+const facts = rows => h('dl', '', ...Object.entries(rows).flatMap(([term, value]) =>
+  [value && h('dt', '', term), value && h('dd', term === 'Error' ? 'bad' : '', value)]));
+/** @param {string} what @param {Child} text */
+const link = (what, text) => h('button', { class: 'link', 'data-show': what }, text);
+/** @param {string} text */
+const command = text => h('p', 'command', h('code', '', text),
+  h('button', { class: 'small', 'data-copy': '', 'aria-label': 'Copy the command' }, 'Copy'));
+/** @param {Scene} scene @param {import('./model.js').Problem[]} list */
+const problems = ({ model }, list) =>
+  h('div', '', ...list.map(p => h('p', { key: idOf(p), class: `note ${tone(p)}` }, predicate(model, p))));
+
+/** @param {Scene} scene @param {Task} t @param {string} state @param {boolean} links */
+export function taskFacts({ model }, t, state, links) {
+  const n = model.nodes.get(t.node || 0), s = model.services.get(t.service);
+  const node = model.nodeName(t.node) + (n && n.state !== 'ready' ? ` (${n.state})` : '');
+  return facts({
+    State: state,
+    Since: `${duration(model.clock() - t.since)} ago, ${time(t.since)}`,
+    Error: !links && t.error, // the panel has them with the attempts
+    'Exit code': !links && t.exit && String(t.exit),
+    Note: t.halted && isLive(t) && 'started again after its node lost power or was restarted',
+    Node: links ? link(`node ${t.node}`, node) : node,
+    Service: links && s && link(`service ${s.key}`, s.name),
+    Image: t.image?.replace(/(@sha256:\w{12})\w+/, '$1…'),
+    Ports: s?.ports?.join(', '),
+    Reserved: dotted(t.cpus && `${cpus(t.cpus)} CPU`, t.memory && size(t.memory)),
+    'Task ID': t.id,
+  });
+}
+
+/** @param {Scene} scene @param {Task} t */
+function attempt(scene, t) {
+  const away = scene.isAway(t), why = away ? 'its node is down' : cause(t);
+  return h('li', { key: t.key }, glyph(away ? 'lost' : phaseOf(t) || 'stopping'),
+    h('span', '', `${away ? 'lost' : stateOf(t)}${t.node ? ` on ${scene.model.nodeName(t.node)}` : ''}`),
+    h('span', 'age', time(t.since)), why && h('span', phaseOf(t) === 'failed' ? 'more bad' : 'more', why));
+}
+
+/** What the last of these that failed has printed, or how to get at it.
+ * @param {Scene} scene @param {Task[]} tasks @param {number} service */
+function output({ model }, tasks, service) {
+  const failed = tasks.filter(t => t.state === 'failed' && !t.halted).sort((a, b) => b.since - a.since)[0];
+  return h('div', '', h('h3', '', failed?.output ? `Last lines before the failure at ${time(failed.since)}` : 'Output'),
+    failed?.output && h('pre', { tabindex: 0, role: 'group', 'aria-label': 'Last lines' }, plain(failed.output)),
+    failed && !failed.output && h('p', 'hint', model.output ? 'The failed attempt left no output.'
+      : 'Shown here when swarmd runs with --visualizer-output. On a manager, type:'),
+    command(`swarm service logs --tail 20 ${quoted(serviceName(service))}`));
+}
+
+/** @param {Card[]} cards @param {(c: Card) => string} aside */
+function cardList(cards, aside) {
+  const sorted = [...cards.filter(isBad), ...cards.filter(c => !isBad(c))];
+  return h('ul', 'rows', ...sorted.slice(0, LISTED_MAX).map(c => h('li', { key: c.id }, glyph(c.phase),
+    link(`replica ${c.replica}`, cuttable(c.name)), h('span', 'age', aside(c)),
+    c.phase !== 'running' && h('span', isBad(c) ? 'more bad' : 'more', dotted(c.state, cause(c))))),
+  cards.length > LISTED_MAX && h('li', '', h('span', 'more', `and ${cards.length - LISTED_MAX} more`)));
+}
+
+/** @param {Scene} scene @param {string} id @returns {Details} */
+function replica(scene, id) {
+  const attempts = scene.replicas.get(id);
+  if (!attempts) return undefined;
+  const t = attempts[0], place = t.slot || t.node || 0;
+  return { name: taskName(t), colour: colour(t.service), body: [
+    problems(scene, scene.model.problems.filter(p => p.key === t.service && p.replicas?.includes(place))),
+    taskFacts(scene, t, scene.cards.find(c => c.id === id)?.state || stateOf(t), true),
+    output(scene, attempts, t.service),
+    h('h3', '', 'Attempts'), h('ol', 'rows attempts', ...attempts.map(one => attempt(scene, one))),
+  ] };
+}
+
+/** @param {Scene} scene @param {number} key @returns {Details} */
+function node(scene, key) {
+  const { model } = scene, n = model.nodes.get(key), cards = scene.byNode.get(key) || [];
+  /** @param {Card} c */
+  const movedTo = c => c.id === c.replica ? '' : `→ ${model.nodeName(scene.replicas.get(c.replica)?.[0].node)}`;
+  return n && { name: model.nodeName(key), colour: 'c-none', body: [
+    problems(scene, model.problems.filter(p => p.key === key || p.kind === 'cut')),
+    facts({
+      State: nodeState(scene, n), Error: n.state !== 'ready' && n.message,
+      Role: dotted(n.role, n.raft && n.raft === model.leader && 'leader', n.raft && n.raft === model.self && 'serves this page'),
+      Availability: n.availability, Address: n.addr, 'Node ID': n.id,
+    }),
+    meters(scene, n), command(`swarm node ps ${quoted(n.id)}`),
+    h('h3', '', tally(cards) || 'No tasks'), cardList(cards, movedTo),
+  ] };
+}
+
+/** @param {Scene} scene @param {number} key @returns {Details} */
+function service(scene, key) {
+  const { model } = scene, s = model.services.get(key), cards = scene.byService.get(key) || [];
+  const images = groups(cards.filter(c => c.phase === 'running'), c => c.task.image?.replace(/@.*/, ''));
+  return s && { name: serviceName(key), colour: colour(key), body: [
+    problems(scene, model.problems.filter(p => p.key === key)),
+    facts({
+      Mode: `${s.mode}, ${scene.wanted(s)} wanted`, Image: s.image, Ports: s.ports?.join(', '),
+      Update: dotted(s.update, scene.progress(s)),
+      Running: scene.progress(s) && [...images].map(([image, list]) => `${list.length} × ${image}`).join('\n'),
+      Message: s.update !== 'completed' && s.updateMessage, 'Service ID': s.id,
+    }),
+    s.update === 'paused' && command(`swarm service rollback ${quoted(serviceName(key))}`),
+    output(scene, [...model.tasks.values()].filter(t => t.service === key), key),
+    h('h3', '', tally(cards) || 'No tasks'), cardList(cards, c => model.nodeName(c.node)),
+  ] };
+}
+
+/** @param {Scene} scene @param {string} what "replica 7/1", "node 3", "service 7" */
+export function details(scene, what) {
+  const [kind, id] = what.split(' ');
+  return kind === 'replica' ? replica(scene, id) : (kind === 'node' ? node : service)(scene, Number(id));
+}

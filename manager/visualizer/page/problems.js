@@ -1,0 +1,72 @@
+// Problems in words, and the strip that has a line for each.
+import { cuttable, fill, glyph, h } from './dom.js';
+import { cause, dotted, duration, plural, time } from './words.js';
+
+/** @typedef {import('./model.js').Problem} Problem */
+/** @typedef {import('./model.js').Model} Model */
+/** @typedef {{kind: string, key: number, name?: string}} Named a problem, or its span */
+
+/** @type {Record<string, {is: string, over: string, glyph: string, mild?: boolean}>} the worst first */
+export const KINDS = {
+  cut: { is: 'sees no leader', over: 'sees a leader again', glyph: 'unknown' },
+  down: { is: 'down', over: 'is no longer down', glyph: 'failed' },
+  loop: { is: 'restarting', over: 'is no longer restarting', glyph: 'restarting' },
+  failed: { is: 'failed', over: 'is no longer failed', glyph: 'failed' },
+  paused: { is: 'update paused', over: 'is no longer paused', glyph: 'paused', mild: true },
+  waiting: { is: 'waiting', over: 'is no longer waiting', glyph: 'pending', mild: true },
+};
+
+/** @param {Named} p */
+export const idOf = p => `${p.kind} ${p.key}`;
+/** @param {Named} p */
+export const subject = p => p.kind === 'cut' ? 'This manager' : p.name || '?';
+/** @param {Named} p */
+export const isOfNode = p => p.kind === 'cut' || p.kind === 'down';
+/** @param {Named} p */
+export const tone = p => KINDS[p.kind].mild ? 'mild' : 'bad';
+
+/** What follows its subject.
+ * @param {Model} model @param {Problem} p */
+export function predicate(model, p) {
+  const { is } = KINDS[p.kind], tasks = plural(p.count || 0, 'task');
+  const since = (p.kind === 'cut' && model.cut) || p.since, lasts = duration(model.clock() - since);
+  switch (p.kind) {
+    case 'cut':
+      return dotted(is, `it knows nothing since ${time(since)}, ${lasts} ago`);
+    case 'down':
+      return dotted(`${is} ${lasts}`,
+        p.moved ? `${plural(p.moved, 'task')} moved, ${p.running || 0} running` : p.error);
+    case 'loop':
+      return dotted(is, p.count !== 1 && `${p.count} replicas`,
+        `${p.failures} failures in ${duration(Math.max(1000, (p.last || 0) - since))}`, cause(p));
+    case 'paused':
+      return dotted(model.services.get(p.key)?.update === 'rollback paused' ? 'rollback paused' : is, cause(p));
+    case 'failed':
+      return dotted(`stopped ${lasts} ago`, `${tasks} not restarted`, cause(p));
+    default:
+      return dotted(`${is} ${lasts}`, tasks, cause(p));
+  }
+}
+
+/** @param {import('./model.js').Span} s */
+export const spanText = s =>
+  `${subject(s)} ${KINDS[s.kind].is} ${s.to ? `${time(s.from)} to ${time(s.to)}` : `since ${time(s.from)}`}`;
+
+/** What the panel is to show for it.
+ * @param {Model} model @param {Problem} p */
+function target(model, p) {
+  if (p.kind === 'cut') return `node ${[...model.nodes.values()].find(n => n.raft === model.self)?.key}`;
+  if (p.kind === 'down') return `node ${p.key}`;
+  return p.replicas?.length === 1 ? `replica ${p.key}/${p.replicas[0]}` : `service ${p.key}`;
+}
+
+/** @param {Model} model */
+export function draw(model) {
+  const sorted = Object.keys(KINDS).flatMap(kind => model.problems.filter(p => p.kind === kind));
+  fill('problems', ...sorted.map(p => h('li', { key: idOf(p) },
+    // The name stands still: a screen reader says it again whenever it changes under the focus.
+    h('button', {
+      class: `problem ${tone(p)}`, 'data-show': target(model, p), 'data-reveal': '',
+      'aria-label': dotted(`${subject(p)} ${KINDS[p.kind].is}`, cause(p)),
+    }, glyph(KINDS[p.kind].glyph), h('span', 'says', h('b', '', cuttable(subject(p))), ` ${predicate(model, p)}`)))));
+}

@@ -1,0 +1,58 @@
+// The headline, and a chip for each service.
+import * as choice from './choice.js';
+import { cuttable, fill, h, onClick } from './dom.js';
+import { colour, serviceName } from './model.js';
+import * as panel from './panel.js';
+import { count, isBad, tally } from './scene.js';
+import { dotted, plural, shortImage } from './words.js';
+
+/** @typedef {import('./scene.js').Scene} Scene */
+
+/** @param {Scene} scene @param {import('./model.js').Service} s */
+function chip(scene, s) {
+  const name = serviceName(s.key), cards = scene.byService.get(s.key) || [], pressed = choice.services.has(name);
+  if (!pressed && !choice.finds(name) && !cards.some(c => choice.wants(scene, c))) return null;
+  const bad = tally(cards.filter(isBad)), progress = scene.progress(s);
+  const n = dotted(`${scene.blind ? '?' : count(cards, 'running')}/${scene.wanted(s)}`, bad);
+  const ports = (s.ports || []).map(p => p.replace('/tcp', '')).join(' ');
+  const update = progress && dotted(s.update, progress, shortImage(s.image));
+  return h('button', {
+    key: s.key, class: `chip ${colour(s.key)}${bad ? ' failed' : ''}`, 'data-service': `service ${s.key}`,
+    'aria-pressed': pressed, 'aria-label': dotted(name, n, ports, update),
+  }, h('span', 'swatch'), h('span', 'name', cuttable(name)), h('span', 'n', n), ports && h('span', 'ports', ports),
+  update && h('span', s.update?.endsWith('paused') ? 'update mild' : 'update', update));
+}
+
+/** @param {Scene} scene */
+function drawEmpty(scene) {
+  if (!scene.services.length && !scene.blind) {
+    fill('empty', 'No services yet. Start one: ',
+      h('code', '', 'swarm service create --name web --replicas 3 --publish 8081:80 IMAGE'));
+  } else if (choice.isNarrowed() && !scene.cards.some(c => choice.wants(scene, c))) {
+    fill('empty', 'No task matches. ', h('button', { class: 'link', 'data-all': '' }, 'Show all'));
+  } else {
+    fill('empty');
+  }
+}
+
+/** @param {Scene} scene */
+export function draw(scene) {
+  const { model, cards, services } = scene, overview = choice.isOverview(scene);
+  const down = [...model.nodes.values()].filter(n => n.state === 'down').length;
+  fill('summary', plural(model.nodes.size, 'node'), down && ', ', down && h('b', 'bad', `${down} down`), ' · ',
+    dotted(plural(services.length, 'service'), !scene.blind && `${plural(count(cards, 'running'), 'task')} running`,
+      tally(cards.filter(c => c.phase !== 'running' && c.phase !== 'lost')),
+      model.hidden && `${plural(model.hidden, 'more task')} not shown`));
+  fill('views', h('button', { 'data-view': 'cards', 'aria-pressed': !overview }, 'Cards'),
+    h('button', { 'data-view': 'overview', 'aria-pressed': overview }, 'Overview'));
+  fill('filters', services.length &&
+    h('button', { id: 'all', class: 'chip', 'data-all': '', 'aria-pressed': !choice.isNarrowed() }, 'All services'),
+  ...services.map(s => chip(scene, s)));
+  drawEmpty(scene);
+}
+
+onClick('all', choice.clear);
+onClick('service', (what, button) => {
+  if (choice.toggle(serviceName(Number(what.split(' ')[1])))) panel.show(what, button);
+  else if (panel.shown === what) panel.close();
+});

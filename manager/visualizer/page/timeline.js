@@ -1,0 +1,127 @@
+// The last hour: a lane for nodes, one for services, and a slider over both that asks the manager for
+// the state of that moment.
+import { $, fill, h, onClick, patch } from './dom.js';
+import { Model } from './model.js';
+import { idOf, isOfNode, spanText, subject, tone } from './problems.js';
+import { beside } from './stream.js';
+import { dotted, time } from './words.js';
+
+const HOUR_MS = 3600000;
+const TICK_MS = 600000;
+const STEP_MS = 10000;
+const ASK_MS = 100; // between two questions while it is dragged
+const PATIENCE_MS = 10000;
+const NEAR_PX = 4;
+
+const slider = $('slider');
+/** @type {{live: () => Model | undefined, show: (past: Model | undefined) => void, draw: () => void}} */
+let page;
+let wanted = 0; // the moment; 0: now
+let asked = 0;
+let asking = false;
+let unanswered = false;
+
+/** @param {import('./model.js').Span} s @param {number} now */
+const middle = (s, now) => Math.round((Math.max(s.from, now - HOUR_MS) + (s.to || now)) / 2);
+/** @param {Model} live @param {number} at */
+const spansAt = (live, at, margin = 0) => live.spans.filter(s => s.from - margin <= at && at < (s.to || Infinity) + margin);
+
+/** @param {number} at @returns {Promise<Model | undefined>} */
+async function fetchMoment(at) {
+  const patience = new AbortController();
+  setTimeout(() => patience.abort(), PATIENCE_MS);
+  try {
+    const answer = await fetch(beside(`past.json?at=${at}`), { signal: patience.signal });
+    return new Model(await answer.json(), true);
+  } catch {
+    return undefined;
+  }
+}
+
+/** One question at a time, until the answer is to the last wish. */
+async function ask() {
+  asking = true;
+  while (wanted && asked !== wanted) {
+    asked = wanted;
+    const past = await fetchMoment(asked);
+    unanswered = !past;
+    if (wanted) page.show(past);
+    await new Promise(go => setTimeout(go, ASK_MS));
+  }
+  asking = false;
+}
+
+/** @param {number} at ms; from now on: the present @returns {boolean} that is another moment */
+export function goTo(at) {
+  const live = page.live(), was = wanted;
+  if (!live) return false;
+  const now = live.clock();
+  wanted = at > now - 500 ? 0 : Math.round(Math.max(at, live.kept, now - HOUR_MS));
+  if (!wanted || unanswered) asked = 0;
+  if (!wanted) page.show(undefined); else page.draw();
+  if (wanted && !asking) ask();
+  return wanted !== was;
+}
+
+/** Trouble shorter than a few pixels draws the pointer in.
+ * @param {PointerEvent} e */
+function onPointer(e) {
+  const live = page.live(), box = slider.getBoundingClientRect();
+  if (!live) return;
+  const now = live.clock(), margin = NEAR_PX * HOUR_MS / box.width;
+  const at = now - (box.right - e.clientX) * HOUR_MS / box.width;
+  const near = spansAt(live, at, margin), brief = near.find(s => s.to && s.to - s.from < 2 * margin);
+  slider.title = [time(at), ...near.map(spanText)].join('\n');
+  if (e.type === 'pointerdown' && e.button === 0) slider.setPointerCapture(e.pointerId);
+  if (slider.hasPointerCapture(e.pointerId)) goTo(brief && at < now ? middle(brief, now) : at);
+}
+
+/** @param {KeyboardEvent} e */
+function onKey(e) {
+  const live = page.live();
+  if (!live || e.altKey || e.metaKey) return;
+  const now = live.clock(), at = wanted || now, step = e.shiftKey ? 6 * STEP_MS : STEP_MS;
+  const marks = live.spans.map(s => middle({ ...s, to: s.to || s.from + 2000 }, now));
+  /** @type {Record<string, number>} */
+  const targets = {
+    ArrowLeft: at - step, ArrowDown: at - step, ArrowRight: at + step, ArrowUp: at + step, Home: 0, End: now,
+    PageDown: Math.max(...marks.filter(m => m < at)), PageUp: Math.min(...marks.filter(m => m > at)),
+  };
+  if (!(e.key in targets)) return;
+  e.preventDefault();
+  goTo(targets[e.key]);
+}
+
+/** @param {typeof page} owner */
+export function start(owner) {
+  page = owner;
+  slider.addEventListener('pointerdown', onPointer);
+  slider.addEventListener('pointermove', onPointer);
+  slider.addEventListener('keydown', onKey);
+  onClick('moment', at => { slider.focus(); goTo(Number(at)); });
+}
+
+/** @param {Model} live @param {Model} shown */
+export function draw(live, shown) {
+  const now = live.clock(), begin = now - HOUR_MS;
+  /** @param {number} ms */
+  const share = ms => `${Math.max(0, Math.min(100, ms / HOUR_MS * 100)).toFixed(1)}%`;
+  const ticks = [0, 1, 2, 3, 4, 5].map(i => now - now % TICK_MS - i * TICK_MS).filter(at => at > begin + TICK_MS / 2);
+  patch(slider, [
+    h('span', { class: 'kept', style: `width: ${share(now - live.kept)}` }),
+    wanted && h('span', { class: 'thumb', style: `right: ${share(now - wanted)}` }),
+    ...ticks.map(at => h('span', { key: at, class: 'tick', style: `right: ${share(now - at)}` }, time(at).slice(0, 5))),
+    ...live.spans.filter(s => (s.to || now) > begin).map(s => h('span', {
+      key: `${idOf(s)} ${s.from}`, class: `span ${isOfNode(s) ? 'of-node' : 'of-service'} ${tone(s)}`,
+      style: `right: ${share(now - (s.to || now))}; width: ${share((s.to || now) - Math.max(s.from, begin))}`,
+    }, (s.to || now) - s.from > TICK_MS / 3 && subject(s))),
+  ]);
+  const text = wanted ? dotted(time(wanted), ...spansAt(live, wanted).map(spanText)) : 'now';
+  if (slider.getAttribute('aria-valuetext') !== text) {
+    slider.setAttribute('aria-valuetext', text);
+    slider.setAttribute('aria-valuenow', String(wanted && Math.round((wanted - now) / 1000)));
+  }
+  fill('then', wanted && h('p', '', shown.moment ? `As it was at ${time(shown.moment)}`
+    : unanswered ? 'The manager does not answer. This is the latest that is known.' : 'Asking the manager…'),
+  wanted && h('button', { class: 'small', 'data-moment': Infinity }, 'Back to now'));
+}

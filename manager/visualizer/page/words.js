@@ -1,0 +1,50 @@
+// Times, amounts and names as people say them.
+
+export const order = new Intl.Collator('en', { numeric: true, sensitivity: 'base' });
+const TIME = new Intl.DateTimeFormat('en', { timeStyle: 'medium', hourCycle: 'h23' });
+
+/** "14:05:09", local time.
+ * @param {number} ms */
+export const time = ms => TIME.format(ms);
+/** @param {number} n @param {string} one */
+export const plural = (n, one) => `${n} ${one}${n === 1 ? '' : 's'}`;
+/** Those that are not falsy, in a row.
+ * @param {unknown[]} parts */
+export const dotted = (...parts) => parts.filter(Boolean).join(' · ');
+/** @param {number} n billionths */
+export const cpus = n => `${+(n / 1e9).toFixed(n < 1e8 ? 2 : 1)}`;
+/** What tells images apart: the last part of the name, no digest. */
+export const shortImage = (name = 'no image') => name.replace(/@sha256:.*/, '').replace(/.*\//, '');
+/** As one word of a shell's command.
+ * @param {string} s */
+export const quoted = s => /^[\w.-]+$/.test(s) ? s : `'${s.replaceAll("'", "'\\''")}'`;
+
+/** @param {number} ms */
+export function duration(ms) {
+  const s = Math.max(0, Math.floor(ms / 1000));
+  if (s < 60) return `${s} s`;
+  if (s < 3600) return `${Math.floor(s / 60)} min`;
+  if (s < 172800) return `${Math.floor(s / 3600)} h`;
+  return `${Math.floor(s / 86400)} d`;
+}
+
+/** Several amounts in the unit of the largest.
+ * @param {number} all bytes */
+export function memory(all) {
+  const [unit, by] = all >= 2 ** 40 ? ['TiB', 2 ** 40] : all >= 2 ** 30 ? ['GiB', 2 ** 30] : ['MiB', 2 ** 20];
+  /** @param {number} n */
+  const show = n => `${+(n / by).toFixed(n / by < 1 ? 2 : n / by < 100 ? 1 : 0)}`;
+  return { unit: ` ${unit}`, show };
+}
+
+/** @param {number} bytes */
+export const size = bytes => memory(bytes).show(bytes) + memory(bytes).unit;
+
+/** Why an attempt ended, in short: "exit 137: out of memory".
+ * @param {{error?: string}} attempt */
+export const cause = ({ error = '' }) =>
+  error.replace(/^task: non-zero exit \((\d+)\)/, 'exit $1').replace(/^task: /, '');
+
+/** A program's output without what only a terminal understands (ECMA-48, 5.4).
+ * @param {string} s */
+export const plain = s => s.replace(/\x1b\[[0-?]*[ -/]*[@-~]/g, '').replace(/\r\n?/g, '\n').trimEnd();

@@ -1,0 +1,164 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A bad day of a real swarm as its page tells it, and who is let in. The cases follow each other."""
+import contextlib
+import http.client
+import itertools
+import json
+import os
+import shlex
+import socket
+import subprocess
+import time
+
+import pytest
+
+import browser as chromium
+from conftest import TOP, make_lab, wait_for
+
+webdriver = pytest.importorskip("selenium.webdriver", reason="python3-selenium is not installed")
+SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
+PASSWORD = "open-sesame"
+PORTS = {}  # of this machine, by the node they lead to
+LOGIN = {"Authorization": f"Bearer {PASSWORD}"}
+
+
+@pytest.fixture(scope="module")
+def lab(tmp_path_factory):
+    """Three managers and a worker. Node 2 gets options for the page while its manager runs."""
+    password = tmp_path_factory.mktemp("page") / "password"
+    password.write_text(PASSWORD + "\r\n", encoding="utf-16")
+    lab = make_lab("story", 4, managers=3)
+    try:
+        PORTS.update({node: lab.forward(node, 8080) for node in (1, 2)})
+        lab.run("kill", 2, "swarmd", "TERM")
+        wait_for("swarmd ends", lambda: not lab.pid("swarmd", 2))
+        with pytest.MonkeyPatch.context() as patch:
+            for name, value in (("OUTPUT", "true"), ("HOST", "wall.example"), ("PASSWORD_FILE", str(password))):
+                patch.setitem(lab.env, f"SWARMD_VISUALIZER_{name}", value)
+            lab.run("start", 2)
+        wait_for("the password counts", lambda: get(2, "/")[0] == 401)
+        yield lab
+    finally:
+        lab.down()
+
+
+@pytest.fixture(scope="module")
+def chrome(lab):
+    b = chromium.start(webdriver)
+    yield b
+    b.stop()
+
+
+def show(chrome, node):
+    chrome.open(f"http://{f'me:{PASSWORD}@' if node == 2 else ''}127.0.0.1:{PORTS[node]}/")
+
+
+def get(node, path, **headers):
+    with contextlib.closing(http.client.HTTPConnection("127.0.0.1", PORTS[node], timeout=30)) as c:
+        c.request("GET", path, headers=headers)
+        r = c.getresponse()
+        return r.status, r.read().decode()
+
+
+def test_host_and_password_are_checked_on_any_address(lab):
+    hosts = ("node1:8080", lab.ip(1), "wall.example", "other.example")
+    assert [get(1, "/", Host=h)[0] for h in hosts] == [200, 200, 421, 421]
+    assert [get(2, "/", Host=h, **LOGIN)[0] for h in hosts] == [200, 200, 200, 421]
+    assert get(2, "/state.json", Authorization="Bearer another")[0] == 401
+
+
+def is_closed(s, more):
+    try:
+        s.send(more)
+        return s.recv(1, socket.MSG_DONTWAIT) == b""
+    except BlockingIOError:
+        return False
+    except ConnectionError:
+        return True
+
+
+def test_a_request_that_never_ends_loses_its_place_and_a_viewer_does_not(lab):
+    body = b"GET /events HTTP/1.1\r\nHost: node1\r\nContent-Length: 100000\r\n\r\n"
+    with contextlib.ExitStack() as stack:
+        viewer, *slow = [stack.enter_context(socket.create_connection(("127.0.0.1", PORTS[1]))) for _ in range(5)]
+        viewer.sendall(b"GET /events HTTP/1.1\r\nHost: node1\r\n\r\n")
+        for s, begun in zip(slow, (b"", body, body, b"GET / HTTP/1.1\r\nLong: ")):
+            s.sendall(begun)
+        wait_for("all are closed", lambda: all([is_closed(s, more) for s, more in zip(slow, (b"", b"", b"x", b"x"))]), 60)
+        lab.create("later", replicas=0)
+        viewer.settimeout(30)
+        assert any(b"later" in line for line in itertools.islice(viewer.makefile("rb"), 200))
+
+
+def test_a_service_crashes_again_and_again(lab, chrome):
+    show(chrome, 2)
+    lab.create("crasher", command=("sh", "-c", "echo starting; echo no database >&2; sleep 0.3; exit 3"))
+    chrome.sees(".problem", r"crasher restarting · \d+ failures in \d+ s · exit 3", 60)
+    chrome.click(".problem[data-show^=replica]")
+    chrome.focus(".task.restarting")
+    chrome.sees("#panel dd", r"crash loop · ([7-9]|\d\d+) restarts", 60)  # more than the store keeps
+    chrome.sees("#panel pre", "no database")
+    assert chrome.focused() == "crasher.1"
+
+
+def test_its_output_is_only_where_it_was_asked_for(lab, chrome):
+    show(chrome, 1)
+    chrome.click(".problem[data-show^=replica]")
+    chrome.sees("#panel .hint", "--visualizer-output")
+    for path in ("/state.json", f"/past.json?at={int(time.time() * 1000) - 1000}"):
+        assert "crasher" in get(1, path)[1] and "no database" not in get(1, path)[1]
+    _, *words = shlex.split(chrome.texts("#panel code")[0])
+    wait_for("the command shows it", lambda: "no database" in subprocess.run(
+        [SWARM, "-H", f"unix://{lab.sock(1)}", *words], text=True, timeout=30,
+        stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout)
+    lab.api("DELETE", "/services/crasher")
+    wait_for("all is well", lambda: chrome.driver.title == "swarm")
+
+
+def test_an_update_pauses(lab, chrome):
+    lab.create("shop_api", replicas=2, RestartPolicy={"Condition": "none"})
+    lab.wait_running("shop_api", 2)
+    lab.update("shop_api", lambda s: s["TaskTemplate"]["ContainerSpec"].update(Command=["/misspelt"]))
+    chrome.sees(".problem", "shop_api update paused · .*misspelt", 60)
+    chrome.sees(".chip .update", "paused · 0 of 2 new · busybox:1")
+    lab.api("DELETE", "/services/shop_api")
+
+
+def test_a_node_loses_its_power_and_comes_back(lab, chrome):
+    show(chrome, 2)
+    lab.create("web", replicas=8)
+    lab.wait_running("web", 8, 60)
+    slots = [t["Slot"] for t in lab.running("web") if lab.number_of(t["NodeID"]) == 4]
+    lab.run("kill", 4, "all")
+    chrome.sees(".problem", rf"node4 down ([3-9]|\d\d) s · {len(slots)} tasks? moved, {len(slots)} running", 60)
+    assert chrome.texts(".node h2")[0] == "node4"
+    chrome.click(f".task[aria-label^='web.{slots[0]} ']")
+    lab.run("start", 4)
+    chrome.sees(".attempts li", "interrupted on node4.*its node lost power", 60)
+    assert not any("exit" in text for text in chrome.texts(".attempts .more"))
+    wait_for("all is well", lambda: not chrome.texts(".problem"))
+
+
+def test_the_last_hour_has_it_all(lab, chrome):
+    spans = json.loads(get(1, "/state.json")[1])["spans"]
+    assert {(s["kind"], s.get("name")) for s in spans} >= {("loop", "crasher"), ("paused", "shop_api"), ("down", "node4")}
+    show(chrome, 2)
+    chrome.focus("#slider")
+    for problem, part, name in (("node4 down", ".node.down h2", "node4"), ("crasher", ".restarting b", "crasher.1")):
+        for _ in spans * 2:
+            if problem not in chrome.js("return slider.ariaValueText"):
+                chrome.key("PageDown")
+        chrome.sees(part, name)
+    chrome.key("/")
+    chrome.type("web")
+    assert chrome.driver.current_url.endswith("?q=web")
+
+
+def test_a_manager_is_cut_off(lab, chrome):
+    show(chrome, 1)
+    lab.run("partition", 1, 2)
+    lab.run("partition", 1, 3)
+    chrome.sees(".problem", "it knows nothing since", 60)
+    assert chrome.texts("#link-text") == ["no leader"] and not chrome.texts("#board .running")
+    lab.run("heal")
+    chrome.sees("#link-text", "live", 60)
