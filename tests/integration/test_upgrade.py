@@ -141,12 +141,19 @@ def test_no_task_is_lost_when_newer_programs_take_over(cluster):
         lab.run("start", node)
         wait_for("answers", lambda: answers(lab), 60)
         assert identity(lab) == before
+        if node == 1:  # the other one could not follow
+            wait_for("a refusal that names it", lambda: "node2" in lab.docker(
+                "swarm", "ca", "--rotate", "--detach", check=False).stderr, 60)
     for (p, node), pid in old.items():  # swarmd looks for a newer swarm-netd three times a minute
         wait_for(f"another {p}", lambda: pid is None or lab.pid(p, node) not in (None, pid), 60)
     wait_for("answers", lambda: answers(lab), 60)
     assert identity(lab) == before
     assert started(lab) == times
     wait_for("both nodes", lambda: [n["Status"]["State"] for n in lab.nodes()] == ["ready"] * 2)
+    root = lab.docker("swarm", "ca").stdout
+    lab.docker("swarm", "ca", "--rotate")
+    assert lab.docker("swarm", "ca").stdout != root
+    wait_for("answers", lambda: answers(lab), 60)
     one = next(iter(lab.api("GET", "/containers/json")))["Id"]  # its shim is still of then
     assert lab.docker("exec", one, "cat", "/etc/hostname").stdout.strip()
     lab.update("web", lambda s: s["Mode"]["Replicated"].update(Replicas=1))

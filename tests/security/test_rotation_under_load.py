@@ -14,6 +14,12 @@ from conftest import Lab, wait_for  # noqa: E402
 from inside import Netns  # noqa: E402
 
 NODES = range(1, 24)
+# As a service that must lose nothing is written: it says when it listens, and serves on after SIGTERM while the
+# nodes take it out of their tables.
+WEB = {"Image": "busybox:1",
+       "Command": ["sh", "-c", "echo Version $V >/www/index.html; trap 'sleep 4' TERM; httpd -f -h /www & wait"],
+       "Healthcheck": {"Test": ["CMD", "wget", "-qO-", "http://127.0.0.1/"], "Interval": 60 * 10**9,
+                       "StartPeriod": 120 * 10**9, "StartInterval": 2 * 10**8}}
 
 
 @pytest.fixture(scope="module")
@@ -21,7 +27,7 @@ def lab():
     lab = Lab("rotation")
     try:
         lab.run("up", len(NODES), "--managers", 3, timeout=400)
-        lab.images("web", "redis")
+        lab.images("busybox")
         yield lab
     finally:
         lab.run("down", timeout=300)
@@ -52,16 +58,13 @@ def keep_asking(ask, lab, nodes, stop):
 
 def roll(lab):
     def change(spec):
-        spec["TaskTemplate"]["ContainerSpec"]["Image"] = "web:2"
-        spec["UpdateConfig"] = {"Parallelism": 2, "Monitor": 10**8, "Delay": 3 * 10**8, "Order": "start-first"}
+        spec["TaskTemplate"]["ContainerSpec"]["Env"] = ["V=2"]
+        spec["UpdateConfig"] = {"Parallelism": 4, "Monitor": 10**8, "Order": "start-first"}
     lab.update("web", change)
 
 
 def test_no_request_is_lost_and_no_node_goes_down(lab):
-    lab.api("POST", "/networks/create", {"Name": "net", "Driver": "overlay"})
-    lab.create("redis", image="redis:7", command=None, networks=["net"])
-    lab.create("web", image="web:1", command=None, replicas=12, networks=["net"], ports=[(8081, 80)])
-    lab.wait_running("redis", 1, 120)
+    lab.create("web", replicas=12, ports=[(8081, 80)], ContainerSpec=WEB)
     lab.wait_running("web", 12, 120)
     wait_for("every node serves", lambda: all(page(lab, i) for i in NODES), 120)
     old = lab.docker("swarm", "ca").stdout
@@ -77,6 +80,7 @@ def test_no_request_is_lost_and_no_node_goes_down(lab):
         finally:
             stop.set()
     print("requests to the service, to the API:", [c.result() for c in clients])
+    wait_for("the new version", lambda: all(page(lab, i) == "Version 2\n" for i in NODES), 60)
     new = lab.docker("swarm", "ca").stdout
     assert new != old and said.endswith(new) and "rotated TLS certificates" in said
     assert lab.docker("node", "ls", "--format", "{{.TLSStatus}}").stdout.split() == ["Ready"] * len(NODES)
