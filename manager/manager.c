@@ -122,10 +122,7 @@ static Swarm__V1__Roster *roster(void *arg)
 
 static int data_key(void *arg, Swarm__V1__RaftJoinReply *reply)
 {
-    const struct manager *m = arg;
-
-    reply->data_key_id = m->file->data_key_id;
-    return pb_set_bytes(&reply->data_key, m->file->data_key.data, m->file->data_key.len);
+    return manager_keys_hand_out(arg, reply);
 }
 
 static int ca_forward(void *arg, uint32_t method, const ProtobufCMessage *msg,
@@ -178,6 +175,8 @@ static int build_core(struct manager *m, struct sw_err *err)
         return err->code;
     d.view = r.view = y.view = c.view = m->control.view = m->view;
     d.proposer = r.proposer = c.proposer = m->control.proposer = m->proposer;
+    m->control.prepare_lock = manager_lock_prepare;
+    m->control.arg = m;
     if (dispatcher_new(&m->dispatcher, &d, err) < 0 ||
         turns_new(&m->turns, m->loop, m->view, err) < 0 ||
         driver_new(&m->driver, m->loop, m->view, m->proposer, err) < 0 ||
@@ -200,6 +199,8 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .leader = leader,
                              .self = self,
                              .node_conn = node_conn,
+                             .lock = manager_lock_state,
+                             .unlock_key = manager_lock_fetch,
                              .arg = m };
     char path[512];
 
@@ -220,6 +221,8 @@ static int build_control(struct manager *m, struct sw_err *err)
           manager_on_status, m },
         { SWARM__V1__METHOD__METHOD_LOCAL_IDENTITY, "local.identity", SW_RPC_LOCAL, 0, NULL,
           manager_on_identity, m },
+        { SWARM__V1__METHOD__METHOD_LOCAL_UNLOCK, "local.unlock", SW_RPC_LOCAL, 0, NULL,
+          manager_on_unlock, m },
     };
     struct sw_rpc_listen l = {
         .loop = m->loop, .methods = m->local_methods, .n_methods = SW_ARRAY_LEN(table), .arg = m
@@ -236,6 +239,7 @@ int manager_new(struct manager **out, uv_loop_t *loop, const struct manager_opti
                 struct sw_err *err)
 {
     struct manager *m = sw_calloc(1, sizeof(*m));
+    struct sw_err later;
 
     if (m == NULL)
         return sw_err_set(err, -ENOMEM, "start the manager");
@@ -248,6 +252,7 @@ int manager_new(struct manager **out, uv_loop_t *loop, const struct manager_opti
         sw_free(m); /* the process ends: the rest goes with it */
         return err->code;
     }
+    (void)manager_lock_open(m, NULL, &later); /* a setup that needs them tells what is wrong */
     *out = m;
     return 0;
 }
@@ -273,6 +278,7 @@ void manager_stop(struct manager *m)
     sw_timer_fini(&m->outcast_timer);
     sw_timer_fini(&m->sweep_timer);
     sw_timer_fini(&m->retired);
+    sw_timer_fini(&m->keys.timer);
     roles_stop(m->roles);
     rally_free(m->rally);
     m->rally = NULL;
@@ -343,7 +349,8 @@ void manager_free(struct manager *m)
     view_free(m->view);
     pb_free(m->file);
     sw_identity_unref(m->identity);
-    manager_sealer_free(m->sealer);
+    sealer_free(m->keys.sealer);
+    vault_free(m->keys.secrets);
     sw_buf_fini(&m->outcasts);
     sw_free(m);
 }

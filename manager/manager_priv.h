@@ -13,13 +13,14 @@
 #include "manager/consensus/peer.h"
 #include "manager/dispatcher/dispatcher.h"
 #include "manager/dispatcher/turns.h"
+#include "manager/keys/sealer.h"
+#include "manager/keys/vault.h"
 #include "manager/leader/driver.h"
 #include "manager/leader/link.h"
 #include "manager/leader/proposer.h"
 #include "manager/leader/rally.h"
 #include "manager/leader/roles.h"
 #include "manager/manager.h"
-#include "manager/manager_seal.h"
 #include "manager/store/store.h"
 #include "manager/visualizer/visualizer.h"
 #include "swarm/v1/local.pb-c.h"
@@ -30,6 +31,18 @@ enum manager_state {
     MANAGER_RUNNING,
     MANAGER_FAILED,
     MANAGER_STATES
+};
+
+struct manager_keys {
+    Swarm__V1__ManagerSecrets
+        *secrets; /* as on disk; NULL: there are none yet, or they are locked */
+    bool locked;
+    struct sealer *sealer;
+    uint64_t edition; /* +1 for each change of the keyring */
+    uint64_t fetched; /* generation of the unlock key that a user got from here last */
+    struct sw_timer timer;
+    bool writing; /* the cluster object */
+    int trouble;  /* of the last look */
 };
 
 struct manager {
@@ -43,7 +56,7 @@ struct manager {
 
     struct sw_identity *identity;
     Swarm__V1__ManagerFile *file;
-    struct manager_sealer *sealer;
+    struct manager_keys keys;
 
     struct view *view;
     struct view_observer observer;
@@ -68,7 +81,7 @@ struct manager {
     struct sw_rpc_server *local;  /* control socket */
     struct sw_rpc_server *server; /* 2377 */
     struct sw_rpc_method methods[12];
-    struct sw_rpc_method local_methods[3];
+    struct sw_rpc_method local_methods[4];
     struct sw_timer outcast_timer;
     struct sw_timer sweep_timer;
     struct sw_buf outcasts; /* ids of nodes that lost rights: their connections are closed soon */
@@ -106,9 +119,49 @@ bool manager_is_clearing(const struct manager *m);
 int manager_file_load(const char *dir, Swarm__V1__ManagerFile **out, struct sw_err *err);
 int manager_file_save(const char *dir, const Swarm__V1__ManagerFile *f, struct sw_err *err);
 
+/* manager_keys.c */
+/* manager_keys_make() - put the keys of a new log into m->file. @lock: to lock them; NULL: don't. */
+int manager_keys_make(struct manager *m, const Swarm__V1__UnlockKey *lock, struct sw_err *err);
+/* manager_keys_take() - the same with those that the leader's manager_keys_hand_out() gave. */
+int manager_keys_take(struct manager *m, const Swarm__V1__RaftJoinReply *reply, struct sw_err *err);
+int manager_keys_hand_out(struct manager *m, Swarm__V1__RaftJoinReply *reply);
+/* manager_keys_start() - before Raft is opened, and before all that follow here. */
+int manager_keys_start(struct manager *m, struct sw_err *err);
+/* manager_keys_follow() - bring the keyring up to date with the store and Raft's members. */
+int manager_keys_follow(struct manager *m, struct sw_err *err);
+/* manager_keys_rotate() - the leader: what is proposed from now on has a new data key. */
+int manager_keys_rotate(struct manager *m, struct sw_err *err);
+/* manager_keys_look() - do what is due; @arg: the manager. */
+void manager_keys_look(void *arg);
+void manager_keys_look_soon(struct manager *m, uint64_t ms);
+void manager_keys_cluster_changed(struct manager *m);
+/* For raft_peers_options. */
+const ProtobufCMessage *manager_keys_preface(void *arg, uint64_t member, uint64_t *edition);
+int manager_keys_on_preface(void *arg, const uint8_t *bytes, size_t len, struct sw_err *err);
+
+/* manager_lock.c */
+/* manager_lock_open() - read the keys from the disk, unless that is done. @key: the unlock key, or
+ * NULL. Return: as manager_file_load() and vault_get(). */
+int manager_lock_open(struct manager *m, const uint8_t *key, struct sw_err *err);
+/* manager_lock_first() - manager_keys_make() for init --autolock. There is nothing to lose yet, so
+ * it locks before the key was shown: no key is ever on the disk in the clear. */
+int manager_lock_first(struct manager *m, struct sw_err *err);
+int manager_lock_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *st);
+void manager_on_unlock(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
+/* For api_options and struct control. */
+enum api_lock manager_lock_state(void *arg);
+int manager_lock_fetch(void *arg, char out[SW_UNLOCK_KEY_CHARS + 1], struct sw_err *err);
+int manager_lock_prepare(void *arg, uint64_t *generation, struct sw_err *err);
+
+/* manager_status.c */
+bool manager_votes(const struct manager *m);
+void manager_on_status(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
+void manager_reply_status(const struct manager *m, struct sw_rpc_stream *s);
+/* manager_tell_news() - send swarmd the status unasked. */
+void manager_tell_news(struct manager *m);
+
 /* manager_setup.c */
 void manager_on_setup(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
-void manager_on_status(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 void manager_on_identity(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 void manager_setup_failed(struct manager *m, const struct sw_err *err);
 /* manager_setup_progress() - look whether the setup can be answered now. */

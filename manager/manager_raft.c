@@ -29,6 +29,7 @@ static void on_leader(void *arg, bool is_leader, uint64_t term)
              (unsigned long long)term);
     m->leading = is_leader;
     if (is_leader) {
+        manager_keys_look(m);
         dispatcher_start(m->dispatcher);
         driver_start(m->driver);
         roles_start(m->roles, m->consensus);
@@ -62,6 +63,7 @@ static void on_members(void *arg)
 {
     struct manager *m = arg;
 
+    manager_keys_look(m);
     dispatcher_managers_changed(m->dispatcher);
     manager_setup_progress(m);
 }
@@ -213,23 +215,6 @@ static struct sw_identity *identity(void *arg)
     return ((struct manager *)arg)->identity;
 }
 
-static int make_sealer(struct manager *m, struct sw_err *err)
-{
-    struct sw_seal_key key = { .id = m->file->data_key_id };
-    struct sw_seal_ring ring;
-    int r;
-
-    if (m->file->data_key.len != sizeof(key.key))
-        return sw_err_set(err, SW_E_CORRUPT, "the manager's data key is missing");
-    memcpy(key.key, m->file->data_key.data, sizeof(key.key));
-    sw_seal_ring_init(&ring, &m->identity->cert.cluster_id);
-    sw_seal_ring_add(&ring, &key);
-    r = manager_sealer_new(&m->sealer, &ring, err);
-    sw_wipe(&key, sizeof(key));
-    sw_wipe(&ring, sizeof(ring));
-    return r;
-}
-
 #define KNOB_MAX 1000000u /* entries: more would keep the whole log in memory for ever */
 
 static unsigned knob(uint64_t n)
@@ -254,11 +239,13 @@ int manager_raft_open(struct manager *m, struct sw_err *err)
         .member = m->file->raft_id,
         .identity = identity,
         .member_of_peer = member_of_peer,
+        .preface = manager_keys_preface,
+        .on_preface = manager_keys_on_preface,
         .arg = m,
     };
     struct consensus_status st;
     char dir[512];
-    int r = make_sealer(m, err);
+    int r = manager_keys_start(m, err);
 
     if (r == 0)
         r = raft_peers_new(&m->peers, &po, err);
@@ -271,7 +258,7 @@ int manager_raft_open(struct manager *m, struct sw_err *err)
     o.member = m->file->raft_id;
     o.address = m->file->advertise_addr;
     o.fsm = proposer_fsm(m->proposer);
-    o.seal = manager_sealer_hooks(m->sealer);
+    o.seal = sealer_hooks(m->keys.sealer);
     o.transport = raft_peers_transport(m->peers);
     o.events = (struct consensus_events){ m,          on_leader,  on_leader_changed,
                                           on_members, on_removed, on_fatal };

@@ -24,59 +24,6 @@
 
 /* ---- answering ------------------------------------------------------------------------------- */
 
-static bool votes(const struct manager *m)
-{
-    struct consensus_status st;
-
-    if (m->consensus == NULL)
-        return false;
-    consensus_status(m->consensus, &st);
-    return st.voter;
-}
-
-static int fill_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *s)
-{
-    const struct view_node *n;
-
-    s->running = m->state == MANAGER_STARTING || m->state == MANAGER_RUNNING;
-    s->leader = m->leading;
-    s->has_leader = m->leader_id != 0;
-    s->voter = votes(m);
-    if (m->file != NULL) {
-        s->raft_id = m->file->raft_id;
-        if (pb_set_string(&s->advertise_addr, m->file->advertise_addr) < 0)
-            return -ENOMEM;
-    }
-    if (m->identity != NULL && m->view != NULL) {
-        n = view_node_by_id(m->view, m->identity->cert.node_id.b);
-        s->node_key = n != NULL ? n->o->key : 0;
-    }
-    if (m->state == MANAGER_FAILED && pb_set_string(&s->failure, m->setup_err.msg) < 0)
-        return -ENOMEM;
-    return pb_set_string(&s->leader_addr, m->leader_addr);
-}
-
-static void reply_status(const struct manager *m, struct sw_rpc_stream *s)
-{
-    SW_CLEANUP(pb_free_ptr)
-    Swarm__V1__ManagerLocalStatus *st = pb_new(&swarm__v1__manager_local_status__descriptor);
-    struct sw_err err;
-
-    if (st == NULL || fill_status(m, st) < 0) {
-        (void)sw_err_set(&err, -ENOMEM, "report the status");
-        sw_rpc_stream_fail(s, &err);
-        return;
-    }
-    sw_rpc_reply_msg(s, &st->base);
-}
-
-void manager_on_status(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
-{
-    (void)bytes;
-    (void)len;
-    reply_status(arg, s);
-}
-
 static void setup_clear(struct manager *m)
 {
     pb_free(m->setup);
@@ -114,7 +61,7 @@ static void answer(struct manager *m)
 {
     if (m->setup_stream != NULL) {
         sw_rpc_stream_set_cb(m->setup_stream, NULL, NULL);
-        reply_status(m, m->setup_stream);
+        manager_reply_status(m, m->setup_stream);
     }
     setup_clear(m);
 }
@@ -130,7 +77,7 @@ static void begin_running(struct manager *m)
     }
     m->state = MANAGER_RUNNING;
     log_info("manager running addr=%s leader=%s", m->file->advertise_addr, m->leader_addr);
-    if (m->joining && !votes(m))
+    if (m->joining && !manager_votes(m))
         sw_timer_start(&m->join_timer, JOIN_VOTE_MS);
     else
         answer(m);
@@ -146,7 +93,7 @@ void manager_setup_progress(struct manager *m)
                view_cluster(m->view) != NULL &&
                view_node_by_id(m->view, m->identity->cert.node_id.b) != NULL) {
         begin_running(m);
-    } else if (m->state == MANAGER_RUNNING && m->joining && votes(m)) {
+    } else if (m->state == MANAGER_RUNNING && m->joining && manager_votes(m)) {
         answer(m);
     }
 }
@@ -203,8 +150,10 @@ static void on_view_change(void *arg, const struct view *v, const struct view_ch
     }
     if (c->kind == VIEW_NODE)
         manager_watch_node(arg, before, after);
-    if (c->kind == VIEW_CLUSTER)
+    if (c->kind == VIEW_CLUSTER) {
         manager_raft_configure(arg);
+        manager_keys_cluster_changed(arg);
+    }
 }
 
 static void on_view_reset(void *arg, const struct view *v)
@@ -214,6 +163,7 @@ static void on_view_reset(void *arg, const struct view *v)
     manager_keep_members(arg);
     manager_judge_again(arg); /* which nodes lost rights on the way here, nobody tells */
     manager_raft_configure(arg);
+    manager_keys_cluster_changed(arg);
     on_view_commit(arg, v);
 }
 
@@ -238,12 +188,12 @@ static int read_spec(Swarm__V1__Bootstrap *b, struct sw_err *err)
         return sw_err_set(err, -ENOMEM, "set up the manager");
     if (b->spec_json[0] != '\0')
         r = api_read_swarm(b->spec, b->spec_json, err);
+    b->spec->autolock |= b->autolock;
     return r < 0 ? r : control_validate_cluster(b->spec, NULL, err);
 }
 
 static int bootstrap(struct manager *m, struct sw_err *err)
 {
-    uint8_t key[SW_KEY_BYTES];
     char dir[512];
     int r;
 
@@ -257,12 +207,10 @@ static int bootstrap(struct manager *m, struct sw_err *err)
     do
         sw_random(&m->file->raft_id, sizeof(m->file->raft_id));
     while (m->file->raft_id == 0);
-    sw_random(key, sizeof(key));
-    m->file->data_key_id = 1;
-    r = pb_set_bytes(&m->file->data_key, key, sizeof(key));
-    sw_wipe(key, sizeof(key));
+    r = m->setup->bootstrap->spec->autolock ? manager_lock_first(m, err)
+                                            : manager_keys_make(m, NULL, err);
     if (r < 0)
-        return sw_err_set(err, r, "set up the manager");
+        return r;
     r = manager_serve(m, err); /* a port in use must be noticed before anything is written */
     if (r < 0)
         return r;
@@ -289,9 +237,8 @@ static void join_failed(struct manager *m, const struct sw_err *err)
 static int keep_reply(struct manager *m, const Swarm__V1__RaftJoinReply *r, struct sw_err *err)
 {
     m->file->raft_id = r->raft_id;
-    m->file->data_key_id = r->data_key_id;
-    if (pb_set_bytes(&m->file->data_key, r->data_key.data, r->data_key.len) < 0)
-        return sw_err_set(err, -ENOMEM, "join raft");
+    if (manager_keys_take(m, r, err) < 0)
+        return err->code;
     if (r->managers != NULL) {
         m->file->members_ns = r->managers->time_ns;
         m->file->managers = pb_clone(r->managers);
@@ -439,6 +386,8 @@ static int reopen(struct manager *m, struct sw_err *err)
     if (r == SW_E_NOT_FOUND && m->setup->mode == SWARM__V1__MANAGER_SETUP__MODE__OPEN &&
         m->setup->n_managers > 0)
         return join(m, err); /* promoted, and its last try to join broke off */
+    if (r == 0)
+        r = manager_lock_open(m, NULL, err);
     if (r == 0 && m->setup->listen_addr[0] != '\0' &&
         pb_set_string(&m->file->listen_addr, m->setup->listen_addr) < 0)
         r = sw_err_set(err, -ENOMEM, "open the manager");

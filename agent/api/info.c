@@ -16,6 +16,8 @@ const char *node_swarm_state(void *arg)
     struct member_facts f;
 
     member_facts(n->member, &f);
+    if (f.locked)
+        return "locked";
     if (f.belongs)
         return f.manager ? "active/manager" : "active/worker";
     return f.state == MEMBER_ENTERING || f.state == MEMBER_LEAVING ? "pending" : "inactive";
@@ -50,12 +52,12 @@ static json_t *trouble(const struct member_facts *f)
 static json_t *swarm_info(const struct member_facts *f)
 {
     static const char *const states[] = { "inactive", "pending", "active", "pending" };
+    const char *state = f->belongs ? "active" : states[f->state];
     json_t *s = json_object();
 
     (void)json_object_set_new(s, "NodeID", json_string(f->id));
     (void)json_object_set_new(s, "NodeAddr", json_string(f->host));
-    (void)json_object_set_new(s, "LocalNodeState",
-                              json_string(f->belongs ? "active" : states[f->state]));
+    (void)json_object_set_new(s, "LocalNodeState", json_string(f->locked ? "locked" : state));
     (void)json_object_set_new(s, "ControlAvailable", json_false());
     (void)json_object_set_new(s, "Error", trouble(f));
     if (f->belongs) {

@@ -5,6 +5,8 @@
 #include "agent/api/node_priv.h"
 #include "agent/container/box.h"
 #include "agent/member/member.h"
+#include "common/crypto/token.h"
+#include "common/json/member.h"
 
 static const char *manager_socket(void *arg, struct sw_err *err)
 {
@@ -12,7 +14,9 @@ static const char *manager_socket(void *arg, struct sw_err *err)
     struct member_facts f;
 
     member_facts(n->member, &f);
-    if (f.manager_socket == NULL)
+    if (f.manager_socket == NULL && f.locked)
+        (void)sw_err_set(err, SW_E_UNAVAILABLE, "%s", SW_LOCKED_TEXT);
+    else if (f.manager_socket == NULL)
         (void)sw_err_set(err, SW_E_UNAVAILABLE, "%s",
                          f.belongs ? AGENT_API_WORKER : AGENT_API_NO_SWARM);
     return f.manager_socket;
@@ -60,6 +64,21 @@ static void swarm_leave(struct http_request *req, bool force, void *arg)
     member_leave(((const struct agent_api_node *)arg)->member, force, on_left, req);
 }
 
+static void on_unlocked(void *arg, const char *node_id, const struct sw_err *err)
+{
+    (void)node_id;
+    if (err != NULL)
+        http_reply_err(arg, err);
+    else
+        http_reply_empty(arg, 200);
+}
+
+static void swarm_unlock(struct http_request *req, const json_t *body, void *arg)
+{
+    member_unlock(((const struct agent_api_node *)arg)->member, docker_json_str(body, "UnlockKey"),
+                  on_unlocked, req);
+}
+
 static int container_find(const char *name, struct node_found *out, void *arg, struct sw_err *err)
 {
     return node_container_find(arg, name, out, err);
@@ -83,6 +102,7 @@ const struct agent_api_ops agent_api_node_ops = {
     .swarm_init = swarm_init,
     .swarm_join = swarm_join,
     .swarm_leave = swarm_leave,
+    .swarm_unlock = swarm_unlock,
     .build_cache = node_build_cache,
     .containers = node_containers,
     .container_inspect = node_container_inspect,

@@ -48,10 +48,7 @@ int bootstrap_fill(struct member *m, const json_t *body, const struct sw_root_ke
 
     if (r < 0)
         return r;
-    if (docker_json_bool(body, "AutoLockManagers", false) ||
-        docker_json_bool(docker_json_get(spec, "EncryptionConfig"), "AutoLockManagers", false))
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "autolock is not supported by swarmd: AutoLockManagers");
+    b->autolock = docker_json_bool(body, "AutoLockManagers", false);
     if (json_array_size(pools) > 1)
         return sw_err_set(err, SW_E_UNSUPPORTED,
                           "DefaultAddrPool: a second pool is not supported by swarmd");

@@ -93,7 +93,7 @@ static void on_withdrawn(struct member *m)
 /* The cluster has admitted this node, which can't go on: nothing of it may be left there. */
 static void take_back(struct member *m, const struct sw_err *err)
 {
-    member_files_remove(m->o.state_dir);
+    member_files_remove(&m->files);
     life_end(m);
     m->order.why = *err;
     withdraw(m, on_withdrawn);
@@ -104,8 +104,7 @@ static void enter(struct member *m)
 {
     struct sw_err err;
 
-    if (member_files_save(m->o.state_dir, m->identity, m->node, &err) < 0 ||
-        life_begin(m, &err) < 0) {
+    if (member_files_save(&m->files, m->identity, m->node, &err) < 0 || life_begin(m, &err) < 0) {
         m->state = MEMBER_ENTERING;
         manager_process_end(m->manager, NULL);
         take_back(m, &err);
@@ -175,7 +174,11 @@ static int begin_init(struct member *m, const json_t *body, struct sw_err *err)
 
 void member_init(struct member *m, const json_t *body, member_answer *answer, void *arg)
 {
-    if (docker_json_bool(body, "ForceNewCluster", false) && life_belongs(m))
+    const struct sw_err locked = { SW_E_UNAVAILABLE, SW_LOCKED_TEXT };
+
+    if (lock_is_closed(m))
+        answer(arg, NULL, &locked);
+    else if (docker_json_bool(body, "ForceNewCluster", false) && life_belongs(m))
         force_new(m, body, answer, arg);
     else
         begin(m, body, answer, arg, begin_init);
@@ -254,7 +257,7 @@ static void on_joined(void *arg, struct sw_identity *identity, const Swarm__V1__
     r = take_membership(m, reply, &local);
     /* What can fail here must fail before this node counts in the managers' quorum. */
     if (r == 0)
-        r = member_files_save(m->o.state_dir, m->identity, m->node, &local);
+        r = member_files_save(&m->files, m->identity, m->node, &local);
     if (r == 0)
         r = life_listen(m, &local);
     if (r == 0 && m->node->manager) {

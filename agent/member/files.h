@@ -9,19 +9,31 @@
 
 #define MEMBER_FILES_ABSENT 1
 
+/* Where and how they are kept. Secret. */
+struct member_files {
+    const char *dir; /* borrowed */
+    bool sealed;     /* identity.pb, as a manager's under autolock */
+    uint8_t key[SW_KEY_BYTES];
+    struct sw_id node_id; /* as a sealed identity shows it */
+};
+
 /**
- * member_files_load() - read them from the state directory
- * @id:   returned, one reference
+ * member_files_load() - read them
+ * @id:   returned, one reference; NULL when it turns out to be sealed
  * @node: returned, pb_free()
  *
  * Return: 0; MEMBER_FILES_ABSENT: no member; SW_E_CORRUPT: one of them is missing or damaged;
  * -errno.
  */
-int member_files_load(const char *dir, struct sw_identity **id, Swarm__V1__NodeFile **node,
+int member_files_load(struct member_files *f, struct sw_identity **id, Swarm__V1__NodeFile **node,
                       struct sw_err *err);
-int member_files_save(const char *dir, const struct sw_identity *id,
+/** member_files_unseal() - the sealed identity, by @f's key. @id: returned, one reference.
+ * Return: 0; SW_E_CORRUPT; -ENOMEM. */
+int member_files_unseal(const struct member_files *f, struct sw_identity **id, struct sw_err *err);
+/** member_files_save() - @id: NULL leaves identity.pb as it is. */
+int member_files_save(const struct member_files *f, const struct sw_identity *id,
                       const Swarm__V1__NodeFile *node, struct sw_err *err);
-void member_files_remove(const char *dir);
+void member_files_remove(const struct member_files *f);
 /** member_remove_tree() - a folder with all in it, 16 levels deep at most. Return: 0, -errno. */
 int member_remove_tree(const char *path);
 

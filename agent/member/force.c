@@ -27,7 +27,7 @@ static int only_this_manager(struct member *m, struct sw_err *err)
         sw_free(copy);
         return sw_err_set(err, -ENOMEM, "out of memory");
     }
-    if (member_files_save(m->o.state_dir, m->identity, m->node, err) < 0)
+    if (member_files_save(&m->files, m->identity, m->node, err) < 0)
         return err->code;
     return session_start(m->session, own, 1, err);
 }

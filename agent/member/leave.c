@@ -19,6 +19,10 @@ static int check(const struct member *m, struct sw_err *err)
 
     if (!m->node->manager)
         return 0;
+    if (lock_is_closed(m))
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "Swarm is encrypted and locked. Please unlock it first or use `--force` "
+                          "to ignore this message.");
     if (m->node->n_managers <= 1)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "%s Removing the last manager erases all current state of the swarm: "
@@ -44,7 +48,7 @@ static void on_purged(void *arg, const struct sw_err *err)
 
     if (err->code != 0)
         log_warn("networks not wholly removed: %s", err->msg);
-    member_files_remove(m->o.state_dir);
+    member_files_remove(&m->files);
     renew_set_identity(m, NULL);
     pb_free(m->node);
     m->node = NULL;

@@ -34,7 +34,7 @@ static void keep_managers(struct member *m)
         if (copy == NULL || pb_add(&m->node->n_managers, &m->node->managers, copy) < 0)
             sw_free(copy);
     }
-    if (member_files_save(m->o.state_dir, m->identity, m->node, &err) < 0)
+    if (member_files_save(&m->files, m->identity, m->node, &err) < 0)
         log_error("%s", err.msg);
 }
 
@@ -214,7 +214,7 @@ int life_tell_net(struct member *m, struct sw_err *err)
 {
     struct net_identity ni = {
         .node_key = m->node->node_key,
-        .node_id = m->identity->cert.node_id,
+        .node_id = *life_node_id(m),
         .data_addr = m->node->data_addr,
         .data_port = (uint16_t)m->node->data_port,
     };
@@ -272,7 +272,13 @@ void life_end(struct member *m)
 /* Until the containers of an earlier run are known, a member is not at work yet; its manager is. */
 bool life_belongs(const struct member *m)
 {
-    return m->state == MEMBER_IN || (m->state == MEMBER_ALONE && m->identity != NULL);
+    return m->state == MEMBER_IN ||
+           (m->state == MEMBER_ALONE && (m->identity != NULL || m->files.sealed));
+}
+
+const struct sw_id *life_node_id(const struct member *m)
+{
+    return m->identity != NULL ? &m->identity->cert.node_id : &m->files.node_id;
 }
 
 bool life_is_stranded(const struct member *m)

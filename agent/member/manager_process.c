@@ -2,21 +2,19 @@
 #include "agent/member/manager_process.h"
 
 #include <errno.h>
-#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "agent/event/swarm.h"
 #include "agent/member/files.h"
-#include "agent/member/spawn_bare.h"
+#include "agent/member/manager_process_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/crypto/token.h"
 #include "common/io/exe.h"
-#include "common/io/file.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
 #include "common/rpc/rpc.h"
@@ -31,36 +29,7 @@
 #define LEAVE_MS       10000 /* an old one takes no longer to hand over and end */
 #define GONE_MS        20    /* between looks whether a process that is no child of ours is gone */
 
-struct manager_process {
-    struct manager_process_options o;
-    bool wanted;
-    uv_process_t process;
-    bool spawned;   /* by us: the handle is open */
-    pid_t leaving;  /* ended for a newer program, which waits until it is gone; else 0 */
-    pid_t foreign;  /* not our child, told to end: its pid, else 0 */
-    pid_t replaced; /* killed, its state stays: the next one waits until it is gone; else 0 */
-    bool ending;    /* told to end and not gone yet; a start waits for that */
-    uint64_t respawn_ms;
-    uint64_t up_since_ms; /* loop time of the last start */
-    struct sw_rpc_conn *conn;
-    struct sw_timer retry;
-    unsigned tries;
-    bool running;          /* its setup is done */
-    bool unanswered;       /* its setup was not confirmed: the status tells more */
-    struct sw_err trouble; /* why it does not run, as far as the last attempt told */
-    Swarm__V1__ManagerSetup *setup;
-    Swarm__V1__VisualizerSetup *page;
-    manager_process_done *done;
-    void (*stopped)(void *arg);
-};
-
 static void attempt(void *arg);
-
-static void paths(const struct manager_process *p, char dir[512], char run[512])
-{
-    (void)snprintf(dir, 512, "%s/manager", p->o.state_dir);
-    (void)snprintf(run, 512, "%s/manager", p->o.run_dir);
-}
 
 static void respawn(struct manager_process *p)
 {
@@ -114,7 +83,7 @@ static void ended(struct manager_process *p)
     p->ending = false;
     p->foreign = 0;
     p->stopped = NULL;
-    paths(p, dir, run);
+    manager_paths(p, dir, run);
     (void)member_remove_tree(dir);
     if (p->wanted)
         sw_timer_start(&p->retry, 0);
@@ -155,85 +124,20 @@ static void on_process_exit(uv_process_t *process, int64_t status, int signal)
     if (p->done != NULL) {
         p->wanted = false;
         report(p, NULL, &err);
-    } else if (!had_started && signal != SIGKILL) { /* that one came from outside */
+    } else if (!had_started && !p->unlock.locked &&
+               signal != SIGKILL) { /* that one came from outside */
         in_trouble(p, &err);
     }
 }
 
-/* Its directories belong to the user it runs as. */
-static int prepare_dirs(const struct manager_process *p, uv_process_options_t *o,
-                        struct sw_err *err)
-{
-    const struct passwd *pw;
-    char dir[512];
-    char run[512];
-    int r;
-
-    paths(p, dir, run);
-    r = sw_dir_make(dir, 0700, err);
-    if (r == 0)
-        r = sw_dir_make(run, 0700, err);
-    if (r < 0 || p->o.user == NULL || p->o.user[0] == '\0')
-        return r;
-    pw = getpwnam(p->o.user);
-    if (pw == NULL)
-        return sw_err_set(err, SW_E_INVALID,
-                          "user \"%s\" for swarm-manager does not exist: create it with \"useradd "
-                          "--system %s\" or start swarmd with --manager-user ''",
-                          p->o.user, p->o.user);
-    o->uid = pw->pw_uid;
-    o->gid = pw->pw_gid;
-    o->flags |= UV_PROCESS_SETUID | UV_PROCESS_SETGID;
-    if (chown(dir, pw->pw_uid, pw->pw_gid) < 0 || chown(run, pw->pw_uid, pw->pw_gid) < 0)
-        return sw_err_errno(err, errno, "chown %s", dir);
-    return 0;
-}
-
 static int spawn(struct manager_process *p, struct sw_err *err)
 {
-    uv_process_options_t o = { 0 };
-    bool open;
-    uv_stdio_container_t stdio[3];
-    char program[512];
-    char dir[512];
-    char run[512];
-    char *argv[] = { program,
-                     (char[]){ "--state-dir" },
-                     dir,
-                     (char[]){ "--run-dir" },
-                     run,
-                     (char[]){ "--log-level" },
-                     (char *)(uintptr_t)p->o.log_level,
-                     NULL };
-    int r;
+    int r = manager_spawn(p, on_process_exit, err);
 
-    paths(p, dir, run);
-    (void)snprintf(program, sizeof(program), "%s/swarm-manager", p->o.libexec_dir);
-    stdio[0].flags = UV_IGNORE;
-    stdio[1].flags = stdio[2].flags = UV_INHERIT_FD;
-    stdio[1].data.fd = stdio[2].data.fd = STDERR_FILENO;
-    o.file = program;
-    o.args = argv;
-    o.exit_cb = on_process_exit;
-    o.flags = UV_PROCESS_DETACHED;
-    o.stdio = stdio;
-    o.stdio_count = 3;
-    r = prepare_dirs(p, &o, err);
-    if (r < 0)
-        return r;
-    p->process.data = p;
-    r = spawn_bare(p->o.loop, &p->process, &o, &open);
-    p->spawned = open;
     p->up_since_ms = uv_now(p->o.loop);
-    if (r < 0) {
-        if (open)
-            uv_close((uv_handle_t *)&p->process, on_handle_closed);
-        return sw_err_set(err, r, "start %s: %s", program, uv_strerror(r));
-    }
-    uv_unref((uv_handle_t *)&p->process);
-    log_info("manager process started pid=%d", p->process.pid);
-    p->o.on_started(p->o.arg, p->process.pid);
-    return 0;
+    if (r < 0 && p->spawned)
+        uv_close((uv_handle_t *)&p->process, on_handle_closed);
+    return r;
 }
 
 /* ---- the control socket ---------------------------------------------------------------------- */
@@ -275,12 +179,14 @@ static void on_setup_reply(const uint8_t *bytes, size_t len, const struct sw_err
         local = *err;
     else if (pb_unpack(&swarm__v1__manager_local_status__descriptor, bytes, len, &st, &local) == 0)
         p->running = true;
+    if (st != NULL)
+        manager_unlock_heed(p, st);
     report(p, st, &local);
 }
 
 static void set_up(struct manager_process *p)
 {
-    Swarm__V1__ManagerSetup setup = *p->setup;
+    Swarm__V1__ManagerSetup setup;
     struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_LOCAL_SETUP,
                                 .deadline_ms = SETUP_MS,
                                 .msg = &setup.base,
@@ -288,6 +194,12 @@ static void set_up(struct manager_process *p)
                                 .arg = p };
     struct sw_err err;
 
+    if (p->setup == NULL && /* open what it has */
+        p->o.setup_again(p->o.arg, &p->setup, &err) < 0) {
+        report(p, NULL, &err);
+        return;
+    }
+    setup = *p->setup;
     setup.visualizer = p->page;
     if (sw_rpc_call(p->conn, &call, &err) < 0)
         report(p, NULL, &err);
@@ -314,55 +226,96 @@ static void make_way(struct manager_process *p)
     sw_rpc_conn_close(p->conn);
     p->conn = NULL;
     p->running = p->unanswered = false;
+    p->unlock.pass_on = true;
 }
 
-static void on_status(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
+/* The next one goes on with its state, and gets its unlock key. */
+static void dismiss(struct manager_process *p, int signal)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__ManagerLocalStatus *st = NULL;
-    struct manager_process *p = arg;
+    p->unlock.pass_on = true;
+    (void)kill(sw_rpc_conn_peer(p->conn)->pid, signal);
+}
+
+static bool opens_state(const Swarm__V1__ManagerSetup *s)
+{
+    return s == NULL || s->mode == SWARM__V1__MANAGER_SETUP__MODE__OPEN ||
+           s->mode == SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW;
+}
+
+static void wait_for_key(struct manager_process *p)
+{
+    struct sw_err err;
+
+    if (manager_unlock_try(p))
+        return;
+    log_warn("the manager of this node is locked: run \"swarm unlock\"");
+    p->tries = 0;
+    pb_free(sw_steal(p->setup)); /* its certificate would be old by then */
+    (void)sw_err_set(&err, SW_E_UNAVAILABLE, "%s", SW_LOCKED_TEXT);
+    if (p->done != NULL)
+        report(p, NULL, &err);
+}
+
+static void act_on(struct manager_process *p, const Swarm__V1__ManagerLocalStatus *st)
+{
     struct sw_err local = { 0 };
     char program[512];
 
     (void)snprintf(program, sizeof(program), "%s/swarm-manager", p->o.libexec_dir);
-    if (err != NULL) { /* it ended meanwhile */
-        local = *err;
-        drop_conn(p, TRY_MS);
-        if (++p->tries > TRIES)
-            report(p, NULL, &local);
-        return;
-    }
-    if (pb_unpack(&swarm__v1__manager_local_status__descriptor, bytes, len, &st, &local) < 0) {
-        report(p, NULL, &local);
-    } else if (st->running && p->setup != NULL &&
-               p->setup->mode == SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW) {
+    if (st->running && p->setup != NULL &&
+        p->setup->mode == SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW) {
         /* It was not known when the order came: its state is what the order is about. */
         make_way(p);
         sw_timer_start(&p->retry, GONE_MS);
     } else if (st->running && p->setup != NULL &&
                p->setup->mode != SWARM__V1__MANAGER_SETUP__MODE__OPEN) {
         end_process(p); /* left by an order that a crash broke off */
-    } else if (st->running && sw_exe_is_replaced(sw_rpc_conn_peer(p->conn)->pid, program)) {
+    } else if ((st->running || st->unlock_key.len > 0) &&
+               sw_exe_is_replaced(sw_rpc_conn_peer(p->conn)->pid, program)) {
         log_info("the manager process is of an earlier version: replaced");
         p->leaving = sw_rpc_conn_peer(p->conn)->pid;
         p->up_since_ms = uv_now(p->o.loop);
-        (void)kill(p->leaving, SIGTERM); /* it hands over leadership first */
+        dismiss(p, SIGTERM); /* it hands over leadership first */
         drop_conn(p, GONE_MS);
     } else if (st->running && strcmp(st->advertise_addr, p->o.address(p->o.arg)) != 0) {
         /* This node has moved: the next one tells the others. */
-        (void)kill(sw_rpc_conn_peer(p->conn)->pid, SIGKILL);
+        dismiss(p, SIGKILL);
         drop_conn(p, TRY_MS);
     } else if (st->running) {
         p->running = true;
         report(p, st, &local);
     } else if (st->failure[0] != '\0') { /* the next process may have more luck */
-        (void)kill(sw_rpc_conn_peer(p->conn)->pid, SIGKILL);
+        dismiss(p, SIGKILL);
         sw_rpc_conn_close(p->conn);
         p->conn = NULL;
         (void)sw_err_set(&local, SW_E_UNAVAILABLE, "%s", st->failure);
         in_trouble(p, &local);
         respawn(p);
+    } else if (st->locked && opens_state(p->setup)) {
+        wait_for_key(p);
     } else {
         set_up(p);
+    }
+}
+
+static void on_status(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ManagerLocalStatus *st = NULL;
+    struct manager_process *p = arg;
+    struct sw_err local;
+
+    if (err != NULL) { /* it ended meanwhile */
+        local = *err;
+        drop_conn(p, TRY_MS);
+        if (++p->tries > TRIES)
+            report(p, NULL, &local);
+    } else if (pb_unpack(&swarm__v1__manager_local_status__descriptor, bytes, len, &st, &local) <
+               0) {
+        report(p, NULL, &local);
+    } else {
+        if (opens_state(p->setup)) /* else its keys are those of an earlier swarm */
+            manager_unlock_heed(p, st);
+        act_on(p, st);
     }
 }
 
@@ -422,6 +375,8 @@ static void attempt(void *arg)
         .purpose = SW_RPC_UNIX,
         .expect = SW_RPC_LOCAL,
         .timeout_ms = 2000,
+        .methods = &p->unlock.news,
+        .n_methods = 1,
         .on_up = on_up,
         .on_down = on_down,
         .arg = p,
@@ -452,11 +407,6 @@ static void attempt(void *arg)
     p->unanswered = false;
     if (!p->wanted || p->conn != NULL)
         return;
-    if (p->setup == NULL && /* it ended by itself: open what it had */
-        p->o.setup_again(p->o.arg, &p->setup, &err) < 0) {
-        report(p, NULL, &err);
-        return;
-    }
     (void)snprintf(address, sizeof(address), "unix:%s/manager/manager-control.sock", p->o.run_dir);
     if (sw_rpc_dial(&p->conn, &d, &err) < 0) {
         p->conn = NULL;
@@ -490,6 +440,8 @@ void manager_process_end(struct manager_process *p, void (*stopped)(void *arg))
     p->running = false;
     p->done = NULL;
     p->stopped = stopped;
+    p->unlock.locked = p->unlock.pass_on = false;
+    p->o.on_erase(p->o.arg);
     event_swarm_end(p->o.events);
     pb_free(p->setup);
     p->setup = NULL;
@@ -547,6 +499,7 @@ int manager_process_new(struct manager_process **out, const struct manager_proce
     if (p == NULL)
         return sw_err_set(err, -ENOMEM, "look after the manager process");
     p->o = *o;
+    manager_unlock_init(p);
     if (page_setup(&p->page, &o->page, err) < 0 ||
         sw_timer_init(&p->retry, o->loop, attempt, p, err) < 0) {
         manager_process_free(p);

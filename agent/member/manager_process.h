@@ -2,7 +2,7 @@
  * manager_process.h - the process swarm-manager on this node.
  *
  *   start: connect to its control socket -> (nobody there: spawn, connect again)
- *     -> ask its status -> (not set up: hand the setup over) -> done
+ *     -> ask its status -> (locked: wait for the key) -> (not set up: hand the setup over) -> done
  *
  * It is no child in the usual sense: its own session, not ended with us, found again by its socket.
  * One that ends by itself while it is wanted is started again, and so is one that could not open
@@ -14,6 +14,7 @@
 
 #include "agent/member/page.h"
 #include "common/crypto/identity.h"
+#include "common/crypto/token.h"
 #include "swarm/v1/local.pb-c.h"
 
 struct event_swarm;
@@ -36,6 +37,12 @@ struct manager_process_options { /* all borrowed */
     const char *(*address)(void *arg);
     /** on_started() - it has been spawned. */
     void (*on_started)(void *arg, int pid);
+    /** on_open() - it is not locked, or no more; again when autolock goes on or off. */
+    void (*on_open)(void *arg, const Swarm__V1__ManagerLocalStatus *st);
+    /** on_key_refused() - the key that it was given does not unlock it. */
+    void (*on_key_refused)(void *arg, const struct sw_err *err);
+    /** on_erase() - its state is about to go. */
+    void (*on_erase)(void *arg);
     void *arg;
 };
 
@@ -49,7 +56,7 @@ void manager_process_stop(struct manager_process *p); /* look after it no more; 
 void manager_process_free(struct manager_process *p); /* after the loop has ended */
 
 /** manager_process_start() - spawn or find again, hand over @setup (owned), tell @done. Without
- * @done it is tried until it runs. */
+ * @done it is tried until it runs. Without @setup it opens what it has. */
 void manager_process_start(struct manager_process *p, Swarm__V1__ManagerSetup *setup,
                            manager_process_done *done);
 /** manager_process_replace() - the same with a new process, whatever the one there does now. */
@@ -61,6 +68,11 @@ void manager_process_end(struct manager_process *p, void (*stopped)(void *arg));
 /** manager_process_set_identity() - hand over the node's certificate as of now, and the page's
  * options, if it runs. */
 void manager_process_set_identity(struct manager_process *p);
+
+/** manager_process_unlock() - try @key (copied) as soon as the process is there. on_open() or
+ * on_key_refused() follows, unless it never answers. */
+void manager_process_unlock(struct manager_process *p, const uint8_t key[SW_UNLOCK_KEY_BYTES]);
+bool manager_process_is_locked(const struct manager_process *p);
 
 /** manager_process_is_wanted() - started, and not ended since. */
 bool manager_process_is_wanted(const struct manager_process *p);

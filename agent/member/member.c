@@ -17,7 +17,11 @@
 
 static int setup_again(void *arg, Swarm__V1__ManagerSetup **out, struct sw_err *err)
 {
-    return promote_setup(arg, SWARM__V1__MANAGER_SETUP__MODE__OPEN, out, err);
+    struct member *m = arg;
+
+    if (m->identity == NULL) /* it could not be unsealed */
+        return sw_err_set(err, SW_E_CORRUPT, "%s", m->trouble.msg);
+    return promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__OPEN, out, err);
 }
 
 static const struct sw_identity *identity(void *arg)
@@ -51,6 +55,9 @@ static int new_manager(struct member *m, struct sw_err *err)
                                                .identity = identity,
                                                .address = address,
                                                .on_started = on_started,
+                                               .on_open = lock_on_open,
+                                               .on_key_refused = lock_answer,
+                                               .on_erase = lock_on_erase,
                                                .arg = m };
 
     return manager_process_new(&m->manager, &o, err);
@@ -68,7 +75,8 @@ int member_new(struct member **out, const struct member_options *o, struct sw_er
     m->o = *o;
     (void)snprintf(m->manager_socket, sizeof(m->manager_socket), "%s/manager/manager.sock",
                    o->run_dir);
-    r = member_files_load(o->state_dir, &m->identity, &m->node, err);
+    m->files.dir = o->state_dir;
+    r = member_files_load(&m->files, &m->identity, &m->node, err);
     if (r < 0) {
         sw_free(m);
         return r;
@@ -82,6 +90,7 @@ static void on_describe(void *arg)
     struct member *m = arg;
 
     session_describe(m->session);
+    lock_save(m);
     net_netd_upgrade(m->with.net);
     sw_timer_start(&m->describe, DESCRIBE_MS);
 }
@@ -92,7 +101,7 @@ static void find_itself(struct member *m, const char *wish)
     struct sw_err err;
 
     if (address_follow(m->node, wish, &err) < 0 ||
-        member_files_save(m->o.state_dir, m->identity, m->node, &err) < 0)
+        member_files_save(&m->files, m->identity, m->node, &err) < 0)
         log_error("%s", err.msg);
     if (life_tell_net(m, &err) < 0)
         log_error("networks of running containers can't be taken over: %s", err.msg);
@@ -115,27 +124,24 @@ int member_open(struct member *m, const struct member_modules *modules, const ch
     if (r < 0)
         return r;
     sw_timer_start(&m->describe, DESCRIBE_MS);
-    if (m->identity != NULL)
+    if (m->node != NULL)
         find_itself(m, wish);
+    if (m->node != NULL && m->files.sealed) {
+        m->node->manager = true; /* also in the middle of a demotion: its manager has the key */
+        manager_process_start(m->manager, NULL, NULL);
+    }
     return 0;
 }
 
 void member_go_on(struct member *m)
 {
-    Swarm__V1__ManagerSetup *setup;
-    struct sw_err err;
-
     m->worker_ready = true;
     if (m->identity == NULL) {
         enter_ready(m);
         return;
     }
-    if (m->node->manager) {
-        if (promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__OPEN, &setup, &err) == 0)
-            manager_process_start(m->manager, setup, NULL);
-        else
-            log_error("%s", err.msg);
-    }
+    if (m->node->manager && !manager_process_is_wanted(m->manager))
+        manager_process_start(m->manager, NULL, NULL);
     life_resume(m);
 }
 
@@ -174,12 +180,13 @@ void member_facts(const struct member *m, struct member_facts *out)
                                   .trouble = m->trouble.msg };
     if (!out->belongs)
         return;
-    sw_id_format(&m->identity->cert.node_id, out->id);
+    sw_id_format(life_node_id(m), out->id);
     address_host(m->node->advertise_addr, out->host, sizeof(out->host));
     out->managers = (const char *const *)m->node->managers;
     out->n_managers = m->node->n_managers;
     out->manager = m->node->manager;
-    out->manager_socket = out->manager ? m->manager_socket : NULL;
+    out->locked = lock_is_closed(m);
+    out->manager_socket = out->manager && !lock_is_certain(m) ? m->manager_socket : NULL;
 }
 
 bool member_manager_is_expected(const struct member *m, struct sw_err *err)
@@ -208,7 +215,7 @@ struct image_fetcher *member_fetcher(const struct member *m)
 
 int member_call(struct member *m, const struct sw_rpc_call *call, struct sw_err *err)
 {
-    if (m->identity == NULL || m->session == NULL)
+    if (m->node == NULL || m->session == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "this node is in no swarm");
     return session_call(m->session, call, err);
 }

@@ -85,6 +85,9 @@ typedef void member_answer(void *arg, const char *node_id, const struct sw_err *
 
 void member_init(struct member *m, const json_t *body, member_answer *answer, void *arg);
 void member_join(struct member *m, const json_t *body, member_answer *answer, void *arg);
+/** member_unlock() - @text: the unlock key as typed. The answer has no node id. Errors:
+ * SW_E_INVALID no key; SW_E_UNAUTHORIZED not this one; SW_E_CONFLICT not locked. */
+void member_unlock(struct member *m, const char *text, member_answer *answer, void *arg);
 /** member_leave() - @force: also when that costs the swarm a manager, or its state. */
 void member_leave(struct member *m, bool force, member_answer *answer, void *arg);
 
@@ -95,6 +98,7 @@ struct member_facts {
     enum member_state state;
     bool belongs; /* it is part of a swarm, also while it is still starting as such */
     bool manager; /* and a manager belongs here */
+    bool locked;  /* which waits for the unlock key */
     /* A worker without a session: it may look for managers where none is now. */
     bool stranded;
     const char *trouble; /* "": none */
@@ -103,7 +107,7 @@ struct member_facts {
     char host[256]; /* the address it advertises */
     const char *const *managers;
     size_t n_managers;
-    const char *manager_socket; /* of the manager's API; NULL: none belongs here */
+    const char *manager_socket; /* of the manager's API; NULL: none belongs here, or it is locked */
 };
 void member_facts(const struct member *m, struct member_facts *out);
 /** member_manager_is_expected() - it does not listen: will it soon? Return: false; @err may say why

@@ -2,7 +2,7 @@
  * member_priv.h - shared by the files of agent/member. Each uses only what stands below it:
  *
  *   member.c                          built, opened, ended
- *   enter.c  leave.c                  orders
+ *   enter.c  leave.c  lock.c          orders
  *   force.c  bootstrap.c  withdraw.c  parts of them
  *   life.c                            as a member: session, peers
  *   renew.c  peers.c                  certificate; who is heard
@@ -17,6 +17,7 @@
 
 #include "agent/image/peer.h"
 #include "agent/member/ask.h"
+#include "agent/member/files.h"
 #include "agent/member/join.h"
 #include "agent/member/manager_process.h"
 #include "agent/member/member.h"
@@ -62,7 +63,9 @@ struct member {
     bool stopping;
     bool worker_ready;
 
-    struct sw_identity *identity; /* NULL: alone */
+    struct member_files files;
+    bool seal_unsaved;            /* files.sealed has changed, identity.pb not yet */
+    struct sw_identity *identity; /* NULL: alone, or sealed */
     Swarm__V1__NodeFile *node;    /* NULL: alone */
     struct manager_process *manager;
     struct sw_timer rejoin; /* its manager could not be started: again */
@@ -154,6 +157,8 @@ int life_tell_net(struct member *m, struct sw_err *err);
 void life_end(struct member *m);
 bool life_belongs(const struct member *m);     /* member_facts.belongs */
 bool life_is_stranded(const struct member *m); /* member_facts.stranded */
+/** life_node_id() - of a node that belongs, also while its identity is sealed. */
+const struct sw_id *life_node_id(const struct member *m);
 
 /* ---- bootstrap.c: the first node ---- */
 
@@ -177,6 +182,18 @@ void withdraw_cancel(struct member *m); /* @done is not called; also when there 
 
 /** force_new() - `swarm init --force-new-cluster` on a node that belongs to one. */
 void force_new(struct member *m, const json_t *body, member_answer *answer, void *arg);
+
+/* ---- lock.c: autolock ---- */
+
+bool lock_is_closed(const struct member *m); /* member_facts.locked */
+/** lock_is_certain() - it is closed, and not just until a manager that lived on has answered. */
+bool lock_is_certain(const struct member *m);
+/** lock_save() - seal or unseal identity.pb, if that is still to be done. */
+void lock_save(struct member *m);
+/* For manager_process_options; @arg: the member. */
+void lock_on_open(void *arg, const Swarm__V1__ManagerLocalStatus *st);
+void lock_on_erase(void *arg);
+void lock_answer(void *arg, const struct sw_err *err);
 
 /* ---- enter.c ---- */
 

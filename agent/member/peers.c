@@ -75,7 +75,7 @@ static void keep_removed(struct member *m)
         return; /* with the next roster */
     pb_free(m->node->revoked);
     m->node->revoked = copy;
-    if (member_files_save(m->o.state_dir, m->identity, m->node, &err) < 0)
+    if (member_files_save(&m->files, m->identity, m->node, &err) < 0)
         log_error("%s", err.msg);
 }
 

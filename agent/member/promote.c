@@ -116,7 +116,7 @@ void promote_follow(struct member *m)
     if (step == ROLE_STAYS)
         return;
     m->node->manager = step == ROLE_MANAGER_BEGINS;
-    if (member_files_save(m->o.state_dir, m->identity, m->node, &err) < 0)
+    if (member_files_save(&m->files, m->identity, m->node, &err) < 0)
         log_error("%s", err.msg);
     if (step == ROLE_MANAGER_ENDS) {
         log_info("this node is no manager any more");

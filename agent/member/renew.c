@@ -84,7 +84,7 @@ void renew_take_roots(struct member *m, const Swarm__V1__SessionInfo *i)
         return;
     log_info("trusted roots changed count=%zu", trust.n_roots);
     renew_set_identity(m, id);
-    if (member_files_save(m->o.state_dir, id, m->node, &err) < 0)
+    if (member_files_save(&m->files, id, m->node, &err) < 0)
         log_error("%s", err.msg);
     manager_process_set_identity(m->manager);
     session_describe(m->session);
@@ -107,7 +107,7 @@ static int take_certificate(struct member *m, const Swarm__V1__JoinReply *r, str
     if (sw_identity_certify(&id, fresh ? m->fresh : m->identity, &cert, &trust, err) < 0)
         return err->code;
     m->keeps_keys = false;
-    if (member_files_save(m->o.state_dir, id, m->node, &disk) < 0) {
+    if (member_files_save(&m->files, id, m->node, &disk) < 0) {
         m->keeps_keys = fresh;
         if (fresh)
             return sw_err_set(err, disk.code, "%s", disk.msg);

@@ -179,6 +179,10 @@ static void warn(const json_t *info)
             "         no fault tolerance, and poses a high risk to lose control over the cluster.\n"
             "         Refer to https://docs.docker.com/engine/swarm/admin_guide/ to configure the\n"
             "         Swarm for fault-tolerance.\n\n");
+    json_array_foreach(js_get(info, "Swarm.Warnings"), i, w)
+    {
+        fprintf(stderr, "%s\n", json_string_value(w));
+    }
     json_array_foreach(js_get(info, "Warnings"), i, w)
     {
         fprintf(stderr, "%s\n", json_string_value(w));

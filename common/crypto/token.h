@@ -17,6 +17,11 @@
 #define SW_UNLOCK_KEY_BYTES   32
 #define SW_UNLOCK_KEY_CHARS   52
 
+/* What a locked manager answers, in Docker's words. */
+#define SW_LOCKED_TEXT                                                                             \
+    "Swarm is encrypted and needs to be unlocked before it can be used. Please use \"docker "      \
+    "swarm unlock\" to unlock it."
+
 struct sw_token { /* secret: wipe it */
     uint8_t digest[SW_SHA256_BYTES];
     uint8_t secret[SW_TOKEN_SECRET_BYTES];

@@ -83,6 +83,11 @@ int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err
     return r;
 }
 
+enum api_lock api_lock_state(const struct api *a)
+{
+    return a->o.lock != NULL ? a->o.lock(a->o.arg) : API_UNLOCKED;
+}
+
 bool api_enter(struct api *a, struct http_request *req)
 {
     char reason[256 + SW_ERR_MSG_MAX];
@@ -92,6 +97,10 @@ bool api_enter(struct api *a, struct http_request *req)
         return true;
     if (http_refuse(req))
         return false; /* the manager that passed it on looks for the leader itself */
+    if (api_lock_state(a) == API_LOCKED) {
+        http_reply_error(req, 503, "%s", SW_LOCKED_TEXT);
+        return false;
+    }
     if (!a->o.has_leader(a->o.arg))
         (void)snprintf(reason, sizeof(reason),
                        "rpc error: code = Unknown desc = The swarm does not have a leader. It's "

@@ -10,12 +10,19 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/crypto/token.h"
 #include "common/http/http.h"
 #include "common/rpc/rpc.h"
 #include "manager/control/control.h"
 #include "manager/view/view.h"
 
 struct api; /* opaque */
+
+enum api_lock {
+    API_UNLOCKED,
+    API_LOCKED,     /* this manager waits for the unlock key */
+    API_KEY_UNSEEN, /* there is a new unlock key that no user has fetched */
+};
 
 struct api_options {
     struct uv_loop_s *loop;  /* borrowed */
@@ -35,6 +42,9 @@ struct api_options {
     struct sw_id (*self)(void *arg); /* this node */
     /** node_conn() - the connection of a node's session, NULL: it has none now. */
     struct sw_rpc_conn *(*node_conn)(void *arg, uint64_t node);
+    enum api_lock (*lock)(void *arg); /* may be NULL */
+    /** unlock_key() - for a user, who has it from now on; "" without autolock. */
+    int (*unlock_key)(void *arg, char out[SW_UNLOCK_KEY_CHARS + 1], struct sw_err *err);
     void *arg;
 };
 

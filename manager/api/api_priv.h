@@ -44,6 +44,7 @@ void api_ok_no_content(struct http_request *req, const char *id);
 void api_ok_created(struct http_request *req, const char *id);
 void api_ok_warnings(struct http_request *req, const char *id);
 
+enum api_lock api_lock_state(const struct api *a);
 /** api_enter() - first line of every handler. Return: false: the request was forwarded or refused.
  */
 bool api_enter(struct api *a, struct http_request *req);

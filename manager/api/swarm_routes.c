@@ -117,16 +117,22 @@ static void update(struct http_request *req, void *arg)
 static void unlock_key(struct http_request *req, void *arg)
 {
     struct api *a = arg;
+    char key[SW_UNLOCK_KEY_CHARS + 1] = "";
+    struct sw_err err;
 
-    if (api_enter(a, req))
-        http_reply_json(req, 200, json_pack("{s:s}", "UnlockKey", ""));
+    if (!api_enter(a, req))
+        return;
+    if (!http_is_head(req) && a->o.unlock_key(a->o.arg, key, &err) < 0)
+        http_reply_err(req, &err);
+    else
+        http_reply_json(req, 200, json_pack("{s:s}", "UnlockKey", key));
+    sw_wipe(key, sizeof(key));
 }
 
 /* The part of /info that only a manager knows. Answered here, from the local state: it must work
  * without a leader. */
-static void info(struct http_request *req, void *arg)
+static json_t *info_json(const struct api *a)
 {
-    const struct api *a = arg;
     const Swarm__V1__Cluster *c = view_cluster(a->view);
     json_t *remote = json_array();
     json_int_t managers = 0;
@@ -144,8 +150,8 @@ static void info(struct http_request *req, void *arg)
         (void)json_array_append_new(
             remote, json_pack("{s:s,s:s}", "NodeID", n->o->id, "Addr", n->n->manager->addr));
     }
-    o = json_pack("{s:b,s:I,s:I,s:o}", "ControlAvailable", 1, "Nodes", nodes, "Managers", managers,
-                  "RemoteManagers", remote);
+    o = json_pack("{s:s,s:b,s:I,s:I,s:o}", "LocalNodeState", "active", "ControlAvailable", 1,
+                  "Nodes", nodes, "Managers", managers, "RemoteManagers", remote);
     if (c != NULL)
         (void)json_object_set_new(o, "Cluster", swarm_json(a, false));
     if (!a->o.has_leader(a->o.arg))
@@ -154,6 +160,20 @@ static void info(struct http_request *req, void *arg)
             json_string("rpc error: code = Unknown desc = The swarm does not have a leader. It's "
                         "possible that too few managers are online. Make sure more than half of "
                         "the managers are online."));
+    if (api_lock_state(a) == API_KEY_UNSEEN)
+        (void)json_object_set_new(
+            o, "Warnings",
+            json_pack("[s]", "WARNING: the new unlock key is not in force, as nobody has seen it. "
+                             "Run \"swarm unlock-key\" and store the key."));
+    return o;
+}
+
+static void info(struct http_request *req, void *arg)
+{
+    const struct api *a = arg;
+    json_t *o = api_lock_state(a) == API_LOCKED ? json_pack("{s:s}", "LocalNodeState", "locked")
+                                                : info_json(a);
+
     http_reply_json(req, 200, json_pack("{s:o}", "Swarm", o));
 }
 

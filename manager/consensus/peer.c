@@ -19,6 +19,7 @@
 #include "common/io/timer.h"
 #include "common/log/log.h"
 #include "manager/consensus/peer_hello.h"
+#include "manager/consensus/peer_preface.h"
 
 #define DIAL_MS      3000u /* until the peer has taken the connection */
 #define RETRY_MIN_MS 100u
@@ -64,6 +65,7 @@ struct channel { /* one stream */
     struct sw_rpc_stream *stream;
     struct link *to;        /* NULL: the peer has not said hello yet */
     struct sw_list waiting; /* struct sent: until there is credit again */
+    uint64_t told;          /* edition of the preface */
 };
 
 struct raft_peers {
@@ -296,6 +298,19 @@ static void greet(struct channel *ch, const uint8_t *bytes, size_t len)
     }
 }
 
+static void take_preface(struct channel *ch, const uint8_t *bytes, size_t len)
+{
+    const struct raft_peers_options *o = &ch->p->o;
+    struct link *k = ch->to;
+    struct sw_err err;
+
+    if (consensus_is_removed(ch->p->c, k->member) || o->on_preface(o->arg, bytes, len, &err) == 0)
+        return;
+    log_warn("raft connection closed member=%" PRIu64 " reason=%s", k->member, err.msg);
+    refuse(ch, err.code, err.msg);
+    link_down(k);
+}
+
 static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     struct channel *ch = arg;
@@ -321,6 +336,10 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     }
     if (ch->p->c == NULL)
         return;
+    if (len > 0 && bytes[0] == PREFACE_MARK && ch->p->o.on_preface != NULL) {
+        take_preface(ch, bytes + 1, len - 1);
+        return;
+    }
     r = consensus_deliver(ch->p->c, k->member, bytes, len, &err);
     if (r == SW_E_PROTOCOL) {
         log_warn("raft connection closed member=%" PRIu64 " reason=%s", k->member, err.msg);
@@ -492,7 +511,7 @@ static void peers_send(void *arg, uint64_t member, const char *address, const ui
     }
     s->done = done;
     s->arg = done_arg;
-    if (ch != NULL)
+    if (ch != NULL && peer_preface_send(ch->stream, &p->o, member, &ch->told) >= 0)
         r = sw_rpc_stream_send(ch->stream, data, len, &err);
     if (r == SW_RPC_FULL)
         sw_list_push_back(&ch->waiting, &s->link);

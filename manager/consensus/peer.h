@@ -18,6 +18,8 @@
 #ifndef SWARM_MANAGER_CONSENSUS_PEER_H
 #define SWARM_MANAGER_CONSENSUS_PEER_H
 
+#include <protobuf-c/protobuf-c.h>
+
 #include "common/rpc/rpc.h"
 #include "manager/consensus/consensus.h"
 
@@ -32,6 +34,12 @@ struct raft_peers_options {
      * @claimed: which one it says it is, or is expected to be; for who can't know better */
     uint64_t (*member_of_peer)(void *arg, const struct sw_rpc_peer *peer, uint64_t claimed);
     void *arg;
+    /** preface() - what @member must have before the next message: the keys that open it.
+     * @edition: the one that it got on this stream, at first 0; set it to the one returned
+     * Return: borrowed; NULL: nothing new. May be NULL, as the next. */
+    const ProtobufCMessage *(*preface)(void *arg, uint64_t member, uint64_t *edition);
+    /** on_preface() - that of another member. Return: 0; < 0: nothing behind it is delivered. */
+    int (*on_preface)(void *arg, const uint8_t *bytes, size_t len, struct sw_err *err);
 };
 
 /** raft_peers_new() - @out: returned, raft_peers_free(). Return: 0, -ENOMEM. */

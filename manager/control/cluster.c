@@ -56,9 +56,6 @@ int control_validate_cluster(const Swarm__V1__ClusterSpec *s, const Swarm__V1__C
         return sw_err_set(err, SW_E_INVALID,
                           "rpc error: code = InvalidArgument desc = periods of a cluster cannot be "
                           "longer than 100 years");
-    if (s->autolock)
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "autolock is not supported by swarmd: AutoLockManagers");
     return 0;
 }
 
@@ -89,11 +86,11 @@ static int update_make(struct control *c, void *op, const struct view_object *o,
 
     if (r == 0 && u->spec != NULL)
         r = control_validate_cluster(u->spec, cur->spec, err);
-    if (r == 0 && u->rotate_unlock_key)
-        r = sw_err_set(err, SW_E_UNSUPPORTED, "autolock is not supported by swarmd");
     if (r == 0 && u->spec != NULL && cur->spec != NULL &&
         u->spec->force_rotate != cur->spec->force_rotate)
         r = level_use(c->view, &new_root, x, err);
+    if (r == 0)
+        r = control_autolock(c, u, x, err);
     if (r < 0)
         return r;
     copy = txn_edit(x, o);

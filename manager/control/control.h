@@ -17,6 +17,10 @@
 struct control {
     struct view *view;         /* borrowed */
     struct proposer *proposer; /* borrowed */
+    /** prepare_lock() - the unlock key is about to change: seal from now on with a data key that no
+     * copy of a disk has. @generation: returned, for the new unlock key. */
+    int (*prepare_lock)(void *arg, uint64_t *generation, struct sw_err *err);
+    void *arg;
 };
 
 /** @id: of the object, "" where there is none; borrowed. @err: code 0 when it is committed. */

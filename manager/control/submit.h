@@ -42,6 +42,11 @@ int control_version(const struct view_object *o, uint64_t version, struct sw_err
 Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *s,
                                       Swarm__V1__ServiceSpec *next);
 
+/** control_autolock() - add to @x what @u means for the unlock key: a first, a new one or none.
+ * Return: 0; as level_use() and control.prepare_lock(). */
+int control_autolock(struct control *c, const struct control_cluster_update *u, struct txn *x,
+                     struct sw_err *err);
+
 /** control_ingress() - the network that carries published ports, NULL: there is none. */
 const struct view_object *control_ingress(const struct view *v);
 /** control_needs_ingress() - does it publish a port on all nodes? */

@@ -355,11 +355,6 @@ def test_who_is_on_a_network(lab):
     lab.docker("network", "rm", "who")
 
 
-def test_what_is_not_there_yet_says_so(lab):
-    r = lab.docker("swarm", "update", "--autolock", check=False)
-    assert r.returncode != 0 and "autolock" in r.stderr and "not supported by swarmd" in r.stderr
-
-
 def test_leave(lab):
     assert "Node left the swarm." in lab.docker("swarm", "leave", node=2).stdout
     assert "--force" in lab.docker("swarm", "leave", check=False).stderr

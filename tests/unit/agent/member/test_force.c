@@ -40,10 +40,10 @@ void manager_process_replace(struct manager_process *p, Swarm__V1__ManagerSetup 
     pb_free(setup);
 }
 
-int member_files_save(const char *dir, const struct sw_identity *id,
+int member_files_save(const struct member_files *files, const struct sw_identity *id,
                       const Swarm__V1__NodeFile *node, struct sw_err *err)
 {
-    (void)dir;
+    (void)files;
     (void)id;
     (void)node;
     (void)err;

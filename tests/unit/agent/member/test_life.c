@@ -153,10 +153,10 @@ void manager_process_end(struct manager_process *p, void (*done)(void *arg))
     hear("manager ends", 0);
 }
 
-int member_files_save(const char *dir, const struct sw_identity *id,
+int member_files_save(const struct member_files *files, const struct sw_identity *id,
                       const Swarm__V1__NodeFile *node, struct sw_err *err)
 {
-    (void)dir;
+    (void)files;
     (void)id;
     (void)err;
     hear("save", node->n_managers);

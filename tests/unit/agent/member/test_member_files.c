@@ -16,6 +16,7 @@
 #include "tests/unit/common/rpc/world.h"
 
 static char dir[64];
+static struct member_files files;
 
 static const char *in_dir(const char *name)
 {
@@ -29,6 +30,7 @@ static int begin(void **state)
 {
     (void)snprintf(dir, sizeof(dir), "/tmp/swarm-member-files-XXXXXX");
     assert_non_null(mkdtemp(dir));
+    files = (struct member_files){ .dir = dir };
     return setup(state);
 }
 
@@ -46,18 +48,18 @@ static void what_is_saved_is_found_again(void **state)
     Swarm__V1__NodeFile *node = NULL;
     struct sw_identity *id = NULL;
 
-    assert_int_equal(member_files_load(dir, &id, &node, &f->w.err), MEMBER_FILES_ABSENT);
+    assert_int_equal(member_files_load(&files, &id, &node, &f->w.err), MEMBER_FILES_ABSENT);
     n.node_key = 77;
     n.manager = true;
-    assert_int_equal(member_files_save(dir, f->w.worker, &n, &f->w.err), 0);
-    assert_int_equal(member_files_load(dir, &id, &node, &f->w.err), 0);
+    assert_int_equal(member_files_save(&files, f->w.worker, &n, &f->w.err), 0);
+    assert_int_equal(member_files_load(&files, &id, &node, &f->w.err), 0);
     assert_int_equal(node->node_key, 77);
     assert_true(node->manager);
     assert_memory_equal(&id->cert.node_id, &f->w.worker->cert.node_id, sizeof(id->cert.node_id));
     sw_identity_unref(id);
     pb_free(node);
-    member_files_remove(dir);
-    assert_int_equal(member_files_load(dir, &id, &node, &f->w.err), MEMBER_FILES_ABSENT);
+    member_files_remove(&files);
+    assert_int_equal(member_files_load(&files, &id, &node, &f->w.err), MEMBER_FILES_ABSENT);
 }
 
 static void an_identity_alone_is_an_error(void **state)
@@ -67,12 +69,33 @@ static void an_identity_alone_is_an_error(void **state)
     Swarm__V1__NodeFile *node = NULL;
     struct sw_identity *id = NULL;
 
-    assert_int_equal(member_files_save(dir, f->w.worker, &n, &f->w.err), 0);
+    assert_int_equal(member_files_save(&files, f->w.worker, &n, &f->w.err), 0);
     assert_int_equal(unlink(in_dir("node.pb")), 0);
-    assert_int_equal(member_files_load(dir, &id, &node, &f->w.err), SW_E_CORRUPT);
+    assert_int_equal(member_files_load(&files, &id, &node, &f->w.err), SW_E_CORRUPT);
     assert_non_null(strstr(f->w.err.msg, "node.pb is missing: leave the swarm and join again"));
     assert_null(id);
     assert_null(node);
+}
+
+static void a_sealed_identity_shows_only_the_id_of_its_node(void **state)
+{
+    struct fixture *f = *state;
+    const struct member_files sealed = { .dir = dir, .sealed = true, .key = { 9 } };
+    Swarm__V1__NodeFile n = SWARM__V1__NODE_FILE__INIT;
+    Swarm__V1__NodeFile *node = NULL;
+    struct sw_identity *id = NULL;
+
+    assert_int_equal(member_files_save(&sealed, f->w.worker, &n, &f->w.err), 0);
+    assert_int_equal(member_files_load(&files, &id, &node, &f->w.err), 0);
+    assert_null(id);
+    assert_true(files.sealed);
+    assert_true(sw_id_equal(&files.node_id, &f->w.worker->cert.node_id));
+    assert_int_equal(member_files_save(&files, NULL, node, &f->w.err), 0);
+    assert_int_equal(member_files_unseal(&files, &id, &f->w.err), SW_E_CORRUPT);
+    assert_int_equal(member_files_unseal(&sealed, &id, &f->w.err), 0);
+    assert_memory_equal(&id->sign, &f->w.worker->sign, sizeof(id->sign));
+    sw_identity_unref(id);
+    pb_free(node);
 }
 
 /* A manager's state is removed, not what a link in it leads to. */
@@ -96,6 +119,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(what_is_saved_is_found_again, begin, end),
         cmocka_unit_test_setup_teardown(an_identity_alone_is_an_error, begin, end),
+        cmocka_unit_test_setup_teardown(a_sealed_identity_shows_only_the_id_of_its_node, begin,
+                                        end),
         cmocka_unit_test_setup_teardown(a_link_is_removed_and_not_followed, begin, end),
     };
 

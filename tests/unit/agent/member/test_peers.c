@@ -15,10 +15,10 @@
 static struct member m;
 static unsigned saves;
 
-int member_files_save(const char *dir, const struct sw_identity *id,
+int member_files_save(const struct member_files *files, const struct sw_identity *id,
                       const Swarm__V1__NodeFile *node, struct sw_err *err)
 {
-    (void)dir;
+    (void)files;
     (void)id;
     (void)node;
     (void)err;

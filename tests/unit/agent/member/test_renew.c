@@ -30,10 +30,10 @@ void ask_cancel(struct ask *k)
     (void)k;
 }
 
-int member_files_save(const char *dir, const struct sw_identity *id,
+int member_files_save(const struct member_files *files, const struct sw_identity *id,
                       const Swarm__V1__NodeFile *node, struct sw_err *err)
 {
-    (void)dir;
+    (void)files;
     (void)id;
     (void)node;
     return disk_full ? sw_err_set(err, SW_E_EXHAUSTED, "no room") : 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What the log's encryption keeps, and that nothing can change it under a worker thread's hands. */
+ * What the log's encryption keeps, also when keys change. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -9,14 +9,14 @@
 #include <cmocka.h>
 
 #include "common/crypto/secret.h"
-#include "manager/manager_seal.h"
+#include "manager/keys/sealer.h"
 
 static const uint8_t here[] = { 1, 2, 3 };
 static const uint8_t there[] = { 1, 2, 4 };
 
 struct fixture {
-    struct sw_seal_ring ring;
-    struct manager_sealer *s;
+    Swarm__V1__Keyring *ring;
+    struct sealer *s;
     struct consensus_seal hooks;
     uint8_t sealed[256];
     size_t len;
@@ -29,17 +29,14 @@ static int setup(void **state)
 {
     static struct fixture f;
     const struct sw_id cluster = { { 7 } };
-    struct sw_seal_key key = { .id = 1 };
 
     memset(&f, 0, sizeof(f));
-    memset(key.key, 0x55, sizeof(key.key));
     if (sw_crypto_init(&f.err) < 0)
         return -1;
-    sw_seal_ring_init(&f.ring, &cluster);
-    sw_seal_ring_add(&f.ring, &key);
-    if (manager_sealer_new(&f.s, &f.ring, &f.err) < 0)
+    if (keyring_first(&f.ring, NULL, &f.err) < 0 || sealer_new(&f.s, &cluster, &f.err) < 0 ||
+        sealer_learn(f.s, f.ring, &f.err) < 0)
         return -1;
-    f.hooks = manager_sealer_hooks(f.s);
+    f.hooks = sealer_hooks(f.s);
     *state = &f;
     return f.hooks.seal(f.hooks.arg, here, sizeof(here), (const uint8_t *)"entry", 5, f.sealed,
                         &f.len, &f.err);
@@ -47,7 +44,8 @@ static int setup(void **state)
 
 static int teardown(void **state)
 {
-    manager_sealer_free(((struct fixture *)*state)->s);
+    keyring_free(((struct fixture *)*state)->ring);
+    sealer_free(((struct fixture *)*state)->s);
     return 0;
 }
 
@@ -79,14 +77,33 @@ static void an_altered_byte_is_noticed(void **state)
     assert_int_equal(open_at(f, here, sizeof(here)), SW_E_CRYPTO);
 }
 
-static void a_later_change_of_the_ring_is_none_of_the_sealer(void **state)
+static void it_opens_after_many_new_keys_one_with_the_same_id(void **state)
 {
     struct fixture *f = *state;
 
-    sw_seal_ring_rotate(&f->ring);
-    sw_seal_ring_retire(&f->ring);
+    for (int i = 0; i < 20; i++)
+        assert_int_equal(keyring_rotate(f->ring, &f->err), 0);
+    f->ring->keys[7]->id = f->ring->keys[0]->id;
+    assert_int_equal(sealer_learn(f->s, f->ring, &f->err), 0);
     assert_int_equal(open_at(f, here, sizeof(here)), 0);
     assert_memory_equal(f->out, "entry", 5);
+}
+
+static void the_old_key_does_not_open_what_a_new_one_sealed(void **state)
+{
+    struct fixture *f = *state;
+    struct sealer *other;
+
+    assert_int_equal(keyring_rotate(f->ring, &f->err), 0);
+    assert_int_equal(sealer_new(&other, &(struct sw_id){ { 7 } }, &f->err), 0);
+    assert_int_equal(sealer_learn(other, f->ring, &f->err), 0);
+    assert_int_equal(sealer_hooks(other).seal(other, here, sizeof(here), there, sizeof(there),
+                                              f->sealed, &f->len, &f->err),
+                     0);
+    sealer_free(other);
+    assert_int_equal(open_at(f, here, sizeof(here)), SW_E_CRYPTO);
+    assert_int_equal(sealer_learn(f->s, f->ring, &f->err), 0);
+    assert_int_equal(open_at(f, here, sizeof(here)), 0);
 }
 
 int main(void)
@@ -96,7 +113,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(at_another_place_of_the_log_it_does_not_open, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(an_altered_byte_is_noticed, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_later_change_of_the_ring_is_none_of_the_sealer, setup,
+        cmocka_unit_test_setup_teardown(it_opens_after_many_new_keys_one_with_the_same_id, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(the_old_key_does_not_open_what_a_new_one_sealed, setup,
                                         teardown),
     };
 

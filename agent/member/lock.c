@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * lock.c - autolock on this node.
+ *
+ * A manager's certificate gets everything from the other managers, so locking the log alone would
+ * protect nothing. Under autolock identity.pb is sealed too, with a key that lies among the locked
+ * keys of swarm-manager and never changes: a new unlock key is that process' business alone.
+ *
+ *   swarmd restarted   the manager still has the key: nothing is locked
+ *   manager restarted  it is locked; the node has its identity and goes on as a worker would
+ *   both               the node has no identity and no session until the manager is unlocked;
+ *                      its containers and their networks are looked after as ever */
+#include <string.h>
+
+#include "agent/member/member_priv.h"
+#include "common/crypto/secret.h"
+#include "common/log/log.h"
+
+static void on_late(struct member *m)
+{
+    struct sw_err err;
+
+    (void)sw_err_set(&err, SW_E_UNAVAILABLE, "the manager of this node does not answer. %s",
+                     manager_process_trouble(m->manager)->msg);
+    order_end(m, NULL, &err);
+}
+
+static void wait_on(struct member *m)
+{
+    (void)m; /* a session says nothing about the key */
+}
+
+void lock_answer(void *arg, const struct sw_err *err)
+{
+    struct member *m = arg;
+
+    if (m->order.late == on_late)
+        order_end(m, NULL, err);
+}
+
+bool lock_is_closed(const struct member *m)
+{
+    return life_belongs(m) && (m->identity == NULL || manager_process_is_locked(m->manager));
+}
+
+bool lock_is_certain(const struct member *m)
+{
+    return manager_process_is_locked(m->manager) || (m->identity == NULL && m->trouble.code != 0);
+}
+
+void lock_save(struct member *m)
+{
+    struct sw_err err;
+
+    if (!m->seal_unsaved || !life_belongs(m) || m->identity == NULL)
+        return;
+    m->seal_unsaved = member_files_save(&m->files, m->identity, m->node, &err) < 0;
+    if (m->seal_unsaved)
+        log_error("%s", err.msg);
+    else
+        log_info("the identity of this node is %s", m->files.sealed ? "sealed" : "not sealed");
+}
+
+static void set_sealed(struct member *m, bool sealed)
+{
+    m->seal_unsaved |= sealed != m->files.sealed;
+    m->files.sealed = sealed;
+    lock_save(m);
+}
+
+static int unseal(struct member *m, bool has_key)
+{
+    struct sw_identity *id = NULL;
+
+    if (!has_key)
+        return sw_err_set(&m->trouble, SW_E_CORRUPT,
+                          "the key to this node's identity was in %s/manager/manager.pb, which is "
+                          "missing or damaged: run \"swarm leave --force\" and join again",
+                          m->o.state_dir);
+    if (member_files_unseal(&m->files, &id, &m->trouble) < 0)
+        return m->trouble.code;
+    renew_set_identity(m, id);
+    if (m->worker_ready)
+        life_resume(m);
+    return 0;
+}
+
+void lock_on_open(void *arg, const Swarm__V1__ManagerLocalStatus *st)
+{
+    struct member *m = arg;
+    bool has_key = st->identity_key.len == sizeof(m->files.key);
+
+    if (has_key)
+        memcpy(m->files.key, st->identity_key.data, sizeof(m->files.key));
+    if (life_belongs(m) && m->identity == NULL && unseal(m, has_key) < 0) {
+        lock_answer(m, &m->trouble);
+        return;
+    }
+    set_sealed(m, has_key && st->unlock_key.len > 0);
+    lock_answer(m, NULL);
+}
+
+void lock_on_erase(void *arg)
+{
+    set_sealed(arg, false);
+}
+
+static int check(const struct member *m, const char *text, uint8_t *key, struct sw_err *err)
+{
+    if (!life_belongs(m))
+        return sw_err_set(err, SW_E_UNAVAILABLE, "This node is not part of a swarm");
+    if (!lock_is_closed(m))
+        return sw_err_set(err, SW_E_CONFLICT, "swarm is not locked");
+    if (m->order.answer != NULL)
+        return sw_err_set(err, SW_E_UNAVAILABLE,
+                          "another swarm operation is in progress on this node");
+    if (text == NULL || sw_unlock_key_parse(text, key, err) < 0)
+        return sw_err_set(err, SW_E_INVALID, "invalid key string");
+    if (m->identity == NULL && m->trouble.code != 0)
+        return sw_err_set(err, m->trouble.code, "%s", m->trouble.msg);
+    return 0;
+}
+
+void member_unlock(struct member *m, const char *text, member_answer *answer, void *arg)
+{
+    uint8_t key[SW_UNLOCK_KEY_BYTES];
+    struct sw_err err;
+
+    if (check(m, text, key, &err) < 0 || order_wait(m, answer, arg, &err) < 0) {
+        answer(arg, NULL, &err);
+    } else {
+        m->order.late = on_late;
+        m->order.up = wait_on;
+        manager_process_unlock(m->manager, key);
+    }
+    sw_wipe(key, sizeof(key));
+}

@@ -1,0 +1,1 @@
+swarm_test(test_sealer SOURCES test_sealer.c USES manager_keys)
