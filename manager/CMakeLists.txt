@@ -13,7 +13,7 @@ endforeach()
 if(TARGET manager_visualizer AND TARGET manager_consensus AND TARGET manager_orchestrator)
 swarm_program(swarm-manager
     SOURCES main.c manager.c manager_alone.c manager_file.c manager_members.c manager_raft.c manager_setup.c manager_serve.c manager_usage.c
-            manager_keys.c manager_lock.c manager_status.c
+            manager_backup.c manager_keys.c manager_lock.c manager_restore.c manager_status.c
     USES manager_api manager_ca manager_consensus manager_control manager_dispatcher manager_keys manager_leader
          manager_store manager_view manager_visualizer swarm_conf swarm_http swarm_rpc swarm_crypto swarm_io
          swarm_log swarm_proto swarm_base PkgConfig::UV)

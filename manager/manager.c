@@ -188,6 +188,8 @@ static int build_core(struct manager *m, struct sw_err *err)
 
 static int build_api(struct manager *m, struct sw_err *err)
 {
+    static const struct http_route backup = { "GET", "/swarm/backup", manager_on_backup,
+                                              HTTP_BODY_WHOLE, 0 };
     struct http_router_options ro = { .engine = true, .server = "swarm" };
     struct api_options a = { .loop = m->loop,
                              .control = &m->control,
@@ -206,6 +208,7 @@ static int build_api(struct manager *m, struct sw_err *err)
 
     if (http_router_new(&m->router, &ro, err) < 0 || api_new(&m->api, &a, err) < 0 ||
         api_add_routes(m->api, m->router, err) < 0 ||
+        http_router_add(m->router, &backup, 1, m, err) < 0 ||
         http_server_new(&m->http, m->loop, m->router, NULL, err) < 0)
         return err->code;
     (void)snprintf(path, sizeof(path), "%s/manager.sock", m->run_dir);

@@ -11,6 +11,7 @@
  *   join:      ask the known managers to be admitted to Raft, then open an empty log
  *   open:      open what the state directory has
  *   force new: cut the membership down to this manager, then open
+ *   restore:   make a log of one member that begins with a backup's state, then open
  *
  * Everything runs on one loop thread. */
 #ifndef SWARM_MANAGER_MANAGER_H

@@ -12,10 +12,18 @@
  * must leave and join: two clusters with one past must not meet. */
 #include <stdio.h>
 
+#include "common/base/time.h"
 #include "common/log/log.h"
 #include "manager/control/control.h"
 #include "manager/manager_members.h"
 #include "manager/manager_priv.h"
+
+#define LOST_MIN 1000000
+
+uint64_t manager_lost_numbers(const struct manager *m)
+{
+    return LOST_MIN + (uint64_t)SW_MAX((sw_now_ns() - view_time(m->view)) / SW_NS_PER_MS, 0);
+}
 
 int manager_recover_alone(struct manager *m, struct sw_err *err)
 {

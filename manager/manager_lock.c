@@ -92,18 +92,19 @@ enum api_lock manager_lock_state(void *arg)
                : API_UNLOCKED;
 }
 
-int manager_lock_fetch(void *arg, char out[SW_UNLOCK_KEY_CHARS + 1], struct sw_err *err)
+int manager_lock_fetch(void *arg, bool in_force, char out[SW_UNLOCK_KEY_CHARS + 1],
+                       struct sw_err *err)
 {
     struct manager *m = arg;
-    const Swarm__V1__UnlockKey *latest;
+    const Swarm__V1__UnlockKey *k;
 
     if (manager_keys_follow(m, err) < 0)
         return err->code;
-    latest = m->keys.secrets->keyring->latest;
+    k = in_force ? m->keys.secrets->keyring->shown : m->keys.secrets->keyring->latest;
     out[0] = '\0';
-    if (keyring_locks(latest)) {
-        sw_unlock_key_format(latest->key.data, out);
-        m->keys.fetched = latest->generation;
+    if (keyring_locks(k)) {
+        sw_unlock_key_format(k->key.data, out);
+        m->keys.fetched = k->generation;
         manager_keys_look_soon(m, ANSWER_MS);
     }
     return 0;

@@ -80,7 +80,7 @@ struct manager {
     struct http_server *http;
     struct sw_rpc_server *local;  /* control socket */
     struct sw_rpc_server *server; /* 2377 */
-    struct sw_rpc_method methods[12];
+    struct sw_rpc_method methods[13];
     struct sw_rpc_method local_methods[4];
     struct sw_timer outcast_timer;
     struct sw_timer sweep_timer;
@@ -89,6 +89,7 @@ struct manager {
     uint64_t start_index; /* end of the log when it was opened */
     bool current;         /* the store is as new as file->members: see manager_members.h */
 
+    bool backing_up;
     bool leading;
     bool dropping;  /* the nodes of lost managers are being removed */
     bool lingering; /* that failed */
@@ -114,6 +115,17 @@ int manager_recover_alone(struct manager *m, struct sw_err *err);
 void manager_drop_others(struct manager *m);
 /* manager_is_clearing() - that is still to be done, before anything else. */
 bool manager_is_clearing(const struct manager *m);
+/* manager_lost_numbers() - more keys or indexes than the lost managers can have used since the
+ * store's last write: a thousand a second. Workers may know those, so they are not used again. */
+uint64_t manager_lost_numbers(const struct manager *m);
+
+/* manager_backup.c */
+http_handler manager_on_backup;
+void manager_on_index(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
+
+/* manager_restore.c */
+/* manager_restore() - do as a setup of mode RESTORE says; m->file is a new one. */
+int manager_restore(struct manager *m, struct sw_err *err);
 
 /* manager_file.c */
 int manager_file_load(const char *dir, Swarm__V1__ManagerFile **out, struct sw_err *err);
@@ -150,7 +162,8 @@ int manager_lock_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *
 void manager_on_unlock(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 /* For api_options and struct control. */
 enum api_lock manager_lock_state(void *arg);
-int manager_lock_fetch(void *arg, char out[SW_UNLOCK_KEY_CHARS + 1], struct sw_err *err);
+int manager_lock_fetch(void *arg, bool in_force, char out[SW_UNLOCK_KEY_CHARS + 1],
+                       struct sw_err *err);
 int manager_lock_prepare(void *arg, uint64_t *generation, struct sw_err *err);
 
 /* manager_status.c */

@@ -149,7 +149,7 @@ static bool knows(const char *host, void *arg)
     return view_cluster(m->view) == NULL || strcmp(host, "127.0.0.1") == 0;
 }
 
-enum { METHODS = 12 };
+enum { METHODS = 13 };
 
 static void fill_methods(struct manager *m)
 {
@@ -175,6 +175,8 @@ static void fill_methods(struct manager *m)
         { SWARM__V1__METHOD__METHOD_API, "api", SW_RPC_MANAGER, 0, on_api, NULL, m },
         { SWARM__V1__METHOD__METHOD_USAGE, "dispatcher.usage", SW_RPC_MANAGER, 0, NULL,
           manager_on_usage, m },
+        { SWARM__V1__METHOD__METHOD_STATUS, "manager.index", SW_RPC_MANAGER, 0, NULL,
+          manager_on_index, m },
     };
 
     memcpy(m->methods, table, sizeof(table));

@@ -441,9 +441,10 @@ static int begin(struct manager *m, struct sw_err *err)
         return bootstrap(m, err);
     case SWARM__V1__MANAGER_SETUP__MODE__JOIN:
         return join(m, err);
+    case SWARM__V1__MANAGER_SETUP__MODE__RESTORE:
+        return make_file(m, m->setup, err) < 0 ? err->code : manager_restore(m, err);
     case SWARM__V1__MANAGER_SETUP__MODE__OPEN:
     case SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW:
-    case SWARM__V1__MANAGER_SETUP__MODE__RESTORE:
     case _SWARM__V1__MANAGER_SETUP__MODE_IS_INT_SIZE:
         break;
     }

@@ -59,6 +59,7 @@ struct agent_api_ops {
     void (*swarm_init)(struct http_request *req, const json_t *body, void *arg);
     void (*swarm_join)(struct http_request *req, const json_t *body, void *arg);
     void (*swarm_unlock)(struct http_request *req, const json_t *body, void *arg);
+    void (*swarm_restore)(struct http_request *req, void *arg);
     void (*swarm_leave)(struct http_request *req, bool force, void *arg);
 
     /**

@@ -5,7 +5,7 @@
 #include "agent/api/node_priv.h"
 #include "agent/container/box.h"
 #include "agent/member/member.h"
-#include "common/crypto/token.h"
+#include "common/crypto/backup.h"
 #include "common/json/member.h"
 
 static const char *manager_socket(void *arg, struct sw_err *err)
@@ -48,6 +48,17 @@ static void swarm_init(struct http_request *req, const json_t *body, void *arg)
 static void swarm_join(struct http_request *req, const json_t *body, void *arg)
 {
     member_join(((const struct agent_api_node *)arg)->member, body, on_entered, req);
+}
+
+static void swarm_restore(struct http_request *req, void *arg)
+{
+    struct member_backup b = { .key = http_header(req, SW_BACKUP_KEY_HEADER),
+                               .advertise_addr = http_query(req, "advertiseAddr"),
+                               .listen_addr = http_query(req, "listenAddr"),
+                               .data_path_addr = http_query(req, "dataPathAddr") };
+
+    b.file = http_body(req, &b.len);
+    member_restore(((const struct agent_api_node *)arg)->member, &b, on_entered, req);
 }
 
 static void on_left(void *arg, const char *node_id, const struct sw_err *err)
@@ -103,6 +114,7 @@ const struct agent_api_ops agent_api_node_ops = {
     .swarm_join = swarm_join,
     .swarm_leave = swarm_leave,
     .swarm_unlock = swarm_unlock,
+    .swarm_restore = swarm_restore,
     .build_cache = node_build_cache,
     .containers = node_containers,
     .container_inspect = node_container_inspect,

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * swarm.c - joining and leaving are this node's; everything else of the swarm is the manager's. */
 #include "agent/api/api_priv.h"
+#include "common/crypto/backup.h"
 
 bool api_manager(const struct agent_api *a, struct http_daemon *out, struct sw_err *err)
 {
@@ -72,6 +73,16 @@ static void on_unlock(struct http_request *req, void *arg)
     with_body(req, a, a->ops->swarm_unlock, "swarm unlock");
 }
 
+static void on_restore(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+
+    if (a->ops->swarm_restore == NULL)
+        http_reply_error(req, 501, "swarm restore is not supported by swarmd");
+    else
+        a->ops->swarm_restore(req, a->arg);
+}
+
 static void on_leave(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
@@ -87,6 +98,8 @@ static const struct http_route routes[] = {
     { "POST", "/swarm/join", on_join, HTTP_BODY_WHOLE, 0 },
     { "POST", "/swarm/leave", on_leave, HTTP_BODY_WHOLE, 0 },
     { "POST", "/swarm/unlock", on_unlock, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/swarm/restore", on_restore, HTTP_BODY_WHOLE, SW_BACKUP_MAX_BYTES },
+    { "GET", "/swarm/backup", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/swarm", api_proxy, HTTP_BODY_STREAM, 0 },
     { "POST", "/swarm/update", api_proxy, HTTP_BODY_STREAM, 0 },
     { "GET", "/swarm/unlockkey", api_proxy, HTTP_BODY_STREAM, 0 },

@@ -38,21 +38,25 @@ static void refuse_while_starting(struct member *m)
     refuse(m, &err);
 }
 
-/* Begin at once, or as soon as the containers of an earlier run are known. */
-static void begin(struct member *m, const json_t *body, member_answer *answer, void *arg,
-                  int (*how)(struct member *m, const json_t *body, struct sw_err *err))
+int enter_check(const struct member *m, struct sw_err *err)
+{
+    if (life_belongs(m))
+        return sw_err_set(
+            err, SW_E_UNAVAILABLE,
+            "This node is already part of a swarm. Use \"docker swarm leave\" to leave "
+            "this swarm and join another one.");
+    if (m->state != MEMBER_ALONE)
+        return sw_err_set(err, SW_E_UNAVAILABLE,
+                          "another swarm operation is in progress on this node");
+    return 0;
+}
+
+void enter_begin(struct member *m, const json_t *body, member_answer *answer, void *arg,
+                 int (*how)(struct member *m, const json_t *body, struct sw_err *err))
 {
     struct sw_err err = { 0 };
 
-    if (life_belongs(m))
-        (void)sw_err_set(
-            &err, SW_E_UNAVAILABLE,
-            "This node is already part of a swarm. Use \"docker swarm leave\" to leave "
-            "this swarm and join another one.");
-    else if (m->state != MEMBER_ALONE)
-        (void)sw_err_set(&err, SW_E_UNAVAILABLE,
-                         "another swarm operation is in progress on this node");
-    if (err.code != 0 || order_take(m, answer, arg, &err) < 0) {
+    if (enter_check(m, &err) < 0 || order_take(m, answer, arg, &err) < 0) {
         answer(arg, NULL, &err);
         return;
     }
@@ -130,10 +134,8 @@ static void on_bootstrapped(void *arg, const Swarm__V1__ManagerLocalStatus *st,
     enter(m);
 }
 
-static int begin_init(struct member *m, const json_t *body, struct sw_err *err)
+int enter_as_first(struct member *m, const json_t *body, struct sw_err *err)
 {
-    Swarm__V1__ManagerSetup *setup = NULL;
-    struct sw_root_key root;
     char addr[300];
     char *first;
     int r;
@@ -152,7 +154,21 @@ static int begin_init(struct member *m, const json_t *body, struct sw_err *err)
     if (pb_set_string(&m->node->advertise_addr, addr) < 0 || first == NULL ||
         pb_add(&m->node->n_managers, &m->node->managers, first) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    r = address_fill_data(m->node, body, err);
+    return address_fill_data(m->node, body, err);
+}
+
+void enter_start_first(struct member *m, Swarm__V1__ManagerSetup *setup)
+{
+    manager_process_end(m->manager, NULL); /* what a crash may have left */
+    manager_process_start(m->manager, setup, on_bootstrapped);
+}
+
+static int begin_init(struct member *m, const json_t *body, struct sw_err *err)
+{
+    Swarm__V1__ManagerSetup *setup = NULL;
+    struct sw_root_key root;
+    int r = enter_as_first(m, body, err);
+
     if (r == 0)
         r = bootstrap_cluster(m, body, &root, err);
     if (r == 0)
@@ -167,8 +183,7 @@ static int begin_init(struct member *m, const json_t *body, struct sw_err *err)
         pb_free(setup);
         return r;
     }
-    manager_process_end(m->manager, NULL); /* what a crash may have left */
-    manager_process_start(m->manager, setup, on_bootstrapped);
+    enter_start_first(m, setup);
     return 0;
 }
 
@@ -181,7 +196,7 @@ void member_init(struct member *m, const json_t *body, member_answer *answer, vo
     else if (docker_json_bool(body, "ForceNewCluster", false) && life_belongs(m))
         force_new(m, body, answer, arg);
     else
-        begin(m, body, answer, arg, begin_init);
+        enter_begin(m, body, answer, arg, begin_init);
 }
 
 /* ---- join ---- */
@@ -401,6 +416,7 @@ static int find(struct member *m, const json_t *body, member_answer *answer, voi
                           err);
     if (r == 0)
         r = order_wait(m, answer, arg, err);
+    m->order.vouches = r == 0;
     if (r == 0)
         m->order.late = not_found;
     return r;
@@ -411,7 +427,7 @@ void member_join(struct member *m, const json_t *body, member_answer *answer, vo
     struct sw_err err;
 
     if (!life_is_stranded(m) || m->order.answer != NULL) {
-        begin(m, body, answer, arg, begin_join);
+        enter_begin(m, body, answer, arg, begin_join);
     } else if (find(m, body, answer, arg, &err) < 0) {
         order_clear(m);
         answer(arg, NULL, &err);

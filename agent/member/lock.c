@@ -47,12 +47,10 @@ bool lock_is_certain(const struct member *m)
     return manager_process_is_locked(m->manager) || (m->identity == NULL && m->trouble.code != 0);
 }
 
-void lock_save(struct member *m)
+static void write_identity(struct member *m)
 {
     struct sw_err err;
 
-    if (!m->seal_unsaved || !life_belongs(m) || m->identity == NULL)
-        return;
     m->seal_unsaved = member_files_save(&m->files, m->identity, m->node, &err) < 0;
     if (m->seal_unsaved)
         log_error("%s", err.msg);
@@ -60,11 +58,29 @@ void lock_save(struct member *m)
         log_info("the identity of this node is %s", m->files.sealed ? "sealed" : "not sealed");
 }
 
+void lock_save(struct member *m)
+{
+    if (m->seal_unsaved && life_belongs(m) && m->identity != NULL)
+        write_identity(m);
+    if (m->exposed && m->files.sealed && m->state == MEMBER_IN) {
+        m->exposed = false;
+        renew_now(m); /* which ends them */
+    }
+}
+
 static void set_sealed(struct member *m, bool sealed)
 {
-    m->seal_unsaved |= sealed != m->files.sealed;
+    if (sealed != m->files.sealed) {
+        m->seal_unsaved = true;
+        m->exposed = life_belongs(m) || m->order.token != NULL; /* init has written nothing yet */
+    }
     m->files.sealed = sealed;
     lock_save(m);
+}
+
+void lock_on_new_key(void *arg)
+{
+    ((struct member *)arg)->exposed = true;
 }
 
 static int unseal(struct member *m, bool has_key)

@@ -470,7 +470,7 @@ void manager_process_set_identity(struct manager_process *p)
                                 .done = on_identity_taken };
     struct sw_err err;
 
-    if (p->conn == NULL || !sw_rpc_conn_is_up(p->conn) ||
+    if (p->conn == NULL || !sw_rpc_conn_is_up(p->conn) || p->unlock.locked ||
         sw_identity_encode(p->o.identity(p->o.arg), &id, &err) < 0)
         return;
     m.identity.data = id.data;

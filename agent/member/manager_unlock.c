@@ -31,6 +31,7 @@ static void on_news(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, v
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ManagerLocalStatus *st = NULL;
     Swarm__V1__Empty empty = SWARM__V1__EMPTY__INIT;
+    struct manager_process *p = arg;
     struct sw_err err;
 
     if (pb_unpack(&swarm__v1__manager_local_status__descriptor, bytes, len, &st, &err) < 0) {
@@ -38,7 +39,8 @@ static void on_news(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, v
         return;
     }
     sw_rpc_reply_msg(s, &empty.base);
-    manager_unlock_heed(arg, st);
+    p->o.on_new_key(p->o.arg);
+    manager_unlock_heed(p, st);
 }
 
 void manager_unlock_init(struct manager_process *p)

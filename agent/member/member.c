@@ -56,6 +56,7 @@ static int new_manager(struct member *m, struct sw_err *err)
                                                .address = address,
                                                .on_started = on_started,
                                                .on_open = lock_on_open,
+                                               .on_new_key = lock_on_new_key,
                                                .on_key_refused = lock_answer,
                                                .on_erase = lock_on_erase,
                                                .arg = m };
@@ -113,6 +114,7 @@ int member_open(struct member *m, const struct member_modules *modules, const ch
     int r;
 
     m->with = *modules;
+    restore_clear(m);
     if (sw_timer_init(&m->renew, m->o.loop, renew_look, m, err) < 0 ||
         sw_timer_init(&m->rejoin, m->o.loop, promote_again, m, err) < 0 ||
         sw_timer_init(&m->resume, m->o.loop, life_resume, m, err) < 0 ||
@@ -150,6 +152,7 @@ void member_stop(struct member *m)
     m->stopping = true;
     withdraw_cancel(m);
     order_clear(m);
+    restore_clear(m);
     life_end(m);
     manager_process_stop(m->manager);
     session_free(m->session);

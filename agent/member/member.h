@@ -85,6 +85,19 @@ typedef void member_answer(void *arg, const char *node_id, const struct sw_err *
 
 void member_init(struct member *m, const json_t *body, member_answer *answer, void *arg);
 void member_join(struct member *m, const json_t *body, member_answer *answer, void *arg);
+
+struct member_backup { /* all borrowed for the call */
+    const void *file;  /* common/crypto/backup.h */
+    size_t len;
+    const char *key;            /* as text */
+    const char *advertise_addr; /* these three as for init; NULL: not given */
+    const char *listen_addr;
+    const char *data_path_addr;
+};
+/** member_restore() - become the only manager of the swarm in @b. Blocks while @b is read. */
+void member_restore(struct member *m, const struct member_backup *b, member_answer *answer,
+                    void *arg);
+
 /** member_unlock() - @text: the unlock key as typed. The answer has no node id. Errors:
  * SW_E_INVALID no key; SW_E_UNAUTHORIZED not this one; SW_E_CONFLICT not locked. */
 void member_unlock(struct member *m, const char *text, member_answer *answer, void *arg);

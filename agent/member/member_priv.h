@@ -2,6 +2,7 @@
  * member_priv.h - shared by the files of agent/member. Each uses only what stands below it:
  *
  *   member.c                          built, opened, ended
+ *   restore.c                         init, from a backup
  *   enter.c  leave.c  lock.c          orders
  *   force.c  bootstrap.c  withdraw.c  parts of them
  *   life.c                            as a member: session, peers
@@ -48,6 +49,7 @@ struct order {
     char **remotes;
     size_t n_remotes, next_remote;
     char *token;
+    bool vouches; /* the remotes are managers of this swarm, says the user */
 
     struct sw_err why; /* it is refused, while the withdrawal is under way */
     struct ask *withdrawal;
@@ -64,7 +66,8 @@ struct member {
     bool worker_ready;
 
     struct member_files files;
-    bool seal_unsaved;            /* files.sealed has changed, identity.pb not yet */
+    bool seal_unsaved; /* files.sealed has changed, identity.pb not yet */
+    bool exposed;      /* its keys have been on disk in the clear, or under an earlier unlock key */
     struct sw_identity *identity; /* NULL: alone, or sealed */
     Swarm__V1__NodeFile *node;    /* NULL: alone */
     struct manager_process *manager;
@@ -90,6 +93,7 @@ struct member {
     struct ask *renewal;       /* without a session */
 
     struct order order;
+    struct restore *restore; /* NULL: the order is none */
 };
 
 /* ---- order.c: one at a time ---- */
@@ -188,16 +192,30 @@ void force_new(struct member *m, const json_t *body, member_answer *answer, void
 bool lock_is_closed(const struct member *m); /* member_facts.locked */
 /** lock_is_certain() - it is closed, and not just until a manager that lived on has answered. */
 bool lock_is_certain(const struct member *m);
-/** lock_save() - seal or unseal identity.pb, if that is still to be done. */
+/** lock_save() - seal or unseal identity.pb, and replace exposed keys, if that is due. */
 void lock_save(struct member *m);
 /* For manager_process_options; @arg: the member. */
 void lock_on_open(void *arg, const Swarm__V1__ManagerLocalStatus *st);
+void lock_on_new_key(void *arg);
 void lock_on_erase(void *arg);
 void lock_answer(void *arg, const struct sw_err *err);
 
 /* ---- enter.c ---- */
 
+/** enter_check() - Return: 0; SW_E_UNAVAILABLE: it is in a swarm, or on its way in or out. */
+int enter_check(const struct member *m, struct sw_err *err);
+/** enter_begin() - take the order. @how: at once, or when containers of an earlier run are known. */
+void enter_begin(struct member *m, const json_t *body, member_answer *answer, void *arg,
+                 int (*how)(struct member *m, const json_t *body, struct sw_err *err));
+/** enter_as_first() - make m->node that of a swarm's only manager, at the addresses in @body. */
+int enter_as_first(struct member *m, const json_t *body, struct sw_err *err);
+/** enter_start_first() - start that manager; the order ends by itself. @setup: owned. */
+void enter_start_first(struct member *m, Swarm__V1__ManagerSetup *setup);
 /** enter_ready() - the worker is ready: an order that waited for it goes on. */
 void enter_ready(struct member *m);
+
+/* ---- restore.c ---- */
+
+void restore_clear(struct member *m); /* also what a crash has left */
 
 #endif

@@ -16,6 +16,7 @@ void order_clear(struct member *m)
     o->answer = NULL;
     o->late = o->up = NULL;
     o->begin = NULL;
+    o->vouches = false;
     json_decref(o->body);
     o->body = NULL;
     sw_timer_fini(&o->limit);

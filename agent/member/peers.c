@@ -41,8 +41,12 @@ int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)
 
 int peers_verify_manager(void *arg, const struct sw_rpc_peer *peer, struct sw_err *err)
 {
+    const struct member *m = arg;
     struct sw_rpc_peer now = *peer;
 
+    /* "swarm join ADDRESS" vouches for it: it may be a manager's backup from before its removal. */
+    if (m->order.vouches)
+        return 0;
     if (look_up(arg, &now, err) < 0 || now.role != SW_ROLE_MANAGER)
         return sw_err_set(err, SW_E_UNAVAILABLE, "%s is no manager any more", peer->address);
     return 0;

@@ -270,6 +270,8 @@ static void set_body(struct transfer *t)
     t->headers = curl_slist_append(t->headers, "Expect:");
     if (s->registry_auth != NULL)
         set_header(t, "X-Registry-Auth", s->registry_auth);
+    if (s->header != NULL)
+        set_header(t, s->header, s->value);
     if (s->registry_config != NULL)
         set_header(t, "X-Registry-Config", s->registry_config);
     if ((s->upload_fd >= 0 || s->on_upload != NULL) && s->json == NULL) {

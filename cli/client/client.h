@@ -73,6 +73,7 @@ struct client_stream {
     const char *content_type;
     const char *registry_auth;   /* X-Registry-Auth, NULL for none */
     const char *registry_config; /* X-Registry-Config, NULL for none */
+    const char *header, *value;  /* one more; NULL for none */
     const json_t *json;          /* body, instead of upload_fd */
     /* Called for each piece of a successful answer. Return: 0, or < 0 with @err filled to stop. */
     int (*on_data)(void *arg, const char *data, size_t n, struct sw_err *err);

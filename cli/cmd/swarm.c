@@ -122,6 +122,16 @@ static int check_availability(const struct args *args, struct sw_err *err)
                       "invalid availability \"%s\", only active, pause and drain are supported", a);
 }
 
+int swarm_hint_address(struct sw_err *err)
+{
+    struct sw_err why = *err;
+
+    if (strstr(why.msg, "could not choose an IP address to advertise") == NULL &&
+        strstr(why.msg, "could not find the system's IP address") == NULL)
+        return why.code;
+    return sw_err_set(err, why.code, "%.400s - specify one with --advertise-addr", why.msg);
+}
+
 static int run_init(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *token_words = command_say(cli, "swarm join-token");
@@ -133,15 +143,8 @@ static int run_init(struct cli *cli, const struct args *args, struct sw_err *err
     if (check_availability(args, err) < 0 || cli_client(cli, &c, err) < 0)
         return err->code;
     r = client_call(c, "POST", "/swarm/init", body, &answer, err);
-    if (r < 0) {
-        if (strstr(err->msg, "could not choose an IP address to advertise") != NULL ||
-            strstr(err->msg, "could not find the system's IP address") != NULL) {
-            struct sw_err why = *err;
-
-            return sw_err_set(err, why.code, "%.400s - specify one with --advertise-addr", why.msg);
-        }
-        return r;
-    }
+    if (r < 0)
+        return swarm_hint_address(err);
     printf("Swarm initialized: current node (%s) is now a manager.\n\n", json_string_value(answer));
     if (swarm_say_join(cli, json_string_value(answer), true, false, err) < 0)
         return err->code;
@@ -326,6 +329,23 @@ static const struct option join_options[] = {
       NULL, false },
     OPTION_END,
 };
+static const struct option backup_options[] = {
+    { "key-file", 0, OPT_STRING, "file", "Seal with the key (SWMKEY-1-...) in this file", NULL,
+      NULL, false },
+    OPTION_END,
+};
+static const struct option restore_options[] = {
+    { "advertise-addr", 0, OPT_STRING, NULL,
+      "Advertised address (format: \"<ip|interface>[:port]\")", NULL, NULL, false },
+    { "data-path-addr", 0, OPT_STRING, NULL,
+      "Address or interface to use for data path traffic (format: \"<ip|interface>\")", NULL, NULL,
+      false },
+    { "key-file", 0, OPT_STRING, "file",
+      "Read the backup's key from this file, not from standard input", NULL, NULL, false },
+    { "listen-addr", 0, OPT_STRING, "node-addr",
+      "Listen address (format: \"<ip|interface>[:port]\")", LISTEN, NULL, false },
+    OPTION_END,
+};
 static const struct option token_options[] = {
     { "quiet", 'q', OPT_BOOL, NULL, "Only display token", NULL, NULL, false },
     { "rotate", 0, OPT_BOOL, NULL, "Rotate join token", NULL, NULL, false },
@@ -360,6 +380,15 @@ static const struct option ca_options[] = {
 };
 
 const struct command cmd_swarm[] = {
+    { .name = "backup",
+      .usage = "[OPTIONS] FILE|-",
+      .summary = "Write the state of the swarm to a sealed file",
+      .more = "Without --key-file it is sealed with the unlock key or, when autolock is off,\n"
+              "with a new key that is printed. Images and volumes are not in it.",
+      .options = backup_options,
+      .min = 1,
+      .max = 1,
+      .run = swarm_run_backup },
     { .name = "ca",
       .usage = "[OPTIONS]",
       .summary = "Display and rotate the root CA",
@@ -389,6 +418,13 @@ const struct command cmd_swarm[] = {
       .summary = "Leave the swarm",
       .options = leave_options,
       .run = run_leave },
+    { .name = "restore",
+      .usage = "[OPTIONS] FILE|-",
+      .summary = "Make this node the only manager of the swarm in a backup",
+      .options = restore_options,
+      .min = 1,
+      .max = 1,
+      .run = swarm_run_restore },
     { .name = "unlock", .usage = "", .summary = "Unlock swarm", .run = swarm_run_unlock },
     { .name = "unlock-key",
       .usage = "[OPTIONS]",

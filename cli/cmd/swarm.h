@@ -32,7 +32,11 @@ int swarm_say_join(struct cli *cli, const char *node, bool worker, bool manager,
                    struct sw_err *err);
 /** swarm_say_unlock_key() - the key and what to do with it. */
 int swarm_say_unlock_key(struct cli *cli, struct sw_err *err);
+/** swarm_hint_address() - name the option, if @err is for want of an address. Return: its code. */
+int swarm_hint_address(struct sw_err *err);
 
+int swarm_run_backup(struct cli *cli, const struct args *args, struct sw_err *err);
+int swarm_run_restore(struct cli *cli, const struct args *args, struct sw_err *err);
 int swarm_run_unlock(struct cli *cli, const struct args *args, struct sw_err *err);
 int swarm_run_unlock_key(struct cli *cli, const struct args *args, struct sw_err *err);
 int swarm_run_ca(struct cli *cli, const struct args *args, struct sw_err *err);

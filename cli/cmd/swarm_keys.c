@@ -3,10 +3,10 @@
  * The keys of a cluster: unlock key and root certificate. */
 #include <errno.h>
 #include <string.h>
-#include <termios.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "cli/cmd/key_input.h"
 #include "cli/cmd/swarm.h"
 #include "cli/render/progress.h"
 #include "cli/spec/text.h"
@@ -71,37 +71,11 @@ int swarm_run_unlock_key(struct cli *cli, const struct args *args, struct sw_err
     return 0;
 }
 
-/* One line without echo on a terminal. @line is wiped by the caller. */
-static int read_secret(char *line, size_t cap, struct sw_err *err)
-{
-    struct termios old;
-    bool terminal = tcgetattr(STDIN_FILENO, &old) == 0;
-    bool got;
-
-    if (terminal) {
-        struct termios silent = old;
-
-        printf("Enter unlock key: ");
-        fflush(stdout);
-        silent.c_lflag &= ~(tcflag_t)ECHO;
-        tcsetattr(STDIN_FILENO, TCSAFLUSH, &silent);
-    }
-    got = fgets(line, (int)cap, stdin) != NULL;
-    if (terminal) {
-        tcsetattr(STDIN_FILENO, TCSAFLUSH, &old);
-        printf("\n");
-    }
-    if (!got)
-        return sw_err_set(err, -ENODATA, "no key was given");
-    line[strcspn(line, "\r\n")] = '\0';
-    return 0;
-}
-
 int swarm_run_unlock(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     json_auto_t *info = NULL;
     json_auto_t *body = json_object();
-    char key[256];
+    char key[SW_UNLOCK_KEY_CHARS + 1];
     const char *state;
     int r;
 
@@ -113,12 +87,20 @@ int swarm_run_unlock(struct cli *cli, const struct args *args, struct sw_err *er
         return sw_err_set(err, SW_E_PRECONDITION, "Error: This node is not part of a swarm");
     if (strcmp(state, "locked") != 0)
         return sw_err_set(err, SW_E_PRECONDITION, "Error: swarm is not locked");
-    r = read_secret(key, sizeof(key), err);
+    r = key_input("", "unlock key", key, err);
     if (r == 0) {
         js_set_str(body, "UnlockKey", key);
         r = cmd_post(cli, "/swarm/unlock", body, err);
     }
     explicit_bzero(key, sizeof(key));
+    if (r < 0 && strstr(err->msg, "invalid key provided") != NULL) {
+        struct sw_err why = *err;
+
+        r = sw_err_set(
+            err, why.code,
+            "%.300s\nA manager that was down while the key was rotated takes the key from before.",
+            why.msg);
+    }
     return r;
 }
 

@@ -43,8 +43,10 @@ struct api_options {
     /** node_conn() - the connection of a node's session, NULL: it has none now. */
     struct sw_rpc_conn *(*node_conn)(void *arg, uint64_t node);
     enum api_lock (*lock)(void *arg); /* may be NULL */
-    /** unlock_key() - for a user, who has it from now on; "" without autolock. */
-    int (*unlock_key)(void *arg, char out[SW_UNLOCK_KEY_CHARS + 1], struct sw_err *err);
+    /** unlock_key() - the latest, for a user, who has it from now on; "" without autolock.
+     * @in_force: rather the one that a user has got before */
+    int (*unlock_key)(void *arg, bool in_force, char out[SW_UNLOCK_KEY_CHARS + 1],
+                      struct sw_err *err);
     void *arg;
 };
 

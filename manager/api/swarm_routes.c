@@ -117,12 +117,13 @@ static void update(struct http_request *req, void *arg)
 static void unlock_key(struct http_request *req, void *arg)
 {
     struct api *a = arg;
+    bool in_force = http_is_head(req) || http_query_bool(req, "inForce", false);
     char key[SW_UNLOCK_KEY_CHARS + 1] = "";
     struct sw_err err;
 
     if (!api_enter(a, req))
         return;
-    if (!http_is_head(req) && a->o.unlock_key(a->o.arg, key, &err) < 0)
+    if (a->o.unlock_key(a->o.arg, in_force, key, &err) < 0)
         http_reply_err(req, &err);
     else
         http_reply_json(req, 200, json_pack("{s:s}", "UnlockKey", key));

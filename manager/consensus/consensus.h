@@ -220,6 +220,13 @@ int consensus_bootstrap(const char *dir, uint64_t member, const char *address, s
  */
 int consensus_recover(const char *dir, uint64_t member, const char *address, struct sw_err *err);
 
+/**
+ * consensus_seed() - consensus_bootstrap() for a cluster that begins with a state. Blocking.
+ * @o:     dir, member, address, seal and fsm.snapshot(), which gives the state, are used
+ * @index: the log goes on behind it; above 0
+ */
+int consensus_seed(const struct consensus_options *o, uint64_t index, struct sw_err *err);
+
 /** consensus_exists() - does @dir hold a member (bootstrapped, or opened before)? */
 bool consensus_exists(const char *dir);
 

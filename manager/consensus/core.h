@@ -197,6 +197,10 @@ int cons_seal(const struct consensus *c, const uint64_t ad[3], const void *in, s
               uint8_t *out, size_t *out_len, struct sw_err *err);
 void cons_fsm_init(struct consensus *c);
 void cons_fsm_snapshot_stored(struct consensus *c, uint64_t index);
+/** cons_fsm_seal_now() - the user's state as the snapshot at @index, without libraft.
+ * @out: returned, raft_free() its base. */
+int cons_fsm_seal_now(struct consensus *c, uint64_t index, struct raft_buffer *out,
+                      struct sw_err *err);
 void cons_fsm_cancel(struct consensus *c);
 
 /* propose.c */

@@ -315,6 +315,27 @@ static int fsm_snapshot_finalize(struct raft_fsm *fsm, struct raft_buffer *bufs[
     return 0;
 }
 
+int cons_fsm_seal_now(struct consensus *c, uint64_t index, struct raft_buffer *out,
+                      struct sw_err *err)
+{
+    struct raft_buffer *bufs;
+    unsigned n;
+    int r = c->o.fsm.snapshot(c->o.fsm.arg, &c->snap.user, err);
+
+    if (r < 0)
+        return r;
+    c->snap.user_held = true;
+    c->snap.index = index;
+    if (write_header(c) < 0 || fsm_snapshot_async(&c->fsm, &bufs, &n) != 0) {
+        r = sw_err_set(err, -ENOMEM, "seal the first raft snapshot");
+    } else {
+        *out = c->snap.buf;
+        c->snap.buf.base = NULL;
+    }
+    (void)fsm_snapshot_finalize(&c->fsm, &bufs, &n);
+    return r;
+}
+
 void cons_fsm_snapshot_stored(struct consensus *c, uint64_t index)
 {
     struct sw_list *l;

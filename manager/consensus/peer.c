@@ -19,7 +19,6 @@
 #include "common/io/timer.h"
 #include "common/log/log.h"
 #include "manager/consensus/peer_hello.h"
-#include "manager/consensus/peer_preface.h"
 
 #define DIAL_MS      3000u /* until the peer has taken the connection */
 #define RETRY_MIN_MS 100u
@@ -206,11 +205,7 @@ static struct channel *new_channel(struct raft_peers *p, struct link *to)
 
 static int send_hello(struct channel *ch, char kind)
 {
-    uint8_t hello[HELLO_BYTES];
-    struct sw_err err;
-
-    peer_hello_write(hello, kind, ch->p->o.member, ch->to->member);
-    return sw_rpc_stream_send(ch->stream, hello, sizeof(hello), &err);
+    return peer_hello_send(ch->stream, kind, ch->p->o.member, ch->to->member);
 }
 
 static struct channel *open_channel(struct link *k, struct sw_rpc_conn *conn, char hello)

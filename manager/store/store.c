@@ -152,6 +152,12 @@ static int skip(struct store *s, uint64_t index, struct sw_err *err)
     return 0;
 }
 
+int store_leap(struct store *s, uint64_t gap, struct sw_err *err)
+{
+    view_set_position(s->view, view_index(s->view), view_next_key(s->view) + gap);
+    return skip(s, view_index(s->view) + gap, err);
+}
+
 int store_apply(struct store *s, uint64_t index, const void *data, size_t len,
                 struct sw_err *result, struct sw_err *err)
 {
