@@ -18,14 +18,17 @@
 #define PATIENCE_S 300
 #define OUTPUT_MAX (1u << 20)
 
-pid_t program_start(const char *const *argv, const char *variable, int *in, int *out,
-                    struct sw_err *err)
+/* @tied: a set-group-id bit, as ssh-agent has it, would make the kernel forget the signal at our end. */
+static pid_t spawn(const char *const *argv, const char *variable, bool tied, int *in, int *out,
+                   struct sw_err *err)
 {
     int to[2] = { -1, -1 }, from[2] = { -1, -1 };
     pid_t pid = pipe2(to, O_CLOEXEC) < 0 || pipe2(from, O_CLOEXEC) < 0 ? -1 : fork();
 
     if (pid == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGTERM);
+        if (tied)
+            (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
         if (variable != NULL)
             (void)putenv(cli_strdup(variable));
         if (dup2(to[0], STDIN_FILENO) >= 0 && dup2(from[1], STDOUT_FILENO) >= 0)
@@ -43,6 +46,11 @@ pid_t program_start(const char *const *argv, const char *variable, int *in, int 
     sw_close_ptr(&to[0]);
     sw_close_ptr(&from[1]);
     return pid;
+}
+
+pid_t program_start(const char *const *argv, int *in, int *out, struct sw_err *err)
+{
+    return spawn(argv, NULL, true, in, out, err);
 }
 
 void program_stop(pid_t pid)
@@ -76,7 +84,7 @@ int program_ask(const char *const *argv, const char *variable, const char *input
 {
     SW_CLEANUP(sw_close_ptr) int out = -1;
     int in = -1, status = 0;
-    pid_t pid = program_start(argv, variable, &in, &out, err);
+    pid_t pid = spawn(argv, variable, false, &in, &out, err);
     sighandler_t before;
 
     if (pid < 0)

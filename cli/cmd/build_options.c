@@ -74,6 +74,14 @@ const struct option build_options[] = {
     UNSEEN("call", 0, OPT_STRING),
     UNSEEN("cgroup-parent", 0, OPT_STRING),
     UNSEEN("check", 0, OPT_BOOL),
+    UNSEEN("cpu-period", 0, OPT_STRING),
+    UNSEEN("cpu-quota", 0, OPT_STRING),
+    UNSEEN("cpu-shares", 'c', OPT_STRING),
+    UNSEEN("cpuset-cpus", 0, OPT_STRING),
+    UNSEEN("cpuset-mems", 0, OPT_STRING),
+    UNSEEN("isolation", 0, OPT_STRING),
+    UNSEEN("memory-swap", 0, OPT_STRING),
+    UNSEEN("security-opt", 0, OPT_LIST),
     UNSEEN("provenance", 0, OPT_STRING),
     UNSEEN("sbom", 0, OPT_STRING),
     UNSEEN("ulimit", 0, OPT_LIST),
@@ -84,10 +92,12 @@ static const struct {
     const char *option;
     const char *idle; /* the value that asks for nothing */
 } refused[] = {
-    { "annotation", "" }, { "attest", "" },          { "builder", "default" },
-    { "cache-to", "" },   { "call", "build" },       { "cgroup-parent", "" },
-    { "check", "false" }, { "provenance", "false" }, { "sbom", "false" },
-    { "ulimit", "" },
+    { "annotation", "" },       { "attest", "" },       { "builder", "default" },
+    { "cache-to", "" },         { "call", "build" },    { "cgroup-parent", "" },
+    { "check", "false" },       { "cpu-period", "0" },  { "cpu-quota", "0" },
+    { "cpu-shares", "0" },      { "cpuset-cpus", "" },  { "cpuset-mems", "" },
+    { "isolation", "default" }, { "memory-swap", "0" }, { "security-opt", "" },
+    { "provenance", "false" },  { "sbom", "false" },    { "ulimit", "" },
 };
 
 /* Return: an option that was given and that the classic builder lacks; NULL: none. */

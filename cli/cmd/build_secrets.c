@@ -73,7 +73,7 @@ static int start_agent(struct build_agents *agents, const char *path, struct sw_
     const char *argv[] = { "ssh-agent", "-D", "-a", path, NULL };
     SW_CLEANUP(sw_close_ptr) int in = -1;
     SW_CLEANUP(sw_close_ptr) int out = -1;
-    pid_t pid = program_start(argv, NULL, &in, &out, err);
+    pid_t pid = program_start(argv, &in, &out, err);
     struct pollfd p = { .fd = out, .events = POLLIN };
 
     if (pid < 0)

@@ -162,19 +162,28 @@ static int have(struct composing *x, const char *section, const char *key, struc
                                            : compose_content(x, section, key, &content, err);
 }
 
+/* What may be lacking comes before anything is made, and a subnet of the file before the daemon picks one. */
+enum turn { TURN_EXTERNAL, TURN_SUBNET, TURN_REST, TURNS };
+
+static enum turn turn_of(const json_t *object)
+{
+    return js_bool(object, "external")         ? TURN_EXTERNAL
+           : js_len(object, "ipam.config") > 0 ? TURN_SUBNET
+                                               : TURN_REST;
+}
+
 int compose_have_objects(struct composing *x, struct sw_err *err)
 {
     static const char *const sections[] = { "secrets", "configs", "networks", "volumes" };
     const char *key;
     json_t *object;
 
-    for (int external = 1; external >= 0;
-         external--) { /* what may be lacking, before anything is made */
+    for (enum turn turn = TURN_EXTERNAL; turn < TURNS; turn++) {
         for (size_t i = 0; i < SW_ARRAY_LEN(sections); i++) {
             json_object_foreach(js_get(x->model, sections[i]), key, object)
             {
-                if (js_bool(object, "external") == external &&
-                    compose_is_used(x, sections[i], key) && have(x, sections[i], key, err) < 0)
+                if (turn_of(object) == turn && compose_is_used(x, sections[i], key) &&
+                    have(x, sections[i], key, err) < 0)
                     return err->code;
             }
         }

@@ -65,7 +65,7 @@ int container_run_commit(struct cli *cli, const struct args *args, struct sw_err
     url_query(&url, "author", args_str(args, "author"));
     for (size_t i = 0; i < changes->n; i++)
         url_query(&url, "changes", changes->v[i]);
-    if (args_set(args, "pause") && !args_bool(args, "pause"))
+    if (args_bool(args, "no-pause") || (args_set(args, "pause") && !args_bool(args, "pause")))
         url_query(&url, "pause", "0");
     if (cli_client(cli, &c, err) < 0 ||
         client_call(c, "POST", sw_buf_str(&url), NULL, &answer, err) < 0)
@@ -149,6 +149,7 @@ const struct option container_commit_options[] = {
     { "change", 'c', OPT_LIST, NULL, "Apply Dockerfile instruction to the created image", NULL,
       NULL, false },
     { "message", 'm', OPT_STRING, NULL, "Commit message", NULL, NULL, false },
+    { "no-pause", 0, OPT_BOOL, NULL, "Disable pausing container during commit", NULL, NULL, true },
     { "pause", 'p', OPT_BOOL, NULL, "Pause container during commit", "true", NULL, false },
     OPTION_END,
 };

@@ -146,5 +146,6 @@ const struct command cmd_volume[] = {
       .min = 1,
       .max = CMD_ANY,
       .run = run_rm },
+    COMMAND_REFUSED("update", "there are no volumes of a whole cluster"),
     { .name = NULL },
 };

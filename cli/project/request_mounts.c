@@ -32,7 +32,7 @@ static bool fits_a_bind(const json_t *v, const char *source)
         return false;
     if (strcmp(js_str(v, "type"), "volume") == 0)
         return js_len(v, "volume") == 0;
-    return js_get(v, "bind") != NULL && js_get(v, "bind.create_host_path") == NULL &&
+    return strcmp(js_str(v, "type"), "bind") == 0 && js_get(v, "bind.create_host_path") == NULL &&
            js_get(v, "bind.recursive") == NULL;
 }
 

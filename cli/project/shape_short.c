@@ -221,7 +221,7 @@ int short_devices(const struct reading *r, struct yn **n)
     return each_item(r, n, one_device);
 }
 
-/* A short bind has the member "bind", by which its folder is made when it is not there. */
+/* In Docker's model a short one always has the member "bind" or "volume". */
 static int one_mount(const struct reading *r, const struct yn *item, struct yn *list)
 {
     const char *last = strrchr(yn_text(item), ':');

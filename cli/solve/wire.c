@@ -9,7 +9,10 @@ struct wire {
     uv_poll_t poll;
     struct hijack *h;
     struct grpc *grpc;
-    struct sw_buf out; /* waits for the socket */
+    struct sw_buf
+        going; /* does not move until it has left: TLS wants the same bytes at the same place again */
+    size_t gone;       /* of them */
+    struct sw_buf out; /* waits behind it */
     struct wire_options o;
     bool lost;
 };
@@ -22,16 +25,30 @@ static void watch(struct wire *w, bool writable)
         (void)uv_poll_start(&w->poll, UV_READABLE | (writable ? UV_WRITABLE : 0), on_ready);
 }
 
+static size_t waiting(const struct wire *w)
+{
+    return w->going.len - w->gone + w->out.len;
+}
+
 static bool flush(struct wire *w)
 {
-    size_t sent = 0;
     ssize_t n = 0;
 
-    while (sent < w->out.len && (n = hijack_send(w->h, w->out.data + sent, w->out.len - sent)) > 0)
-        sent += (size_t)n;
-    if (sent > 0)
-        sw_buf_consume(&w->out, sent);
-    if (sent > 0 && w->out.len == 0)
+    while (waiting(w) > 0) {
+        if (w->gone == w->going.len) {
+            const struct sw_buf spent = w->going;
+
+            w->going = w->out;
+            w->gone = 0;
+            w->out = spent;
+            sw_buf_clear(&w->out);
+        }
+        n = hijack_send(w->h, w->going.data + w->gone, w->going.len - w->gone);
+        if (n <= 0)
+            break;
+        w->gone += (size_t)n;
+    }
+    if (n > 0)
         grpc_drained(w->grpc);
     return n >= 0;
 }
@@ -48,7 +65,7 @@ static void on_ready(uv_poll_t *handle, int status, int events)
         grpc_input(w->grpc, block, (size_t)n);
     if (!w->lost && (status < 0 || !flush(w)))
         grpc_input(w->grpc, NULL, 0);
-    watch(w, w->out.len > 0);
+    watch(w, waiting(w) > 0);
 }
 
 static size_t on_write(void *arg, const void *p, size_t len)
@@ -57,7 +74,7 @@ static size_t on_write(void *arg, const void *p, size_t len)
 
     sw_buf_add(&w->out, p, len);
     watch(w, true);
-    return sw_buf_failed(&w->out) ? SIZE_MAX : w->out.len;
+    return sw_buf_failed(&w->out) ? SIZE_MAX : waiting(w);
 }
 
 static void on_call(void *arg, struct grpc_call *call)
@@ -81,6 +98,7 @@ static void on_closed(uv_handle_t *handle)
     struct wire *w = handle->data;
 
     hijack_close(w->h);
+    sw_buf_fini(&w->going);
     sw_buf_fini(&w->out);
     sw_free(w);
 }
