@@ -32,7 +32,7 @@ struct tail {
     struct sw_buf line; /* that has not ended */
     int64_t started_ns; /* the start that was asked for last */
     int64_t since_ns;   /* what is before was shown, or is not wanted; 0: the options say */
-    bool shown, tty;
+    bool shown, tty, skipping;
     bool counts;    /* its end is waited for */
     bool asked;     /* and its end was not dealt with */
     bool owes_exit; /* it was seen to run */
@@ -111,6 +111,8 @@ static int on_frame(void *arg, enum frame_stream stream, const char *data, size_
 
     (void)stream;
     (void)err;
+    if (t->skipping)
+        return 0;
     sw_buf_add(&t->line, data + skip, n - skip);
     if (n > skip && (data[n - 1] == '\n' || t->line.len > LINE_BYTES))
         print_line(t);
@@ -146,7 +148,25 @@ static int on_data(void *arg, const char *data, size_t n, struct sw_err *err)
 
 /* ---- one container --------------------------------------------------------------------------- */
 
-static int ask(struct composing *x, struct tail *t, bool only_new, struct sw_err *err)
+/* By the time of its last line, which may be later than that of its end. Whether it has logs at all is
+ * said when they are followed. */
+static void skip_past(struct composing *x, struct tail *t)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *path = cli_printf("/containers/%s/logs?stdout=1&stderr=1&timestamps=1&tail=1", t->id);
+    const struct client_stream s = {
+        .method = "GET", .path = path, .upload_fd = -1, .on_data = on_data, .arg = t
+    };
+    struct sw_err ignored;
+
+    t->skipping = true;
+    (void)client_stream(x->client, &s, &ignored);
+    if (t->tty)
+        cut_lines(t, true);
+    t->skipping = false;
+}
+
+static int ask(struct composing *x, struct tail *t, struct sw_err *err)
 {
     struct client_stream s = { .method = "GET", .upload_fd = -1, .on_data = on_data, .arg = t };
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
@@ -158,8 +178,8 @@ static int ask(struct composing *x, struct tail *t, bool only_new, struct sw_err
                       t->since_ns % SW_NS_PER_S);
     else if (since_query(&url, x->args, err) < 0)
         return err->code;
-    if (only_new || (t->since_ns <= 0 && args_set(x->args, "tail")))
-        url_query(&url, "tail", only_new ? "0" : args_str(x->args, "tail"));
+    if (t->since_ns <= 0 && args_set(x->args, "tail"))
+        url_query(&url, "tail", args_str(x->args, "tail"));
     s.path = sw_buf_str(&url);
     t->asked = true;
     return streams_add(x->streams, x->client, &s, &t->request, err);
@@ -211,10 +231,10 @@ static int look_at(struct composing *x, struct tail *t, bool first, struct sw_er
     t->started_ns = cmd_time(c, "State.StartedAt");
     t->tty = js_bool(c, "Config.Tty");
     t->owes_exit = t->owes_exit || runs || (is_new && !first);
-    if (first && !f->past && !runs)
-        t->since_ns = cmd_time(c, "State.FinishedAt");
-    else if (is_new && t->shown)
-        return ask(x, t, first && !f->past, err) < 0 ? err->code : BUSY;
+    if (is_new && t->shown && first && !f->past)
+        skip_past(x, t);
+    if (is_new && t->shown && (runs || !first || f->past))
+        return ask(x, t, err) < 0 ? err->code : BUSY;
     if (!runs && t->owes_exit) {
         t->since_ns = SW_MAX(t->since_ns, cmd_time(c, "State.FinishedAt"));
         tell_exit(f, t, (int)js_int(c, "State.ExitCode"));
