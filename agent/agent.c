@@ -297,7 +297,8 @@ static int build_containers(struct agent *a, struct sw_err *err)
     char logger[512];
     SW_CLEANUP(pb_free_ptr) Swarm__V1__LogDriver *log_driver = NULL;
     char dir[512];
-    struct container_host_options o = { .cgroup_parent = a->o.cgroup_parent };
+    struct container_host_options o = { .cgroup_parent = a->o.cgroup_parent,
+                                        .userns_remap = a->o.userns_remap };
     struct boxes_options b = {
         .loop = a->loop,
         .images = a->images,

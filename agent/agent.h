@@ -32,6 +32,7 @@ struct agent_options { /* all borrowed */
     struct sw_opt_list visualizer_hosts;
     const char *visualizer_password_file;
     bool visualizer_output;
+    const char *userns_remap; /* whose subordinate ids they get; NULL: none */
     const char *log_level;
     const char *log_driver;      /* of containers that name none */
     const char *const *log_opts; /* "max-size=10m" */

@@ -113,6 +113,12 @@ static const struct sw_opt rows[] = {
       .arg = "NAME",
       .help = "Below it lie the containers' cgroups (default: that of swarm-node.service, where "
               "systemd starts swarmd; else swarm)" },
+    { .name = "userns-remap",
+      .type = SW_OPT_STRING,
+      .at = offsetof(struct options, a.userns_remap),
+      .arg = "USER",
+      .help = "Containers run in user namespaces, with the ids that /etc/subuid and /etc/subgid "
+              "give to USER or USER:GROUP; 'default' needs no lines there" },
     { .name = "log-driver",
       .type = SW_OPT_STRING,
       .at = offsetof(struct options, a.log_driver),

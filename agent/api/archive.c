@@ -96,6 +96,7 @@ static void send_files(struct transfer *t, struct archive_found *f)
                               .unpackers = image_unpackers(t->node->images),
                               .dir = sw_steal_fd(&f->dir),
                               .root = -1,
+                              .ids = f->ids,
                               .flags = whole ? UNPACK_ONE_MOUNT : 0,
                               .name = whole ? NULL : f->at.name,
                               .as = whole ? NULL : f->at.as };
@@ -148,6 +149,7 @@ static void take_files(struct transfer *t, struct archive_found *f)
         .root = sw_steal_fd(&f->root),
         .uid = f->uid,
         .gid = f->gid,
+        .ids = f->ids,
         .flags = (http_query_bool(t->req, "noOverwriteDirNonDir", false) ? UNPACK_KEEP_KIND : 0u) |
                  (http_query_bool(t->req, "copyUIDGID", false) ? UNPACK_CHOWN : 0u),
     };

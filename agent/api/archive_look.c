@@ -115,6 +115,7 @@ static int look(void *data, struct sw_err *err)
         return r;
     k->found.uid = root.uid;
     k->found.gid = root.gid;
+    k->found.ids = root.ids;
     if (k->what == ARCHIVE_WHOLE) {
         k->found.dir = root.fd;
         return 0;

@@ -5,6 +5,7 @@
 #define SWARM_AGENT_API_ARCHIVE_LOOK_H
 
 #include "agent/api/archive_path.h"
+#include "agent/sandbox/userns.h"
 #include "common/io/aside.h"
 
 struct box;
@@ -18,6 +19,7 @@ struct archive_found {
     struct stat st;         /* of it */
     char target[PATH_MAX];  /* of a link, as the container sees it; else "" */
     uint32_t uid, gid;      /* whom the container runs as */
+    struct userns_map ids;  /* of its user namespace */
 };
 
 /**

@@ -11,6 +11,7 @@
 #include "agent/api/host_defaults.h"
 #include "agent/container/spec.h"
 #include "agent/net/net.h"
+#include "agent/sandbox/isolation.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 
@@ -309,6 +310,15 @@ static void set_path(json_t *o, const char *key, const struct node_box *t, const
     (void)json_object_set_new(o, key, json_string(path != NULL ? path : ""));
 }
 
+static json_t *apparmor_json(const struct node_box *t)
+{
+    struct container_isolation given;
+    struct sw_err unmade;
+
+    return json_string(container_isolation_of(t->bundle, &given, &unmade) == 0 ? given.apparmor
+                                                                               : "");
+}
+
 static void inspect_one(struct search *s, const struct node_box *t)
 {
     const struct container_spec *c = NULL;
@@ -335,6 +345,7 @@ static void inspect_one(struct search *s, const struct node_box *t)
         "SandboxID", t->container_id, "Ports", bound_ports(&m, t), "SandboxKey", "", "Networks",
         made_networks(s->n, t));
     made_bridge_settings(json_object_get(s->json, "NetworkSettings"));
+    (void)json_object_set_new(s->json, "AppArmorProfile", apparmor_json(t));
     set_path(s->json, "ResolvConfPath", t, "resolv.conf");
     set_path(s->json, "HostnamePath", t, "hostname");
     set_path(s->json, "HostsPath", t, "hosts");

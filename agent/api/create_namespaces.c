@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "agent/api/create_priv.h"
+#include "agent/container/spec.h"
 #include "common/json/member.h"
 #include "common/json/table.h"
 #include "proto/pb.h"
@@ -70,14 +71,22 @@ static int read_cgroup(void *msg, const json_t *v, struct sw_err *err)
     return check_mode(v, NULL, "invalid cgroup namespace", err);
 }
 
-static const char *const userns[] = { "host", NULL };
+static int read_user(void *msg, const json_t *v, struct sw_err *err)
+{
+    O *o = msg;
+
+    o->host_user = is(v, "host");
+    if (is(v, "private"))
+        return sw_err_set(err, SW_E_INVALID,
+                          "invalid USER mode: private (the label " SPEC_USERNS_LABEL
+                          "=remap gives a user namespace)");
+    return check_mode(v, NULL, "invalid USER", err);
+}
 
 static const struct codec_field fields[] = {
-    F_CUSTOM("PidMode", read_pid, NULL),
-    F_CUSTOM("IpcMode", read_ipc, NULL),
-    F_CUSTOM("UTSMode", read_uts, NULL),
-    F_CUSTOM("CgroupnsMode", read_cgroup, NULL),
-    { .json = "UsernsMode", .kind = CODEC_REFUSED, .names = userns },
+    F_CUSTOM("PidMode", read_pid, NULL),     F_CUSTOM("IpcMode", read_ipc, NULL),
+    F_CUSTOM("UTSMode", read_uts, NULL),     F_CUSTOM("CgroupnsMode", read_cgroup, NULL),
+    F_CUSTOM("UsernsMode", read_user, NULL),
 };
 static const struct codec codec = CODEC("HostConfig", swarm__v1__box_options__descriptor, fields);
 

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "agent/api/create_priv.h"
+#include "agent/container/spec.h"
+#include "common/base/alloc.h"
 #include "common/json/codec.h"
 #include "common/json/member.h"
 #include "proto/pb.h"
@@ -27,6 +29,20 @@ static int read_seccomp(Swarm__V1__Privileges *p, const char *value, struct sw_e
                : 0;
 }
 
+static int read_apparmor(Swarm__V1__Privileges *p, const char *profile, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *named = sw_asprintf(SPEC_APPARMOR_NAMED "%s", profile);
+    const char *mode = named;
+
+    if (profile[0] == '\0')
+        mode = "";
+    else if (strcmp(profile, "unconfined") == 0)
+        mode = "disabled";
+    else if (strcmp(profile, "docker-default") == 0)
+        mode = "default";
+    return mode == NULL || pb_set_string(&p->apparmor_mode, mode) < 0 ? no_memory(err) : 0;
+}
+
 /* "name=value", formerly "name:value". @n: of its parts, as Docker counts them. */
 static int read_word(Swarm__V1__Privileges *p, const char *word, struct sw_err *err)
 {
@@ -45,10 +61,11 @@ static int read_word(Swarm__V1__Privileges *p, const char *word, struct sw_err *
         return sw_err_set(err, SW_E_INVALID, "invalid --security-opt 1: \"%s\"", word);
     if (IS("seccomp"))
         return read_seccomp(p, value, err);
-    if ((IS("apparmor") && strcmp(value, "unconfined") == 0) ||
-        (IS("label") && strcmp(value, "disable") == 0))
+    if (IS("apparmor"))
+        return read_apparmor(p, value, err);
+    if (IS("label") && strcmp(value, "disable") == 0)
         return 0; /* as every container is */
-    if (IS("apparmor") || IS("label"))
+    if (IS("label"))
         return codec_refuse(NULL, word, err);
 #undef IS
     return sw_err_set(err, SW_E_INVALID, "invalid --security-opt 2: \"%s\"", word);

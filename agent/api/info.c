@@ -7,6 +7,7 @@
 #include "agent/api/node_priv.h"
 #include "agent/container/box.h"
 #include "agent/member/member.h"
+#include "agent/sandbox/isolation.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 
@@ -73,6 +74,14 @@ static json_t *swarm_info(const struct member_facts *f)
     return s;
 }
 
+static void add_security(json_t *options, const struct container_host *host)
+{
+    if (container_host_has_apparmor(host))
+        (void)json_array_insert_new(options, 0, json_string("name=apparmor"));
+    if (container_host_remaps(host))
+        (void)json_array_append_new(options, json_string("name=userns"));
+}
+
 void node_info(json_t *o, void *arg)
 {
     const struct agent_api_node *n = arg;
@@ -89,6 +98,7 @@ void node_info(json_t *o, void *arg)
     (void)json_object_set_new(o, "ContainersStopped", json_integer(c.stopped));
     (void)json_object_set_new(o, "LoggingDriver", json_string(boxes_log_driver(n->boxes)));
     (void)json_object_set_new(o, "CgroupVersion", json_string(version));
+    add_security(json_object_get(o, "SecurityOptions"), n->host);
     (void)json_object_set_new(o, "Name", json_string(n->hostname));
     (void)json_object_set_new(o, "Swarm", swarm_info(&f));
 }

@@ -86,35 +86,6 @@ static int add_driver_option(Swarm__V1__Mount *m, const char *key, const char *v
     return -ENOMEM;
 }
 
-/* What a command writes into the context is gone after it: the next step finds what the client
- * sent. */
-static int add_scratch(const struct stage_work *w, const char *path, Swarm__V1__Mount *m,
-                       struct sw_err *err)
-{
-    SW_CLEANUP(sw_free_ptr)
-    char *upper = sw_asprintf("%s/%u/rw-%p", w->b->dir, w->told.id, (void *)m);
-    SW_CLEANUP(sw_free_ptr) char *work = sw_asprintf("%s-work", upper != NULL ? upper : "");
-    SW_CLEANUP(sw_free_ptr)
-    char *o = sw_asprintf("lowerdir=%s,upperdir=%s,workdir=%s", path, upper != NULL ? upper : "",
-                          work != NULL ? work : "");
-    int r;
-
-    if (strpbrk(path, ",:\\") != NULL)
-        return sw_err_set(err, SW_E_INVALID, "RUN --mount: %s can't be mounted with rw", path);
-    if (upper == NULL || work == NULL || o == NULL)
-        return no_memory(err);
-    r = sw_dir_make(upper, 0755, err);
-    if (r == 0)
-        r = sw_dir_make(work, 0755, err);
-    if (r < 0)
-        return r;
-    m->type = SWARM__V1__MOUNT__TYPE__VOLUME;
-    if (add_driver_option(m, "type", "overlay") < 0 ||
-        add_driver_option(m, "device", "overlay") < 0 || add_driver_option(m, "o", o) < 0)
-        return no_memory(err);
-    return 0;
-}
-
 static bool is_folder(const char *path)
 {
     struct stat st;
@@ -122,13 +93,14 @@ static bool is_folder(const char *path)
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
-static int mount_path(const struct stage_work *w, const char *path, bool read_only, bool forget,
-                      Swarm__V1__Mount *m, struct sw_err *err)
+/* @forget: what a command writes is gone after it: the next step finds what the client sent. */
+static int mount_path(const char *path, bool read_only, bool forget, Swarm__V1__Mount *m,
+                      struct sw_err *err)
 {
-    if (!read_only && forget && is_folder(path))
-        return add_scratch(w, path, m, err);
-    m->type = SWARM__V1__MOUNT__TYPE__BIND;
-    m->read_only = read_only || forget;
+    bool as_layer = !read_only && forget && is_folder(path);
+
+    m->type = as_layer ? SWARM__V1__MOUNT__TYPE__IMAGE : SWARM__V1__MOUNT__TYPE__BIND;
+    m->read_only = read_only || (forget && !as_layer);
     return pb_set_string(&m->source, path) < 0 ? no_memory(err) : 0;
 }
 
@@ -162,7 +134,7 @@ static int add_bind(const struct stage_work *w, const struct run_mount *o, Swarm
     r = from->folder == NULL
             ? sw_err_set(err, SW_E_INVALID, "RUN --mount: %s has no files", o->from)
             : path_in(from->folder, o->source != NULL ? o->source : ".", path, sizeof(path), err);
-    return r == 0 ? mount_path(w, path, o->read_only, true, m, err) : r;
+    return r == 0 ? mount_path(path, o->read_only, true, m, err) : r;
 }
 
 /* One that begins with files of elsewhere keeps what differs from them. */
@@ -188,7 +160,7 @@ static int add_cache(struct stage_work *w, const struct run_mount *o, Swarm__V1_
             "RUN --mount=type=cache,from=%s is not supported by swarmd: its files are "
             "the client's",
             o->from);
-    return mount_path(w, path, o->read_only, false, m, err);
+    return mount_path(path, o->read_only, false, m, err);
 }
 
 static const char *last_name(const char *path)

@@ -252,7 +252,8 @@ void box_wait_end(struct box_wait *w);
 struct box_root {
     int fd; /* O_PATH, the caller's. Paths below it go by inroot.h alone */
     bool read_only;
-    uint32_t uid, gid; /* whom it runs as; 0 when unknown */
+    uint32_t uid, gid;     /* whom it runs as; 0 when unknown */
+    struct userns_map ids; /* owners below @fd are the node's side of these */
 };
 /* Its files, whether it runs or not. One that rests must not be started while they are open. */
 struct box_files;

@@ -291,6 +291,7 @@ int copy_start(struct copy **out, const struct copy_options *o, const struct cop
         .uid = o->uid,
         .gid = o->gid,
         .mode = o->mode,
+        .ids = o->ids,
     };
     r = prepare(c, o, &ours, err);
     if (r < 0) {

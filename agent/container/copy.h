@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "agent/sandbox/userns.h"
 #include "common/base/err.h"
 
 struct copy; /* opaque */
@@ -25,6 +26,7 @@ struct copy_options {
                                too. -1 */
     uint32_t flags; /* enum unpack_flags */
     uint32_t uid, gid, mode;
+    struct userns_map ids; /* as of struct unpack_order */
     const char *name, *as; /* out: as of struct unpack_order */
 };
 

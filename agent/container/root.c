@@ -7,6 +7,7 @@
 #include "agent/container/box_priv.h"
 #include "agent/container/changes.h"
 #include "agent/container/spec.h"
+#include "agent/sandbox/isolation.h"
 #include "agent/sandbox/user.h"
 #include "common/base/alloc.h"
 #include "common/io/file.h"
@@ -56,6 +57,7 @@ static int make(const struct box *b, struct made *m, struct sw_err *err)
 struct box_files {
     struct made made;
     int root; /* of one that runs; -1 */
+    struct container_isolation isolation;
 };
 
 void box_files_free(struct box_files *f)
@@ -81,6 +83,10 @@ int box_files_new(struct box_files **out, const struct box *b, struct sw_err *er
         r = sw_dir_make(f->made.bundle, 0700, err);
     if (r == 0 && rests)
         r = box_make_volumes(b, f->made.spec, err);
+    if (r == 0 && rests)
+        r = container_ids(b->all->o.host, spec_container(f->made.spec), &f->isolation.ids, err);
+    if (r == 0 && !rests)
+        r = container_isolation_of(f->made.bundle, &f->isolation, err);
     if (r == 0 && !rests)
         r = f->root = container_root_open(b->container, err);
     if (r < 0) {
@@ -94,13 +100,13 @@ int box_files_new(struct box_files **out, const struct box *b, struct sw_err *er
 int box_files_open(struct box_files *f, struct box_root *out, struct sw_err *err)
 {
     const struct container_spec *s = spec_container(f->made.spec);
-    int fd = f->root >= 0 ? sw_steal_fd(&f->root) : container_root_mount(s, err);
+    int fd = f->root >= 0 ? sw_steal_fd(&f->root) : container_root_mount(s, &f->isolation.ids, err);
     struct sw_err unknown;
     struct user u;
 
     if (fd < 0)
         return fd;
-    *out = (struct box_root){ .fd = fd, .read_only = s->read_only };
+    *out = (struct box_root){ .fd = fd, .read_only = s->read_only, .ids = f->isolation.ids };
     if (user_resolve(fd, s->user != NULL ? s->user : "", NULL, 0, &u, &unknown) == 0) {
         out->uid = u.uid;
         out->gid = u.gid;

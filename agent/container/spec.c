@@ -160,6 +160,35 @@ static int build_limits(struct spec *s, const struct spec_input *in, struct sw_e
     return 0;
 }
 
+/* The image's labels have no say: it could let itself out. */
+static int build_userns(struct spec *s, const Swarm__V1__ContainerSpec *c, struct sw_err *err)
+{
+    for (size_t i = 0; i < c->n_labels; i++) {
+        const char *value = c->labels[i]->value;
+
+        if (strcmp(c->labels[i]->key, SPEC_USERNS_LABEL) != 0)
+            continue;
+        if (strcasecmp(value, "remap") == 0)
+            s->c.userns = CONTAINER_USERNS_REMAP;
+        else if (strcasecmp(value, "host") == 0)
+            s->c.userns = CONTAINER_USERNS_HOST;
+        else
+            return sw_err_set(err, SW_E_INVALID,
+                              "label " SPEC_USERNS_LABEL ": \"%s\" is neither remap nor host",
+                              value);
+    }
+    return 0;
+}
+
+static const char *apparmor_of(const char *mode)
+{
+    if (strcmp(mode, "default") == 0)
+        return CONTAINER_APPARMOR;
+    if (strncmp(mode, SPEC_APPARMOR_NAMED, strlen(SPEC_APPARMOR_NAMED)) == 0)
+        return mode + strlen(SPEC_APPARMOR_NAMED);
+    return strcmp(mode, "disabled") == 0 ? "" : NULL;
+}
+
 static void build_confinement(struct spec *s, const Swarm__V1__ContainerSpec *c)
 {
     const Swarm__V1__Privileges *p = c->privileges;
@@ -172,6 +201,7 @@ static void build_confinement(struct spec *s, const Swarm__V1__ContainerSpec *c)
     s->c.cap_drop = s->cap_drop.v;
     if (p == NULL)
         return;
+    s->c.apparmor = apparmor_of(p->apparmor_mode);
     s->c.no_new_privs = p->no_new_privileges;
     if (strcmp(p->seccomp_mode, "unconfined") == 0) {
         s->c.seccomp = CONTAINER_SECCOMP_UNCONFINED;
@@ -255,6 +285,8 @@ int spec_build(struct spec **out, const struct spec_input *in, struct sw_err *er
         r = build_limits(s, in, err);
     if (r == 0)
         r = log_options_read(in->box, &s->c, err);
+    if (r == 0)
+        r = build_userns(s, in->box->container, err);
     if (r == 0)
         build_confinement(s, in->box->container);
     if (r == 0 && in->box->options != NULL)

@@ -9,6 +9,11 @@
 #include "agent/sandbox/container.h"
 #include "swarm/v1/box.pb-c.h"
 
+/* A container's label, "remap" or "host": services have no other word for a user namespace. */
+#define SPEC_USERNS_LABEL "swarm.userns"
+/* Privileges.apparmor_mode of a container that names a profile: this, and the name. */
+#define SPEC_APPARMOR_NAMED "profile:"
+
 struct spec; /* owns everything struct container_spec borrows */
 
 struct spec_input {

@@ -125,7 +125,24 @@ static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm
         spec_push(s, &s->volumes, dir);
     out->type = CONTAINER_MOUNT_BIND;
     out->source = dir;
+    out->keep_owners = true;
     return 0;
+}
+
+/* All that it mounts are folders of the builder's, none that a user has named. */
+static bool is_build_step(const struct spec_input *in)
+{
+    return strcmp(in->box->owner, "build") == 0;
+}
+
+static const char *const *keep_layers(struct spec *s, char *const *from, size_t n)
+{
+    const char **layers = sw_calloc(n + 1, sizeof(*layers));
+
+    (void)spec_keep(s, (char *)layers);
+    for (size_t i = 0; layers != NULL && i < n; i++)
+        layers[i] = spec_keep(s, sw_strdup(from[i]));
+    return layers;
 }
 
 /* What is written there is the container's own, unless it says where else to keep it. */
@@ -134,17 +151,15 @@ static int mount_image(struct spec *s, const struct spec_input *in, const Swarm_
 {
     const char *upper = option(m, "upper");
     struct image_config *image = NULL;
-    int r = image_resolve(in->images, m->source, &image, err);
-    char **layers = r == 0 ? sw_calloc(image->n_lower + 1, sizeof(*layers)) : NULL;
 
-    if (r < 0)
-        return r;
-    (void)spec_keep(s, (char *)layers);
-    for (size_t i = 0; layers != NULL && i < image->n_lower; i++)
-        layers[i] = (char *)(uintptr_t)spec_keep(s, sw_strdup(image->lower[i]));
+    if (is_build_step(in) && m->source[0] == '/') /* a folder as the only layer */
+        out->layers = keep_layers(s, &m->source, 1);
+    else if (image_resolve(in->images, m->source, &image, err) == 0)
+        out->layers = keep_layers(s, image->lower, image->n_lower);
+    else
+        return err->code;
     image_config_free(image);
     out->type = CONTAINER_MOUNT_IMAGE;
-    out->layers = (const char *const *)layers;
     out->source = m->volume_subpath[0] != '\0' ? m->volume_subpath : ".";
     out->upper =
         upper[0] != '\0'
@@ -165,6 +180,7 @@ static int build_mount(struct spec *s, const struct spec_input *in, const Swarm_
     case SWARM__V1__MOUNT__TYPE__BIND:
         out->type = CONTAINER_MOUNT_BIND;
         out->non_recursive = m->non_recursive;
+        out->keep_owners = is_build_step(in);
         out->create_source = m->create_mountpoint;
         out->read_only_top = m->read_only_top;
         out->propagation = m->propagation[0] != '\0' ? m->propagation : NULL;

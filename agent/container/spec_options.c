@@ -63,6 +63,8 @@ void spec_options(struct spec *s, const struct spec_input *in)
     s->c.pid_ns = namespace_of(o->host_pid);
     s->c.ipc_ns = namespace_of(o->host_ipc);
     s->c.uts_ns = namespace_of(o->host_uts);
+    if (o->host_user)
+        s->c.userns = CONTAINER_USERNS_HOST;
     s->c.no_shm = o->no_shm;
     for (size_t i = 0; i < o->n_folders; i++)
         spec_push(s, &s->folders, o->folders[i]);

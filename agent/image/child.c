@@ -90,6 +90,7 @@ static int send_order(const struct child *c, const struct child_job *job, int re
         .uid = job->uid,
         .gid = job->gid,
         .mode = job->mode,
+        .ids = job->ids,
     };
     const struct iovec message = { &order, sizeof(order) };
     const int fds[] = { job->in, report, job->out, job->root };

@@ -34,6 +34,7 @@ struct child_job {
     const char *dir; /* all it sees; exists. NULL: of COPY_* */
     uint32_t flags, uid, gid, mode; /* the rest is COPY_*'s: unpack.h */
     const char *name, *as;          /* NULL: "" */
+    struct userns_map ids;
     struct image_limits limits;
     int silence_ms; /* 0: CHILD_SILENCE_MS */
 };

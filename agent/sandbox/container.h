@@ -30,6 +30,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "agent/sandbox/userns.h"
 #include "common/base/err.h"
 
 struct uv_loop_s;
@@ -43,6 +44,7 @@ struct container_log;    /* a reader of a container's log; opaque */
 #define CONTAINER_GRACE_MS       10000    /* stop grace when none is given, as in SwarmKit */
 #define CONTAINER_SHM_BYTES      67108864 /* Docker's 64 MiB of /dev/shm */
 #define CONTAINER_PATH           "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+#define CONTAINER_APPARMOR       "swarm-default"
 #define CONTAINER_LOG_BYTES      (10 << 20) /* one log file, when the specification has no limit */
 #define CONTAINER_LOG_FILES      3
 #define CONTAINER_EXIT_NOT_FOUND 127 /* executable or interpreter missing */
@@ -58,6 +60,12 @@ enum container_ns {
     CONTAINER_NS_PRIVATE, /* a new one */
     CONTAINER_NS_HOST,
     CONTAINER_NS_JOIN, /* that of another process: container_spec.net_pid and so on */
+};
+
+enum container_userns {
+    CONTAINER_USERNS_DEFAULT, /* as container_host_options.userns_remap says */
+    CONTAINER_USERNS_HOST,
+    CONTAINER_USERNS_REMAP,
 };
 
 enum container_seccomp {
@@ -82,6 +90,7 @@ struct container_mount {
     bool read_only_top;        /* bind: what is mounted below the source stays writable */
     bool non_recursive;        /* bind: without what is mounted below the source */
     bool create_source;        /* bind: make the directory when it is missing (docker run -v) */
+    bool keep_owners;          /* bind: a user namespace sees the owners that are on disk */
     bool copy_up;              /* bind of an empty directory: first fill it with what the image has
                                   at the target (a fresh volume without nocopy), then honour
                                   @read_only */
@@ -208,6 +217,8 @@ struct container_spec {
     bool no_shm; /* no /dev/shm */
     enum container_seccomp seccomp;
     const char *seccomp_profile; /* custom: JSON text in Docker's form */
+    const char *apparmor;        /* profile; "": none; NULL: CONTAINER_APPARMOR, if the node can */
+    enum container_userns userns;
     bool unmask; /* leave /proc and /sys paths unmasked and writable (systempaths) */
     const struct container_device *devices;
     size_t devices_len;
@@ -240,6 +251,7 @@ struct container_host_options {
     const char *shim_path;     /* the program swarm-shim; NULL: beside our own program */
     const char *cgroup_parent; /* NULL: "swarm"; containers get <parent>/<id> in every hierarchy */
     const char *cgroup_root;   /* NULL: "/sys/fs/cgroup" (tests point elsewhere) */
+    const char *userns_remap;  /* as of subid_find(); NULL or "": only containers that ask */
     const char *dir; /* a directory of this module's own on the file system of the bundles,
                         made when missing; NULL: removing a container then waits for its
                         files, and each makes its own mount points */
@@ -580,6 +592,7 @@ void container_log_close(struct container_log *log);
 int container_root_open(struct container *c, struct sw_err *err);
 /** container_root_mount() - the same of a dead one: its layers and bind mounts are mounted detached
  * and vanish with the descriptor. On any thread: a file server may not answer. */
-int container_root_mount(const struct container_spec *spec, struct sw_err *err);
+int container_root_mount(const struct container_spec *spec, const struct userns_map *ids,
+                         struct sw_err *err);
 
 #endif

@@ -213,12 +213,18 @@ int container_root_open(struct container *c, struct sw_err *err)
     return fd >= 0 ? fd : sw_err_errno(err, errno, "open the container's root");
 }
 
-int container_root_mount(const struct container_spec *spec, struct sw_err *err)
+int container_root_mount(const struct container_spec *spec, const struct userns_map *ids,
+                         struct sw_err *err)
 {
-    struct rootfs_options o = {
-        .lower = spec->lower, .upper = spec->upper, .work = spec->work, .sync = true
-    };
+    SW_CLEANUP(userns_close) struct userns users = USERNS_INIT;
+    struct rootfs_options o = { .lower = spec->lower,
+                                .upper = spec->upper,
+                                .work = spec->work,
+                                .sync = true,
+                                .users = &users };
 
+    if (userns_open(&users, ids, 0, 0, err) < 0)
+        return err->code;
     while (spec->lower[o.lower_len] != NULL)
         o.lower_len++;
     return rootfs_open(&o, spec->mounts, spec->mounts_len, spec->upper, err);

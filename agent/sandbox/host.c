@@ -261,6 +261,8 @@ static int host_init(struct container_host *h, const struct container_host_optio
     (void)snprintf(h->cgroup_parent, sizeof(h->cgroup_parent), "%s",
                    o->cgroup_parent != NULL ? o->cgroup_parent : HOST_CGROUP);
     r = host_cgroup(h, "", &cg, err);
+    if (r == 0)
+        r = host_init_isolation(h, o->userns_remap, err);
     if (r < 0)
         return r;
     h->cgroup_version = cg.version;

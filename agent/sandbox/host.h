@@ -5,6 +5,7 @@
 
 #include "agent/sandbox/cgroup.h"
 #include "agent/sandbox/container.h"
+#include "agent/sandbox/isolation.h"
 #include "common/base/buf.h"
 #include "common/base/list.h"
 #include "common/io/timer.h"
@@ -26,7 +27,9 @@ struct container_host {
     char cgroup_parent[128];
     char boot_id[64]; /* of this run of the machine */
     int cgroup_version;
-    struct sw_list filters; /* struct host_filter, at most HOST_FILTERS */
+    struct userns_map remap; /* of containers that say nothing */
+    bool apparmor;           /* they get our profile */
+    struct sw_list filters;  /* struct host_filter, at most HOST_FILTERS */
     size_t filters_len;
     pid_t *ended; /* shims that have told their end and are to be reaped */
     size_t ended_len, ended_cap;
@@ -53,5 +56,11 @@ int host_cgroup_of(const struct container_host *host, const char *id, int dir, s
  * call. */
 int host_filter(struct container_host *host, uint64_t capabilities, const struct sw_buf **out,
                 struct sw_err *err);
+
+/** host_init_isolation() - find the ids of @remap, load our profile. Return: 0; as subid_find(). */
+int host_init_isolation(struct container_host *host, const char *remap, struct sw_err *err);
+/** host_isolation() - what a container of @spec gets. Return: 0; < 0: why this node can't. */
+int host_isolation(const struct container_host *host, const struct container_spec *spec,
+                   struct container_isolation *out, struct sw_err *err);
 
 #endif

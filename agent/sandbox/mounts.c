@@ -5,8 +5,10 @@
 #include <fcntl.h>
 #include <linux/magic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/statfs.h>
 #include <sys/syscall.h>
@@ -191,19 +193,45 @@ static int open_sources(const Swarm__V1__ShimSpec *spec, const int *fs, struct m
             continue;
         if (spec->mounts[i]->fs_type[0] != '\0') {
             m->source[i] = fs[i];
+            /* a file server can't be mapped: it is told the node's ids */
+            (void)userns_map_mount(m->users, fs[i], "", &(struct sw_err){ 0 });
             continue;
         }
         m->source[i] = open_source(spec->mounts[i], err);
         if (m->source[i] < 0)
             return m->source[i];
+        if (spec->mounts[i]->keep_owners &&
+            userns_map_mount(m->users, m->source[i], spec->mounts[i]->source, err) < 0)
+            return err->code;
     }
     return 0;
 }
 
 /* ---- the container's own mounts ---- */
 
+/* Its options uid= and gid= were the container's words. @fd: owned. Return: @fd, -errno. */
+static int shift_tmpfs(int fd, const struct mounts_opt *opts, const struct userns_map *ids)
+{
+    uint32_t uid = 0;
+    uint32_t gid = 0;
+
+    if (fd < 0 || ids->count == 0)
+        return fd;
+    for (; opts->key != NULL; opts++) {
+        if (opts->value != NULL && strcmp(opts->key, "uid") == 0)
+            uid = (uint32_t)strtoul(opts->value, NULL, 0);
+        if (opts->value != NULL && strcmp(opts->key, "gid") == 0)
+            gid = (uint32_t)strtoul(opts->value, NULL, 0);
+    }
+    if (SW_MAX(uid, gid) < ids->count &&
+        fchownat(fd, "", userns_uid(ids, uid), userns_gid(ids, gid), AT_EMPTY_PATH) == 0)
+        return fd;
+    (void)close(fd);
+    return -EINVAL;
+}
+
 /* "size=1m,mode=1777" for fsconfig(2), one by one. */
-static int new_tmpfs(const Swarm__V1__ShimMount *mt)
+static int new_tmpfs(const Swarm__V1__ShimMount *mt, const struct userns_map *ids)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(mt->options);
     struct mounts_opt opts[16] = { { "source", "tmpfs" } };
@@ -223,7 +251,7 @@ static int new_tmpfs(const Swarm__V1__ShimMount *mt)
         opts[n].key = one;
         opts[n++].value = value;
     }
-    return mounts_new_fs("tmpfs", opts, (unsigned)mt->flags);
+    return shift_tmpfs(mounts_new_fs("tmpfs", opts, (unsigned)mt->flags), opts, ids);
 }
 
 /* What may be mounted over inside /proc: single files that tell of limits (lxcfs). */
@@ -295,7 +323,7 @@ static int attach_all(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct 
         if (mt->file[0] != '\0' && mt->target[0] != '/')
             continue; /* a variable */
         if (mt->tmpfs)
-            m->source[i] = new_tmpfs(mt);
+            m->source[i] = new_tmpfs(mt, &m->users->map);
         if (m->source[i] < 0)
             return sw_err_errno(err, -m->source[i], "mount tmpfs '%s' at '%s'", mt->options,
                                 mt->target);
@@ -319,6 +347,8 @@ static int inject(const Swarm__V1__ShimSpec *spec, const struct mounts *m, const
     (void)snprintf(path, sizeof(path), "/etc/%s", name);
     if (mounts_taken(spec, path))
         return 0;
+    if (userns_map_mount(m->users, source, spec->bundle, err) < 0)
+        return err->code;
     target = inroot_mkfile(m->root, path);
     r = target < 0 ? target : mounts_attach(source, target);
     return r < 0 ? sw_err_errno(err, -r, "put %s in place", path) : 0;
@@ -352,6 +382,7 @@ static int mount_root(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct 
         .upper = spec->upper,
         .work = spec->work,
         .sync = spec->sync_upper,
+        .users = m->users,
     };
 
     /* on the bundle itself, where only this namespace sees it: all that is needed of the bundle is
@@ -361,12 +392,13 @@ static int mount_root(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct 
 }
 
 int mounts_build(const Swarm__V1__ShimSpec *spec, const struct cgroup *cg, const int *fs,
-                 struct mounts *m, struct sw_err *err)
+                 const struct userns *users, struct mounts *m, struct sw_err *err)
 {
     int files[3] = { -1, -1, -1 };
     int r;
 
-    *m = (struct mounts){ .root = -1, .proc = -1, .dev = -1, .pts = -1, .null = -1 };
+    *m =
+        (struct mounts){ .root = -1, .proc = -1, .dev = -1, .pts = -1, .null = -1, .users = users };
     r = open_sources(spec, fs, m, err);
     if (r == 0)
         r = open_injected(spec, files, err);
@@ -416,7 +448,8 @@ int mounts_console(const struct mounts *m, int slave, struct sw_err *err)
     return r < 0 ? sw_err_errno(err, -r, "mount /dev/console") : 0;
 }
 
-int mounts_sysctl(const struct mounts *m, const char *key, const char *value, struct sw_err *err)
+static int write_sysctl(const struct mounts *m, const char *key, const char *value,
+                        struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int fd = -1;
     char path[256];
@@ -436,6 +469,21 @@ int mounts_sysctl(const struct mounts *m, const char *key, const char *value, st
     if (write(fd, value, len) != (ssize_t)len)
         return sw_err_errno(err, errno, "write sysctl %s = %s", key, value);
     return 0;
+}
+
+int mounts_sysctl(const struct mounts *m, const char *key, const char *value, struct sw_err *err)
+{
+    int r = write_sysctl(m, key, value, err);
+
+    if (r != -EACCES || m->users->fd < 0)
+        return r;
+    /* Since Linux 6.9 those of IPC go by the effective user, who must be the namespace's root. */
+    if (seteuid(m->users->map.uid) < 0 || prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0)
+        return sw_err_errno(err, errno, "write sysctl %s", key);
+    r = write_sysctl(m, key, value, err);
+    if (seteuid(0) < 0 || prctl(PR_SET_DUMPABLE, 0, 0, 0, 0) < 0)
+        return sw_err_errno(err, errno, "write sysctl %s", key);
+    return r < 0 ? r : userns_create_as_root(m->users, err);
 }
 
 int mounts_pivot(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct sw_err *err)

@@ -13,6 +13,7 @@
 #include <stdint.h>
 #include <swarm/v1/shim.pb-c.h>
 
+#include "agent/sandbox/userns.h"
 #include "common/base/err.h"
 
 struct cgroup;
@@ -27,6 +28,7 @@ struct mounts {
     int pts;     /* root of its devpts */
     int null;    /* a read-only clone of the host's /dev/null, verified to be one */
     int *source; /* detached clone of each bind mount's source, -1 for others; spec->n_mounts */
+    const struct userns *users;
 };
 
 /**
@@ -44,6 +46,7 @@ void mounts_close_fs(const Swarm__V1__ShimSpec *spec, int *fds);
  * mounts_build() - all but pivot_root
  * @cg: the container's cgroup, for /sys/fs/cgroup
  * @fs: of mounts_open_fs()
+ * @users: borrowed by @m; userns_create_as_root() has been called
  * @m:  filled on success; the descriptors close with the process
  *
  * Called in the container's first process, in its namespaces. syscalls: mount, fsopen, fsconfig,
@@ -51,7 +54,7 @@ void mounts_close_fs(const Swarm__V1__ShimSpec *spec, int *fds);
  * Return: 0; SW_E_INVALID in Docker's words; -errno.
  */
 int mounts_build(const Swarm__V1__ShimSpec *spec, const struct cgroup *cg, const int *fs,
-                 struct mounts *m, struct sw_err *err);
+                 const struct userns *users, struct mounts *m, struct sw_err *err);
 
 /** mounts_variables() - "NAME=text" of those files in memory that are variables; the first process
  * alone has them. @out: never freed: execve or exit follows. */

@@ -20,6 +20,24 @@ static bool is_file(const Swarm__V1__ShimMount *mt)
     return mt->file[0] != '\0' && mt->target[0] == '/';
 }
 
+/* The agent wrote owners as the container is to see them. Not every kernel maps a tmpfs. */
+static int shift_owner(const struct userns_map *ids, const Swarm__V1__ShimMount *mt,
+                       struct sw_err *err)
+{
+    struct stat st;
+
+    if (ids->count == 0)
+        return 0;
+    if (fstatat(MOUNTS_FILES_FD, mt->file, &st, 0) < 0 ||
+        fchownat(MOUNTS_FILES_FD, mt->file, userns_uid(ids, st.st_uid), userns_gid(ids, st.st_gid),
+                 0) < 0)
+        return sw_err_errno(err, errno, "give '%s' its owner", mt->target);
+    if (SW_MAX(st.st_uid, st.st_gid) >= ids->count)
+        return sw_err_set(err, SW_E_INVALID, "owner %u:%u of '%s': the user namespace has %u ids",
+                          st.st_uid, st.st_gid, mt->target, ids->count);
+    return 0;
+}
+
 static int clone_all(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct sw_err *err)
 {
     for (size_t i = 0; i < spec->n_mounts; i++) {
@@ -27,6 +45,8 @@ static int clone_all(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct s
 
         if (!is_file(mt))
             continue;
+        if (shift_owner(&m->users->map, mt, err) < 0)
+            return err->code;
         m->source[i] = open_tree(MOUNTS_FILES_FD, mt->file, OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
         if (m->source[i] < 0 ||
             mounts_set_attr(m->source[i], false, MOUNT_ATTR_RDONLY, MS_PRIVATE) < 0)

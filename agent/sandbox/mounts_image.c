@@ -27,13 +27,15 @@ static int clone_part(int root, const Swarm__V1__ShimMount *mt, struct sw_err *e
                  : fd;
 }
 
-static int open_one(const char *bundle, const Swarm__V1__ShimMount *mt, struct sw_err *err)
+static int open_one(const char *bundle, const Swarm__V1__ShimMount *mt, const struct userns *users,
+                    struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *work = sw_asprintf("%s-work", mt->upper);
     const struct rootfs_options o = { .lower = (const char *const *)(uintptr_t)mt->layers,
                                       .lower_len = mt->n_layers,
                                       .upper = mt->upper,
-                                      .work = work };
+                                      .work = work,
+                                      .users = users };
     SW_CLEANUP(sw_close_ptr) int root = -1;
     int r;
 
@@ -55,7 +57,7 @@ int mounts_open_images(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct
     for (size_t i = 0; i < spec->n_mounts; i++) {
         if (spec->mounts[i]->n_layers == 0)
             continue;
-        m->source[i] = open_one(spec->bundle, spec->mounts[i], err);
+        m->source[i] = open_one(spec->bundle, spec->mounts[i], m->users, err);
         if (m->source[i] < 0)
             return m->source[i];
     }

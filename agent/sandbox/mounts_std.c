@@ -18,7 +18,8 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 
-#define SAFE (MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC | MOUNT_ATTR_NODEV)
+#define TTY_GROUP 5
+#define SAFE      (MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC | MOUNT_ATTR_NODEV)
 
 /* A directory that must be itself: an image that has a link where /proc belongs is refused, the
  * link is not followed (CVE-2026-41579). */
@@ -142,15 +143,28 @@ static int mount_shm(const Swarm__V1__ShimSpec *spec, const struct mounts *m, st
     return r < 0 ? sw_err_errno(err, -r, "mount shared memory") : 0;
 }
 
+/* Its folder came to be with the IPC namespace, as the node's. */
+static int mount_mqueue(const Swarm__V1__ShimSpec *spec, const struct mounts *m, struct sw_err *err)
+{
+    static const struct mounts_opt opts[] = { { "source", "mqueue" }, { NULL, NULL } };
+    const struct userns_map *ids = &m->users->map;
+    int r = mount_only(m->dev, "mqueue", "mqueue", opts, SAFE, err);
+
+    if (r == 0 && ids->count > 0 && spec->ipc_ns == SWARM__V1__SHIM_SPEC__NS__PRIVATE &&
+        fchownat(m->dev, "mqueue", ids->uid, ids->gid, AT_SYMLINK_NOFOLLOW) < 0)
+        return sw_err_errno(err, errno, "give /dev/mqueue its owner");
+    return r;
+}
+
 static int mount_dev(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct sw_err *err)
 {
     static const struct mounts_opt dev[] = {
         { "source", "tmpfs" }, { "mode", "755" }, { "size", "65536k" }, { NULL, NULL }
     };
-    static const struct mounts_opt pts[] = { { "source", "devpts" }, { "newinstance", NULL },
-                                             { "ptmxmode", "0666" }, { "mode", "0620" },
-                                             { "gid", "5" },         { NULL, NULL } };
-    static const struct mounts_opt mqueue[] = { { "source", "mqueue" }, { NULL, NULL } };
+    char tty[16];
+    const struct mounts_opt pts[] = { { "source", "devpts" }, { "newinstance", NULL },
+                                      { "ptmxmode", "0666" }, { "mode", "0620" },
+                                      { "gid", tty },         { NULL, NULL } };
     int r = 0;
 
     m->dev =
@@ -160,11 +174,12 @@ static int mount_dev(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct s
     r = fill_dev(m->dev, err);
     if (r < 0)
         return r;
+    (void)snprintf(tty, sizeof(tty), "%u", userns_gid(&m->users->map, TTY_GROUP));
     m->pts = mount_new(m->dev, "pts", "devpts", pts, MOUNT_ATTR_NOSUID | MOUNT_ATTR_NOEXEC, err);
     if (m->pts < 0)
         return m->pts;
     if (!mounts_taken(spec, "/dev/mqueue"))
-        r = mount_only(m->dev, "mqueue", "mqueue", mqueue, SAFE, err);
+        r = mount_mqueue(spec, m, err);
     if (r == 0 && !mounts_taken(spec, "/dev/shm"))
         r = mount_shm(spec, m, err);
     return r;
@@ -386,7 +401,8 @@ static int make_node(const struct mounts *m, const char *target, mode_t mode, de
     (void)unlinkat(dir, name, 0);
     if (mknodat(dir, name, mode, rdev) < 0)
         return sw_err_errno(err, errno, "make device '%s'", target);
-    if (fchownat(dir, name, owner->st_uid, owner->st_gid, AT_SYMLINK_NOFOLLOW) < 0)
+    if (fchownat(dir, name, userns_uid(&m->users->map, owner->st_uid),
+                 userns_gid(&m->users->map, owner->st_gid), AT_SYMLINK_NOFOLLOW) < 0)
         return sw_err_errno(err, errno, "give device '%s' its owner", target);
     return 0;
 }

@@ -141,6 +141,56 @@ static int set_rlimits(const struct process_options *o, struct sw_err *err)
     return 0;
 }
 
+/* Inside a user namespace limits can only be lowered. */
+static int raise_rlimits(const Swarm__V1__ShimSpec *spec, struct sw_err *err)
+{
+    for (size_t i = 0; i < spec->n_rlimits; i++) {
+        const Swarm__V1__ShimRlimit *l = spec->rlimits[i];
+        struct rlimit lim;
+
+        if (getrlimit((__rlimit_resource_t)l->resource, &lim) < 0 || lim.rlim_max >= l->hard)
+            continue;
+        lim.rlim_max = l->hard;
+        if (setrlimit((__rlimit_resource_t)l->resource, &lim) < 0)
+            return limit_refused(l, err);
+    }
+    return 0;
+}
+
+struct userns_map process_ids(const Swarm__V1__ShimSpec *spec)
+{
+    const Swarm__V1__ShimIds *ids = spec->ids;
+
+    return ids != NULL ? (struct userns_map){ ids->uid, ids->gid, ids->count }
+                       : (struct userns_map){ 0 };
+}
+
+int process_enter_userns(const Swarm__V1__ShimSpec *spec, int fd, const int stdio[3],
+                         struct sw_err *err)
+{
+    struct stat st;
+
+    if (spec->ids == NULL)
+        return 0;
+    for (int i = 0; i < 3; i++)
+        if (fstat(stdio[i], &st) == 0 && S_ISFIFO(st.st_mode) &&
+            fchown(stdio[i], spec->ids->uid, spec->ids->gid) < 0)
+            return sw_err_errno(err, errno, "hand over a pipe");
+    return raise_rlimits(spec, err) < 0 ? err->code : userns_enter(fd, err);
+}
+
+int process_apparmor(const char *profile, struct sw_err *err)
+{
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+
+    if (profile[0] == '\0')
+        return 0;
+    fd = open("/proc/thread-self/attr/apparmor/exec", O_WRONLY | O_CLOEXEC);
+    if (fd < 0 || dprintf(fd, "exec %s", profile) < 0)
+        return sw_err_errno(err, errno, "apply AppArmor profile \"%s\"", profile);
+    return 0;
+}
+
 static int load_seccomp(const struct process_options *o, struct sw_err *err)
 {
     struct sock_fprog prog = {
@@ -170,12 +220,21 @@ static void own_stdio(uid_t uid)
     }
 }
 
+static int ids_refused(const struct user *u, struct sw_err *err)
+{
+    if (errno == EINVAL)
+        return sw_err_set(err, SW_E_INVALID,
+                          "user %u:%u or one of its groups is beyond the ids of the user namespace",
+                          u->uid, u->gid);
+    return sw_err_errno(err, errno, "become user %u:%u", u->uid, u->gid);
+}
+
 static int become(const struct process_options *o, const struct user *u, struct sw_err *err)
 {
     int r;
 
     if (setgroups(u->groups_len, u->groups) < 0)
-        return sw_err_errno(err, errno, "set supplementary groups");
+        return ids_refused(u, err);
     if (!o->no_new_privs && load_seccomp(o, err) < 0)
         return err->code;
     r = caps_drop_bounding(o->capabilities);
@@ -183,7 +242,7 @@ static int become(const struct process_options *o, const struct user *u, struct 
         return sw_err_errno(err, -r, "drop capabilities");
     if (prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) < 0 || setresgid(u->gid, u->gid, u->gid) < 0 ||
         setresuid(u->uid, u->uid, u->uid) < 0)
-        return sw_err_errno(err, errno, "become user %u:%u", u->uid, u->gid);
+        return ids_refused(u, err);
     r = caps_apply(o->capabilities);
     if (r < 0)
         return sw_err_errno(err, -r, "apply capabilities");

@@ -11,6 +11,7 @@
 #include <stdint.h>
 #include <swarm/v1/shim.pb-c.h>
 
+#include "agent/sandbox/userns.h"
 #include "common/base/err.h"
 
 #define PROCESS_EXIT_NOT_FOUND 127
@@ -37,6 +38,23 @@ struct process_options {
     Swarm__V1__ShimRlimit *const *rlimits;
     size_t rlimits_len;
 };
+
+/** process_ids() - of the container's user namespace. */
+struct userns_map process_ids(const Swarm__V1__ShimSpec *spec);
+
+/** process_apparmor() - @profile ("": none) holds from the next execve(2) on, also a child's. Call it
+ * while /proc is still the node's, where no container can have mounted anything (CVE-2025-52881).
+ * Return: 0; -errno. */
+int process_apparmor(const char *profile, struct sw_err *err);
+
+/**
+ * process_enter_userns() - the last that the node's root does, before process_prepare()
+ * @fd:    as of userns_enter(); not looked at when @spec has no user namespace
+ * @stdio: pipes among them become the container's
+ * Return: 0; negative with @err: the process must exit.
+ */
+int process_enter_userns(const Swarm__V1__ShimSpec *spec, int fd, const int stdio[3],
+                         struct sw_err *err);
 
 /**
  * process_prepare() - become the user and confine; the root directory is the container's

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/sandbox/mounts.h"
 #include "common/base/alloc.h"
 
 #define ROOTFS_OPTIONS_MAX 4096 /* mount(2): one page */
@@ -88,6 +89,52 @@ static int open_dirs(struct rootfs_dirs *d, const struct rootfs_options *o, stru
     return r;
 }
 
+/* Replaces *@dir by a mapped mount of it. Before Linux 6.15 overlayfs takes only mounts that have a
+ * place, so all are piled on @pile, where nobody looks. */
+static int map_dir(int *dir, int pile, const struct rootfs_options *o, struct sw_err *err)
+{
+    SW_CLEANUP(sw_close_ptr) int tree = mounts_clone(*dir, false);
+    int r;
+
+    if (tree >= 0 && userns_map_mount(o->users, tree, o->upper, err) < 0)
+        return err->code;
+    r = tree < 0 ? tree : mounts_attach(tree, pile);
+    if (r < 0)
+        return sw_err_errno(err, -r, "mount a layer");
+    (void)close(*dir);
+    *dir = sw_steal_fd(&tree);
+    return 0;
+}
+
+static int dirs_add_below(struct rootfs_dirs *d, int parent, const char *path, struct sw_err *err)
+{
+    int fd = openat(parent, basename(path), O_PATH | O_DIRECTORY | O_CLOEXEC);
+
+    if (fd < 0)
+        return sw_err_errno(err, errno, "open layer '%s'", path);
+    d->fd[d->len++] = fd;
+    return 0;
+}
+
+/* An overlay can't be mapped, its layers can. Upper and work must be of one mount: their parent's. */
+static int map_dirs(struct rootfs_dirs *d, const struct rootfs_options *o, struct sw_err *err)
+{
+    SW_CLEANUP(sw_close_ptr) int work = d->fd[--d->len];
+    SW_CLEANUP(sw_close_ptr) int upper = d->fd[--d->len];
+    SW_CLEANUP(sw_close_ptr) int parent = openat(upper, "..", O_PATH | O_DIRECTORY | O_CLOEXEC);
+    int r;
+
+    /* made past the map, it has an owner that the map does not know */
+    if (parent < 0 || fchownat(work, "", 0, 0, AT_EMPTY_PATH) < 0)
+        return sw_err_errno(err, errno, "prepare '%s'", o->work);
+    r = map_dir(&parent, work, o, err);
+    for (size_t i = 0; i < d->len && r == 0; i++)
+        r = map_dir(&d->fd[i], work, o, err);
+    if (r == 0)
+        r = dirs_add_below(d, parent, o->upper, err);
+    return r == 0 ? dirs_add_below(d, parent, o->work, err) : r;
+}
+
 static int mount_dirs(const struct rootfs_dirs *d, bool sync, const char *target,
                       struct sw_err *err)
 {
@@ -109,13 +156,18 @@ static int mount_dirs(const struct rootfs_dirs *d, bool sync, const char *target
 int rootfs_mount(const struct rootfs_options *opts, const char *target, struct sw_err *err)
 {
     struct rootfs_dirs d = { .len = 0 };
+    bool mapped = opts->users != NULL && opts->users->fd >= 0;
     int fd;
     int r;
 
     r = open_dirs(&d, opts, err);
+    if (r == 0 && mapped)
+        r = map_dirs(&d, opts, err);
     if (r == 0)
         r = mount_dirs(&d, opts->sync, target, err);
     dirs_close(&d);
+    if (r == -EINVAL && mapped)
+        return sw_err_wrap(err, "user namespaces need Linux 5.19 or later");
     if (r < 0)
         return r;
     fd = open(target, O_PATH | O_DIRECTORY | O_CLOEXEC);

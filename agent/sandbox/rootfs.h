@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "agent/sandbox/userns.h"
 #include "common/base/err.h"
 
 #define ROOTFS_LAYERS_MAX 128
@@ -18,13 +19,15 @@ struct rootfs_options {
     size_t lower_len;
     const char *upper; /* made when missing, as the topmost layer's root is */
     const char *work;
-    bool sync; /* false: "volatile" */
+    bool sync;                  /* false: "volatile" */
+    const struct userns *users; /* NULL, or whose root it is; @work then lies beside @upper */
 };
 
 /**
  * rootfs_mount() - mount the overlay on the directory @target of our mount namespace
  *
- * The caller has a mount namespace of its own and nothing propagates out of it.
+ * The caller has a mount namespace of its own and nothing propagates out of it; with @opts->users it
+ * has called userns_create_as_root().
  * syscalls: mount
  * Return: O_PATH descriptor of the mounted root, or -errno.
  */

@@ -18,48 +18,70 @@ struct open_job {
     const struct rootfs_options *opts;
     const struct container_mount *mounts;
     size_t n_mounts;
+    const struct userns *users;
     const char *scratch;
     struct sw_err *err;
     int result;
 };
 
-static int bind_one(int root, const struct container_mount *m, struct sw_err *err)
+/* Return: a detached mount of @from, with the owners that the container sees. */
+static int clone_source(int from, const struct container_mount *m, const struct userns *users,
+                        struct sw_err *err)
+{
+    SW_CLEANUP(sw_close_ptr) int clone = mounts_clone(from, !m->non_recursive);
+
+    if (clone < 0)
+        return sw_err_errno(err, -clone, "mount %s", m->target);
+    if (m->keep_owners && userns_map_mount(users, clone, m->source, err) < 0)
+        return err->code;
+    return sw_steal_fd(&clone);
+}
+
+static int bind_one(int root, const struct container_mount *m, const struct userns *users,
+                    struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int from = open(m->source, O_PATH | O_CLOEXEC);
     SW_CLEANUP(sw_close_ptr) int at = -1;
     SW_CLEANUP(sw_close_ptr) int clone = -1;
     struct stat st;
-    int r;
+    int r = 0;
 
     if (from < 0 || fstat(from, &st) < 0)
         return 0; /* its start will say so */
     at = S_ISDIR(st.st_mode) ? inroot_mkdirs(root, m->target) : inroot_mkfile(root, m->target);
     if (at < 0)
         return sw_err_errno(err, -at, "make %s", m->target);
-    clone = mounts_clone(from, !m->non_recursive);
-    r = clone < 0 ? clone : 0;
-    if (r == 0 && m->read_only)
+    clone = clone_source(from, m, users, err);
+    if (clone < 0)
+        return clone;
+    if (m->read_only)
         r = mounts_set_attr(clone, !m->read_only_top, MOUNT_ATTR_RDONLY, 0);
     if (r == 0)
         r = mounts_attach(clone, at);
     return r < 0 ? sw_err_errno(err, -r, "mount %s", m->target) : 0;
 }
 
-static int fill_one(int root, const struct container_mount *m, struct sw_err *err)
+static int fill_one(int root, const struct container_mount *m, const struct userns *users,
+                    struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr)
-    int to = m->copy_up ? open(m->source, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+    int dir = m->copy_up ? open(m->source, O_PATH | O_DIRECTORY | O_CLOEXEC) : -1;
+    SW_CLEANUP(sw_close_ptr) int to = -1;
 
-    return to >= 0 ? mounts_fill(root, m->target, to, err) : 0;
+    if (dir < 0)
+        return 0;
+    to = clone_source(dir, m, users, err);
+    return to < 0 ? to : mounts_fill(root, m->target, to, err);
 }
 
 static int each_bind(struct open_job *job, int root,
-                     int (*act)(int root, const struct container_mount *m, struct sw_err *err))
+                     int (*act)(int root, const struct container_mount *m,
+                                const struct userns *users, struct sw_err *err))
 {
     job->result = 0;
     for (size_t i = 0; i < job->n_mounts && job->result == 0; i++)
         if (job->mounts[i].type == CONTAINER_MOUNT_BIND)
-            job->result = act(root, &job->mounts[i], job->err);
+            job->result = act(root, &job->mounts[i], job->users, job->err);
     return job->result;
 }
 
@@ -73,6 +95,9 @@ static void *open_run(void *arg)
         job->result = sw_err_errno(job->err, errno, "leave the mount namespace");
         return NULL;
     }
+    job->result = userns_create_as_root(job->users, job->err);
+    if (job->result < 0)
+        return NULL;
     root = rootfs_mount(job->opts, job->scratch, job->err);
     if (root < 0) {
         job->result = root;
@@ -91,9 +116,13 @@ static void *open_run(void *arg)
 int rootfs_open(const struct rootfs_options *opts, const struct container_mount *mounts, size_t n,
                 const char *scratch, struct sw_err *err)
 {
-    struct open_job job = {
-        .opts = opts, .mounts = mounts, .n_mounts = n, .scratch = scratch, .err = err
-    };
+    static const struct userns none = USERNS_INIT;
+    struct open_job job = { .opts = opts,
+                            .mounts = mounts,
+                            .n_mounts = n,
+                            .users = opts->users != NULL ? opts->users : &none,
+                            .scratch = scratch,
+                            .err = err };
     pthread_t thread;
     int r = pthread_create(&thread, NULL, open_run, &job);
 

@@ -104,6 +104,7 @@ static int put_mount(struct spec_scratch *s, const struct container_mount *in,
     out->source = spec_text(in->source);
     out->non_recursive = in->non_recursive;
     out->read_only_top = in->read_only_top;
+    out->keep_owners = in->keep_owners;
     out->create_source = in->create_source;
     out->propagation = spec_text(in->propagation);
     return 0;
@@ -269,6 +270,26 @@ static int put_confinement(struct container_host *host, const struct container_s
     return 0;
 }
 
+static int put_isolation(struct spec_scratch *s, const struct container_host *host,
+                         const struct container_spec *spec, Swarm__V1__ShimSpec *m,
+                         struct sw_err *err)
+{
+    struct container_isolation given;
+
+    if (host_isolation(host, spec, &given, err) < 0)
+        return err->code;
+    m->apparmor = spec_scratch_keep(s, sw_strdup(given.apparmor));
+    if (given.ids.count > 0)
+        m->ids = spec_scratch_keep(s, sw_malloc(sizeof(*m->ids)));
+    if (m->ids == NULL)
+        return 0;
+    swarm__v1__shim_ids__init(m->ids);
+    m->ids->uid = given.ids.uid;
+    m->ids->gid = given.ids.gid;
+    m->ids->count = given.ids.count;
+    return 0;
+}
+
 static void put_process(const struct container_spec *spec, Swarm__V1__ShimSpec *m)
 {
     m->argv = spec_texts(spec->argv, &m->n_argv);
@@ -370,6 +391,8 @@ static int put_all(struct container_host *host, const struct container_spec *spe
     if (r == 0)
         r = put_confinement(host, spec, m, program, err);
     if (r == 0)
+        r = put_isolation(s, host, spec, m, err);
+    if (r == 0)
         r = put_names(s, spec, dir, m, err);
     if (r == 0 && s->failed)
         r = sw_err_set(err, -ENOMEM, "write container specification");
@@ -450,16 +473,22 @@ int spec_write(struct container_host *host, const struct container_spec *spec, i
     return r;
 }
 
-bool spec_is_of_this_boot(const struct container_host *host, const char *bundle)
+Swarm__V1__ShimSpec *spec_read(const char *bundle)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" WIRE_SPEC, bundle);
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-    Swarm__V1__ShimSpec *m = NULL;
     struct sw_err err;
+
+    if (path == NULL || sw_file_read(path, WIRE_SPEC_MAX, &b, &err) != 0)
+        return NULL;
+    return swarm__v1__shim_spec__unpack(NULL, b.len, b.data);
+}
+
+bool spec_is_of_this_boot(const struct container_host *host, const char *bundle)
+{
+    Swarm__V1__ShimSpec *m = spec_read(bundle);
     bool same;
 
-    if (path != NULL && sw_file_read(path, WIRE_SPEC_MAX, &b, &err) == 0)
-        m = swarm__v1__shim_spec__unpack(NULL, b.len, b.data);
     /* An earlier version wrote none. What can't be read, a power cut has spoilt. */
     same = m != NULL && (m->boot_id[0] == '\0' || strcmp(m->boot_id, host->boot_id) == 0);
     if (m != NULL)

@@ -3,6 +3,8 @@
 #ifndef SWARM_AGENT_SANDBOX_SPEC_H
 #define SWARM_AGENT_SANDBOX_SPEC_H
 
+#include <swarm/v1/shim.pb-c.h>
+
 #include "agent/sandbox/container.h"
 
 struct container_host;
@@ -18,5 +20,9 @@ int spec_write(struct container_host *host, const struct container_spec *spec, i
 int spec_file(int dir, const char *name, const char *text, struct sw_err *err);
 /** spec_is_of_this_boot() - has the machine run all the time since this container was made? */
 bool spec_is_of_this_boot(const struct container_host *host, const char *bundle);
+
+/** spec_read() - what spec_write() left in @bundle. Return: the caller's, unpacked with the default
+ * allocator; NULL when it is missing or spoilt. */
+Swarm__V1__ShimSpec *spec_read(const char *bundle);
 
 #endif

@@ -248,11 +248,17 @@ static int set_up(const struct child_args *a, int *terminal, int stdio[3], struc
     if (r == 0)
         r = write_oom_score(spec, err);
     if (r == 0)
+        r = process_apparmor(spec->apparmor, err);
+    if (r == 0)
+        r = userns_join_owned(a->users, err);
+    if (r == 0)
         r = set_names(spec, err);
     if (r == 0 && spec->net_ns == SWARM__V1__SHIM_SPEC__NS__PRIVATE)
         loopback_up();
     if (r == 0)
-        r = mounts_build(spec, cg, a->fs, &m, err);
+        r = userns_create_as_root(a->users, err);
+    if (r == 0)
+        r = mounts_build(spec, cg, a->fs, a->users, &m, err);
     if (r != 0)
         return r;
     if (spec->tty) {
@@ -274,6 +280,17 @@ static int set_up(const struct child_args *a, int *terminal, int stdio[3], struc
     if (r == 0)
         r = mounts_pivot(spec, &m, err);
     return r;
+}
+
+/* In a copy of the mount namespace that is the user namespace's own, CAP_SYS_ADMIN may add mounts, but
+ * the kernel locks ours: none can be taken away or made writable (mount_namespaces(7)). */
+static int leave_nodes_root(const struct child_args *a, const int stdio[3], struct sw_err *err)
+{
+    if (a->users->fd < 0)
+        return 0;
+    if (process_enter_userns(a->shim->spec, a->users->fd, stdio, err) < 0)
+        return err->code;
+    return unshare(CLONE_NEWNS) < 0 ? sw_err_errno(err, errno, "lock the mounts") : 0;
 }
 
 static void process_of(const Swarm__V1__ShimSpec *spec, struct process_options *o)
@@ -316,7 +333,8 @@ _Noreturn static void child_run(const struct child_args *a)
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0);
     child_reset_signals();
     (void)umask(0);
-    if (set_up(a, &terminal, stdio, &err) < 0 || mounts_variables(spec, &more, &n_more, &err) < 0)
+    if (set_up(a, &terminal, stdio, &err) < 0 || mounts_variables(spec, &more, &n_more, &err) < 0 ||
+        leave_nodes_root(a, stdio, &err) < 0)
         child_report(sync, PROCESS_EXIT_SETUP, &err);
     if (child_send(sync, &msg, terminal) < 0)
         _exit(PROCESS_EXIT_SETUP);
@@ -352,6 +370,21 @@ static unsigned long clone_flags(const Swarm__V1__ShimSpec *spec)
     return flags;
 }
 
+/* Takes those out of *@flags that come with the user namespace. Containers that share any namespace
+ * share that one, too: else one would have no capabilities in what is the other's. */
+static int open_users(const Swarm__V1__ShimSpec *spec, struct userns *users, __u64 *flags,
+                      struct sw_err *err)
+{
+    const struct userns_map ids = process_ids(spec);
+    __u64 owned = ids.count > 0 ? *flags & (CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS) : 0;
+    pid_t with = spec->net_pid;
+
+    if (with == 0)
+        with = spec->pid_pid != 0 ? spec->pid_pid : spec->ipc_pid;
+    *flags &= ~owned;
+    return userns_open(users, &ids, with, (int)owned, err);
+}
+
 /* Another container's pid namespace is entered by the shim for the moment of the clone. */
 static int enter_pid_ns(const Swarm__V1__ShimSpec *spec, int *own, struct sw_err *err)
 {
@@ -378,6 +411,7 @@ pid_t child_spawn(struct shim *s, struct child_args *args, struct sw_err *err)
     struct clone_args ca = { .flags = clone_flags(s->spec), .exit_signal = SIGCHLD };
     SW_CLEANUP(sw_close_ptr) int into = -1;
     SW_CLEANUP(sw_close_ptr) int own = -1;
+    SW_CLEANUP(userns_close) struct userns users = USERNS_INIT;
     long pid;
     int r;
 
@@ -391,6 +425,8 @@ pid_t child_spawn(struct shim *s, struct child_args *args, struct sw_err *err)
     }
     r = mounts_open_fs(s->spec, &args->fs, err);
     if (r == 0)
+        r = open_users(s->spec, &users, &ca.flags, err);
+    if (r == 0)
         r = join_namespaces(s->spec, err);
     if (r == 0)
         r = enter_pid_ns(s->spec, &own, err);
@@ -399,8 +435,10 @@ pid_t child_spawn(struct shim *s, struct child_args *args, struct sw_err *err)
         return r;
     }
     pid = syscall(SYS_clone3, &ca, sizeof(ca));
-    if (pid == 0)
+    if (pid == 0) {
+        args->users = &users;
         child_run(args);
+    }
     if (pid < 0)
         r = sw_err_errno(err, errno, "make namespaces");
     mounts_close_fs(s->spec, args->fs);

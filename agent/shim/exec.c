@@ -195,7 +195,8 @@ _Noreturn static void run_outer(struct exec_args *a, int pidfd)
 
     child_reset_signals();
     (void)umask(0022);
-    if (shim_spec_read(a->shim->bundle, &a->spec, &arena, &arena_len, &err) < 0)
+    if (shim_spec_read(a->shim->bundle, &a->spec, &arena, &arena_len, &err) < 0 ||
+        process_apparmor(a->spec->apparmor, &err) < 0)
         child_report(a->sync, PROCESS_EXIT_SETUP, &err);
     for (int i = 0; i < 3; i++)
         if (a->stdio[i] < 0)
@@ -207,6 +208,8 @@ _Noreturn static void run_outer(struct exec_args *a, int pidfd)
         (void)sw_err_set(&err, SW_E_CONFLICT, "the container is not running");
         child_report(a->sync, PROCESS_EXIT_SETUP, &err);
     }
+    if (process_enter_userns(a->spec, pidfd, a->stdio, &err) < 0)
+        child_report(a->sync, PROCESS_EXIT_SETUP, &err);
     pid = syscall(SYS_clone3, &ca, sizeof(ca));
     if (pid == 0)
         run_inner(a);

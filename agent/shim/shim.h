@@ -24,6 +24,7 @@
 
 #include "agent/sandbox/cgroup.h"
 #include "agent/sandbox/logfile.h"
+#include "agent/sandbox/userns.h"
 #include "agent/sandbox/wire.h"
 #include "common/base/buf.h"
 #include "common/base/err.h"
@@ -143,7 +144,8 @@ struct child_args {
     const struct shim *shim;
     int stdio[3]; /* -1: /dev/null, or the terminal */
     int sync;
-    int *fs; /* mounts_open_fs(); set and released by child_spawn() */
+    int *fs;                    /* mounts_open_fs(); set and released by child_spawn() */
+    const struct userns *users; /* set in the child */
 };
 
 /** child_spawn() - clone the first process. Return: its pid or -errno. */

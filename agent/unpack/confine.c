@@ -18,6 +18,7 @@
 #include <seccomp.h>
 
 #include "agent/unpack/jobs.h"
+#include "common/base/alloc.h"
 #include "common/base/macro.h"
 
 /* Creating files of any owner and mode, device nodes and file capabilities. */
@@ -64,8 +65,15 @@ static int fail_errno(const char *what)
  * right to change the root goes next. */
 static int enter_root(const struct confine_options *opt)
 {
+    SW_CLEANUP(userns_close) struct userns users = USERNS_INIT;
+    struct sw_err err;
+
+    if (userns_open(&users, &opt->ids, 0, 0, &err) < 0)
+        return job_fail("%s", err.msg);
     if (fchdir(opt->root) < 0 || chroot(".") < 0 || fchdir(opt->cwd) < 0)
         return fail_errno("change root");
+    if (userns_enter(users.fd, &err) < 0)
+        return job_fail("%s", err.msg);
     (void)close(opt->root);
     if (opt->cwd != opt->root)
         (void)close(opt->cwd);

@@ -13,6 +13,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "agent/sandbox/userns.h"
+
 struct confine_options {
     const char *dir;     /* all it sees; exists */
     bool make_files;     /* in the folder, which is read-only otherwise */
@@ -21,6 +23,7 @@ struct confine_options {
                           * root -1: not given */
     uint64_t file_bytes; /* of one */
     int parent;          /* process it ends with */
+    struct userns_map ids; /* with @root: owners and rights are those of such a user namespace */
 };
 
 /** confine() - Return: 0; 1: reported by job_fail(). */

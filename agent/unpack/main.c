@@ -43,6 +43,7 @@ static int do_job(const struct unpack_order *o, int parent)
         .cwd = o->job == UNPACK_COPY_IN ? JOB_OUT : 0,
         .file_bytes = o->bytes,
         .parent = parent,
+        .ids = o->ids,
     };
     struct job_limits limits = { o->bytes, o->files, (int)o->alive_ms };
     struct job_copy copy = { .one_mount = (o->flags & UNPACK_ONE_MOUNT) != 0,

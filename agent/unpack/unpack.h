@@ -9,6 +9,8 @@
 
 #include <stdint.h>
 
+#include "agent/sandbox/userns.h"
+
 enum unpack_job {
     UNPACK_SPLIT,       /* files of a tar, reported as frames; an empty folder, no capabilities */
     UNPACK_INFLATE,     /* the same stream decompressed, as one file "layer"; ditto */
@@ -44,8 +46,9 @@ struct unpack_order {
     char dir[4096]; /* all it sees; exists. Not of COPY_*, which get descriptors */
     uint32_t flags; /* enum unpack_flags */
     uint32_t uid, gid, mode;
-    char name[256]; /* COPY_OUT: entry of the folder, "." itself, "" all that is in it */
-    char as[256];   /* what the tar calls that. COPY_IN: "u=rwX" (chmod.h), "": @mode */
+    struct userns_map ids; /* COPY_*: it works as the root of such a user namespace */
+    char name[256];        /* COPY_OUT: entry of the folder, "." itself, "" all that is in it */
+    char as[256];          /* what the tar calls that. COPY_IN: "u=rwX" (chmod.h), "": @mode */
 };
 
 #endif

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "agent/container/spec.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "proto/pb.h"
@@ -82,6 +83,18 @@ static int add_label(Swarm__V1__ContainerSpec *c, const char *key, const char *v
     return -ENOMEM;
 }
 
+/* Who puts it on the service instead of its containers means the same. */
+static int inherit_userns(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerSpec *c)
+{
+    for (size_t i = 0; i < c->n_labels; i++)
+        if (strcmp(c->labels[i]->key, SPEC_USERNS_LABEL) == 0)
+            return 0;
+    for (size_t i = 0; i < t->n_service_labels; i++)
+        if (strcmp(t->service_labels[i]->key, SPEC_USERNS_LABEL) == 0)
+            return add_label(c, SPEC_USERNS_LABEL, t->service_labels[i]->value);
+    return 0;
+}
+
 static int add_own(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerSpec *c)
 {
     const char *const labels[][2] = {
@@ -92,7 +105,7 @@ static int add_own(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerSpec *c
         { "com.docker.swarm.service.id", t->service_id },
         { "com.docker.swarm.service.name", t->service_name },
     };
-    int r = 0;
+    int r = inherit_userns(t, c);
 
     for (size_t i = 0; r == 0 && i < t->n_generic; i++)
         r = add_env(c, t->generic[i]);

@@ -279,7 +279,7 @@ static void the_rest_is_refused_by_name(void **state)
         { "\"StorageOpt\":{\"size\":\"1G\"}", SW_E_UNSUPPORTED, "--storage-opt" },
         { "\"CapAdd\":[\"FOO\"]", SW_E_INVALID, "unknown capability: \"CAP_FOO\"" },
         { "\"SecurityOpt\":[\"x=y\"]", SW_E_INVALID, "invalid --security-opt 2: \"x=y\"" },
-        { "\"UsernsMode\":\"x\"", SW_E_UNSUPPORTED, "UsernsMode" },
+        { "\"UsernsMode\":\"x\"", SW_E_INVALID, "invalid USER mode: x" },
         { "\"SecurityOpt\":[\"label=type:x\"]", SW_E_UNSUPPORTED, "SecurityOpt" },
         { "\"ExtraHosts\":[\"a:b\"]", SW_E_INVALID, "invalid IP address in add-host: \"b\"" },
         { "\"RestartPolicy\":{\"Name\":\"sometimes\"}", SW_E_INVALID,

@@ -1,0 +1,60 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Containers get the default AppArmor profile, another one or none, and the profile holds."""
+import json
+
+from machine import same
+
+OURS = "swarm-default (enforce)"
+LABEL = "cat /proc/self/attr/current"
+
+
+def refused(m, command, why):
+    status, said = m.run(command)
+    assert status != 0 and why in said, said
+
+
+def who_gets_it(m):
+    assert "name=apparmor" in m.sh("docker info -f '{{.SecurityOptions}}'")
+    m.sh("docker run -d --name a --init --security-opt no-new-privileges web:1")
+    same(m.sh(f"docker exec a {LABEL} /proc/1/attr/current").splitlines(), [OURS, OURS])
+    same(m.sh("docker stop a >/dev/null; docker inspect -f '{{.AppArmorProfile}} {{.State.ExitCode}}' a"),
+         "swarm-default 143")
+    for options, label in (("--privileged", "unconfined"), ("--security-opt apparmor=unconfined", "unconfined"),
+                           ("--security-opt apparmor=docker-default", OURS), ("-l swarm.userns=remap", OURS)):
+        same(m.sh(f"docker run --rm {options} web:1 {LABEL}"), label, options)
+    for mode, label in (("default", OURS), ("disabled", "unconfined")):
+        spec = {"Name": mode, "TaskTemplate": {"ContainerSpec": {
+            "Image": "web:1", "Privileges": {"AppArmor": {"Mode": mode}}}}}
+        m.sh(f"curl -sf --unix-socket /run/swarm/swarm.sock --json '{json.dumps(spec)}' localhost/services/create")
+        same(m.until(f"docker exec $(docker ps -qf name={mode}) {LABEL}"), label, mode)
+
+
+def it_holds_alone(m):
+    """Files are opened, never written."""
+    tries = ("mount -t tmpfs x /tmp && echo mount; true >>/proc/sys/kernel/hostname && echo proc; "
+             "true >>/sys/class/net/lo/mtu && echo sys; true >>/proc/sys/net/core/somaxconn && echo net")
+    for profile, done in (("unconfined", ["mount", "proc", "sys", "net"]), ("swarm-default", ["net"])):
+        same(m.sh(f"docker run --rm --privileged --security-opt apparmor={profile} web:1 sh -c '{tries}' "
+                  "2>/dev/null").split(), done, profile)
+
+
+def profiles_come_and_go(m):
+    own = f"docker run --rm --security-opt apparmor=own web:1 {LABEL}"
+    refused(m, own, 'AppArmor profile "own": it is not loaded')
+    m.sh("echo 'profile own flags=(attach_disconnected) { file, signal, }' | apparmor_parser -r")
+    same(m.sh(own), "own (enforce)")
+    unload = "printf swarm-default >/sys/kernel/security/apparmor/.remove"
+    same(m.sh(f"{unload} && docker run --rm web:1 {LABEL}"), OURS)
+
+    m.sh(f"{unload} && dpkg --remove apparmor && systemctl restart swarmd", 180)
+    m.until("journalctl -u swarmd | grep 'without an AppArmor profile'")
+    same(m.sh(f"docker run --rm web:1 {LABEL}"), "unconfined")
+    refused(m, "docker run --rm --security-opt apparmor=swarm-default web:1 true", "install apparmor")
+
+
+def case(machines):
+    m = machines.node()
+    who_gets_it(m)
+    it_holds_alone(m)
+    profiles_come_and_go(m)
+    machines.end(m)
