@@ -5,12 +5,14 @@
 #include <nftables/libnftables.h>
 #include <string.h>
 
+#include "agent/net/nft_select.h"
 #include "common/log/log.h"
 
 struct nft_ctx *nft_open(void)
 {
     struct nft_ctx *c = nft_ctx_new(NFT_CTX_DEFAULT);
 
+    nft_select_reserve();
     if (c != NULL && (nft_ctx_buffer_error(c) != 0 || nft_ctx_buffer_output(c) != 0)) {
         nft_ctx_free(c);
         return NULL;
@@ -20,6 +22,7 @@ struct nft_ctx *nft_open(void)
 
 void nft_close(struct nft_ctx *c)
 {
+    nft_select_release();
     if (c != NULL)
         nft_ctx_free(c);
 }
