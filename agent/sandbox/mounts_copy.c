@@ -55,13 +55,15 @@ static void copy_xattrs(int from, int to)
     }
 }
 
-static int copy_meta(int to, const struct stat *st)
+static int copy_meta(int from, int to, const struct stat *st)
 {
     struct timespec times[2] = { st->st_atim, st->st_mtim };
 
-    /* owner first: chown takes set-user-id bits away */
-    if (fchown(to, st->st_uid, st->st_gid) < 0 || fchmod(to, st->st_mode & 07777) < 0 ||
-        futimens(to, times) < 0)
+    /* owner first: chown takes set-user-id bits and file capabilities away */
+    if (fchown(to, st->st_uid, st->st_gid) < 0)
+        return -errno;
+    copy_xattrs(from, to);
+    if (fchmod(to, st->st_mode & 07777) < 0 || futimens(to, times) < 0)
         return -errno;
     return 0;
 }
@@ -82,8 +84,7 @@ static int copy_file(int from_dir, int to_dir, const char *name, const struct st
     while (n > 0);
     if (n < 0)
         return -errno;
-    copy_xattrs(in, out);
-    return copy_meta(out, st);
+    return copy_meta(in, out, st);
 }
 
 static int copy_link(int from_dir, int to_dir, const char *name, const struct stat *st)
@@ -155,10 +156,8 @@ static int copy_dir(int from, int to, int depth)
             r = copy_entry(fd, to, e->d_name, depth);
     if (r == 0 && fstat(fd, &st) < 0)
         r = -errno;
-    if (r == 0) {
-        copy_xattrs(fd, to);
-        r = copy_meta(to, &st);
-    }
+    if (r == 0)
+        r = copy_meta(fd, to, &st);
     (void)closedir(d);
     return r;
 }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -257,6 +258,27 @@ static void a_fresh_volume_starts_with_the_images_files(void **state)
     assert_int_equal(st.st_uid, 1000);
 }
 
+static void a_fresh_volume_keeps_file_capabilities(void **state)
+{
+    static const uint8_t net_raw[20] = { 1, 0, 0, 2, 0, 0x20 }; /* struct vfs_cap_data */
+    struct box *b = box_needed(state);
+    struct container_spec spec;
+    const char *argv[4];
+    char path[512];
+    struct container_mount m = { .source = path, .target = "/etc", .copy_up = true };
+
+    (void)snprintf(path, sizeof(path), "%s/etc/group", b->image);
+    assert_int_equal(setxattr(path, "security.capability", net_raw, sizeof(net_raw), 0), 0);
+    (void)snprintf(path, sizeof(path), "%s/volume", b->dir);
+    assert_int_equal(mkdir(path, 0755), 0);
+    box_sh(b, &spec, argv, "true");
+    spec.mounts = &m;
+    spec.mounts_len = 1;
+    assert_int_equal(box_run(b, &spec), 0);
+    (void)snprintf(path, sizeof(path), "%s/volume/group", b->dir);
+    assert_int_equal(getxattr(path, "security.capability", NULL, 0), sizeof(net_raw));
+}
+
 static void a_fresh_volume_is_filled_for_a_reader_too(void **state)
 {
     struct box *b = box_needed(state);
@@ -464,6 +486,7 @@ int main(void)
         BOX_CASE(the_default_hostname_is_the_short_id),
         BOX_CASE(binds_and_tmpfs_are_mounted),
         BOX_CASE(a_fresh_volume_starts_with_the_images_files),
+        BOX_CASE(a_fresh_volume_keeps_file_capabilities),
         BOX_CASE(a_fresh_volume_is_filled_for_a_reader_too),
         BOX_CASE(a_fresh_volume_is_as_the_image_has_it_whatever_lies_over_that),
         BOX_CASE(the_nodes_own_proc_can_be_seen),
