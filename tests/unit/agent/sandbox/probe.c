@@ -86,7 +86,7 @@ int main(int argc, char **argv)
     if (strcmp(what, "fchmodat2") == 0)
         return say(what, syscall(452, AT_FDCWD, "/tmp", 0777, 0));
     if (strcmp(what, "chmod-fd") == 0)
-        return say(what, fchmod((int)arg, 0600));
+        return say(what, fchmod((int)arg, 0666));
     if (strcmp(what, "open-write") == 0)
         return say(what, open(argv[2], O_WRONLY));
     if (strcmp(what, "eat") == 0)

@@ -138,7 +138,8 @@ static void kernel_paths_are_masked_and_read_only(void **state)
                        "/sys/devices/virtual/powercap; do test -e $d && ls -A $d; done; "
                        "for d in bus fs irq sys sysrq-trigger; do test ! -e /proc/$d || "
                        "grep -q \" /proc/$d proc ro,\" /proc/mounts || echo rw $d; done; "
-                       "echo 1 > /proc/sys/kernel/panic; echo h > /proc/sysrq-trigger; "
+                       "for f in sys/kernel/panic sysrq-trigger; do "
+                       "true >> /proc/$f && echo open; done; "
                        "touch /sys/x; true"),
         0);
     for (const char *p = sw_buf_str(&b->out); *p != '\0'; p++)
@@ -268,12 +269,10 @@ static void a_limit_above_the_nodes_is_named(void **state)
 
 static void a_sysctl_name_cannot_lead_out_of_the_namespace(void **state)
 {
-    static const char *const names[] = { "net.//.kernel.core_pattern",
-                                         "net.//.//.sysrq-trigger",
-                                         "net..core.somaxconn",
-                                         "net./.core.somaxconn",
-                                         "net.core.",
-                                         "net.core.some conn" };
+    static const char *const names[] = {
+        "net.//.kernel.ostype", "net.//.//.version", "net..core.somaxconn",
+        "net./.core.somaxconn", "net.core.",         "net.core.some conn"
+    };
     struct box *b = box_needed(state);
     const char *const argv[] = { "true", NULL };
     struct container_pair sysctl = { NULL, "1" };
@@ -385,7 +384,7 @@ static void an_image_whose_proc_or_dev_is_a_link_is_refused(void **state)
     for (size_t i = 0; i < 3; i++) {
         (void)snprintf(path, sizeof(path), "%s/%s", b->image, names[i]);
         assert_int_equal(rmdir(path), 0);
-        assert_int_equal(symlink("/tmp", path), 0);
+        assert_int_equal(symlink(b->dir, path), 0);
         box_spec(b, &spec, argv);
         assert_int_equal(box_run(b, &spec), 128);
         assert_non_null(strstr(b->err.msg, "must be an ordinary directory"));
@@ -450,7 +449,7 @@ static void the_hosts_null_device_cannot_be_changed(void **state)
     struct stat after;
 
     assert_int_equal(stat("/dev/null", &before), 0);
-    assert_int_equal(box_sh_code(b, "probe chmod-fd 0; chmod 600 /proc/kcore /proc/keys"), 1);
+    assert_int_equal(box_sh_code(b, "probe chmod-fd 0; chmod 666 /proc/kcore /proc/keys"), 1);
     assert_string_equal(box_out(b), "chmod-fd EROFS");
     assert_int_equal(stat("/dev/null", &after), 0);
     assert_int_equal(before.st_mode, after.st_mode);
