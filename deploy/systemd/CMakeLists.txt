@@ -17,4 +17,5 @@ install(FILES swarm.tmpfiles DESTINATION lib/tmpfiles.d RENAME swarm.conf)
 install(FILES swarmd.conf DESTINATION /etc/swarm)
 install(FILES ${CMAKE_SOURCE_DIR}/README.md ${CMAKE_SOURCE_DIR}/LICENSE ${CMAKE_SOURCE_DIR}/deploy/ADMIN.md
         ${CMAKE_SOURCE_DIR}/deploy/DATA.md
+        ${CMAKE_SOURCE_DIR}/deploy/ISOLATION.md
         DESTINATION share/doc/swarmd)
