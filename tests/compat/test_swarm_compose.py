@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """swarm compose, alone and in turns with Docker's."""
+import calendar
 import json
 import re
 import signal
+import time
 
 import pytest
 
@@ -166,6 +168,15 @@ services:
         assert said.count("| checked\n") == 1 and "check-1 exited with code 7" in said
         assert "hello hook" in said and "bye hook" in said and set(states(lab).values()) == {"exited"}
     assert compose("up", "again").stdout.count("| try\n") == 3
+
+
+def test_logs_go_on_to_the_nanosecond(compose):
+    compose.write({"compose.yaml": "services: {a: {image: 'busybox:1', command: echo once}}"})
+    compose("up")
+    whole, fraction = compose("logs", "-t", "--no-log-prefix").stdout.split("Z")[0].split(".")
+    at = calendar.timegm(time.strptime(whole, "%Y-%m-%dT%H:%M:%S")) * 10**9 + int(fraction)
+    for since, said in (at, "a-1  | once\n"), (at + 1, ""):
+        assert compose("logs", "--since", f"{since // 10**9}.{since % 10**9:09}").stdout == said
 
 
 def test_what_cannot_be_says_why(compose, lab):
