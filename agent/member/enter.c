@@ -223,6 +223,8 @@ static int take_membership(struct member *m, const Swarm__V1__JoinReply *reply, 
     m->node = m->order.entering;
     m->order.entering = NULL;
     m->node->node_key = reply->node_key;
+    if (reply->data_path_port != 0 && reply->data_path_port < UINT16_MAX)
+        m->node->data_port = reply->data_path_port;
     m->node->manager = reply->role == SWARM__V1__NODE_ROLE__MANAGER;
     for (size_t i = 0; i < reply->n_managers; i++) {
         char *copy = sw_strdup(reply->managers[i]->addr);

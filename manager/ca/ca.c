@@ -107,6 +107,7 @@ static int fill_reply(struct grant *g, Swarm__V1__JoinReply *r)
         pb_set_bytes(&r->cluster_id, c->meta->id.data, c->meta->id.len) < 0 ||
         standing_roots(g->ca->o.view, &r->n_roots, &r->roots, &r->succession) < 0)
         return -ENOMEM;
+    r->data_path_port = c->data_path_port;
     return g->ca->o.managers(g->ca->o.arg, &r->n_managers, &r->managers);
 }
 
