@@ -47,6 +47,15 @@ static uint32_t earlier_port(const Swarm__V1__Endpoint *old, const Swarm__V1__En
     return 0;
 }
 
+/* "swarm init --data-path-port" may put the two of overlay networks into the range. */
+static bool is_data_port(const struct alloc_step *s, const Swarm__V1__PortConfig *p, uint32_t port)
+{
+    const Swarm__V1__Cluster *c = view_cluster(s->view);
+
+    return c != NULL && p->protocol == SWARM__V1__PORT_CONFIG__PROTOCOL__UDP &&
+           (port == c->data_path_port || port == c->data_path_port + 1);
+}
+
 static uint32_t dynamic_port(const struct alloc_step *s, const Swarm__V1__Endpoint *old,
                              const Swarm__V1__Endpoint *next, const Swarm__V1__PortConfig *p)
 {
@@ -55,7 +64,8 @@ static uint32_t dynamic_port(const struct alloc_step *s, const Swarm__V1__Endpoi
     if (port != 0)
         return port;
     for (port = ALLOC_PORT_FIRST; port <= ALLOC_PORT_LAST; port++) {
-        if (!alloc_port_used(s->a, p->protocol, port) && !listed(next, p, port))
+        if (!alloc_port_used(s->a, p->protocol, port) && !listed(next, p, port) &&
+            !is_data_port(s, p, port))
             return port;
     }
     return 0;

@@ -135,6 +135,24 @@ static uint32_t port_of(const char *address)
     return colon != NULL ? (uint32_t)strtoul(colon + 1, NULL, 10) : 0;
 }
 
+/* The second is that of unencrypted networks. */
+static bool is_data_port(const Swarm__V1__Cluster *cluster, uint32_t port)
+{
+    return port == cluster->data_path_port || port == cluster->data_path_port + 1;
+}
+
+/* A service that has such a port from an earlier version can still be changed. */
+static bool has_port(const struct view_object *service, const Swarm__V1__PortConfig *p)
+{
+    const Swarm__V1__Service *s = service != NULL ? service->msg : NULL;
+    const Swarm__V1__EndpointSpec *e = s != NULL ? s->spec->endpoint : NULL;
+
+    for (size_t i = 0; e != NULL && i < e->n_ports; i++)
+        if (e->ports[i]->published == p->published && e->ports[i]->protocol == p->protocol)
+            return true;
+    return false;
+}
+
 /* What a node itself uses that port for; NULL: nothing. */
 static const char *own_use(const struct control *c, const Swarm__V1__PortConfig *p)
 {
@@ -143,8 +161,7 @@ static const char *own_use(const struct control *c, const Swarm__V1__PortConfig 
     if (p->published == 0)
         return NULL;
     if (p->protocol == SWARM__V1__PORT_CONFIG__PROTOCOL__UDP)
-        return cluster != NULL && p->published == cluster->data_path_port ? "overlay networks"
-                                                                          : NULL;
+        return cluster != NULL && is_data_port(cluster, p->published) ? "overlay networks" : NULL;
     if (p->protocol != SWARM__V1__PORT_CONFIG__PROTOCOL__TCP)
         return NULL;
     if (p->published == PEER_PORT)
@@ -163,12 +180,12 @@ static const char *own_use(const struct control *c, const Swarm__V1__PortConfig 
  * ours, the nodes would lose their managers, and managers each other, with no way back. (Docker
  * lets it happen.) */
 static int check_own_ports(const struct control *c, const Swarm__V1__EndpointSpec *want,
-                           struct sw_err *err)
+                           uint64_t self, struct sw_err *err)
 {
     for (size_t i = 0; i < want->n_ports; i++) {
         const char *use = own_use(c, want->ports[i]);
 
-        if (use != NULL)
+        if (use != NULL && !has_port(view_object(c->view, self), want->ports[i]))
             return sw_err_set(err, SW_E_INVALID,
                               INVALID "port '%u' is already in use by the swarm itself, for %s",
                               want->ports[i]->published, use);
@@ -181,7 +198,7 @@ static int check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, u
 {
     if (want == NULL || want->n_ports == 0)
         return 0;
-    if (check_own_ports(c, want, err) < 0)
+    if (check_own_ports(c, want, self, err) < 0)
         return err->code;
     sw_list_each(l, view_list(c->view, VIEW_SERVICE))
     {

@@ -48,6 +48,8 @@ static void no_service_gets_a_port_that_the_nodes_need(void **state)
         { 2377, SWARM__V1__PORT_CONFIG__PROTOCOL__TCP, NULL }, /* no manager listens there */
         { 7946, SWARM__V1__PORT_CONFIG__PROTOCOL__TCP, "its nodes" },
         { 4790, SWARM__V1__PORT_CONFIG__PROTOCOL__UDP, "overlay networks" },
+        { 4791, SWARM__V1__PORT_CONFIG__PROTOCOL__UDP, "overlay networks" },
+        { 4792, SWARM__V1__PORT_CONFIG__PROTOCOL__UDP, NULL },
         { 4790, SWARM__V1__PORT_CONFIG__PROTOCOL__TCP, NULL },
     };
     uint64_t node = model_node(&f.m, "n1", 8 * CPU, 8 * GIB);
