@@ -272,6 +272,7 @@ static int build_net(struct agent *a, struct sw_err *err)
                                 describe_again };
 
     (void)snprintf(netd, sizeof(netd), "%s/swarm-netd", a->o.libexec_dir);
+    o.drop_link_local = a->o.drop_link_local;
     o.netd_path = netd;
     o.netd_user = a->o.manager_user;
     return net_new(&a->net, a->loop, &o, &cb, err);

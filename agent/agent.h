@@ -33,6 +33,7 @@ struct agent_options { /* all borrowed */
     const char *visualizer_password_file;
     bool visualizer_output;
     const char *userns_remap; /* whose subordinate ids they get; NULL: none */
+    bool drop_link_local;     /* see net.h */
     const char *log_level;
     const char *log_driver;      /* of containers that name none */
     const char *const *log_opts; /* "max-size=10m" */

@@ -154,6 +154,11 @@ static const struct sw_opt rows[] = {
       .arg = "SIZE",
       .help = "Builds leave at most so much for the next ones; what was not used for longest goes "
               "first (default: a tenth of the disk)" },
+    { .name = "drop-link-local",
+      .type = SW_OPT_FLAG,
+      .at = offsetof(struct options, a.drop_link_local),
+      .help =
+          "Keep containers away from 169.254.0.0/16, where clouds have their metadata service" },
     { .name = "stop-all",
       .type = SW_OPT_FLAG,
       .at = offsetof(struct options, stop_all),

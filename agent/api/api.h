@@ -75,6 +75,8 @@ struct agent_api_ops {
     /** container_event() - a client does something with it, as of struct event. May be NULL. */
     void (*container_event)(const char *id, const char *action, const struct event_attribute *more,
                             size_t n, void *arg);
+    /** container_privileged() - a process with all capabilities starts in it. May be NULL. */
+    void (*container_privileged)(const char *id, void *arg);
     /** container_logs(), container_stats(), container_attach() - see their endpoints. NULL: 501. */
     void (*container_logs)(struct http_request *req, const char *name, void *arg);
     void (*container_stats)(struct http_request *req, const char *name, void *arg);

@@ -395,6 +395,7 @@ static int run(struct exec *x, struct container *c, const json_t *how, bool deta
                                                          .drained = on_drained,
                                                          .exited = on_exited };
     struct container_exec_events ev = events;
+    const struct agent_api *a = x->all->a;
     SW_CLEANUP(sw_free_ptr) const char **argv = strings(docker_json_get(x->asked, "Cmd"));
     SW_CLEANUP(sw_free_ptr) const char **env = strings(docker_json_get(x->asked, "Env"));
     struct container_exec_options o = {
@@ -414,6 +415,8 @@ static int run(struct exec *x, struct container *c, const json_t *how, bool deta
     size_of(x->asked, &o);
     size_of(how, &o);
     ev.data = x;
+    if (o.privileged && a->ops->container_privileged != NULL)
+        a->ops->container_privileged(x->container_id, a->arg);
     return container_exec(&x->process, c, &o, &ev, err);
 }
 

@@ -105,6 +105,13 @@ static void container_event(const char *id, const char *action, const struct eve
         box_tell_event(b, action, more, n_more);
 }
 
+static void container_privileged(const char *id, void *arg)
+{
+    const struct agent_api_node *n = arg;
+
+    box_let_route(boxes_find(n->boxes, id));
+}
+
 const struct agent_api_ops agent_api_node_ops = {
     .swarm_state = node_swarm_state,
     .info = node_info,
@@ -120,6 +127,7 @@ const struct agent_api_ops agent_api_node_ops = {
     .container_inspect = node_container_inspect,
     .container_find = container_find,
     .container_event = container_event,
+    .container_privileged = container_privileged,
     .container_logs = node_container_logs,
     .container_stats = node_container_stats,
     .container_attach = node_container_attach,

@@ -106,6 +106,7 @@ static int attach_of(const struct box *b, const Swarm__V1__BoxSpec *s, struct bo
     out->a.netns_fd = -1;
     out->a.pid = b->pid;
     out->a.task = s->key;
+    out->a.router = box_is_router(s);
     add_networks(s, out);
     add_ports(s, out);
     /* The name the container sees: what it looks up to find its own address. */
@@ -305,6 +306,8 @@ void box_attach(struct box *b)
     }
     b->stage = BOX_ATTACHING;
     b->detached = false;
+    if (a.a.router && box_shares_network(b))
+        box_let_route(b);
     if (box_is_apart(b))
         attach_apart(b, &a.a);
     else if (net_attach(b->all->o.net, &a.a, on_attached, b, &err) < 0)

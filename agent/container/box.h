@@ -278,6 +278,9 @@ void box_tell_event(const struct box *b, const char *action, const struct event_
 /** box_sent() - tell that it was sent a signal; 0: its stop signal. */
 void box_sent(const struct box *b, int signo);
 
+/** box_let_route() - net_let_route() for the network that it has or shares. NULL is fine. */
+void box_let_route(const struct box *b);
+
 /** box_exit_reason() - what an exit status does not say, or NULL. */
 const char *box_exit_reason(const struct container_exit *exit);
 

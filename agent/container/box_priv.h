@@ -145,9 +145,14 @@ void box_health_stop(struct box *b);
 void box_health_free(struct box *b);
 void box_health_tell(const struct box *b, struct box_info *out);
 
+/* router.c */
+bool box_is_router(const Swarm__V1__BoxSpec *s);
+
 /* share.c */
 /** box_join_others() - the namespaces that it shares with containers which run now. */
 int box_join_others(const struct box *b, struct container_spec *c, struct sw_err *err);
+/** box_network_of() - whose network it shares, as box_shares_network() says; NULL: that is gone. */
+const struct box *box_network_of(const struct box *b);
 /** box_other_file() - of the container whose network it shares: "hosts". Return: sw_free(); NULL. */
 char *box_other_file(const struct box *b, const char *name);
 /** box_leave_volumes() - before its files go: those without a name that others have, too. */

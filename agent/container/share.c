@@ -110,9 +110,14 @@ int box_join_others(const struct box *b, struct container_spec *c, struct sw_err
     return o->ipc_of[0] != '\0' ? join_ipc(b, o->ipc_of, c, err) : 0;
 }
 
+const struct box *box_network_of(const struct box *b)
+{
+    return other(b, box_spec(b)->options->network_of);
+}
+
 char *box_other_file(const struct box *b, const char *name)
 {
-    const struct box *of = other(b, box_spec(b)->options->network_of);
+    const struct box *of = box_network_of(b);
     SW_CLEANUP(sw_free_ptr) char *bundle = of != NULL ? box_bundle(of) : NULL;
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;

@@ -81,6 +81,7 @@ static int cont_new(struct kern *k, const struct kern_spec *s, struct kern_cont 
     c->ns = -1;
     c->dirty = true;
     c->bridge = a->bridge;
+    c->router = a->router;
     memcpy(c->mac, a->mac, sizeof(c->mac));
     c->id = sw_strdup(a->container_id);
     c->result.ports = sw_memdup(a->ports, a->n_ports * sizeof(*a->ports));
@@ -134,7 +135,7 @@ static int cont_veths(struct kern *k, struct kern_cont *c, bool adopt, struct sw
     int r = 0;
 
     for (size_t i = 0; i < c->n_ports && r == 0; i++) {
-        const struct kern_port *p = &c->ports[i];
+        struct kern_port *p = &c->ports[i];
         struct link_veth v = { .name = name,
                                .master = p->net->bridge,
                                .mtu = p->net->mtu,
@@ -151,6 +152,7 @@ static int cont_veths(struct kern *k, struct kern_cont *c, bool adopt, struct sw
         r = cont_veth(&k->over, &v, adopt, &index, err);
         if (r < 0)
             return r;
+        p->outer = index;
         link_set_port(&k->over, index,
                       p->net->t->local != NULL && p->net->t->local->apart ? LINK_PORT_APART
                                                                           : LINK_PORT_CONTAINER);
@@ -214,6 +216,8 @@ int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *
     choose_names(c);
     choose_done(k, c);
     r = cont_veths(k, c, adopt, err);
+    if (r == 0)
+        r = sender_admit(k, c, err);
     if (r == 0)
         r = inside_links(k, c, err);
     if (r < 0)

@@ -131,15 +131,20 @@ void choose_host_addr(struct kern_cont *c)
         }
 }
 
+void choose_mac(const uint8_t asked[6], uint32_t addr, uint8_t out[6])
+{
+    if (asked[0] + asked[1] + asked[2] + asked[3] + asked[4] + asked[5] != 0)
+        memcpy(out, asked, 6);
+    else
+        link_mac_of(addr, out);
+}
+
 static void put_iface(struct net_iface *i, const char *name, uint32_t addr, uint8_t len,
                       const uint8_t mac[6])
 {
     *i = (struct net_iface){ .addr = addr, .prefix_len = len };
     memcpy(i->name, name, sizeof(i->name));
-    if (mac[0] + mac[1] + mac[2] + mac[3] + mac[4] + mac[5] != 0)
-        memcpy(i->mac, mac, sizeof(i->mac));
-    else
-        link_mac_of(addr, i->mac);
+    choose_mac(mac, addr, i->mac);
 }
 
 void choose_done(struct kern *k, struct kern_cont *c)

@@ -172,35 +172,37 @@ int egress_link(struct kern *k, const struct kern_cont *c, const char *name, int
     return r;
 }
 
-static void egress_localnet_link(const char *name, bool on)
+static void egress_open_link(const char *name, bool on)
 {
+    static const char *const knobs[] = { "route_localnet", "forwarding" };
     struct sw_err err;
     char path[128];
 
-    snprintf(path, sizeof(path), "net/ipv4/conf/%s/route_localnet", name);
-    if (ns_sysctl(path, on ? "1" : "0", &err) < 0 && err.code != -ENOENT)
-        log_warn("loopback through a container's link not switched link=%s error=%s", name,
-                 err.msg);
+    for (size_t i = 0; i < SW_ARRAY_LEN(knobs); i++) {
+        snprintf(path, sizeof(path), "net/ipv4/conf/%s/%s", name, knobs[i]);
+        if (ns_sysctl(path, on ? "1" : "0", &err) < 0 && err.code != -ENOENT)
+            log_warn("link of a container not switched link=%s error=%s", name, err.msg);
+    }
 }
 
-void egress_localnet(struct kern *k, bool on)
+void egress_open(struct kern *k, bool on)
 {
     struct kern_cont *c;
     const struct kern_net *n;
     size_t it = 0;
 
-    k->localnet_off = !on;
-    egress_localnet_link(KERN_LEG_NAME, on);
+    k->closed = !on;
+    egress_open_link(KERN_LEG_NAME, on);
     while ((c = sw_map_next(&k->conts, &it)) != NULL) {
         char name[NET_IFNAME_MAX];
 
         name_of_port(name, c->id, 0);
         if (c->egress_addr != 0)
-            egress_localnet_link(name, on);
+            egress_open_link(name, on);
     }
     for (it = 0; (n = sw_map_next(&k->nets, &it)) != NULL;)
         if (n->t != NULL && n->t->local != NULL && n->has_leg)
-            egress_localnet_link(n->t->local->link, on);
+            egress_open_link(n->t->local->link, on);
 }
 
 static bool egress_addr_used(const struct kern *k, uint32_t addr)
@@ -303,6 +305,9 @@ static bool port_is_taken(const struct kern *k, const struct kern_cont *self, si
     struct kern_cont *c;
     size_t it = 0;
 
+    if (k->node_key != 0 && p->proto == NET_UDP &&
+        (p->published == k->data_port || p->published == k->data_port + 1))
+        return true; /* also while no network needs it */
     for (size_t i = 0; i < upto; i++)
         if (port_clash(&self->result.ports[i], p))
             return true;

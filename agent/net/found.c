@@ -55,7 +55,22 @@ static void found_link(void *arg, const struct link_info *l)
     }
 }
 
-int found_links(const struct kern *k, struct kern_cont *c, struct sw_err *err)
+/* Also one that began under a version without these rules: nobody knows what it was allowed. */
+static bool found_router(struct kern *k, const struct kern_cont *c)
+{
+    char name[NET_IFNAME_MAX];
+    struct link_info l;
+    struct sw_err err;
+
+    for (size_t i = 0; k->overlay >= 0 && i < c->n_ports; i++) {
+        name_of_port(name, c->id, c->ports[i].net->key);
+        if (link_get(&k->over, name, &l, &err) == 0 && !sender_is_fixed(&l))
+            return true;
+    }
+    return false;
+}
+
+int found_links(struct kern *k, struct kern_cont *c, struct sw_err *err)
 {
     struct found f = { k, c, 0 };
     struct nlk nl;
@@ -63,6 +78,7 @@ int found_links(const struct kern *k, struct kern_cont *c, struct sw_err *err)
 
     if (r < 0)
         return r;
+    c->router = c->router || found_router(k, c);
     r = link_addr_list(&nl, found_addr, &f, err);
     if (r == 0)
         r = link_list(&nl, found_link, &f, err);

@@ -26,7 +26,7 @@ int kern_nft(struct kern *k, struct nft_ctx *c, const struct sw_buf *text, struc
     int r = nft_run(c, text, err);
 
     k->nft_runs++;
-    if (c == k->nft) /* which stays */
+    if (c == k->nft || (c != NULL && c == k->sender.nft)) /* which stay */
         nft_forget(c);
     return r;
 }
@@ -41,6 +41,7 @@ int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err
     k->overlay = -1;
     k->home = -1;
     k->node_dirty = true;
+    k->drop_link_local = o->drop_link_local;
     sw_map_init(&k->nets);
     sw_map_init(&k->conts);
     k->state_dir = sw_strdup(o->state_dir);
@@ -87,6 +88,7 @@ void kern_free(struct kern *k)
     sw_map_fini(&k->conts);
     sw_map_fini(&k->nets);
     nft_close(k->nft);
+    sender_close(k);
     nlk_close(&k->node);
     nlk_close(&k->over);
     sw_close_ptr(&k->home);
@@ -316,6 +318,7 @@ int kern_repair(struct kern *k, struct sw_err *err)
             kern_apply_links(k, n, n->t, &first, err);
     }
     kern_note(k, kern_apply_deltas(k, NULL, 0, &one), &one, &first, err);
+    kern_note(k, sender_build(k, &one), &one, &first, err);
     return first;
 }
 
@@ -327,6 +330,8 @@ void kern_hold(struct kern *k)
 int kern_release(struct kern *k, struct sw_err *err)
 {
     k->node_hold = false;
+    if (k->guard != NULL && lost_is_missing(k, KERN_RULES_VXLAN))
+        guard_forget(k);
     kern_firewall(k, true);
     return kern_repair(k, err);
 }
@@ -467,14 +472,14 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
         kern_note(k, egress_delete(k, &one), &one, &first, err);
         sw_buf_puts(&b, "add table ip swarm\ndelete table ip swarm\n");
         rules_guard(&b, 0, NULL, 0);
-        sw_free(k->guard);
-        k->guard = NULL;
+        guard_forget(k);
         kern_note(k, kern_nft(k, k->nft, &b, &one), &one, &first, err);
         k->node_dirty = true;
     }
     k->node_key = 0;
     if (local)
         return first;
+    sender_close(k);
     nlk_close(&k->over);
     sw_close_ptr(&k->overlay);
     k->overlay = -1;

@@ -32,6 +32,7 @@ struct kern_options {
     const char *bridge_name;
     uint32_t bridge_subnet; /* 0: find a free one */
     uint8_t bridge_len;
+    bool drop_link_local;
 };
 
 /* A network that is in the kernel. */
@@ -55,6 +56,7 @@ struct kern_port { /* one interface of a container, but for that on the node's b
     struct sw_ip addr6; /* len 0: none */
     uint8_t mac[6];     /* as it was asked for, 0: by its address */
     int inner;          /* link index inside the container */
+    int outer;          /* and of the bridge's port; 0: it has none */
     char inner_name[NET_IFNAME_MAX];
 };
 
@@ -67,9 +69,24 @@ struct kern_cont {
     char egress_name[NET_IFNAME_MAX];
     uint8_t mac[6]; /* there, as of kern_port */
     bool bridge;    /* net_attach.bridge */
+    bool router;    /* net_attach.router, or it became one */
     struct net_result result;
     bool dirty;     /* rules to be built from nothing */
     bool has_table; /* "swarm" exists in its namespace */
+};
+
+/* Our nftables tables in the node's namespace, and how lost.c knows them again. */
+enum kern_rules { KERN_RULES_NODE, KERN_RULES_VXLAN, KERN_RULES_IP6, KERN_RULES_COUNT };
+struct kern_built {
+    bool wanted;
+    uint64_t handle; /* the kernel's number of the table; 0: unknown */
+    unsigned rules;  /* but for those of single published ports */
+};
+
+struct kern_sender {     /* sender.c */
+    struct nft_ctx *nft; /* in the overlay namespace; NULL: not needed so far */
+    size_t room;         /* containers that can be added; 0: the table is to be built anew */
+    bool unsupported;    /* by this kernel */
 };
 
 struct kern {
@@ -83,6 +100,7 @@ struct kern {
     struct nlk node;
     struct nlk over;
     struct nft_ctx *nft;
+    struct kern_sender sender;
     uint64_t node_key; /* 0: not a member */
     struct sw_ip data_addr;
     bool data_addr_here; /* it is one of this namespace's */
@@ -93,11 +111,12 @@ struct kern {
     struct kern_net *mesh; /* the ingress network, when known */
     bool node_dirty;       /* rules of the node's namespace to be built from nothing */
     bool node_hold;        /* not yet: containers of before are still being adopted */
-    uint64_t table;        /* the kernel's number of table "swarm" as it was made; 0: unknown */
-    bool localnet_off;     /* route_localnet was taken back: its rules are missing */
-    char *foreign;         /* chains of others that drop what we forward, as last reported */
-    bool six;              /* there are rules of local_rules6() */
-    char *guard;           /* rules of unencrypted networks in force; NULL: none, or unknown */
+    struct kern_built built[KERN_RULES_COUNT];
+    bool closed; /* egress_open() was taken back: the rules are missing */
+    bool drop_link_local;
+    char *foreign; /* chains of others that drop what we forward, as last reported */
+    bool six;      /* there are rules of local_rules6() */
+    char *guard;   /* rules of unencrypted networks in force; NULL: none, or unknown */
     uint32_t next_egress, next_plain; /* addresses on the bridge; 0: the first */
     uint64_t nft_runs;
     uint64_t failures;
@@ -151,6 +170,8 @@ int kern_attach(struct kern *k, struct kern_spec *s, struct kern_cont **out, str
 /** kern_change() - see net_change(). Return: 0; SW_E_NOT_FOUND; others, and all is as it was. */
 int kern_change(struct kern *k, const struct net_attach *a, struct kern_cont **out,
                 struct sw_err *err);
+/** kern_let_route() - see net_let_route(). Return: 0 or negative. */
+int kern_let_route(struct kern *k, const char *id, struct sw_err *err);
 /** kern_detach() - many at once cost hardly more than one; unknown ids are fine. */
 void kern_detach(struct kern *k, const char *const *ids, size_t n);
 struct kern_cont *kern_cont_find(const struct kern *k, const char *id);

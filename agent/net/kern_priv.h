@@ -24,6 +24,8 @@ int overlay_ns(struct kern *k, struct sw_err *err);
 /** overlay_apply() - bridge, uplink and entries as @t wants them; n->t is still the old table or
  * NULL. Return: 0 or negative with n->dirty set. */
 int overlay_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
+/** overlay_cut() - an unencrypted network loses its uplink until the next overlay_apply(). */
+void overlay_cut(struct kern *k, const struct table *t);
 void overlay_delete(struct kern *k, struct kern_net *n);
 /** overlay_bridge() - n->bridge is there, with n->mtu. Return: 0 or negative. */
 int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
@@ -49,6 +51,16 @@ int mesh_rules(struct kern *k, const struct table *old, const struct table *new,
 /** guard_apply() - who may send to the kernel's VXLAN port, with @new taking the place of the
  * tables in force. Return: 0 or negative: bring no unencrypted network up then. */
 int guard_apply(struct kern *k, struct table *const *new, size_t n_new, struct sw_err *err);
+void guard_forget(struct kern *k); /* its rules are gone */
+
+/* sender.c */
+/** sender_admit() - fix what @c may send on its bridge ports. From any namespace. Return: 0, also
+ * where the kernel cannot; negative. */
+int sender_admit(struct kern *k, const struct kern_cont *c, struct sw_err *err);
+/** sender_build() - the same for all containers, if that is due. */
+int sender_build(struct kern *k, struct sw_err *err);
+bool sender_is_fixed(const struct link_info *port); /* false: a router's, or never admitted */
+void sender_close(struct kern *k);                  /* the rules stay */
 
 /* egress.c */
 int egress_init(struct kern *k, const struct kern_options *o, struct sw_err *err);
@@ -56,9 +68,9 @@ int egress_delete(struct kern *k, struct sw_err *err);
 /** egress_link() - the node's side of container @c's link @name, whose index is @index. */
 int egress_link(struct kern *k, const struct kern_cont *c, const char *name, int index,
                 struct sw_err *err);
-/** egress_localnet() - may 127.0.0.1 be the source or target of what our links carry? Only while
- * the rules are in force that keep containers out of it. */
-void egress_localnet(struct kern *k, bool on);
+/** egress_open() - is what comes from our links forwarded, and may it be from or for 127.0.0.1? Only
+ * while the rules are in force that keep containers in their place. */
+void egress_open(struct kern *k, bool on);
 /** egress_addr_take() - @plain: of a container that reaches others of its kind there. */
 int egress_addr_take(struct kern *k, bool plain, uint32_t *addr, struct sw_err *err);
 /** egress_plain() - where those are: the upper half of the bridge's subnet. */
@@ -68,7 +80,10 @@ int egress_ports_choose(struct kern *k, struct kern_cont *c, bool adopt, struct 
 void egress_ports_text(struct sw_buf *b, const struct kern_cont *c, bool add);
 
 /* lost.c */
-void lost_note(struct kern *k); /* the node's rules were just built */
+/** lost_note() - a table was just built; or removed, without @wanted. */
+void lost_note(struct kern *k, enum kern_rules which, bool wanted);
+/** lost_is_missing() - it is not there, lacks rules, or is another than was built. */
+bool lost_is_missing(const struct kern *k, enum kern_rules which);
 
 /* flush.c: connections that the rules would now lead elsewhere; after the rules changed */
 void flush_conntrack(struct kern *k, const struct inside_delta *d, size_t n);
@@ -102,7 +117,7 @@ void kern_firewall_link(const char *link, bool add);
 /* found.c */
 /** found_links() - names and addresses that an adopted container has. Thread is inside. Return: 0 or
  * negative. */
-int found_links(const struct kern *k, struct kern_cont *c, struct sw_err *err);
+int found_links(struct kern *k, struct kern_cont *c, struct sw_err *err);
 
 /* choose.c */
 bool choose_egress(const struct kern_cont *c,
@@ -116,6 +131,8 @@ int choose_addr(const struct kern *k, struct kern_port *p, struct sw_err *err);
 void choose_ip6(struct kern_cont *c);
 /** choose_host_addr() - of ports that don't say where they are published, its network may. */
 void choose_host_addr(struct kern_cont *c);
+/** choose_mac() - @asked, or where that is 0 the one that goes with @addr. */
+void choose_mac(const uint8_t asked[6], uint32_t addr, uint8_t out[6]);
 /** choose_done() - fill in c->result. */
 void choose_done(struct kern *k, struct kern_cont *c);
 /** kern_way_out() - the network whose gateway is the container's; NULL: the node's bridge, if it is

@@ -15,6 +15,8 @@
 #include "common/base/macro.h"
 
 #define LINK_TXQLEN       1000
+#define LINK_LOW_PORT_MIN 768
+#define LINK_LOW_PORT_MAX 1023
 #define LINK_SETTLE_MS    50
 #define LINK_GROUP_DOOMED 0x53570001u /* of nobody else in the node's namespace */
 
@@ -33,6 +35,7 @@ void link_mac_of(uint32_t addr, uint8_t mac[6])
 static void link_parse_vxlan(struct nlattr *data, struct link_info *l)
 {
     struct nlattr *a[IFLA_VXLAN_MAX + 1];
+    struct ifla_vxlan_port_range from = { 0 };
 
     if (nla_parse_nested(a, IFLA_VXLAN_MAX, data, NULL) < 0)
         return;
@@ -40,6 +43,9 @@ static void link_parse_vxlan(struct nlattr *data, struct link_info *l)
         l->vni = nla_get_u32(a[IFLA_VXLAN_ID]);
     if (a[IFLA_VXLAN_PORT] != NULL)
         l->vxlan_port = ntohs(nla_get_u16(a[IFLA_VXLAN_PORT]));
+    if (a[IFLA_VXLAN_PORT_RANGE] != NULL)
+        nla_memcpy(&from, a[IFLA_VXLAN_PORT_RANGE], sizeof(from));
+    l->vxlan_low_ports = ntohs(from.high) == LINK_LOW_PORT_MAX;
     if (a[IFLA_VXLAN_LOCAL] != NULL)
         nla_memcpy(l->vxlan_local, a[IFLA_VXLAN_LOCAL], 4);
     else if (a[IFLA_VXLAN_LOCAL6] != NULL)
@@ -77,6 +83,8 @@ static bool link_parse(struct nlmsghdr *h, struct link_info *l)
         nla_strlcpy(l->name, a[IFLA_IFNAME], sizeof(l->name));
     if (a[IFLA_MTU] != NULL)
         l->mtu = nla_get_u32(a[IFLA_MTU]);
+    if (a[IFLA_GROUP] != NULL)
+        l->group = nla_get_u32(a[IFLA_GROUP]);
     if (a[IFLA_MASTER] != NULL)
         l->master = (int)nla_get_u32(a[IFLA_MASTER]);
     if (a[IFLA_ADDRESS] != NULL)
@@ -247,6 +255,7 @@ void link_add_veth(struct nlk *k, const struct link_veth *v)
 
 void link_add_vxlan(struct nlk *k, const struct link_vxlan *v)
 {
+    const struct ifla_vxlan_port_range low = { htons(LINK_LOW_PORT_MIN), htons(LINK_LOW_PORT_MAX) };
     struct nl_msg *m = link_new(v->name, v->mtu, NULL, 0);
     struct nlattr *info;
     struct nlattr *data;
@@ -259,6 +268,8 @@ void link_add_vxlan(struct nlk *k, const struct link_vxlan *v)
         nla_put_u32(m, IFLA_VXLAN_ID, v->vni);
         nla_put_u16(m, IFLA_VXLAN_PORT, htons(v->port));
         nla_put_u8(m, IFLA_VXLAN_LEARNING, 0);
+        if (v->low_ports)
+            nla_put(m, IFLA_VXLAN_PORT_RANGE, sizeof(low), &low);
         if (v->local->len == 16) {
             nla_put(m, IFLA_VXLAN_LOCAL6, 16, v->local->b);
             nla_put_u8(m, IFLA_VXLAN_UDP_ZERO_CSUM6_TX, 1);
@@ -348,6 +359,15 @@ void link_set_mtu(struct nlk *k, int index, uint32_t mtu)
     if (m != NULL)
         nla_put_u32(m, IFLA_MTU, mtu);
     nlk_queue(k, m, 0, "set MTU");
+}
+
+void link_set_group(struct nlk *k, int index, uint32_t group)
+{
+    struct nl_msg *m = link_change(index, 0);
+
+    if (m != NULL)
+        nla_put_u32(m, IFLA_GROUP, group);
+    nlk_queue(k, m, ENODEV, "set link group");
 }
 
 void link_set_master(struct nlk *k, int index, int master)

@@ -21,12 +21,14 @@ struct link_info {
     int index;
     int master;
     uint32_t mtu;
+    uint32_t group;
     unsigned flags; /* IFF_* */
     char name[IFNAMSIZ];
     char kind[16];
     uint8_t mac[6];
     uint32_t vni; /* of a vxlan */
     uint16_t vxlan_port;
+    bool vxlan_low_ports;
     uint8_t vxlan_local[16]; /* 4 or 16 bytes are used */
     uint64_t rx_bytes, rx_packets, rx_errors, rx_dropped;
     uint64_t tx_bytes, tx_packets, tx_errors, tx_dropped;
@@ -66,6 +68,7 @@ struct link_vxlan {
     const struct sw_ip *local;
     uint16_t port;
     uint32_t mtu;
+    bool low_ports; /* it sends from ports below 1024 */
 };
 
 struct link_wire {
@@ -91,6 +94,7 @@ void link_rename(struct nlk *k, int index, const char *name); /* one that is dow
 /** link_add_name() - a further one; kernels before 5.5 know none. */
 void link_add_name(struct nlk *k, int index, const char *name);
 void link_set_mtu(struct nlk *k, int index, uint32_t mtu);
+void link_set_group(struct nlk *k, int index, uint32_t group); /* absent is fine */
 void link_set_master(struct nlk *k, int index, int master);
 
 /* How a bridge treats one of its ports. */

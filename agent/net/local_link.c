@@ -10,6 +10,8 @@
 #include "common/log/log.h"
 
 #define LOCAL_MTU 1500
+/* IPv6's link-local addresses are never forwarded; Amazon's and Google's metadata services have these. */
+#define LOCAL_METADATA6 "{ fd00:ec2::254, fd20:ce::254 }"
 
 static void keep_advice(void *arg, const struct link_info *l)
 {
@@ -47,6 +49,10 @@ static int leg_sysctls(const char *link, bool six, struct sw_err *err)
         (void)snprintf(path, sizeof(path), "net/ipv4/conf/%s/%s", link, on[i]);
         r = ns_sysctl(path, "1", err);
     }
+    /* No container is the node's router (CVE-2020-13401). */
+    (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/accept_ra", link);
+    if (r == 0 && six)
+        r = ns_sysctl(path, "0", err);
     (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/disable_ipv6", link);
     if (six)
         return r == 0 ? ns_sysctl(path, "0", err) : r;
@@ -180,11 +186,16 @@ static bool has_ip6(const struct kern_net *n)
            n->t->local->subnet6.ip.len != 0;
 }
 
-static void text6(struct sw_buf *b, const struct table *t)
+static void text6(struct sw_buf *b, const struct table *t, bool drop_link_local)
 {
     const char *link = t->local->link;
 
     sw_buf_printf(b, "add rule ip6 swarm_local forward oifname \"%s\" drop\n", link);
+    if (drop_link_local)
+        sw_buf_printf(b,
+                      "add rule ip6 swarm_local forward iifname \"%s\" ip6 daddr " LOCAL_METADATA6
+                      " th dport != 53 counter drop\n",
+                      link);
     if (t->internal)
         sw_buf_printf(b, "add rule ip6 swarm_local forward iifname \"%s\" drop\n", link);
     else if (!t->local->open)
@@ -200,6 +211,7 @@ void local_rules6(struct kern *k)
     struct sw_err err;
     size_t it = 0;
     bool any = false;
+    int r;
 
     sw_buf_puts(&b, "add table ip6 swarm_local\ndelete table ip6 swarm_local\n");
     while ((n = sw_map_next(&k->nets, &it)) != NULL) {
@@ -214,12 +226,14 @@ void local_rules6(struct kern *k)
                             "add rule ip6 swarm_local forward ct state established,related "
                             "accept\n");
         any = true;
-        text6(&b, n->t);
+        text6(&b, n->t, k->drop_link_local);
     }
     if (!any && !k->six)
         return;
-    if (kern_nft(k, k->nft, &b, &err) < 0)
+    r = kern_nft(k, k->nft, &b, &err);
+    if (r < 0)
         log_warn("rules for IPv6 not made error=%s", err.msg);
+    lost_note(k, KERN_RULES_IP6, any && r == 0);
     k->six = any;
 }
 

@@ -11,10 +11,24 @@
 #include <sys/socket.h>
 
 #include "agent/net/kern_priv.h"
-#include "common/base/alloc.h"
 #include "common/log/log.h"
 
 #define FAMILY_INET 1 /* NFPROTO_INET: linux/netfilter.h does not go with netinet/in.h */
+
+static const struct lost_table {
+    uint8_t family;
+    const char *name;
+    const char *chains[8]; /* NULL at the end */
+} lost_tables[KERN_RULES_COUNT] = {
+    [KERN_RULES_NODE] = { AF_INET,
+                          "swarm",
+                          { "guard", "forward", "input", "ports", "nat_pre", "nat_out",
+                            "nat_post" } },
+    [KERN_RULES_VXLAN] = { FAMILY_INET,
+                           "swarm_vxlan",
+                           { "input", "forward", "output", "inner", "leaving" } },
+    [KERN_RULES_IP6] = { AF_INET6, "swarm_local", { "forward", "post" } },
+};
 
 static void lost_count(void *arg, struct nlmsghdr *h)
 {
@@ -22,7 +36,7 @@ static void lost_count(void *arg, struct nlmsghdr *h)
     ++*(unsigned *)arg;
 }
 
-/* Rules of one chain; that of a missing table are none. */
+/* Add the rules of one chain to @n; those of a missing table are none. */
 static int lost_rules(struct nlk *nl, uint8_t family, const char *table, const char *chain,
                       unsigned *n, struct sw_err *err)
 {
@@ -31,7 +45,6 @@ static int lost_rules(struct nlk *nl, uint8_t family, const char *table, const c
         nlk_msg(NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETRULE, NLM_F_DUMP, &nf, sizeof(nf));
     int r;
 
-    *n = 0;
     if (m != NULL) {
         nla_put_string(m, NFTA_RULE_TABLE, table);
         nla_put_string(m, NFTA_RULE_CHAIN, chain);
@@ -53,58 +66,67 @@ static void lost_table_one(void *arg, struct nlmsghdr *h)
 }
 
 /* The kernel's number of our table, 0: there is none. */
-static int lost_table(struct nlk *nl, uint64_t *handle, struct sw_err *err)
+static int lost_handle(struct nlk *nl, const struct lost_table *t, uint64_t *handle,
+                       struct sw_err *err)
 {
-    struct nfgenmsg nf = { .nfgen_family = AF_INET, .version = NFNETLINK_V0 };
+    struct nfgenmsg nf = { .nfgen_family = t->family, .version = NFNETLINK_V0 };
     struct nl_msg *m = nlk_msg(NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETTABLE, 0, &nf, sizeof(nf));
     int r;
 
     *handle = 0;
     if (m != NULL)
-        nla_put_string(m, NFTA_TABLE_NAME, "swarm");
+        nla_put_string(m, NFTA_TABLE_NAME, t->name);
     r = nlk_dump(nl, m, lost_table_one, handle, err);
     return r == -ENOENT ? 0 : r;
 }
 
-void lost_note(struct kern *k)
+/* Return: whether the kernel told. */
+static bool lost_look(enum kern_rules which, struct kern_built *out)
 {
+    const struct lost_table *t = &lost_tables[which];
     struct sw_err err;
     struct nlk nl;
+    int r = nlk_open(&nl, NETLINK_NETFILTER, &err);
 
-    k->table = 0;
-    if (nlk_open(&nl, NETLINK_NETFILTER, &err) == 0)
-        (void)lost_table(&nl, &k->table, &err);
+    if (r == 0)
+        r = lost_handle(&nl, t, &out->handle, &err);
+    for (size_t i = 0; r == 0 && t->chains[i] != NULL; i++)
+        r = lost_rules(&nl, t->family, t->name, t->chains[i], &out->rules, &err);
     nlk_close(&nl);
+    if (r < 0)
+        log_warn("not known whether our firewall rules are there error=%s", err.msg);
+    return r == 0;
+}
+
+void lost_note(struct kern *k, enum kern_rules which, bool wanted)
+{
+    k->built[which] = (struct kern_built){ .wanted = wanted };
+    if (wanted)
+        (void)lost_look(which, &k->built[which]);
+}
+
+bool lost_is_missing(const struct kern *k, enum kern_rules which)
+{
+    const struct kern_built *was = &k->built[which];
+    struct kern_built now = { 0 };
+
+    return lost_look(which, &now) && (now.rules == 0 || now.rules < was->rules ||
+                                      (was->handle != 0 && now.handle != was->handle));
 }
 
 bool kern_lost(struct kern *k)
 {
-    struct sw_err err = { 0 };
-    struct nlk nl;
-    unsigned node = 0;
-    unsigned guard = 0;
-    uint64_t table = 0;
-    int r;
+    bool lost = false;
 
-    if (k->node_hold || k->node_dirty || k->bridge == 0)
+    if (k->node_hold || k->bridge == 0)
         return false; /* built anew in any case */
-    r = nlk_open(&nl, NETLINK_NETFILTER, &err);
-    if (r == 0)
-        r = lost_table(&nl, &table, &err);
-    if (r == 0)
-        r = lost_rules(&nl, AF_INET, "swarm", "guard", &node, &err);
-    if (r == 0)
-        r = lost_rules(&nl, FAMILY_INET, "swarm_vxlan", "input", &guard, &err);
-    nlk_close(&nl);
-    if (r < 0) {
-        log_warn("not known whether our firewall rules are there error=%s", err.msg);
+    for (enum kern_rules i = 0; i < KERN_RULES_COUNT && !lost; i++)
+        lost = k->built[i].wanted && lost_is_missing(k, i);
+    if (!lost)
         return false;
-    }
-    if (node > 0 && (k->table == 0 || table == k->table) && (guard > 0 || k->guard == NULL))
-        return false;
-    egress_localnet(k, false);
+    egress_open(k, false);
     k->node_dirty = true;
-    sw_free(k->guard);
-    k->guard = NULL;
+    k->built[KERN_RULES_NODE].wanted = false; /* lost once, however long the repair takes */
+    guard_forget(k);
     return true;
 }

@@ -116,7 +116,8 @@ static void mesh_everything(struct kern *k, struct sw_buf *b, const struct table
                                .leg = KERN_LEG_NAME,
                                .bridge_subnet = k->bridge_subnet,
                                .bridge_len = k->bridge_len,
-                               .together = egress_plain(k) };
+                               .together = egress_plain(k),
+                               .drop_link_local = k->drop_link_local };
     struct kern_cont *c;
     const struct kern_net *n;
     size_t it = 0;
@@ -143,11 +144,13 @@ int mesh_rules(struct kern *k, const struct table *old, const struct table *new,
     if (b.len > 0 || sw_buf_failed(&b))
         r = kern_nft(k, k->nft, &b, err);
     k->node_dirty = r < 0;
+    if (r == 0 && anew)
+        lost_note(k, KERN_RULES_NODE, true);
     if (anew)
         local_rules6(k);
-    if (r == 0 && anew)
-        lost_note(k);
-    if (r == 0 && k->localnet_off)
-        egress_localnet(k, true);
+    if (r == 0 && k->closed)
+        egress_open(k, true);
+    else if (r < 0 && lost_is_missing(k, KERN_RULES_NODE))
+        egress_open(k, false);
     return r < 0 ? sw_err_wrap(err, "rules of published ports") : 0;
 }

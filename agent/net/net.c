@@ -283,6 +283,7 @@ int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *
             const struct net_callbacks *cb, struct sw_err *err)
 {
     struct kern_options k = { .state_dir = o->state_dir,
+                              .drop_link_local = o->drop_link_local,
                               .bridge_name = o->bridge_name,
                               .bridge_subnet = o->bridge_subnet,
                               .bridge_len = o->bridge_len };

@@ -64,6 +64,7 @@ struct net_options {
     const char *run_dir;    /* copied; e.g. /run/swarm: the control socket netd.sock */
     const char *netd_path;  /* copied; program to start; NULL: encrypted networks and DNS are off */
     const char *netd_user;  /* copied; whom it becomes; NULL or "": stays as swarmd is */
+    bool drop_link_local;   /* containers do not reach 169.254.0.0/16, but for DNS */
     uint32_t bridge_subnet; /* 0: 172.18.0.0, or the next free of 172.19 .. 172.31 if it is taken */
     uint8_t bridge_len;     /* prefix length, 8 .. 28; 0: 16 */
     const char *bridge_name; /* copied; NULL: swarm0 */
@@ -241,6 +242,7 @@ struct net_attach {
     const struct net_attachment *attachments;
     size_t n_attachments;
     enum net_egress egress;
+    bool router;    /* it may send under other addresses than those it is given here */
     bool bridge;    /* it asked for the node's bridge, which is its first interface then */
     uint8_t mac[6]; /* there; 0: by the address */
     const struct net_port *ports;
@@ -333,6 +335,10 @@ int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb, vo
 
 /** net_rename() - a container is called otherwise from now on; unknown ids are fine. */
 void net_rename(struct net *net, const char *container_id, const char *name);
+
+/** net_let_route() - as net_attach.router, until the container is detached; a restart of swarmd keeps
+ * it. In force a moment later; failures are logged, unknown ids are fine. */
+void net_let_route(struct net *net, const char *container_id);
 
 /** net_result_of() - what net_attach() reported, or NULL; valid until net_detach(). */
 const struct net_result *net_result_of(const struct net *net, const char *container_id);

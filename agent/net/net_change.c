@@ -6,6 +6,7 @@
 #include "agent/net/net_priv.h"
 #include "agent/net/net_spec.h"
 #include "common/base/alloc.h"
+#include "common/log/log.h"
 
 /* ---- results --------------------------------------------------------------------------------- */
 
@@ -215,4 +216,39 @@ int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb, vo
     net_guests_changed(net, &j->a);
     net_cont_poll(net);
     return 0;
+}
+
+/* ---- routers --------------------------------------------------------------------------------- */
+
+struct route_job {
+    struct net_job job;
+    char id[];
+};
+
+static void route_run(struct net_job *j)
+{
+    j->result = kern_let_route(j->net->kern, ((struct route_job *)j)->id, &j->err);
+}
+
+static void route_done(struct net_job *j)
+{
+    if (j->result < 0)
+        net_failed(j->net, "container may not route yet", &j->err);
+    sw_free(j);
+}
+
+void net_let_route(struct net *net, const char *container_id)
+{
+    size_t size = strlen(container_id) + 1;
+    struct route_job *j;
+
+    if (net->closing)
+        return;
+    j = sw_calloc(1, sizeof(*j) + size);
+    if (j == NULL) {
+        log_error("container may not route container=%.12s error=out of memory", container_id);
+        return;
+    }
+    memcpy(j->id, container_id, size);
+    net_job_submit(net, &j->job, route_run, route_done);
 }

@@ -105,6 +105,7 @@ int net_spec_copy(struct net_attach *to, const struct net_attach *from)
     to->again = from->again;
     to->task = from->task;
     to->egress = from->egress;
+    to->router = from->router;
     to->bridge = from->bridge;
     memcpy(to->mac, from->mac, sizeof(to->mac));
     if (!good) {

@@ -56,6 +56,10 @@ static void watch_done(struct net_job *j)
         if (!sw_timer_is_running(&net->guard))
             sw_timer_start(&net->guard, WATCH_IDLE_MS);
     }
+    if (w->lost && !net->closing) { /* those in iptables went with them */
+        net->guard_soon = true;
+        sw_timer_start(&net->guard, WATCH_SOON_MS);
+    }
     sw_free(w);
 }
 
@@ -100,6 +104,12 @@ static bool attr_is(const struct nlattr *a, const char *text)
     return a != NULL && (size_t)nla_len(a) > strlen(text) && strcmp(nla_data(a), text) == 0;
 }
 
+/* Those come and go with services: rules_mesh(). */
+static bool is_chain_of_port(const struct nlattr *a)
+{
+    return a != NULL && nla_len(a) > 2 && memcmp(nla_data(a), "p_", 2) == 0;
+}
+
 /* Our own changes are told too. What only a stranger does: the base of our rules goes. That is also
  * how we build them anew, after which one look finds nothing missing. */
 static enum watch_news watch_message(struct nlmsghdr *h)
@@ -110,9 +120,8 @@ static enum watch_news watch_message(struct nlmsghdr *h)
     if (NFNL_SUBSYS_ID(h->nlmsg_type) != NFNL_SUBSYS_NFTABLES ||
         nlmsg_parse(h, sizeof(struct nfgenmsg), a, WATCH_ATTRS, NULL) < 0)
         return WATCH_NOTHING;
-    if (attr_is(a[1], "swarm") || attr_is(a[1], "swarm_vxlan"))
-        return type == NFT_MSG_DELTABLE || (type == NFT_MSG_DELRULE &&
-                                            (attr_is(a[2], "guard") || attr_is(a[2], "input")))
+    if (attr_is(a[1], "swarm") || attr_is(a[1], "swarm_vxlan") || attr_is(a[1], "swarm_local"))
+        return type == NFT_MSG_DELTABLE || (type == NFT_MSG_DELRULE && !is_chain_of_port(a[2]))
                    ? WATCH_OURS
                    : WATCH_NOTHING;
     return type == NFT_MSG_NEWCHAIN || type == NFT_MSG_DELCHAIN || type == NFT_MSG_NEWRULE ||
@@ -129,7 +138,9 @@ static void watch_on_readable(uv_poll_t *p, int status, int events)
     int n = 0;
 
     (void)events;
-    while (status == 0 && buf != NULL) {
+    if (status < 0) /* libuv stops at an overflow, which recv() reports once */
+        (void)uv_poll_start(p, UV_READABLE, watch_on_readable);
+    while (buf != NULL) {
         n = (int)recv(net->watch_fd, buf, NET_WATCH_BUF, MSG_DONTWAIT);
         if (n < 0 && errno == ENOBUFS) { /* more than fits: look at everything */
             news = WATCH_OURS;

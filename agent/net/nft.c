@@ -42,6 +42,16 @@ int nft_run(struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err)
     return sw_err_set(err, -EINVAL, "nftables: %.*s", (int)strcspn(complaint, "\n"), complaint);
 }
 
+int nft_check(struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err)
+{
+    int r;
+
+    nft_ctx_set_dry_run(c, true);
+    r = nft_run(c, text, err);
+    nft_ctx_set_dry_run(c, false);
+    return r;
+}
+
 int nft_ask(struct nft_ctx *c, const struct sw_buf *text, struct sw_buf *answer)
 {
     const char *said;

@@ -22,6 +22,9 @@ void nft_close(struct nft_ctx *c);
  * first line of libnftables' complaint. */
 int nft_run(struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err);
 
+/** nft_check() - the same answer, but nothing is changed. */
+int nft_check(struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err);
+
 /** nft_ask() - a listing; @answer is appended to. Return: 0; -ENOMEM; -EINVAL: no such thing. */
 int nft_ask(struct nft_ctx *c, const struct sw_buf *text, struct sw_buf *answer);
 

@@ -113,7 +113,8 @@ static int overlay_make_uplink(struct kern *k, struct kern_net *n, const struct 
                             .vni = t->vni,
                             .local = &k->data_addr,
                             .port = (uint16_t)(k->data_port + 1),
-                            .mtu = n->mtu };
+                            .mtu = n->mtu,
+                            .low_ports = t->ingress }; /* see guard.c */
 
     if (t->encrypted)
         return overlay_make_tap(k, name, err);
@@ -130,6 +131,7 @@ static bool overlay_uplink_fits(const struct kern *k, const struct table *t,
     if (t->encrypted)
         return true;
     return l->vni == t->vni && l->vxlan_port == k->data_port + 1 &&
+           l->vxlan_low_ports == t->ingress &&
            memcmp(l->vxlan_local, k->data_addr.b, k->data_addr.len) == 0;
 }
 
@@ -357,6 +359,20 @@ int overlay_apply(struct kern *k, struct kern_net *n, const struct table *t, str
         r = anew ? overlay_entries_scan(k, n, t, err) : overlay_entries_diff(k, n, n->t, t, err);
     n->dirty = r < 0;
     return r < 0 ? sw_err_wrap(err, "overlay network %llu", (unsigned long long)n->key) : 0;
+}
+
+void overlay_cut(struct kern *k, const struct table *t)
+{
+    struct kern_net *n = kern_net_find(k, t->key);
+    struct sw_err err;
+
+    if (t->local != NULL)
+        return;
+    if (overlay_ns(k, &err) < 0 || overlay_remove_link(k, 'X', t->key, &err) < 0)
+        log_error("unencrypted network is open to strangers network=%llu error=%s",
+                  (unsigned long long)t->key, err.msg);
+    if (n != NULL)
+        n->dirty = true;
 }
 
 void overlay_delete(struct kern *k, struct kern_net *n)

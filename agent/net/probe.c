@@ -30,7 +30,7 @@ static void probe_links(struct probe *p)
     static const uint8_t mac[6] = { 0x02, 0x42, 0, 0, 0, 1 };
     struct sw_ip local = { 4, { 127, 0, 0, 1 } };
     struct link_veth veth = { .name = "probe0", .mtu = 1400, .peer_name = "probe1", .peer_ns = -1 };
-    struct link_vxlan vxlan = { "probe2", p->ns, 42, &local, NET_DATA_PORT + 1, 1400 };
+    struct link_vxlan vxlan = { "probe2", p->ns, 42, &local, NET_DATA_PORT + 1, 1400, false };
     struct sw_err err;
 
     link_add_bridge(&p->nl, "probe3", mac, 1400);

@@ -52,6 +52,7 @@ struct rules_node {
     uint32_t bridge_subnet;
     uint8_t bridge_len;
     struct sw_prefix together; /* containers there reach each other */
+    bool drop_link_local;      /* net_options */
 };
 /** rules_node_base() - everything that does not depend on services and containers. @fresh as above:
  * the caller adds mesh and host ports behind it, in the same transaction. */
@@ -71,7 +72,8 @@ struct rules_local {
 void rules_local(struct sw_buf *b, const struct rules_local *l, bool add);
 
 /** rules_guard() - table "inet swarm_vxlan": only nodes that @tables (of unencrypted networks) name
- * may send to @port. @n 0: no table. */
+ * may send to @port, and from here neither containers nor programs. Bridge networks of this node are
+ * among @tables for their links' names. @n 0: no table. */
 void rules_guard(struct sw_buf *b, uint16_t port, const struct table *const *tables, size_t n);
 
 /* A host-mode port in force. */

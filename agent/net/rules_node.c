@@ -47,6 +47,18 @@ static void node_objects(struct sw_buf *b)
                    "add chain " T "input { type filter hook input priority 0 ; }\n");
 }
 
+/* Some clouds have their nameserver on the address of the metadata service. */
+static void node_link_local(struct sw_buf *b, const struct rules_node *n)
+{
+    static const char rest[] =
+        "ip daddr 169.254.0.0/16 meta l4proto . th dport != { tcp . 53, udp . 53 } counter drop";
+
+    sw_buf_printf(b,
+                  "add rule " T "forward iifname \"%s*\" %s\n"
+                  "add rule " T "forward iifname @legs %s\n",
+                  n->egress, rest, rest);
+}
+
 static void node_filters(struct sw_buf *b, const struct rules_node *n)
 {
     /* route_localnet is on for both, so that 127.0.0.1:port works here. Nobody behind them may use
@@ -56,9 +68,16 @@ static void node_filters(struct sw_buf *b, const struct rules_node *n)
                   "add rule " T "guard iifname \"%s\" ip daddr 127.0.0.0/8 drop\n"
                   "add rule " T "guard iifname @legs ip daddr 127.0.0.0/8 drop\n",
                   n->egress, n->leg);
+    /* Their rp_filter is not enough: a host's "all.rp_filter = 2" overrules it. */
     sw_buf_printf(b,
-                  "add rule " T "forward ct state established,related accept\n"
-                  "add rule " T "forward ct status dnat accept\n"
+                  "add rule " T "guard iifname \"%s*\" fib saddr . iif oif missing drop\n"
+                  "add rule " T "guard iifname @legs fib saddr . iif oif missing drop\n",
+                  n->egress);
+    sw_buf_puts(b, "add rule " T "forward ct state established,related accept\n"
+                   "add rule " T "forward ct status dnat accept\n");
+    if (n->drop_link_local)
+        node_link_local(b, n);
+    sw_buf_printf(b,
                   "add rule " T "forward oifname \"%s*\" ip saddr %s ip daddr %s accept\n"
                   "add rule " T "forward oifname \"%s*\" drop\n"
                   "add rule " T "forward oifname \"%s\" drop\n"

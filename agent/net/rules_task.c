@@ -172,6 +172,10 @@ static void return_base(struct sw_buf *b, const struct table *t, const char *ifn
         "add rule " T "ret_pre iifname \"%s\" ct direction original meta mark set ct mark\n"
         "add rule " T "ret_out ct direction reply ct mark & 0x%x == 0x%x meta mark set ct mark\n",
         ifname, ifname, RULES_MARK_MASK, RULES_MARK);
+    /* Without a mark it is from another task: all that publish a port share this network. */
+    sw_buf_printf(b,
+                  "add rule " T "ret_pre iifname \"%s\" ct state new ct mark & 0x%x != 0x%x drop\n",
+                  ifname, RULES_MARK_MASK, RULES_MARK);
     if (egress == 0 || t == NULL)
         return;
     /* An unbound socket of UDP or SCTP answers a client from outside under the address of the default

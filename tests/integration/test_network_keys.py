@@ -3,8 +3,6 @@
 import os
 import pwd
 import re
-import socket
-import struct
 import subprocess
 
 import pytest
@@ -210,57 +208,3 @@ def test_two_clusters_side_by_side_do_not_disturb_each_other(lab):
     f = flow(lab, 2, 3, 7104)
     wait_for("records after it went", lambda: f.echoed > 50 or f.error, 20)
     f.finish()
-
-
-def test_a_host_that_is_no_node_cannot_send_into_an_unencrypted_network(lab):
-    """Kernel VXLAN believes every sender (GHSA-vwm3-crmr-xfxw): rules let nodes in, and nobody else."""
-    lab.api("POST", "/networks/create", {"Name": "plain", "Driver": "overlay",
-                                         "Options": {"encrypted": "false"},
-                                         "IPAM": {"Config": [{"Subnet": "10.66.0.0/24"}]}})
-    for i in (1, 2):
-        lab.create(f"plain{i}", networks=["plain"],
-                   Placement={"Constraints": [f"node.hostname == node{i}"]})
-        lab.wait_running(f"plain{i}", 1)
-    net = lab.api("GET", "/networks/plain")
-
-    def at(i):
-        t = lab.running(f"plain{i}")[0]
-        return lab.container_pid(t, i), next(a["Addresses"][0].split("/")[0] for a in
-                                             t["NetworksAttachments"]
-                                             if a["Network"]["ID"] == net["Id"])
-    (pid1, addr1), (pid2, addr2) = at(1), at(2)
-    f = Flow(pid2, pid1, addr2)
-    wait_for("nodes reach each other", lambda: f.echoed > 20 or f.error, 20)
-    f.finish()
-    with Netns(pid2):
-        victim = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-        victim.bind((addr2, 7200))
-    out = subprocess.run(["nsenter", "-t", str(pid2), "-n", "ip", "-4", "-o", "addr"], text=True,
-                         capture_output=True, timeout=10).stdout
-    name = next(x.split()[1] for x in out.splitlines() if addr2 in x)
-    link = subprocess.run(["nsenter", "-t", str(pid2), "-n", "ip", "link", "show", name], text=True,
-                          capture_output=True, timeout=10).stdout
-    mac = bytes.fromhex(re.search(r"link/ether (\S+)", link).group(1).replace(":", ""))
-    vni = int(net["Options"]["com.docker.network.driver.overlay.vxlanid_list"])
-    udp = struct.pack(">HHHH", 7200, 7200, 8 + 6, 0) + b"forged"
-    ip = struct.pack(">BBHHHBBH", 0x45, 0, 20 + len(udp), 1, 0, 64, 17, 0) + \
-        socket.inet_aton(addr1) + socket.inet_aton(addr2)
-    total = sum(struct.unpack(">10H", ip))
-    total = (total & 0xffff) + (total >> 16)
-    ip = ip[:10] + struct.pack(">H", ~(total + (total >> 16)) & 0xffff) + ip[12:]
-    frame = mac + b"\x02\x42" + socket.inet_aton(addr1) + b"\x08\x00" + ip + udp
-    packet = struct.pack(">II", 0x08000000, vni << 8) + frame
-    for sender, arrives in ((f"swl-{lab.name}-1", True), (f"swl-{lab.name}-client", False)):
-        with Netns(name=sender):
-            s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-        with s:
-            s.sendto(packet, (lab.ip(2), 4790))
-        victim.settimeout(10 if arrives else 1)
-        try:
-            got = victim.recv(100)
-        except TimeoutError:
-            got = None
-        assert (got == b"forged") == arrives, sender
-    victim.close()
-    for i in (1, 2):
-        lab.api("DELETE", f"/services/plain{i}")

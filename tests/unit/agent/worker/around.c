@@ -132,6 +132,12 @@ void net_rename(struct net *net, const char *container_id, const char *name)
     (void)name;
 }
 
+void net_let_route(struct net *net, const char *container_id)
+{
+    (void)net;
+    (void)container_id;
+}
+
 int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb, void *arg,
                struct sw_err *err)
 {

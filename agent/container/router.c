@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * router.c - who may send under addresses that were not given to it: net_attach.router. */
+#include <linux/capability.h>
+#include <string.h>
+#include <strings.h>
+
+#include "agent/container/box_priv.h"
+#include "agent/sandbox/caps.h"
+
+#define SHARE_DEPTH_MAX 16 /* names can be changed until they lead in a circle */
+
+static bool turns_forwarding_on(const Swarm__V1__Label *sysctl)
+{
+    const char *last = strrchr(sysctl->key, '.');
+
+    return last != NULL && strcmp(sysctl->value, "0") != 0 &&
+           (strcmp(last, ".ip_forward") == 0 || strcmp(last, ".forwarding") == 0);
+}
+
+bool box_is_router(const Swarm__V1__BoxSpec *s)
+{
+    const Swarm__V1__ContainerSpec *c = s->container;
+
+    for (size_t i = 0; i < c->n_cap_add; i++)
+        if (caps_parse(c->cap_add[i]) == CAP_NET_ADMIN || strcasecmp(c->cap_add[i], "ALL") == 0)
+            return true;
+    for (size_t i = 0; i < c->n_sysctls; i++)
+        if (turns_forwarding_on(c->sysctls[i]))
+            return true;
+    return s->options != NULL && s->options->privileged;
+}
+
+void box_let_route(const struct box *b)
+{
+    for (int i = 0; b != NULL && box_shares_network(b) && i < SHARE_DEPTH_MAX; i++)
+        b = box_network_of(b);
+    if (b != NULL)
+        net_let_route(b->all->o.net, b->id);
+}
