@@ -135,6 +135,18 @@ static void both_ends_change_the_subkey_at_the_same_packet(void **state)
     assert_int_equal(open_pkt(f), VTEP_OK);
 }
 
+/* There a counter of 32 bits ran over, and nothing passed any more. */
+static void moby_52005_no_packet_is_lost_where_32_bits_end(void **state)
+{
+    struct fixture *f = *state;
+
+    f->tx.counter = UINT32_MAX - 3;
+    for (unsigned i = 0; i < 8; i++) {
+        seal_pkt(f);
+        assert_int_equal(open_pkt(f), VTEP_OK);
+    }
+}
+
 static void periods_far_from_the_newest_are_not_even_tried(void **state)
 {
     struct fixture *f = *state;
@@ -218,6 +230,7 @@ int main(void)
         TEST(what_was_sealed_opens_once),
         TEST(every_turned_bit_is_noticed_and_costs_nothing),
         TEST(both_ends_change_the_subkey_at_the_same_packet),
+        TEST(moby_52005_no_packet_is_lost_where_32_bits_end),
         TEST(periods_far_from_the_newest_are_not_even_tried),
         TEST(a_receiver_that_comes_late_starts_at_any_period),
         TEST(a_path_ends_before_its_counter_could_repeat),

@@ -1,0 +1,322 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What neighbours, local users and strangers cannot do on the networks of two nodes. Whatever must be
+dropped is also sent in a way that must pass. Nothing is sent to a link-local IPv4 address."""
+import contextlib
+import os
+import signal
+import socket
+import struct
+import subprocess
+import sys
+
+import pytest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
+from conftest import make_lab, wait_for  # noqa: E402
+from frames import PORT, Box, arp, arrives, icmp6, ip6, udp  # noqa: E402
+from inside import Netns, ask  # noqa: E402
+
+DATA, PLAIN = 30000, 30001  # where published ports are chosen from, too
+OTHER_MAC = bytes.fromhex("024200000099")
+
+
+@pytest.fixture(scope="module")
+def lab():
+    lab = make_lab("guards", 2, join=False)
+    try:
+        lab.images("busybox", node=2)
+        lab.docker("swarm", "init", "--advertise-addr", lab.ip(1), "--data-path-port", str(DATA))
+        lab.docker("swarm", "join", "--token", lab.api("GET", "/swarm")["JoinTokens"]["Worker"], lab.ip(1), node=2)
+        overlay(lab, "sealed")
+        overlay(lab, "plain", "--opt", "encrypted=false")
+        lab.docker("network", "create", "--ipv6", "--subnet", "10.77.0.0/24", "--subnet", "fd77::/64",
+                   "--opt", "com.docker.network.bridge.name=own0", "own")
+        lab.on = {net: [run(lab, net), run(lab, net)] for net in ("sealed", "plain", "own", "bridge")}
+        lab.far = {net: run(lab, net, node=2) for net in ("sealed", "plain")}
+        yield lab
+    finally:
+        lab.down()
+
+
+def overlay(lab, name, *options):
+    lab.docker("network", "create", "-d", "overlay", "--attachable", *options, name)
+
+
+def run(lab, network, *options, node=1):
+    r = lab.docker("run", "-d", "--network", network, *options, "busybox:1", "sleep", "100000", node=node)
+    return Box(lab, r.stdout.strip(), network, node)
+
+
+def sh(lab, *command, node=1, check=True):
+    return lab.run("exec", node, "--", *command, check=check)
+
+
+def host_socket(lab, host, family=socket.AF_INET, kind=socket.SOCK_DGRAM):
+    with Netns(name=f"swl-{lab.name}-{host}"):
+        return socket.socket(family, kind)
+
+
+def restart(lab):
+    def table():
+        return sh(lab, "nft", "-a", "list table ip swarm").splitlines()[0]
+    before = table()
+    lab.run("kill", 1, "swarmd")
+    wait_for("swarmd has ended", lambda: lab.pid("swarmd", 1) is None)
+    lab.run("start", 1)
+    wait_for("its rules are built anew", lambda: table() != before, 60)
+    run(lab, "own")  # comes after all that the start does
+
+
+def reaches(a, b, expected=True, text=b"hello"):
+    with a.socket() as out, b.listen() as there:
+        return arrives(there, text, lambda: out.sendto(text, (b.ip, PORT)), expected)
+
+
+def vxlan(lab, network, a, b):
+    vni = int(lab.api("GET", f"/networks/{network}")["Options"]["com.docker.network.driver.overlay.vxlanid_list"])
+    return struct.pack(">II", 0x08000000, vni << 8) + b.mac + a.mac + udp(a.ip, b.ip, b"by hand")
+
+
+def gets_in(sock, packet, address, box, expected=False):
+    with sock, box.listen() as there:
+        return arrives(there, b"by hand", lambda: sock.sendto(packet, address), expected)
+
+
+@contextlib.contextmanager
+def paused(lab):
+    pid = lab.pid("swarmd", 1)
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
+def has_rules(lab):
+    rules = sh(lab, "nft", "list ruleset", check=False)
+    return all(x in rules for x in ("oifname @legs drop", "meta skuid", 'oifname "own0" drop')) and forwards(lab)
+
+
+def forwards(lab):
+    return sh(lab, "cat", "/proc/sys/net/ipv4/conf/own0/forwarding") == "1"
+
+
+# ---- neighbours ----
+
+@pytest.mark.parametrize("network", ["sealed", "plain", "own"])
+def test_a_container_speaks_in_its_own_name_only(lab, network):
+    a, b = lab.on[network]
+    other = a.ip.rsplit(".", 1)[0] + ".200"
+    a.check(b, udp(a.ip, b.ip, b"own"), True)
+    a.check(b, arp(a.mac, a.ip), True)
+    a.check(b, udp(a.ip, b.ip, b"mac"), False, mac=OTHER_MAC)
+    a.check(b, udp(b.ip, b.ip, b"both"), False, mac=b.mac)
+    a.check(b, udp(other, b.ip, b"address"), False)
+    a.check(b, b"\x81\0\0\0" + udp(other, b.ip, b"tagged"), False)
+    a.check(b, arp(a.mac, other), False)
+    a.check(b, arp(OTHER_MAC, a.ip), False)
+
+
+def test_in_ipv6_too(lab):
+    a, b = lab.on["own"]
+    for address, passes in ((a.ip6, True), ("fd77::1", False)):
+        a.check(b, icmp6(address, 128, bytes(4)), passes)
+        a.check(b, icmp6(a.ip6, 136, b"\x20\0\0\0" + ip6(address)), passes)
+    with a.socket(socket.AF_INET6) as out, b.socket(socket.AF_INET6) as there:
+        there.bind(("", PORT))
+        assert arrives(there, b"six", lambda: out.sendto(b"six", (b.ip6, PORT)), True)
+
+
+def test_on_the_default_bridge_too_whatever_the_hosts_rp_filter(lab):
+    a, b = lab.on["bridge"]
+    sh(lab, "sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter")
+    gateway = bytes.fromhex(a.sh("ip", "neigh", "show", "nud", "permanent").split()[4].replace(":", ""))
+    for source, passes in ((b.ip, False), (a.ip, True)):
+        with a.wire() as out, host_socket(lab, 1) as node:
+            node.bind(("", PORT))
+            frame = gateway + a.mac + udp(source, lab.ip(1), b"who")
+            assert arrives(node, b"who", lambda f=frame, s=out: s.send(f), passes) == passes
+
+
+def test_routers_use_other_addresses_also_after_a_restart(lab):
+    held, b = lab.on["sealed"]
+    routers = [run(lab, "sealed", *x) for x in ([], [], ["--cap-add", "net_admin"], ["--privileged"],
+                                                ["--sysctl", "net.ipv4.ip_forward=1"])]
+    lab.docker("run", "--rm", "--cap-add", "NET_ADMIN", "--network", "container:" + routers[0].name, "busybox:1", "true")
+    lab.docker("exec", "--privileged", routers[1].name, "true")
+    packet = udp("192.0.2.7", b.ip, b"routed")
+    for again in (True, False):
+        for r in routers:
+            r.check(b, packet, True)
+        routers[2].check(b, udp(held.ip, b.ip, b"mac"), False, mac=held.mac)
+        held.check(b, udp("192.0.2.7", b.ip, b"held"), False)
+        assert reaches(held, b)
+        if again:
+            restart(lab)
+
+
+def test_a_network_that_is_joined_later_and_a_mac_of_ones_own(lab):
+    a = run(lab, "own", "--mac-address", "02:11:22:33:44:55")
+    lab.docker("network", "connect", "sealed", a.name)
+    for network in ("own", "sealed"):
+        a, b = Box(lab, a.name, network), lab.on[network][0]
+        assert reaches(a, b)
+        a.check(b, udp("192.0.2.7", b.ip, b"other"), False)
+
+
+def test_on_ingress_only_nodes_begin_connections(lab):
+    lab.create("web", replicas=3, ports=[(8081, 80)])
+    tasks = [Box(lab, t["Status"]["ContainerStatus"]["ContainerID"], "ingress", lab.number_of(t["NodeID"]))
+             for t in lab.wait_running("web", 3, 90)]
+    for b in tasks:
+        assert gets_in(host_socket(lab, 1), b"by hand", (b.ip, PORT), b, True)
+        assert not any(reaches(a, b, False) for a in tasks if a is not b)
+
+
+def test_cve_2020_13401_no_container_advertises_itself_as_a_router(lab):
+    a, b = lab.on["own"]
+    advice = icmp6("fe80::99", 134, struct.pack(">BBHII", 64, 0, 1800, 0, 0))
+    a.check(b, advice, False)
+    with run(lab, "own", "--cap-add", "NET_ADMIN").wire() as out, \
+            host_socket(lab, 1, socket.AF_PACKET, socket.SOCK_RAW) as node:
+        node.bind(("own0", 3))
+        assert arrives(node, advice, lambda: out.send(b"\x33\x33\0\0\0\1" + OTHER_MAC + advice), True)
+    assert "fe80::99" not in sh(lab, "ip", "-6", "route")
+
+
+def test_cve_2024_29018_no_question_leaves_an_internal_network(lab):
+    overlay(lab, "inner", "--internal")
+    lab.docker("network", "create", "--internal", "inner-own")
+    with host_socket(lab, "client") as server:
+        server.bind((lab.ip(250), 53))
+        for network in ("inner", "inner-own"):
+            box = run(lab, network, "--dns", lab.ip(250))
+            assert ask(box.pid, "secret.example")[1] == []
+        with run(lab, "own", "--dns", lab.ip(250)).socket() as s:
+            s.sendto(struct.pack(">6H", 1, 0x100, 1, 0, 0, 0) + b"\4open\7example\0\0\1\0\1", ("127.0.0.11", 53))
+            server.settimeout(30)
+            assert b"open" in server.recv(2000).lower()
+
+
+# ---- the ports of overlay networks ----
+
+def test_ghsa_vwm3_crmr_xfxw_only_the_nodes_kernels_send_into_an_unencrypted_network(lab):
+    a, b = lab.on["plain"][0], lab.far["plain"]
+    packet, port = vxlan(lab, "plain", a, b), (lab.ip(2), PLAIN)
+    assert reaches(a, b) and reaches(b, a)
+    for host in ("client", 1, 2):
+        assert not gets_in(host_socket(lab, host), packet, port, b), host
+    for network, boxes in lab.on.items():
+        assert not gets_in(boxes[0].socket(), packet, port, b), network
+    sh(lab, "nft", "insert rule inet swarm_vxlan leaving accept")  # so it is the rules, not the packet
+    assert gets_in(host_socket(lab, 1), packet, port, b, True)
+    assert gets_in(a.socket(), packet, port, b, True)
+    sh(lab, "nft", "delete table inet swarm_vxlan")
+    wait_for("the rules", lambda: has_rules(lab))
+
+
+def test_the_port_of_unencrypted_networks_is_not_published(lab):
+    r = lab.docker("service", "create", "-d", "--no-resolve-image", "-p", f"{PLAIN}:53/udp", "busybox:1", check=False)
+    assert "in use by the swarm itself" in r.stderr
+    assert "already allocated" in lab.docker("run", "-p", f"{PLAIN}:53/udp", "busybox:1", "true", check=False).stderr
+    lab.docker("service", "create", "-d", "--no-resolve-image", "--name", "any", "--replicas", "0", "-p", "53/udp",
+               "busybox:1")
+    assert wait_for("a port", lambda: lab.service("any")["Endpoint"].get("Ports"))[0]["PublishedPort"] == PLAIN + 1
+
+
+def test_cve_2023_28840_28842_2026_92542_clear_text_does_not_get_into_an_encrypted_network(lab):
+    """From a program on a peer, and with no rule in its way; also where a container is alone."""
+    overlay(lab, "lonely")
+    a, targets = lab.on["sealed"][0], {"sealed": lab.far["sealed"], "lonely": run(lab, "lonely", node=2)}
+    sh(lab, "nft", "insert rule inet swarm_vxlan leaving accept")
+    for network, b in targets.items():
+        for port in (DATA, PLAIN):
+            assert not gets_in(host_socket(lab, 1), vxlan(lab, network, a, b), (lab.ip(2), port), b)
+    assert reaches(a, lab.far["sealed"])
+    sh(lab, "nft", "delete table inet swarm_vxlan")
+    wait_for("the rules", lambda: has_rules(lab))
+
+
+def test_cve_2023_28841_nothing_leaves_in_clear_at_a_start_a_restart_or_new_keys(lab):
+    secret, a, b = b"not for the wire", lab.on["sealed"][0], lab.far["sealed"]
+    with host_socket(lab, 2, socket.AF_PACKET, socket.SOCK_RAW) as wire:
+        wire.setsockopt(socket.SOL_SOCKET, 33, 64 << 20)  # SO_RCVBUFFORCE
+        wire.bind((sh(lab, "ip", "-o", "addr", "show", "to", lab.ip(2), node=2).split()[1], 3))
+        overlay(lab, "new")
+        assert reaches(run(lab, "new"), run(lab, "new", node=2), text=secret)
+        lab.run("kill", 1, "swarm-netd", "KILL")
+        assert reaches(a, b, text=secret)
+        epochs = lab.log(1).count("epoch in use")
+        wait_for("new keys are asked for", lambda: rotate_keys(lab))
+        wait_for("and in use", lambda: reaches(a, b, text=secret) and lab.log(1).count("epoch in use") > epochs, 60)
+        assert reaches(lab.on["plain"][0], lab.far["plain"], text=b"readable")
+        wire.settimeout(30)
+        while b"readable" not in (frame := wire.recv(65600)):
+            assert secret not in frame
+
+
+def rotate_keys(lab):
+    s = lab.api("GET", "/swarm")
+    lab.api("POST", f"/swarm/update?version={s['Version']['Index']}&rotateDataKeys=true", s["Spec"])
+    return True
+
+
+# ---- the host's firewall ----
+
+@pytest.mark.parametrize("command", ["flush ruleset", "flush chain ip swarm forward",
+                                     "flush chain inet swarm_vxlan output", "delete table ip6 swarm_local"])
+def test_cve_2025_54388_rules_come_back_after_a_reload(lab, command):
+    sh(lab, "nft", command)
+    wait_for("the rules", lambda: has_rules(lab))
+    assert not reaches(lab.on["bridge"][0], lab.on["own"][0], False)
+
+
+def test_also_after_more_changes_than_the_kernel_can_tell(lab):
+    many = "add table ip big\nadd chain ip big c\n" + "add rule ip big c counter\n" * 10000
+    with paused(lab):
+        subprocess.run(["nsenter", f"--net=/run/netns/swl-{lab.name}-1", "nft", "-f", "-"], input=many, text=True,
+                       check=True, timeout=60)
+    for _ in range(2):  # the look that comes each minute could mend one
+        sh(lab, "nft", "flush ruleset")
+        wait_for("the rules", lambda: has_rules(lab))
+
+
+def test_cve_2026_115538_while_rules_cannot_come_back_the_node_is_closed(lab, tmp_path):
+    """A table with an owner is that process's alone, until it ends."""
+    a, far = lab.on["plain"][0], lab.far["plain"]
+    with subprocess.Popen(["nsenter", f"--net=/run/netns/swl-{lab.name}-1", "nft", "-i"], text=True,
+                          stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, env=dict(os.environ, HOME=tmp_path)) as nft:
+        print("flush ruleset; add table ip swarm { flags owner; }; add table inet swarm_vxlan { flags owner; }",
+              file=nft.stdin, flush=True)
+        wait_for("it is noticed", lambda: "and they are not back" in lab.log(1))
+        assert "1" not in sh(lab, "sh", "-c", "cat /proc/sys/net/ipv4/conf/*/route_localnet")
+        assert not reaches(lab.on["bridge"][0], lab.on["own"][0], False)
+        assert not gets_in(host_socket(lab, "client"), vxlan(lab, "plain", far, a), (lab.ip(1), PLAIN), a)
+        b, peer = lab.on["sealed"][0], lab.far["sealed"]
+        assert not gets_in(host_socket(lab, 2), vxlan(lab, "sealed", peer, b), (lab.ip(1), DATA), b)
+        assert reaches(peer, b)
+    wait_for("the rules", lambda: has_rules(lab), 90)
+    assert reaches(far, a) and reaches(*lab.on["bridge"])
+
+
+def test_the_administrators_chain_comes_first(lab):
+    def forward():
+        return sh(lab, "iptables", "-S", "FORWARD").splitlines()
+    wait_for("our rules", lambda: "-A FORWARD -o own0 -j ACCEPT" in forward())
+    assert forward()[1] == "-A FORWARD -j DOCKER-USER"
+    for verb, passes in (("-I", False), ("-D", True)):
+        sh(lab, "iptables", verb, "DOCKER-USER", "-j", "DROP")
+        assert reaches(*lab.on["bridge"], passes) == passes
+
+
+def test_link_local_addresses_are_dropped_on_request(lab):
+    def rules(table, address):
+        return [x.strip() for x in sh(lab, "nft", "-s", f"list chain {table} forward").splitlines() if address in x]
+    assert rules("ip swarm", "169.254") == rules("ip6 swarm_local", "fd00:ec2") == []
+    lab.env["SWARMD_DROP_LINK_LOCAL"] = "true"
+    restart(lab)
+    four, six = rules("ip swarm", "169.254"), rules("ip6 swarm_local", "fd00:ec2::254")
+    assert [x.split()[:5] for x in four] == [["iifname", link, "ip", "daddr", "169.254.0.0/16"]
+                                             for link in ('"swe*"', "@legs")]
+    assert len(six) == 1 and all(x.endswith(" drop") for x in four + six)
+    assert reaches(*lab.on["bridge"])
