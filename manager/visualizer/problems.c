@@ -77,6 +77,7 @@ static void node_down(struct search *s, const struct view_node *n, struct sw_map
 static void find_in_nodes(struct search *s)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map stranded = { 0 };
+    const struct sw_list *tasks = view_list(s->in->view, VIEW_TASK);
 
     sw_list_each(l, view_list(s->in->view, VIEW_NODE))
     {
@@ -85,17 +86,15 @@ static void find_in_nodes(struct search *s)
         if (n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
             node_down(s, n, &stranded);
     }
-    sw_list_each(l, view_list(s->in->view, VIEW_TASK))
-    {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_object, link)->msg;
-        json_t *p;
+    /* From the end: the newest task of a replica tells. */
+    for (struct sw_list *l = tasks->prev; l != tasks && stranded.len > 0; l = l->prev) {
+        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
+        json_t *p = sw_map_del(&stranded, failures_replica(t->t));
 
-        if (stranded.len == 0)
-            return;
-        p = status_wanted(t) ? sw_map_del(&stranded, failures_replica(t)) : NULL;
-        if (p != NULL)
-            increment(p, "moved");
-        if (p != NULL && status_state(t) == STATE(RUNNING))
+        if (p == NULL || view_task_is_away(t))
+            continue;
+        increment(p, "moved");
+        if (status_state(t->t) == STATE(RUNNING))
             increment(p, "running");
     }
 }

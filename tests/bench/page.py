@@ -43,8 +43,8 @@ def main_thread_seconds(chrome: browser.Browser) -> float:
     return float(next(m["value"] for m in metrics if m["name"] == "ThreadTime"))
 
 
-def pss_mib(pid: int) -> float:
-    return float(sum(kb.get("Pss", 0) for _, kb in mappings(pid)) / 1024)
+def resident_mib(pid: int) -> float:
+    return float(sum(kb.get("Rss", 0) for _, kb in mappings(pid)) / 1024)
 
 
 def measure(pid: int, port: int, chrome: browser.Browser) -> None:
@@ -67,7 +67,7 @@ def measure(pid: int, port: int, chrome: browser.Browser) -> None:
             at = int((time.time() - SECONDS * i / MOMENTS) * 1000)
             urllib.request.urlopen(f"http://127.0.0.1:{port}/past.json?at={at}", timeout=30).read()
         emit("page", "moment_of_the_past", (processor_seconds(pid) - manager) / MOMENTS * 1000, "ms")
-        emit("page", "manager_memory", pss_mib(pid), "MiB")
+        emit("page", "manager_memory", resident_mib(pid), "MiB")
 
 
 def bench_page() -> None:

@@ -1,7 +1,8 @@
 // For whoever does not look: title and icon, the screen reader, and what happened while the tab was hidden.
 import { $, fill, h, onClick } from './dom.js';
 import { KINDS, idOf, predicate, spanText, subject, tone } from './problems.js';
-import { duration, plural } from './words.js';
+import { FAILED } from './scene.js';
+import { cause, dotted, duration, plural } from './words.js';
 
 /** @typedef {import('./model.js').Model} Model */
 
@@ -16,7 +17,7 @@ let unsaid = [];
 let speaking = false;
 let wasLost = false;
 let leftAt = 0; // by the manager's clock; 0: the tab is in sight
-/** @type {Map<number, string>} the last change of each node and service since then */
+/** @type {Map<number, string>} the last change or failure of each node and service since then */
 const missed = new Map();
 
 function speak() {
@@ -74,7 +75,10 @@ export function update(model, lost) {
 
   if (document.hidden) leftAt ||= model.clock();
   if (!leftAt) return;
-  for (const c of [...model.log].reverse()) if (c.kind !== 'task' && c.at >= leftAt) missed.set(c.key, `${c.name || c.kind} ${c.to}`);
+  for (const c of [...model.log].reverse()) {
+    if (c.at < leftAt || (c.kind === 'task' && !FAILED.has(c.to))) continue;
+    missed.set(c.service || c.key, dotted(`${c.name || c.kind} ${c.to}`, cause(c)));
+  }
   if (!document.hidden) welcomeBack(model);
 }
 

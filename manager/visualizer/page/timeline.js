@@ -7,7 +7,7 @@ import { beside } from './stream.js';
 import { dotted, time } from './words.js';
 
 const HOUR_MS = 3600000;
-const TICK_MS = 600000;
+const MINUTE_MS = 60000;
 const STEP_MS = 10000;
 const ASK_MS = 100; // between two questions while it is dragged
 const PATIENCE_MS = 10000;
@@ -25,6 +25,14 @@ let unanswered = false;
 const middle = (s, now) => Math.round((Math.max(s.from, now - HOUR_MS) + (s.to || now)) / 2);
 /** @param {Model} live @param {number} at */
 const spansAt = (live, at, margin = 0) => live.spans.filter(s => s.from - margin <= at && at < (s.to || Infinity) + margin);
+
+/** How much time the line shows, and how far its ticks are apart: a young manager's minutes get all of it.
+ * @param {Model} live */
+function scale(live) {
+  const known = live.clock() - Math.min(live.kept, ...live.spans.map(s => s.from));
+  const [length, tick] = known < 6 * MINUTE_MS ? [6, 1] : known < 30 * MINUTE_MS ? [30, 5] : [60, 10];
+  return { length: length * MINUTE_MS, tick: tick * MINUTE_MS };
+}
 
 /** @param {number} at @returns {Promise<Model | undefined>} */
 async function fetchMoment(at) {
@@ -68,8 +76,8 @@ export function goTo(at) {
 function onPointer(e) {
   const live = page.live(), box = slider.getBoundingClientRect();
   if (!live) return;
-  const now = live.clock(), margin = NEAR_PX * HOUR_MS / box.width;
-  const at = now - (box.right - e.clientX) * HOUR_MS / box.width;
+  const now = live.clock(), pixel = scale(live).length / box.width, margin = NEAR_PX * pixel;
+  const at = now - (box.right - e.clientX) * pixel;
   const near = spansAt(live, at, margin), brief = near.find(s => s.to && s.to - s.from < 2 * margin);
   slider.title = [time(at), ...near.map(spanText)].join('\n');
   if (e.type === 'pointerdown' && e.button === 0) slider.setPointerCapture(e.pointerId);
@@ -103,10 +111,10 @@ export function start(owner) {
 
 /** @param {Model} live @param {Model} shown */
 export function draw(live, shown) {
-  const now = live.clock(), begin = now - HOUR_MS;
+  const now = live.clock(), { length, tick } = scale(live), begin = now - length;
   /** @param {number} ms */
-  const share = ms => `${Math.max(0, Math.min(100, ms / HOUR_MS * 100)).toFixed(1)}%`;
-  const ticks = [0, 1, 2, 3, 4, 5].map(i => now - now % TICK_MS - i * TICK_MS).filter(at => at > begin + TICK_MS / 2);
+  const share = ms => `${Math.max(0, Math.min(100, ms / length * 100)).toFixed(1)}%`;
+  const ticks = [0, 1, 2, 3, 4, 5].map(i => now - now % tick - i * tick).filter(at => at > begin + tick / 2);
   patch(slider, [
     h('span', { class: 'kept', style: `width: ${share(now - live.kept)}` }),
     wanted && h('span', { class: 'thumb', style: `right: ${share(now - wanted)}` }),
@@ -114,7 +122,7 @@ export function draw(live, shown) {
     ...live.spans.filter(s => (s.to || now) > begin).map(s => h('span', {
       key: `${idOf(s)} ${s.from}`, class: `span ${isOfNode(s) ? 'of-node' : 'of-service'} ${tone(s)}`,
       style: `right: ${share(now - (s.to || now))}; width: ${share((s.to || now) - Math.max(s.from, begin))}`,
-    }, (s.to || now) - s.from > TICK_MS / 3 && subject(s))),
+    }, (s.to || now) - s.from > tick / 3 && subject(s))),
   ]);
   const text = wanted ? dotted(time(wanted), ...spansAt(live, wanted).map(spanText)) : 'now';
   if (slider.getAttribute('aria-valuetext') !== text) {
