@@ -123,7 +123,10 @@ void failures_sweep(struct failures *f, const struct view *v)
         const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
 
         r = sw_map_get(&f->replicas, failures_replica(t->t));
-        if (r != NULL && t->service != NULL && t->t->desired < SWARM__V1__TASK_STATE__TASK_REMOVE)
+        if (r == NULL || t->service == NULL || t->t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE)
+            continue;
+        /* One that was started beside another may have failed while the older one runs on. */
+        if (r->newest == 0 || status_wanted(t->t) || !status_wanted(view_task(v, r->newest)->t))
             r->newest = t->o->key;
     }
     for (size_t it = 0; (r = sw_map_next(&f->replicas, &it)) != NULL;) {

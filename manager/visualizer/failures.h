@@ -26,7 +26,7 @@ struct failed_replica {
     uint64_t task;                /* that failed last, */
     int exit_code;                /* and how */
     char *error;                  /* may be NULL */
-    uint64_t newest;              /* its newest task, as of failures_sweep() */
+    uint64_t newest;              /* of its wanted tasks, else of all; as of failures_sweep() */
 };
 
 struct failures {           /* {0} is empty */

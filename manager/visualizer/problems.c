@@ -69,7 +69,7 @@ static void node_down(struct search *s, const struct view_node *n, struct sw_map
     {
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_node)->t;
 
-        if (t->slot != 0 && !status_ended(t) && t->desired == STATE(SHUTDOWN))
+        if (t->slot != 0 && !status_ended(t) && t->desired < STATE(REMOVE))
             (void)sw_map_put(stranded, failures_replica(t), p); /* else one fewer is counted */
     }
 }

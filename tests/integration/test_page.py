@@ -97,6 +97,12 @@ def test_states_are_told_apart_by_words_and_shapes(chrome, page):
     assert sum(s[0] == "batch.1" for s in seen) == 1  # what was replaced is history
 
 
+def test_a_task_that_outlasts_a_newer_one_stands_for_its_replica(chrome, page):
+    page(ps.cluster([ps.node(1)], [ps.service(100, "web")],
+                    [ps.task(1000, 100, 1, 1), ps.task(1001, 100, 1, 1, "rejected", desired="shutdown")]))
+    assert chrome.texts(".task .state") == ["running"]
+
+
 def test_a_change_touches_its_own_card_only(chrome, page):
     server = page(ps.many(500), query="?view=cards")
     chrome.js("""window.touched = new Set(); window.kept = document.querySelectorAll('.task')[250];

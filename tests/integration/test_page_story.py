@@ -84,7 +84,8 @@ def test_a_request_that_never_ends_loses_its_place_and_a_viewer_does_not(lab):
         viewer.sendall(b"GET /events HTTP/1.1\r\nHost: node1\r\n\r\n")
         for s, begun in zip(slow, (b"", body, body, b"GET / HTTP/1.1\r\nLong: ")):
             s.sendall(begun)
-        wait_for("all are closed", lambda: all([is_closed(s, more) for s, more in zip(slow, (b"", b"", b"x", b"x"))]), 60)
+        wait_for("all are closed",
+                 lambda: all([is_closed(s, more) for s, more in zip(slow, (b"", b"", b"x", b"x"))]), 60)
         lab.create("later", replicas=0)
         viewer.settimeout(30)
         assert any(b"later" in line for line in itertools.islice(viewer.makefile("rb"), 200))
@@ -130,7 +131,7 @@ def test_a_node_loses_its_power_and_comes_back(lab, chrome):
     lab.wait_running("web", 8, 60)
     slots = [t["Slot"] for t in lab.running("web") if lab.number_of(t["NodeID"]) == 4]
     lab.run("kill", 4, "all")
-    chrome.sees(".problem", rf"node4 down ([3-9]|\d\d) s · {len(slots)} tasks? moved, {len(slots)} running", 60)
+    chrome.sees(".problem", rf"node4 down ([4-9]|\d\d) s · {len(slots)} tasks? moved, {len(slots)} running", 60)
     assert chrome.texts(".node h2")[0] == "node4"
     chrome.click(f".task[aria-label^='web.{slots[0]} ']")
     lab.run("start", 4)
@@ -141,7 +142,8 @@ def test_a_node_loses_its_power_and_comes_back(lab, chrome):
 
 def test_the_last_hour_has_it_all(lab, chrome):
     spans = json.loads(get(1, "/state.json")[1])["spans"]
-    assert {(s["kind"], s.get("name")) for s in spans} >= {("loop", "crasher"), ("paused", "shop_api"), ("down", "node4")}
+    assert {(s["kind"], s.get("name")) for s in spans} >= {
+        ("loop", "crasher"), ("paused", "shop_api"), ("down", "node4")}
     show(chrome, 2)
     chrome.focus("#slider")
     for problem, part, name in (("node4 down", ".node.down h2", "node4"), ("crasher", ".restarting b", "crasher.1")):

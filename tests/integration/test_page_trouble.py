@@ -13,14 +13,14 @@ import pytest
 
 import browser as chromium
 import page_server as ps
-from conftest import wait_for
 
 webdriver = pytest.importorskip("selenium.webdriver", reason="python3-selenium is not installed")
 
 HEIGHTS = {390: 844, 1366: 768, 2560: 1440}
 SCHEMES = ("light", "dark")
 CASES = list(itertools.product(HEIGHTS, (0, 3, 500), SCHEMES)) if os.environ.get("SWARM_PAGE_ALL") else [
-    (390, 3, "dark"), (390, 500, "light"), (1366, 0, "dark"), (1366, 500, "dark"), (1366, 3, "light"), (2560, 500, "light")]
+    (390, 3, "dark"), (390, 500, "light"), (1366, 0, "dark"), (1366, 500, "dark"),
+    (1366, 3, "light"), (2560, 500, "light")]
 LONG = "production-europe-west-invoices-and-reminders-pdf-renderer-"
 CRASHER = "[data-stop='200/1']"
 LOOP = ".problem[data-show='replica 200/1']"
@@ -140,7 +140,8 @@ def test_an_update_says_how_far_it_is_with_what_and_why_it_paused(chrome):
 def test_long_names_keep_their_ends(chrome):
     search(chrome, "renderer")
     seen = chrome.js("""return [...document.querySelectorAll('.chip .name .end, .task b .end')].map(end => {
-        const text = end.firstChild.firstChild, range = new Range(), box = end.closest('b, .name').getBoundingClientRect();
+        const text = end.firstChild.firstChild, range = new Range();
+        const box = end.closest('b, .name').getBoundingClientRect();
         return [...text.data].filter((_, i) => {
             range.setStart(text, i); range.setEnd(text, i + 1);
             const r = range.getBoundingClientRect();
@@ -229,7 +230,8 @@ def test_a_problem_is_announced_when_it_begins_and_when_it_ends(chrome, page):
         new MutationObserver(() => said.push(live.textContent)).observe(live, { childList: true })""")
     for n in range(3, 9):
         loop = ps.problem("loop", 203, "mailer", last=ps.now(), count=1, failures=n)
-        page.server.send(problems=[*page.problems, loop], changes=[ps.entry(50 + n, n, "mailer.1", "running", "failed")])
+        page.server.send(problems=[*page.problems, loop],
+                         changes=[ps.entry(50 + n, n, "mailer.1", "running", "failed")])
     page.server.send(problems=page.problems)
     chrome.sees("#live", "mailer is no longer restarting")
     said = " ".join(chrome.js("return said"))

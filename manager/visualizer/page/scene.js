@@ -70,9 +70,13 @@ export class Scene {
     /** Replica -> its problem. */
     this.loops = new Map(model.problems.filter(p => p.kind === 'loop')
       .flatMap(p => (p.replicas || []).map(place => [`${p.key}/${place}`, p])));
-    /** Replica -> its attempts, newest first. */
+    /** Replica -> its attempts, newest first; but one that lives may have outlasted a newer one. */
     this.replicas = groups([...model.tasks.values()].sort((a, b) => b.key - a.key),
       t => `${t.service}/${t.slot || t.node || 0}`);
+    for (const attempts of this.replicas.values()) {
+      const present = attempts.findIndex(t => isLive(t) && !this.isAway(t));
+      if (present > 0) attempts.unshift(...attempts.splice(present, 1));
+    }
     this.services = [...model.services.values()]
       .sort((a, b) => order.compare(serviceName(a.key), serviceName(b.key)) || a.key - b.key);
     const rank = new Map(this.services.map((s, i) => [s.key, i]));

@@ -122,7 +122,7 @@ export function draw(live, shown) {
     ...live.spans.filter(s => (s.to || now) > begin).map(s => h('span', {
       key: `${idOf(s)} ${s.from}`, class: `span ${isOfNode(s) ? 'of-node' : 'of-service'} ${tone(s)}`,
       style: `right: ${share(now - (s.to || now))}; width: ${share((s.to || now) - Math.max(s.from, begin))}`,
-    }, (s.to || now) - s.from > tick / 3 && subject(s))),
+    }, tone(s) === 'bad' && (s.to || now) - s.from > tick / 3 && subject(s))),
   ]);
   const text = wanted ? dotted(time(wanted), ...spansAt(live, wanted).map(spanText)) : 'now';
   if (slider.getAttribute('aria-valuetext') !== text) {

@@ -48,15 +48,20 @@ static int teardown(void **state)
     return 0;
 }
 
+static void look(void)
+{
+    (void)feed_judge(feed);
+    json_decref(seen);
+    seen = feed_state_json(feed);
+}
+
 static void pass(int seconds)
 {
     model_run(&m);
     (void)feed_judge(feed);
     model_advance(&m, MODEL_S(seconds));
     model_run(&m);
-    (void)feed_judge(feed);
-    json_decref(seen);
-    seen = feed_state_json(feed);
+    look();
 }
 
 static uint64_t start(Swarm__V1__Service *s)
@@ -207,6 +212,36 @@ static void a_lost_node_and_its_tasks_are_seen_later_as_they_were(void **state)
     assert_string_equal(json_string_value(json_object_get(seen, "leader")), "1");
 }
 
+static void what_has_moved_counts_before_it_runs(void **state)
+{
+    (void)state;
+    (void)start(build_service("web", 6));
+    model_node_state(&m, nodes[1], NODE_STATE(DOWN));
+    model_settle(&m);
+    look();
+    assert_int_equal(number("problems", "moved"), 3);
+    assert_int_equal(number("problems", "running"), 0);
+}
+
+static void a_failure_beside_a_task_that_runs_on_ends_with_the_rollback(void **state)
+{
+    uint64_t web = start(build_service("web", 1));
+    Swarm__V1__Service *s = model_edit(&m, web);
+
+    (void)state;
+    build_image(s, "web:broken");
+    build_update(s, 1, 0, MODEL_S(5))->order = SWARM__V1__UPDATE_CONFIG__ORDER__START_FIRST;
+    model_update(&m, s);
+    model_settle(&m);
+    model_report(&m, model_in_slot(&m, web, 1), TASK_STATE(REJECTED));
+    model_settle(&m);
+    look();
+    only_problem("paused");
+    model_rollback(&m, web);
+    pass(60);
+    assert_int_equal(count("problems"), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +256,9 @@ int main(void)
         cmocka_unit_test_setup_teardown(an_election_is_no_problem_but_a_long_one_is, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(a_lost_node_and_its_tasks_are_seen_later_as_they_were,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(what_has_moved_counts_before_it_runs, setup, teardown),
+        cmocka_unit_test_setup_teardown(a_failure_beside_a_task_that_runs_on_ends_with_the_rollback,
                                         setup, teardown),
     };
 
