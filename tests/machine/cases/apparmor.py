@@ -15,9 +15,9 @@ def refused(m, command, why):
 
 def who_gets_it(m):
     assert "name=apparmor" in m.sh("docker info -f '{{.SecurityOptions}}'")
-    m.sh("docker run -d --name a --init --security-opt no-new-privileges web:1")
-    same(m.sh(f"docker exec a {LABEL} /proc/1/attr/current").splitlines(), [OURS, OURS])
-    same(m.sh("docker stop a >/dev/null; docker inspect -f '{{.AppArmorProfile}} {{.State.ExitCode}}' a"),
+    m.sh("docker run -d --name one --init --security-opt no-new-privileges web:1")
+    same(m.sh(f"docker exec one {LABEL} /proc/1/attr/current").splitlines(), [OURS, OURS])
+    same(m.sh("docker stop one >/dev/null; docker inspect -f '{{.AppArmorProfile}} {{.State.ExitCode}}' one"),
          "swarm-default 143")
     for options, label in (("--privileged", "unconfined"), ("--security-opt apparmor=unconfined", "unconfined"),
                            ("--security-opt apparmor=docker-default", OURS), ("-l swarm.userns=remap", OURS)):

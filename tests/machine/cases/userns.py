@@ -9,14 +9,15 @@ def case(machines):
     m = machines.node()
     m.sh("echo boxes:300000:65536 >>/etc/subuid; echo boxes:400000:65536 >>/etc/subgid; "
          "echo 'userns-remap = boxes' >>/etc/swarm/swarmd.conf; systemctl restart swarmd")
-    m.sh("docker run -d --name a --init -v data:/www --tmpfs /t:uid=7 --sysctl kernel.msgmax=4000 "
+    m.sh("docker run -d --name one --init -v data:/www --tmpfs /t:uid=7 --sysctl kernel.msgmax=4000 "
          "--sysctl net.core.somaxconn=77 --ulimit rtprio=5 web:1")
-    same(m.sh("ps -o uid=,gid= -p $(docker inspect -f '{{.State.Pid}}' a)").split(), ["300000", "400000"])
-    same(m.sh("docker exec a sh -ec 'ulimit -r; rm /bin/vi; touch /own /www/own; chown 5:6 /own /www/own'"), "5")
-    same(m.sh(f"docker exec -t a {OWNERS} / /etc/hosts /www/index.html /t").split(), ["0:0", "0:0", "0:0", "7:0"])
+    same(m.sh("ps -o uid=,gid= -p $(docker inspect -f '{{.State.Pid}}' one)").split(), ["300000", "400000"])
+    same(m.sh("docker exec one sh -ec 'ulimit -r; rm /bin/vi; touch /own /www/own; chown 5:6 /own /www/own'"), "5")
+    same(m.sh(f"docker exec -t one {OWNERS} / /etc/hosts /www/index.html /t").split(), ["0:0", "0:0", "0:0", "7:0"])
     same(m.sh(f"{OWNERS} /var/lib/swarm/volumes/data/_data/own"), "5:6")
-    m.sh("docker cp a:/own - | docker cp - a:/tmp && docker stop -t 0 a && docker cp a:/www/own - | docker cp - a:/bin")
-    m.sh("docker commit a kept && mkdir /tmp/c && "
+    m.sh("docker cp one:/own - | docker cp - one:/tmp")
+    m.sh("docker stop -t 0 one && docker cp one:/www/own - | docker cp - one:/bin")
+    m.sh("docker commit one kept && mkdir /tmp/c && "
          r"printf 'FROM kept\nRUN --mount=target=/c,rw touch /c/x /built\n' >/tmp/c/Dockerfile && "
          "DOCKER_BUILDKIT=1 docker build -t built /tmp/c", 180)
     same(m.sh(f"docker run --rm --userns=host built {OWNERS} /own /tmp/own /bin/own /built").split(),
