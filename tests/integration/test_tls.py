@@ -122,6 +122,15 @@ def test_logs_and_events_flow(remote, lab):
     assert out.split()[0] == "create" and out.split()[-1] == "destroy"
 
 
+@pytest.mark.parametrize("docker", [SWARM], indirect=True, ids=["swarm"])
+def test_our_compose_builds_and_follows(remote, tmp_path):
+    (tmp_path / "Dockerfile").write_text("FROM busybox:1\nCOPY data /\nCMD wc -c /data\n")
+    (tmp_path / "data").write_bytes(os.urandom(9000000))
+    (tmp_path / "compose.yaml").write_text("name: far\nservices: {a: {build: ., scale: 2}}")
+    assert good(remote("compose", "-f", str(tmp_path / "compose.yaml"), "up", "--build")).count("| 9000000 /data") == 2
+    good(remote("compose", "-p", "far", "down"))
+
+
 def test_build(remote, tmp_path):
     (tmp_path / "Dockerfile").write_text("FROM busybox:1\nCOPY data /\nRUN wc -c /data\n")
     (tmp_path / "data").write_bytes(os.urandom(3000000))
