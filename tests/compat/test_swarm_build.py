@@ -143,6 +143,8 @@ def test_one_login_serves_both_clients(swarm, lab, tmp_path, port, config, who):
         assert kept["psFormat"] == "mine" and kept["auths"][server] == ({} if config else {"auth": "YW5uOnNlY3JldA=="})
         assert "Login Succeeded" in swarm("login", f"http://{server}/v2/").stdout
         swarm("build", "--push", "-t", image, ".")
+        built = f"services: {{a: {{build: ., image: '{server}/built'}}}}"
+        assert "latest: digest: " in swarm("compose", "-f", "-", "build", "--push", stdin=built).stderr
         for words in (f"docker pull {image}", f"{SWARM} pull {image}", f"{SWARM} build -f on .",
                       f"{SWARM} buildx build -f on .", f"{SWARM} compose pull"):
             lab.docker("rmi", "-f", image, check=False)
