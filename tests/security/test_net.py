@@ -276,9 +276,15 @@ def test_also_after_more_changes_than_the_kernel_can_tell(lab):
     with paused(lab):
         subprocess.run(["nsenter", f"--net=/run/netns/swl-{lab.name}-1", "nft", "-f", "-"], input=many, text=True,
                        check=True, timeout=60)
-    for _ in range(2):  # the look that comes each minute could mend one
-        sh(lab, "nft", "flush ruleset")
-        wait_for("the rules", lambda: has_rules(lab))
+    wait_for("the overflow is read", lambda: unread_news(lab) == [0])
+    sh(lab, "nft", "flush ruleset")
+    wait_for("the rules, and swarmd still listens", lambda: has_rules(lab) and unread_news(lab) == [0])
+
+
+def unread_news(lab):
+    """Bytes in each socket that follows nftables: NETLINK_NETFILTER, group NFNLGRP_NFTABLES."""
+    sockets = map(str.split, sh(lab, "cat", "/proc/net/netlink").splitlines())
+    return [int(s[4]) for s in sockets if s[1] == "12" and s[3] == "00000040"]
 
 
 def test_cve_2026_115538_while_rules_cannot_come_back_the_node_is_closed(lab, tmp_path):
