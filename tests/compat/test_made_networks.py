@@ -285,7 +285,7 @@ def test_containers_of_two_nodes_meet_on_an_overlay(swarm):
     wait_for("the network to go", lambda: lab.docker("network", "rm", "wide", check=False).returncode == 0)
 
 
-@pytest.mark.parametrize("name, options", (("open", ()), ("closed", ("--internal",))))
+@pytest.mark.parametrize("name, options", (("open", ()), ("walled", ("--internal",))))
 def test_a_container_on_an_overlay_has_a_way_out_unless_that_is_internal(swarm, name, options):
     swarm.docker("network", "create", "-d", "overlay", "--attachable", *options, name)
     routes = swarm.docker("run", "--rm", "--network", name, "busybox:1", "ip", "route").stdout
