@@ -17,5 +17,7 @@ swarm_program(swarm-manager
     USES manager_api manager_ca manager_consensus manager_control manager_dispatcher manager_keys manager_leader
          manager_store manager_view manager_visualizer swarm_conf swarm_http swarm_rpc swarm_crypto swarm_io
          swarm_log swarm_proto swarm_base PkgConfig::UV)
+target_sources(swarm-manager PRIVATE confine.c)
+target_link_libraries(swarm-manager PRIVATE PkgConfig::SECCOMP)
 swarm_printed(swarm-manager.8 man/man8 swarm-manager --help=man)
 endif()

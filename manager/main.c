@@ -7,10 +7,12 @@
 #include "common/base/alloc.h"
 #include "common/base/loaded.h"
 #include "common/base/macro.h"
+#include "common/base/private.h"
 #include "common/base/version.h"
 #include "common/conf/program.h"
 #include "common/crypto/secret.h"
 #include "common/log/log.h"
+#include "manager/confine.h"
 #include "manager/manager.h"
 
 struct options {
@@ -80,8 +82,11 @@ int main(int argc, char **argv)
     sw_log_init("swarm-manager", (enum sw_log_level)o.log_level);
     sw_heap_frugal();
     sw_loaded_release();
+    sw_private_memory();
     (void)signal(SIGPIPE, SIG_IGN);
     r = sw_crypto_init(&err);
+    if (r == 0 && !SW_SANITIZED)
+        r = manager_confine(&err);
     if (r == 0 && (r = uv_loop_init(&loop)) < 0)
         (void)sw_err_set(&err, r, "make an event loop: %s", uv_strerror(r));
     if (r == 0)

@@ -10,6 +10,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "common/base/private.h"
+
 static const struct sw_allocator libc_allocator = { realloc, free };
 static struct sw_allocator allocator = { realloc, free };
 
@@ -129,7 +131,12 @@ void sw_heap_frugal(void)
     (void)mallopt(M_TRIM_THRESHOLD, 128 * 1024);
 }
 
-void sw_heap_trim(void)
+static void trim(void)
 {
     (void)malloc_trim(0);
+}
+
+void sw_heap_trim(void)
+{
+    sw_private_unlocked(trim);
 }

@@ -6,7 +6,6 @@
  *         -> kick handle closed -> free, closed() */
 #include <errno.h>
 #include <inttypes.h>
-#include <malloc.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -420,7 +419,7 @@ int cons_open(struct consensus **out, const struct consensus_options *o, struct 
         goto fail;
     }
 #ifdef __GLIBC__
-    (void)malloc_trim(0); /* of the segments that were loaded, 8 MB each */
+    sw_heap_trim(); /* of the segments that were loaded, 8 MB each */
 #endif
     c->started = true;
     c->members_changed = true;
