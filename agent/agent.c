@@ -315,6 +315,7 @@ static int build_containers(struct agent *a, struct sw_err *err)
     struct worker_options w = {
         .loop = a->loop,
         .hostname = a->hostname,
+        .policy = a->o.policy,
         .report = report,
         .ask_content = ask_content,
         .arg = a,

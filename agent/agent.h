@@ -15,6 +15,7 @@ struct agent; /* opaque */
 
 struct agent_options { /* all borrowed */
     const char *state_dir;
+    const char *policy;
     const char *run_dir;
     const char *socket;       /* NULL: <run_dir>/swarm.sock */
     const char *socket_group; /* may use the socket; NULL or "": root alone */

@@ -15,10 +15,12 @@
 #include "agent/halt.h"
 #include "agent/options.h"
 #include "agent/preflight/preflight.h"
+#include "agent/worker/policy.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/loaded.h"
 #include "common/base/macro.h"
+#include "common/base/private.h"
 #include "common/base/version.h"
 #include "common/conf/program.h"
 #include "common/crypto/secret.h"
@@ -132,6 +134,7 @@ int main(int argc, char **argv)
     sw_log_init("swarmd", (enum sw_log_level)o.log_level);
     sw_heap_frugal();
     sw_loaded_release();
+    sw_private_memory();
     (void)signal(SIGPIPE, SIG_IGN);
     sw_fd_allow(FILES);
     if (o.stop_all)
@@ -142,6 +145,8 @@ int main(int argc, char **argv)
         log_error("can't start: %s", err.msg);
         return 1;
     }
+    if (policy_check(o.a.policy, NULL, &err) < 0)
+        log_error("no task will start: %s", err.msg);
     if (sw_ready(&err) < 0)
         log_warn("%s", err.msg);
     for (size_t i = 0; i < SW_ARRAY_LEN(known); i++) {

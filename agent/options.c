@@ -18,6 +18,13 @@ static const struct sw_opt rows[] = {
       .arg = "DIR",
       .def = "/run/swarm",
       .help = "Sockets" },
+    { .name = "policy",
+      .type = SW_OPT_STRING,
+      .at = offsetof(struct options, a.policy),
+      .arg = "FILE",
+      .def = "/etc/swarm/policy.conf",
+      .help =
+          "Which paths, capabilities and the like tasks may have here; without that file: all" },
     { .name = "socket",
       .type = SW_OPT_STRING,
       .at = offsetof(struct options, a.socket),

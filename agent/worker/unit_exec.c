@@ -3,8 +3,10 @@
  * becomes events of the machine. */
 #include <errno.h>
 
+#include "agent/worker/policy.h"
 #include "agent/worker/unit.h"
 #include "common/base/time.h"
+#include "proto/pb.h"
 
 /* ---- orders ---------------------------------------------------------------------------------- */
 
@@ -15,6 +17,10 @@ static int make_box(struct unit *u, struct sw_err *err)
 
     if (translate_task(&spec, task_assigned(u->task), &node, err) < 0)
         return err->code;
+    if (policy_check(u->w->o.policy, spec, err) < 0) {
+        pb_free(spec);
+        return err->code;
+    }
     u->box = box_new(u->w->o.boxes, spec, &unit_box_ops, u);
     return u->box != NULL ? 0 : sw_err_set(err, -ENOMEM, "out of memory");
 }

@@ -19,6 +19,7 @@ struct worker_options {
     struct uv_loop_s *loop; /* all borrowed */
     struct boxes *boxes;    /* must outlive the worker */
     const char *hostname;   /* of the node, for templates; copied */
+    const char *policy;     /* file of policy.h, borrowed; NULL: none */
     /** report() - a task's status changed; @status is borrowed. */
     void (*report)(void *arg, uint64_t task, const Swarm__V1__TaskStatus *status);
     /** ask_content() - what a secret or config of a task holds. @done: once, never inside the call;

@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/worker/policy.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "agent/container/spec.h"
+#include "agent/sandbox/caps.h"
+#include "common/base/macro.h"
+#include "common/base/text.h"
+#include "common/conf/conf.h"
+#include "common/io/file.h"
+#include "common/rules/log_driver.h"
+
+#define FILE_MAX_BYTES 65535
+
+struct policy {
+    const char *path;
+    struct sw_opt_list binds, read_only_binds, volume_types, capabilities, log_drivers;
+    bool host_network, unconfined;
+    uint64_t caps; /* those named, and those that every container has */
+};
+
+/* ---- the file -------------------------------------------------------------------------------- */
+
+#define ROW(word, kind, member)                                                                    \
+    {                                                                                              \
+        .name = word, .type = kind, .at = offsetof(struct policy, member)                          \
+    }
+
+static const struct sw_opt rows[] = {
+    ROW("bind", SW_OPT_LIST, binds),
+    ROW("bind-read-only", SW_OPT_LIST, read_only_binds),
+    ROW("volume-type", SW_OPT_LIST, volume_types),
+    ROW("capability", SW_OPT_LIST, capabilities),
+    ROW("log-driver", SW_OPT_LIST, log_drivers),
+    ROW("host-network", SW_OPT_FLAG, host_network),
+    ROW("unconfined", SW_OPT_FLAG, unconfined),
+};
+
+/* Return: 0: there is no such name. */
+static uint64_t caps_of(const char *name)
+{
+    const int cap = caps_parse(name);
+
+    return strcasecmp(name, "ALL") == 0 ? UINT64_MAX : cap >= 0 ? CAPS_BIT(cap) : 0;
+}
+
+/* @p borrows from @text. */
+static int parse(struct policy *p, struct sw_buf *text, struct sw_err *err)
+{
+    static const struct sw_conf conf = { .program = "swarmd",
+                                         .rows = rows,
+                                         .n_rows = SW_ARRAY_LEN(rows) };
+    struct sw_conf_sources from = { .file_name = p->path };
+    char *no_words[2] = { NULL };
+
+    if (sw_text_clean(text, err) < 0)
+        return sw_err_wrap(err, "%s", p->path);
+    from.file_text = (char *)text->data;
+    if (sw_conf_load(&conf, &from, 1, no_words, p, NULL, err) < 0)
+        return err->code;
+    p->caps = caps_default;
+    for (size_t i = 0; i < p->capabilities.n; i++) {
+        const char *name = p->capabilities.items[i];
+
+        if (caps_of(name) == 0)
+            return sw_err_set(err, SW_E_INVALID, "%s: \"capability = %s\": there is no such one",
+                              p->path, name);
+        p->caps |= caps_of(name);
+    }
+    return 0;
+}
+
+/* ---- a container ----------------------------------------------------------------------------- */
+
+static int refuse(const struct policy *p, const char *name, const char *value, struct sw_err *err)
+{
+    return sw_err_set(err, SW_E_INVALID, "refused by this node's policy: %s has no \"%s = %s\"",
+                      p->path, name, value);
+}
+
+static bool has_word(const struct sw_opt_list *list, const char *word)
+{
+    for (size_t i = 0; i < list->n; i++)
+        if (strcasecmp(list->items[i], word) == 0)
+            return true;
+    return false;
+}
+
+static size_t without_end_slashes(const char *path)
+{
+    size_t n = strlen(path);
+
+    while (n > 1 && path[n - 1] == '/')
+        n--;
+    return n;
+}
+
+/* That very path, nothing below it: there one task could leave a link to "/" for the next. */
+static bool has_path(const struct sw_opt_list *list, const char *path)
+{
+    const size_t n = without_end_slashes(path);
+
+    for (size_t i = 0; i < list->n; i++)
+        if (without_end_slashes(list->items[i]) == n && memcmp(list->items[i], path, n) == 0)
+            return true;
+    return false;
+}
+
+static int check_bind(const struct policy *p, const char *path, bool read_only, struct sw_err *err)
+{
+    if (has_path(&p->binds, path) || (read_only && has_path(&p->read_only_binds, path)))
+        return 0;
+    return refuse(p, read_only ? "bind-read-only" : "bind", path, err);
+}
+
+/* A volume keeps its options for whoever names it later, and may be written to then. Of an option that
+ * is there twice, both count. */
+static int check_volume(const struct policy *p, const Swarm__V1__Mount *m, struct sw_err *err)
+{
+    bool binds = false;
+    int r = 0;
+
+    for (size_t i = 0; i < m->n_volume_driver_opts; i++) {
+        const Swarm__V1__Label *o = m->volume_driver_opts[i];
+
+        binds = binds || (strcmp(o->key, "o") == 0 && strstr(o->value, "bind") != NULL);
+    }
+    for (size_t i = 0; r == 0 && i < m->n_volume_driver_opts; i++) {
+        const Swarm__V1__Label *o = m->volume_driver_opts[i];
+
+        if (binds && strcmp(o->key, "device") == 0)
+            r = check_bind(p, o->value, false, err);
+        else if (strcmp(o->key, "type") == 0 && o->value[0] != '\0' &&
+                 strcmp(o->value, "none") != 0 && !has_word(&p->volume_types, o->value))
+            r = refuse(p, "volume-type", o->value, err);
+    }
+    return r;
+}
+
+static int check_mount(const struct policy *p, const Swarm__V1__Mount *m, struct sw_err *err)
+{
+    if (m->type == SWARM__V1__MOUNT__TYPE__BIND)
+        return check_bind(p, m->source, m->read_only && !m->read_only_top, err);
+    if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->volume_of[0] == '\0')
+        return check_volume(p, m, err);
+    if (m->type == SWARM__V1__MOUNT__TYPE__TMPFS && m->tmpfs_options[0] == '\0')
+        return 0;
+    /* What builds and "docker run" have for themselves; no honest manager sends it. */
+    return sw_err_set(err, SW_E_INVALID, "refused by this node's policy: the kind of mount at %s",
+                      m->target);
+}
+
+static bool is_default(const char *mode)
+{
+    return mode[0] == '\0' || strcmp(mode, "default") == 0;
+}
+
+static bool is_confined(const Swarm__V1__BoxSpec *box)
+{
+    const Swarm__V1__Privileges *p = box->container->privileges;
+
+    for (size_t i = 0; i < box->container->n_labels; i++) {
+        const Swarm__V1__Label *l = box->container->labels[i];
+
+        if (strcmp(l->key, SPEC_USERNS_LABEL) == 0 && strcasecmp(l->value, "remap") != 0)
+            return false;
+    }
+    return p == NULL || (is_default(p->seccomp_mode) && is_default(p->apparmor_mode));
+}
+
+/* A driver that sends can write to any socket of the node. Options without a driver go to the node's
+ * own, which "syslog-address" would turn elsewhere. */
+static int check_log(const struct policy *p, const Swarm__V1__LogDriver *d, struct sw_err *err)
+{
+    char driver[32];
+
+    for (size_t i = 0; i <= d->n_options; i++) {
+        const char *word = i == 0 ? d->name : d->options[i - 1]->key;
+
+        (void)snprintf(driver, sizeof(driver), "%.*s", (int)strcspn(word, "-"), word);
+        if (sw_log_driver_sends(driver) && !has_word(&p->log_drivers, driver))
+            return refuse(p, "log-driver", driver, err);
+    }
+    return 0;
+}
+
+static int check(const struct policy *p, const Swarm__V1__BoxSpec *box, struct sw_err *err)
+{
+    const Swarm__V1__ContainerSpec *c = box->container;
+
+    for (size_t i = 0; i < c->n_mounts; i++)
+        if (check_mount(p, c->mounts[i], err) < 0)
+            return err->code;
+    for (size_t i = 0; i < c->n_cap_add; i++)
+        if (caps_of(c->cap_add[i]) == 0 || (caps_of(c->cap_add[i]) & ~p->caps) != 0)
+            return refuse(p, "capability", c->cap_add[i], err);
+    if (!p->host_network && spec_network(box) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST)
+        return refuse(p, "host-network", "true", err);
+    if (!p->unconfined && !is_confined(box))
+        return refuse(p, "unconfined", "true", err);
+    return box->log_driver != NULL ? check_log(p, box->log_driver, err) : 0;
+}
+
+int policy_check(const char *path, const Swarm__V1__BoxSpec *box, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct policy p = { .path = path };
+    const int r = path != NULL ? sw_file_read(path, FILE_MAX_BYTES, &text, err) : SW_FILE_ABSENT;
+
+    if (r == SW_FILE_ABSENT)
+        return 0;
+    if (r < 0 || parse(&p, &text, err) < 0)
+        return sw_err_wrap(err, "this node's policy");
+    return box != NULL ? check(&p, box, err) : 0;
+}

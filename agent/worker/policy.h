@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * policy.h - what the managers may ask of this node. deploy/ADMIN.md tells administrators.
+ *
+ * Without a file: everything. With one: of all that reaches out of a container, what it names. It is
+ * read for each task, so a change counts at once, and one that can't be read lets no task start. */
+#ifndef SWARM_AGENT_WORKER_POLICY_H
+#define SWARM_AGENT_WORKER_POLICY_H
+
+#include "common/base/err.h"
+#include "swarm/v1/box.pb-c.h"
+
+/**
+ * policy_check() - may a task have this container? Blocks for a small file
+ * @path: of the policy; NULL or absent: there is none
+ * @box:  borrowed, its placeholders filled in; NULL: only the file is checked
+ *
+ * Return: 0; SW_E_INVALID: with the line that would allow it, or the line that is wrong; -errno.
+ */
+int policy_check(const char *path, const Swarm__V1__BoxSpec *box, struct sw_err *err);
+
+#endif

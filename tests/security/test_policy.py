@@ -1,0 +1,101 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A node's policy, which no manager can widen, and the confinement of the manager's own process."""
+import itertools
+import os
+import pathlib
+import re
+import sys
+
+import pytest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
+from conftest import Lab, wait_for  # noqa: E402
+
+NUMBERS = itertools.count()
+
+
+@pytest.fixture(scope="module")
+def lab(tmp_path_factory):
+    lab = Lab("policy")
+    lab.policy = tmp_path_factory.mktemp("policy") / "policy.conf"
+    lab.env["SWARMD_POLICY"] = str(lab.policy)
+    try:
+        lab.up(1)
+        lab.images("busybox")
+        yield lab
+    finally:
+        lab.down()
+
+
+def verdict(lab, container=None, **task):
+    """Why a task with these is rejected, or "complete"."""
+    name = f"s{next(NUMBERS)}"
+    lab.create(name, ContainerSpec={"Image": "busybox:1", "Command": ["true"], **(container or {})},
+               RestartPolicy={"Condition": "none"}, **task)
+    status = wait_for("its end", lambda: [t["Status"] for t in lab.tasks(name)
+                                          if t["Status"]["State"] in ("complete", "rejected", "failed")])[0]
+    lab.api("DELETE", "/services/" + name)
+    return status.get("Err") or status["State"]
+
+
+def bind(source, **more):
+    return {"Mounts": [{"Type": "bind", "Source": str(source), "Target": "/m", **more}]}
+
+
+def volume(**options):
+    return {"Mounts": [{"Type": "volume", "Target": "/m", "ReadOnly": True,
+                        "VolumeOptions": {"NoCopy": True, "DriverConfig": {"Name": "local", "Options": options}}}]}
+
+
+@pytest.mark.parametrize("line, container, task", (
+    ("bind = /usr/share", bind("/usr/share"), {}),
+    ("bind-read-only = /usr/share", bind("/usr/share", ReadOnly=True), {}),
+    ("bind = /usr/share", volume(type="none", o="bind", device="/usr/share"), {}),
+    ("volume-type = tmpfs", volume(type="tmpfs", device="tmpfs"), {}),
+    ("capability = CAP_NET_ADMIN", {"CapabilityAdd": ["CAP_NET_ADMIN"]}, {}),
+    ("capability = ALL", {"CapabilityAdd": ["ALL"]}, {}),
+    ("unconfined = true", {"Privileges": {"Seccomp": {"Mode": "unconfined"}}}, {}),
+    ("unconfined = true", {"Labels": {"swarm.userns": "host"}}, {}),
+    ("host-network = true", {}, {"networks": ["host"]}),
+    ("log-driver = gelf", {}, {"LogDriver": {"Name": "gelf", "Options": {"gelf-address": "udp://127.0.0.1:12201"}}}),
+))
+def test_a_refusal_names_the_line_that_allows_it(lab, line, container, task):
+    lab.policy.unlink(missing_ok=True)
+    assert verdict(lab, container, **task) == "complete"
+    lab.policy.write_text("")
+    assert f'{lab.policy} has no "{line}"' in verdict(lab, container, **task)
+    lab.policy.write_text(line)
+    assert verdict(lab, container, **task) == "complete"
+
+
+def test_a_path_allows_itself_alone(lab):
+    lab.policy.write_text("bind = /usr/share/\nbind-read-only = /usr/lib\n")
+    assert verdict(lab, bind("/usr/share", ReadOnly=True)) == "complete"
+    for source in ("/usr/share/doc", "/usr/share/..", "/usr/shared", "/usr", "/usr/lib"):
+        assert "refused by this node's policy" in verdict(lab, bind(source)), source
+
+
+def test_what_stays_inside_and_what_the_node_runs_itself_need_no_line(lab):
+    lab.policy.write_text("# nothing\n")
+    assert verdict(lab, {"CapabilityDrop": ["ALL"], "CapabilityAdd": ["CAP_CHOWN"], "Mounts": [
+        {"Type": "volume", "Source": "data", "Target": "/d"}, {"Type": "tmpfs", "Target": "/t"}]}) == "complete"
+    lab.docker("run", "--rm", "-v", "/usr/share:/m:ro", "--cap-add", "NET_ADMIN", "busybox:1", "true")
+
+
+@pytest.mark.parametrize("encoding", ("utf-8-sig", "utf-16"))
+def test_as_windows_saves_it(lab, encoding):
+    lab.policy.write_bytes('Bind\t= "/usr/share"  # für alle\r\nCAPABILITY = net_admin\r\n'.encode(encoding))
+    assert verdict(lab, {**bind("/usr/share"), "CapabilityAdd": ["CAP_NET_ADMIN"]}) == "complete"
+
+
+def test_a_wrong_line_lets_no_task_start(lab):
+    lab.policy.write_text("host-network = true\nbinds = /srv\n")
+    assert f"{lab.policy}:2" in verdict(lab)
+
+
+def test_the_manager_is_filtered_and_leaves_no_core(lab):
+    process = pathlib.Path(f"/proc/{lab.manager_pid(1)}")
+    for thread in (process / "task").iterdir():
+        assert "Seccomp:\t2" in (thread / "status").read_text()
+    assert re.search(r"Max core file size +0 +0 ", (process / "limits").read_text())
+    assert process.stat().st_uid != 0 and (process / "mem").stat().st_uid == 0, "proc(5): root's when not dumpable"
