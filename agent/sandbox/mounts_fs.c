@@ -10,6 +10,7 @@
 
 #include "agent/sandbox/mounts.h"
 #include "common/base/alloc.h"
+#include "common/base/buf.h"
 #include "common/base/macro.h"
 
 #define OPTIONS_MAX 32
@@ -46,6 +47,21 @@ static bool is_for_mount(const char *name, unsigned *attrs)
     return false;
 }
 
+/* The text goes into logs and onto the page: without cifs' pass=, password= and ceph's secret=. */
+static int refused(const struct mounts_opt *opts, int errnum, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    for (const struct mounts_opt *o = opts; o->key != NULL; o++) {
+        const bool secret = strncmp(o->key, "pass", 4) == 0 || strcmp(o->key, "secret") == 0;
+
+        sw_buf_printf(&text, "%s%s", o > opts ? "," : "", o->key);
+        if (o->value != NULL)
+            sw_buf_printf(&text, "=%s", secret ? "********" : o->value);
+    }
+    return sw_err_errno(err, errnum, "%s", sw_buf_str(&text));
+}
+
 static int mount_fs(const Swarm__V1__ShimMount *mt, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(mt->options);
@@ -73,7 +89,7 @@ static int mount_fs(const Swarm__V1__ShimMount *mt, struct sw_err *err)
                           mt->fs_type);
     if (fd >= 0 && mt->read_only && !mt->copy_up)
         (void)mounts_set_attr(fd, false, MOUNT_ATTR_RDONLY, 0);
-    return fd < 0 ? sw_err_errno(err, -fd, "%s", mt->options) : fd;
+    return fd < 0 ? refused(opts + 1, -fd, err) : fd;
 }
 
 int mounts_open_fs(const Swarm__V1__ShimSpec *spec, int **out, struct sw_err *err)

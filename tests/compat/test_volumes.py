@@ -87,6 +87,14 @@ def test_options_given_once_count_for_all_who_name_it(lab):
     remove(lab, "quick", "fast")
 
 
+def test_a_refused_mount_does_not_tell_its_password(lab):
+    lab.docker("volume", "create", "-o", "type=tmpfs", "-o", "device=tmpfs", "-o", "o=size=1m,password=sesame", "odd")
+    said = lab.docker("run", "--name", "odd", "-v", "odd:/d", "files:1", "ls", check=False).stderr
+    assert "size=1m,password=********" in said
+    lab.docker("rm", "odd", check=False)
+    lab.docker("volume", "rm", "odd")
+
+
 def test_they_outlive_the_node_agent_and_prune_takes_what_it_is_told(lab):
     anonymous = lab.docker("volume", "create").stdout.strip()
     assert len(anonymous) == 64
