@@ -1,6 +1,6 @@
 set(quick netd unpack)
 # Only folders that have sources become targets; the order is the order of dependence.
-foreach(dir event tls task dockerfile sandbox logger unpack image registry volume net netd shim session container build
+foreach(dir event tls task dockerd dockerfile sandbox logger unpack image registry volume net netd shim session container build
             buildkit worker member api preflight)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
         set(SWARM_ROOM_OPTIONS ${SWARM_SMALL})
@@ -12,9 +12,9 @@ foreach(dir event tls task dockerfile sandbox logger unpack image registry volum
 endforeach()
 
 swarm_program(swarmd
-    SOURCES main.c agent.c halt.c hosts.c options.c pull.c
+    SOURCES main.c agent.c halt.c hosts.c inherit.c options.c pull.c
     USES agent_preflight agent_api agent_buildkit agent_build agent_member agent_worker agent_container agent_session agent_registry
-         agent_image agent_net
+         agent_image agent_net agent_dockerd
          agent_volume agent_netd_client agent_event agent_tls agent_sandbox
          agent_task swarm_conf swarm_rules swarm_http swarm_rpc swarm_crypto swarm_io swarm_log swarm_proto swarm_base
          PkgConfig::JANSSON PkgConfig::UV)

@@ -226,6 +226,8 @@ static int build_member(struct agent *a, struct sw_err *err)
                                       .page = page,
                                       .log_level = a->o.log_level,
                                       .hostname = a->hostname,
+                                      .labels = a->o.labels.items,
+                                      .n_labels = a->o.labels.n,
                                       .events = a->swarm_events,
                                       .on_manager_started = on_program_started,
                                       .arg = a };
@@ -274,6 +276,7 @@ static int build_net(struct agent *a, struct sw_err *err)
     (void)snprintf(netd, sizeof(netd), "%s/swarm-netd", a->o.libexec_dir);
     o.drop_link_local = a->o.drop_link_local;
     o.netd_path = netd;
+    o.defaults = a->o.networks;
     o.netd_user = a->o.manager_user;
     return net_new(&a->net, a->loop, &o, &cb, err);
 }
@@ -308,6 +311,7 @@ static int build_containers(struct agent *a, struct sw_err *err)
         .events = a->events,
         .data_dir = a->o.state_dir,
         .hostname = a->hostname,
+        .defaults = a->o.containers,
         .fetch_image = fetch_image,
         .pull_image = pull_image,
         .arg = a,
@@ -395,6 +399,10 @@ static int build_api(struct agent *a, struct sw_err *err)
     a->node = (struct agent_api_node){ .loop = a->loop,
                                        .hostname = a->hostname,
                                        .state_dir = a->o.state_dir,
+                                       .labels = a->o.labels.items,
+                                       .n_labels = a->o.labels.n,
+                                       .warnings = a->o.warnings,
+                                       .n_warnings = a->o.n_warnings,
                                        .host = a->host,
                                        .boxes = a->boxes,
                                        .plains = a->plains,

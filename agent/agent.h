@@ -8,6 +8,8 @@
 
 #include <uv.h>
 
+#include "agent/container/defaults.h"
+#include "agent/net/defaults.h"
 #include "common/base/err.h"
 #include "common/conf/conf.h"
 
@@ -20,6 +22,7 @@ struct agent_options { /* all borrowed */
     const char *socket;       /* NULL: <run_dir>/swarm.sock */
     const char *socket_group; /* may use the socket; NULL or "": root alone */
     struct sw_opt_list hosts; /* where else the API is: tcp://, unix:// */
+    bool hosts_are_dockers;   /* a dockerd may have them: then swarmd does without */
     bool tlsverify;           /* clients of tcp:// have to show a certificate */
     const char *tlscacert;
     const char *tlscert;
@@ -39,10 +42,15 @@ struct agent_options { /* all borrowed */
     const char *log_driver;      /* of containers that name none */
     const char *const *log_opts; /* "max-size=10m" */
     size_t n_log_opts;
-    const char *registry_config; /* Docker's settings for registries: a folder */
+    const char *registry_config; /* Docker's settings: a folder */
     struct sw_opt_list registry_mirrors;
     struct sw_opt_list insecure_registries;
-    int64_t build_cache; /* bytes that builds leave for the next ones; 0: see build.h */
+    int64_t build_cache;       /* bytes that builds leave for the next ones; 0: see build.h */
+    struct sw_opt_list labels; /* of the engine: "name=value" */
+    struct box_defaults containers;
+    struct net_defaults networks;
+    const char *const *warnings; /* for "docker info" */
+    size_t n_warnings;
 };
 
 int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o,

@@ -134,7 +134,10 @@ int hosts_open(struct hosts **out, uv_loop_t *loop, struct http_server *http,
         r = open_door(h, err);
     if (r < 0) {
         hosts_close(h);
-        return r;
+        if (!o->hosts_are_dockers)
+            return r;
+        log_warn("%s/daemon.json: \"hosts\" is not taken: %s", o->registry_config, err->msg);
+        return 0;
     }
     *out = h;
     return 0;

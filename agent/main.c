@@ -13,6 +13,7 @@
 
 #include "agent/agent.h"
 #include "agent/halt.h"
+#include "agent/inherit.h"
 #include "agent/options.h"
 #include "agent/preflight/preflight.h"
 #include "agent/worker/policy.h"
@@ -76,6 +77,22 @@ static bool machine_will_do(const struct agent_options *o)
     return !report.fatal;
 }
 
+/* Return: false when an option of its own is wrong. */
+static bool complete(struct options *o)
+{
+    struct sw_err err;
+
+    if (options_settle(o, &err) < 0) {
+        log_error("can't start: %s", err.msg);
+        return false;
+    }
+    inherit_from_docker(o);
+    for (size_t i = 0; i < o->a.n_warnings; i++)
+        log_warn("%s", o->a.warnings[i]);
+    sw_log_init("swarmd", (enum sw_log_level)o->log_level);
+    return true;
+}
+
 static void on_signal(uv_signal_t *h, int signum)
 {
     if (signum == SIGHUP)
@@ -113,7 +130,7 @@ int main(int argc, char **argv)
 {
     static char self[PATH_MAX];
     static const int known[] = { SIGTERM, SIGINT, SIGHUP };
-    struct options o;
+    struct options o = { 0 };
     uv_signal_t signals[SW_ARRAY_LEN(known)];
     struct sw_err err = { 0 };
     struct agent *a = NULL;
@@ -122,9 +139,6 @@ int main(int argc, char **argv)
 
     if (!sw_conf_program(&options_conf, sw_version, argc, argv, &o, &status))
         return status;
-    o.a.log_level = sw_log_levels[o.log_level];
-    o.a.log_opts = o.log_opts.items;
-    o.a.n_log_opts = o.log_opts.n;
     if (o.a.cgroup_parent == NULL)
         o.a.cgroup_parent = getenv("SWARM_CGROUP"); /* set by our units */
     if (o.a.cgroup_parent == NULL)
@@ -139,7 +153,7 @@ int main(int argc, char **argv)
     sw_fd_allow(FILES);
     if (o.stop_all)
         return stop_all(&o.a);
-    if (!machine_will_do(&o.a))
+    if (!complete(&o) || !machine_will_do(&o.a))
         return 1;
     if (start(&o.a, &loop, &a, &err) < 0) {
         log_error("can't start: %s", err.msg);

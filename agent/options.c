@@ -1,9 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/options.h"
 
+#include <string.h>
+
 #include "agent/api/node.h"
+#include "agent/container/log_driver.h"
+#include "agent/tls/address.h"
 #include "common/base/macro.h"
+#include "common/base/text.h"
 #include "common/log/log.h"
+#include "proto/pb.h"
+
+#define MTU_MIN 576 /* RFC 791: what every host takes */
 
 static const struct sw_opt rows[] = {
     { .name = "state-dir",
@@ -137,6 +145,71 @@ static const struct sw_opt rows[] = {
       .at = offsetof(struct options, log_opts),
       .arg = "NAME=VALUE",
       .help = "One of its options, for all containers that use it" },
+    { .name = "label",
+      .type = SW_OPT_LIST,
+      .at = offsetof(struct options, a.labels),
+      .arg = "NAME=VALUE",
+      .help =
+          "Label of this engine, for constraints on engine.labels; may be given more than once" },
+    { .name = "dns",
+      .type = SW_OPT_LIST,
+      .at = offsetof(struct options, dns),
+      .arg = "ADDR",
+      .help = "Name server of containers that name none, instead of the machine's; may be given "
+              "more than once" },
+    { .name = "dns-search",
+      .type = SW_OPT_LIST,
+      .at = offsetof(struct options, dns_search),
+      .arg = "DOMAIN",
+      .help = "Their search domain, likewise" },
+    { .name = "dns-opt",
+      .type = SW_OPT_LIST,
+      .at = offsetof(struct options, dns_opts),
+      .arg = "OPTION",
+      .help = "Option of their resolver, likewise" },
+    { .name = "default-ulimit",
+      .type = SW_OPT_LIST,
+      .at = offsetof(struct options, ulimits),
+      .arg = "LIMIT",
+      .help = "Limit of containers that do not set it, as nofile=1024:4096; may be given more than "
+              "once" },
+    { .name = "default-shm-size",
+      .type = SW_OPT_SIZE,
+      .at = offsetof(struct options, a.containers.shm_bytes),
+      .arg = "SIZE",
+      .help = "Size of /dev/shm in containers that name none (default: 64m)" },
+    { .name = "init",
+      .type = SW_OPT_FLAG,
+      .at = offsetof(struct options, a.containers.init),
+      .help = "Containers get an init process unless they say otherwise" },
+    { .name = "no-new-privileges",
+      .type = SW_OPT_FLAG,
+      .at = offsetof(struct options, a.containers.no_new_privileges),
+      .help = "No process in a container gains privileges by setuid or file capabilities" },
+    { .name = "ip",
+      .type = SW_OPT_STRING,
+      .at = offsetof(struct options, ip),
+      .arg = "ADDR",
+      .help = "Containers on the node's bridge publish ports on this IPv4 address unless they name "
+              "one (default: on all)" },
+    { .name = "bip",
+      .type = SW_OPT_STRING,
+      .at = offsetof(struct options, bip),
+      .arg = "SUBNET",
+      .help = "Subnet of the node's bridge when that is made, unless another interface has it; the "
+              "bridge gets its first address" },
+    { .name = "default-address-pool",
+      .type = SW_OPT_LIST,
+      .at = offsetof(struct options, pools),
+      .arg = "POOL",
+      .help = "Where this node's own networks get their subnets, as base=10.10.0.0/16,size=24; may "
+              "be given more than once" },
+    { .name = "mtu",
+      .type = SW_OPT_INT,
+      .at = offsetof(struct options, mtu),
+      .arg = "BYTES",
+      .max = 65000,
+      .help = "MTU of containers on the node's bridge" },
     { .name = "registry-mirror",
       .type = SW_OPT_LIST,
       .at = offsetof(struct options, a.registry_mirrors),
@@ -153,8 +226,8 @@ static const struct sw_opt rows[] = {
       .at = offsetof(struct options, a.registry_config),
       .arg = "DIR",
       .def = "/etc/docker",
-      .help = "Docker's settings for registries count here as well: certs.d, and daemon.json's "
-              "registry-mirrors, insecure-registries and proxies" },
+      .help = "Docker's settings count here as well: certs.d for registries, and daemon.json where "
+              "no option says otherwise" },
     { .name = "build-cache",
       .type = SW_OPT_SIZE,
       .at = offsetof(struct options, a.build_cache),
@@ -196,4 +269,61 @@ const struct sw_conf options_conf = {
     .rows = rows,
     .n_rows = SW_ARRAY_LEN(rows),
     .env_prefix = "SWARMD_",
+    .said_at = offsetof(struct options, said),
 };
+
+static int settle_containers(struct options *o, struct sw_err *err)
+{
+    struct box_defaults *d = &o->a.containers;
+    struct sw_ip ip;
+
+    for (size_t i = 0; i < o->dns.n; i++)
+        if (!sw_ip_parse(o->dns.items[i], &ip))
+            return sw_err_set(err, SW_E_INVALID, "dns: \"%s\" is no address", o->dns.items[i]);
+    d->dns = (struct net_dns){ o->dns.items,    o->dns.n,          o->dns_search.items,
+                               o->dns_search.n, o->dns_opts.items, o->dns_opts.n };
+    if (o->ip != NULL && (!sw_ip_parse(o->ip, &ip) || ip.len != 4))
+        return sw_err_set(err, SW_E_INVALID, "ip: \"%s\" is no IPv4 address", o->ip);
+    d->host_addr = o->ip != NULL ? sw_ip4_number(ip) : 0;
+    for (size_t i = 0; i < o->ulimits.n; i++)
+        if (box_defaults_set_ulimit(d, o->ulimits.items[i], err) < 0)
+            return sw_err_wrap(err, "default-ulimit");
+    return 0;
+}
+
+static int settle_networks(struct options *o, struct sw_err *err)
+{
+    struct net_defaults *d = &o->a.networks;
+
+    *d = (struct net_defaults){ .bridge_mtu = (uint32_t)o->mtu };
+    if (o->mtu != 0 && o->mtu < MTU_MIN)
+        return sw_err_set(err, SW_E_INVALID, "mtu: %d is less than %d", (int)o->mtu, MTU_MIN);
+    if (o->bip != NULL && net_defaults_set_bridge(d, o->bip, err) < 0)
+        return sw_err_wrap(err, "bip");
+    for (size_t i = 0; i < o->pools.n; i++)
+        if (net_defaults_add_pool(d, o->pools.items[i], err) < 0)
+            return sw_err_wrap(err, "default-address-pool");
+    return 0;
+}
+
+int options_settle(struct options *o, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__LogDriver *driver = NULL;
+    struct host_address host;
+
+    o->a.log_level = sw_log_levels[o->log_level];
+    o->a.log_opts = o->log_opts.items;
+    o->a.n_log_opts = o->log_opts.n;
+    for (size_t i = 0; i < o->a.labels.n; i++) {
+        const char *label = o->a.labels.items[i];
+
+        if (label[0] == '=' || strchr(label, '=') == NULL || !sw_text_is_utf8(label))
+            return sw_err_set(err, SW_E_INVALID, "label: \"%s\" is not NAME=VALUE", label);
+    }
+    for (size_t i = 0; i < o->a.hosts.n; i++)
+        if (host_address_parse(o->a.hosts.items[i], o->a.tlsverify, &host, err) < 0)
+            return err->code;
+    if (settle_containers(o, err) < 0 || settle_networks(o, err) < 0)
+        return err->code;
+    return log_driver_parse(o->a.log_driver, o->a.log_opts, o->a.n_log_opts, &driver, err);
+}

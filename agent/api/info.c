@@ -101,4 +101,11 @@ void node_info(json_t *o, void *arg)
     add_security(json_object_get(o, "SecurityOptions"), n->host);
     (void)json_object_set_new(o, "Name", json_string(n->hostname));
     (void)json_object_set_new(o, "Swarm", swarm_info(&f));
+    for (size_t i = 0; i < n->n_labels; i++)
+        (void)json_array_append_new(json_object_get(o, "Labels"), json_string(n->labels[i]));
+    if (n->n_warnings > 0 && !json_is_array(json_object_get(o, "Warnings")))
+        (void)json_object_set_new(o, "Warnings", json_array());
+    for (size_t i = 0; i < n->n_warnings; i++)
+        (void)json_array_append_new(json_object_get(o, "Warnings"),
+                                    json_sprintf("WARNING: %s", n->warnings[i]));
 }

@@ -87,6 +87,7 @@ static json_t *ipam_json(const A *at)
 static json_t *endpoint_json(const struct node_box *t, const char *network_id, const A *at,
                              const struct net_iface *i)
 {
+    uint32_t gateway = i == NULL ? 0 : i->gateway != 0 ? i->gateway : i->dead_end;
     char mac[18] = "";
 
     if (i != NULL)
@@ -94,19 +95,20 @@ static json_t *endpoint_json(const struct node_box *t, const char *network_id, c
                        i->mac[2], i->mac[3], i->mac[4], i->mac[5]);
     else if (at != NULL)
         (void)snprintf(mac, sizeof(mac), "%.17s", at->mac);
-    return json_pack(
-        "{s:o,s:o,s:o,s:s,s:n,s:s,s:s,s:s,s:s,s:i,s:s,s:s,s:i,s:o}", "IPAMConfig",
-        at != NULL ? ipam_json(at) : json_null(), "Links",
-        at != NULL && at->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY
-            ? or_null(codec_strings(at->n_links, at->links))
-            : json_null(),
-        "Aliases", at != NULL ? aliases_json(t, at) : json_null(), "MacAddress", mac, "DriverOpts",
-        "NetworkID", i != NULL ? network_id : "", "EndpointID", i != NULL ? t->container_id : "",
-        "Gateway", i != NULL && i->gateway != 0 ? sw_ip4_text(i->gateway).s : "", "IPAddress",
-        i != NULL ? sw_ip4_text(i->addr).s : "", "IPPrefixLen", i != NULL ? (int)i->prefix_len : 0,
-        "IPv6Gateway", i != NULL ? sw_ip_text(i->gateway6).s : "", "GlobalIPv6Address",
-        i != NULL ? sw_ip_text(i->ip6.ip).s : "", "GlobalIPv6PrefixLen",
-        i != NULL ? (int)i->ip6.bits : 0, "DNSNames", names_json(t, at));
+    return json_pack("{s:o,s:o,s:o,s:s,s:n,s:s,s:s,s:s,s:s,s:i,s:s,s:s,s:i,s:o}", "IPAMConfig",
+                     at != NULL ? ipam_json(at) : json_null(), "Links",
+                     at != NULL && at->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY
+                         ? or_null(codec_strings(at->n_links, at->links))
+                         : json_null(),
+                     "Aliases", at != NULL ? aliases_json(t, at) : json_null(), "MacAddress", mac,
+                     "DriverOpts", "NetworkID", i != NULL || t->started_ns != 0 ? network_id : "",
+                     "EndpointID", i != NULL ? t->container_id : "", "Gateway",
+                     gateway != 0 ? sw_ip4_text(gateway).s : "", "IPAddress",
+                     i != NULL ? sw_ip4_text(i->addr).s : "", "IPPrefixLen",
+                     i != NULL ? (int)i->prefix_len : 0, "IPv6Gateway",
+                     i != NULL ? sw_ip_text(i->gateway6).s : "", "GlobalIPv6Address",
+                     i != NULL ? sw_ip_text(i->ip6.ip).s : "", "GlobalIPv6PrefixLen",
+                     i != NULL ? (int)i->ip6.bits : 0, "DNSNames", names_json(t, at));
 }
 
 static const struct net_iface *iface_on(const struct net_result *r, uint64_t network)
@@ -143,6 +145,14 @@ static void put_asked(json_t *o, const struct agent_api_node *n, const struct no
 
 /* ---- of a task ------------------------------------------------------------------------------- */
 
+static const A *asked_for(const struct node_box *t, uint64_t network)
+{
+    for (size_t i = 0; i < t->spec->n_networks; i++)
+        if (t->spec->networks[i]->network == network)
+            return t->spec->networks[i];
+    return NULL;
+}
+
 /* By name. The node's own bridge counts when there is nothing else, as docker's default one. */
 static void put_found(json_t *o, const struct agent_api_node *n, const struct node_box *t,
                       const struct net_result *r)
@@ -151,8 +161,9 @@ static void put_found(json_t *o, const struct agent_api_node *n, const struct no
         const Swarm__V1__NetworkTable *table = net_table_of(n->net, r->ifaces[i].network);
 
         if (table != NULL)
-            (void)json_object_set_new(o, table->name,
-                                      endpoint_json(t, table->id, NULL, &r->ifaces[i]));
+            (void)json_object_set_new(
+                o, table->name,
+                endpoint_json(t, table->id, asked_for(t, table->key), &r->ifaces[i]));
         else if (r->ifaces[i].network == 0 && json_object_size(o) == 0)
             put_bridge(o, t, NULL, r);
     }

@@ -23,6 +23,10 @@ struct agent_api_node { /* all borrowed */
     struct uv_loop_s *loop;
     const char *hostname;
     const char *state_dir;
+    const char *const *labels; /* of the engine: "name=value" */
+    size_t n_labels;
+    const char *const *warnings; /* about its settings */
+    size_t n_warnings;
     struct container_host *host;
     struct boxes *boxes;
     struct builds *builds;

@@ -67,7 +67,8 @@ static void add_networks(const Swarm__V1__BoxSpec *s, struct box_attach *out)
     out->a.attachments = out->nets;
 }
 
-static void add_ports(const Swarm__V1__BoxSpec *s, struct box_attach *out)
+/* @host_addr: of those that name none; 0: all of the node. */
+static void add_ports(const Swarm__V1__BoxSpec *s, uint32_t host_addr, struct box_attach *out)
 {
     for (size_t i = 0; i < s->n_ports; i++) {
         const Swarm__V1__PortConfig *p = s->ports[i];
@@ -80,6 +81,10 @@ static void add_ports(const Swarm__V1__BoxSpec *s, struct box_attach *out)
                                            .host_addr = p->host_addr };
         if (p->published_last != 0)
             out->ports[i].first = (uint16_t)p->published;
+        if (p->host_ip[0] == '\0' && host_addr != 0) {
+            out->ports[i].host_addr = host_addr;
+            out->ports[i].family = NET_IP4;
+        }
         if (p->host_ip[0] == '\0' || !sw_ip_parse(p->host_ip, &ip))
             continue;
         out->ports[i].family = ip.len == 16 ? NET_IP6 : NET_IP4;
@@ -108,7 +113,7 @@ static int attach_of(const struct box *b, const Swarm__V1__BoxSpec *s, struct bo
     out->a.task = s->key;
     out->a.router = box_is_router(s);
     add_networks(s, out);
-    add_ports(s, out);
+    add_ports(s, out->a.bridge ? b->all->o.defaults.host_addr : 0, out);
     /* The name the container sees: what it looks up to find its own address. */
     if (c->hostname[0] != '\0')
         out->a.hostname = c->hostname;
@@ -120,6 +125,7 @@ static int attach_of(const struct box *b, const Swarm__V1__BoxSpec *s, struct bo
                               (const char *const *)c->dns->search,      c->dns->n_search,
                               (const char *const *)c->dns->options,     c->dns->n_options };
     }
+    box_defaults_dns(&b->all->o.defaults, &out->a.dns);
     out->a.hosts = (const char *const *)c->hosts;
     out->a.n_hosts = c->n_hosts;
     if (s->owner[0] != '\0' || box_links_add(b, s, out) == 0)

@@ -21,6 +21,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "agent/container/defaults.h"
 #include "agent/sandbox/container.h"
 #include "common/base/list.h"
 #include "swarm/v1/box.pb-c.h"
@@ -59,6 +60,7 @@ struct boxes_options {
     const char *hostname;     /* of the node; copied */
     const char *logger_path;  /* the program swarm-logger; NULL: no log leaves the node. Copied */
     const Swarm__V1__LogDriver *log_driver; /* of who names none; NULL: json-file. Copied */
+    struct box_defaults defaults;
     /** fetch_image() - get an image from a node that has it. @done: once, never inside the call.
      * @done_arg goes with it. */
     void (*fetch_image)(void *arg, const char *reference,
@@ -193,8 +195,8 @@ int box_part(struct box *b, const struct box_network *n,
 /** box_revive() - a dead one: box_prepare() makes it again, from what it has written. */
 void box_revive(struct box *b);
 
-/** box_joins_others() - does it want namespaces of other containers? It is made for each start anew
- * then: they have to run. */
+/** box_joins_others() - does it want namespaces or addresses of other containers? It is made for
+ * each start anew then: they have to run. */
 bool box_joins_others(const Swarm__V1__BoxSpec *s);
 
 /** box_files_ready() - after ask_files(), from a later turn. @err: a code of 0, or why not. */

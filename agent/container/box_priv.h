@@ -11,6 +11,7 @@
 #include "agent/net/net.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
+#include "common/base/strs.h"
 #include "common/io/timer.h"
 
 struct box {
@@ -209,6 +210,10 @@ void box_tell_network(const struct box *b, bool joined, const struct box_network
 /* links.c */
 /** box_links_check() - can it start with its links? Return: 0; SW_E_NOT_FOUND; SW_E_INTERNAL. */
 int box_links_check(const struct box *b, struct sw_err *err);
+/** box_links_env() - append the variables that tell @b of those it is linked to. */
+void box_links_env(const struct box *b, struct sw_strs *out);
+/** box_has_links() - on the node's bridge. */
+bool box_has_links(const Swarm__V1__BoxSpec *s);
 /** box_links_add() - to the lines of @out's hosts file. Return: 0; -ENOMEM. */
 int box_links_add(const struct box *b, const Swarm__V1__BoxSpec *s, struct box_attach *out);
 

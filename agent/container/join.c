@@ -116,8 +116,10 @@ static void keep(struct box_join *j, const struct net_result *r, bool joined)
     struct box *b = j->b;
     struct sw_err err = { 0 };
 
-    if (r != NULL && b->container != NULL && container_set_hosts(b->container, r->hosts, &err) < 0)
-        log_warn("hosts of container=%.12s: %s", b->id, err.msg);
+    if (r != NULL && b->container != NULL &&
+        (container_set_hosts(b->container, r->hosts, &err) < 0 ||
+         container_set_resolv_conf(b->container, r->resolv_conf, &err) < 0))
+        log_warn("hosts and resolver of container=%.12s: %s", b->id, err.msg);
     err.code = 0;
     if (box_change(b, sw_steal(j->spec)) < 0)
         (void)sw_err_set(&err, SW_E_INTERNAL, "the worker's database can't be written");

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * links.c - docker run --link on the node's bridge, which has no names: lines of the hosts file.
+ * links.c - docker run --link on the node's bridge, which has no names: lines of the hosts file,
+ * and variables (link_env.h).
  *
  * They are as the addresses were at the start; on networks that people make the resolver knows
  * better. Source: moby daemon/container_operations_unix.go, setupLinkedContainers(). */
@@ -8,6 +9,7 @@
 #include <string.h>
 
 #include "agent/container/box_priv.h"
+#include "agent/container/link_env.h"
 #include "common/base/alloc.h"
 
 static const Swarm__V1__NetworkAttachment *on_bridge(const Swarm__V1__BoxSpec *s)
@@ -59,6 +61,44 @@ int box_links_check(const struct box *b, struct sw_err *err)
     return 0;
 }
 
+bool box_has_links(const Swarm__V1__BoxSpec *s)
+{
+    const Swarm__V1__NetworkAttachment *at = on_bridge(s);
+
+    return at != NULL && at->n_links > 0;
+}
+
+void box_links_env(const struct box *b, struct sw_strs *out)
+{
+    const Swarm__V1__NetworkAttachment *at = on_bridge(box_spec(b));
+
+    for (size_t i = 0; at != NULL && i < at->n_links; i++) {
+        struct link_env l = { .from = box_spec(b)->name };
+        const struct box *to = target(b, at->links[i], &l.alias);
+        struct image_config *image = NULL;
+        struct sw_err ignored;
+
+        l.addr = address(to);
+        if (l.addr == 0 || image_resolve(b->all->o.images, to->record->image, &image, &ignored) < 0)
+            continue;
+        l.to = box_spec(to);
+        l.image = image;
+        link_env_add(&l, out);
+        image_config_free(image);
+    }
+}
+
+/* Alias, host name, and the container's name where that is another. */
+static char *hosts_line(const struct box *to, const char *alias, uint32_t addr)
+{
+    const Swarm__V1__BoxSpec *s = box_spec(to);
+    const char *host = s->container->hostname;
+    bool other = strcmp(alias, s->name) != 0;
+
+    return sw_asprintf("%s\t%s %s%.12s%s%s", sw_ip4_text(addr).s, alias, host,
+                       host[0] == '\0' ? to->id : "", other ? " " : "", other ? s->name : "");
+}
+
 int box_links_add(const struct box *b, const Swarm__V1__BoxSpec *s, struct box_attach *out)
 {
     const Swarm__V1__NetworkAttachment *at = on_bridge(s);
@@ -77,8 +117,7 @@ int box_links_add(const struct box *b, const Swarm__V1__BoxSpec *s, struct box_a
 
         if (addr == 0)
             continue;
-        out->lines[n] =
-            sw_asprintf("%s\t%s %.12s %s", sw_ip4_text(addr).s, alias, to->id, box_spec(to)->name);
+        out->lines[n] = hosts_line(to, alias, addr);
         if (out->lines[n] == NULL)
             return -ENOMEM;
         out->hosts[out->a.n_hosts + n] = out->lines[n];

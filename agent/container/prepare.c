@@ -159,13 +159,15 @@ static int create(struct box *b, const struct image_config *image, struct sw_err
 {
     SW_CLEANUP(sw_free_ptr) char *bundle = NULL;
     SW_CLEANUP(sw_free_ptr) char *volumes = sw_asprintf("%s/volumes", b->all->data_dir);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs link_env = { 0 };
     struct spec_input in = { .box = box_spec(b),
                              .image = image,
                              .node_hostname = b->all->hostname,
                              .container_id = b->id,
                              .volumes_dir = volumes,
                              .servers = b->servers,
-                             .images = b->all->o.images };
+                             .images = b->all->o.images,
+                             .defaults = &b->all->o.defaults };
     struct spec *spec = NULL;
     char id[CONTAINER_ID_CHARS + 1];
     uint8_t dice[CONTAINER_ID_CHARS / 2];
@@ -178,9 +180,11 @@ static int create(struct box *b, const struct image_config *image, struct sw_err
             return sw_err_set(err, -ENOMEM, "create a container");
     }
     bundle = box_bundle(b);
-    if (bundle == NULL || volumes == NULL)
+    box_links_env(b, &link_env);
+    if (bundle == NULL || volumes == NULL || sw_strs_failed(&link_env))
         return sw_err_set(err, -ENOMEM, "create a container");
     in.bundle = bundle;
+    in.link_env = link_env.v;
     r = spec_build(&spec, &in, err);
     if (r == 0)
         r = sw_dir_make(bundle, 0700, err);

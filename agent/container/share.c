@@ -22,7 +22,8 @@ bool box_joins_others(const Swarm__V1__BoxSpec *s)
 {
     const Swarm__V1__BoxOptions *o = s->options;
 
-    return o != NULL && (o->network_of[0] != '\0' || o->pid_of[0] != '\0' || o->ipc_of[0] != '\0');
+    return box_has_links(s) || (o != NULL && (o->network_of[0] != '\0' || o->pid_of[0] != '\0' ||
+                                              o->ipc_of[0] != '\0'));
 }
 
 static struct box *other(const struct box *b, const char *id)

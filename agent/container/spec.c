@@ -117,6 +117,8 @@ static void build_env(struct spec *s, const struct spec_input *in)
 {
     const Swarm__V1__ContainerSpec *c = in->box->container;
 
+    for (size_t i = 0; in->link_env != NULL && in->link_env[i] != NULL; i++)
+        set_env(s, in->link_env[i]);
     for (size_t i = 0; i < in->image->n_env; i++)
         set_env(s, in->image->env[i]);
     for (size_t i = 0; i < c->n_env; i++)
@@ -140,7 +142,7 @@ static int build_limits(struct spec *s, const struct spec_input *in, struct sw_e
             rr->swap_bytes->value < 0 ? -1 : s->c.resources.memory_bytes + rr->swap_bytes->value;
     if (rr != NULL && rr->reservations != NULL)
         s->c.resources.memory_low_bytes = rr->reservations->memory_bytes;
-    s->ulimits = sw_calloc(c->n_ulimits + 1, sizeof(*s->ulimits));
+    s->ulimits = sw_calloc(c->n_ulimits + RLIM_NLIMITS, sizeof(*s->ulimits));
     s->sysctls = sw_calloc(c->n_sysctls + 1, sizeof(*s->sysctls));
     if (s->ulimits == NULL || s->sysctls == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
@@ -291,6 +293,8 @@ int spec_build(struct spec **out, const struct spec_input *in, struct sw_err *er
         build_confinement(s, in->box->container);
     if (r == 0 && in->box->options != NULL)
         spec_options(s, in);
+    if (r == 0 && in->defaults != NULL)
+        spec_defaults(s, in);
     if (r == 0 && s->failed)
         r = sw_err_set(err, -ENOMEM, "out of memory");
     if (r < 0) {

@@ -4,6 +4,7 @@
 #ifndef SWARM_AGENT_CONTAINER_SPEC_H
 #define SWARM_AGENT_CONTAINER_SPEC_H
 
+#include "agent/container/defaults.h"
 #include "agent/container/servers.h"
 #include "agent/image/image.h"
 #include "agent/sandbox/container.h"
@@ -21,10 +22,12 @@ struct spec_input {
     const struct image_config *image;
     const char *node_hostname;
     const char *container_id;
-    const char *bundle;               /* containers/<id> */
-    const char *volumes_dir;          /* volumes/ */
-    const struct servers *servers;    /* looked up before; NULL: options stay as they are */
-    const struct image_store *images; /* for mounts of another image's files */
+    const char *bundle;                  /* containers/<id> */
+    const char *volumes_dir;             /* volumes/ */
+    const struct servers *servers;       /* looked up before; NULL: options stay as they are */
+    const struct image_store *images;    /* for mounts of another image's files */
+    const struct box_defaults *defaults; /* NULL: none */
+    char *const *link_env; /* what its links tell it, with NULL at the end; NULL: nothing */
 };
 
 /** spec_build() - @out: spec_free(). Return: 0; SW_E_INVALID with the reason; -ENOMEM. */

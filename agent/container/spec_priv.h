@@ -30,5 +30,7 @@ const char *spec_keep(struct spec *s, char *text);
 int spec_mounts(struct spec *s, const struct spec_input *in, struct sw_err *err);
 /** spec_options() - what only a container that belongs to no service can be asked for. */
 void spec_options(struct spec *s, const struct spec_input *in);
+/** spec_defaults() - the last step; @s->ulimits has room for RLIM_NLIMITS more. */
+void spec_defaults(struct spec *s, const struct spec_input *in);
 
 #endif

@@ -13,6 +13,7 @@
 #include "agent/member/member.h"
 #include "agent/net/net.h"
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/io/hostport.h"
 #include "common/json/member.h"
 #include "common/log/log.h"
@@ -28,6 +29,17 @@ void address_host(const char *address, char *out, size_t cap)
         n = cap - 1;
     memcpy(out, start, n);
     out[n] = '\0';
+}
+
+/* Bridges and gateways of ours, and of a dockerd beside us, whose "br-" has a short id behind it. */
+static bool is_for_containers(const char *link)
+{
+    static const char *const begins[] = { "swarm", "swgw", "swn", "docker" };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(begins); i++)
+        if (strncmp(link, begins[i], strlen(begins[i])) == 0)
+            return true;
+    return strncmp(link, "br-", 3) == 0 && strspn(link + 3, "0123456789abcdef") == 12;
 }
 
 /* IPv4 addresses of one interface (@name) or of all that are up and not loopback. Return: how many
@@ -49,9 +61,8 @@ static unsigned addresses(const char *name, char out[INET_ADDRSTRLEN], char *all
             continue;
         if (name != NULL && strcmp(i->ifa_name, name) != 0)
             continue;
-        if (name == NULL &&
-            (strncmp(i->ifa_name, "swarm", 5) == 0 || strncmp(i->ifa_name, "swgw", 4) == 0))
-            continue; /* our own bridge and gateway */
+        if (name == NULL && is_for_containers(i->ifa_name))
+            continue;
         (void)inet_ntop(AF_INET, &((const struct sockaddr_in *)(const void *)i->ifa_addr)->sin_addr,
                         text, sizeof(text));
         if (n++ == 0)
@@ -136,7 +147,7 @@ int address_pick(const char *wish, uint16_t port, char *out, size_t cap, struct 
         return sw_err_set(
             err, SW_E_INVALID,
             "could not choose an IP address to advertise since this system has multiple "
-            "addresses (%.300s) - specify one with --advertise-addr",
+            "addresses (%.300s)", /* clients add their advice to these words */
             all);
     (void)snprintf(out, cap, "%s:%u", addr, port);
     return 0;
@@ -234,6 +245,27 @@ static int remember_interface(Swarm__V1__NodeFile *n, struct sw_err *err)
     return pb_set_string(&n->interface, name) < 0 ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
 }
 
+uint16_t address_peer_port(const Swarm__V1__NodeFile *n)
+{
+    return n != NULL && n->peer_port != 0 ? (uint16_t)n->peer_port : MEMBER_PEER_PORT;
+}
+
+/* A node that was given another port to listen on may be beside a dockerd in swarm mode. The other
+ * two then give way as well: "join" has no words for them. */
+static void give_way(Swarm__V1__NodeFile *n, bool data_port_given)
+{
+    struct sw_err ignored;
+
+    if (address_listen_port(n) == MEMBER_MANAGER_PORT ||
+        address_port_is_free("0.0.0.0", MEMBER_PEER_PORT, false, &ignored) == 0)
+        return;
+    n->peer_port = MEMBER_PEER_PORT + 1;
+    if (!data_port_given)
+        n->data_port = NET_DATA_PORT + 2;
+    log_info("port %d/tcp is in use: taking peer_port=%u data_port=%u", MEMBER_PEER_PORT,
+             n->peer_port, n->data_port);
+}
+
 int address_fill_data(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err *err)
 {
     const char *data = docker_json_str(body, "DataPathAddr");
@@ -254,9 +286,10 @@ int address_fill_data(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err 
     }
     if (pb_set_string(&n->data_addr, host) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
+    give_way(n, port != 0);
     if (remember_interface(n, err) < 0 ||
         address_port_is_free(host, (uint16_t)n->data_port, true, err) < 0 ||
-        address_port_is_free("0.0.0.0", MEMBER_PEER_PORT, false, err) < 0)
+        address_port_is_free("0.0.0.0", address_peer_port(n), false, err) < 0)
         return err->code;
     return 0;
 }

@@ -32,6 +32,8 @@ int address_port_is_free(const char *host, uint16_t port, bool udp, struct sw_er
 uint32_t address_parse_pool(const char *text, uint32_t *len, struct sw_err *err);
 /** address_listen_port() - where its manager listens, or would: also the port to advertise. */
 uint16_t address_listen_port(const Swarm__V1__NodeFile *n);
+/** address_peer_port() - where other nodes ask it for images and logs. @n: may be NULL. */
+uint16_t address_peer_port(const Swarm__V1__NodeFile *n);
 /** address_fill_listen(), address_fill_data() - ListenAddr, DataPathAddr, DataPathPort of a
  * request; the advertised address of @n must be known for the second. */
 int address_fill_listen(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err *err);

@@ -105,6 +105,24 @@ static int add_log_drivers(Swarm__V1__NodeDescription *d)
     return r;
 }
 
+static int add_labels(const struct member *m, Swarm__V1__NodeDescription *d)
+{
+    for (size_t i = 0; i < m->o.n_labels; i++) {
+        const char *text = m->o.labels[i];
+        size_t n = strcspn(text, "=");
+        Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
+
+        if (l == NULL || pb_set_string(&l->key, text) < 0 ||
+            pb_set_string(&l->value, text + n + 1) < 0 ||
+            pb_add(&d->n_engine_labels, &d->engine_labels, l) < 0) {
+            pb_free(l);
+            return -ENOMEM;
+        }
+        l->key[n] = '\0';
+    }
+    return 0;
+}
+
 static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
 {
     const Swarm__V1__NodeFile *node = m->node != NULL ? m->node : m->order.entering;
@@ -126,7 +144,7 @@ static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
     d->feature_level = SW_LEVEL_OWN;
     if (node != NULL) {
         address_host(node->advertise_addr, host, sizeof(host));
-        (void)snprintf(peer, sizeof(peer), "%s:%d", host, MEMBER_PEER_PORT);
+        (void)snprintf(peer, sizeof(peer), "%s:%d", host, address_peer_port(node));
         d->data_port = node->data_port;
         if (pb_set_string(&d->data_addr, node->data_addr[0] != '\0' ? node->data_addr : host) < 0)
             return -ENOMEM;
@@ -137,7 +155,8 @@ static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
         pb_set_string(&d->peer_addr, peer) < 0 || add_log_drivers(d) < 0 ||
         add_plugin(d, "Network", "overlay") < 0 || add_plugin(d, "Network", "bridge") < 0 ||
         add_plugin(d, "Network", "host") < 0 || add_plugin(d, "Volume", "local") < 0 ||
-        add_volumes(m, d) < 0 || site_describe(d) < 0 || net_guests(m->with.net, d) < 0)
+        add_volumes(m, d) < 0 || add_labels(m, d) < 0 || site_describe(d) < 0 ||
+        net_guests(m->with.net, d) < 0)
         return -ENOMEM;
     if (m->identity != NULL && pb_set_bytes(&d->trust_root, m->identity->roots[0].record,
                                             m->identity->roots[0].record_len) < 0)

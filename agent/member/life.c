@@ -188,9 +188,10 @@ static void on_rally(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, 
 
 int life_listen(struct member *m, struct sw_err *err)
 {
+    char address[sizeof("0.0.0.0:65535")];
     struct sw_rpc_listen l = {
         .loop = m->o.loop,
-        .address = "0.0.0.0:7946",
+        .address = address,
         .identity = m->identity,
         .methods = m->peer_methods,
         .n_methods = IMAGE_PEER_METHODS + 1,
@@ -200,6 +201,7 @@ int life_listen(struct member *m, struct sw_err *err)
 
     if (m->peers != NULL)
         return 0;
+    (void)snprintf(address, sizeof(address), "0.0.0.0:%u", address_peer_port(m->node));
     image_peer_methods(m->with.images, m->peer_methods);
     m->peer_methods[IMAGE_PEER_METHODS] =
         (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_RALLY,

@@ -47,6 +47,8 @@ struct member_options { /* all borrowed */
     struct page_options page;
     const char *log_level;
     const char *hostname;
+    const char *const *labels; /* of the engine: "name=value" */
+    size_t n_labels;
     struct event_swarm *events; /* told whether there is a manager to listen to; NULL: nobody is */
     /** on_manager_started() - the process swarm-manager, which lives on beside us. */
     void (*on_manager_started)(void *arg, int pid);

@@ -260,7 +260,9 @@ int attach_texts(struct kern_cont *c, const struct net_attach *a, struct sw_err 
 {
     sw_free(c->result.resolv_conf);
     sw_free(c->result.hosts);
-    c->result.resolv_conf = hosts_resolv_conf(&a->dns, HOSTS_NODE_RESOLV);
+    c->result.resolv_conf = hosts_needs_resolver(a, HOSTS_NODE_RESOLV)
+                                ? hosts_resolv_conf(&a->dns, HOSTS_NODE_RESOLV)
+                                : hosts_own_resolv_conf(&a->dns, HOSTS_NODE_RESOLV);
     c->result.hosts = hosts_file(a, &c->result);
     if (c->result.resolv_conf == NULL || c->result.hosts == NULL)
         return sw_err_set(err, -ENOMEM, "resolver configuration");

@@ -166,6 +166,8 @@ void choose_done(struct kern *k, struct kern_cont *c)
         }
         if (p->net->t->local != NULL && !p->net->t->internal)
             r->ifaces[i].gateway = p->net->t->gateway;
+        else if (p->net->t->local != NULL)
+            r->ifaces[i].dead_end = p->net->t->gateway;
     }
     r->n_ifaces = c->n_ports;
     if (c->egress_addr == 0)
@@ -173,5 +175,7 @@ void choose_done(struct kern *k, struct kern_cont *c)
     put_iface(&r->ifaces[r->n_ifaces], c->egress_name, c->egress_addr, k->bridge_len, c->mac);
     r->ifaces[r->n_ifaces].gateway = k->bridge_subnet + 1;
     r->ifaces[r->n_ifaces].mtu = k->underlay_mtu != 0 ? k->underlay_mtu : 1500;
+    if (k->defaults.bridge_mtu != 0)
+        r->ifaces[r->n_ifaces].mtu = k->defaults.bridge_mtu;
     r->n_ifaces++;
 }

@@ -20,9 +20,8 @@
 #include "common/base/id.h"
 #include "common/log/log.h"
 
-#define EGRESS_SUBNET     0xac120000u /* 172.18.0.0 */
 #define EGRESS_LEN        16
-#define EGRESS_CANDIDATES 14 /* 172.18 .. 172.31 */
+#define EGRESS_CANDIDATES 4096u /* of one pool */
 #define EGRESS_PORT_FIRST 32768
 #define EGRESS_PORT_COUNT (60999 - EGRESS_PORT_FIRST + 1)
 
@@ -56,10 +55,27 @@ static void egress_find_route(void *arg, uint32_t dst, uint8_t dst_len, int inde
         f->taken = true;
 }
 
+/* Goes on while @f has no subnet that is free. */
+static int egress_try(struct kern *k, const struct net_pool *pool, struct egress_find *f,
+                      struct sw_err *err)
+{
+    int r = 0;
+
+    for (uint32_t i = 0; r == 0 && f->taken && i < SW_MIN(pool->count, EGRESS_CANDIDATES); i++) {
+        f->candidate = net_pool_at(pool, i);
+        f->len = pool->len;
+        f->taken = false;
+        r = link_route_list(&k->node, egress_find_route, f, err);
+    }
+    return r;
+}
+
 /* The subnet: what the bridge has already, what was asked for, or the first that nobody routes. */
 static int egress_choose(struct kern *k, const struct kern_options *o, struct egress_find *f,
                          struct sw_err *err)
 {
+    const struct net_pool *pools;
+    size_t n_pools = net_defaults_pools(&k->defaults, &pools);
     int r = 0;
 
     f->len = o->bridge_len != 0 ? o->bridge_len : EGRESS_LEN;
@@ -71,15 +87,14 @@ static int egress_choose(struct kern *k, const struct kern_options *o, struct eg
         f->candidate = f->own & table_mask(f->own_len);
         return 0;
     }
-    for (uint32_t i = 0; r == 0 && o->bridge_subnet == 0 && i < EGRESS_CANDIDATES; i++) {
-        f->candidate = EGRESS_SUBNET + (i << 16);
-        f->taken = false;
-        r = link_route_list(&k->node, egress_find_route, f, err);
-        if (r == 0 && !f->taken)
-            return 0;
-    }
+    if (r < 0 || o->bridge_subnet != 0)
+        return r;
+    f->taken = true;
+    r = egress_try(k, &k->defaults.bridge, f, err);
+    for (size_t i = 0; r == 0 && i < n_pools; i++)
+        r = egress_try(k, &pools[i], f, err);
     if (r == 0 && f->taken)
-        r = sw_err_set(err, SW_E_EXHAUSTED, "no free subnet for the bridge: give one");
+        r = sw_err_set(err, SW_E_EXHAUSTED, "no free subnet for the bridge: give one by --bip");
     return r;
 }
 
@@ -130,6 +145,10 @@ int egress_init(struct kern *k, const struct kern_options *o, struct sw_err *err
         return r;
     k->bridge_subnet = f.candidate & table_mask(f.len);
     k->bridge_len = f.len;
+    if (k->defaults.bridge.count > 0 && k->defaults.bridge.first != k->bridge_subnet)
+        log_warn("\"bip\" is not taken: %s",
+                 f.own != 0 ? "the node's bridge keeps its subnet until the machine restarts"
+                            : "another interface has that subnet");
     link_mac_of(k->bridge_subnet + 1, mac);
     if (f.bridge == 0) {
         link_add_bridge(&k->node, k->bridge_name, mac, 0);

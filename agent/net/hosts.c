@@ -73,6 +73,23 @@ char *hosts_resolv_conf(const struct net_dns *dns, const char *node_file)
     return sw_buf_steal(&b);
 }
 
+bool hosts_needs_resolver(const struct net_attach *a, const char *node_file)
+{
+    char servers[HOSTS_SERVERS_MAX][64];
+    struct sw_ip ip;
+    size_t n;
+
+    if (!a->bridge || a->n_attachments > 0)
+        return true;
+    if (a->dns.n_servers > 0)
+        return false;
+    n = hosts_node_servers(node_file, servers);
+    for (size_t i = 0; i < n; i++)
+        if (!sw_ip_parse(servers[i], &ip) || ip.len != 4 || ip.b[0] == LOOPBACK >> 24)
+            return true;
+    return n == 0;
+}
+
 /* What a container finds under its own name is what it tells others to reach it by: addresses on
  * its networks. That on the node's bridge is good for nobody else, and only named when it is all
  * there is. */

@@ -13,6 +13,10 @@
  * those of the node's own @node_file. Return: text to sw_free(); NULL when memory is gone. */
 char *hosts_resolv_conf(const struct net_dns *dns, const char *node_file);
 
+/** hosts_needs_resolver() - not on the node's bridge alone, which has no names: there a container
+ * asks the name servers itself, unless one is out of its reach, as on the node's loopback. */
+bool hosts_needs_resolver(const struct net_attach *a, const char *node_file);
+
 /** hosts_file() - localhost, the container's own name, extra lines. Return: as above. */
 char *hosts_file(const struct net_attach *a, const struct net_result *r);
 

@@ -40,6 +40,7 @@ int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err
         return sw_err_set(err, -ENOMEM, "node network");
     k->overlay = -1;
     k->home = -1;
+    k->defaults = o->defaults;
     k->node_dirty = true;
     k->drop_link_local = o->drop_link_local;
     sw_map_init(&k->nets);

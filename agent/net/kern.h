@@ -33,6 +33,7 @@ struct kern_options {
     uint32_t bridge_subnet; /* 0: find a free one */
     uint8_t bridge_len;
     bool drop_link_local;
+    struct net_defaults defaults;
 };
 
 /* A network that is in the kernel. */
@@ -92,6 +93,7 @@ struct kern_sender {     /* sender.c */
 struct kern {
     char *state_dir;
     char *bridge_name;
+    struct net_defaults defaults;
     uint32_t bridge_subnet;
     uint8_t bridge_len;
     int bridge;

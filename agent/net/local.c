@@ -326,7 +326,8 @@ static int plan(const struct net *net, Swarm__V1__NetworkTable *t, struct sw_err
         const struct net_local_taken list = { (const void *)taken.networks.data,
                                               taken.networks.len / sizeof(struct sw_prefix),
                                               (const void *)taken.routes.data,
-                                              taken.routes.len / sizeof(struct sw_prefix) };
+                                              taken.routes.len / sizeof(struct sw_prefix),
+                                              &net->kern->defaults };
 
         r = net_local_plan(t, &list, err);
     }

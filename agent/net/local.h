@@ -69,6 +69,7 @@ struct net_local_taken {
     size_t n_networks;
     const struct sw_prefix *routes; /* what surrounds the node: nobody gets those unasked */
     size_t n_routes;
+    const struct net_defaults *defaults; /* what to choose from; may be NULL */
 };
 /** net_local_plan() - check what was asked for, choose the rest; t->key and t->id are there. Return:
  * as net_local_create(). */

@@ -19,12 +19,6 @@
 #define MTU_MIN 576
 #define MTU_MAX 65000
 
-/* 172.17.0.0/16 is that of a dockerd beside us. */
-static const struct {
-    uint32_t first, count;
-    uint8_t len;
-} pools[] = { { 0xac120000, 14, 16 }, { 0xc0a80000, 16, 20 } };
-
 const char *net_local_option(const Swarm__V1__LocalNetwork *l, const char *name)
 {
     for (size_t i = 0; i < l->n_options; i++)
@@ -205,9 +199,12 @@ static int choose_subnet6(const Swarm__V1__NetworkTable *t, struct sw_err *err)
 static int choose_subnet(Swarm__V1__LocalNetwork *l, const struct net_local_taken *taken,
                          struct sw_prefix *out, struct sw_err *err)
 {
-    for (size_t i = 0; i < SW_ARRAY_LEN(pools); i++) {
+    const struct net_pool *pools;
+    size_t n = net_defaults_pools(taken->defaults, &pools);
+
+    for (size_t i = 0; i < n; i++) {
         for (uint32_t k = 0; k < pools[i].count; k++) {
-            *out = sw_prefix4(pools[i].first + (k << (32 - pools[i].len)), pools[i].len);
+            *out = sw_prefix4(net_pool_at(&pools[i], k), pools[i].len);
             if (overlaps(out, taken->networks, taken->n_networks) ||
                 overlaps(out, taken->routes, taken->n_routes))
                 continue;

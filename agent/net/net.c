@@ -286,7 +286,8 @@ int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *
                               .drop_link_local = o->drop_link_local,
                               .bridge_name = o->bridge_name,
                               .bridge_subnet = o->bridge_subnet,
-                              .bridge_len = o->bridge_len };
+                              .bridge_len = o->bridge_len,
+                              .defaults = o->defaults };
     struct net *net = sw_calloc(1, sizeof(*net));
     int r;
 

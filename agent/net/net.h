@@ -23,6 +23,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "agent/net/defaults.h"
 #include "common/base/err.h"
 #include "common/base/id.h"
 #include "common/base/ip.h"
@@ -65,9 +66,10 @@ struct net_options {
     const char *netd_path;  /* copied; program to start; NULL: encrypted networks and DNS are off */
     const char *netd_user;  /* copied; whom it becomes; NULL or "": stays as swarmd is */
     bool drop_link_local;   /* containers do not reach 169.254.0.0/16, but for DNS */
-    uint32_t bridge_subnet; /* 0: 172.18.0.0, or the next free of 172.19 .. 172.31 if it is taken */
+    uint32_t bridge_subnet; /* 0: the first free one that @defaults allows */
     uint8_t bridge_len;     /* prefix length, 8 .. 28; 0: 16 */
     const char *bridge_name; /* copied; NULL: swarm0 */
+    struct net_defaults defaults;
 };
 
 /* Who this node is in its cluster. Known only after it joined. */
@@ -261,6 +263,8 @@ struct net_iface {
     uint8_t prefix_len;
     uint8_t mac[6];
     uint32_t gateway; /* 0: none */
+    uint32_t
+        dead_end; /* of an internal network: the gateway that it names, and that leads nowhere */
     uint32_t mtu;
     struct sw_prefix ip6; /* ip.len 0: none */
     struct sw_ip gateway6;

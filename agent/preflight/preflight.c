@@ -229,7 +229,8 @@ static void judge_ports(const struct preflight_facts *f, struct preflight_report
         const char *help;
     } ports[PREFLIGHT_PORTS] = {
         [PORT_MANAGERS] = { "2377/tcp", "managers", "or choose another by \"init --listen-addr\"" },
-        [PORT_NODES] = { "7946/tcp", "nodes among each other", "and end it" },
+        [PORT_NODES] = { "7946/tcp", "nodes among each other",
+                         "and end it, or make way by \"init --listen-addr\"" },
         [PORT_OVERLAY] = { "4789/udp", "overlay networks",
                            "or choose another by \"init --data-path-port\"" },
     };

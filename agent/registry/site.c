@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/base/ip.h"
 #include "common/base/macro.h"
+#include "common/base/text.h"
 #include "common/io/file.h"
 
 #define HUB      "docker.io"
@@ -148,6 +149,8 @@ static int read_daemon(const char *config, json_t **out, struct sw_err *err)
     int r = path == NULL ? sw_err_set(err, -ENOMEM, "read daemon.json")
                          : sw_file_read(path, FILE_MAX, &text, err);
 
+    if (r == 0 && sw_text_clean(&text, err) < 0)
+        return sw_err_wrap(err, "%s", path);
     if (r != 0 || strspn(sw_buf_str(&text), " \t\r\n") == text.len)
         return r < 0 ? r : 0;
     *out = json_loadb(sw_buf_str(&text), text.len, 0, &je);

@@ -37,8 +37,31 @@ static size_t member_size(enum sw_opt_type type)
     return sizeof(int64_t);
 }
 
+static uint64_t bit_of(const struct sw_conf *conf, const struct sw_opt *row)
+{
+    assert(conf->said_at != 0 && conf->n_rows <= 64);
+    return UINT64_C(1) << (row - conf->rows);
+}
+
+bool sw_conf_said(const struct sw_conf *conf, const struct sw_opt *row, const void *out)
+{
+    const uint64_t *said = (const void *)((const char *)out + conf->said_at);
+
+    return (*said & bit_of(conf, row)) != 0;
+}
+
+int conf_say(const struct sw_conf *conf, const struct sw_opt *row, const char *value,
+             const char *from, void *out, struct sw_err *err)
+{
+    if (conf->said_at != 0)
+        *(uint64_t *)(void *)((char *)out + conf->said_at) |= bit_of(conf, row);
+    return sw_conf_set(row, value, from, out, err);
+}
+
 static void set_defaults(const struct sw_conf *conf, void *out)
 {
+    if (conf->said_at != 0)
+        memset((char *)out + conf->said_at, 0, sizeof(uint64_t));
     for (size_t i = 0; i < conf->n_rows; i++) {
         const struct sw_opt *row = &conf->rows[i];
         struct sw_err err;
@@ -110,7 +133,7 @@ static int long_option(struct parser *p, const char *word, struct sw_err *err)
         value = "true";
     if (value == NULL && next_value(p, from, &value, err) < 0)
         return err->code;
-    return sw_conf_set(row, value, from, p->out, err);
+    return conf_say(p->conf, row, value, from, p->out, err);
 }
 
 /* "-n", "-nvalue", "-n value", "-ab" */
@@ -128,14 +151,14 @@ static int short_options(struct parser *p, const char *word, struct sw_err *err)
         if (row == NULL)
             return sw_err_set(err, SW_E_INVALID, "unknown option %s", from);
         if (row->type == SW_OPT_FLAG) {
-            if (sw_conf_set(row, "true", from, p->out, err) < 0)
+            if (conf_say(p->conf, row, "true", from, p->out, err) < 0)
                 return err->code;
             continue;
         }
         value = c[1] == '=' ? c + 2 : c + 1;
         if (c[1] == '\0' && next_value(p, from, &value, err) < 0)
             return err->code;
-        return sw_conf_set(row, value, from, p->out, err);
+        return conf_say(p->conf, row, value, from, p->out, err);
     }
     return 0;
 }

@@ -69,6 +69,7 @@ struct sw_conf {
     size_t n_rows;
     bool stop_at_first;     /* options end at the first word that is none (for subcommands) */
     const char *env_prefix; /* "SWARMD_": SWARMD_LOG_LEVEL sets --log-level; NULL: no environment */
+    size_t said_at; /* offset of a uint64_t for sw_conf_said(), with at most 64 rows; 0: none */
 };
 
 /* Where values come from besides the command line; all borrowed. */
@@ -117,6 +118,8 @@ const struct sw_opt *sw_conf_find(const struct sw_conf *conf, const char *name);
  */
 int sw_conf_set(const struct sw_opt *row, const char *value, const char *from, void *out,
                 struct sw_err *err);
+/** sw_conf_said() - did a source name @row when @out was filled, be it with its default? */
+bool sw_conf_said(const struct sw_conf *conf, const struct sw_opt *row, const void *out);
 /** sw_conf_help() - the text of --help, appended; a failure sticks to @out. */
 void sw_conf_help(const struct sw_conf *conf, struct sw_buf *out);
 

@@ -79,7 +79,7 @@ static int apply_line(const struct sw_conf *conf, char *line, void *out, struct 
     value = value_of(sw_text_trim(equals + 1));
     if (value == NULL)
         return sw_err_set(err, SW_E_INVALID, "%s: the quote is never closed", name);
-    return sw_conf_set(row, value, name, out, err);
+    return conf_say(conf, row, value, name, out, err);
 }
 
 int conf_apply_file(const struct sw_conf *conf, char *text, const char *name, void *out,
@@ -122,7 +122,7 @@ int conf_apply_env(const struct sw_conf *conf, char *const *env, void *out, stru
         n = strlen(name);
         for (char *const *e = env; *e != NULL; e++)
             if (strncmp(*e, name, n) == 0 && (*e)[n] == '=' &&
-                sw_conf_set(&conf->rows[i], *e + n + 1, name, out, err) < 0)
+                conf_say(conf, &conf->rows[i], *e + n + 1, name, out, err) < 0)
                 return err->code;
     }
     return 0;

@@ -8,6 +8,9 @@
 
 /** conf_put_extra() - what a row's help doesn't say: choices, unit, default. */
 void conf_put_extra(struct sw_buf *text, const struct sw_opt *row);
+/** conf_say() - sw_conf_set(), noted for sw_conf_said(). */
+int conf_say(const struct sw_conf *conf, const struct sw_opt *row, const char *value,
+             const char *from, void *out, struct sw_err *err);
 /** conf_apply_file() - @text is cut up in place and borrowed by strings in @out.
  * Return: 0; SW_E_INVALID with "<name>:<line>: " before the text. */
 int conf_apply_file(const struct sw_conf *conf, char *text, const char *name, void *out,

@@ -172,6 +172,8 @@ static const char *own_use(const struct control *c, const Swarm__V1__PortConfig 
 
         if (n->manager != NULL && port_of(n->manager->addr) == p->published)
             return "its managers";
+        if (n->description != NULL && port_of(n->description->peer_addr) == p->published)
+            return "its nodes";
     }
     return NULL;
 }

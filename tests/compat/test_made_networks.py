@@ -166,6 +166,24 @@ def test_on_the_nodes_own_bridge_links_have_names(lab):
     assert "Cannot link to a non running container: /db AS" in r.stderr
 
 
+def test_links_tell_variables_as_they_are_at_the_start(lab):
+    lab.docker("create", "--name", "db", "--expose", "53/udp", "--expose", "5432", "-e", "USER=ann", *FOREVER)
+    lab.docker("create", "--name", "app", "--link", "db:my-db", "busybox:1", "env")
+    lab.docker("start", "db")
+    ip = address(lab, "db", "bridge")
+    assert {"MY_DB_NAME=/app/my-db", f"MY_DB_PORT=udp://{ip}:53", f"MY_DB_PORT_5432_TCP_ADDR={ip}",
+            "MY_DB_ENV_USER=ann"} <= set(lab.docker("start", "-a", "app").stdout.split())
+
+
+def test_the_resolver_comes_with_a_network_that_has_names(lab):
+    lab.docker("network", "create", "--internal", "--subnet", "10.93.0.0/24", "named")
+    start(lab, "one", "--dns", "192.168.150.53")
+    assert "nameserver 192.168.150.53" in lab.docker("exec", "one", "cat", "/etc/resolv.conf").stdout
+    lab.docker("network", "connect", "named", "one")
+    assert "nameserver 127.0.0.11" in lab.docker("exec", "one", "cat", "/etc/resolv.conf").stdout
+    assert lab.api("GET", "/containers/one/json")["NetworkSettings"]["Networks"]["named"]["Gateway"] == "10.93.0.1"
+
+
 def test_what_options_say_counts(lab):
     lab.docker("network", "create", "--internal", "inner")
     options = ("bridge.name=lan7", "driver.mtu=1300", "bridge.enable_icc=false", "bridge.host_binding_ipv4=127.0.0.1")

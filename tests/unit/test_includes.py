@@ -43,12 +43,12 @@ FLOORS = [
     ["agent/registry"],
     ["agent/image", "agent/volume", "agent/net"],
     ["agent/event", "agent/session", "agent/task", "agent/dockerfile", "agent/shim", "agent/netd", "agent/unpack",
-     "agent/logger", "agent/tls"],
+     "agent/logger", "agent/tls", "agent/dockerd"],
     ["agent/sandbox"],
 ]
 PURE = ["manager/orchestrator", "manager/scheduler", "manager/allocator", "manager/view",
         "agent/task", "agent/dockerfile", "agent/netd/packet", "agent/netd/dns", "cli/compose", "cli/project", "cli/spec",
-        "common/rules", "common/json"]
+        "common/rules", "common/json", "agent/dockerd"]
 NOT_PURE = re.compile(r"uv\.h|uv/|sqlite3\.h|raft\.h|raft/|curl/|microhttpd\.h|time\.h|sys/time\.h|"
                       r"sys/socket\.h|sys/timerfd\.h|sys/epoll\.h|poll\.h|pthread\.h|netdb\.h|unistd\.h|"
                       r"fcntl\.h|sys/stat\.h")

@@ -32,7 +32,7 @@ static int setup(void **state)
     f->t->key = 0x2000000000000007;
     (void)pb_set_string(&f->t->id, "0123456789abcdef");
     (void)pb_set_string(&f->t->name, "lan");
-    f->taken = (struct net_local_taken){ f->networks, 0, f->routes, 0 };
+    f->taken = (struct net_local_taken){ f->networks, 0, f->routes, 0, NULL };
     *state = f;
     return 0;
 }

@@ -1,0 +1,1 @@
+swarm_library(agent_dockerd USES swarm_base PkgConfig::JANSSON)

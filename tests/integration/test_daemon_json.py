@@ -1,0 +1,107 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Docker's daemon.json counts where swarmd was told nothing, and never keeps it from starting."""
+import json
+import socket
+
+import pytest
+
+from conftest import Lab, wait_for
+from inside import Netns
+
+SETTINGS = {
+    "bip": "10.201.0.1/24", "mtu": 1300, "ip": "127.0.0.1", "labels": ["disk=ssd"],
+    "default-address-pools": [{"base": "10.202.0.0/16", "size": 26}],
+    "dns": ["192.168.150.53"], "dns-search": ["corp.test"], "dns-opts": ["timeout:1"],
+    "default-ulimits": {"nofile": {"Name": "nofile", "Soft": 500, "Hard": 600}}, "default-shm-size": "8M",
+    "init": True, "no-new-privileges": True, "log-driver": "local", "log-opts": {"max-size": "1m"},
+    "hosts": ["fd://", "tcp://127.0.0.1:2375"],
+    "live-restore": True, "storage-driver": "overlay2", "userns-remap": "default", "data-root": "/srv/docker"}
+
+
+@pytest.fixture(scope="module")
+def lab(tmp_path_factory):
+    lab = Lab("daemonjson")
+    lab.folder = tmp_path_factory.mktemp("docker")
+    (lab.folder / "daemon.json").write_text(json.dumps(SETTINGS))
+    (lab.folder / "swarmd.conf").write_text("")
+    lab.env.update(SWARMD_REGISTRY_CONFIG=str(lab.folder), SWARMD_CONFIG=str(lab.folder / "swarmd.conf"))
+    try:
+        lab.up(1)
+        lab.images("busybox")
+        yield lab
+    finally:
+        lab.down()
+
+
+def restart(lab, text, own="", encoding="utf-8"):
+    """Return: /info"""
+    (lab.folder / "daemon.json").write_text(text, encoding=encoding)
+    (lab.folder / "swarmd.conf").write_text(own)
+    lab.run("kill", 1, "swarmd")
+    lab.run("start", 1)
+    return lab.api("GET", "/info")
+
+
+def named(info):
+    return {w.split('"')[1] for w in info["Warnings"] or [] if "is not taken" in w}
+
+
+def sees(lab, script, *options):
+    return lab.docker("run", "--rm", *options, "busybox:1", "sh", "-c", script).stdout.split()
+
+
+def test_containers_get_what_they_do_not_say_themselves(lab):
+    look = "ulimit -n; grep /dev/shm /proc/mounts | grep -o 'size=[0-9]*k'; echo $PPID; cat /etc/resolv.conf"
+    assert sees(lab, look) == "500 size=8192k 1 nameserver 192.168.150.53 search corp.test options timeout:1".split()
+    own = sees(lab, look, "--ulimit", "nofile=70", "--shm-size", "1m", "--init=false", "--dns", "192.168.150.54")
+    assert own[:5] == "70 size=1024k 0 nameserver 192.168.150.54".split()
+    assert sees(lab, "grep NoNewPrivs /proc/self/status; cat /sys/class/net/eth0/mtu")[1:] == ["1", "1300"]
+
+
+def test_addresses_and_logs(lab):
+    lab.docker("run", "-d", "--name", "one", "-p", "8000:80", "busybox:1", "sleep", "1000")
+    one = lab.api("GET", "/containers/one/json")
+    assert one["NetworkSettings"]["Gateway"] == "10.201.0.1"
+    assert one["HostConfig"]["LogConfig"] == {"Type": "local", "Config": {"max-size": "1m"}}
+    assert lab.docker("port", "one").stdout == "80/tcp -> 127.0.0.1:8000\n"
+    for name, subnet in (("a", "10.202.0.0/26"), ("b", "10.202.0.64/26")):
+        lab.docker("network", "create", name)
+        assert lab.api("GET", "/networks/" + name)["IPAM"]["Config"][0]["Subnet"] == subnet
+    assert lab.run("exec", 1, "curl", "-s", "http://127.0.0.1:2375/_ping") == "OK"
+
+
+def test_labels_place_tasks(lab):
+    assert lab.api("GET", "/info")["Labels"] == ["disk=ssd"]
+    lab.create("fast", Placement={"Constraints": ["engine.labels.disk==ssd"]})
+    lab.wait_running("fast", 1)
+
+
+def test_what_is_not_done_is_named(lab):
+    assert named(lab.api("GET", "/info")) == {"userns-remap", "data-root"}
+    assert 'daemon.json: "userns-remap" is not taken' in lab.log(1)
+
+
+def test_its_own_file_comes_first(lab):
+    info = restart(lab, json.dumps(SETTINGS), "log-driver = json-file\nlabel = own=1\n")
+    assert (info["LoggingDriver"], info["Labels"]) == ("json-file", ["own=1"])
+
+
+def test_values_that_will_not_do(lab):
+    wrong = {"log-driver": "awslogs", "hosts": ["tcp://0.0.0.0:2375"], "dns": ["name"], "bip": "10.0.0.1", "mtu": 5,
+             "group": "no-such-group", "default-ulimits": {"nofile": {"Soft": 2, "Hard": 1}},
+             "default-address-pools": [{"base": "10.0.0.0/24", "size": 16}]}
+    info = restart(lab, json.dumps({**wrong, "labels": ["a=b"]}))
+    assert named(info) == set(wrong) and info["Labels"] == ["a=b"]
+
+
+def test_a_port_that_dockerd_has_stays_its_own(lab):
+    with Netns(name=f"swl-{lab.name}-1"):
+        other = socket.create_server(("127.0.0.1", 2380))
+    with other:
+        restart(lab, '{"hosts": ["tcp://127.0.0.1:2380"]}')
+    wait_for("a word", lambda: '"hosts" is not taken: host: listen on tcp://127.0.0.1:2380' in lab.log(1))
+
+
+def test_files_as_people_save_them(lab):
+    assert restart(lab, '{\r\n"labels": ["in=Köln"]\r\n}', encoding="utf-16")["Labels"] == ["in=Köln"]
+    assert "daemon.json is not taken: line 2: " in restart(lab, "{\n// why\n}")["Warnings"][-1]
