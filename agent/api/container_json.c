@@ -14,6 +14,7 @@
 #include "agent/sandbox/isolation.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
+#include "common/json/container.h"
 
 static void status_text(const struct node_box *t, char out[96])
 {
@@ -83,15 +84,24 @@ static void bind_port(json_t *o, const Swarm__V1__PortConfig *p)
         (void)json_array_append_new(at, json_pack("{s:s,s:s}", "HostIp", "::", "HostPort", port));
 }
 
-/* On interfaces of its own, and while it has them. */
-static bool has_ports(const struct node_box *t)
+static bool is_shut_in(const struct net_result *r)
+{
+    for (size_t i = 0; r != NULL && i < r->n_ifaces; i++)
+        if (r->ifaces[i].dead_end == 0)
+            return false;
+    return r != NULL && r->n_ports == 0;
+}
+
+/* On interfaces of its own that lead somewhere, and while it has them. */
+static bool has_ports(const struct maker *m, const struct node_box *t)
 {
     Swarm__V1__NetworkAttachment__Kind kind = spec_network(t->spec);
     const Swarm__V1__BoxOptions *o = t->spec->options;
 
     return t->running && kind != SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST &&
            kind != SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE &&
-           (o == NULL || o->network_of[0] == '\0');
+           (o == NULL || o->network_of[0] == '\0') &&
+           !is_shut_in(net_result_of(m->n->net, t->container_id));
 }
 
 /* What the image exposes, what was asked for, and the node's own ports for it:
@@ -118,7 +128,7 @@ static json_t *bound_ports(const struct maker *m, const struct node_box *t)
 
 static json_t *listed_ports(const struct maker *m, const struct node_box *t)
 {
-    json_t *ports = has_ports(t) ? bound_ports(m, t) : NULL;
+    json_t *ports = has_ports(m, t) ? bound_ports(m, t) : NULL;
     json_t *out = json_array();
     const char *key;
     const json_t *bindings;
@@ -159,7 +169,11 @@ static json_t *command_text(const struct container_spec *c)
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
 
     for (size_t i = 0; c != NULL && c->argv[i] != NULL; i++)
-        sw_buf_printf(&b, i > 0 ? " %s" : "%s", c->argv[i]);
+        sw_buf_printf(&b,
+                      i == 0                            ? "%s"
+                      : strchr(c->argv[i], ' ') != NULL ? " '%s'"
+                                                        : " %s",
+                      c->argv[i]);
     return json_string(sw_buf_str(&b));
 }
 
@@ -319,6 +333,16 @@ static json_t *apparmor_json(const struct node_box *t)
                                                                                : "");
 }
 
+static void add_task_mounts(json_t *host, const Swarm__V1__ContainerSpec *c)
+{
+    if (c == NULL || c->n_mounts == 0)
+        return;
+    (void)json_object_set_new(host, "Mounts", json_array());
+    for (size_t i = 0; i < c->n_mounts; i++)
+        (void)json_array_append_new(json_object_get(host, "Mounts"),
+                                    codec_write(&codec_mount, c->mounts[i]));
+}
+
 static void inspect_one(struct search *s, const struct node_box *t)
 {
     const struct container_spec *c = NULL;
@@ -352,8 +376,10 @@ static void inspect_one(struct search *s, const struct node_box *t)
     set_path(s->json, "LogPath", t, "log");
     if (t->spec->options != NULL)
         made_as_asked(s->json, t->spec->options);
+    else
+        add_task_mounts(json_object_get(s->json, "HostConfig"), made_words(t));
     host_defaults_add(json_object_get(s->json, "HostConfig"));
-    if (!has_ports(t))
+    if (!has_ports(&m, t))
         (void)json_object_clear(
             json_object_get(json_object_get(s->json, "NetworkSettings"), "Ports"));
     spec_free(spec);

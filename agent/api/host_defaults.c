@@ -41,6 +41,7 @@ static void add(json_t *host, const char *const *names, size_t n, json_t *value)
 void host_defaults_add(json_t *host)
 {
     static const char *const no[] = { "OomKillDisable", "PublishAllPorts" };
+    static const char *const sizes[] = { "ConsoleSize" };
     json_t *log = json_object_get(host, "LogConfig");
     const char *driver = json_string_value(json_object_get(log, "Type"));
 
@@ -49,6 +50,7 @@ void host_defaults_add(json_t *host)
     add(host, lists, SW_ARRAY_LEN(lists), json_array());
     add(host, nothing, SW_ARRAY_LEN(nothing), json_null());
     add(host, no, SW_ARRAY_LEN(no), json_false());
+    add(host, sizes, SW_ARRAY_LEN(sizes), json_pack("[i,i]", 0, 0));
     if (driver != NULL && driver[0] == '\0')
         (void)json_object_set_new(log, "Type", json_string("json-file"));
 }

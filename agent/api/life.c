@@ -12,6 +12,7 @@
 #include "agent/api/node_priv.h"
 #include "agent/container/plain.h"
 #include "agent/container/spec.h"
+#include "agent/event/event.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/rules/signal_name.h"
@@ -449,6 +450,7 @@ static Swarm__V1__BoxSpec *copy_of(const struct plain *p)
 
 static void on_rename(struct http_request *req, void *arg)
 {
+    char was[300];
     const char *name = http_query(req, "name");
     struct plain *p = find(req, arg);
     Swarm__V1__BoxSpec *s;
@@ -463,6 +465,7 @@ static void on_rename(struct http_request *req, void *arg)
     }
     name += name[0] == '/';
     s = copy_of(p);
+    (void)snprintf(was, sizeof(was), "/%s", s != NULL ? s->name : "");
     if (s == NULL)
         r = sw_err_set(&err, -ENOMEM, "out of memory");
     else if (strcmp(s->name, name) == 0)
@@ -473,7 +476,7 @@ static void on_rename(struct http_request *req, void *arg)
     if (r == 0)
         r = plain_change(p, sw_steal(s), &err);
     if (r == 0)
-        box_tell_event(plain_box(p), "rename", NULL, 0);
+        box_tell_event(plain_box(p), "rename", &(struct event_attribute){ "oldName", was }, 1);
     pb_free(s);
     reply(req, r < 0 ? &err : NULL);
 }

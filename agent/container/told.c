@@ -133,7 +133,7 @@ void box_signaled(const struct box *b)
 static bool was_killed(const struct box *b, const struct image_config *image)
 {
     return b->stopping && b->exit.signal == SIGKILL && !b->exit.oom_killed &&
-           stop_signal(b, image) != SIGKILL;
+           (b->grace_ms == 0 || stop_signal(b, image) != SIGKILL);
 }
 
 void box_died(const struct box *b)
