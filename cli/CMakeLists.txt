@@ -1,5 +1,5 @@
 # The order is the order of dependence: spec and compose are pure, only client opens sockets.
-foreach(dir spec client render compose project solve cmd)
+foreach(dir spec client render adopt compose project solve cmd)
     if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
         add_subdirectory(${dir})
     endif()

@@ -1,1 +1,1 @@
-swarm_library(cli_cmd USES cli_client cli_render cli_compose cli_project cli_solve cli_spec swarm_crypto swarm_io swarm_version)
+swarm_library(cli_cmd USES cli_adopt cli_client cli_render cli_compose cli_project cli_solve cli_spec swarm_crypto swarm_io swarm_version)

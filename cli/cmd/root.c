@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/cmd/adopt.h"
 #include "cli/cmd/build.h"
 #include "cli/cmd/complete.h"
 #include "cli/cmd/image.h"
@@ -43,6 +44,13 @@ const struct command root_groups[] = {
 
 /* Beside those that are marked in cmd_container. */
 static const struct command own[] = {
+    { .name = "adopt",
+      .usage = "[OPTIONS] [NAME...]",
+      .summary = "Take over what a Docker daemon on this machine has",
+      .options = adopt_flags,
+      .max = CMD_ANY,
+      .run = adopt_run,
+      .more = adopt_more },
     { .name = "build",
       .usage = "[OPTIONS] PATH | URL | -",
       .summary = "Build an image from a Dockerfile",

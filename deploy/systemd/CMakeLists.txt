@@ -18,4 +18,5 @@ install(FILES swarmd.conf DESTINATION /etc/swarm)
 install(FILES ${CMAKE_SOURCE_DIR}/README.md ${CMAKE_SOURCE_DIR}/LICENSE ${CMAKE_SOURCE_DIR}/deploy/ADMIN.md
         ${CMAKE_SOURCE_DIR}/deploy/DATA.md
         ${CMAKE_SOURCE_DIR}/deploy/ISOLATION.md
+        ${CMAKE_SOURCE_DIR}/deploy/MOVING.md
         DESTINATION share/doc/swarmd)

@@ -24,6 +24,7 @@ FILES = {
     "share/doc/swarmd/ADMIN.md": 0o644,
     "share/doc/swarmd/DATA.md": 0o644,
     "share/doc/swarmd/ISOLATION.md": 0o644,
+    "share/doc/swarmd/MOVING.md": 0o644,
     "share/doc/swarmd/LICENSE": 0o644,
     **{f"bin/{p}": 0o755 for p in PROGRAMS},
     "share/bash-completion/completions/swarm": 0o644,

@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/adopt/translate.h"
+
+#include <string.h>
+
+#include "cli/spec/text.h"
+#include "common/base/macro.h"
+
+#define CONSTRAINTS "TaskTemplate.Placement.Constraints"
+#define REPLICAS    "Mode.Replicated.Replicas"
+#define PORTS       "EndpointSpec.Ports"
+#define NO_NODE     "node.id==held-by-swarm-adopt"
+
+static const char *text_of(const json_t *v)
+{
+    return json_is_string(v) ? json_string_value(v) : "";
+}
+
+const char *translate_label(const json_t *labels, const char *name)
+{
+    return text_of(json_object_get(labels, name));
+}
+
+json_t *translate_find(const json_t *array, const char *path, const char *text)
+{
+    for (size_t i = 0; i < json_array_size(array); i++)
+        if (strcmp(js_str(json_array_get(array, i), path), text) == 0)
+            return json_array_get(array, i);
+    return NULL;
+}
+
+bool translate_is_id(const char *name)
+{
+    return strspn(name, "0123456789abcdef") == 64 && name[64] == '\0';
+}
+
+static json_t *object_like(const json_t *o)
+{
+    return json_is_object(o) ? json_deep_copy(o) : json_object();
+}
+
+static void carry(json_t *to, const json_t *from, const char *path)
+{
+    if (js_get(from, path) != NULL)
+        js_set(to, path, json_deep_copy(js_get(from, path)));
+}
+
+/* ---- networks -------------------------------------------------------------------------------- */
+
+bool translate_is_bridge(const json_t *network)
+{
+    return strcmp(js_str(network, "Driver"), "bridge") == 0;
+}
+
+json_t *translate_network(const json_t *network)
+{
+    static const char *const asked[] = {
+        "Name", "Driver",  "Internal", "Attachable", "EnableIPv6",
+        "IPAM", "Options", "Labels",   "ConfigOnly", "ConfigFrom"
+    };
+    json_t *body = json_object();
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(asked); i++)
+        carry(body, network, asked[i]);
+    (void)json_object_del(js_get(body, "Options"),
+                          "com.docker.network.driver.overlay.vxlanid_list");
+    (void)json_object_del(js_get(body, "Options"), "com.docker.network.bridge.name");
+    if (translate_is_bridge(network))
+        js_del(body, "IPAM.Config");
+    return body;
+}
+
+/* ---- containers ------------------------------------------------------------------------------ */
+
+char *translate_link(const json_t *link)
+{
+    const char *name = text_of(link) + (text_of(link)[0] == '/');
+    const char *alias = strrchr(name, '/');
+
+    return alias != NULL ? cli_printf("%.*s:%s", (int)strcspn(name, ":"), name, alias + 1)
+                         : cli_strdup(name);
+}
+
+/* @asked may end in a slash, and in ":ro". */
+static bool is_place(const char *asked, const char *place)
+{
+    const char *rest = text_prefix(asked, place) ? asked + strlen(place) : "no";
+
+    rest += strspn(rest, "/");
+    return *rest == '\0' || *rest == ':';
+}
+
+/* @has: one of the mounts that it has, whoever asked for it. */
+static void ask_for_mount(json_t *host, const json_t *has)
+{
+    const char *place = js_str(has, "Destination");
+    bool is_volume = strcmp(js_str(has, "Type"), "volume") == 0;
+    const char *source = js_str(has, is_volume ? "Name" : "Source");
+    json_t *o;
+    size_t i;
+
+    json_array_foreach(js_get(host, "Mounts"), i, o)
+    {
+        if (!is_place(js_str(o, "Target"), place))
+            continue;
+        if (is_volume)
+            js_set_str(o, "Source", source);
+        return;
+    }
+    json_array_foreach(js_get(host, "Binds"), i, o)
+    {
+        const char *colon = strchr(text_of(o), ':');
+
+        if (colon != NULL && is_place(colon + 1, place))
+            return;
+    }
+    if (source[0] != '\0')
+        (void)json_array_append_new(
+            js_arr(host, "Binds"),
+            json_sprintf("%s:%s:%s", source, place, js_bool(has, "RW") ? "rw" : "ro"));
+}
+
+static bool is_short_id(const json_t *container, const char *text)
+{
+    return strlen(text) == 12 && text_prefix(js_str(container, "Id"), text);
+}
+
+/* NetworkMode may be an id, or a network that it has left since. */
+static void ask_for_networks(json_t *body, const json_t *container)
+{
+    json_t *all = js_get(container, "NetworkSettings.Networks");
+    const char *name;
+    json_t *has;
+
+    json_object_foreach(all, name, has)
+    {
+        json_t *endpoint = json_object();
+        const json_t *alias;
+        size_t i;
+
+        carry(endpoint, has, "IPAMConfig");
+        carry(endpoint, has, "Links");
+        json_array_foreach(js_get(has, "Aliases"), i, alias)
+        {
+            if (!is_short_id(container, text_of(alias)))
+                js_append_str(js_arr(endpoint, "Aliases"), text_of(alias));
+        }
+        (void)json_object_set_new(js_obj(body, "NetworkingConfig.EndpointsConfig"), name, endpoint);
+        if (json_object_get(all, js_str(body, "HostConfig.NetworkMode")) == NULL)
+            js_set_str(body, "HostConfig.NetworkMode",
+                       json_object_get(all, "bridge") != NULL ? "bridge" : name);
+    }
+}
+
+/* Its host name stays even where that is its old id: RabbitMQ, for one, finds its data by it. */
+json_t *translate_container(const json_t *container)
+{
+    static const char *const not_asked[] = { "ArgsEscaped",
+                                             "OnBuild",
+                                             "Shell",
+                                             "HostConfig.ContainerIDFile",
+                                             "HostConfig.VolumesFrom",
+                                             "HostConfig.Links" };
+    const char *mode = js_str(container, "HostConfig.NetworkMode");
+    json_t *body = object_like(js_get(container, "Config"));
+    json_t *host = object_like(js_get(container, "HostConfig"));
+    const json_t *o;
+    size_t i;
+
+    js_set(body, "HostConfig", host);
+    for (i = 0; i < SW_ARRAY_LEN(not_asked); i++)
+        js_del(body, not_asked[i]);
+    (void)json_object_del(js_get(body, "Labels"), LABEL_DRAFT);
+    (void)json_object_del(js_get(body, "Labels"), LABEL_RAN);
+    if (js_len(host, "MaskedPaths") > 0) { /* dockerd's own lists; empty ones were asked for */
+        js_del(host, "MaskedPaths");
+        js_del(host, "ReadonlyPaths");
+    }
+    if (text_prefix(mode, "container:") || strcmp(js_str(host, "UTSMode"), "host") == 0)
+        js_del(body, "Hostname");
+    if (text_prefix(mode, "container:"))
+        js_del(body, "ExposedPorts");
+    json_array_foreach(js_get(container, "HostConfig.Links"), i, o)
+    {
+        SW_CLEANUP(sw_free_ptr) char *link = translate_link(o);
+
+        js_append_str(js_arr(host, "Links"), link);
+    }
+    json_array_foreach(js_get(container, "Mounts"), i, o)
+    {
+        ask_for_mount(host, o);
+    }
+    ask_for_networks(body, container);
+    return body;
+}
+
+/* ---- services -------------------------------------------------------------------------------- */
+
+bool translate_is_job(const json_t *spec)
+{
+    return js_get(spec, "Mode.ReplicatedJob") != NULL || js_get(spec, "Mode.GlobalJob") != NULL;
+}
+
+bool translate_wants_tasks(const json_t *spec)
+{
+    return js_int(spec, REPLICAS) > 0 || (js_get(spec, "Mode.Global") != NULL &&
+                                          !js_array_has(js_get(spec, CONSTRAINTS), NO_NODE));
+}
+
+/* What somebody has set since it was held stays. */
+static void release(json_t *spec)
+{
+    json_t *labels = js_get(spec, "Labels");
+    json_t *constraints = js_get(spec, CONSTRAINTS);
+    json_auto_t *had = json_loads(translate_label(labels, LABEL_HELD), 0, NULL);
+
+    if (js_int(spec, REPLICAS) == 0)
+        carry(spec, had, REPLICAS);
+    if (js_len(spec, PORTS) == 0)
+        carry(spec, had, PORTS);
+    for (size_t i = json_array_size(constraints); i-- > 0;)
+        if (strcmp(text_of(json_array_get(constraints, i)), NO_NODE) == 0)
+            (void)json_array_remove(constraints, i);
+    (void)json_object_del(labels, LABEL_HELD);
+    (void)json_object_del(labels, LABEL_DRAFT);
+}
+
+void translate_hold(json_t *spec)
+{
+    json_auto_t *had = json_object();
+    SW_CLEANUP(sw_free_ptr) char *text = NULL;
+
+    release(spec);
+    carry(had, spec, REPLICAS);
+    carry(had, spec, PORTS);
+    text = json_dumps(had, JSON_COMPACT | JSON_SORT_KEYS);
+    (void)json_object_set_new(js_obj(spec, "Labels"), LABEL_HELD, json_string(text));
+    js_del(spec, PORTS);
+    if (js_get(spec, "Mode.Replicated") != NULL)
+        js_set_int(spec, REPLICAS, 0);
+    else
+        js_append_str(js_arr(spec, CONSTRAINTS), NO_NODE);
+}
+
+json_t *translate_service(const json_t *spec, const json_t *networks)
+{
+    json_t *s = object_like(spec);
+    json_t *on;
+    size_t i;
+
+    release(s);
+    if (js_len(s, "TaskTemplate.Networks") == 0 && js_len(s, "Networks") > 0) /* of old clients */
+        js_set(s, "TaskTemplate.Networks", json_incref(js_get(s, "Networks")));
+    js_del(s, "Networks");
+    json_array_foreach(js_get(s, "TaskTemplate.Networks"), i, on)
+    {
+        const json_t *network = translate_find(networks, "Id", js_str(on, "Target"));
+
+        if (network != NULL)
+            js_set_str(on, "Target", js_str(network, "Name"));
+    }
+    return s;
+}

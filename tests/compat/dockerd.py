@@ -1,0 +1,42 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Debian's dockerd on the first node of a lab, beside swarmd. It ends with the lab, which removes its files."""
+import os
+import subprocess
+
+import pytest
+
+from conftest import Lab, wait_for
+
+PROGRAM = "/usr/sbin/dockerd"
+
+
+class Dockerd(Lab):
+    """For docker() and images()."""
+
+    def __init__(self, lab):
+        if not os.path.exists(PROGRAM):
+            pytest.skip("Debian's docker.io is not installed")
+        self.folder = f"/var/lib/swarm-lab/{lab.name}/docker"
+        os.mkdir(self.folder)
+        with open(self.folder + "/daemon.json", "w") as f:
+            f.write('{"deprecated-key-path": "%s/key.json"}' % self.folder)
+        # With a /run of its own it finds no containerd of this machine. Its cgroups are named like a node's.
+        line = (f"mount -t tmpfs tmpfs /run && exec {PROGRAM} --config-file {self.folder}/daemon.json "
+                f"--data-root {self.folder}/data --host unix://{self.sock(1)} "
+                f"--cgroup-parent /swarm-lab-{lab.name}-99 --exec-opt native.cgroupdriver=cgroupfs")
+        with open(self.folder + "/log", "w") as log:
+            self.process = subprocess.Popen(
+                ["nsenter", f"--net=/run/netns/swl-{lab.name}-1", "unshare", "--mount", "--pid", "--kill-child",
+                 "--mount-proc", "sh", "-c", line], stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        wait_for("dockerd", lambda: self.process.poll() is not None or self.answers(), 120, 0.3)
+        assert self.answers(), self.log(1)
+
+    def answers(self):
+        return self.docker("version", check=False).returncode == 0
+
+    def sock(self, i):
+        return self.folder + "/sock"
+
+    def log(self, i):
+        with open(self.folder + "/log", errors="replace") as f:
+            return f.read()[-2000:]
