@@ -1,63 +1,20 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the stock client asked dockerd for, asked here: each answer has the same status, shape and words.
-
-fixtures/replay.jsonl has a step a line. "ask" and "body" are the request ("{last}" is the id that the answer before
-had, "{version}" its version), "says" is typed into a stream, "status" and "answer" are dockerd's. "docker" is a
-command in between, "of" begins a case. Ids, times and addresses were taken out: see plain(). "but" names what is
-different here, and why: in the first line for all steps. That has the recordings that are not here, too: "left".
-
-"files" become a tar in place of "body", "text" goes as it is; of a "terminal" the answer is what it has to show, of
-"lines" so many from a stream without end. What comes true "soon" is asked for again. "node" is who is asked, else 1;
-a node "joins" or is what "promotes" and "kills" say, and a service "runs". "{token}" has a wrong secret."""
-import io
-import json
+"""What the stock client asked dockerd for, asked here: each answer has the same status, shape and words."""
 import os
 import re
-import struct
 import sys
-import tarfile
 import time
 
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import UnixHTTP, make_lab, wait_for  # noqa: E402
+from conftest import make_lab  # noqa: E402
 from registries import Registry  # noqa: E402
 
 from boxed import make_images  # noqa: E402
+from replay import IMAGES, Call, arrange, cases, differences, is_known, joined, plain  # noqa: E402
 
-HERE = os.path.dirname(os.path.abspath(__file__))
-IMAGES = {"busybox": ('CMD ["sh"]',),
-          "web:1": ('CMD ["httpd","-f","-v","-p","80","-h","/www"]', "ENV VERSION=1", "EXPOSE 80")}
-WORDS = ((r"\b([A-Z2-7]{4}:){11}[A-Z2-7]{4}\b", "<id>"),
-         (r"SWMTKN-1-[0-9a-z-]+", "<token>"), (r" \((healthy|health: starting)\)", ""),
-         (r"\b(sha256:)?[0-9a-f]{12,64}\b", "<id>"), (r"\b(?=\w*\d)[0-9a-z]{25}\b", "<id>"),
-         (r"(?!0001)\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-][\d:]+)", "<time>"), (r"\b\d+(\.\d+){3}\b", "<address>"),
-         (r"\b([0-9a-f]{2}:){5}[0-9a-f]{2}\b", "<mac>"), (r"/[^ \"]*/(containers|volumes|overlay2)/", "<data>/"),
-         (r"\b(Up|Exited \(\d+\)) .*? ?(second|minute)s?( ago)?", r"\1 <time>"))
-
-
-def plain(value):
-    """Without what is different each time."""
-    if isinstance(value, str):
-        for pattern, word in WORDS:
-            value = re.sub(pattern, word, value)
-        return value
-    if isinstance(value, dict):
-        return {plain(k): plain(v) for k, v in value.items()}
-    return [plain(v) for v in value] if isinstance(value, list) else value
-
-
-def cases():
-    with open(HERE + "/fixtures/replay.jsonl") as f:
-        but, *steps = map(json.loads, f)
-    found = {}
-    for step in steps:
-        found.setdefault(step.get("of") or list(found)[-1], []).append(step)
-    return but["but"], found
-
-
-BUT, CASES = cases()
+BUT, CASES = cases("replay.jsonl")
 
 
 @pytest.fixture(scope="module")
@@ -76,142 +33,6 @@ def lab(tmp_path_factory):
         lab.down()
 
 
-def tar_of(files):
-    out = io.BytesIO()
-    with tarfile.open(fileobj=out, mode="w") as tar:
-        for name, text in files.items():
-            info = tarfile.TarInfo(name)
-            info.size = len(text)
-            tar.addfile(info, io.BytesIO(text.encode()))
-    return out.getvalue()
-
-
-def token_of(lab):
-    return lab.api("GET", "/swarm")["JoinTokens"]["Worker"]
-
-
-def arrange(lab, step):
-    """What people do between two requests. Return: False when the step is one."""
-    if "docker" in step:
-        lab.docker(*step["docker"], stdin=step.get("says"), node=step.get("node", 1))
-    elif "joins" in step:
-        lab.docker("swarm", "join", "--token", token_of(lab), lab.ip(1), node=step["joins"])
-    elif "promotes" in step:
-        lab.docker("node", "promote", lab.api("GET", "/info", node=step["promotes"])["Swarm"]["NodeID"])
-        wait_for("two managers", lambda: json.dumps(lab.nodes()).count('"reachable"') == 2)
-    elif "kills" in step:
-        lab.run("kill", step["kills"], "all")
-    elif "runs" in step:
-        lab.wait_running(step["runs"], 1)
-    return "ask" not in step
-
-
-class Call:
-    """One request. A stream's answer goes on after its head."""
-
-    def __init__(self, lab, step):
-        method, path = step["ask"].split(" ")
-        for name, value in (("last", lab.last), ("version", lab.version), ("began", lab.began),
-                            ("now", int(time.time()) + 1)):
-            path = path.replace("{%s}" % name, str(value))
-        headers = {"Content-Type": "application/x-tar" if "files" in step else "application/json"}
-        body = json.dumps(step["body"]) if "body" in step else step.get("text")
-        if step["status"] == 101:
-            headers.update({"Connection": "Upgrade", "Upgrade": "tcp"})
-        if "{token}" in (body or ""):
-            body = body.replace("{token}", token_of(lab)[:-25] + 25 * "0")
-        self.step = step
-        self.connection = UnixHTTP(lab.sock(step.get("node", 1)), 20)
-        self.connection.connect()
-        self.sock = self.connection.sock
-        self.connection.request(method, "/v1.41" + path, tar_of(step["files"]) if "files" in step else body, headers)
-        self.response = self.connection.getresponse()
-        self.status = self.response.status
-
-    def read(self, says=None):
-        if "lines" in self.step:
-            lines = [json.loads(self.response.readline()) for _ in range(self.step["lines"])]
-            self.connection.close()
-            return lines
-        if self.status == 101:
-            if says:
-                self.sock.sendall(says.encode())
-            self.sock.shutdown(1)
-            data = self.response.fp.read()
-        else:
-            data = self.response.read()
-        kind = self.response.headers.get("Content-Type") or ""
-        self.connection.close()
-        self.sock.close()
-        if "terminal" in self.step:
-            return [text for text in self.step["answer"] if text in data.decode()]
-        if self.status == 101 or data[1:4] == b"\0\0\0":
-            return frames(data)
-        if "tar" in kind or "octet-stream" in kind:
-            with tarfile.open(fileobj=io.BytesIO(data)) as tar:
-                return {"files": tar.getnames()}
-        if not data or "json" not in kind:
-            return data.decode() or None
-        values = [json.loads(line) for line in data.splitlines() if line.strip()]
-        return values[0] if len(values) == 1 else values
-
-
-def frames(data):
-    """What was written to each stream."""
-    out = {}
-    while data:
-        kind, length = struct.unpack(">BxxxL", data[:8])
-        name = ("stdin", "stdout", "stderr")[kind]
-        out[name] = out.get(name, "") + data[8:8 + length].decode()
-        data = data[8 + length:]
-    return out
-
-
-def name_of(value):
-    if not isinstance(value, dict):
-        return None
-    if "Action" in value:  # an event
-        return f"{value['Type']} {value['Action']} {value['Actor']['Attributes'].get('name')}"
-    names = (value.get("Name"), value.get("Names"), value.get("Destination"))  # the last is a mount's
-    return next((str(n) for n in names if n), None)
-
-
-def joined(answer):
-    """The texts of a build in one: dockerd cuts them elsewhere."""
-    if not isinstance(answer, list) or not any("stream" in v for v in answer if isinstance(v, dict)):
-        return answer
-    rest = [v for v in answer if "stream" not in v]
-    text = "".join(v.get("stream", "") for v in answer)
-    return [{"Name": "all", "stream": text}, *({"Name": "end", **v} for v in rest)]
-
-
-def differences(want, have, path=""):
-    """Numbers need to be numbers, codes, texts and truths to be equal. Lists may be in another order, and longer."""
-    if isinstance(want, dict) and isinstance(have, dict):
-        return [d for k, v in want.items() for d in
-                (differences(v, have[k], f"{path}.{k}") if k in have else [] if v is None else
-                 [f"{path}.{k}: missing, not {v!r}"])]
-    if isinstance(want, list) and isinstance(have, list):
-        named = {name_of(v): v for v in have}
-        if want and name_of(want[0]) is not None:
-            pairs = [(v, named[name_of(v)]) for v in want if name_of(v) in named]
-            if not pairs:
-                return [f"{path}: {have!r}, not {want!r}"]
-        elif all(isinstance(v, str) for v in want + have):
-            return [f"{path}: without {v!r}" for v in set(want) - set(have)]
-        else:
-            return [f"{path}: {have!r}, without {w!r}" for w in want if all(differences(w, h) for h in have)]
-        return [d for i, (w, h) in enumerate(pairs) for d in differences(w, h, f"{path}[{i}]")]
-    same = (want == have or type(want) is type(have) is int and not path.endswith("Code")
-            or None in (want, have) and not want and not have)
-    return [] if same else [f"{path}: {have!r}, not {want!r}"]
-
-
-def is_known(difference, but):
-    path = re.sub(r"\[\d+\]", ".[]", difference.split(": ")[0])
-    return any(path == known or path.startswith(known + ".") for known in {**BUT, **but})
-
-
 @pytest.mark.parametrize("case", CASES)
 def test_the_answer_is_dockers(lab, case):
     later, found, end = [], [], time.monotonic() + 40
@@ -225,7 +46,7 @@ def test_the_answer_is_dockers(lab, case):
             lab.version = have.get("Version", {}).get("Index")
         have = joined(plain(have))
         wrong = differences(joined(step["answer"]), have) if "answer" in step else []
-        found.extend(f"{step['ask']}: {d}" for d in wrong if not is_known(d, step.get("but", {})))
+        found.extend(f"{step['ask']}: {d}" for d in wrong if not is_known(d, {**BUT, **step.get("but", {})}))
 
     for step in CASES[case]:
         if arrange(lab, step):

@@ -1,0 +1,96 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Recordings of docker node, service and stack, of docker-compose, docker-py and bare requests, on two nodes.
+
+Steps are as replay.py says, and more: "{services/web}" is the id of that here, "{tasks/web}" that of a task of it and
+"{distribution/IMAGE}" a digest; "{current}" is the version of what is updated. "prefix" stands for /v1.41, "type" is
+that of the body, "headers" are the answer's. What only reads is asked again until the swarm has got that far."""
+import json
+import os
+import re
+import sys
+import time
+
+import pytest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
+from conftest import make_lab, wait_for  # noqa: E402
+from registries import Registry  # noqa: E402
+
+from boxed import make_images  # noqa: E402
+from replay import IMAGES, Call, arrange, cases, differences, is_known, joined, plain  # noqa: E402
+
+BUT, CASES = cases("replay-swarm.jsonl")
+BUT.update(cases("replay.jsonl")[0])
+# Neither httpd nor sleep hears SIGTERM as the first process.
+MORE = ("STOPSIGNAL SIGKILL", "ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin")
+PATIENCE = 90
+
+
+@pytest.fixture(scope="module")
+def lab(tmp_path_factory):
+    lab = make_lab("replayswarm", 2, images=())
+    try:
+        lab.last = lab.version = ""
+        lab.began = int(time.time())
+        images = {name: (*changes, *MORE) for name, changes in IMAGES.items()}
+        images["web:2"] = (*images["web:1"], "ENV VERSION=2")
+        make_images(lab, {"www/index.html": "a page\n"}, images)
+        Registry(lab, str(tmp_path_factory.mktemp("registry")))  # ends with the lab
+        for name in images:
+            lab.docker("tag", name, "127.0.0.1:5000/" + name)
+            lab.docker("push", "127.0.0.1:5000/" + name)
+        yield lab
+    finally:
+        lab.down()
+
+
+def id_of(lab, kind, name):
+    if kind == "tasks":
+        return wait_for("a task", lambda: lab.tasks(name))[0]["ID"]
+    if kind == "containers":  # the name of a task's goes on with its id
+        return wait_for(name, lambda: lab.api("GET", '/containers/json?all=1&filters={"name":["%s"]}' % name))[0]["Id"]
+    if kind == "distribution":
+        return lab.api("GET", f"/distribution/{name}/json")["Descriptor"]["digest"]
+    found = lab.api("GET", f"/{kind}/{name}")
+    return found.get("ID") or found["Id"]
+
+
+def filled(lab, step):
+    step = json.loads(re.sub(r"\{([a-z]+)/([\w.:/^$-]+)\}", lambda m: id_of(lab, *m.groups()), json.dumps(step)))
+    if "{current}" in step["ask"]:
+        version = lab.api("GET", re.search(" (.*)/update", step["ask"])[1])["Version"]["Index"]
+        step["ask"] = step["ask"].replace("{current}", str(version))
+    return step
+
+
+def unexplained(want, have, but):
+    """Each object of dockerd's list is held against the one of ours that is most like it."""
+    if isinstance(want, list) and isinstance(have, list) and have:
+        return [d for w in want for d in min((unexplained(w, h, but) for h in have), key=len)] if want else [str(have)]
+    return [d for d in differences(want, have) if not is_known(d, but)]
+
+
+def ask(lab, step):
+    """Return: what is wrong with the answer."""
+    but = {**BUT, **step.get("but", {})}
+    call = Call(lab, filled(lab, step))
+    have = call.read()
+    if call.status != step["status"]:
+        return [f"status {call.status}, not {step['status']}: {have}"]
+    if call.status == 201 and have:
+        lab.last = have.get("Id")
+    wrong = [f"no header {name}" for name in step.get("headers", ()) if name not in call.response.headers]
+    return wrong + (unexplained(joined(step["answer"]), joined(plain(have)), but) if "answer" in step else [])
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_the_answer_is_dockers(lab, case):
+    found, end = [], time.monotonic() + PATIENCE
+    for step in CASES[case]:
+        if arrange(lab, step):
+            continue
+        again = step["ask"].startswith("GET") or "soon" in step
+        while (wrong := ask(lab, step)) and (again or "out of sequence" in wrong[0]) and time.monotonic() < end:
+            time.sleep(0.1)
+        found += [f"{step['ask']}: {d}" for d in wrong]
+    assert not found, "\n".join(found)
