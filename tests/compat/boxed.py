@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """Images made of busybox and a few files."""
 import io
+import os
+import re
 import shutil
 import subprocess
 import tarfile
@@ -11,11 +13,16 @@ USERS = {"etc/passwd": "root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobo
          "etc/group": "root:x:0:\nnogroup:x:65534:\n"}
 
 
-def pack(path, files):
-    """A root file system as a tar archive; "files" are executable texts by path."""
+def pack(path, files, programs=()):
+    """A root file system as a tar archive; "files" are executable texts by path. "programs" of this machine come
+    to lie in /, with their libraries."""
     applets = subprocess.run(["busybox", "--list"], capture_output=True, text=True, timeout=10).stdout.split()
     with tarfile.open(path, "w") as tar:
         tar.add(shutil.which("busybox"), "bin/busybox")
+        for program in map(shutil.which, programs):
+            tar.add(os.path.realpath(program), os.path.basename(program))
+            for library in re.findall(r"/\S+", subprocess.check_output(["ldd", program], text=True, timeout=10)):
+                tar.add(os.path.realpath(library), library)
         for applet in applets:
             if applet != "busybox":
                 link = tarfile.TarInfo("bin/" + applet)
@@ -30,11 +37,11 @@ def pack(path, files):
             tar.addfile(member, io.BytesIO(text.encode()))
 
 
-def make_images(lab, files, images):
+def make_images(lab, files, images, programs=()):
     """All of the same files; "images" has the instructions (CMD, ENV, ...) of each by name."""
     folder = own_folder("boxed")
     try:
-        pack(folder + "/root.tar", files)
+        pack(folder + "/root.tar", files, programs)
         for name, changes in images.items():
             lab.docker("import", *(a for c in changes for a in ("-c", c)), folder + "/root.tar", name)
     finally:

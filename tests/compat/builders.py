@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Today's docker, with buildx and compose: those of this machine, else from conda-forge, once for a build folder."""
+import fcntl
 import json
 import os
 import shutil
@@ -13,6 +14,8 @@ CACHE = os.path.join(BUILD, "clients")  # has a folder "bin" once it is complete
 PLUGINS = ["/usr/local/lib/docker/cli-plugins", "/usr/local/libexec/docker/cli-plugins",
            "/usr/lib/docker/cli-plugins", "/usr/libexec/docker/cli-plugins"]
 PACKAGES = {"docker": "docker-cli", "docker-buildx": "docker-buildx", "docker-compose": "docker-compose"}
+# conda-forge's builds of buildx tell no version, and later ones of compose refuse to bake with such a one.
+TOOLS = ("act=0.2.87", "traefik=3", "docker-compose=2.40.1")
 
 
 def said(*command):
@@ -50,20 +53,41 @@ def find_version2():
     return path
 
 
-def install():
-    """Return: why it can't be done."""
-    program = shutil.which("micromamba")
-    if program is None:
-        return "there is no micromamba to install them with"
-    new = f"{CACHE}.{os.getpid()}"
-    shutil.rmtree(new, ignore_errors=True)
-    r = subprocess.run([program, "create", "-y", "-p", new, "-c", "conda-forge", *PACKAGES.values()], timeout=300,
-                       capture_output=True, text=True, check=False, stdin=subprocess.DEVNULL)
-    if r.returncode != 0:
-        return "conda-forge does not give them: " + r.stderr.strip()[-300:]
-    shutil.rmtree(CACHE, ignore_errors=True)
-    os.rename(new, CACHE)
-    return None
+def installed(name, command):
+    """A folder below the build folder, filled once by command(folder); skips with the reason where that fails."""
+    folder = os.path.join(BUILD, name)
+    with open(folder + ".lock", "w") as lock:  # tests run side by side
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        if not os.path.exists(folder):
+            new = folder + ".new"
+            shutil.rmtree(new, ignore_errors=True)
+            try:
+                subprocess.run(command(new), timeout=600, capture_output=True, check=True, stdin=subprocess.DEVNULL)
+            except (OSError, subprocess.SubprocessError) as e:
+                pytest.skip(f"{name} can't be installed: {e} {(getattr(e, 'stderr', None) or b'')[-300:]!r}")
+            os.rename(new, folder)
+    return folder
+
+
+def from_conda(name, *packages):
+    """Return: the folder with their programs."""
+    return installed(name, lambda new: ["micromamba", "create", "-y", "-p", new, "-c", "conda-forge",
+                                        *packages]) + "/bin"
+
+
+def from_npm(name, *packages):
+    """Return: their node_modules."""
+    return installed(name, lambda new: ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix",
+                                        new, *packages]) + "/node_modules"
+
+
+def tool(name):
+    """One of TOOLS."""
+    return os.path.join(from_conda("tools", *TOOLS), name)
+
+
+def node_clients():
+    return from_npm("node-clients", "testcontainers@11.14.0", "dockerode@4.0.12")
 
 
 def client_env(lab, config, **more):
@@ -98,14 +122,13 @@ class Clients:
         return tuple(int(n) for n in version.lstrip("v").split(".")[:2])
 
 
-def find_clients(config):
-    """Clients; skips with the reason where there are none."""
-    why = None
+def find_clients(config, compose=None):
+    """Clients, with another compose if one is given; skips with the reason where there are none."""
     programs = {name: find(name) for name in PACKAGES}
     if None in programs.values():
-        why = install()
+        from_conda("clients", *PACKAGES.values())
         programs = {name: find(name) for name in PACKAGES}
     missing = [name for name, path in programs.items() if path is None]
     if missing:
-        pytest.skip(f"no current {', '.join(missing)} here: {why}")
-    return Clients(str(config), programs)
+        pytest.skip(f"no current {', '.join(missing)} here")
+    return Clients(str(config), {**programs, "docker-compose": compose or programs["docker-compose"]})

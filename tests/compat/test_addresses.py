@@ -89,6 +89,7 @@ def answers(lab):
             for item in found:
                 path = one.format(item.get("Id") or item["ID"])
                 yield path, lab.api("GET", path, node=node)
+        yield "/system/df", lab.api("GET", "/system/df", node=node)
         yield "/info", lab.api("GET", "/info", node=node)
     yield "/swarm", lab.api("GET", "/swarm")
 

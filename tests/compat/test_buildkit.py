@@ -11,7 +11,7 @@ import tarfile
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from builders import find_clients, find_version2  # noqa: E402
+from builders import find_clients, find_version2, tool  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 
 SIMPLE = """\
@@ -244,9 +244,9 @@ def test_the_builder_shows_itself(lab, clients):
     assert "Platforms:        linux/" in clients.run(lab, "buildx", "inspect").stdout
 
 
-def test_compose_builds_what_it_runs(lab, clients, context):
+def test_compose_builds_what_it_runs(lab, clients, context, tmp_path_factory):
     if clients.buildx_version() < (0, 17):
-        pytest.skip("compose builds with buildx 0.17 or later, and this one does not say which it is")
+        clients = find_clients(tmp_path_factory.mktemp("baking"), compose=tool("docker-compose"))
     (context / "Dockerfile").write_text(SIMPLE)
     (context / "compose.yaml").write_text(json.dumps({"services": {
         name: {"build": {"context": ".", "args": {"WORD": name}}, "command": "cat /word"} for name in ("one", "two")}}))

@@ -3,7 +3,6 @@
 in any phase of a build (buildx.js)."""
 import json
 import os
-import shutil
 import subprocess
 import sys
 import threading
@@ -12,11 +11,10 @@ import pytest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../integration"))
-from builders import BUILD  # noqa: E402
+from builders import from_npm  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 
 LIBRARY = "@grpc/grpc-js@1.14.7"
-MODULES = os.path.join(BUILD, "grpc-js")
 FILES = {"Dockerfile": "FROM busybox:1\nCOPY a.txt /\nRUN cat /a.txt\n", "a.txt": "hello\n"}
 
 
@@ -30,18 +28,7 @@ def lab():
 @pytest.fixture(scope="module")
 def library():
     """Folder with gRPC's library for Node.js, once for a build folder."""
-    if shutil.which("npm") is None:
-        pytest.skip("there is no npm to install gRPC's library with")
-    if not os.path.exists(MODULES):
-        new = f"{MODULES}.{os.getpid()}"
-        os.makedirs(new, exist_ok=True)
-        r = subprocess.run(["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix", new, LIBRARY],
-                           capture_output=True, text=True, timeout=300, check=False, stdin=subprocess.DEVNULL)
-        if r.returncode != 0:
-            shutil.rmtree(new)
-            pytest.skip("npm does not give gRPC's library: " + r.stderr.strip()[-300:])
-        os.rename(new, MODULES)
-    return os.path.join(MODULES, "node_modules")
+    return from_npm("grpc-js", LIBRARY)
 
 
 class Client:

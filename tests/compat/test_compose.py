@@ -12,7 +12,7 @@ import urllib.parse
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from builders import BUILD, client_env, find, find_clients, said  # noqa: E402
+from builders import BUILD, client_env, find, find_clients, said, tool  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 from registries import Registry  # noqa: E402
 
@@ -260,6 +260,25 @@ def test_pull(make, lab, tmp_path):
     finally:
         registry.end()
         lab.docker("rmi", "localhost:5000/pulled:1", check=False)
+
+
+def test_build_alone(make, lab):
+    project = make("build")
+    project.run("build", "--build-arg", "WORD=given")
+    image = project.folder.name + ("_web" if project.is_old else "-web")
+    assert lab.docker("run", "--rm", image, "cat", "/www/index.html").stdout == "given\n" and project.is_gone()
+
+
+def test_up_builds_by_bake(lab, tmp_path):
+    clients = find_clients(tmp_path / "config", compose=tool("docker-compose"))
+    project = Compose(lab, [clients.docker, "compose"], clients.config, tmp_path / "baked")
+    try:
+        for word in ("first", "second"):
+            (project.folder / ".env").write_text("WORD=" + word)
+            assert "load local bake definitions" in project.run("up", "-d", "--build", "--no-deps", "web")
+            assert project.run("exec", "-T", "web", "cat", "/www/index.html") == word + "\n"
+    finally:
+        project.run("down", "-v", "-t", "1")
 
 
 def test_what_only_todays_files_say(make, lab):

@@ -1,12 +1,15 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Portainer's agent as a global service: how it finds itself and the others (portainer/agent, docker/docker.go)."""
+"""Portainer's agent as a global service: how it finds itself and the others (portainer/agent, docker/docker.go).
+And what its server asks through them (portainer/portainer)."""
+import json
 import os
 import sys
 
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import make_lab  # noqa: E402
+from beside import moment  # noqa: E402
+from conftest import UnixHTTP, make_lab, wait_for  # noqa: E402
 from inside import ask  # noqa: E402
 
 
@@ -50,10 +53,54 @@ def test_each_agent_finds_itself(lab):
     assert lab.api("GET", f"/nodes/{lab.api('GET', '/info')['Swarm']['NodeID']}")["ManagerStatus"]["Leader"] is True
 
 
-def test_what_the_server_shows(lab):
-    """It has the agents' answers merged; its stacks come by "docker stack deploy" (test_docker_cli.py)."""
-    for path in ("/services", "/tasks", "/nodes", "/networks", "/images/json", "/containers/json?all=1"):
-        assert lab.api("GET", path)
-    for path in ("/secrets", "/configs"):
-        assert lab.api("GET", path) == []
-    assert lab.api("GET", "/volumes")["Volumes"] is not None and lab.api("GET", "/swarm")["JoinTokens"]
+def test_the_servers_snapshot(lab):
+    """api/docker/snapshot.go, over the lists that the agents merge. It reads health from the words of Status."""
+    lab.docker("run", "-d", "--health-cmd", "true", "--health-interval", "200ms", "-v", "data:/data", "busybox:1",
+               "sleep", "1000", node=2)
+    lab.docker("run", "busybox:1", "true")
+
+    def merged(path):
+        return lab.api("GET", path) + lab.api("GET", path, node=2)
+    info = lab.api("GET", "/info")
+    assert info["ServerVersion"] == lab.api("GET", "/version")["Version"] and moment(info["SystemTime"])
+    assert all(n["Description"]["Resources"][k] > 0 for n in lab.nodes() for k in ("NanoCPUs", "MemoryBytes"))
+    assert sorted(c["State"] for c in merged("/containers/json?all=1")) == ["exited"] + 3 * ["running"]
+    wait_for("a healthy one", lambda: sum("(healthy)" in c["Status"] for c in merged("/containers/json")) == 1)
+    assert len({i["Id"] for i in merged("/images/json")}) == 1
+    assert len({n["Id"] for n in merged("/networks") if n["Name"] == "agents"}) == 1
+    assert [[v["Name"] for v in lab.api("GET", "/volumes", node=n)["Volumes"]] for n in (1, 2)] == [[], ["data"]]
+    assert lab.api("GET", "/secrets") == lab.api("GET", "/configs") == []
+    assert lab.api("GET", "/swarm")["ID"] == info["Swarm"]["Cluster"]["ID"]  # its stacks are filed under that
+
+
+def test_the_server_deploys_and_edits_a_stack(lab):
+    """api/exec/swarm_stack.go"""
+    for names in (["a", "b"], ["a"]):
+        services = {name: {"image": "busybox:1", "command": "sleep 1000", "init": True} for name in names}
+        lab.docker("stack", "deploy", "--prune", "--with-registry-auth", "--compose-file", "-", "s",
+                   stdin=json.dumps({"version": "3.8", "services": services}))
+        found = lab.api("GET", '/services?filters={"label":["com.docker.stack.namespace=s"]}')
+        assert sorted(s["Spec"]["Name"] for s in found) == ["s_" + name for name in names]
+        before, = lab.wait_running("s_a", 1)
+    lab.update("s_a", lambda spec: spec["TaskTemplate"].update(ForceUpdate=spec["TaskTemplate"]["ForceUpdate"] + 1))
+    wait_for("a new task", lambda: [t for t in lab.running("s_a") if t["ID"] != before["ID"]])
+
+
+def test_the_servers_console_in_a_container_that_it_has_duplicated(lab):
+    """For that it sends back what it has inspected, whole."""
+    lab.docker("run", "-d", "--name", "first", "-e", "WORD=same", "busybox:1", "sleep", "1000")
+    was = lab.api("GET", "/containers/first/json")
+    lab.api("POST", "/containers/create?name=second", {
+        **was["Config"], "HostConfig": was["HostConfig"], "NetworkingConfig": {"EndpointsConfig": {
+            "bridge": {"IPAMConfig": {"IPv4Address": "", "IPv6Address": ""}}}}})
+    lab.api("POST", "/containers/second/start", {})
+    shell = lab.api("POST", "/containers/second/exec", {
+        "AttachStdin": True, "AttachStdout": True, "AttachStderr": True, "Tty": True, "User": "", "Cmd": ["sh"]})["Id"]
+    c = UnixHTTP(lab.sock(1), 30)
+    c.request("POST", f"/exec/{shell}/start", json.dumps({"Tty": True, "Detach": False}),
+              {"Content-Type": "application/json", "Connection": "Upgrade", "Upgrade": "tcp"})
+    with c.sock as s, c.getresponse() as r:
+        assert r.status == 101 and r.fp.read(1)  # its prompt
+        lab.api("POST", f"/exec/{shell}/resize?h=30&w=111", {})
+        s.sendall(b"until stty size | grep -q 111; do :; done; echo $WORD $(stty size); exit\n")
+        assert b"same 30 111\r\n" in r.fp.read()

@@ -7,7 +7,7 @@ import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from beside import Program  # noqa: E402
-from builders import find  # noqa: E402
+from builders import tool  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 
 SERVE = ("sh", "-c", "mkdir -p /www; hostname > /www/index.html; exec httpd -f -p 80 -h /www")
@@ -36,9 +36,7 @@ def lab():
 
 
 def test_traefik_itself(lab, tmp_path):
-    program = find("traefik", lambda path: True)
-    if program is None:
-        pytest.skip("traefik is not installed (conda-forge has it)")
+    program = tool("traefik")
     log = tmp_path / "log"
     traefik = Program(
         lab, log, program, "--entrypoints.web.address=:81", "--entrypoints.traefik.address=:82", "--api.insecure=true",

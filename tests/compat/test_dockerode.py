@@ -1,0 +1,27 @@
+# SPDX-License-Identifier: Apache-2.0
+"""dockerode, the library of Node.js, with its everyday calls (dockerode.js)."""
+import os
+import subprocess
+import sys
+
+import pytest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
+from builders import node_clients  # noqa: E402
+from conftest import make_lab  # noqa: E402
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+
+
+@pytest.fixture(scope="module")
+def lab():
+    lab = make_lab("dockerode", 1, join=False)
+    yield lab
+    lab.down()
+
+
+@pytest.mark.parametrize("part", ["containers", "streams", "networks", "volumes", "events"])
+def test_its_calls(lab, part):
+    r = subprocess.run(["node", HERE + "/dockerode.js", lab.sock(1), part], text=True, capture_output=True, timeout=90,
+                       env={"PATH": os.environ["PATH"], "NODE_PATH": node_clients()})
+    assert (r.returncode, r.stdout) == (0, "done\n"), r.stderr

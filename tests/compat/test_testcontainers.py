@@ -1,0 +1,50 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Testcontainers for Node.js as a CI job runs it: in a container that has the node's socket at /var/run/docker.sock.
+
+Its reaper is an image of Docker Hub. One of that name does the same here, by the socket that it is given."""
+import os
+import shutil
+import sys
+
+import pytest
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
+from boxed import make_images  # noqa: E402
+from builders import node_clients  # noqa: E402
+from conftest import make_lab, wait_for  # noqa: E402
+
+HERE = os.path.dirname(os.path.abspath(__file__))
+REAP = r"""#!/bin/sh
+ask() { printf '%s HTTP/1.0\r\n\r\n' "$1" | /socat -t 60 - UNIX:/var/run/docker.sock,shut-none; }
+label=$(head -n 1 | tr -d '\r' | cut -d= -f2-)
+cat >/dev/null # until the tests have ended
+for kind in containers/json networks; do
+    for id in $(ask "GET /$kind?all=1&filters={\"label\":[\"$label\"]}" | grep -o '"Id": *"[0-9a-f]\{12\}' |
+                cut -d'"' -f4 | grep -v "$(hostname)"); do
+        ask "DELETE /${kind%/json}/$id?force=1&v=1" >/dev/null
+    done
+done
+"""
+
+
+@pytest.fixture(scope="module")
+def lab():
+    lab = make_lab("testcontainers", 1, join=False, images=("busybox", "redis"))
+    yield lab
+    lab.down()
+
+
+def test_a_job_starts_what_it_needs_and_the_reaper_removes_it(lab):
+    modules = node_clients()
+    make_images(lab, {"reap": REAP}, {"testcontainers/ryuk:0.14.0": ("CMD echo Started; nc -l -p 8080 -e /reap",)},
+                programs=["socat"])
+    node = os.path.realpath(shutil.which("node"))
+    mounts = [f"{path}:{path}:ro" for path in ("/usr", "/lib", "/lib64", HERE, modules) if os.path.exists(path)]
+    mounts += [node + ":/node:ro", lab.sock(1) + ":/var/run/docker.sock"]
+    env = ["NODE_PATH=" + modules, "DOCKER_HOST=unix:///var/run/docker.sock", "PATH=/bin",
+           "TESTCONTAINERS_DOCKER_SOCKET_OVERRIDE=" + lab.sock(1)]  # a lab's node has it there
+    job = lab.docker("run", "--rm", *("-v" + m for m in mounts), *("-e" + e for e in env), "busybox:1", "/node",
+                     HERE + "/testcontainers.js", timeout=180)
+    assert job.stdout == "done\n"
+    wait_for("the reaper's work", lambda: lab.api("GET", "/containers/json") == [])
+    assert {n["Name"] for n in lab.api("GET", "/networks")} == {"bridge", "host", "none"}
