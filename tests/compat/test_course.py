@@ -7,46 +7,38 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from conftest import LAB, make_lab, wait_for  # noqa: E402
 from own_names import own_folder  # noqa: E402
+from registries import Registry  # noqa: E402
 
 from boxed import make_images  # noqa: E402
+from builders import installed  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-SAME = ((r"\b[0-9a-f]{12}([0-9a-f]{52})?\b", "ID"), (r"\b\d+(\.\d+){3}\b", "ADDRESS"),
+SAME = ((r"\b([0-9a-z]{12}|[0-9a-z]{25}|[0-9a-f]{64})\b", "ID"), (r"\b\d+(\.\d+){3}\b", "ADDRESS"),
         (r"\[\d+/\w+/\d+ [\d:]+\]", "[TIME]"), (r"time=\S+", "time=N"), (r"\s+", " "))
 
-# The course's images in small: what they say and do, of busybox.
-SERVE = """#!/bin/sh
-echo ' * Running on http://0.0.0.0:80/ (Press CTRL+C to quit)'
-trap 'exit 0' INT TERM
-httpd -f -p 80 -h /www &
-wait"""
-PAGE = """#!/bin/sh
-peer=${REMOTE_ADDR##*:} # [::ffff:172.17.0.1]
-visits=$(printf 'INCR counter\\r\\n' | nc -w 2 redis 6379 2>/dev/null | tr -d ':\\r')
-echo "${peer%]} - - [$(date '+%d/%b/%Y %H:%M:%S')] \\"GET / HTTP/1.1\\" 200 -" >&2
-printf 'Content-Type: text/plain\\r\\n\\r\\n'
-printf 'Hello %s!\\nHostname: %s\\nVisits: %s\\n' "$NAME" "$(hostname)" \
-    "${visits:-cannot connect to Redis, counter disabled}"
-"""
-FILES = {"serve": SERVE, "www/cgi-bin/index.cgi": PAGE, "hello": "#!/bin/sh\necho 'Hello from Docker!'"}
+# The course's images from Docker Hub in small: what they say and do, of busybox.
+FILES = {"hello": "#!/bin/sh\necho 'Hello from Docker!'"}
 IMAGES = {"hello-world": ('CMD ["/hello"]',), "ubuntu:16.04": ('CMD ["sh"]',), "willfarrell/ping": ('CMD ["sh"]',),
-          "friendlyhello": ('CMD ["/serve"]', "EXPOSE 80", "ENV NAME=World")}
+          "dockersamples/visualizer:stable": ("CMD /socat TCP-LISTEN:8080,fork UNIX:/var/run/docker.sock",)}
+# Python as the first process does not hear SIGTERM, and each stop would take ten seconds. A lab has no name server.
+PYTHON = ("STOPSIGNAL SIGINT", 'ENV RES_OPTIONS="timeout:1 attempts:1" PIP_DISABLE_PIP_VERSION_CHECK=1')
 
 
 def sections():
-    """Title -> [(goes on, command, lines)]"""
+    """Title -> [(mark, command, lines)]"""
     with open(HERE + "/fixtures/course.txt") as f:
         parts = re.split(r"^== (.*)\n", f.read(), flags=re.M)[1:]
     found = {}
     for title, text in zip(parts[::2], parts[1::2]):
-        commands = re.split(r"^([$+]) (.*)\n", text, flags=re.M)[1:]
-        found[title] = [(mark == "+", command, [line for line in lines.splitlines() if line])
+        commands = re.split(r"^([-$+!~>]) (.*)\n", text, flags=re.M)[1:]
+        found[title] = [(mark, command, [line for line in lines.splitlines() if line])
                         for mark, command, lines in zip(commands[::3], commands[1::3], commands[2::3])]
     return found
 
@@ -57,23 +49,28 @@ SECTIONS = sections()
 @pytest.fixture(scope="module")
 def lab():
     """Its images come from a file."""
+    python = installed("python-base", lambda new: [HERE + "/python-base", new]) + "/root.tar"
     lab = make_lab("course", 1, join=False, images=("redis",))
-    lab.folder = own_folder("course")
+    top = own_folder("course")
+    lab.folder = top + "/iut"
     try:
+        os.mkdir(lab.folder)
+        Registry(lab, top)  # ends with the lab
+        lab.docker("import", *("--change=" + c for c in PYTHON), python, "python:2.7-slim")
         with open(lab.folder + "/app.conf", "w") as f:
             f.write("of the host machine\n")
-        make_images(lab, FILES, IMAGES)
+        make_images(lab, FILES, IMAGES, programs=["socat"])
         lab.docker("tag", "redis:7", "redis")
         names = [*IMAGES, "redis"]
-        lab.docker("save", "-o", lab.folder + "/images.tar", *names)
+        lab.docker("save", "-o", top + "/images.tar", *names)
         lab.docker("rmi", *names, "redis:7")
         left = lab.docker("images", "--format", "{{.Repository}}").stdout.split()
         assert not set(left) & {name.split(":")[0] for name in names}
-        lab.docker("load", "-i", lab.folder + "/images.tar")
+        lab.docker("load", "-i", top + "/images.tar")
         yield lab
     finally:
         lab.down()
-        shutil.rmtree(lab.folder)
+        shutil.rmtree(top)
 
 
 class Terminal:
@@ -81,14 +78,14 @@ class Terminal:
 
     def __init__(self, lab, command):
         self.command = command
-        line = f"cd {lab.folder}; export DOCKER_HOST=unix://{lab.sock(1)}; {command}"
+        line = (f"cd {lab.folder}; export LC_ALL=C.UTF-8 DOCKER_HOST=unix://{lab.sock(1)} "
+                f"SOCKET_OF_THE_NODE={lab.sock(1)}; {command}")
         self.out = tempfile.TemporaryFile("w+b")
         self.process = subprocess.Popen([LAB, "exec", "1", "--", "script", "-qfec", f"sh -c {shlex.quote(line)}",
                                          "/dev/null"], env=lab.env, stdin=subprocess.PIPE, stdout=self.out)
 
     def text(self):
-        self.out.seek(0)
-        return self.out.read().decode().replace("\r", "")
+        return os.pread(self.out.fileno(), 1 << 20, 0).decode(errors="replace").replace("\r", "")
 
     def shows(self, lines):
         def shape(line):
@@ -97,7 +94,8 @@ class Terminal:
             return line
         have = [shape(line) for line in self.text().splitlines()]
         for want in map(shape, lines):
-            one = next((line for line in have if line.startswith(want)), None)
+            pattern = ".*".join(map(re.escape, want.split("...")))
+            one = next((line for line in have if re.match(pattern, line)), None)
             if one is None:
                 return False
             have.remove(one)
@@ -112,31 +110,51 @@ class Terminal:
             self.process.stdin.write(b"\x03")
             self.process.stdin.flush()
         try:
-            return self.process.wait(20)
+            return self.process.wait(60)
         finally:
             self.process.kill()
             self.process.stdin.close()
             self.out.close()
 
 
+def typed(lab, command, lines, fails=False):
+    """Return: "" when it ends as it should and has shown the lines, else all that it showed."""
+    t = Terminal(lab, command)
+    try:
+        wait_for("the end of " + command, t.ended, 120)
+        return "" if t.shows(lines) and (t.process.returncode != 0) == fails else f"{command}: {t.text()}"
+    finally:
+        t.close(interrupt=True)
+
+
+def follow(lab, mark, command, lines, going_on):
+    if mark == ">":
+        path = os.path.join(lab.folder, command)
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        with open(path, "w") as f:
+            f.writelines(line + "\n" for line in lines)
+    elif mark == "+":
+        going_on.append(t := Terminal(lab, command))
+        wait_for("the lines of " + command, lambda: t.ended() or t.shows(lines), 90)
+        assert not t.ended(), f"{command}: {t.text()}"
+    elif mark != "-":
+        end = time.monotonic() + 90
+        while wrong := typed(lab, command, lines, fails=mark == "!"):
+            assert mark == "~" and time.monotonic() < end, wrong
+            time.sleep(0.3)
+
+
 @pytest.mark.parametrize("title", SECTIONS)
 def test_the_course_comes_out_as_it_says(lab, title):
+    """Each section needs the files and images of those before it."""
     going_on = []
     try:
-        for goes_on, command, lines in SECTIONS[title]:
-            t = Terminal(lab, command)
-            if goes_on:
-                going_on.append(t)
-            try:
-                wait_for("its end or its lines", lambda: t.ended() or goes_on and t.shows(lines), 20)
-                assert t.shows(lines), f"{command}: {t.text()}"
-                assert goes_on != t.ended(), f"{command}: {t.text()}"
-            finally:
-                if not goes_on:
-                    assert t.close() == 0, command
+        for step in SECTIONS[title]:
+            follow(lab, *step, going_on)
     finally:
         for t in going_on:
             t.close(interrupt=True)
-        containers = lab.docker("ps", "-aq").stdout.split()
+        containers = [c["Id"] for c in lab.api("GET", "/containers/json?all=1")
+                      if "com.docker.swarm.task.id" not in c["Labels"]]
         if containers:
-            lab.docker("rm", "-f", *containers)
+            lab.docker("rm", "-f", *containers, check=False)  # one with --rm may just be going
