@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "agent/dockerd/settings.h"
+#include "agent/sandbox/subid.h"
 #include "common/base/text.h"
 #include "common/io/file.h"
 
@@ -37,11 +38,15 @@ static void leave(void *arg, const char *key, const char *why)
 
 static int set(struct options *o, const char *option, const char *value, struct sw_err *err)
 {
+    struct userns_map ids;
+
     sw_strs_add(&values, value);
     if (sw_strs_failed(&values))
         return sw_err_set(err, -ENOMEM, "out of memory");
     if (strcmp(option, "socket-group") == 0 && getgrnam(value) == NULL)
         return sw_err_set(err, SW_E_INVALID, "there is no group '%s'", value);
+    if (strcmp(option, "userns-remap") == 0 && subid_find(value, "/etc", &ids, err) < 0)
+        return err->code;
     if (strcmp(option, "host") == 0)
         o->a.hosts_are_dockers = true;
     return sw_conf_set(sw_conf_find(&options_conf, option), values.v[values.n - 1], option, o, err);

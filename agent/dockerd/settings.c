@@ -153,6 +153,7 @@ static const struct key {
     { "debug", "log-level", debug, false },
     { "mtu", "mtu", one, false },
     { "no-new-privileges", "no-new-privileges", one, false },
+    { "userns-remap", "userns-remap", one, false },
 };
 
 /* Keys without an option. */
@@ -181,7 +182,6 @@ static const struct {
     { "storage-driver", "\"overlay2\"", "images are always on overlayfs" },
     { "tls", "false", "TLS is for clients with a certificate: tlsverify" },
     { "userland-proxy", "false", "ports are published by nftables" },
-    { "userns-remap", NULL, "root in a container is root of the machine" },
 };
 
 /* Docker's documented example has every key, most of them like this. */

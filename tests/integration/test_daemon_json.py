@@ -15,7 +15,7 @@ SETTINGS = {
     "default-ulimits": {"nofile": {"Name": "nofile", "Soft": 500, "Hard": 600}}, "default-shm-size": "8M",
     "init": True, "no-new-privileges": True, "log-driver": "local", "log-opts": {"max-size": "1m"},
     "hosts": ["fd://", "tcp://127.0.0.1:2375"],
-    "live-restore": True, "storage-driver": "overlay2", "userns-remap": "default", "data-root": "/srv/docker"}
+    "live-restore": True, "storage-driver": "overlay2", "icc": False, "data-root": "/srv/docker"}
 
 
 @pytest.fixture(scope="module")
@@ -77,8 +77,8 @@ def test_labels_place_tasks(lab):
 
 
 def test_what_is_not_done_is_named(lab):
-    assert named(lab.api("GET", "/info")) == {"userns-remap", "data-root"}
-    assert 'daemon.json: "userns-remap" is not taken' in lab.log(1)
+    assert named(lab.api("GET", "/info")) == {"icc", "data-root"}
+    assert 'daemon.json: "icc" is not taken' in lab.log(1)
 
 
 def test_its_own_file_comes_first(lab):
@@ -86,10 +86,14 @@ def test_its_own_file_comes_first(lab):
     assert (info["LoggingDriver"], info["Labels"]) == ("json-file", ["own=1"])
 
 
+def test_user_namespaces_stay_on(lab):
+    assert "name=userns" in restart(lab, '{"userns-remap": "default"}')["SecurityOptions"]
+
+
 def test_values_that_will_not_do(lab):
     wrong = {"log-driver": "awslogs", "hosts": ["tcp://0.0.0.0:2375"], "dns": ["name"], "bip": "10.0.0.1", "mtu": 5,
              "group": "no-such-group", "default-ulimits": {"nofile": {"Soft": 2, "Hard": 1}},
-             "default-address-pools": [{"base": "10.0.0.0/24", "size": 16}]}
+             "default-address-pools": [{"base": "10.0.0.0/24", "size": 16}], "userns-remap": "no-such-user"}
     info = restart(lab, json.dumps({**wrong, "labels": ["a=b"]}))
     assert named(info) == set(wrong) and info["Labels"] == ["a=b"]
 
