@@ -188,7 +188,7 @@ def test_the_containers_of_a_node(lab):
     cid, image, command, ports = lab.docker("ps", "--no-trunc", "--filter", "name=look.1", "--format",
                                             "{{.ID}}|{{.Image}}|{{.Command}}|{{.Ports}}").stdout.strip().split("|")
     assert image.startswith("busybox:1@sha256:")
-    assert command == '"sh -c echo out; echo err >&2; exec sleep 100000"' \
+    assert command == "\"sh -c 'echo out; echo err >&2; exec sleep 100000'\"" \
         and ports == "0.0.0.0:8123->80/tcp, [::]:8123->80/tcp"
     assert lab.docker("port", cid).stdout == "80/tcp -> 0.0.0.0:8123\n80/tcp -> [::]:8123\n"
     seen = json.loads(lab.docker("inspect", cid).stdout)[0]
