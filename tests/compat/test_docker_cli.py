@@ -77,11 +77,10 @@ def test_the_root_is_armoured_and_nodes_have_it(lab):
     assert lab.docker("node", "ls", "--format", "{{.TLSStatus}}").stdout.split() == ["Ready"] * 2
 
 
-def test_what_cannot_be_done_with_the_root_says_so(lab):
+def test_the_root_is_rotated(lab):
     before = lab.docker("swarm", "ca").stdout
-    r = lab.docker("swarm", "ca", "--rotate", check=False)
-    assert r.returncode == 1 and "rotating the root certificate is not supported by swarmd" in r.stderr
-    assert lab.docker("swarm", "ca").stdout == before
+    lab.docker("swarm", "ca", "--rotate", timeout=120)
+    wait_for("the new root", lambda: lab.docker("swarm", "ca").stdout != before)
 
 
 def test_a_service_from_create_to_rm(lab):

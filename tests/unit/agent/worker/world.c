@@ -160,6 +160,17 @@ int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_e
     return 0;
 }
 
+int container_signal(struct container *c, int signo, struct sw_err *err)
+{
+    char text[64];
+
+    if (c->state == CONTAINER_DEAD)
+        return sw_err_set(err, SW_E_CONFLICT, "it is dead");
+    (void)snprintf(text, sizeof(text), "signal %d", signo);
+    note(text);
+    return 0;
+}
+
 int container_proxy(struct container *c, int fd, const struct container_port *to,
                     struct sw_err *err)
 {
