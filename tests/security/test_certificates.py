@@ -148,3 +148,12 @@ def test_nodes_remember_a_removed_manager_and_it_can_join_anew(lab):
     lab.docker("swarm", "leave", node=5)
     lab.docker("swarm", "join", "--token", token(lab, "Manager"), lab.ip(1), node=5)
     settled(lab)
+
+
+def test_no_log_and_no_worker_tells_a_token(lab):
+    for node in range(1, 6):
+        assert "SWMTKN" not in lab.log(node)
+    worker = next(n for n in lab.nodes() if n["Spec"]["Role"] == "worker" and n["Status"]["State"] == "ready")
+    node = lab.number_of(worker["ID"])
+    assert "SWMTKN" not in str(lab.api("GET", "/info", node=node))
+    assert "not a swarm manager" in swarm(lab, "join-token", "worker", node=node)

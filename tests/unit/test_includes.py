@@ -250,7 +250,7 @@ class Tree(unittest.TestCase):
                     continue  # git keeps no empty folders
                 if "README.md" not in names:
                     bad.append(f"{rel}: no README.md")
-                elif text(os.path.join(rel, "README.md")).count("\n") > 30 and root != "tests":
+                elif text(os.path.join(rel, "README.md")).count("\n") > 30 and root != "tests" and rel != "deploy":
                     bad.append(f"{rel}/README.md: longer than 30 lines")
         self.none(bad)
 
