@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/crypto/secret.h"
 #include "common/log/log.h"
 #include "common/rpc/conn.h"
 
@@ -311,7 +312,12 @@ static int take_record(struct sw_rpc_conn *c, uint8_t *body, size_t n, struct sw
     if (c->state == CONN_HANDSHAKE)
         return take_handshake(c, body, n, err);
     r = rpc_channel_open(&c->channel, body, n, &plain_len, err);
-    return r < 0 ? r : rpc_conn_frames(c, body, plain_len, err);
+    if (r < 0)
+        return r;
+    r = rpc_conn_frames(c, body, plain_len, err);
+    if (c->channel.sealed)
+        sw_wipe(body, plain_len); /* it was opened in place */
+    return r;
 }
 
 /* Gather an incomplete record in c->rx. Return: bytes used, or < 0. */

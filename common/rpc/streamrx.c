@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "common/base/alloc.h"
+#include "common/crypto/secret.h"
 #include "common/rpc/conn.h"
 
 void rpc_stream_drop_inbox(struct sw_rpc_stream *s)
@@ -28,6 +29,7 @@ void rpc_stream_drop_inbox(struct sw_rpc_stream *s)
 void rpc_stream_drop_partial(struct sw_rpc_stream *s)
 {
     s->conn->rx_partial -= s->partial.len;
+    sw_wipe(s->partial.data, s->partial.len);
     sw_buf_fini(&s->partial);
 }
 
@@ -123,8 +125,22 @@ static int check_room(const struct sw_rpc_stream *s, const struct frame *f, stru
     return 0;
 }
 
+/* realloc() would leave a copy behind. */
+static void grow_without_trace(struct sw_buf *b, size_t more)
+{
+    struct sw_buf larger = SW_BUF_INIT;
+
+    if (b->len + more < b->cap || sw_buf_reserve(&larger, b->len + more) == NULL)
+        return;
+    sw_buf_add(&larger, b->data, b->len);
+    sw_wipe(b->data, b->len);
+    sw_buf_fini(b);
+    *b = larger;
+}
+
 static int take_piece(struct sw_rpc_stream *s, const struct frame *f, int fd, struct sw_err *err)
 {
+    bool answer = s->call != NULL; /* may be a secret, which a node must not keep */
     struct sw_buf whole;
     int r = check_room(s, f, err);
 
@@ -134,6 +150,8 @@ static int take_piece(struct sw_rpc_stream *s, const struct frame *f, int fd, st
     }
     if (s->partial.len == 0 && (f->flags & FRAME_MORE) == 0)
         return take_whole(s, f->payload, f->len, fd);
+    if (answer)
+        grow_without_trace(&s->partial, f->len);
     sw_buf_add(&s->partial, f->payload, f->len);
     if (sw_buf_failed(&s->partial)) {
         sw_close_ptr(&fd);
@@ -146,6 +164,8 @@ static int take_piece(struct sw_rpc_stream *s, const struct frame *f, int fd, st
     s->conn->rx_partial -= whole.len;
     sw_buf_init(&s->partial);
     r = take_whole(s, whole.data, whole.len, fd);
+    if (answer)
+        sw_wipe(whole.data, whole.len);
     sw_buf_fini(&whole);
     return r;
 }
