@@ -51,15 +51,21 @@ void unit_reloaded(struct unit *u)
     unit_save(u);
 }
 
+/* Prepared, and held back by a delay or by the task before it: it needs the files and no signal. */
+static bool waits(const struct unit *u)
+{
+    return task_status(u->task)->state == SWARM__V1__TASK_STATE__TASK_READY;
+}
+
 /* NULL: not now. A task that is not healthy yet may be waiting for just this content. */
-static struct container *running(const struct unit *u)
+static struct container *receiver(const struct unit *u)
 {
     struct box_info i;
 
     if (u->box == NULL || task_assigned(u->task)->desired > SWARM__V1__TASK_STATE__TASK_COMPLETE)
         return NULL;
     box_tell(u->box, &i);
-    return i.stage == BOX_RUNNING ? i.container : NULL;
+    return i.stage == (waits(u) ? BOX_PREPARED : BOX_RUNNING) ? i.container : NULL;
 }
 
 static int deliver(struct unit *u, struct container *c, struct sw_err *err)
@@ -69,7 +75,7 @@ static int deliver(struct unit *u, struct container *c, struct sw_err *err)
 
     if (files_rewrite(c, files, n, err) < 0)
         return err->code;
-    for (uint32_t signo = 1; signo <= SW_SIGNAL_MAX; signo++) {
+    for (uint32_t signo = 1; !waits(u) && signo <= SW_SIGNAL_MAX; signo++) {
         if ((u->signals_due & bit_of(signo)) == 0)
             continue;
         if (container_signal(c, (int)signo, err) < 0)
@@ -89,7 +95,7 @@ static void give_up(struct unit *u, struct sw_err *why)
 static void on_contents(void *arg, const struct sw_err *err)
 {
     struct unit *u = arg;
-    struct container *c = running(u);
+    struct container *c = receiver(u);
     struct sw_err why = *err;
 
     if (c != NULL && why.code == 0 && deliver(u, c, &why) == 0)
@@ -106,7 +112,7 @@ void unit_reload(struct unit *u)
 
     if (u->signals_due == 0)
         return;
-    if (running(u) == NULL)
+    if (receiver(u) == NULL)
         contents_free(sw_steal(u->reloading));
     else if (u->reloading == NULL && unit_ask_contents(u, &u->reloading, on_contents, &err) < 0)
         give_up(u, &err);

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """New content for a secret or a config: rolled out, signaled, rolled back, from a stack."""
+import contextlib
 import os
+import pathlib
 
 import pytest
 
@@ -26,6 +28,14 @@ def lab():
     lab = make_lab("content", 2, managers=1)
     yield lab
     lab.down()
+
+
+def file_of_shim(container):
+    for process in pathlib.Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            if container.encode() in (process / "cmdline").read_bytes():
+                return (process / "fd/4/0").read_text()
+    return None
 
 
 def wait_kept(lab, path, revisions):
@@ -90,6 +100,20 @@ def test_a_signal_follows_the_new_file_in_the_same_task(lab):
     assert wait_content(lab, "hup", "/dev/shm/heard", "slot 1;missed;last") == same
     lab.docker("service", "rollback", "-d", "hup")
     assert wait_content(lab, "hup", "/conf", "missed;") != same
+
+
+def test_a_task_that_waits_for_its_start_begins_with_the_new_file(lab):
+    lab.docker("config", "create", "early", "-", stdin="old")
+    lab.docker("service", "create", *QUICK, "--stop-grace-period", "1h", "--name", "late", "--config", "early",
+               "busybox:1", "sh", "-c", "cp /early /dev/shm/found; until [ -e /dev/shm/end ]; do sleep 0.1; done")
+    before = lab.wait_running("late", 1)[0]
+    lab.docker("service", "update", "-d", "--force", "--stop-grace-period", "0s", "late")
+    ready = wait_for("the next task", lambda: [t for t in lab.tasks("late") if t["Status"]["State"] == "ready"])[0]
+    swarm(lab, "config", "update", "-s", "KILL", "early", "-", stdin="new")
+    shim = ready["Status"]["ContainerStatus"]["ContainerID"]
+    wait_for("its file", lambda: file_of_shim(shim) == "new")
+    open(inside(before, "/dev/shm/end"), "w").close()
+    assert wait_content(lab, "late", "/dev/shm/found", "new") == {ready["ID"]}
 
 
 @pytest.mark.parametrize("client", ["docker", "swarm"])
