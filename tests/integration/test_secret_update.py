@@ -86,7 +86,8 @@ def test_a_signal_follows_the_new_file_in_the_same_task(lab):
     assert (has.st_uid, has.st_mode & 0o777) == (33, 0o400)
 
     swarm(lab, "config", "update", "-s", "hup", "conf", "-", stdin="{{.Nothing}}")
-    wait_for("why not", lambda: "files not updated: config 'conf'" in lab.docker("service", "ps", "--no-trunc", "hup").stdout)
+    wait_for("why not",
+             lambda: "files not updated: config 'conf'" in lab.docker("service", "ps", "--no-trunc", "hup").stdout)
     assert wait_content(lab, "hup", "/conf", "slot 1;") == same
 
     lab.run("kill", 2, "swarmd")

@@ -131,7 +131,8 @@ def in_memory(pid, text):
         for span, rights, *_ in map(str.split, maps.readlines()):
             start, end = (int(x, 16) for x in span.split("-"))
             with contextlib.suppress(OSError):
-                if "w" in rights and end - start < 1 << 27 and text.encode() in os.pread(memory.fileno(), end - start, start):
+                readable = "w" in rights and end - start < 1 << 27
+                if readable and text.encode() in os.pread(memory.fileno(), end - start, start):
                     return True
     return False
 

@@ -57,7 +57,8 @@ def test_when_its_node_is_lost_the_label_decides(lab):
     wait_content(lab, "hasty", "/data/log", "node1\n")
     said = "started with an empty volume hasty-data: its data is on node2, which is down"
     assert said in ps(lab, "hasty") and said in lab.log(1)
-    wait_for("the reason", lambda: "waiting for volume patient-data: it is on node2, which is down" in ps(lab, "patient"))
+    wait_for("the reason",
+             lambda: "waiting for volume patient-data: it is on node2, which is down" in ps(lab, "patient"))
 
     lab.run("start", 2)
     wait_content(lab, "patient", "/data/log", "node2\n" * 3)
