@@ -468,10 +468,13 @@ void manager_process_set_identity(struct manager_process *p)
     struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_LOCAL_IDENTITY,
                                 .msg = &m.base,
                                 .done = on_identity_taken };
+    const struct sw_identity *own;
     struct sw_err err;
 
-    if (p->conn == NULL || !sw_rpc_conn_is_up(p->conn) || p->unlock.locked ||
-        sw_identity_encode(p->o.identity(p->o.arg), &id, &err) < 0)
+    if (p->conn == NULL || !sw_rpc_conn_is_up(p->conn) || p->unlock.locked)
+        return;
+    own = p->o.identity(p->o.arg); /* NULL: it could not be unsealed */
+    if (own == NULL || sw_identity_encode(own, &id, &err) < 0)
         return;
     m.identity.data = id.data;
     m.identity.len = id.len;
