@@ -56,9 +56,14 @@ void manager_reply_status(const struct manager *m, struct sw_rpc_stream *s)
 
 void manager_on_status(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
+    struct manager *m = arg;
+    struct sw_err later; /* a setup that needs the keys tells what is wrong */
+
     (void)bytes;
     (void)len;
-    manager_reply_status(arg, s);
+    if (m->state == MANAGER_WAITING && !m->keys.locked) /* the file may have been put back */
+        (void)manager_lock_open(m, NULL, &later);
+    manager_reply_status(m, s);
 }
 
 static void on_told(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)

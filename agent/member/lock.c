@@ -90,7 +90,8 @@ static int unseal(struct member *m, bool has_key)
     if (!has_key)
         return sw_err_set(&m->trouble, SW_E_CORRUPT,
                           "the key to this node's identity was in %s/manager/manager.pb, which is "
-                          "missing or damaged: run \"swarm leave --force\" and join again",
+                          "missing or damaged: put it back and restart swarmd, or run "
+                          "\"swarm leave --force\" and join again",
                           m->o.state_dir);
     if (member_files_unseal(&m->files, &id, &m->trouble) < 0)
         return m->trouble.code;
