@@ -12,6 +12,7 @@ import earlier
 from clocks import Clocks
 from conftest import TOP, Lab, wait_for
 from own_names import own_folder
+from writers import Writer
 
 STATE = os.path.join(TOP, f"tests/integration/states/state-{earlier.COMMIT}.tar.xz")
 
@@ -83,21 +84,34 @@ def test_a_state_directory_opens_whole(opened):
 
 # ---- its tasks -------------------------------------------------------------------------------------
 
-@pytest.fixture
-def cluster():
-    """Two nodes with the earlier programs, in a folder where today's can take their places."""
+@pytest.fixture(scope="module")
+def programs():
     if earlier.git("cat-file", "-e", earlier.COMMIT + "^{commit}").returncode != 0:
         pytest.skip(f"this clone has no history back to {earlier.COMMIT}")
     folder = own_folder("earlier")
+    try:
+        yield earlier.build(folder)
+    finally:
+        shutil.rmtree(folder)
+
+
+@pytest.fixture
+def cluster(programs):
+    """Two nodes with the earlier programs, in a folder where today's can take their places."""
     lab = Lab("upgrade")
     try:
-        lab.bin = lab.env["SWARM_BIN"] = earlier.build(folder)
+        lab.bin = lab.env["SWARM_BIN"] = shutil.copytree(programs, programs + "-both")
         lab.up(2, managers=1)
         lab.images("busybox")
         yield lab
     finally:
         lab.down()
-        shutil.rmtree(folder)
+
+
+def install(programs, folder):
+    for p in os.listdir(programs):  # as dpkg does it: a new file takes the name
+        shutil.copy2(f"{programs}/{p}", f"{folder}/{p}.new")
+        os.rename(f"{folder}/{p}.new", f"{folder}/{p}")
 
 
 def identity(lab):
@@ -131,9 +145,7 @@ def test_no_task_is_lost_when_newer_programs_take_over(cluster):
     wait_for("answers", lambda: answers(lab))
     before, times = identity(lab), started(lab)
     assert len(before) == len(times) == 4
-    for p in os.listdir(earlier.TODAYS):  # as dpkg does it: a new file takes the name
-        shutil.copy2(f"{earlier.TODAYS}/{p}", f"{lab.bin}/{p}.new")
-        os.rename(f"{lab.bin}/{p}.new", f"{lab.bin}/{p}")
+    install(earlier.TODAYS, lab.bin)
     old = {(p, node): lab.pid(p, node) for p in ("swarm-manager", "swarm-netd") for node in (1, 2)}
     for node in (1, 2):  # one after the other: for a while both versions are there
         lab.run("kill", node, "swarmd", "TERM")
@@ -159,3 +171,78 @@ def test_no_task_is_lost_when_newer_programs_take_over(cluster):
     lab.update("web", lambda s: s["Mode"]["Replicated"].update(Replicas=1))
     wait_for("the others' end", lambda: sum(len(lab.api("GET", "/containers/json", node=n)) for n in (1, 2)) == 1)
     assert set(identity(lab)) < set(before)
+
+
+# ---- three managers, one after the other -----------------------------------------------------------
+
+@pytest.fixture
+def lab(programs):
+    """Three managers and a worker, each with the earlier programs in a folder of its own."""
+    lab = Lab("rolling")
+    try:
+        lab.env["SWARM_BIN"] = lab.bin = programs
+        lab.up(4, join=False)
+        for node in (1, 2, 3):
+            lab.run("kill", node, "all")
+            lab.env["SWARM_BIN"] = shutil.copytree(programs, f"{programs}-{node}")
+            lab.run("start", node)
+        lab.docker("swarm", "init", "--advertise-addr", lab.ip(1), "--dispatcher-heartbeat", "20s")
+        lab.tokens = lab.api("GET", "/swarm")["JoinTokens"]
+        for node, role in ((2, "Manager"), (3, "Manager"), (4, "Worker")):
+            lab.docker("swarm", "join", "--token", lab.tokens[role], lab.ip(1), node=node)
+        lab.images("busybox")
+        yield lab
+    finally:
+        lab.down()
+
+
+def change_version(lab, node, programs, ending=("swarmd",)):
+    lab.env["SWARM_BIN"] = f"{lab.bin}-{node}"
+    install(programs, lab.env["SWARM_BIN"])
+    for program in ending:
+        lab.run("kill", node, program, "TERM")
+        wait_for("its end", lambda: lab.pid(program, node) is None)
+    lab.run("start", node)
+
+
+def roll(lab, node, programs, **how):
+    old = lab.manager_pid(node)
+    change_version(lab, node, programs, **how)
+    wait_for("another manager", lambda: lab.manager_pid(node) not in (None, old), 60)
+    wait_for("all three", lambda: sum(n.get("ManagerStatus", {}).get("Reachability") == "reachable"
+                                      for n in lab.nodes(node)) == 3, 60)
+
+
+def test_three_managers_are_upgraded_under_load(lab):
+    def refusal(*words, node=1):
+        return lab.docker(*words, node=node, check=False).stderr
+
+    both = ("swarmd", "swarm-manager")
+    lab.create("web", replicas=4, ports=[(8086, 80)], ContainerSpec={
+        "Image": "busybox:1", "Command": ["httpd", "-f", "-p", "80", "-h", "/etc"], "StopSignal": "SIGKILL"})
+    lab.wait_running("web", 4, 60)
+    before = identity(lab)
+    with Writer(lab, [1, 2, 3]) as writer:
+        roll(lab, 3, earlier.TODAYS)
+        roll(lab, 3, lab.bin, ending=both)  # there is a way back while nothing new is used
+        for node in (3, 2, 1):
+            assert "autolock" in wait_for("a refusal", lambda: (r := refusal("swarm", "update", "--autolock"))
+                                          and ("not supported" in r or "upgrade or remove node1" in r) and r)
+            roll(lab, node, earlier.TODAYS)
+            writer.wait_for_more(15)
+            wait_for("an answer", lambda: lab.get(node, 8086, "/hostname"))
+    assert set(writer.done) <= {c["Spec"]["Name"] for c in lab.api("GET", "/configs")}
+    assert identity(lab) == before
+
+    wait_for("autolock", lambda: not refusal("swarm", "update", "--autolock"))
+    wait_for("a sealed identity", lambda: "is sealed" in lab.log(3))
+    roll(lab, 3, earlier.TODAYS)  # an upgrade asks for no key
+    assert "node4 can't be a manager" in refusal("node", "promote", "node4")
+    lab.docker("swarm", "leave", node=4)
+    assert "Upgrade it first" in refusal("swarm", "join", "--token", lab.tokens["Manager"], lab.ip(1), node=4)
+    lab.docker("swarm", "join", "--token", lab.tokens["Worker"], lab.ip(1), node=4)
+
+    lab.docker("swarm", "update", "--autolock=false")
+    wait_for("an open identity", lambda: "is not sealed" in lab.log(3))
+    change_version(lab, 3, lab.bin, ending=both)
+    wait_for("the earlier one keeps away from the state", lambda: "data key is missing" in lab.log(3))
