@@ -19,6 +19,7 @@
 #include "manager/manager_priv.h"
 
 #define LOST_MIN 1000000
+#define RALLY_NS (20 * SW_NS_PER_S) /* for workers to hear where this manager is (leader/rally.h) */
 
 uint64_t manager_lost_numbers(const struct manager *m)
 {
@@ -107,6 +108,9 @@ static void drop_next(struct manager *m)
 
 void manager_drop_others(struct manager *m)
 {
-    if (m->file->alone && !m->dropping)
-        drop_next(m);
+    if (!m->file->alone || m->dropping)
+        return;
+    proposer_claim(m->proposer, view_next_key(m->view) + manager_lost_numbers(m));
+    dispatcher_wait_longer(m->dispatcher, RALLY_NS);
+    drop_next(m);
 }

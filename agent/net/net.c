@@ -443,10 +443,8 @@ int net_apply_network(struct net *net, const Swarm__V1__NetworkTable *msg, struc
 {
     struct table *next = NULL;
     Swarm__V1__NetworkTable *copy;
-    struct net_table *t = sw_map_get(&net->tables, msg->key);
+    struct net_table *t;
 
-    if (t != NULL && t->msg != NULL && msg->version < t->msg->version)
-        return 0;
     if (table_new_without(&next, msg, net->node_key, &net->silent, err) < 0)
         return err->code;
     copy = table_copy(msg);

@@ -154,7 +154,7 @@ uint32_t net_data_workers(const struct net *net);
  *
  * Takes effect within some 20 ms: changes that arrive together go to the kernel together. A table
  * that does not check out leaves the former one in force. An older version than the known one is
- * ignored.
+ * taken too: a manager that goes on alone may have been behind.
  *
  * Return: 0; SW_E_INVALID (nonsense subnet, VNI or address); -ENOMEM.
  */

@@ -520,6 +520,17 @@ void dispatcher_start(struct dispatcher *d)
     (void)uv_timer_start(&d->leases, on_leases, LEASE_MS, LEASE_MS);
 }
 
+void dispatcher_wait_longer(struct dispatcher *d, int64_t ns)
+{
+    sw_list_each(l, &d->sessions)
+    {
+        struct session *s = sw_list_entry(l, struct session, link);
+
+        if (s->deadline_ns != 0)
+            s->deadline_ns += ns;
+    }
+}
+
 void dispatcher_stop(struct dispatcher *d)
 {
     struct sw_err err;

@@ -32,6 +32,8 @@ void dispatcher_free(struct dispatcher *d);
 
 /** dispatcher_start() - this manager leads: every node that is not down gets a grace to return. */
 void dispatcher_start(struct dispatcher *d);
+/** dispatcher_wait_longer() - right after the start: that grace is @ns longer. */
+void dispatcher_wait_longer(struct dispatcher *d, int64_t ns);
 /** dispatcher_stop() - it does not any more: nodes are told to look for the next leader. */
 void dispatcher_stop(struct dispatcher *d);
 /** dispatcher_managers_changed() - tell every node the new list. */

@@ -10,7 +10,8 @@
 #include "proto/pb.h"
 
 #define EVERY_MS 5000
-#define CALLS    16 /* at a time: an address where nobody is costs a whole CALL_MS */
+#define STEP_MS  100 /* within a round */
+#define CALLS    16  /* at a time: an address where nobody is costs a whole CALL_MS */
 #define CALL_MS  4000
 
 struct call {
@@ -22,7 +23,7 @@ struct rally {
     struct rally_options o;
     struct sw_timer timer;
     struct call calls[CALLS];
-    uint64_t last; /* key of the node that was called last */
+    uint64_t last; /* key of the node that was called last; 0: between rounds */
 };
 
 static void end(struct call *c, const struct sw_err *err)
@@ -83,24 +84,14 @@ static bool is_lost(const struct rally *r, const struct view_node *n)
            !r->o.has_session(r->o.arg, n->o->key);
 }
 
-/* The one with the next higher key; behind the last the first again. */
+/* The one with the next higher key. */
 static const struct view_node *next_lost(const struct rally *r)
 {
-    const struct view_node *first = NULL;
-    const struct view_node *next = NULL;
+    const struct view_object *o = view_after(r->o.view, VIEW_NODE, r->last);
 
-    sw_list_each(l, view_list(r->o.view, VIEW_NODE))
-    {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
-
-        if (!is_lost(r, n))
-            continue;
-        if (first == NULL || n->o->key < first->o->key)
-            first = n;
-        if (n->o->key > r->last && (next == NULL || n->o->key < next->o->key))
-            next = n;
-    }
-    return next != NULL ? next : first;
+    while (o != NULL && !is_lost(r, view_as_node(o)))
+        o = view_after(r->o.view, VIEW_NODE, o->key);
+    return o != NULL ? view_as_node(o) : NULL;
 }
 
 static void call_node(struct rally *r, struct call *c, const struct view_node *n)
@@ -128,22 +119,23 @@ static void call_node(struct rally *r, struct call *c, const struct view_node *n
     }
 }
 
+/* A round goes through all nodes, as fast as calls end: tasks of one that comes late are replaced. */
 static void on_round(void *arg)
 {
     struct rally *r = arg;
-    uint64_t began = 0;
 
     for (size_t i = 0; i < CALLS; i++) {
-        const struct view_node *n = r->calls[i].conn == NULL ? next_lost(r) : NULL;
+        const struct view_node *n;
 
-        if (n == NULL || n->o->key == began)
+        if (r->calls[i].conn != NULL)
             continue;
-        if (began == 0)
-            began = n->o->key;
-        r->last = n->o->key;
+        n = next_lost(r);
+        r->last = n != NULL ? n->o->key : 0;
+        if (n == NULL)
+            break;
         call_node(r, &r->calls[i], n);
     }
-    sw_timer_start(&r->timer, r->o.every_ms);
+    sw_timer_start(&r->timer, r->last != 0 ? STEP_MS : r->o.every_ms);
 }
 
 int rally_new(struct rally **out, const struct rally_options *o, struct sw_err *err)

@@ -2,6 +2,7 @@
 """Most managers are lost for ever: one that is left goes on with all that the swarm had."""
 import os
 import signal
+import subprocess
 
 import pytest
 
@@ -105,3 +106,28 @@ def test_a_manager_that_was_not_heard_of_yet_keeps_its_state(lab):
     os.kill(old, signal.SIGCONT)
     wait_for("the next one leads", lambda: lab.manager_pid(1) not in (None, old) and lab.leader([1]) == 1, 30)
     assert lab.service("kept")
+
+
+def test_a_worker_follows_a_manager_that_knows_less_than_itself(lab):
+    """As one does that was behind the others, or whose state is an old copy."""
+    def start(name):
+        lab.create(name, networks=["front"], Placement={"Constraints": ["node.hostname==node4"]})
+        return lab.wait_running(name, 1, 60)[0]["Status"]["ContainerStatus"]["PID"]
+
+    def while_stopped(*command):
+        for program in ("swarmd", "swarm-manager"):
+            lab.run("kill", 1, program, "KILL")
+            wait_for("its end", lambda: lab.pid(program, 1) is None)
+        subprocess.run(command, cwd=f"/var/lib/swarm-lab/{lab.name}/1", check=True, timeout=60)
+        lab.run("start", 1)
+        wait_for("it leads", lambda: lab.leader([1]) == 1)
+
+    while_stopped("cp", "-a", "manager", "copy")
+    for i in range(100):
+        lab.api("POST", f"/swarm/update?version={lab.api('GET', '/swarm')['Version']['Index']}", {"Labels": {"i": str(i)}})
+    start("forgotten")
+    while_stopped("sh", "-c", "rm -r manager && mv copy manager")
+    wait_for("a new cluster", lambda: lab.api("POST", "/swarm/init", FORCE))
+    pid = start("anew")
+    vip = lab.service("anew")["Endpoint"]["VirtualIPs"][0]["Addr"].split("/")[0]
+    wait_for("its name", lambda: vip in lab.inside(pid, "nslookup", "anew.").stdout)
