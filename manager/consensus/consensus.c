@@ -168,7 +168,7 @@ static void close_step(struct consensus *c)
         if (c->o.transport.stop != NULL)
             c->o.transport.stop(c->o.transport.arg);
     }
-    if (c->out.outstanding > 0 || c->raft_closing)
+    if (c->out.outstanding > 0 || c->raft_closing || (c->has_dir && cons_guard_is_cutting(c)))
         return;
     c->raft_closing = true;
     if (c->raft_ready)

@@ -372,7 +372,7 @@ struct consensus_status {
     uint64_t snapshot_index; /* of the last snapshot taken or installed since the start */
     unsigned n_members;
     unsigned n_voters;
-    uint64_t guard_hits[11]; /* [n - 1]: how often guard Gn stepped in */
+    uint64_t guard_hits[12]; /* [n - 1]: how often guard Gn stepped in */
 };
 
 void consensus_status(const struct consensus *c, struct consensus_status *out);

@@ -199,7 +199,7 @@ static bool may_snapshot(struct consensus *c)
 {
     const struct cons_conf *last = cons_history_last(&c->history);
 
-    if (c->failed || c->closing || cons_now(c) < c->snap.retry_ms)
+    if (c->failed || c->closing || cons_now(c) < c->snap.retry_ms || cons_guard_is_cutting(c))
         return false;
     if (cons_guard_on(c, 6) && last != NULL && last->index > c->raft.last_applied) {
         cons_guard_hit(c, 6);

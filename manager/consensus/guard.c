@@ -79,9 +79,34 @@ static bool g4_waits(const struct consensus *c)
     return cons_guard_on(c, 4) && (c->guard.writes > 0 || c->guard.installing);
 }
 
+bool cons_guard_is_cutting(struct consensus *c)
+{
+    if (!cons_guard_on(c, 12) || !c->guard.cut || c->guard.writes == 0 || c->failed)
+        return false;
+    cons_guard_hit(c, 12);
+    return true;
+}
+
+/* A log that ends with an entry of the sender's term is all the sender's: nothing of it is cut. */
+static bool g12_drops(struct consensus *c, const struct raft_append_entries *a)
+{
+    if (a->n_entries == 0 || a->prev_log_index + 1 >= c->log.next_index ||
+        a->term <= c->log.last_term)
+        return false;
+    if (!cons_guard_on(c, 12) || !c->guard.taking)
+        return cons_guard_is_cutting(c);
+    cons_guard_hit(c, 12);
+    return true;
+}
+
 bool cons_guard_hold(struct consensus *c, struct raft_message *m)
 {
     switch (m->type) {
+    case RAFT_IO_APPEND_ENTRIES:
+        if (!g12_drops(c, &m->append_entries))
+            return false;
+        cons_message_fini(m); /* the leader repeats it */
+        return true;
     case RAFT_IO_APPEND_ENTRIES_RESULT:
         if (m->append_entries_result.rejected != 0 || !g1_waits(c))
             return false;

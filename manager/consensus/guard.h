@@ -29,7 +29,11 @@
  *     timer ends: of several followers the last one to give up decides when there is an election,
  *     not the first. One that has not heard its leader for that long lets go when it is asked.
  *     And followers draw their patience once: the quick ones get to lead, and die, the slow ones
- *     are left. They draw anew for each leader. */
+ *     are left. They draw anew for each leader.
+ * G12 Its disk half has room for one barrier, which cutting the log and storing a snapshot both
+ *     need. A second one is lost or runs twice, and closing frees a cut that a thread still works
+ *     on. So each waits for the other, and closing for a cut. A cut reports no end: it is over when
+ *     the append behind it is. */
 #ifndef SWARM_MANAGER_CONSENSUS_GUARD_H
 #define SWARM_MANAGER_CONSENSUS_GUARD_H
 
@@ -42,7 +46,7 @@
 
 struct consensus;
 
-#define CONS_GUARDS   11
+#define CONS_GUARDS   12
 #define CONS_HELD_MAX 256 /* messages; more are dropped, senders repeat them */
 
 struct cons_held { /* a message waiting for its guard */
@@ -66,6 +70,8 @@ struct cons_guard {
     bool installing;     /* G4: a received snapshot is being written */
     bool taking;         /* own snapshot under way: a received one waits */
     struct sw_list held; /* G4: cons_held */
+
+    bool cut; /* G12: no append has been stored since the log was cut */
 };
 
 void cons_guard_init(struct consensus *c);
@@ -89,6 +95,8 @@ bool cons_guard_may_tick(struct consensus *c);
 void cons_guard_forget_leader(struct consensus *c);
 /** cons_guard_draw() - G11: there is a new leader. */
 void cons_guard_draw(struct consensus *c);
+/** cons_guard_is_cutting() - G12: a cut of the log may be under way. */
+bool cons_guard_is_cutting(struct consensus *c);
 /** cons_guard_refuse_vote() - G4: would this be a second vote in its term? */
 bool cons_guard_refuse_vote(struct consensus *c, const struct raft_message *m);
 

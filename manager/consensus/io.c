@@ -287,6 +287,9 @@ static void on_written(struct raft_io_append *req, int status)
     struct consensus *c = w->c;
 
     c->guard.writes--;
+    c->guard.cut = c->guard.cut && w->cuts != c->log.cuts;
+    if (c->closing)
+        cons_kick(c); /* G12 */
     if (status != 0)
         disk_failed(c, status, "write the raft log");
     else if (c->has_dir && w->cuts == c->log.cuts)
@@ -364,6 +367,7 @@ static int io_truncate(struct raft_io *io, raft_index index)
     if (c->has_dir && cons_dir_mark_lower(&c->dir, index - 1, &err) < 0)
         cons_fatal(c, err.code, "%s", err.msg);
     cons_log_truncate(&c->log, index);
+    c->guard.cut = true;
     if (cons_history_truncate(&c->history, index) && cons_guard_on(c, 6))
         restore_configuration(c);
     return checked(c, c->disk->truncate(c->disk, index), "truncate the raft log");

@@ -1,8 +1,5 @@
 swarm_test(test_consensus SOURCES test_consensus.c cluster.c USES manager_consensus)
 swarm_test(test_membership SOURCES test_membership.c cluster.c USES manager_consensus)
-# Now and then (one run of twenty under sanitizers) libuv still counts a request when a member has closed, and the
-# test's loop never ends. swarmd ends such a manager after ten seconds. tests/run gives what timed out a second run.
-set_tests_properties(test_membership PROPERTIES TIMEOUT 90)
 swarm_test(test_guards_log SOURCES test_guards_log.c cluster.c USES manager_consensus)
 swarm_test(test_kill SOURCES test_kill.c kill_member.c cluster.c sock.c USES manager_consensus)
 set_tests_properties(test_kill PROPERTIES LABELS slow)

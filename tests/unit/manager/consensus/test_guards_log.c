@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * test_guards_log.c - the guards of the real log on a real disk: G7 and G8 of guard.h. */
+ * test_guards_log.c - the guards of the real log on a real disk: G7, G8 and G12 of guard.h. */
 #include <sched.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -134,6 +134,92 @@ static void a_lost_tail_is_noticed_at_start(void **state)
     assert_int_equal(entries_after_kill(OFF(8), 0), SW_E_CORRUPT);
 }
 
+/* ---- G12 ------------------------------------------------------------------------------------- */
+
+#define POOL_THREADS 4 /* of libuv */
+
+static uv_sem_t disk_goes_on;
+
+static void stall(uv_work_t *work)
+{
+    (void)work;
+    uv_sem_wait(&disk_goes_on);
+}
+
+static void unheeded(void *arg, int status, uint64_t index, int result)
+{
+    (void)arg;
+    (void)status;
+    (void)index;
+    (void)result;
+}
+
+static bool another_leads(struct cluster *cl, void *arg)
+{
+    const struct node *old = arg;
+
+    return old->c->guard.writes == 0 && !old->is_leader &&
+           (cl->n[0].is_leader || cl->n[1].is_leader || cl->n[2].is_leader);
+}
+
+static bool was_cut(struct cluster *cl, void *arg)
+{
+    (void)cl;
+    return ((struct node *)arg)->c->guard.cut;
+}
+
+static void on_closed(void *arg)
+{
+    ((struct node *)arg)->c = NULL;
+}
+
+/* A former leader is closed while its last entry is being cut off. Return: it opens again. */
+static bool survives_closing_in_a_cut(unsigned off)
+{
+    uv_work_t stalls[POOL_THREADS];
+    struct cluster cl;
+    struct sw_err err;
+    struct node *old;
+    bool good;
+    int i;
+
+    cluster_init(&cl);
+    cluster_grow(&cl, 3);
+    i = cluster_leader(&cl, 20000);
+    assert_true(i >= 0);
+    old = &cl.n[i];
+    cluster_isolate(&cl, i, true);
+    assert_int_equal(consensus_propose(old->c, "lost", 4, unheeded, NULL, &err), 0);
+    assert_true(cluster_until(&cl, another_leads, old, 20000));
+    cluster_close(&cl, i);
+    assert_int_equal(cluster_open(&cl, i, false, &err), 0);
+    assert_true(cluster_until(&cl, another_leads, old, 20000));
+    old->c->guard.off = off;
+    assert_int_equal(uv_sem_init(&disk_goes_on, 0), 0);
+    for (unsigned k = 0; k < POOL_THREADS; k++)
+        assert_int_equal(uv_queue_work(&cl.loop, &stalls[k], stall, NULL), 0);
+    cluster_isolate(&cl, i, false);
+    (void)cluster_until(&cl, was_cut, old, 5000); /* an election would wait for the disk */
+    consensus_close(old->c, on_closed, old);
+    for (unsigned k = 0; k < 8; k++)
+        (void)uv_run(&cl.loop, UV_RUN_NOWAIT);
+    for (unsigned k = 0; k < POOL_THREADS; k++)
+        uv_sem_post(&disk_goes_on);
+    while (old->c != NULL)
+        (void)uv_run(&cl.loop, UV_RUN_ONCE);
+    good = cluster_open(&cl, i, false, &err) == 0 && cluster_converged(&cl, 20000);
+    cluster_fini(&cl);
+    uv_sem_destroy(&disk_goes_on);
+    return good;
+}
+
+/* Without the guard a thread of libuv uses freed memory: SWARM_NO_G12=1 shows it. */
+static void closing_waits_for_a_cut(void **state)
+{
+    (void)state;
+    assert_true(survives_closing_in_a_cut(getenv("SWARM_NO_G12") != NULL ? OFF(12) : 0));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -141,6 +227,7 @@ int main(void)
         cmocka_unit_test(an_unfit_file_system_is_not_written_to),
         cmocka_unit_test(entries_of_odd_length_survive_a_restart),
         cmocka_unit_test(a_lost_tail_is_noticed_at_start),
+        cmocka_unit_test(closing_waits_for_a_cut),
     };
 
     sw_log_init("test_guards_log", getenv("V") != NULL ? SW_LOG_DEBUG : SW_LOG_ERROR);
