@@ -14,7 +14,7 @@
 #include "manager/manager_priv.h"
 #include "proto/pb.h"
 
-/* The lost manager may have renewed its key since, which ended this one for the workers. They take
+/* The lost manager may have renewed its key since, or been demoted. The workers then want
  * a certificate with a higher serial, and swarmd asks for that at once. */
 static int raise_serial(struct manager *m, const struct view_node *self, uint64_t gap,
                         struct sw_err *err)

@@ -215,7 +215,7 @@ static int say_restored(struct cli *cli, struct sw_err *err)
     if (cli_get(cli, "/info", &info, err) < 0)
         return err->code;
     printf("Swarm restored: current node (%s) is now its only manager.\n\n"
-           "Workers come back by themselves. On one that has a new address, run:\n\n    %s %s\n\n"
+           "Workers come back by themselves. On one that does not, run:\n\n    %s %s\n\n"
            "The other managers are no members any more: they must leave and join again.\n",
            js_str(info, "Swarm.NodeID"), join,
            js_str(json_array_get(js_get(info, "Swarm.RemoteManagers"), 0), "Addr"));

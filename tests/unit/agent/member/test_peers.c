@@ -98,6 +98,9 @@ static void an_unknown_manager_reads_nothing_and_a_removed_one_is_not_heard(void
     peers_forget(&m); /* as after a restart */
     refused(f, f->w.manager);
     assert_int_equal(peers_verify_manager(&m, &manager, &f->w.err), SW_E_UNAVAILABLE);
+    m.order.vouches = true; /* a user has named it */
+    assert_int_equal(peers_verify_manager(&m, &manager, &f->w.err), 0);
+    m.order.vouches = false;
     end();
 }
 
