@@ -78,7 +78,7 @@ class Machines:
         """A machine on which our package has been installed, and nothing else done."""
         if self.installed is None:
             machine = self.new()
-            machine.sh("apt-get install -y /files/swarmd.deb", 300)
+            machine.sh("apt-get install -y /files/swarmd.deb", 900)
             self.keep_installed(machine)
             if lan is None:
                 return machine

@@ -294,7 +294,7 @@ static void adopted_running_task_goes_on(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__TaskStatus s = SWARM__V1__TASK_STATUS__INIT;
-    struct task_adopt a = { TASK_FOUND_STARTED, true, 0, NULL, &s };
+    struct task_adopt a = { .found = TASK_FOUND_STARTED, .healthy = true, .status = &s };
 
     s.state = STATE(RUNNING);
     s.timestamp_ns = 5;
@@ -311,7 +311,7 @@ static void a_running_task_whose_container_is_gone_failed(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__TaskStatus s = SWARM__V1__TASK_STATUS__INIT;
-    struct task_adopt a = { TASK_FOUND_NOTHING, false, 0, NULL, &s };
+    struct task_adopt a = { .found = TASK_FOUND_NOTHING, .status = &s };
 
     s.state = STATE(RUNNING);
     s.timestamp_ns = 5;
@@ -325,7 +325,7 @@ static void a_container_of_no_use_is_stopped_and_its_task_fails(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__TaskStatus s = SWARM__V1__TASK_STATUS__INIT;
-    struct task_adopt a = { TASK_FOUND_STARTED, true, 0, NULL, &s };
+    struct task_adopt a = { .found = TASK_FOUND_STARTED, .healthy = true, .status = &s };
 
     s.state = STATE(RUNNING);
     s.timestamp_ns = 5;
@@ -343,7 +343,9 @@ static void an_exit_while_the_agent_was_away_is_reported(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__TaskStatus s = SWARM__V1__TASK_STATUS__INIT;
-    struct task_adopt a = { TASK_FOUND_EXITED, false, 3, "out of memory", &s };
+    struct task_adopt a = {
+        .found = TASK_FOUND_EXITED, .exit_code = 3, .why = "out of memory", .status = &s
+    };
 
     s.state = STATE(RUNNING);
     s.timestamp_ns = 5;
@@ -357,7 +359,7 @@ static void a_stop_that_ended_while_the_agent_was_away_is_no_failure(void **stat
 {
     struct fixture *f = *state;
     Swarm__V1__TaskStatus s = SWARM__V1__TASK_STATUS__INIT;
-    struct task_adopt a = { TASK_FOUND_EXITED, false, 143, NULL, &s };
+    struct task_adopt a = { .found = TASK_FOUND_EXITED, .exit_code = 143, .status = &s };
 
     s.state = STATE(RUNNING);
     s.timestamp_ns = 5;
