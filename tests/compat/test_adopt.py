@@ -54,7 +54,7 @@ def visit(old):
     """Redis has the count in memory alone until it is stopped."""
     task = old.docker("ps", "-qf", "name=hello_redis").stdout.strip()
     line = r"printf 'INCR counter\r\nQUIT\r\n' | nc 127.0.0.1 6379"
-    return old.docker("exec", task, "sh", "-c", line, check=False).stdout.split()[:1]
+    return re.findall(r"^:\d+", old.docker("exec", task, "sh", "-c", line, check=False).stdout)
 
 
 def replicas(engine):
