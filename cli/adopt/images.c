@@ -102,7 +102,7 @@ static int load(struct adopt *a, struct item *it, struct sw_err *err)
         if (id != NULL && it->id_here == NULL)
             it->id_here = cli_strndup(id, strcspn(id, "\n"));
     }
-    return it->id_here != NULL ? 0 : sw_err_set(err, SW_E_PROTOCOL, "no image was loaded");
+    return 0;
 }
 
 #define NAME_TAKEN 1
@@ -128,6 +128,8 @@ static int make(struct adopt *a, struct item *it, struct sw_err *err)
 
     if (it->id_here == NULL && load(a, it, err) < 0)
         return err->code;
+    if (it->id_here == NULL)
+        return sw_err_set(err, SW_E_PROTOCOL, "no image was loaded");
     for (size_t i = 0; (tag = tag_at(it->object, i)) != NULL; i++)
         if (give_name(a, it, tag, err) < 0)
             return err->code;

@@ -47,8 +47,8 @@ FLOORS = [
     ["agent/sandbox"],
 ]
 PURE = ["manager/orchestrator", "manager/scheduler", "manager/allocator", "manager/view",
-        "agent/task", "agent/dockerfile", "agent/netd/packet", "agent/netd/dns", "cli/compose", "cli/project", "cli/spec",
-        "common/rules", "common/json", "agent/dockerd"]
+        "agent/task", "agent/dockerfile", "agent/netd/packet", "agent/netd/dns", "cli/compose", "cli/project",
+        "cli/spec", "common/rules", "common/json", "agent/dockerd"]
 NOT_PURE = re.compile(r"uv\.h|uv/|sqlite3\.h|raft\.h|raft/|curl/|microhttpd\.h|time\.h|sys/time\.h|"
                       r"sys/socket\.h|sys/timerfd\.h|sys/epoll\.h|poll\.h|pthread\.h|netdb\.h|unistd\.h|"
                       r"fcntl\.h|sys/stat\.h")
