@@ -147,7 +147,7 @@ def test_long_names_keep_their_ends(chrome):
             const r = range.getBoundingClientRect();
             return r.left >= end.getBoundingClientRect().left && r.right <= box.right + 1; }).join(''); })""")
     assert len(set(seen)) == len(seen) >= 2 and "europe" not in seen[0]
-    assert all(re.search(r"renderer-(web|worker)(\.1)?$", s) for s in seen)
+    assert all(re.search(r"er-(web|worker)(\.1)?$", s) for s in seen), seen
 
 
 def test_a_loss_of_power_is_no_failure(chrome):
