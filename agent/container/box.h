@@ -168,8 +168,9 @@ void box_stop(struct box *b, int64_t grace_ms);
  * node gave to start it again, box_stop() comes first. */
 void box_remove(struct box *b);
 /** box_keep_volumes() - just before box_remove(): its volumes without a name shall outlive it. No
- * order: done at once. Return: 0; -errno: one would be lost with it. */
-int box_keep_volumes(const struct box *b, struct sw_err *err);
+ * order: done at once. @own: false: only those that other containers have left to it.
+ * Return: 0; -errno: one would be lost with it. */
+int box_keep_volumes(const struct box *b, bool own, struct sw_err *err);
 /** box_keep_off() - whatever ends it now: its node does not start it again. */
 void box_keep_off(struct box *b);
 /** box_change() - its name, limits and restart policy, or what else counts from the next start on.

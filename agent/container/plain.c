@@ -234,7 +234,7 @@ static void begin_remove(struct plain *p, const struct job *j)
 {
     struct sw_err err;
 
-    if (!j->o.volumes && !goes_by_itself(p) && box_keep_volumes(p->box, &err) < 0)
+    if (!j->o.volumes && box_keep_volumes(p->box, !goes_by_itself(p), &err) < 0)
         finish(p, &err);
     else
         box_remove(p->box);

@@ -224,8 +224,9 @@ void box_find_volumes(struct box *b)
         (void)box_save(b);
 }
 
-/* @node: takes those that no other container has; NULL: they stay in the bundle. */
-static int leave_all(const struct box *b, struct volumes *node, struct sw_err *err)
+/* @node: takes those that no other container has; NULL: they stay in the bundle.
+ * @own: as of box_keep_volumes(). */
+static int leave_all(const struct box *b, struct volumes *node, bool own, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
     char *path = sw_asprintf("%s/containers/%s/volumes", b->all->data_dir, b->id);
@@ -241,7 +242,8 @@ static int leave_all(const struct box *b, struct volumes *node, struct sw_err *e
     while (r == 0 && (e = readdir(d)) != NULL) {
         SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", path, e->d_name);
 
-        if (e->d_name[0] == '.' || leave(b, e->d_name) || node == NULL)
+        if (e->d_name[0] == '.' || leave(b, e->d_name) || node == NULL ||
+            (!own && !has(b, b->id, e->d_name)))
             continue;
         r = dir != NULL ? volume_take(node, e->d_name, dir, err)
                         : sw_err_set(err, -ENOMEM, "out of memory");
@@ -254,13 +256,13 @@ void box_leave_volumes(const struct box *b)
 {
     struct sw_err err;
 
-    if (b->id[0] != '\0' && leave_all(b, NULL, &err) < 0)
+    if (b->id[0] != '\0' && leave_all(b, NULL, false, &err) < 0)
         log_warn("volumes not left to others: container=%.12s error=\"%s\"", b->id, err.msg);
 }
 
-int box_keep_volumes(const struct box *b, struct sw_err *err)
+int box_keep_volumes(const struct box *b, bool own, struct sw_err *err)
 {
-    if (b->id[0] != '\0' && leave_all(b, b->all->o.volumes, err) < 0)
+    if (b->id[0] != '\0' && leave_all(b, b->all->o.volumes, own, err) < 0)
         return sw_err_wrap(err, "cannot keep an anonymous volume of %s (\"rm -v\" removes both)",
                            box_spec(b)->name);
     return 0;

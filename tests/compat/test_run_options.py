@@ -52,6 +52,7 @@ def test_a_port_that_is_taken_is_refused_before_anything_is_done(lab):
     said = refused(lab, "Bind for 0.0.0.0:8080 failed: port is already allocated",
                    "run", "-d", "--name", "second", "-p", "8080:81", *FOREVER)
     assert re.search(r"driver failed programming external connectivity on endpoint second \([0-9a-f]{64}\): ", said)
+    assert "page" not in said
     assert inspect(lab, "second", ".State.Status") == "created"
     assert inspect(lab, "second", ".NetworkSettings.Ports") == {}
     lab.docker("rm", "-f", "first")
@@ -188,6 +189,18 @@ def test_volumes_are_taken_from_others_and_outlive_them(lab):
     assert lab.docker("exec", "user", "cat", "/anon/x").stdout == "1\n"
     refused(lab, "No such container: nosuch", "run", "--volumes-from", "nosuch", *FOREVER)
     refused(lab, "invalid mode: foo", "run", "--volumes-from", "user:foo", *FOREVER)
+
+
+def test_run_rm_spares_a_volume_that_another_left_to_it(lab):
+    lab.docker("run", "--name", "data", "-v", "/anon", "busybox:1", "sh", "-c", "echo kept >/anon/x")
+    left = inspect(lab, "data", ".Mounts")[0]["Name"]
+    lab.docker("run", "-d", "--rm", "--name", "visitor", "-v", f"{left}:/left", "-v", "/own", *FOREVER)
+    both = {m["Name"] for m in inspect(lab, "visitor", ".Mounts")}
+    lab.docker("rm", "data")
+    lab.docker("kill", "visitor")
+    wait_for("it is gone", lambda: not lab.docker("ps", "-aq").stdout)
+    assert both & set(lab.docker("volume", "ls", "-q").stdout.split()) == {left}
+    assert out(lab, "-v", f"{left}:/left", "busybox:1", "cat", "/left/x") == "kept"
 
 
 # ---- limits and devices ----
