@@ -247,7 +247,9 @@ static void run(struct plain *p, struct job *j)
 
     switch (j->o.what) {
     case PLAIN_START:
-        if (running) /* or its node is about to start it, or does */
+        if (running && tell(p).container != NULL && container_is_paused(tell(p).container))
+            refuse(p, SW_E_CONFLICT, "cannot start a paused container, try unpause instead");
+        else if (running) /* or its node is about to start it, or does */
             refuse(p, SW_E_NOT_MODIFIED, "it runs");
         else
             begin_start(p);

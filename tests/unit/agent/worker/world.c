@@ -160,6 +160,12 @@ int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_e
     return 0;
 }
 
+bool container_is_paused(const struct container *c)
+{
+    (void)c;
+    return false;
+}
+
 int container_signal(struct container *c, int signo, struct sw_err *err)
 {
     char text[64];
