@@ -112,6 +112,8 @@ int compose_down(struct composing *x, struct sw_err *err)
     if (*images != '\0' && strcmp(images, "all") != 0 && strcmp(images, "local") != 0)
         return sw_err_set(err, SW_E_INVALID, "invalid value for --rmi: \"%s\": there is all, local",
                           images);
+    if (x->files.n == 0 && json_array_size(x->containers) == 0) /* a mistyped name, perhaps */
+        fprintf(stderr, "WARNING: project \"%s\" has no containers\n", x->name);
     if (compose_is_on(x, "remove-orphans", "COMPOSE_REMOVE_ORPHANS") && remove_strays(x, err) < 0)
         return err->code;
     if (compose_stop(x, err) < 0 || compose_act(x, ACT_REMOVE, all, err) < 0 ||

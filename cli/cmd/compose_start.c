@@ -156,7 +156,8 @@ static int await_all(struct composing *x, int64_t begun_ns, struct sw_err *err)
 
 /* ---- in order -------------------------------------------------------------------------------- */
 
-/* All whose needs are met, at a time. @started: added to. */
+/* All whose needs are met, at a time. @started: added to. The daemon says why a paused one
+ * cannot start. */
 static int start_ready(struct composing *x, enum compose_action action, struct strv *started,
                        struct sw_err *err)
 {
@@ -164,8 +165,8 @@ static int start_ready(struct composing *x, enum compose_action action, struct s
     SW_CLEANUP(strv_fini) struct strv ready = { 0 };
 
     for (size_t i = 0; i < x->chosen.n; i++) {
-        json_auto_t *replicas =
-            compose_replicas(x, x->chosen.v[i], action == ACT_START ? "created exited" : NULL);
+        json_auto_t *replicas = compose_replicas(
+            x, x->chosen.v[i], action == ACT_START ? "created exited paused" : NULL);
         int r = strv_has(started, x->chosen.v[i]) ? NOT_YET
                                                   : check_needs(x, x->chosen.v[i], started, err);
 

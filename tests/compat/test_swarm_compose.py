@@ -195,6 +195,9 @@ volumes: {gone: {external: true}}
     assert not containers(lab) and not objects(lab)
     assert "dependency failed to start: container shop-sick-1 is unhealthy" in compose("up", "-d", ends=1).stderr
     assert states(lab) == {"shop-sick-1": "running", "app": "created"}
+    compose("pause", "sick")
+    assert "unpause" in compose("up", "-d", "sick", ends=1).stderr
+    assert 'project "Shop" has no containers' in compose("-p", "Shop", "down").stderr
 
 
 @pytest.mark.parametrize("whose", ["ours", "docker's"])
