@@ -17,6 +17,7 @@
 #include "common/base/alloc.h"
 #include "common/io/file.h"
 #include "common/io/remove.h"
+#include "common/rules/shown_url.h"
 
 struct remote {
     struct sw_list link;
@@ -72,7 +73,7 @@ static int start(struct remote *m, struct sw_err *err)
     int r = sw_dir_make(m->dir, 0700, err);
 
     if (r == 0 && o->registry == NULL)
-        r = sw_err_set(err, SW_E_UNSUPPORTED, "nothing can be fetched here: %s", m->word);
+        r = sw_err_set(err, SW_E_UNSUPPORTED, "nothing can be fetched here");
     return r == 0 ? registry_bring(&m->ask, o->registry, o->loop, &what, on_brought, m, err) : r;
 }
 
@@ -115,13 +116,13 @@ static int check(const struct stage_work *w, const struct remote *m, struct sw_e
 
     if (m->err.code != 0) {
         *err = m->err;
-        return sw_err_wrap(err, "ADD %.200s", m->word);
+        return sw_err_wrap(err, "ADD %s", sw_shown_url(m->word).s);
     }
     if (sum == NULL || (m->address.kind == ADDRESS_FILE ? strcasecmp(sum, m->got) == 0
                                                         : strncmp(sum, m->got, strlen(sum)) == 0))
         return 0;
-    return sw_err_set(err, SW_E_INVALID, "ADD %.200s: digest mismatch %s: %s", m->word, m->got,
-                      sum);
+    return sw_err_set(err, SW_E_INVALID, "ADD %s: digest mismatch %s: %s", sw_shown_url(m->word).s,
+                      m->got, sum);
 }
 
 static int need(struct stage_work *w, const char *word, struct sw_err *err)
@@ -262,7 +263,7 @@ int remote_context(struct build *b, struct sw_err *err)
         return 0;
     word = context_address(b->o.remote);
     if (word != NULL && address_kind(word) == ADDRESS_NONE)
-        return sw_err_set(err, SW_E_INVALID, "remote is no address: %.300s", word);
+        return sw_err_set(err, SW_E_INVALID, "remote is no address: %s", sw_shown_url(word).s);
     m = word != NULL ? find(b, word) : NULL;
     if (m == NULL)
         m = word != NULL ? add(b, word, err) : NULL;
@@ -272,7 +273,7 @@ int remote_context(struct build *b, struct sw_err *err)
         return BUILD_WAIT;
     if (m->err.code != 0) {
         *err = m->err;
-        return sw_err_wrap(err, "the build context %.200s", word);
+        return sw_err_wrap(err, "the build context %s", sw_shown_url(word).s);
     }
     return m->address.kind == ADDRESS_FILE ? take_file(b, m, err) : take_repository(b, m, err);
 }

@@ -16,6 +16,7 @@
 #include "common/base/time.h"
 #include "common/crypto/secret.h"
 #include "common/io/backoff.h"
+#include "common/rules/shown_url.h"
 
 #define SENT_MS       100
 #define WAIT_FIRST_MS 300
@@ -76,8 +77,8 @@ int refusal_err(const struct web_call *c, struct sw_err *err)
     if (words[0] != '\0')
         (void)sw_err_set(err, r, "%s: %.300s", words, message != NULL ? message : words);
     else
-        (void)sw_err_set(err, r, "%s \"%.*s\": the server answers with status %ld", c->method,
-                         (int)SW_MIN(strcspn(c->url, "?"), (size_t)250), c->url, c->status);
+        (void)sw_err_set(err, r, "%s \"%s\": the server answers with status %ld", c->method,
+                         sw_shown_url(c->url).s, c->status);
     json_decref(o);
     return r;
 }

@@ -13,6 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"
+#include "common/rules/shown_url.h"
 
 #define REFUSAL_MAX ((size_t)64 << 10)
 #define CONNECT_MS  15000L
@@ -238,7 +239,6 @@ static void read_headers(CURL *h, const char *url, struct web_call *c)
         challenge_add(&c->challenge, header(h, "WWW-Authenticate", i));
 }
 
-/* What follows a question mark may be a signature. */
 static int no_answer(struct web_call *c, CURL *h, const char *url, CURLcode code, const char *why,
                      struct sw_err *err)
 {
@@ -249,8 +249,7 @@ static int no_answer(struct web_call *c, CURL *h, const char *url, CURLcode code
                    code == CURLE_COULDNT_RESOLVE_PROXY || code == CURLE_SSL_CONNECT_ERROR ||
                    code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_GOT_NOTHING ||
                    code == CURLE_OPERATION_TIMEDOUT || tunnel >= 300;
-    return sw_err_set(err, SW_E_UNAVAILABLE, "%s \"%.*s\": %s", c->method,
-                      (int)SW_MIN(strcspn(url, "?"), (size_t)250), url,
+    return sw_err_set(err, SW_E_UNAVAILABLE, "%s \"%s\": %s", c->method, sw_shown_url(url).s,
                       *why != '\0' ? why : curl_easy_strerror(code));
 }
 
@@ -335,8 +334,8 @@ int web_ask(struct web *w, const struct site *s, const struct site_end *e, struc
         if (r < 0 || !is_redirect(c))
             return r;
         if (strncmp(url, "https:", 6) == 0 && strncmp(c->where, "https:", 6) != 0 && !e->insecure)
-            return sw_err_set(err, SW_E_PROTOCOL, "the registry points from https to %.*s",
-                              (int)SW_MIN(strcspn(c->where, "?"), (size_t)250), c->where);
+            return sw_err_set(err, SW_E_PROTOCOL, "the registry points from https to %s",
+                              sw_shown_url(c->where).s);
         c->elsewhere = c->elsewhere || !web_same_server(url, c->where);
         strcpy(url, c->where);
     }

@@ -14,6 +14,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from builders import find_clients  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 from inside import Netns  # noqa: E402
+from ours import User  # noqa: E402
 from own_names import own_folder  # noqa: E402
 
 PORT = 8123
@@ -169,3 +170,9 @@ def test_buildx_leaves_it_to_the_engine(lab, first, tmp_path):
 def test_what_cannot_be_fetched_is_said(lab, first, tmp_path, words, why):
     failed = build(lab, tmp_path, f"FROM busybox:1\n{words.format(at=AT)}\n", check=False)
     assert failed.returncode == 1 and why in failed.stderr, failed.stderr
+
+
+@pytest.mark.parametrize("address", [AT + "/none?signature=hush", AT + "/none.git", "http://127.0.0.1:1/none"])
+def test_a_failure_does_not_repeat_the_password(lab, first, tmp_path, address):
+    said = User(lab, tmp_path, "work")("build", address.replace("://", f"://ann:{80 * 'hush'}@"), ends=1).stderr
+    assert address.split("?")[0] in said and "hush" not in said
