@@ -400,8 +400,7 @@ static int reopen(struct manager *m, struct sw_err *err)
         else
             r = manager_file_save(m->state_dir, m->file, err);
     }
-    if (r == 0 && m->setup->visualizer_addr[0] != '\0' &&
-        pb_set_string(&m->file->visualizer_addr, m->setup->visualizer_addr) < 0)
+    if (r == 0 && pb_set_string(&m->file->visualizer_addr, m->setup->visualizer_addr) < 0)
         r = sw_err_set(err, -ENOMEM, "open the manager");
     if (r == 0)
         r = manager_serve(m, err);
