@@ -8,6 +8,7 @@
 #include "agent/tls/address.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
+#include "common/io/hostport.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
@@ -294,8 +295,12 @@ static int settle_containers(struct options *o, struct sw_err *err)
 static int settle_networks(struct options *o, struct sw_err *err)
 {
     struct net_defaults *d = &o->a.networks;
+    struct sw_hostport page;
+    struct sw_err ignored;
 
     *d = (struct net_defaults){ .bridge_mtu = (uint32_t)o->mtu };
+    if (sw_hostport_parse(o->a.visualizer_addr, 0, &page, &ignored) == 0)
+        d->page_port = page.port;
     if (o->mtu != 0 && o->mtu < MTU_MIN)
         return sw_err_set(err, SW_E_INVALID, "mtu: %d is less than %d", (int)o->mtu, MTU_MIN);
     if (o->bip != NULL && net_defaults_set_bridge(d, o->bip, err) < 0)

@@ -256,7 +256,7 @@ static void on_attached(void *arg, const struct net_result *r, const struct sw_e
         why = local;
         (void)sw_err_set(&local, SW_E_INTERNAL,
                          "driver failed programming external connectivity on endpoint %.50s (%s): "
-                         "%.110s",
+                         "%.300s",
                          box_spec(b)->name, b->id, why.msg);
     }
     attached(b, &local);

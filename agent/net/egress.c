@@ -391,13 +391,25 @@ static int port_check(const struct net_port *p, struct sw_err *err)
     return 0;
 }
 
+static int port_refuse(const struct kern *k, const struct net_port *p, struct sw_err *err)
+{
+    bool page = p->proto == NET_TCP && p->published == k->defaults.page_port &&
+                port_try(p, p->family == NET_IP6) == -EADDRINUSE;
+    char text[64];
+
+    return sw_err_set(err, SW_E_CONFLICT, "Bind for %s failed: port is already allocated%s",
+                      port_text(p, text),
+                      page ? ". On a manager the swarm's web page holds it: publish another port, "
+                             "or move the page with \"visualizer-addr\" in swarmd.conf"
+                           : "");
+}
+
 int egress_ports_choose(struct kern *k, struct kern_cont *c, bool adopt, struct sw_err *err)
 {
     int r = 0;
 
     for (size_t i = 0; i < c->result.n_ports && r == 0; i++) {
         struct net_port *p = &c->result.ports[i];
-        char text[64];
 
         if (!adopt)
             r = port_check(p, err);
@@ -408,8 +420,7 @@ int egress_ports_choose(struct kern *k, struct kern_cont *c, bool adopt, struct 
         else if (p->published == 0 || p->moves)
             r = port_choose(k, c, i, err);
         else
-            r = sw_err_set(err, SW_E_CONFLICT, "Bind for %s failed: port is already allocated",
-                           port_text(p, text));
+            r = port_refuse(k, p, err);
     }
     return r;
 }
