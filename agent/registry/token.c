@@ -12,6 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/crypto/secret.h"
 #include "common/json/base64.h"
+#include "common/rules/shown_url.h"
 
 #define TOKEN_MAX ((size_t)128 << 10)
 #define CLIENT_ID "docker" /* servers know this one */
@@ -175,8 +176,8 @@ int token_get(struct lane *l, const struct lane_call *c, struct sw_err *err)
 
         drop(who);
         return known ? refusal_err(&c->web, err)
-                     : sw_err_set(err, SW_E_UNAUTHORIZED,
-                                  "%s \"%.250s\": no basic auth credentials", c->method, c->path);
+                     : sw_err_set(err, SW_E_UNAUTHORIZED, "%s \"%s\": no basic auth credentials",
+                                  c->method, sw_shown_url(c->path).s);
     }
     set_pass(l, who);
     return 0;
