@@ -86,9 +86,9 @@ def test_inside_all_is_as_without(lab):
     script = (OWNERS + "/ /bin/busybox /etc/hosts /dev /dev/null /dev/shm /dev/mqueue /dev/given /t /u /new/cwd; "
               "id; hostname; grep ^Cap /proc/self/status; echo >>/etc/hosts; echo out >/dev/stdout; ulimit -n; "
               "rm /bin/vi; ping -c 1 127.0.0.1 >/dev/null; ip link set lo mtu 2000; "
-              "cat /proc/sys/net/core/somaxconn /proc/sys/kernel/msgmax")
+              "cat /proc/sys/net/ipv4/ip_default_ttl /proc/sys/kernel/msgmax")
     options = ("--init -h name -w /new/cwd --tmpfs /t --tmpfs /u:uid=7,gid=8 --device /dev/zero:/dev/given "
-               "--cap-add NET_ADMIN --ulimit nofile=99 --sysctl net.core.somaxconn=77 "
+               "--cap-add NET_ADMIN --ulimit nofile=99 --sysctl net.ipv4.ip_default_ttl=77 "
                "--sysctl kernel.msgmax=4000").split()
     assert run(lab, script, *options) == run(lab, script, "--userns=host", *options)
     assert run(lab, OWNERS + "$(tty)", "-t", "-u", "7") == ["7:5"]
