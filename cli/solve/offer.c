@@ -104,9 +104,9 @@ static void on_question(void *arg, const void *p, size_t len)
     struct served *s = arg;
     struct field f = { 0 };
     SW_CLEANUP(sw_free_ptr)
-    char *asked =
-        field_find(p, len, 1, &f) > 0 && f.p != NULL ? cli_strndup((const char *)f.p, f.len)
-                                                     : cli_strdup("");
+    char *asked = field_find(p, len, 1, &f) > 0 && f.p != NULL
+                      ? cli_strndup((const char *)f.p, f.len)
+                      : cli_strdup("");
     SW_CLEANUP(sw_buf_fini) struct sw_buf reply = SW_BUF_INIT;
     int status = s->answer(s->offer->order, asked, &reply);
 
