@@ -203,6 +203,12 @@ Swarm__V1__NodeDescription *describe_node(void *arg)
     return NULL;
 }
 
+uint16_t address_peer_port(const Swarm__V1__NodeFile *n)
+{
+    (void)n;
+    return 7946;
+}
+
 const char *address_reach(const Swarm__V1__NodeFile *n, const char *address)
 {
     (void)n;
