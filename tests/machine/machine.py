@@ -15,6 +15,7 @@ from typing import Optional
 
 PORTS = (8080, 8081, 8082)
 BOOT_SECONDS = 300
+SMBD = "/usr/sbin/smbd"
 # no_timer_check: a busy host's timer looks broken to the kernel
 KERNEL = ("console=ttyS0 quiet panic=-1 no_timer_check mitigations=off random.trust_cpu=on net.ifnames=0 audit=0 "
           "modprobe.blacklist=kvm_amd")
@@ -43,6 +44,7 @@ class Machine:
         lan: 1 or 2, the end that this machine takes of the cable between the two."""
         self.name, self.base, self.disk, self.files, self.folder, self.lan = name, base, disk, files, folder, lan
         self.console = f"{folder}/{name}.console"
+        self.share = f"{folder}/{name}.share"  # //10.0.2.4/qemu inside, where this machine has Samba
         self.ports: dict[int, int] = {}
         self.number = 0
         self.qemu: Optional[subprocess.Popen[bytes]] = None
@@ -55,6 +57,9 @@ class Machine:
         path = f"{self.folder}/{self.name}.shell"
         self.ports = dict(zip(PORTS, free_ports(len(PORTS))))
         forwards = "".join(f",hostfwd=tcp:127.0.0.1:{here}-:{there}" for there, here in self.ports.items())
+        if os.path.exists(SMBD):
+            os.makedirs(self.share, exist_ok=True)
+            forwards += ",smb=" + self.share
         args = ["setpriv", "--pdeathsig", "KILL", "qemu-system-x86_64",
                 "-machine", "q35", "-accel", "tcg,thread=multi", "-cpu", "max",
                 "-smp", os.environ.get("SWARM_MACHINE_CPUS", "2"), "-m", "1024",
@@ -76,7 +81,8 @@ class Machine:
             args += ["-netdev", "dgram,id=lan,local.type=unix,remote.type=unix,"
                      f"local.path={ends[0]},remote.path={ends[1]}",
                      "-device", f"virtio-net-pci,netdev=lan,mac=52:54:00:00:01:0{self.lan}"]
-        self.qemu = subprocess.Popen(args, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE)
+        self.qemu = subprocess.Popen(args, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
+                                     env=dict(os.environ, TMPDIR=self.folder))
         self.shell = socket.socket(socket.AF_UNIX)
         deadline = time.monotonic() + 20
         while True:

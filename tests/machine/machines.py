@@ -15,7 +15,7 @@ from machine import Failed, Machine
 HERE = os.path.dirname(os.path.abspath(__file__))
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "swarm-machine")
 ADDRESS = "10.0.2.15"
-FOR_CASES = ["ksmbd-tools", "nfs-kernel-server", "socat"]  # in the archive, for those that install them
+FOR_CASES = ["nfs-kernel-server", "socat"]  # in the archive, for those that install them
 
 
 def needed_by(deb: str) -> list[str]:

@@ -1,0 +1,15 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A volume on a server of SMB: the Samba that QEMU starts. The kernel's own ksmbd crashes in Debian's 6.1."""
+import os
+import pathlib
+
+import served
+from machine import SMBD
+
+
+def case(machines):
+    assert os.path.exists(SMBD), "not installed: samba"
+    m = machines.node()
+    m.sh("echo '10.0.2.4 share.test' >>/etc/hosts")
+    served.use(machines, "-o type=cifs -o device=//share.test/qemu -o o=username=bob,password=sesame",
+               pathlib.Path(m.share, "index.html").read_text)

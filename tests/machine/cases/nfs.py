@@ -1,0 +1,13 @@
+# SPDX-License-Identifier: Apache-2.0
+"""A volume on a server of NFS, which is the machine's own kernel. Version 3: 4 keeps its first clients waiting."""
+import served
+from machines import ADDRESS
+
+
+def case(machines):
+    m = machines.node()
+    m.sh("DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends nfs-kernel-server", 900)
+    m.sh(f"echo '{ADDRESS} files.test' >>/etc/hosts && mkdir /srv/nfs && exportfs -o rw,no_root_squash '*:/srv/nfs'")
+    served.use(machines, "-o type=nfs -o device=:/srv/nfs -o o=addr=files.test,nfsvers=3,nolock",
+               lambda: m.sh("cat /srv/nfs/index.html"))
+    machines.end(m)
