@@ -16,29 +16,29 @@
 #define OLDEST_CLOCK INT64_C(1704067200) /* 2024-01-01: before the first version of swarm */
 
 struct cap_name {
-    unsigned cap;
     const char *name;
+    unsigned cap;
     bool fatal;
 };
 
 /* The first two are swarmd's own needs; the others are what containers are given by default. */
 static const struct cap_name caps[] = {
-    { CAP_SYS_ADMIN, "CAP_SYS_ADMIN", true },
-    { CAP_NET_ADMIN, "CAP_NET_ADMIN", true },
-    { CAP_CHOWN, "CAP_CHOWN", false },
-    { CAP_DAC_OVERRIDE, "CAP_DAC_OVERRIDE", false },
-    { CAP_FSETID, "CAP_FSETID", false },
-    { CAP_FOWNER, "CAP_FOWNER", false },
-    { CAP_MKNOD, "CAP_MKNOD", false },
-    { CAP_NET_RAW, "CAP_NET_RAW", false },
-    { CAP_SETGID, "CAP_SETGID", false },
-    { CAP_SETUID, "CAP_SETUID", false },
-    { CAP_SETFCAP, "CAP_SETFCAP", false },
-    { CAP_SETPCAP, "CAP_SETPCAP", false },
-    { CAP_NET_BIND_SERVICE, "CAP_NET_BIND_SERVICE", false },
-    { CAP_SYS_CHROOT, "CAP_SYS_CHROOT", false },
-    { CAP_KILL, "CAP_KILL", false },
-    { CAP_AUDIT_WRITE, "CAP_AUDIT_WRITE", false },
+    { "CAP_SYS_ADMIN", CAP_SYS_ADMIN, true },
+    { "CAP_NET_ADMIN", CAP_NET_ADMIN, true },
+    { "CAP_CHOWN", CAP_CHOWN, false },
+    { "CAP_DAC_OVERRIDE", CAP_DAC_OVERRIDE, false },
+    { "CAP_FSETID", CAP_FSETID, false },
+    { "CAP_FOWNER", CAP_FOWNER, false },
+    { "CAP_MKNOD", CAP_MKNOD, false },
+    { "CAP_NET_RAW", CAP_NET_RAW, false },
+    { "CAP_SETGID", CAP_SETGID, false },
+    { "CAP_SETUID", CAP_SETUID, false },
+    { "CAP_SETFCAP", CAP_SETFCAP, false },
+    { "CAP_SETPCAP", CAP_SETPCAP, false },
+    { "CAP_NET_BIND_SERVICE", CAP_NET_BIND_SERVICE, false },
+    { "CAP_SYS_CHROOT", CAP_SYS_CHROOT, false },
+    { "CAP_KILL", CAP_KILL, false },
+    { "CAP_AUDIT_WRITE", CAP_AUDIT_WRITE, false },
 };
 
 __attribute__((format(printf, 3, 4))) static void add(struct preflight_report *r, bool fatal,

@@ -66,9 +66,10 @@ static void put_group(struct sw_buf *out, const char *page, const struct command
 
     sw_roff_head(out, page, "1", group->summary, sw_version);
     sw_buf_printf(out, ".SH SYNOPSIS\n.B %s\nCOMMAND [OPTIONS]\n", before);
-    if (group->options != NULL)
+    if (group->options != NULL) {
         sw_buf_puts(out, ".SH OPTIONS BEFORE THE COMMAND\n");
-    put_options(out, group->options, options_count(group->options));
+        put_options(out, group->options, options_count(group->options));
+    }
     sw_buf_puts(out, ".SH COMMANDS\n");
     put_commands(out, before, group->subs);
     sw_buf_puts(out, ".SH SEE ALSO\n.BR swarm (1),\n.BR swarmd (8)\n");

@@ -81,7 +81,8 @@ def test_a_damaged_or_foreign_file_changes_nothing(lab):
                       (good.replace(b"\n", b"\r\n"), "damaged"), (b"", "no file that"), (b"x" * 999, "no file that")):
         (lab.folder / "bad").write_bytes(data)
         assert why in swarm(lab, 4, "restore", "--key-file", "key", "bad", ok=False)
-        daemon = subprocess.run(["curl", "-s", "--unix-socket", lab.sock(4), "-H", "X-Backup-Key: " + key, "--data-binary",
+        daemon = subprocess.run(["curl", "-s", "--unix-socket", lab.sock(4), "-H", "X-Backup-Key: " + key,
+                                 "--data-binary",
                                  "@-", "http://swarm/swarm/restore"], input=data, capture_output=True, timeout=60)
         assert why in daemon.stdout.decode()
     assert "does not open" in swarm(lab, 4, "restore", "good", stdin=b"SWMKEY-1-" + b"A" * 43, ok=False)
@@ -106,9 +107,11 @@ def test_a_new_machine_goes_on_with_the_worker_that_is_left(lab):
     assert lab.written <= {c["Spec"]["Name"] for c in lab.api("GET", "/configs", node=4)}
     wait_for("both nodes", lambda: hosts(lab, 4) == {"node3": "ready", "node4": "ready"}, 60)
     wait_for("what came later goes", lambda: "later" not in lab.docker("ps", node=3).stdout, 60)
-    lab.docker("service", "create", "-d", "--name", "new", "--secret", "key", "--constraint", "node.labels.room==cellar",
+    lab.docker("service", "create", "-d", "--name", "new", "--secret", "key",
+               "--constraint", "node.labels.room==cellar",
                *WEB, node=4)
-    wait_for("it is reached from the worker", lambda: fetch(lab, lab.kept, "http://new/run/secrets/key") == "the secret", 60)
+    wait_for("it is reached from the worker",
+             lambda: fetch(lab, lab.kept, "http://new/run/secrets/key") == "the secret", 60)
     wait_for("all tasks", lambda: sum(lab.docker("ps", node=n).stdout.count(" web.") for n in (3, 4)) == 3, 60)
     assert lab.kept["ID"] in {t["ID"] for t in lab.wait_running("web", 3, 60, node=4)}
 

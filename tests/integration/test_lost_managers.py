@@ -124,7 +124,8 @@ def test_a_worker_follows_a_manager_that_knows_less_than_itself(lab):
 
     while_stopped("cp", "-a", "manager", "copy")
     for i in range(100):
-        lab.api("POST", f"/swarm/update?version={lab.api('GET', '/swarm')['Version']['Index']}", {"Labels": {"i": str(i)}})
+        lab.api("POST", f"/swarm/update?version={lab.api('GET', '/swarm')['Version']['Index']}",
+                {"Labels": {"i": str(i)}})
     start("forgotten")
     while_stopped("sh", "-c", "rm -r manager && mv copy manager")
     wait_for("a new cluster", lambda: lab.api("POST", "/swarm/init", FORCE))

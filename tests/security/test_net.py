@@ -142,7 +142,8 @@ def test_routers_use_other_addresses_also_after_a_restart(lab):
     held, b = lab.on["sealed"]
     routers = [run(lab, "sealed", *x) for x in ([], [], ["--cap-add", "net_admin"], ["--privileged"],
                                                 ["--sysctl", "net.ipv4.ip_forward=1"])]
-    lab.docker("run", "--rm", "--cap-add", "NET_ADMIN", "--network", "container:" + routers[0].name, "busybox:1", "true")
+    lab.docker("run", "--rm", "--cap-add", "NET_ADMIN", "--network", "container:" + routers[0].name,
+               "busybox:1", "true")
     lab.docker("exec", "--privileged", routers[1].name, "true")
     packet = udp("192.0.2.7", b.ip, b"routed")
     for again in (True, False):
