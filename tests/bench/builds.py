@@ -41,8 +41,9 @@ def write(folder, name, text):
 
 
 def timed(lab, buildkit, folder, *args):
+    docker = find_version2()
     t = time.monotonic()
-    subprocess.run([find_version2(), "build", "-t", "built", *args, folder], check=True, timeout=600,
+    subprocess.run([docker, "build", "-t", "built", *args, folder], check=True, timeout=600,
                    stdin=subprocess.DEVNULL, capture_output=True,  # without pipes, the end is polled for each 50 ms
                    env=dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1), DOCKER_BUILDKIT=str(int(buildkit))))
     return time.monotonic() - t
@@ -50,8 +51,9 @@ def timed(lab, buildkit, folder, *args):
 
 def client_alone(lab, _):
     """What no daemon can go below: the client starts, asks one small question and ends."""
+    docker = find_version2()
     t = time.monotonic()
-    subprocess.run([find_version2(), "-H", "unix://" + lab.sock(1), "ps", "-q"], check=True, timeout=60,
+    subprocess.run([docker, "-H", "unix://" + lab.sock(1), "ps", "-q"], check=True, timeout=60,
                    stdin=subprocess.DEVNULL, capture_output=True)
     return time.monotonic() - t
 
