@@ -79,15 +79,17 @@ static bool is_local(const struct flush *f, uint32_t addr)
     return false;
 }
 
-/* @to: where the connection really leads. TCP that is under way stays where it is. */
-static bool is_stale(const struct flush *f, const struct tuple *t, uint32_t to, bool dnat)
+/* @to: where the connection really leads. TCP that is under way stays where it is. One that was
+ * never answered does not: for two minutes it would catch each client that has the same port. */
+static bool is_stale(const struct flush *f, const struct tuple *t, uint32_t to, uint32_t status)
 {
+    const bool dnat = (status & IPS_DST_NAT) != 0;
     struct flush_port key = { .id = FLUSH_PORT_ID(t->proto, t->port) };
     const struct flush_port *p;
     const struct gone *g;
 
     g = dnat && f->n_gone > 0 ? bsearch(&to, f->gone, f->n_gone, sizeof(*g), by_number) : NULL;
-    if (g != NULL && (!g->udp_only || t->proto == IPPROTO_UDP))
+    if (g != NULL && (!g->udp_only || t->proto == IPPROTO_UDP || (status & IPS_SEEN_REPLY) == 0))
         return true;
     if (t->proto != IPPROTO_UDP || f->n_ports == 0 || !is_local(f, t->dst))
         return false;
@@ -106,7 +108,7 @@ static void flush_one(void *arg, struct nlmsghdr *h)
         a[CTA_TUPLE_ORIG] == NULL || a[CTA_TUPLE_REPLY] == NULL ||
         !tuple_read(a[CTA_TUPLE_ORIG], &orig) || !tuple_read(a[CTA_TUPLE_REPLY], &reply))
         return;
-    if (is_stale(f, &orig, reply.src, (ntohl(nla_get_u32(a[CTA_STATUS])) & IPS_DST_NAT) != 0))
+    if (is_stale(f, &orig, reply.src, ntohl(nla_get_u32(a[CTA_STATUS]))))
         sw_buf_add(&f->found, a[CTA_TUPLE_ORIG],
                    (size_t)nla_total_size(nla_len(a[CTA_TUPLE_ORIG])));
 }
