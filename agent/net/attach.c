@@ -174,6 +174,9 @@ static int cont_veths(struct kern *k, struct kern_cont *c, bool adopt, struct sw
         r = cont_veth(&k->node, &v, adopt, &index, err);
         if (r < 0)
             return r;
+        c->gated = !adopt || !k->node_hold;
+        if (c->gated)
+            gate_link(k, index, GATE_FROM);
         r = egress_link(k, c, name, index, err);
     }
     return r;
@@ -273,12 +276,17 @@ int attach_texts(struct kern_cont *c, const struct net_attach *a, struct sw_err 
 static int cont_node_rules(struct kern *k, struct sw_err *err)
 {
     struct kern_options o = { .bridge_subnet = k->bridge_subnet, .bridge_len = k->bridge_len };
+    struct sw_err six;
+    int r;
 
     if (k->bridge == 0 && egress_init(k, &o, err) < 0) /* removed by a purge */
         return err->code;
     if (!k->node_dirty || k->node_hold)
         return 0;
-    return mesh_rules(k, NULL, k->mesh != NULL ? k->mesh->t : NULL, err);
+    r = mesh_rules(k, NULL, k->mesh != NULL ? k->mesh->t : NULL, err);
+    if (r == 0 && local_rules6(k, &six) < 0) /* IPv4 does not wait for them */
+        log_warn("network not repaired error=%s", six.msg);
+    return r == 0 ? gate_settle(k, err) : r;
 }
 
 int kern_attach(struct kern *k, struct kern_spec *s, struct kern_cont **out, struct sw_err *err)

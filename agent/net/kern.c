@@ -40,6 +40,7 @@ int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err
         return sw_err_set(err, -ENOMEM, "node network");
     k->overlay = -1;
     k->home = -1;
+    gate_init(k);
     k->defaults = o->defaults;
     k->node_dirty = true;
     k->drop_link_local = o->drop_link_local;
@@ -90,6 +91,7 @@ void kern_free(struct kern *k)
     sw_map_fini(&k->nets);
     nft_close(k->nft);
     sender_close(k);
+    gate_fini(k);
     nlk_close(&k->node);
     nlk_close(&k->over);
     sw_close_ptr(&k->home);
@@ -207,6 +209,15 @@ static void kern_apply_links(struct kern *k, struct kern_net *n, const struct ta
     kern_note(k, mesh_leg(k, n, t, &one), &one, first, err);
 }
 
+/* A repair does. Networks without IPv6 are not refused for the lack of its rules. */
+static bool kern_needs_ip6(const struct inside_delta *d, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (d[i].new->local != NULL && d[i].new->local->subnet6.ip.len != 0)
+            return true;
+    return n == 0;
+}
+
 static int kern_apply_deltas(struct kern *k, struct inside_delta *d, size_t n, struct sw_err *err)
 {
     const struct table *old = k->mesh != NULL ? k->mesh->t : NULL;
@@ -220,6 +231,9 @@ static int kern_apply_deltas(struct kern *k, struct inside_delta *d, size_t n, s
     if (!k->node_hold && (k->node_dirty || (k->mesh != NULL && old != k->mesh->t)))
         kern_note(k, mesh_rules(k, old, k->mesh != NULL ? k->mesh->t : NULL, &one), &one, &first,
                   err);
+    if (local_rules6(k, &one) < 0 && kern_needs_ip6(d, n))
+        kern_note(k, one.code, &one, &first, err);
+    kern_note(k, gate_settle(k, &one), &one, &first, err);
     kern_note(k, inside_update(k, d, n, &one), &one, &first, err);
     flush_conntrack(k, d, n);
     if (anew && !k->node_dirty)
@@ -233,7 +247,6 @@ int kern_apply(struct kern *k, struct table **tables, size_t n, struct sw_err *e
     struct sw_err one;
     size_t n_d = 0;
     int first = 0;
-    bool six = false;
 
     if (d == NULL) {
         for (size_t i = 0; i < n; i++)
@@ -250,17 +263,13 @@ int kern_apply(struct kern *k, struct table **tables, size_t n, struct sw_err *e
             continue;
         }
         kern_apply_links(k, net, tables[i], &first, err);
-        if (net->t == NULL && tables[i]->local != NULL) {
+        if (net->t == NULL && tables[i]->local != NULL)
             local_admit(k, tables[i], true);
-            six = six || tables[i]->local->subnet6.ip.len != 0;
-        }
         d[n_d++] = (struct inside_delta){ net, net->t, tables[i] };
         net->t = tables[i];
         if (d[n_d - 1].old == NULL && net_has_own_link(net) && !k->node_hold)
             kern_firewall_link(net->t->local->link, true);
     }
-    if (six && !k->node_dirty && !k->node_hold)
-        local_rules6(k);
     if (n_d > 0 || k->node_dirty)
         kern_note(k, kern_apply_deltas(k, d, n_d, &one), &one, &first, err);
     for (size_t i = 0; i < n_d; i++)
@@ -271,6 +280,7 @@ int kern_apply(struct kern *k, struct table **tables, size_t n, struct sw_err *e
 int kern_remove(struct kern *k, uint64_t key, struct sw_err *err)
 {
     struct kern_net *n = kern_net_find(k, key);
+    struct sw_err one;
     int r = 0;
 
     if (n == NULL)
@@ -280,8 +290,8 @@ int kern_remove(struct kern *k, uint64_t key, struct sw_err *err)
         local_admit(k, n->t, false);
         if (net_has_own_link(n))
             kern_firewall_link(n->t->local->link, false);
-        if (n->t->local->subnet6.ip.len != 0)
-            local_rules6(k);
+        if (local_rules6(k, &one) < 0 || gate_settle(k, &one) < 0)
+            log_warn("rules of a network not removed error=%s", one.msg);
     }
     if (n == k->mesh) {
         r = mesh_rules(k, n->t, NULL, err);
@@ -474,6 +484,7 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
         sw_buf_puts(&b, "add table ip swarm\ndelete table ip swarm\n");
         rules_guard(&b, 0, NULL, 0);
         guard_forget(k);
+        gate_purge(k, &b);
         kern_note(k, kern_nft(k, k->nft, &b, &one), &one, &first, err);
         k->node_dirty = true;
     }

@@ -14,6 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "agent/net/gate.h"
 #include "agent/net/link.h"
 #include "agent/net/net.h"
 #include "agent/net/nlk.h"
@@ -49,6 +50,7 @@ struct kern_net {
     bool gone;    /* no table any more: goes with its last user */
     bool dirty;   /* kernel entries unknown: compare with a dump */
     bool has_leg;
+    bool gated; /* links that were found have their filters: gate.c */
 };
 
 struct kern_port { /* one interface of a container, but for that on the node's bridge */
@@ -73,11 +75,18 @@ struct kern_cont {
     bool router;    /* net_attach.router, or it became one */
     struct net_result result;
     bool dirty;     /* rules to be built from nothing */
+    bool gated;     /* as of kern_net */
     bool has_table; /* "swarm" exists in its namespace */
 };
 
 /* Our nftables tables in the node's namespace, and how lost.c knows them again. */
-enum kern_rules { KERN_RULES_NODE, KERN_RULES_VXLAN, KERN_RULES_IP6, KERN_RULES_COUNT };
+enum kern_rules {
+    KERN_RULES_NODE,
+    KERN_RULES_VXLAN,
+    KERN_RULES_IP6,
+    KERN_RULES_PASS,
+    KERN_RULES_COUNT
+};
 struct kern_built {
     bool wanted;
     uint64_t handle; /* the kernel's number of the table; 0: unknown */
@@ -88,6 +97,14 @@ struct kern_sender {     /* sender.c */
     struct nft_ctx *nft; /* in the overlay namespace; NULL: not needed so far */
     size_t room;         /* containers that can be added; 0: the table is to be built anew */
     bool unsupported;    /* by this kernel */
+};
+
+struct kern_gate {               /* gate.c */
+    int programs[GATE_PROGRAMS]; /* negative: not loaded */
+    int refusal;                 /* the last that was logged */
+    char *text;                  /* of the table in force; NULL: unknown */
+    uint16_t vxlan_port;         /* 0: there is no unencrypted network */
+    bool vxlan_unguarded;        /* there is one, and its rules are missing */
 };
 
 struct kern {
@@ -103,6 +120,7 @@ struct kern {
     struct nlk over;
     struct nft_ctx *nft;
     struct kern_sender sender;
+    struct kern_gate gate;
     uint64_t node_key; /* 0: not a member */
     struct sw_ip data_addr;
     bool data_addr_here; /* it is one of this namespace's */
@@ -116,9 +134,10 @@ struct kern {
     struct kern_built built[KERN_RULES_COUNT];
     bool closed; /* egress_open() was taken back: the rules are missing */
     bool drop_link_local;
-    char *foreign; /* chains of others that drop what we forward, as last reported */
-    bool six;      /* there are rules of local_rules6() */
-    char *guard;   /* rules of unencrypted networks in force; NULL: none, or unknown */
+    char *foreign;  /* chains of others that drop what we forward, as last reported */
+    bool six;       /* there are rules of local_rules6() */
+    bool six_dirty; /* they are to be built anew */
+    char *guard;    /* rules of unencrypted networks in force; NULL: none, or unknown */
     uint32_t next_egress, next_plain; /* addresses on the bridge; 0: the first */
     uint64_t nft_runs;
     uint64_t failures;

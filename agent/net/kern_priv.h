@@ -34,8 +34,9 @@ int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t, st
 /** local_apply() - as overlay_apply(): the bridge, and its leg in the node's namespace. */
 int local_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
 void local_text(struct sw_buf *b, const struct table *t, bool add);
-/** local_rules6() - the node's rules for IPv6 of all of them. */
-void local_rules6(struct kern *k);
+/** local_rules6() - the node's rules for IPv6 of all of them, if k->six_dirty. Return: 0 or negative: no
+ * IPv6 is routed for them then. */
+int local_rules6(struct kern *k, struct sw_err *err);
 /** local_admit() - rules of the node for a network that comes or goes; when that fails, all are
  * made anew soon. */
 void local_admit(struct kern *k, const struct table *t, bool add);
@@ -52,6 +53,19 @@ int mesh_rules(struct kern *k, const struct table *old, const struct table *new,
  * tables in force. Return: 0 or negative: bring no unencrypted network up then. */
 int guard_apply(struct kern *k, struct table *const *new, size_t n_new, struct sw_err *err);
 void guard_forget(struct kern *k); /* its rules are gone */
+
+/* gate.c */
+void gate_init(struct kern *k);
+void gate_fini(struct kern *k); /* filters and table stay */
+/** gate_link() - shut a link: with @in GATE_UNWRAPPED one of the overlay namespace, else of the node's.
+ * From any namespace. Where the kernel refuses, the link stays open and the log says so. */
+void gate_link(struct kern *k, int index, enum gate_program in);
+enum gate_program gate_of_leg(const struct table *t);
+/** gate_settle() - after the other tables changed: open the links that they guard, and no others.
+ * Return: 0 or negative. */
+int gate_settle(struct kern *k, struct sw_err *err);
+void gate_forget(struct kern *k);                  /* its table is gone */
+void gate_purge(struct kern *k, struct sw_buf *b); /* it goes with what is added to @b */
 
 /* sender.c */
 /** sender_admit() - fix what @c may send on its bridge ports. From any namespace. Return: 0, also

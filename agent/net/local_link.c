@@ -81,7 +81,11 @@ static int leg_make(struct kern *k, const struct kern_net *n, const struct table
         r = nlk_commit(&k->over, err);
     }
     if (r == 0)
+        r = link_get(&k->node, t->local->link, &l, err);
+    if (r == 0) {
+        gate_link(k, l.index, gate_of_leg(t));
         r = link_get(&k->over, port, &l, err);
+    }
     if (r != 0)
         return r < 0 ? r : sw_err_set(err, -EIO, "%s vanished", port);
     link_set_port(&k->over, l.index, LINK_PORT_CONTAINER);
@@ -204,15 +208,16 @@ static void text6(struct sw_buf *b, const struct table *t, bool drop_link_local)
                       sw_prefix_text(t->local->subnet6).s, link);
 }
 
-void local_rules6(struct kern *k)
+int local_rules6(struct kern *k, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     const struct kern_net *n;
-    struct sw_err err;
     size_t it = 0;
     bool any = false;
-    int r;
+    int r = 0;
 
+    if (!k->six_dirty || k->node_hold)
+        return 0;
     sw_buf_puts(&b, "add table ip6 swarm_local\ndelete table ip6 swarm_local\n");
     while ((n = sw_map_next(&k->nets, &it)) != NULL) {
         if (!has_ip6(n))
@@ -228,13 +233,12 @@ void local_rules6(struct kern *k)
         any = true;
         text6(&b, n->t, k->drop_link_local);
     }
-    if (!any && !k->six)
-        return;
-    r = kern_nft(k, k->nft, &b, &err);
-    if (r < 0)
-        log_warn("rules for IPv6 not made error=%s", err.msg);
+    if (any || k->six)
+        r = kern_nft(k, k->nft, &b, err);
     lost_note(k, KERN_RULES_IP6, any && r == 0);
     k->six = any;
+    k->six_dirty = r < 0;
+    return r < 0 ? sw_err_wrap(err, "rules for IPv6") : 0;
 }
 
 void local_admit(struct kern *k, const struct table *t, bool add)
@@ -242,6 +246,7 @@ void local_admit(struct kern *k, const struct table *t, bool add)
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct sw_err err;
 
+    k->six_dirty = k->six_dirty || t->local->subnet6.ip.len != 0;
     if (k->node_dirty || k->node_hold)
         return; /* everything is made anew in any case */
     local_text(&b, t, add);

@@ -28,6 +28,7 @@ static const struct lost_table {
                            "swarm_vxlan",
                            { "input", "forward", "output", "inner", "leaving" } },
     [KERN_RULES_IP6] = { AF_INET6, "swarm_local", { "forward", "post" } },
+    [KERN_RULES_PASS] = { FAMILY_INET, "swarm_pass", { "from", "toward", "input" } },
 };
 
 static void lost_count(void *arg, struct nlmsghdr *h)
@@ -128,5 +129,6 @@ bool kern_lost(struct kern *k)
     k->node_dirty = true;
     k->built[KERN_RULES_NODE].wanted = false; /* lost once, however long the repair takes */
     guard_forget(k);
+    gate_forget(k);
     return true;
 }

@@ -120,7 +120,8 @@ static enum watch_news watch_message(struct nlmsghdr *h)
     if (NFNL_SUBSYS_ID(h->nlmsg_type) != NFNL_SUBSYS_NFTABLES ||
         nlmsg_parse(h, sizeof(struct nfgenmsg), a, WATCH_ATTRS, NULL) < 0)
         return WATCH_NOTHING;
-    if (attr_is(a[1], "swarm") || attr_is(a[1], "swarm_vxlan") || attr_is(a[1], "swarm_local"))
+    if (attr_is(a[1], "swarm") || attr_is(a[1], "swarm_vxlan") || attr_is(a[1], "swarm_local") ||
+        attr_is(a[1], "swarm_pass"))
         return type == NFT_MSG_DELTABLE || (type == NFT_MSG_DELRULE && !is_chain_of_port(a[2]))
                    ? WATCH_OURS
                    : WATCH_NOTHING;

@@ -64,9 +64,9 @@ static void node_filters(struct sw_buf *b, const struct rules_node *n)
     /* route_localnet is on for both, so that 127.0.0.1:port works here. Nobody behind them may use
      * it: answers arrive under the node's own address and become 127.0.0.1 only after this. */
     sw_buf_printf(b,
-                  "add rule " T "guard iifname \"%s*\" ip daddr 127.0.0.0/8 drop\n"
-                  "add rule " T "guard iifname \"%s\" ip daddr 127.0.0.0/8 drop\n"
-                  "add rule " T "guard iifname @legs ip daddr 127.0.0.0/8 drop\n",
+                  "add rule " T "guard ip daddr 127.0.0.0/8 iifname \"%s*\" drop\n"
+                  "add rule " T "guard ip daddr 127.0.0.0/8 iifname \"%s\" drop\n"
+                  "add rule " T "guard ip daddr 127.0.0.0/8 iifname @legs drop\n",
                   n->egress, n->leg);
     /* Their rp_filter is not enough: a host's "all.rp_filter = 2" overrules it. */
     sw_buf_printf(b,

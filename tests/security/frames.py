@@ -27,6 +27,10 @@ def arp(mac, address):
     return ARP + struct.pack(">HHBBH", 1, 0x800, 6, 4, 2) + (mac + socket.inet_aton(address)) * 2
 
 
+def mac_of(address):
+    return b"\x02\x42" + socket.inet_aton(address)
+
+
 def ip6(address):
     return socket.inet_pton(socket.AF_INET6, address)
 
@@ -66,6 +70,10 @@ class Box:
     def sh(self, *command):
         return subprocess.run(["nsenter", "-t", str(self.pid), "-n", *command], text=True, capture_output=True,
                               check=True, timeout=30).stdout
+
+    def gateway(self):
+        """Its MAC."""
+        return mac_of(self.sh("ip", "route", "show", "default").split()[2])
 
     def socket(self, family=socket.AF_INET, kind=socket.SOCK_DGRAM):
         with Netns(self.pid):

@@ -13,7 +13,7 @@ import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from conftest import make_lab, wait_for  # noqa: E402
-from frames import PORT, Box, arp, arrives, icmp6, ip6, udp  # noqa: E402
+from frames import PORT, Box, arp, arrives, icmp6, ip6, mac_of, udp  # noqa: E402
 from inside import Netns, ask  # noqa: E402
 
 DATA, PLAIN = 30000, 30001  # where published ports are chosen from, too
@@ -25,7 +25,8 @@ def lab():
     lab = make_lab("guards", 2, join=False)
     try:
         lab.images("busybox", node=2)
-        lab.docker("swarm", "init", "--advertise-addr", lab.ip(1), "--data-path-port", str(DATA))
+        lab.docker("swarm", "init", "--advertise-addr", lab.ip(1), "--data-path-port", str(DATA),
+                   "--dispatcher-heartbeat", "60s")  # tasks stay while swarmd is stopped
         lab.docker("swarm", "join", "--token", lab.api("GET", "/swarm")["JoinTokens"]["Worker"], lab.ip(1), node=2)
         overlay(lab, "sealed")
         overlay(lab, "plain", "--opt", "encrypted=false")
@@ -48,7 +49,7 @@ def run(lab, network, *options, node=1):
 
 
 def sh(lab, *command, node=1, check=True):
-    return lab.run("exec", node, "--", *command, check=check)
+    return lab.run(*(["client"] if node == "client" else ["exec", node]), "--", *command, check=check)
 
 
 def host_socket(lab, host, family=socket.AF_INET, kind=socket.SOCK_DGRAM):
@@ -56,15 +57,24 @@ def host_socket(lab, host, family=socket.AF_INET, kind=socket.SOCK_DGRAM):
         return socket.socket(family, kind)
 
 
-def restart(lab):
+@contextlib.contextmanager
+def stopped(lab):
     def table():
-        return sh(lab, "nft", "-a", "list table ip swarm").splitlines()[0]
-    before = table()
+        return sh(lab, "nft", "-a", "list table ip swarm", check=False).splitlines()[0]
     lab.run("kill", 1, "swarmd")
     wait_for("swarmd has ended", lambda: lab.pid("swarmd", 1) is None)
-    lab.run("start", 1)
-    wait_for("its rules are built anew", lambda: table() != before, 60)
-    run(lab, "own")  # comes after all that the start does
+    try:
+        yield
+    finally:
+        before = table()
+        lab.run("start", 1)
+        wait_for("its rules are built anew", lambda: table() != before, 60)
+        run(lab, "own")  # comes after all that the start does
+
+
+def restart(lab):
+    with stopped(lab):
+        pass
 
 
 def reaches(a, b, expected=True, text=b"hello"):
@@ -94,7 +104,8 @@ def paused(lab):
 
 def has_rules(lab):
     rules = sh(lab, "nft", "list ruleset", check=False)
-    return all(x in rules for x in ("oifname @legs drop", "meta skuid", 'oifname "own0" drop')) and forwards(lab)
+    marks = ("oifname @legs drop", "meta skuid", 'oifname "own0" drop', "priority set 5357:40", "priority set 5357:50")
+    return all(x in rules for x in marks) and forwards(lab)
 
 
 def forwards(lab):
@@ -130,7 +141,7 @@ def test_in_ipv6_too(lab):
 def test_on_the_default_bridge_too_whatever_the_hosts_rp_filter(lab):
     a, b = lab.on["bridge"]
     sh(lab, "sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter")
-    gateway = bytes.fromhex(a.sh("ip", "neigh", "show", "nud", "permanent").split()[4].replace(":", ""))
+    gateway = a.gateway()
     for source, passes in ((b.ip, False), (a.ip, True)):
         with a.wire() as out, host_socket(lab, 1) as node:
             node.bind(("", PORT))
@@ -265,11 +276,13 @@ def rotate_keys(lab):
 # ---- the host's firewall ----
 
 @pytest.mark.parametrize("command", ["flush ruleset", "flush chain ip swarm forward",
-                                     "flush chain inet swarm_vxlan output", "delete table ip6 swarm_local"])
+                                     "flush chain inet swarm_vxlan output", "delete table ip6 swarm_local",
+                                     "flush chain inet swarm_pass toward"])
 def test_cve_2025_54388_rules_come_back_after_a_reload(lab, command):
     sh(lab, "nft", command)
     wait_for("the rules", lambda: has_rules(lab))
     assert not reaches(lab.on["bridge"][0], lab.on["own"][0], False)
+    assert reaches(*lab.on["bridge"])
 
 
 def test_also_after_more_changes_than_the_kernel_can_tell(lab):
@@ -288,22 +301,129 @@ def unread_news(lab):
     return [int(s[4]) for s in sockets if s[1] == "12" and s[3] == "00000040"]
 
 
-def test_cve_2026_115538_while_rules_cannot_come_back_the_node_is_closed(lab, tmp_path):
+@contextlib.contextmanager
+def in_the_way(lab, home, *tables):
     """A table with an owner is that process's alone, until it ends."""
-    a, far = lab.on["plain"][0], lab.far["plain"]
+    failures = lab.log(1).count("and they are not back")
     with subprocess.Popen(["nsenter", f"--net=/run/netns/swl-{lab.name}-1", "nft", "-i"], text=True,
-                          stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, env=dict(os.environ, HOME=tmp_path)) as nft:
-        print("flush ruleset; add table ip swarm { flags owner; }; add table inet swarm_vxlan { flags owner; }",
-              file=nft.stdin, flush=True)
-        wait_for("it is noticed", lambda: "and they are not back" in lab.log(1))
+                          stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, env=dict(os.environ, HOME=home)) as nft:
+        print("flush ruleset", *(f"add table {t} {{ flags owner; }}" for t in tables), sep="; ", file=nft.stdin,
+              flush=True)
+        wait_for("it is noticed", lambda: lab.log(1).count("and they are not back") > failures)
+        yield
+    wait_for("the rules", lambda: has_rules(lab), 90)
+
+
+@pytest.fixture(scope="module")
+def ways(lab):
+    """What only our rules forbid on node 1. Each is called with what is expected, and says if a datagram arrived."""
+    def link(host, number):
+        return sh(lab, "ip", "-o", "addr", "show", "to", lab.ip(number), node=host).split()[1]
+
+    def way(sender, receiver, address, packet=b"by hand", port=PORT):
+        def send(expected):
+            family = socket.AF_INET6 if ":" in address else socket.AF_INET
+            with sender(family) as out, receiver(family) as there:
+                there.bind(("", PORT))
+                return arrives(there, b"by hand", lambda: out.sendto(packet, (address, port)), expected)
+        return send
+
+    def framed(box, mac, packet, receiver):
+        def send(expected):
+            with box.wire() as out, receiver(socket.AF_INET) as there:
+                there.bind(("", PORT))
+                return arrives(there, b"by hand", lambda: out.send(mac + box.mac + packet), expected)
+        return send
+
+    def on(host):
+        return lambda family: host_socket(lab, host, family)
+
+    lab.docker("network", "create", "--ipv6", "--subnet", "10.78.0.0/24", "--subnet", "fd78::/64", "other")
+    lab.docker("network", "create", "--internal", "--subnet", "10.79.0.0/24", "shut")
+    lab.create("all", replicas=2, ports=[(8082, 80)])
+    task, = [Box(lab, t["Status"]["ContainerStatus"]["ContainerID"], "ingress")
+             for t in lab.wait_running("all", 2, 90) if lab.number_of(t["NodeID"]) == 1]
+    bridge, own, plain, far = lab.on["bridge"][0], lab.on["own"][0], lab.on["plain"][0], lab.far["plain"]
+    other, shut = run(lab, "other"), run(lab, "shut")
+    for host, number in ((1, 1), ("client", 250)):
+        sh(lab, "ip", "addr", "add", f"fd50::{number}/64", "dev", link(host, number), "nodad", node=host)
+    for target, via in ((bridge.ip, lab.ip(1)), (own.ip, lab.ip(1)), (task.ip, lab.ip(1)), (shut.ip, lab.ip(1)),
+                        (own.ip6, "fd50::1")):
+        sh(lab, "ip", "route", "add", target, "via", via, node="client")
+    sh(lab, "sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter")
+    gateway = {bridge: bridge.gateway(), own: own.gateway(), shut: mac_of("10.79.0.1"),
+               task: mac_of(sh(lab, "ip", "-o", "-4", "addr", "show", "swgw").split()[3].split("/")[0])}
+    inward = vxlan(lab, "plain", far, plain)
+    found = {f"{name} to loopback": framed(box, gateway[box], udp(box.ip, "127.0.0.1", b"by hand"), on(1))
+             for name, box in (("bridge", bridge), ("own", own), ("ingress", task))}
+    found.update({
+        "behind two tags to loopback": framed(
+            bridge, gateway[bridge], b"\x81\0\0\0" * 2 + udp(bridge.ip, "127.0.0.1", b"by hand"), on(1)),
+        "bridge to own": way(bridge.socket, own.socket, own.ip),
+        "own to bridge": way(own.socket, bridge.socket, bridge.ip),
+        "own to ingress": way(own.socket, task.socket, task.ip),
+        "own to other": way(own.socket, other.socket, other.ip),
+        "own to other, IPv6": way(own.socket, other.socket, other.ip6),
+        "out of an internal network": framed(shut, gateway[shut], udp(shut.ip, lab.ip(250), b"by hand"), on("client")),
+        "outside to bridge": way(on("client"), bridge.socket, bridge.ip),
+        "outside to own": way(on("client"), own.socket, own.ip),
+        "outside to own, IPv6": way(on("client"), own.socket, own.ip6),
+        "outside to ingress": way(on("client"), task.socket, task.ip),
+        "outside into VXLAN": way(on("client"), plain.socket, lab.ip(1), inward, PLAIN),
+        "the node's user into VXLAN": way(on(1), plain.socket, lab.ip(1), inward, PLAIN),
+        "bridge into VXLAN": way(bridge.socket, plain.socket, lab.ip(1), inward, PLAIN),
+    })
+    return found
+
+
+def open_ways(ways):
+    return [name for name, send in ways.items() if send(False)]
+
+
+def test_a_flush_while_swarmd_is_stopped_opens_nothing(lab, ways):
+    """Then the links lose their filters, as if an earlier version had made them: the next start adds them."""
+    assert open_ways(ways) == []
+    for again in (True, False):
+        with stopped(lab):
+            assert reaches(*lab.on["bridge"]) and reaches(lab.far["plain"], lab.on["plain"][0])
+            sh(lab, "nft", "flush ruleset")
+            assert open_ways(ways) == []
+            assert reaches(lab.far["sealed"], lab.on["sealed"][0]) and reaches(*lab.on["own"])
+            if again:
+                remove_filters(lab)
+                assert [name for name, send in ways.items() if not send(True)] == []
+        assert reaches(*lab.on["bridge"]) and reaches(lab.far["plain"], lab.on["plain"][0])
+
+
+def remove_filters(lab):
+    data = os.environ.get("SWARM_LAB_DATA", "/var/lib/swarm-lab")
+    script = "tc qdisc | while read -r _ kind _ _ link _; do [ $kind != clsact ] || tc qdisc del dev $link clsact; done"
+    sh(lab, "sh", "-c", script)
+    sh(lab, "nsenter", f"--net={data}/{lab.name}/1/netns/overlay", "sh", "-c", script)
+
+
+@pytest.mark.parametrize("table", ["ip swarm", "ip6 swarm_local", "inet swarm_vxlan", "inet swarm_pass"])
+def test_one_table_that_cannot_come_back_opens_nothing(lab, ways, tmp_path, table):
+    plain, far = lab.on["plain"][0], lab.far["plain"]
+    with in_the_way(lab, tmp_path, table):
+        assert open_ways(ways) == []
+        assert not gets_in(plain.socket(), vxlan(lab, "plain", plain, far), (lab.ip(2), PLAIN), far)
+    assert reaches(far, plain) and reaches(*lab.on["bridge"])
+
+
+def test_cve_2026_115538_while_rules_cannot_come_back_the_node_is_closed(lab, tmp_path):
+    """Also with a kernel that takes no filters."""
+    a, far = lab.on["plain"][0], lab.far["plain"]
+    remove_filters(lab)
+    with in_the_way(lab, tmp_path, "ip swarm", "inet swarm_vxlan"):
         assert "1" not in sh(lab, "sh", "-c", "cat /proc/sys/net/ipv4/conf/*/route_localnet")
         assert not reaches(lab.on["bridge"][0], lab.on["own"][0], False)
         assert not gets_in(host_socket(lab, "client"), vxlan(lab, "plain", far, a), (lab.ip(1), PLAIN), a)
         b, peer = lab.on["sealed"][0], lab.far["sealed"]
         assert not gets_in(host_socket(lab, 2), vxlan(lab, "sealed", peer, b), (lab.ip(1), DATA), b)
         assert reaches(peer, b)
-    wait_for("the rules", lambda: has_rules(lab), 90)
     assert reaches(far, a) and reaches(*lab.on["bridge"])
+    restart(lab)
 
 
 def test_the_administrators_chain_comes_first(lab):
@@ -325,5 +445,5 @@ def test_link_local_addresses_are_dropped_on_request(lab):
     four, six = rules("ip swarm", "169.254"), rules("ip6 swarm_local", "fd00:ec2::254")
     assert [x.split()[:5] for x in four] == [["iifname", link, "ip", "daddr", "169.254.0.0/16"]
                                              for link in ('"swe*"', "@legs")]
-    assert len(six) == 1 and all(x.endswith(" drop") for x in four + six)
+    assert any('iifname "own0"' in x for x in six) and all(x.endswith(" drop") for x in four + six)
     assert reaches(*lab.on["bridge"])

@@ -36,3 +36,15 @@ def case(machines):
         pass
     m.sh(RELOAD)
     m.answers(8081, 10, each=2)
+
+    # Nobody builds the rules anew: the filters on the links hold, which this kernel has as modules
+    m.sh("docker run -d --name one web:1 && docker run -d --name two web:1")
+    pid = m.sh("docker inspect -f '{{.State.Pid}}' one")
+    address = m.sh("docker inspect -f '{{.NetworkSettings.Networks.bridge.IPAddress}}' two")
+    ask = f"nsenter -t {pid} -n curl -sfm 2 http://{address}/"
+    m.sh("systemctl stop swarmd")
+    m.until(ask, 10)
+    m.sh(f"{RELOAD} && ! {ask}")
+    m.sh("systemctl start swarmd")
+    m.until(ask, 20)
+    m.sh("docker rm -f one two && ! journalctl -u swarmd | grep 'links stay open'")

@@ -31,3 +31,8 @@ def case(machines):
     assert one.sh("docker service ps -f desired-state=running --format '{{.Node}}' web | sort") == "machine1\nmachine2"
     for m in (one, two):
         assert len({m.answers(8081) for _ in range(6)}) == 2
+
+    # The filter of the VXLAN device counts on what this kernel keeps of the outer packet
+    one.sh("docker network create -d overlay --attachable --opt encrypted=false plain")
+    one.sh("docker run -d --name here --network plain web:1")
+    assert two.until("docker run --rm --network plain web:1 timeout 5 wget -qO- http://here/") == "hello"
