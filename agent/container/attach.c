@@ -117,8 +117,10 @@ static int attach_of(const struct box *b, const Swarm__V1__BoxSpec *s, struct bo
     /* The name the container sees: what it looks up to find its own address. */
     if (c->hostname[0] != '\0')
         out->a.hostname = c->hostname;
-    if (s->options != NULL)
+    if (s->options != NULL) {
         out->a.domainname = s->options->domainname;
+        out->a.passing = s->options->passing;
+    }
     if (c->dns != NULL) {
         out->a.dns =
             (struct net_dns){ (const char *const *)c->dns->nameservers, c->dns->n_nameservers,

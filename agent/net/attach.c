@@ -82,6 +82,7 @@ static int cont_new(struct kern *k, const struct kern_spec *s, struct kern_cont 
     c->dirty = true;
     c->bridge = a->bridge;
     c->router = a->router;
+    c->passing = a->passing;
     memcpy(c->mac, a->mac, sizeof(c->mac));
     c->id = sw_strdup(a->container_id);
     c->result.ports = sw_memdup(a->ports, a->n_ports * sizeof(*a->ports));
@@ -382,16 +383,24 @@ static void cont_remove(struct kern *k, struct kern_cont *c, bool links)
     kern_cont_free(c);
 }
 
+/* Who deletes a link waits for the kernel's readers, 10 to 40 ms, and the next attach would wait for
+ * that: as long as all the rest of a build's step. The end of a namespace does it in the background. */
+static bool links_go_by_themselves(const struct kern_cont *c)
+{
+    return c->passing && c->n_ports == 0 && c->result.n_ports == 0;
+}
+
 void kern_detach(struct kern *k, const char *const *ids, size_t n)
 {
     bool any = false;
 
     for (size_t i = 0; i < n; i++) {
         struct kern_cont *c = kern_cont_find(k, ids[i]);
+        const bool links = c != NULL && !links_go_by_themselves(c);
 
         if (c != NULL)
-            cont_remove(k, c, true);
-        any = any || c != NULL;
+            cont_remove(k, c, links);
+        any = any || links;
     }
     if (any)
         attach_del_doomed(k);

@@ -72,6 +72,7 @@ struct kern_cont {
     char egress_name[NET_IFNAME_MAX];
     uint8_t mac[6]; /* there, as of kern_port */
     bool bridge;    /* net_attach.bridge */
+    bool passing;   /* net_attach.passing */
     bool router;    /* net_attach.router, or it became one */
     struct net_result result;
     bool dirty;     /* rules to be built from nothing */

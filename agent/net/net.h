@@ -245,6 +245,7 @@ struct net_attach {
     size_t n_attachments;
     enum net_egress egress;
     bool router;    /* it may send under other addresses than those it is given here */
+    bool passing;   /* its namespace ends when it is detached, and takes the egress link along */
     bool bridge;    /* it asked for the node's bridge, which is its first interface then */
     uint8_t mac[6]; /* there; 0: by the address */
     const struct net_port *ports;

@@ -106,6 +106,7 @@ int net_spec_copy(struct net_attach *to, const struct net_attach *from)
     to->task = from->task;
     to->egress = from->egress;
     to->router = from->router;
+    to->passing = from->passing;
     to->bridge = from->bridge;
     memcpy(to->mac, from->mac, sizeof(to->mac));
     if (!good) {

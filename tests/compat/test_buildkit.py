@@ -80,6 +80,18 @@ def test_the_image_is_the_same_by_each_way(lab, way, context):
     assert classic.stdout.strip() == made
 
 
+def test_the_links_of_commands_go_with_them(lab, context):
+    def links():
+        return sorted(re.findall(r"^\d+: ([^:@]+)", lab.run("exec", 1, "--", "ip", "-o", "link"), re.M))
+
+    build(Version2(lab), context, "FROM busybox:1\nRUN true\n", "--no-cache")  # the node has its bridge now
+    wait_for("no link of a container", lambda: not any(name.startswith("swe") for name in links()))
+    before = links()
+    r = build(Version2(lab), context, "FROM busybox:1\n" + "RUN ip -o route | grep default\n" * 5, "--no-cache")
+    assert r.stderr.count(" default via ") == 5
+    wait_for("the links to go", lambda: links() == before)
+
+
 def test_steps_are_told_as_people_know_them(way, context):
     word = f"--build-arg=WORD={type(way).__name__}"
     told = build(way, context, SIMPLE, word, "-t", "told:1").stderr
