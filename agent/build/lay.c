@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
-#include <stddef.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/sendfile.h>
@@ -23,16 +23,13 @@
 
 #define CAPABILITY "security.capability"
 #define PIECE      ((size_t)32 << 20)
-#define SMALL      ((size_t)64 << 10) /* for these the kernel's own way is the longer one */
 
 struct laying {
     const struct lay_options *o;
-    int *folders; /* open, by depth; the first is where all goes */
-    size_t n;
-    struct sw_map linked; /* file with several names -> the first of them */
+    atomic_bool by_pages; /* the disk can't copy by itself */
+    pthread_mutex_t lock;
+    struct sw_map linked; /* file with several names -> the first of them; under the lock */
     struct sw_strs names; /* these */
-    bool by_pages;        /* the disk can't copy by itself */
-    uint8_t block[SMALL];
 };
 
 static int fail(const struct each_entry *e, int r, struct sw_err *err)
@@ -71,13 +68,13 @@ static uid_t owner_of(const struct laying *l, const struct stat *st, gid_t *gid)
 
 /* ---- files ----------------------------------------------------------------------------------- */
 
-static ssize_t copy_piece(struct laying *l, int from, int to, off_t size)
+static ssize_t copy_piece(struct laying *l, const struct each_entry *e, int from, int to)
 {
     ssize_t n;
 
-    if (size <= (off_t)SMALL) {
-        n = read(from, l->block, SMALL);
-        return n > 0 && sw_write_all(to, l->block, (size_t)n) < 0 ? -1 : n;
+    if (e->st->st_size <= (off_t)EACH_BLOCK) { /* the kernel's own way is the longer one */
+        n = read(from, e->block, EACH_BLOCK);
+        return n > 0 && sw_write_all(to, e->block, (size_t)n) < 0 ? -1 : n;
     }
     n = l->by_pages ? -1 : copy_file_range(from, NULL, to, NULL, PIECE, 0);
     if (n < 0 && (l->by_pages || errno == EXDEV || errno == EINVAL || errno == EOPNOTSUPP)) {
@@ -87,10 +84,10 @@ static ssize_t copy_piece(struct laying *l, int from, int to, off_t size)
     return n;
 }
 
-static int copy_bytes(struct laying *l, int from, int to, off_t size)
+static int copy_bytes(struct laying *l, const struct each_entry *e, int from, int to)
 {
-    for (off_t done = 0; done < size;) {
-        const ssize_t n = copy_piece(l, from, to, size);
+    for (off_t done = 0; done < e->st->st_size;) {
+        const ssize_t n = copy_piece(l, e, from, to);
 
         if (n < 0 && errno != EINTR)
             return -errno;
@@ -106,16 +103,17 @@ static int copy_bytes(struct laying *l, int from, int to, off_t size)
 }
 
 /* A change of owner takes a capability and the bits of setuid away. A new file may have the group of its
- * folder. */
+ * folder. A look costs less than a change that is none. */
 static int set_meta(const struct laying *l, int fd, const struct stat *st)
 {
     const struct timespec times[2] = { st->st_mtim, st->st_mtim };
     gid_t gid;
     const uid_t uid = owner_of(l, st, &gid);
+    struct stat is;
 
-    return fchown(fd, uid, gid) < 0 || fchmod(fd, mode_of(l, st)) < 0 || futimens(fd, times) < 0
-               ? -errno
-               : 0;
+    if (fstat(fd, &is) < 0 || ((is.st_uid != uid || is.st_gid != gid) && fchown(fd, uid, gid) < 0))
+        return -errno;
+    return fchmod(fd, mode_of(l, st)) < 0 || futimens(fd, times) < 0 ? -errno : 0;
 }
 
 static int copy_capability(int from, int to)
@@ -140,16 +138,53 @@ static int create(int dir, const char *name)
     return r < 0 ? r : (fd >= 0 ? fd : -errno);
 }
 
+#define LINKED (-1 - 4096) /* no errno */
+
+/* Under the lock: the first name is there before another thread hears of it. */
+static int create_or_link(struct laying *l, const struct each_entry *e, int dir, const char *name)
+{
+    const uint64_t key = sw_hash_u64(e->st->st_dev) ^ e->st->st_ino;
+    const char *first = sw_map_get(&l->linked, key);
+    int r;
+
+    if (first == NULL) {
+        sw_strs_add(&l->names, e->path);
+        return sw_strs_failed(&l->names) ||
+                       sw_map_put(&l->linked, key, l->names.v[l->names.n - 1]) < 0
+                   ? -ENOMEM
+                   : create(dir, name);
+    }
+    r = clear_way(dir, name);
+    if (r == 0 && linkat(l->o->to, first, dir, name, 0) < 0)
+        r = -errno;
+    return r < 0 ? r : LINKED;
+}
+
+/* Return: descriptor of an empty file; LINKED: it is one more name of a file that is there; -errno. */
+static int begin_file(struct laying *l, const struct each_entry *e, int dir, const char *name)
+{
+    int fd;
+
+    if (e->st->st_nlink < 2)
+        return create(dir, name);
+    (void)pthread_mutex_lock(&l->lock);
+    fd = create_or_link(l, e, dir, name);
+    (void)pthread_mutex_unlock(&l->lock);
+    return fd;
+}
+
 static int copy_file(struct laying *l, const struct each_entry *e, int dir, const char *name)
 {
     SW_CLEANUP(sw_close_ptr)
     int from = openat(e->dir, e->name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-    SW_CLEANUP(sw_close_ptr) int to = from < 0 ? -errno : create(dir, name);
-    int r = to < 0 ? to : copy_bytes(l, from, to, e->st->st_size);
+    SW_CLEANUP(sw_close_ptr) int to = from < 0 ? -errno : begin_file(l, e, dir, name);
+    int r = to < 0 ? to : copy_bytes(l, e, from, to);
 
     if (r == 0)
         r = set_meta(l, to, e->st);
-    return r == 0 ? copy_capability(from, to) : r;
+    if (r == 0)
+        r = copy_capability(from, to);
+    return r == LINKED ? 0 : r;
 }
 
 static int make_other(const struct laying *l, const struct each_entry *e, int dir, const char *name)
@@ -178,29 +213,6 @@ static int make_other(const struct laying *l, const struct each_entry *e, int di
                : 0;
 }
 
-/* Return: 1: it is one more name of a file that is there. */
-static int link_name(struct laying *l, const struct each_entry *e, int dir, const char *name)
-{
-    const uint64_t key = sw_hash_u64(e->st->st_dev) ^ e->st->st_ino;
-    const char *first;
-    int r;
-
-    if (e->st->st_nlink < 2 || !S_ISREG(e->st->st_mode))
-        return 0;
-    first = sw_map_get(&l->linked, key);
-    if (first == NULL) {
-        sw_strs_add(&l->names, e->path);
-        return sw_strs_failed(&l->names) ||
-                       sw_map_put(&l->linked, key, l->names.v[l->names.n - 1]) < 0
-                   ? -ENOMEM
-                   : 0;
-    }
-    r = clear_way(dir, name);
-    if (r == 0 && linkat(l->folders[0], first, dir, name, 0) < 0)
-        r = -errno;
-    return r < 0 ? r : 1;
-}
-
 /* ---- folders --------------------------------------------------------------------------------- */
 
 static int open_folder(int dir, const char *name)
@@ -210,14 +222,11 @@ static int open_folder(int dir, const char *name)
     return fd < 0 ? -errno : fd;
 }
 
-static int enter(struct laying *l, int dir, const char *name)
+/* Return: its descriptor; -errno. */
+static int make_folder(int dir, const char *name)
 {
-    int *more = sw_realloc(l->folders, (l->n + 1) * sizeof(*more));
     int fd;
 
-    if (more == NULL)
-        return -ENOMEM;
-    l->folders = more;
     if (mkdirat(dir, name, 0700) < 0 && errno != EEXIST)
         return -errno;
     fd = open_folder(dir, name);
@@ -228,60 +237,63 @@ static int enter(struct laying *l, int dir, const char *name)
         if (fd >= 0) /* what was here hid a folder of the layers below, perhaps */
             (void)!fsetxattr(fd, "trusted.overlay.opaque", "y", 1, 0);
     }
-    if (fd < 0)
-        return fd;
-    more[l->n++] = fd;
-    return 0;
+    return fd;
+}
+
+/* The note about a folder is the descriptor of its copy. */
+static int enter(const struct each_entry *e, int dir, const char *name)
+{
+    int *fd = sw_malloc(sizeof(*fd));
+
+    if (fd == NULL)
+        return -ENOMEM;
+    *fd = make_folder(dir, name);
+    *e->note = fd;
+    return *fd < 0 ? *fd : 0;
+}
+
+static void drop(void *note)
+{
+    sw_close_ptr(note);
+    sw_free(note);
 }
 
 static int on_entry(void *arg, const struct each_entry *e, struct sw_err *err)
 {
     struct laying *l = arg;
-    const int dir = l->folders[l->n - 1];
+    const int dir = *(const int *)e->in;
     const char *name = e->depth == 0 && *l->o->as != '\0' ? l->o->as : e->name;
-    int r;
 
     if (S_ISDIR(e->st->st_mode))
-        return fail(e, enter(l, dir, name), err);
-    r = link_name(l, e, dir, name);
-    if (r == 0)
-        r = S_ISREG(e->st->st_mode) ? copy_file(l, e, dir, name) : make_other(l, e, dir, name);
-    return fail(e, r, err);
+        return fail(e, enter(e, dir, name), err);
+    if (S_ISREG(e->st->st_mode))
+        return fail(e, copy_file(l, e, dir, name), err);
+    return fail(e, make_other(l, e, dir, name), err);
 }
 
 /* Its time last: what was put into it has changed that. */
 static int on_left(void *arg, const struct each_entry *e, struct sw_err *err)
 {
-    struct laying *l = arg;
-    const int fd = l->folders[--l->n];
-    const int r = set_meta(l, fd, e->st);
-
-    (void)close(fd);
-    return fail(e, r, err);
+    return fail(e, set_meta(arg, *(const int *)*e->note, e->st), err);
 }
 
 int lay_files(int dir, const char *name, const struct lay_options *o, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) struct laying *l = sw_malloc(sizeof(*l));
-    const struct each how = {
-        .without = o->without, .stop = o->stop, .entry = on_entry, .left = on_left, .arg = l
-    };
+    struct laying l = { .o = o, .lock = PTHREAD_MUTEX_INITIALIZER };
+    int to = o->to;
+    const struct each how = { .without = o->without,
+                              .stop = o->stop,
+                              .threads = each_threads(),
+                              .entry = on_entry,
+                              .left = on_left,
+                              .drop = drop,
+                              .top = &to,
+                              .arg = &l };
     int r;
 
-    if (l == NULL)
-        return sw_err_set(err, -ENOMEM, "copy files");
-    memset(l, 0, offsetof(struct laying, block));
-    l->o = o;
-    l->folders = sw_malloc(sizeof(*l->folders));
-    if (l->folders == NULL)
-        return sw_err_set(err, -ENOMEM, "copy files");
-    sw_map_init(&l->linked);
-    l->folders[l->n++] = o->to;
+    sw_map_init(&l.linked);
     r = each_file(dir, name, &how, err);
-    while (l->n > 1)
-        (void)close(l->folders[--l->n]);
-    sw_free(l->folders);
-    sw_map_fini(&l->linked);
-    sw_strs_fini(&l->names);
+    sw_map_fini(&l.linked);
+    sw_strs_fini(&l.names);
     return r;
 }

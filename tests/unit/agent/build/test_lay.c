@@ -14,6 +14,7 @@
 
 #include <cmocka.h>
 
+#include "agent/build/each.h"
 #include "agent/build/sum.h"
 #include "common/io/file.h"
 #include "common/io/remove.h"
@@ -258,6 +259,134 @@ static void a_kept_sum_is_true_for_its_file_alone(void **state)
     assert_string_not_equal(sum(f, true), before);
 }
 
+/* ---- trees that are large enough for several threads ----------------------------------------- */
+
+#define FOLDERS 40
+#define FILES   20
+
+/* "7/3" says its name, "7/deep/3" is the same file as "0/3". */
+static void plant(struct fixture *f)
+{
+    const struct timespec old[2] = { { 2000, 0 }, { 2000, 0 } };
+    char name[32], first[32];
+
+    for (int i = 0; i < FOLDERS; i++) {
+        (void)snprintf(name, sizeof(name), "%d", i);
+        assert_int_equal(mkdirat(f->from, name, 0755), 0);
+        (void)snprintf(name, sizeof(name), "%d/deep", i);
+        assert_int_equal(mkdirat(f->from, name, 0711), 0);
+        for (int k = 0; k < FILES; k++) {
+            (void)snprintf(name, sizeof(name), "%d/%d", i, k);
+            write_file(f->from, name, name, 0644);
+            (void)snprintf(name, sizeof(name), "%d/deep/%d", i, k);
+            (void)snprintf(first, sizeof(first), "0/%d", k);
+            assert_int_equal(linkat(f->from, first, f->from, name, 0), 0);
+        }
+        (void)snprintf(name, sizeof(name), "%d", i);
+        assert_int_equal(utimensat(f->from, name, old, 0), 0);
+    }
+}
+
+static void a_large_tree_arrives_whole(void **state)
+{
+    struct fixture *f = *state;
+    char name[32], first[32];
+    struct stat st;
+
+    plant(f);
+    lay(f, "", &(struct lay_options){ .to = f->to, .as = "", .without = -1 });
+    for (int i = 0; i < FOLDERS; i++) {
+        for (int k = 0; k < FILES; k++) {
+            (void)snprintf(name, sizeof(name), "%d/%d", i, k);
+            assert_file(f, name, name, 0644);
+            (void)snprintf(name, sizeof(name), "%d/deep/%d", i, k);
+            (void)snprintf(first, sizeof(first), "0/%d", k);
+            assert_file(f, name, first, 0644);
+            assert_int_equal(fstatat(f->to, name, &st, 0), 0);
+            assert_int_equal(st.st_nlink, FOLDERS + 1);
+        }
+        (void)snprintf(name, sizeof(name), "%d", i);
+        assert_int_equal(fstatat(f->to, name, &st, 0), 0);
+        assert_int_equal(st.st_mode, S_IFDIR | 0755);
+        assert_int_equal(st.st_mtim.tv_sec, 2000);
+    }
+}
+
+struct count {
+    atomic_int entries, notes;
+    const char *bad;
+};
+
+static int count_entry(void *arg, const struct each_entry *e, struct sw_err *err)
+{
+    struct count *c = arg;
+
+    c->entries++;
+    if (S_ISDIR(e->st->st_mode)) {
+        c->notes++;
+        *e->note = c;
+    }
+    return strcmp(e->path, c->bad) == 0 ? sw_err_set(err, SW_E_INVALID, "bad %s", e->path) : 0;
+}
+
+static void count_drop(void *note)
+{
+    ((struct count *)note)->notes--;
+}
+
+static void a_failure_on_any_thread_ends_the_walk(void **state)
+{
+    static const char *const bad[] = { "9/deep/7", "31/deep", "25" };
+    struct fixture *f = *state;
+    struct count c = { .bad = "" };
+    const struct each how = {
+        .without = -1, .threads = 4, .entry = count_entry, .drop = count_drop, .arg = &c
+    };
+
+    plant(f);
+    assert_int_equal(each_file(f->from, "", &how, &f->err), 0);
+    assert_int_equal(c.entries, 6 + FOLDERS * (2 + 2 * FILES));
+    for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++) {
+        c.bad = bad[i];
+        assert_int_equal(each_file(f->from, "", &how, &f->err), SW_E_INVALID);
+        assert_string_equal(f->err.msg + strlen("bad "), bad[i]);
+        assert_int_equal(c.notes, 0);
+    }
+}
+
+/* As a client's files change: another one takes the name, here even with the same size and time. */
+static void replace(struct fixture *f, const char *name, const char *text)
+{
+    struct stat st;
+
+    assert_int_equal(fstatat(f->from, name, &st, 0), 0);
+    write_file(f->from, "next", text, 0644);
+    assert_int_equal(utimensat(f->from, "next", (struct timespec[]){ st.st_atim, st.st_mtim }, 0),
+                     0);
+    assert_int_equal(renameat(f->from, "next", f->from, name), 0);
+}
+
+static void notes_of_folders_change_no_sum(void **state)
+{
+    struct fixture *f = *state;
+    char before[2 * SW_SHA256_BYTES + 1];
+
+    plant(f);
+    (void)snprintf(before, sizeof(before), "%s", sum(f, false));
+    assert_string_equal(sum(f, true), before); /* writes them */
+    assert_string_equal(sum(f, true), before); /* reads them */
+    replace(f, "33/5", "33/!");
+    assert_string_not_equal(sum(f, true), before);
+    assert_string_equal(sum(f, true), sum(f, false));
+    replace(f, "33/5", "33/5");
+    assert_string_equal(sum(f, true), before);
+    assert_int_equal(renameat2(f->from, "33/5", f->from, "33/6", RENAME_EXCHANGE), 0);
+    assert_string_not_equal(sum(f, true), before);
+    assert_int_equal(renameat2(f->from, "33/5", f->from, "33/6", RENAME_EXCHANGE), 0);
+    assert_int_equal(renameat2(f->from, "33", f->from, "34", RENAME_EXCHANGE), 0);
+    assert_string_not_equal(sum(f, true), before);
+}
+
 #define T(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
 
 int main(void)
@@ -266,6 +395,8 @@ int main(void)
         T(a_folder_is_copied_as_it_is),         T(folders_are_merged_and_all_else_gives_way),
         T(what_is_wanted_otherwise_is_changed), T(it_ends_when_nobody_waits),
         T(the_same_files_have_the_same_sum),    T(a_kept_sum_is_true_for_its_file_alone),
+        T(a_large_tree_arrives_whole),          T(a_failure_on_any_thread_ends_the_walk),
+        T(notes_of_folders_change_no_sum),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
