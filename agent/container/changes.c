@@ -236,7 +236,8 @@ static int list_opaque(int folder, const char *path, struct sw_buf *out, unsigne
         SW_CLEANUP(sw_free_ptr) char *inner = NULL;
         SW_CLEANUP(sw_close_ptr) int inside = -1;
 
-        if (strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0)
+        if ((d->d_type != DT_DIR && d->d_type != DT_UNKNOWN) || strcmp(d->d_name, ".") == 0 ||
+            strcmp(d->d_name, "..") == 0)
             continue;
         inside = openat(folder, d->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         if (inside < 0)

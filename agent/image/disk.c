@@ -3,6 +3,8 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -28,6 +30,34 @@ int disk_sync(const char *path, struct sw_err *err)
     if (fd < 0 || syncfs(fd) < 0)
         return sw_err_errno(err, errno, "sync '%s'", path);
     return 0;
+}
+
+static atomic_bool syncing;
+
+static void *sync_aside(void *arg)
+{
+    const int fd = (int)(intptr_t)arg;
+
+    (void)syncfs(fd); /* disk_sync() has a descriptor of its own, and hears of errors too */
+    (void)close(fd);
+    atomic_store(&syncing, false);
+    return NULL;
+}
+
+void disk_sync_ahead(const char *path)
+{
+    pthread_t thread;
+    int fd;
+
+    if (atomic_exchange(&syncing, true))
+        return;
+    fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd >= 0 && pthread_create(&thread, NULL, sync_aside, (void *)(intptr_t)fd) == 0) {
+        (void)pthread_detach(thread);
+        return;
+    }
+    sw_close_ptr(&fd);
+    atomic_store(&syncing, false);
 }
 
 bool disk_exists(const char *path)

@@ -14,10 +14,14 @@
 #include "common/base/fd.h"
 #include "common/io/file.h"
 
+/* The files of a larger layer go to the disk while they are packed, not when the build waits for that. */
+#define LARGE_BYTES ((uint64_t)1 << 20)
+
 /* The tar that swarm-unpack writes. */
 static int read_tar(struct stage *s, int from, struct staged_blob *b, struct sw_err *err)
 {
     const struct frame_wait wait = { s->cancel_fd, -1 };
+    bool large = false;
 
     for (;;) {
         int r = frame_await(from, &wait, err);
@@ -32,6 +36,10 @@ static int read_tar(struct stage *s, int from, struct staged_blob *b, struct sw_
         r = n > 0 ? stage_blob_add(b, s->frame.payload, (size_t)n, err) : 0;
         if (r < 0)
             return r;
+        if (!large && b->size > LARGE_BYTES) {
+            large = true;
+            disk_sync_ahead(s->dir);
+        }
     }
 }
 

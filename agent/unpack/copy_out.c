@@ -152,10 +152,18 @@ static int write_entry(struct packing *p, int dir, const char *name, const char 
     return r;
 }
 
-static int pack_file(struct packing *p, int dir, const char *name, const char *path)
+/* A new time of access is one more write to the disk for each file. Only its owner may do without. */
+static int open_file(int dir, const char *name, uid_t owner)
 {
-    SW_CLEANUP(sw_close_ptr)
-    int fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    const int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
+    const int fd = openat(dir, name, owner == 0 ? flags | O_NOATIME : flags);
+
+    return fd < 0 && errno == EPERM ? openat(dir, name, flags) : fd;
+}
+
+static int pack_file(struct packing *p, int dir, const char *name, const char *path, uid_t owner)
+{
+    SW_CLEANUP(sw_close_ptr) int fd = open_file(dir, name, owner);
     struct stat st;
 
     if (fd < 0 && errno == ENOENT)
@@ -337,7 +345,7 @@ static int pack_any(struct packing *p, int dir, const char *name, const char *pa
     if (S_ISDIR(st.st_mode))
         return pack_folder(p, dir, name, path, &st, depth);
     if (S_ISREG(st.st_mode))
-        return pack_file(p, dir, name, path);
+        return pack_file(p, dir, name, path, st.st_uid);
     if (p->how->diff && S_ISCHR(st.st_mode) && st.st_rdev == 0)
         return write_whiteout(p, name, path);
     return S_ISSOCK(st.st_mode) ? 0 : write_entry(p, dir, name, path, -1, &st);
