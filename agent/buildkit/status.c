@@ -15,12 +15,16 @@
 #define SEED_BYTES   28 /* of the 32 in a digest; the rest is the step's number */
 #define DIGEST_CHARS (7 + 64)
 
+/* Clients draw no faster, and read each message at the cost of the files that they are sending. */
+#define BAR_NS (100 * SW_NS_PER_MS)
+
 struct step {
     unsigned number;
     char digest[DIGEST_CHARS + 1];
     char *name;
     int64_t begun_ns;
-    int64_t bar_ns; /* when its bar began */
+    int64_t bar_ns;   /* when its bar began */
+    int64_t moved_ns; /* and when it was last told; by the monotonic clock */
     bool ended;
 };
 
@@ -155,8 +159,9 @@ void status_bar(struct status *p, unsigned step, const char *what, uint64_t curr
     Buildkit__Time at = time_of(now);
     Buildkit__Time begun;
 
-    if (s == NULL)
+    if (s == NULL || (s->bar_ns != 0 && !done && sw_mono_ns() - s->moved_ns < BAR_NS))
         return;
+    s->moved_ns = sw_mono_ns();
     if (s->bar_ns == 0)
         s->bar_ns = now;
     begun = time_of(s->bar_ns);

@@ -28,7 +28,7 @@ void status_end(struct status *p, unsigned step, bool cached, const char *error)
 void status_end_all(struct status *p, const char *error);
 
 /** status_bar() - below a step: @what is its text and, below this step, its name. @total 0: not
- * known. */
+ * known. Between its beginning and @done it is told ten times a second at most. */
 void status_bar(struct status *p, unsigned step, const char *what, uint64_t current, uint64_t total,
                 bool done);
 /** status_output() - what a command prints; @stream: 1, 2. */

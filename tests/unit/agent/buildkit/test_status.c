@@ -10,6 +10,7 @@
 
 #include "agent/buildkit/status.h"
 #include "common/base/buf.h"
+#include "common/base/time.h"
 
 static struct sw_buf heard;
 static char digest[80];
@@ -72,6 +73,27 @@ static void a_step_is_told_whole_each_time(void **state)
     status_free(p);
 }
 
+static void a_bar_is_not_told_for_each_file(void **state)
+{
+    const int64_t begun = sw_mono_ns();
+    struct status *p = NULL;
+    int64_t told = 0;
+
+    (void)state;
+    assert_int_equal(status_new(&p, on_status, NULL, &err), 0);
+    status_begin(p, 1, "load");
+    hears("load begun;");
+    for (uint64_t i = 0; i < 10000; i++) {
+        status_bar(p, 1, "files", i, 0, false);
+        told += heard.len > 0;
+        sw_buf_clear(&heard);
+    }
+    assert_in_range(told, 1, 1 + (sw_mono_ns() - begun) / (100 * SW_NS_PER_MS));
+    status_bar(p, 1, "files", 10000, 0, true);
+    hears("files 10000/0 done;");
+    status_free(p);
+}
+
 static void a_warning_has_its_line(void **state)
 {
     const struct status_source source = { "Dockerfile", "from x", 6 };
@@ -105,6 +127,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_step_is_told_whole_each_time),
+        cmocka_unit_test(a_bar_is_not_told_for_each_file),
         cmocka_unit_test(a_warning_has_its_line),
         cmocka_unit_test(two_builds_have_no_step_in_common),
     };
