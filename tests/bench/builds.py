@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """`docker build` by one client, in turn against each engine: with BuildKit's protocol and the classic builder's."""
+import itertools
 import os
 import random
 import statistics
@@ -13,6 +14,7 @@ from engines import TOP, Docker, emit, engines
 sys.path.append(os.path.join(TOP, "tests/compat"))
 from builders import find_version2  # noqa: E402
 
+SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 ROUNDS = 5
 FILES = 10_000
 BIG_MB = 1000
@@ -40,12 +42,14 @@ def write(folder, name, text):
         f.write(text)
 
 
-def timed(lab, buildkit, folder, *args):
-    docker = find_version2()
+def timed(lab, client, folder, *args):
+    """client: "buildkit" or "classic" is Debian's docker by that protocol, "buildx" our own by gRPC."""
+    command = [SWARM, "buildx"] if client == "buildx" else [find_version2()]
     t = time.monotonic()
-    subprocess.run([docker, "build", "-t", "built", *args, folder], check=True, timeout=600,
+    subprocess.run([*command, "build", "-t", "built", *args, folder], check=True, timeout=600,
                    stdin=subprocess.DEVNULL, capture_output=True,  # without pipes, the end is polled for each 50 ms
-                   env=dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1), DOCKER_BUILDKIT=str(int(buildkit))))
+                   env=dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1),
+                            DOCKER_BUILDKIT=str(int(client != "classic"))))
     return time.monotonic() - t
 
 
@@ -73,21 +77,33 @@ def small_steps(sides, folder):
         write(folder, name, name.encode())
     write(folder, "Dockerfile", STEPS.encode())
     measure("client_alone", sides, client_alone)
-    for buildkit, name in ((True, "buildkit"), (False, "classic")):
-        measure(f"12_steps_cold_{name}", sides, lambda lab, _, b=buildkit: timed(lab, b, folder, "--no-cache"))
-        measure(f"12_steps_cached_{name}", sides, lambda lab, _, b=buildkit: timed(lab, b, folder))
+    for client in ("buildkit", "buildx", "classic"):
+        measure(f"12_steps_cold_{client}", sides, lambda lab, _, c=client: timed(lab, c, folder, "--no-cache"))
+        measure(f"12_steps_cached_{client}", sides, lambda lab, _, c=client: timed(lab, c, folder), 3 * ROUNDS)
 
 
-def many_files(sides, folder):
+def many_files(sides, top):
     some = random.Random(1)
     for i in range(FILES):
-        write(folder, f"src/{i % 100}/{i}.txt", some.randbytes(some.randrange(200, 4000)))
-    write(folder, "Dockerfile", b"FROM busybox:1\nCOPY src /src\n")
+        write(top, f"0/src/{i % 100}/{i}.txt", some.randbytes(some.randrange(200, 4000)))
+    write(top, "0/Dockerfile", b"FROM busybox:1\nCOPY src /src\n")
+    names = itertools.count()
 
-    def once(lab, i):
-        write(folder, "src/0/changed", f"{lab.NAME} {i}".encode())
-        return timed(lab, True, folder)
-    measure("context_10000_files", sides, once, 3)
+    def changed(lab, client):
+        folder = os.path.join(top, os.listdir(top)[0])
+        write(folder, "src/0/changed", str(time.time_ns()).encode())
+        return timed(lab, client, folder)
+
+    def first(lab, client):
+        """Engines know a folder by its path: under a new one, all files are sent."""
+        os.rename(os.path.join(top, os.listdir(top)[0]), os.path.join(top, f"{next(names)}-new"))
+        return changed(lab, client)
+
+    for client in ("buildkit", "buildx"):
+        measure(f"context_10000_files_new_{client}", sides, lambda lab, _, c=client: first(lab, c))
+        for lab in sides:
+            changed(lab, client)
+        measure(f"context_10000_files_one_changed_{client}", sides, lambda lab, _, c=client: changed(lab, c))
 
 
 def one_changed(sides, folder):
@@ -97,12 +113,12 @@ def one_changed(sides, folder):
     write(folder, "Dockerfile", b"FROM busybox:1\nCOPY small /\nRUN --mount=target=/c ls /c/src | wc -l\n")
     write(folder, "small", b"")
     for lab in sides:
-        timed(lab, True, folder)
+        timed(lab, "buildkit", folder)
 
     def once(lab, i):
         write(folder, "small", f"{lab.NAME} {i}".encode())
-        return timed(lab, True, folder)
-    measure("context_1_gb_one_changed", sides, once, 3)
+        return timed(lab, "buildkit", folder)
+    measure("context_1_gb_one_changed", sides, once)
 
 
 def bench_builds():
