@@ -26,7 +26,14 @@ struct transfer {
     enum archive_for what;
     struct sw_aside *look; /* NULL: it is over */
     struct copy *copy;
+    int lease; /* of struct archive_found */
 };
+
+static void transfer_free(struct transfer *t)
+{
+    sw_close_ptr(&t->lease);
+    sw_free(t);
+}
 
 static void on_gone(struct http_request *req, void *arg)
 {
@@ -37,13 +44,13 @@ static void on_gone(struct http_request *req, void *arg)
     else
         copy_cancel(t->copy);
     http_abort(req);
-    sw_free(t);
+    transfer_free(t);
 }
 
 static void refuse(struct transfer *t, const struct sw_err *err)
 {
     http_reply_err(t->req, err);
-    sw_free(t);
+    transfer_free(t);
 }
 
 /* ---- out ------------------------------------------------------------------------------------- */
@@ -66,7 +73,7 @@ static void out_done(void *arg, const struct sw_err *err)
         log_warn("files not copied from a container: %s", err->msg);
         http_abort(t->req); /* an archive that is cut off must not look complete */
     }
-    sw_free(t);
+    transfer_free(t);
 }
 
 static void on_drain(struct http_request *req, void *arg)
@@ -125,7 +132,7 @@ static void in_done(void *arg, const struct sw_err *err)
         http_reply_err(t->req, err);
     else
         http_reply_empty(t->req, 200);
-    sw_free(t);
+    transfer_free(t);
 }
 
 static void on_body(struct http_request *req, const void *data, size_t len, void *arg)
@@ -207,9 +214,10 @@ static void on_found(void *arg, void *data, const struct sw_err *err)
         set_stat_header(t->req, archive_path_stat(f->at.as, &f->st, f->target));
     if (http_is_head(t->req)) {
         http_reply_empty(t->req, 200);
-        sw_free(t);
+        transfer_free(t);
         return;
     }
+    t->lease = sw_steal_fd(&f->lease);
     tell(t);
     if (t->what == ARCHIVE_INTO)
         take_files(t, f);
@@ -228,7 +236,7 @@ static void begin(struct http_request *req, const struct agent_api_node *n, cons
         http_reply_error(req, 500, "out of memory");
         return;
     }
-    *t = (struct transfer){ .req = req, .node = n, .what = what };
+    *t = (struct transfer){ .req = req, .node = n, .what = what, .lease = -1 };
     if (b == NULL || archive_look(&t->look, n->loop, b, what, http_query(req, "path"), name,
                                   on_found, t, &err) < 0)
         refuse(t, &err);

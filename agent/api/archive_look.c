@@ -29,6 +29,7 @@ static void look_free(void *data)
 
     sw_close_ptr(&k->found.dir);
     sw_close_ptr(&k->found.root);
+    sw_close_ptr(&k->found.lease);
     box_files_free(k->files);
     sw_free(k->path);
     sw_free(k->name);
@@ -113,6 +114,7 @@ static int look(void *data, struct sw_err *err)
 
     if (r < 0)
         return r;
+    k->found.lease = root.lease;
     k->found.uid = root.uid;
     k->found.gid = root.gid;
     k->found.ids = root.ids;
@@ -148,7 +150,7 @@ int archive_look(struct sw_aside **out, struct uv_loop_s *loop, const struct box
 
     if (k == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    k->found.dir = k->found.root = -1;
+    k->found.dir = k->found.root = k->found.lease = -1;
     k->what = what;
     k->path = sw_strdup(path != NULL ? path : "");
     k->name = sw_strdup(name);

@@ -15,6 +15,7 @@ enum archive_for { ARCHIVE_FROM, ARCHIVE_INTO, ARCHIVE_WHOLE };
 struct archive_found {
     int dir;                /* the folder; take it, or it is closed */
     int root;               /* ARCHIVE_INTO: the container's; the same */
+    int lease;              /* likewise; held while the files are used. -1: none */
     struct archive_path at; /* ARCHIVE_FROM: in @dir */
     struct stat st;         /* of it */
     char target[PATH_MAX];  /* of a link, as the container sees it; else "" */

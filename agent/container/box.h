@@ -253,7 +253,8 @@ bool box_wait(struct box *b, struct box_wait *w);
 void box_wait_end(struct box_wait *w);
 
 struct box_root {
-    int fd; /* O_PATH, the caller's. Paths below it go by inroot.h alone */
+    int fd;    /* O_PATH, the caller's. Paths below it go by inroot.h alone */
+    int lease; /* the caller's, to be closed when it has done with the files; -1: none */
     bool read_only;
     uint32_t uid, gid;     /* whom it runs as; 0 when unknown */
     struct userns_map ids; /* owners below @fd are the node's side of these */

@@ -100,13 +100,17 @@ int box_files_new(struct box_files **out, const struct box *b, struct sw_err *er
 int box_files_open(struct box_files *f, struct box_root *out, struct sw_err *err)
 {
     const struct container_spec *s = spec_container(f->made.spec);
-    int fd = f->root >= 0 ? sw_steal_fd(&f->root) : container_root_mount(s, &f->isolation.ids, err);
+    int lease = -1;
+    int fd = f->root >= 0 ? sw_steal_fd(&f->root)
+                          : container_root_mount(s, &f->isolation.ids, &lease, err);
     struct sw_err unknown;
     struct user u;
 
     if (fd < 0)
         return fd;
-    *out = (struct box_root){ .fd = fd, .read_only = s->read_only, .ids = f->isolation.ids };
+    *out = (struct box_root){
+        .fd = fd, .lease = lease, .read_only = s->read_only, .ids = f->isolation.ids
+    };
     if (user_resolve(fd, s->user != NULL ? s->user : "", NULL, 0, &u, &unknown) == 0) {
         out->uid = u.uid;
         out->gid = u.gid;

@@ -591,8 +591,9 @@ void container_log_close(struct container_log *log);
  */
 int container_root_open(struct container *c, struct sw_err *err);
 /** container_root_mount() - the same of a dead one: its layers and bind mounts are mounted detached
- * and vanish with the descriptor. On any thread: a file server may not answer. */
+ * and vanish with the descriptor. On any thread: a file server may not answer.
+ * @lease: returned, on success: a descriptor to be kept open for as long as the files are used. */
 int container_root_mount(const struct container_spec *spec, const struct userns_map *ids,
-                         struct sw_err *err);
+                         int *lease, struct sw_err *err);
 
 #endif

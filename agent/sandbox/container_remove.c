@@ -5,6 +5,8 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -18,6 +20,7 @@
 #define END_TRIES   2000 /* of END_WAIT_US: four seconds */
 #define END_WAIT_US 2000
 #define DIR_TRIES   50
+#define LEASES_MAX  256
 
 /* Kills and removes one cgroup. Thread-safe. */
 static int end_cgroup(const struct cgroup *cg, struct sw_err *err)
@@ -213,19 +216,46 @@ int container_root_open(struct container *c, struct sw_err *err)
     return fd >= 0 ? fd : sw_err_errno(err, errno, "open the container's root");
 }
 
+/* A mount of overlayfs empties its work folder, also under another mount that is using it. So each has
+ * its own: the first that nobody holds. @path: returned, sw_free(). Return: the descriptor that holds it. */
+static int lease_work(const char *work, char **path, struct sw_err *err)
+{
+    for (unsigned i = 0; i < LEASES_MAX; i++) {
+        SW_CLEANUP(sw_free_ptr) char *own = sw_asprintf("%s-%u", work, i);
+        SW_CLEANUP(sw_close_ptr) int fd = -1;
+
+        if (own == NULL)
+            return sw_err_set(err, -ENOMEM, "open the container's files");
+        if (mkdir(own, 0700) == 0 || errno == EEXIST)
+            fd = open(own, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0) {
+            *path = sw_steal(own);
+            return sw_steal_fd(&fd);
+        }
+        if (errno != EWOULDBLOCK)
+            return sw_err_errno(err, errno, "make '%s'", own);
+    }
+    return sw_err_set(err, SW_E_UNAVAILABLE,
+                      "%d others are copying files of this container: try again later", LEASES_MAX);
+}
+
 int container_root_mount(const struct container_spec *spec, const struct userns_map *ids,
-                         struct sw_err *err)
+                         int *lease, struct sw_err *err)
 {
     SW_CLEANUP(userns_close) struct userns users = USERNS_INIT;
-    struct rootfs_options o = { .lower = spec->lower,
-                                .upper = spec->upper,
-                                .work = spec->work,
-                                .sync = true,
-                                .users = &users };
+    SW_CLEANUP(sw_free_ptr) char *work = NULL;
+    SW_CLEANUP(sw_close_ptr) int held = lease_work(spec->work, &work, err);
+    struct rootfs_options o = {
+        .lower = spec->lower, .upper = spec->upper, .work = work, .sync = true, .users = &users
+    };
+    int fd;
 
-    if (userns_open(&users, ids, 0, 0, err) < 0)
+    if (held < 0 || userns_open(&users, ids, 0, 0, err) < 0)
         return err->code;
     while (spec->lower[o.lower_len] != NULL)
         o.lower_len++;
-    return rootfs_open(&o, spec->mounts, spec->mounts_len, spec->upper, err);
+    fd = rootfs_open(&o, spec->mounts, spec->mounts_len, spec->upper, err);
+    if (fd >= 0)
+        *lease = sw_steal_fd(&held);
+    return fd;
 }

@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 """What people do inside a container with the stock docker client: exec, top, stats, attach."""
+import contextlib
 import fcntl
+import io
 import json
 import os
 import pty
@@ -9,13 +11,14 @@ import signal
 import struct
 import subprocess
 import sys
+import tarfile
 import termios
 import time
 
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from conftest import TOP, make_lab, wait_for  # noqa: E402
+from conftest import TOP, UnixHTTP, make_lab, wait_for  # noqa: E402
 
 SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 
@@ -318,6 +321,27 @@ def test_copies_belong_to_whom_they_should(lab, tmp_path):
     lab.docker("cp", str(tmp_path / "x"), f"{user}:/tmp/plain")
     lab.docker("cp", "-a", str(tmp_path / "x"), f"{user}:/tmp/archive")
     assert lab.docker("exec", user, "stat", "-c", "%u:%g", "/tmp/plain", "/tmp/archive").stdout == "12:13\n33:34\n"
+
+
+def test_two_copy_at_once_in_a_container_that_rests(lab, tmp_path):
+    tar = io.BytesIO()
+    with tarfile.open(fileobj=tar, mode="w") as t:
+        for name, size in (("first", 300_000), ("bin/second", 1)):  # /bin has to come up from the image
+            entry = tarfile.TarInfo(name)
+            entry.size = size
+            t.addfile(entry, io.BytesIO(b"x" * size))
+    lab.docker("run", "--name", "rests", "busybox:1", "true")
+    with contextlib.closing(UnixHTTP(lab.sock(1), 30)) as slow:
+        slow.putrequest("PUT", "/containers/rests/archive?path=/")
+        slow.putheader("Content-Length", len(tar.getvalue()))
+        slow.endheaders(tar.getvalue()[:200_000])
+        wait_for("the first file", lambda: "A /first" in lab.docker("diff", "rests").stdout)
+        lab.docker("cp", "rests:/etc/passwd", str(tmp_path))
+        slow.send(tar.getvalue()[200_000:])
+        answer = slow.getresponse()
+        assert answer.status == 200, answer.read()
+    lab.docker("cp", "rests:/bin/second", str(tmp_path))
+    assert (tmp_path / "second").read_text() == "x"
 
 
 def test_what_clients_do_is_told(lab, web):
