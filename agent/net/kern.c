@@ -277,10 +277,23 @@ int kern_apply(struct kern *k, struct table **tables, size_t n, struct sw_err *e
     return first;
 }
 
+/* After a network went: its nodes and its link lose their rights. Each is tried. */
+static void kern_rules_less(struct kern *k)
+{
+    struct sw_err one;
+    struct sw_err err;
+    int first = 0;
+
+    kern_note(k, guard_apply(k, NULL, 0, &one), &one, &first, &err);
+    kern_note(k, local_rules6(k, &one), &one, &first, &err);
+    kern_note(k, gate_settle(k, &one), &one, &first, &err);
+    if (first < 0)
+        log_warn("rules of a network not removed error=%s", err.msg);
+}
+
 int kern_remove(struct kern *k, uint64_t key, struct sw_err *err)
 {
     struct kern_net *n = kern_net_find(k, key);
-    struct sw_err one;
     int r = 0;
 
     if (n == NULL)
@@ -290,8 +303,6 @@ int kern_remove(struct kern *k, uint64_t key, struct sw_err *err)
         local_admit(k, n->t, false);
         if (net_has_own_link(n))
             kern_firewall_link(n->t->local->link, false);
-        if (local_rules6(k, &one) < 0 || gate_settle(k, &one) < 0)
-            log_warn("rules of a network not removed error=%s", one.msg);
     }
     if (n == k->mesh) {
         r = mesh_rules(k, n->t, NULL, err);
@@ -303,6 +314,7 @@ int kern_remove(struct kern *k, uint64_t key, struct sw_err *err)
         overlay_delete(k, n);
         kern_net_free(k, n);
     }
+    kern_rules_less(k);
     return r;
 }
 

@@ -194,6 +194,10 @@ static void text6(struct sw_buf *b, const struct table *t, bool drop_link_local)
 {
     const char *link = t->local->link;
 
+    sw_buf_printf(b,
+                  "add rule ip6 swarm_local guard iifname \"%s\" ip6 saddr != { ::, fe80::/10 } "
+                  "fib saddr . iif oif missing drop\n",
+                  link);
     sw_buf_printf(b, "add rule ip6 swarm_local forward oifname \"%s\" drop\n", link);
     if (drop_link_local)
         sw_buf_printf(b,
@@ -224,6 +228,8 @@ int local_rules6(struct kern *k, struct sw_err *err)
             continue;
         if (!any)
             sw_buf_puts(&b, "add table ip6 swarm_local\n"
+                            "add chain ip6 swarm_local guard { type filter hook prerouting "
+                            "priority -300 ; }\n"
                             "add chain ip6 swarm_local forward { type filter hook forward "
                             "priority 0 ; }\n"
                             "add chain ip6 swarm_local post { type nat hook postrouting priority "

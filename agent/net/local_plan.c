@@ -310,9 +310,11 @@ static int check_words(const Swarm__V1__NetworkTable *t, struct sw_err *err)
         return check_wire(t->local, err);
     if (driver[0] != '\0' && strcmp(driver, "bridge") != 0)
         return sw_err_set(err, SW_E_NOT_FOUND, "plugin \"%s\" not found", driver);
+    /* To nftables and iptables a name that ends in * or + stands for all that begin so. */
     if (link != NULL &&
         (link[0] == '\0' || strlen(link) >= IFNAMSIZ || strpbrk(link, "/ \t\n\"") != NULL ||
-         strcmp(link, ".") == 0 || strcmp(link, "..") == 0))
+         strchr("*+", link[strlen(link) - 1]) != NULL || strcmp(link, ".") == 0 ||
+         strcmp(link, "..") == 0))
         return sw_err_set(err, SW_E_INVALID, "invalid bridge name: %s", link);
     if (host != NULL && host[0] != '\0' && !sw_ip_parse(host, &ip))
         return sw_err_set(err, SW_E_INVALID, "invalid ipv4 address for default binding: %s", host);

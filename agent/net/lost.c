@@ -27,7 +27,7 @@ static const struct lost_table {
     [KERN_RULES_VXLAN] = { FAMILY_INET,
                            "swarm_vxlan",
                            { "input", "forward", "output", "inner", "leaving" } },
-    [KERN_RULES_IP6] = { AF_INET6, "swarm_local", { "forward", "post" } },
+    [KERN_RULES_IP6] = { AF_INET6, "swarm_local", { "guard", "forward", "post" } },
     [KERN_RULES_PASS] = { FAMILY_INET, "swarm_pass", { "from", "toward", "input" } },
 };
 

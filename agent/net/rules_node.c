@@ -137,7 +137,8 @@ void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh)
         sw_buf_puts(b, "add table ip swarm\ndelete table ip swarm\n");
     node_objects(b);
     node_filters(b, n);
-    sw_buf_puts(b, "add rule " T "nat_pre fib daddr type local jump ports\n"
+    /* The kernel refuses a neighbour's packet for 127.0.0.1 only when it routes it: after this. */
+    sw_buf_puts(b, "add rule " T "nat_pre ip daddr != 127.0.0.0/8 fib daddr type local jump ports\n"
                    "add rule " T "nat_out fib daddr type local jump ports\n"
                    "add rule " T "ports " L4
                    "dnat ip to ip daddr . meta l4proto . th dport map @host_addr_ports\n"

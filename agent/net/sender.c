@@ -31,15 +31,18 @@ static const char sender_empty[] =
 
 /* IPv4 with the right source leaves at the second rule. A VLAN tag would hide what follows it, and
  * receivers ignore tag 0. @th,64,128 is the address that a neighbour advertisement speaks for (RFC 4861,
- * 4.4). Link-local IPv6 addresses are the containers' own choice. */
+ * 4.4). Link-local IPv6 addresses are the containers' own choice: so there is no IPv6 on the
+ * ingress network, where the rules that keep tasks from each other know only IPv4. */
 static const char sender_rules[] =
     "add set " T "macs { type devgroup . ether_addr ; }\n"
     "add set " T "own { type devgroup . ether_addr . ipv4_addr ; }\n"
     "add set " T "own6 { type devgroup . ipv6_addr ; }\n"
     "add set " T "targets { typeof iifgroup . @th,64,128 ; }\n"
+    "add set " T "ingress { type devgroup ; }\n"
     "add rule " T "from iifgroup 0 accept\n"
     "add rule " T "from iifgroup . ether saddr . ip saddr @own accept\n"
     "add rule " T "from iifgroup . ether saddr != @macs counter drop\n"
+    "add rule " T "from iifgroup @ingress meta protocol != { ip, arp } counter drop\n"
     "add rule " T "from iifgroup & 0x40000000 == 0 accept\n"
     "add rule " T "from ether type { 8021q, 8021ad } counter drop\n"
     "add rule " T "from iifgroup . arp saddr ether . arp saddr ip @own accept\n"
@@ -88,6 +91,8 @@ static void sender_elements(struct sw_buf *b, const struct kern_cont *c)
         sw_buf_printf(b, "add element " T "macs { %s }\n", key);
         sw_buf_printf(b, "add element " T "own { %s . %s, %s . 0.0.0.0 }\n", key,
                       sw_ip4_text(p->addr).s, key);
+        if (p->net->t->ingress)
+            sw_buf_printf(b, "add element " T "ingress { %u }\n", group);
         if (p->addr6.len != 0)
             sender_ip6(b, group, p->addr6);
     }

@@ -52,6 +52,10 @@ def sh(lab, *command, node=1, check=True):
     return lab.run(*(["client"] if node == "client" else ["exec", node]), "--", *command, check=check)
 
 
+def link_of(lab, host):
+    return sh(lab, "ip", "-o", "addr", "show", "to", lab.ip(250 if host == "client" else host), node=host).split()[1]
+
+
 def host_socket(lab, host, family=socket.AF_INET, kind=socket.SOCK_DGRAM):
     with Netns(name=f"swl-{lab.name}-{host}"):
         return socket.socket(family, kind)
@@ -185,6 +189,53 @@ def test_on_ingress_only_nodes_begin_connections(lab):
         assert not any(reaches(a, b, False) for a in tasks if a is not b)
 
 
+@pytest.mark.parametrize("rights", [[], ["--cap-add", "NET_ADMIN"]])
+def test_on_ingress_no_task_speaks_ipv6(lab, rights):
+    """There is no address but the link's own, and no rule in a task that would look at it."""
+    name = f"six{len(rights)}"
+    lab.docker("service", "create", "-d", "--no-resolve-image", "--name", name, "--replicas", "2", "-p", "80", *rights,
+               "--constraint", "node.role==manager", "busybox:1", "sleep", "100000")
+    a, b = [Box(lab, t["Status"]["ContainerStatus"]["ContainerID"], "ingress") for t in lab.wait_running(name, 2, 90)]
+    a.check(b, arp(a.mac, a.ip), True)
+    a.check(b, icmp6("fe80::99", 128, bytes(4)), False)
+    a.check(b, b"\x81\0\0\0" + icmp6("fe80::99", 128, bytes(4)), False)
+
+
+def test_a_router_sends_no_ipv6_to_the_node_in_the_name_of_other_networks(lab):
+    router = run(lab, "own", "--cap-add", "NET_ADMIN")
+    for source, passes in (("fd77::99", True), ("fe80::99", True), ("2001:db8::7", False)):
+        assert node_hears(lab, router, icmp6(source, 200, b"who is that?"), passes) == passes
+
+
+def node_hears(lab, box, packet, expected):
+    """@packet: ICMPv6, to all."""
+    with Netns(name=f"swl-{lab.name}-1"):
+        node = socket.socket(socket.AF_INET6, socket.SOCK_RAW, socket.IPPROTO_ICMPV6)
+    with box.wire() as out, node:
+        return arrives(node, packet[46:], lambda: out.send(b"\x33\x33\0\0\0\1" + box.mac + packet), expected)
+
+
+def test_no_ipv6_from_the_default_bridge_when_the_host_turns_it_on_everywhere(lab):
+    """As "sysctl --system" does with net.ipv6.conf.all.disable_ipv6 = 0: advertisements would count then."""
+    packet = icmp6("fe80::99", 200, b"from a container")
+    sh(lab, "sh", "-c", "for link in /proc/sys/net/ipv6/conf/swe*; do echo 0 >$link/disable_ipv6; done")
+    assert node_hears(lab, lab.on["own"][0], packet, True)
+    assert not node_hears(lab, lab.on["bridge"][0], packet, False)
+
+
+def test_a_port_published_on_loopback_is_closed_to_the_nodes_neighbours(lab):
+    box = run(lab, "bridge", "-p", f"127.0.0.1:{PORT}:{PORT}/udp")
+    assert gets_in(host_socket(lab, 1), b"by hand", ("127.0.0.1", PORT), box, True)
+    with host_socket(lab, 1, socket.AF_PACKET, socket.SOCK_RAW) as node:
+        node.bind((link_of(lab, 1), 3))
+        mac = node.getsockname()[4]
+    with host_socket(lab, "client", socket.AF_PACKET, socket.SOCK_RAW) as out, box.listen() as there:
+        out.bind((link_of(lab, "client"), 3))
+        frame = mac + out.getsockname()[4] + udp(lab.ip(250), "127.0.0.1", b"next door")
+        assert not arrives(there, b"next door", lambda: out.send(frame), False)
+    lab.docker("rm", "-f", box.name)
+
+
 def test_cve_2020_13401_no_container_advertises_itself_as_a_router(lab):
     a, b = lab.on["own"]
     advice = icmp6("fe80::99", 134, struct.pack(">BBHII", 64, 0, 1800, 0, 0))
@@ -253,7 +304,7 @@ def test_cve_2023_28841_nothing_leaves_in_clear_at_a_start_a_restart_or_new_keys
     secret, a, b = b"not for the wire", lab.on["sealed"][0], lab.far["sealed"]
     with host_socket(lab, 2, socket.AF_PACKET, socket.SOCK_RAW) as wire:
         wire.setsockopt(socket.SOL_SOCKET, 33, 64 << 20)  # SO_RCVBUFFORCE
-        wire.bind((sh(lab, "ip", "-o", "addr", "show", "to", lab.ip(2), node=2).split()[1], 3))
+        wire.bind((link_of(lab, 2), 3))
         overlay(lab, "new")
         assert reaches(run(lab, "new"), run(lab, "new", node=2), text=secret)
         lab.run("kill", 1, "swarm-netd", "KILL")
@@ -317,9 +368,6 @@ def in_the_way(lab, home, *tables):
 @pytest.fixture(scope="module")
 def ways(lab):
     """What only our rules forbid on node 1. Each is called with what is expected, and says if a datagram arrived."""
-    def link(host, number):
-        return sh(lab, "ip", "-o", "addr", "show", "to", lab.ip(number), node=host).split()[1]
-
     def way(sender, receiver, address, packet=b"by hand", port=PORT):
         def send(expected):
             family = socket.AF_INET6 if ":" in address else socket.AF_INET
@@ -346,7 +394,7 @@ def ways(lab):
     bridge, own, plain, far = lab.on["bridge"][0], lab.on["own"][0], lab.on["plain"][0], lab.far["plain"]
     other, shut = run(lab, "other"), run(lab, "shut")
     for host, number in ((1, 1), ("client", 250)):
-        sh(lab, "ip", "addr", "add", f"fd50::{number}/64", "dev", link(host, number), "nodad", node=host)
+        sh(lab, "ip", "addr", "add", f"fd50::{number}/64", "dev", link_of(lab, host), "nodad", node=host)
     for target, via in ((bridge.ip, lab.ip(1)), (own.ip, lab.ip(1)), (task.ip, lab.ip(1)), (shut.ip, lab.ip(1)),
                         (own.ip6, "fd50::1")):
         sh(lab, "ip", "route", "add", target, "via", via, node="client")
@@ -434,6 +482,12 @@ def test_the_administrators_chain_comes_first(lab):
     for verb, passes in (("-I", False), ("-D", True)):
         sh(lab, "iptables", verb, "DOCKER-USER", "-j", "DROP")
         assert reaches(*lab.on["bridge"], passes) == passes
+
+
+@pytest.mark.parametrize("name", ["eth+", "eth*"])
+def test_no_bridge_has_a_name_that_rules_take_for_a_pattern(lab, name):
+    r = lab.docker("network", "create", "--opt", f"com.docker.network.bridge.name={name}", "any", check=False)
+    assert "invalid bridge name" in r.stderr
 
 
 def test_link_local_addresses_are_dropped_on_request(lab):

@@ -35,4 +35,4 @@ def case(machines):
     # The filter of the VXLAN device counts on what this kernel keeps of the outer packet
     one.sh("docker network create -d overlay --attachable --opt encrypted=false plain")
     one.sh("docker run -d --name here --network plain web:1")
-    assert two.until("docker run --rm --network plain web:1 timeout 5 wget -qO- http://here/") == "hello"
+    assert two.until("docker run --rm --network plain web:1 wget -T 5 -qO- http://here/") == "hello"

@@ -123,6 +123,19 @@ static void rules_that_somebody_flushed_are_missed_and_built_again(void **state)
     close(l);
 }
 
+static void the_nodes_of_a_removed_network_are_believed_no_more(void **state)
+{
+    struct fixture *f = *state;
+    int ns = f->lab.nodes[0].ns;
+
+    mesh_network(f);
+    assert_int_equal(lab_run(ns, "nft list ruleset | grep -q 198.51.100.2"), 0);
+    assert_int_equal(kern_remove(lab_in(&f->lab, 0), MESH, &f->err), 0);
+    assert_false(kern_lost(f->lab.nodes[0].k));
+    lab_out(&f->lab);
+    assert_int_equal(lab_run(ns, "! nft list ruleset | grep -q 198.51.100.2"), 0);
+}
+
 /* "nft list ruleset >/etc/nftables.conf" is how many save their rules: ours, too. */
 static void rules_of_long_ago_are_not_taken_for_ours(void **state)
 {
@@ -229,6 +242,7 @@ int main(void)
         T(what_the_administrator_forbids_is_not_published),
         T(a_foreign_table_that_drops_is_named_until_it_lets_us_pass),
         T(rules_that_somebody_flushed_are_missed_and_built_again),
+        T(the_nodes_of_a_removed_network_are_believed_no_more),
         T(rules_of_long_ago_are_not_taken_for_ours),
         T(a_udp_client_that_began_before_is_answered_once_published),
         T(udp_clients_leave_a_node_that_fell_silent),
