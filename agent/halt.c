@@ -5,12 +5,12 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "agent/net/kern.h"
 #include "agent/sandbox/halt.h"
 #include "common/base/alloc.h"
+#include "common/base/process.h"
 #include "common/io/unixsock.h"
 #include "common/log/log.h"
 
@@ -27,16 +27,15 @@ static void end_listener(const char *path, const char *name)
     struct sw_unix_cred cred;
     struct sw_err err;
 
-    if (sw_unix_connect(path, &fd, &err) < 0 || sw_unix_cred(fd, &cred, &err) < 0 || cred.pid <= 1)
+    if (sw_unix_connect(path, &fd, &err) < 0 || sw_unix_cred(fd, &cred, &err) < 0)
         return;
-    process = p.fd = (int)syscall(SYS_pidfd_open, cred.pid, 0);
+    process = p.fd = sw_unix_open_peer(fd);
     if (process < 0)
         return;
     log_info("ending %s pid=%d", name, (int)cred.pid);
-    if (syscall(SYS_pidfd_send_signal, process, SIGTERM, NULL, 0) == 0 &&
-        poll(&p, 1, PROGRAM_MS) == 0) {
+    if (sw_process_signal(process, SIGTERM) == 0 && poll(&p, 1, PROGRAM_MS) == 0) {
         log_warn("%s does not end: killed", name);
-        (void)syscall(SYS_pidfd_send_signal, process, SIGKILL, NULL, 0);
+        (void)sw_process_signal(process, SIGKILL);
         (void)poll(&p, 1, PROGRAM_MS);
     }
 }

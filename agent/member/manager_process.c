@@ -12,6 +12,7 @@
 #include "agent/member/files.h"
 #include "agent/member/manager_process_priv.h"
 #include "common/base/alloc.h"
+#include "common/base/process.h"
 #include "common/base/time.h"
 #include "common/crypto/token.h"
 #include "common/io/exe.h"
@@ -73,6 +74,26 @@ static void report(struct manager_process *p, const Swarm__V1__ManagerLocalStatu
 
 /* ---- the process ----------------------------------------------------------------------------- */
 
+/* The one that runs, if any, is waited for from now on. No signal goes by a number that its socket
+ * told: that may be another process's by now. */
+static void tell_to_go(struct manager_process *p, int signal)
+{
+    bool own = p->spawned && !uv_is_closing((uv_handle_t *)&p->process); /* not yet waited for */
+
+    if (p->going < 0 && p->conn != NULL && sw_rpc_conn_is_up(p->conn))
+        p->going = sw_rpc_conn_open_peer(p->conn);
+    if (p->going >= 0)
+        (void)sw_process_signal(p->going, signal);
+    if (own && (p->going < 0 || signal == SIGKILL))
+        (void)uv_process_kill(&p->process, signal);
+}
+
+static void forget_going(struct manager_process *p)
+{
+    sw_close_ptr(&p->going);
+    p->leaving = p->replaced = false;
+}
+
 /* It is gone, and nothing of it is written any more. */
 static void ended(struct manager_process *p)
 {
@@ -81,7 +102,7 @@ static void ended(struct manager_process *p)
     char run[512];
 
     p->ending = false;
-    p->foreign = 0;
+    forget_going(p);
     p->stopped = NULL;
     manager_paths(p, dir, run);
     (void)member_remove_tree(dir);
@@ -96,11 +117,9 @@ static void on_handle_closed(uv_handle_t *h)
     struct manager_process *p = h->data;
 
     p->spawned = false;
-    if (p->replaced != 0)
-        return; /* attempt() looks for that */
     if (p->ending)
         ended(p);
-    else if (p->wanted)
+    else if (p->wanted && !p->replaced) /* else attempt() looks for that */
         respawn(p);
 }
 
@@ -111,7 +130,7 @@ static void on_process_exit(uv_process_t *process, int64_t status, int signal)
     struct sw_err err;
 
     uv_close((uv_handle_t *)process, on_handle_closed);
-    if (p->ending || p->replaced != 0)
+    if (p->ending || p->replaced)
         return;
     log_warn("manager process ended status=%lld signal=%d", (long long)status, signal);
     p->running = false;
@@ -145,23 +164,13 @@ static int spawn(struct manager_process *p, struct sw_err *err)
 /* Kill it; ended() follows. Return: false: there is none. */
 static bool end_process(struct manager_process *p)
 {
-    pid_t pid = 0;
-
-    if (p->conn != NULL && sw_rpc_conn_is_up(p->conn))
-        pid = sw_rpc_conn_peer(p->conn)->pid;
+    tell_to_go(p, SIGKILL); /* its state goes at once: what it still writes is lost */
     sw_rpc_conn_close(p->conn);
     p->conn = NULL;
-    if (p->spawned)
-        pid = p->process.pid;
-    if (pid <= 0)
-        return false;
-    p->ending = true;
-    (void)kill(pid, SIGKILL); /* its state goes at once: what it still writes is lost */
-    if (!p->spawned) {
-        p->foreign = pid;
+    p->ending = p->spawned || p->going >= 0;
+    if (p->ending && !p->spawned)
         sw_timer_start(&p->retry, GONE_MS);
-    }
-    return true;
+    return p->ending;
 }
 
 static void on_setup_reply(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
@@ -217,12 +226,8 @@ static void drop_conn(struct manager_process *p, uint64_t again_ms)
 /* Kill the one that runs, if any; its state stays, and attempt() waits until it is gone. */
 static void make_way(struct manager_process *p)
 {
-    if (p->spawned)
-        p->replaced = p->process.pid;
-    else if (p->conn != NULL && sw_rpc_conn_is_up(p->conn))
-        p->replaced = sw_rpc_conn_peer(p->conn)->pid;
-    if (p->replaced != 0)
-        (void)kill(p->replaced, SIGKILL);
+    tell_to_go(p, SIGKILL);
+    p->replaced = p->spawned || p->going >= 0;
     sw_rpc_conn_close(p->conn);
     p->conn = NULL;
     p->running = p->unanswered = false;
@@ -233,7 +238,7 @@ static void make_way(struct manager_process *p)
 static void dismiss(struct manager_process *p, int signal)
 {
     p->unlock.pass_on = true;
-    (void)kill(sw_rpc_conn_peer(p->conn)->pid, signal);
+    tell_to_go(p, signal);
 }
 
 static bool opens_state(const Swarm__V1__ManagerSetup *s)
@@ -269,11 +274,12 @@ static void act_on(struct manager_process *p, const Swarm__V1__ManagerLocalStatu
         sw_timer_start(&p->retry, GONE_MS);
     } else if (st->running && p->setup != NULL &&
                p->setup->mode != SWARM__V1__MANAGER_SETUP__MODE__OPEN) {
-        end_process(p); /* left by an order that a crash broke off */
+        if (!end_process(p)) /* left by an order that a crash broke off */
+            sw_timer_start(&p->retry, TRY_MS);
     } else if ((st->running || st->unlock_key.len > 0) &&
                sw_exe_is_replaced(sw_rpc_conn_peer(p->conn)->pid, program)) {
         log_info("the manager process is of an earlier version: replaced");
-        p->leaving = sw_rpc_conn_peer(p->conn)->pid;
+        p->leaving = true;
         p->up_since_ms = uv_now(p->o.loop);
         dismiss(p, SIGTERM); /* it hands over leadership first */
         drop_conn(p, GONE_MS);
@@ -383,25 +389,18 @@ static void attempt(void *arg)
     };
     struct sw_err err;
 
+    if ((p->replaced && p->spawned) || (p->going >= 0 && !sw_process_has_ended(p->going))) {
+        if (p->leaving && uv_now(p->o.loop) - p->up_since_ms > LEAVE_MS)
+            tell_to_go(p, SIGKILL);
+        sw_timer_start(&p->retry, GONE_MS);
+        return;
+    }
+    forget_going(p);
     if (p->ending) {
-        if (p->foreign != 0 && kill(p->foreign, 0) < 0)
+        if (!p->spawned)
             ended(p);
-        else if (p->foreign != 0)
-            sw_timer_start(&p->retry, GONE_MS);
         return;
     }
-    if (p->replaced != 0 && (p->spawned || kill(p->replaced, 0) == 0)) {
-        sw_timer_start(&p->retry, GONE_MS);
-        return;
-    }
-    p->replaced = 0;
-    if (p->leaving != 0 && kill(p->leaving, 0) == 0) {
-        if (uv_now(p->o.loop) - p->up_since_ms > LEAVE_MS)
-            (void)kill(p->leaving, SIGKILL);
-        sw_timer_start(&p->retry, GONE_MS);
-        return;
-    }
-    p->leaving = 0;
     if (p->unanswered && p->conn != NULL && sw_rpc_conn_is_up(p->conn))
         on_up(p->conn, p);
     p->unanswered = false;
@@ -502,6 +501,7 @@ int manager_process_new(struct manager_process **out, const struct manager_proce
     if (p == NULL)
         return sw_err_set(err, -ENOMEM, "look after the manager process");
     p->o = *o;
+    p->going = -1;
     manager_unlock_init(p);
     if (page_setup(&p->page, &o->page, err) < 0 ||
         sw_timer_init(&p->retry, o->loop, attempt, p, err) < 0) {
@@ -528,7 +528,9 @@ void manager_process_stop(struct manager_process *p)
 
 void manager_process_free(struct manager_process *p)
 {
-    if (p != NULL)
-        pb_free(p->page);
+    if (p == NULL)
+        return;
+    sw_close_ptr(&p->going);
+    pb_free(p->page);
     sw_free(p);
 }

@@ -20,11 +20,11 @@ struct manager_process {
     struct manager_process_options o;
     bool wanted;
     uv_process_t process;
-    bool spawned;   /* by us: the handle is open */
-    pid_t leaving;  /* ended for a newer program, which waits until it is gone; else 0 */
-    pid_t foreign;  /* not our child, told to end: its pid, else 0 */
-    pid_t replaced; /* killed, its state stays: the next one waits until it is gone; else 0 */
-    bool ending;    /* told to end and not gone yet; a start waits for that */
+    bool spawned;  /* by us: the handle is open */
+    int going;     /* descriptor of one that was told to end, and is waited for; < 0: none */
+    bool leaving;  /* that one hands over first, for a newer program */
+    bool replaced; /* killed, its state stays: the next one waits until it is gone */
+    bool ending;   /* told to end and not gone yet; a start waits for that */
     uint64_t respawn_ms;
     uint64_t up_since_ms; /* loop time of the last start */
     struct sw_rpc_conn *conn;

@@ -12,7 +12,6 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/syscall.h>
 #include <sys/un.h>
 #include <unistd.h>
 
@@ -21,6 +20,7 @@
 #include "agent/netd/netd_pipe.h"
 #include "common/base/list.h"
 #include "common/base/macro.h"
+#include "common/base/process.h"
 #include "common/io/backoff.h"
 #include "common/io/timer.h"
 #include "common/io/unixsock.h"
@@ -41,7 +41,7 @@ struct conn { /* freed when its poll handle has closed */
     struct netd_client *client; /* NULL: given up */
     struct netd_pipe pipe;
     pid_t pid; /* of who listens, as the kernel says */
-    int pidfd; /* -1: not to be had */
+    int pidfd; /* < 0: not to be had */
 };
 
 struct pending {
@@ -323,7 +323,7 @@ static void on_hello(void *ctx, const struct sw_err *status, const Swarm__V1__Ne
     c->watch.on_up(c->watch.ctx, reply->hello);
 }
 
-/* Whoever called listen(2). It holds the connection, so its number cannot be another's yet. */
+/* Whoever called listen(2). */
 static void conn_know_peer(struct conn *n, int fd)
 {
     struct ucred who;
@@ -333,7 +333,7 @@ static void conn_know_peer(struct conn *n, int fd)
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &who, &len) < 0 || who.pid <= 1)
         return;
     n->pid = who.pid;
-    n->pidfd = (int)syscall(SYS_pidfd_open, who.pid, 0);
+    n->pidfd = sw_unix_open_peer(fd);
 }
 
 static int conn_new(struct netd_client *c, struct sw_err *err)
@@ -397,11 +397,12 @@ uint64_t netd_client_unanswered(const struct netd_client *c)
 
 int netd_client_signal(const struct netd_client *c, int signal, struct sw_err *err)
 {
+    int r;
+
     if (c->conn == NULL || c->conn->pidfd < 0)
         return sw_err_set(err, SW_E_UNAVAILABLE, "swarm-netd is not connected");
-    if (syscall(SYS_pidfd_send_signal, c->conn->pidfd, signal, NULL, 0) < 0)
-        return sw_err_errno(err, errno, "signal %d to swarm-netd", signal);
-    return 0;
+    r = sw_process_signal(c->conn->pidfd, signal);
+    return r < 0 ? sw_err_errno(err, -r, "signal %d to swarm-netd", signal) : 0;
 }
 
 /* ------------------------------------------------------------------------------------- lifetime */

@@ -4,7 +4,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -467,27 +466,6 @@ int cgroup_pids(const struct cgroup *cg, pid_t **out, size_t *n, struct sw_err *
     *out = pids;
     *n = len;
     return 0;
-}
-
-int cgroup_kill(const struct cgroup *cg)
-{
-    struct sw_err err;
-    pid_t *pids = NULL;
-    size_t n = 0;
-    int r;
-
-    r = cgroup_pids(cg, &pids, &n, &err);
-    if (r < 0)
-        return r == -ENOENT || r == -ENODEV ? 0 : r;
-    if (cg->version == 2)
-        (void)cgroup_write(cg, CGROUP_UNIFIED, "cgroup.kill", "1");
-    for (size_t i = 0; i < n; i++)
-        if (pids[i] > 1) /* 0: a process outside our pid namespace */
-            (void)kill(pids[i], SIGKILL);
-    sw_free(pids);
-    if (n > 0)
-        (void)cgroup_freeze(cg, false, &err); /* frozen processes of version 1 do not die */
-    return (int)n;
 }
 
 int cgroup_remove(const struct cgroup *cg)

@@ -23,6 +23,7 @@
 #include "agent/sandbox/process.h"
 #include "agent/shim/shim.h"
 #include "common/base/alloc.h"
+#include "common/base/process.h"
 
 #define EXECS_MAX    1024
 #define EXEC_NO_SLOT SIZE_MAX
@@ -299,8 +300,9 @@ bool exec_signal(struct shim *s, uint64_t id, int signo)
     {
         const struct exec *x = exec_of(l);
 
+        /* The number came by a socket that a process inside the container has held. */
         if (x->id == id && x->pid != 0 && !x->reaped)
-            return kill(x->pid, signo) == 0;
+            return sw_process_signal_child(x->pid, signo) == 0;
     }
     return false;
 }

@@ -3,7 +3,10 @@
 
 #include <assert.h>
 #include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -12,6 +15,11 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/process.h"
+
+#ifndef SO_PEERPIDFD
+#define SO_PEERPIDFD 77 /* Linux 6.5 */
+#endif
 
 static int make_socket(const char *path, struct sockaddr_un *sa, struct sw_err *err)
 {
@@ -110,6 +118,48 @@ int sw_unix_cred(int fd, struct sw_unix_cred *out, struct sw_err *err)
         return sw_err_errno(err, errno, "credentials of the peer");
     *out = (struct sw_unix_cred){ c.pid, c.uid, c.gid };
     return 0;
+}
+
+/* By its real user, which the owner of /proc/PID is not for one that can't be dumped. */
+static bool runs_as(pid_t pid, uid_t uid)
+{
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    char text[1024] = "";
+    const char *line;
+
+    (void)snprintf(text, sizeof(text), "/proc/%d/status", (int)pid);
+    fd = open(text, O_RDONLY | O_CLOEXEC);
+    line = fd >= 0 && read(fd, text, sizeof(text) - 1) > 0 ? strstr(text, "\nUid:") : NULL;
+    return line != NULL && strtoul(line + strlen("\nUid:"), NULL, 10) == uid;
+}
+
+/* Older kernels tell a number alone. One that still holds the connection has not ended. But it may
+ * have handed the socket on, to end and leave its number to another: so that must be a process that
+ * it could have signalled itself. */
+static int open_by_number(int fd, const struct sw_unix_cred *who)
+{
+    SW_CLEANUP(sw_close_ptr) int process = sw_process_open(who->pid);
+    struct pollfd closed = { .fd = fd, .events = POLLRDHUP };
+
+    if (process < 0)
+        return process;
+    if (poll(&closed, 1, 0) != 0 || (who->uid != 0 && !runs_as(who->pid, who->uid)))
+        return -ESRCH;
+    return sw_steal_fd(&process);
+}
+
+int sw_unix_open_peer(int fd)
+{
+    struct sw_unix_cred who = { 0 };
+    socklen_t n = sizeof(int);
+    struct sw_err err;
+    int process;
+
+    if (sw_unix_cred(fd, &who, &err) < 0 || who.pid <= 1)
+        return -ESRCH;
+    if (getsockopt(fd, SOL_SOCKET, SO_PEERPIDFD, &process, &n) == 0)
+        return process;
+    return errno == ENOPROTOOPT ? open_by_number(fd, &who) : -errno;
 }
 
 /* Aligned room for the control message of SW_UNIX_FDS_MAX descriptors. */

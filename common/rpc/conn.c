@@ -440,6 +440,11 @@ const struct sw_rpc_peer *sw_rpc_conn_peer(const struct sw_rpc_conn *c)
     return &c->peer;
 }
 
+int sw_rpc_conn_open_peer(const struct sw_rpc_conn *c)
+{
+    return sw_unix_open_peer(c->transport != NULL ? rpc_transport_unix_fd(c->transport) : -1);
+}
+
 const struct sw_root *sw_rpc_conn_root(const struct sw_rpc_conn *c)
 {
     return c->root;

@@ -273,6 +273,8 @@ void sw_rpc_conn_close(struct sw_rpc_conn *conn);
 void sw_rpc_conn_fail(struct sw_rpc_conn *conn, const struct sw_err *error);
 bool sw_rpc_conn_is_up(const struct sw_rpc_conn *conn);
 const struct sw_rpc_peer *sw_rpc_conn_peer(const struct sw_rpc_conn *conn);
+/** sw_rpc_conn_open_peer() - sw_unix_open_peer(); also fails where it is no Unix socket. */
+int sw_rpc_conn_open_peer(const struct sw_rpc_conn *conn);
 /** sw_rpc_conn_root() - JOIN: the root that matched the token; to be trusted from now on. */
 const struct sw_root *sw_rpc_conn_root(const struct sw_rpc_conn *conn);
 /** sw_rpc_conn_set_data() - a pointer of the user's, e.g. its session. Not touched here. */

@@ -63,6 +63,9 @@ int rpc_transport_tcp_read(struct transport *t);
 int rpc_transport_unix_new(struct transport **out, struct uv_loop_s *loop, int fd,
                            struct sw_err *err);
 
+/** rpc_transport_unix_fd() - borrowed. Return: -1 when @t is of another kind. */
+int rpc_transport_unix_fd(struct transport *t);
+
 /** rpc_transport_pair() - two ends in memory. */
 int rpc_transport_pair(struct transport *out[2], struct uv_loop_s *loop, struct sw_err *err);
 

@@ -229,6 +229,11 @@ static void unix_close(struct transport *base, bool linger)
 
 static const struct transport_ops unix_ops = { unix_write, unix_close };
 
+int rpc_transport_unix_fd(struct transport *t)
+{
+    return t->ops == &unix_ops ? unix_of(t)->fd : -1;
+}
+
 int rpc_transport_unix_new(struct transport **out, struct uv_loop_s *loop, int fd,
                            struct sw_err *err)
 {

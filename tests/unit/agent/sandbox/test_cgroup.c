@@ -240,6 +240,45 @@ static void v2_numbers_are_read(void **state)
     assert_int_equal(st.blk_writes, 6);
 }
 
+/* The list is a pipe when it is first read, and a file that lacks one of the two afterwards. */
+static void a_number_that_has_left_the_group_gets_no_signal(void **state)
+{
+    struct fake *f = *state;
+    char list[256];
+    char next[256];
+    char text[32];
+    pid_t pids[3];
+    int status;
+
+    for (int i = 0; i < 2; i++) {
+        pids[i] = fork();
+        if (pids[i] == 0) {
+            (void)alarm(60);
+            for (;;)
+                (void)pause();
+        }
+    }
+    (void)snprintf(list, sizeof(list), "%s/swarm/" ID "/cgroup.procs", f->root);
+    (void)snprintf(next, sizeof(next), "%s/next", f->root);
+    (void)snprintf(text, sizeof(text), "%d\n", (int)pids[0]);
+    put(f->root, "next", text);
+    assert_int_equal(unlink(list), 0);
+    assert_int_equal(mkfifo(list, 0600), 0);
+    pids[2] = fork();
+    if (pids[2] == 0) {
+        (void)alarm(60);
+        (void)dprintf(open(list, O_WRONLY), "%d\n%d\n", (int)pids[0], (int)pids[1]);
+        _exit(rename(next, list));
+    }
+    assert_int_equal(cgroup_kill(&f->cg), 2);
+    assert_int_equal(waitpid(pids[2], NULL, 0), pids[2]);
+    for (int i = 0; i < 2; i++) {
+        assert_int_equal(kill(pids[i], SIGTERM), 0);
+        assert_int_equal(waitpid(pids[i], &status, 0), pids[i]);
+        assert_int_equal(WTERMSIG(status), i == 0 ? SIGKILL : SIGTERM);
+    }
+}
+
 static void no_control_groups_is_an_error(void **state)
 {
     struct cgroup cg;
@@ -456,6 +495,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(v2_limits_have_the_kernels_form, fake_setup, fake_teardown),
         cmocka_unit_test(a_thousandth_of_a_cpu_is_within_the_kernels_range),
         cmocka_unit_test_setup_teardown(v2_numbers_are_read, fake_setup, fake_teardown),
+        cmocka_unit_test_setup_teardown(a_number_that_has_left_the_group_gets_no_signal, fake_setup,
+                                        fake_teardown),
         cmocka_unit_test(no_control_groups_is_an_error),
         cmocka_unit_test(a_left_over_group_is_made_anew),
         cmocka_unit_test(groups_inside_are_removed_too),
