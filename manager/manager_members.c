@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "common/base/level.h"
 #include "common/rpc/roster.h"
 #include "manager/ca/ca.h"
 
@@ -76,6 +77,17 @@ bool manager_members_keeps(const struct view *view, const Swarm__V1__ManagerFile
 
     return manager_members_verify(view, file, current, &now, &err) == 0 && now.kind == peer->kind &&
            now.retired == peer->retired;
+}
+
+int manager_members_may_admit(const Swarm__V1__ManagerSetup *setup, const struct sw_rpc_peer *peer,
+                              const Swarm__V1__RaftJoinReply *reply, struct sw_err *err)
+{
+    struct sw_rpc_peer now = *peer;
+
+    if (sw_roster_verify(setup->revoked, &now, err) < 0 ||
+        (reply->managers == NULL && setup->feature_level > SW_LEVEL_FIRST))
+        return sw_err_set(err, SW_E_UNAVAILABLE, "%s is no manager any more", peer->address);
+    return 0;
 }
 
 static bool is_lost(const Swarm__V1__Node *n, const uint64_t *members, size_t n_members)

@@ -65,6 +65,13 @@ uint64_t manager_members_raft_id(const struct view *view, const Swarm__V1__Manag
 int manager_members_verify(const struct view *view, const Swarm__V1__ManagerFile *file,
                            bool current, struct sw_rpc_peer *peer, struct sw_err *err);
 
+/** manager_members_may_admit() - does the word of @peer count for a manager that joins by @setup?
+ * Not that of one who was removed, nor, once no earlier build can be a manager, an answer that
+ * names nobody to hear.
+ * Return: 0; SW_E_UNAVAILABLE: ask another. */
+int manager_members_may_admit(const Swarm__V1__ManagerSetup *setup, const struct sw_rpc_peer *peer,
+                              const Swarm__V1__RaftJoinReply *reply, struct sw_err *err);
+
 /** manager_members_lost() - a manager's node that is no Raft member, after this one was made the
  * only one. It may have got others since, which stay.
  * @members: Raft ids of all members, @n of them, this manager's among them

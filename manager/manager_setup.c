@@ -15,6 +15,7 @@
 #include "manager/api/api.h"
 #include "manager/ca/bootstrap.h"
 #include "manager/control/control.h"
+#include "manager/manager_members.h"
 #include "manager/manager_priv.h"
 #include "proto/pb.h"
 
@@ -267,11 +268,14 @@ static void on_join_reply(const uint8_t *bytes, size_t len, const struct sw_err 
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__RaftJoinReply *reply = NULL;
     struct manager *m = arg;
+    struct sw_rpc_peer peer = { 0 };
     struct sw_err local;
     int r;
 
     if (m->setup == NULL)
         return;
+    if (err == NULL)
+        peer = *sw_rpc_conn_peer(m->join_conn);
     sw_rpc_conn_close(m->join_conn);
     m->join_conn = NULL;
     if (err != NULL && is_final(err->code)) {
@@ -283,6 +287,10 @@ static void on_join_reply(const uint8_t *bytes, size_t len, const struct sw_err 
         return;
     }
     r = pb_unpack(&swarm__v1__raft_join_reply__descriptor, bytes, len, &reply, &local);
+    if (r == 0 && manager_members_may_admit(m->setup, &peer, reply, &local) < 0) {
+        join_failed(m, &local);
+        return;
+    }
     if (r == 0)
         r = keep_reply(m, reply, &local);
     if (r == 0)

@@ -223,6 +223,7 @@ static int take_membership(struct member *m, const Swarm__V1__JoinReply *reply, 
     m->node = m->order.entering;
     m->order.entering = NULL;
     m->node->node_key = reply->node_key;
+    m->node->feature_level = reply->feature_level;
     if (reply->data_path_port != 0 && reply->data_path_port < UINT16_MAX)
         m->node->data_port = reply->data_path_port;
     m->node->manager = reply->role == SWARM__V1__NODE_ROLE__MANAGER;

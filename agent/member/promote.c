@@ -42,6 +42,9 @@ int promote_setup(struct member *m, Swarm__V1__ManagerSetup__Mode mode,
     if (s == NULL)
         return sw_err_set(err, -ENOMEM, "set up the manager");
     s->mode = mode;
+    s->feature_level = m->node->feature_level;
+    if (m->node->revoked != NULL && (s->revoked = pb_clone(m->node->revoked)) == NULL)
+        return sw_err_set(err, -ENOMEM, "set up the manager");
     r = sw_identity_encode(m->identity, &id, err);
     if (r == 0 && (pb_set_bytes(&s->identity, id.data, id.len) < 0 ||
                    pb_set_string(&s->visualizer_addr, m->o.visualizer_addr) < 0 ||

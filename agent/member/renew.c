@@ -107,6 +107,7 @@ static int take_certificate(struct member *m, const Swarm__V1__JoinReply *r, str
     if (sw_identity_certify(&id, fresh ? m->fresh : m->identity, &cert, &trust, err) < 0)
         return err->code;
     m->keeps_keys = false;
+    m->node->feature_level = r->feature_level;
     if (member_files_save(&m->files, id, m->node, &disk) < 0) {
         m->keeps_keys = fresh;
         if (fresh)

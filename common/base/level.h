@@ -7,7 +7,7 @@
 
 enum sw_level {
     SW_LEVEL_FIRST = 0,    /* builds that name no level */
-    SW_LEVEL_ROTATION = 1, /* autolock; new data keys, roots, versions of secrets and configs */
+    SW_LEVEL_ROTATION = 1, /* autolock; new keys, roots, versions of secrets and configs */
     SW_LEVEL_OWN = SW_LEVEL_ROTATION,
 };
 

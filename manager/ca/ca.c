@@ -108,6 +108,7 @@ static int fill_reply(struct grant *g, Swarm__V1__JoinReply *r)
         standing_roots(g->ca->o.view, &r->n_roots, &r->roots, &r->succession) < 0)
         return -ENOMEM;
     r->data_path_port = c->data_path_port;
+    r->feature_level = c->feature_level;
     return g->ca->o.managers(g->ca->o.arg, &r->n_managers, &r->managers);
 }
 
@@ -373,19 +374,25 @@ void ca_on_join_forward(struct sw_rpc_stream *s, const uint8_t *bytes, size_t le
 
 /* ---- renewal --------------------------------------------------------------------------------- */
 
-/* An earlier build that led next would not notice when the node begins to use new keys. */
-static const ProtobufCBinaryData *wish_of(const struct grant *g)
+/* An earlier build that led next would not notice when the node begins to use new keys, and would
+ * take those that have ended. So there are none while it is a manager, and after the first it can't
+ * become one. Return: NULL without memory. */
+static const ProtobufCBinaryData *wish_of(const struct grant *g, struct txn *x)
 {
     static const struct level_feature new_keys = { "a new node key", SW_LEVEL_ROTATION, false };
     struct sw_err err;
+    int r;
 
-    return g->renewal->fresh.len > 0 && level_check(g->ca->o.view, &new_keys, &err) == 0
-               ? &g->renewal->fresh
-               : &g->renewal->request;
+    if (g->renewal->fresh.len == 0)
+        return &g->renewal->request;
+    r = level_use(g->ca->o.view, &new_keys, x, &err);
+    return r == 0 ? &g->renewal->fresh : r == SW_E_PRECONDITION ? &g->renewal->request : NULL;
 }
 
-static int renew_node(struct grant *g, Swarm__V1__Node *n, struct sw_err *err)
+static int renew_node(struct grant *g, struct txn *x, struct view_node *node, struct sw_err *err)
 {
+    const ProtobufCBinaryData *wish = x != NULL ? wish_of(g, x) : NULL;
+    Swarm__V1__Node *n = wish != NULL ? txn_edit_node(x, node) : NULL;
     Swarm__V1__NodeCertificate *c = n != NULL ? n->certificate : NULL;
     enum sw_role role;
     int r;
@@ -393,7 +400,7 @@ static int renew_node(struct grant *g, Swarm__V1__Node *n, struct sw_err *err)
     if (c == NULL || standing_note_use(g->ca->o.view, c, &g->peer) < 0)
         return sw_err_set(err, -ENOMEM, "renew a certificate");
     role = n->role == SWARM__V1__NODE_ROLE__MANAGER ? SW_ROLE_MANAGER : SW_ROLE_WORKER;
-    r = issue(g->ca, g, wish_of(g), role, c->serial + 1, err);
+    r = issue(g->ca, g, wish, role, c->serial + 1, err);
     if (r < 0)
         return r;
     c->serial = g->cert.serial;
@@ -418,7 +425,7 @@ static int renew(struct grant *g, struct sw_err *err)
         return err->code;
     g->node_key = n->o->key;
     x = txn_new(proposer_keys(ca->o.proposer), sw_now_ns(), proposer_random());
-    if (renew_node(g, x != NULL ? txn_edit_node(x, n) : NULL, err) < 0) {
+    if (renew_node(g, x, n, err) < 0) {
         txn_free(x);
         return err->code;
     }

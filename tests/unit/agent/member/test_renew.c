@@ -77,6 +77,7 @@ static void answer(struct member *m, const struct sw_root_key *root)
     memcpy(wish.static_key, keys->dh.public_key, SW_KEY_BYTES);
     assert_int_equal(sw_cert_issue(&cert, root, &wish, &grant, &err), 0);
     assert_int_equal(pb_set_bytes(&r->certificate, cert.bytes, cert.len), 0);
+    r->feature_level = 1;
     r->n_roots = 1;
     r->roots = &record;
     assert_int_equal(pb_pack(r, &bytes), 0);
@@ -90,11 +91,13 @@ static void only_a_known_root_renews(void **state)
     struct fixture *f = *state;
     struct session_options o = { .loop = &f->w.loop, .describe = describe };
     struct member *m = calloc(1, sizeof(*m));
+    Swarm__V1__NodeFile node = SWARM__V1__NODE_FILE__INIT;
     struct sw_root_key other;
 
     assert_non_null(m);
     m->o.loop = &f->w.loop;
     m->state = MEMBER_IN;
+    m->node = &node;
     m->identity = sw_identity_ref(f->w.worker);
     assert_int_equal(session_new(&m->session, &o, &f->w.err), 0);
     assert_int_equal(sw_timer_init(&m->renew, m->o.loop, renew_look, m, &f->w.err), 0);
@@ -113,6 +116,7 @@ static void only_a_known_root_renews(void **state)
     disk_full = false;
     answer(m, &f->w.root);
     assert_memory_not_equal(m->identity->dh.public_key, f->w.worker->dh.public_key, SW_KEY_BYTES);
+    assert_int_equal(node.feature_level, 1);
 
     sw_timer_fini(&m->renew);
     session_free(m->session);

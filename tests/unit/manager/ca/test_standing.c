@@ -114,6 +114,24 @@ static void keys_stay_while_a_manager_is_of_an_earlier_build(void **state)
     assert_int_equal(level_of_node(stored(f)), SW_LEVEL_FIRST);
     assert_int_equal(next.serial, 2);
     assert_memory_equal(next.static_key, first.static_key, SW_KEY_BYTES);
+    assert_int_equal(level_of_cluster(f->m.view), SW_LEVEL_FIRST);
+}
+
+static void after_a_new_key_no_earlier_build_becomes_a_manager(void **state)
+{
+    struct fixture *f = *state;
+    struct sw_cert first = member(f, SW_ROLE_WORKER, NODE_STATE(READY));
+
+    dial(f, &first.node_id, SW_ROLE_WORKER);
+    ask_renewal(f); /* as an earlier build asks: for the keys it has */
+    assert_int_equal(f->err.code, 0);
+    assert_int_equal(level_of_cluster(f->m.view), SW_LEVEL_FIRST);
+    (void)renewed(f, &first);
+    assert_int_equal(f->reply->feature_level, SW_LEVEL_ROTATION);
+    dial(f, NULL, SW_ROLE_NONE);
+    ask_join(f, secret_of(f, SW_ROLE_MANAGER));
+    assert_int_equal(f->err.code, SW_E_PRECONDITION);
+    joined(f, SW_ROLE_WORKER);
 }
 
 static void a_store_from_a_backup_takes_later_certificates(void **state)
@@ -219,6 +237,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(the_first_use_of_a_new_key_ends_all_others),
         T(keys_stay_while_a_manager_is_of_an_earlier_build),
+        T(after_a_new_key_no_earlier_build_becomes_a_manager),
         T(a_store_from_a_backup_takes_later_certificates),
         T(thirty_nodes_renew_at_a_time),
         T(managers_renew_one_by_one_and_are_waited_for),

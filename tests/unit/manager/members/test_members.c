@@ -332,6 +332,27 @@ static void a_revoked_manager_is_no_news_whatever_the_time_of_its_certificate(vo
     assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 77), 0);
 }
 
+static void a_joiner_takes_no_answer_of_a_removed_or_outdated_manager(void **state)
+{
+    struct fixture *f = *state;
+    struct sw_rpc_peer peer = { .role = SW_ROLE_MANAGER, .node_id = id_of(f, f->other) };
+    ProtobufCBinaryData id = { SW_ID_BYTES, peer.node_id.b };
+    Swarm__V1__RaftJoinReply reply = SWARM__V1__RAFT_JOIN_REPLY__INIT;
+    Swarm__V1__ManagerSetup told = SWARM__V1__MANAGER_SETUP__INIT;
+    Swarm__V1__Roster managers = SWARM__V1__ROSTER__INIT;
+    Swarm__V1__Roster revoked = SWARM__V1__ROSTER__INIT;
+
+    assert_int_equal(manager_members_may_admit(&told, &peer, &reply, &f->err), 0);
+    told.feature_level = 1;
+    assert_int_equal(manager_members_may_admit(&told, &peer, &reply, &f->err), SW_E_UNAVAILABLE);
+    reply.managers = &managers;
+    told.revoked = &revoked;
+    assert_int_equal(manager_members_may_admit(&told, &peer, &reply, &f->err), 0);
+    revoked.n_removed = 1;
+    revoked.removed = &id;
+    assert_int_equal(manager_members_may_admit(&told, &peer, &reply, &f->err), SW_E_UNAVAILABLE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -347,6 +368,7 @@ int main(void)
         T(managers_that_are_no_members_are_lost),
         T(who_goes_on_alone_hears_no_managers_of_the_others),
         T(a_joiner_hears_only_those_that_the_leader_named),
+        T(a_joiner_takes_no_answer_of_a_removed_or_outdated_manager),
         T(a_revoked_manager_is_no_news_whatever_the_time_of_its_certificate),
     };
 
