@@ -51,6 +51,7 @@ static int write_sealed(const struct member_files *f, const struct sw_identity *
         sw_key_wrap(f->key, SEALED_PURPOSE, plain.data, plain.len, &sealed, err) < 0)
         return err->code;
     s.version = SEALED_VERSION;
+    s.made_under = f->made_under;
     s.node_id = (ProtobufCBinaryData){ SW_ID_BYTES, node_id.b };
     s.sealed = (ProtobufCBinaryData){ sealed.len, sealed.data };
     if (pb_pack(&s, &b) < 0)
@@ -87,10 +88,12 @@ int member_files_load(struct member_files *f, struct sw_identity **id, Swarm__V1
         return MEMBER_FILES_ABSENT;
     sealed = r == SW_E_CORRUPT || r == SW_E_UNSUPPORTED ? read_sealed(path) : NULL;
     f->sealed = sealed != NULL;
-    if (f->sealed)
+    if (f->sealed) {
         memcpy(f->node_id.b, sealed->node_id.data, SW_ID_BYTES);
-    else if (r < 0)
+        f->made_under = sealed->made_under;
+    } else if (r < 0) {
         return r;
+    }
     path_of(f->dir, "node.pb", path);
     r = sw_file_read(path, NODE_FILE_MAX, &b, err);
     if (r == SW_FILE_ABSENT)

@@ -15,7 +15,16 @@ struct member_files {
     bool sealed;     /* identity.pb, as a manager's under autolock */
     uint8_t key[SW_KEY_BYTES];
     struct sw_id node_id; /* as a sealed identity shows it */
+    uint64_t lock;        /* stands for the unlock key in force; 0: none, or not told yet */
+    uint64_t made_under;  /* @lock when the node's keys were made; kept with the sealed identity */
 };
+
+/** member_files_exposed() - the sealed keys have been on disk in the clear, or under an earlier
+ * unlock key: a copy of the disk from then opens them. */
+static inline bool member_files_exposed(const struct member_files *f)
+{
+    return f->sealed && f->lock != 0 && f->made_under != f->lock;
+}
 
 /**
  * member_files_load() - read them

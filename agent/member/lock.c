@@ -62,25 +62,43 @@ void lock_save(struct member *m)
 {
     if (m->seal_unsaved && life_belongs(m) && m->identity != NULL)
         write_identity(m);
-    if (m->exposed && m->files.sealed && m->state == MEMBER_IN) {
-        m->exposed = false;
+    if (member_files_exposed(&m->files))
         renew_now(m); /* which ends them */
-    }
 }
 
-static void set_sealed(struct member *m, bool sealed)
+/* Tells nothing of either key. */
+static uint64_t lock_of(const Swarm__V1__ManagerLocalStatus *st)
 {
-    if (sealed != m->files.sealed) {
+    uint8_t digest[SW_SHA256_BYTES];
+    struct sw_sha256 s;
+    uint64_t lock = 0;
+
+    if (st->unlock_key.len == 0)
+        return 0;
+    sw_sha256_init(&s);
+    sw_sha256_add(&s, st->identity_key.data, st->identity_key.len);
+    sw_sha256_add(&s, st->unlock_key.data, st->unlock_key.len);
+    sw_sha256_final(&s, digest);
+    sw_wipe(&s, sizeof(s));
+    for (size_t i = 0; i < sizeof(lock); i++)
+        lock = lock << 8 | digest[i];
+    return lock | 1;
+}
+
+/* @lock: 0 for none. Another one may also mean another key to seal with: the manager has joined
+ * anew. */
+static void set_lock(struct member *m, uint64_t lock)
+{
+    struct member_files *f = &m->files;
+    bool unwritten = !life_belongs(m) && m->order.token == NULL; /* by init */
+
+    if (f->sealed != (lock != 0) || (f->lock != 0 && f->lock != lock))
         m->seal_unsaved = true;
-        m->exposed = life_belongs(m) || m->order.token != NULL; /* init has written nothing yet */
-    }
-    m->files.sealed = sealed;
+    if (lock == 0 || unwritten)
+        f->made_under = lock;
+    f->sealed = lock != 0;
+    f->lock = lock;
     lock_save(m);
-}
-
-void lock_on_new_key(void *arg)
-{
-    ((struct member *)arg)->exposed = true;
 }
 
 static int unseal(struct member *m, bool has_key)
@@ -112,13 +130,14 @@ void lock_on_open(void *arg, const Swarm__V1__ManagerLocalStatus *st)
         lock_answer(m, &m->trouble);
         return;
     }
-    set_sealed(m, has_key && st->unlock_key.len > 0);
+    if (has_key) /* one that can't read its keys does not know whether there is a lock */
+        set_lock(m, lock_of(st));
     lock_answer(m, NULL);
 }
 
 void lock_on_erase(void *arg)
 {
-    set_sealed(arg, false);
+    set_lock(arg, 0);
 }
 
 static int check(const struct member *m, const char *text, uint8_t *key, struct sw_err *err)

@@ -37,10 +37,8 @@ struct manager_process_options { /* all borrowed */
     const char *(*address)(void *arg);
     /** on_started() - it has been spawned. */
     void (*on_started)(void *arg, int pid);
-    /** on_open() - it is not locked, or no more; again when autolock goes on or off. */
+    /** on_open() - it is not locked, or no more; again when the unlock key changes. */
     void (*on_open)(void *arg, const Swarm__V1__ManagerLocalStatus *st);
-    /** on_new_key() - the unlock key has changed; on_open() follows. */
-    void (*on_new_key)(void *arg);
     /** on_key_refused() - the key that it was given does not unlock it. */
     void (*on_key_refused)(void *arg, const struct sw_err *err);
     /** on_erase() - its state is about to go. */

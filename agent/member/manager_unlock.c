@@ -39,7 +39,6 @@ static void on_news(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, v
         return;
     }
     sw_rpc_reply_msg(s, &empty.base);
-    p->o.on_new_key(p->o.arg);
     manager_unlock_heed(p, st);
 }
 

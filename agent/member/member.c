@@ -56,7 +56,6 @@ static int new_manager(struct member *m, struct sw_err *err)
                                                .address = address,
                                                .on_started = on_started,
                                                .on_open = lock_on_open,
-                                               .on_new_key = lock_on_new_key,
                                                .on_key_refused = lock_answer,
                                                .on_erase = lock_on_erase,
                                                .arg = m };
@@ -145,6 +144,7 @@ void member_go_on(struct member *m)
     if (m->node->manager && !manager_process_is_wanted(m->manager))
         manager_process_start(m->manager, NULL, NULL);
     life_resume(m);
+    lock_save(m);
 }
 
 void member_stop(struct member *m)

@@ -64,10 +64,9 @@ struct member {
     struct sw_err trouble; /* why the membership is in trouble */
     bool stopping;
     bool worker_ready;
+    bool seal_unsaved; /* files' seal has changed, identity.pb not yet */
 
     struct member_files files;
-    bool seal_unsaved; /* files.sealed has changed, identity.pb not yet */
-    bool exposed;      /* its keys have been on disk in the clear, or under an earlier unlock key */
     struct sw_identity *identity; /* NULL: alone, or sealed */
     Swarm__V1__NodeFile *node;    /* NULL: alone */
     struct manager_process *manager;
@@ -196,7 +195,6 @@ bool lock_is_certain(const struct member *m);
 void lock_save(struct member *m);
 /* For manager_process_options; @arg: the member. */
 void lock_on_open(void *arg, const Swarm__V1__ManagerLocalStatus *st);
-void lock_on_new_key(void *arg);
 void lock_on_erase(void *arg);
 void lock_answer(void *arg, const struct sw_err *err);
 

@@ -95,6 +95,7 @@ static int take_certificate(struct member *m, const Swarm__V1__JoinReply *r, str
 {
     SW_CLEANUP(sw_identity_unref_ptr) struct sw_identity *id = NULL;
     const struct sw_trust_offer offer = { r->n_roots, r->roots, r->succession };
+    const uint64_t made_under = m->files.made_under;
     struct sw_trust trust;
     struct sw_cert cert;
     struct sw_err disk;
@@ -108,7 +109,10 @@ static int take_certificate(struct member *m, const Swarm__V1__JoinReply *r, str
         return err->code;
     m->keeps_keys = false;
     m->node->feature_level = r->feature_level;
+    if (fresh)
+        m->files.made_under = m->files.lock;
     if (member_files_save(&m->files, id, m->node, &disk) < 0) {
+        m->files.made_under = made_under;
         m->keeps_keys = fresh;
         if (fresh)
             return sw_err_set(err, disk.code, "%s", disk.msg);

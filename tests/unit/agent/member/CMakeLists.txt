@@ -13,6 +13,9 @@ swarm_test(test_force SOURCES test_force.c ${CMAKE_SOURCE_DIR}/agent/member/forc
 swarm_test(test_renew SOURCES test_renew.c ${CMAKE_SOURCE_DIR}/agent/member/renew.c
            ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c
            USES agent_image agent_net agent_session swarm_json swarm_rpc PkgConfig::JANSSON PkgConfig::UV)
+swarm_test(test_member_lock SOURCES test_lock.c ${CMAKE_SOURCE_DIR}/agent/member/lock.c
+           ${CMAKE_SOURCE_DIR}/agent/member/files.c ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c
+           USES swarm_rpc PkgConfig::JANSSON PkgConfig::UV)
 swarm_test(test_life SOURCES test_life.c ${CMAKE_SOURCE_DIR}/agent/member/life.c ${CMAKE_SOURCE_DIR}/agent/member/role.c
            ${CMAKE_SOURCE_DIR}/agent/member/peers.c
            USES agent_image agent_net agent_session swarm_json swarm_rpc PkgConfig::JANSSON PkgConfig::UV)

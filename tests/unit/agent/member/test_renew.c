@@ -98,6 +98,7 @@ static void only_a_known_root_renews(void **state)
     m->o.loop = &f->w.loop;
     m->state = MEMBER_IN;
     m->node = &node;
+    m->files = (struct member_files){ .sealed = true, .lock = 5 };
     m->identity = sw_identity_ref(f->w.worker);
     assert_int_equal(session_new(&m->session, &o, &f->w.err), 0);
     assert_int_equal(sw_timer_init(&m->renew, m->o.loop, renew_look, m, &f->w.err), 0);
@@ -113,8 +114,10 @@ static void only_a_known_root_renews(void **state)
     assert_memory_equal(m->identity->dh.public_key, f->w.worker->dh.public_key, SW_KEY_BYTES);
     assert_int_equal(m->identity->cert.serial, 8);
     assert_memory_equal(m->identity->roots[0].digest, f->w.root.root.digest, SW_SHA256_BYTES);
+    assert_true(member_files_exposed(&m->files));
     disk_full = false;
     answer(m, &f->w.root);
+    assert_false(member_files_exposed(&m->files));
     assert_memory_not_equal(m->identity->dh.public_key, f->w.worker->dh.public_key, SW_KEY_BYTES);
     assert_int_equal(node.feature_level, 1);
 
