@@ -90,6 +90,7 @@ def test_a_locked_manager_says_so_and_its_tasks_run_on(lab):
         "Image": "busybox:1", "Command": ["httpd", "-f", "-p", "80", "-h", "/etc"], "StopSignal": "SIGKILL"})
     task = lab.wait_running("web", 1)[0]
     pid = lab.container_pid(task, 1)
+    wait_for("its port leads to it", lambda: lab.get(1, 8086, "/hostname"))  # a locked node hears of no new ones
     restart(lab, 1)
     wait_state(lab, 1, "locked")
     for path in ("/swarm", "/swarm/unlockkey", "/nodes", "/services", "/tasks", "/secrets", "/configs"):
