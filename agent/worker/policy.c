@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 
 #include "agent/container/spec.h"
 #include "agent/sandbox/caps.h"
@@ -208,8 +209,11 @@ int policy_check(const char *path, const Swarm__V1__BoxSpec *box, struct sw_err 
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct policy p = { .path = path };
+    struct stat link;
     const int r = path != NULL ? sw_file_read(path, FILE_MAX_BYTES, &text, err) : SW_FILE_ABSENT;
 
+    if (r == SW_FILE_ABSENT && path != NULL && lstat(path, &link) == 0)
+        return sw_err_set(err, SW_E_INVALID, "this node's policy: %s is a link to nothing", path);
     if (r == SW_FILE_ABSENT)
         return 0;
     if (r < 0 || parse(&p, &text, err) < 0)

@@ -93,6 +93,14 @@ def test_a_wrong_line_lets_no_task_start(lab):
     assert f"{lab.policy}:2" in verdict(lab)
 
 
+def test_a_link_to_nothing_is_not_the_same_as_no_policy(lab):
+    lab.policy.unlink(missing_ok=True)
+    lab.policy.symlink_to("on-a-disk-that-is-not-mounted")
+    said = verdict(lab)
+    lab.policy.unlink()
+    assert "is a link to nothing" in said
+
+
 def test_the_manager_is_filtered_and_leaves_no_core(lab):
     process = pathlib.Path(f"/proc/{lab.manager_pid(1)}")
     for thread in (process / "task").iterdir():
