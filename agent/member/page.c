@@ -41,6 +41,8 @@ static int read_password(Swarm__V1__VisualizerSetup *s, const char *path, struct
 {
     SW_CLEANUP(sw_secret_buf_fini) struct sw_buf text = SW_BUF_INIT;
     const char *password = "";
+    const char *comment = "";
+    unsigned comments = 0;
     int r = sw_file_read(path, FILE_MAX, &text, err);
     char *rest;
 
@@ -52,7 +54,11 @@ static int read_password(Swarm__V1__VisualizerSetup *s, const char *path, struct
     for (unsigned n = 1; rest != NULL; n++) {
         const char *line = sw_text_trim(strsep(&rest, "\n"));
 
-        if (*line == '\0')
+        if (*line == '#') {
+            comment = line;
+            comments++;
+        }
+        if (*line == '\0' || *line == '#')
             continue;
         if (*password != '\0')
             return sw_err_set(err, SW_E_INVALID, "line %u: only the password may be in it", n);
@@ -60,6 +66,11 @@ static int read_password(Swarm__V1__VisualizerSetup *s, const char *path, struct
             return sw_err_set(err, SW_E_INVALID, "line %u: " SW_TEXT_NOT_UTF8, n);
         password = line;
     }
+    if (*password == '\0' && comments > 1)
+        return sw_err_set(err, SW_E_INVALID,
+                          "only comments: a password that begins with # must be the only line");
+    if (*password == '\0' && sw_text_is_utf8(comment))
+        password = comment;
     if (strlen(password) < PAGE_PASSWORD_MIN || strlen(password) > PAGE_PASSWORD_MAX)
         return sw_err_set(err, SW_E_INVALID, "the password must have %d to %d bytes",
                           PAGE_PASSWORD_MIN, PAGE_PASSWORD_MAX);

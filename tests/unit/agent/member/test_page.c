@@ -37,6 +37,8 @@ static void the_password_is_the_same_from_every_editor(void **state)
 {
     (void)state;
     assert_string_equal(SAVED("pass #word"), "pass #word");
+    assert_string_equal(SAVED("#password\n"), "#password");
+    assert_string_equal(SAVED("# the page\r\npassword\r\n #before\r\n"), "password");
     assert_string_equal(SAVED("\xef\xbb\xbf\r\n password \r\n\r\n"), "password");
     assert_string_equal(SAVED("\xff\xfep\0a\0s\0s\0w\0o\0r\0d\0\r\0\n\0"), "password");
 }
@@ -48,7 +50,8 @@ static void a_bad_file_never_means_no_password(void **state)
     (void)state;
     assert_non_null(strstr(SAVED(""), "8 to 256"));
     assert_non_null(strstr(SAVED("short\n"), "8 to 256"));
-    assert_non_null(strstr(SAVED("# the page\npassword\n"), "line 2: only the password"));
+    assert_non_null(strstr(SAVED("the page\npassword\n"), "line 2: only the password"));
+    assert_non_null(strstr(SAVED("# the page\n#password\n"), "only comments"));
     assert_non_null(strstr(SAVED("passw\xf6rd\n"), "line 1: not UTF-8"));
     assert_true(page_setup(&s, &(struct page_options){ .password_file = "/no/such" }, &err) < 0);
     assert_string_equal(err.msg, "--visualizer-password-file /no/such: no such file");
