@@ -5,7 +5,7 @@
 
 #include "cli/cmd/names.h"
 #include "cli/spec/text.h"
-#include "common/base/text.h"
+#include "common/crypto/token.h"
 
 #define TOKEN_FILE_MAX 4096
 #define LISTEN         "0.0.0.0:2377"
@@ -155,32 +155,12 @@ static int run_init(struct cli *cli, const struct args *args, struct sw_err *err
     return 0;
 }
 
-/* The one token in @text, whatever stands around it: quotes, TOKEN=, the output of join-token.
- * Lines that begin with # don't count. @text is cut up. */
-static int find_token(json_t *body, char *text, struct sw_err *err)
-{
-    for (unsigned number = 1; text != NULL; number++) {
-        char *line = strsep(&text, "\n");
-        char *token = line[strspn(line, " \t")] != '#' ? strstr(line, "SWMTKN-") : NULL;
-
-        if (token == NULL)
-            continue;
-        if (js_get(body, "JoinToken") != NULL || strstr(token + 1, "SWMTKN-") != NULL)
-            return sw_err_set(err, SW_E_INVALID, "line %u: a second join token", number);
-        token[strspn(token, "-0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ")] =
-            '\0';
-        js_set_str(body, "JoinToken", token);
-    }
-    if (js_get(body, "JoinToken") == NULL)
-        return sw_err_set(err, SW_E_INVALID, "no join token found: one begins with SWMTKN-");
-    return 0;
-}
-
 /* Every user of the machine can read a program's arguments. */
 static int put_token(json_t *body, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     const char *path = args_str(args, "token-file");
+    const char *token = NULL;
 
     if (!args_set(args, "token-file")) {
         js_set_str(body, "JoinToken", args_str(args, "token"));
@@ -190,8 +170,9 @@ static int put_token(json_t *body, const struct args *args, struct sw_err *err)
         return sw_err_set(err, SW_E_INVALID, "--token and --token-file can't be used together");
     if (cmd_read(path, TOKEN_FILE_MAX, &text, err) < 0)
         return err->code;
-    if (sw_text_clean(&text, err) < 0 || find_token(body, (char *)text.data, err) < 0)
+    if (sw_token_find(&text, &token, err) < 0)
         return sw_err_wrap(err, "%s", strcmp(path, "-") == 0 ? "STDIN" : path);
+    js_set_str(body, "JoinToken", token);
     return 0;
 }
 

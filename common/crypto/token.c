@@ -7,6 +7,7 @@
 #include <sodium.h>
 
 #include "common/base/id.h"
+#include "common/base/text.h"
 #include "common/crypto/secret.h"
 
 #define PREFIX       "SWMTKN-1-"
@@ -101,6 +102,32 @@ int sw_token_parse(const char *text, struct sw_token *out, struct sw_err *err)
         return sw_err_set(err, SW_E_INVALID, "invalid join token: a part of it is out of range");
     *out = t;
     sw_wipe(&t, sizeof(t));
+    return 0;
+}
+
+int sw_token_find(struct sw_buf *text, const char **out, struct sw_err *err)
+{
+    const char *found = NULL;
+    char *rest;
+
+    if (sw_text_clean(text, err) < 0)
+        return err->code;
+    rest = (char *)text->data;
+    for (unsigned number = 1; rest != NULL; number++) {
+        char *line = sw_text_trim(strsep(&rest, "\n"));
+        char *token = line[0] != '#' ? strstr(line, "SWMTKN-") : NULL;
+
+        if (token == NULL)
+            continue;
+        if (found != NULL || strstr(token + 1, "SWMTKN-") != NULL)
+            return sw_err_set(err, SW_E_INVALID, "line %u: a second join token", number);
+        token[strspn(token, "-0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ")] =
+            '\0';
+        found = token;
+    }
+    if (found == NULL)
+        return sw_err_set(err, SW_E_INVALID, "no join token found: one begins with SWMTKN-");
+    *out = found;
     return 0;
 }
 

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "common/base/buf.h"
 #include "common/base/err.h"
 #include "common/crypto/cert.h"
 
@@ -37,6 +38,15 @@ void sw_token_format(const struct sw_token *token, char out[SW_TOKEN_CHARS + 1])
  * length, a character that does not belong) and never repeats the token itself.
  */
 int sw_token_parse(const char *text, struct sw_token *out, struct sw_err *err);
+/**
+ * sw_token_find() - the one token in a file, whatever stands around it: quotes, TOKEN=, the output
+ * of join-token. Lines that begin with # don't count
+ * @text: as it was read; cut up
+ * @out:  borrowed from @text, not yet checked by sw_token_parse()
+ *
+ * Return: 0; SW_E_INVALID, with the line if there is one to name; -ENOMEM.
+ */
+int sw_token_find(struct sw_buf *text, const char **out, struct sw_err *err);
 /** sw_token_is_for() - does the token name this root? */
 bool sw_token_is_for(const struct sw_token *token, const struct sw_root *root);
 /** sw_token_secret_equal() - in constant time. */

@@ -52,6 +52,19 @@ static void parsing_is_the_inverse_and_forgives_white_space(void **state)
     }
 }
 
+static void a_file_may_have_a_mark_crlf_and_comments(void **state)
+{
+    struct sw_buf text = SW_BUF_INIT;
+    const char *found = NULL;
+
+    (void)state;
+    sw_buf_puts(&text, "\xef\xbb\xbf# SWMTKN-1-old\r\n\xc2\xa0# SWMTKN-1-older\r\n\r\n"
+                       "TOKEN='" TOKEN "' # for workers\r\n");
+    assert_int_equal(sw_token_find(&text, &found, &err), 0);
+    assert_string_equal(found, TOKEN);
+    sw_buf_fini(&text);
+}
+
 static void what_is_wrong_is_said_without_the_token(void **state)
 {
     static const struct {
@@ -156,6 +169,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_token_has_the_known_form),
         cmocka_unit_test(parsing_is_the_inverse_and_forgives_white_space),
+        cmocka_unit_test(a_file_may_have_a_mark_crlf_and_comments),
         cmocka_unit_test(what_is_wrong_is_said_without_the_token),
         cmocka_unit_test(a_token_names_its_root_and_no_other),
         cmocka_unit_test(secrets_compare_whole),
