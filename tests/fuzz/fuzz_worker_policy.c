@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * A node's policy, and a container that a manager asks for. Each is tried with the other fixed. */
+// uses: agent_worker
+#include <string.h>
+
+#include "agent/worker/policy.h"
+#include "common/base/alloc.h"
+#include "proto/pb.h"
+#include "tests/fuzz/files.h"
+
+static struct sw_err err;
+
+static void file(const uint8_t *data, size_t size)
+{
+    Swarm__V1__Mount mount = SWARM__V1__MOUNT__INIT;
+    Swarm__V1__ContainerSpec c = SWARM__V1__CONTAINER_SPEC__INIT;
+    Swarm__V1__BoxSpec box = SWARM__V1__BOX_SPEC__INIT;
+
+    mount.type = SWARM__V1__MOUNT__TYPE__BIND;
+    mount.source = (char[]){ "/" };
+    c.n_mounts = 1;
+    c.mounts = (Swarm__V1__Mount *[]){ &mount };
+    box.container = &c;
+    if (policy_check(files_put("policy.conf", data, size), &box, &err) == 0 &&
+        memchr(data, '/', size) == NULL)
+        abort(); /* what is not named is not allowed */
+}
+
+static void container(const uint8_t *data, size_t size)
+{
+    static const uint8_t policy[] = "bind = /a\nvolume-type = nfs\nlog-driver = gelf\n";
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__BoxSpec *box = NULL;
+
+    if (pb_unpack(&swarm__v1__box_spec__descriptor, data, size, &box, &err) < 0 ||
+        box->container == NULL ||
+        policy_check(files_put("policy.conf", policy, sizeof(policy) - 1), box, &err) < 0)
+        return;
+    for (size_t i = 0; i < box->container->n_mounts; i++) {
+        const Swarm__V1__Mount *m = box->container->mounts[i];
+
+        if (m->type == SWARM__V1__MOUNT__TYPE__BIND &&
+            (strncmp(m->source, "/a", 2) != 0 || m->source[2 + strspn(m->source + 2, "/")] != '\0'))
+            abort();
+    }
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    file(data, size);
+    container(data, size);
+    return 0;
+}
