@@ -157,6 +157,7 @@ static void a_manager_that_cannot_read_its_keys_unseals_nothing(void **state)
 static void a_manager_that_has_joined_anew_opens_the_identity(void **state)
 {
     init(*state, 'a');
+    manager_says('i', 'a');
     manager_says(0, 0);
     manager_says('j', 'a');
     restart();

@@ -222,6 +222,7 @@ static void revoke_at(struct fixture *f, enum sw_role role, int64_t now_ns)
 
 static void removed_managers_are_listed_until_their_certificates_end(void **state)
 {
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Roster *roster = NULL;
     struct fixture *f = *state;
 
     revoke_at(f, SW_ROLE_WORKER, sw_now_ns());
@@ -230,6 +231,9 @@ static void removed_managers_are_listed_until_their_certificates_end(void **stat
     assert_int_equal(cluster_of(f)->n_removed_nodes, 2);
     revoke_at(f, SW_ROLE_MANAGER, sw_now_ns() + 2 * SW_CERT_EXPIRY_NS);
     assert_int_equal(cluster_of(f)->n_removed_nodes, 1);
+    roster = standing_roster(f->m.view, false); /* which is how all other ports hear of it */
+    assert_int_equal(roster->n_removed, 1);
+    assert_memory_equal(roster->removed[0].data, f->cert.node_id.b, SW_ID_BYTES);
 }
 
 int main(void)
