@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Autolock and new data keys: whatever ends at whichever step, the state opens with a key that a user has seen."""
+import glob
 import os
 import re
 
@@ -91,6 +92,7 @@ def test_a_locked_manager_says_so_and_its_tasks_run_on(lab):
     task = lab.wait_running("web", 1)[0]
     pid = lab.container_pid(task, 1)
     wait_for("its port leads to it", lambda: lab.get(1, 8086, "/hostname"))  # a locked node hears of no new ones
+    wait_for("its network on the disk", lambda: glob.glob(f"/var/lib/swarm-lab/{lab.name}/1/net/*.table"))
     restart(lab, 1)
     wait_state(lab, 1, "locked")
     for path in ("/swarm", "/swarm/unlockkey", "/nodes", "/services", "/tasks", "/secrets", "/configs"):
@@ -195,6 +197,7 @@ def test_a_manager_that_goes_does_not_get_the_next_data_key(lab):
 
 def test_without_the_key_one_leaves_and_the_other_goes_on_alone(lab):
     generation = last(lab, 1, "data key changed")
+    wait_for("a session to lose", lambda: "Demote it first" in refused(lab, "POST", "/swarm/leave")[1])
     restart(lab, 2)
     wait_state(lab, 2, "locked")
     wait_for("it has left", lambda: lab.docker("swarm", "leave", "--force", node=2, check=False).returncode == 0)
