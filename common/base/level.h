@@ -8,7 +8,8 @@
 enum sw_level {
     SW_LEVEL_FIRST = 0,    /* builds that name no level */
     SW_LEVEL_ROTATION = 1, /* autolock; new keys, roots, versions of secrets and configs */
-    SW_LEVEL_OWN = SW_LEVEL_ROTATION,
+    SW_LEVEL_NAMES = 2,    /* names of images in the store; nodes as patches in the log */
+    SW_LEVEL_OWN = SW_LEVEL_NAMES,
 };
 
 #endif

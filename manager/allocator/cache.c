@@ -399,6 +399,7 @@ void alloc_cache_note(struct allocator *a, const struct view_change *c)
     case VIEW_SECRET:
     case VIEW_CONFIG:
     case VIEW_VOLUME:
+    case VIEW_IMAGE_NAME:
     case VIEW_KINDS:
         break;
     }

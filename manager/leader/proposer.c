@@ -8,6 +8,7 @@
 #include "common/base/id.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
+#include "manager/view/patch.h"
 #include "proto/pb.h"
 
 struct proposer {
@@ -246,6 +247,7 @@ int proposer_propose_all(struct proposer *p, struct txn *x, proposer_done *done,
         if (r < 0)
             (void)sw_err_set(err, r, "propose");
         if (r == 0) {
+            patch_shrink(p->view, t);
             r = submit(b, t, err);
             pb_free(t);
         }

@@ -265,6 +265,7 @@ void scheduler_note(struct scheduler *s, const struct view_change *c)
     case VIEW_SECRET:
     case VIEW_CONFIG:
     case VIEW_VOLUME:
+    case VIEW_IMAGE_NAME:
     case VIEW_KINDS:
         break;
     }

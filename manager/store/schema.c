@@ -7,7 +7,7 @@
 static const char *const tables[VIEW_KINDS] = {
     [VIEW_CLUSTER] = "clusters", [VIEW_NODE] = "nodes",       [VIEW_SERVICE] = "services",
     [VIEW_TASK] = "tasks",       [VIEW_NETWORK] = "networks", [VIEW_SECRET] = "secrets",
-    [VIEW_CONFIG] = "configs",   [VIEW_VOLUME] = "volumes",
+    [VIEW_CONFIG] = "configs",   [VIEW_VOLUME] = "volumes",   [VIEW_IMAGE_NAME] = "image_names",
 };
 
 /* Tasks keep their status apart: nearly all writes change nothing else. */
@@ -31,6 +31,26 @@ static int failed(sqlite3 *db, struct sw_err *err, const char *what)
     return sw_err_set(err, SW_E_INTERNAL, "store: %s: %s", what, sqlite3_errmsg(db));
 }
 
+int schema_complete(sqlite3 *db, struct sw_err *err)
+{
+    char sql[512];
+
+    for (unsigned k = 0; k < VIEW_KINDS; k++) {
+        if (k == VIEW_TASK)
+            continue;
+        (void)snprintf(
+            sql, sizeof(sql),
+            "CREATE TABLE IF NOT EXISTS %s(key INTEGER PRIMARY KEY,"
+            " id BLOB NOT NULL UNIQUE, version INTEGER NOT NULL, updated INTEGER NOT NULL,"
+            " name TEXT COLLATE NOCASE, data BLOB NOT NULL);"
+            "CREATE UNIQUE INDEX IF NOT EXISTS %s_name ON %s(name) WHERE name <> '';",
+            tables[k], tables[k], tables[k]);
+        if (sqlite3_exec(db, sql, NULL, NULL, NULL) != SQLITE_OK)
+            return failed(db, err, tables[k]);
+    }
+    return 0;
+}
+
 int schema_create(sqlite3 *db, struct sw_err *err)
 {
     char sql[512];
@@ -40,19 +60,7 @@ int schema_create(sqlite3 *db, struct sw_err *err)
     if (sqlite3_exec(db, sql, NULL, NULL, NULL) != SQLITE_OK ||
         sqlite3_exec(db, fixed_schema, NULL, NULL, NULL) != SQLITE_OK)
         return failed(db, err, "create tables");
-    for (unsigned k = 0; k < VIEW_KINDS; k++) {
-        if (k == VIEW_TASK)
-            continue;
-        (void)snprintf(sql, sizeof(sql),
-                       "CREATE TABLE %s(key INTEGER PRIMARY KEY, id BLOB NOT NULL UNIQUE,"
-                       " version INTEGER NOT NULL, updated INTEGER NOT NULL,"
-                       " name TEXT COLLATE NOCASE, data BLOB NOT NULL);"
-                       "CREATE UNIQUE INDEX %s_name ON %s(name) WHERE name <> '';",
-                       tables[k], tables[k], tables[k]);
-        if (sqlite3_exec(db, sql, NULL, NULL, NULL) != SQLITE_OK)
-            return failed(db, err, tables[k]);
-    }
-    return 0;
+    return schema_complete(db, err);
 }
 
 static int pragma_int(sqlite3 *db, const char *sql)

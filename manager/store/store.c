@@ -8,6 +8,7 @@
 #include "common/log/log.h"
 #include "manager/store/rows.h"
 #include "manager/store/schema.h"
+#include "manager/view/patch.h"
 #include "proto/pb.h"
 
 struct store {
@@ -169,6 +170,8 @@ int store_apply(struct store *s, uint64_t index, const void *data, size_t len,
     if (index <= view_index(s->view))
         return 0;
     r = pb_unpack(&swarm__v1__transaction__descriptor, data, len, &txn, result);
+    if (r == 0)
+        r = patch_restore(s->view, txn, result);
     if (r == -ENOMEM) /* the others apply it: going on without it would part from them */
         return sw_err_set(err, r, "store: apply entry %llu", (unsigned long long)index);
     if (r < 0)
@@ -292,6 +295,8 @@ int store_restore(struct store *s, const void *data, size_t len, struct sw_err *
         SQLITE_OK)
         return failed(s, err, "restore");
     r = schema_check(s->db, err);
+    if (r == 0)
+        r = schema_complete(s->db, err);
     if (r == 0)
         r = schema_prepare(s->db, &s->st, err);
     if (r == 0)

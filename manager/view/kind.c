@@ -23,6 +23,8 @@ static const struct kind kinds[VIEW_KINDS] = {
     [VIEW_SECRET] = { "secret", &swarm__v1__secret__descriptor, SWARM__V1__CHANGE__OBJECT_SECRET },
     [VIEW_CONFIG] = { "config", &swarm__v1__config__descriptor, SWARM__V1__CHANGE__OBJECT_CONFIG },
     [VIEW_VOLUME] = { "volume", &swarm__v1__volume__descriptor, SWARM__V1__CHANGE__OBJECT_VOLUME },
+    [VIEW_IMAGE_NAME] = { "image name", &swarm__v1__image_name__descriptor,
+                          SWARM__V1__CHANGE__OBJECT_IMAGE_NAME },
 };
 
 /* Every object's message starts with its meta, so that one cast serves all kinds. */
@@ -42,6 +44,8 @@ static_assert(offsetof(Swarm__V1__Network, meta) == offsetof(struct any_object, 
 static_assert(offsetof(Swarm__V1__Secret, meta) == offsetof(struct any_object, meta), "meta first");
 static_assert(offsetof(Swarm__V1__Config, meta) == offsetof(struct any_object, meta), "meta first");
 static_assert(offsetof(Swarm__V1__Volume, meta) == offsetof(struct any_object, meta), "meta first");
+static_assert(offsetof(Swarm__V1__ImageName, meta) == offsetof(struct any_object, meta),
+              "meta first");
 
 const char *view_kind_name(enum view_kind kind)
 {
@@ -89,6 +93,7 @@ const Swarm__V1__Annotations *view_annotations(enum view_kind kind, const void *
     }
     case VIEW_VOLUME:
         return ((const Swarm__V1__Volume *)msg)->annotations;
+    case VIEW_IMAGE_NAME: /* tags differ by case, annotations' names do not */
     case VIEW_TASK:
     case VIEW_KINDS:
         break;

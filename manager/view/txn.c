@@ -106,6 +106,7 @@ static void set_object(Swarm__V1__Change *c, enum view_kind kind, void *msg)
         [VIEW_SECRET] = SWARM__V1__CHANGE__OBJECT_SECRET,
         [VIEW_CONFIG] = SWARM__V1__CHANGE__OBJECT_CONFIG,
         [VIEW_VOLUME] = SWARM__V1__CHANGE__OBJECT_VOLUME,
+        [VIEW_IMAGE_NAME] = SWARM__V1__CHANGE__OBJECT_IMAGE_NAME,
     };
 
     c->object_case = cases[kind];

@@ -43,6 +43,7 @@ static void *allocation_of(struct view_object *o)
     case VIEW_SECRET:
     case VIEW_CONFIG:
     case VIEW_VOLUME:
+    case VIEW_IMAGE_NAME:
     case VIEW_KINDS:
         break;
     }

@@ -31,6 +31,7 @@ enum view_kind {
     VIEW_SECRET,
     VIEW_CONFIG,
     VIEW_VOLUME,
+    VIEW_IMAGE_NAME,
     VIEW_KINDS
 };
 

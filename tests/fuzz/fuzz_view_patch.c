@@ -1,0 +1,81 @@
+// uses: manager_view
+/* SPDX-License-Identifier: Apache-2.0
+ * Two descriptions, as a worker may send them: the second comes whole out of its patch. And any
+ * bytes as a patch. */
+#include <stdint.h>
+#include <stdlib.h>
+
+#include "common/base/alloc.h"
+#include "common/base/level.h"
+#include "manager/view/description.h"
+#include "manager/view/patch.h"
+#include "proto/pb.h"
+
+enum { CLUSTER = 1, NODE, VERSION };
+
+static Swarm__V1__Meta *meta(uint64_t key)
+{
+    Swarm__V1__Meta *m = pb_new(&swarm__v1__meta__descriptor);
+    const uint8_t id[SW_ID_BYTES] = { (uint8_t)key };
+
+    m->key = key;
+    m->version = VERSION;
+    (void)pb_set_bytes(&m->id, id, sizeof(id));
+    return m;
+}
+
+static Swarm__V1__Node *node(const uint8_t *data, size_t size)
+{
+    Swarm__V1__Node *n = pb_new(&swarm__v1__node__descriptor);
+    struct sw_err err;
+
+    n->meta = meta(NODE);
+    if (pb_unpack(&swarm__v1__node_description__descriptor, data, size, &n->description, &err) < 0)
+        n->description = pb_new(&swarm__v1__node_description__descriptor);
+    for (size_t i = 0; i < n->description->n_images; i++)
+        (void)description_digest_of(n->description, i);
+    return n;
+}
+
+static size_t size_of(const void *msg)
+{
+    return protobuf_c_message_get_packed_size(msg);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    Swarm__V1__Cluster *cluster = pb_new(&swarm__v1__cluster__descriptor);
+    Swarm__V1__Transaction *txn = pb_new(&swarm__v1__transaction__descriptor);
+    Swarm__V1__Change *c = pb_new(&swarm__v1__change__descriptor);
+    Swarm__V1__Node *after = node(data + size / 2, size - size / 2);
+    Swarm__V1__Node *sent = pb_clone(after);
+    struct view *v = view_new();
+    struct sw_err err;
+
+    cluster->meta = meta(CLUSTER);
+    cluster->feature_level = SW_LEVEL_NAMES;
+    (void)view_load(v, VIEW_CLUSTER, cluster);
+    (void)view_load(v, VIEW_NODE, node(data, size / 2));
+    c->action = SWARM__V1__CHANGE__ACTION__UPDATE;
+    c->expect_version = VERSION;
+    c->object_case = SWARM__V1__CHANGE__OBJECT_NODE;
+    c->node = pb_clone(sent);
+    (void)pb_add(&txn->n_changes, &txn->changes, c);
+    patch_shrink(v, txn);
+    if (patch_restore(v, txn, &err) < 0 || size_of(c->node) != size_of(sent) ||
+        (sent->description->base.n_unknown_fields == 0 && !pb_equal(c->node, sent)))
+        abort(); /* unknown fields come in the order of their numbers */
+    pb_free(sw_steal(c->node));
+    c->object_case = SWARM__V1__CHANGE__OBJECT_NODE_PATCH;
+    if (pb_unpack(&swarm__v1__node_patch__descriptor, data + size / 2, size - size / 2,
+                  &c->node_patch, &err) == 0) {
+        c->node_patch->key = NODE;
+        if (patch_restore(v, txn, &err) == 0)
+            (void)view_check(v, txn, &err);
+    }
+    pb_free(txn);
+    pb_free(sent);
+    pb_free(after);
+    view_free(v);
+    return 0;
+}

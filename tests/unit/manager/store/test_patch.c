@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * A node on its way from the proposer through the log into the store. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "common/base/alloc.h"
+#include "common/base/level.h"
+#include "manager/leader/proposer.h"
+#include "proto/pb.h"
+
+static struct fixture {
+    struct view *view;
+    struct store *store;
+    struct proposer *proposer;
+    uint64_t index;
+    uint64_t node;
+    struct sw_buf entry; /* the last one */
+    consensus_done_cb *done;
+    void *arg;
+} f;
+
+int consensus_propose(struct consensus *c, const void *data, size_t len, consensus_done_cb *done,
+                      void *arg, struct sw_err *err)
+{
+    (void)c;
+    (void)err;
+    sw_buf_clear(&f.entry);
+    sw_buf_add(&f.entry, data, len);
+    f.done = done;
+    f.arg = arg;
+    return 0;
+}
+
+static void on_done(void *arg, uint64_t index, const struct sw_err *err)
+{
+    (void)arg;
+    (void)index;
+    assert_int_equal(err->code, 0);
+}
+
+static int apply(void)
+{
+    struct sw_err result;
+    struct sw_err err;
+
+    assert_int_equal(store_apply(f.store, ++f.index, f.entry.data, f.entry.len, &result, &err), 0);
+    assert_int_equal(store_verify(f.store, &err), 0);
+    return result.code;
+}
+
+static struct txn *begin(void)
+{
+    return txn_new(proposer_keys(f.proposer), 1000, proposer_random());
+}
+
+static void commit(struct txn *x)
+{
+    struct sw_err err;
+    int result;
+
+    assert_int_equal(proposer_propose_all(f.proposer, x, on_done, NULL, &err), 0);
+    result = apply();
+    f.done(f.arg, 0, f.index, result);
+}
+
+static void set_images(Swarm__V1__NodeDescription *d, unsigned n, unsigned step, unsigned without)
+{
+    while (d->n_images > 0)
+        sw_free(d->images[--d->n_images]);
+    for (unsigned i = 0; i < n; i++) {
+        if (i != without)
+            assert_int_equal(
+                pb_add(&d->n_images, &d->images, sw_asprintf("sha256:%064u", i * step % n)), 0);
+    }
+}
+
+static void begin_cluster(uint32_t level)
+{
+    Swarm__V1__Cluster *c = pb_new(&swarm__v1__cluster__descriptor);
+    Swarm__V1__Node *n = pb_new(&swarm__v1__node__descriptor);
+    struct sw_err err;
+    struct txn *x;
+
+    f = (struct fixture){ .view = view_new() };
+    assert_int_equal(store_new(&f.store, f.view, &err), 0);
+    assert_int_equal(proposer_new(&f.proposer, f.store, f.view, NULL, NULL, &err), 0);
+    proposer_attach(f.proposer, (struct consensus *)&f);
+    c->feature_level = level;
+    n->description = pb_new(&swarm__v1__node_description__descriptor);
+    n->description->hostname = sw_strdup("a rather long name");
+    set_images(n->description, 800, 1, 400);
+    x = begin();
+    (void)txn_create(x, VIEW_CLUSTER, c);
+    f.node = txn_create(x, VIEW_NODE, n);
+    commit(x);
+}
+
+static int teardown(void **state)
+{
+    (void)state;
+    proposer_free(f.proposer);
+    store_free(f.store);
+    view_free(f.view);
+    sw_buf_fini(&f.entry);
+    return 0;
+}
+
+static Swarm__V1__Node *copy(void)
+{
+    return pb_clone(view_node(f.view, f.node)->n);
+}
+
+/* Return: bytes of the entry. */
+static size_t write_node(Swarm__V1__Node *n)
+{
+    struct txn *x = begin();
+
+    txn_update(x, VIEW_NODE, pb_clone(n));
+    commit(x);
+    n->meta->version = f.index;
+    assert_true(pb_equal(n, view_node(f.view, f.node)->n));
+    return f.entry.len;
+}
+
+static void only_what_changed_is_in_the_log(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Node *n = NULL;
+
+    (void)state;
+    begin_cluster(SW_LEVEL_NAMES);
+    n = copy();
+    set_images(n->description, 800, 1, 800); /* one more, in the middle */
+    assert_in_range(write_node(n), 73, 200);
+    set_images(n->description, 800, 1, 0);
+    assert_in_range(write_node(n), 1, 100);
+    n->data_epoch = 7;
+    assert_in_range(write_node(n), 1, 100);
+    n->data_epoch = 0;
+    set_images(n->description, 800, 7, 0); /* another order */
+    assert_in_range(write_node(n), 1, 10000);
+    set_images(n->description, 0, 1, 0);
+    assert_int_equal(pb_set_string(&n->description->hostname, ""), 0);
+    assert_in_range(write_node(n), 1, 100);
+}
+
+static void fields_of_later_builds_go_along(void **state)
+{
+    static const uint8_t later[] = "\xa2\x06\x08"
+                                   "abcdefgh"
+                                   "\x99\x06"
+                                   "12345678"
+                                   "\xa2\x06\x08"
+                                   "ijklmnop"; /* fields 100, 99, 100 */
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Node *n = NULL;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
+    const Swarm__V1__NodeDescription *d;
+    struct sw_err err;
+
+    (void)state;
+    begin_cluster(SW_LEVEL_NAMES);
+    n = copy();
+    assert_int_equal(pb_pack(n->description, &bytes), 0);
+    sw_buf_add(&bytes, later, sizeof(later) - 1);
+    pb_free(n->description);
+    assert_int_equal(pb_unpack(&swarm__v1__node_description__descriptor, bytes.data, bytes.len,
+                               &n->description, &err),
+                     0);
+    for (uint32_t i = 1; i <= 2; i++) {
+        struct txn *x = begin();
+
+        n->description->data_port = i;
+        n->meta->version = f.index;
+        txn_update(x, VIEW_NODE, pb_clone(n));
+        commit(x);
+        d = view_node(f.view, f.node)->n->description;
+        assert_int_equal(d->base.n_unknown_fields, 3);
+        assert_memory_equal(d->base.unknown_fields[2].data + 1, "ijklmnop", 8);
+        assert_in_range(f.entry.len, 1, 150);
+    }
+}
+
+static void a_patch_of_another_version_is_refused(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Node *n = NULL;
+
+    (void)state;
+    begin_cluster(SW_LEVEL_NAMES);
+    n = copy();
+    set_images(n->description, 800, 1, 3);
+    (void)write_node(n);
+    assert_int_equal(apply(), SW_E_SEQUENCE);
+    assert_true(pb_equal(n, view_node(f.view, f.node)->n));
+}
+
+static void earlier_builds_get_whole_nodes(void **state)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Node *n = NULL;
+
+    (void)state;
+    begin_cluster(SW_LEVEL_ROTATION);
+    n = copy();
+    n->data_epoch = 7;
+    assert_true(write_node(n) > 799 * 73);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+#define T(x) cmocka_unit_test_teardown(x, teardown)
+        T(only_what_changed_is_in_the_log),
+        T(fields_of_later_builds_go_along),
+        T(a_patch_of_another_version_is_refused),
+        T(earlier_builds_get_whole_nodes),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
