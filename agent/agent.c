@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/api/engine_id.h"
 #include "agent/api/node.h"
 #include "agent/build/build.h"
 #include "agent/buildkit/buildkit.h"
@@ -232,15 +233,24 @@ static int build_member(struct agent *a, struct sw_err *err)
                                       .on_manager_started = on_program_started,
                                       .arg = a };
 
-    a->swarm = (struct image_swarm){ a->loop, ask_leader, fetcher, a };
+    a->swarm = (struct image_swarm){
+        .loop = a->loop, .ask_leader = ask_leader, .fetcher = fetcher, .arg = a
+    };
     return member_new(&a->member, &o, err);
 }
 
 static int open_member(struct agent *a, struct sw_err *err)
 {
     const struct member_modules with = { a->images, a->net, a->worker, a->volumes };
+    char engine[SW_ID_CHARS + 1];
 
-    return member_open(a->member, &with, a->o.advertise_addr, err);
+    engine_id(a->o.state_dir, engine);
+    a->swarm.images = a->images;
+    if (image_names_new(&a->swarm.names, a->images, engine, err) < 0 ||
+        member_open(a->member, &with, a->o.advertise_addr, err) < 0)
+        return err->code;
+    session_tell_names(member_session(a->member), image_names_list, a->swarm.names);
+    return 0;
 }
 
 static int build_images(struct agent *a, struct sw_err *err)
@@ -527,6 +537,7 @@ void agent_free(struct agent *a)
         return;
     agent_api_free(a->api);
     member_free(a->member);
+    image_names_free(a->swarm.names);
     event_log_free(a->events);
     sw_free(a);
 }

@@ -146,9 +146,16 @@ static void on_store_fatal(void *arg, const struct sw_err *err)
 
 /* ---- building -------------------------------------------------------------------------------- */
 
+static void on_described(void *arg)
+{
+    turns_look(((struct manager *)arg)->turns);
+}
+
 static int build_core(struct manager *m, struct sw_err *err)
 {
-    struct dispatcher_options d = { .loop = m->loop, .managers = session_managers, .arg = m };
+    struct dispatcher_options d = {
+        .loop = m->loop, .managers = session_managers, .on_described = on_described, .arg = m
+    };
     struct leader_link_options l = {
         .loop = m->loop, .identity = identity, .on_up = on_link_up, .arg = m
     };
@@ -178,7 +185,7 @@ static int build_core(struct manager *m, struct sw_err *err)
     m->control.prepare_lock = manager_lock_prepare;
     m->control.arg = m;
     if (dispatcher_new(&m->dispatcher, &d, err) < 0 ||
-        turns_new(&m->turns, m->loop, m->view, err) < 0 ||
+        turns_new(&m->turns, m->loop, m->view, m->dispatcher, err) < 0 ||
         driver_new(&m->driver, m->loop, m->view, m->proposer, err) < 0 ||
         roles_new(&m->roles, &r, err) < 0 || rally_new(&m->rally, &y, err) < 0 ||
         ca_new(&m->ca, &c, err) < 0 || leader_link_new(&m->link, &l, err) < 0)

@@ -56,7 +56,7 @@ static void on_image_turn(struct sw_rpc_stream *s, void *arg)
     sw_rpc_stream_fail(s, &err);
 }
 
-/* Which nodes have an image, as they reported it: peers to fetch it from. */
+/* What a name means, and the peers to fetch the image from. */
 static void on_locate_image(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__LocateImageRequest *req = NULL;
@@ -68,7 +68,7 @@ static void on_locate_image(struct sw_rpc_stream *s, const uint8_t *bytes, size_
     (void)sw_err_set(&err, -ENOMEM, "locate an image");
     if (reply == NULL ||
         pb_unpack(&swarm__v1__locate_image_request__descriptor, bytes, len, &req, &err) < 0 ||
-        holders_of(m->view, req->reference, m->located++, reply, &err) < 0) {
+        holders_of(m->dispatcher, req, m->located++, reply, &err) < 0) {
         sw_rpc_stream_fail(s, &err);
         return;
     }
@@ -109,7 +109,13 @@ static void on_join_forward(struct sw_rpc_stream *s, const uint8_t *bytes, size_
 
 static void on_renew(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
-    ca_on_renew(s, bytes, len, ((struct manager *)arg)->ca);
+    struct manager *m = arg;
+    struct sw_err err;
+
+    if (dispatcher_admit_renewal(m->dispatcher, &sw_rpc_stream_peer(s)->node_id, &err) < 0)
+        sw_rpc_stream_fail(s, &err);
+    else
+        ca_on_renew(s, bytes, len, m->ca);
 }
 
 static void on_leave(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)

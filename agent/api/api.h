@@ -100,10 +100,13 @@ struct agent_api_ops {
                         void (*done)(void *done_arg, const struct image_facts *facts,
                                      const char *why),
                         void *done_arg, void *arg, struct sw_err *err);
-    /** image_digest() - what a name stands for on the other nodes. @done: once, later; @digest
-     * NULL: none has it. Return: 0; < 0: @done is not called. NULL: there are no others. */
+    /** image_digest() - what a name stands for in the swarm. @done: once, later; @digest NULL:
+     * nothing, or what it does here. Return: 0; < 0: @done is not called. NULL: there are no others. */
     int (*image_digest)(const char *name, void (*done)(void *done_arg, const char *digest),
                         void *done_arg, void *arg);
+    /** image_given() - a user of this manager has given @name, perhaps to the image that had it.
+     * @written: the store has told of that change already. May be NULL. */
+    void (*image_given)(const char *name, bool written, void *arg);
 };
 
 struct agent_api_options {

@@ -91,4 +91,7 @@ json_t *execs_of(const struct execs *all, const char *container_id);
 /** api_names() - new array of image names as docker shows them. */
 json_t *api_names(char *const *full, size_t n);
 
+/** api_image_given() - agent_api_ops.image_given, if this node is a manager. */
+void api_image_given(const struct agent_api *a, const char *name, bool written);
+
 #endif

@@ -5,7 +5,8 @@
  * it, or when the image here came from one. Whoever has only names of his own, loaded or imported,
  * waits for no registry; for a bare name that this node lacks, other nodes are asked before
  * docker.io. What this node or another has is found out at the same time: a registry that fails, or
- * is silent for PATIENCE_MS, leaves it to that, and the answer says so. */
+ * is silent for PATIENCE_MS, leaves it to that, and the answer says so. On a manager
+ * the image here counts only if the name was not given to another one elsewhere since. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -164,13 +165,16 @@ static void on_impatient(void *arg)
     free_if_over(q);
 }
 
-static void begin(struct asking *q)
+/* @digest: what the name means in the swarm; NULL: what it does here. */
+static void begin(void *arg, const char *digest)
 {
+    struct asking *q = arg;
     bool hub = strncmp(q->ref.name, HUB, strlen(HUB)) == 0;
     const struct image *here = NULL;
     struct sw_err ignored;
 
-    if (image_find(q->a->images, q->name, &here, &ignored) < 0)
+    if (image_find(q->a->images, q->name, &here, &ignored) < 0 ||
+        (digest != NULL && strcmp(digest, here->manifest) != 0))
         here = NULL;
     if (q->a->registry != NULL && (!hub || (here != NULL && here->pulled)))
         ask_registry(q);
@@ -180,6 +184,15 @@ static void begin(struct asking *q)
     else
         ask_nodes(q);
     go_on(q);
+}
+
+static bool may_be_outdated(const struct asking *q)
+{
+    const struct image *here;
+    struct sw_err ignored;
+
+    return q->a->ops->image_digest != NULL && q->ref.digest[0] == '\0' && api_has_manager(q->a) &&
+           image_find(q->a->images, q->name, &here, &ignored) == 0;
 }
 
 static void on_distribution(struct http_request *req, void *arg)
@@ -200,7 +213,8 @@ static void on_distribution(struct http_request *req, void *arg)
     }
     q->req = req;
     (void)snprintf(q->name, sizeof(q->name), "%s", http_arg(req, "name"));
-    begin(q);
+    if (!may_be_outdated(q) || q->a->ops->image_digest(q->name, begin, q, q->a->arg) < 0)
+        begin(q, NULL);
 }
 
 static const struct http_route routes[] = {

@@ -418,6 +418,7 @@ static void on_tag(struct http_request *req, void *arg)
     const char *repo = http_query(req, "repo");
     const char *tag = http_query(req, "tag");
     struct pending *p = pending_new(req, 201);
+    char name[IMAGE_REF_MAX + 32];
     struct image_ref ref;
     struct sw_err err = { 0 };
     int r;
@@ -429,8 +430,12 @@ static void on_tag(struct http_request *req, void *arg)
         r = image_ref_set_tag(&ref, tag, &err);
     if (r == 0)
         r = image_tag(a->images, http_arg(req, "name"), &ref, on_written, p, &err);
-    if (r < 0)
+    if (r < 0) {
         refuse(p, &err);
+        return;
+    }
+    image_ref_full(&ref, name);
+    api_image_given(a, name, false);
 }
 
 static json_t *removed_json(const struct image_removed *r)

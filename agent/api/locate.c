@@ -4,6 +4,7 @@
 
 #include "agent/api/node_priv.h"
 #include "agent/image/locate.h"
+#include "agent/member/member.h"
 #include "common/base/alloc.h"
 
 int node_distribution(const char *name,
@@ -44,8 +45,17 @@ int node_image_digest(const char *name, void (*done)(void *done_arg, const char 
         return -ENOMEM;
     d->done = done;
     d->arg = done_arg;
-    r = image_locate(n->swarm, name, on_digest, d, &err);
+    r = image_locate_digest(n->swarm, name, on_digest, d, &err);
     if (r < 0)
         sw_free(d);
     return r;
+}
+
+void node_image_given(const char *name, bool written, void *arg)
+{
+    const struct agent_api_node *n = arg;
+
+    image_names_given(n->swarm->names, name);
+    if (written)
+        member_describe(n->member);
 }

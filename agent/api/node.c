@@ -138,4 +138,5 @@ const struct agent_api_ops agent_api_node_ops = {
     .network_members = node_network_members,
     .distribution = node_distribution,
     .image_digest = node_image_digest,
+    .image_given = node_image_given,
 };

@@ -131,5 +131,6 @@ int node_distribution(const char *name,
                       void *done_arg, void *arg, struct sw_err *err);
 int node_image_digest(const char *name, void (*done)(void *done_arg, const char *digest),
                       void *done_arg, void *arg);
+void node_image_given(const char *name, bool written, void *arg); /* .image_given */
 
 #endif

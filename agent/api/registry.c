@@ -12,7 +12,9 @@
 struct moving { /* a pull or push, while its client waits */
     struct http_request *req;
     struct image_op *op;
-    bool begun; /* the answer */
+    bool begun;                    /* the answer */
+    const struct agent_api *pulls; /* NULL: a push, or no single tag */
+    char name[IMAGE_REF_MAX + 32]; /* of a pull */
 };
 
 static void on_lines(const char *text, size_t len, void *arg)
@@ -30,6 +32,8 @@ static void on_done(const struct sw_err *err, void *arg)
 {
     struct moving *m = arg;
 
+    if (err == NULL && m->pulls != NULL)
+        api_image_given(m->pulls, m->name, true);
     if (err != NULL && !m->begun) {
         http_reply_err(m->req, err);
     } else {
@@ -84,6 +88,8 @@ void api_pull(struct http_request *req, const struct agent_api *a)
                             &err);
     if (r == 0) {
         m->req = req;
+        m->pulls = ref.tag[0] != '\0' && ref.digest[0] == '\0' ? a : NULL;
+        image_ref_full(&ref, m->name);
         r = image_pull(a->images, &m->op, &what, &moving_cb, m, &err);
     }
     if (r < 0) {

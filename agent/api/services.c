@@ -2,10 +2,10 @@
  * services.c - specifications of services on their way to the manager.
  *
  * Docker's client pins an image to the digest that its name stands for. Others, and that client
- * with
- * --no-resolve-image, send the bare name, and nodes may hold different images under it. So the
+ * with --no-resolve-image, send the bare name, and nodes may hold different images under it. So the
  * digest is looked up here, as of now, and travels beside the specification: every node runs that
- * one, while the specification stays as it was written. */
+ * one, while the specification stays as it was written. The swarm's word goes before this node's
+ * own image: the name may have been given anew on another manager. */
 #include <string.h>
 
 #include "agent/api/api_priv.h"
@@ -14,6 +14,7 @@
 struct posting {
     const struct agent_api *a;
     struct http_request *req;
+    char here[IMAGE_DIGEST_LEN + 1]; /* what the name means on this node; "": nothing */
 };
 
 static void pass_on(struct http_request *req, const struct agent_api *a, const char *digest)
@@ -32,7 +33,7 @@ static void on_digest(void *arg, const char *digest)
 {
     struct posting *p = arg;
 
-    pass_on(p->req, p->a, digest);
+    pass_on(p->req, p->a, digest != NULL || p->here[0] == '\0' ? digest : p->here);
     sw_free(p);
 }
 
@@ -46,31 +47,44 @@ static const char *open_name(const json_t *body)
     return name != NULL && strchr(name, '@') == NULL && image_id_prefix(name) == NULL ? name : NULL;
 }
 
+static void look_up(struct http_request *req, const struct agent_api *a, const char *name)
+{
+    struct posting *p = sw_calloc(1, sizeof(*p));
+    const struct image *img;
+    struct sw_err ignored;
+
+    if (p == NULL) {
+        http_reply_error(req, 500, "out of memory");
+        return;
+    }
+    p->a = a;
+    p->req = req;
+    if (image_find(a->images, name, &img, &ignored) == 0)
+        strcpy(p->here, img->manifest);
+    if (a->ops->image_digest == NULL || a->ops->image_digest(name, on_digest, p, a->arg) < 0)
+        on_digest(p, NULL);
+}
+
 static void on_post(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
     struct sw_err ignored = { 0 };
-    const struct image *img;
-    struct posting *p = NULL;
     const char *name = NULL;
     json_t *body = NULL;
 
     if (http_body_json(req, true, &body, &ignored) == 0)
         name = open_name(body); /* what is no JSON the manager refuses in its own words */
-    if (name == NULL || !api_has_manager(a)) {
+    if (name == NULL || !api_has_manager(a))
         pass_on(req, a, NULL);
-    } else if (image_find(a->images, name, &img, &ignored) == 0) {
-        pass_on(req, a, img->manifest);
-    } else {
-        p = a->ops->image_digest != NULL ? sw_malloc(sizeof(*p)) : NULL;
-        if (p != NULL)
-            *p = (struct posting){ a, req };
-        if (p == NULL || a->ops->image_digest(name, on_digest, p, a->arg) < 0) {
-            sw_free(p);
-            pass_on(req, a, NULL);
-        }
-    }
+    else
+        look_up(req, a, name);
     json_decref(body);
+}
+
+void api_image_given(const struct agent_api *a, const char *name, bool written)
+{
+    if (a->ops->image_given != NULL && api_has_manager(a))
+        a->ops->image_given(name, written, a->arg);
 }
 
 static const struct http_route routes[] = {

@@ -10,18 +10,28 @@
 #define CHANGES_MAX 128
 #define SAVE_MAX    256
 
+#define LOADED "Loaded image: " /* a name follows: Docker's clients read it so, too */
+
 struct transfer {
     struct http_request *req;
     struct image_op *op;
     json_t *lines; /* for the answer, which starts when the upload is complete */
     bool import;
-    bool ended; /* the client's body */
+    bool ended;                    /* the client's body */
+    const struct agent_api *loads; /* NULL: an import */
 };
 
 static void on_line(const char *text, void *arg)
 {
     struct transfer *t = arg;
 
+    if (t->loads != NULL && strncmp(text, LOADED, strlen(LOADED)) == 0) {
+        const char *rest = text + strlen(LOADED);
+        SW_CLEANUP(sw_free_ptr) char *name = sw_strndup(rest, strcspn(rest, "\n"));
+
+        if (name != NULL)
+            api_image_given(t->loads, name, false);
+    }
     json_array_append_new(t->lines, json_pack("{s:s}", t->import ? "status" : "stream", text));
 }
 
@@ -109,8 +119,10 @@ static void on_load(struct http_request *req, void *arg)
     struct transfer *t = transfer_new(req);
     struct sw_err err = { 0 };
 
-    if (t != NULL)
-        transfer_start(t, image_load(a->images, &t->op, &op_cb, t, &err), &err);
+    if (t == NULL)
+        return;
+    t->loads = a;
+    transfer_start(t, image_load(a->images, &t->op, &op_cb, t, &err), &err);
 }
 
 /* ---- import ---------------------------------------------------------------------------------- */

@@ -30,7 +30,22 @@ static int ask_where(const struct image_swarm *s, struct image_ref *ref,
     image_ref_default_tag(ref);
     image_ref_full(ref, reference);
     m.reference = ref->digest[0] != '\0' ? ref->digest : reference;
+    m.takes_digest = true;
     return s->ask_leader(s->arg, &call, err);
+}
+
+/* What peers are asked for: @reference with the digest that it means. Return: false: none is named. */
+static bool pin(const char *reference, const Swarm__V1__LocateImageReply *r,
+                char out[IMAGE_REF_MAX + 32])
+{
+    struct image_ref ref;
+    struct sw_err ignored;
+
+    if (!image_digest_is_valid(r->digest) || image_ref_parse(&ref, reference, &ignored) < 0)
+        return false;
+    strcpy(ref.digest, r->digest);
+    image_ref_full(&ref, out);
+    return true;
 }
 
 int image_locate_key(const char *reference, char out[IMAGE_REF_MAX + 32], struct sw_err *err)
@@ -55,6 +70,7 @@ struct fetch {
     void (*done)(void *done_arg, const struct sw_err *err);
     void *done_arg;
     char reference[IMAGE_REF_MAX + 32];
+    char pinned[IMAGE_REF_MAX + 32]; /* "": it comes with its name */
     bool *on_workers;
     struct sw_timer later;
     struct sw_err err;
@@ -74,7 +90,7 @@ static void fetch_failed_later(void *arg)
     fetch_end(f, &f->err);
 }
 
-static void on_fetched(const struct sw_err *err, void *arg)
+static void on_named(const struct sw_err *err, void *arg)
 {
     struct fetch *f = arg;
     struct sw_err local = { 0 };
@@ -82,6 +98,24 @@ static void on_fetched(const struct sw_err *err, void *arg)
     if (err != NULL)
         local = *err;
     fetch_end(f, &local);
+}
+
+/* A name that a user gave here meanwhile stays. */
+static void on_fetched(const struct sw_err *err, void *arg)
+{
+    struct fetch *f = arg;
+    const struct image_swarm *s = f->swarm;
+    const struct image *here;
+    struct image_ref ref;
+
+    if (err != NULL || f->pinned[0] == '\0' ||
+        image_find(s->images, f->reference, &here, &f->err) == 0)
+        on_named(err, f);
+    else if (image_ref_parse(&ref, f->reference, &f->err) < 0 ||
+             image_tag(s->images, f->pinned, &ref, on_named, f, &f->err) < 0)
+        fetch_end(f, &f->err);
+    else
+        image_names_taken_over(s->names, f->reference);
 }
 
 static void no_such_image(struct fetch *f, const Swarm__V1__LocateImageReply *r)
@@ -129,6 +163,8 @@ static void on_located_fetch(const uint8_t *bytes, size_t len, const struct sw_e
     if (pb_unpack(&swarm__v1__locate_image_reply__descriptor, bytes, len, &r, &f->err) == 0) {
         o.addresses = (const char *const *)r->peer_addrs;
         o.n_addresses = r->n_peer_addrs;
+        if (pin(f->reference, r, f->pinned))
+            o.reference = f->pinned;
         no_such_image(f, r);
         if (fetcher != NULL && r->n_peer_addrs > 0 && image_fetch(fetcher, NULL, &o, &f->err) == 0)
             return;
@@ -165,6 +201,8 @@ void image_locate_and_fetch(const struct image_swarm *s, const char *reference, 
 struct asking {
     const struct image_swarm *swarm;
     char reference[IMAGE_REF_MAX + 32];
+    char pinned[IMAGE_REF_MAX + 32]; /* "": the leader named no digest */
+    bool digest_only;
     void (*done)(void *done_arg, const struct image_facts *facts, const char *why);
     void *done_arg;
 };
@@ -175,13 +213,20 @@ static void asking_end(struct asking *q, const struct image_facts *facts, const 
     sw_free(q);
 }
 
+/* Whatever a peer says, the digest is the leader's. */
 static void on_facts(const struct image_facts *facts, const struct sw_err *err, void *arg)
 {
-    if (facts != NULL)
-        asking_end(arg, facts, NULL);
-    else
-        asking_end(arg, NULL,
-                   err->code == SW_E_NOT_FOUND ? "no node of the swarm has it" : err->msg);
+    struct asking *q = arg;
+    struct image_facts believed;
+
+    if (facts == NULL) {
+        asking_end(q, NULL, err->code == SW_E_NOT_FOUND ? "no node of the swarm has it" : err->msg);
+        return;
+    }
+    believed = *facts;
+    if (q->pinned[0] != '\0')
+        believed.manifest = strchr(q->pinned, '@') + 1;
+    asking_end(q, &believed, NULL);
 }
 
 static void on_located(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
@@ -190,6 +235,7 @@ static void on_located(const uint8_t *bytes, size_t len, const struct sw_err *er
     struct asking *q = arg;
     struct image_fetch_options o = { .reference = q->reference };
     struct image_fetcher *fetcher = q->swarm->fetcher(q->swarm->arg);
+    const struct image *here;
     struct sw_err local;
 
     if (err != NULL) {
@@ -202,15 +248,21 @@ static void on_located(const uint8_t *bytes, size_t len, const struct sw_err *er
     }
     o.addresses = (const char *const *)r->peer_addrs;
     o.n_addresses = r->n_peer_addrs;
-    if (fetcher == NULL || r->n_peer_addrs == 0)
+    if (pin(q->reference, r, q->pinned))
+        o.reference = q->pinned;
+    if (q->digest_only && q->pinned[0] != '\0')
+        asking_end(q, &(struct image_facts){ .manifest = r->digest }, NULL);
+    else if (q->digest_only && image_find(q->swarm->images, q->reference, &here, &local) == 0)
+        asking_end(q, NULL, "this node has it");
+    else if (fetcher == NULL || r->n_peer_addrs == 0)
         asking_end(q, NULL, "no node of the swarm has it");
     else if (image_ask(fetcher, &o, on_facts, q, &local) < 0)
         asking_end(q, NULL, local.msg);
 }
 
-int image_locate(const struct image_swarm *s, const char *name,
-                 void (*done)(void *done_arg, const struct image_facts *facts, const char *why),
-                 void *done_arg, struct sw_err *err)
+static int ask(const struct image_swarm *s, const char *name, bool digest_only,
+               void (*done)(void *done_arg, const struct image_facts *facts, const char *why),
+               void *done_arg, struct sw_err *err)
 {
     struct image_ref ref;
     struct asking *q;
@@ -222,10 +274,26 @@ int image_locate(const struct image_swarm *s, const char *name,
     if (q == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
     q->swarm = s;
+    q->digest_only = digest_only;
     q->done = done;
     q->done_arg = done_arg;
     r = ask_where(s, &ref, q->reference, on_located, q, err);
     if (r < 0)
         sw_free(q);
     return r;
+}
+
+int image_locate(const struct image_swarm *s, const char *name,
+                 void (*done)(void *done_arg, const struct image_facts *facts, const char *why),
+                 void *done_arg, struct sw_err *err)
+{
+    return ask(s, name, false, done, done_arg, err);
+}
+
+int image_locate_digest(const struct image_swarm *s, const char *name,
+                        void (*done)(void *done_arg, const struct image_facts *facts,
+                                     const char *why),
+                        void *done_arg, struct sw_err *err)
+{
+    return ask(s, name, true, done, done_arg, err);
 }

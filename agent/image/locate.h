@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
  * locate.h - images that other nodes of the swarm have, by name.
  *
- *   LOCATE at the leader --addresses--> ask or fetch from the peers in turn --> done */
+ *   LOCATE at the leader --digest, addresses--> ask or fetch from the peers in turn --> done
+ *
+ * The leader says which digest a name means, and peers are asked for that. Only when it names none,
+ * as one of an earlier build does, are they asked for the name: they are managers then. */
 #ifndef SWARM_AGENT_IMAGE_LOCATE_H
 #define SWARM_AGENT_IMAGE_LOCATE_H
 
+#include "agent/image/locate_names.h"
 #include "agent/image/peer.h"
 #include "common/rpc/rpc.h"
 
@@ -18,6 +22,8 @@ struct image_swarm {
     /** fetcher() - as of now; NULL: this node takes no part in a swarm. */
     struct image_fetcher *(*fetcher)(void *arg);
     void *arg;
+    struct image_store *images;
+    struct image_names *names;
 };
 
 /** image_locate_key() - @reference as nodes report what they have: a full name, or a digest. Return:
@@ -43,5 +49,12 @@ void image_locate_and_fetch(const struct image_swarm *s, const char *reference, 
 int image_locate(const struct image_swarm *s, const char *name,
                  void (*done)(void *done_arg, const struct image_facts *facts, const char *why),
                  void *done_arg, struct sw_err *err);
+
+/** image_locate_digest() - the same for who wants only facts->manifest, and knows this node's own
+ * image of that name: NULL facts leave it to that. No peer is asked if it can be helped. */
+int image_locate_digest(const struct image_swarm *s, const char *name,
+                        void (*done)(void *done_arg, const struct image_facts *facts,
+                                     const char *why),
+                        void *done_arg, struct sw_err *err);
 
 #endif

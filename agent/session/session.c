@@ -46,6 +46,9 @@ struct session {
     Swarm__V1__StatusUpdate *statuses; /* waiting for the flush */
     Swarm__V1__DataKeyUpdate *keys;    /* last known */
     bool keys_late;                    /* they changed after the session's request was sent */
+    bool description_late;
+    Swarm__V1__ImageNames *(*names)(void *arg);
+    void *names_arg;
 };
 
 static void lost(struct session *s, const struct sw_err *err);
@@ -64,9 +67,8 @@ static void on_flush(void *arg)
 {
     struct session *s = arg;
     Swarm__V1__NodeUp up = SWARM__V1__NODE_UP__INIT;
-    Swarm__V1__StatusUpdate *update = s->statuses;
+    Swarm__V1__StatusUpdate *update = sw_steal(s->statuses);
 
-    s->statuses = NULL;
     if (update == NULL)
         return;
     up.what_case = SWARM__V1__NODE_UP__WHAT_STATUS;
@@ -115,19 +117,33 @@ static void on_beat(void *arg)
                        (uint64_t)((double)s->heartbeat_ms * (0.9 + 0.2 * sw_random_unit())));
 }
 
+void session_tell_names(struct session *s, Swarm__V1__ImageNames *(*names)(void *arg), void *arg)
+{
+    s->names = names;
+    s->names_arg = arg;
+}
+
+static Swarm__V1__ImageNames *names_now(const struct session *s)
+{
+    if (s->names == NULL || s->o.identity(s->o.arg)->cert.role != SW_ROLE_MANAGER)
+        return NULL;
+    return s->names(s->names_arg);
+}
+
 void session_describe(struct session *s)
 {
     Swarm__V1__NodeUp up = SWARM__V1__NODE_UP__INIT;
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeDescription *d = NULL;
 
+    s->description_late = s->state == OPENING;
     if (s->state != UP)
         return;
-    d = s->o.describe(s->o.arg);
-    if (d == NULL)
-        return;
     up.what_case = SWARM__V1__NODE_UP__WHAT_DESCRIPTION;
-    up.description = d;
-    send_up(s, &up);
+    up.description = s->o.describe(s->o.arg);
+    up.names = names_now(s);
+    if (up.description != NULL)
+        send_up(s, &up);
+    pb_free(up.description);
+    pb_free(up.names);
 }
 
 static void send_keys(struct session *s)
@@ -260,6 +276,8 @@ static void become_up(struct session *s)
     on_beat(s);
     if (s->keys_late)
         send_keys(s);
+    if (s->description_late)
+        session_describe(s);
     if (s->state == UP)
         s->o.on_state(s->o.arg, true, NULL);
 }
@@ -333,6 +351,7 @@ static int open_stream(struct session *s, struct sw_err *err)
     if (req == NULL)
         return sw_err_set(err, -ENOMEM, "open a session");
     req->description = s->o.describe(s->o.arg);
+    req->names = names_now(s);
     for (size_t i = 0; s->keys != NULL && i < s->keys->n_keys; i++) {
         void *copy = pb_clone(s->keys->keys[i]);
 
@@ -415,14 +434,12 @@ static void dial(void *arg)
 
 static void disconnect(struct session *s)
 {
-    struct sw_rpc_conn *conn = s->conn;
+    struct sw_rpc_conn *conn = sw_steal(s->conn);
 
-    s->conn = NULL;
     s->stream = NULL;
     sw_timer_stop(&s->beat);
     sw_timer_stop(&s->flush);
-    pb_free(s->statuses);
-    s->statuses = NULL;
+    pb_free(sw_steal(s->statuses));
     sw_rpc_conn_close(conn);
 }
 

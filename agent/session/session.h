@@ -70,6 +70,9 @@ size_t session_managers(const struct session *s, const char *const **out);
 /** session_report() - a task's status, sent with others of the same moment. While the session is
  * down nothing is kept: after every new session all statuses are reported anew by the owner. */
 void session_report(struct session *s, uint64_t task, const Swarm__V1__TaskStatus *status);
+/** session_tell_names() - while this node is a manager, @names() goes with each description; its
+ * result is returned, pb_free(), and may be NULL. */
+void session_tell_names(struct session *s, Swarm__V1__ImageNames *(*names)(void *arg), void *arg);
 /** session_describe() - the description changed: send it. */
 void session_describe(struct session *s);
 /** session_data_keys() - public halves of the overlay's keys, signed. Kept for later sessions. */

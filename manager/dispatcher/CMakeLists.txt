@@ -1,2 +1,2 @@
-swarm_library(manager_dispatcher USES swarm_base swarm_log swarm_proto swarm_rpc swarm_crypto manager_view
+swarm_library(manager_dispatcher USES swarm_base swarm_log swarm_io swarm_proto swarm_rpc swarm_crypto manager_view
     manager_ca manager_leader PkgConfig::UV)

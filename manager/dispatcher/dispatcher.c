@@ -305,7 +305,10 @@ void dispatcher_look(struct dispatcher *d, int64_t now_ns)
 
 static void on_leases(uv_timer_t *t)
 {
-    dispatcher_look(t->data, sw_mono_ns());
+    struct dispatcher *d = t->data;
+
+    dispatcher_look(d, sw_mono_ns());
+    status_queue_look(d->statuses);
 }
 
 /* ---- messages of a node ---------------------------------------------------------------------- */
@@ -327,18 +330,6 @@ static void keep_keys(struct session *s, Swarm__V1__NodeUp *up)
     register_node(s);
 }
 
-static void keep_description(struct session *s, Swarm__V1__NodeUp *up)
-{
-    if (s->request == NULL)
-        s->request = pb_new(&swarm__v1__session_request__descriptor);
-    if (s->request == NULL)
-        return;
-    pb_free(s->request->description);
-    s->request->description = sw_steal(up->description);
-    up->what_case = SWARM__V1__NODE_UP__WHAT__NOT_SET;
-    register_node(s);
-}
-
 static void on_up_message(struct session *s, const uint8_t *bytes, size_t len)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeUp *up = NULL;
@@ -355,7 +346,9 @@ static void on_up_message(struct session *s, const uint8_t *bytes, size_t len)
         for (size_t i = 0; i < up->status->n_tasks; i++)
             status_queue_add(s->d->statuses, s->node, up->status->tasks[i]);
     } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_DESCRIPTION && up->description != NULL) {
-        keep_description(s, up);
+        names_told(s->d->names, s->node, sw_steal(up->names), false);
+        register_describe(s, sw_steal(up->description));
+        register_node(s);
     } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_DATA_KEYS && up->data_keys != NULL &&
                up->data_keys->n_keys > 0) {
         keep_keys(s, up);
@@ -379,6 +372,8 @@ static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_
         session_close(s, &err);
         return;
     }
+    names_told(s->d->names, s->node, sw_steal(s->request->names), true);
+    register_describe(s, sw_steal(s->request->description));
     register_node(s);
 }
 
@@ -448,6 +443,7 @@ void dispatcher_on_session(struct sw_rpc_stream *stream, void *arg)
     session_close(s, &err);
     pb_free(s->request);
     s->request = NULL;
+    pb_free(sw_steal(s->said));
     pb_free(sw_steal(s->sent)); /* not to be tried again: it may be signed by an earlier key */
     s->peer = peer;
     s->stream = stream;
@@ -479,7 +475,8 @@ int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, 
     d->view = o->view;
     d->proposer = o->proposer;
     d->statuses = status_queue_new(o->loop, o->view, o->proposer);
-    if (d->statuses == NULL) {
+    if (d->statuses == NULL || names_new(&d->names, o->loop, o->view, o->proposer, err) < 0) {
+        status_queue_free(d->statuses);
         sw_free(d);
         return sw_err_set(err, -ENOMEM, "create the dispatcher");
     }
@@ -503,6 +500,7 @@ void dispatcher_start(struct dispatcher *d)
     if (d->leading)
         return;
     d->leading = true;
+    names_lead(d->names, true);
     d->looked_ns = sw_mono_ns();
     sw_list_each(l, view_list(d->view, VIEW_NODE))
     {
@@ -543,6 +541,7 @@ void dispatcher_stop(struct dispatcher *d)
     d->push_armed = false;
     sw_map_fini(&d->changed);
     status_queue_clear(d->statuses);
+    names_lead(d->names, false);
     (void)sw_err_set(&err, SW_E_NO_LEADER, "this manager leads no more");
     sw_list_each_safe(l, &d->sessions)
     {
@@ -578,6 +577,7 @@ void dispatcher_free(struct dispatcher *d)
     d->freed = true;
     view_unobserve(&d->observer);
     status_queue_free(d->statuses);
+    names_free(d->names);
     uv_close((uv_handle_t *)&d->push, on_closed);
     uv_close((uv_handle_t *)&d->leases, on_closed);
 }

@@ -23,6 +23,8 @@ struct dispatcher_options {
     /** managers() - append the managers as known now to @info->managers, the leader marked.
      * Return: 0, -ENOMEM. */
     int (*managers)(void *arg, Swarm__V1__SessionInfo *info);
+    /** on_described() - dispatcher_description() may have changed. May be NULL. */
+    void (*on_described)(void *arg);
     void *arg;
 };
 
@@ -48,6 +50,15 @@ void dispatcher_usage(struct dispatcher *d,
                       void (*each)(void *arg, uint64_t node, int64_t nano_cpus,
                                    int64_t memory_bytes),
                       void *arg);
+
+/** dispatcher_description() - what @n said last: the store may be ten seconds behind. @d may be NULL.
+ * Return: borrowed until the loop's next turn; NULL: nothing. */
+const Swarm__V1__NodeDescription *dispatcher_description(const struct dispatcher *d,
+                                                         const Swarm__V1__Node *n);
+
+/** dispatcher_admit_renewal() - each certificate is a write of the log.
+ * Return: 0; SW_E_EXHAUSTED: that node asks too often. */
+int dispatcher_admit_renewal(struct dispatcher *d, const struct sw_id *node, struct sw_err *err);
 
 /** dispatcher_conn() - the connection of a node's session, to open streams to it; NULL: none. */
 struct sw_rpc_conn *dispatcher_conn(struct dispatcher *d, uint64_t node);

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * register.c - what the dispatcher writes about a node: that it is there, what it is, that it is
- * gone. A write that lost a race (the node changed meanwhile) is tried again from the new state. */
+ * gone. A write that lost a race (the node changed meanwhile) is tried again from the new state.
+ *
+ * A worker's description is written once in PACE_NS, and sooner only with a new session or when
+ * somebody waits for it (description_is_awaited()). All its writes together keep the pace of pace.h.
+ * What comes too soon waits, and is replaced by what comes after it. */
 #include <errno.h>
 #include <string.h>
 
@@ -10,16 +14,16 @@
 #include "manager/ca/standing.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/description.h"
+#include "manager/view/patch.h"
 #include "proto/pb.h"
 
 #define PERIOD_MAX_NS (24 * 3600 * SW_NS_PER_S) /* users may write any number */
 
-/* What a node may put into the log: one description of the largest size in PACE_NS. Small ones go
- * more often, and a quiet node has some in hand: `docker run` on an overlay network waits for one.
- * What comes too soon waits, and is replaced by what comes after it. */
-#define PACE_NS        (10 * SW_NS_PER_S)
-#define IN_HAND_NS     (8 * PACE_NS)
 #define KEYS_BYTES_MAX 4096
+#define BURST_BYTES    (PACE_BYTES + PACE_BYTES / 4) /* a whole description, and what comes with it */
+#define BURST_WHOLE    (9 * PACE_BYTES) /* without patches, each small change costs as much */
+#define RENEWAL_BYTES  (PACE_BYTES / 2) /* one in 5 s, which is how often a refused node asks */
+#define RENEWALS_BURST 30
 
 int64_t register_heartbeat_ms(const struct dispatcher *d)
 {
@@ -90,8 +94,8 @@ static int fill(struct session *s, Swarm__V1__Node *n)
 
     if (set_status(n, SWARM__V1__NODE_STATE__NODE_READY, "") < 0 || set_certificate(s, n) < 0)
         return -1;
-    if (s->request->description != NULL) {
-        void *copy = pb_clone(s->request->description);
+    if (s->describing) {
+        void *copy = pb_clone(s->said);
 
         if (copy == NULL)
             return -1;
@@ -138,10 +142,11 @@ static void on_registered(void *arg, uint64_t index, const struct sw_err *err)
         register_node(s);
         return;
     }
+    if (s->describing)
+        s->describe_ns = sw_mono_ns() + PACE_NS;
     if (current)
         registered(s);
-    if (s->request != NULL)
-        register_node(s); /* something newer came in meanwhile */
+    register_node(s); /* something newer may have come in meanwhile */
 }
 
 static void registered(struct session *s)
@@ -156,77 +161,166 @@ static void registered(struct session *s)
 }
 
 /* The node keeps its session and what was known of it: its tasks are not to blame. */
-static void drop_excess(Swarm__V1__SessionRequest *r, const struct view_node *n, struct session *s)
+static void warn_once(struct session *s, const struct sw_err *err)
 {
-    struct sw_err err = { 0 };
-    size_t keys = 0;
+    const struct view_node *n = view_node(s->d->view, s->node);
 
-    if (description_fit(r->description, &err) < 0)
-        pb_free(sw_steal(r->description));
-    for (size_t i = 0; i < r->n_data_keys; i++)
-        keys += protobuf_c_message_get_packed_size(&r->data_keys[i]->base) + 2;
-    if (keys > KEYS_BYTES_MAX)
-        (void)sw_err_set(&err, SW_E_INVALID, "its keys have %zu bytes", keys);
-    while (keys > KEYS_BYTES_MAX && r->n_data_keys > 0)
-        pb_free(r->data_keys[--r->n_data_keys]);
-    if (err.code != 0 && !s->warned)
-        log_warn("not recorded node=%s: %s", n->o->id, err.msg);
-    s->warned |= err.code != 0;
+    if (!s->warned && n != NULL)
+        log_warn("not recorded node=%s: %s", n->o->id, err->msg);
+    s->warned = true;
 }
 
-static void charge(struct session *s, const Swarm__V1__Node *written)
+static void drop_excess_keys(struct session *s)
 {
-    int64_t bytes = (int64_t)protobuf_c_message_get_packed_size(&written->base);
-    int64_t now = sw_mono_ns();
+    Swarm__V1__SessionRequest *r = s->request;
+    struct sw_err err;
+    size_t bytes = 0;
 
-    s->paid_ns = SW_MAX(s->paid_ns, now) +
-                 SW_MIN(bytes, DESCRIPTION_BYTES_MAX) * PACE_NS / DESCRIPTION_BYTES_MAX;
+    for (size_t i = 0; i < r->n_data_keys; i++)
+        bytes += protobuf_c_message_get_packed_size(&r->data_keys[i]->base) + 2;
+    if (bytes <= KEYS_BYTES_MAX)
+        return;
+    while (r->n_data_keys > 0)
+        pb_free(r->data_keys[--r->n_data_keys]);
+    (void)sw_err_set(&err, SW_E_INVALID, "its keys have %zu bytes", bytes);
+    warn_once(s, &err);
+}
+
+void register_describe(struct session *s, Swarm__V1__NodeDescription *d)
+{
+    struct sw_err err;
+
+    if (description_fit(d, &err) < 0) {
+        warn_once(s, &err);
+        pb_free(sw_steal(d));
+    }
+    if (d == NULL)
+        return;
+    pb_free(s->said);
+    s->said = d;
+    if (s->d->o.on_described != NULL)
+        s->d->o.on_described(s->d->o.arg);
+}
+
+const Swarm__V1__NodeDescription *dispatcher_description(const struct dispatcher *d,
+                                                         const Swarm__V1__Node *n)
+{
+    const struct session *s = d != NULL ? sw_map_get(&d->by_node, n->meta->key) : NULL;
+
+    return s != NULL && s->said != NULL ? s->said : n->description;
+}
+
+static bool is_worker(const Swarm__V1__Node *n)
+{
+    return n->role != SWARM__V1__NODE_ROLE__MANAGER;
+}
+
+static bool is_due(const struct session *s, const Swarm__V1__Node *n)
+{
+    return !is_worker(n) || (s->stream != NULL && !s->up) || sw_mono_ns() >= s->describe_ns ||
+           description_is_awaited(n->description, s->said);
+}
+
+static uint64_t ended_serial(const Swarm__V1__Node *n)
+{
+    return n->certificate != NULL ? n->certificate->ended_serial : 0;
+}
+
+/* That a node is back, or that its old key has ended, never waits: it can't have either at will. */
+static bool may_write(const struct session *s, const Swarm__V1__Node *was,
+                      const Swarm__V1__Node *now, size_t bytes)
+{
+    bool whole = level_of_cluster(s->d->view) < SW_LEVEL_NAMES;
+
+    return !is_worker(was) || was->status == NULL || was->status->state != now->status->state ||
+           ended_serial(was) != ended_serial(now) ||
+           pace_allows(&s->writes, bytes, whole ? BURST_WHOLE : BURST_BYTES);
+}
+
+/* The level rises when an image comes or goes, or a node has written what patches would have spared:
+ * by what is done with a swarm, not by its upgrade. Return: 0: it is under way; < 0. */
+static int propose(struct session *s, const Swarm__V1__Node *was, Swarm__V1__Node *now,
+                   size_t bytes, struct sw_err *err)
+{
+    struct txn *x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
+    bool used = (s->up && !description_same_images(was->description, now->description)) ||
+                (is_worker(was) && !pace_allows(&s->writes, bytes, 4 * PACE_BYTES));
+    struct sw_err not_yet;
+
+    if (x == NULL) {
+        pb_free(now);
+        return sw_err_set(err, -ENOMEM, "register the node");
+    }
+    if (used && level_of_cluster(s->d->view) < SW_LEVEL_NAMES)
+        (void)level_use(s->d->view, &names_feature, x, &not_yet);
+    if (is_worker(was))
+        pace_charge(&s->writes, bytes);
+    txn_update(x, VIEW_NODE, now);
+    s->sent = sw_steal(s->request);
+    s->writing = true;
+    if (proposer_propose_all(s->d->proposer, x, on_registered, s, err) == 0)
+        return 0;
+    s->writing = false;
+    pb_free(sw_steal(s->sent));
+    return err->code;
+}
+
+static int write_node(struct session *s, const Swarm__V1__Node *was, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Node *now = NULL;
+    size_t bytes;
+
+    if (standing_verify(s->d->view, was, &s->peer, err) < 0)
+        return err->code;
+    if (s->request == NULL)
+        s->request = pb_new(&swarm__v1__session_request__descriptor);
+    if (s->request != NULL) {
+        drop_excess_keys(s);
+        now = pb_clone(was);
+    }
+    if (now == NULL || fill(s, now) < 0)
+        return sw_err_set(err, -ENOMEM, "register the node");
+    if (pb_equal(now, was)) { /* it says what is known already */
+        pb_free(sw_steal(s->request));
+        registered(s);
+        return 0;
+    }
+    bytes = patch_bytes(s->d->view, now);
+    if (may_write(s, was, now, bytes))
+        return propose(s, was, sw_steal(now), bytes, err);
+    s->put_off = true;
+    registered(s); /* it sends no heartbeat before that */
+    return 0;
 }
 
 void register_node(struct session *s)
 {
     struct view_node *n = view_node(s->d->view, s->node);
-    Swarm__V1__Node *copy;
     struct sw_err err;
-    struct txn *x;
 
-    if (n == NULL || s->request == NULL || s->writing)
+    if (n == NULL || s->writing)
         return;
-    if (standing_verify(s->d->view, n->n, &s->peer, &err) < 0) {
-        session_close(s, &err);
-        return;
-    }
-    drop_excess(s->request, n, s);
-    s->put_off = s->paid_ns - sw_mono_ns() > IN_HAND_NS;
-    if (s->put_off)
-        return;
-    copy = pb_clone(n->n);
-    x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
-    if (copy == NULL || x == NULL || fill(s, copy) < 0) {
-        pb_free(copy);
-        txn_free(x);
-        (void)sw_err_set(&err, -ENOMEM, "register the node");
-        session_close(s, &err);
-        return;
-    }
-    if (pb_equal(copy, n->n)) { /* it says what is known already */
-        pb_free(copy);
-        txn_free(x);
-        pb_free(s->request);
-        s->request = NULL;
-        registered(s);
-        return;
-    }
-    charge(s, copy);
-    txn_update(x, VIEW_NODE, copy);
-    s->sent = sw_steal(s->request);
-    s->writing = true;
-    if (proposer_propose_all(s->d->proposer, x, on_registered, s, &err) < 0) {
-        s->writing = false;
-        pb_free(s->sent);
-        s->sent = NULL;
+    if (s->said != NULL && pb_equal(s->said, n->n->description))
+        pb_free(sw_steal(s->said));
+    s->describing = s->said != NULL && is_due(s, n->n);
+    s->put_off = s->said != NULL && !s->describing;
+    if ((s->request != NULL || s->describing) && write_node(s, n->n, &err) < 0) {
+        s->put_off = false;
         session_close(s, &err);
     }
+}
+
+int dispatcher_admit_renewal(struct dispatcher *d, const struct sw_id *node, struct sw_err *err)
+{
+    const struct view_node *n = d->leading ? view_node_by_id(d->view, node->b) : NULL;
+    struct session *s = n != NULL ? session_get(d, n->o->key) : NULL;
+
+    if (s == NULL) /* the CA has the words for it */
+        return 0;
+    if (!pace_allows(&s->renewals, RENEWAL_BYTES, RENEWALS_BURST * RENEWAL_BYTES))
+        return sw_err_set(err, SW_E_EXHAUSTED, "this node asks for certificates too often");
+    pace_charge(&s->renewals, RENEWAL_BYTES);
+    return 0;
 }
 
 static void on_down(void *arg, uint64_t index, const struct sw_err *err)
@@ -254,6 +348,7 @@ void register_down(struct session *s)
     if (n == NULL || s->writing)
         return;
     pb_free(sw_steal(s->request)); /* one that was put off would make it ready again */
+    pb_free(sw_steal(s->said));
     log_info("node down node=%s: heartbeat failure", n->o->id);
     x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
     copy = x != NULL ? txn_edit_node(x, n) : NULL;

@@ -43,6 +43,7 @@ void session_free(struct session *s)
     }
     pb_free(s->request);
     pb_free(s->sent);
+    pb_free(s->said);
     sw_map_fini(&s->tasks);
     sw_map_fini(&s->known);
     sw_free(s);

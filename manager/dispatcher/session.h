@@ -14,6 +14,8 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "manager/dispatcher/dispatcher.h"
+#include "manager/dispatcher/names.h"
+#include "manager/dispatcher/pace.h"
 #include "manager/dispatcher/packed.h"
 #include "manager/dispatcher/status.h"
 
@@ -26,9 +28,12 @@ struct session {
     bool up;                      /* registered: pushes go out */
     bool writing;                 /* a transaction about this node is under way */
     int64_t deadline_ns;          /* monotonic; 0: no lease, the node is down */
-    int64_t paid_ns;              /* monotonic: when its writes so far are within the pace */
-    bool put_off;                 /* @request waits for that */
-    bool warned;                  /* that it says too much */
+    struct pace writes;           /* of its node object */
+    struct pace renewals;
+    int64_t describe_ns; /* monotonic: from then on @said is written though nobody waits for it */
+    bool describing;     /* the transaction has a new description */
+    bool put_off;        /* @request or @said waits for the pace */
+    bool warned;         /* that it says too much */
     uint64_t sequence;
     int64_t used_cpus; /* billionths, as the last heartbeat said */
     int64_t used_memory;
@@ -41,6 +46,7 @@ struct session {
     bool greeted;                       /* the first message of this stream was read */
     Swarm__V1__SessionRequest *request; /* to be written to the store */
     Swarm__V1__SessionRequest *sent;    /* being written */
+    Swarm__V1__NodeDescription *said;   /* the last one, until the store has it */
 };
 
 struct dispatcher {
@@ -50,6 +56,7 @@ struct dispatcher {
     struct dispatcher_options o;
     struct view_observer observer;
     struct status_queue *statuses;
+    struct names *names;
     struct sw_list sessions;
     struct sw_map by_node;
     uv_timer_t push; /* changes that come together go out together */
@@ -82,6 +89,8 @@ void session_close(struct session *s, const struct sw_err *err);
 
 /* register.c: what a session writes about its node. */
 void register_node(struct session *s); /* READY, address, description, keys */
+/* register_describe() - @d (owned, may be NULL) is to be written with the next of those. */
+void register_describe(struct session *s, Swarm__V1__NodeDescription *d);
 void register_down(struct session *s); /* the lease ran out */
 int64_t register_heartbeat_ms(const struct dispatcher *d);
 

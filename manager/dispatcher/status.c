@@ -7,16 +7,30 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
+#include "manager/dispatcher/pace.h"
+#include "manager/view/status.h"
 #include "proto/pb.h"
 
 #define FLUSH_MS  2 /* statuses of one burst travel together */
 #define BATCH_MAX 10000
-#define RETRY_MS  100           /* after one that could not be written */
-#define BYTES_MAX (64u * 1024u) /* of a status: what does not fit an entry would be in the way */
+#define RETRY_MS  100 /* after one that could not be written */
+
+#define BYTES_MAX   4096 /* of a status without ports */
+#define PORT_BYTES  128  /* beside its name, and for both families of addresses */
+#define TEXT_BYTES  1024
+#define ID_BYTES    128
+#define BURST_BYTES (8 * PACE_BYTES) /* a new word on each of 1000 tasks, twice */
+
+struct reporter { /* a node */
+    struct pace pace;
+    bool warned;
+};
 
 struct entry {
     struct sw_list link; /* in order of arrival */
     uint64_t task;
+    struct reporter *by;
+    bool held;
     Swarm__V1__TaskStatus *status;
 };
 
@@ -25,7 +39,9 @@ struct status_queue {
     struct view *view;
     struct proposer *proposer;
     struct sw_map by_task;
+    struct sw_map reporters; /* by node */
     struct sw_list entries;
+    struct sw_list held; /* for their node's pace */
     struct sw_list sent; /* of the batch under way, in case it is refused */
     bool busy;           /* a batch is under way */
     bool armed;          /* the timer runs */
@@ -42,7 +58,9 @@ struct status_queue *status_queue_new(struct uv_loop_s *loop, struct view *view,
     q->view = view;
     q->proposer = proposer;
     sw_map_init(&q->by_task);
+    sw_map_init(&q->reporters);
     sw_list_init(&q->entries);
+    sw_list_init(&q->held);
     sw_list_init(&q->sent);
     (void)uv_timer_init(loop, &q->timer);
     q->timer.data = q;
@@ -64,6 +82,12 @@ static void drop(struct status_queue *q, struct entry *e)
 
 void status_queue_clear(struct status_queue *q)
 {
+    struct reporter *by;
+
+    for (size_t it = 0; (by = sw_map_next(&q->reporters, &it)) != NULL;)
+        sw_free(by);
+    sw_map_fini(&q->reporters);
+    sw_list_each_safe(l, &q->held) drop(q, sw_list_entry(l, struct entry, link));
     sw_list_each_safe(l, &q->entries) drop(q, sw_list_entry(l, struct entry, link));
     sw_list_each_safe(l, &q->sent) entry_free(sw_list_entry(l, struct entry, link));
 }
@@ -154,6 +178,28 @@ static bool is_old(const Swarm__V1__TaskStatus *known, const Swarm__V1__TaskStat
            b->n_host_ports == known->n_host_ports;
 }
 
+static size_t size_of(const Swarm__V1__TaskStatus *s)
+{
+    return protobuf_c_message_get_packed_size(&s->base);
+}
+
+static bool is_step(const Swarm__V1__Task *t, const Swarm__V1__TaskStatus *s)
+{
+    return !status_ended(t) && s->state > status_state(t);
+}
+
+static bool may_go(const Swarm__V1__Task *t, const struct entry *e)
+{
+    return is_step(t, e->status) || pace_allows(&e->by->pace, size_of(e->status), BURST_BYTES);
+}
+
+static void set_held(struct status_queue *q, struct entry *e, bool held)
+{
+    e->held = held;
+    sw_list_del(&e->link);
+    sw_list_push_back(held ? &q->held : &q->entries, &e->link);
+}
+
 static void put_into(struct status_queue *q, struct entry *e, struct txn *x)
 {
     const struct view_task *t = view_task(q->view, e->task);
@@ -163,9 +209,15 @@ static void put_into(struct status_queue *q, struct entry *e, struct txn *x)
         drop(q, e);
         return;
     }
+    if (!may_go(t->t, e)) {
+        set_held(q, e, true);
+        return;
+    }
     copy = pb_clone(e->status);
     if (copy == NULL)
         return; /* stays for the next batch */
+    if (!is_step(t->t, copy))
+        pace_charge(&e->by->pace, size_of(copy));
     stamp(copy, t->t->status);
     txn_task_status(x, e->task, copy);
     txn_mark(x);
@@ -215,36 +267,103 @@ static void arm(struct status_queue *q, uint64_t ms)
     (void)uv_timer_start(&q->timer, flush, ms, 0);
 }
 
+void status_queue_look(struct status_queue *q)
+{
+    sw_list_each_safe(l, &q->held)
+    {
+        struct entry *e = sw_list_entry(l, struct entry, link);
+        const struct view_task *t = view_task(q->view, e->task);
+
+        if (t == NULL)
+            drop(q, e);
+        else if (may_go(t->t, e))
+            set_held(q, e, false);
+    }
+    arm(q, FLUSH_MS);
+}
+
+/* Between two letters of UTF-8. */
+static void cut_text(char *text, size_t max_bytes)
+{
+    if (strlen(text) <= max_bytes)
+        return;
+    while (max_bytes > 0 && ((uint8_t)text[max_bytes] & 0xc0) == 0x80)
+        max_bytes--;
+    text[max_bytes] = '\0';
+}
+
+/* Return: why it is not taken; NULL: it is. */
+static const char *cut_to_size(Swarm__V1__TaskStatus *s, const Swarm__V1__Task *t)
+{
+    size_t max_bytes = BYTES_MAX;
+
+    if (protobuf_c_enum_descriptor_get_value(&swarm__v1__task_state__descriptor, (int)s->state) ==
+        NULL)
+        return "there is no such state"; /* each number would be a step */
+    cut_text(s->message, TEXT_BYTES);
+    cut_text(s->err, TEXT_BYTES);
+    cut_text(s->output, TEXT_BYTES);
+    cut_text(s->container_id, ID_BYTES);
+    for (size_t i = 0; i < t->n_ports; i++)
+        max_bytes += 2 * strlen(t->ports[i]->name) + PORT_BYTES;
+    return size_of(s) > max_bytes ? "too long" : NULL;
+}
+
+static struct reporter *reporter_get(struct status_queue *q, uint64_t node)
+{
+    struct reporter *by = sw_map_get(&q->reporters, node);
+
+    if (by != NULL)
+        return by;
+    by = sw_calloc(1, sizeof(*by));
+    if (by != NULL && sw_map_put(&q->reporters, node, by) == 0)
+        return by;
+    sw_free(by);
+    return NULL;
+}
+
+static struct entry *entry_new(struct status_queue *q, uint64_t task, struct reporter *by)
+{
+    struct entry *e = sw_calloc(1, sizeof(*e));
+
+    if (e == NULL || sw_map_put(&q->by_task, task, e) < 0) {
+        sw_free(e);
+        return NULL;
+    }
+    e->task = task;
+    e->by = by;
+    e->held = true;
+    sw_list_push_back(&q->held, &e->link);
+    return e;
+}
+
 void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__TaskStatusReport *r)
 {
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__TaskStatus *copy = NULL;
     struct view_task *t = view_task(q->view, r->task);
     struct entry *e = sw_map_get(&q->by_task, r->task);
-    Swarm__V1__TaskStatus *copy;
+    struct reporter *by;
+    const char *refusal;
 
     if (r->status == NULL || t == NULL || t->t->node != node)
         return;
-    if (is_old(e != NULL ? e->status : t->t->status, r->status))
-        return;
-    if (protobuf_c_message_get_packed_size(&r->status->base) > BYTES_MAX) {
-        log_warn("status of a task refused: too long task=%s", t->o->id);
-        return;
-    }
+    by = reporter_get(q, node);
     copy = pb_clone(r->status);
-    if (copy == NULL)
+    if (by == NULL || copy == NULL)
         return;
-    if (e != NULL) {
-        pb_free(e->status);
-        e->status = copy;
+    refusal = cut_to_size(copy, t->t);
+    if (refusal != NULL && !by->warned)
+        log_warn("status of a task refused task=%s: %s", t->o->id, refusal);
+    by->warned |= refusal != NULL;
+    if (refusal != NULL || is_old(e != NULL ? e->status : t->t->status, copy))
         return;
-    }
-    e = sw_calloc(1, sizeof(*e));
-    if (e == NULL || sw_map_put(&q->by_task, r->task, e) < 0) {
-        sw_free(e);
-        pb_free(copy);
+    if (e == NULL)
+        e = entry_new(q, r->task, by);
+    if (e == NULL)
         return;
-    }
-    e->task = r->task;
-    e->status = copy;
-    sw_list_push_back(&q->entries, &e->link);
+    pb_free(e->status);
+    e->status = sw_steal(copy);
+    if (e->held && may_go(t->t, e))
+        set_held(q, e, false);
     arm(q, FLUSH_MS);
 }

@@ -8,6 +8,7 @@
 #include "common/base/time.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
+#include "manager/view/description.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
@@ -19,6 +20,7 @@
 
 struct turns {
     const struct view *view;
+    const struct dispatcher *dispatcher;
     struct view_observer observer;
     struct sw_list wanted;
     struct sw_timer later;
@@ -46,26 +48,21 @@ struct turn {
     int64_t moved_ns; /* GETS: last sign of the image; GOT: since then */
 };
 
-bool node_has_image(const Swarm__V1__Node *n, const char *reference)
+static bool has_image(const struct turns *all, const Swarm__V1__Node *n, const char *reference)
 {
-    const Swarm__V1__NodeDescription *d = n->description;
-
-    for (size_t i = 0; d != NULL && i < d->n_images; i++)
-        if (strcmp(d->images[i], reference) == 0)
-            return true;
-    return false;
+    return description_has_image(dispatcher_description(all->dispatcher, n), reference);
 }
 
-static unsigned holders(const struct view *v, const char *reference)
+static unsigned holders(const struct turns *all, const char *reference)
 {
     unsigned count = 0;
 
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    sw_list_each(l, view_list(all->view, VIEW_NODE))
     {
         const Swarm__V1__Node *n = view_as_node(sw_list_entry(l, struct view_object, link))->n;
 
         count += n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY &&
-                 node_has_image(n, reference);
+                 has_image(all, n, reference);
     }
     return count;
 }
@@ -83,7 +80,7 @@ static bool is_told(const struct turn *t)
 {
     const struct view_node *n = view_node_by_id(t->all->view, t->node.b);
 
-    return n == NULL || node_has_image(n->n, t->image->reference) ||
+    return n == NULL || has_image(t->all, n->n, t->image->reference) ||
            sw_mono_ns() - t->moved_ns >= TOLD_MS * SW_NS_PER_MS;
 }
 
@@ -121,7 +118,7 @@ static void let_go(struct turn *t)
 /* Return: whether anybody is still to be waited for. */
 static bool settle(struct wanted *w)
 {
-    unsigned have = holders(w->all->view, w->reference);
+    unsigned have = holders(w->all, w->reference);
     unsigned room = (have > 0 ? have * SERVES : 1) << w->failed;
     unsigned going = 0;
 
@@ -164,13 +161,17 @@ static void on_later(void *arg)
         sw_timer_start(&all->later, TOLD_MS);
 }
 
+void turns_look(struct turns *all)
+{
+    if (!sw_list_empty(&all->wanted))
+        sw_timer_start(&all->later, SOON_MS);
+}
+
 static void on_change(void *arg, const struct view *v, const struct view_change *c)
 {
-    struct turns *all = arg;
-
     (void)v;
-    if (c->kind == VIEW_NODE && !sw_list_empty(&all->wanted))
-        sw_timer_start(&all->later, SOON_MS);
+    if (c->kind == VIEW_NODE)
+        turns_look(arg);
 }
 
 /* ---- a node's stream ------------------------------------------------------------------------- */
@@ -280,7 +281,8 @@ void turns_free(struct turns *all)
     sw_free(all);
 }
 
-int turns_new(struct turns **out, struct uv_loop_s *loop, struct view *view, struct sw_err *err)
+int turns_new(struct turns **out, struct uv_loop_s *loop, struct view *view,
+              const struct dispatcher *d, struct sw_err *err)
 {
     struct turns *all = sw_calloc(1, sizeof(*all));
 
@@ -289,6 +291,7 @@ int turns_new(struct turns **out, struct uv_loop_s *loop, struct view *view, str
         return sw_err_set(err, -ENOMEM, "start the manager");
     }
     all->view = view;
+    all->dispatcher = d;
     sw_list_init(&all->wanted);
     all->observer = (struct view_observer){ .on_change = on_change, .arg = all };
     view_observe(view, &all->observer);

@@ -14,19 +14,20 @@
 #define SWARM_MANAGER_DISPATCHER_TURNS_H
 
 #include "common/rpc/rpc.h"
-#include "manager/view/view.h"
+#include "manager/dispatcher/dispatcher.h"
 
 struct turns; /* opaque */
 
-/** turns_new() - @loop, @view: borrowed. Return: 0; -ENOMEM. */
-int turns_new(struct turns **out, struct uv_loop_s *loop, struct view *view, struct sw_err *err);
+/** turns_new() - all borrowed. @d: for dispatcher_description(). Return: 0; -ENOMEM. */
+int turns_new(struct turns **out, struct uv_loop_s *loop, struct view *view,
+              const struct dispatcher *d, struct sw_err *err);
 /** turns_free() - after the server whose streams these are. */
 void turns_free(struct turns *all);
 
 /** turns_on_open() - a node's stream (METHOD_IMAGE_TURN). */
 void turns_on_open(struct sw_rpc_stream *s, struct turns *all);
 
-/** node_has_image() - as its description says. @reference: full name, or a digest. */
-bool node_has_image(const Swarm__V1__Node *n, const char *reference);
+/** turns_look() - a node has described itself anew. */
+void turns_look(struct turns *all);
 
 #endif

@@ -4,6 +4,8 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/level.h"
+#include "proto/pb.h"
 
 #define IMAGE_BYTES_MAX 512 /* of one reference */
 
@@ -16,6 +18,10 @@ int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err)
 {
     size_t size = size_of(d);
 
+    if (d != NULL && d->n_guests > DESCRIPTION_GUESTS_MAX)
+        return sw_err_set(err, SW_E_INVALID,
+                          "the node wants %zu addresses for containers of no service, more than %d",
+                          d->n_guests, DESCRIPTION_GUESTS_MAX);
     while (size > DESCRIPTION_BYTES_MAX && d->n_images > 0) {
         char *image = d->images[--d->n_images];
         size_t len = strlen(image);
@@ -32,4 +38,71 @@ int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err)
 bool description_is_full(const Swarm__V1__NodeDescription *d)
 {
     return size_of(d) > DESCRIPTION_BYTES_MAX - IMAGE_BYTES_MAX;
+}
+
+bool description_has_image(const Swarm__V1__NodeDescription *d, const char *reference)
+{
+    for (size_t i = 0; d != NULL && i < d->n_images; i++) {
+        if (strcmp(d->images[i], reference) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool is_name(const Swarm__V1__NodeDescription *d, size_t i)
+{
+    return strchr(d->images[i], '/') != NULL;
+}
+
+/* An image's names follow its digest. Builds without ports_at_start put them before it, and some
+ * after those: of these only the ends of the list tell. */
+const char *description_digest_of(const Swarm__V1__NodeDescription *d, size_t i)
+{
+    bool names_first = !d->ports_at_start || is_name(d, 0);
+
+    if (!is_name(d, i) ||
+        (!names_first && d->feature_level == SW_LEVEL_FIRST && !is_name(d, d->n_images - 1)))
+        return NULL;
+    while (i < d->n_images && is_name(d, i))
+        i = names_first ? i + 1 : i - 1;
+    return i < d->n_images ? d->images[i] : NULL;
+}
+
+bool description_same_images(const Swarm__V1__NodeDescription *a,
+                             const Swarm__V1__NodeDescription *b)
+{
+    size_t n = a != NULL ? a->n_images : 0;
+
+    if (n != (b != NULL ? b->n_images : 0))
+        return false;
+    for (size_t i = 0; i < n; i++) {
+        if (strcmp(a->images[i], b->images[i]) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* A shallow copy. */
+static Swarm__V1__NodeDescription awaited_part(const Swarm__V1__NodeDescription *d)
+{
+    Swarm__V1__NodeDescription part = SWARM__V1__NODE_DESCRIPTION__INIT;
+
+    part.guests = d->guests;
+    part.n_guests = d->n_guests;
+    part.volumes = d->volumes;
+    part.n_volumes = d->n_volumes;
+    part.peer_addr = d->peer_addr;
+    part.data_addr = d->data_addr;
+    part.data_workers = d->data_workers;
+    part.trust_root = d->trust_root;
+    return part;
+}
+
+bool description_is_awaited(const Swarm__V1__NodeDescription *was,
+                            const Swarm__V1__NodeDescription *now)
+{
+    Swarm__V1__NodeDescription a = awaited_part(was != NULL ? was : now);
+    Swarm__V1__NodeDescription b = awaited_part(now);
+
+    return was == NULL || !pb_equal(&a, &b);
 }

@@ -58,6 +58,9 @@ def test_a_follower_writes_one_while_the_swarm_is_busy(lab):
     lab.docker("service", "create", "-d", "--name", "web", "--replicas", "3", "--secret", "key", "-p", "8086:80", *WEB)
     lab.kept = next(t for t in lab.wait_running("web", 3, 60) if lab.number_of(t["NodeID"]) == 3)
     lab.then, lab.image = objects(lab, 1), swarm(lab, 1, "image", "save", "busybox:1")
+    for node in (1, 2):
+        swarm(lab, node, "image", "load", stdin=lab.image)
+        lab.docker("tag", "busybox:1", f"given:{node}", node=node)
     with Writer(lab, [1]) as writer:
         lab.written = writer.wait_for_more(20)
         (lab.folder / "key").write_bytes(swarm(lab, 2, "backup", "good"))
@@ -106,6 +109,8 @@ def test_a_new_machine_goes_on_with_the_worker_that_is_left(lab):
     assert objects(lab, 4) == lab.then
     assert lab.written <= {c["Spec"]["Name"] for c in lab.api("GET", "/configs", node=4)}
     wait_for("both nodes", lambda: hosts(lab, 4) == {"node3": "ready", "node4": "ready"}, 60)
+    for name in ("given:1", "given:2"):  # on a manager that is lost, and on the one whose place this machine has taken
+        wait_for(name, lambda: lab.api("GET", f"/distribution/{name}/json", node=4))
     wait_for("what came later goes", lambda: "later" not in lab.docker("ps", node=3).stdout, 60)
     lab.docker("service", "create", "-d", "--name", "new", "--secret", "key",
                "--constraint", "node.labels.room==cellar",

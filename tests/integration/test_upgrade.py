@@ -145,6 +145,7 @@ def test_no_task_is_lost_when_newer_programs_take_over(cluster):
     wait_for("answers", lambda: answers(lab))
     before, times = identity(lab), started(lab)
     assert len(before) == len(times) == 4
+    lab.docker("tag", "busybox:1", "early:1")
     install(earlier.TODAYS, lab.bin)
     old = {(p, node): lab.pid(p, node) for p in ("swarm-manager", "swarm-netd") for node in (1, 2)}
     for node in (1, 2):  # one after the other: for a while both versions are there
@@ -171,6 +172,11 @@ def test_no_task_is_lost_when_newer_programs_take_over(cluster):
     lab.update("web", lambda s: s["Mode"]["Replicated"].update(Replicas=1))
     wait_for("the others' end", lambda: sum(len(lab.api("GET", "/containers/json", node=n)) for n in (1, 2)) == 1)
     assert set(identity(lab)) < set(before)
+    lab.docker("node", "promote", "node2")
+    wait_for("two managers", lambda: str(lab.nodes()).count("'reachable'") == 2, 60)
+    lab.docker("node", "demote", "node1")
+    wait_for("one manager", lambda: str(lab.nodes(2)).count("'ManagerStatus'") == 1, 60)
+    wait_for("the name that the other had", lambda: lab.api("GET", "/distribution/early:1/json", node=2))
 
 
 # ---- three managers, one after the other -----------------------------------------------------------

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a name means on one worker, it does not mean for the others."""
+"""What a name means on one worker, it does not mean for the others; what managers give, the swarm keeps."""
 import os
 import sys
+import tarfile
+import tempfile
 
 import pytest
 
@@ -62,3 +64,95 @@ def test_a_worker_does_not_stand_in_for_a_registry(lab):
         assert len([path for path, _ in odd.seen if blob in path]) == 1, "the second has the layer from the first"
     finally:
         odd.end()
+
+
+def test_other_nodes_need_not_wait_until_a_workers_description_is_written(lab):
+    digests = [make(lab, f"quick:{i}", 3) for i in range(3)]
+    for i, digest in enumerate(digests):
+        assert means(lab, f"quick:{i}@{digest}", 2) == digest
+
+
+# ---- names that managers give ----------------------------------------------------------------------
+
+@pytest.fixture(scope="module")
+def three():
+    """Three managers and a worker."""
+    lab = make_lab("given-names", 4, managers=3, images=())
+    yield lab
+    lab.down()
+
+
+def make(lab, name, node):
+    """An image that is like no other. Return: its digest."""
+    with tempfile.NamedTemporaryFile(suffix=".tar") as f:
+        with tarfile.open(f.name, "w") as tar:
+            tar.add("/bin/busybox", "busybox")
+        lab.docker("import", "-c", f"ENV MADE={os.urandom(8).hex()}", f.name, name, node=node)
+    return means(lab, name, node)
+
+
+def means(lab, name, node):
+    return lab.api("GET", f"/distribution/{name}/json", node=node)["Descriptor"]["digest"]
+
+
+def runs(lab, name, node):
+    """Of the image that a new service of that name gets on the worker: what makes it like no other."""
+    service = "s" + os.urandom(4).hex()
+    lab.create(service, name, ("/busybox", "sleep", "1000"), node=node, **on(4))
+    task = lab.wait_running(service, 1, node=node)[0]
+    return lab.api("GET", f"/containers/{task['Status']['ContainerStatus']['ContainerID']}/json", node=4)["Image"]
+
+
+def image_id(lab, name, node):
+    return lab.api("GET", f"/images/{name}/json", node=node)["Id"]
+
+
+def test_the_later_name_wins_on_whichever_manager(three, tmp_path):
+    lab = three
+    first = make(lab, "app:1", 1)
+    lab.docker("save", "-o", str(tmp_path / "app.tar"), "app:1")
+    second = make(lab, "app:1", 2)
+    assert runs(lab, "app:1", 1) == image_id(lab, "app:1", 2)
+    lab.docker("tag", "app:1", "app:old")
+    assert [means(lab, "app:1", node) for node in (1, 2, 3, 4)] == [second] * 4
+    lab.docker("load", "-i", str(tmp_path / "app.tar"))
+    assert runs(lab, "app:1", 2) == image_id(lab, "app:1", 1)
+    lab.docker("tag", "app:1", "app:1", node=2)
+    assert means(lab, "app:1", 1) == second
+
+    lab.docker("rmi", "app:1", node=2)
+    assert means(lab, "app:1", 4) == first
+    lab.docker("rmi", "app:1")
+    with pytest.raises(ApiError, match="no node of the swarm has it"):
+        means(lab, "app:1", 4)
+
+
+def test_a_name_that_is_given_without_a_leader_arrives(three):
+    lab = three
+    make(lab, "late:1", 2)
+    for node in (2, 3):
+        lab.run("kill", node, "all")
+    wait_for("no session", lambda: "session lost" in lab.log(1).rsplit("session with the leader is up", 1)[1], 60)
+    digest = make(lab, "late:1", 1)
+    lab.run("kill", 1, "swarmd")
+    for node in (1, 2, 3):
+        lab.run("start", node)
+    wait_for("the name", lambda: means(lab, "late:1", 2) == means(lab, "late:1", 4) == digest, 60)
+
+
+def test_a_name_outlives_its_manager(three):
+    lab = three
+    wait_for("all nodes", lambda: [n["Status"]["State"] for n in lab.nodes()] == ["ready"] * 4, 60)
+    digest = make(lab, "kept:1", 3)
+    wanted = runs(lab, "kept:1", 3)
+    lab.run("kill", 3, "all")
+    wait_for("a leader", lambda: lab.leader((1, 2)) in (1, 2), 60)
+    lab.docker("node", "demote", "node3")
+    wait_for("its removal", lambda: lab.docker("node", "rm", "--force", "node3", check=False).returncode == 0, 60)
+    lab.run("kill", lab.leader((1, 2)), "swarm-manager")  # the next one has only the store
+    wait_for("the name", lambda: means(lab, "kept:1", 1) == means(lab, "kept:1", 2) == digest, 60)
+    lab.docker("run", "--rm", "kept:1", "/busybox", "true", node=2)
+    assert image_id(lab, "kept:1", 2) == wanted
+    lab.docker("rmi", "kept:1", node=2)
+    with pytest.raises(ApiError, match="no node of the swarm has it"):
+        means(lab, "kept:1", 1)

@@ -137,21 +137,32 @@ static void what_could_not_be_written_is_written_at_the_next_look(void **state)
     assert_int_equal(proposals.attempts, 2);
 }
 
-static void describes(struct fixture *f, unsigned images, size_t name_bytes, uint32_t change)
+static Swarm__V1__NodeDescription *description(unsigned first, unsigned images)
+{
+    Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
+
+    for (unsigned i = first; i < first + images; i++)
+        assert_int_equal(pb_add(&d->n_images, &d->images, sw_asprintf("sha256:%064u", i)), 0);
+    return d;
+}
+
+static void says(struct fixture *f, Swarm__V1__NodeDescription *d)
 {
     struct session *s = session_get(f->d, f->node);
-    Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
+
+    session_touch(s);
+    register_describe(s, d);
+    register_node(s);
+    written(0);
+}
+
+static void describes(struct fixture *f, unsigned images, size_t name_bytes, uint32_t change)
+{
+    Swarm__V1__NodeDescription *d = description(0, images);
 
     d->hostname = sw_asprintf("%*s", (int)name_bytes, "n");
     d->data_port = change;
-    for (unsigned i = 0; i < images; i++)
-        assert_int_equal(pb_add(&d->n_images, &d->images, sw_asprintf("sha256:%064u", i)), 0);
-    pb_free(s->request);
-    s->request = pb_new(&swarm__v1__session_request__descriptor);
-    s->request->description = d;
-    session_touch(s);
-    register_node(s);
-    written(0);
+    says(f, d);
 }
 
 static const Swarm__V1__NodeDescription *known(struct fixture *f)
@@ -159,21 +170,107 @@ static const Swarm__V1__NodeDescription *known(struct fixture *f)
     return view_node(f->m.view, f->node)->n->description;
 }
 
-static void a_node_writes_no_more_than_its_share(void **state)
+static void lives(struct fixture *f, unsigned ms)
 {
-    struct fixture *f = *state;
-
-    dispatcher_start(f->d);
-    for (uint32_t i = 1; i <= 200; i++) { /* 25 s of news, then 15 s of heartbeats */
-        if (i <= 125)
-            describes(f, 1000, 2, i);
+    for (; ms > 0; ms -= 200) {
         session_touch(session_get(f->d, f->node));
         test_clock_pass(200);
         dispatcher_look(f->d, sw_mono_ns());
         written(0);
     }
-    assert_int_equal(proposals.attempts, 9 + 3);
+}
+
+static void use_patches(struct fixture *f)
+{
+    struct txn *x = model_begin(&f->m);
+    struct sw_err err;
+
+    assert_int_equal(level_use(f->m.view, &names_feature, x, &err), 0);
+    model_commit(&f->m, x);
+}
+
+static void a_workers_description_is_written_once_in_ten_seconds(void **state)
+{
+    struct fixture *f = *state;
+
+    dispatcher_start(f->d);
+    for (uint32_t i = 1; i <= 125; i++) { /* 25 s of news */
+        describes(f, i, 2, i);
+        assert_int_equal(dispatcher_description(f->d, view_node(f->m.view, f->node)->n)->n_images,
+                         i);
+        lives(f, 200);
+    }
+    assert_int_equal(proposals.attempts, 3);
+    lives(f, 15000);
+    assert_int_equal(proposals.attempts, 4);
     assert_int_equal(known(f)->data_port, 125);
+}
+
+static Swarm__V1__NodeDescription *with_guests(Swarm__V1__NodeDescription *d, unsigned n)
+{
+    for (unsigned i = 0; i < n; i++) {
+        Swarm__V1__NodeGuest *g = pb_new(&swarm__v1__node_guest__descriptor);
+
+        g->container_id = sw_asprintf("%u", i);
+        assert_int_equal(pb_add(&d->n_guests, &d->guests, g), 0);
+    }
+    return d;
+}
+
+static void a_container_does_not_wait_for_its_address(void **state)
+{
+    struct fixture *f = *state;
+
+    use_patches(f);
+    dispatcher_start(f->d);
+    for (unsigned i = 0; i <= 30; i++) {
+        says(f, with_guests(description(0, 880), i));
+        assert_int_equal(known(f)->n_guests, i);
+    }
+    says(f, with_guests(description(0, 0), 1025));
+    assert_int_equal(known(f)->n_guests, 30);
+}
+
+/* Each description is all new, and has something that is waited for. */
+static void a_node_writes_no_more_than_its_share(void **state)
+{
+    struct fixture *f = *state;
+
+    use_patches(f);
+    dispatcher_start(f->d);
+    for (unsigned i = 1; i <= 300; i++) {
+        says(f, with_guests(description(i * 1000, 1000), i));
+        lives(f, 200);
+    }
+    assert_int_equal(proposals.attempts, 1 + 6);
+}
+
+static void a_node_that_writes_much_brings_patches_about(void **state)
+{
+    struct fixture *f = *state;
+
+    dispatcher_start(f->d);
+    says(f, description(0, 880));
+    assert_int_equal(level_of_cluster(f->m.view), SW_LEVEL_FIRST);
+    for (unsigned i = 1; i <= 5; i++)
+        says(f, with_guests(description(0, 880), i));
+    assert_int_equal(level_of_cluster(f->m.view), SW_LEVEL_NAMES);
+}
+
+static void a_node_gets_no_certificates_without_end(void **state)
+{
+    struct fixture *f = *state;
+    struct sw_err err;
+    struct sw_id id;
+
+    memcpy(id.b, view_node(f->m.view, f->node)->n->meta->id.data, sizeof(id.b));
+    dispatcher_start(f->d);
+    for (unsigned i = 0; i < 30; i++)
+        assert_int_equal(dispatcher_admit_renewal(f->d, &id, &err), 0);
+    assert_int_equal(dispatcher_admit_renewal(f->d, &id, &err), SW_E_EXHAUSTED);
+    lives(f, 5000);
+    assert_int_equal(dispatcher_admit_renewal(f->d, &id, &err), 0);
+    assert_int_equal(dispatcher_admit_renewal(f->d, &id, &err), SW_E_EXHAUSTED);
 }
 
 static void a_description_is_cut_to_size_or_not_taken(void **state)
@@ -185,6 +282,7 @@ static void a_description_is_cut_to_size_or_not_taken(void **state)
     assert_in_range(protobuf_c_message_get_packed_size(&known(f)->base), 65400, 65536);
     describes(f, 2000, 2, 1);
     describes(f, 0, 70000, 2);
+    lives(f, 20000);
     assert_int_equal(proposals.attempts, 1);
     assert_int_equal(known(f)->data_port, 1);
 }
@@ -210,7 +308,11 @@ int main(void)
         T(after_an_election_it_has_twice_the_time),
         T(the_clusters_period_counts),
         T(what_could_not_be_written_is_written_at_the_next_look),
+        T(a_workers_description_is_written_once_in_ten_seconds),
+        T(a_container_does_not_wait_for_its_address),
         T(a_node_writes_no_more_than_its_share),
+        T(a_node_that_writes_much_brings_patches_about),
+        T(a_node_gets_no_certificates_without_end),
         T(a_description_is_cut_to_size_or_not_taken),
         T(what_was_put_off_does_not_revive_a_node),
     };

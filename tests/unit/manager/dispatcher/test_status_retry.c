@@ -119,22 +119,84 @@ static void one_that_was_not_written_is_tried_again(void **state)
     assert_int_equal(state_of(f), TASK_STATE(RUNNING));
 }
 
-static void what_would_fit_no_entry_is_in_nobodys_way(void **state)
+/* Until nothing is due: the loop's clock is the real one. */
+static void drain(struct fixture *f)
+{
+    struct sw_err err = { 0 };
+
+    (void)uv_run(&f->loop, UV_RUN_DEFAULT);
+    if (proposals.done != NULL)
+        sw_steal(proposals.done)(proposals.arg, 1, &err);
+}
+
+static const char *message_of(struct fixture *f)
+{
+    return model_task(&f->m, f->task)->status->message;
+}
+
+static void a_long_text_is_cut_between_letters(void **state)
 {
     struct fixture *f = *state;
-    char *long_text = sw_calloc(1, 200000);
+    SW_CLEANUP(sw_free_ptr) char *text = sw_asprintf("%1023s\xc3\xa4%60000s", "", "");
 
-    memset(long_text, 'x', 199999);
-    report(f, TASK_STATE(RUNNING), long_text);
-    for (unsigned i = 0; i < 20; i++) {
-        (void)uv_run(&f->loop, UV_RUN_NOWAIT);
-        (void)usleep(1000);
-    }
-    assert_int_equal(proposals.attempts, 0);
-    report(f, TASK_STATE(RUNNING), "started");
-    run_until(f, 1);
+    report(f, TASK_STATE(RUNNING), text);
+    drain(f);
     assert_int_equal(state_of(f), TASK_STATE(RUNNING));
-    sw_free(long_text);
+    assert_int_equal(strlen(message_of(f)), 1023);
+}
+
+static void ports_that_the_task_has_not_and_unknown_states_are_refused(void **state)
+{
+    struct fixture *f = *state;
+    SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("%5000s", "");
+    Swarm__V1__TaskStatusReport r = SWARM__V1__TASK_STATUS_REPORT__INIT;
+    Swarm__V1__TaskStatus s = SWARM__V1__TASK_STATUS__INIT;
+    Swarm__V1__PortConfig port = SWARM__V1__PORT_CONFIG__INIT;
+    Swarm__V1__PortConfig *ports[] = { &port };
+
+    port.name = name;
+    s.state = TASK_STATE(RUNNING);
+    s.host_ports = ports;
+    s.n_host_ports = 1;
+    r.task = f->task;
+    r.status = &s;
+    status_queue_add(f->q, f->node, &r);
+    drain(f);
+    report(f, TASK_STATE(ACCEPTED) + 1, "a small step");
+    drain(f);
+    assert_int_equal(proposals.attempts, 0);
+}
+
+static void says(struct fixture *f, Swarm__V1__TaskState state, unsigned word)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = sw_asprintf("%-1010u", word); /* a status of 1 KiB */
+
+    report(f, state, text);
+    drain(f);
+}
+
+static void words_keep_the_nodes_pace_and_steps_do_not_wait(void **state)
+{
+    struct fixture *f = *state;
+    unsigned before;
+
+    for (unsigned i = 0; i < 600; i++)
+        says(f, TASK_STATE(PREPARING), i);
+    assert_in_range(proposals.attempts, 500, 520);
+    before = proposals.attempts;
+    test_clock_pass(200);
+    status_queue_look(f->q);
+    drain(f);
+    assert_int_equal(proposals.attempts, before + 1);
+    assert_int_equal(strncmp(message_of(f), "599 ", 4), 0);
+
+    says(f, TASK_STATE(PREPARING), 600);
+    says(f, TASK_STATE(PREPARING), 601);
+    says(f, TASK_STATE(RUNNING), 602);
+    assert_int_equal(state_of(f), TASK_STATE(RUNNING));
+    says(f, TASK_STATE(COMPLETE), 603);
+    says(f, TASK_STATE(FAILED), 604); /* it has ended before */
+    assert_int_equal(state_of(f), TASK_STATE(COMPLETE));
 }
 
 static void after_a_loss_of_leadership_nothing_is_left(void **state)
@@ -180,7 +242,9 @@ int main(void)
 #define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
         T(one_that_cannot_be_proposed_is_tried_again),
         T(one_that_was_not_written_is_tried_again),
-        T(what_would_fit_no_entry_is_in_nobodys_way),
+        T(a_long_text_is_cut_between_letters),
+        T(ports_that_the_task_has_not_and_unknown_states_are_refused),
+        T(words_keep_the_nodes_pace_and_steps_do_not_wait),
         T(after_a_loss_of_leadership_nothing_is_left),
         T(when_it_came_is_by_the_managers_clock),
     };

@@ -99,7 +99,7 @@ static int setup(void **state)
     memset(&f, 0, sizeof(f));
     assert_int_equal(uv_loop_init(&f.loop), 0);
     model_init(&f.m, 3);
-    assert_int_equal(turns_new(&f.turns, &f.loop, f.m.view, &err), 0);
+    assert_int_equal(turns_new(&f.turns, &f.loop, f.m.view, NULL, &err), 0);
     f.method = (struct sw_rpc_method){
         .method = METHOD, .name = "turn", .allow = SW_RPC_WORKER, .on_open = on_open, .arg = &f
     };
