@@ -196,6 +196,25 @@ static void a_snapshot_restores_objects_links_and_position(void **state)
     view_free(other);
 }
 
+static void names_of_images_are_in_a_snapshot_and_an_earlier_one_gets_their_table(void **state)
+{
+    struct fixture *f = *state;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf snap = SW_BUF_INIT;
+    uint8_t *at;
+
+    (void)txn_create(begin(f), VIEW_IMAGE_NAME, pb_new(&swarm__v1__image_name__descriptor));
+    assert_int_equal(commit(f), 0);
+    assert_int_equal(store_snapshot(f->store, &snap, &f->err), 0);
+    assert_int_equal(store_restore(f->store, snap.data, snap.len, &f->err), 0);
+    assert_int_equal(view_count(f->view, VIEW_IMAGE_NAME), 1);
+    while ((at = memmem(snap.data, snap.len, "image_names", 11)) != NULL)
+        *at = 'x'; /* now it has no such table */
+    assert_int_equal(store_restore(f->store, snap.data, snap.len, &f->err), 0);
+    (void)txn_create(begin(f), VIEW_IMAGE_NAME, pb_new(&swarm__v1__image_name__descriptor));
+    assert_int_equal(commit(f), 0);
+    assert_int_equal(view_count(f->view, VIEW_IMAGE_NAME), 1);
+}
+
 static void bytes_that_are_no_snapshot_are_refused(void **state)
 {
     struct fixture *f = *state;
@@ -269,6 +288,7 @@ int main(void)
         T(two_live_tasks_never_share_an_address),
         T(a_refused_transaction_leaves_nothing_of_itself),
         T(a_snapshot_restores_objects_links_and_position),
+        T(names_of_images_are_in_a_snapshot_and_an_earlier_one_gets_their_table),
         T(bytes_that_are_no_snapshot_are_refused),
         T(a_malformed_entry_is_refused_and_the_log_goes_on),
         T(tasks_outlive_their_service),
