@@ -26,11 +26,14 @@ static Swarm__V1__Meta *meta(uint64_t key)
 
 static Swarm__V1__Node *node(const uint8_t *data, size_t size)
 {
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeDescription *said = NULL;
     Swarm__V1__Node *n = pb_new(&swarm__v1__node__descriptor);
     struct sw_err err;
 
     n->meta = meta(NODE);
-    if (pb_unpack(&swarm__v1__node_description__descriptor, data, size, &n->description, &err) < 0)
+    if (pb_unpack(&swarm__v1__node_description__descriptor, data, size, &said, &err) == 0)
+        n->description = pb_clone(said); /* as the leader does; it fails for a field number 0 */
+    if (n->description == NULL)
         n->description = pb_new(&swarm__v1__node_description__descriptor);
     for (size_t i = 0; i < n->description->n_images; i++)
         (void)description_digest_of(n->description, i);
@@ -47,8 +50,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     Swarm__V1__Cluster *cluster = pb_new(&swarm__v1__cluster__descriptor);
     Swarm__V1__Transaction *txn = pb_new(&swarm__v1__transaction__descriptor);
     Swarm__V1__Change *c = pb_new(&swarm__v1__change__descriptor);
-    Swarm__V1__Node *after = node(data + size / 2, size - size / 2);
-    Swarm__V1__Node *sent = pb_clone(after);
+    Swarm__V1__Node *sent = node(data + size / 2, size - size / 2);
     struct view *v = view_new();
     struct sw_err err;
 
@@ -75,7 +77,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     pb_free(txn);
     pb_free(sent);
-    pb_free(after);
     view_free(v);
     return 0;
 }
