@@ -23,22 +23,34 @@ int disk_remove_tree(const char *path, struct sw_err *err)
     return sw_remove_tree(path, err);
 }
 
+/* A write that has failed is told to one syncfs(), and to no descriptor that is opened after that. So
+ * what the one ahead has heard waits for the next disk_sync(). */
+static pthread_mutex_t ahead_lock = PTHREAD_MUTEX_INITIALIZER;
+static int ahead_errno; /* under the lock */
+static atomic_bool syncing;
+
 int disk_sync(const char *path, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int failed;
 
     if (fd < 0 || syncfs(fd) < 0)
         return sw_err_errno(err, errno, "sync '%s'", path);
-    return 0;
+    (void)pthread_mutex_lock(&ahead_lock);
+    failed = ahead_errno;
+    ahead_errno = 0;
+    (void)pthread_mutex_unlock(&ahead_lock);
+    return failed != 0 ? sw_err_errno(err, failed, "sync '%s'", path) : 0;
 }
-
-static atomic_bool syncing;
 
 static void *sync_aside(void *arg)
 {
     const int fd = (int)(intptr_t)arg;
 
-    (void)syncfs(fd); /* disk_sync() has a descriptor of its own, and hears of errors too */
+    (void)pthread_mutex_lock(&ahead_lock);
+    if (syncfs(fd) < 0)
+        ahead_errno = errno;
+    (void)pthread_mutex_unlock(&ahead_lock);
     (void)close(fd);
     atomic_store(&syncing, false);
     return NULL;
