@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * sum.c - each folder has a digest of what lies in it, with whole paths. The sum is of these digests in
- * their own order, so it does not matter which thread was first.
+ * their own order, so it does not matter which thread was first. Each file with several names adds a digest
+ * of these.
  *
  * Where files never change in place, two notes spare work. A file's says what its bytes come to. A
  * folder's says the same of all its files together, for as long as they are the same inodes with the same
@@ -37,10 +38,16 @@ struct folder_note {
     uint8_t stamp[16]; /* with more it would not fit into an inode of ext4 */
 };
 
+struct name {
+    uint64_t file[2]; /* device, inode */
+    uint8_t path[SW_SHA256_BYTES];
+};
+
 struct summing {
     const struct sum_options *o;
     pthread_mutex_t lock;
     struct sw_buf digests; /* of folders; under the lock */
+    struct sw_buf names;   /* struct name, of files that have more than one; likewise */
 };
 
 struct folder {
@@ -155,6 +162,44 @@ static int digest_files(const struct reading *in, struct folder *f, uint8_t out[
     return 0;
 }
 
+/* ---- files with several names ---------------------------------------------------------------- */
+
+static void add_name(struct summing *s, const struct each_entry *e)
+{
+    struct name n = { .file = { e->st->st_dev, e->st->st_ino } };
+
+    sw_sha256(e->path, strlen(e->path), n.path);
+    (void)pthread_mutex_lock(&s->lock);
+    sw_buf_add(&s->names, &n, sizeof(n));
+    (void)pthread_mutex_unlock(&s->lock);
+}
+
+static int by_file(const void *a, const void *b)
+{
+    return memcmp(a, b, sizeof(struct name));
+}
+
+/* A file whose other names all lie elsewhere is like any other. */
+static void digest_names(struct summing *s)
+{
+    struct name *v = (void *)s->names.data;
+    const size_t n = s->names.len / sizeof(*v);
+
+    if (n > 0)
+        qsort(v, n, sizeof(*v), by_file);
+    for (size_t first = 0, end = 0; first < n; first = end) {
+        uint8_t digest[SW_SHA256_BYTES];
+        struct sw_sha256 sum;
+
+        sw_sha256_init(&sum);
+        for (; end < n && memcmp(v[end].file, v[first].file, sizeof(v->file)) == 0; end++)
+            sw_sha256_add(&sum, v[end].path, sizeof(v->path));
+        sw_sha256_final(&sum, digest);
+        if (end - first > 1)
+            sw_buf_add(&s->digests, digest, sizeof(digest));
+    }
+}
+
 /* ---- folders --------------------------------------------------------------------------------- */
 
 static struct folder *folder_new(void)
@@ -206,7 +251,7 @@ static int add_link(struct folder *f, const struct each_entry *e, struct sw_err 
 
 static int on_entry(void *arg, const struct each_entry *e, struct sw_err *err)
 {
-    const struct summing *s = arg;
+    struct summing *s = arg;
     struct folder *f = e->in;
     const mode_t mode = e->st->st_mode;
     const uint64_t facts[] = { mode, s->o->owners ? e->st->st_uid : 0,
@@ -219,6 +264,8 @@ static int on_entry(void *arg, const struct each_entry *e, struct sw_err *err)
         return add_link(f, e, err);
     if (S_ISREG(mode))
         list_file(f, e);
+    if (S_ISREG(mode) && e->st->st_nlink > 1)
+        add_name(s, e);
     if (!S_ISDIR(mode))
         return 0;
     *e->note = folder_new();
@@ -275,6 +322,8 @@ static int walk(struct summing *s, int dir, const char *name, struct sw_err *err
 
     if (r == 0)
         r = add_folder(s, &top, how.top, err);
+    if (r == 0)
+        digest_names(s);
     folder_free(how.top);
     return r;
 }
@@ -282,17 +331,20 @@ static int walk(struct summing *s, int dir, const char *name, struct sw_err *err
 int sum_files(struct sw_sha256 *sum, int dir, const char *name, const struct sum_options *o,
               struct sw_err *err)
 {
-    struct summing s = { o, PTHREAD_MUTEX_INITIALIZER, SW_BUF_INIT };
+    struct summing s = { o, PTHREAD_MUTEX_INITIALIZER, SW_BUF_INIT, SW_BUF_INIT };
     int r = walk(&s, dir, name, err);
     const uint64_t len = s.digests.len;
+    const uint8_t whole = *name == '\0'; /* a file is not the folder that has it alone */
 
-    if (r == 0 && sw_buf_failed(&s.digests))
+    if (r == 0 && (sw_buf_failed(&s.digests) || sw_buf_failed(&s.names)))
         r = sw_err_set(err, -ENOMEM, "copy files");
     if (r == 0) {
         qsort(s.digests.data, len / SW_SHA256_BYTES, SW_SHA256_BYTES, by_bytes);
+        sw_sha256_add(sum, &whole, sizeof(whole));
         sw_sha256_add(sum, &len, sizeof(len));
         sw_sha256_add(sum, s.digests.data, len);
     }
     sw_buf_fini(&s.digests);
+    sw_buf_fini(&s.names);
     return r;
 }

@@ -193,7 +193,7 @@ static void it_ends_when_nobody_waits(void **state)
 
 /* ---- sums ------------------------------------------------------------------------------------ */
 
-static const char *sum(struct fixture *f, bool kept)
+static const char *sum_of(struct fixture *f, int dir, const char *name, bool kept)
 {
     static char out[2][2 * SW_SHA256_BYTES + 1];
     static unsigned turn;
@@ -203,11 +203,44 @@ static const char *sum(struct fixture *f, bool kept)
     char *hex = out[turn++ % 2];
 
     sw_sha256_init(&s);
-    assert_int_equal(sum_files(&s, f->from, "", &o, &f->err), 0);
+    assert_int_equal(sum_files(&s, dir, name, &o, &f->err), 0);
     sw_sha256_final(&s, digest);
     for (size_t i = 0; i < sizeof(digest); i++)
         (void)snprintf(hex + 2 * i, 3, "%02x", digest[i]);
     return hex;
+}
+
+static const char *sum(struct fixture *f, bool kept)
+{
+    return sum_of(f, f->from, "", kept);
+}
+
+/* COPY makes a file of the one and a folder of the other. */
+static void a_file_is_not_the_folder_that_has_it_alone(void **state)
+{
+    struct fixture *f = *state;
+
+    write_file(f->to, "conf", "text", 0644);
+    assert_string_not_equal(sum_of(f, f->to, "conf", false), sum_of(f, f->to, "", false));
+}
+
+static void which_names_are_one_file_counts(void **state)
+{
+    struct fixture *f = *state;
+    char before[2 * SW_SHA256_BYTES + 1];
+
+    write_file(f->from, "a/d", "the same", 0640);
+    (void)snprintf(before, sizeof(before), "%s", sum(f, false));
+    assert_int_equal(linkat(f->from, "a/d", f->to, "outside", 0), 0); /* not copied along */
+    assert_int_equal(linkat(f->from, "b", f->to, "outside too", 0), 0);
+    assert_string_equal(sum(f, false), before);
+    assert_int_equal(renameat2(f->from, "b", f->from, "c", RENAME_EXCHANGE), 0);
+    assert_string_equal(sum(f, false), before);
+    assert_int_equal(renameat2(f->from, "c", f->from, "a/d", RENAME_EXCHANGE), 0);
+    assert_string_not_equal(sum(f, false), before);
+    assert_int_equal(unlinkat(f->from, "a/d", 0), 0);
+    write_file(f->from, "a/d", "the same", 0640);
+    assert_string_not_equal(sum(f, false), before);
 }
 
 static void the_same_files_have_the_same_sum(void **state)
@@ -396,7 +429,8 @@ int main(void)
         T(what_is_wanted_otherwise_is_changed), T(it_ends_when_nobody_waits),
         T(the_same_files_have_the_same_sum),    T(a_kept_sum_is_true_for_its_file_alone),
         T(a_large_tree_arrives_whole),          T(a_failure_on_any_thread_ends_the_walk),
-        T(notes_of_folders_change_no_sum),
+        T(notes_of_folders_change_no_sum),      T(a_file_is_not_the_folder_that_has_it_alone),
+        T(which_names_are_one_file_counts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
