@@ -373,7 +373,9 @@ static int build_builds(struct agent *a, struct sw_err *err)
                                       .arg = a,
                                       .registry = &a->registry };
 
-    struct buildkit_options k = { .loop = a->loop, .images = a->images, .dir = dir };
+    struct buildkit_options k = {
+        .loop = a->loop, .images = a->images, .dir = dir, .keep_bytes = o.keep_bytes
+    };
     int r;
 
     (void)snprintf(dir, sizeof(dir), "%s/build", a->o.state_dir);

@@ -233,8 +233,8 @@ static const struct sw_opt rows[] = {
       .type = SW_OPT_SIZE,
       .at = offsetof(struct options, a.build_cache),
       .arg = "SIZE",
-      .help = "Builds leave at most so much for the next ones; what was not used for longest goes "
-              "first (default: a tenth of the disk)" },
+      .help = "Builds leave at most so much for the next ones, and as much again of their clients' "
+              "files; what was not used for longest goes first (default: a tenth of the disk)" },
     { .name = "drop-link-local",
       .type = SW_OPT_FLAG,
       .at = offsetof(struct options, a.drop_link_local),

@@ -27,7 +27,7 @@ int buildkit_new(struct buildkit **out, const struct buildkit_options *o, struct
     b->host = (struct solve_host){ .loop = o->loop, .builds = o->builds, .images = o->images };
     r = sessions_new(&b->host.sessions, o->loop, err);
     if (r == 0)
-        r = files_kept_new(&b->host.kept, o->loop, o->dir, 0, err);
+        r = files_kept_new(&b->host.kept, o->loop, o->dir, o->keep_bytes, err);
     if (r == 0)
         r = control_new(&b->control, &b->host, err);
     if (r == 0)

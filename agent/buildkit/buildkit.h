@@ -16,7 +16,8 @@ struct buildkit_options { /* all borrowed, but @dir */
     struct uv_loop_s *loop;
     struct builds *builds;
     struct image_store *images;
-    const char *dir; /* for files of clients, kept for their next builds; copied */
+    const char *dir;     /* for files of clients, kept for their next builds; copied */
+    uint64_t keep_bytes; /* of these; 0: a tenth of the disk */
 };
 
 /** buildkit_new() - blocks: at start. Return: 0; -errno. */

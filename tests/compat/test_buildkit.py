@@ -170,6 +170,25 @@ def test_files_go_back_to_the_client(way, context):
         assert sorted(m.name for m in tar) == ["f", "l"]
 
 
+@pytest.fixture(scope="module")
+def tight():
+    with pytest.MonkeyPatch.context() as env:
+        env.setenv("SWARMD_BUILD_CACHE", "1m")
+        lab = make_lab("tight", 1, join=False)
+    yield lab
+    lab.down()
+
+
+def cache_bytes(lab):
+    return sum(r["Size"] for r in lab.api("GET", "/system/df?type=build-cache")["BuildCache"])
+
+
+def test_the_limit_counts_for_folders_of_clients(tight, context):
+    (context / "kept/large").write_bytes(os.urandom(3 << 20))
+    build(Version2(tight), context, "FROM busybox:1\nRUN --mount=source=kept,target=/k test -s /k/large\n")
+    wait_for("room", lambda: cache_bytes(tight) < 2 << 20)
+
+
 def test_a_context_comes_on_standard_input(lab, way, context):
     (context / "Dockerfile").write_text("FROM busybox:1\nCOPY kept/a.txt /\n")
     with open(context.parent / f"{context.name}.tar", "w+b") as file:
