@@ -103,6 +103,7 @@ int builds_new(struct builds **out, const struct builds_options *o, struct sw_er
     all->processors = uv_available_parallelism();
     sw_list_init(&all->list);
     sw_list_init(&all->runs);
+    sw_list_init(&all->holds);
     all->dir = sw_asprintf("%s/work", o->dir);
     all->caches = sw_asprintf("%s/caches", o->dir);
     r = all->dir != NULL && all->caches != NULL
@@ -174,7 +175,7 @@ static void build_free(struct build *b)
     sw_free(b->tags);
     builds_remove_dir(b->all, b->dir);
     sw_free(b->context_dir);
-    usage_limit(b->all->usage);
+    usage_limit(b->all->usage, false);
     sw_turn_ask(&b->all->turn); /* others may wait for what it had */
     b->ended = true;
     if (b->waiting == 0)

@@ -11,6 +11,7 @@
 #include <stdint.h>
 
 #include "common/base/err.h"
+#include "common/base/list.h"
 #include "common/base/strs.h"
 
 struct boxes;
@@ -72,6 +73,16 @@ int builds_prune(struct builds *all, const struct build_prune *what, struct sw_e
 /** builds_use() - does one read the files of the image @id? */
 bool builds_use(const struct builds *all, const char *id);
 
+/* Who reads the files of a result after its build: the cache keeps them so long. */
+struct build_hold {
+    struct sw_list link;
+    struct builds *all; /* NULL: nothing is held */
+    const char *image;
+};
+/** build_hold_begin() - @image: its id, borrowed. To be ended before builds_free(). */
+void build_hold_begin(struct build_hold *h, struct builds *all, const char *image);
+void build_hold_end(struct build_hold *h); /* all zero is fine */
+
 /** build_platform() - of this node, "linux/amd64". */
 const char *build_platform(void);
 /** build_is_here() - is it this node's? "linux/amd64", "amd64", "linux/arm64/v8" */
@@ -94,12 +105,13 @@ struct build_options {      /* all copied */
     const struct image_ref *tags;
     size_t n_tags;
     bool no_cache;
-    struct sw_strs no_cache_stages;  /* the same for these alone, by name */
-    bool ask_for_files;              /* by BUILD_ASK_FILES; else build_context() brings all */
-    bool serial;                     /* one stage after the other, in their order */
-    bool squash;                     /* one layer of all that the last stage makes */
-    bool pull;                       /* FROM: what the registry has now, not what is here */
-    const char *network;             /* of RUN: "none", "host", else the default */
+    struct sw_strs no_cache_stages; /* the same for these alone, by name */
+    bool ask_for_files;             /* by BUILD_ASK_FILES; else build_context() brings all */
+    bool serial;                    /* one stage after the other, in their order */
+    bool squash;                    /* one layer of all that the last stage makes */
+    bool no_image;       /* the result is wanted for its files at most, and stays as a step does */
+    bool pull;           /* FROM: what the registry has now, not what is here */
+    const char *network; /* of RUN: "none", "host", else the default */
     int64_t memory_bytes, shm_bytes; /* of RUN; 0: no limit, the default */
 };
 

@@ -33,7 +33,8 @@ struct builds {
     char *caches;  /* folders of RUN --mount=type=cache */
     unsigned next; /* number of the next build's folder */
     struct sw_list list;
-    struct sw_list runs; /* those that are ending, too */
+    struct sw_list runs;  /* those that are ending, too */
+    struct sw_list holds; /* struct build_hold */
     struct sw_turn turn;
     unsigned processors;
     struct usage *usage; /* of what is kept; usage.c */
@@ -301,8 +302,9 @@ int usage_new(struct usage **out, struct builds *all, struct sw_err *err);
 void usage_free(struct usage *u);
 /** usage_note() - used just now. @key: of a step; "/NAME": folder of a cache. @text: the step */
 void usage_note(struct usage *u, const char *key, const char *text);
-/** usage_limit() - drop what has not been used for longest, when there is too much. */
-void usage_limit(struct usage *u);
+/** usage_limit() - drop what has not been used for longest, when there is too much. @freed: look
+ * even if nothing was used since the last time. */
+void usage_limit(struct usage *u, bool freed);
 
 /* journal.c: a file of uses. On a thread */
 struct use { /* all of one key */

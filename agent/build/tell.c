@@ -68,7 +68,8 @@ void tell_export(struct build *b, const char *image)
         b->export =
             (struct build_step){ .id = ++b->ids, .stage = "", .text = "exporting to image" };
     b->export.image = image;
-    b->events->step(b->arg, &b->export, image != NULL ? STEP_DONE : STEP_STARTED);
+    if (!b->o.no_image)
+        b->events->step(b->arg, &b->export, image != NULL ? STEP_DONE : STEP_STARTED);
 }
 
 void stage_fail(struct stage_work *w, const struct sw_err *err, int code)

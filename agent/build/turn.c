@@ -131,7 +131,28 @@ static bool reads(const struct stage_work *w, const void *arg)
 
 bool builds_use(const struct builds *all, const char *id)
 {
+    sw_list_each(l, &all->holds)
+    {
+        if (strcmp(sw_list_entry(l, struct build_hold, link)->image, id) == 0)
+            return true;
+    }
     return any(all, reads, id);
+}
+
+void build_hold_begin(struct build_hold *h, struct builds *all, const char *image)
+{
+    *h = (struct build_hold){ .all = all, .image = image };
+    sw_list_init(&h->link);
+    sw_list_push_back(&all->holds, &h->link);
+}
+
+void build_hold_end(struct build_hold *h)
+{
+    if (h->all == NULL)
+        return;
+    sw_list_del(&h->link);
+    usage_limit(h->all->usage, true);
+    h->all = NULL;
 }
 
 bool build_may_run(const struct builds *all)

@@ -352,11 +352,12 @@ int builds_prune(struct builds *all, const struct build_prune *what, struct sw_e
     return ask(all->usage, &(struct asked){ .what = *what, .removes = true }, err);
 }
 
-void usage_limit(struct usage *u)
+void usage_limit(struct usage *u, bool freed)
 {
     struct sw_err err;
 
-    if (u->noted.n > 0 && ask(u, &(struct asked){ .removes = true, .limit = true }, &err) < 0)
+    if ((freed || u->noted.n > 0) &&
+        ask(u, &(struct asked){ .removes = true, .limit = true }, &err) < 0)
         log_warn("what builds have left is not known: %s", err.msg);
 }
 

@@ -25,6 +25,7 @@ static void solve_free(struct solve *s)
     folders_end(s);
     upload_end(s->upload);
     output_cancel(s->output);
+    build_hold_end(&s->hold);
     ask_end(s->policy);
     if (s->waiting != NULL)
         sessions_unwait(s->waiting);
@@ -146,6 +147,7 @@ static void send_files(struct solve *s)
 
     s->exporting = solve_begin_step(s, o.tar ? "exporting to client tarball"
                                              : "exporting to client directory");
+    build_hold_begin(&s->hold, s->host->builds, s->image);
     if (output_start(&s->output, s->session, &o, &events, s, &err) < 0)
         solve_fail(s, &err);
 }
@@ -278,6 +280,7 @@ static void begin_build(struct solve *s)
         on_warning(s, text, 0);
     }
     o->dockerfile = s->o.filename;
+    o->no_image = s->o.output != OPTIONS_IMAGE;
     o->ask_for_files = !s->o.streamed;
     if (!s->o.streamed && (o->remote == NULL || s->o.has_dockerfile)) { /* else it is in there */
         o->text = sw_buf_str(&s->text);

@@ -52,6 +52,7 @@ struct solve {
     unsigned line, end_line; /* of it */
 
     char image[IMAGE_DIGEST_LEN + 1];
+    struct build_hold hold; /* of it, while its files are sent */
     struct output *output;
     unsigned exporting; /* the step that sends files to the client */
     uint64_t sent;      /* bytes of them */

@@ -183,6 +183,17 @@ def cache_bytes(lab):
     return sum(r["Size"] for r in lab.api("GET", "/system/df?type=build-cache")["BuildCache"])
 
 
+def test_files_for_the_client_make_no_image(tight, context):
+    """They are more than the cache may have, and stay until they are sent."""
+    before = tight.docker("images", "-q").stdout
+    text = ("FROM busybox:1 AS made\nRUN mkdir /o; for i in $(seq 3000); do printf %10000s > /o/$i; done\n"
+            "FROM scratch\nCOPY --from=made /o /\n")
+    told = build(Version2(tight), context, text, "--output", str(context / "out")).stderr
+    assert [f.stat().st_size for f in (context / "out").iterdir()] == [10000] * 3000
+    assert "exporting to image" not in told and tight.docker("images", "-q").stdout == before
+    wait_for("room", lambda: cache_bytes(tight) < 2 << 20)
+
+
 def test_the_limit_counts_for_folders_of_clients(tight, context):
     (context / "kept/large").write_bytes(os.urandom(3 << 20))
     build(Version2(tight), context, "FROM busybox:1\nRUN --mount=source=kept,target=/k test -s /k/large\n")
