@@ -15,11 +15,11 @@ def checksum(data):
     return struct.pack(">H", 0xffff - (total % 0xffff or 0xffff))
 
 
-def udp(source, target, text):
-    """An IPv4 packet for PORT."""
+def udp(source, target, text, port=PORT):
+    """An IPv4 packet."""
     head = struct.pack(">BBHHHBB", 0x45, 0, 28 + len(text), 1, 0, 64, 17)
     ends = socket.inet_aton(source) + socket.inet_aton(target)
-    return IP4 + head + checksum(head + ends) + ends + struct.pack(">4H", PORT, PORT, 8 + len(text), 0) + text
+    return IP4 + head + checksum(head + ends) + ends + struct.pack(">4H", PORT, port, 8 + len(text), 0) + text
 
 
 def arp(mac, address):

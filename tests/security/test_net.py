@@ -127,7 +127,8 @@ def test_a_container_speaks_in_its_own_name_only(lab, network):
     a.check(b, udp(a.ip, b.ip, b"mac"), False, mac=OTHER_MAC)
     a.check(b, udp(b.ip, b.ip, b"both"), False, mac=b.mac)
     a.check(b, udp(other, b.ip, b"address"), False)
-    a.check(b, b"\x81\0\0\0" + udp(other, b.ip, b"tagged"), False)
+    for tags in (1, 2, 3):  # kernels differ in how many they see through
+        a.check(b, b"\x81\0\0\0" * tags + udp(other, b.ip, b"tagged"), False)
     a.check(b, arp(a.mac, other), False)
     a.check(b, arp(OTHER_MAC, a.ip), False)
 
@@ -142,14 +143,15 @@ def test_in_ipv6_too(lab):
         assert arrives(there, b"six", lambda: out.sendto(b"six", (b.ip6, PORT)), True)
 
 
-def test_on_the_default_bridge_too_whatever_the_hosts_rp_filter(lab):
-    a, b = lab.on["bridge"]
-    sh(lab, "sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter")
-    gateway = a.gateway()
+@pytest.mark.parametrize("network", ["bridge", "own"])
+@pytest.mark.parametrize("mode", [0, 2])
+def test_towards_the_node_even_a_router_does_whatever_the_hosts_rp_filter(lab, network, mode):
+    a, b = run(lab, network, "--cap-add", "NET_ADMIN"), lab.on["bridge"][0]
+    sh(lab, "sh", "-c", f"for link in /proc/sys/net/ipv4/conf/*; do echo {mode} >$link/rp_filter; done")
     for source, passes in ((b.ip, False), (a.ip, True)):
         with a.wire() as out, host_socket(lab, 1) as node:
             node.bind(("", PORT))
-            frame = gateway + a.mac + udp(source, lab.ip(1), b"who")
+            frame = a.gateway() + a.mac + udp(source, lab.ip(1), b"who")
             assert arrives(node, b"who", lambda f=frame, s=out: s.send(f), passes) == passes
 
 
@@ -278,6 +280,18 @@ def test_ghsa_vwm3_crmr_xfxw_only_the_nodes_kernels_send_into_an_unencrypted_net
     wait_for("the rules", lambda: has_rules(lab))
 
 
+def test_nor_does_a_container_that_gets_a_nodes_address_past_the_other_rules(lab):
+    a, b, far = run(lab, "own", "--cap-add", "NET_ADMIN"), lab.on["plain"][0], lab.far["plain"]
+    frame = a.gateway() + a.mac + udp(lab.ip(2), lab.ip(1), vxlan(lab, "plain", far, b), PLAIN)
+    sh(lab, "sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter")
+    for chain, passes in (("ip swarm guard", False), ("inet swarm_vxlan leaving", True)):
+        sh(lab, "nft", f"insert rule {chain} accept")
+        with a.wire() as out, b.listen() as there:
+            assert arrives(there, b"by hand", lambda s=out: s.send(frame), passes) == passes
+    sh(lab, "nft", "delete table inet swarm_vxlan")
+    wait_for("the rules", lambda: has_rules(lab))
+
+
 def test_the_port_of_unencrypted_networks_is_not_published(lab):
     r = lab.docker("service", "create", "-d", "--no-resolve-image", "-p", f"{PLAIN}:53/udp", "busybox:1", check=False)
     assert "in use by the swarm itself" in r.stderr
@@ -336,6 +350,19 @@ def test_cve_2025_54388_rules_come_back_after_a_reload(lab, command):
     assert reaches(*lab.on["bridge"])
 
 
+def test_it_is_the_kernels_word_that_brings_them_back(lab):
+    """After a look that finds all in order, the next one is a minute away: longer than this waits."""
+    def look(command, finding):
+        seen = lab.log(1).count(finding)
+        sh(lab, "nft", command)
+        wait_for(finding, lambda: lab.log(1).count(finding) > seen)
+    look("add table ip site; add chain ip site out { type filter hook forward priority 0; policy drop; }",
+         "another firewall drops")
+    look("delete table ip site", "no other firewall drops")
+    sh(lab, "nft", "flush chain ip swarm forward")
+    wait_for("the rules", lambda: has_rules(lab))
+
+
 def test_also_after_more_changes_than_the_kernel_can_tell(lab):
     many = "add table ip big\nadd chain ip big c\n" + "add rule ip big c counter\n" * 10000
     with paused(lab):
@@ -353,12 +380,12 @@ def unread_news(lab):
 
 
 @contextlib.contextmanager
-def in_the_way(lab, home, *tables):
+def in_the_way(lab, home, removal, *tables):
     """A table with an owner is that process's alone, until it ends."""
     failures = lab.log(1).count("and they are not back")
     with subprocess.Popen(["nsenter", f"--net=/run/netns/swl-{lab.name}-1", "nft", "-i"], text=True,
                           stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, env=dict(os.environ, HOME=home)) as nft:
-        print("flush ruleset", *(f"add table {t} {{ flags owner; }}" for t in tables), sep="; ", file=nft.stdin,
+        print(removal, *(f"add table {t} {{ flags owner; }}" for t in tables), sep="; ", file=nft.stdin,
               flush=True)
         wait_for("it is noticed", lambda: lab.log(1).count("and they are not back") > failures)
         yield
@@ -453,17 +480,18 @@ def remove_filters(lab):
 @pytest.mark.parametrize("table", ["ip swarm", "ip6 swarm_local", "inet swarm_vxlan", "inet swarm_pass"])
 def test_one_table_that_cannot_come_back_opens_nothing(lab, ways, tmp_path, table):
     plain, far = lab.on["plain"][0], lab.far["plain"]
-    with in_the_way(lab, tmp_path, table):
+    with in_the_way(lab, tmp_path, f"delete table {table}", table):
         assert open_ways(ways) == []
         assert not gets_in(plain.socket(), vxlan(lab, "plain", plain, far), (lab.ip(2), PLAIN), far)
     assert reaches(far, plain) and reaches(*lab.on["bridge"])
 
 
-def test_cve_2026_115538_while_rules_cannot_come_back_the_node_is_closed(lab, tmp_path):
+def test_cve_2026_115538_while_rules_cannot_come_back_the_node_is_closed(lab, ways, tmp_path):
     """Also with a kernel that takes no filters."""
     a, far = lab.on["plain"][0], lab.far["plain"]
     remove_filters(lab)
-    with in_the_way(lab, tmp_path, "ip swarm", "inet swarm_vxlan"):
+    assert open_ways(ways) == []
+    with in_the_way(lab, tmp_path, "flush ruleset", "ip swarm", "inet swarm_vxlan"):
         assert "1" not in sh(lab, "sh", "-c", "cat /proc/sys/net/ipv4/conf/*/route_localnet")
         assert not reaches(lab.on["bridge"][0], lab.on["own"][0], False)
         assert not gets_in(host_socket(lab, "client"), vxlan(lab, "plain", far, a), (lab.ip(1), PLAIN), a)

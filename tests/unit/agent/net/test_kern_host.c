@@ -136,6 +136,20 @@ static void the_nodes_of_a_removed_network_are_believed_no_more(void **state)
     assert_int_equal(lab_run(ns, "! nft list ruleset | grep -q 198.51.100.2"), 0);
 }
 
+/* Nothing listens there yet. */
+static void the_port_of_unencrypted_networks_is_kept_for_them(void **state)
+{
+    struct fixture *f = *state;
+    struct net_port p = { .proto = NET_UDP, .target = 53, .published = NET_DATA_PORT + 1 };
+    struct net_attach a = { .container_id = "h", .ports = &p, .n_ports = 1 };
+    struct kern_spec s = { .a = &a, .ns = dup(f->lab.client) };
+    struct kern_cont *c = NULL;
+
+    assert_int_equal(kern_attach(lab_in(&f->lab, 0), &s, &c, &f->err), SW_E_CONFLICT);
+    lab_out(&f->lab);
+    assert_non_null(strstr(f->err.msg, "already allocated"));
+}
+
 /* "nft list ruleset >/etc/nftables.conf" is how many save their rules: ours, too. */
 static void rules_of_long_ago_are_not_taken_for_ours(void **state)
 {
@@ -243,6 +257,7 @@ int main(void)
         T(a_foreign_table_that_drops_is_named_until_it_lets_us_pass),
         T(rules_that_somebody_flushed_are_missed_and_built_again),
         T(the_nodes_of_a_removed_network_are_believed_no_more),
+        T(the_port_of_unencrypted_networks_is_kept_for_them),
         T(rules_of_long_ago_are_not_taken_for_ours),
         T(a_udp_client_that_began_before_is_answered_once_published),
         T(udp_clients_leave_a_node_that_fell_silent),
