@@ -361,6 +361,19 @@ static int build_containers(struct agent *a, struct sw_err *err)
     return worker_new(&a->worker, &w, err);
 }
 
+/* Also a build from the cache wins a name back that another manager has given meanwhile. */
+static void on_built(void *arg, const char *name)
+{
+    struct agent *a = arg;
+    struct member_facts f;
+
+    member_facts(a->member, &f);
+    if (f.manager_socket == NULL)
+        return;
+    image_names_given(a->swarm.names, name);
+    member_describe(a->member);
+}
+
 static int build_builds(struct agent *a, struct sw_err *err)
 {
     char dir[512];
@@ -370,6 +383,7 @@ static int build_builds(struct agent *a, struct sw_err *err)
                                       .dir = dir,
                                       .keep_bytes = (uint64_t)a->o.build_cache,
                                       .fetch_image = pull_base,
+                                      .named = on_built,
                                       .arg = a,
                                       .registry = &a->registry };
 

@@ -34,6 +34,8 @@ struct builds_options {
     int (*fetch_image)(void *arg, const char *reference, const char *auth, bool newest,
                        void (*done)(void *done_arg, const struct sw_err *err), void *done_arg,
                        struct sw_err *err);
+    /** named() - a build's image has @name (in full), perhaps since an earlier one. May be NULL. */
+    void (*named)(void *arg, const char *name);
     void *arg;
     const struct registry_settings *registry; /* for what ADD names by its address; borrowed */
 };

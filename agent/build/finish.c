@@ -26,6 +26,17 @@ static void on_named(const struct sw_err *err, void *arg)
     build_go_on(w);
 }
 
+static void tell_names(const struct build *b)
+{
+    const struct builds_options *o = &b->all->o;
+    char full[IMAGE_REF_MAX + 32];
+
+    for (size_t i = 0; o->named != NULL && i < b->o.n_tags; i++) {
+        image_ref_full(&b->tags[i], full);
+        o->named(o->arg, full);
+    }
+}
+
 /* All names, then whatever is not on the disk yet. */
 static int name_next(struct stage_work *w, struct sw_err *err)
 {
@@ -47,6 +58,7 @@ static int name_next(struct stage_work *w, struct sw_err *err)
     b->waiting--;
     if (r < 0)
         return r;
+    tell_names(b);
     tell_export(b, w->base);
     w->state = WORK_DONE;
     return 0;

@@ -127,6 +127,16 @@ def test_the_later_name_wins_on_whichever_manager(three, tmp_path):
         means(lab, "app:1", 4)
 
 
+def test_a_build_from_the_cache_wins_its_name_back(three, tmp_path):
+    (tmp_path / "Dockerfile").write_text("FROM scratch\nCOPY Dockerfile /\n")
+    build = ("build", "-q", "-t", "built", str(tmp_path))
+    three.docker(*build)
+    first = means(three, "built", 1)
+    assert make(three, "built", 2) == means(three, "built", 1) != first
+    three.docker(*build)
+    assert means(three, "built", 1) == means(three, "built", 4) == first
+
+
 def test_a_name_that_is_given_without_a_leader_arrives(three):
     lab = three
     make(lab, "late:1", 2)
