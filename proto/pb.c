@@ -8,8 +8,11 @@
 
 static void *alloc_cb(void *data, size_t size)
 {
-    (void)data;
-    return sw_malloc(size);
+    void *p = sw_malloc(size);
+
+    if (p == NULL && data != NULL)
+        *(bool *)data = true;
+    return p;
 }
 
 static void free_cb(void *data, void *p)
@@ -25,6 +28,21 @@ int pb_unpack(const ProtobufCMessageDescriptor *desc, const void *data, size_t l
 {
     ProtobufCMessage *m = protobuf_c_message_unpack(desc, &pb_allocator, len, data);
 
+    if (m == NULL)
+        return sw_err_set(err, SW_E_PROTOCOL, "malformed %s (%zu bytes)", desc->name, len);
+    *(void **)out = m;
+    return 0;
+}
+
+int pb_unpack_exact(const ProtobufCMessageDescriptor *desc, const void *data, size_t len, void *out,
+                    struct sw_err *err)
+{
+    bool starved = false;
+    ProtobufCAllocator watched = { alloc_cb, free_cb, &starved };
+    ProtobufCMessage *m = protobuf_c_message_unpack(desc, &watched, len, data);
+
+    if (m == NULL && starved)
+        return sw_err_set(err, -ENOMEM, "decode %s", desc->name);
     if (m == NULL)
         return sw_err_set(err, SW_E_PROTOCOL, "malformed %s (%zu bytes)", desc->name, len);
     *(void **)out = m;

@@ -26,6 +26,9 @@ extern ProtobufCAllocator pb_allocator;
  */
 int pb_unpack(const ProtobufCMessageDescriptor *desc, const void *data, size_t len, void *out,
               struct sw_err *err);
+/** pb_unpack_exact() - the same, but -ENOMEM when memory is gone: for who skips what is malformed. */
+int pb_unpack_exact(const ProtobufCMessageDescriptor *desc, const void *data, size_t len, void *out,
+                    struct sw_err *err);
 /** pb_pack() - append the encoding to @out. Return: 0 or -ENOMEM. */
 int pb_pack(const void *msg, struct sw_buf *out);
 /** pb_clone() - deep copy, release with pb_free(). Return: NULL when memory is gone. */

@@ -169,7 +169,7 @@ int store_apply(struct store *s, uint64_t index, const void *data, size_t len,
     result->msg[0] = '\0';
     if (index <= view_index(s->view))
         return 0;
-    r = pb_unpack(&swarm__v1__transaction__descriptor, data, len, &txn, result);
+    r = pb_unpack_exact(&swarm__v1__transaction__descriptor, data, len, &txn, result);
     if (r == 0)
         r = patch_restore(s->view, txn, result);
     if (r == -ENOMEM) /* the others apply it: going on without it would part from them */

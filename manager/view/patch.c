@@ -251,7 +251,7 @@ static int join(const ProtobufCMessage *before, size_t n, Swarm__V1__Piece *cons
     }
     if (sw_buf_failed(&bytes))
         return sw_err_set(err, -ENOMEM, "restore a node");
-    return pb_unpack(before->descriptor, bytes.data, bytes.len, out, err);
+    return pb_unpack_exact(before->descriptor, bytes.data, bytes.len, out, err);
 }
 
 static int restore(const struct view *v, Swarm__V1__Change *c, struct sw_err *err)

@@ -12,6 +12,7 @@
 #include "common/base/level.h"
 #include "manager/leader/proposer.h"
 #include "proto/pb.h"
+#include "tests/lib/test_heap.h"
 
 static struct fixture {
     struct view *view;
@@ -197,6 +198,36 @@ static void a_patch_of_another_version_is_refused(void **state)
     assert_true(pb_equal(n, view_node(f.view, f.node)->n));
 }
 
+/* The other managers apply the entry: one that skipped it would differ from them for ever. */
+static void without_memory_a_manager_stops_and_skips_nothing(void **state)
+{
+    static struct test_heap heap;
+    bool starved = true;
+
+    for (size_t nth = 1; starved; nth++) {
+        struct sw_err result;
+        struct sw_err err;
+        struct txn *x;
+        int r;
+
+        test_heap_init(&heap);
+        begin_cluster(SW_LEVEL_NAMES);
+        x = begin();
+        txn_edit_node(x, view_node(f.view, f.node))->data_epoch = 7;
+        assert_int_equal(proposer_propose_all(f.proposer, x, on_done, NULL, &err), 0);
+        test_heap_fail_nth(&heap, nth);
+        r = store_apply(f.store, ++f.index, f.entry.data, f.entry.len, &result, &err);
+        starved = heap.failures > 0;
+        test_heap_fail_nth(&heap, 0);
+        assert_true(r < 0 ? starved : view_node(f.view, f.node)->n->data_epoch == 7);
+        f.done(f.arg, 0, f.index, 0);
+        teardown(state);
+        test_heap_check(&heap);
+        test_heap_fini(&heap);
+        nth += nth > 60 && nth < 800 ? 100 : 0; /* one image is as the other */
+    }
+}
+
 static void earlier_builds_get_whole_nodes(void **state)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Node *n = NULL;
@@ -215,6 +246,7 @@ int main(void)
         T(only_what_changed_is_in_the_log),
         T(fields_of_later_builds_go_along),
         T(a_patch_of_another_version_is_refused),
+        cmocka_unit_test(without_memory_a_manager_stops_and_skips_nothing),
         T(earlier_builds_get_whole_nodes),
     };
 
