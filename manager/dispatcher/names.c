@@ -31,7 +31,7 @@ struct names {
     struct proposer *proposer;
     struct view_observer observer;
     struct sw_timer timer;
-    struct sw_list told;
+    struct sw_list told;   /* in the order in which they spoke: the last one wins */
     struct sw_map rescued; /* name -> given, owned. Followers keep them too: they may lead next */
     bool leading;
     bool writing;
@@ -133,14 +133,15 @@ void names_told(struct names *all, uint64_t node, Swarm__V1__ImageNames *list, b
         return;
     if (t != NULL) {
         t->who.live |= !t->unwritten;
+        sw_list_del(&t->link);
     } else {
         t = sw_calloc(1, sizeof(*t));
         if (t == NULL)
             return; /* it tells them again */
-        sw_list_push_back(&all->told, &t->link);
         if (table_is_empty(all))
             rescue(all, n->n, list);
     }
+    sw_list_push_back(&all->told, &t->link);
     pb_free(t->list);
     t->list = sw_steal(owned);
     t->who.node = node;

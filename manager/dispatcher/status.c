@@ -337,6 +337,13 @@ static struct entry *entry_new(struct status_queue *q, uint64_t task, struct rep
     return e;
 }
 
+/* NULL: not known, as a batch under way may have another. put_into() looks again. */
+static const Swarm__V1__TaskStatus *last_written(const struct status_queue *q,
+                                                 const struct view_task *t)
+{
+    return q->busy ? NULL : t->t->status;
+}
+
 void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__TaskStatusReport *r)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__TaskStatus *copy = NULL;
@@ -355,7 +362,7 @@ void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__Ta
     if (refusal != NULL && !by->warned)
         log_warn("status of a task refused task=%s: %s", t->o->id, refusal);
     by->warned |= refusal != NULL;
-    if (refusal != NULL || is_old(e != NULL ? e->status : t->t->status, copy))
+    if (refusal != NULL || is_old(e != NULL ? e->status : last_written(q, t), copy))
         return;
     if (e == NULL)
         e = entry_new(q, r->task, by);

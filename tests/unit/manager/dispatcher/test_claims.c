@@ -238,6 +238,19 @@ static void the_later_one_wins_whatever_clocks_say(void **state)
     assert_string_equal(stored(f), "v1:");
 }
 
+static void the_later_one_wins_while_neither_is_written(void **state)
+{
+    struct fixture *f = *state;
+
+    TELLS(f, A, .digest = NULL, .opening = true);
+    TELLS(f, B, .digest = NULL, .opening = true);
+    tell(f, B, (struct word){ .digest = "v1", .at = 10 });
+    tell(f, A, (struct word){ .digest = "v2", .at = 20 });
+    assert_string_equal(ask(f, WEB, true), "v2:");
+    settle(f);
+    assert_string_equal(stored(f), "v2:");
+}
+
 static void without_a_leader_clocks_decide(void **state)
 {
     struct fixture *f = *state;
@@ -383,6 +396,7 @@ int main(void)
         T(a_worker_gives_no_name),
         T(it_outlives_its_manager_while_a_node_has_the_image),
         T(the_later_one_wins_whatever_clocks_say),
+        T(the_later_one_wins_while_neither_is_written),
         T(without_a_leader_clocks_decide),
         T(a_name_that_was_taken_over_wins_nothing),
         T(a_name_goes_with_the_last_manager_that_takes_it_away),

@@ -134,6 +134,29 @@ static const char *message_of(struct fixture *f)
     return model_task(&f->m, f->task)->status->message;
 }
 
+static void a_word_that_is_taken_back_while_it_is_written_does_not_stay(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__TaskStatus *second;
+    struct txn *x;
+
+    report(f, TASK_STATE(PREPARING), "first");
+    drain(f);
+    report(f, TASK_STATE(PREPARING), "second");
+    proposals.fail_later = SW_E_EXHAUSTED; /* so that it is committed only below */
+    (void)uv_run(&f->loop, UV_RUN_DEFAULT);
+    proposals.fail_later = 0;
+    report(f, TASK_STATE(PREPARING), "first");
+    second = pb_clone(model_task(&f->m, f->task)->status);
+    assert_int_equal(pb_set_string(&second->message, "second"), 0);
+    x = model_begin(&f->m);
+    txn_task_status(x, f->task, second);
+    model_commit(&f->m, x);
+    drain(f);
+    drain(f);
+    assert_string_equal(message_of(f), "first");
+}
+
 static void a_long_text_is_cut_between_letters(void **state)
 {
     struct fixture *f = *state;
@@ -242,6 +265,7 @@ int main(void)
 #define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
         T(one_that_cannot_be_proposed_is_tried_again),
         T(one_that_was_not_written_is_tried_again),
+        T(a_word_that_is_taken_back_while_it_is_written_does_not_stay),
         T(a_long_text_is_cut_between_letters),
         T(ports_that_the_task_has_not_and_unknown_states_are_refused),
         T(words_keep_the_nodes_pace_and_steps_do_not_wait),
