@@ -173,6 +173,11 @@ static void begin(void *arg, const char *digest)
     const struct image *here = NULL;
     struct sw_err ignored;
 
+    if (http_is_gone(q->req)) { /* swarmd may be stopping, and the store closed */
+        http_abort(sw_steal(q->req));
+        free_if_over(q);
+        return;
+    }
     if (image_find(q->a->images, q->name, &here, &ignored) < 0 ||
         (digest != NULL && strcmp(digest, here->manifest) != 0))
         here = NULL;

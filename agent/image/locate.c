@@ -6,12 +6,15 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/time.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
-#define LOCATE_MS 5000
+#define LOCATE_MS   5000
+#define AGAIN_MS    100
+#define PATIENCE_NS (5 * SW_NS_PER_S) /* more than a session waits between two tries */
 
 typedef void reply_fn(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg);
 
@@ -200,9 +203,12 @@ void image_locate_and_fetch(const struct image_swarm *s, const char *reference, 
 
 struct asking {
     const struct image_swarm *swarm;
+    struct image_ref ref;
     char reference[IMAGE_REF_MAX + 32];
     char pinned[IMAGE_REF_MAX + 32]; /* "": the leader named no digest */
     bool digest_only;
+    struct sw_timer again;
+    int64_t give_up_ns; /* monotonic; 0: nothing has failed yet */
     void (*done)(void *done_arg, const struct image_facts *facts, const char *why);
     void *done_arg;
 };
@@ -210,7 +216,22 @@ struct asking {
 static void asking_end(struct asking *q, const struct image_facts *facts, const char *why)
 {
     q->done(q->done_arg, facts, why);
+    sw_timer_fini(&q->again);
     sw_free(q);
+}
+
+/* A manager finds the next leader sooner than its node's session does. Without an answer, a service
+ * would be given this node's image, which may be an old one. Return: false: @err is the answer. */
+static bool ask_later(struct asking *q, const struct sw_err *err)
+{
+    if (!q->digest_only || err->code == SW_E_NOT_FOUND)
+        return false;
+    if (q->give_up_ns == 0)
+        q->give_up_ns = sw_mono_ns() + PATIENCE_NS;
+    if (sw_mono_ns() >= q->give_up_ns)
+        return false;
+    sw_timer_start(&q->again, AGAIN_MS);
+    return true;
 }
 
 /* Whatever a peer says, the digest is the leader's. */
@@ -239,7 +260,8 @@ static void on_located(const uint8_t *bytes, size_t len, const struct sw_err *er
     struct sw_err local;
 
     if (err != NULL) {
-        asking_end(q, NULL, err->msg);
+        if (!ask_later(q, err))
+            asking_end(q, NULL, err->msg);
         return;
     }
     if (pb_unpack(&swarm__v1__locate_image_reply__descriptor, bytes, len, &r, &local) < 0) {
@@ -260,6 +282,21 @@ static void on_located(const uint8_t *bytes, size_t len, const struct sw_err *er
         asking_end(q, NULL, local.msg);
 }
 
+static int ask_now(struct asking *q, struct sw_err *err)
+{
+    int r = ask_where(q->swarm, &q->ref, q->reference, on_located, q, err);
+
+    return r < 0 && ask_later(q, err) ? 0 : r;
+}
+
+static void on_again(void *arg)
+{
+    struct sw_err err;
+
+    if (ask_now(arg, &err) < 0)
+        asking_end(arg, NULL, err.msg);
+}
+
 static int ask(const struct image_swarm *s, const char *name, bool digest_only,
                void (*done)(void *done_arg, const struct image_facts *facts, const char *why),
                void *done_arg, struct sw_err *err)
@@ -277,9 +314,14 @@ static int ask(const struct image_swarm *s, const char *name, bool digest_only,
     q->digest_only = digest_only;
     q->done = done;
     q->done_arg = done_arg;
-    r = ask_where(s, &ref, q->reference, on_located, q, err);
-    if (r < 0)
+    q->ref = ref;
+    r = sw_timer_init(&q->again, s->loop, on_again, q, err);
+    if (r == 0)
+        r = ask_now(q, err);
+    if (r < 0) {
+        sw_timer_fini(&q->again);
         sw_free(q);
+    }
     return r;
 }
 

@@ -51,7 +51,8 @@ int image_locate(const struct image_swarm *s, const char *name,
                  void *done_arg, struct sw_err *err);
 
 /** image_locate_digest() - the same for who wants only facts->manifest, and knows this node's own
- * image of that name: NULL facts leave it to that. No peer is asked if it can be helped. */
+ * image of that name: NULL facts leave it to that. No peer is asked if it can be helped. It waits
+ * five seconds for a leader. */
 int image_locate_digest(const struct image_swarm *s, const char *name,
                         void (*done)(void *done_arg, const struct image_facts *facts,
                                      const char *why),

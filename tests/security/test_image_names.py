@@ -116,15 +116,17 @@ def test_the_later_name_wins_on_whichever_manager(three, tmp_path):
     lab.docker("tag", "app:1", "app:old")
     assert [means(lab, "app:1", node) for node in (1, 2, 3, 4)] == [second] * 4
     lab.docker("load", "-i", str(tmp_path / "app.tar"))
+    assert means(lab, "app:1", 1) == first  # its question follows its news to the leader
     assert runs(lab, "app:1", 2) == image_id(lab, "app:1", 1)
     lab.docker("tag", "app:1", "app:1", node=2)
-    assert means(lab, "app:1", 1) == second
+    assert means(lab, "app:1", 2) == means(lab, "app:1", 1) == second
 
     lab.docker("rmi", "app:1", node=2)
-    assert means(lab, "app:1", 4) == first
+    assert means(lab, "app:1", 2) == means(lab, "app:1", 4) == first
     lab.docker("rmi", "app:1")
-    with pytest.raises(ApiError, match="no node of the swarm has it"):
-        means(lab, "app:1", 4)
+    for node in (1, 4):
+        with pytest.raises(ApiError, match="no node of the swarm has it"):
+            means(lab, "app:1", node)
 
 
 def test_a_build_from_the_cache_wins_its_name_back(three, tmp_path):
@@ -150,6 +152,21 @@ def test_a_name_that_is_given_without_a_leader_arrives(three):
     wait_for("the name", lambda: means(lab, "late:1", 2) == means(lab, "late:1", 4) == digest, 60)
 
 
+def test_a_manager_does_not_go_back_to_its_own_image_while_the_leader_changes(three):
+    lab = three
+    wait_for("all nodes", lambda: [n["Status"]["State"] for n in lab.nodes()] == ["ready"] * 4, 60)
+    leader = wait_for("a leader", lab.leader, 60)
+    behind, ahead = (node for node in (1, 2, 3) if node != leader)
+    make(lab, "moved:1", behind)
+    digest = make(lab, "moved:1", ahead)
+    lab.create("after", replicas=0)  # the name is in the log before that
+    lab.run("kill", leader, "all")
+    try:
+        assert means(lab, "moved:1", behind) == digest
+    finally:
+        lab.run("start", leader)
+
+
 def test_a_name_outlives_its_manager(three):
     lab = three
     wait_for("all nodes", lambda: [n["Status"]["State"] for n in lab.nodes()] == ["ready"] * 4, 60)
@@ -164,5 +181,6 @@ def test_a_name_outlives_its_manager(three):
     lab.docker("run", "--rm", "kept:1", "/busybox", "true", node=2)
     assert image_id(lab, "kept:1", 2) == wanted
     lab.docker("rmi", "kept:1", node=2)
-    with pytest.raises(ApiError, match="no node of the swarm has it"):
-        means(lab, "kept:1", 1)
+    for node in (2, 1):
+        with pytest.raises(ApiError, match="no node of the swarm has it"):
+            means(lab, "kept:1", node)

@@ -1,4 +1,6 @@
 swarm_test(test_agent_api SOURCES test_agent_api.c USES agent_api)
+target_compile_definitions(test_agent_api PRIVATE SWARM_UNPACK="$<TARGET_FILE:swarm-unpack>")
+add_dependencies(test_agent_api swarm-unpack)
 swarm_test(test_agent_containers SOURCES test_agent_containers.c ../../manager/api/answer.c USES agent_api)
 swarm_test(test_agent_events SOURCES test_events.c USES agent_api agent_event)
 swarm_test(test_agent_exec SOURCES test_agent_exec.c ../../manager/api/answer.c USES agent_api)

@@ -273,7 +273,7 @@ static int setup(void **state)
         return -1;
     uv_loop_init(&f->loop);
     images.dir = f->dir;
-    images.unpack_path = "/nosuch"; /* no archive is read here */
+    images.unpack_path = SWARM_UNPACK;
     if (image_store_open(&f->images, &f->loop, &images, &f->err) < 0)
         return -1;
     if (sw_timer_init(&f->peers, &f->loop, on_peers_answer, f, &f->err) < 0)
@@ -421,6 +421,39 @@ static void a_services_image_is_looked_up_on_the_way(void **state)
     }
 }
 
+static int no_nodes(const char *name,
+                    void (*done)(void *, const struct image_facts *, const char *), void *done_arg,
+                    void *arg, struct sw_err *err)
+{
+    (void)name, (void)done, (void)done_arg;
+    ((struct fixture *)arg)->asked++;
+    return sw_err_set(err, SW_E_NOT_FOUND, "no swarm");
+}
+
+/* All clients leave when swarmd stops, and the leader's answer fails after the store has closed. */
+static void nothing_is_looked_up_for_a_client_that_has_left(void **state)
+{
+    static const char empty_tar[1024];
+    struct http_exchange_head head = { .method = "GET", .target = "/distribution/there:1/json" };
+    struct fixture *f = *state;
+
+    if (geteuid() != 0)
+        skip(); /* needs root to confine the archive reader */
+    start_manager(f);
+    f->ops.image_digest = image_digest;
+    f->ops.distribution = no_nodes;
+    assert_int_equal(ask(f, "POST", "/images/create?fromSrc=-&repo=there:1", empty_tar, 1024), 200);
+    assert_int_equal(get(f, head.target), 404);
+    assert_int_equal(f->asked, 1);
+    assert_int_equal(
+        http_exchange_new(&f->req, agent_api_router(f->api), &head, &exchange_ops, f, &f->err), 0);
+    assert_true(sw_timer_is_running(&f->peers));
+    http_exchange_gone(f->req);
+    while (sw_timer_is_running(&f->peers))
+        uv_run(&f->loop, UV_RUN_ONCE);
+    assert_int_equal(f->asked, 1);
+}
+
 static void joining_and_leaving_are_the_nodes(void **state)
 {
     struct fixture *f = *state;
@@ -553,6 +586,7 @@ int main(void)
         T(swarm_routes_need_a_manager),
         T(info_waits_for_a_manager_that_is_coming),
         T(a_services_image_is_looked_up_on_the_way),
+        T(nothing_is_looked_up_for_a_client_that_has_left),
         T(joining_and_leaving_are_the_nodes),
         T(networks_are_merged),
         T(networks_are_listed_without_a_leader),
