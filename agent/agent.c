@@ -121,6 +121,13 @@ static int ask_leader(void *arg, const struct sw_rpc_call *call, struct sw_err *
     return member_call(a->member, call, err);
 }
 
+static bool is_telling(void *arg)
+{
+    const struct session *s = member_session(((const struct agent *)arg)->member);
+
+    return s != NULL && session_is_sending(s);
+}
+
 static struct image_fetcher *fetcher(void *arg)
 {
     const struct agent *a = arg;
@@ -233,9 +240,11 @@ static int build_member(struct agent *a, struct sw_err *err)
                                       .on_manager_started = on_program_started,
                                       .arg = a };
 
-    a->swarm = (struct image_swarm){
-        .loop = a->loop, .ask_leader = ask_leader, .fetcher = fetcher, .arg = a
-    };
+    a->swarm = (struct image_swarm){ .loop = a->loop,
+                                     .ask_leader = ask_leader,
+                                     .is_telling = is_telling,
+                                     .fetcher = fetcher,
+                                     .arg = a };
     return member_new(&a->member, &o, err);
 }
 

@@ -13,7 +13,7 @@
 #include "swarm/v1/dispatcher.pb-c.h"
 
 #define LOCATE_MS   5000
-#define AGAIN_MS    100
+#define AGAIN_MS    20
 #define PATIENCE_NS (5 * SW_NS_PER_S) /* more than a session waits between two tries */
 
 typedef void reply_fn(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg);
@@ -208,7 +208,7 @@ struct asking {
     char pinned[IMAGE_REF_MAX + 32]; /* "": the leader named no digest */
     bool digest_only;
     struct sw_timer again;
-    int64_t give_up_ns; /* monotonic; 0: nothing has failed yet */
+    int64_t give_up_ns; /* monotonic; 0: it has not waited yet */
     void (*done)(void *done_arg, const struct image_facts *facts, const char *why);
     void *done_arg;
 };
@@ -220,18 +220,22 @@ static void asking_end(struct asking *q, const struct image_facts *facts, const 
     sw_free(q);
 }
 
-/* A manager finds the next leader sooner than its node's session does. Without an answer, a service
- * would be given this node's image, which may be an old one. Return: false: @err is the answer. */
-static bool ask_later(struct asking *q, const struct sw_err *err)
+/* Return: false: it has waited long enough. */
+static bool wait_a_little(struct asking *q)
 {
-    if (!q->digest_only || err->code == SW_E_NOT_FOUND)
-        return false;
     if (q->give_up_ns == 0)
         q->give_up_ns = sw_mono_ns() + PATIENCE_NS;
     if (sw_mono_ns() >= q->give_up_ns)
         return false;
     sw_timer_start(&q->again, AGAIN_MS);
     return true;
+}
+
+/* A manager finds the next leader sooner than its node's session does. Without an answer, a service
+ * would be given this node's image, which may be an old one. Return: false: @err is the answer. */
+static bool ask_later(struct asking *q, const struct sw_err *err)
+{
+    return q->digest_only && err->code != SW_E_NOT_FOUND && wait_a_little(q);
 }
 
 /* Whatever a peer says, the digest is the leader's. */
@@ -284,8 +288,11 @@ static void on_located(const uint8_t *bytes, size_t len, const struct sw_err *er
 
 static int ask_now(struct asking *q, struct sw_err *err)
 {
-    int r = ask_where(q->swarm, &q->ref, q->reference, on_located, q, err);
+    int r;
 
+    if (q->swarm->is_telling(q->swarm->arg) && wait_a_little(q))
+        return 0;
+    r = ask_where(q->swarm, &q->ref, q->reference, on_located, q, err);
     return r < 0 && ask_later(q, err) ? 0 : r;
 }
 

@@ -19,6 +19,8 @@ struct image_swarm {
     struct uv_loop_s *loop;
     /** ask_leader() - one call of the leader. Return: as sw_rpc_call(); < 0: none can be asked. */
     int (*ask_leader)(void *arg, const struct sw_rpc_call *call, struct sw_err *err);
+    /** is_telling() - a question would overtake what this node has said of its names. */
+    bool (*is_telling)(void *arg);
     /** fetcher() - as of now; NULL: this node takes no part in a swarm. */
     struct image_fetcher *(*fetcher)(void *arg);
     void *arg;

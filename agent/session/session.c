@@ -67,14 +67,13 @@ static void on_flush(void *arg)
 {
     struct session *s = arg;
     Swarm__V1__NodeUp up = SWARM__V1__NODE_UP__INIT;
-    Swarm__V1__StatusUpdate *update = sw_steal(s->statuses);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__StatusUpdate *update = sw_steal(s->statuses);
 
     if (update == NULL)
         return;
     up.what_case = SWARM__V1__NODE_UP__WHAT_STATUS;
     up.status = update;
     send_up(s, &up);
-    pb_free(update);
 }
 
 void session_report(struct session *s, uint64_t task, const Swarm__V1__TaskStatus *status)
@@ -214,17 +213,15 @@ static void drop_managers(struct session *s)
 static int keep_managers(struct session *s, const char *const *list, size_t n)
 {
     char **copy = sw_calloc(n + 1, sizeof(*copy));
+    size_t made = 0;
 
-    if (copy == NULL)
+    while (copy != NULL && made < n && (copy[made] = sw_strdup(list[made])) != NULL)
+        made++;
+    if (copy == NULL || made < n) {
+        while (made > 0)
+            sw_free(copy[--made]);
+        sw_free(copy);
         return -ENOMEM;
-    for (size_t i = 0; i < n; i++) {
-        copy[i] = sw_strdup(list[i]);
-        if (copy[i] == NULL) {
-            while (i-- > 0)
-                sw_free(copy[i]);
-            sw_free(copy);
-            return -ENOMEM;
-        }
     }
     drop_managers(s);
     s->managers = copy;
@@ -513,8 +510,7 @@ int session_start(struct session *s, const char *const *managers, size_t n, stru
     if (keep_managers(s, managers, n) < 0)
         return sw_err_set(err, -ENOMEM, "start the session");
     s->down_ns = sw_mono_ns();
-    sw_backoff_reset(&s->backoff);
-    sw_timer_start(&s->retry, 1);
+    session_again(s);
     return 0;
 }
 
@@ -572,6 +568,11 @@ void session_free(struct session *s)
 bool session_is_up(const struct session *s)
 {
     return s->state == UP;
+}
+
+bool session_is_sending(const struct session *s)
+{
+    return s->state == UP && sw_rpc_stream_queued(s->stream) > 0;
 }
 
 uint64_t session_down_ms(const struct session *s)

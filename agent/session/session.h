@@ -58,6 +58,8 @@ void session_again(struct session *s);
 /** session_renew() - the same, but calls under way and those made meanwhile are answered. */
 void session_renew(struct session *s);
 bool session_is_up(const struct session *s);
+/** session_is_sending() - a call would reach the leader before all that was said. */
+bool session_is_sending(const struct session *s);
 /** session_down_ms() - how long this node has been without one; 0: it is up. */
 uint64_t session_down_ms(const struct session *s);
 /** session_told() - a manager called to say where the managers are. Ignored while the session is up

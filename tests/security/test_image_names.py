@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """What a name means on one worker, it does not mean for the others; what managers give, the swarm keeps."""
+import io
+import json
 import os
 import sys
 import tarfile
@@ -184,3 +186,27 @@ def test_a_name_outlives_its_manager(three):
     for node in (2, 1):
         with pytest.raises(ApiError, match="no node of the swarm has it"):
             means(lab, "kept:1", node)
+
+
+def load_with_names(lab, names, node, path):
+    make(lab, names[0], node)
+    lab.docker("save", "-o", str(path / "one.tar"), names[0], node=node)
+    with tarfile.open(path / "one.tar") as one, tarfile.open(path / "many.tar", "w") as many:
+        for member in one:
+            data = one.extractfile(member).read() if member.isfile() else b""
+            if member.name == "manifest.json":
+                data = json.dumps([dict(json.loads(data)[0], RepoTags=names)]).encode()
+                member.size = len(data)
+            if member.name not in ("index.json", "oci-layout"):
+                many.addfile(member, io.BytesIO(data))
+    lab.docker("load", "-i", str(path / "many.tar"), node=node)
+
+
+def test_a_question_does_not_overtake_a_long_list_of_names(three, tmp_path):
+    lab = three
+    for k in range(3):
+        load_with_names(lab, [f"many:{k}-{i}" for i in range(1000)], 2, tmp_path)
+    digests = [make(lab, f"turn:{i}", 2) for i in (0, 1)]
+    for i in range(40):
+        lab.api("POST", f"/images/turn:{i % 2}/tag?repo=turn&tag=now", node=2)
+        assert means(lab, "turn:now", 2) == digests[i % 2]
