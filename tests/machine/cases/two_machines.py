@@ -34,5 +34,6 @@ def case(machines):
 
     # The filter of the VXLAN device counts on what this kernel keeps of the outer packet
     one.sh("docker network create -d overlay --attachable --opt encrypted=false plain")
+    two.sh("docker load -i /files/web.tar")
     one.sh("docker run -d --name here --network plain web:1")
-    assert two.until("docker run --rm --network plain web:1 wget -T 5 -qO- http://here/") == "hello"
+    assert two.until("docker run --rm --network plain web:1 timeout 10 wget -qO- http://here/") == "hello"
