@@ -4,15 +4,32 @@
 #include <assert.h>
 #include <strings.h>
 
+#include <uv.h>
+
 #include "common/base/alloc.h"
 #include "common/grpc/grpc.h"
 #include "common/http/http.h"
+#include "common/io/timer.h"
+
+/* A client lists its files with one write each, and pays for waking us each time: a fifth of what a
+ * long list costs it. So a flood of small reads is left to gather for a moment, unless the bytes of
+ * files are coming too, which would fill the socket meanwhile. */
+#define SMALL_BYTES 512
+#define LARGE_BYTES 16384
+#define FLOOD_READS 100 /* small ones since the last large one, before any pause */
+#define PAUSE_READS 3   /* in one millisecond */
+#define PAUSE_MS    2
 
 struct upgrade {
     struct http_request *req;
     struct grpc *grpc;
     const struct upgrade_events *events;
     void *arg;
+    uv_loop_t *loop;
+    struct sw_timer pause;
+    uint64_t small;        /* reads */
+    uint64_t small_before; /* those before @now_ms */
+    uint64_t now_ms;
 };
 
 /* Or the request would not say when it has sent what gRPC waits for. */
@@ -34,6 +51,7 @@ static void on_call(void *arg, struct grpc_call *call)
 
 void upgrade_end(struct upgrade *u)
 {
+    sw_timer_fini(&u->pause);
     grpc_free(u->grpc);
     if (http_is_gone(u->req))
         http_abort(u->req);
@@ -53,11 +71,34 @@ static void on_closed(void *arg, const struct sw_err *err)
     events->closed(events_arg);
 }
 
-static void on_body(struct http_request *req, const void *data, size_t len, void *arg)
+static void on_paused(void *arg)
 {
     const struct upgrade *u = arg;
 
-    (void)req;
+    http_body_resume(u->req);
+}
+
+static bool is_flood(struct upgrade *u, size_t len)
+{
+    if (len >= LARGE_BYTES)
+        u->small = u->small_before = 0;
+    if (len == 0 || len >= SMALL_BYTES)
+        return false;
+    if (u->now_ms != uv_now(u->loop)) {
+        u->now_ms = uv_now(u->loop);
+        u->small_before = u->small;
+    }
+    return ++u->small > FLOOD_READS && u->small - u->small_before >= PAUSE_READS;
+}
+
+static void on_body(struct http_request *req, const void *data, size_t len, void *arg)
+{
+    struct upgrade *u = arg;
+
+    if (is_flood(u, len)) {
+        http_body_pause(req);
+        sw_timer_start(&u->pause, PAUSE_MS);
+    }
     grpc_input(u->grpc, data, len);
 }
 
@@ -95,10 +136,12 @@ struct upgrade *upgrade_start(struct uv_loop_s *loop, struct http_request *req,
         http_abort(req);
         return NULL;
     }
-    *u = (struct upgrade){ .req = req, .events = events, .arg = arg };
+    *u = (struct upgrade){ .req = req, .events = events, .arg = arg, .loop = loop };
     http_set_header(req, "Upgrade", "h2c");
     http_hijack(req, NULL);
-    if (grpc_new(&u->grpc, loop, serves, serves ? &server : &client, u, &ignored) < 0) {
+    if (sw_timer_init(&u->pause, loop, on_paused, u, &ignored) < 0 ||
+        grpc_new(&u->grpc, loop, serves, serves ? &server : &client, u, &ignored) < 0) {
+        sw_timer_fini(&u->pause);
         http_abort(req);
         sw_free(u);
         return NULL;
