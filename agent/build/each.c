@@ -233,9 +233,10 @@ static void inside(struct walk *w, const struct each_entry *of, int dir)
     visit_all(w, of, dir, (const char *const *)names.v, names.n);
 }
 
+/* One more than processors: a thread that has ended is only replaced at the next folder. */
 unsigned each_threads(void)
 {
-    return SW_MIN(uv_available_parallelism(), (unsigned)THREADS_MAX);
+    return SW_MIN(uv_available_parallelism() + 1, (unsigned)THREADS_MAX);
 }
 
 int each_file(int dir, const char *name, const struct each *how, struct sw_err *err)
