@@ -4,11 +4,9 @@
 #include <errno.h>
 #include <string.h>
 
-#include "agent/session/usage.h"
+#include "agent/session/session_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
-#include "common/io/backoff.h"
-#include "common/io/timer.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
@@ -21,35 +19,6 @@
 #define PING_MAX_MS  10000
 #define LINGER_MS    10000
 #define FAITH_MS     10000
-
-enum state { IDLE, DIALING, OPENING, UP };
-
-struct session {
-    struct session_options o;
-    enum state state;
-    struct sw_rpc_conn *conn;
-    struct sw_rpc_conn *last; /* before session_renew(): it carries calls until the next is UP */
-    struct sw_timer linger;   /* then it is closed */
-    struct sw_rpc_stream *stream;
-    struct sw_timer retry;
-    struct sw_timer beat;
-    struct sw_timer flush;
-    struct sw_backoff backoff;
-    char **managers;
-    size_t n_managers;
-    size_t next; /* whom to try next */
-    int leader;  /* index of the one said to lead, -1: unknown */
-    uint64_t heartbeat_ms;
-    int64_t down_ns; /* monotonic: since when it is not UP */
-    struct usage usage;
-    uint64_t sequence;
-    Swarm__V1__StatusUpdate *statuses; /* waiting for the flush */
-    Swarm__V1__DataKeyUpdate *keys;    /* last known */
-    bool keys_late;                    /* they changed after the session's request was sent */
-    bool description_late;
-    Swarm__V1__ImageNames *(*names)(void *arg);
-    void *names_arg;
-};
 
 static void lost(struct session *s, const struct sw_err *err);
 
@@ -198,72 +167,6 @@ void session_epoch_installed(struct session *s, uint64_t epoch)
     send_keys(s);
 }
 
-/* ---- who the managers are -------------------------------------------------------------------- */
-
-static void drop_managers(struct session *s)
-{
-    for (size_t i = 0; i < s->n_managers; i++)
-        sw_free(s->managers[i]);
-    sw_free(s->managers);
-    s->managers = NULL;
-    s->n_managers = 0;
-    s->leader = -1;
-}
-
-static int keep_managers(struct session *s, const char *const *list, size_t n)
-{
-    char **copy = sw_calloc(n + 1, sizeof(*copy));
-    size_t made = 0;
-
-    while (copy != NULL && made < n && (copy[made] = sw_strdup(list[made])) != NULL)
-        made++;
-    if (copy == NULL || made < n) {
-        while (made > 0)
-            sw_free(copy[--made]);
-        sw_free(copy);
-        return -ENOMEM;
-    }
-    drop_managers(s);
-    s->managers = copy;
-    s->n_managers = n;
-    return 0;
-}
-
-static const char *address_of(const struct session *s, const Swarm__V1__ManagerPeer *m)
-{
-    const struct sw_identity *id = s->o.identity(s->o.arg);
-
-    if (s->o.self != NULL && id != NULL && m->node_id.len == SW_ID_BYTES &&
-        memcmp(m->node_id.data, id->cert.node_id.b, SW_ID_BYTES) == 0)
-        return s->o.self(s->o.arg);
-    return m->addr;
-}
-
-static void learn_managers(struct session *s, const Swarm__V1__SessionInfo *info)
-{
-    const char *list[64];
-    size_t n = 0;
-    int leader = -1;
-
-    for (size_t i = 0; i < info->n_managers && n < SW_ARRAY_LEN(list); i++) {
-        const char *address = address_of(s, info->managers[i]);
-
-        if (address[0] == '\0')
-            continue;
-        if (info->managers[i]->leader)
-            leader = (int)n;
-        list[n++] = address;
-    }
-    if (n > 0 && keep_managers(s, list, n) == 0)
-        s->leader = leader;
-}
-
-size_t session_managers(const struct session *s, const char *const **out)
-{
-    *out = (const char *const *)s->managers;
-    return s->n_managers;
-}
-
 /* ---- the stream ------------------------------------------------------------------------------ */
 
 static void become_up(struct session *s)
@@ -291,7 +194,7 @@ static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_
         return;
     }
     if (down->info != NULL) {
-        learn_managers(s, down->info);
+        session_learn_managers(s, down->info);
         if (down->info->heartbeat_ms != 0)
             s->heartbeat_ms = down->info->heartbeat_ms;
     }
@@ -507,7 +410,7 @@ int session_new(struct session **out, const struct session_options *o, struct sw
 int session_start(struct session *s, const char *const *managers, size_t n, struct sw_err *err)
 {
     session_stop(s);
-    if (keep_managers(s, managers, n) < 0)
+    if (session_keep_managers(s, managers, n) < 0)
         return sw_err_set(err, -ENOMEM, "start the session");
     s->down_ns = sw_mono_ns();
     session_again(s);
@@ -547,7 +450,7 @@ void session_told(struct session *s, const Swarm__V1__SessionInfo *info)
 {
     if (s->state == UP || s->n_managers == 0 || session_down_ms(s) < s->o.faith_ms)
         return;
-    learn_managers(s, info);
+    session_learn_managers(s, info);
     session_again(s);
 }
 
@@ -560,7 +463,7 @@ void session_free(struct session *s)
     sw_timer_fini(&s->linger);
     sw_timer_fini(&s->beat);
     sw_timer_fini(&s->flush);
-    drop_managers(s);
+    session_drop_managers(s);
     pb_free(s->keys);
     sw_free(s);
 }

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * managers.c - whom a session may call, and who of them is said to lead. */
+#include <errno.h>
+#include <string.h>
+
+#include "agent/session/session_priv.h"
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+
+void session_drop_managers(struct session *s)
+{
+    for (size_t i = 0; i < s->n_managers; i++)
+        sw_free(s->managers[i]);
+    sw_free(s->managers);
+    s->managers = NULL;
+    s->n_managers = 0;
+    s->leader = -1;
+}
+
+int session_keep_managers(struct session *s, const char *const *list, size_t n)
+{
+    char **copy = sw_calloc(n + 1, sizeof(*copy));
+    size_t made = 0;
+
+    while (copy != NULL && made < n && (copy[made] = sw_strdup(list[made])) != NULL)
+        made++;
+    if (copy == NULL || made < n) {
+        while (made > 0)
+            sw_free(copy[--made]);
+        sw_free(copy);
+        return -ENOMEM;
+    }
+    session_drop_managers(s);
+    s->managers = copy;
+    s->n_managers = n;
+    return 0;
+}
+
+static const char *address_of(const struct session *s, const Swarm__V1__ManagerPeer *m)
+{
+    const struct sw_identity *id = s->o.identity(s->o.arg);
+
+    if (s->o.self != NULL && id != NULL && m->node_id.len == SW_ID_BYTES &&
+        memcmp(m->node_id.data, id->cert.node_id.b, SW_ID_BYTES) == 0)
+        return s->o.self(s->o.arg);
+    return m->addr;
+}
+
+void session_learn_managers(struct session *s, const Swarm__V1__SessionInfo *info)
+{
+    const char *list[64];
+    size_t n = 0;
+    int leader = -1;
+
+    for (size_t i = 0; i < info->n_managers && n < SW_ARRAY_LEN(list); i++) {
+        const char *address = address_of(s, info->managers[i]);
+
+        if (address[0] == '\0')
+            continue;
+        if (info->managers[i]->leader)
+            leader = (int)n;
+        list[n++] = address;
+    }
+    if (n > 0 && session_keep_managers(s, list, n) == 0)
+        s->leader = leader;
+}
+
+size_t session_managers(const struct session *s, const char *const **out)
+{
+    *out = (const char *const *)s->managers;
+    return s->n_managers;
+}
