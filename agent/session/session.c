@@ -19,6 +19,7 @@
 #define PING_MAX_MS  10000
 #define LINGER_MS    10000
 #define FAITH_MS     10000
+#define HURRY_NS     (50 * SW_NS_PER_MS)
 
 static void lost(struct session *s, const struct sw_err *err);
 
@@ -483,12 +484,27 @@ uint64_t session_down_ms(const struct session *s)
     return s->state == UP ? 0 : (uint64_t)((sw_mono_ns() - s->down_ns) / SW_NS_PER_MS);
 }
 
+/* On a manager, who calls has a user waiting, whose request the next leader would take at once. Workers
+ * keep their pauses: they are many. */
+static void hurry(struct session *s)
+{
+    if (s->state != IDLE || !sw_timer_is_running(&s->retry) ||
+        s->o.identity(s->o.arg)->cert.role != SW_ROLE_MANAGER ||
+        sw_mono_ns() - s->hurried_ns < HURRY_NS)
+        return;
+    s->hurried_ns = sw_mono_ns();
+    sw_backoff_reset(&s->backoff);
+    sw_timer_start(&s->retry, 1);
+}
+
 int session_call(struct session *s, const struct sw_rpc_call *call, struct sw_err *err)
 {
     struct sw_rpc_conn *conn = s->state == UP ? s->conn : s->last;
 
-    if (conn == NULL)
+    if (conn == NULL) {
+        hurry(s);
         return sw_err_set(err, SW_E_UNAVAILABLE, "this node has no session with a manager");
+    }
     return sw_rpc_call(conn, call, err);
 }
 

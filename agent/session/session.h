@@ -88,7 +88,8 @@ void session_epoch_installed(struct session *s, uint64_t epoch);
 /** session_open() - a stream to the leader. Return: as sw_rpc_stream_open(); SW_E_UNAVAILABLE. */
 int session_open(struct session *s, struct sw_rpc_stream **out, const struct sw_rpc_open *open,
                  struct sw_err *err);
-/** session_call() - one call of the leader. Return: as sw_rpc_call(); SW_E_UNAVAILABLE: not up. */
+/** session_call() - one call of the leader. Return: as sw_rpc_call(); SW_E_UNAVAILABLE: not up; a
+ * manager then tries again without its pause. */
 int session_call(struct session *s, const struct sw_rpc_call *call, struct sw_err *err);
 
 #endif

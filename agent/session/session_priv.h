@@ -26,7 +26,8 @@ struct session {
     size_t next; /* whom to try next */
     int leader;  /* index of the one said to lead, -1: unknown */
     uint64_t heartbeat_ms;
-    int64_t down_ns; /* monotonic: since when it is not UP */
+    int64_t down_ns;    /* monotonic: since when it is not UP */
+    int64_t hurried_ns; /* likewise: when a call last cut a pause short */
     struct usage usage;
     uint64_t sequence;
     Swarm__V1__StatusUpdate *statuses; /* waiting for the flush */
