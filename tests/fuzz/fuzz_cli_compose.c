@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "cli/compose/compose.h"
+#include "tests/fuzz/fyaml_leak.h"
 
 static const char *lookup(void *arg, const char *name)
 {

@@ -7,6 +7,7 @@
 
 #include "cli/project/request.h"
 #include "cli/spec/text.h"
+#include "tests/fuzz/fyaml_leak.h"
 
 struct texts {
     const uint8_t *p[2];
