@@ -42,7 +42,7 @@ static size_t write_entry(struct reading *r, const struct container_log_entry *e
     bool begins = !e->continued;
 
     if (r->q.timestamps && begins)
-        sw_rfc3339(e->ns, time);
+        sw_rfc3339_fixed(e->ns, time);
     /* without attributes, too, clients cut at the space behind them */
     (void)snprintf(prefix, sizeof(prefix), "%s%s%s%s", time, time[0] != '\0' ? " " : "",
                    r->q.details && begins ? attributes : "", r->q.details && begins ? " " : "");

@@ -59,6 +59,15 @@ void sw_rfc3339(int64_t ns, char out[SW_RFC3339_MAX])
                    tm.tm_sec, text);
 }
 
+void sw_rfc3339_fixed(int64_t ns, char out[SW_RFC3339_MAX])
+{
+    const size_t whole = strlen("2026-11-24T17:04:44");
+
+    sw_rfc3339(ns, out);
+    (void)snprintf(out + whole, SW_RFC3339_MAX - whole, ".%09dZ",
+                   (int)((ns % SW_NS_PER_S + SW_NS_PER_S) % SW_NS_PER_S));
+}
+
 /* Exactly @digits digits, advancing *@s. Return: their value or -1. */
 static int number(const char **s, int digits)
 {

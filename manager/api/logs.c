@@ -73,7 +73,7 @@ static size_t write_line(struct source *s, const Swarm__V1__LogMessage *l, const
     char when[SW_RFC3339_MAX];
 
     if (s->m->r.timestamps) {
-        sw_rfc3339((int64_t)l->timestamp_ns, when);
+        sw_rfc3339_fixed((int64_t)l->timestamp_ns, when);
         prefix = sw_asprintf("%s %s", when, details);
     }
     return docker_log_write(s->m->req, l->stream, s->tty, prefix != NULL ? prefix : details,

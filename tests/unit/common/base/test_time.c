@@ -186,10 +186,22 @@ static void clocks_run_forward(void **state)
     assert_true(sw_now_ns() > 1700000000000000000ll);
 }
 
+static void times_of_logs_keep_their_zeros(void **state)
+{
+    char text[SW_RFC3339_MAX];
+
+    (void)state;
+    sw_rfc3339_fixed(1700000000 * SW_NS_PER_S, text);
+    assert_string_equal(text, "2023-11-14T22:13:20.000000000Z");
+    sw_rfc3339_fixed(1700000000 * SW_NS_PER_S + 1234500, text);
+    assert_string_equal(text, "2023-11-14T22:13:20.001234500Z");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(times_have_rfc3339s_form),
+        cmocka_unit_test(times_of_logs_keep_their_zeros),
         cmocka_unit_test(zones_and_fractions_are_read),
         cmocka_unit_test(what_is_no_time_is_refused),
         cmocka_unit_test(durations_have_gos_form),
