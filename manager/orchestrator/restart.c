@@ -89,7 +89,7 @@ static int64_t delay_of(const struct slot_eval *v, const struct entry *e)
 static bool all_over(const struct slot_eval *v)
 {
     for (uint32_t i = 0; i < v->n; i++) {
-        if (!slot_is_over(v->x, v->e[i].t))
+        if (!slot_is_over(v->x, v->e[i].t) || succeed_may_return(v->x, v->svc, &v->e[i]))
             return false;
     }
     return true;

@@ -100,6 +100,10 @@ bool succeed_is_stuck(const struct entry *next);
 /** succeed_for_address() - when @next finds no address on a full network, it is to have that of the
  * task before it: without one it does not get as far as the scheduler, which sees to the rest. */
 void succeed_for_address(struct slot_eval *v, struct entry *next);
+/** succeed_may_return() - @old is still wanted on a node that is down and may be running there with
+ * a local volume. A new task of its slot must be created with desired READY, because it may be
+ * placed on that node when the node returns. False for start-first, which allows the overlap. */
+bool succeed_may_return(const struct orch_step *x, const struct svc *s, const struct entry *old);
 /** promote() - desired READY becomes RUNNING when the delay is over and nothing is in its way. */
 void promote(struct slot_eval *v, struct entry *e);
 

@@ -10,6 +10,7 @@
  *   in place      the new one fits only where the old one is (a host-mode port, the node's memory,
  *                 the network's last address): stop-first, whatever the service says */
 #include "manager/orchestrator/step.h"
+#include "manager/scheduler/local_volume.h"
 
 static bool is_prepared(const Swarm__V1__Task *t)
 {
@@ -49,6 +50,13 @@ bool succeed_may_stop(const struct slot_eval *v, const struct entry *old, const 
     return !update_start_first(v->svc) && is_prepared(next->t);
 }
 
+bool succeed_may_return(const struct orch_step *x, const struct svc *s, const struct entry *old)
+{
+    return slot_node_dead(x, old->t) && status_wanted(old->t) && is_placed(old->t) &&
+           !status_ended(old->t) && !update_start_first(s) &&
+           local_volume_any(view_task_spec(old->vt, NULL));
+}
+
 /* It is told to stop: the longest that a successor waits for its end. A node kills what is still
  * there after the grace period; one that cannot must not keep the service down for ever. */
 static int64_t longest_wait(const struct slot_eval *v, const struct entry *old)
@@ -68,7 +76,11 @@ static bool is_in_the_way(struct slot_eval *v, const struct entry *old, const st
 {
     int64_t until;
 
-    if (old->t->meta->key >= e->t->meta->key || slot_is_over(v->x, old->t))
+    if (old->t->meta->key >= e->t->meta->key)
+        return false;
+    if (succeed_may_return(v->x, v->svc, old))
+        return !is_placed(e->t) || e->t->node == old->t->node;
+    if (slot_is_over(v->x, old->t))
         return false;
     if (update_start_first(v->svc) && !e->t->in_place) /* until it is placed, it may be in place */
         return status_wanted(old->t) && !is_placed(e->t);

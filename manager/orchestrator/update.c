@@ -276,7 +276,7 @@ static void start_slot(struct orch_step *x, struct slot *slot)
         return;
     plan.replaces = old->vt->o->key;
     for (uint32_t i = 0; i < n; i++) {
-        if (!slot_is_over(x, e[i].t))
+        if (!slot_is_over(x, e[i].t) || succeed_may_return(x, s, &e[i]))
             plan.desired = SWARM__V1__TASK_STATE__TASK_READY;
     }
     task_create(x, s, &plan);

@@ -284,6 +284,54 @@ static void a_home_goes_with_the_last_of_service_and_data(void **state)
 
 #define T(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
 
+/* The old task kept running while its node was unreachable. */
+static void update_during_an_outage_stops_the_old_task_first(void **state)
+{
+    uint64_t db = create(labeled(with_volume("db", 1, "data"), "swarm.lost-volume", "wait"));
+    uint64_t old = model_in_slot(&m, db, 1);
+    uint64_t node = model_task(&m, old)->node;
+    Swarm__V1__Service *s;
+    uint64_t next;
+
+    (void)state;
+    model_node_state(&m, node, NODE_STATE(DOWN));
+    model_settle(&m);
+    s = model_edit(&m, db);
+    build_image(s, "postgres:2");
+    model_update(&m, s);
+    model_advance(&m, MODEL_S(10));
+    model_new_leader(&m);
+    model_node_state(&m, node, NODE_STATE(READY));
+    model_advance(&m, MODEL_S(10));
+    next = model_in_slot(&m, db, 1);
+    assert_int_not_equal(next, old);
+    assert_int_equal(model_task(&m, next)->node, node);
+    assert_int_equal(model_task(&m, next)->desired, TASK_STATE(READY));
+    model_report(&m, next, TASK_STATE(READY));
+    model_settle(&m);
+    assert_int_equal(model_task(&m, old)->desired, TASK_STATE(SHUTDOWN));
+    assert_int_equal(model_task(&m, next)->desired, TASK_STATE(READY));
+    model_report(&m, old, TASK_STATE(SHUTDOWN));
+    model_settle(&m);
+    assert_int_equal(model_task(&m, next)->desired, TASK_STATE(RUNNING));
+    run();
+}
+
+static void replacement_on_another_node_does_not_wait_for_an_unreachable_task(void **state)
+{
+    uint64_t db = create(with_volume("db", 1, "data"));
+    uint64_t node = model_task(&m, model_in_slot(&m, db, 1))->node;
+    const Swarm__V1__Task *next;
+
+    (void)state;
+    model_node_state(&m, node, NODE_STATE(DOWN));
+    model_settle(&m);
+    next = model_task(&m, model_in_slot(&m, db, 1));
+    assert_int_not_equal(next->node, node);
+    assert_int_equal(next->desired, TASK_STATE(RUNNING));
+    run();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -298,6 +346,8 @@ int main(void)
         T(some_volumes_tie_nothing),
         T(a_node_that_rejects_the_first_task_is_no_home),
         T(a_home_goes_with_the_last_of_service_and_data),
+        T(update_during_an_outage_stops_the_old_task_first),
+        T(replacement_on_another_node_does_not_wait_for_an_unreachable_task),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
