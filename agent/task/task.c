@@ -64,6 +64,7 @@ struct task {
     bool forgotten;
     bool healthy;
     bool unhealthy;
+    bool blocked;         /* see task_block_start() */
     bool held;            /* after a halt: nobody has said that it is still wanted */
     bool again;           /* ... and not told yet that it runs again */
     int64_t held_till_ns; /* 0: not known yet */
@@ -406,7 +407,7 @@ int task_set_container(struct task *t, const char *container_id,
 
 /* ---- decisions ------------------------------------------------------------------------------ */
 
-static int64_t grace_of(const struct task *t)
+int64_t task_stop_grace_ns(const struct task *t)
 {
     const Swarm__V1__ContainerSpec *c =
         t->assigned->spec != NULL ? t->assigned->spec->container : NULL;
@@ -417,12 +418,32 @@ static int64_t grace_of(const struct task *t)
 static void stop(struct task *t)
 {
     go(t, STOPPING);
-    t->ops->stop(t->arg, t, grace_of(t));
+    t->ops->stop(t->arg, t, task_stop_grace_ns(t));
 }
 
 static bool may_start(const struct task *t)
 {
     return t->assigned->desired == STATE(RUNNING) || t->assigned->desired == STATE(COMPLETE);
+}
+
+bool task_is_ending(const struct task *t)
+{
+    return t->verdict != STATE(NEW) || has_ended(t) || t->forgotten || t->unhealthy ||
+           t->assigned->desired >= STATE(SHUTDOWN);
+}
+
+bool task_is_about_to_start(const struct task *t)
+{
+    return t->phase == PREPARED && may_start(t) && !task_is_ending(t);
+}
+
+void task_block_start(struct task *t, const char *why)
+{
+    t->blocked = why != NULL;
+    if (why == NULL)
+        return;
+    set_status(t, STATE(READY), "prepared", "");
+    explain(t, why);
 }
 
 static void run(struct task *t)
@@ -449,6 +470,8 @@ static bool climb(struct task *t)
         t->ops->prepare(t->arg, t);
         return true;
     case PREPARED:
+        if (t->blocked)
+            return false;
         set_status(t, STATE(READY), "prepared", "");
         if (!may_start(t))
             return false;

@@ -9,7 +9,8 @@
  *                    \----------\--> REJECTED         \----> FAILED                (fatal errors)
  *
  * It does not begin PREPARING until desired is above ACCEPTED, and does not pass READY until
- * desired is RUNNING or COMPLETE. With a health check it stays STARTING until the first "healthy".
+ * desired is RUNNING or COMPLETE and the start is not blocked (task_block_start()). With a health
+ * check it stays STARTING until the first "healthy".
  * A temporary error is retried after a back-off, and told as the status' error meanwhile; a fatal
  * one before STARTING ends in REJECTED, later in FAILED. What fails to prepare for long is REJECTED
  * as well: another node may do better. The observed state never goes back; an ended task never
@@ -87,6 +88,15 @@ void task_forget(struct task *t);
 bool task_is_gone(const struct task *t);
 /** task_holds_resources() - its secrets and configs are still needed on this node. */
 bool task_holds_resources(const struct task *t);
+/** task_is_ending() - it has ended, is being stopped, or will be stopped by the next task_step(). */
+bool task_is_ending(const struct task *t);
+/** task_is_about_to_start() - it is prepared and desired to run; the start is not ordered yet. */
+bool task_is_about_to_start(const struct task *t);
+/** task_block_start() - keep a task that is about to start in READY, with @why as the error of its
+ * status. @why: copied; NULL: it may start. Call task_step() next. */
+void task_block_start(struct task *t, const char *why);
+/** task_stop_grace_ns() - the time between the stop signal and SIGKILL. */
+int64_t task_stop_grace_ns(const struct task *t);
 
 /**
  * task_step() - act on what has changed

@@ -42,6 +42,8 @@ static Swarm__V1__BoxRecord *record_of(const struct unit *u, const char *image_i
 static int take_box(struct unit *u, const char *id, const char *image_id)
 {
     Swarm__V1__BoxRecord *r;
+    struct box_info info;
+    struct sw_err err;
 
     u->box = boxes_find(u->w->o.boxes, id);
     if (u->box == NULL) {
@@ -51,7 +53,8 @@ static int take_box(struct unit *u, const char *id, const char *image_id)
     if (u->box == NULL)
         return -ENOMEM;
     box_claim(u->box, &unit_box_ops, u);
-    return 0;
+    box_tell(u->box, &info);
+    return volume_wait_add(u, info.spec, &err);
 }
 
 static void visit(void *arg, Swarm__V1__AssignedTask *t, Swarm__V1__TaskStatus *s,
@@ -127,6 +130,8 @@ static void on_found(void *arg)
 
     sw_list_each_safe(l, &w->units) make_machine(sw_list_entry(l, struct unit, link));
     w->started = true;
+    /* All stopping tasks must be known before any task starts. */
+    sw_list_each(l, &w->units) volume_wait_update(sw_list_entry(l, struct unit, link));
     sw_list_each_safe(l, &w->units) unit_run(sw_list_entry(l, struct unit, link));
     if (w->waiting != NULL) {
         Swarm__V1__Assignments *waiting = sw_steal(w->waiting);

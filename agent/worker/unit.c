@@ -84,6 +84,7 @@ void unit_free(struct unit *u)
 
     if (u->box != NULL)
         box_claim(u->box, NULL, NULL);
+    volume_wait_remove(u);
     contents_free(u->contents);
     last_words_free(u->words);
     contents_free(u->reloading);
@@ -101,9 +102,12 @@ void unit_free(struct unit *u)
 void unit_run(struct unit *u)
 {
     int64_t now = sw_now_ns();
-    int64_t next = task_step(u->task, now);
     struct worker *w = u->w;
+    int64_t next;
 
+    volume_wait_check(u);
+    next = task_step(u->task, now);
+    volume_wait_update(u);
     if (task_is_gone(u->task)) {
         (void)db_erase(&w->db, u->key);
         unit_free(u);

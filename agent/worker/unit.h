@@ -12,6 +12,7 @@
 #include "agent/worker/db.h"
 #include "agent/worker/last_words.h"
 #include "agent/worker/translate.h"
+#include "agent/worker/volume_wait.h"
 #include "agent/worker/worker.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
@@ -21,16 +22,17 @@ struct unit {
     struct sw_list link; /* worker.units */
     struct worker *w;
     uint64_t key;
-    struct task *task;          /* NULL until its container is found again */
-    struct box *box;            /* NULL: nothing was ordered for it yet, or it is removed */
-    struct contents *contents;  /* until the container is made; NULL: none */
-    struct last_words *words;   /* while they are read; the machine waits for its stop */
-    struct contents *reloading; /* new ones for a container that runs; NULL: none */
-    uint64_t signals_due;       /* as of AssignedTask */
-    struct sw_timer step;       /* when the machine wants to be called again */
-    struct sw_timer answer;     /* to orders that came to no container */
-    unsigned unanswered;        /* those: SW_BIT() of enum box_order */
-    struct sw_err refusal;      /* why there is none */
+    struct task *task;           /* NULL until its container is found again */
+    struct box *box;             /* NULL: nothing was ordered for it yet, or it is removed */
+    struct contents *contents;   /* until the container is made; NULL: none */
+    struct last_words *words;    /* while they are read; the machine waits for its stop */
+    struct contents *reloading;  /* new ones for a container that runs; NULL: none */
+    struct volume_user *volumes; /* NULL: it writes to no named volume */
+    uint64_t signals_due;        /* as of AssignedTask */
+    struct sw_timer step;        /* when the machine wants to be called again */
+    struct sw_timer answer;      /* to orders that came to no container */
+    unsigned unanswered;         /* those: SW_BIT() of enum box_order */
+    struct sw_err refusal;       /* why there is none */
     /* of before a restart, until there is a machine */
     Swarm__V1__AssignedTask *old_task;
     Swarm__V1__TaskStatus *old_status;
@@ -43,6 +45,8 @@ struct worker {
     struct db db;
     struct sw_list units;
     struct sw_map by_key;
+    struct sw_map volumes; /* by name; see volume_wait.c */
+    uint64_t volume_seq;   /* orders the stops and starts of tasks with volumes */
     bool started;
     Swarm__V1__Assignments *waiting; /* came before the start was done */
     void (*start_done)(void *arg);

@@ -17,7 +17,7 @@ static int make_box(struct unit *u, struct sw_err *err)
 
     if (translate_task(&spec, task_assigned(u->task), &node, err) < 0)
         return err->code;
-    if (policy_check(u->w->o.policy, spec, err) < 0) {
+    if (policy_check(u->w->o.policy, spec, err) < 0 || volume_wait_add(u, spec, err) < 0) {
         pb_free(spec);
         return err->code;
     }

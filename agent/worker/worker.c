@@ -20,6 +20,7 @@ int worker_new(struct worker **out, const struct worker_options *o, struct sw_er
     w->o = *o;
     sw_list_init(&w->units);
     sw_map_init(&w->by_key);
+    sw_map_init(&w->volumes);
     w->hostname = sw_strdup(o->hostname);
     (void)uname(&w->machine);
     r = w->hostname == NULL ? sw_err_set(err, -ENOMEM, "create the worker")
@@ -41,6 +42,7 @@ void worker_free(struct worker *w)
     sw_list_each_safe(l, &w->units) unit_free(sw_list_entry(l, struct unit, link));
     sw_timer_fini(&w->forget_limit);
     sw_map_fini(&w->by_key);
+    sw_map_fini(&w->volumes);
     db_close(&w->db);
     pb_free(w->waiting);
     sw_free(w->hostname);
@@ -85,8 +87,19 @@ static void assign_one(struct worker *w, const Swarm__V1__AssignedTask *t)
     unit_run(u);
 }
 
+/* After a restart of swarmd, tasks that wait for its volumes must still see that it is stopping. */
+static void save_as_stopping(struct unit *u)
+{
+    Swarm__V1__AssignedTask t = *task_assigned(u->task);
+
+    t.desired = SWARM__V1__TASK_STATE__TASK_SHUTDOWN;
+    (void)db_put(&u->w->db, &t);
+}
+
 static void forget_one(struct unit *u)
 {
+    if (u->volumes != NULL && !task_is_ending(u->task))
+        save_as_stopping(u);
     task_forget(u->task);
     unit_run(u);
 }
@@ -125,8 +138,15 @@ void worker_assign(struct worker *w, const Swarm__V1__Assignments *a)
         if (u != NULL)
             forget_one(u);
     }
-    for (size_t i = 0; i < a->n_tasks; i++)
-        assign_one(w, a->tasks[i]);
+    /* Stops come first, so that a task started by the same message waits for their volumes. */
+    for (size_t i = 0; i < a->n_tasks; i++) {
+        if (a->tasks[i]->desired >= SWARM__V1__TASK_STATE__TASK_SHUTDOWN)
+            assign_one(w, a->tasks[i]);
+    }
+    for (size_t i = 0; i < a->n_tasks; i++) {
+        if (a->tasks[i]->desired < SWARM__V1__TASK_STATE__TASK_SHUTDOWN)
+            assign_one(w, a->tasks[i]);
+    }
 }
 
 void worker_report_all(struct worker *w)

@@ -3,7 +3,7 @@
 import pytest
 
 from conftest import make_lab, wait_for
-from task_files import QUICK, swarm, wait_content
+from task_files import QUICK, inside, swarm, wait_content
 
 
 @pytest.fixture(scope="module")
@@ -42,6 +42,28 @@ def test_a_task_goes_back_to_its_data(lab):
     lab.docker("service", "rm", "db")
     create(lab, "db")
     wait_content(lab, "db", "/data/log", "node2\n" * 3)
+
+
+def test_new_service_waits_until_the_removed_one_has_released_the_volume(lab):
+    # After SIGTERM the task runs until the test creates /data/release.
+    script = ("trap 'until [ -e /data/release ]; do sleep 0.1; done; echo stop >> /data/log; exit' TERM; "
+              "echo start >> /data/log; sleep 100000 & wait")
+
+    def create_writer(name):
+        lab.docker("service", "create", "--detach", "--no-resolve-image", "--stop-grace-period", "2m", "--name", name,
+                   "--constraint", "node.hostname==node1", "--mount", "source=handover,target=/data",
+                   "busybox:1", "sh", "-c", script)
+
+    create_writer("first")
+    wait_content(lab, "first", "/data/log", "start\n")
+    release = inside(lab.running("first")[0], "/data/release")
+    lab.docker("service", "rm", "first")
+    create_writer("second")
+    wait_for("the reason", lambda: "waiting for volume handover: task first.1." in ps(lab, "second"))
+    open(release, "w").close()
+    wait_content(lab, "second", "/data/log", "start\nstop\nstart\n")
+    assert "waiting for volume" not in ps(lab, "second")
+    lab.docker("service", "rm", "second")
 
 
 def test_a_slip_in_the_label_is_refused(lab):
