@@ -6,7 +6,6 @@
  * What it must know is net_tell.c. */
 #include <errno.h>
 #include <signal.h>
-#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
@@ -179,20 +178,6 @@ static void netd_on_event(void *ctx, const Swarm__V1__NetdEvent *e)
 
 /* ------------------------------------------------------------------------------------ watchdog */
 
-static char process_state(pid_t pid)
-{
-    SW_CLEANUP(sw_buf_fini) struct sw_buf have = SW_BUF_INIT;
-    char path[32];
-    const char *p;
-    struct sw_err err;
-
-    (void)snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
-    if (sw_file_read(path, 4096, &have, &err) < 0)
-        return 'X';
-    p = strrchr((const char *)have.data, ')'); /* ends the name, which may hold anything */
-    return p != NULL && p[1] == ' ' ? p[2] : 'X';
-}
-
 /* One that hangs still holds the sockets and answers nobody; ended, it is replaced at once. */
 static void look_fire(void *arg)
 {
@@ -204,7 +189,8 @@ static void look_fire(void *arg)
     struct sw_err err;
 
     sw_timer_start(&d->look, NET_WATCHDOG_MS);
-    if (net_watchdog_look(&d->watchdog, unanswered, pid > 0 ? process_state(pid) : 'R')) {
+    if (net_watchdog_look(&d->watchdog, unanswered,
+                          pid > 0 ? net_watchdog_process_state(pid) : 'R')) {
         log_error("swarm-netd hangs and is ended pid=%d", (int)pid);
         if (netd_client_signal(d->client, SIGKILL, &err) < 0)
             log_warn("%s", err.msg);

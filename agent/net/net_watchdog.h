@@ -8,6 +8,7 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #define NET_WATCHDOG_MS 500
 
@@ -24,5 +25,8 @@ struct net_watchdog {
  * Return: true when the process hangs: end it.
  */
 bool net_watchdog_look(struct net_watchdog *w, uint64_t unanswered, char state);
+
+/** net_watchdog_process_state() - the state letter in /proc/@pid/stat; 'X' if the process is gone. */
+char net_watchdog_process_state(pid_t pid);
 
 #endif

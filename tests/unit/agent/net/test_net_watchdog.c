@@ -4,6 +4,8 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <sys/wait.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -52,6 +54,21 @@ static void each_answer_begins_a_new_count(void **state)
         assert_false(net_watchdog_look(&w, seq, 'S'));
 }
 
+static void reaped_process_is_reported_as_dead(void **state)
+{
+    siginfo_t info;
+    pid_t pid = fork();
+
+    (void)state;
+    if (pid == 0)
+        _exit(0);
+    assert_true(pid > 0);
+    assert_int_equal(waitid(P_PID, (id_t)pid, &info, WEXITED | WNOWAIT), 0);
+    assert_int_equal(net_watchdog_process_state(pid), 'Z');
+    assert_int_equal(waitpid(pid, NULL, 0), pid);
+    assert_int_equal(net_watchdog_process_state(pid), 'X');
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -59,6 +76,7 @@ int main(void)
         cmocka_unit_test(one_that_sleeps_over_a_request_goes_after_two_seconds),
         cmocka_unit_test(one_that_wants_a_processor_gets_ten_seconds),
         cmocka_unit_test(each_answer_begins_a_new_count),
+        cmocka_unit_test(reaped_process_is_reported_as_dead),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
