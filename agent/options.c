@@ -240,6 +240,12 @@ static const struct sw_opt rows[] = {
       .at = offsetof(struct options, a.drop_link_local),
       .help =
           "Keep containers away from 169.254.0.0/16, where clouds have their metadata service" },
+    { .name = "ip-forward-no-drop",
+      .type = SW_OPT_FLAG,
+      .at = offsetof(struct options, ip_forward_no_drop),
+      .help =
+          "When swarmd enables IP forwarding, do not restrict it to container traffic; needed if "
+          "dockerd, libvirt or a VPN starts after swarmd" },
     { .name = "stop-all",
       .type = SW_OPT_FLAG,
       .at = offsetof(struct options, stop_all),
@@ -298,7 +304,8 @@ static int settle_networks(struct options *o, struct sw_err *err)
     struct sw_hostport page;
     struct sw_err ignored;
 
-    *d = (struct net_defaults){ .bridge_mtu = (uint32_t)o->mtu };
+    *d = (struct net_defaults){ .bridge_mtu = (uint32_t)o->mtu,
+                                .forward_no_drop = o->ip_forward_no_drop };
     if (sw_hostport_parse(o->a.visualizer_addr, 0, &page, &ignored) == 0)
         d->page_port = page.port;
     if (o->mtu != 0 && o->mtu < MTU_MIN)

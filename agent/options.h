@@ -16,6 +16,7 @@ struct options {
     int64_t mtu;
     const char *config;
     int64_t log_level;
+    bool ip_forward_no_drop;
     bool stop_all;
     uint64_t said;
 };

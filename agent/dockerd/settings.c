@@ -146,6 +146,7 @@ static const struct key {
     { "tlskey", "tlskey", one, false },
     { "init", "init", one, false },
     { "ip", "ip", one, false },
+    { "ip-forward-no-drop", "ip-forward-no-drop", one, false },
     { "labels", "label", list, false },
     { "log-driver", "log-driver", one, true },
     { "log-opts", "log-opt", pairs, false },

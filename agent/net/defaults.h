@@ -3,6 +3,7 @@
 #ifndef SWARM_AGENT_NET_DEFAULTS_H
 #define SWARM_AGENT_NET_DEFAULTS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -20,7 +21,8 @@ struct net_defaults {       /* {0}: nothing was said */
     uint32_t bridge_mtu;    /* bytes */
     struct net_pool pools[NET_POOLS_MAX];
     size_t n_pools;
-    uint16_t page_port; /* TCP, where a manager serves the page; 0: nowhere */
+    uint16_t page_port;   /* TCP, where a manager serves the page; 0: nowhere */
+    bool forward_no_drop; /* --ip-forward-no-drop */
 };
 
 /** net_defaults_set_bridge() - "10.9.0.1/24". Return: 0; SW_E_INVALID. */

@@ -98,16 +98,6 @@ static int egress_choose(struct kern *k, const struct kern_options *o, struct eg
     return r;
 }
 
-/* Writing it, even the same value, sets every interface's own switch anew. */
-static int egress_forwarding(struct sw_err *err)
-{
-    long on = 0;
-
-    if (ns_sysctl_get("net/ipv4/ip_forward", &on) == 0 && on != 0)
-        return 0;
-    return ns_sysctl("net/ipv4/ip_forward", "1", err);
-}
-
 static int egress_link_sysctls(const char *name, struct sw_err *err)
 {
     static const char *const on[] = {
@@ -162,7 +152,7 @@ int egress_init(struct kern *k, const struct kern_options *o, struct sw_err *err
     link_up(&k->node, l.index);
     link_addr_add(&k->node, l.index, k->bridge_subnet + 1, k->bridge_len);
     r = nlk_commit(&k->node, err);
-    return r == 0 ? egress_forwarding(err) : r;
+    return r == 0 ? forwarding_init(k, &l, f.bridge != 0, err) : r;
 }
 
 int egress_delete(struct kern *k, struct sw_err *err)

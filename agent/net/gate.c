@@ -14,7 +14,6 @@
 #include "common/log/log.h"
 
 #define T          "inet swarm_pass "
-#define GATE_GROUP 0x53570002u /* of links with filters in the node's namespace */
 #define GATE_EMPTY "add table " T "\ndelete table " T "\n"
 
 /* ---------------------------------------------------------------------------------------- links */
@@ -44,7 +43,7 @@ void gate_link(struct kern *k, int index, enum gate_program in)
     if (r >= 0 && in == GATE_UNWRAPPED) {
         r = gate_program_attach(&k->over, index, p[in], -1, &err);
     } else if (r >= 0) {
-        link_set_group(&k->node, index, GATE_GROUP);
+        link_set_group(&k->node, index, KERN_GATE_GROUP);
         r = gate_program_attach(&k->node, index, p[in], p[GATE_TO], &err);
     }
     if (r >= 0 || r == -ENODEV || r == k->gate.refusal)
@@ -110,7 +109,7 @@ static void text_open(struct sw_buf *b, const struct kern *k)
                   "add chain " T "toward { type filter hook postrouting priority 10000 ; }\n"
                   "add rule " T "from meta priority %x:%x meta pkttype set host accept\n"
                   "add rule " T "toward oifgroup %u meta priority set %x:%x\n",
-                  NOTE(GATE_HELD), GATE_GROUP, NOTE(six ? GATE_OUT6 : GATE_OUT));
+                  NOTE(GATE_HELD), KERN_GATE_GROUP, NOTE(six ? GATE_OUT6 : GATE_OUT));
     if (six)
         sw_buf_printf(b,
                       "add chain ip6 swarm_local forward\n"

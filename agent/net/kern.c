@@ -491,9 +491,16 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
     }
     kern_note(k, kern_sweep(k, true, &one), &one, &first, err);
     if (egress_too) {
+        bool ip6_table = k->six || (k->forwarding.record & FORWARDING_IP6);
+
+        kern_note(k, forwarding_restore(k, &one), &one, &first, err);
         kern_firewall(k, false);
         kern_note(k, egress_delete(k, &one), &one, &first, err);
         sw_buf_puts(&b, "add table ip swarm\ndelete table ip swarm\n");
+        if (ip6_table)
+            sw_buf_puts(&b, "add table ip6 swarm_local\ndelete table ip6 swarm_local\n");
+        k->six = false;
+        lost_note(k, KERN_RULES_IP6, false);
         rules_guard(&b, 0, NULL, 0);
         guard_forget(k);
         gate_purge(k, &b);

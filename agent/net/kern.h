@@ -108,6 +108,11 @@ struct kern_gate {               /* gate.c */
     bool vxlan_unguarded;        /* there is one, and its rules are missing */
 };
 
+struct kern_forwarding { /* forwarding.c */
+    uint32_t record;     /* flags stored on the bridge: the families that swarmd enabled */
+    uint32_t pending;    /* families to enable once their rules are installed */
+};
+
 struct kern {
     char *state_dir;
     char *bridge_name;
@@ -122,6 +127,7 @@ struct kern {
     struct nft_ctx *nft;
     struct kern_sender sender;
     struct kern_gate gate;
+    struct kern_forwarding forwarding;
     uint64_t node_key; /* 0: not a member */
     struct sw_ip data_addr;
     bool data_addr_here; /* it is one of this namespace's */

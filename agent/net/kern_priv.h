@@ -11,6 +11,7 @@
 #define KERN_EGRESS_PREFIX "swe"
 #define KERN_LOCAL_PREFIX  "swn"
 #define KERN_LOCAL_LINK    'n' /* in the node's namespace; 'l' is its other end, on bridge 'b' */
+#define KERN_GATE_GROUP    0x53570002u /* link group of our links with tc filters: gate.c */
 
 /* Names of links. Those of a network carry its key, those of a container a hash of its id. */
 void name_of_net(char out[NET_IFNAME_MAX], char kind, uint64_t key);       /* 'B' 'T' 'X' 'L' */
@@ -92,6 +93,22 @@ struct sw_prefix egress_plain(const struct kern *k);
 /** egress_ports_choose() - fill in published; Return: 0; SW_E_CONFLICT; SW_E_EXHAUSTED. */
 int egress_ports_choose(struct kern *k, struct kern_cont *c, bool adopt, struct sw_err *err);
 void egress_ports_text(struct sw_buf *b, const struct kern_cont *c, bool add);
+
+/* forwarding.c; the thread is in the node's namespace. Functions that return int return 0 or -errno. */
+enum forwarding_family { FORWARDING_IP4 = 1, FORWARDING_IP6 = 2 };
+/** forwarding_init() - read the record on the node's @bridge, then prepare IPv4. @existed: an earlier
+ * swarmd created the bridge. */
+int forwarding_init(struct kern *k, const struct link_info *bridge, bool existed,
+                    struct sw_err *err);
+/** forwarding_prepare() - containers need forwarding; call before the rules of @family are built. */
+int forwarding_prepare(struct kern *k, enum forwarding_family family, struct sw_err *err);
+/** forwarding_is_restricted() - whether the rules must drop traffic that is not a container's. */
+bool forwarding_is_restricted(const struct kern *k, enum forwarding_family family);
+/** forwarding_enable() - call after the rules of @family were installed. */
+int forwarding_enable(struct kern *k, enum forwarding_family family, struct sw_err *err);
+/** forwarding_restore() - disable what swarmd enabled and restricted; call before the rules and the
+ * bridge are removed. */
+int forwarding_restore(struct kern *k, struct sw_err *err);
 
 /* lost.c */
 /** lost_note() - a table was just built; or removed, without @wanted. */

@@ -13,31 +13,6 @@
 /* IPv6's link-local addresses are never forwarded; Amazon's and Google's metadata services have these. */
 #define LOCAL_METADATA6 "{ fd00:ec2::254, fd20:ce::254 }"
 
-static void keep_advice(void *arg, const struct link_info *l)
-{
-    struct sw_err ignored;
-    char path[128];
-    long now = 0;
-
-    (void)arg;
-    (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/accept_ra", l->name);
-    if (ns_sysctl_get(path, &now) == 0 && now == 1)
-        (void)ns_sysctl(path, "2", &ignored);
-}
-
-/* A host that forwards takes no more advice from routers, unless it is told to. */
-static int forward_ip6(struct kern *k, struct sw_err *err)
-{
-    static const char knob[] = "net/ipv6/conf/all/forwarding";
-    long on = 0;
-    int r;
-
-    if (ns_sysctl_get(knob, &on) == 0 && on != 0)
-        return 0;
-    r = link_list(&k->node, keep_advice, NULL, err);
-    return r == 0 ? ns_sysctl(knob, "1", err) : r;
-}
-
 static int leg_sysctls(const char *link, bool six, struct sw_err *err)
 {
     static const char *const on[] = { "route_localnet", "rp_filter", "forwarding" };
@@ -116,7 +91,11 @@ static int leg_up(struct kern *k, const struct kern_net *n, const struct table *
         return r;
     link_addr6_add(&k->node, l.index, &t->local->gateway6, t->local->subnet6.bits);
     r = nlk_commit(&k->node, err);
-    return r == 0 ? forward_ip6(k, err) : r;
+    if (r == 0)
+        r = forwarding_prepare(k, FORWARDING_IP6, err);
+    if (k->forwarding.pending & FORWARDING_IP6)
+        k->six_dirty = true; /* local_rules6() enables it */
+    return r;
 }
 
 /* Both ends are there, and the bridge has its own. */
@@ -212,36 +191,60 @@ static void text6(struct sw_buf *b, const struct table *t, bool drop_link_local)
                       sw_prefix_text(t->local->subnet6).s, link);
 }
 
+static void text6_base(struct sw_buf *b)
+{
+    sw_buf_puts(b,
+                "add table ip6 swarm_local\n"
+                "add chain ip6 swarm_local guard { type filter hook prerouting priority -300 ; }\n"
+                "add chain ip6 swarm_local forward { type filter hook forward priority 0 ; }\n"
+                "add chain ip6 swarm_local post { type nat hook postrouting priority 99 ; }\n"
+                "add rule ip6 swarm_local forward ct state established,related accept\n");
+}
+
+/* These rules follow those of all networks, which drop traffic from one network to another. */
+static void text6_forward_drop(struct sw_buf *b, const struct kern *k)
+{
+    const struct kern_net *n;
+    size_t it = 0;
+
+    sw_buf_puts(b, "add rule ip6 swarm_local forward ct status dnat accept\n");
+    while ((n = sw_map_next(&k->nets, &it)) != NULL)
+        if (has_ip6(n))
+            sw_buf_printf(b, "add rule ip6 swarm_local forward iifname \"%s\" accept\n",
+                          n->t->local->link);
+    rules_forward_drop(b, "ip6 swarm_local");
+}
+
 int local_rules6(struct kern *k, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     const struct kern_net *n;
     size_t it = 0;
-    bool any = false;
+    bool restricted = forwarding_is_restricted(k, FORWARDING_IP6);
+    bool any = restricted; /* forwarding stays enabled after the last network is removed */
     int r = 0;
 
     if (!k->six_dirty || k->node_hold)
         return 0;
     sw_buf_puts(&b, "add table ip6 swarm_local\ndelete table ip6 swarm_local\n");
+    if (any)
+        text6_base(&b);
     while ((n = sw_map_next(&k->nets, &it)) != NULL) {
         if (!has_ip6(n))
             continue;
         if (!any)
-            sw_buf_puts(&b, "add table ip6 swarm_local\n"
-                            "add chain ip6 swarm_local guard { type filter hook prerouting "
-                            "priority -300 ; }\n"
-                            "add chain ip6 swarm_local forward { type filter hook forward "
-                            "priority 0 ; }\n"
-                            "add chain ip6 swarm_local post { type nat hook postrouting priority "
-                            "99 ; }\n"
-                            "add rule ip6 swarm_local forward ct state established,related "
-                            "accept\n");
+            text6_base(&b);
         any = true;
         text6(&b, n->t, k->drop_link_local);
     }
-    if (any || k->six)
+    if (restricted)
+        text6_forward_drop(&b, k);
+    /* If swarmd enabled forwarding, the table of an earlier run may exist without any network. */
+    if (any || k->six || (k->forwarding.record & FORWARDING_IP6))
         r = kern_nft(k, k->nft, &b, err);
     lost_note(k, KERN_RULES_IP6, any && r == 0);
+    if (r == 0)
+        r = forwarding_enable(k, FORWARDING_IP6, err);
     k->six = any;
     k->six_dirty = r < 0;
     return r < 0 ? sw_err_wrap(err, "rules for IPv6") : 0;

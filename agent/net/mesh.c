@@ -118,7 +118,8 @@ static void mesh_everything(struct kern *k, struct sw_buf *b, const struct table
                                .bridge_subnet = k->bridge_subnet,
                                .bridge_len = k->bridge_len,
                                .together = egress_plain(k),
-                               .drop_link_local = k->drop_link_local };
+                               .drop_link_local = k->drop_link_local,
+                               .forward_drop = forwarding_is_restricted(k, FORWARDING_IP4) };
     struct kern_cont *c;
     const struct kern_net *n;
     size_t it = 0;
@@ -144,6 +145,8 @@ int mesh_rules(struct kern *k, const struct table *old, const struct table *new,
         rules_mesh(&b, old, new);
     if (b.len > 0 || sw_buf_failed(&b))
         r = kern_nft(k, k->nft, &b, err);
+    if (r == 0 && anew)
+        r = forwarding_enable(k, FORWARDING_IP4, err);
     k->node_dirty = r < 0;
     if (r == 0 && anew)
         lost_note(k, KERN_RULES_NODE, true);

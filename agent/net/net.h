@@ -100,7 +100,7 @@ int net_probe(struct sw_err *err);
  * @err:  filled on failure
  *
  * Makes (or finds again) the overlay namespace, the egress bridge and table "swarm" of nftables,
- * turns IPv4 forwarding on, reads the tables that the last swarmd knew, and begins to connect to
+ * prepares IPv4 forwarding, reads the tables that the last swarmd knew, and begins to connect to
  * swarm-netd, starting it when nobody answers. Blocks for some milliseconds.
  *
  * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED when a kernel feature is missing; -errno.

@@ -59,6 +59,30 @@ static void node_link_local(struct sw_buf *b, const struct rules_node *n)
                   n->egress, rest, rest);
 }
 
+/* With br_netfilter, bridged frames traverse the forward hook with the bridge as both input and output
+ * interface. nftables cannot compare two interfaces, so the pair (input, input) is added to a set and
+ * the pair (input, output) is looked up in it. Traffic routed between two bridges does not match. */
+void rules_forward_drop(struct sw_buf *b, const char *table)
+{
+    sw_buf_printf(
+        b,
+        "add set %s bridged { type ifname . ifname ; flags dynamic,timeout ; "
+        "timeout 1m ; size 65535 ; }\n"
+        "add rule %s forward meta iifkind \"bridge\" update @bridged { iifname . iifname }\n"
+        "add rule %s forward iifname . oifname @bridged accept\n"
+        "add rule %s forward counter drop\n",
+        table, table, table, table);
+}
+
+static void node_forward_drop(struct sw_buf *b, const struct rules_node *n)
+{
+    sw_buf_printf(b,
+                  "add rule " T "forward iifname \"%s*\" accept\n"
+                  "add rule " T "forward iifname @legs accept\n",
+                  n->egress);
+    rules_forward_drop(b, "ip swarm");
+}
+
 static void node_filters(struct sw_buf *b, const struct rules_node *n)
 {
     /* route_localnet is on for both, so that 127.0.0.1:port works here. Nobody behind them may use
@@ -137,6 +161,8 @@ void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh)
         sw_buf_puts(b, "add table ip swarm\ndelete table ip swarm\n");
     node_objects(b);
     node_filters(b, n);
+    if (n->forward_drop)
+        node_forward_drop(b, n);
     /* The kernel refuses a neighbour's packet for 127.0.0.1 only when it routes it: after this. */
     sw_buf_puts(b, "add rule " T "nat_pre ip daddr != 127.0.0.0/8 fib daddr type local jump ports\n"
                    "add rule " T "nat_out fib daddr type local jump ports\n"
