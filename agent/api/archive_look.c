@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "agent/container/box.h"
+#include "agent/sandbox/container.h"
 #include "agent/sandbox/inroot.h"
 #include "common/base/alloc.h"
 
@@ -27,9 +28,7 @@ static void look_free(void *data)
 {
     struct look *k = data;
 
-    sw_close_ptr(&k->found.dir);
-    sw_close_ptr(&k->found.root);
-    sw_close_ptr(&k->found.lease);
+    container_root_close((const int[]){ k->found.dir, k->found.root, k->found.lease }, 3);
     box_files_free(k->files);
     sw_free(k->path);
     sw_free(k->name);

@@ -35,6 +35,7 @@ int place_open_layers(const char *dir, const struct sw_strs *layers, const char 
         .lower_len = layers->n > 0 ? layers->n : 1,
         .upper = upper,
         .work = work,
+        .volatile_upper = true, /* the image store syncs what it keeps of a build step */
     };
     int r;
 

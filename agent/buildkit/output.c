@@ -70,6 +70,7 @@ static int open_root(struct output *o, struct sw_err *err)
         .lower_len = files ? o->image->n_lower : 1,
         .upper = upper,
         .work = work,
+        .volatile_upper = true, /* the files are only read */
     };
 
     if (upper == NULL || work == NULL || mount == NULL || none == NULL)

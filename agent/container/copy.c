@@ -9,6 +9,7 @@
 #include <uv.h>
 
 #include "agent/image/unpackers.h"
+#include "agent/sandbox/container.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 
@@ -64,6 +65,10 @@ static void thread_main(void *arg)
         child_close(&c->child);
         c->child = (struct child)CHILD_INIT;
     }
+    /* This may unmount a container's root, which syncs a file system, so the loop must not do it. */
+    sw_close_ptr(&c->job.in);
+    sw_close_ptr(&c->job.out);
+    sw_close_ptr(&c->job.root);
     (void)uv_async_send(&c->async);
 }
 
@@ -71,9 +76,8 @@ static void thread_main(void *arg)
 
 static void copy_free(struct copy *c)
 {
-    sw_close_ptr(&c->job.in);
-    sw_close_ptr(&c->job.out);
-    sw_close_ptr(&c->job.root);
+    /* They are still open only if the thread was never started. */
+    container_root_close((const int[]){ c->job.in, c->job.out, c->job.root }, 3);
     sw_close_ptr(&c->cancel_fd);
     sw_free(c->name);
     sw_free(c->as);
@@ -272,9 +276,7 @@ int copy_start(struct copy **out, const struct copy_options *o, const struct cop
     int r;
 
     if (c == NULL) {
-        (void)close(o->dir);
-        if (o->root >= 0)
-            (void)close(o->root);
+        container_root_close((const int[]){ o->dir, o->root }, 2);
         return sw_err_set(err, -ENOMEM, "copy files");
     }
     c->events = *events;

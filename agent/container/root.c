@@ -64,7 +64,7 @@ void box_files_free(struct box_files *f)
 {
     if (f == NULL)
         return;
-    sw_close_ptr(&f->root);
+    container_root_close(&f->root, 1);
     made_fini(&f->made);
     sw_free(f);
 }

@@ -176,9 +176,9 @@ struct container_spec {
     const char *upper; /* made when missing; must be on one file system with @work */
     const char *work;  /* made when missing */
     bool read_only;    /* the root only; mounts have their own flag */
-    bool sync_upper;   /* honour fsync(2) of the container in its upper layer and write it out at
-                          the end: for containers that are started again after a power failure.
-                          false: overlayfs "volatile"; nothing changes for mounts and volumes */
+    /* Mount the root with the overlayfs option "volatile", which ignores fsync(2). This is safe only
+     * if nobody uses @upper after a power failure. Volumes and bind mounts are not affected. */
+    bool volatile_upper;
 
     /* process */
     const char *const *argv;    /* at least one */
@@ -595,5 +595,14 @@ int container_root_open(struct container *c, struct sw_err *err);
  * @lease: returned, on success: a descriptor to be kept open for as long as the files are used. */
 int container_root_mount(const struct container_spec *spec, const struct userns_map *ids,
                          int *lease, struct sw_err *err);
+/**
+ * container_root_close() - close descriptors that refer to a container's root, without blocking
+ * @fds: owned; a new thread closes them in this order and skips negative ones
+ *
+ * Closing the last descriptor unmounts the overlay, and the kernel then syncs the whole file system
+ * of the upper directory. That can take seconds, so the event loop must not call close(2) itself.
+ * If no thread can be started, the calling thread closes them.
+ */
+void container_root_close(const int *fds, size_t n);
 
 #endif

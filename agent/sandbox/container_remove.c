@@ -3,6 +3,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
@@ -246,7 +247,7 @@ int container_root_mount(const struct container_spec *spec, const struct userns_
     SW_CLEANUP(sw_free_ptr) char *work = NULL;
     SW_CLEANUP(sw_close_ptr) int held = lease_work(spec->work, &work, err);
     struct rootfs_options o = {
-        .lower = spec->lower, .upper = spec->upper, .work = work, .sync = true, .users = &users
+        .lower = spec->lower, .upper = spec->upper, .work = work, .users = &users
     };
     int fd;
 
@@ -258,4 +259,47 @@ int container_root_mount(const struct container_spec *spec, const struct userns_
     if (fd >= 0)
         *lease = sw_steal_fd(&held);
     return fd;
+}
+
+struct close_job {
+    size_t n;
+    int fds[];
+};
+
+static void close_fds(const int *fds, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (fds[i] >= 0)
+            (void)close(fds[i]);
+}
+
+static void *close_job_run(void *arg)
+{
+    struct close_job *job = arg;
+
+    close_fds(job->fds, job->n);
+    sw_free(job);
+    return NULL;
+}
+
+void container_root_close(const int *fds, size_t n)
+{
+    struct close_job *job;
+    pthread_t thread;
+
+    while (n > 0 && fds[n - 1] < 0)
+        n--;
+    if (n == 0)
+        return;
+    job = sw_malloc(sizeof(*job) + n * sizeof(*fds));
+    if (job != NULL) {
+        job->n = n;
+        memcpy(job->fds, fds, n * sizeof(*fds));
+        if (pthread_create(&thread, NULL, close_job_run, job) == 0) {
+            (void)pthread_detach(thread);
+            return;
+        }
+        sw_free(job);
+    }
+    close_fds(fds, n);
 }

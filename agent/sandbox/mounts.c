@@ -381,7 +381,7 @@ static int mount_root(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct 
         .lower_len = spec->n_lower,
         .upper = spec->upper,
         .work = spec->work,
-        .sync = spec->sync_upper,
+        .volatile_upper = !spec->sync_upper,
         .users = m->users,
     };
 

@@ -27,25 +27,26 @@ static int clone_part(int root, const Swarm__V1__ShimMount *mt, struct sw_err *e
                  : fd;
 }
 
-static int open_one(const char *bundle, const Swarm__V1__ShimMount *mt, const struct userns *users,
-                    struct sw_err *err)
+static int open_one(const Swarm__V1__ShimSpec *spec, const Swarm__V1__ShimMount *mt,
+                    const struct userns *users, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *work = sw_asprintf("%s-work", mt->upper);
     const struct rootfs_options o = { .lower = (const char *const *)(uintptr_t)mt->layers,
                                       .lower_len = mt->n_layers,
                                       .upper = mt->upper,
                                       .work = work,
+                                      .volatile_upper = mt->read_only || !spec->sync_upper,
                                       .users = users };
     SW_CLEANUP(sw_close_ptr) int root = -1;
     int r;
 
     if (work == NULL)
         return sw_err_set(err, -ENOMEM, "prepare mounts");
-    root = rootfs_mount(&o, bundle, err);
+    root = rootfs_mount(&o, spec->bundle, err);
     if (root < 0)
         return root;
     r = clone_part(root, mt, err);
-    if (umount2(bundle, MNT_DETACH) < 0 && r >= 0) {
+    if (umount2(spec->bundle, MNT_DETACH) < 0 && r >= 0) {
         (void)close(r);
         r = sw_err_errno(err, errno, "unmount an image");
     }
@@ -57,7 +58,7 @@ int mounts_open_images(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct
     for (size_t i = 0; i < spec->n_mounts; i++) {
         if (spec->mounts[i]->n_layers == 0)
             continue;
-        m->source[i] = open_one(spec->bundle, spec->mounts[i], m->users, err);
+        m->source[i] = open_one(spec, spec->mounts[i], m->users, err);
         if (m->source[i] < 0)
             return m->source[i];
     }

@@ -57,9 +57,9 @@ static int make_upper(const char *path, int top, struct sw_err *err)
     return 0;
 }
 
-/* overlayfs refuses a work directory that a volatile mount has used; our shims know that the upper
- * directory is sound unless the machine went down, and then the caller asked for @sync or accepts.
- */
+/* overlayfs refuses a work directory that a volatile mount has used, because the upper directory may
+ * be incomplete after a power failure. Containers that are volatile now are removed in that case.
+ * Earlier releases mounted every root volatile, and their containers must still start. */
 static void forget_volatile(int work)
 {
     (void)unlinkat(work, "work/incompat/volatile/dirty", 0);
@@ -135,7 +135,7 @@ static int map_dirs(struct rootfs_dirs *d, const struct rootfs_options *o, struc
     return r == 0 ? dirs_add_below(d, parent, o->work, err) : r;
 }
 
-static int mount_dirs(const struct rootfs_dirs *d, bool sync, const char *target,
+static int mount_dirs(const struct rootfs_dirs *d, bool volatile_upper, const char *target,
                       struct sw_err *err)
 {
     char opts[ROOTFS_OPTIONS_MAX];
@@ -147,7 +147,7 @@ static int mount_dirs(const struct rootfs_dirs *d, bool sync, const char *target
                                 i > 0 ? ":" : "", d->fd[i]);
     (void)snprintf(opts + len, sizeof(opts) - len,
                    ",upperdir=/proc/self/fd/%d,workdir=/proc/self/fd/%d,index=off%s", d->fd[layers],
-                   d->fd[layers + 1], sync ? "" : ",volatile");
+                   d->fd[layers + 1], volatile_upper ? ",volatile" : "");
     if (mount("overlay", target, "overlay", 0, opts) < 0)
         return sw_err_errno(err, errno, "mount overlay of %zu layers", layers);
     return 0;
@@ -164,7 +164,7 @@ int rootfs_mount(const struct rootfs_options *opts, const char *target, struct s
     if (r == 0 && mapped)
         r = map_dirs(&d, opts, err);
     if (r == 0)
-        r = mount_dirs(&d, opts->sync, target, err);
+        r = mount_dirs(&d, opts->volatile_upper, target, err);
     dirs_close(&d);
     if (r == -EINVAL && mapped)
         return sw_err_wrap(err, "user namespaces need Linux 5.19 or later");

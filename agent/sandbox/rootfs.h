@@ -19,7 +19,7 @@ struct rootfs_options {
     size_t lower_len;
     const char *upper; /* made when missing, as the topmost layer's root is */
     const char *work;
-    bool sync;                  /* false: "volatile" */
+    bool volatile_upper;        /* ignore fsync(2), and do not sync at the unmount */
     const struct userns *users; /* NULL, or whose root it is; @work then lies beside @upper */
 };
 

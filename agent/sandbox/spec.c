@@ -443,7 +443,7 @@ int spec_write(struct container_host *host, const struct container_spec *spec, i
     m.upper = spec_text(spec->upper);
     m.work = spec_text(spec->work);
     m.read_only = spec->read_only;
-    m.sync_upper = spec->sync_upper;
+    m.sync_upper = !spec->volatile_upper;
     m.shm_bytes = spec->shm_bytes != 0 ? spec->shm_bytes : CONTAINER_SHM_BYTES;
     m.cgroup_root = host->cgroup_root;
     m.cgroup_parent =

@@ -177,6 +177,24 @@ static void an_image_hides_the_skeleton_below_it(void **state)
     assert_string_equal(sw_buf_str(&b->out), "");
 }
 
+static void root_honours_fsync_by_default_even_after_a_volatile_mount(void **state)
+{
+    struct box *b = box_needed(state);
+    struct container_spec spec;
+    const char *argv[4];
+    char path[PATH_MAX];
+
+    /* This is the work directory that a volatile mount leaves behind. */
+    box_sh(b, &spec, argv, "grep '^overlay / ' /proc/mounts");
+    (void)snprintf(path, sizeof(path),
+                   "mkdir -p %s/work/incompat/volatile && touch %s/work/incompat/volatile/dirty",
+                   b->work, b->work);
+    assert_int_equal(system(path), 0);
+    assert_int_equal(box_run(b, &spec), 0);
+    assert_non_null(strstr(box_out(b), "upperdir="));
+    assert_null(strstr(box_out(b), "volatile"));
+}
+
 static void the_default_hostname_is_the_short_id(void **state)
 {
     struct box *b = box_needed(state);
@@ -483,6 +501,7 @@ int main(void)
         BOX_CASE(working_directory_is_made_when_missing),
         BOX_CASE(hostname_and_injected_files_are_seen),
         BOX_CASE(an_image_hides_the_skeleton_below_it),
+        BOX_CASE(root_honours_fsync_by_default_even_after_a_volatile_mount),
         BOX_CASE(the_default_hostname_is_the_short_id),
         BOX_CASE(binds_and_tmpfs_are_mounted),
         BOX_CASE(a_fresh_volume_starts_with_the_images_files),
