@@ -6,7 +6,9 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -14,6 +16,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "agent/sandbox/rootfs_features.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/fd.h"
@@ -219,6 +222,15 @@ void changes_fini(struct changes *c)
 
 /* ---- folders in the place of others ---------------------------------------------------------- */
 
+static bool has_reference(int folder, const char *name)
+{
+    char path[NAME_MAX + 32];
+
+    (void)snprintf(path, sizeof(path), "/proc/self/fd/%d/%s", folder, name);
+    return rootfs_has_reference(path);
+}
+
+/* Return: 0; -EXDEV if an entry refers to a lower layer; another negative errno. */
 static int list_opaque(int folder, const char *path, struct sw_buf *out, unsigned depth)
 {
     int fd = fcntl(folder, F_DUPFD_CLOEXEC, 3);
@@ -236,8 +248,11 @@ static int list_opaque(int folder, const char *path, struct sw_buf *out, unsigne
         SW_CLEANUP(sw_free_ptr) char *inner = NULL;
         SW_CLEANUP(sw_close_ptr) int inside = -1;
 
-        if ((d->d_type != DT_DIR && d->d_type != DT_UNKNOWN) || strcmp(d->d_name, ".") == 0 ||
-            strcmp(d->d_name, "..") == 0)
+        if (strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0)
+            continue;
+        if (has_reference(folder, d->d_name))
+            r = -EXDEV;
+        if (r < 0 || (d->d_type != DT_DIR && d->d_type != DT_UNKNOWN))
             continue;
         inside = openat(folder, d->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         if (inside < 0)
@@ -260,6 +275,11 @@ int changes_opaque(int upper, struct sw_err *err)
     SW_CLEANUP(sw_close_ptr) int fd = memfd_create("layer", MFD_CLOEXEC);
     int r = fd < 0 ? -errno : list_opaque(upper, "", &names, 0);
 
+    if (r == -EXDEV)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "the layer would be incomplete: an earlier release made this container "
+                          "or its image with the overlayfs feature metacopy or redirect_dir; use "
+                          "export and import, or build the image again with --no-cache");
     if (r == 0 && sw_buf_failed(&names))
         r = -ENOMEM;
     if (r == 0 && names.len > 0)

@@ -29,7 +29,8 @@ int changes_find(struct changes *out, const char *const *lower, const char *uppe
 void changes_fini(struct changes *c);
 
 /** changes_opaque() - the folders of @upper that hide those of the image, as UNPACK_DIFF wants them
- * listed. Return: descriptor; -errno. */
+ * listed. Return: descriptor; SW_E_CONFLICT if @upper cannot be packed because it refers to lower
+ * layers (rootfs_features.h); -errno. */
 int changes_opaque(int upper, struct sw_err *err);
 
 #endif

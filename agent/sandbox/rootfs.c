@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "agent/sandbox/mounts.h"
+#include "agent/sandbox/rootfs_features.h"
 #include "common/base/alloc.h"
 
 #define ROOTFS_OPTIONS_MAX 4096 /* mount(2): one page */
@@ -135,8 +136,9 @@ static int map_dirs(struct rootfs_dirs *d, const struct rootfs_options *o, struc
     return r == 0 ? dirs_add_below(d, parent, o->work, err) : r;
 }
 
-static int mount_dirs(const struct rootfs_dirs *d, bool volatile_upper, const char *target,
-                      struct sw_err *err)
+/* Every kernel that knows "volatile" (Linux 5.10) also knows the other options. Return: 0; -errno. */
+static int mount_overlay(const struct rootfs_dirs *d, bool volatile_upper, bool metacopy,
+                         const char *redirect_dir, const char *target)
 {
     char opts[ROOTFS_OPTIONS_MAX];
     size_t len = (size_t)snprintf(opts, sizeof(opts), "lowerdir=");
@@ -146,16 +148,29 @@ static int mount_dirs(const struct rootfs_dirs *d, bool volatile_upper, const ch
         len += (size_t)snprintf(opts + len, sizeof(opts) - len, "%s/proc/self/fd/%d",
                                 i > 0 ? ":" : "", d->fd[i]);
     (void)snprintf(opts + len, sizeof(opts) - len,
-                   ",upperdir=/proc/self/fd/%d,workdir=/proc/self/fd/%d,index=off%s", d->fd[layers],
-                   d->fd[layers + 1], volatile_upper ? ",volatile" : "");
-    if (mount("overlay", target, "overlay", 0, opts) < 0)
-        return sw_err_errno(err, errno, "mount overlay of %zu layers", layers);
-    return 0;
+                   ",upperdir=/proc/self/fd/%d,workdir=/proc/self/fd/%d,index=off,metacopy=%s,"
+                   "redirect_dir=%s%s",
+                   d->fd[layers], d->fd[layers + 1], metacopy ? "on" : "off", redirect_dir,
+                   volatile_upper ? ",volatile" : "");
+    return mount("overlay", target, "overlay", 0, opts) < 0 ? -errno : 0;
+}
+
+static int mount_dirs(const struct rootfs_dirs *d, bool volatile_upper, struct rootfs_features f,
+                      const char *target, struct sw_err *err)
+{
+    int r = mount_overlay(d, volatile_upper, f.metacopy, f.redirect_dir ? "on" : "off", target);
+
+    /* On most kernels "off" still follows existing redirects. Recent ones refuse that to a caller
+     * that cannot read trusted attributes, such as a node that runs in a user namespace. */
+    if (r == -EPERM && !f.redirect_dir)
+        r = mount_overlay(d, volatile_upper, false, "nofollow", target);
+    return r < 0 ? sw_err_errno(err, -r, "mount overlay of %zu layers", d->len - 2) : 0;
 }
 
 int rootfs_mount(const struct rootfs_options *opts, const char *target, struct sw_err *err)
 {
     struct rootfs_dirs d = { .len = 0 };
+    const struct rootfs_features features = rootfs_features_needed(opts);
     bool mapped = opts->users != NULL && opts->users->fd >= 0;
     int fd;
     int r;
@@ -164,7 +179,7 @@ int rootfs_mount(const struct rootfs_options *opts, const char *target, struct s
     if (r == 0 && mapped)
         r = map_dirs(&d, opts, err);
     if (r == 0)
-        r = mount_dirs(&d, opts->volatile_upper, target, err);
+        r = mount_dirs(&d, opts->volatile_upper, features, target, err);
     dirs_close(&d);
     if (r == -EINVAL && mapped)
         return sw_err_wrap(err, "user namespaces need Linux 5.19 or later");

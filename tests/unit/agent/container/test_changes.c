@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/sysmacros.h>
+#include <sys/xattr.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -101,10 +102,44 @@ static void every_kind_of_change_is_found(void **state)
     assert_int_equal(disk_remove_tree(dir, &err), 0);
 }
 
+static void layer_that_refers_to_a_lower_layer_is_refused(void **state)
+{
+    static const char *const cases[][2] = { { "top/a/file", "trusted.overlay.metacopy" },
+                                            { "top/a/dir", "trusted.overlay.redirect" } };
+    struct sw_err err;
+    char path[256];
+    int top;
+    int list;
+
+    (void)state;
+    (void)strcpy(dir + strlen(dir) - 6, "XXXXXX");
+    assert_non_null(mkdtemp(dir));
+    make("top/");
+    make("top/a/");
+    make("top/a/dir/");
+    make("top/a/file");
+    (void)snprintf(path, sizeof(path), "%s/top", dir);
+    top = open(path, O_RDONLY | O_DIRECTORY);
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        (void)snprintf(path, sizeof(path), "%s/%s", dir, cases[i][0]);
+        assert_int_equal(setxattr(path, cases[i][1], "", 0, 0), 0);
+        assert_int_equal(lseek(top, 0, SEEK_SET), 0);
+        assert_int_equal(changes_opaque(top, &err), SW_E_CONFLICT);
+        assert_int_equal(removexattr(path, cases[i][1]), 0);
+    }
+    assert_int_equal(lseek(top, 0, SEEK_SET), 0);
+    list = changes_opaque(top, &err);
+    assert_true(list >= 0);
+    (void)close(list);
+    (void)close(top);
+    assert_int_equal(disk_remove_tree(dir, &err), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(every_kind_of_change_is_found),
+        cmocka_unit_test(layer_that_refers_to_a_lower_layer_is_refused),
     };
 
     if (geteuid() != 0) {
