@@ -3,7 +3,8 @@
  *
  * Exit 0 is healthy, anything else a failure; `retries` failures in a row make it unhealthy, except
  * within start_period before the first success. A probe that takes longer than its timeout is
- * killed and counts as a failure. Source: Docker Engine API HealthConfig. */
+ * killed and counts as a failure. Probing continues while the container is unhealthy, and one
+ * success makes it healthy again. Source: Docker Engine API HealthConfig. */
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -122,8 +123,6 @@ static void verdict(struct box_health *h, bool ok)
         h->failures++;
     }
     schedule(h);
-    if (h->failures >= h->retries)
-        sw_timer_stop(&h->next);
     (void)snprintf(action, sizeof(action), "health_status: %s", status(h));
     if (strcmp(was, status(h)) != 0)
         box_happened(h->b, action);

@@ -6,6 +6,7 @@ import json
 import os
 import sys
 import tarfile
+import time
 
 import pytest
 
@@ -130,3 +131,32 @@ def test_read_only_reaches_as_far_as_asked(lab, tmp_path):
     finally:
         lab.api("DELETE", "/services/binds")
         lab.run("exec", 1, "--", "umount", "-l", tmp_path / "sub")
+
+
+def test_unhealthy_standalone_container_becomes_healthy_again(lab):
+    def wait_health(status):
+        wait_for(status, lambda: lab.api("GET", "/containers/recovers/json")["State"].get("Health", {}).get("Status")
+                 == status, 10)
+
+    def health_events():
+        return lab.docker("events", "--since", "1", "--until", f"{time.time():.9f}", "--filter", "container=recovers",
+                          "--filter", "event=health_status", "--format", "{{.Action}}").stdout.splitlines()
+
+    def fail_and_recover():
+        wait_health("unhealthy")
+        wait_for("more probes than the two retries",
+                 lambda: lab.api("GET", "/containers/recovers/json")["State"]["Health"]["FailingStreak"] > 3, 10)
+        lab.docker("exec", "recovers", "sh", "-c", "echo yes >/ok")
+        wait_health("healthy")
+
+    lab.docker("run", "-d", "--name", "recovers", "--health-cmd", "test -s /ok", "says:1", "sleep", "100000")
+    fail_and_recover()
+    assert health_events() == ["health_status: unhealthy", "health_status: healthy"]
+
+    lab.docker("exec", "recovers", "sh", "-c", ": >/ok")
+    wait_health("unhealthy")
+    lab.run("kill", 1, "swarmd")
+    lab.run("start", 1)
+    fail_and_recover()
+    assert health_events()[-2:] == ["health_status: unhealthy", "health_status: healthy"]
+    lab.docker("rm", "-f", "recovers")
