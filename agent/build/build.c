@@ -305,7 +305,8 @@ static int copy_options(struct build_options *to, const struct build_options *o)
 {
     *to = *o;
     to->dockerfile = copy_of(o->dockerfile);
-    to->text = o->text != NULL ? sw_strndup(o->text, o->text_len) : NULL;
+    /* The text is not a C string: UTF-16, for example, contains zero bytes. */
+    to->text = o->text != NULL ? sw_memdup(o->text, o->text_len) : NULL;
     to->remote = copy_of(o->remote);
     to->target = copy_of(o->target);
     to->network = copy_of(o->network);

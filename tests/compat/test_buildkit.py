@@ -71,6 +71,21 @@ def build(way, context, dockerfile, *args, check=True):
     return r
 
 
+def test_dockerfile_with_zero_bytes_is_read_to_its_end(lab, way, context):
+    def build_bytes(content):
+        (context / "Dockerfile").write_bytes(content)
+        return subprocess.run([way.program, "build", "-t", "utf16:1", str(context)], env=way.env, capture_output=True,
+                              text=True, timeout=60, check=False, stdin=subprocess.DEVNULL)
+
+    (context / ".dockerignore").write_text("**/*.log\r\n", encoding="utf-16")
+    r = build_bytes("FROM busybox:1\r\nCOPY kept /kept/\r\n".encode("utf-16"))
+    assert r.returncode == 0, r.stderr
+    assert lab.docker("run", "--rm", "utf16:1", "ls", "/kept").stdout == "a.txt\n"
+    r = build_bytes(b"FROM busybox:1\nLABEL a=\0b\n")
+    assert r.returncode != 0 and "line 2: a zero byte" in r.stderr
+    lab.docker("rmi", "utf16:1")
+
+
 def test_the_image_is_the_same_by_each_way(lab, way, context):
     args = ("-q", "--build-arg", "WORD=hello", "--label", "a=b")
     made = build(way, context, SIMPLE, *args, "-t", "same:1").stdout.strip()
