@@ -15,7 +15,9 @@ TOP = os.path.abspath(sys.argv[2])
 
 def walk():
     for folder, dirs, names in os.walk(TOP):
-        dirs[:] = [d for d in dirs if not d.startswith(("build", ".git", ".pytest", "__pycache__"))]
+        # Build trees lie at the top only; agent/build and agent/buildkit are source.
+        skipped = (".git", ".pytest", "__pycache__") + (("build",) if folder == TOP else ())
+        dirs[:] = [d for d in dirs if not d.startswith(skipped)]
         for name in names:
             yield os.path.join(folder, name)
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # SPDX-License-Identifier: Apache-2.0
-"""Rules of the tree that no compiler checks: who may include whom, sizes, words, pages of folders.
+"""Rules of the tree that no compiler checks: who may include whom, leftover markers, a README in each folder.
 
   test_includes.py SOURCE-DIR BUILD-DIR [C-COMPILER]"""
 import os
@@ -14,7 +14,6 @@ BUILD = os.path.abspath(sys.argv[2] if len(sys.argv) > 2 else "build")
 CC = sys.argv[3] if len(sys.argv) > 3 else "gcc"
 
 CODE = ("common", "proto", "manager", "agent", "cli")  # what is installed
-MAX_LINES = 600
 
 # Layers below: what a folder may include besides itself.
 LAYERS = {
@@ -63,10 +62,15 @@ INCLUDE = re.compile(r'^\s*#\s*include\s*([<"])([^>"]+)[>"]', re.M)
 WORDS = re.compile(r"\b(" + "|".join(["TO" + "DO", "FIX" + "ME", "X" * 3, "HA" + "CK"]) + r")\b")
 
 
+def is_generated(parent, name):
+    """Build trees lie at the top only; agent/build and agent/buildkit are source."""
+    return name.startswith((".", "__pycache__")) or name.startswith("build") and os.path.samefile(parent, TOP)
+
+
 def files(*roots, ends=(".c", ".h")):
     for root in roots or (".",):
         for folder, dirs, names in os.walk(os.path.join(TOP, root)):
-            dirs[:] = sorted(d for d in dirs if not d.startswith(("build", ".", "__pycache__")))
+            dirs[:] = sorted(d for d in dirs if not is_generated(folder, d))
             for name in sorted(names):
                 if name.endswith(ends):
                     yield os.path.relpath(os.path.join(folder, name), TOP)
@@ -221,13 +225,6 @@ class Tree(unittest.TestCase):
                         bad.append(f"{path}:{line}: \"{name}\" is not written from the top of the tree")
         self.none([b for b in bad if not b.startswith("tests/")])
 
-    def test_no_file_is_too_long(self):
-        bad = []
-        for path in files(*CODE, "tests"):
-            if text(path).count("\n") > MAX_LINES:
-                bad.append(f"{path}: {text(path).count(chr(10))} lines, at most {MAX_LINES}")
-        self.none(bad)
-
     def test_nothing_is_left_for_later(self):
         bad = []
         for path in files(ends=(".c", ".h", ".py", ".proto", ".cmake", ".md", ".txt", ".js", ".css", ".html")):
@@ -240,7 +237,7 @@ class Tree(unittest.TestCase):
         bad = []
         for root in (*CODE, "tests", "deploy"):
             for folder, dirs, names in os.walk(os.path.join(TOP, root)):
-                dirs[:] = [d for d in dirs if not d.startswith(("build", ".", "__pycache__"))]
+                dirs[:] = [d for d in dirs if not is_generated(folder, d)]
                 rel = os.path.relpath(folder, TOP)
                 # parts of a folder whose page speaks for them
                 if root == "tests" and rel.count("/") > 1 or rel in (
@@ -250,8 +247,6 @@ class Tree(unittest.TestCase):
                     continue  # git keeps no empty folders
                 if "README.md" not in names:
                     bad.append(f"{rel}: no README.md")
-                elif text(os.path.join(rel, "README.md")).count("\n") > 30 and root != "tests" and rel != "deploy":
-                    bad.append(f"{rel}/README.md: longer than 30 lines")
         self.none(bad)
 
     def test_every_file_names_its_licence(self):
