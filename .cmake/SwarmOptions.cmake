@@ -54,8 +54,8 @@ else()
     endif()
 endif()
 
-# For rooms whose code runs once a request or once a task: what it saves in memory on every node is
-# more than the time that it costs.
+# For modules whose code runs once per request or task: the memory saved on every node is worth more
+# than the time it costs.
 set(SWARM_SMALL $<$<CONFIG:RelWithDebInfo,Release>:-Os>)
 
 # assert() puts file names into the programs: as they stand in the source tree, wherever that lies.

@@ -1,21 +1,23 @@
-# swarm_library(name USES lib...)  every *.c beside the caller's CMakeLists.txt, as one static library
-#                                with ${SWARM_ROOM_OPTIONS}
+# swarm_library(name [SUBDIRS dir...] USES lib...)
+#     every *.c beside the caller's CMakeLists.txt and in SUBDIRS, as one static library that is compiled
+#     with ${SWARM_MODULE_OPTIONS}
 # swarm_program(name SOURCES ... USES ...)
 # swarm_printed(file folder program argument...)   what the program prints, installed below share/
 # swarm_test(name SOURCES ... USES ...)   a cmocka program, run by ctest
 #
 # Includes are written from the top of the source tree: #include "common/base/err.h".
 function(swarm_library name)
-    cmake_parse_arguments(A "" "" "USES;EXCLUDE" ${ARGN})
-    file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
+    cmake_parse_arguments(A "" "" "USES;EXCLUDE;SUBDIRS" ${ARGN})
+    set(patterns ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
+    foreach(dir ${A_SUBDIRS})
+        list(APPEND patterns ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/*.c)
+    endforeach()
+    file(GLOB sources CONFIGURE_DEPENDS ${patterns})
     foreach(x ${A_EXCLUDE})
         list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/${x})
     endforeach()
-    if(NOT sources)
-        return()
-    endif()
     add_library(${name} STATIC ${sources})
-    target_compile_options(${name} PRIVATE -Wconversion ${SWARM_ROOM_OPTIONS})
+    target_compile_options(${name} PRIVATE -Wconversion ${SWARM_MODULE_OPTIONS})
     target_include_directories(${name} PUBLIC ${CMAKE_SOURCE_DIR})
     target_link_libraries(${name} PUBLIC ${A_USES})
 endfunction()

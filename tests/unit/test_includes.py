@@ -29,11 +29,11 @@ LAYERS = {
     "common/grpc": ["common/base", "common/log", "common/io", "common/json"],
     "common/json": ["common/base", "proto"],
 }
-# The rooms of the node agent, the highest floor first: each may include what stands lower, none its neighbours.
-FLOORS = [
+# The modules of the node agent, highest layer first. Each may include lower layers, but not its own.
+AGENT_LAYERS = [
     ["agent/main.c"],
     ["agent/preflight"],
-    ["agent"],  # agent.c and halt.c
+    ["agent"],
     ["agent/api"],
     ["agent/buildkit"],
     ["agent/build", "agent/member"],
@@ -92,12 +92,12 @@ def within(folder, parent):
     return folder == parent or folder.startswith(parent + "/")
 
 
-def room(path):
-    """(floor from above, room) of a file of agent/; None: it has none."""
-    for floor, rooms in enumerate(FLOORS):
-        for name in rooms:
+def agent_layer(path):
+    """(layer counted from the top, module) of a file in agent/; None if AGENT_LAYERS does not list it."""
+    for layer, modules in enumerate(AGENT_LAYERS):
+        for name in modules:
             if name == path or os.path.dirname(path) == name or name != "agent" and within(path, name):
-                return floor, name
+                return layer, name
     return None
 
 
@@ -116,6 +116,14 @@ def cmake_targets():
                 made.setdefault(folder, set()).add(name)
             uses.setdefault(name, set()).update(words[1:])
     return made, uses
+
+
+def module_of(path):
+    """The nearest folder above a file that has a CMakeLists.txt. A subfolder without one belongs to its parent."""
+    folder = os.path.dirname(path)
+    while folder and not os.path.exists(os.path.join(TOP, folder, "CMakeLists.txt")):
+        folder = os.path.dirname(folder)
+    return folder
 
 
 def reachable(names, uses):
@@ -159,17 +167,17 @@ class Tree(unittest.TestCase):
                         bad.append(f"{path}:{line}: {folder} may not include {name}")
         self.none(bad)
 
-    def test_rooms_of_the_agent_use_only_what_stands_lower(self):
+    def test_agent_modules_include_only_lower_layers(self):
         bad = []
         for path in files("agent"):
-            own = room(path)
+            own = agent_layer(path)
             if own is None:
-                bad.append(f"{path}: {os.path.dirname(path)} stands on no floor")
+                bad.append(f"{path}: {os.path.dirname(path)} is not in AGENT_LAYERS")
                 continue
             for line, quoted, name in includes(path):
-                other = room(name) if quoted and within(name, "agent") else own
+                other = agent_layer(name) if quoted and within(name, "agent") else own
                 if other is None or other[1] != own[1] and other[0] <= own[0]:
-                    bad.append(f"{path}:{line}: {name} does not stand lower")
+                    bad.append(f"{path}:{line}: {name} is not in a lower layer")
         self.none(bad)
 
     def test_pure_folders_know_no_clock_socket_or_file(self):
@@ -192,7 +200,7 @@ class Tree(unittest.TestCase):
                 owner = ONLY.get(name)
                 if owner and not quoted:
                     owners = (owner,) if isinstance(owner, str) else owner
-                    if os.path.dirname(path) not in owners:
+                    if module_of(path) not in owners:
                         bad.append(f"{path}:{line}: only {owner} includes <{name}>")
         self.none(bad)
 
@@ -200,12 +208,12 @@ class Tree(unittest.TestCase):
         made, uses = cmake_targets()
         bad = []
         for path in files(*CODE):
-            folder = os.path.dirname(path)
+            folder = module_of(path)
             if folder not in made:
                 continue
             known = reachable(made[folder], uses)
             for line, quoted, name in includes(path):
-                target = "proto" if name.startswith("swarm/v1/") else os.path.dirname(name)
+                target = "proto" if name.startswith("swarm/v1/") else module_of(name)
                 if target == folder or (not quoted and target != "proto") or target not in made:
                     continue
                 if folder == "agent/shim":
@@ -245,6 +253,8 @@ class Tree(unittest.TestCase):
                     continue
                 if not names and not dirs:
                     continue  # git keeps no empty folders
+                if root in CODE and "CMakeLists.txt" not in names:
+                    continue  # part of its parent's target, whose README covers it
                 if "README.md" not in names:
                     bad.append(f"{rel}: no README.md")
         self.none(bad)
