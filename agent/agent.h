@@ -8,8 +8,8 @@
 
 #include <uv.h>
 
-#include "agent/container/defaults.h"
-#include "agent/net/defaults.h"
+#include "agent/container/spec/defaults.h"
+#include "agent/net/model/defaults.h"
 #include "common/base/err.h"
 #include "common/conf/conf.h"
 

@@ -12,10 +12,10 @@
 #include <uv.h>
 
 #include "agent/agent.h"
-#include "agent/halt.h"
-#include "agent/inherit.h"
+#include "agent/daemon_json.h"
 #include "agent/options.h"
 #include "agent/preflight/preflight.h"
+#include "agent/stop_all.h"
 #include "agent/worker/policy.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/api/node.h"
-#include "agent/container/log_driver.h"
+#include "agent/container/log/log_driver.h"
 #include "agent/tls/address.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"

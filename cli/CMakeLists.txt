@@ -1,8 +1,6 @@
-# The order is the order of dependence: spec and compose are pure, only client opens sockets.
-foreach(dir spec client render adopt compose project solve cmd)
-    if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
-        add_subdirectory(${dir})
-    endif()
+# The order is the order of dependence.
+foreach(dir base spec render client adopt yaml stackfile composefile buildkit cmd)
+    add_subdirectory(${dir})
 endforeach()
 swarm_program(swarm SOURCES main.c USES cli_cmd)
 

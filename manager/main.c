@@ -12,8 +12,8 @@
 #include "common/conf/program.h"
 #include "common/crypto/secret.h"
 #include "common/log/log.h"
-#include "manager/confine.h"
-#include "manager/manager.h"
+#include "manager/daemon/confine.h"
+#include "manager/daemon/manager.h"
 
 struct options {
     struct manager_options m;

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/api/node_priv.h"
-#include "agent/container/box.h"
+#include "agent/container/ctr.h"
 #include "agent/member/member.h"
 #include "agent/sandbox/isolation.h"
 #include "common/base/alloc.h"

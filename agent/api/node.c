@@ -3,7 +3,7 @@
 #include "agent/api/node.h"
 
 #include "agent/api/node_priv.h"
-#include "agent/container/box.h"
+#include "agent/container/ctr.h"
 #include "agent/member/member.h"
 #include "common/crypto/backup.h"
 #include "common/json/member.h"

@@ -45,7 +45,7 @@ void node_each(const struct agent_api_node *n, void (*visit)(void *arg, const st
 bool node_plain(const struct agent_api_node *n, const char *id,
                 void (*visit)(void *arg, const struct node_box *b), void *arg);
 
-/* ---- container_json.c: containers as docker ps and docker inspect show them ---- */
+/* ---- inspect.c: containers as docker ps and docker inspect show them ---- */
 
 /** node_containers(), node_container_inspect() - agent_api_ops.containers, .container_inspect */
 json_t *node_containers(bool all, void *arg);
@@ -82,18 +82,18 @@ int node_build_cache(void (*done)(void *done_arg, json_t *list), void *done_arg,
                      struct sw_err *err);
 void node_build_prune(struct http_request *req, void *arg);
 
-/* ---- container_prune.c ---- */
+/* ---- prune.c ---- */
 
 /** node_containers_prune() - a http_handler; @arg: struct agent_api_node */
 void node_containers_prune(struct http_request *req, void *arg);
 
-/* ---- network_join.c ---- */
+/* ---- connect.c ---- */
 
 /** node_network_connect(), _disconnect() - http_handlers; @arg: struct agent_api_node */
 void node_network_connect(struct http_request *req, void *arg);
 void node_network_disconnect(struct http_request *req, void *arg);
 
-/* ---- container_streams.c ---- */
+/* ---- logs_stats.c ---- */
 
 /** node_container_logs(), node_container_stats() - agent_api_ops.container_logs and _stats */
 void node_container_logs(struct http_request *req, const char *name, void *arg);
@@ -116,7 +116,7 @@ void node_container_changes(struct http_request *req, const char *name, void *ar
 /** node_commit() - POST /commit; a http_handler; @arg: struct agent_api_node */
 void node_commit(struct http_request *req, void *arg);
 
-/* ---- network_json.c: this node's part of the overlay networks ---- */
+/* ---- overlay.c: this node's part of the overlay networks ---- */
 
 /** node_networks(), node_network_members() - agent_api_ops.networks, .network_members */
 json_t *node_networks(void *arg);

@@ -10,8 +10,8 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "agent/build/file_stream.h"
 #include "agent/build/priv.h"
-#include "agent/build/pump.h"
 #include "agent/build/run.h"
 #include "agent/container/copy.h"
 #include "common/base/alloc.h"

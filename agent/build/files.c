@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/build/place.h"
+#include "agent/build/copy_step.h"
 #include "agent/build/priv.h"
 #include "agent/build/run.h"
-#include "agent/container/keep.h"
+#include "agent/container/commit.h"
 #include "common/base/alloc.h"
 
 void files_cancel(struct stage_work *w)

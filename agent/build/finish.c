@@ -6,7 +6,7 @@
 
 #include "agent/build/priv.h"
 #include "agent/container/changes.h"
-#include "agent/container/keep.h"
+#include "agent/container/commit.h"
 #include "common/base/alloc.h"
 
 /* ---- names ----------------------------------------------------------------------------------- */

@@ -9,7 +9,7 @@
 #include "agent/dockerfile/address.h"
 #include "agent/dockerfile/expand.h"
 #include "agent/dockerfile/lint.h"
-#include "agent/sandbox/inroot.h"
+#include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"

@@ -21,7 +21,7 @@
 #include "agent/image/image.h"
 #include "common/base/list.h"
 #include "common/io/turn.h"
-#include "swarm/v1/box.pb-c.h"
+#include "swarm/v1/container.pb-c.h"
 
 #define BUILD_KEY_CHARS 64
 
@@ -188,7 +188,7 @@ typedef void squash_done(struct stage_work *w, const char *upper, const struct s
 /** squash_start() - Return: BUILD_LATER; < 0. */
 int squash_start(struct stage_work *w, squash_done *done, struct sw_err *err);
 
-/* tell.c: the events of steps */
+/* report.c: the events of steps */
 /** tell_begin() - @in: as it was written. */
 void tell_begin(struct stage_work *w, const struct instruction *in);
 void tell_running(struct stage_work *w, const char *container);
@@ -200,7 +200,7 @@ void tell_export(struct build *b, const char *image);
  * else 0. */
 void stage_fail(struct stage_work *w, const struct sw_err *err, int code);
 
-/* turn.c */
+/* schedule.c */
 void builds_turn(void *all);
 /** build_go_on() - what the stage waited for is done. */
 void build_go_on(struct stage_work *w);
@@ -328,7 +328,7 @@ int journal_write(const char *path, const struct uses *v, struct sw_err *err);
 int uses_add(struct uses *u, const struct use *one);
 void uses_fini(struct uses *u);
 
-/* key.c, pure: what a step depends on */
+/* cache_key.c, pure: what a step depends on */
 void key_begin(char key[BUILD_KEY_CHARS + 1], const char *what);
 void key_add(char key[BUILD_KEY_CHARS + 1], const char *what);
 

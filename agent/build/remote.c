@@ -8,12 +8,12 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "agent/build/place_priv.h"
+#include "agent/build/copy_priv.h"
 #include "agent/build/priv.h"
 #include "agent/container/copy.h"
 #include "agent/dockerfile/address.h"
-#include "agent/registry/bring.h"
-#include "agent/sandbox/inroot.h"
+#include "agent/registry/fetch_url.h"
+#include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 #include "common/io/file.h"
 #include "common/io/remove.h"

@@ -8,7 +8,7 @@
 
 #include <errno.h>
 
-#include "agent/container/box.h"
+#include "agent/container/ctr.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/io/turn.h"

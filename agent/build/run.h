@@ -9,7 +9,7 @@
 #include "agent/build/run_files.h"
 #include "common/base/err.h"
 #include "common/base/list.h"
-#include "swarm/v1/box.pb-c.h"
+#include "swarm/v1/container.pb-c.h"
 
 struct boxes;
 struct run; /* opaque */

@@ -15,7 +15,7 @@
 
 #include "agent/build/priv.h"
 #include "agent/dockerfile/mount.h"
-#include "agent/sandbox/inroot.h"
+#include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 #include "common/io/file.h"
 #include "proto/pb.h"

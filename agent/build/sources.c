@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/sandbox/inroot.h"
+#include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/io/file.h"

@@ -9,12 +9,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/build/each.h"
-#include "agent/build/lay.h"
-#include "agent/build/place_priv.h"
+#include "agent/build/copy_priv.h"
 #include "agent/build/priv.h"
+#include "agent/build/tree_copy.h"
+#include "agent/build/tree_walk.h"
 #include "agent/container/changes.h"
-#include "agent/sandbox/inroot.h"
+#include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 #include "common/io/remove.h"
 

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "agent/build/priv.h"
-#include "agent/container/spec.h"
+#include "agent/container/spec/spec.h"
 #include "agent/dockerfile/config.h"
 #include "agent/dockerfile/expand.h"
 #include "common/base/alloc.h"

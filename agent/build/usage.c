@@ -18,9 +18,9 @@
 #include "agent/build/records.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
-#include "common/io/aside.h"
 #include "common/io/file.h"
 #include "common/io/size.h"
+#include "common/io/thread_job.h"
 #include "common/log/log.h"
 
 #define SCAN_MS      60000

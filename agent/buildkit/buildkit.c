@@ -4,7 +4,7 @@
 #include <errno.h>
 
 #include "agent/buildkit/control.h"
-#include "agent/buildkit/files_kept.h"
+#include "agent/buildkit/filesync/files_kept.h"
 #include "agent/buildkit/records.h"
 #include "agent/buildkit/session.h"
 #include "agent/buildkit/solve.h"

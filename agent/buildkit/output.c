@@ -13,12 +13,12 @@
 
 #include <uv.h>
 
-#include "agent/buildkit/files_kept.h"
+#include "agent/buildkit/filesync/files_kept.h"
 #include "agent/buildkit/output_tree.h"
 #include "agent/buildkit/session.h"
 #include "agent/container/copy.h"
 #include "agent/image/image.h"
-#include "agent/sandbox/rootfs.h"
+#include "agent/sandbox/core/rootfs.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/grpc/field.h"

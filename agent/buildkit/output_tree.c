@@ -10,8 +10,8 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "agent/buildkit/files_list.h"
-#include "agent/sandbox/inroot.h"
+#include "agent/buildkit/filesync/files_list.h"
+#include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"

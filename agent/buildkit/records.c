@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "agent/buildkit/files_kept.h"
+#include "agent/buildkit/filesync/files_kept.h"
 #include "agent/buildkit/solve.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "agent/buildkit/ask.h"
-#include "agent/buildkit/files_kept.h"
+#include "agent/buildkit/filesync/files_kept.h"
 #include "agent/buildkit/output.h"
 #include "agent/buildkit/session.h"
 #include "agent/buildkit/solve_priv.h"

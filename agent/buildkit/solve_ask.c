@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "agent/buildkit/ask.h"
-#include "agent/buildkit/files_kept.h"
+#include "agent/buildkit/filesync/files_kept.h"
 #include "agent/buildkit/solve_priv.h"
 #include "agent/buildkit/ssh.h"
 #include "common/base/alloc.h"

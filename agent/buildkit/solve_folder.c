@@ -5,11 +5,11 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "agent/buildkit/files.h"
+#include "agent/buildkit/filesync/files.h"
 #include "agent/buildkit/session.h"
 #include "agent/buildkit/solve_priv.h"
 #include "agent/dockerfile/dockerfile.h"
-#include "agent/sandbox/inroot.h"
+#include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/io/file.h"

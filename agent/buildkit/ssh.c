@@ -13,7 +13,7 @@
 
 #include <uv.h>
 
-#include "agent/buildkit/files_kept.h"
+#include "agent/buildkit/filesync/files_kept.h"
 #include "agent/buildkit/session.h"
 #include "common/base/alloc.h"
 #include "common/base/list.h"

@@ -6,7 +6,7 @@
 #include <fcntl.h>
 #include <string.h>
 
-#include "agent/buildkit/files_kept.h"
+#include "agent/buildkit/filesync/files_kept.h"
 #include "agent/buildkit/session.h"
 #include "agent/container/copy.h"
 #include "common/base/alloc.h"

@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/container/box_priv.h"
+#include "agent/container/ctr_priv.h"
 #include "agent/container/publish.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"

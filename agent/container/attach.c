@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/container/box_priv.h"
+#include "agent/container/ctr_priv.h"
 #include "agent/container/publish.h"
-#include "agent/container/spec.h"
+#include "agent/container/spec/spec.h"
 #include "agent/net/hosts.h"
 #include "common/base/alloc.h"
 #include "common/base/ip.h"

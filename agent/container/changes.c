@@ -16,7 +16,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
-#include "agent/sandbox/rootfs_features.h"
+#include "agent/sandbox/core/rootfs_features.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/fd.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * client.c - who wants to be connected to a process before there is one: docker run, start -a. */
-#include "agent/container/box_priv.h"
+#include "agent/container/ctr_priv.h"
 
 void box_client_wait(struct box *b, struct box_client *w)
 {

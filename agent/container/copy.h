@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "agent/sandbox/userns.h"
+#include "agent/sandbox/core/userns.h"
 #include "common/base/err.h"
 
 struct copy; /* opaque */

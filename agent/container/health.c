@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/container/box_priv.h"
-#include "agent/container/probe.h"
+#include "agent/container/ctr_priv.h"
+#include "agent/container/spec/probe.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/text.h"

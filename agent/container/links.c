@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/container/box_priv.h"
-#include "agent/container/link_env.h"
+#include "agent/container/ctr_priv.h"
+#include "agent/container/spec/link_env.h"
 #include "common/base/alloc.h"
 
 static const Swarm__V1__NetworkAttachment *on_bridge(const Swarm__V1__BoxSpec *s)

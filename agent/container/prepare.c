@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/container/box_priv.h"
-#include "agent/container/spec.h"
+#include "agent/container/ctr_priv.h"
+#include "agent/container/spec/spec.h"
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"

@@ -3,8 +3,8 @@
 #ifndef SWARM_AGENT_CONTAINER_RECORD_H
 #define SWARM_AGENT_CONTAINER_RECORD_H
 
-#include "agent/container/file.h"
-#include "swarm/v1/box.pb-c.h"
+#include "agent/container/db.h"
+#include "swarm/v1/container.pb-c.h"
 
 struct records { /* zeroed: closed */
     sqlite3 *sql;

@@ -10,7 +10,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "agent/container/box_priv.h"
+#include "agent/container/ctr_priv.h"
 #include "agent/container/publish.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"

@@ -8,7 +8,7 @@
  * The pause is doubled each time, and short again once it has run for a while. What its owner
  * ordered is answered to him, these orders are not. Tasks have no such wish: their managers replace
  * them. Source: moby restartmanager/restartmanager.go, daemon/daemon.go (restore). */
-#include "agent/container/box_priv.h"
+#include "agent/container/ctr_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"

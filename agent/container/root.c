@@ -4,11 +4,11 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "agent/container/box_priv.h"
 #include "agent/container/changes.h"
-#include "agent/container/spec.h"
+#include "agent/container/ctr_priv.h"
+#include "agent/container/spec/spec.h"
+#include "agent/sandbox/core/user.h"
 #include "agent/sandbox/isolation.h"
-#include "agent/sandbox/user.h"
 #include "common/base/alloc.h"
 #include "common/io/file.h"
 #include "proto/pb.h"

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
-#include "agent/container/box_priv.h"
-#include "agent/sandbox/caps.h"
+#include "agent/container/ctr_priv.h"
+#include "agent/sandbox/core/caps.h"
 
 #define SHARE_DEPTH_MAX 16 /* names can be changed until they lead in a circle */
 

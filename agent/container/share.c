@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/container/box_priv.h"
+#include "agent/container/ctr_priv.h"
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
@@ -103,7 +103,7 @@ int box_join_others(const struct box *b, struct container_spec *c, struct sw_err
     const Swarm__V1__BoxOptions *o = box_spec(b)->options;
 
     if (!b->again || o == NULL)
-        return 0; /* it is made once more before it starts: plain.c */
+        return 0; /* it is made once more before it starts: standalone.c */
     if (o->network_of[0] != '\0' && join_network(b, o->network_of, c, err) < 0)
         return err->code;
     if (o->pid_of[0] != '\0' && join(b, o->pid_of, words, &c->pid_ns, &c->pid_pid, err) == NULL)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * wait.c - who waits for its end: docker wait. */
-#include "agent/container/box_priv.h"
+#include "agent/container/ctr_priv.h"
 
 bool box_wait(struct box *b, struct box_wait *w)
 {

@@ -15,7 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/image/lanes.h"
+#include "agent/image/parallel.h"
 #include "agent/image/pull.h"
 #include "agent/unpack/room.h"
 #include "common/base/alloc.h"

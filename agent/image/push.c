@@ -10,8 +10,8 @@
 #include <unistd.h>
 
 #include "agent/image/disk.h"
-#include "agent/image/lanes.h"
 #include "agent/image/op.h"
+#include "agent/image/parallel.h"
 #include "agent/image/progress.h"
 #include "agent/image/push.h"
 #include "common/base/alloc.h"

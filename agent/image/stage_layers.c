@@ -3,7 +3,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "agent/image/lanes.h"
+#include "agent/image/parallel.h"
 #include "agent/image/remote.h"
 #include "agent/image/stage.h"
 #include "common/base/alloc.h"

@@ -75,7 +75,7 @@ bool strings_remove(char **v, size_t *n, const char *s);
 int strings_add(char ***v, size_t *n, const char *s); /* sorted, once; 0 or -ENOMEM */
 void strings_free(char **v, size_t n);
 
-/* told.c: events */
+/* events.c: events */
 /** store_tell() - what happened to @img. @id: NULL: its own. @name: of the image in the event. */
 void store_tell(const struct image_store *s, const struct image *img, const char *action,
                 const char *id, const char *name);

@@ -21,7 +21,7 @@
 #include "agent/logger/format.h"
 #include "agent/logger/link.h"
 #include "agent/logger/source.h"
-#include "agent/sandbox/wire.h"
+#include "agent/sandbox/core/wire.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 #include "common/base/time.h"

@@ -10,8 +10,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/sandbox/log_seek.h"
-#include "agent/sandbox/wire.h"
+#include "agent/sandbox/core/log_seek.h"
+#include "agent/sandbox/core/wire.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 

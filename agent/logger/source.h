@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 #include "agent/logger/format.h"
-#include "agent/sandbox/logfile.h"
+#include "agent/sandbox/core/logfile.h"
 
 #define SOURCE_PLACE "log.sent" /* in the bundle */
 

@@ -8,7 +8,7 @@
 
 #include "agent/member/address.h"
 #include "agent/member/member_priv.h"
-#include "agent/net/site.h"
+#include "agent/net/host_routes.h"
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
 #include "common/base/level.h"

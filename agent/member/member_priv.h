@@ -3,12 +3,12 @@
  *
  *   member.c                          built, opened, ended
  *   restore.c                         init, from a backup
- *   enter.c  leave.c  lock.c          orders
- *   force.c  bootstrap.c  withdraw.c  parts of them
- *   life.c                            as a member: session, peers
+ *   init_join.c  leave.c  lock.c          orders
+ *   force_new_cluster.c  bootstrap.c  withdraw.c  parts of them
+ *   active.c                            as a member: session, peers
  *   renew.c  peers.c                  certificate; who is heard
  *   promote.c                         this node's manager
- *   describe.c  order.c
+ *   describe.c  request.c
  *
  * The other files know nothing of struct member. */
 #ifndef SWARM_AGENT_MEMBER_MEMBER_PRIV_H
@@ -16,7 +16,7 @@
 
 #include <uv.h>
 
-#include "agent/image/peer.h"
+#include "agent/image/peer/peer.h"
 #include "agent/member/ask.h"
 #include "agent/member/files.h"
 #include "agent/member/join.h"
@@ -95,7 +95,7 @@ struct member {
     struct restore *restore; /* NULL: the order is none */
 };
 
-/* ---- order.c: one at a time ---- */
+/* ---- request.c: one at a time ---- */
 
 /** order_take() - @answer is owed from now on. Its limit does not run yet. */
 int order_take(struct member *m, member_answer *answer, void *arg, struct sw_err *err);
@@ -147,7 +147,7 @@ int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err);
 /** peers_verify_manager() - session_options.verify. */
 int peers_verify_manager(void *arg, const struct sw_rpc_peer *peer, struct sw_err *err);
 
-/* ---- life.c: as a member ---- */
+/* ---- active.c: as a member ---- */
 
 int life_new_session(struct member *m, struct sw_err *err);
 int life_begin(struct member *m, struct sw_err *err);
@@ -181,7 +181,7 @@ int bootstrap_fill(struct member *m, const json_t *body, const struct sw_root_ke
 void withdraw(struct member *m, void (*done)(struct member *m));
 void withdraw_cancel(struct member *m); /* @done is not called; also when there is none */
 
-/* ---- force.c: a swarm that lost most of its managers ---- */
+/* ---- force_new_cluster.c: a swarm that lost most of its managers ---- */
 
 /** force_new() - `swarm init --force-new-cluster` on a node that belongs to one. */
 void force_new(struct member *m, const json_t *body, member_answer *answer, void *arg);
@@ -198,7 +198,7 @@ void lock_on_open(void *arg, const Swarm__V1__ManagerLocalStatus *st);
 void lock_on_erase(void *arg);
 void lock_answer(void *arg, const struct sw_err *err);
 
-/* ---- enter.c ---- */
+/* ---- init_join.c ---- */
 
 /** enter_check() - Return: 0; SW_E_UNAVAILABLE: it is in a swarm, or on its way in or out. */
 int enter_check(const struct member *m, struct sw_err *err);

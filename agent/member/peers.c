@@ -10,7 +10,7 @@
 #include "agent/member/files.h"
 #include "agent/member/member_priv.h"
 #include "common/log/log.h"
-#include "common/rpc/roster.h"
+#include "common/rpc/node_list.h"
 #include "proto/pb.h"
 
 static int look_up(const struct member *m, struct sw_rpc_peer *peer, struct sw_err *err)

@@ -3,10 +3,10 @@
  *
  * As a rule the session carries the request. A node that was switched off until its certificate
  * ended has none, and gets none: it asks the managers directly, which know it as a member
- * (manager/manager_members.h). The same for a certificate that is not valid yet, as the clock of
+ * (manager/daemon/manager_members.h). The same for a certificate that is not valid yet, as the clock of
  * whoever issued it was ahead. Clocks are set while we run: the time is looked at again and again.
  *
- * Each certificate is for new keys, whose first use ends the old ones (manager/ca/standing.h). So
+ * Each certificate is for new keys, whose first use ends the old ones (manager/ca/cert_status.h). So
  * they are on disk before they are used; a node that can't write keeps the keys it has.
  */
 #include <string.h>

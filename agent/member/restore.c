@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * restore.c - a node that is in no swarm takes the place of the manager that wrote a backup.
  *
- * As init (enter.c), with identity and state from the backup. It is opened here first, so that a
+ * As init (init_join.c), with identity and state from the backup. It is opened here first, so that a
  * wrong file or key changes nothing. swarm-manager reads it from a copy, which is still sealed. */
 #include <errno.h>
 #include <stdio.h>
@@ -49,7 +49,7 @@ static void on_done(void *arg, const char *node_id, const struct sw_err *err)
 
     restore_clear(m);
     if (err == NULL)
-        renew_now(m); /* see manager/manager_restore.c */
+        renew_now(m); /* see manager/daemon/manager_restore.c */
     answer(answer_arg, node_id, err);
 }
 

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/net/table.h"
+#include "agent/net/model/table.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/io/file.h"

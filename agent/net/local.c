@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/net/host_routes.h"
 #include "agent/net/net_priv.h"
-#include "agent/net/site.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"

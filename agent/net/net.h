@@ -23,7 +23,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "agent/net/defaults.h"
+#include "agent/net/model/defaults.h"
 #include "common/base/err.h"
 #include "common/base/id.h"
 #include "common/base/ip.h"

@@ -16,7 +16,7 @@
 
 #include "agent/net/net_priv.h"
 #include "agent/net/net_spec.h"
-#include "agent/net/ns.h"
+#include "agent/net/netlink/ns.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/log/log.h"

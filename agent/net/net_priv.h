@@ -3,7 +3,7 @@
  *
  *   net.c        life, identity, tables, flush and repair timers
  *   net_cont.c   containers: waiting for tables, attach, adopt, detach
- *   net_change.c   ... joining networks and leaving them while they live
+ *   net_connect.c   ... joining networks and leaving them while they live
  *   local.c      networks of this node alone
  *   net_readopt.c  containers of the last swarmd; leaving the swarm
  *   net_netd.c   swarm-netd: starting it, its life
@@ -16,7 +16,7 @@
 
 #include <uv.h>
 
-#include "agent/net/kern.h"
+#include "agent/net/kernel/kern.h"
 #include "agent/net/net.h"
 #include "agent/net/net_watchdog.h"
 #include "agent/netd/netd_client.h"
@@ -211,14 +211,14 @@ struct net_local_names { /* a table with those who are on it now */
 int net_local_names(const struct net *net, const struct net_table *t, struct net_local_names *out);
 void net_local_names_fini(struct net_local_names *n);
 
-/* net_guest.c */
+/* net_standalone.c */
 /** net_guests_changed() - @a comes or goes: if it is a guest somewhere, the managers shall know. */
 void net_guests_changed(const struct net *net, const struct net_attach *a);
 /** net_guests_settled() - fill in the networks and addresses that the managers gave. Return: whether
  * all are there. */
 bool net_guests_settled(const struct net *net, const struct net_attach *a);
 
-/* net_change.c */
+/* net_connect.c */
 /** net_change_of() - what a container shall have, while the managers are asked; NULL: as it is. */
 const struct net_attach *net_change_of(const struct net *net, const char *container_id);
 void net_change_check(struct net *net); /* tables arrived, time passed */

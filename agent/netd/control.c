@@ -10,7 +10,7 @@
 #include <uv.h>
 
 #include "agent/netd/control_priv.h"
-#include "agent/netd/pulse.h"
+#include "agent/netd/liveness.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"

@@ -75,7 +75,7 @@ bool netd_keyring_expire(struct netd_keyring *k, int64_t now_ms);
 void netd_keyring_sizes(const struct netd_keyring *k, size_t *n_peers, size_t *n_rx);
 void netd_keyring_fill(const struct netd_keyring *k, struct vtep_table *t);
 
-/** netd_keyring_pulse() - look which peers are heard; see pulse.h.
+/** netd_keyring_pulse() - look which peers are heard; see liveness.h.
  * @tell: once a change. Return: how many peers take turns (netd_workers_beat()). */
 unsigned netd_keyring_pulse(struct netd_keyring *k, int64_t now_ms,
                             void (*tell)(void *ctx, uint64_t node, bool heard), void *ctx);

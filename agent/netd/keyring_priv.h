@@ -6,7 +6,7 @@
 #include <sys/socket.h>
 
 #include "agent/netd/keyring.h"
-#include "agent/netd/pulse.h"
+#include "agent/netd/liveness.h"
 #include "common/base/id.h"
 #include "common/base/map.h"
 

@@ -31,7 +31,7 @@
 
 #include "agent/preflight/preflight.h"
 #include "agent/preflight/run.h"
-#include "agent/sandbox/cgroup.h"
+#include "agent/sandbox/core/cgroup.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/time.h"

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/image/manifest.h"
-#include "agent/registry/ask.h"
+#include "agent/registry/query.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/id.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * registry.h - images from and to registries, for the rest of swarmd.
  *
- * swarm-registry speaks to them (order.h); it runs only while there is work. */
+ * swarm-registry speaks to them (protocol.h); it runs only while there is work. */
 #ifndef SWARM_AGENT_REGISTRY_REGISTRY_H
 #define SWARM_AGENT_REGISTRY_REGISTRY_H
 

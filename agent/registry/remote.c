@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/registry/helper_client.h"
+#include "agent/registry/helper_setup.h"
 #include "agent/registry/registry.h"
-#include "agent/registry/run.h"
-#include "agent/registry/setup.h"
 #include "common/base/alloc.h"
 
 #define DOCUMENT_MAX ((size_t)16 << 20)

@@ -1,13 +1,6 @@
-# Two libraries: what the shim needs too, without an event loop, and the agent's side.
-set(core caps.c cgroup.c cgroup_dev.c cgroup_kill.c cgroup_v1.c cgroup_v2.c inroot.c log_seek.c logfile.c mounts.c
-         mounts_copy.c mounts_files.c mounts_fs.c mounts_image.c mounts_std.c process.c rootfs.c
-         rootfs_features.c ulimit.c user.c userns.c wire.c)
-add_library(agent_sandbox_core STATIC ${core})
-target_compile_options(agent_sandbox_core PRIVATE -Wconversion)
-target_include_directories(agent_sandbox_core PUBLIC ${CMAKE_SOURCE_DIR})
-target_link_libraries(agent_sandbox_core PUBLIC swarm_proto swarm_base)
+add_subdirectory(core)
 
-swarm_library(agent_sandbox EXCLUDE ${core}
+swarm_library(agent_sandbox
               USES agent_sandbox_core swarm_io swarm_log PkgConfig::UV PkgConfig::SECCOMP
                    PkgConfig::JANSSON Threads::Threads)
 

@@ -16,9 +16,9 @@
 #include <unistd.h>
 
 #include "agent/sandbox/container_priv.h"
+#include "agent/sandbox/core/wire.h"
 #include "agent/sandbox/files.h"
 #include "agent/sandbox/spec.h"
-#include "agent/sandbox/wire.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"

@@ -30,7 +30,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "agent/sandbox/userns.h"
+#include "agent/sandbox/core/userns.h"
 #include "common/base/err.h"
 
 struct uv_loop_s;

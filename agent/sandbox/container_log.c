@@ -15,10 +15,10 @@
 #include <uv.h>
 
 #include "agent/sandbox/container.h"
+#include "agent/sandbox/core/log_seek.h"
+#include "agent/sandbox/core/logfile.h"
+#include "agent/sandbox/core/wire.h"
 #include "agent/sandbox/host.h"
-#include "agent/sandbox/log_seek.h"
-#include "agent/sandbox/logfile.h"
-#include "agent/sandbox/wire.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"

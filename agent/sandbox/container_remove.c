@@ -12,8 +12,8 @@
 #include <uv.h>
 
 #include "agent/sandbox/container.h"
+#include "agent/sandbox/core/rootfs.h"
 #include "agent/sandbox/host.h"
-#include "agent/sandbox/rootfs.h"
 #include "agent/sandbox/trash.h"
 #include "common/base/alloc.h"
 #include "common/io/remove.h"

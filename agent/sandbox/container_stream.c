@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "agent/sandbox/container_priv.h"
+#include "agent/sandbox/core/wire.h"
 #include "agent/sandbox/fdio.h"
-#include "agent/sandbox/wire.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "agent/sandbox/container_priv.h"
-#include "agent/sandbox/mounts.h"
+#include "agent/sandbox/core/mounts.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"

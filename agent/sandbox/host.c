@@ -13,11 +13,11 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "agent/sandbox/mounts.h"
+#include "agent/sandbox/core/mounts.h"
+#include "agent/sandbox/core/wire.h"
 #include "agent/sandbox/seccomp.h"
 #include "agent/sandbox/skeleton.h"
 #include "agent/sandbox/trash.h"
-#include "agent/sandbox/wire.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/io/file.h"

@@ -3,8 +3,8 @@
 #ifndef SWARM_AGENT_SANDBOX_HOST_H
 #define SWARM_AGENT_SANDBOX_HOST_H
 
-#include "agent/sandbox/cgroup.h"
 #include "agent/sandbox/container.h"
+#include "agent/sandbox/core/cgroup.h"
 #include "agent/sandbox/isolation.h"
 #include "common/base/buf.h"
 #include "common/base/list.h"

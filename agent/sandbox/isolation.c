@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "agent/sandbox/apparmor.h"
+#include "agent/sandbox/core/process.h"
 #include "agent/sandbox/host.h"
-#include "agent/sandbox/process.h"
 #include "agent/sandbox/spec.h"
 #include "agent/sandbox/subid.h"
 #include "common/log/log.h"

@@ -4,7 +4,7 @@
 #define SWARM_AGENT_SANDBOX_ISOLATION_H
 
 #include "agent/sandbox/container.h"
-#include "agent/sandbox/userns.h"
+#include "agent/sandbox/core/userns.h"
 
 struct container_isolation {
     struct userns_map ids;

@@ -9,9 +9,9 @@
 #include <unistd.h>
 
 #include "agent/sandbox/container.h"
-#include "agent/sandbox/inroot.h"
-#include "agent/sandbox/mounts.h"
-#include "agent/sandbox/rootfs.h"
+#include "agent/sandbox/core/inroot.h"
+#include "agent/sandbox/core/mounts.h"
+#include "agent/sandbox/core/rootfs.h"
 #include "common/base/alloc.h"
 
 struct open_job {

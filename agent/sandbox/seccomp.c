@@ -17,7 +17,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "agent/sandbox/caps.h"
+#include "agent/sandbox/core/caps.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 

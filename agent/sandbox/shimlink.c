@@ -7,8 +7,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "agent/sandbox/core/wire.h"
 #include "agent/sandbox/fdio.h"
-#include "agent/sandbox/wire.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 

@@ -11,15 +11,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/sandbox/caps.h"
+#include "agent/sandbox/core/caps.h"
+#include "agent/sandbox/core/rootfs.h"
+#include "agent/sandbox/core/ulimit.h"
+#include "agent/sandbox/core/wire.h"
 #include "agent/sandbox/files.h"
 #include "agent/sandbox/host.h"
-#include "agent/sandbox/rootfs.h"
 #include "agent/sandbox/seccomp.h"
 #include "agent/sandbox/spec_parts.h"
 #include "agent/sandbox/spec_tmpfs.h"
-#include "agent/sandbox/ulimit.h"
-#include "agent/sandbox/wire.h"
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"

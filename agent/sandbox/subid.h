@@ -3,7 +3,7 @@
 #ifndef SWARM_AGENT_SANDBOX_SUBID_H
 #define SWARM_AGENT_SANDBOX_SUBID_H
 
-#include "agent/sandbox/userns.h"
+#include "agent/sandbox/core/userns.h"
 
 #define SUBID_DEFAULT "default"
 

@@ -18,8 +18,8 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "agent/sandbox/mounts.h"
-#include "agent/sandbox/process.h"
+#include "agent/sandbox/core/mounts.h"
+#include "agent/sandbox/core/process.h"
 #include "agent/shim/shim.h"
 #include "common/base/alloc.h"
 

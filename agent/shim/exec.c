@@ -19,8 +19,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agent/sandbox/caps.h"
-#include "agent/sandbox/process.h"
+#include "agent/sandbox/core/caps.h"
+#include "agent/sandbox/core/process.h"
 #include "agent/shim/shim.h"
 #include "common/base/alloc.h"
 #include "common/base/process.h"

@@ -15,7 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "agent/sandbox/process.h"
+#include "agent/sandbox/core/process.h"
 #include "agent/shim/shim.h"
 
 static void drop_capabilities(void)

@@ -21,8 +21,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "agent/sandbox/mounts.h"
-#include "agent/sandbox/process.h"
+#include "agent/sandbox/core/mounts.h"
+#include "agent/sandbox/core/process.h"
 #include "agent/shim/shim.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"

@@ -22,10 +22,10 @@
 #include <swarm/v1/shim.pb-c.h>
 #include <sys/types.h>
 
-#include "agent/sandbox/cgroup.h"
-#include "agent/sandbox/logfile.h"
-#include "agent/sandbox/userns.h"
-#include "agent/sandbox/wire.h"
+#include "agent/sandbox/core/cgroup.h"
+#include "agent/sandbox/core/logfile.h"
+#include "agent/sandbox/core/userns.h"
+#include "agent/sandbox/core/wire.h"
 #include "common/base/buf.h"
 #include "common/base/err.h"
 #include "common/base/list.h"

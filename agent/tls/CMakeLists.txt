@@ -1,5 +1,5 @@
 # What swarmd uses of this folder: addresses, and the program's life.
-add_library(agent_tls STATIC address.c door.c)
+add_library(agent_tls STATIC address.c supervisor.c)
 target_compile_options(agent_tls PRIVATE -Wconversion ${SWARM_MODULE_OPTIONS})
 target_include_directories(agent_tls PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(agent_tls PUBLIC swarm_io swarm_log swarm_base PkgConfig::UV)

@@ -21,7 +21,7 @@
 
 #include <openssl/err.h>
 
-#include "agent/tls/order.h"
+#include "agent/tls/protocol.h"
 #include "agent/tls/relay.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"

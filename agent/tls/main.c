@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * main.c - swarm-tls: options, the files as root, then as nobody the listening sockets.
  *
- * One thread. Its standard input leads to swarmd (order.h) and ends with it: so does the program. */
+ * One thread. Its standard input leads to swarmd (protocol.h) and ends with it: so does the program. */
 #include <errno.h>
 #include <signal.h>
 #include <stddef.h>
@@ -15,7 +15,7 @@
 #include "agent/tls/confine.h"
 #include "agent/tls/conn.h"
 #include "agent/tls/files.h"
-#include "agent/tls/order.h"
+#include "agent/tls/protocol.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"

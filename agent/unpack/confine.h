@@ -13,7 +13,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "agent/sandbox/userns.h"
+#include "agent/sandbox/core/userns.h"
 
 struct confine_options {
     const char *dir;     /* all it sees; exists */

@@ -9,7 +9,7 @@
 
 #include <stdint.h>
 
-#include "agent/sandbox/userns.h"
+#include "agent/sandbox/core/userns.h"
 
 enum unpack_job {
     UNPACK_SPLIT,       /* files of a tar, reported as frames; an empty folder, no capabilities */

@@ -13,8 +13,8 @@
 #include "agent/volume/volume_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
-#include "common/io/aside.h"
 #include "common/io/remove.h"
+#include "common/io/thread_job.h"
 #include "common/log/log.h"
 
 #define GONE_TRIES 1000 /* names of other lives that are in the way */

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/worker/held.h"
+#include "agent/worker/locked_buf.h"
 #include "common/base/alloc.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"

@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "agent/container/file.h"
+#include "agent/container/db.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
 struct db {

@@ -6,8 +6,8 @@
 #include <strings.h>
 #include <sys/stat.h>
 
-#include "agent/container/spec.h"
-#include "agent/sandbox/caps.h"
+#include "agent/container/spec/spec.h"
+#include "agent/sandbox/core/caps.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/conf/conf.h"

@@ -7,7 +7,7 @@
 #define SWARM_AGENT_WORKER_POLICY_H
 
 #include "common/base/err.h"
-#include "swarm/v1/box.pb-c.h"
+#include "swarm/v1/container.pb-c.h"
 
 /**
  * policy_check() - may a task have this container? Blocks for a small file

@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "agent/container/spec.h"
+#include "agent/container/spec/spec.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "proto/pb.h"

@@ -4,7 +4,7 @@
 #define SWARM_AGENT_WORKER_TRANSLATE_H
 
 #include "agent/worker/template.h"
-#include "swarm/v1/box.pb-c.h"
+#include "swarm/v1/container.pb-c.h"
 
 #define TRANSLATE_OWNER "task" /* BoxSpec.owner; its key is the task's */
 

@@ -6,11 +6,11 @@
 
 #include <sys/utsname.h>
 
-#include "agent/container/box.h"
+#include "agent/container/ctr.h"
 #include "agent/task/task.h"
 #include "agent/worker/contents.h"
 #include "agent/worker/db.h"
-#include "agent/worker/last_words.h"
+#include "agent/worker/log_tail.h"
 #include "agent/worker/translate.h"
 #include "agent/worker/volume_wait.h"
 #include "agent/worker/worker.h"

@@ -22,7 +22,7 @@
 #include <stdbool.h>
 
 #include "common/base/err.h"
-#include "swarm/v1/box.pb-c.h"
+#include "swarm/v1/container.pb-c.h"
 
 #define VOLUME_WAIT_KILL_MS 5000 /* for SIGKILL to take effect after the grace period */
 

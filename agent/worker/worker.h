@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "agent/container/box.h"
+#include "agent/container/ctr.h"
 #include "common/base/err.h"
 #include "common/rpc/rpc.h"
 #include "swarm/v1/dispatcher.pb-c.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/adopt/item.h"
-#include "cli/spec/text.h"
+#include "cli/base/text.h"
 #include "common/base/ip.h"
 #include "common/base/macro.h"
 

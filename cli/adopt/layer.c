@@ -4,8 +4,8 @@
 
 #include "cli/adopt/item.h"
 #include "cli/adopt/relay.h"
+#include "cli/base/text.h"
 #include "cli/client/url.h"
-#include "cli/spec/text.h"
 
 #define DELETED 2 /* Kind of a change */
 

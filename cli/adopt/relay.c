@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "cli/spec/tar.h"
+#include "cli/base/tar.h"
 
 enum { DOWN, UP };
 

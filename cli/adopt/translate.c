@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "cli/spec/text.h"
+#include "cli/base/text.h"
 #include "common/base/macro.h"
 
 #define CONSTRAINTS "TaskTemplate.Placement.Constraints"

@@ -5,7 +5,7 @@
 #ifndef SWARM_CLI_ADOPT_TRANSLATE_H
 #define SWARM_CLI_ADOPT_TRANSLATE_H
 
-#include "cli/spec/js.h"
+#include "cli/base/js.h"
 
 #define LABEL_DRAFT   "swarm.adopt.draft"   /* the id of the dockerd that has the original */
 #define LABEL_RAN     "swarm.adopt.ran"     /* of a draft container: start it when it is final */

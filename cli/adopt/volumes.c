@@ -8,8 +8,8 @@
 
 #include "cli/adopt/item.h"
 #include "cli/adopt/relay.h"
-#include "cli/spec/tar.h"
-#include "cli/spec/text.h"
+#include "cli/base/tar.h"
+#include "cli/base/text.h"
 
 #define PLACE "/swarm-adopt"
 

@@ -3,11 +3,11 @@
 
 #include <string.h>
 
+#include "cli/base/base64.h"
+#include "cli/base/text.h"
 #include "cli/client/logins.h"
 #include "cli/render/gojson.h"
-#include "cli/spec/base64.h"
 #include "cli/spec/imageref.h"
-#include "cli/spec/text.h"
 
 static char *header_of(const json_t *o)
 {

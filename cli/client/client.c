@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "cli/base/base64.h"
 #include "cli/render/gojson.h"
-#include "cli/spec/base64.h"
 #include "common/base/macro.h"
 
 #define ERROR_BODY_MAX (1u << 20)

@@ -9,7 +9,7 @@
 
 #include <stdio.h>
 
-#include "cli/spec/js.h"
+#include "cli/base/js.h"
 #include "common/base/err.h"
 
 #define CLIENT_API_VERSION "1.44"

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "cli/render/gojson.h"
-#include "cli/spec/text.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/io/file.h"

@@ -3,7 +3,7 @@
 #ifndef SWARM_CLI_CLIENT_CONFIG_H
 #define SWARM_CLI_CLIENT_CONFIG_H
 
-#include "cli/spec/js.h"
+#include "cli/base/js.h"
 #include "common/base/err.h"
 
 /** config_path() - a file or folder in $DOCKER_CONFIG or ~/.docker; returned. */

@@ -8,7 +8,7 @@
 #ifndef SWARM_CLI_CLIENT_CONTEXT_H
 #define SWARM_CLI_CLIENT_CONTEXT_H
 
-#include "cli/spec/js.h"
+#include "cli/base/js.h"
 #include "common/base/err.h"
 
 #define CONTEXT_DEFAULT "default" /* where --host and the environment lead; has no files */

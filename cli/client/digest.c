@@ -5,7 +5,7 @@
 
 #include <openssl/sha.h>
 
-#include "cli/spec/mem.h"
+#include "cli/base/mem.h"
 #include "common/base/id.h"
 
 char *digest_hex(const char *text)

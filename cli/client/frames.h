@@ -6,7 +6,7 @@
 #ifndef SWARM_CLI_CLIENT_FRAMES_H
 #define SWARM_CLI_CLIENT_FRAMES_H
 
-#include "cli/spec/mem.h"
+#include "cli/base/mem.h"
 #include "common/base/err.h"
 
 #define FRAME_MAX (1u << 20)

@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/base/base64.h"
+#include "cli/base/text.h"
 #include "cli/client/config.h"
 #include "cli/client/program.h"
 #include "cli/render/gojson.h"
-#include "cli/spec/base64.h"
-#include "cli/spec/text.h"
 #include "common/base/macro.h"
 
 #define TOKEN_USER "<token>" /* a helper's name for whoever has an identity token */

@@ -8,7 +8,7 @@
 #ifndef SWARM_CLI_CLIENT_LOGINS_H
 #define SWARM_CLI_CLIENT_LOGINS_H
 
-#include "cli/spec/js.h"
+#include "cli/base/js.h"
 #include "common/base/err.h"
 
 #define LOGINS_HUB "https://index.docker.io/v1/"

@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cli/spec/mem.h"
+#include "cli/base/mem.h"
 #include "common/base/fd.h"
 #include "common/base/time.h"
 

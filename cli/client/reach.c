@@ -13,8 +13,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "cli/base/text.h"
 #include "cli/client/client_priv.h"
-#include "cli/spec/text.h"
 #include "common/base/macro.h"
 
 #define CONNECT_TIMEOUT_MS 15000

@@ -3,7 +3,7 @@
 #ifndef SWARM_CLI_CLIENT_URL_H
 #define SWARM_CLI_CLIENT_URL_H
 
-#include "cli/spec/js.h"
+#include "cli/base/js.h"
 #include "common/base/err.h"
 
 /** url_path() - "/services/%s/update" with @name escaped; slashes and colons of @name stay. */

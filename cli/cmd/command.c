@@ -8,10 +8,10 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "cli/base/text.h"
 #include "cli/cmd/complete.h"
 #include "cli/cmd/endpoint.h"
 #include "cli/cmd/root.h"
-#include "cli/spec/text.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"
 

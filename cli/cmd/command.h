@@ -6,10 +6,10 @@
 #ifndef SWARM_CLI_CMD_COMMAND_H
 #define SWARM_CLI_CMD_COMMAND_H
 
+#include "cli/base/js.h"
 #include "cli/client/client.h"
 #include "cli/client/url.h"
 #include "cli/cmd/option.h"
-#include "cli/spec/js.h"
 
 #define CMD_ANY  (-1) /* no upper bound */
 #define CMD_HELP 256  /* returned by run: show the command's help, exit with 0 */

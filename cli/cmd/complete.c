@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/base/text.h"
 #include "cli/client/context.h"
 #include "cli/cmd/endpoint.h"
 #include "cli/cmd/root.h"
-#include "cli/spec/text.h"
 #include "common/base/macro.h"
 
 #define PATIENCE_S 3 /* for the daemon's names; then the signal ends us, with what was printed */

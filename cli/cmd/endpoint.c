@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/base/text.h"
 #include "cli/client/config.h"
 #include "cli/client/context.h"
-#include "cli/spec/text.h"
 #include "common/base/macro.h"
 
 static const char *variable(const char *name)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cli/cmd/health.h"
 
-#include "cli/cmd/place.h"
+#include "cli/cmd/option_map.h"
 #include "common/base/macro.h"
 
 static const struct place places[] = {

@@ -3,8 +3,8 @@
 #ifndef SWARM_CLI_CMD_HEALTH_H
 #define SWARM_CLI_CMD_HEALTH_H
 
+#include "cli/base/js.h"
 #include "cli/cmd/option.h"
-#include "cli/spec/js.h"
 
 /** health_options() - change the member Healthcheck of @container as the options say. */
 int health_options(json_t *container, const struct args *args, struct sw_err *err);

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "cli/cmd/root.h"
-#include "cli/spec/text.h"
 #include "common/base/macro.h"
 #include "common/base/roff.h"
 #include "common/base/version.h"

@@ -3,7 +3,7 @@
 #ifndef SWARM_CLI_CMD_NATURAL_H
 #define SWARM_CLI_CMD_NATURAL_H
 
-#include "cli/spec/js.h"
+#include "cli/base/js.h"
 
 /** natural_compare() - runs of digits compare as numbers. Return: < 0, 0, > 0. */
 int natural_compare(const char *a, const char *b);

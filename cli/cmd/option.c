@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/spec/text.h"
+#include "cli/base/text.h"
 #include "common/base/macro.h"
 
 static const struct strv empty_list;

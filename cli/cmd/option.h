@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "cli/spec/mem.h"
+#include "cli/base/mem.h"
 #include "common/base/err.h"
 
 enum opt_type {

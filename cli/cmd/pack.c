@@ -9,7 +9,7 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
-#include "cli/spec/tar.h"
+#include "cli/base/tar.h"
 #include "common/base/macro.h"
 
 struct pack {

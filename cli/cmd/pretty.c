@@ -3,11 +3,11 @@
 
 #include <string.h>
 
+#include "cli/base/base64.h"
 #include "cli/cmd/common.h"
 #include "cli/render/gojson.h"
 #include "cli/render/human.h"
 #include "cli/render/template.h"
-#include "cli/spec/base64.h"
 #include "common/base/time.h"
 
 void pretty_print(struct sw_buf *out, const char *template, json_t *context)

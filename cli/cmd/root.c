@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/cmd/adopt.h"
-#include "cli/cmd/build.h"
+#include "cli/cmd/builder/build.h"
 #include "cli/cmd/complete.h"
-#include "cli/cmd/image.h"
-#include "cli/cmd/login.h"
-#include "cli/cmd/system.h"
+#include "cli/cmd/image/image.h"
+#include "cli/cmd/image/login.h"
+#include "cli/cmd/system/adopt.h"
+#include "cli/cmd/system/system.h"
 #include "common/base/macro.h"
 
 #define GROUP(n, text)                                                                             \

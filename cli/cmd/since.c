@@ -4,8 +4,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "cli/base/mem.h"
 #include "cli/client/url.h"
-#include "cli/spec/mem.h"
 #include "common/base/time.h"
 
 static char *text_of(int64_t ns)

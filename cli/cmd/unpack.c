@@ -6,9 +6,9 @@
 #include <sys/sysmacros.h>
 #include <unistd.h>
 
+#include "cli/base/tar.h"
+#include "cli/base/text.h"
 #include "cli/cmd/pack.h"
-#include "cli/spec/tar.h"
-#include "cli/spec/text.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 

@@ -3,7 +3,7 @@
 #ifndef SWARM_CLI_RENDER_GOJSON_H
 #define SWARM_CLI_RENDER_GOJSON_H
 
-#include "cli/spec/js.h"
+#include "cli/base/js.h"
 
 /** gojson_compact() - one line, keys in order, '<', '>' and '&' escaped as Go's encoder does.
  * @sort: order the keys of objects by bytes (Go's maps) instead of by insertion (Go's structs) */

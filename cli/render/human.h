@@ -5,7 +5,7 @@
 
 #include <stdint.h>
 
-#include "cli/spec/mem.h"
+#include "cli/base/mem.h"
 
 /** human_duration() - "Less than a second", "About a minute", "3 weeks". @ns: nanoseconds.
  * Source: docker/go-units duration.go. */

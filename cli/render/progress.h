@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-#include "cli/spec/mem.h"
+#include "cli/base/mem.h"
 
 struct progress {
     FILE *out;

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "cli/render/tabs.h"
 #include "cli/render/template.h"
-#include "cli/spec/text.h"
 
 static int parse(struct tmpl **out, const char *text, struct sw_err *err)
 {

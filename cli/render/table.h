@@ -5,7 +5,7 @@
 #ifndef SWARM_CLI_RENDER_TABLE_H
 #define SWARM_CLI_RENDER_TABLE_H
 
-#include "cli/spec/js.h"
+#include "cli/base/js.h"
 #include "common/base/err.h"
 
 struct table_column {

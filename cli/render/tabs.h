@@ -6,7 +6,7 @@
 #ifndef SWARM_CLI_RENDER_TABS_H
 #define SWARM_CLI_RENDER_TABS_H
 
-#include "cli/spec/mem.h"
+#include "cli/base/mem.h"
 
 #define TABS_MIN 10
 #define TABS_PAD 3

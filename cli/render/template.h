@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-#include "cli/spec/js.h"
+#include "cli/base/js.h"
 #include "common/base/err.h"
 
 struct tmpl;

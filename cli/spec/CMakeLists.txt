@@ -1,1 +1,1 @@
-swarm_library(cli_spec USES swarm_base PkgConfig::JANSSON m)
+swarm_library(cli_spec USES cli_base)

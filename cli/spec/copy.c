@@ -3,8 +3,8 @@
 
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "cli/spec/mounts.h"
-#include "cli/spec/text.h"
 
 const char *copy_split(const char *s, char **container)
 {

@@ -7,7 +7,7 @@
 #ifndef SWARM_CLI_SPEC_COPY_H
 #define SWARM_CLI_SPEC_COPY_H
 
-#include "cli/spec/mem.h"
+#include "cli/base/mem.h"
 #include "common/base/err.h"
 
 /** copy_split() - "web:/etc" -> "web" and "/etc"; "./a:b" and "/a:b" are files here.

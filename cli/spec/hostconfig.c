@@ -4,8 +4,8 @@
 #include <ctype.h>
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "cli/spec/mounts.h"
-#include "cli/spec/text.h"
 #include "common/base/macro.h"
 
 /* ---- volumes --------------------------------------------------------------------------------- */

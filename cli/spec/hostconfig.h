@@ -7,7 +7,7 @@
 #ifndef SWARM_CLI_SPEC_HOSTCONFIG_H
 #define SWARM_CLI_SPEC_HOSTCONFIG_H
 
-#include "cli/spec/js.h"
+#include "cli/base/js.h"
 #include "common/base/err.h"
 
 /** bind_parse() - "-v": "source:/target[:options]", or "/target" alone, a volume without a name.

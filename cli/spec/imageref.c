@@ -4,7 +4,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "cli/spec/text.h"
+#include "cli/base/text.h"
 
 static bool lower_alnum(char c)
 {

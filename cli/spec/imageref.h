@@ -4,7 +4,7 @@
 #ifndef SWARM_CLI_SPEC_IMAGEREF_H
 #define SWARM_CLI_SPEC_IMAGEREF_H
 
-#include "cli/spec/mem.h"
+#include "cli/base/mem.h"
 
 struct imageref {
     char *domain; /* "docker.io" when none was written */

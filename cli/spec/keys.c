@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "cli/spec/text.h"
+#include "cli/base/text.h"
 
 /* Return: the byte that the terminal sends, -1: there is no such key. */
 static int key_of(const char *s)

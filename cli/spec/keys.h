@@ -3,7 +3,7 @@
 #ifndef SWARM_CLI_SPEC_KEYS_H
 #define SWARM_CLI_SPEC_KEYS_H
 
-#include "cli/spec/mem.h"
+#include "cli/base/mem.h"
 #include "common/base/err.h"
 
 #define KEYS_MAX 16

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "cli/spec/text.h"
+#include "cli/base/text.h"
 
 /* What one field of a mount did. */
 struct mount {

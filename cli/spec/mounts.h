@@ -3,7 +3,7 @@
 #ifndef SWARM_CLI_SPEC_MOUNTS_H
 #define SWARM_CLI_SPEC_MOUNTS_H
 
-#include "cli/spec/js.h"
+#include "cli/base/js.h"
 #include "common/base/err.h"
 
 /** mounts_parse() - one Mount object.

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/spec/text.h"
+#include "cli/base/text.h"
 #include "common/base/text.h"
 
 /* What only a container's own network may say. Return: false when @key is nothing of it. */

@@ -6,7 +6,7 @@
 #ifndef SWARM_CLI_SPEC_PARTS_H
 #define SWARM_CLI_SPEC_PARTS_H
 
-#include "cli/spec/js.h"
+#include "cli/base/js.h"
 #include "common/base/err.h"
 
 /** network_parse() - "on1" or "name=on1,alias=web,driver-opt=k=v" -> {Target, Aliases, DriverOpts}.

@@ -4,7 +4,7 @@
 #include <ctype.h>
 #include <string.h>
 
-#include "cli/spec/text.h"
+#include "cli/base/text.h"
 #include "common/base/macro.h"
 
 static int port_number(const char *s, int *out, struct sw_err *err)

@@ -6,7 +6,7 @@
 #ifndef SWARM_CLI_SPEC_PORTS_H
 #define SWARM_CLI_SPEC_PORTS_H
 
-#include "cli/spec/js.h"
+#include "cli/base/js.h"
 #include "common/base/err.h"
 
 /** ports_parse() - append the PortConfig objects of @s to the array @out.

@@ -5,7 +5,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/rules/name.h"
-#include "manager/ca/standing.h"
+#include "manager/ca/cert_status.h"
 #include "manager/control/submit.h"
 #include "manager/view/level.h"
 #include "proto/pb.h"

@@ -1,2 +1,3 @@
-swarm_library(manager_dispatcher USES swarm_base swarm_log swarm_io swarm_proto swarm_rpc swarm_crypto manager_view
+swarm_library(manager_dispatcher SUBDIRS image
+              USES swarm_base swarm_log swarm_io swarm_proto swarm_rpc swarm_crypto manager_view
     manager_ca manager_leader PkgConfig::UV)

@@ -8,7 +8,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
-#include "manager/ca/standing.h"
+#include "manager/ca/cert_status.h"
 #include "manager/dispatcher/assign.h"
 #include "manager/dispatcher/session.h"
 #include "manager/dispatcher/tables.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "manager/ca/standing.h"
+#include "manager/ca/cert_status.h"
 #include "manager/dispatcher/tables.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"

@@ -3,7 +3,7 @@
  * gone. A write that lost a race (the node changed meanwhile) is tried again from the new state.
  *
  * A worker's description is written once in PACE_NS, and sooner only with a new session or when
- * somebody waits for it (description_is_awaited()). All its writes together keep the pace of pace.h.
+ * somebody waits for it (description_is_awaited()). All its writes together keep the pace of write_limit.h.
  * What comes too soon waits, and is replaced by what comes after it. */
 #include <errno.h>
 #include <string.h>
@@ -11,7 +11,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
-#include "manager/ca/standing.h"
+#include "manager/ca/cert_status.h"
 #include "manager/dispatcher/session.h"
 #include "manager/view/description.h"
 #include "manager/view/patch.h"

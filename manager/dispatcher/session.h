@@ -14,10 +14,10 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "manager/dispatcher/dispatcher.h"
-#include "manager/dispatcher/names.h"
-#include "manager/dispatcher/pace.h"
+#include "manager/dispatcher/image/names.h"
 #include "manager/dispatcher/packed.h"
 #include "manager/dispatcher/status.h"
+#include "manager/dispatcher/write_limit.h"
 
 struct session {
     struct sw_list link; /* dispatcher.sessions */

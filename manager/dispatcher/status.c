@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
-#include "manager/dispatcher/pace.h"
+#include "manager/dispatcher/write_limit.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 

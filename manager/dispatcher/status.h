@@ -6,7 +6,7 @@
  *
  * How much a node can write: a status is cut to 4 KiB beside its task's ports. Each step of a task
  * up to its end is written at once: there are few, and managers say how many tasks there are. All
- * else, such as a new message in the same state, is held to the node's pace (pace.h). */
+ * else, such as a new message in the same state, is held to the node's pace (write_limit.h). */
 #ifndef SWARM_MANAGER_DISPATCHER_STATUS_H
 #define SWARM_MANAGER_DISPATCHER_STATUS_H
 

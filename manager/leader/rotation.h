@@ -8,7 +8,7 @@
  *      |  every manager, and every worker that is up, uses a certificate of the new one
  *   ONE ROOT   the old key is gone, the join tokens are new, nodes stop trusting the old root
  *
- * A worker that is down holds nothing up: it renews when it is back (manager/ca/standing.h). A
+ * A worker that is down holds nothing up: it renews when it is back (manager/ca/cert_status.h). A
  * manager does, as the others may need its vote before anybody can renew.
  *
  * All of it is in the store: a new leader goes on where the old one was. A rotation asked for

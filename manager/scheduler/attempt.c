@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 #include "manager/scheduler/place.h"
 #include "manager/scheduler/scheduler_priv.h"
-#include "manager/scheduler/tie.h"
+#include "manager/scheduler/volume_affinity.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 

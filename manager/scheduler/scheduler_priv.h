@@ -10,10 +10,10 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "manager/scheduler/filter.h"
-#include "manager/scheduler/homes.h"
 #include "manager/scheduler/nodes.h"
 #include "manager/scheduler/scheduler.h"
 #include "manager/scheduler/specs.h"
+#include "manager/scheduler/volume_nodes.h"
 #include "manager/view/txn.h"
 
 struct tentative {

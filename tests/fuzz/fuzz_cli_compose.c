@@ -1,4 +1,4 @@
-// uses: cli_compose
+// uses: cli_stackfile
 /* SPDX-License-Identifier: Apache-2.0
  * Compose files from anywhere: two documents, split at three zero bytes, loaded, converted and
  * printed.
@@ -7,7 +7,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "cli/compose/compose.h"
+#include "cli/stackfile/compose.h"
 #include "tests/fuzz/fyaml_leak.h"
 
 static const char *lookup(void *arg, const char *name)

@@ -1,7 +1,7 @@
-// uses: cli_solve
+// uses: cli_buildkit
 /* SPDX-License-Identifier: Apache-2.0
  * fuzz_cli_display.c - the steps of a build as a daemon may tell them. */
-#include "cli/solve/display.h"
+#include "cli/buildkit/display.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -1,12 +1,12 @@
-// uses: cli_project
+// uses: cli_composefile
 /* SPDX-License-Identifier: Apache-2.0
  * fuzz_cli_project.c - compose files from anywhere, split at three zero bytes: the first is /a, the
  * second every other file that is asked for. Loaded, printed and made into requests. */
 #include <errno.h>
 #include <string.h>
 
-#include "cli/project/request.h"
-#include "cli/spec/text.h"
+#include "cli/base/text.h"
+#include "cli/composefile/request.h"
 #include "tests/fuzz/fyaml_leak.h"
 
 struct texts {

@@ -1,16 +1,16 @@
-// uses: cli_compose
+// uses: cli_stackfile
 /* SPDX-License-Identifier: Apache-2.0
  * The small syntaxes of service options. */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
 
-#include "cli/compose/dotenv.h"
-#include "cli/compose/interp.h"
+#include "cli/base/text.h"
 #include "cli/spec/imageref.h"
 #include "cli/spec/mounts.h"
 #include "cli/spec/ports.h"
-#include "cli/spec/text.h"
+#include "cli/yaml/dotenv.h"
+#include "cli/yaml/interp.h"
 
 static const char *lookup(void *arg, const char *name)
 {

@@ -5,7 +5,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "cli/spec/tar.h"
+#include "cli/base/tar.h"
 
 static int on_entry(void *arg, const struct tar_entry *e, struct sw_err *err)
 {

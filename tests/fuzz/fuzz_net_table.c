@@ -1,8 +1,8 @@
 // uses: agent_net
 /* SPDX-License-Identifier: Apache-2.0
  * fuzz_net_table.c - a network table from a manager: checked, sorted, turned into rules. */
-#include "agent/net/rules.h"
-#include "agent/net/table.h"
+#include "agent/net/model/rules.h"
+#include "agent/net/model/table.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

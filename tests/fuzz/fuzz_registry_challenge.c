@@ -1,11 +1,11 @@
-// uses: agent_registry_web
+// uses: agent_registry_helper
 /* SPDX-License-Identifier: Apache-2.0
  * WWW-Authenticate of a registry. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/registry/challenge.h"
+#include "agent/registry/helper/challenge.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/sandbox/caps.h"
+#include "agent/sandbox/core/caps.h"
 #include "agent/sandbox/seccomp.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

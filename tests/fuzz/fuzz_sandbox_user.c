@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/sandbox/user.h"
+#include "agent/sandbox/core/user.h"
 
 static int root = -1;
 

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <swarm/v1/shim.pb-c.h>
 
-#include "agent/sandbox/logfile.h"
-#include "agent/sandbox/wire.h"
+#include "agent/sandbox/core/logfile.h"
+#include "agent/sandbox/core/wire.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -74,7 +74,7 @@ def lines(lab, *command):
 
 
 def descriptors(pid):
-    """Without the procfs that each thread keeps from its first work for a network on (agent/net/ns.c)."""
+    """Without the procfs that each thread keeps from its first work for a network on (agent/net/netlink/ns.c)."""
     at = f"/proc/{pid}/fd"
     return [n for n in os.listdir(at) if not os.path.exists(f"{at}/{n}/sys/net")]
 

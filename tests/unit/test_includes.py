@@ -3,6 +3,7 @@
 """Rules of the tree that no compiler checks: who may include whom, leftover markers, a README in each folder.
 
   test_includes.py SOURCE-DIR BUILD-DIR [C-COMPILER]"""
+import collections
 import os
 import re
 import subprocess
@@ -14,6 +15,7 @@ BUILD = os.path.abspath(sys.argv[2] if len(sys.argv) > 2 else "build")
 CC = sys.argv[3] if len(sys.argv) > 3 else "gcc"
 
 CODE = ("common", "proto", "manager", "agent", "cli")  # what is installed
+MAX_FILES = 48  # *.c and *.h in one folder
 
 # Layers below: what a folder may include besides itself.
 LAYERS = {
@@ -46,8 +48,9 @@ AGENT_LAYERS = [
     ["agent/sandbox"],
 ]
 PURE = ["manager/orchestrator", "manager/scheduler", "manager/allocator", "manager/view",
-        "agent/task", "agent/dockerfile", "agent/netd/packet", "agent/netd/dns", "cli/compose", "cli/project",
-        "cli/spec", "common/rules", "common/json", "agent/dockerd"]
+        "agent/task", "agent/dockerfile", "agent/netd/packet", "agent/netd/dns", "cli/stackfile", "cli/composefile",
+        "cli/base", "cli/yaml", "cli/spec", "agent/net/model", "agent/container/spec",
+        "common/rules", "common/json", "agent/dockerd"]
 NOT_PURE = re.compile(r"uv\.h|uv/|sqlite3\.h|raft\.h|raft/|curl/|microhttpd\.h|time\.h|sys/time\.h|"
                       r"sys/socket\.h|sys/timerfd\.h|sys/epoll\.h|poll\.h|pthread\.h|netdb\.h|unistd\.h|"
                       r"fcntl\.h|sys/stat\.h")
@@ -218,6 +221,8 @@ class Tree(unittest.TestCase):
                     continue
                 if folder == "agent/shim":
                     continue  # links single files, see its CMakeLists.txt
+                if target not in CODE and within(folder, target):
+                    continue  # a nested target may use the types and constants of its parent
                 if not made[target] & known and not within(target, folder):
                     bad.append(f"{path}:{line}: includes {name}, but {folder}/CMakeLists.txt uses none of "
                                f"{', '.join(sorted(made[target]))}")
@@ -232,6 +237,11 @@ class Tree(unittest.TestCase):
                     if os.path.exists(beside):
                         bad.append(f"{path}:{line}: \"{name}\" is not written from the top of the tree")
         self.none([b for b in bad if not b.startswith("tests/")])
+
+    def test_no_folder_has_too_many_source_files(self):
+        counts = collections.Counter(os.path.dirname(path) for path in files(*CODE))
+        self.none([f"{folder}: {n} source files; divide it into subfolders by topic"
+                   for folder, n in counts.items() if n > MAX_FILES])
 
     def test_nothing_is_left_for_later(self):
         bad = []

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "agent/buildkit/files_kept.h"
+#include "agent/buildkit/filesync/files_kept.h"
 #include "agent/buildkit/ssh.h"
 #include "common/base/alloc.h"
 #include "common/grpc/field.h"

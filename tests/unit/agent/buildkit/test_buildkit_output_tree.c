@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "agent/buildkit/files_tree.h"
+#include "agent/buildkit/filesync/files_tree.h"
 #include "common/io/remove.h"
 #include "fake_folder.h"
 

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "agent/buildkit/files_kept.h"
+#include "agent/buildkit/filesync/files_kept.h"
 #include "agent/image/unpackers.h"
 #include "common/base/macro.h"
 #include "common/grpc/field.h"

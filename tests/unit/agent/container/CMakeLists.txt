@@ -3,7 +3,7 @@ swarm_test(test_container_changes SOURCES test_changes.c USES agent_container)
 
 # Against a sandbox, a network and clocks of their own, as the worker's tests.
 set(world ${CMAKE_SOURCE_DIR}/tests/unit/agent/worker)
-foreach(t box found join plain restart told volumes)
+foreach(t ctr found join standalone restart events volumes)
     swarm_test(test_container_${t} SOURCES test_${t}.c ${world}/world.c ${world}/around.c USES agent_worker test_lib)
     swarm_test_clock(test_container_${t})
 endforeach()

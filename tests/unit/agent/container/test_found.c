@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/container/box.h"
+#include "agent/container/ctr.h"
 #include "common/io/file.h"
 #include "proto/pb.h"
 #include "tests/unit/agent/worker/world.h"

@@ -2,7 +2,7 @@
  * A resting container joins networks and leaves them: what its next start will find. */
 #include <string.h>
 
-#include "agent/container/box.h"
+#include "agent/container/ctr.h"
 #include "proto/pb.h"
 #include "tests/unit/agent/worker/world.h"
 

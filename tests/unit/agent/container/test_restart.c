@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/container/box.h"
+#include "agent/container/ctr.h"
 #include "proto/pb.h"
 #include "tests/unit/agent/worker/world.h"
 

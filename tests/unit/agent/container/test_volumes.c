@@ -7,7 +7,7 @@
 
 #include <uv.h>
 
-#include "agent/container/box.h"
+#include "agent/container/ctr.h"
 #include "agent/volume/volume.h"
 #include "common/io/file.h"
 #include "proto/pb.h"

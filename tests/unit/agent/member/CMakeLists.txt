@@ -8,7 +8,7 @@ swarm_test(test_ask SOURCES test_ask.c ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc
 swarm_test(test_manager_process SOURCES test_manager_process.c ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c
            USES agent_member)
 # Beside stand-ins for the rest of the folder.
-swarm_test(test_force SOURCES test_force.c ${CMAKE_SOURCE_DIR}/agent/member/force.c ${CMAKE_SOURCE_DIR}/agent/member/order.c
+swarm_test(test_force_new_cluster SOURCES test_force_new_cluster.c ${CMAKE_SOURCE_DIR}/agent/member/force_new_cluster.c ${CMAKE_SOURCE_DIR}/agent/member/request.c
            USES agent_image agent_net agent_session swarm_json swarm_rpc PkgConfig::JANSSON PkgConfig::UV)
 swarm_test(test_renew SOURCES test_renew.c ${CMAKE_SOURCE_DIR}/agent/member/renew.c
            ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c
@@ -16,7 +16,7 @@ swarm_test(test_renew SOURCES test_renew.c ${CMAKE_SOURCE_DIR}/agent/member/rene
 swarm_test(test_member_lock SOURCES test_lock.c ${CMAKE_SOURCE_DIR}/agent/member/lock.c
            ${CMAKE_SOURCE_DIR}/agent/member/files.c ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c
            USES swarm_rpc PkgConfig::JANSSON PkgConfig::UV)
-swarm_test(test_life SOURCES test_life.c ${CMAKE_SOURCE_DIR}/agent/member/life.c ${CMAKE_SOURCE_DIR}/agent/member/role.c
+swarm_test(test_member_active SOURCES test_active.c ${CMAKE_SOURCE_DIR}/agent/member/active.c ${CMAKE_SOURCE_DIR}/agent/member/role.c
            ${CMAKE_SOURCE_DIR}/agent/member/peers.c
            USES agent_image agent_net agent_session swarm_json swarm_rpc PkgConfig::JANSSON PkgConfig::UV)
 swarm_test(test_member_peers SOURCES test_peers.c ${CMAKE_SOURCE_DIR}/agent/member/peers.c

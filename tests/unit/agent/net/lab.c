@@ -20,7 +20,7 @@
 
 #include <cmocka.h>
 
-#include "agent/net/ns.h"
+#include "agent/net/netlink/ns.h"
 
 #define DEADLINE_MS 1500
 

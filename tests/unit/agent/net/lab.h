@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "agent/net/kern.h"
+#include "agent/net/kernel/kern.h"
 
 #define LAB_NODES 2
 

@@ -19,7 +19,7 @@
 #include <cmocka.h>
 #include <uv.h>
 
-#include "agent/net/ns.h"
+#include "agent/net/netlink/ns.h"
 #include "common/log/log.h"
 
 #define MESSAGE_MAX 65536

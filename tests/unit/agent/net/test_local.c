@@ -11,7 +11,7 @@
 #include <uv.h>
 
 #include "agent/net/local.h"
-#include "agent/net/ns.h"
+#include "agent/net/netlink/ns.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 #include "tests/unit/agent/net/lab.h"

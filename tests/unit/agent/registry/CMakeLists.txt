@@ -1,1 +1,1 @@
-swarm_test(test_registry_challenge SOURCES test_registry_challenge.c USES agent_registry_web)
+swarm_test(test_registry_challenge SOURCES helper/test_registry_challenge.c USES agent_registry_helper)

@@ -16,7 +16,7 @@
 
 #include <cmocka.h>
 
-#include "agent/sandbox/cgroup.h"
+#include "agent/sandbox/core/cgroup.h"
 #include "common/base/id.h"
 #include "common/io/remove.h"
 

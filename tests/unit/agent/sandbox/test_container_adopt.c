@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "agent/sandbox/halt.h"
+#include "agent/sandbox/stop_all.h"
 #include "common/base/alloc.h"
 #include "common/io/file.h"
 #include "tests/unit/agent/sandbox/box.h"

@@ -14,8 +14,8 @@
 
 #include <cmocka.h>
 
-#include "agent/sandbox/logfile.h"
-#include "agent/sandbox/wire.h"
+#include "agent/sandbox/core/logfile.h"
+#include "agent/sandbox/core/wire.h"
 #include "tests/unit/agent/sandbox/box.h"
 
 /* What a reader got, as "o:text" and "e:text" with '|' where a line goes on. */

@@ -16,7 +16,7 @@
 
 #include <cmocka.h>
 
-#include "agent/sandbox/rootfs.h"
+#include "agent/sandbox/core/rootfs.h"
 
 #define PARAMETERS "/sys/module/overlay/parameters"
 

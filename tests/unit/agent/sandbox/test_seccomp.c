@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "agent/sandbox/caps.h"
+#include "agent/sandbox/core/caps.h"
 #include "agent/sandbox/seccomp.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"

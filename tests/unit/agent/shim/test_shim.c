@@ -18,7 +18,7 @@
 
 #include <cmocka.h>
 
-#include "agent/sandbox/wire.h"
+#include "agent/sandbox/core/wire.h"
 #include "common/base/macro.h"
 #include "tests/unit/agent/sandbox/box.h"
 

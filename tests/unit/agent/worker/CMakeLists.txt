@@ -7,7 +7,7 @@ swarm_test(test_worker_translate SOURCES test_translate.c USES agent_worker)
 swarm_test(test_worker SOURCES test_worker.c USES agent_worker)
 
 # Against a sandbox, a network and clocks of their own: in place of the libraries' files.
-foreach(t adopt health last_words orders servers volume_wait)
+foreach(t adopt health log_tail orders volume_servers volume_wait)
     swarm_test(test_worker_${t} SOURCES test_${t}.c world.c around.c USES agent_worker test_lib)
     swarm_test_clock(test_worker_${t})
 endforeach()

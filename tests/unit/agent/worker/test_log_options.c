@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "agent/container/log_driver.h"
-#include "agent/container/log_options.h"
+#include "agent/container/log/log_driver.h"
+#include "agent/container/log/log_options.h"
 #include "agent/worker/translate.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"

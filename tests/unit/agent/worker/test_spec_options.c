@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "agent/container/spec.h"
+#include "agent/container/spec/spec.h"
 #include "agent/worker/translate.h"
 #include "common/base/macro.h"
 #include "proto/pb.h"

@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "cli/base/base64.h"
 #include "cli/client/auth.h"
-#include "cli/spec/base64.h"
 
 static void credentials_of_the_registry_are_found(void **state)
 {

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "cli/cmd/natural.h"
-#include "cli/cmd/network.h"
+#include "cli/cmd/resource/network.h"
 
 static void numbers_count_as_numbers(void **state)
 {

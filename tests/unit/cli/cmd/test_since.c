@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "cli/base/mem.h"
 #include "cli/cmd/since.h"
-#include "cli/spec/mem.h"
 #include "common/base/time.h"
 
 static void forms(void **state)

@@ -1,3 +1,3 @@
-foreach(t text ports mounts parts imageref js hostconfig keys copy tar)
+foreach(t ports mounts parts imageref hostconfig keys copy)
     swarm_test(test_cli_${t} SOURCES test_${t}.c USES cli_spec)
 endforeach()

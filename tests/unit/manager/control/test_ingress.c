@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "manager/ca/site.h"
+#include "manager/ca/subnet_check.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/control/fake.h"
 

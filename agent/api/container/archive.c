@@ -1,0 +1,286 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * archive.c - docker cp, both ways, and docker export.
+ *
+ *   look for the files (archive_stat.h) -> the tar passes (container/copy.h) -> answer
+ *
+ * What a container has mounted may not answer: neither step touches it from the loop. */
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/api/container/archive_stat.h"
+#include "agent/api/node_priv.h"
+#include "agent/container/changes.h"
+#include "agent/container/copy.h"
+#include "agent/container/ctr.h"
+#include "agent/unpack/unpack.h"
+#include "common/base/alloc.h"
+#include "common/json/base64.h"
+#include "common/log/log.h"
+
+#define INPUT_HIGH ((size_t)512 << 10) /* no more is read from the client above this */
+
+struct transfer {
+    struct http_request *req;
+    const struct agent_api_node *node;
+    enum archive_for what;
+    struct sw_aside *look; /* NULL: it is over */
+    struct copy *copy;
+    int lease; /* of struct archive_found */
+};
+
+static void transfer_free(struct transfer *t)
+{
+    sw_close_ptr(&t->lease);
+    sw_free(t);
+}
+
+static void on_gone(struct http_request *req, void *arg)
+{
+    struct transfer *t = arg;
+
+    if (t->look != NULL)
+        sw_aside_cancel(t->look);
+    else
+        copy_cancel(t->copy);
+    http_abort(req);
+    transfer_free(t);
+}
+
+static void refuse(struct transfer *t, const struct sw_err *err)
+{
+    http_reply_err(t->req, err);
+    transfer_free(t);
+}
+
+/* ---- out ------------------------------------------------------------------------------------- */
+
+static void out_data(void *arg, const void *p, size_t len)
+{
+    struct transfer *t = arg;
+
+    if (http_stream_write(t->req, p, len) > HTTP_STREAM_HIGH)
+        copy_pause(t->copy, true);
+}
+
+static void out_done(void *arg, const struct sw_err *err)
+{
+    struct transfer *t = arg;
+
+    if (err == NULL) {
+        http_stream_end(t->req);
+    } else {
+        log_warn("files not copied from a container: %s", err->msg);
+        http_abort(t->req); /* an archive that is cut off must not look complete */
+    }
+    transfer_free(t);
+}
+
+static void on_drain(struct http_request *req, void *arg)
+{
+    (void)req;
+    copy_pause(((struct transfer *)arg)->copy, false);
+}
+
+static void set_stat_header(struct http_request *req, json_t *stat)
+{
+    SW_CLEANUP(sw_free_ptr) char *coded = NULL;
+    char *text = json_dumps(stat, JSON_COMPACT);
+
+    if (text != NULL)
+        coded = sw_base64_encode((const uint8_t *)text, strlen(text));
+    if (coded != NULL)
+        http_set_header(req, "X-Docker-Container-Path-Stat", coded);
+    free(text);
+    json_decref(stat);
+}
+
+static void send_files(struct transfer *t, struct archive_found *f)
+{
+    const struct copy_events ev = { .data = out_data, .done = out_done, .arg = t };
+    bool whole = t->what == ARCHIVE_WHOLE;
+    struct copy_options o = { .loop = t->node->loop,
+                              .unpackers = image_unpackers(t->node->images),
+                              .dir = sw_steal_fd(&f->dir),
+                              .root = -1,
+                              .ids = f->ids,
+                              .flags = whole ? UNPACK_ONE_MOUNT : 0,
+                              .name = whole ? NULL : f->at.name,
+                              .as = whole ? NULL : f->at.as };
+    struct sw_err err;
+
+    if (copy_start(&t->copy, &o, &ev, &err) < 0) {
+        refuse(t, &err);
+        return;
+    }
+    http_on_drain(t->req, on_drain, t);
+    http_stream_start(t->req, 200, whole ? "application/octet-stream" : "application/x-tar");
+}
+
+/* ---- in -------------------------------------------------------------------------------------- */
+
+static void in_drained(void *arg)
+{
+    http_body_resume(((struct transfer *)arg)->req);
+}
+
+static void in_done(void *arg, const struct sw_err *err)
+{
+    struct transfer *t = arg;
+
+    if (err != NULL)
+        http_reply_err(t->req, err);
+    else
+        http_reply_empty(t->req, 200);
+    transfer_free(t);
+}
+
+static void on_body(struct http_request *req, const void *data, size_t len, void *arg)
+{
+    struct transfer *t = arg;
+
+    if (len == 0)
+        copy_write_end(t->copy);
+    else if (copy_write(t->copy, data, len) > INPUT_HIGH)
+        http_body_pause(req);
+}
+
+static void take_files(struct transfer *t, struct archive_found *f)
+{
+    const struct copy_events ev = { .drained = in_drained, .done = in_done, .arg = t };
+    struct copy_options o = {
+        .loop = t->node->loop,
+        .unpackers = image_unpackers(t->node->images),
+        .in = true,
+        .dir = sw_steal_fd(&f->dir),
+        .root = sw_steal_fd(&f->root),
+        .uid = f->uid,
+        .gid = f->gid,
+        .ids = f->ids,
+        .flags = (http_query_bool(t->req, "noOverwriteDirNonDir", false) ? UNPACK_KEEP_KIND : 0u) |
+                 (http_query_bool(t->req, "copyUIDGID", false) ? UNPACK_CHOWN : 0u),
+    };
+    struct sw_err err;
+
+    if (copy_start(&t->copy, &o, &ev, &err) < 0) {
+        refuse(t, &err);
+        return;
+    }
+    http_on_body(t->req, on_body, t);
+    if (http_body_length(t->req) == 0)
+        copy_write_end(t->copy);
+}
+
+/* ---- the request ----------------------------------------------------------------------------- */
+
+/* Return: NULL: none. */
+static const struct box *find_box(const struct agent_api_node *n, const char *name,
+                                  struct sw_err *err)
+{
+    struct node_found c = { 0 };
+    const struct box *b;
+
+    if (node_container_find(n, name, &c, err) < 0)
+        return NULL;
+    b = boxes_find(n->boxes, c.id);
+    if (b == NULL)
+        (void)sw_err_set(err, SW_E_NOT_FOUND, "No such container: %s", name);
+    return b;
+}
+
+static void tell(const struct transfer *t)
+{
+    static const char *const actions[] = { [ARCHIVE_FROM] = "archive-path",
+                                           [ARCHIVE_INTO] = "extract-to-dir",
+                                           [ARCHIVE_WHOLE] = "export" };
+    struct sw_err ignored;
+    const struct box *b = find_box(t->node, http_arg(t->req, "id"), &ignored);
+
+    if (b != NULL)
+        box_tell_event(b, actions[t->what], NULL, 0);
+}
+
+static void on_found(void *arg, void *data, const struct sw_err *err)
+{
+    struct archive_found *f = data;
+    struct transfer *t = arg;
+
+    t->look = NULL;
+    if (err != NULL) {
+        refuse(t, err);
+        return;
+    }
+    if (t->what == ARCHIVE_FROM)
+        set_stat_header(t->req, archive_path_stat(f->at.as, &f->st, f->target));
+    if (http_is_head(t->req)) {
+        http_reply_empty(t->req, 200);
+        transfer_free(t);
+        return;
+    }
+    t->lease = sw_steal_fd(&f->lease);
+    tell(t);
+    if (t->what == ARCHIVE_INTO)
+        take_files(t, f);
+    else
+        send_files(t, f);
+}
+
+static void begin(struct http_request *req, const struct agent_api_node *n, const char *name,
+                  enum archive_for what)
+{
+    struct transfer *t = sw_calloc(1, sizeof(*t));
+    struct sw_err err;
+    const struct box *b = find_box(n, name, &err);
+
+    if (t == NULL) {
+        http_reply_error(req, 500, "out of memory");
+        return;
+    }
+    *t = (struct transfer){ .req = req, .node = n, .what = what, .lease = -1 };
+    if (b == NULL || archive_look(&t->look, n->loop, b, what, http_query(req, "path"), name,
+                                  on_found, t, &err) < 0)
+        refuse(t, &err);
+    else
+        http_on_close(req, on_gone, t);
+}
+
+void node_container_export(struct http_request *req, const char *name, void *arg)
+{
+    begin(req, arg, name, ARCHIVE_WHOLE);
+}
+
+void node_container_archive(struct http_request *req, const char *name, void *arg)
+{
+    const char *path = http_query(req, "path");
+
+    if (path == NULL || *path == '\0')
+        http_reply_error(req, 400, "bad parameter: path cannot be empty");
+    else
+        begin(req, arg, name, strcmp(http_method(req), "PUT") == 0 ? ARCHIVE_INTO : ARCHIVE_FROM);
+}
+
+/* ---- what it has changed --------------------------------------------------------------------- */
+
+static void on_changes(void *arg, const struct changes *c, const struct sw_err *err)
+{
+    json_t *list;
+
+    if (err != NULL) {
+        http_reply_err(arg, err);
+        return;
+    }
+    list = json_array();
+    for (size_t i = 0; i < c->n; i++)
+        (void)json_array_append_new(
+            list, json_pack("{s:s,s:i}", "Path", c->list[i].path, "Kind", (int)c->list[i].kind));
+    http_reply_json(arg, 200, list);
+}
+
+void node_container_changes(struct http_request *req, const char *name, void *arg)
+{
+    struct sw_err err;
+    const struct box *b = find_box(arg, name, &err);
+
+    if (b == NULL || box_changes(b, on_changes, req, &err) < 0)
+        http_reply_err(req, &err);
+}

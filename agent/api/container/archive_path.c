@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Source: moby pkg/archive (PreserveTrailingDotOrSeparator), Go's os.FileMode. */
+#include "agent/api/container/archive_path.h"
+
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/macro.h"
+#include "common/base/time.h"
+
+/* "/a/../b//./c" to "/b/c"; "/" of the root */
+static bool clean(const char *path, char out[PATH_MAX])
+{
+    size_t len = 0;
+
+    while (*path != '\0') {
+        size_t n = strcspn(path, "/");
+
+        if (n == 2 && memcmp(path, "..", 2) == 0) {
+            while (len > 0 && out[--len] != '/')
+                continue;
+        } else if (n > 0 && !(n == 1 && *path == '.')) {
+            if (len + n + 2 > PATH_MAX || n > NAME_MAX)
+                return false;
+            out[len++] = '/';
+            memcpy(out + len, path, n);
+            len += n;
+        }
+        path += n;
+        path += *path == '/';
+    }
+    if (len == 0)
+        out[len++] = '/';
+    out[len] = '\0';
+    return true;
+}
+
+static bool ends_with(const char *s, const char *end)
+{
+    size_t n = strlen(s);
+    size_t m = strlen(end);
+
+    return n >= m && strcmp(s + n - m, end) == 0;
+}
+
+bool archive_path_read(struct archive_path *out, const char *path)
+{
+    bool dot = strcmp(path, ".") == 0 || ends_with(path, "/.");
+    const char *name;
+
+    if (!clean(path, out->folder))
+        return false;
+    name = strrchr(out->folder, '/') + 1;
+    (void)snprintf(out->as, sizeof(out->as), "%s", dot ? "." : name);
+    if (dot || ends_with(path, "/") || *name == '\0') { /* a link to a folder is followed */
+        strcpy(out->name, ".");
+        return true;
+    }
+    (void)snprintf(out->name, sizeof(out->name), "%s", name);
+    out->folder[SW_MAX(name - 1 - out->folder, 1)] = '\0';
+    return true;
+}
+
+/* Go has the kind of a file in the upper bits. */
+static uint32_t go_mode(mode_t m)
+{
+    uint32_t mode = m & 0777;
+
+    mode |= S_ISDIR(m) ? 1u << 31 : 0;
+    mode |= S_ISLNK(m) ? 1u << 27 : 0;
+    mode |= S_ISBLK(m) || S_ISCHR(m) ? 1u << 26 : 0;
+    mode |= S_ISFIFO(m) ? 1u << 25 : 0;
+    mode |= S_ISSOCK(m) ? 1u << 24 : 0;
+    mode |= (m & S_ISUID) != 0 ? 1u << 23 : 0;
+    mode |= (m & S_ISGID) != 0 ? 1u << 22 : 0;
+    mode |= S_ISCHR(m) ? 1u << 21 : 0;
+    mode |= (m & S_ISVTX) != 0 ? 1u << 20 : 0;
+    return mode;
+}
+
+json_t *archive_path_stat(const char *as, const struct stat *st, const char *target)
+{
+    char time[SW_RFC3339_MAX];
+
+    sw_rfc3339((int64_t)st->st_mtim.tv_sec * SW_NS_PER_S + st->st_mtim.tv_nsec, time);
+    return json_pack("{s:s,s:I,s:I,s:s,s:s}", "name", *as != '\0' ? as : "/", "size",
+                     (json_int_t)st->st_size, "mode", (json_int_t)go_mode(st->st_mode), "mtime",
+                     time, "linkTarget", target);
+}

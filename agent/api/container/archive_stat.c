@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * A path is looked up once, as the container sees it (inroot.h); from then on only descriptors
+ * count. */
+#include "agent/api/container/archive_stat.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <unistd.h>
+
+#include "agent/container/ctr.h"
+#include "agent/sandbox/container.h"
+#include "agent/sandbox/core/inroot.h"
+#include "common/base/alloc.h"
+
+#define LOOK_MS 20000
+
+struct look {
+    struct archive_found found; /* first: what done() is given */
+    enum archive_for what;
+    struct box_files *files;
+    char *path, *name;
+};
+
+static void look_free(void *data)
+{
+    struct look *k = data;
+
+    container_root_close((const int[]){ k->found.dir, k->found.root, k->found.lease }, 3);
+    box_files_free(k->files);
+    sw_free(k->path);
+    sw_free(k->name);
+    sw_free(k);
+}
+
+/* ---- the thread ------------------------------------------------------------------------------ */
+
+static int not_there(const struct look *k, int r, struct sw_err *err)
+{
+    if (r == -ENOENT || r == -ENOTDIR)
+        return sw_err_set(err, SW_E_NOT_FOUND, "Could not find the file %s in container %s",
+                          k->path, k->name);
+    return sw_err_errno(err, -r, "%s", k->path);
+}
+
+/* Where a link leads, as the container sees it. */
+static void link_target(int root, struct archive_found *f)
+{
+    SW_CLEANUP(sw_free_ptr) char *whole = sw_asprintf("%s/%s", f->at.folder, f->at.name);
+    SW_CLEANUP(sw_close_ptr) int fd = whole != NULL ? inroot_open(root, whole, O_PATH, 0) : -1;
+    char self[64];
+    ssize_t n = -1;
+
+    if (fd >= 0) {
+        (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
+        n = readlink(self, f->target, sizeof(f->target) - 1);
+    }
+    if (n < 0) /* it leads nowhere */
+        n = readlinkat(f->dir, f->at.name, f->target, sizeof(f->target) - 1);
+    f->target[n > 0 ? n : 0] = '\0';
+}
+
+static int find_file(struct look *k, int root, struct sw_err *err)
+{
+    struct archive_found *f = &k->found;
+
+    f->dir = inroot_open(root, f->at.folder, O_PATH | O_DIRECTORY, 0);
+    if (f->dir < 0)
+        return not_there(k, f->dir, err);
+    if (fstatat(f->dir, f->at.name, &f->st, AT_SYMLINK_NOFOLLOW) < 0)
+        return not_there(k, -errno, err);
+    if (S_ISLNK(f->st.st_mode))
+        link_target(root, f);
+    return 0;
+}
+
+/* The folder to write to. */
+static int find_folder(struct look *k, const struct box_root *root, struct sw_err *err)
+{
+    struct archive_path *p = &k->found.at;
+    struct statvfs fs = { 0 };
+    struct stat at;
+    struct stat top;
+    int dir;
+
+    if (strcmp(p->name, ".") != 0) { /* a link to a folder will do */
+        size_t len = strlen(p->folder);
+
+        (void)snprintf(p->folder + len, sizeof(p->folder) - len, "/%s", p->name);
+    }
+    dir = k->found.dir = inroot_open(root->fd, p->folder, O_PATH | O_DIRECTORY, 0);
+    if (dir == -ENOTDIR)
+        return sw_err_set(err, SW_E_INVALID, "extraction point is not a directory");
+    if (dir < 0)
+        return not_there(k, dir, err);
+    if (fstatvfs(dir, &fs) == 0 && fstat(dir, &at) == 0 && fstat(root->fd, &top) == 0) {
+        bool of_image = at.st_dev == top.st_dev;
+
+        if ((fs.f_flag & ST_RDONLY) != 0 || (of_image && root->read_only))
+            return sw_err_set(err, SW_E_FORBIDDEN, "%s is marked read-only",
+                              of_image ? "container rootfs" : "mounted volume");
+    }
+    return 0;
+}
+
+static int look(void *data, struct sw_err *err)
+{
+    struct look *k = data;
+    struct box_root root = { .fd = -1 };
+    int r = box_files_open(k->files, &root, err);
+
+    if (r < 0)
+        return r;
+    k->found.lease = root.lease;
+    k->found.uid = root.uid;
+    k->found.gid = root.gid;
+    k->found.ids = root.ids;
+    if (k->what == ARCHIVE_WHOLE) {
+        k->found.dir = root.fd;
+        return 0;
+    }
+    if (k->what == ARCHIVE_INTO) {
+        k->found.root = root.fd;
+        return find_folder(k, &root, err);
+    }
+    r = find_file(k, root.fd, err);
+    (void)close(root.fd);
+    return r;
+}
+
+/* ---- the loop -------------------------------------------------------------------------------- */
+
+int archive_look(struct sw_aside **out, struct uv_loop_s *loop, const struct box *b,
+                 enum archive_for what, const char *path, const char *name,
+                 void (*done)(void *arg, void *found, const struct sw_err *err), void *arg,
+                 struct sw_err *err)
+{
+    struct look *k = sw_calloc(1, sizeof(*k));
+    const struct sw_aside_job job = { .work = look,
+                                      .done = done,
+                                      .free = look_free,
+                                      .data = k,
+                                      .arg = arg,
+                                      .deadline_ms = LOOK_MS,
+                                      .what = "look into the container" };
+    int r;
+
+    if (k == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    k->found.dir = k->found.root = k->found.lease = -1;
+    k->what = what;
+    k->path = sw_strdup(path != NULL ? path : "");
+    k->name = sw_strdup(name);
+    if (k->path == NULL || k->name == NULL)
+        r = sw_err_set(err, -ENOMEM, "out of memory");
+    else if (what != ARCHIVE_WHOLE && !archive_path_read(&k->found.at, path))
+        r = not_there(k, -ENAMETOOLONG, err);
+    else
+        r = box_files_new(&k->files, b, err);
+    if (r == 0)
+        r = sw_aside_start(out, loop, &job, err);
+    if (r < 0)
+        look_free(k);
+    return r;
+}

@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * attach.c - POST /containers/{id}/attach, GET .../attach/ws: a client at the stdio of a container's
+ * first process.
+ *
+ *   [the log, with logs=1] --> JOINED, when it runs
+ *                          \-> waits for its start --> JOINED
+ *
+ * It may come before the process: what docker run types then is kept for it. The end of the output,
+ * the client's leaving and the detach keys end this; the process goes on. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/container/console.h"
+#include "agent/api/node_priv.h"
+#include "agent/container/ctr.h"
+#include "common/base/alloc.h"
+
+struct attach {
+    const struct agent_api_node *n;
+    struct console *console;
+    char id[CONTAINER_ID_CHARS + 1];
+    bool stream;               /* not only the log */
+    struct container_log *log; /* NULL: it has been read */
+    struct box_client wait;
+    bool waits;
+    struct container_attach_options o;
+    struct container_stream *joined; /* NULL: not yet */
+    bool paused;                     /* the client has to take output first */
+    struct sw_buf early;             /* its input from before that */
+    bool input_ended;
+};
+
+static void attach_free(struct attach *t)
+{
+    if (t->waits)
+        box_client_end(&t->wait);
+    container_log_close(t->log);
+    container_stream_close(t->joined);
+    sw_buf_fini(&t->early);
+    sw_free(t);
+}
+
+static void attach_end(struct attach *t)
+{
+    console_end(t->console);
+    attach_free(t);
+}
+
+static void tell(const struct attach *t, const char *action)
+{
+    const struct box *b = boxes_find(t->n->boxes, t->id);
+
+    if (b != NULL)
+        box_tell_event(b, action, NULL, 0);
+}
+
+/* ---- the process ---- */
+
+static void on_output(struct container_stream *s, enum container_stdio which, const uint8_t *p,
+                      size_t len, void *data)
+{
+    (void)s;
+    console_output(((struct attach *)data)->console, which, p, len);
+}
+
+static void on_drained(struct container_stream *s, void *data)
+{
+    (void)s;
+    console_drained(((struct attach *)data)->console);
+}
+
+static void on_end(struct container_stream *s, int status, void *data)
+{
+    (void)s;
+    (void)status;
+    attach_end(data);
+}
+
+/* Return: < 0: there is no such process. */
+static int join(struct attach *t, struct container *c)
+{
+    const struct container_stream_events ev = { on_output, on_drained, on_end, t };
+    struct sw_err err;
+    int r = container_attach(&t->joined, c, &t->o, &ev, &err);
+
+    if (r < 0)
+        return r;
+    if (t->paused)
+        container_stream_pause(t->joined, true);
+    if (t->early.len > 0)
+        (void)container_stream_write(t->joined, t->early.data, t->early.len, &err);
+    sw_buf_fini(&t->early);
+    sw_buf_init(&t->early);
+    if (t->input_ended)
+        container_stream_shutdown(t->joined);
+    if (container_stream_queued(t->joined) == 0)
+        console_drained(t->console); /* the client may have been told to wait */
+    return 0;
+}
+
+static void on_start(struct box_client *w, struct container *c)
+{
+    struct attach *t = sw_container_of(w, struct attach, wait);
+
+    t->waits = false;
+    if (c == NULL || join(t, c) < 0)
+        attach_end(t);
+}
+
+static void join_or_wait(struct attach *t)
+{
+    struct node_found c = { 0 };
+    struct sw_err err;
+    struct box *b;
+
+    if (!t->stream || node_container_find(t->n, t->id, &c, &err) < 0) {
+        attach_end(t);
+        return;
+    }
+    if (c.container != NULL && join(t, c.container) == 0)
+        return;
+    b = boxes_find(t->n->boxes, t->id);
+    if (b == NULL) {
+        attach_end(t);
+        return;
+    }
+    t->wait.joined = on_start;
+    t->waits = true;
+    box_client_wait(b, &t->wait);
+}
+
+/* ---- the log ---- */
+
+static void on_entries(struct container_log *log, int status,
+                       const struct container_log_entry *entries, size_t n, void *data)
+{
+    struct attach *t = data;
+
+    (void)status;
+    if (n == 0) {
+        t->log = NULL;
+        container_log_close(log);
+        join_or_wait(t);
+        return;
+    }
+    for (size_t i = 0; i < n; i++)
+        console_output(t->console, entries[i].stream, entries[i].p, entries[i].len);
+    if (!t->paused)
+        container_log_next(log, on_entries, t);
+}
+
+/* ---- the client ---- */
+
+static int client_write(void *arg, const void *p, size_t len, struct sw_err *err)
+{
+    struct attach *t = arg;
+
+    if (t->joined != NULL)
+        return container_stream_write(t->joined, p, len, err);
+    sw_buf_add(&t->early, p, len);
+    return 0;
+}
+
+static size_t client_queued(void *arg)
+{
+    const struct attach *t = arg;
+
+    return t->joined != NULL ? container_stream_queued(t->joined) : t->early.len;
+}
+
+static void client_shutdown(void *arg)
+{
+    struct attach *t = arg;
+
+    t->input_ended = true;
+    if (t->joined != NULL)
+        container_stream_shutdown(t->joined);
+}
+
+static void client_pause(void *arg, bool pause)
+{
+    struct attach *t = arg;
+
+    t->paused = pause;
+    if (t->joined != NULL)
+        container_stream_pause(t->joined, pause);
+    else if (t->log != NULL && !pause)
+        container_log_next(t->log, on_entries, t);
+}
+
+static void client_left(void *arg)
+{
+    tell(arg, "detach");
+    attach_free(arg);
+}
+
+/* ---- the question ---- */
+
+/* docker run -i: its input ends with the first client's. */
+static bool stdin_is_once(const struct agent_api_node *n, const char *id)
+{
+    struct sw_err ignored;
+    json_t *o = NULL;
+    bool once = node_container_inspect(id, &o, (void *)(uintptr_t)n, &ignored) == 0 &&
+                json_is_true(json_object_get(json_object_get(o, "Config"), "StdinOnce"));
+
+    json_decref(o);
+    return once;
+}
+
+static int check(const struct agent_api_node *n, struct http_request *req, const char *name,
+                 struct node_found *c, struct console_options *o, struct sw_err *err)
+{
+    if (node_container_find(n, name, c, err) < 0)
+        return err->code;
+    if (c->container != NULL && container_is_paused(c->container))
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "Container %s is paused, unpause the container before attach", c->id);
+    *o = (struct console_options){ .raw = c->tty,
+                                   .in = http_query_bool(req, "stdin", false),
+                                   .out = http_query_bool(req, "stdout", false),
+                                   .err = http_query_bool(req, "stderr", false),
+                                   .websocket = strcmp(http_method(req), "GET") == 0 };
+    return c->tty ? detach_keys_parse(&o->keys, http_query(req, "detachKeys"), err) : 0;
+}
+
+void node_container_attach(struct http_request *req, const char *name, void *arg)
+{
+    static const struct console_ops ops = { client_write, client_queued, client_shutdown,
+                                            client_pause, client_left };
+    const struct agent_api_node *n = arg;
+    struct attach *t = sw_calloc(1, sizeof(*t));
+    struct console_options o = { 0 };
+    struct node_found c = { 0 };
+    struct sw_err err;
+    int r =
+        t == NULL ? sw_err_set(&err, -ENOMEM, "out of memory") : check(n, req, name, &c, &o, &err);
+
+    if (r == 0 && http_query_bool(req, "logs", false)) {
+        const struct container_log_options all = { .out = o.out, .err = o.err, .tail = -1 };
+
+        r = container_log_open(&t->log, n->host, c.bundle, &all, &err);
+    }
+    if (r < 0) {
+        sw_free(t);
+        http_reply_err(req, &err);
+        return;
+    }
+    t->n = n;
+    memcpy(t->id, c.id, sizeof(t->id));
+    t->stream = http_query_bool(req, "stream", false);
+    t->o = (struct container_attach_options){ .in = o.in, .out = o.out, .err = o.err };
+    t->o.close_stdin = o.in && !c.tty && stdin_is_once(n, c.id);
+    t->console = console_new(req, &o, &ops, t);
+    if (t->console == NULL) {
+        attach_free(t);
+        return;
+    }
+    tell(t, "attach");
+    if (t->log != NULL)
+        container_log_next(t->log, on_entries, t);
+    else
+        join_or_wait(t);
+}

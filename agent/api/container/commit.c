@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * commit.c - POST /commit: an image of what a container has changed.
+ *
+ *   [PAUSING, a running one] -> LOOKING for its layer -> PACKING: a tar of that, which the image
+ *   store reads -> thawed -> answered when the image is on the disk
+ *
+ * Source: moby daemon/commit.go, image/image.go (NewChildImage). */
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/api/node_priv.h"
+#include "agent/container/commit.h"
+#include "agent/event/event.h"
+#include "common/base/alloc.h"
+#include "common/base/buf.h"
+#include "common/http/docker.h"
+
+#define CHANGES_MAX 128
+
+struct commit {
+    struct http_request *req; /* NULL: answered, or the client has left */
+    const struct agent_api_node *n;
+    char id[CONTAINER_ID_CHARS + 1];
+    char *upper;
+    bool pausing, paused; /* by us */
+    struct keep *keep;
+};
+
+static void commit_free(struct commit *t)
+{
+    sw_free(t->upper);
+    sw_free(t);
+}
+
+static void thaw(void *arg)
+{
+    struct commit *t = arg;
+    struct node_found c = { 0 };
+    struct sw_err ignored;
+
+    if (t->paused && node_container_find(t->n, t->id, &c, &ignored) == 0 && c.container != NULL &&
+        container_pause(c.container, false, NULL, NULL, &ignored) == 0)
+        box_tell_event(boxes_find(t->n->boxes, t->id), "unpause", NULL, 0);
+    t->paused = false;
+}
+
+/* Whatever is still under way is given up: nobody waits for it. */
+static void stop(struct commit *t)
+{
+    t->req = NULL;
+    if (t->keep != NULL)
+        keep_cancel(t->keep);
+    t->keep = NULL;
+    if (t->pausing)
+        return; /* on_paused() ends it */
+    thaw(t);
+    commit_free(t);
+}
+
+static void refuse(struct commit *t, const struct sw_err *err)
+{
+    struct http_request *req = t->req;
+
+    stop(t);
+    http_reply_err(req, err);
+}
+
+static void on_gone(struct http_request *req, void *arg)
+{
+    http_abort(req);
+    stop(arg);
+}
+
+static void on_kept(void *arg, const char *image, const struct sw_err *err)
+{
+    struct commit *t = arg;
+    const char *comment = http_query(t->req, "comment");
+    const struct event_attribute more[] = { { "comment", comment != NULL ? comment : "" },
+                                            { "imageID", image } };
+    const struct box *b = boxes_find(t->n->boxes, t->id);
+
+    t->keep = NULL;
+    if (err != NULL) {
+        refuse(t, err);
+        return;
+    }
+    if (b != NULL)
+        box_tell_event(b, "commit", more, SW_ARRAY_LEN(more));
+    http_reply_json(t->req, 201, json_pack("{s:s}", "Id", image));
+    commit_free(t);
+}
+
+static void pack(struct commit *t)
+{
+    struct sw_err err;
+
+    if (keep_layer(t->keep, t->upper, &err) < 0)
+        refuse(t, &err);
+}
+
+static void on_paused(int status, void *data)
+{
+    struct commit *t = data;
+
+    t->pausing = false;
+    t->paused = status == 0;
+    if (t->req != NULL) { /* one that has ended meanwhile has a layer, too */
+        pack(t);
+        return;
+    }
+    stop(t);
+}
+
+/* ---- what the image says --------------------------------------------------------------------- */
+
+/* Variables that the client does not name stay. */
+static void merge_env(json_t *own, const json_t *from)
+{
+    const json_t *v;
+    size_t i;
+
+    json_array_foreach(from, i, v)
+    {
+        const char *text = json_string_value(v);
+        size_t len = text != NULL ? strcspn(text, "=") : 0;
+        const json_t *have;
+        bool known = text == NULL;
+        size_t k;
+
+        json_array_foreach(own, k, have)
+        {
+            const char *s = json_string_value(have);
+
+            known = known || (s != NULL && strncmp(s, text, len) == 0 && s[len] == '=');
+        }
+        if (!known)
+            (void)json_array_append(own, (json_t *)(uintptr_t)v);
+    }
+}
+
+static bool says_something(const json_t *v)
+{
+    return (json_is_array(v) && json_array_size(v) > 0) ||
+           (json_is_object(v) && json_object_size(v) > 0) || json_string_length(v) > 0;
+}
+
+/* What the container was run with, unless the client has something else. */
+static json_t *config_of(const json_t *container, const json_t *asked)
+{
+    static const char *const keys[] = { "Cmd",    "Entrypoint", "Env",         "ExposedPorts",
+                                        "Labels", "OnBuild",    "Shell",       "StopSignal",
+                                        "User",   "Volumes",    "Healthcheck", "WorkingDir" };
+    json_t *out = json_object();
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++) {
+        json_t *from = json_object_get(container, keys[i]);
+        json_t *own = json_object_get(asked, keys[i]);
+
+        if (!says_something(own)) {
+            if (says_something(from))
+                (void)json_object_set(out, keys[i], from);
+            continue;
+        }
+        (void)json_object_set(out, keys[i], own);
+        if (json_is_object(own) && json_is_object(from) && strcmp(keys[i], "Healthcheck") != 0)
+            (void)json_object_update_missing(own, from);
+        else if (strcmp(keys[i], "Env") == 0)
+            merge_env(own, from);
+    }
+    return out;
+}
+
+static char *words(const json_t *list)
+{
+    struct sw_buf b = SW_BUF_INIT;
+    const json_t *v;
+    char *out;
+    size_t i;
+
+    json_array_foreach(list, i, v) sw_buf_printf(&b, i > 0 ? " %s" : "%s", json_string_value(v));
+    out = sw_strdup(sw_buf_str(&b));
+    sw_buf_fini(&b);
+    return out;
+}
+
+static int read_name(const struct http_request *req, struct image_ref *ref,
+                     struct image_import *what, struct sw_err *err)
+{
+    const char *repo = http_query(req, "repo");
+    const char *tag = http_query(req, "tag");
+    int r;
+
+    if (repo == NULL || *repo == '\0')
+        return 0;
+    r = image_ref_parse(ref, repo, err);
+    if (r == 0 && tag != NULL && *tag != '\0')
+        r = image_ref_set_tag(ref, tag, err);
+    what->ref = ref;
+    return r;
+}
+
+/* The image store waits for the tar from here on. */
+static int begin_image(struct commit *t, const json_t *asked, struct sw_err *err)
+{
+    const struct keep_events events = { thaw, on_kept, t };
+    const char *changes[CHANGES_MAX];
+    SW_CLEANUP(sw_free_ptr) char *created_by = NULL;
+    struct image_import what = { .changes = changes,
+                                 .message = http_query(t->req, "comment"),
+                                 .author = http_query(t->req, "author") };
+    struct image_ref ref;
+    json_t *container = NULL;
+    json_t *config;
+    char *text;
+    int r = read_name(t->req, &ref, &what, err);
+
+    if (r == 0)
+        r = node_container_inspect(t->id, &container, (void *)(uintptr_t)t->n, err);
+    if (r < 0)
+        return r;
+    while (what.n_changes < CHANGES_MAX &&
+           (changes[what.n_changes] = http_query_nth(t->req, "changes", what.n_changes)) != NULL)
+        what.n_changes++;
+    config = config_of(json_object_get(container, "Config"), asked);
+    text = json_dumps(config, JSON_COMPACT);
+    created_by = words(json_object_get(json_object_get(container, "Config"), "Cmd"));
+    what.parent = json_string_value(json_object_get(container, "Image"));
+    what.config = text;
+    what.created_by = created_by;
+    r = text == NULL ? sw_err_set(err, SW_E_INTERNAL, "out of memory")
+                     : keep_start(&t->keep, t->n->loop, t->n->images, &what, &events, err);
+    free(text); /* jansson's */
+    json_decref(config);
+    json_decref(container);
+    return r;
+}
+
+/* ---- the question ---------------------------------------------------------------------------- */
+
+/* The client sends "null" when it has no wishes. */
+static int read_body(const struct http_request *req, json_t **out, struct sw_err *err)
+{
+    size_t len;
+    const char *body = http_body(req, &len);
+
+    *out = NULL;
+    return strncmp(body, "null", 4) == 0 ? 0 : http_body_json(req, true, out, err);
+}
+
+static int begin(struct commit *t, struct node_found *c, struct sw_err *err)
+{
+    const char *name = http_query(t->req, "container");
+    json_t *asked = NULL;
+    int r = read_body(t->req, &asked, err);
+
+    if (r == 0)
+        r = node_container_find(t->n, name != NULL ? name : "", c, err);
+    if (r == 0) {
+        memcpy(t->id, c->id, sizeof(t->id));
+        t->upper = sw_asprintf("%s/upper", c->bundle);
+        r = t->upper != NULL ? begin_image(t, asked, err)
+                             : sw_err_set(err, SW_E_INTERNAL, "out of memory");
+    }
+    json_decref(asked);
+    return r;
+}
+
+void node_commit(struct http_request *req, void *arg)
+{
+    struct commit *t = sw_calloc(1, sizeof(*t));
+    struct node_found c = { 0 };
+    struct sw_err err;
+
+    if (t == NULL) {
+        http_reply_error(req, 500, "out of memory");
+        return;
+    }
+    t->req = req;
+    t->n = arg;
+    if (begin(t, &c, &err) < 0) {
+        refuse(t, &err);
+        return;
+    }
+    http_on_close(req, on_gone, t);
+    t->pausing = http_query_bool(req, "pause", true) && c.container != NULL &&
+                 !container_is_paused(c.container) &&
+                 container_pause(c.container, true, on_paused, t, &err) == 0;
+    if (t->pausing)
+        box_tell_event(boxes_find(t->n->boxes, t->id), "pause", NULL, 0);
+    else
+        pack(t);
+}

@@ -1,0 +1,419 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * inspect.c - containers as the Engine API shows them: GET /containers/json and
+ * /containers/{id}/json. Shapes: recordings of a real daemon. */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/api/container/inspect.h"
+#include "agent/api/container/inspect_defaults.h"
+#include "agent/container/spec/spec.h"
+#include "agent/net/net.h"
+#include "agent/sandbox/isolation.h"
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/json/container.h"
+
+static void status_text(const struct node_box *t, char out[96])
+{
+    char span[SW_SPAN_MAX];
+
+    if (t->restarting) {
+        sw_span(sw_now_ns() - t->finished_ns, span);
+        (void)snprintf(out, 96, "Restarting (%d) %s ago", t->exit_code, span);
+    } else if (t->running) {
+        sw_span(sw_now_ns() - t->started_ns, span);
+        if (t->paused)
+            (void)snprintf(out, 96, "Up %s (Paused)", span);
+        else if (t->health == NULL)
+            (void)snprintf(out, 96, "Up %s", span);
+        else
+            (void)snprintf(out, 96, "Up %s (%s%s)", span,
+                           strcmp(t->health, "starting") == 0 ? "health: " : "", t->health);
+    } else if (t->started_ns == 0) {
+        (void)snprintf(out, 96, "Created");
+    } else {
+        sw_span(sw_now_ns() - t->finished_ns, span);
+        (void)snprintf(out, 96, "Exited (%d) %s ago", t->exit_code, span);
+    }
+}
+
+/* ---- networks and ports ---------------------------------------------------------------------- */
+
+static const char *address(uint32_t addr, char out[INET_ADDRSTRLEN])
+{
+    struct in_addr in = { htonl(addr) };
+
+    return inet_ntop(AF_INET, &in, out, INET_ADDRSTRLEN);
+}
+
+static const char *protocol_name(Swarm__V1__PortConfig__Protocol p)
+{
+    return p == SWARM__V1__PORT_CONFIG__PROTOCOL__UDP
+               ? "udp"
+               : (p == SWARM__V1__PORT_CONFIG__PROTOCOL__SCTP ? "sctp" : "tcp");
+}
+
+static void expose(json_t *o, const char *key)
+{
+    if (json_object_get(o, key) == NULL)
+        (void)json_object_set_new(o, key, json_null());
+}
+
+static void bind_port(json_t *o, const Swarm__V1__PortConfig *p)
+{
+    char key[32];
+    char port[8];
+    char ip[INET_ADDRSTRLEN];
+    json_t *at;
+
+    (void)snprintf(key, sizeof(key), "%u/%s", p->target, protocol_name(p->protocol));
+    (void)snprintf(port, sizeof(port), "%u", p->published);
+    at = json_object_get(o, key);
+    if (!json_is_array(at)) {
+        at = json_array();
+        (void)json_object_set_new(o, key, at);
+    }
+    (void)json_array_append_new(
+        at, json_pack("{s:s,s:s}", "HostIp",
+                      p->host_ip[0] != '\0' ? p->host_ip : address(p->host_addr, ip), "HostPort",
+                      port));
+    if (p->ip6)
+        (void)json_array_append_new(at, json_pack("{s:s,s:s}", "HostIp", "::", "HostPort", port));
+}
+
+static bool is_shut_in(const struct net_result *r)
+{
+    for (size_t i = 0; r != NULL && i < r->n_ifaces; i++)
+        if (r->ifaces[i].dead_end == 0)
+            return false;
+    return r != NULL && r->n_ports == 0;
+}
+
+/* On interfaces of its own that lead somewhere, and while it has them. */
+static bool has_ports(const struct maker *m, const struct node_box *t)
+{
+    Swarm__V1__NetworkAttachment__Kind kind = spec_network(t->spec);
+    const Swarm__V1__BoxOptions *o = t->spec->options;
+
+    return t->running && kind != SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST &&
+           kind != SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE &&
+           (o == NULL || o->network_of[0] == '\0') &&
+           !is_shut_in(net_result_of(m->n->net, t->container_id));
+}
+
+/* What the image exposes, what was asked for, and the node's own ports for it:
+ * {"80/tcp":[{"HostIp":"0.0.0.0","HostPort":"8080"}],"99/tcp":null} */
+static json_t *bound_ports(const struct maker *m, const struct node_box *t)
+{
+    const Swarm__V1__BoxOptions *own = t->spec->options;
+    json_t *o = json_object();
+    char key[32];
+
+    for (size_t i = 0; m->image != NULL && i < m->image->n_ports; i++)
+        expose(o, m->image->ports[i]);
+    for (size_t i = 0; own != NULL && i < own->n_exposed; i++)
+        expose(o, own->exposed[i]);
+    for (size_t i = 0; i < t->n_asked; i++) {
+        (void)snprintf(key, sizeof(key), "%u/%s", t->asked[i]->target,
+                       protocol_name(t->asked[i]->protocol));
+        expose(o, key);
+    }
+    for (size_t i = 0; i < t->n_ports; i++)
+        bind_port(o, t->ports[i]);
+    return o;
+}
+
+static json_t *listed_ports(const struct maker *m, const struct node_box *t)
+{
+    json_t *ports = has_ports(m, t) ? bound_ports(m, t) : NULL;
+    json_t *out = json_array();
+    const char *key;
+    const json_t *bindings;
+
+    json_object_foreach(ports, key, bindings)
+    {
+        unsigned target = 0;
+        char type[8] = "tcp";
+
+        if (sscanf(key, "%u/%7s", &target, type) < 1)
+            continue;
+        if (json_array_size(bindings) == 0)
+            (void)json_array_append_new(
+                out, json_pack("{s:i,s:s}", "PrivatePort", (int)target, "Type", type));
+        for (size_t i = 0; i < json_array_size(bindings); i++) {
+            const json_t *b = json_array_get(bindings, i);
+            const char *port = json_string_value(json_object_get(b, "HostPort"));
+
+            (void)json_array_append_new(
+                out, json_pack("{s:O,s:i,s:i,s:s}", "IP", json_object_get(b, "HostIp"),
+                               "PrivatePort", (int)target, "PublicPort", atoi(port), "Type", type));
+        }
+    }
+    json_decref(ports);
+    return out;
+}
+
+/* ---- list ------------------------------------------------------------------------------------ */
+
+struct listing {
+    struct maker maker;
+    json_t *out;
+    bool all;
+};
+
+static json_t *command_text(const struct container_spec *c)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+
+    for (size_t i = 0; c != NULL && c->argv[i] != NULL; i++)
+        sw_buf_printf(&b,
+                      i == 0                            ? "%s"
+                      : strchr(c->argv[i], ' ') != NULL ? " '%s'"
+                                                        : " %s",
+                      c->argv[i]);
+    return json_string(sw_buf_str(&b));
+}
+
+static json_t *probes_json(const struct node_box *t)
+{
+    json_t *log = json_array();
+
+    for (size_t i = 0; i < t->n_probes; i++) {
+        const struct box_probe *p = &t->probes[i];
+        char start[SW_RFC3339_MAX];
+        char end[SW_RFC3339_MAX];
+
+        sw_rfc3339(p->start_ns, start);
+        sw_rfc3339(p->end_ns, end);
+        (void)json_array_append_new(log, json_pack("{s:s,s:s,s:i,s:s}", "Start", start, "End", end,
+                                                   "ExitCode", p->exit_code, "Output",
+                                                   p->output != NULL ? p->output : ""));
+    }
+    return log;
+}
+
+static void add_health(json_t *o, const struct node_box *t, bool log)
+{
+    json_t *h;
+
+    if (t->health == NULL)
+        return;
+    h = json_pack("{s:s,s:i}", "Status", t->health, "FailingStreak", (int)t->health_failures);
+    if (log)
+        (void)json_object_set_new(h, "Log", probes_json(t));
+    (void)json_object_set_new(o, "Health", h);
+}
+
+static json_int_t made_at(const json_t *o)
+{
+    return json_integer_value(json_object_get(o, "Created"));
+}
+
+/* Newest first. */
+static void insert(json_t *list, json_t *o)
+{
+    size_t i = 0;
+
+    while (i < json_array_size(list) && made_at(json_array_get(list, i)) > made_at(o))
+        i++;
+    (void)json_array_insert_new(list, i, o);
+}
+
+static void list_one(void *arg, const struct node_box *t)
+{
+    const Swarm__V1__ContainerSpec *w = made_words(t);
+    const struct container_spec *c = NULL;
+    struct listing *l = arg;
+    struct spec *s;
+    json_t *o;
+    char name[300];
+    char status[96];
+
+    if (!l->all && !t->running && !t->restarting)
+        return;
+    s = made_from(&l->maker, t);
+    if (s != NULL)
+        c = spec_container(s);
+    (void)snprintf(name, sizeof(name), "/%s", t->name);
+    status_text(t, status);
+    o = json_pack("{s:s,s:[s],s:s,s:s,s:o,s:I,s:o,s:o,s:s,s:s,s:{s:s},s:{s:o},s:o}", "Id",
+                  t->container_id, "Names", name, "Image", w != NULL ? w->image : "", "ImageID",
+                  t->image_id, "Command", command_text(c), "Created",
+                  (json_int_t)(t->created_ns / SW_NS_PER_S), "Ports", listed_ports(&l->maker, t),
+                  "Labels", made_labels(l->maker.image, t), "State", t->state, "Status", status,
+                  "HostConfig", "NetworkMode", made_network_mode(t), "NetworkSettings", "Networks",
+                  made_networks(l->maker.n, t), "Mounts", made_mounts(t, c));
+    add_health(o, t, false);
+    insert(l->out, o);
+    spec_free(s);
+}
+
+json_t *node_containers(bool all, void *arg)
+{
+    const struct agent_api_node *n = arg;
+    struct listing l = { .out = json_array(), .all = all };
+
+    made_init(&l.maker, n);
+    node_each(n, list_one, &l);
+    image_config_free(l.maker.image);
+    return l.out;
+}
+
+/* ---- one ------------------------------------------------------------------------------------- */
+
+struct search {
+    const char *what;
+    size_t len; /* of the beginning of an id; 0: all of it, or the name */
+    unsigned found;
+    void (*visit)(struct search *s, const struct node_box *t);
+    const struct agent_api_node *n;
+    json_t *json;
+    struct node_found *at;
+};
+
+static void search_one(void *arg, const struct node_box *t)
+{
+    struct search *s = arg;
+
+    if (s->len == 0 ? strcmp(t->name, s->what) != 0 && strcmp(t->container_id, s->what) != 0
+                    : strncmp(t->container_id, s->what, s->len) != 0)
+        return;
+    if (s->found++ == 0)
+        s->visit(s, t);
+}
+
+static int search(struct search *s, const char *name, struct sw_err *err)
+{
+    s->what = name[0] == '/' ? name + 1 : name;
+    if (!node_plain(s->n, s->what, search_one, s))
+        node_each(s->n, search_one, s);
+    s->len = strlen(s->what);
+    if (s->found == 0 && s->len > 0)
+        node_each(s->n, search_one, s);
+    if (s->found > 1)
+        return sw_err_set(err, SW_E_INVALID, "Multiple IDs found with provided prefix: %s", name);
+    return s->found == 1 ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "No such container: %s", name);
+}
+
+static json_t *state_json(const struct node_box *t)
+{
+    char started[SW_RFC3339_MAX];
+    char finished[SW_RFC3339_MAX];
+    bool running = t->running;
+    json_t *o;
+
+    sw_rfc3339(t->started_ns, started);
+    sw_rfc3339(t->finished_ns, finished);
+    o = json_pack("{s:s,s:b,s:b,s:b,s:b,s:b,s:i,s:i,s:s,s:s,s:s}", "Status", t->state, "Running",
+                  (int)(running || t->restarting), "Paused", (int)t->paused, "Restarting",
+                  (int)t->restarting, "OOMKilled", (int)t->oom_killed, "Dead", 0, "Pid",
+                  running && t->container != NULL ? (int)container_pid(t->container) : 0,
+                  "ExitCode", t->exit_code, "Error", t->error, "StartedAt", started, "FinishedAt",
+                  finished);
+    add_health(o, t, true);
+    return o;
+}
+
+static void set_path(json_t *o, const char *key, const struct node_box *t, const char *file)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", t->bundle, file);
+
+    (void)json_object_set_new(o, key, json_string(path != NULL ? path : ""));
+}
+
+static json_t *apparmor_json(const struct node_box *t)
+{
+    struct container_isolation given;
+    struct sw_err unmade;
+
+    return json_string(container_isolation_of(t->bundle, &given, &unmade) == 0 ? given.apparmor
+                                                                               : "");
+}
+
+static void add_task_mounts(json_t *host, const Swarm__V1__ContainerSpec *c)
+{
+    if (c == NULL || c->n_mounts == 0)
+        return;
+    (void)json_object_set_new(host, "Mounts", json_array());
+    for (size_t i = 0; i < c->n_mounts; i++)
+        (void)json_array_append_new(json_object_get(host, "Mounts"),
+                                    codec_write(&codec_mount, c->mounts[i]));
+}
+
+static void inspect_one(struct search *s, const struct node_box *t)
+{
+    const struct container_spec *c = NULL;
+    char created[SW_RFC3339_MAX];
+    struct spec *spec;
+    struct maker m;
+    char name[300];
+
+    made_init(&m, s->n);
+    spec = made_from(&m, t);
+    if (spec != NULL)
+        c = spec_container(spec);
+    sw_rfc3339(t->created_ns, created);
+    (void)snprintf(name, sizeof(name), "/%s", t->name);
+    s->json = json_pack(
+        "{s:s,s:s,s:s,s:o,s:o,s:s,s:s,s:i,s:s,s:s,s:s,s:s,s:s,s:n,s:o,s:{s:n,s:s},s:o,s:o,"
+        "s:{s:s,s:s,s:o,s:s,s:o}}",
+        "Id", t->container_id, "Created", created, "Path", c != NULL ? c->argv[0] : "", "Args",
+        made_strings(c != NULL ? c->argv + 1 : NULL), "State", state_json(t), "Image", t->image_id,
+        "Name", name, "RestartCount", (int)t->restarts, "Driver", "overlay2", "Platform", "linux",
+        "MountLabel", "", "ProcessLabel", "", "AppArmorProfile", "", "ExecIDs", "HostConfig",
+        made_host_config(t, c), "GraphDriver", "Data", "Name", "overlay2", "Mounts",
+        made_mounts(t, c), "Config", made_config(&m, t, c), "NetworkSettings", "Bridge", "",
+        "SandboxID", t->container_id, "Ports", bound_ports(&m, t), "SandboxKey", "", "Networks",
+        made_networks(s->n, t));
+    made_bridge_settings(json_object_get(s->json, "NetworkSettings"));
+    (void)json_object_set_new(s->json, "AppArmorProfile", apparmor_json(t));
+    set_path(s->json, "ResolvConfPath", t, "resolv.conf");
+    set_path(s->json, "HostnamePath", t, "hostname");
+    set_path(s->json, "HostsPath", t, "hosts");
+    set_path(s->json, "LogPath", t, "log");
+    if (t->spec->options != NULL)
+        made_as_asked(s->json, t->spec->options);
+    else
+        add_task_mounts(json_object_get(s->json, "HostConfig"), made_words(t));
+    host_defaults_add(json_object_get(s->json, "HostConfig"));
+    if (!has_ports(&m, t))
+        (void)json_object_clear(
+            json_object_get(json_object_get(s->json, "NetworkSettings"), "Ports"));
+    spec_free(spec);
+    image_config_free(m.image);
+}
+
+int node_container_inspect(const char *name, json_t **out, void *arg, struct sw_err *err)
+{
+    struct search s = { .n = arg, .visit = inspect_one };
+    int r = search(&s, name, err);
+
+    if (r == 0)
+        *out = s.json;
+    else
+        json_decref(s.json);
+    return r;
+}
+
+static void find_one(struct search *s, const struct node_box *t)
+{
+    const Swarm__V1__ContainerSpec *w = made_words(t);
+
+    (void)snprintf(s->at->id, sizeof(s->at->id), "%s", t->container_id);
+    (void)snprintf(s->at->name, sizeof(s->at->name), "/%s", t->name);
+    (void)snprintf(s->at->bundle, sizeof(s->at->bundle), "%s", t->bundle);
+    s->at->container = t->running ? t->container : NULL;
+    s->at->tty = w != NULL && w->tty;
+    s->at->plain = t->plain;
+}
+
+int node_container_find(const struct agent_api_node *n, const char *name, struct node_found *out,
+                        struct sw_err *err)
+{
+    struct search s = { .n = n, .visit = find_one, .at = out };
+
+    return search(&s, name, err);
+}

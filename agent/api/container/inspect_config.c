@@ -1,0 +1,304 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * inspect_config.c - what a container was made from. What a task's specification leaves to
+ * its image is worked out as it was for the start. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/container/inspect.h"
+#include "agent/container/spec/labels.h"
+#include "agent/container/spec/probe.h"
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+
+const Swarm__V1__ContainerSpec *made_words(const struct node_box *t)
+{
+    return t->spec->container;
+}
+
+static void add_label(void *labels, const char *key, size_t n, const char *value)
+{
+    (void)json_object_setn_new(labels, key, n, json_string(value));
+}
+
+json_t *made_labels(const struct image_config *image, const struct node_box *t)
+{
+    json_t *l = json_object();
+
+    labels_each(image, t->spec, add_label, l);
+    return l;
+}
+
+void made_init(struct maker *m, const struct agent_api_node *n)
+{
+    *m = (struct maker){ .n = n };
+}
+
+/* Return: as it was started, spec_free(); NULL when its image is gone. */
+struct spec *made_from(struct maker *m, const struct node_box *t)
+{
+    SW_CLEANUP(sw_free_ptr) char *volumes = sw_asprintf("%s/volumes", m->n->state_dir);
+    struct spec_input in = { .box = t->spec,
+                             .node_hostname = m->n->hostname,
+                             .container_id = t->container_id,
+                             .bundle = t->bundle,
+                             .volumes_dir = volumes,
+                             .images = m->n->images };
+    struct spec *s = NULL;
+    struct sw_err ignored;
+
+    if (m->image == NULL || strcmp(m->image->id, t->image_id) != 0) {
+        image_config_free(m->image);
+        m->image = NULL;
+        if (image_resolve(m->n->images, t->image_id, &m->image, &ignored) < 0)
+            return NULL;
+    }
+    in.image = m->image;
+    return volumes != NULL && spec_build(&s, &in, &ignored) == 0 ? s : NULL;
+}
+
+json_t *made_strings(const char *const *v)
+{
+    json_t *a = json_array();
+
+    for (size_t i = 0; v != NULL && v[i] != NULL; i++)
+        (void)json_array_append_new(a, json_string(v[i]));
+    return a;
+}
+
+/* PATH is put before the others when nobody gave one; "NAME" alone takes one of the image away. */
+static json_t *environment(const char *const *env, const Swarm__V1__ContainerSpec *w)
+{
+    json_t *a = made_strings(env);
+
+    for (size_t i = 0; w != NULL && i < w->n_env; i++)
+        if (strchr(w->env[i], '=') == NULL)
+            (void)json_array_append_new(a, json_string(w->env[i]));
+    for (size_t i = 0; env != NULL && env[i] != NULL; i++)
+        if (strncmp(env[i], "PATH=", 5) == 0)
+            return a;
+    (void)json_array_insert_new(a, 0, json_string("PATH=" CONTAINER_PATH));
+    return a;
+}
+
+static json_t *or_null(json_t *a)
+{
+    if (json_array_size(a) > 0)
+        return a;
+    json_decref(a);
+    return json_null();
+}
+
+static json_t *health_json(const Swarm__V1__ContainerSpec *w, const struct image_config *image)
+{
+    struct probe_config c;
+    json_t *test = json_array();
+
+    probe_merge(&c, w != NULL ? w->health : NULL, image);
+    for (size_t i = 0; i < c.n_test; i++)
+        (void)json_array_append_new(test, json_string(c.test[i]));
+    return json_pack("{s:o,s:I,s:I,s:I,s:I,s:I}", "Test", test, "Interval",
+                     (json_int_t)c.interval_ns, "Timeout", (json_int_t)c.timeout_ns, "StartPeriod",
+                     (json_int_t)c.start_period_ns, "StartInterval",
+                     (json_int_t)c.start_interval_ns, "Retries", (json_int_t)c.retries);
+}
+
+/* {"/data":{}} */
+static json_t *volumes_json(const struct image_config *image)
+{
+    json_t *o = json_object();
+
+    for (size_t i = 0; image != NULL && i < image->n_volumes; i++)
+        (void)json_object_set_new(o, image->volumes[i], json_object());
+    if (json_object_size(o) > 0)
+        return o;
+    json_decref(o);
+    return json_null();
+}
+
+json_t *made_config(const struct maker *m, const struct node_box *t, const struct container_spec *c)
+{
+    const Swarm__V1__ContainerSpec *w = made_words(t);
+    const char *stop = w != NULL && w->stop_signal[0] != '\0' ? w->stop_signal
+                       : m->image != NULL                     ? m->image->stop_signal
+                                                              : NULL;
+    char hostname[256];
+    json_t *command = json_array();
+    json_t *o;
+
+    (void)snprintf(hostname, sizeof(hostname), "%.12s", t->container_id);
+    if (c != NULL && c->hostname != NULL)
+        (void)snprintf(hostname, sizeof(hostname), "%s", c->hostname);
+    for (size_t i = 0; w != NULL && i < w->n_args; i++)
+        (void)json_array_append_new(command, json_string(w->args[i]));
+    for (size_t i = 0; w != NULL && w->n_args == 0 && w->n_command == 0 && m->image != NULL &&
+                       i < m->image->n_cmd;
+         i++)
+        (void)json_array_append_new(command, json_string(m->image->cmd[i]));
+    o = json_pack("{s:s,s:s,s:s,s:b,s:b,s:b,s:b,s:b,s:b,s:o,s:o,s:s,s:o,s:s,s:n,s:o}", "Hostname",
+                  hostname, "Domainname", "", "User", c != NULL && c->user != NULL ? c->user : "",
+                  "AttachStdin", 0, "AttachStdout", 0, "AttachStderr", 0, "Tty",
+                  (int)(w != NULL && w->tty), "OpenStdin", (int)(w != NULL && w->open_stdin),
+                  "StdinOnce", 0, "Env", environment(c != NULL ? c->env : NULL, w), "Cmd",
+                  or_null(command), "Image", w != NULL ? w->image : "", "Volumes",
+                  volumes_json(m->image), "WorkingDir", c != NULL && c->cwd != NULL ? c->cwd : "",
+                  "OnBuild", "Labels", made_labels(m->image, t));
+    if (stop != NULL && stop[0] != '\0')
+        (void)json_object_set_new(o, "StopSignal", json_string(stop));
+    (void)json_object_set_new(o, "Healthcheck", health_json(w, m->image));
+    if (json_array_size(json_object_get(json_object_get(o, "Healthcheck"), "Test")) == 0)
+        (void)json_object_del(o, "Healthcheck");
+    if (w != NULL && w->n_command > 0) {
+        json_t *entry = json_array();
+
+        for (size_t i = 0; i < w->n_command; i++)
+            (void)json_array_append_new(entry, json_string(w->command[i]));
+        (void)json_object_set_new(o, "Entrypoint", entry);
+    } else if (m->image != NULL && m->image->n_entrypoint > 0) {
+        json_t *entry = json_array();
+
+        for (size_t i = 0; i < m->image->n_entrypoint; i++)
+            (void)json_array_append_new(entry, json_string(m->image->entrypoint[i]));
+        (void)json_object_set_new(o, "Entrypoint", entry);
+    } else {
+        (void)json_object_set_new(o, "Entrypoint", json_null());
+    }
+    return o;
+}
+
+const char *made_network_mode(const struct node_box *t)
+{
+    Swarm__V1__NetworkAttachment__Kind kind = spec_network(t->spec);
+
+    if (kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST)
+        return "host";
+    if (kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE)
+        return "none";
+    return t->plain && t->spec->n_networks > 0 && t->spec->networks[0]->name[0] != '\0'
+               ? t->spec->networks[0]->name
+               : "default";
+}
+
+json_t *made_host_config(const struct node_box *t, const struct container_spec *c)
+{
+    const Swarm__V1__LogDriver *log = t->spec->log_driver;
+    json_t *options = json_object();
+
+    for (size_t i = 0; log != NULL && i < log->n_options; i++)
+        (void)json_object_set_new(options, log->options[i]->key,
+                                  json_string(log->options[i]->value));
+    return json_pack(
+        "{s:n,s:{s:s,s:o},s:s,s:{},s:{s:s,s:i},s:b,s:o,s:o,s:s,s:s,s:b,s:b,s:I,s:s,s:s,s:I,s:I,s:"
+        "o}",
+        "Binds", "LogConfig", "Type", log != NULL && log->name[0] != '\0' ? log->name : "json-file",
+        "Config", options, "NetworkMode", made_network_mode(t), "PortBindings", "RestartPolicy",
+        "Name", "", "MaximumRetryCount", 0, "AutoRemove", 0, "CapAdd",
+        or_null(made_strings(c != NULL ? c->cap_add : NULL)), "CapDrop",
+        or_null(made_strings(c != NULL ? c->cap_drop : NULL)), "IpcMode", "private", "CgroupnsMode",
+        "private", "Privileged", 0, "ReadonlyRootfs", (int)(c != NULL && c->read_only), "ShmSize",
+        (json_int_t)CONTAINER_SHM_BYTES, "Runtime", "swarm-shim", "Isolation",
+        t->spec->options != NULL ? "" : "default", "Memory",
+        (json_int_t)(c != NULL ? c->resources.memory_bytes : 0), "NanoCpus",
+        (json_int_t)(c != NULL ? c->resources.nano_cpus : 0), "PidsLimit",
+        c != NULL && c->resources.pids > 0 ? json_integer(c->resources.pids) : json_null());
+}
+
+/* What the image adds is shown with it. */
+static bool is_merged(const char *key)
+{
+    static const char *const merged[] = { "Env",  "Labels",     "Healthcheck",
+                                          "Cmd",  "Entrypoint", "Volumes",
+                                          "User", "WorkingDir", "ExposedPorts" };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(merged); i++)
+        if (strcmp(merged[i], key) == 0)
+            return true;
+    return false;
+}
+
+/* What the client left to us. */
+static bool says_nothing(const json_t *v)
+{
+    if (json_is_string(v))
+        return json_string_length(v) == 0;
+    return !json_is_true(v) && json_integer_value(v) == 0 && json_array_size(v) == 0 &&
+           json_object_size(v) == 0;
+}
+
+static void show(json_t *in, const char *member, ProtobufCBinaryData text, bool all)
+{
+    json_t *asked = json_loadb((const char *)text.data, text.len, 0, NULL);
+    json_t *o = json_object_get(in, member);
+    const char *key;
+    json_t *v;
+
+    json_object_foreach(asked, key, v)
+    {
+        if (strcmp(key, "LogConfig") == 0)
+            continue; /* the node's default was filled in */
+        if (says_nothing(v) && json_object_get(o, key) != NULL)
+            continue;
+        if (all || !is_merged(key))
+            (void)json_object_set(o, key, v);
+        else if (json_object_size(v) > 0 && !json_is_object(json_object_get(o, key)))
+            (void)json_object_set(o, key, v); /* the image adds nothing */
+        else if (strcmp(key, "Volumes") == 0)
+            (void)json_object_update_missing(json_object_get(o, key), v);
+    }
+    json_decref(asked);
+}
+
+static void show_ports(json_t *in)
+{
+    json_t *of = json_object_get(json_object_get(in, "NetworkSettings"), "Ports");
+    json_t *exposed = json_object();
+    const char *key;
+    const json_t *ignored;
+
+    json_object_foreach(of, key, ignored)(void) json_object_set_new(exposed, key, json_object());
+    if (json_object_size(exposed) > 0)
+        (void)json_object_set(json_object_get(in, "Config"), "ExposedPorts", exposed);
+    json_decref(exposed);
+}
+
+/* "db:database" of the container "web": "/db:/web/database"; on other networks than the node's bridge
+ * they are those of the network. */
+static void show_links(json_t *in)
+{
+    json_t *host = json_object_get(in, "HostConfig");
+    json_t *links = json_object_get(host, "Links");
+    const char *mode = docker_json_str(host, "NetworkMode");
+    const char *own = docker_json_str(in, "Name");
+
+    if (mode != NULL && strcmp(mode, "default") != 0 && strcmp(mode, "bridge") != 0) {
+        (void)json_object_set_new(host, "Links", json_null());
+        return;
+    }
+    for (size_t i = 0; i < json_array_size(links); i++) {
+        const char *link = json_string_value(json_array_get(links, i));
+        const char *to = link != NULL ? link + (link[0] == '/') : "";
+        int len = (int)strcspn(to, ":");
+        SW_CLEANUP(sw_free_ptr)
+        char *text = sw_asprintf("/%.*s:%s/%s", len, to, own, to[len] == ':' ? to + len + 1 : to);
+
+        if (text != NULL)
+            (void)json_array_set_new(links, i, json_string(text));
+    }
+}
+
+/* Whoever says nothing of swap gets as much of it as memory: agent/sandbox/core/cgroup_v1.c. */
+static void show_swap(json_t *host)
+{
+    int64_t memory = docker_json_int(host, "Memory", 0);
+
+    if (memory > 0 && docker_json_int(host, "MemorySwap", 0) == 0)
+        (void)json_object_set_new(host, "MemorySwap", json_integer(2 * memory));
+}
+
+void made_as_asked(json_t *inspected, const Swarm__V1__BoxOptions *o)
+{
+    show(inspected, "Config", o->config, false);
+    show(inspected, "HostConfig", o->host_config, true);
+    show_ports(inspected);
+    show_links(inspected);
+    show_swap(json_object_get(inspected, "HostConfig"));
+}

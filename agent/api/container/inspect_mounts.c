@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * inspect_mounts.c - what a container has mounted, as docker inspect shows it.
+ *
+ * Source of the modes: moby daemon/volumes_unix.go, setBindModeIfNull(). */
+#include <string.h>
+
+#include "agent/api/container/inspect.h"
+#include "common/base/macro.h"
+#include "common/json/member.h"
+
+/* ".../volumes/NAME/_data" */
+static json_t *volume_name(const char *path)
+{
+    const char *end = strrchr(path, '/');
+    const char *start = end;
+
+    while (start != NULL && start > path && start[-1] != '/')
+        start--;
+    return end != NULL ? json_stringn(start, (size_t)(end - start)) : json_string(path);
+}
+
+/* "data:/data:ro" of HostConfig.Binds: "ro". Return: NULL: @target is of none. */
+static const char *mode_of_bind(const json_t *host, const char *target)
+{
+    const json_t *binds = docker_json_get(host, "Binds");
+    const json_t *v;
+    size_t len = strlen(target);
+    size_t i;
+
+    json_array_foreach(binds, i, v)
+    {
+        const char *at = json_is_string(v) ? strchr(json_string_value(v), ':') : NULL;
+
+        if (at != NULL && strcspn(at + 1, ":") == len && strncmp(at + 1, target, len) == 0)
+            return at[len + 1] == ':' ? at + len + 2 : "";
+    }
+    return NULL;
+}
+
+static bool is_asked(const json_t *host, const char *target)
+{
+    const json_t *v;
+    size_t i;
+
+    json_array_foreach(docker_json_get(host, "Mounts"), i, v)
+    {
+        const char *at = docker_json_str(v, "Target");
+
+        if (at != NULL && strcmp(at, target) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The words that came with it; Docker gives volumes with a name "z" when there are none. @m: NULL: it
+ * is of the image. */
+static const char *mode(const struct node_box *t, const json_t *host, const Swarm__V1__Mount *m)
+{
+    const char *given = m != NULL ? mode_of_bind(host, m->target) : NULL;
+
+    if (given != NULL && given[0] != '\0')
+        return given;
+    return m != NULL && m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
+                   (given != NULL || !t->plain || is_asked(host, m->target))
+               ? "z"
+               : "";
+}
+
+static json_t *mount_json(size_t type, const struct container_mount *at, const char *mode_text,
+                          const Swarm__V1__Mount *m)
+{
+    static const char *const types[] = { "bind", "volume", "tmpfs", "npipe", "cluster", "image" };
+    const char *from = m != NULL && m->type == SWARM__V1__MOUNT__TYPE__IMAGE ? m->source
+                       : at->source != NULL                                  ? at->source
+                                                                             : "";
+    json_t *o;
+
+    if (type >= SW_ARRAY_LEN(types))
+        return NULL;
+    o = json_pack("{s:s,s:s,s:s,s:s,s:b,s:s}", "Type", types[type], "Source", from, "Destination",
+                  at->target, "Mode", mode_text, "RW", (int)!at->read_only, "Propagation",
+                  type == SWARM__V1__MOUNT__TYPE__BIND ? "rprivate" : "");
+    if (type == SWARM__V1__MOUNT__TYPE__VOLUME) {
+        (void)json_object_set_new(o, "Name",
+                                  m != NULL && m->source[0] != '\0' ? json_string(m->source)
+                                                                    : volume_name(from));
+        (void)json_object_set_new(o, "Driver", json_string("local"));
+    }
+    return o;
+}
+
+json_t *made_mounts(const struct node_box *t, const struct container_spec *c)
+{
+    /* as it was made: here volumes have the options that are theirs */
+    const Swarm__V1__ContainerSpec *w = t->spec->container;
+    const Swarm__V1__BoxOptions *asked = t->spec->options;
+    json_t *host = asked != NULL ? json_loadb((const char *)asked->host_config.data,
+                                              asked->host_config.len, 0, NULL)
+                                 : NULL;
+    json_t *out = json_array();
+
+    for (size_t i = 0; c != NULL && i < c->mounts_len; i++) {
+        const Swarm__V1__Mount *m = i < w->n_mounts ? w->mounts[i] : NULL; /* else the image's */
+        size_t type = m != NULL ? (size_t)m->type : SWARM__V1__MOUNT__TYPE__VOLUME;
+        json_t *o = mount_json(type, &c->mounts[i], mode(t, host, m), m);
+
+        if (m != NULL && docker_json_get(docker_json_get(host, "Tmpfs"), m->target) != NULL)
+            json_decref(o); /* docker run --tmpfs: only there */
+        else if (o != NULL)
+            (void)json_array_append_new(out, o);
+    }
+    json_decref(host);
+    return out;
+}

@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * inspect_networks.c - on which networks a container is, as docker inspect shows it. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/container/inspect.h"
+#include "agent/container/spec/spec.h"
+#include "agent/net/local.h"
+#include "common/base/ip.h"
+#include "common/json/codec.h"
+#include "common/rules/predefined.h"
+
+#define SHORT_ID 12
+
+typedef Swarm__V1__NetworkAttachment A;
+
+static json_t *or_null(json_t *list)
+{
+    if (json_array_size(list) > 0)
+        return list;
+    json_decref(list);
+    return json_null();
+}
+
+static bool has(const json_t *list, const char *text)
+{
+    const json_t *v;
+    size_t i;
+
+    json_array_foreach(list, i, v) if (strcmp(json_string_value(v), text) == 0) return true;
+    return false;
+}
+
+static void add_name(json_t *list, const char *name)
+{
+    if (name[0] != '\0' && !has(list, name))
+        (void)json_array_append_new(list, json_string(name));
+}
+
+/* Its short id and its own hostname are some, too, once it was started. */
+static json_t *aliases_json(const struct node_box *t, const A *at)
+{
+    json_t *list = codec_strings(at->n_aliases, at->aliases);
+    char id[SHORT_ID + 1];
+
+    (void)snprintf(id, sizeof(id), "%s", t->container_id);
+    if (at->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY && t->started_ns != 0) {
+        add_name(list, id);
+        add_name(list, t->spec->container->hostname);
+    }
+    return or_null(list);
+}
+
+static json_t *names_json(const struct node_box *t, const A *at)
+{
+    json_t *list = json_array();
+    char id[SHORT_ID + 1];
+
+    if (at == NULL || at->kind != SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY) {
+        json_decref(list);
+        return json_null();
+    }
+    (void)snprintf(id, sizeof(id), "%s", t->container_id);
+    add_name(list, t->name);
+    for (size_t i = 0; i < at->n_aliases; i++)
+        add_name(list, at->aliases[i]);
+    add_name(list, id);
+    add_name(list, t->spec->container->hostname);
+    return list;
+}
+
+static json_t *ipam_json(const A *at)
+{
+    json_t *o = json_object();
+
+    if (at->addr != 0)
+        (void)json_object_set_new(o, "IPv4Address", json_string(sw_ip4_text(at->addr).s));
+    if (at->addr6[0] != '\0')
+        (void)json_object_set_new(o, "IPv6Address", json_string(at->addr6));
+    if (json_object_size(o) > 0)
+        return o;
+    json_decref(o);
+    return json_null();
+}
+
+/* @i: NULL: it does not run. @at: NULL: nothing was asked for. */
+static json_t *endpoint_json(const struct node_box *t, const char *network_id, const A *at,
+                             const struct net_iface *i)
+{
+    uint32_t gateway = i == NULL ? 0 : i->gateway != 0 ? i->gateway : i->dead_end;
+    char mac[18] = "";
+
+    if (i != NULL)
+        (void)snprintf(mac, sizeof(mac), "%02x:%02x:%02x:%02x:%02x:%02x", i->mac[0], i->mac[1],
+                       i->mac[2], i->mac[3], i->mac[4], i->mac[5]);
+    else if (at != NULL)
+        (void)snprintf(mac, sizeof(mac), "%.17s", at->mac);
+    return json_pack("{s:o,s:o,s:o,s:s,s:n,s:s,s:s,s:s,s:s,s:i,s:s,s:s,s:i,s:o}", "IPAMConfig",
+                     at != NULL ? ipam_json(at) : json_null(), "Links",
+                     at != NULL && at->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY
+                         ? or_null(codec_strings(at->n_links, at->links))
+                         : json_null(),
+                     "Aliases", at != NULL ? aliases_json(t, at) : json_null(), "MacAddress", mac,
+                     "DriverOpts", "NetworkID", i != NULL || t->started_ns != 0 ? network_id : "",
+                     "EndpointID", i != NULL ? t->container_id : "", "Gateway",
+                     gateway != 0 ? sw_ip4_text(gateway).s : "", "IPAddress",
+                     i != NULL ? sw_ip4_text(i->addr).s : "", "IPPrefixLen",
+                     i != NULL ? (int)i->prefix_len : 0, "IPv6Gateway",
+                     i != NULL ? sw_ip_text(i->gateway6).s : "", "GlobalIPv6Address",
+                     i != NULL ? sw_ip_text(i->ip6.ip).s : "", "GlobalIPv6PrefixLen",
+                     i != NULL ? (int)i->ip6.bits : 0, "DNSNames", names_json(t, at));
+}
+
+static const struct net_iface *iface_on(const struct net_result *r, uint64_t network)
+{
+    for (size_t i = 0; r != NULL && i < r->n_ifaces; i++)
+        if (r->ifaces[i].network == network)
+            return &r->ifaces[i];
+    return NULL;
+}
+
+/* ---- of one that people run by hand ---------------------------------------------------------- */
+
+static void put_bridge(json_t *o, const struct node_box *t, const A *at, const struct net_result *r)
+{
+    const struct sw_predefined *own = sw_predefined_find("bridge");
+
+    (void)json_object_set_new(o, own->name, endpoint_json(t, own->id, at, iface_on(r, 0)));
+}
+
+static void put_asked(json_t *o, const struct agent_api_node *n, const struct node_box *t,
+                      const A *at, const struct net_result *r)
+{
+    const Swarm__V1__NetworkTable *table;
+
+    if (at->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__BRIDGE) {
+        put_bridge(o, t, at, r);
+        return;
+    }
+    table = at->network != 0 ? net_table_of(n->net, at->network) : net_table_find(n->net, at->name);
+    (void)json_object_set_new(o, table != NULL ? table->name : at->name,
+                              endpoint_json(t, table != NULL ? table->id : "", at,
+                                            table != NULL ? iface_on(r, table->key) : NULL));
+}
+
+/* ---- of a task ------------------------------------------------------------------------------- */
+
+static const A *asked_for(const struct node_box *t, uint64_t network)
+{
+    for (size_t i = 0; i < t->spec->n_networks; i++)
+        if (t->spec->networks[i]->network == network)
+            return t->spec->networks[i];
+    return NULL;
+}
+
+/* By name. The node's own bridge counts when there is nothing else, as docker's default one. */
+static void put_found(json_t *o, const struct agent_api_node *n, const struct node_box *t,
+                      const struct net_result *r)
+{
+    for (size_t i = 0; r != NULL && i < r->n_ifaces; i++) {
+        const Swarm__V1__NetworkTable *table = net_table_of(n->net, r->ifaces[i].network);
+
+        if (table != NULL)
+            (void)json_object_set_new(
+                o, table->name,
+                endpoint_json(t, table->id, asked_for(t, table->key), &r->ifaces[i]));
+        else if (r->ifaces[i].network == 0 && json_object_size(o) == 0)
+            put_bridge(o, t, NULL, r);
+    }
+}
+
+json_t *made_networks(const struct agent_api_node *n, const struct node_box *t)
+{
+    const struct net_result *r = net_result_of(n->net, t->container_id);
+    const struct sw_predefined *own = sw_predefined_find(made_network_mode(t));
+    json_t *o = json_object();
+
+    if (own != NULL && strcmp(own->name, "bridge") != 0) {
+        (void)json_object_set_new(o, own->name, endpoint_json(t, own->id, NULL, NULL));
+        (void)json_object_set_new(json_object_get(o, own->name), "NetworkID", json_string(own->id));
+    } else if (!t->plain) {
+        put_found(o, n, t, r);
+    } else {
+        for (size_t i = 0; i < t->spec->n_networks; i++)
+            put_asked(o, n, t, t->spec->networks[i], r);
+        if (t->spec->n_networks == 0 && !t->spec->options->parted)
+            put_bridge(o, t, NULL, r);
+    }
+    return o;
+}
+
+void made_bridge_settings(json_t *settings)
+{
+    static const char *const same[] = { "EndpointID",  "Gateway",     "GlobalIPv6Address",
+                                        "IPAddress",   "IPPrefixLen", "GlobalIPv6PrefixLen",
+                                        "IPv6Gateway", "MacAddress" };
+    const json_t *bridge = json_object_get(json_object_get(settings, "Networks"), "bridge");
+
+    (void)json_object_set_new(settings, "HairpinMode", json_false());
+    (void)json_object_set_new(settings, "LinkLocalIPv6Address", json_string(""));
+    (void)json_object_set_new(settings, "LinkLocalIPv6PrefixLen", json_integer(0));
+    (void)json_object_set_new(settings, "SecondaryIPAddresses", json_null());
+    (void)json_object_set_new(settings, "SecondaryIPv6Addresses", json_null());
+    for (size_t i = 0; i < SW_ARRAY_LEN(same); i++) {
+        json_t *v = json_object_get(bridge, same[i]);
+
+        if (v != NULL)
+            (void)json_object_set(settings, same[i], v);
+        else
+            (void)json_object_set_new(settings, same[i],
+                                      strstr(same[i], "PrefixLen") != NULL ? json_integer(0)
+                                                                           : json_string(""));
+    }
+}

@@ -1,0 +1,593 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * lifecycle.c - the life of containers that people run by hand: POST /containers/create to DELETE.
+ *
+ * A task's container is its managers' business: it can be signalled and paused, not started,
+ * renamed or removed. */
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/create/priv.h"
+#include "agent/api/node_priv.h"
+#include "agent/container/spec/spec.h"
+#include "agent/container/standalone.h"
+#include "agent/event/event.h"
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/rules/signal_name.h"
+#include "proto/pb.h"
+
+/* Return: NULL: replied. */
+static struct plain *find(struct http_request *req, const struct agent_api_node *n)
+{
+    const char *name = http_arg(req, "id");
+    struct node_found c;
+    struct sw_err err;
+
+    if (node_container_find(n, name, &c, &err) == 0) {
+        if (c.plain)
+            return plain_find(n->plains, c.id);
+        (void)sw_err_set(&err, SW_E_CONFLICT,
+                         "container %s belongs to a service, which looks after it: change that",
+                         name);
+    }
+    http_reply_err(req, &err);
+    return NULL;
+}
+
+static void reply(void *arg, const struct sw_err *err)
+{
+    if (err != NULL)
+        http_reply_err(arg, err);
+    else
+        http_reply_empty(arg, 204);
+}
+
+static void order(struct http_request *req, struct plain *p, struct plain_order *o)
+{
+    struct sw_err err;
+
+    o->arg = req;
+    if (o->done == NULL)
+        o->done = reply;
+    if (plain_order(p, o, &err) < 0)
+        http_reply_err(req, &err);
+}
+
+/* ---- create ---------------------------------------------------------------------------------- */
+
+struct creation {
+    struct http_request *req;
+    json_t *warnings;
+    char image[256]; /* "": this node had it */
+};
+
+static void creation_free(struct creation *c)
+{
+    json_decref(c->warnings);
+    sw_free(c);
+}
+
+static void on_created(void *arg, const char *id, const struct sw_err *err)
+{
+    struct creation *c = arg;
+
+    if (err == NULL)
+        http_reply_json(c->req, 201, json_pack("{s:s,s:O}", "Id", id, "Warnings", c->warnings));
+    else if (c->image[0] != '\0' && err->code == SW_E_NOT_FOUND)
+        http_reply_error(c->req, 404, "No such image: %s", c->image);
+    else if (err->code == SW_E_INTERNAL)
+        http_reply_error(c->req, 500, "%s", err->msg);
+    else
+        http_reply_err(c->req, err);
+    creation_free(c);
+}
+
+static const char *wanted_image(const json_t *body)
+{
+    const char *image = docker_json_str(body, "Image");
+
+    return image != NULL ? image : "";
+}
+
+static int decode(const struct agent_api_node *n, json_t *body, const struct image_config *image,
+                  json_t *warnings, Swarm__V1__BoxSpec **out, struct sw_err *err)
+{
+    json_t *host = docker_json_get(body, "HostConfig");
+    int r = create_others_named(n, host, err);
+
+    if (r == 0)
+        r = create_machine(host, n->host, warnings, err);
+    if (r == 0)
+        r = create_decode(out, body, image, err);
+    if (r == 0)
+        r = create_hostname(n, *out, err);
+    return r == 0 ? create_volumes_from(n, host, (*out)->container, err) : r;
+}
+
+static int create(struct http_request *req, const struct agent_api_node *n, json_t *body,
+                  struct sw_err *err)
+{
+    const char *name = http_query(req, "name");
+    struct creation *c = sw_calloc(1, sizeof(*c));
+    struct image_config *image = NULL;
+    Swarm__V1__BoxSpec *s = NULL;
+    int r;
+
+    if (c == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    c->req = req;
+    c->warnings = json_array();
+    if (image_resolve(n->images, wanted_image(body), &image, err) < 0)
+        (void)snprintf(c->image, sizeof(c->image), "%s", wanted_image(body));
+    r = decode(n, body, image, c->warnings, &s, err);
+    image_config_free(image);
+    if (r == 0 && name != NULL && pb_set_string(&s->name, name[0] == '/' ? name + 1 : name) < 0)
+        r = sw_err_set(err, -ENOMEM, "out of memory");
+    if (r == 0)
+        r = plain_create(n->plains, sw_steal(s), on_created, c, err);
+    pb_free(s);
+    if (r < 0)
+        creation_free(c);
+    return r;
+}
+
+/* "linux/arm64": an image for another machine is none, so that the client looks for the right one. */
+static int check_platform(const struct agent_api_node *n, const char *platform, const char *name,
+                          struct sw_err *err)
+{
+    const struct image *img = NULL;
+    char actual[80];
+    size_t len;
+
+    if (platform == NULL || platform[0] == '\0' || image_find(n->images, name, &img, err) < 0)
+        return 0; /* told later */
+    (void)snprintf(actual, sizeof(actual), "linux/%s", img->architecture);
+    len = strlen(actual);
+    return platform[5] == '\0' || (strncmp(platform, actual, len) == 0 &&
+                                   (platform[len] == '\0' || platform[len] == '/'))
+               ? 0
+               : sw_err_set(err, SW_E_NOT_FOUND,
+                            "image with reference %s was found but does not match the specified "
+                            "platform: wanted %s, actual: %s",
+                            name, platform, actual);
+}
+
+static void on_create(struct http_request *req, void *arg)
+{
+    const struct agent_api_node *n = arg;
+    const char *platform = http_query(req, "platform");
+    json_t *body = NULL;
+    struct sw_err err;
+    int r = 0;
+
+    if (platform != NULL && platform[0] != '\0' && strncmp(platform, "linux", 5) != 0)
+        r = sw_err_set(&err, SW_E_UNSUPPORTED, "platform is not supported by swarmd: %s", platform);
+    if (r == 0)
+        r = http_body_json(req, false, &body, &err);
+    if (r == 0)
+        r = check_platform(n, platform, wanted_image(body), &err);
+    if (r == 0)
+        r = create(req, n, body, &err);
+    json_decref(body);
+    if (r < 0)
+        http_reply_err(req, &err);
+}
+
+/* ---- start, stop ----------------------------------------------------------------------------- */
+
+/* The client makes its exit code of the text: 127 of "not found", 126 of "permission denied". */
+static void on_started(void *arg, const struct sw_err *err)
+{
+    if (err != NULL && strncmp(err->msg, "exec: ", 6) == 0)
+        http_reply_error(arg, 400,
+                         "failed to create shim task: OCI runtime create failed: runc create "
+                         "failed: unable to start container process: %s: unknown",
+                         err->msg);
+    else
+        reply(arg, err);
+}
+
+static void on_start(struct http_request *req, void *arg)
+{
+    struct plain_order o = { .what = PLAIN_START, .done = on_started };
+    struct plain *p;
+    size_t len;
+
+    (void)http_body(req, &len);
+    if (len > 2 && http_api_version(req) >= 124) { /* "{}" says nothing */
+        http_reply_error(req, 400,
+                         "starting container with non-empty request body was deprecated since API "
+                         "v1.22 and removed in v1.24");
+        return;
+    }
+    if (http_query(req, "checkpoint") != NULL && http_query(req, "checkpoint")[0] != '\0') {
+        http_reply_error(req, 501, "checkpoint is not supported by swarmd");
+        return;
+    }
+    p = find(req, arg);
+    if (p != NULL)
+        order(req, p, &o);
+}
+
+/* "t" and "signal" of stop and restart. */
+static int read_stop(const struct http_request *req, struct plain_order *o, struct sw_err *err)
+{
+    const char *signal = http_query(req, "signal");
+    int64_t s;
+    int r = http_query_int(req, "t", INT64_MIN, &s, err);
+
+    if (r < 0)
+        return r;
+    o->grace_ms = s == INT64_MIN
+                      ? -1
+                      : (s < 0 ? PLAIN_FOREVER_MS : SW_MIN(s, PLAIN_FOREVER_MS / 1000) * 1000);
+    if (signal == NULL || signal[0] == '\0')
+        return 0;
+    o->signo = sw_signal(signal);
+    return o->signo != 0 ? 0 : sw_err_set(err, SW_E_INVALID, "Invalid signal: %s", signal);
+}
+
+static void end(struct http_request *req, const struct agent_api_node *n, enum plain_what what)
+{
+    struct plain_order o = { .what = what };
+    struct sw_err err;
+    struct plain *p;
+
+    if (read_stop(req, &o, &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    if (what == PLAIN_RESTART)
+        o.done = on_started;
+    p = find(req, n);
+    if (p != NULL)
+        order(req, p, &o);
+}
+
+static void on_stop(struct http_request *req, void *arg)
+{
+    end(req, arg, PLAIN_STOP);
+}
+
+static void on_restart(struct http_request *req, void *arg)
+{
+    end(req, arg, PLAIN_RESTART);
+}
+
+/* It is over when the process is: docker kill and docker rm follow each other. */
+static int kill_plain(struct http_request *req, struct plain *p, struct sw_err *err)
+{
+    struct plain_order o = { .what = PLAIN_STOP, .done = reply, .arg = req };
+
+    return plain_order(p, &o, err);
+}
+
+static void on_kill(struct http_request *req, void *arg)
+{
+    const struct agent_api_node *n = arg;
+    const char *name = http_arg(req, "id");
+    const char *text = http_query(req, "signal");
+    int signo = text != NULL && text[0] != '\0' ? sw_signal(text) : SIGKILL;
+    struct node_found c;
+    struct sw_err err;
+    int r = node_container_find(n, name, &c, &err);
+
+    if (r < 0)
+        (void)sw_err_wrap(&err, "Cannot kill container: %s", name);
+    if (r == 0 && signo == 0)
+        r = sw_err_set(&err, SW_E_INVALID, "Invalid signal: %s", text);
+    if (r == 0 && c.container == NULL)
+        r = sw_err_set(&err, SW_E_CONFLICT,
+                       "Cannot kill container: %s: Container %s is not running", name, c.id);
+    if (r == 0 && c.plain && signo == SIGKILL) {
+        r = kill_plain(req, plain_find(n->plains, c.id), &err);
+        if (r == 0)
+            return;
+    }
+    if (r == 0 && c.plain && signo == SIGTERM)
+        box_keep_off(plain_box(plain_find(n->plains, c.id)));
+    if (r == 0)
+        r = container_signal(c.container, signo, &err);
+    if (r == 0)
+        box_sent(boxes_find(n->boxes, c.id), signo);
+    reply(req, r < 0 ? &err : NULL);
+}
+
+/* ---- wait ------------------------------------------------------------------------------------ */
+
+struct waiting {
+    struct box_wait wait;
+    struct http_request *req;
+};
+
+static void tell_code(struct http_request *req, int code)
+{
+    (void)http_stream_json(req, json_pack("{s:i}", "StatusCode", code));
+    http_stream_end(req);
+}
+
+static void on_over(struct box_wait *w, int code)
+{
+    struct waiting *v = sw_container_of(w, struct waiting, wait);
+
+    if (code < 0)
+        http_abort(v->req);
+    else
+        tell_code(v->req, code);
+    sw_free(v);
+}
+
+static void on_waiter_gone(struct http_request *req, void *arg)
+{
+    struct waiting *v = arg;
+
+    box_wait_end(&v->wait);
+    http_abort(req);
+    sw_free(v);
+}
+
+/* What it ended with last, or was not started with. */
+static int code_of(const struct agent_api_node *n, const struct node_found *c)
+{
+    struct box_info i;
+
+    if (c->plain)
+        return plain_code(plain_find(n->plains, c->id));
+    box_tell(boxes_find(n->boxes, c->id), &i);
+    return i.exit->code;
+}
+
+static void on_wait(struct http_request *req, void *arg)
+{
+    static const char *const conditions[] = { "not-running", "next-exit", "removed" };
+    const struct agent_api_node *n = arg;
+    const char *text = http_query(req, "condition");
+    struct waiting *v;
+    struct node_found c;
+    struct sw_err err;
+    unsigned until = 0;
+
+    while (text != NULL && text[0] != '\0' && until < SW_ARRAY_LEN(conditions) &&
+           strcmp(text, conditions[until]) != 0)
+        until++;
+    if (until == SW_ARRAY_LEN(conditions)) {
+        http_reply_error(req, 400, "invalid condition: \"%s\"", text);
+        return;
+    }
+    if (node_container_find(n, http_arg(req, "id"), &c, &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    v = sw_calloc(1, sizeof(*v));
+    if (v == NULL) {
+        http_reply_error(req, 500, "out of memory");
+        return;
+    }
+    v->req = req;
+    v->wait.until = (enum box_until)until;
+    v->wait.done = on_over;
+    http_stream_start(req, 200, "application/json"); /* clients start it when they see this */
+    if (!box_wait(boxes_find(n->boxes, c.id), &v->wait)) {
+        sw_free(v);
+        tell_code(req, code_of(n, &c));
+        return;
+    }
+    http_on_close(req, on_waiter_gone, v);
+}
+
+/* ---- pause ----------------------------------------------------------------------------------- */
+
+struct freezing {
+    struct http_request *req;
+    const struct boxes *boxes;
+    char id[CONTAINER_ID_CHARS + 1];
+    bool pause;
+};
+
+static void on_frozen(int status, void *data)
+{
+    struct freezing *f = data;
+    const struct box *b = boxes_find(f->boxes, f->id);
+
+    if (status == -ESRCH) { /* it ended, or is being stopped */
+        http_reply_error(f->req, 409, "Container %s is not running", f->id);
+    } else if (status < 0) {
+        http_reply_error(f->req, 500, "the kernel does not freeze or thaw it: %s",
+                         strerror(-status));
+    } else {
+        if (b != NULL)
+            box_tell_event(b, f->pause ? "pause" : "unpause", NULL, 0);
+        http_reply_empty(f->req, 204);
+    }
+    sw_free(f);
+}
+
+static void freeze(struct http_request *req, const struct agent_api_node *n, bool pause)
+{
+    struct freezing *f = sw_calloc(1, sizeof(*f));
+    struct node_found c;
+    struct sw_err err;
+    int r = f != NULL ? node_container_find(n, http_arg(req, "id"), &c, &err)
+                      : sw_err_set(&err, -ENOMEM, "out of memory");
+
+    if (r == 0 && c.container == NULL)
+        r = sw_err_set(&err, SW_E_CONFLICT, "Container %s is not running", c.id);
+    if (r == 0 && container_is_paused(c.container) == pause)
+        r = sw_err_set(&err, pause ? SW_E_CONFLICT : SW_E_SEQUENCE, "Container %s is %s paused",
+                       c.id, pause ? "already" : "not");
+    if (r == 0) {
+        *f = (struct freezing){ .req = req, .boxes = n->boxes, .pause = pause };
+        memcpy(f->id, c.id, sizeof(f->id));
+        r = container_pause(c.container, pause, on_frozen, f, &err);
+    }
+    if (r < 0) {
+        sw_free(f);
+        http_reply_err(req, &err);
+    }
+}
+
+static void on_pause(struct http_request *req, void *arg)
+{
+    freeze(req, arg, true);
+}
+
+static void on_unpause(struct http_request *req, void *arg)
+{
+    freeze(req, arg, false);
+}
+
+/* ---- change ---------------------------------------------------------------------------------- */
+
+static Swarm__V1__BoxSpec *copy_of(const struct plain *p)
+{
+    struct box_info i;
+
+    box_tell(plain_box(p), &i);
+    return pb_clone(i.spec);
+}
+
+static void on_rename(struct http_request *req, void *arg)
+{
+    char was[300];
+    const char *name = http_query(req, "name");
+    struct plain *p = find(req, arg);
+    Swarm__V1__BoxSpec *s;
+    struct sw_err err;
+    int r = 0;
+
+    if (p == NULL)
+        return;
+    if (name == NULL || name[0] == '\0' || (name[0] == '/' && name[1] == '\0')) {
+        http_reply_error(req, 400, "Neither old nor new names may be empty");
+        return;
+    }
+    name += name[0] == '/';
+    s = copy_of(p);
+    (void)snprintf(was, sizeof(was), "/%s", s != NULL ? s->name : "");
+    if (s == NULL)
+        r = sw_err_set(&err, -ENOMEM, "out of memory");
+    else if (strcmp(s->name, name) == 0)
+        r = sw_err_set(&err, SW_E_INVALID,
+                       "Renaming a container with the same name as its current name");
+    else if (pb_set_string(&s->name, name) < 0)
+        r = sw_err_set(&err, -ENOMEM, "out of memory");
+    if (r == 0)
+        r = plain_change(p, sw_steal(s), &err);
+    if (r == 0)
+        box_tell_event(plain_box(p), "rename", &(struct event_attribute){ "oldName", was }, 1);
+    pb_free(s);
+    reply(req, r < 0 ? &err : NULL);
+}
+
+/* What is 0 stays as it is. */
+static struct container_resources limits_of(const Swarm__V1__BoxSpec *s)
+{
+    const Swarm__V1__ResourceRequirements *rr = s->resources;
+    const Swarm__V1__BoxOptions *o = s->options;
+
+    return (struct container_resources){
+        .nano_cpus = rr->limits->nano_cpus,
+        .memory_bytes = rr->limits->memory_bytes,
+        .memory_swap_bytes = rr->swap_bytes == NULL ? 0
+                             : rr->swap_bytes->value < 0
+                                 ? -1
+                                 : rr->limits->memory_bytes + rr->swap_bytes->value,
+        .memory_low_bytes = rr->reservations->memory_bytes,
+        .pids = rr->limits->pids,
+        .cpu_shares = (uint64_t)o->cpu_shares,
+        .cpu_period_us = (uint64_t)o->cpu_period_us,
+        .cpu_quota_us = o->cpu_quota_us,
+        .cpuset_cpus = o->cpuset_cpus[0] != '\0' ? o->cpuset_cpus : NULL,
+        .cpuset_mems = o->cpuset_mems[0] != '\0' ? o->cpuset_mems : NULL,
+        .block_weight = o->block_weight,
+    };
+}
+
+static int update(struct plain *p, json_t *body, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__BoxSpec *s = copy_of(p);
+    struct container_resources limits;
+    struct box_info i;
+    int r = s != NULL ? update_decode(s, body, err) : sw_err_set(err, -ENOMEM, "out of memory");
+
+    box_tell(plain_box(p), &i);
+    if (r == 0 && i.stage == BOX_RUNNING && i.container != NULL) {
+        limits = limits_of(s);
+        r = container_update(i.container, &limits, err);
+    }
+    if (r == 0)
+        r = plain_change(p, sw_steal(s), err);
+    if (r == 0)
+        box_tell_event(plain_box(p), "update", NULL, 0);
+    return r;
+}
+
+static void on_update(struct http_request *req, void *arg)
+{
+    const struct agent_api_node *n = arg;
+    struct plain *p = find(req, n);
+    json_t *warnings = json_array();
+    json_t *body = NULL;
+    struct sw_err err;
+    int r;
+
+    if (p == NULL) {
+        json_decref(warnings);
+        return;
+    }
+    r = http_body_json(req, false, &body, &err);
+    if (r == 0)
+        r = create_machine(body, n->host, warnings, &err);
+    if (r == 0)
+        r = update(p, body, &err);
+    json_decref(body);
+    if (r < 0)
+        http_reply_err(req, &err);
+    else
+        http_reply_json(req, 200, json_pack("{s:O}", "Warnings", warnings));
+    json_decref(warnings);
+}
+
+/* ---- remove ---------------------------------------------------------------------------------- */
+
+static void on_delete(struct http_request *req, void *arg)
+{
+    struct plain_order o = { .what = PLAIN_REMOVE,
+                             .force = http_query_bool(req, "force", false),
+                             .volumes = http_query_bool(req, "v", false) };
+    struct plain *p;
+
+    if (http_query_bool(req, "link", false)) {
+        http_reply_error(req, 501, "link is not supported by swarmd");
+        return;
+    }
+    p = find(req, arg);
+    if (p != NULL)
+        order(req, p, &o);
+}
+
+const struct http_route agent_api_node_routes[] = {
+    { "POST", "/build", node_build_any, HTTP_BODY_STREAM, 0 },
+    { "POST", "/build/cancel", node_build_cancel, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/session", node_session, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/grpc", node_grpc, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/build/prune", node_build_prune, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/create", on_create, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/prune", node_containers_prune, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id}/start", on_start, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id}/stop", on_stop, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id}/restart", on_restart, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id}/kill", on_kill, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id}/wait", on_wait, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id}/pause", on_pause, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id}/unpause", on_unpause, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id}/rename", on_rename, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id}/update", on_update, HTTP_BODY_WHOLE, 0 },
+    { "DELETE", "/containers/{id}", on_delete, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/commit", node_commit, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/networks/{id}/connect", node_network_connect, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/networks/{id}/disconnect", node_network_disconnect, HTTP_BODY_WHOLE, 0 },
+};
+const size_t agent_api_node_routes_len = SW_ARRAY_LEN(agent_api_node_routes);

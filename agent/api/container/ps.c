@@ -1,0 +1,560 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Source: ps(1), proc(5); procps-ng 4, src/ps/output.c. */
+#include "agent/api/container/ps.h"
+
+#include <errno.h>
+#include <pwd.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/sysinfo.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "common/base/alloc.h"
+#include "common/base/buf.h"
+#include "common/base/macro.h"
+#include "common/base/text.h"
+#include "common/base/time.h"
+#include "common/io/file.h"
+
+#define TEXT_MAX    128       /* of a column, except the command's */
+#define COMMAND_MAX (1 << 20) /* bytes of a command line that are read */
+
+struct process {
+    const struct ps_world *w;
+    int pid;
+    unsigned uid, gid;
+    char comm[64];
+    char state;
+    int ppid, pgrp, session, tty, tpgid;
+    unsigned flags;
+    unsigned long long utime, stime, start; /* ticks */
+    long priority, nice, threads;
+    unsigned long vsize, rss; /* bytes, pages */
+    unsigned long locked_kib;
+};
+
+struct ps_column {
+    const char *key;
+    const char *title;
+    void (*show)(const struct process *p, char out[TEXT_MAX]); /* NULL: the command line */
+};
+
+/* ---- what /proc tells ---- */
+
+static bool read_stat(struct process *p)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct sw_err ignored;
+    char path[256];
+    const char *from;
+    const char *to;
+
+    (void)snprintf(path, sizeof(path), "%s/%d/stat", p->w->proc, p->pid);
+    if (sw_file_read(path, 4096, &text, &ignored) != 0)
+        return false;
+    from = strchr(sw_buf_str(&text), '(');
+    to = strrchr(sw_buf_str(&text), ')'); /* a name may have one, too */
+    if (from == NULL || to == NULL || to < from)
+        return false;
+    (void)snprintf(p->comm, sizeof(p->comm), "%.*s", (int)(to - from - 1), from + 1);
+    return sscanf(to + 1,
+                  " %c %d %d %d %d %d %u %*u %*u %*u %*u %llu %llu %*d %*d %ld %ld %ld %*d %llu "
+                  "%lu %lu",
+                  &p->state, &p->ppid, &p->pgrp, &p->session, &p->tty, &p->tpgid, &p->flags,
+                  &p->utime, &p->stime, &p->priority, &p->nice, &p->threads, &p->start, &p->vsize,
+                  &p->rss) == 15;
+}
+
+static bool read_status(struct process *p)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct sw_err ignored;
+    char path[256];
+    const char *uid;
+    const char *gid;
+    const char *locked;
+
+    (void)snprintf(path, sizeof(path), "%s/%d/status", p->w->proc, p->pid);
+    if (sw_file_read(path, 65536, &text, &ignored) != 0)
+        return false;
+    uid = strstr(sw_buf_str(&text), "\nUid:");
+    gid = strstr(sw_buf_str(&text), "\nGid:");
+    locked = strstr(sw_buf_str(&text), "\nVmLck:");
+    if (locked != NULL)
+        (void)sscanf(locked, "\nVmLck: %lu", &p->locked_kib);
+    /* the second is the effective one */
+    return uid != NULL && gid != NULL && sscanf(uid, "\nUid: %*u %u", &p->uid) == 1 &&
+           sscanf(gid, "\nGid: %*u %u", &p->gid) == 1;
+}
+
+/* ---- columns ---- */
+
+static void put(char out[TEXT_MAX], const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+static void put(char out[TEXT_MAX], const char *fmt, ...)
+{
+    va_list ap;
+
+    va_start(ap, fmt);
+    (void)vsnprintf(out, TEXT_MAX, fmt, ap);
+    va_end(ap);
+}
+
+static void show_pid(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%d", p->pid);
+}
+
+static void show_ppid(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%d", p->ppid);
+}
+
+static void show_pgid(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%d", p->pgrp);
+}
+
+static void show_sid(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%d", p->session);
+}
+
+static void show_uid(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%u", p->uid);
+}
+
+static void show_gid(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%u", p->gid);
+}
+
+/* As this machine calls the user, which need not be the name inside. */
+static void show_user(const struct process *p, char out[TEXT_MAX])
+{
+    FILE *f = fopen(p->w->passwd, "re");
+    struct passwd entry;
+    struct passwd *found = NULL;
+    char text[4096];
+
+    show_uid(p, out);
+    if (f == NULL)
+        return;
+    while (fgetpwent_r(f, &entry, text, sizeof(text), &found) == 0)
+        if (entry.pw_uid == p->uid) {
+            put(out, strlen(entry.pw_name) > 8 ? "%.7s+" : "%s", entry.pw_name);
+            break;
+        }
+    (void)fclose(f);
+}
+
+static uint64_t age_s(const struct process *p)
+{
+    uint64_t start = p->start / p->w->ticks;
+
+    return p->w->up_s > start ? p->w->up_s - start : 0;
+}
+
+/* In tenths. */
+static uint64_t cpu_share(const struct process *p)
+{
+    uint64_t age = age_s(p);
+
+    return age > 0 ? (p->utime + p->stime) * 1000 / p->w->ticks / age : 0;
+}
+
+static void show_c(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%u", (unsigned)SW_MIN(cpu_share(p) / 10, 99u));
+}
+
+static void show_cpu(const struct process *p, char out[TEXT_MAX])
+{
+    uint64_t share = cpu_share(p);
+
+    if (share > 999)
+        put(out, "%u", (unsigned)(share / 10));
+    else
+        put(out, "%u.%u", (unsigned)(share / 10), (unsigned)(share % 10));
+}
+
+static unsigned long rss_kib(const struct process *p)
+{
+    return p->rss * ((unsigned long)sysconf(_SC_PAGESIZE) / 1024);
+}
+
+static void show_memory(const struct process *p, char out[TEXT_MAX])
+{
+    uint64_t share = p->w->memory_kib > 0 ? (uint64_t)rss_kib(p) * 1000 / p->w->memory_kib : 0;
+
+    share = SW_MIN(share, 999u);
+    put(out, "%u.%u", (unsigned)(share / 10), (unsigned)(share % 10));
+}
+
+static void show_vsz(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%lu", p->vsize / 1024);
+}
+
+static void show_rss(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%lu", rss_kib(p));
+}
+
+static void show_tty(const struct process *p, char out[TEXT_MAX])
+{
+    unsigned major = (unsigned)p->tty >> 8 & 0xfff;
+    unsigned minor = ((unsigned)p->tty & 0xff) | ((unsigned)p->tty >> 12 & 0xfff00);
+
+    if (major >= 136 && major <= 143)
+        put(out, "pts/%u", minor + (major - 136) * 256);
+    else if (major == 4 && minor < 64)
+        put(out, "tty%u", minor);
+    else
+        put(out, "?");
+}
+
+static void show_s(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%c", p->state);
+}
+
+static void show_stat(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%c%s%s%s%s%s", p->state,
+        p->nice < 0   ? "<"
+        : p->nice > 0 ? "N"
+                      : "",
+        p->locked_kib > 0 ? "L" : "", p->session == p->pid ? "s" : "", p->threads > 1 ? "l" : "",
+        p->pgrp == p->tpgid ? "+" : "");
+}
+
+static void show_nice(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%ld", p->nice);
+}
+
+static void show_priority(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%ld", 39 - p->priority);
+}
+
+static void show_threads(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%ld", p->threads);
+}
+
+static void show_comm(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%s%s", p->comm, p->state == 'Z' ? " <defunct>" : "");
+}
+
+static struct tm local(int64_t s)
+{
+    time_t t = (time_t)s;
+    struct tm tm = { 0 };
+
+    (void)localtime_r(&t, &tm);
+    return tm;
+}
+
+static struct tm began(const struct process *p)
+{
+    return local(p->w->now_s - (int64_t)age_s(p));
+}
+
+/* The time of today, else the day, else the year. */
+static void show_stime(const struct process *p, char out[TEXT_MAX])
+{
+    struct tm now = local(p->w->now_s);
+    struct tm then = began(p);
+
+    if (now.tm_year != then.tm_year)
+        (void)strftime(out, TEXT_MAX, "%Y", &then);
+    else if (now.tm_yday != then.tm_yday)
+        (void)strftime(out, TEXT_MAX, "%b%d", &then);
+    else
+        (void)strftime(out, TEXT_MAX, "%H:%M", &then);
+}
+
+static void show_lstart(const struct process *p, char out[TEXT_MAX])
+{
+    struct tm then = began(p);
+
+    (void)strftime(out, TEXT_MAX, "%a %b %e %H:%M:%S %Y", &then);
+}
+
+static void span_text(uint64_t s, char out[TEXT_MAX], bool short_form)
+{
+    unsigned days = (unsigned)(s / 86400);
+    unsigned h = (unsigned)(s / 3600 % 24);
+    unsigned m = (unsigned)(s / 60 % 60);
+    char day[16] = "";
+
+    if (days > 0)
+        (void)snprintf(day, sizeof(day), "%u-", days);
+    if (short_form && days == 0 && h == 0)
+        put(out, "%02u:%02u", m, (unsigned)(s % 60));
+    else
+        put(out, "%s%02u:%02u:%02u", day, h, m, (unsigned)(s % 60));
+}
+
+static uint64_t cpu_s(const struct process *p)
+{
+    return (p->utime + p->stime) / p->w->ticks;
+}
+
+static void show_time(const struct process *p, char out[TEXT_MAX])
+{
+    span_text(cpu_s(p), out, false);
+}
+
+static void show_bsd_time(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%u:%02u", (unsigned)(cpu_s(p) / 60), (unsigned)(cpu_s(p) % 60));
+}
+
+static void show_elapsed(const struct process *p, char out[TEXT_MAX])
+{
+    span_text(age_s(p), out, true);
+}
+
+static void show_elapsed_s(const struct process *p, char out[TEXT_MAX])
+{
+    put(out, "%llu", (unsigned long long)age_s(p));
+}
+
+static const struct ps_column columns[] = {
+    { "pid", "PID", show_pid },
+    { "ppid", "PPID", show_ppid },
+    { "pgid", "PGID", show_pgid },
+    { "pgrp", "PGRP", show_pgid },
+    { "sid", "SID", show_sid },
+    { "sess", "SESS", show_sid },
+    { "uid", "UID", show_uid },
+    { "euid", "EUID", show_uid },
+    { "gid", "GID", show_gid },
+    { "egid", "EGID", show_gid },
+    { "user", "USER", show_user },
+    { "euser", "EUSER", show_user },
+    { "uname", "USER", show_user },
+    { "c", "C", show_c },
+    { "pcpu", "%CPU", show_cpu },
+    { "%cpu", "%CPU", show_cpu },
+    { "pmem", "%MEM", show_memory },
+    { "%mem", "%MEM", show_memory },
+    { "vsz", "VSZ", show_vsz },
+    { "vsize", "VSZ", show_vsz },
+    { "rss", "RSS", show_rss },
+    { "rssize", "RSS", show_rss },
+    { "tty", "TT", show_tty },
+    { "tt", "TT", show_tty },
+    { "tname", "TTY", show_tty },
+    { "s", "S", show_s },
+    { "state", "S", show_s },
+    { "stat", "STAT", show_stat },
+    { "ni", "NI", show_nice },
+    { "nice", "NI", show_nice },
+    { "pri", "PRI", show_priority },
+    { "nlwp", "NLWP", show_threads },
+    { "thcount", "THCNT", show_threads },
+    { "stime", "STIME", show_stime },
+    { "start_time", "START", show_stime },
+    { "lstart", "STARTED", show_lstart },
+    { "time", "TIME", show_time },
+    { "cputime", "TIME", show_time },
+    { "bsdtime", "TIME", show_bsd_time },
+    { "etime", "ELAPSED", show_elapsed },
+    { "etimes", "ELAPSED", show_elapsed_s },
+    { "comm", "COMMAND", show_comm },
+    { "ucmd", "CMD", show_comm },
+    { "args", "COMMAND", NULL },
+    { "command", "COMMAND", NULL },
+    { "cmd", "CMD", NULL },
+};
+static const struct ps_column full_user = { "uid", "UID", show_user }; /* -f */
+
+/* ---- options ---- */
+
+static const struct ps_column *column_of(const char *key, size_t len)
+{
+    for (size_t i = 0; i < SW_ARRAY_LEN(columns); i++)
+        if (strlen(columns[i].key) == len && memcmp(columns[i].key, key, len) == 0)
+            return &columns[i];
+    return NULL;
+}
+
+static int add_columns(struct ps_format *f, const char *list, struct sw_err *err)
+{
+    for (;;) {
+        size_t n = strcspn(list, ",");
+        const struct ps_column *c = column_of(list, n);
+
+        if (c == NULL)
+            return sw_err_set(err, SW_E_INVALID, "ps: column \"%.*s\" is not supported by swarmd",
+                              (int)SW_MIN(n, 100u), list);
+        if (f->n == PS_COLUMNS_MAX)
+            return sw_err_set(err, SW_E_INVALID, "ps: more than %d columns", PS_COLUMNS_MAX);
+        f->columns[f->n++] = c;
+        if (list[n] == '\0')
+            return 0;
+        list += n + 1;
+    }
+}
+
+struct wanted {
+    bool full, user; /* -f, u */
+    bool jobs;       /* BSD's form of the short list: x */
+    bool lists;      /* the next word is one of columns */
+};
+
+/* The letters of one word: "-ef", "aux". */
+static int read_letters(struct ps_format *f, const char *word, struct wanted *w, struct sw_err *err)
+{
+    bool unix_style = *word == '-';
+    const char *s = unix_style ? word + 1 : word;
+
+    /* "-aux" is a common slip, which ps forgives */
+    if (unix_style && strcmp(s, "aux") == 0)
+        unix_style = false;
+    for (; *s != '\0'; s++) {
+        if (*s == 'o') {
+            if (s[1] != '\0')
+                return add_columns(f, s + 1, err);
+            w->lists = true;
+            return 0;
+        }
+        if (*s == 'f' && unix_style)
+            w->full = true;
+        else if (*s == 'u' && !unix_style)
+            w->user = true;
+        else if ((*s == 'x' || *s == 'a') && !unix_style)
+            w->jobs = true;
+        else if (strchr(unix_style ? "eAadw" : "w", *s) == NULL)
+            return sw_err_set(err, SW_E_INVALID,
+                              "ps: option \"%c\" of \"%.100s\" is not supported by swarmd", *s,
+                              word);
+    }
+    return 0;
+}
+
+static int read_word(struct ps_format *f, const char *word, struct wanted *w, struct sw_err *err)
+{
+    static const char format[] = "--format";
+
+    if (w->lists) {
+        w->lists = false;
+        return add_columns(f, word, err);
+    }
+    if (strcmp(word, format) == 0) {
+        w->lists = true;
+        return 0;
+    }
+    if (strncmp(word, format, sizeof(format) - 1) == 0 && word[sizeof(format) - 1] == '=')
+        return add_columns(f, word + sizeof(format), err);
+    return read_letters(f, word, w, err);
+}
+
+int ps_parse(struct ps_format *out, const char *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(args != NULL && *args != '\0' ? args : "-ef");
+    struct wanted w = { 0 };
+    char *rest = NULL;
+    int r = copy == NULL ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+
+    out->n = 0;
+    for (char *word = copy == NULL ? NULL : strtok_r(copy, " \t", &rest); word != NULL && r == 0;
+         word = strtok_r(NULL, " \t", &rest))
+        r = read_word(out, word, &w, err);
+    if (r < 0)
+        return r;
+    if (w.lists)
+        return sw_err_set(err, SW_E_INVALID, "ps: a list of columns must follow -o");
+    if (out->n > 0)
+        return 0;
+    if (w.full) {
+        r = add_columns(out, "uid,pid,ppid,c,stime,tname,time,cmd", err);
+        out->columns[0] = &full_user;
+        return r;
+    }
+    return add_columns(out,
+                       w.user   ? "user,pid,pcpu,pmem,vsz,rss,tname,stat,start_time,bsdtime,command"
+                       : w.jobs ? "pid,tname,stat,bsdtime,command"
+                                : "pid,tname,time,ucmd",
+                       err);
+}
+
+json_t *ps_titles(const struct ps_format *f)
+{
+    json_t *a = json_array();
+
+    for (size_t i = 0; i < f->n; i++)
+        (void)json_array_append_new(a, json_string(f->columns[i]->title));
+    return a;
+}
+
+/* ---- rows ---- */
+
+static json_t *text_json(char *s)
+{
+    sw_text_repair(s);
+    return json_string(s);
+}
+
+static json_t *command_json(const struct process *p)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    struct sw_err ignored;
+    char path[256];
+    char name[TEXT_MAX];
+
+    (void)snprintf(path, sizeof(path), "%s/%d/cmdline", p->w->proc, p->pid);
+    (void)sw_file_read(path, COMMAND_MAX, &text, &ignored);
+    while (text.len > 0 && text.data[text.len - 1] == '\0')
+        text.len--;
+    if (text.len == 0) { /* a kernel thread, or a zombie */
+        put(name, "[%s]%s", p->comm, p->state == 'Z' ? " <defunct>" : "");
+        return text_json(name);
+    }
+    for (size_t i = 0; i < text.len; i++)
+        if (text.data[i] < ' ')
+            text.data[i] = text.data[i] == '\0' ? ' ' : '?';
+    return text_json((char *)text.data);
+}
+
+json_t *ps_row(const struct ps_format *f, const struct ps_world *w, pid_t pid)
+{
+    struct process p = { .w = w, .pid = pid };
+    json_t *row;
+
+    if (!read_stat(&p) || !read_status(&p))
+        return NULL;
+    row = json_array();
+    for (size_t i = 0; i < f->n; i++) {
+        char text[TEXT_MAX];
+
+        if (f->columns[i]->show == NULL) {
+            (void)json_array_append_new(row, command_json(&p));
+            continue;
+        }
+        f->columns[i]->show(&p, text);
+        (void)json_array_append_new(row, text_json(text));
+    }
+    return row;
+}
+
+void ps_world_now(struct ps_world *w)
+{
+    struct sysinfo si = { 0 };
+
+    (void)sysinfo(&si);
+    *w = (struct ps_world){ .proc = "/proc",
+                            .passwd = "/etc/passwd",
+                            .now_s = sw_now_ns() / SW_NS_PER_S,
+                            .up_s = (uint64_t)si.uptime,
+                            .memory_kib = (uint64_t)si.totalram * si.mem_unit / 1024,
+                            .ticks = (unsigned)sysconf(_SC_CLK_TCK) };
+}

@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * top_resize.c - what goes on in a container: its processes, its terminal. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "agent/api/api_priv.h"
+#include "agent/api/container/ps.h"
+#include "agent/api/node_priv.h"
+#include "agent/event/event.h"
+#include "common/base/alloc.h"
+
+static int by_pid(const void *a, const void *b)
+{
+    const pid_t x = *(const pid_t *)a;
+    const pid_t y = *(const pid_t *)b;
+
+    return (x > y) - (x < y);
+}
+
+static void on_top(struct http_request *req, void *arg)
+{
+    SW_CLEANUP(sw_free_ptr) pid_t *pids = NULL;
+    struct ps_world world;
+    struct ps_format f;
+    struct node_found c = { 0 };
+    struct sw_err err;
+    json_t *rows;
+    size_t n = 0;
+    int r = ps_parse(&f, http_query(req, "ps_args"), &err);
+
+    if (r == 0)
+        r = api_container_find(arg, http_arg(req, "id"), &c, &err);
+    if (r == 0 && c.container == NULL)
+        r = sw_err_set(&err, SW_E_CONFLICT, "Container %s is not running", c.id);
+    if (r == 0)
+        r = container_pids(c.container, &pids, &n, &err);
+    if (r < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    if (pids != NULL)
+        qsort(pids, n, sizeof(*pids), by_pid);
+    ps_world_now(&world);
+    rows = json_array();
+    for (size_t i = 0; pids != NULL && i < n; i++) {
+        json_t *row = ps_row(&f, &world, pids[i]);
+
+        if (row != NULL) /* it has not ended meanwhile */
+            (void)json_array_append_new(rows, row);
+    }
+    api_container_event(arg, c.id, "top", NULL, 0);
+    http_reply_json(req, 200, json_pack("{s:o,s:o}", "Titles", ps_titles(&f), "Processes", rows));
+}
+
+static void ask(struct http_request *req, const struct agent_api *a,
+                void (*fn)(struct http_request *req, const char *name, void *arg))
+{
+    if (fn == NULL)
+        http_reply_error(req, 501, "%s is not supported by swarmd", http_path(req));
+    else
+        fn(req, http_arg(req, "id"), a->arg);
+}
+
+static void on_attach(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+
+    ask(req, a, a->ops->container_attach);
+}
+
+static void on_archive(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+
+    ask(req, a, a->ops->container_archive);
+}
+
+static void on_export(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+
+    ask(req, a, a->ops->container_export);
+}
+
+int api_terminal_size(const struct http_request *req, unsigned *rows, unsigned *cols,
+                      struct sw_err *err)
+{
+    int64_t h = 0;
+    int64_t w = 0;
+
+    if (http_query_int(req, "h", 0, &h, err) < 0 || http_query_int(req, "w", 0, &w, err) < 0)
+        return err->code;
+    if (h < 0 || h > UINT16_MAX || w < 0 || w > UINT16_MAX)
+        return sw_err_set(err, SW_E_INVALID, "h and w must be between 0 and %d", UINT16_MAX);
+    *rows = (unsigned)h;
+    *cols = (unsigned)w;
+    return 0;
+}
+
+static void on_resize(struct http_request *req, void *arg)
+{
+    char height[12];
+    char width[12];
+    const struct event_attribute more[] = { { "height", height }, { "width", width } };
+    struct node_found c = { 0 };
+    struct sw_err err;
+    unsigned rows = 0;
+    unsigned cols = 0;
+    int r = api_terminal_size(req, &rows, &cols, &err);
+
+    if (r == 0)
+        r = api_container_find(arg, http_arg(req, "id"), &c, &err);
+    if (r == 0 && c.container == NULL)
+        r = sw_err_set(&err, SW_E_CONFLICT, "Container %s is not running", c.id);
+    if (r == 0)
+        r = container_resize(c.container, rows, cols, &err);
+    if (r < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    (void)snprintf(height, sizeof(height), "%u", rows);
+    (void)snprintf(width, sizeof(width), "%u", cols);
+    api_container_event(arg, c.id, "resize", more, SW_ARRAY_LEN(more));
+    http_reply_empty(req, 200);
+}
+
+static void on_changes(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+
+    ask(req, a, a->ops->container_changes);
+}
+
+static const struct http_route routes[] = {
+    { "GET", "/containers/{id}/top", on_top, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id}/attach", on_attach, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/containers/{id}/attach/ws", on_attach, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/containers/{id}/resize", on_resize, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/containers/{id}/archive", on_archive, HTTP_BODY_WHOLE, 0 },
+    { "PUT", "/containers/{id}/archive", on_archive, HTTP_BODY_STREAM, 0 },
+    { "GET", "/containers/{id}/export", on_export, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/containers/{id}/changes", on_changes, HTTP_BODY_WHOLE, 0 },
+};
+const struct api_table api_inside = { routes, SW_ARRAY_LEN(routes) };

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * devices.c - devices that a container gets, and how much of the node's disks. */
+#include <errno.h>
+#include <stdio.h>
+
+#include "agent/api/create/priv.h"
+#include "common/json/member.h"
+#include "common/json/table.h"
+#include "proto/pb.h"
+
+typedef Swarm__V1__BoxOptions O;
+
+static const struct codec_field device_fields[] = {
+    F(Swarm__V1__BoxDevice, source, "PathOnHost", CODEC_STRING),
+    F(Swarm__V1__BoxDevice, target, "PathInContainer", CODEC_STRING),
+    F(Swarm__V1__BoxDevice, permissions, "CgroupPermissions", CODEC_STRING),
+};
+static const struct codec codec_device =
+    CODEC("DeviceMapping", swarm__v1__box_device__descriptor, device_fields);
+
+/* ---- disks ----------------------------------------------------------------------------------- */
+
+static const struct codec_field weight_fields[] = {
+    F(Swarm__V1__BoxBlockLimit, device, "Path", CODEC_STRING),
+    F(Swarm__V1__BoxBlockLimit, value, "Weight", CODEC_U64),
+};
+static const struct codec codec_weight =
+    CODEC("WeightDevice", swarm__v1__box_block_limit__descriptor, weight_fields);
+
+static const struct codec_field rate_fields[] = {
+    F(Swarm__V1__BoxBlockLimit, device, "Path", CODEC_STRING),
+    F(Swarm__V1__BoxBlockLimit, value, "Rate", CODEC_U64),
+};
+static const struct codec codec_rate =
+    CODEC("ThrottleDevice", swarm__v1__box_block_limit__descriptor, rate_fields);
+
+static int read_block(O *o, Swarm__V1__BoxBlockLimit__What what, const json_t *v,
+                      struct sw_err *err)
+{
+    bool weight = what == SWARM__V1__BOX_BLOCK_LIMIT__WHAT__WEIGHT;
+
+    if (!json_is_array(v))
+        return codec_type_error(v, NULL, weight ? "[]*WeightDevice" : "[]*ThrottleDevice", err);
+    for (size_t i = 0; i < json_array_size(v); i++) {
+        Swarm__V1__BoxBlockLimit *b = NULL;
+        int r = codec_decode(weight ? &codec_weight : &codec_rate, json_array_get(v, i), &b, err);
+
+        if (r < 0)
+            return r;
+        b->what = what;
+        if (pb_add(&o->n_block_limits, &o->block_limits, b) < 0) {
+            pb_free(b);
+            return sw_err_set(err, -ENOMEM, "out of memory");
+        }
+        if (weight && (b->value < 10 || b->value > 1000))
+            return sw_err_set(err, SW_E_INVALID, "Range of blkio weight is from 10 to 1000");
+    }
+    return 0;
+}
+
+#define READ_BLOCK(name, WHAT)                                                                     \
+    static int name(void *msg, const json_t *v, struct sw_err *err)                                \
+    {                                                                                              \
+        return read_block(msg, SWARM__V1__BOX_BLOCK_LIMIT__WHAT__##WHAT, v, err);                  \
+    }
+READ_BLOCK(read_weights, WEIGHT)
+READ_BLOCK(read_read_bps, READ_BPS)
+READ_BLOCK(read_write_bps, WRITE_BPS)
+READ_BLOCK(read_read_iops, READ_IOPS)
+READ_BLOCK(read_write_iops, WRITE_IOPS)
+
+/* ---- what a vendor's runtime would bring ----------------------------------------------------- */
+
+/* "[[gpu]]", as Go prints it */
+static void capabilities_text(const json_t *v, char *out, size_t room)
+{
+    size_t used = (size_t)snprintf(out, room, "[");
+
+    for (size_t i = 0; i < json_array_size(v) && used < room; i++) {
+        const json_t *all = json_array_get(v, i);
+
+        used += (size_t)snprintf(out + used, room - used, i > 0 ? " [" : "[");
+        for (size_t k = 0; k < json_array_size(all) && used < room; k++) {
+            const char *word = json_string_value(json_array_get(all, k));
+
+            used += (size_t)snprintf(out + used, room - used, "%s%s", k > 0 ? " " : "",
+                                     word != NULL ? word : "");
+        }
+        if (used < room)
+            used += (size_t)snprintf(out + used, room - used, "]");
+    }
+    if (used < room)
+        (void)snprintf(out + used, room - used, "]");
+}
+
+static int read_requests(void *msg, const json_t *v, struct sw_err *err)
+{
+    const json_t *first = json_array_get(v, 0);
+    const char *driver = docker_json_str(first, "Driver");
+    char capabilities[128];
+
+    (void)msg;
+    if (!json_is_array(v))
+        return codec_type_error(v, NULL, "[]DeviceRequest", err);
+    if (first == NULL)
+        return 0;
+    capabilities_text(docker_json_get(first, "Capabilities"), capabilities, sizeof(capabilities));
+    return sw_err_set(err, SW_E_UNSUPPORTED,
+                      "could not select device driver \"%s\" with capabilities: %s",
+                      driver != NULL ? driver : "", capabilities);
+}
+
+/* ---- all of it; an update can't change it ---------------------------------------------------- */
+
+static const struct codec_field fields[] = {
+    F_MSGS(O, devices, "Devices", codec_device),
+    F_LIST(O, device_rules, "DeviceCgroupRules", CODEC_STRINGS),
+    F_CUSTOM("DeviceRequests", read_requests, NULL),
+    F_CUSTOM("BlkioWeightDevice", read_weights, NULL),
+    F_CUSTOM("BlkioDeviceReadBps", read_read_bps, NULL),
+    F_CUSTOM("BlkioDeviceWriteBps", read_write_bps, NULL),
+    F_CUSTOM("BlkioDeviceReadIOps", read_read_iops, NULL),
+    F_CUSTOM("BlkioDeviceWriteIOps", read_write_iops, NULL),
+};
+static const struct codec codec = CODEC("Resources", swarm__v1__box_options__descriptor, fields);
+
+int create_devices(O *o, const json_t *host, struct sw_err *err)
+{
+    return codec_read(&codec, o, host, err);
+}

@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * endpoint.c - how a container is on one network: EndpointSettings. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/create/priv.h"
+#include "common/base/alloc.h"
+#include "common/base/ip.h"
+#include "common/json/member.h"
+#include "common/json/table.h"
+#include "common/rules/predefined.h"
+#include "proto/pb.h"
+
+typedef Swarm__V1__NetworkAttachment A;
+
+static int no_memory(struct sw_err *err)
+{
+    return sw_err_set(err, -ENOMEM, "out of memory");
+}
+
+static int read_ipam(void *msg, const json_t *v, struct sw_err *err)
+{
+    const char *ip4 = docker_json_str(v, "IPv4Address");
+    const char *ip6 = docker_json_str(v, "IPv6Address");
+    struct sw_ip ip;
+    A *a = msg;
+
+    if (json_array_size(docker_json_get(v, "LinkLocalIPs")) > 0)
+        return codec_refuse("LinkLocalIPs", NULL, err);
+    if (ip4 != NULL && ip4[0] != '\0') {
+        if (!sw_ip_parse(ip4, &ip) || ip.len != 4)
+            return sw_err_set(err, SW_E_INVALID, "invalid IPv4 address: %s", ip4);
+        a->addr = sw_ip4_number(ip);
+    }
+    if (ip6 == NULL || ip6[0] == '\0')
+        return 0;
+    if (!sw_ip_parse(ip6, &ip) || ip.len != 16)
+        return sw_err_set(err, SW_E_INVALID, "invalid IPv6 address: %s", ip6);
+    return pb_set_string(&a->addr6, ip6) < 0 ? no_memory(err) : 0;
+}
+
+static int read_mac(void *msg, const json_t *v, struct sw_err *err)
+{
+    const char *text = json_string_value(v);
+    unsigned b[6];
+    char more;
+
+    if (text == NULL)
+        return codec_type_error(v, NULL, "string", err);
+    if (text[0] == '\0')
+        return 0;
+    if (strlen(text) != 17 || sscanf(text, "%2x:%2x:%2x:%2x:%2x:%2x%c", &b[0], &b[1], &b[2], &b[3],
+                                     &b[4], &b[5], &more) != 6)
+        return sw_err_set(err, SW_E_INVALID, "invalid MAC address: %s", text);
+    return pb_set_string(&((A *)msg)->mac, text) < 0 ? no_memory(err) : 0;
+}
+
+static const struct codec_field fields[] = {
+    F_CUSTOM("IPAMConfig", read_ipam, NULL),
+    F_LIST(A, links, "Links", CODEC_STRINGS),
+    F_LIST(A, aliases, "Aliases", CODEC_STRINGS),
+    F_CUSTOM("MacAddress", read_mac, NULL),
+    F_REFUSED("DriverOpts"),
+};
+static const struct codec codec_endpoint =
+    CODEC("EndpointSettings", swarm__v1__network_attachment__descriptor, fields);
+
+const char *create_network_name(const char *name)
+{
+    const struct sw_predefined *p = sw_predefined_find(name);
+
+    return p != NULL ? p->name
+                     : (name[0] == '\0' || strcmp(name, "default") == 0 ? "bridge" : name);
+}
+
+static Swarm__V1__NetworkAttachment__Kind kind_of(const char *name)
+{
+    if (strcmp(name, "host") == 0)
+        return SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST;
+    if (strcmp(name, "none") == 0)
+        return SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE;
+    return strcmp(name, "bridge") == 0 ? SWARM__V1__NETWORK_ATTACHMENT__KIND__BRIDGE
+                                       : SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY;
+}
+
+static int check_own(const A *a, struct sw_err *err)
+{
+    if (a->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY)
+        return 0;
+    if (a->n_aliases > 0)
+        return sw_err_set(err, SW_E_INVALID,
+                          "network-scoped alias is supported only for containers in user defined "
+                          "networks");
+    return a->addr != 0 || a->addr6[0] != '\0'
+               ? sw_err_set(err, SW_E_INVALID,
+                            "user specified IP address is supported on user defined networks only")
+               : 0;
+}
+
+int create_endpoint(Swarm__V1__NetworkAttachment **out, const char *network, const json_t *settings,
+                    struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) A *a = pb_new(&swarm__v1__network_attachment__descriptor);
+    const char *name = create_network_name(network);
+    int r = a == NULL ? no_memory(err) : 0;
+
+    if (r == 0 && json_is_object(settings))
+        r = codec_read(&codec_endpoint, a, settings, err);
+    if (r < 0)
+        return r;
+    a->kind = kind_of(name);
+    r = check_own(a, err);
+    if (r == 0 && a->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY &&
+        pb_set_string(&a->name, name) < 0)
+        r = no_memory(err);
+    if (r == 0)
+        *out = sw_steal(a);
+    return r;
+}

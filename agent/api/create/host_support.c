@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * host_support.c - what is asked for and this machine does not have. Source: moby
+ * daemon/daemon_unix.go, verifyPlatformContainerResources(). */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "agent/api/create/priv.h"
+#include "agent/sandbox/container.h"
+#include "common/base/alloc.h"
+#include "common/base/buf.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
+#include "common/io/file.h"
+#include "common/json/member.h"
+
+static void drop(json_t *host, const char *member)
+{
+    const char *key;
+    json_t *v;
+    void *next;
+
+    json_object_foreach_safe(host, next, key, v)
+    {
+        if (strcasecmp(key, member) == 0)
+            (void)json_object_set_new(host, key, json_null());
+    }
+}
+
+static bool is_wanted(const json_t *host, const char *member)
+{
+    const json_t *v = docker_json_get(host, member);
+
+    if (strcmp(member, "MemorySwappiness") == 0)
+        return json_is_integer(v) && json_integer_value(v) != -1;
+    return json_is_true(v) || json_integer_value(v) != 0 || json_array_size(v) > 0;
+}
+
+static void discard(json_t *host, const struct container_host *machine, json_t *warnings)
+{
+    static const struct {
+        enum container_feature feature;
+        const char *member;
+        const char *says;
+    } limits[] = {
+        { CONTAINER_HAS_BLOCK_WEIGHT, "BlkioWeight",
+          "Your kernel does not support Block I/O weight or the cgroup is not mounted. Weight "
+          "discarded." },
+        { CONTAINER_HAS_BLOCK_WEIGHT_DEVICE, "BlkioWeightDevice",
+          "Your kernel does not support Block I/O weight_device or the cgroup is not mounted. "
+          "Weight-device discarded." },
+        { CONTAINER_HAS_SWAPPINESS, "MemorySwappiness",
+          "Your kernel does not support memory swappiness capabilities or the cgroup is not "
+          "mounted. Memory swappiness discarded." },
+        { CONTAINER_HAS_OOM_KILL_DISABLE, "OomKillDisable",
+          "Your kernel does not support OomKillDisable. OomKillDisable discarded." },
+    };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(limits); i++) {
+        if (!is_wanted(host, limits[i].member) || container_host_has(machine, limits[i].feature))
+            continue;
+        drop(host, limits[i].member);
+        (void)json_array_append_new(warnings, json_string(limits[i].says));
+    }
+}
+
+static void warn(const json_t *host, json_t *warnings)
+{
+    const char *mode = docker_json_str(host, "NetworkMode");
+
+    if (docker_json_bool(host, "OomKillDisable", false) && docker_json_int(host, "Memory", 0) == 0)
+        (void)json_array_append_new(
+            warnings,
+            json_string("OOM killer is disabled for the container, but no memory limit is "
+                        "set, this can result in the system running out of resources."));
+    if (mode != NULL && strcmp(mode, "host") == 0 &&
+        json_object_size(docker_json_get(host, "PortBindings")) > 0)
+        (void)json_array_append_new(
+            warnings, json_string("Published ports are discarded when using host network mode"));
+}
+
+/* "0-1,4": is every number of @list in @have? Return: 1; 0; -1: it is no such list. */
+static int is_within(const char *list, const char *have)
+{
+    while (*list != '\0') {
+        char *end;
+        unsigned long first = strtoul(list, &end, 10);
+        unsigned long last = first;
+        const char *h = have;
+        bool found = false;
+
+        if (end == list)
+            return -1;
+        if (*end == '-') {
+            list = end + 1;
+            last = strtoul(list, &end, 10);
+            if (end == list || last < first)
+                return -1;
+        }
+        if (*end != '\0' && *end != ',')
+            return -1;
+        while (*h >= '0' && *h <= '9' && !found) {
+            unsigned long from = strtoul(h, &end, 10);
+            unsigned long to = *end == '-' ? strtoul(end + 1, &end, 10) : from;
+
+            found = first >= from && last <= to;
+            h = *end == ',' ? end + 1 : end;
+        }
+        if (!found)
+            return 0;
+        list += strcspn(list, ",");
+        list += *list == ',';
+    }
+    return 1;
+}
+
+static int check_set(const json_t *host, const char *member, const char *of, const char *what,
+                     const char *path, struct sw_err *err)
+{
+    const char *list = docker_json_str(host, member);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf have = SW_BUF_INIT;
+    struct sw_err unknown;
+    int within;
+
+    if (list == NULL || list[0] == '\0' || sw_file_read(path, 4096, &have, &unknown) != 0)
+        return 0;
+    within = is_within(list, sw_buf_str(&have));
+    if (within < 0)
+        return sw_err_set(err, SW_E_INVALID, "Invalid value %s for cpuset %s: invalid format: %s",
+                          list, of, list);
+    return within > 0
+               ? 0
+               : sw_err_set(err, SW_E_INVALID,
+                            "Requested %s are not available - requested %s, available: %.*s", what,
+                            list, (int)strcspn(sw_buf_str(&have), "\n"), sw_buf_str(&have));
+}
+
+int create_machine(json_t *host, const struct container_host *machine, json_t *warnings,
+                   struct sw_err *err)
+{
+    int64_t processors = sysconf(_SC_NPROCESSORS_ONLN);
+    int64_t wanted = docker_json_int(host, "NanoCpus", 0);
+    int r;
+
+    if (wanted < 0 || wanted > processors * SW_NS_PER_S)
+        return sw_err_set(err, SW_E_INVALID,
+                          "Range of CPUs is from 0.01 to %lld.00, as there are only %lld CPUs "
+                          "available",
+                          (long long)processors, (long long)processors);
+    r = check_set(host, "CpusetCpus", "cpus", "CPUs", "/sys/devices/system/cpu/online", err);
+    if (r == 0)
+        r = check_set(host, "CpusetMems", "mems", "memory nodes", "/sys/devices/system/node/online",
+                      err);
+    if (docker_json_int(host, "MemorySwappiness", 0) == -1) /* the kernel's */
+        drop(host, "MemorySwappiness");
+    if (r == 0)
+        discard(host, machine, warnings);
+    if (r == 0)
+        warn(host, warnings);
+    return r;
+}

@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * mounts.c - docker run -v and --tmpfs. Source: moby volume/mounts/linux_parser.go. */
+#include <errno.h>
+#include <string.h>
+
+#include "agent/api/create/priv.h"
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/json/member.h"
+#include "proto/pb.h"
+
+static int no_memory(struct sw_err *err)
+{
+    return sw_err_set(err, -ENOMEM, "out of memory");
+}
+
+static int add(Swarm__V1__ContainerSpec *c, Swarm__V1__Mount__Type type, const char *source,
+               const char *target, Swarm__V1__Mount **out, struct sw_err *err)
+{
+    Swarm__V1__Mount *m;
+
+    if (target[0] != '/')
+        return sw_err_set(err, SW_E_INVALID, "invalid mount path: '%s' mount path must be absolute",
+                          target);
+    for (size_t i = 0; i < c->n_mounts; i++)
+        if (strcmp(c->mounts[i]->target, target) == 0)
+            return sw_err_set(err, SW_E_INVALID, "Duplicate mount point: %s", target);
+    m = pb_new(&swarm__v1__mount__descriptor);
+    if (m == NULL || pb_set_string(&m->source, source) < 0 ||
+        pb_set_string(&m->target, target) < 0 || pb_add(&c->n_mounts, &c->mounts, m) < 0) {
+        pb_free(m);
+        return no_memory(err);
+    }
+    m->type = type;
+    *out = m;
+    return 0;
+}
+
+/* "ro,Z": labels are SELinux's, which is not asked here. */
+static int read_mode(Swarm__V1__Mount *m, char *mode, struct sw_err *err)
+{
+    static const char *const nothing[] = { "rw", "z", "Z", "consistent", "cached", "delegated" };
+    static const char *const propagations[] = { "private", "rprivate", "shared",
+                                                "rshared", "slave",    "rslave" };
+    char *next = NULL;
+
+    for (char *word = strtok_r(mode, ",", &next); word != NULL; word = strtok_r(NULL, ",", &next)) {
+        bool known = strcmp(word, "ro") == 0 || strcmp(word, "nocopy") == 0;
+
+        m->read_only |= strcmp(word, "ro") == 0;
+        m->volume_nocopy |= strcmp(word, "nocopy") == 0;
+        for (size_t i = 0; i < SW_ARRAY_LEN(nothing); i++)
+            known |= strcmp(word, nothing[i]) == 0;
+        for (size_t i = 0; i < SW_ARRAY_LEN(propagations); i++) {
+            if (strcmp(word, propagations[i]) != 0)
+                continue;
+            known = true;
+            if (pb_set_string(&m->propagation, word) < 0)
+                return no_memory(err);
+        }
+        if (!known)
+            return sw_err_set(err, SW_E_INVALID, "invalid mode: %s", word);
+    }
+    return 0;
+}
+
+static unsigned depth(const char *path)
+{
+    unsigned n = 0;
+
+    for (; *path != '\0'; path++)
+        n += path[0] == '/' && path[1] != '/' && path[1] != '\0';
+    return n;
+}
+
+/* "/etc:/etc:ro", "data:/data" */
+static int bind(Swarm__V1__ContainerSpec *c, const char *text, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(text);
+    Swarm__V1__Mount *m = NULL;
+    char *target;
+    char *mode;
+    int r;
+
+    if (copy == NULL)
+        return no_memory(err);
+    target = strchr(copy, ':');
+    if (target == NULL || target == copy)
+        return sw_err_set(err, SW_E_INVALID, "invalid volume specification: '%s'", text);
+    *target++ = '\0';
+    mode = strchr(target, ':');
+    if (mode != NULL)
+        *mode++ = '\0';
+    if (target[0] != '/' || depth(target) == 0)
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "invalid volume specification: '%s': invalid mount config for type \"%s\": "
+            "%s%s%s",
+            text, copy[0] == '/' ? "bind" : "volume",
+            target[0] == '/' ? "invalid specification: destination can't be '/'"
+                             : "invalid mount path: '",
+            target[0] == '/' ? "" : target,
+            target[0] == '/' ? "" : "' mount path must be absolute");
+    r = add(c, copy[0] == '/' ? SWARM__V1__MOUNT__TYPE__BIND : SWARM__V1__MOUNT__TYPE__VOLUME, copy,
+            target, &m, err);
+    if (r < 0)
+        return r;
+    m->create_mountpoint = copy[0] == '/';
+    return mode != NULL ? read_mode(m, mode, err) : 0;
+}
+
+/* Clients name them in any order. */
+void create_mounts_sort(Swarm__V1__ContainerSpec *c)
+{
+    for (size_t i = 1; i < c->n_mounts; i++) {
+        Swarm__V1__Mount *m = c->mounts[i];
+        size_t k = i;
+
+        for (; k > 0 && depth(c->mounts[k - 1]->target) > depth(m->target); k--)
+            c->mounts[k] = c->mounts[k - 1];
+        c->mounts[k] = m;
+    }
+}
+
+int create_mounts(Swarm__V1__ContainerSpec *c, const json_t *config, const json_t *host,
+                  struct sw_err *err)
+{
+    Swarm__V1__Mount *m;
+    const char *target;
+    const json_t *v;
+    size_t i;
+    int r = docker_json_check(host, "Binds", JSON_ARRAY, "HostConfig.Binds", err);
+
+    if (r == 0)
+        r = docker_json_check(host, "Tmpfs", JSON_OBJECT, "HostConfig.Tmpfs", err);
+    if (r == 0)
+        r = docker_json_check(config, "Volumes", JSON_OBJECT, "Config.Volumes", err);
+    if (r < 0)
+        return r;
+    for (i = 0; i < c->n_mounts; i++)
+        if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__IMAGE) /* builds have them */
+            return sw_err_set(err, SW_E_UNSUPPORTED,
+                              "mounts of type image are not supported by swarmd");
+    json_array_foreach(docker_json_get(host, "Binds"), i, v)
+    {
+        r = json_is_string(v) ? bind(c, json_string_value(v), err)
+                              : sw_err_set(err, SW_E_INVALID, "HostConfig.Binds has to be texts");
+        if (r < 0)
+            return r;
+    }
+    json_object_foreach(docker_json_get(host, "Tmpfs"), target, v)
+    {
+        r = add(c, SWARM__V1__MOUNT__TYPE__TMPFS, "", target, &m, err);
+        if (r < 0)
+            return r;
+        if (json_is_string(v) && pb_set_string(&m->tmpfs_options, json_string_value(v)) < 0)
+            return no_memory(err);
+    }
+    json_object_foreach(docker_json_get(config, "Volumes"), target, v)
+    {
+        bool named = false;
+
+        for (i = 0; i < c->n_mounts; i++)
+            named |= strcmp(c->mounts[i]->target, target) == 0;
+        r = named ? 0 : add(c, SWARM__V1__MOUNT__TYPE__VOLUME, "", target, &m, err);
+        if (r < 0)
+            return r;
+    }
+    create_mounts_sort(c);
+    return 0;
+}

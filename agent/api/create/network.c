@@ -1,0 +1,274 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * network.c - on which network a container is, and what it publishes on its node. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/api/create/priv.h"
+#include "common/base/alloc.h"
+#include "common/base/ip.h"
+#include "common/json/member.h"
+#include "proto/pb.h"
+
+static int no_memory(struct sw_err *err)
+{
+    return sw_err_set(err, -ENOMEM, "out of memory");
+}
+
+/* ---- networks -------------------------------------------------------------------------------- */
+
+/* Any other than the node's own are looked up when it starts, and may come later. */
+static int join(Swarm__V1__BoxSpec *s, const char *name, const json_t *settings, struct sw_err *err)
+{
+    Swarm__V1__NetworkAttachment *a = NULL;
+    int r;
+
+    r = create_endpoint(&a, name, settings, err);
+    if (r == 0 && pb_add(&s->n_networks, &s->networks, a) < 0) {
+        pb_free(a);
+        r = no_memory(err);
+    }
+    return r;
+}
+
+/* What it would get anyway needs no word. */
+static void drop_default(Swarm__V1__BoxSpec *s)
+{
+    const Swarm__V1__NetworkAttachment *a = s->n_networks == 1 ? s->networks[0] : NULL;
+
+    if (a != NULL && a->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__BRIDGE && a->n_links == 0 &&
+        a->mac[0] == '\0')
+        pb_free(s->networks[--s->n_networks]);
+}
+
+struct wishes {
+    const char *main;    /* the network that NetworkMode names */
+    const json_t *links; /* HostConfig.Links: of the node's bridge; other networks have their own */
+    const char *mac;     /* Config.MacAddress: newer clients say it of the endpoint */
+};
+
+/* Return: new reference. */
+static json_t *settings_of(const char *network, const json_t *given, const struct wishes *w)
+{
+    json_t *o = json_is_object(given) ? json_copy((json_t *)(uintptr_t)given) : json_object();
+    const char *mac = docker_json_str(o, "MacAddress");
+
+    if (strcmp(network, w->main) != 0)
+        return o;
+    if (strcmp(network, "bridge") == 0 && json_array_size(w->links) > 0)
+        (void)json_object_set(o, "Links", (json_t *)(uintptr_t)w->links);
+    if ((mac == NULL || mac[0] == '\0') && w->mac != NULL)
+        (void)json_object_set_new(o, "MacAddress", json_string(w->mac));
+    return o;
+}
+
+static int join_as(Swarm__V1__BoxSpec *s, const char *network, const json_t *given,
+                   const struct wishes *w, struct sw_err *err)
+{
+    json_t *settings = settings_of(network, given, w);
+    int r = join(s, network, settings, err);
+
+    json_decref(settings);
+    return r;
+}
+
+static bool is_apart(const Swarm__V1__BoxSpec *s)
+{
+    for (size_t i = 0; i < s->n_networks; i++)
+        if (s->networks[i]->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST ||
+            s->networks[i]->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE)
+            return true;
+    return false;
+}
+
+/* The node's own bridge is what a container without any network gets. */
+static int join_all(Swarm__V1__BoxSpec *s, const json_t *endpoints, const struct wishes *w,
+                    struct sw_err *err)
+{
+    /* Whoever names networks and no mode wants no others. */
+    bool found = json_object_size(endpoints) > 0 && strcmp(w->main, "bridge") == 0;
+    const char *name;
+    json_t *e;
+    int r = 0;
+
+    if (create_other(w->main) != NULL) /* that one's */
+        return pb_set_string(&s->options->network_of, create_other(w->main)) < 0 ? no_memory(err)
+                                                                                 : 0;
+    json_object_foreach((json_t *)(uintptr_t)endpoints, name, e)
+    {
+        const char *network = create_network_name(name);
+
+        found = found || strcmp(network, w->main) == 0;
+        if (r == 0)
+            r = join_as(s, network, e, w, err);
+    }
+    if (r == 0 && !found)
+        r = join_as(s, w->main, NULL, w, err);
+    drop_default(s);
+    if (r == 0 && s->n_networks > 1 && is_apart(s))
+        r = sw_err_set(err, SW_E_INVALID,
+                       "conflicting options: cannot attach both user-defined and non-user-defined "
+                       "network-modes");
+    return r;
+}
+
+/* ---- ports ----------------------------------------------------------------------------------- */
+
+/* "80/tcp", "80" */
+static int read_port(const char *text, Swarm__V1__PortConfig *p, struct sw_err *err)
+{
+    static const char *const names[] = { "tcp", "udp", "sctp" };
+    char *end;
+    unsigned long port = strtoul(text, &end, 10);
+    const char *protocol = *end == '/' ? end + 1 : "tcp";
+
+    if (end != text && port > 0 && port <= 65535 && (*end == '/' || *end == '\0')) {
+        for (unsigned i = 0; i < 3; i++) {
+            if (strcmp(names[i], protocol) != 0)
+                continue;
+            p->target = (uint32_t)port;
+            p->protocol = (Swarm__V1__PortConfig__Protocol)i;
+            return 0;
+        }
+    }
+    return sw_err_set(err, SW_E_INVALID, "invalid port specification: \"%s\"", text);
+}
+
+/* "8080", "8000-8010", "": any */
+static int read_published(const char *text, Swarm__V1__PortConfig *p, struct sw_err *err)
+{
+    char *end;
+    unsigned long first = strtoul(text, &end, 10);
+    unsigned long last = first;
+    bool good = end != text || *text == '\0';
+
+    if (good && *end == '-') {
+        const char *more = end + 1;
+
+        last = strtoul(more, &end, 10);
+        good = end != more && first > 0 && first <= last;
+    }
+    if (!good || *end != '\0' || last > 65535 || text[0] == '-' || text[0] == '+')
+        return sw_err_set(err, SW_E_INVALID, "invalid port specification: \"%s\"", text);
+    p->published = (uint32_t)first;
+    p->published_last = last > first ? (uint32_t)last : 0;
+    return 0;
+}
+
+static int publish(Swarm__V1__BoxSpec *s, const char *target, const char *ip, const char *port,
+                   struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__PortConfig *p = pb_new(&swarm__v1__port_config__descriptor);
+    struct sw_ip addr = { 0 };
+
+    if (p == NULL)
+        return no_memory(err);
+    if (read_port(target, p, err) < 0 || read_published(port, p, err) < 0)
+        return err->code;
+    if (ip[0] != '\0' && !sw_ip_parse(ip, &addr))
+        return sw_err_set(err, SW_E_INVALID, "invalid IP address: %s", ip);
+    p->host_addr = addr.len == 4 ? sw_ip4_number(addr) : 0;
+    p->mode = SWARM__V1__PORT_CONFIG__MODE__HOST;
+    if (pb_set_string(&p->host_ip, ip) < 0 || pb_add(&s->n_ports, &s->ports, p) < 0)
+        return no_memory(err);
+    (void)sw_steal(p);
+    return 0;
+}
+
+static int read_bindings(Swarm__V1__BoxSpec *s, const json_t *of, struct sw_err *err)
+{
+    const char *target;
+    const json_t *list;
+
+    json_object_foreach((json_t *)(uintptr_t)of, target, list)
+    {
+        for (size_t i = 0; i < json_array_size(list); i++) {
+            const json_t *b = json_array_get(list, i);
+            const char *ip = docker_json_str(b, "HostIp");
+            const char *port = docker_json_str(b, "HostPort");
+            int r = publish(s, target, ip != NULL ? ip : "", port != NULL ? port : "", err);
+
+            if (r < 0)
+                return r;
+        }
+    }
+    return 0;
+}
+
+static bool is_bound(const Swarm__V1__BoxSpec *s, const Swarm__V1__PortConfig *p)
+{
+    for (size_t i = 0; i < s->n_ports; i++)
+        if (s->ports[i]->target == p->target && s->ports[i]->protocol == p->protocol)
+            return true;
+    return false;
+}
+
+static int publish_exposed(Swarm__V1__BoxSpec *s, char *const *ports, size_t n, struct sw_err *err)
+{
+    for (size_t i = 0; i < n; i++) {
+        Swarm__V1__PortConfig p = SWARM__V1__PORT_CONFIG__INIT;
+        int r = read_port(ports[i], &p, err);
+
+        if (r == 0 && !is_bound(s, &p))
+            r = publish(s, ports[i], "", "", err);
+        if (r < 0)
+            return r;
+    }
+    return 0;
+}
+
+static int read_exposed(Swarm__V1__BoxSpec *s, const json_t *of, struct sw_err *err)
+{
+    const char *port;
+    const json_t *ignored;
+
+    json_object_foreach((json_t *)(uintptr_t)of, port, ignored)
+    {
+        Swarm__V1__PortConfig p = SWARM__V1__PORT_CONFIG__INIT;
+        char *copy;
+
+        if (read_port(port, &p, err) < 0)
+            return err->code;
+        copy = sw_strdup(port);
+        if (copy == NULL || pb_add(&s->options->n_exposed, &s->options->exposed, copy) < 0) {
+            sw_free(copy);
+            return no_memory(err);
+        }
+    }
+    return 0;
+}
+
+int create_network(Swarm__V1__BoxSpec *s, const json_t *body, const struct image_config *image,
+                   struct sw_err *err)
+{
+    const json_t *host = docker_json_get(body, "HostConfig");
+    const json_t *networking = docker_json_get(body, "NetworkingConfig");
+    const char *mode = docker_json_bool(body, "NetworkDisabled", false)
+                           ? "none"
+                           : docker_json_str(host, "NetworkMode");
+    const struct wishes w = { create_network_name(mode != NULL ? mode : ""),
+                              docker_json_get(host, "Links"), docker_json_str(body, "MacAddress") };
+    bool all = docker_json_bool(host, "PublishAllPorts", false);
+    int r = docker_json_check(body, "ExposedPorts", JSON_OBJECT, "Config.ExposedPorts", err);
+
+    if (r == 0)
+        r = docker_json_check(body, "NetworkDisabled", JSON_TRUE, "Config.NetworkDisabled", err);
+    if (r == 0)
+        r = docker_json_check(body, "MacAddress", JSON_STRING, "Config.MacAddress", err);
+    if (r == 0)
+        r = join_all(s, docker_json_get(networking, "EndpointsConfig"), &w, err);
+    if (r == 0)
+        r = read_exposed(s, docker_json_get(body, "ExposedPorts"), err);
+    if (r == 0 && is_apart(s))
+        return 0; /* a network without ports of its own: docker leaves them out, too */
+    if (r == 0)
+        r = read_bindings(s, docker_json_get(host, "PortBindings"), err);
+    if (r == 0 && all && image == NULL)
+        return sw_err_set(err, SW_E_NOT_FOUND, "No such image: %s", s->container->image);
+    if (r == 0 && all)
+        r = publish_exposed(s, s->options->exposed, s->options->n_exposed, err);
+    if (r == 0 && all)
+        r = publish_exposed(s, image->ports, image->n_ports, err);
+    return r;
+}

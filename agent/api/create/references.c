@@ -1,0 +1,78 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * references.c - other containers that a request names: whose namespaces it wants. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/container/inspect.h"
+#include "agent/api/create/priv.h"
+#include "common/base/alloc.h"
+#include "common/json/member.h"
+#include "proto/pb.h"
+
+static int no_memory(struct sw_err *err)
+{
+    return sw_err_set(err, -ENOMEM, "out of memory");
+}
+
+/* ---- names become ids: a container may be called otherwise later ----------------------------- */
+
+/* As Docker: whose network it is, is looked up again when it starts. */
+static int name_one(const struct agent_api_node *n, json_t *host, const char *member,
+                    struct sw_err *err)
+{
+    json_t *mode = docker_json_get(host, member);
+    const char *name = create_other(json_string_value(mode));
+    struct node_found found;
+    char text[CONTAINER_ID_CHARS + sizeof("container:")];
+
+    if (name == NULL || name[0] == '\0')
+        return 0;
+    if (node_container_find(n, name, &found, err) < 0)
+        return strcmp(member, "NetworkMode") == 0
+                   ? 0
+                   : sw_err_set(err, SW_E_INVALID, "No such container: %s", name);
+    (void)snprintf(text, sizeof(text), "container:%s", found.id);
+    return json_string_set(mode, text) < 0 ? no_memory(err) : 0;
+}
+
+int create_others_named(const struct agent_api_node *n, json_t *host, struct sw_err *err)
+{
+    int r = name_one(n, host, "NetworkMode", err);
+
+    if (r == 0)
+        r = name_one(n, host, "PidMode", err);
+    return r == 0 ? name_one(n, host, "IpcMode", err) : r;
+}
+
+/* ---- the name that goes with a network ------------------------------------------------------- */
+
+struct naming {
+    const struct agent_api_node *n;
+    Swarm__V1__ContainerSpec *to;
+    const char *id;
+    bool failed;
+};
+
+static void name_as(void *arg, const struct node_box *b)
+{
+    struct naming *t = arg;
+    const char *own = b->spec->container->hostname;
+    bool node = spec_network(b->spec) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST;
+    char id[13];
+
+    if (strcmp(b->container_id, t->id) != 0)
+        return;
+    (void)snprintf(id, sizeof(id), "%.12s", t->id);
+    t->failed =
+        pb_set_string(&t->to->hostname, own[0] != '\0' ? own : (node ? t->n->hostname : id)) < 0;
+}
+
+int create_hostname(const struct agent_api_node *n, Swarm__V1__BoxSpec *s, struct sw_err *err)
+{
+    struct naming t = { .n = n, .to = s->container, .id = s->options->network_of };
+
+    if (t.id[0] != '\0')
+        node_each(n, name_as, &t);
+    return t.failed ? no_memory(err) : 0;
+}

@@ -1,0 +1,91 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * security.c - docker run --security-opt. Source: moby daemon/daemon_unix.go. */
+#include <errno.h>
+#include <string.h>
+
+#include "agent/api/create/priv.h"
+#include "agent/container/spec/spec.h"
+#include "common/base/alloc.h"
+#include "common/json/codec.h"
+#include "common/json/member.h"
+#include "proto/pb.h"
+
+static int no_memory(struct sw_err *err)
+{
+    return sw_err_set(err, -ENOMEM, "out of memory");
+}
+
+static int read_seccomp(Swarm__V1__Privileges *p, const char *value, struct sw_err *err)
+{
+    if (strcmp(value, "builtin") == 0)
+        return 0;
+    if (strcmp(value, "unconfined") == 0)
+        return pb_set_string(&p->seccomp_mode, "unconfined") < 0 ? no_memory(err) : 0;
+    if (value[strspn(value, " \t\r\n")] != '{')
+        return sw_err_set(err, SW_E_INVALID, "Decoding seccomp profile failed: \"%.100s\"", value);
+    return pb_set_string(&p->seccomp_mode, "custom") < 0 ||
+                   pb_set_bytes(&p->seccomp_profile, value, strlen(value)) < 0
+               ? no_memory(err)
+               : 0;
+}
+
+static int read_apparmor(Swarm__V1__Privileges *p, const char *profile, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *named = sw_asprintf(SPEC_APPARMOR_NAMED "%s", profile);
+    const char *mode = named;
+
+    if (profile[0] == '\0')
+        mode = "";
+    else if (strcmp(profile, "unconfined") == 0)
+        mode = "disabled";
+    else if (strcmp(profile, "docker-default") == 0)
+        mode = "default";
+    return mode == NULL || pb_set_string(&p->apparmor_mode, mode) < 0 ? no_memory(err) : 0;
+}
+
+/* "name=value", formerly "name:value". @n: of its parts, as Docker counts them. */
+static int read_word(Swarm__V1__Privileges *p, const char *word, struct sw_err *err)
+{
+    size_t len = strcspn(word, strchr(word, '=') != NULL ? "=" : ":");
+    const char *value = word[len] != '\0' ? word + len + 1 : "";
+
+#define IS(name) (len == sizeof(name) - 1 && memcmp(word, name, len) == 0)
+    if (IS("no-new-privileges")) {
+        if (word[len] == '\0' || strcmp(value, "true") == 0)
+            p->no_new_privileges = true;
+        else if (strcmp(value, "false") != 0)
+            return sw_err_set(err, SW_E_INVALID, "invalid --security-opt 2: \"%s\"", word);
+        return 0;
+    }
+    if (word[len] == '\0')
+        return sw_err_set(err, SW_E_INVALID, "invalid --security-opt 1: \"%s\"", word);
+    if (IS("seccomp"))
+        return read_seccomp(p, value, err);
+    if (IS("apparmor"))
+        return read_apparmor(p, value, err);
+    if (IS("label") && strcmp(value, "disable") == 0)
+        return 0; /* as every container is */
+    if (IS("label"))
+        return codec_refuse(NULL, word, err);
+#undef IS
+    return sw_err_set(err, SW_E_INVALID, "invalid --security-opt 2: \"%s\"", word);
+}
+
+int create_security(void *msg, const json_t *v, struct sw_err *err)
+{
+    Swarm__V1__ContainerSpec *c = msg;
+
+    for (size_t i = 0; i < json_array_size(v); i++) {
+        const char *word = json_string_value(json_array_get(v, i));
+
+        if (word == NULL)
+            return codec_type_error(json_array_get(v, i), NULL, "string", err);
+        if (c->privileges == NULL)
+            c->privileges = pb_new(&swarm__v1__privileges__descriptor);
+        if (c->privileges == NULL)
+            return no_memory(err);
+        if (read_word(c->privileges, word, err) < 0)
+            return err->code;
+    }
+    return 0;
+}

@@ -1,0 +1,168 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * volumes_from.c - docker run --volumes-from: what other containers have mounted; and what one that
+ * takes another's place has of it.
+ *
+ * Source: moby daemon/volumes.go (registerMountPoints): what the new one has itself comes first, and
+ * file systems in memory are nobody else's. A volume without a name belongs to its container, and to
+ * the next one that has it when that goes: agent/container/share.c. */
+#include <errno.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/api/container/inspect.h"
+#include "agent/api/create/priv.h"
+#include "agent/container/spec/spec.h"
+#include "common/base/alloc.h"
+#include "common/json/member.h"
+#include "proto/pb.h"
+
+#define UNNAMED_CHARS 64 /* agent/container/spec/spec_mounts.c */
+
+struct taking {
+    const struct agent_api_node *n;
+    const char *id;
+    Swarm__V1__ContainerSpec *to;
+    bool read_only;
+    int result;
+    struct sw_err *err;
+};
+
+static bool is_taken(const Swarm__V1__ContainerSpec *c, const char *target)
+{
+    for (size_t i = 0; i < c->n_mounts; i++)
+        if (strcmp(c->mounts[i]->target, target) == 0)
+            return true;
+    return false;
+}
+
+/* It is called as its folder: ".../volumes/NAME/_data". */
+static int name_it(Swarm__V1__Mount *mine, const struct container_mount *m, const char *owner)
+{
+    const char *end = strrchr(m->source, '/');
+    const char *start = end;
+    SW_CLEANUP(sw_free_ptr) char *name = NULL;
+
+    while (start != NULL && start > m->source && start[-1] != '/')
+        start--;
+    name = start != NULL ? sw_strndup(start, (size_t)(end - start)) : NULL;
+    mine->type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    return name == NULL || pb_set_string(&mine->source, name) < 0 ||
+                   pb_set_string(&mine->target, m->target) < 0 ||
+                   pb_set_string(&mine->volume_of, owner) < 0
+               ? -ENOMEM
+               : 0;
+}
+
+/* @from: as it was asked for; NULL: its image did. */
+static int take(struct taking *t, const struct container_mount *m, const Swarm__V1__Mount *from)
+{
+    bool unnamed =
+        from == NULL || (from->type == SWARM__V1__MOUNT__TYPE__VOLUME && from->source[0] == '\0');
+    Swarm__V1__Mount *mine;
+
+    if (m->type == CONTAINER_MOUNT_TMPFS || is_taken(t->to, m->target))
+        return 0;
+    mine = unnamed ? pb_new(&swarm__v1__mount__descriptor) : pb_clone(from);
+    if (mine == NULL || (unnamed && name_it(mine, m, t->id) < 0) ||
+        pb_add(&t->to->n_mounts, &t->to->mounts, mine) < 0) {
+        pb_free(mine);
+        return sw_err_set(t->err, -ENOMEM, "out of memory");
+    }
+    mine->volume_nocopy = true;
+    mine->read_only = m->read_only || t->read_only;
+    return 0;
+}
+
+static void visit(void *arg, const struct node_box *b)
+{
+    struct taking *t = arg;
+    const Swarm__V1__ContainerSpec *asked = b->spec->container;
+    const struct container_spec *c;
+    struct spec *s;
+    struct maker m;
+
+    if (strcmp(b->container_id, t->id) != 0)
+        return;
+    made_init(&m, t->n);
+    s = made_from(&m, b);
+    c = s != NULL ? spec_container(s) : NULL;
+    t->result =
+        c != NULL ? 0 : sw_err_set(t->err, SW_E_NOT_FOUND, "the image of %s is gone", t->id);
+    for (size_t i = 0; t->result == 0 && i < c->mounts_len; i++)
+        t->result = take(t, &c->mounts[i], i < asked->n_mounts ? asked->mounts[i] : NULL);
+    spec_free(s);
+    image_config_free(m.image);
+}
+
+/* "name[:mode]" */
+static int take_all(const struct agent_api_node *n, const char *text, Swarm__V1__ContainerSpec *to,
+                    struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(text);
+    char *mode = name != NULL ? strchr(name, ':') : NULL;
+    struct taking t = { .n = n, .to = to, .err = err };
+    struct node_found c;
+
+    if (name == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    if (mode != NULL)
+        *mode++ = '\0';
+    t.read_only = mode != NULL && strcmp(mode, "ro") == 0;
+    if (mode != NULL && !t.read_only && strcmp(mode, "rw") != 0 && strcmp(mode, "z") != 0 &&
+        strcmp(mode, "Z") != 0)
+        return sw_err_set(err, SW_E_INVALID, "invalid mode: %s", mode);
+    if (node_container_find(n, name, &c, err) < 0)
+        return err->code = SW_E_INVALID; /* of "not found" clients think that the image is */
+    t.id = c.id;
+    node_each(n, visit, &t);
+    return t.result;
+}
+
+/* ---- a container that is made anew ----------------------------------------------------------- */
+
+/* A folder of @b's is called as the volume. */
+static void visit_owner(void *arg, const struct node_box *b)
+{
+    Swarm__V1__Mount *m = arg;
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/volumes/%s", b->bundle, m->source);
+
+    if (m->volume_of[0] != '\0' || path == NULL || access(path, F_OK) < 0)
+        return;
+    m->volume_nocopy = true;
+    (void)pb_set_string(&m->volume_of, b->container_id);
+}
+
+/* docker compose names what the container before had without a name, as inspect shows it; then that one
+ * goes. */
+static void take_unnamed(const struct agent_api_node *n, Swarm__V1__ContainerSpec *to)
+{
+    for (size_t i = 0; i < to->n_mounts; i++) {
+        Swarm__V1__Mount *m = to->mounts[i];
+
+        if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->volume_of[0] == '\0' &&
+            strlen(m->source) == UNNAMED_CHARS &&
+            strspn(m->source, "0123456789abcdef") == UNNAMED_CHARS)
+            node_each(n, visit_owner, m);
+    }
+}
+
+int create_volumes_from(const struct agent_api_node *n, const json_t *host,
+                        Swarm__V1__ContainerSpec *to, struct sw_err *err)
+{
+    const json_t *v;
+    size_t i;
+    int r = docker_json_check(host, "VolumesFrom", JSON_ARRAY, "HostConfig.VolumesFrom", err);
+
+    json_array_foreach(docker_json_get(host, "VolumesFrom"), i, v)
+    {
+        if (r == 0)
+            r = json_is_string(v)
+                    ? take_all(n, json_string_value(v), to, err)
+                    : sw_err_set(err, SW_E_INVALID, "HostConfig.VolumesFrom has to be texts");
+    }
+    if (r == 0)
+        take_unnamed(n, to);
+    if (r == 0)
+        create_mounts_sort(to);
+    return r;
+}

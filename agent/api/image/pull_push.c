@@ -1,0 +1,184 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * pull_push.c - what needs a registry: pull, push, login. */
+#include <errno.h>
+#include <string.h>
+
+#include "agent/api/api_priv.h"
+#include "agent/registry/registry.h"
+#include "common/base/alloc.h"
+
+/* ---- pull ------------------------------------------------------------------------------------ */
+
+struct moving { /* a pull or push, while its client waits */
+    struct http_request *req;
+    struct image_op *op;
+    bool begun;                    /* the answer */
+    const struct agent_api *pulls; /* NULL: a push, or no single tag */
+    char name[IMAGE_REF_MAX + 32]; /* of a pull */
+};
+
+static void on_lines(const char *text, size_t len, void *arg)
+{
+    struct moving *m = arg;
+
+    if (!m->begun)
+        http_stream_start(m->req, 200, "application/json");
+    m->begun = true;
+    (void)http_stream_write(m->req, text, len);
+}
+
+/* A failure before the first line has a status of its own; later it is the last object. */
+static void on_done(const struct sw_err *err, void *arg)
+{
+    struct moving *m = arg;
+
+    if (err == NULL && m->pulls != NULL)
+        api_image_given(m->pulls, m->name, true);
+    if (err != NULL && !m->begun) {
+        http_reply_err(m->req, err);
+    } else {
+        if (err != NULL)
+            (void)http_stream_json(m->req, json_pack("{s:{s:s}, s:s}", "errorDetail", "message",
+                                                     err->msg, "error", err->msg));
+        http_stream_end(m->req);
+    }
+    sw_free(m);
+}
+
+static void on_gone(struct http_request *req, void *arg)
+{
+    struct moving *m = arg;
+
+    image_op_cancel(m->op);
+    sw_free(m);
+    http_abort(req);
+}
+
+static const struct image_lines_cb moving_cb = { on_lines, on_done };
+
+/* @tag: a digest, too. Some clients put a colon behind a name of which they want all tags. */
+static int read_ref(const char *name, const char *tag, struct image_ref *out, struct sw_err *err)
+{
+    size_t n = strlen(name);
+    SW_CLEANUP(sw_free_ptr)
+    char *bare = sw_strndup(name, n > 0 && name[n - 1] == ':' ? n - 1 : n);
+    int r =
+        bare == NULL ? sw_err_set(err, -ENOMEM, "out of memory") : image_ref_parse(out, bare, err);
+
+    if (r < 0 || tag == NULL || *tag == '\0')
+        return r;
+    if (!image_digest_is_valid(tag))
+        return image_ref_set_tag(out, tag, err);
+    strcpy(out->digest, tag);
+    return 0;
+}
+
+void api_pull(struct http_request *req, const struct agent_api *a)
+{
+    const char *name = http_query(req, "fromImage");
+    struct image_ref ref;
+    struct image_pull what = { .ref = &ref, .platform = http_query(req, "platform") };
+    struct moving *m = sw_calloc(1, sizeof(*m));
+    struct sw_err err = { 0 };
+    int r = m == NULL ? sw_err_set(&err, -ENOMEM, "out of memory")
+                      : read_ref(name != NULL ? name : "", http_query(req, "tag"), &ref, &err);
+
+    if (r == 0)
+        r = registry_remote(&what.from, a->registry, &ref, http_header(req, "X-Registry-Auth"),
+                            &err);
+    if (r == 0) {
+        m->req = req;
+        m->pulls = ref.tag[0] != '\0' && ref.digest[0] == '\0' ? a : NULL;
+        image_ref_full(&ref, m->name);
+        r = image_pull(a->images, &m->op, &what, &moving_cb, m, &err);
+    }
+    if (r < 0) {
+        sw_free(m);
+        http_reply_err(req, &err);
+        return;
+    }
+    http_on_close(req, on_gone, m);
+}
+
+/* ---- push ------------------------------------------------------------------------------------ */
+
+static void on_push(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+    struct image_remote to;
+    struct image_ref ref;
+    struct moving *m = sw_calloc(1, sizeof(*m));
+    struct sw_err err = { 0 };
+    int r = m == NULL ? sw_err_set(&err, -ENOMEM, "out of memory")
+                      : read_ref(http_arg(req, "name"), http_query(req, "tag"), &ref, &err);
+
+    if (r == 0 && ref.digest[0] != '\0')
+        r = sw_err_set(&err, SW_E_INVALID, "cannot push a digest reference");
+    if (r == 0)
+        r = registry_remote(&to, a->registry, &ref, http_header(req, "X-Registry-Auth"), &err);
+    if (r == 0) {
+        m->req = req;
+        r = image_push(a->images, &m->op, &ref, &to, &moving_cb, m, &err);
+    }
+    if (r < 0) {
+        sw_free(m);
+        http_reply_err(req, &err);
+        return;
+    }
+    http_on_close(req, on_gone, m);
+}
+
+/* ---- login ----------------------------------------------------------------------------------- */
+
+struct entering {
+    struct http_request *req;
+    struct registry_ask *login;
+};
+
+static void on_login(void *arg, const json_t *answer, const struct sw_err *err)
+{
+    struct entering *e = arg;
+
+    if (err != NULL)
+        http_reply_err(e->req, err);
+    else
+        http_reply_json(e->req, 200,
+                        json_pack("{s:O, s:s}", "IdentityToken",
+                                  json_object_get(answer, "identity"), "Status",
+                                  "Login Succeeded"));
+    sw_free(e);
+}
+
+static void on_left(struct http_request *req, void *arg)
+{
+    struct entering *e = arg;
+
+    registry_ask_cancel(e->login);
+    sw_free(e);
+    http_abort(req);
+}
+
+static void on_auth(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+    struct entering *e = sw_calloc(1, sizeof(*e));
+    struct sw_err err = { 0 };
+    size_t len;
+    int r = e == NULL ? sw_err_set(&err, -ENOMEM, "out of memory")
+                      : registry_login(&e->login, a->registry, a->loop, http_body(req, &len),
+                                       on_login, e, &err);
+
+    if (r < 0) {
+        sw_free(e);
+        http_reply_err(req, &err);
+        return;
+    }
+    e->req = req;
+    http_on_close(req, on_left, e);
+}
+
+static const struct http_route routes[] = {
+    { "POST", "/images/{name:.*}/push", on_push, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/auth", on_auth, HTTP_BODY_WHOLE, 0 },
+};
+const struct api_table api_registry = { routes, SW_ARRAY_LEN(routes) };

@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * connect.c - POST /networks/{id}/connect and /disconnect, for containers that people run by
+ * hand. */
+#include <errno.h>
+#include <string.h>
+
+#include "agent/api/create/priv.h"
+#include "agent/api/node_priv.h"
+#include "agent/container/spec/spec.h"
+#include "agent/container/standalone.h"
+#include "agent/member/member.h"
+#include "agent/net/local.h"
+#include "common/rules/predefined.h"
+#include "proto/pb.h"
+
+/* Return: 0; SW_E_NOT_FOUND. */
+static int find_network(const struct agent_api_node *n, const char *name, struct box_network *out,
+                        struct sw_err *err)
+{
+    const struct sw_predefined *p = sw_predefined_find(name);
+    const Swarm__V1__NetworkTable *t = p == NULL ? net_table_find(n->net, name) : NULL;
+    struct member_facts f;
+
+    member_facts(n->member, &f);
+
+    if (p != NULL)
+        *out = (struct box_network){ p->name, p->id, p->driver };
+    else if (t != NULL)
+        *out =
+            (struct box_network){ t->name, t->id, t->local != NULL ? t->local->driver : "overlay" };
+    else if (f.belongs)
+        *out = (struct box_network){ name, name, "overlay" }; /* if the managers know it */
+    else
+        return sw_err_set(err, SW_E_NOT_FOUND, "network %s not found", name);
+    return 0;
+}
+
+static int find_box(const struct agent_api_node *n, const char *name, struct box **out,
+                    struct sw_err *err)
+{
+    struct node_found c;
+    int r = node_container_find(n, name, &c, err);
+
+    if (r == 0 && !c.plain)
+        r = sw_err_set(err, SW_E_CONFLICT,
+                       "container %s belongs to a service, which looks after it: change that",
+                       name);
+    if (r == 0)
+        *out = plain_box(plain_find(n->plains, c.id));
+    return r;
+}
+
+/* In the node's network, or in none. */
+static int check_apart(const struct box_info *i, const struct box_network *net, struct sw_err *err)
+{
+    Swarm__V1__NetworkAttachment__Kind kind = spec_network(i->spec);
+
+    if (i->spec->options != NULL && i->spec->options->network_of[0] != '\0')
+        return sw_err_set(err, SW_E_INVALID,
+                          "container sharing network namespace with another container or host "
+                          "cannot be connected to any other network");
+    if (kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST || strcmp(net->name, "host") == 0)
+        return sw_err_set(err, SW_E_INVALID,
+                          "container cannot be disconnected from host network or connected to host "
+                          "network");
+    if (kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE || strcmp(net->name, "none") == 0)
+        return sw_err_set(err, SW_E_INVALID,
+                          "container cannot be connected to multiple networks with one of the "
+                          "networks in private (none) mode");
+    return 0;
+}
+
+static void on_done(void *arg, const struct sw_err *err)
+{
+    if (err != NULL)
+        http_reply_err(arg, err);
+    else
+        http_reply_empty(arg, 200);
+}
+
+static int connect_it(struct http_request *req, const struct agent_api_node *n, const json_t *body,
+                      struct sw_err *err)
+{
+    const char *name = docker_json_str(body, "Container");
+    Swarm__V1__NetworkAttachment *at = NULL;
+    struct box_network net;
+    struct box *b = NULL;
+    struct box_info i;
+    int r = find_network(n, http_arg(req, "id"), &net, err);
+
+    if (r == 0)
+        r = find_box(n, name != NULL ? name : "", &b, err);
+    if (r < 0)
+        return r;
+    box_tell(b, &i);
+    r = check_apart(&i, &net, err);
+    if (r == 0 && i.stage == BOX_RUNNING && box_is_on(i.spec, &net))
+        r = sw_err_set(err, SW_E_FORBIDDEN, "endpoint with name %s already exists in network %s",
+                       i.spec->name, net.name);
+    if (r == 0)
+        r = create_endpoint(&at, net.name, docker_json_get(body, "EndpointConfig"), err);
+    return r == 0 ? box_join(b, &net, at, on_done, req, err) : r;
+}
+
+static int disconnect_it(struct http_request *req, const struct agent_api_node *n,
+                         const json_t *body, struct sw_err *err)
+{
+    const char *name = docker_json_str(body, "Container");
+    struct box_network net;
+    struct box *b = NULL;
+    struct box_info i;
+    int r = find_network(n, http_arg(req, "id"), &net, err);
+
+    if (r == 0)
+        r = find_box(n, name != NULL ? name : "", &b, err);
+    if (r < 0)
+        return r;
+    box_tell(b, &i);
+    if (spec_network(i.spec) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST)
+        return check_apart(&i, &net, err);
+    if (!box_is_on(i.spec, &net))
+        return sw_err_set(err, SW_E_INTERNAL, "container %s is not connected to %snetwork %s", i.id,
+                          i.stage == BOX_RUNNING ? "" : "the ", net.name);
+    return box_part(b, &net, on_done, req, err);
+}
+
+static void serve(struct http_request *req, const struct agent_api_node *n,
+                  int (*it)(struct http_request *req, const struct agent_api_node *n,
+                            const json_t *body, struct sw_err *err))
+{
+    struct sw_err err = { 0 };
+    json_t *body = NULL;
+    int r = http_body_json(req, false, &body, &err);
+
+    if (r == 0)
+        r = it(req, n, body, &err);
+    json_decref(body);
+    if (r < 0)
+        http_reply_err(req, &err);
+}
+
+void node_network_connect(struct http_request *req, void *arg)
+{
+    serve(req, arg, connect_it);
+}
+
+void node_network_disconnect(struct http_request *req, void *arg)
+{
+    serve(req, arg, disconnect_it);
+}

@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * local.c - networks that were made on this node: from JSON and to JSON, made and removed. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/network/local.h"
+#include "agent/event/event.h"
+#include "agent/net/local.h"
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/json/table.h"
+#include "proto/pb.h"
+
+/* ---- words ----------------------------------------------------------------------------------- */
+
+typedef Swarm__V1__LocalSubnet S;
+static const struct codec_field subnet_fields[] = {
+    F(S, subnet, "Subnet", CODEC_STRING),
+    F(S, range, "IPRange", CODEC_STRING),
+    F(S, gateway, "Gateway", CODEC_STRING),
+    F_LIST(S, reserved, "AuxiliaryAddresses", CODEC_LABELS),
+};
+static const struct codec codec_subnet =
+    CODEC("IPAMConfig", swarm__v1__local_subnet__descriptor, subnet_fields);
+
+static const char *const ipam_drivers[] = { "default", NULL };
+
+typedef Swarm__V1__LocalNetwork L;
+static const struct codec_field ipam_fields[] = {
+    F_ONE_OF(L, ipam_driver, "Driver", ipam_drivers, "IPAM.Driver not supported by swarmd"),
+    { .json = "Options",
+      .kind = CODEC_LABELS,
+      .offset = offsetof(L, ipam_options),
+      .n_offset = offsetof(L, n_ipam_options),
+      .flags = CODEC_ALWAYS },
+    F_MSGS(L, subnets, "Config", codec_subnet),
+};
+static const struct codec codec_ipam =
+    CODEC("IPAM", swarm__v1__local_network__descriptor, ipam_fields);
+
+static const struct codec_field local_fields[] = {
+    F_ALWAYS(L, driver, "Driver", CODEC_STRING),
+    F_ALWAYS(L, ipv6, "EnableIPv6", CODEC_BOOL),
+    F_PART("IPAM", codec_ipam),
+    F_ALWAYS(L, attachable, "Attachable", CODEC_BOOL),
+    { .json = "Options",
+      .kind = CODEC_LABELS,
+      .offset = offsetof(L, options),
+      .n_offset = offsetof(L, n_options),
+      .flags = CODEC_ALWAYS },
+    { .json = "Labels",
+      .kind = CODEC_LABELS,
+      .offset = offsetof(L, labels),
+      .n_offset = offsetof(L, n_labels),
+      .flags = CODEC_ALWAYS },
+    F_REFUSED("ConfigFrom.Network"),
+    F_REFUSED_AS("ConfigOnly", "a config-only network"),
+};
+static const struct codec codec_local =
+    CODEC("NetworkCreateRequest", swarm__v1__local_network__descriptor, local_fields);
+
+typedef Swarm__V1__NetworkTable T;
+static const struct codec_field table_fields[] = {
+    F_ALWAYS(T, name, "Name", CODEC_STRING),
+    F_ALWAYS(T, internal, "Internal", CODEC_BOOL),
+};
+static const struct codec codec_table =
+    CODEC("NetworkCreateRequest", swarm__v1__network_table__descriptor, table_fields);
+
+/* ---- shown ----------------------------------------------------------------------------------- */
+
+static void add_member(void *arg, const struct net_local_member *m)
+{
+    const struct net_iface *i = m->iface;
+    struct sw_prefix p = sw_prefix4(i->addr, i->prefix_len);
+    char mac[18];
+
+    (void)snprintf(mac, sizeof(mac), "%02x:%02x:%02x:%02x:%02x:%02x", i->mac[0], i->mac[1],
+                   i->mac[2], i->mac[3], i->mac[4], i->mac[5]);
+    (void)json_object_set_new(arg, m->container_id,
+                              json_pack("{s:s,s:s,s:s,s:s,s:s}", "Name", m->container_name,
+                                        "EndpointID", m->container_id, "MacAddress", mac,
+                                        "IPv4Address", sw_prefix_text(p).s, "IPv6Address",
+                                        i->ip6.ip.len != 0 ? sw_prefix_text(i->ip6).s : ""));
+}
+
+json_t *network_local_json(const struct net *net, const Swarm__V1__NetworkTable *t, bool members)
+{
+    char created[SW_RFC3339_MAX];
+    json_t *o = json_object();
+    json_t *on = json_object();
+
+    sw_rfc3339(t->local->created_ns, created);
+    if (members)
+        (void)net_local_members(net, t->key, add_member, on);
+    (void)codec_write_into(&codec_table, t, o);
+    (void)json_object_set_new(o, "Id", json_string(t->id));
+    (void)json_object_set_new(o, "Created", json_string(created));
+    (void)json_object_set_new(o, "Scope", json_string("local"));
+    (void)codec_write_into(&codec_local, t->local, o);
+    (void)json_object_set_new(o, "Ingress", json_false());
+    (void)json_object_set_new(o, "ConfigFrom", json_pack("{s:s}", "Network", ""));
+    (void)json_object_set_new(o, "ConfigOnly", json_false());
+    (void)json_object_set_new(o, "Containers", on);
+    return o;
+}
+
+void network_local_bridge(const struct net *net, json_t *o, bool members)
+{
+    struct net_stats s;
+    struct sw_prefix p;
+    json_t *on;
+
+    if (net == NULL)
+        return;
+    net_stats(net, &s);
+    if (!sw_prefix_parse(s.bridge_subnet, &p))
+        return;
+    (void)json_object_set_new(json_object_get(o, "IPAM"), "Config",
+                              json_pack("[{s:s,s:s}]", "Subnet", s.bridge_subnet, "Gateway",
+                                        sw_ip4_text(sw_ip4_number(p.ip) + 1).s));
+    (void)json_object_set_new(o, "Options",
+                              json_pack("{s:s,s:s}", "com.docker.network.bridge.default_bridge",
+                                        "true", NET_LOCAL_LINK, NET_BRIDGE_NAME));
+    if (!members)
+        return;
+    on = json_object();
+    (void)net_local_members(net, 0, add_member, on);
+    (void)json_object_set_new(o, "Containers", on);
+}
+
+struct listing {
+    const struct net *net;
+    json_t *out;
+};
+
+static void list_one(void *arg, const Swarm__V1__NetworkTable *t)
+{
+    const struct listing *l = arg;
+
+    if (t->local != NULL)
+        (void)json_array_append_new(l->out, network_local_json(l->net, t, false));
+}
+
+json_t *network_local_list(const struct net *net)
+{
+    struct listing l = { net, json_array() };
+
+    if (net != NULL)
+        net_tables(net, list_one, &l);
+    return l.out;
+}
+
+#define SURE_ID_LEN 8
+
+const Swarm__V1__NetworkTable *network_local_named(const struct agent_api *a, const char *name)
+{
+    const Swarm__V1__NetworkTable *t = a->net != NULL ? net_local_find(a->net, name) : NULL;
+
+    if (t == NULL || strcmp(t->name, name) == 0 || strlen(name) >= SURE_ID_LEN ||
+        !api_has_manager(a))
+        return t;
+    return NULL;
+}
+
+/* ---- made and removed ------------------------------------------------------------------------ */
+
+struct order {
+    struct http_request *req;
+    struct event_log *events;
+    char id[80], name[256], driver[16]; /* of one that is removed */
+};
+
+void network_local_tell(struct event_log *events, const char *action, const char *id,
+                        const char *name, const char *driver)
+{
+    const struct event_attribute a[] = { { "name", name }, { "type", driver } };
+    const struct event e = { .type = "network",
+                             .action = action,
+                             .id = id,
+                             .attributes = a,
+                             .n_attributes = SW_ARRAY_LEN(a) };
+
+    event_tell(events, &e);
+}
+
+static void on_created(void *arg, const Swarm__V1__NetworkTable *t, const struct sw_err *err)
+{
+    struct order *o = arg;
+
+    if (err != NULL) {
+        http_reply_err(o->req, err);
+    } else {
+        network_local_tell(o->events, "create", t->id, t->name, t->local->driver);
+        http_reply_json(o->req, 201, json_pack("{s:s,s:s}", "Id", t->id, "Warning", ""));
+    }
+    sw_free(o);
+}
+
+static int decode(const json_t *body, Swarm__V1__NetworkTable **out, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) T *t = pb_new(&swarm__v1__network_table__descriptor);
+    int r;
+
+    if (t != NULL)
+        t->local = pb_new(&swarm__v1__local_network__descriptor);
+    if (t == NULL || t->local == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    r = codec_read(&codec_table, t, body, err);
+    if (r == 0)
+        r = codec_read(&codec_local, t->local, body, err);
+    if (r == 0)
+        *out = sw_steal(t);
+    return r;
+}
+
+void network_local_create(struct http_request *req, const struct agent_api *a, const json_t *body)
+{
+    struct order *o = sw_calloc(1, sizeof(*o));
+    Swarm__V1__NetworkTable *t = NULL;
+    struct sw_err err;
+    int r = o != NULL ? decode(body, &t, &err) : sw_err_set(&err, -ENOMEM, "out of memory");
+
+    if (r == 0) {
+        o->req = req;
+        o->events = a->events;
+        r = net_local_create(a->net, t, on_created, o, &err);
+    }
+    if (r < 0) {
+        sw_free(o);
+        http_reply_err(req, &err);
+    }
+}
+
+static void on_removed(void *arg, const Swarm__V1__NetworkTable *t, const struct sw_err *err)
+{
+    struct order *o = arg;
+
+    (void)t;
+    if (err != NULL) {
+        http_reply_err(o->req, err);
+    } else {
+        network_local_tell(o->events, "destroy", o->id, o->name, o->driver);
+        http_reply_empty(o->req, 204);
+    }
+    sw_free(o);
+}
+
+void network_local_remove(struct http_request *req, const struct agent_api *a,
+                          const Swarm__V1__NetworkTable *t)
+{
+    struct order *o = sw_calloc(1, sizeof(*o));
+    struct sw_err err;
+    int r;
+
+    if (o == NULL) {
+        http_reply_error(req, 500, "out of memory");
+        return;
+    }
+    o->req = req;
+    o->events = a->events;
+    (void)snprintf(o->id, sizeof(o->id), "%s", t->id);
+    (void)snprintf(o->name, sizeof(o->name), "%s", t->name);
+    (void)snprintf(o->driver, sizeof(o->driver), "%s", t->local->driver);
+    r = net_local_remove(a->net, t, on_removed, o, &err);
+    if (r < 0) {
+        sw_free(o);
+        http_reply_err(req, &err);
+    }
+}

@@ -1,0 +1,382 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * networks.c - this node's three networks, those that were made on it and the swarm's, as one. */
+#include <string.h>
+
+#include "agent/api/api_priv.h"
+#include "agent/api/network/local.h"
+#include "agent/net/local.h"
+#include "common/base/alloc.h"
+#include "common/rules/predefined.h"
+
+#define FETCH_MAX ((size_t)16 << 20)
+
+static json_t *local_json(const struct agent_api *a, const struct sw_predefined *l, bool members)
+{
+    json_t *o =
+        json_pack("{s:s, s:s, s:s, s:s, s:s, s:b, s:{s:s, s:n, s:[]}, s:b, s:b, s:b, s:{s:s}, "
+                  "s:b, s:{}, s:{}, s:{}}",
+                  "Name", l->name, "Id", l->id, "Created", "0001-01-01T00:00:00Z", "Scope", "local",
+                  "Driver", l->driver, "EnableIPv6", 0, "IPAM", "Driver", "default", "Options",
+                  "Config", "Internal", 0, "Attachable", 0, "Ingress", 0, "ConfigFrom", "Network",
+                  "", "ConfigOnly", 0, "Containers", "Options", "Labels");
+
+    if (strcmp(l->name, "bridge") == 0)
+        network_local_bridge(a->net, o, members);
+    return o;
+}
+
+static const char *no_label(const void *labels, const char *name)
+{
+    (void)labels;
+    (void)name;
+    return NULL;
+}
+
+/* "dangling": not in use; a node's own networks never count as that. */
+static bool is_wanted_in_use(const struct docker_filters *f)
+{
+    struct sw_err ignored;
+    bool dangling = false;
+
+    return docker_filters_bool(f, "dangling", false, &dangling, &ignored) == 0 && !dangling;
+}
+
+static bool local_matches(const struct docker_filters *f, const struct sw_predefined *l)
+{
+    return is_wanted_in_use(f) && docker_filters_part(f, "id", l->id) &&
+           docker_filters_part(f, "name", l->name) &&
+           docker_filters_match(f, "driver", l->driver) &&
+           docker_filters_match(f, "scope", "local") &&
+           docker_filters_match(f, "type", "builtin") &&
+           docker_filters_labels(f, "label", no_label, NULL);
+}
+
+/* ---- list ------------------------------------------------------------------------------------ */
+
+struct list_wait {
+    struct http_request *req;
+    json_t *list;
+    json_t *known; /* of the swarm's, to this node: for when no manager answers */
+};
+
+static void list_wait_free(struct list_wait *w)
+{
+    json_decref(w->list);
+    json_decref(w->known);
+    sw_free(w);
+}
+
+static void on_managers_list(int status, const char *body, size_t len, const struct sw_err *err,
+                             void *arg)
+{
+    struct list_wait *w = arg;
+    json_t *theirs = err == NULL && status == 200 ? json_loadb(body, len, 0, NULL) : NULL;
+
+    if (err == NULL && status >= 400 && status < 500) {
+        http_reply(w->req, status, "application/json", body, len);
+    } else {
+        if (theirs == NULL)
+            http_set_header(w->req, "Warning",
+                            "199 swarm \"no manager answers: only networks this node is on\"");
+        json_array_extend(w->list, theirs != NULL ? theirs : w->known);
+        http_reply_json(w->req, 200, json_incref(w->list));
+    }
+    json_decref(theirs);
+    list_wait_free(w);
+}
+
+static const char *label_of(const void *labels, const char *name)
+{
+    return json_string_value(json_object_get(labels, name));
+}
+
+static bool made_matches(const struct agent_api *a, const struct docker_filters *f, const json_t *n)
+{
+    const char *id = json_string_value(json_object_get(n, "Id"));
+    const Swarm__V1__NetworkTable *t = net_local_find(a->net, id);
+    struct sw_err ignored;
+    size_t asked;
+    bool dangling = false;
+
+    (void)docker_filters_get(f, "dangling", &asked);
+    (void)docker_filters_bool(f, "dangling", false, &dangling, &ignored);
+    return docker_filters_part(f, "id", id) && docker_filters_part(f, "name", t->name) &&
+           docker_filters_match(f, "driver", t->local->driver) &&
+           docker_filters_match(f, "scope", "local") && docker_filters_match(f, "type", "custom") &&
+           docker_filters_labels(f, "label", label_of, json_object_get(n, "Labels")) &&
+           (asked == 0 || dangling == (net_local_members(a->net, t->key, NULL, NULL) == 0));
+}
+
+static json_t *local_list(const struct agent_api *a, const struct docker_filters *f)
+{
+    json_t *list = json_array();
+    json_t *made = network_local_list(a->net);
+    json_t *n;
+    size_t i;
+
+    for (i = 0; i < SW_PREDEFINED_MAX; i++)
+        if (local_matches(f, &sw_predefined[i]))
+            json_array_append_new(list, local_json(a, &sw_predefined[i], false));
+    json_array_foreach(made, i, n)
+    {
+        if (made_matches(a, f, n))
+            json_array_append(list, n);
+    }
+    json_decref(made);
+    return list;
+}
+
+/* The swarm's networks that this node takes part in. */
+static json_t *known_list(const struct agent_api *a, const struct docker_filters *f)
+{
+    json_t *list = json_array();
+
+    if (a->ops->networks != NULL && docker_filters_match(f, "scope", "swarm")) {
+        json_t *theirs = a->ops->networks(a->arg);
+        const json_t *n;
+        size_t i;
+
+        json_array_foreach(theirs, i, n)
+        {
+            const char *name = json_string_value(json_object_get(n, "Name"));
+            const char *id = json_string_value(json_object_get(n, "Id"));
+
+            if (name != NULL && id != NULL && is_wanted_in_use(f) &&
+                docker_filters_part(f, "name", name) && docker_filters_part(f, "id", id) &&
+                docker_filters_match(f, "driver", "overlay") &&
+                docker_filters_match(f, "type", "custom"))
+                json_array_append(list, (json_t *)(uintptr_t)n);
+        }
+        json_decref(theirs);
+    }
+    return list;
+}
+
+static void on_list(struct http_request *req, void *arg)
+{
+    static const char *const allowed[] = { "driver", "id",   "label",    "name",
+                                           "scope",  "type", "dangling", NULL };
+    const struct agent_api *a = arg;
+    struct docker_filters *f = NULL;
+    struct sw_err err = { 0 };
+    struct list_wait *w;
+    struct http_daemon manager;
+    bool ignored;
+
+    if (docker_filters_of(&f, req, allowed, &err) < 0 ||
+        docker_filters_bool(f, "dangling", false, &ignored, &err) < 0) {
+        docker_filters_free(f);
+        http_reply_err(req, &err);
+        return;
+    }
+    w = sw_malloc(sizeof(*w));
+    if (w == NULL) {
+        docker_filters_free(f);
+        http_reply_error(req, 500, "out of memory");
+        return;
+    }
+    *w = (struct list_wait){ req, local_list(a, f), known_list(a, f) };
+    docker_filters_free(f);
+    if (api_manager(a, &manager, &err) &&
+        http_fetch(a->loop, &manager, http_target(req), FETCH_MAX, on_managers_list, w, &err) == 0)
+        return;
+    json_array_extend(w->list, w->known);
+    http_reply_json(req, 200, json_incref(w->list));
+    list_wait_free(w);
+}
+
+/* ---- one ------------------------------------------------------------------------------------- */
+
+static json_t *workers_network(const struct agent_api *a, const char *name)
+{
+    json_t *all = a->ops->networks == NULL ? NULL : a->ops->networks(a->arg);
+    json_t *found = NULL;
+    json_t *n;
+    size_t i;
+
+    json_array_foreach(all, i, n)
+    {
+        const char *its = json_string_value(json_object_get(n, "Name"));
+        const char *id = json_string_value(json_object_get(n, "Id"));
+
+        if (found == NULL && ((its != NULL && strcmp(its, name) == 0) ||
+                              (id != NULL && strncmp(id, name, strlen(name)) == 0)))
+            found = json_incref(n);
+    }
+    json_decref(all);
+    return found;
+}
+
+struct one_wait {
+    const struct agent_api *a;
+    struct http_request *req;
+};
+
+/* The managers know the network, this node who of its own is on it. */
+static void on_managers_network(int status, const char *body, size_t len, const struct sw_err *err,
+                                void *arg)
+{
+    struct one_wait *w = arg;
+    json_t *n = err == NULL && status == 200 ? json_loadb(body, len, 0, NULL) : NULL;
+
+    if (n == NULL && (err != NULL || status >= 500))
+        n = workers_network(w->a, http_arg(w->req, "id"));
+    if (n == NULL && err != NULL) {
+        http_reply_error(w->req, 503, "the network is not known: %s", err->msg);
+    } else if (json_is_object(n)) {
+        w->a->ops->network_members(n, w->a->arg);
+        http_reply_json(w->req, 200, json_incref(n));
+    } else {
+        http_reply(w->req, status, "application/json", body, len);
+    }
+    json_decref(n);
+    sw_free(w);
+}
+
+static void managers_network(struct http_request *req, struct agent_api *a)
+{
+    struct one_wait *w = a->ops->network_members != NULL ? sw_malloc(sizeof(*w)) : NULL;
+    struct http_daemon manager;
+    struct sw_err err = { 0 };
+
+    if (w == NULL || !api_manager(a, &manager, &err)) {
+        sw_free(w);
+        api_proxy(req, a);
+        return;
+    }
+    w->a = a;
+    w->req = req;
+    if (http_fetch(a->loop, &manager, http_target(req), FETCH_MAX, on_managers_network, w, &err) ==
+        0)
+        return;
+    sw_free(w);
+    http_reply_err(req, &err);
+}
+
+static void on_inspect(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+    const char *name = http_arg(req, "id");
+    const char *scope = http_query(req, "scope");
+    bool here = scope == NULL || *scope == '\0' || strcmp(scope, "local") == 0;
+    const struct sw_predefined *l = here ? sw_predefined_find(name) : NULL;
+    const Swarm__V1__NetworkTable *made = here ? network_local_named(a, name) : NULL;
+    bool managed = api_has_manager(a);
+    json_t *n;
+
+    if (l != NULL) {
+        http_reply_json(req, 200, local_json(a, l, true));
+    } else if (made != NULL) {
+        http_reply_json(req, 200, network_local_json(a->net, made, true));
+    } else if (scope != NULL && strcmp(scope, "local") == 0) {
+        http_reply_error(req, 404, "network %s not found", name);
+    } else if (managed) {
+        managers_network(req, arg);
+    } else {
+        n = workers_network(a, name);
+        if (n != NULL)
+            http_reply_json(req, 200, n);
+        else
+            http_reply_error(req, 404, "network %s not found", name);
+    }
+}
+
+static void on_delete(struct http_request *req, void *arg)
+{
+    const char *name = http_arg(req, "id");
+    const struct sw_predefined *l = sw_predefined_find(name);
+    const Swarm__V1__NetworkTable *made = network_local_named(arg, name);
+
+    if (l != NULL)
+        http_reply_error(req, 403, "%s is a pre-defined network and cannot be removed", l->name);
+    else if (made != NULL)
+        network_local_remove(req, arg, made);
+    else if (api_has_manager(arg))
+        api_proxy(req, arg);
+    else
+        http_reply_error(req, 404, "network %s not found", name);
+}
+
+struct create_wait {
+    struct http_request *req;
+    const struct agent_api *a;
+    json_t *body;
+};
+
+/* Without an answer the name is free as far as anybody knows. */
+static void on_same_name(int status, const char *body, size_t len, const struct sw_err *err,
+                         void *arg)
+{
+    struct create_wait *w = arg;
+    json_t *found = err == NULL && status == 200 ? json_loadb(body, len, 0, NULL) : NULL;
+    const char *has = docker_json_str(found, "Name"); /* it may be one whose id begins so */
+    const char *name = docker_json_str(w->body, "Name");
+
+    if (has != NULL && name != NULL && strcmp(has, name) == 0)
+        http_reply_error(w->req, 409, "network with name %s already exists", name);
+    else
+        network_local_create(w->req, w->a, w->body);
+    json_decref(found);
+    json_decref(w->body);
+    sw_free(w);
+}
+
+/* On a manager the swarm's networks have the same names to choose from. */
+static void create_here(struct http_request *req, const struct agent_api *a, json_t *body,
+                        const char *name)
+{
+    static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.-";
+    SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("/networks/%s?scope=swarm", name);
+    struct create_wait *w = sw_malloc(sizeof(*w));
+    struct http_daemon manager;
+    struct sw_err err;
+
+    if (w != NULL && target != NULL && name[strspn(name, plain)] == '\0' && api_has_manager(a) &&
+        api_manager(a, &manager, &err)) {
+        *w = (struct create_wait){ req, a, json_incref(body) };
+        if (http_fetch(a->loop, &manager, target, FETCH_MAX, on_same_name, w, &err) == 0)
+            return;
+        json_decref(body);
+    }
+    sw_free(w);
+    network_local_create(req, a, body);
+}
+
+static void on_create(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+    struct sw_err err = { 0 };
+    json_t *body = NULL;
+    const char *driver;
+    const char *name;
+    const char *scope;
+    bool swarm;
+
+    if (http_body_json(req, false, &body, &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    driver = docker_json_str(body, "Driver");
+    scope = docker_json_str(body, "Scope");
+    name = docker_json_str(body, "Name");
+    swarm = (driver != NULL && strcmp(driver, "overlay") == 0) ||
+            (scope != NULL && strcmp(scope, "swarm") == 0);
+    if (name != NULL && sw_predefined_find(name) != NULL)
+        http_reply_error(req, 403, "operation is not permitted on predefined %s network", name);
+    else if (swarm)
+        api_proxy(req, arg);
+    else if (a->net != NULL)
+        create_here(req, a, body, name != NULL ? name : "");
+    else
+        http_reply_error(req, 501, "no networks can be made on this node");
+    json_decref(body);
+}
+
+static const struct http_route routes[] = {
+    { "GET", "/networks", on_list, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/networks/create", on_create, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/networks/prune", network_prune, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/networks/{id}", on_inspect, HTTP_BODY_WHOLE, 0 },
+    { "DELETE", "/networks/{id}", on_delete, HTTP_BODY_WHOLE, 0 },
+};
+const struct api_table api_networks = { routes, SW_ARRAY_LEN(routes) };

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * overlay.c - this node's part of the overlay networks: what a worker knows of them, and
+ * which containers are on them here. */
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/node_priv.h"
+#include "agent/net/net.h"
+#include "common/base/alloc.h"
+
+static void put_address(json_t *o, const char *key, uint32_t addr, int len)
+{
+    struct in_addr in = { htonl(addr) };
+    char text[INET_ADDRSTRLEN];
+    char out[INET_ADDRSTRLEN + 12];
+
+    (void)inet_ntop(AF_INET, &in, text, sizeof(text));
+    if (len >= 0)
+        (void)snprintf(out, sizeof(out), "%s/%d", text, len);
+    else
+        (void)snprintf(out, sizeof(out), "%s", text);
+    (void)json_object_set_new(o, key, json_string(out));
+}
+
+/* As a worker shows a network: what managers know besides is left out. */
+static void list_one(void *arg, const Swarm__V1__NetworkTable *t)
+{
+    json_t *config;
+    json_t *options;
+    char vni[16];
+
+    if (t->local != NULL)
+        return; /* no swarm's */
+    config = json_object();
+    options = json_object();
+    (void)snprintf(vni, sizeof(vni), "%u", t->vni);
+    (void)json_object_set_new(options, "com.docker.network.driver.overlay.vxlanid_list",
+                              json_string(vni));
+    if (t->encrypted)
+        (void)json_object_set_new(options, "encrypted", json_string(""));
+    put_address(config, "Subnet", t->subnet, (int)t->subnet_len);
+    put_address(config, "Gateway", t->gateway, -1);
+    (void)json_array_append_new(
+        arg, json_pack("{s:s,s:s,s:s,s:s,s:s,s:b,s:{s:s,s:n,s:[o]},s:b,s:b,s:b,s:{s:s},s:b,s:{},"
+                       "s:o,s:{}}",
+                       "Name", t->name, "Id", t->id, "Created", "0001-01-01T00:00:00Z", "Scope",
+                       "swarm", "Driver", "overlay", "EnableIPv6", 0, "IPAM", "Driver", "default",
+                       "Options", "Config", config, "Internal", (int)t->internal, "Attachable", 0,
+                       "Ingress", (int)t->ingress, "ConfigFrom", "Network", "", "ConfigOnly", 0,
+                       "Containers", "Options", options, "Labels"));
+}
+
+json_t *node_networks(void *arg)
+{
+    json_t *out = json_array();
+
+    net_tables(((const struct agent_api_node *)arg)->net, list_one, out);
+    return out;
+}
+
+/* ---- who is on it here ----------------------------------------------------------------------- */
+
+struct members {
+    const struct agent_api_node *n;
+    const Swarm__V1__NetworkTable *t;
+    json_t *out;
+};
+
+static void add_member(void *arg, const struct node_box *w)
+{
+    struct members *m = arg;
+    const struct net_result *r = net_result_of(m->n->net, w->container_id);
+
+    for (size_t i = 0; r != NULL && i < r->n_ifaces; i++) {
+        const struct net_iface *f = &r->ifaces[i];
+        char mac[18];
+        json_t *o;
+
+        if (f->network != m->t->key)
+            continue;
+        (void)snprintf(mac, sizeof(mac), "%02x:%02x:%02x:%02x:%02x:%02x", f->mac[0], f->mac[1],
+                       f->mac[2], f->mac[3], f->mac[4], f->mac[5]);
+        o = json_pack("{s:s,s:s,s:s,s:s}", "Name", w->name, "EndpointID", w->container_id,
+                      "MacAddress", mac, "IPv6Address", "");
+        put_address(o, "IPv4Address", f->addr, f->prefix_len);
+        (void)json_object_set_new(m->out, w->container_id, o);
+    }
+}
+
+struct wanted {
+    const char *id;
+    const Swarm__V1__NetworkTable *t;
+};
+
+static void find_table(void *arg, const Swarm__V1__NetworkTable *t)
+{
+    struct wanted *w = arg;
+
+    if (strcmp(t->id, w->id) == 0)
+        w->t = t;
+}
+
+static json_t *peers_json(const Swarm__V1__NetworkTable *t)
+{
+    json_t *peers = json_array();
+
+    for (size_t i = 0; i < t->n_nodes; i++) {
+        char name[24];
+
+        (void)snprintf(name, sizeof(name), "%012llx", (unsigned long long)t->nodes[i]->key);
+        (void)json_array_append_new(
+            peers, json_pack("{s:s,s:s}", "Name", name, "IP", t->nodes[i]->data_addr));
+    }
+    return peers;
+}
+
+void node_network_members(json_t *network, void *arg)
+{
+    struct wanted w = { docker_json_str(network, "Id"), NULL };
+    struct members m = { .n = arg };
+
+    if (w.id != NULL)
+        net_tables(m.n->net, find_table, &w);
+    if (w.t == NULL)
+        return; /* no task on it here */
+    m.t = w.t;
+    m.out = json_object();
+    node_each(m.n, add_member, &m);
+    (void)json_object_set_new(network, "Containers", m.out);
+    (void)json_object_set_new(network, "Peers", peers_json(w.t));
+}

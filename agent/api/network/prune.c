@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * prune.c - POST /networks/prune: first this node's, then, on a manager, the swarm's.
+ *
+ * Which of the swarm's are in use its managers know: all are asked to go, one after the other, and
+ * those that may not stay. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/api/network/local.h"
+#include "agent/net/local.h"
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+
+#define FETCH_MAX ((size_t)16 << 20)
+
+struct prune {
+    struct http_request *req;
+    const struct agent_api *a;
+    struct docker_filters *f;
+    int64_t until_ns; /* made before */
+    json_t *deleted;  /* names */
+    json_t *left;     /* of this node, then of the swarm */
+    size_t at;
+    struct http_call *call;
+    int status;
+};
+
+static void finish(struct prune *p)
+{
+    http_reply_json(
+        p->req, 200,
+        json_pack("{s:o}", "NetworksDeleted",
+                  json_array_size(p->deleted) > 0 ? json_incref(p->deleted) : json_null()));
+    json_decref(p->deleted);
+    json_decref(p->left);
+    docker_filters_free(p->f);
+    sw_free(p);
+}
+
+static const char *label_of(const void *labels, const char *name)
+{
+    return json_string_value(json_object_get(labels, name));
+}
+
+static bool is_wanted(const struct prune *p, const json_t *n)
+{
+    const json_t *labels = json_object_get(n, "Labels");
+    const char *created = json_string_value(json_object_get(n, "Created"));
+    int64_t made_ns = 0;
+    size_t without;
+
+    (void)docker_filters_get(p->f, "label!", &without);
+    return docker_filters_labels(p->f, "label", label_of, labels) &&
+           (without == 0 || !docker_filters_labels(p->f, "label!", label_of, labels)) &&
+           (p->until_ns == INT64_MAX ||
+            (created != NULL && sw_rfc3339_parse(created, &made_ns) && made_ns < p->until_ns));
+}
+
+static const char *text_of(const json_t *n, const char *key)
+{
+    const char *text = json_string_value(json_object_get(n, key));
+
+    return text != NULL ? text : "";
+}
+
+static void add_deleted(struct prune *p)
+{
+    const json_t *n = json_array_get(p->left, p->at);
+
+    (void)json_array_append(p->deleted, json_object_get(n, "Name"));
+}
+
+/* ---- the swarm's ----------------------------------------------------------------------------- */
+
+static void next_of_swarm(struct prune *p);
+
+static void on_head(struct http_call *c, const struct http_call_head *head, void *arg)
+{
+    (void)c;
+    ((struct prune *)arg)->status = head->status;
+}
+
+static void on_body(struct http_call *c, const void *data, size_t len, void *arg)
+{
+    (void)c;
+    (void)data;
+    (void)len;
+    (void)arg;
+}
+
+static void on_end(struct http_call *c, const struct sw_err *err, void *arg)
+{
+    struct prune *p = arg;
+
+    (void)c;
+    if (err == NULL && p->status >= 200 && p->status < 300)
+        add_deleted(p);
+    p->at++;
+    next_of_swarm(p);
+}
+
+/* Return: false: it is not asked to go. */
+static bool remove_from_swarm(struct prune *p, const json_t *n)
+{
+    static const struct http_call_ops ops = { on_head, on_body, NULL, on_end };
+    SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("/networks/%s", text_of(n, "Id"));
+    struct http_call_options o = { .method = "DELETE", .target = target };
+    struct sw_err err;
+
+    if (strcmp(text_of(n, "Driver"), "overlay") != 0 ||
+        json_is_true(json_object_get(n, "Ingress")) || !is_wanted(p, n) || target == NULL ||
+        !api_manager(p->a, &o.to, &err))
+        return false;
+    p->status = 0;
+    return http_call_start(&p->call, p->a->loop, &o, &ops, p, &err) == 0;
+}
+
+static void next_of_swarm(struct prune *p)
+{
+    while (p->at < json_array_size(p->left)) {
+        if (remove_from_swarm(p, json_array_get(p->left, p->at)))
+            return;
+        p->at++;
+    }
+    finish(p);
+}
+
+static void on_list(int status, const char *body, size_t len, const struct sw_err *err, void *arg)
+{
+    struct prune *p = arg;
+
+    json_decref(p->left);
+    p->left = err == NULL && status == 200 ? json_loadb(body, len, 0, NULL) : NULL;
+    p->at = 0;
+    next_of_swarm(p);
+}
+
+static void ask_swarm(struct prune *p)
+{
+    struct http_daemon manager;
+    struct sw_err err;
+
+    if (!api_has_manager(p->a) || !api_manager(p->a, &manager, &err) ||
+        http_fetch(p->a->loop, &manager, "/networks", FETCH_MAX, on_list, p, &err) < 0)
+        finish(p);
+}
+
+/* ---- this node's ----------------------------------------------------------------------------- */
+
+static void next_of_node(struct prune *p);
+
+static void on_removed(void *arg, const Swarm__V1__NetworkTable *t, const struct sw_err *err)
+{
+    struct prune *p = arg;
+    const json_t *n = json_array_get(p->left, p->at);
+
+    (void)t;
+    if (err == NULL) {
+        network_local_tell(p->a->events, "destroy", text_of(n, "Id"), text_of(n, "Name"),
+                           text_of(n, "Driver"));
+        add_deleted(p);
+    }
+    p->at++;
+    next_of_node(p);
+}
+
+static void next_of_node(struct prune *p)
+{
+    for (; p->at < json_array_size(p->left); p->at++) {
+        const json_t *n = json_array_get(p->left, p->at);
+        const Swarm__V1__NetworkTable *t = net_local_find(p->a->net, text_of(n, "Id"));
+        struct sw_err err;
+
+        if (t != NULL && is_wanted(p, n) &&
+            net_local_remove(p->a->net, t, on_removed, p, &err) == 0)
+            return;
+    }
+    ask_swarm(p);
+}
+
+void network_prune(struct http_request *req, void *arg)
+{
+    static const char *const allowed[] = { "until", "label", "label!", NULL };
+    struct prune *p = sw_calloc(1, sizeof(*p));
+    struct sw_err err;
+    int r = p != NULL ? docker_filters_of(&p->f, req, allowed, &err)
+                      : sw_err_set(&err, -ENOMEM, "out of memory");
+
+    if (r == 0)
+        r = docker_filters_until(p->f, &p->until_ns, &err);
+    if (r < 0) {
+        if (p != NULL)
+            docker_filters_free(p->f);
+        sw_free(p);
+        http_reply_err(req, &err);
+        return;
+    }
+    p->req = req;
+    p->a = arg;
+    p->deleted = json_array();
+    p->left = network_local_list(p->a->net);
+    next_of_node(p);
+}

@@ -1,0 +1,224 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * system_df.c - /system/df: how much of the disk is whose.
+ *
+ * Images know their sizes; what builds have left, volumes, and what containers have written are
+ * counted meanwhile, one after the other. */
+#include <string.h>
+
+#include "agent/api/api_priv.h"
+#include "common/base/alloc.h"
+#include "common/base/map.h"
+
+enum { CONTAINERS = 1, IMAGES = 2, VOLUMES = 4, BUILD_CACHE = 8 };
+
+struct usage {
+    const struct agent_api *a;
+    struct http_request *req;
+    unsigned types;
+    json_t *containers; /* all, as of GET /containers/json */
+    json_t *images;
+    json_t *answer;
+    struct sw_sizes *counting;
+};
+
+static void usage_free(struct usage *u)
+{
+    json_decref(u->containers);
+    json_decref(u->images);
+    json_decref(u->answer);
+    sw_free(u);
+}
+
+static void answer(struct usage *u)
+{
+    http_reply_json(u->req, 200, json_incref(u->answer));
+    usage_free(u);
+}
+
+static void refuse(struct usage *u, const struct sw_err *err)
+{
+    http_reply_err(u->req, err);
+    usage_free(u);
+}
+
+/* ---- containers ------------------------------------------------------------------------------ */
+
+static void on_containers(void *arg, const uint64_t *bytes)
+{
+    struct usage *u = arg;
+
+    api_sizes_put(u->a, u->containers, bytes);
+    (void)json_object_set(u->answer, "Containers", u->containers);
+    answer(u);
+}
+
+static void on_client_left(struct http_request *req, void *arg)
+{
+    struct usage *u = arg;
+
+    if (u->counting == NULL)
+        return; /* others are: that comes to an end by itself */
+    sw_sizes_cancel(u->counting);
+    usage_free(u);
+    http_abort(req);
+}
+
+static void count_containers(struct usage *u)
+{
+    struct sw_err err;
+
+    if (api_sizes_start(&u->counting, u->a, u->containers, on_containers, u, &err) < 0)
+        refuse(u, &err);
+}
+
+/* ---- volumes --------------------------------------------------------------------------------- */
+
+static json_t *volume_usage(const struct agent_api *a, const struct volume_size *s)
+{
+    const struct volume *v = volume_find(a->volumes, s->name);
+    bool known;
+    json_t *o;
+
+    if (v == NULL) /* removed meanwhile */
+        return NULL;
+    o = api_volume(v);
+    (void)json_object_set_new(o, "UsageData",
+                              json_pack("{s:I, s:I}", "Size", (json_int_t)s->bytes, "RefCount",
+                                        (json_int_t)volume_users(a->volumes, s->name, &known)));
+    return o;
+}
+
+static void then_containers(struct usage *u)
+{
+    if ((u->types & CONTAINERS) != 0 && !http_is_gone(u->req))
+        count_containers(u);
+    else
+        answer(u);
+}
+
+static void on_volumes(void *arg, const struct volume_size *v, size_t n)
+{
+    struct usage *u = arg;
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < n; i++) {
+        json_t *o = volume_usage(u->a, &v[i]);
+
+        if (o != NULL)
+            (void)json_array_append_new(list, o);
+    }
+    (void)json_object_set_new(u->answer, "Volumes", list);
+    then_containers(u);
+}
+
+/* ---- what builds have left ------------------------------------------------------------------- */
+
+static void then_volumes(struct usage *u)
+{
+    struct sw_err err;
+
+    if ((u->types & VOLUMES) == 0)
+        then_containers(u);
+    else if (volumes_measure(u->a->volumes, NULL, on_volumes, u, &err) < 0)
+        refuse(u, &err);
+}
+
+static void on_build_cache(void *arg, json_t *list)
+{
+    struct usage *u = arg;
+
+    (void)json_object_set_new(u->answer, "BuildCache", list);
+    then_volumes(u);
+}
+
+/* ---- all ------------------------------------------------------------------------------------- */
+
+/* Layers that several images have count once. */
+static json_int_t layers_bytes(const struct agent_api *a)
+{
+    struct sw_map seen;
+    uint64_t sum = 0;
+
+    sw_map_init(&seen);
+    for (size_t i = 0; i < image_count(a->images); i++) {
+        const struct image *img = image_at(a->images, i);
+
+        for (size_t k = 0; k < img->n_layers; k++) {
+            struct image_layer *l = &img->layers[k];
+
+            if (sw_strmap_get(&seen, l->diff_id) != NULL)
+                continue;
+            (void)sw_strmap_put(&seen, l->diff_id, l);
+            sum += l->disk_size;
+        }
+    }
+    sw_map_fini(&seen);
+    return (json_int_t)sum;
+}
+
+static int read_types(const struct http_request *req, unsigned *out, struct sw_err *err)
+{
+    static const struct {
+        const char *name;
+        unsigned type;
+    } all[] = { { "container", CONTAINERS },
+                { "image", IMAGES },
+                { "volume", VOLUMES },
+                { "build-cache", BUILD_CACHE } };
+    const char *name;
+
+    *out = 0;
+    for (size_t i = 0; (name = http_query_nth(req, "type", i)) != NULL; i++) {
+        unsigned type = 0;
+
+        for (size_t k = 0; k < SW_ARRAY_LEN(all); k++)
+            if (strcmp(all[k].name, name) == 0)
+                type = all[k].type;
+        if (type == 0)
+            return sw_err_set(err, SW_E_INVALID, "unknown object type: %s", name);
+        *out |= type;
+    }
+    if (*out == 0)
+        *out = CONTAINERS | IMAGES | VOLUMES | BUILD_CACHE;
+    return 0;
+}
+
+static void on_usage(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+    struct sw_err err = { 0 };
+    unsigned types = 0;
+    struct usage *u;
+
+    if (read_types(req, &types, &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    u = sw_calloc(1, sizeof(*u));
+    if (u == NULL) {
+        http_reply_error(req, 500, "out of memory");
+        return;
+    }
+    u->a = a;
+    u->req = req;
+    u->types = types;
+    if ((types & (CONTAINERS | IMAGES)) != 0) {
+        u->containers =
+            a->ops->containers != NULL ? a->ops->containers(true, a->arg) : json_array();
+        u->images = api_images_usage(a, req, u->containers);
+    }
+    u->answer = json_pack("{s:I, s:O?, s:n, s:n, s:o}", "LayersSize",
+                          (types & IMAGES) != 0 ? layers_bytes(a) : (json_int_t)0, "Images",
+                          (types & IMAGES) != 0 ? u->images : NULL, "Containers", "Volumes",
+                          "BuildCache", (types & BUILD_CACHE) != 0 ? json_array() : json_null());
+    http_on_close(req, on_client_left, u);
+    if ((types & BUILD_CACHE) == 0 || a->ops->build_cache == NULL)
+        then_volumes(u);
+    else if (a->ops->build_cache(on_build_cache, u, a->arg, &err) < 0)
+        refuse(u, &err);
+}
+
+static const struct http_route routes[] = {
+    { "GET", "/system/df", on_usage, HTTP_BODY_WHOLE, 0 },
+};
+const struct api_table api_usage = { routes, SW_ARRAY_LEN(routes) };

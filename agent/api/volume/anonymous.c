@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * anonymous.c - volumes without a name: while a container has one it lies among that one's files,
+ * is looked up there, and listed beside the others. */
+#include <string.h>
+
+#include "agent/api/api_priv.h"
+#include "common/base/time.h"
+#include "common/json/member.h"
+
+static const char *text(const json_t *o, const char *name)
+{
+    const char *s = docker_json_str(o, name);
+
+    return s != NULL ? s : "";
+}
+
+/* @c: as of GET /containers/json */
+static json_t *volume_json(const json_t *c, const json_t *mount)
+{
+    char created[SW_RFC3339_MAX];
+
+    sw_rfc3339(docker_json_int(c, "Created", 0) * SW_NS_PER_S, created);
+    return json_pack("{s:s, s:s, s:{s:s}, s:s, s:s, s:n, s:s}", "CreatedAt", created, "Driver",
+                     "local", "Labels", VOLUME_ANONYMOUS, "", "Mountpoint", text(mount, "Source"),
+                     "Name", text(mount, "Name"), "Options", "Scope", "local");
+}
+
+void api_volumes_unnamed(const struct agent_api *a,
+                         bool (*visit)(void *arg, const json_t *volume, const char *user),
+                         void *arg)
+{
+    json_t *containers = a->ops->containers != NULL ? a->ops->containers(true, a->arg) : NULL;
+    json_t *seen = json_object();
+    const json_t *c;
+    const json_t *m;
+    bool more = true;
+    size_t i;
+    size_t k;
+
+    json_array_foreach(containers, i, c)
+    {
+        json_array_foreach(docker_json_get(c, "Mounts"), k, m)
+        {
+            const char *name = text(m, "Name");
+            json_t *v;
+
+            if (!more || strcmp(text(m, "Type"), "volume") != 0 || name[0] == '\0' ||
+                json_object_get(seen, name) != NULL || volume_find(a->volumes, name) != NULL)
+                continue;
+            v = volume_json(c, m);
+            more = visit(arg, v, text(c, "Id"));
+            (void)json_object_set_new(seen, name, v);
+        }
+    }
+    json_decref(seen);
+    json_decref(containers);
+}

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * cache_key.c - what a step depends on, as one digest: of the step before, and of its own words. */
+#include <string.h>
+
+#include "agent/build/priv.h"
+#include "common/base/id.h"
+#include "common/crypto/secret.h"
+
+void key_begin(char key[BUILD_KEY_CHARS + 1], const char *what)
+{
+    uint8_t digest[SW_SHA256_BYTES];
+
+    sw_sha256(what, strlen(what), digest);
+    sw_hex(digest, sizeof(digest), key);
+}
+
+void key_add(char key[BUILD_KEY_CHARS + 1], const char *what)
+{
+    uint8_t digest[SW_SHA256_BYTES];
+    struct sw_sha256 s;
+
+    sw_sha256_init(&s);
+    sw_sha256_add(&s, key, BUILD_KEY_CHARS);
+    sw_sha256_add(&s, what, strlen(what));
+    sw_sha256_final(&s, digest);
+    sw_hex(digest, sizeof(digest), key);
+}

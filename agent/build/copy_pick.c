@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * copy_pick.c - COPY --exclude and --parents: what of a folder is left out, as a list for
+ * swarm-unpack. On a thread. */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/build/copy_priv.h"
+#include "common/base/alloc.h"
+#include "common/base/fd.h"
+#include "common/rules/ignore.h"
+
+#define DEPTH_MAX 1000
+
+struct pick {
+    struct sw_ignore *rules;
+    struct sw_buf out; /* "a/b\0c\0" */
+};
+
+/* "./" keeps a "#" from being a comment. */
+static void add_rule(struct sw_buf *text, const char *pattern)
+{
+    bool back = *pattern == '!';
+
+    sw_buf_printf(text, "%s./%s\n", back ? "!" : "", pattern + back);
+}
+
+static int read_rules(const struct place *p, const char *only, struct sw_ignore **out,
+                      struct sw_err *err)
+{
+    const struct instruction *in = &p->in_words;
+    const char *keep = instruction_flag(in, "keep-git-dir");
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    if (p->repository && (keep == NULL || strcasecmp(keep, "false") == 0))
+        sw_buf_puts(&text, ".git\n");
+
+    if (only != NULL)
+        sw_buf_printf(&text, "*\n!./%s\n", only);
+    for (size_t i = 0; i < in->flags.n; i++) {
+        if (strncmp(in->flags.v[i], "--exclude=", 10) == 0)
+            add_rule(&text, in->flags.v[i] + 10);
+    }
+    if (sw_buf_failed(&text))
+        return sw_err_set(err, -ENOMEM, "copy files");
+    return text.len > 0 ? sw_ignore_parse(out, &text, err) : 0;
+}
+
+static int walk(struct pick *k, int dir, const char *path, unsigned depth, bool *any);
+
+/* @any: set when there is something that is not left out. Return: 0; -errno. */
+static int look_at(struct pick *k, int dir, const char *name, const char *path, unsigned depth,
+                   bool *any)
+{
+    bool out = sw_ignore_has(k->rules, path);
+    bool inside = false;
+    struct stat st;
+    int r = 0;
+
+    if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+        return errno == ENOENT ? 0 : -errno;
+    if (S_ISDIR(st.st_mode) && (!out || sw_ignore_enters(k->rules, path))) {
+        int fd = openat(dir, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+
+        r = fd < 0 ? -errno : walk(k, fd, path, depth + 1, &inside);
+    }
+    if (out && !inside)
+        sw_buf_add(&k->out, path, strlen(path) + 1);
+    else
+        *any = true;
+    return r;
+}
+
+/* @dir: owned */
+static int walk(struct pick *k, int dir, const char *path, unsigned depth, bool *any)
+{
+    DIR *list = fdopendir(dir);
+    const struct dirent *d;
+    int r = depth > DEPTH_MAX ? -ELOOP : 0;
+
+    if (list == NULL) {
+        r = -errno;
+        (void)close(dir);
+        return r;
+    }
+    while (r == 0 && (d = readdir(list)) != NULL) {
+        SW_CLEANUP(sw_free_ptr)
+        char *inner = sw_asprintf("%s%s%s", path, *path != '\0' ? "/" : "", d->d_name);
+
+        if (strcmp(d->d_name, ".") == 0 || strcmp(d->d_name, "..") == 0)
+            continue;
+        r = inner != NULL ? look_at(k, dirfd(list), d->d_name, inner, depth, any) : -ENOMEM;
+    }
+    (void)closedir(list);
+    return r;
+}
+
+/* Return: descriptor of a file in memory. */
+static int keep_list(const struct sw_buf *b, struct sw_err *err)
+{
+    int fd = memfd_create("left-out", MFD_CLOEXEC);
+    int r = fd < 0 ? -errno : sw_write_all(fd, b->data, b->len);
+
+    if (r < 0 && fd >= 0)
+        (void)close(fd);
+    return r < 0 ? sw_err_errno(err, -r, "copy files") : fd;
+}
+
+int place_pick(const struct place *p, struct place_item *item, const char *only, struct sw_err *err)
+{
+    struct pick k = { NULL, SW_BUF_INIT };
+    bool any = false;
+    int r = read_rules(p, only, &k.rules, err);
+    int fd;
+
+    if (r < 0 || k.rules == NULL)
+        return r;
+    if (!item->from.folder) {
+        r = sw_ignore_has(k.rules, item->name) ? PLACE_LEFT_OUT : 0;
+    } else {
+        fd = fcntl(item->from.dir, F_DUPFD_CLOEXEC, 3);
+        r = fd < 0 ? -errno : walk(&k, fd, "", 0, &any);
+        if (r == 0 && sw_buf_failed(&k.out))
+            r = -ENOMEM;
+        if (r < 0)
+            r = sw_err_errno(err, -r, "copy files");
+        else if (k.out.len > 0)
+            r = item->without = keep_list(&k.out, err);
+        r = r < 0 ? r : (any ? 0 : PLACE_LEFT_OUT);
+    }
+    sw_ignore_free(k.rules);
+    sw_buf_fini(&k.out);
+    return r;
+}

@@ -1,0 +1,315 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/build/copy_step.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "agent/build/copy_priv.h"
+#include "agent/container/copy.h"
+#include "agent/dockerfile/expand.h"
+#include "agent/unpack/unpack.h"
+#include "common/base/alloc.h"
+#include "common/base/id.h"
+#include "common/base/macro.h"
+
+#define QUEUE_HIGH ((size_t)1 << 20)
+
+static void test_next(struct place *p);
+static void move_next(struct place *p);
+
+/* ---- the end -------------------------------------------------------------------------------- */
+
+static void place_free(struct place *p)
+{
+    for (size_t i = 0; i < p->n_items; i++) {
+        source_fini(&p->items[i].from);
+        sw_close_ptr(&p->items[i].to);
+        sw_close_ptr(&p->items[i].without);
+        sw_free(p->items[i].name);
+        sw_free(p->items[i].as);
+    }
+    sw_free(p->items);
+    sw_close_ptr(&p->source);
+    sw_close_ptr(&p->root);
+    sw_strs_fini(&p->lower);
+    sw_strs_fini(&p->from);
+    sw_strs_fini(&p->remotes);
+    instruction_fini(&p->in_words);
+    sw_free(p->dir);
+    sw_free(p->context);
+    sw_free(p->workdir);
+    sw_free(p->owed);
+    sw_free(p);
+}
+
+static void finish(struct place *p, const struct sw_err *err)
+{
+    const struct place_events *events = p->events;
+    void *arg = p->arg;
+    bool changed = p->changed;
+    struct sw_err copy = err != NULL ? *err : (struct sw_err){ 0 };
+
+    place_free(p); /* unmounts the files: the layer can be read now */
+    events->done(arg, changed, err != NULL ? &copy : NULL);
+}
+
+static void stop_copies(struct place *p)
+{
+    if (p->in != NULL)
+        copy_cancel(p->in);
+    if (p->pump != NULL)
+        pump_cancel(p->pump);
+    p->in = NULL;
+    p->pump = NULL;
+}
+
+static void fail(struct place *p, const struct sw_err *err)
+{
+    stop_copies(p);
+    finish(p, err);
+}
+
+void place_cancel(struct place *p)
+{
+    stop_copies(p);
+    p->canceled = true;
+    if (!p->working)
+        place_free(p);
+}
+
+/* ---- bytes from one place to the other ------------------------------------------------------- */
+
+static void on_drained(void *arg)
+{
+    struct place *p = arg;
+
+    if (p->pump != NULL)
+        pump_go_on(p->pump);
+}
+
+static void on_data(void *arg, const void *data, size_t len)
+{
+    struct place *p = arg;
+
+    if (copy_write(p->in, data, len) <= QUEUE_HIGH)
+        pump_go_on(p->pump);
+}
+
+static void on_all_read(void *arg, const struct sw_err *err)
+{
+    struct place *p = arg;
+
+    p->pump = NULL;
+    if (err == NULL) {
+        copy_write_end(p->in);
+        return;
+    }
+    fail(p, err);
+}
+
+/* ---- what is to be copied ------------------------------------------------------------------- */
+
+static void on_opened(uv_work_t *work, int status)
+{
+    struct place *p = work->data;
+
+    (void)status;
+    p->working = false;
+    if (p->canceled) {
+        place_free(p);
+    } else if (p->result < 0) {
+        finish(p, &p->err);
+    } else {
+        p->at = 0;
+        move_next(p);
+    }
+}
+
+static void open_target(struct place *p)
+{
+    p->working = true;
+    (void)uv_queue_work(p->loop, &p->work, place_open, on_opened);
+}
+
+/* ---- is it an archive, or does it only look like one? ---------------------------------------- */
+
+static void on_tested(void *arg, const struct sw_err *err)
+{
+    struct place *p = arg;
+
+    p->in = NULL;
+    if (p->pump != NULL)
+        pump_cancel(p->pump);
+    p->pump = NULL;
+    p->items[p->at++].archive = err == NULL;
+    test_next(p);
+}
+
+static void summed_up(struct place *p)
+{
+    uint8_t digest[SW_SHA256_BYTES];
+    char hex[2 * SW_SHA256_BYTES + 1];
+
+    sw_sha256_final(&p->sum, digest);
+    sw_hex(digest, sizeof(digest), hex);
+    if (p->events->found(p->arg, hex))
+        open_target(p);
+    else
+        place_free(p);
+}
+
+static void test_next(struct place *p)
+{
+    const struct copy_events in = { .drained = on_drained, .done = on_tested, .arg = p };
+    const struct copy_events ev = { .data = on_data, .done = on_all_read, .arg = p };
+    struct copy_options o = { .loop = p->loop, .unpackers = p->unpackers, .in = true };
+    const struct place_item *item;
+    struct sw_err err;
+
+    while (p->at < p->n_items && !p->items[p->at].archive)
+        p->at++;
+    if (p->at == p->n_items) {
+        summed_up(p);
+        return;
+    }
+    item = &p->items[p->at];
+    o.flags = UNPACK_LOOK;
+    o.dir = fcntl(item->from.dir, F_DUPFD_CLOEXEC, 3);
+    o.root = fcntl(item->from.dir, F_DUPFD_CLOEXEC, 3);
+    if (copy_start(&p->in, &o, &in, &err) < 0 ||
+        pump_start(&p->pump, p->loop, item->from.dir, item->from.name, &ev, &err) < 0)
+        fail(p, &err);
+}
+
+static void on_looked(uv_work_t *work, int status)
+{
+    struct place *p = work->data;
+
+    (void)status;
+    p->working = false;
+    if (p->canceled)
+        place_free(p);
+    else if (p->result < 0)
+        finish(p, &p->err);
+    else
+        test_next(p);
+}
+
+/* ---- into the new layer --------------------------------------------------------------------- */
+
+static void on_moved_in(void *arg, const struct sw_err *err)
+{
+    struct place *p = arg;
+
+    p->in = NULL;
+    if (err != NULL) {
+        fail(p, err);
+        return;
+    }
+    stop_copies(p); /* an archive may end before its file does */
+    p->at++;
+    move_next(p);
+}
+
+static int unpack_in(struct place *p, const struct place_item *item, struct sw_err *err)
+{
+    const struct copy_events ev = { .drained = on_drained, .done = on_moved_in, .arg = p };
+    struct copy_options o = { .loop = p->loop,
+                              .unpackers = p->unpackers,
+                              .in = true,
+                              .dir = fcntl(item->to, F_DUPFD_CLOEXEC, 3),
+                              .root = fcntl(p->root, F_DUPFD_CLOEXEC, 3),
+                              .flags = p->chmod != NULL ? UNPACK_CHMOD : 0u,
+                              .mode = p->mode,
+                              .as = p->chmod };
+
+    if (o.dir >= 0 && o.root >= 0)
+        return copy_start(&p->in, &o, &ev, err);
+    sw_close_ptr(&o.dir);
+    sw_close_ptr(&o.root);
+    return sw_err_errno(err, errno, "copy files");
+}
+
+static void on_laid(uv_work_t *work, int status)
+{
+    struct place *p = work->data;
+
+    (void)status;
+    p->working = false;
+    if (p->canceled)
+        place_free(p);
+    else if (p->result < 0)
+        finish(p, &p->err);
+    else
+        move_next(p);
+}
+
+static void move_next(struct place *p)
+{
+    const struct copy_events ev = { .data = on_data, .done = on_all_read, .arg = p };
+    const struct place_item *item = &p->items[p->at];
+    struct sw_err err;
+
+    if (p->at == p->n_items) {
+        finish(p, NULL);
+        return;
+    }
+    p->changed = true;
+    if (!item->archive) {
+        p->working = true;
+        (void)uv_queue_work(p->loop, &p->work, place_lay, on_laid);
+    } else if (unpack_in(p, item, &err) < 0 ||
+               pump_start(&p->pump, p->loop, item->from.dir, item->from.name, &ev, &err) < 0) {
+        fail(p, &err);
+    }
+}
+
+/* ---- the beginning -------------------------------------------------------------------------- */
+
+static void add_all(struct sw_strs *out, const char *const *v, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        sw_strs_add(out, v[i]);
+}
+
+int place_start(struct place **out, const struct place_options *o,
+                const struct place_events *events, void *arg, struct sw_err *err)
+{
+    struct place *p = sw_calloc(1, sizeof(*p));
+
+    if (p == NULL)
+        return sw_err_set(err, -ENOMEM, "copy files");
+    *p = (struct place){ .loop = o->loop,
+                         .unpackers = o->unpackers,
+                         .events = events,
+                         .arg = arg,
+                         .source = -1,
+                         .root = -1,
+                         .dir = sw_strdup(o->dir),
+                         .context = sw_strdup(o->context),
+                         .workdir = sw_strdup(o->workdir),
+                         .owed = sw_strdup(o->owed) };
+    add_all(&p->lower, o->lower, o->n_lower);
+    add_all(&p->from, o->from, o->n_from);
+    if (o->remotes != NULL)
+        add_all(&p->remotes, (const char *const *)o->remotes->v, o->remotes->n);
+    p->work.data = p;
+    sw_sha256_init(&p->sum);
+    if (p->dir == NULL || p->workdir == NULL || (o->context != NULL && p->context == NULL) ||
+        sw_strs_failed(&p->lower) || sw_strs_failed(&p->from) || sw_strs_failed(&p->remotes) ||
+        instruction_copy(o->in, &p->in_words, err) < 0) {
+        place_free(p);
+        return sw_err_set(err, -ENOMEM, "copy files");
+    }
+    *out = p;
+    if (o->in->kind == INSTRUCTION_WORKDIR) {
+        open_target(p);
+        return 0;
+    }
+    p->working = true;
+    return uv_queue_work(p->loop, &p->work, place_look, on_looked);
+}

@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * copy_upper.c - from the image's files to the layer below them.
+ *
+ * Where a path leads only the merged files tell. Once that is known, new files are written into the layer
+ * itself, which is a plain folder: that is quicker, and a disk that can share blocks does so. The merged
+ * files must not be there meanwhile. */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/build/copy_priv.h"
+#include "agent/sandbox/core/inroot.h"
+#include "common/base/alloc.h"
+
+/* A change that is none brings a folder of the image into the layer. Return: sw_free(); NULL: errno */
+static char *path_in_layer(int folder)
+{
+    char link[32];
+    char path[PATH_MAX];
+    struct stat st;
+    ssize_t n;
+
+    if (fstat(folder, &st) < 0 || fchmod(folder, st.st_mode & 07777) < 0)
+        return NULL;
+    (void)snprintf(link, sizeof(link), "/proc/self/fd/%d", folder);
+    n = readlink(link, path, sizeof(path) - 1);
+    return n < 0 ? NULL : sw_strndup(path, (size_t)n);
+}
+
+int place_leave_image(struct place *p, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *upper = sw_asprintf("%s/upper", p->dir);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs paths = { 0 };
+    SW_CLEANUP(sw_close_ptr) int layer = -1;
+
+    for (size_t i = 0; i < p->n_items; i++) {
+        if (p->items[i]
+                .archive) /* it is unpacked by links that it brings along, as the image has them */
+            return 0;
+    }
+    for (size_t i = 0; i < p->n_items; i++)
+        sw_strs_take(&paths, path_in_layer(p->items[i].to));
+    if (upper == NULL || sw_strs_failed(&paths))
+        return sw_err_errno(err, errno, "copy files");
+    for (size_t i = 0; i < p->n_items; i++) {
+        sw_close_ptr(&p->items[i].to);
+        p->items[i].to = -1;
+    }
+    sw_close_ptr(&p->root);
+    p->root = -1;
+    layer = open(upper, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    for (size_t i = 0; layer >= 0 && i < paths.n; i++) {
+        p->items[i].to = inroot_open_plain(layer, paths.v[i], O_RDONLY | O_DIRECTORY, true);
+        if (p->items[i].to < 0)
+            return sw_err_errno(err, -p->items[i].to, "open %.300s in a new layer", paths.v[i]);
+    }
+    return layer < 0 ? sw_err_errno(err, errno, "open a new layer") : 0;
+}

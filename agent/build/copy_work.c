@@ -1,0 +1,457 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * copy_work.c - paths of a COPY: where its words lead in the context, and in the image. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/build/copy_priv.h"
+#include "agent/build/tree_copy.h"
+#include "agent/build/tree_digest.h"
+#include "agent/dockerfile/address.h"
+#include "agent/dockerfile/dockerfile.h"
+#include "agent/registry/fetch_url.h"
+#include "agent/sandbox/core/inroot.h"
+#include "agent/sandbox/core/rootfs.h"
+#include "agent/sandbox/core/user.h"
+#include "agent/unpack/chmod.h"
+#include "common/base/alloc.h"
+#include "common/base/fd.h"
+#include "common/io/file.h"
+
+int place_open_layers(const char *dir, const struct sw_strs *layers, const char *name,
+                      struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *upper = sw_asprintf("%s/%s", dir, name);
+    SW_CLEANUP(sw_free_ptr) char *work = sw_asprintf("%s/%s-work", dir, name);
+    SW_CLEANUP(sw_free_ptr) char *mount = sw_asprintf("%s/%s-mount", dir, name);
+    SW_CLEANUP(sw_free_ptr) char *none = sw_asprintf("%s/empty", dir);
+    const char *const nothing[] = { none };
+    const struct rootfs_options o = {
+        .lower = layers->n > 0 ? (const char *const *)layers->v : nothing,
+        .lower_len = layers->n > 0 ? layers->n : 1,
+        .upper = upper,
+        .work = work,
+        .volatile_upper = true, /* the image store syncs what it keeps of a build step */
+    };
+    int r;
+
+    if (upper == NULL || work == NULL || mount == NULL || none == NULL)
+        return sw_err_set(err, -ENOMEM, "copy files");
+    r = sw_dir_make(mount, 0700, err);
+    if (r == 0)
+        r = sw_dir_make(work, 0700, err);
+    if (r == 0)
+        r = sw_dir_make(none, 0755, err);
+    return r < 0 ? r : rootfs_open(&o, NULL, 0, mount, err);
+}
+
+/* ---- sources -------------------------------------------------------------------------------- */
+
+static struct place_item *add_item(struct place *p)
+{
+    struct place_item *v = sw_realloc(p->items, (p->n_items + 1) * sizeof(*v));
+
+    if (v == NULL)
+        return NULL;
+    p->items = v;
+    v[p->n_items] = (struct place_item){ .from = { .dir = -1 }, .without = -1, .to = -1 };
+    return &v[p->n_items++];
+}
+
+bool place_is_packed(const struct source *s)
+{
+    static const struct {
+        const char *magic;
+        size_t n, at;
+    } known[] = { { "\x1f\x8b", 2, 0 },
+                  { "BZh", 3, 0 },
+                  { "\xfd"
+                    "7zXZ",
+                    5, 0 },
+                  { "\x28\xb5\x2f\xfd", 4, 0 },
+                  { "ustar", 5, 257 } };
+    SW_CLEANUP(sw_close_ptr)
+    int fd =
+        s->folder ? -1 : openat(s->dir, s->name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    char head[512] = "";
+    struct stat st;
+
+    if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode) || read(fd, head, sizeof(head)) < 8)
+        return false;
+    for (size_t i = 0; i < sizeof(known) / sizeof(*known); i++) {
+        if (memcmp(head + known[i].at, known[i].magic, known[i].n) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool flag_is(const struct place *p, const char *name, const char *value)
+{
+    const char *flag = instruction_flag(&p->in_words, name);
+
+    return flag != NULL && strcasecmp(flag, value) == 0;
+}
+
+static void drop_last(struct place *p)
+{
+    struct place_item *item = &p->items[--p->n_items];
+
+    source_fini(&item->from);
+    sw_close_ptr(&item->without);
+    sw_free(item->name);
+    p->dropped = true;
+}
+
+/* @only: as of place_pick() */
+static int add_source(struct place *p, int root, const char *path, const char *only,
+                      struct sw_err *err)
+{
+    struct place_item *item = add_item(p);
+    const char *slash = strrchr(path, '/');
+    int r;
+
+    if (item == NULL)
+        return sw_err_set(err, -ENOMEM, "copy files");
+    r = source_open(root, path, &item->from, err);
+    item->name = sw_strdup(slash != NULL ? slash + 1 : path);
+    if (r == 0 && item->name == NULL)
+        r = sw_err_set(err, -ENOMEM, "copy files");
+    if (r == 0)
+        r = place_pick(p, item, only, err);
+    if (r == PLACE_LEFT_OUT)
+        drop_last(p);
+    else if (r == 0 && p->in_words.kind == INSTRUCTION_ADD && !flag_is(p, "unpack", "false"))
+        item->archive = place_is_packed(&item->from);
+    return r < 0 ? r : 0;
+}
+
+/* "<<EOF": a file that stands in the Dockerfile itself. */
+static int add_document(struct place *p, const char *word, struct sw_err *err)
+{
+    const char *name = word + 2 + (word[2] == '-');
+    SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/docs", p->dir);
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/docs/%s", p->dir, name);
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    int r;
+
+    if (path == NULL || dir == NULL)
+        return sw_err_set(err, -ENOMEM, "copy files");
+    for (size_t i = 0; i < p->in_words.n_docs; i++) {
+        const struct here_document *d = &p->in_words.docs[i];
+
+        if (strcmp(d->name, name) != 0 || strchr(name, '/') != NULL)
+            continue;
+        r = sw_dir_make(dir, 0700, err);
+        if (r == 0)
+            r = sw_file_write(path, d->text, strlen(d->text), 0644, err);
+        if (r < 0)
+            return r;
+        fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+        return fd < 0 ? sw_err_errno(err, errno, "copy files") : add_source(p, fd, name, NULL, err);
+    }
+    return sw_err_set(err, SW_E_INVALID, "no here-document is named \"%s\"", name);
+}
+
+static bool has_wildcard(const char *s)
+{
+    return strpbrk(s, "*?[") != NULL;
+}
+
+/* COPY --parents: "a/./b/c.txt" is "b/c.txt" of "a", and of all without a "/./". */
+static int look_with_parents(struct place *p, const char *word, struct sw_err *err)
+{
+    const char *pivot = strstr(word, "/./");
+    const char *only = pivot != NULL ? pivot + 3 : word;
+    SW_CLEANUP(sw_free_ptr)
+    char *from = sw_strndup(word, pivot != NULL ? (size_t)(pivot - word) : 0);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
+    int r = from == NULL ? sw_err_set(err, -ENOMEM, "copy files") : 0;
+
+    if (r == 0 && !has_wildcard(word)) { /* it must be there */
+        r = sources_find(p->source, word, &found, err);
+        sw_strs_fini(&found);
+    }
+    if (r == 0)
+        r = sources_find(p->source, from, &found, err);
+    for (size_t i = 0; r == 0 && i < found.n; i++)
+        r = add_source(p, p->source, found.v[i], only, err);
+    return r;
+}
+
+/* Archives from elsewhere stay as they are, unless that is said. */
+static int add_remote(struct place *p, const char *word, struct sw_err *err)
+{
+    const struct sw_strs *all = &p->remotes;
+    size_t i = 0;
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    int r;
+
+    while (i < all->n && strcmp(all->v[i], word) != 0)
+        i += 3;
+    if (i == all->n)
+        return sw_err_set(err, SW_E_INVALID, "source can't be a URL for %s: %.300s",
+                          p->in_words.word, word);
+    fd = open(all->v[i + 1], O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return sw_err_errno(err, errno, "open %.300s", word);
+    p->repository = address_kind(word) == ADDRESS_REPOSITORY;
+    r = add_source(p, fd, p->repository ? all->v[i + 2] : BRING_FILE, NULL, err);
+    if (r == 0 && !p->repository && p->n_items > 0) {
+        struct place_item *item = &p->items[p->n_items - 1];
+
+        sw_free(item->name);
+        item->name = sw_strdup(all->v[i + 2]);
+        item->archive = item->archive && flag_is(p, "unpack", "true");
+        r = item->name != NULL ? 0 : sw_err_set(err, -ENOMEM, "copy files");
+    }
+    p->repository = false;
+    return r;
+}
+
+static int look_for(struct place *p, const char *word, struct sw_err *err)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
+    int r;
+
+    if (p->in_words.n_docs > 0 && strncmp(word, "<<", 2) == 0)
+        return add_document(p, word, err);
+    if (address_kind(word) != ADDRESS_NONE)
+        return add_remote(p, word, err);
+    r = flag_is(p, "parents", "true") ? look_with_parents(p, word, err)
+                                      : sources_find(p->source, word, &found, err);
+    if (r == SW_E_NOT_FOUND && p->context != NULL)
+        r = sw_err_wrap(err, "file not found in build context or excluded by .dockerignore");
+    for (size_t i = 0; r == 0 && i < found.n; i++)
+        r = add_source(p, p->source, found.v[i], NULL, err);
+    return r;
+}
+
+/* "/a/", "/a/.": is it a folder by its name? "" is the working directory. */
+static bool names_folder(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    const char *last = slash != NULL ? slash + 1 : path;
+
+    return *last == '\0' || strcmp(last, ".") == 0 || strcmp(last, "..") == 0;
+}
+
+static int look(struct place *p, struct sw_err *err)
+{
+    const struct sw_strs *args = &p->in_words.args;
+    const char *to = args->v[args->n - 1];
+    int r = 0;
+
+    p->keep_owner = instruction_flag(&p->in_words, "from") != NULL &&
+                    instruction_flag(&p->in_words, "chown") == NULL;
+    p->source = p->context != NULL ? open(p->context, O_PATH | O_DIRECTORY | O_CLOEXEC)
+                                   : place_open_layers(p->dir, &p->from, "from", err);
+    if (p->source < 0)
+        return p->context != NULL ? sw_err_errno(err, errno, "open the build context") : p->source;
+    for (size_t i = 0; r == 0 && i + 1 < args->n; i++)
+        r = look_for(p, args->v[i], err);
+    if (r == 0 && p->n_items == 0 && !p->dropped)
+        r = sw_err_set(err, SW_E_INVALID, "no source files were specified");
+    if (r < 0)
+        return sw_err_wrap(err, "%s failed", p->in_words.word);
+    if (p->n_items > 1 && !names_folder(to) && !flag_is(p, "parents", "true"))
+        return sw_err_set(err, SW_E_INVALID,
+                          "When using %s with more than one source file, the destination must be a "
+                          "directory and end with a /",
+                          p->in_words.word);
+    return 0;
+}
+
+static int sum_up(struct place *p, struct sw_err *err)
+{
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < p->n_items; i++) {
+        const struct place_item *item = &p->items[i];
+        const struct sum_options o = { .owners = p->keep_owner,
+                                       .kept = p->context != NULL,
+                                       .without = item->without,
+                                       .stop = &p->canceled };
+
+        sw_sha256_add(&p->sum, item->name, strlen(item->name) + 1);
+        r = sum_files(&p->sum, item->from.dir, item->from.name, &o, err);
+    }
+    return r;
+}
+
+void place_look(uv_work_t *work)
+{
+    struct place *p = work->data;
+
+    p->result = look(p, &p->err);
+    if (p->result == 0)
+        p->result = sum_up(p, &p->err);
+}
+
+/* ---- targets -------------------------------------------------------------------------------- */
+
+/* Return: descriptor of the folder, whose new parts belong to whom the files do. */
+static int make_folders(struct place *p, const char *path, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *at = sw_strdup(path);
+    int fd;
+
+    if (at == NULL)
+        return sw_err_set(err, -ENOMEM, "copy files");
+    for (char *end = at; *end != '\0';) {
+        char before;
+
+        end += strspn(end, "/");
+        end += strcspn(end, "/");
+        before = *end;
+        *end = '\0';
+        fd = inroot_open(p->root, at, O_PATH | O_DIRECTORY, 0);
+        if (fd == -ENOENT) {
+            fd = inroot_mkdirs(p->root, at);
+            p->changed = true;
+            if (fd >= 0 && !p->keep_owner && fchownat(fd, "", p->uid, p->gid, AT_EMPTY_PATH) < 0) {
+                (void)close(fd);
+                return sw_err_errno(err, errno, "make the folder %.200s", path);
+            }
+        }
+        if (fd < 0)
+            return sw_err_errno(err, -fd, "make the folder %.200s", path);
+        (void)close(fd);
+        *end = before;
+    }
+    fd = inroot_open(p->root, path, O_RDONLY | O_DIRECTORY, 0);
+    return fd < 0 ? sw_err_errno(err, -fd, "open the folder %.200s", path) : fd;
+}
+
+static int make_folder(struct place *p, const char *path, struct sw_err *err)
+{
+    int fd = make_folders(p, path, err);
+
+    if (fd >= 0)
+        (void)close(fd);
+    return fd < 0 ? fd : 0;
+}
+
+static bool is_folder(const struct place *p, const char *path)
+{
+    int fd = names_folder(path) ? -1 : inroot_open(p->root, path, O_PATH | O_DIRECTORY, 0);
+
+    if (fd >= 0)
+        (void)close(fd);
+    return fd >= 0 || names_folder(path);
+}
+
+static int set_target(struct place *p, struct place_item *item, const char *to, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *dir = sw_strdup(to);
+    char *slash = dir != NULL ? strrchr(dir, '/') : NULL;
+
+    if (dir == NULL)
+        return sw_err_set(err, -ENOMEM, "copy files");
+    if (item->from.folder || item->archive) {
+        item->as = sw_strdup("");
+    } else if (is_folder(p, to)) {
+        item->as = sw_strdup(item->name);
+    } else {
+        item->as = sw_strdup(slash + 1);
+        slash[slash == dir] = '\0';
+    }
+    item->to = make_folders(p, dir, err);
+    if (item->to >= 0 && item->as == NULL)
+        return sw_err_set(err, -ENOMEM, "copy files");
+    return item->to < 0 ? item->to : 0;
+}
+
+/* "node", "1000", "node:staff": who has no group named has the one of the same name or number. */
+static int set_owner(struct place *p, const char *chown, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *who = NULL;
+    struct user u;
+    int r;
+
+    if (chown == NULL || *chown == '\0')
+        return 0;
+    who = strchr(chown, ':') != NULL ? sw_strdup(chown) : sw_asprintf("%s:%s", chown, chown);
+    r = who != NULL ? user_resolve(p->root, who, NULL, 0, &u, err)
+                    : sw_err_set(err, -ENOMEM, "copy files");
+    if (r == 0) {
+        p->uid = u.uid;
+        p->gid = u.gid;
+    }
+    return r;
+}
+
+/* "0755", "u=rwX,go=rX" */
+static int set_mode(struct place *p, const char *chmod, struct sw_err *err)
+{
+    char *end = NULL;
+    unsigned long mode = chmod != NULL ? strtoul(chmod, &end, 8) : 0;
+    bool letters = chmod != NULL && chmod_is_good(chmod);
+
+    p->chmod = letters || chmod == NULL ? chmod : "";
+    if (chmod != NULL && !letters && (end == chmod || *end != '\0' || mode > 07777))
+        return sw_err_set(err, SW_E_INVALID,
+                          "invalid chmod parameter: '%s'. it should be octal "
+                          "string and between 0 and 07777",
+                          chmod);
+    p->mode = (uint32_t)mode;
+    return 0;
+}
+
+static int open_all(struct place *p, struct sw_err *err)
+{
+    const struct instruction *in = &p->in_words;
+    const char *word = in->args.v[in->args.n - 1];
+    SW_CLEANUP(sw_free_ptr)
+    char *to = *word == '/' ? sw_strdup(word) : sw_asprintf("%s/%s", p->workdir, word);
+    int r;
+
+    if (to == NULL)
+        return sw_err_set(err, -ENOMEM, "copy files");
+    p->root = place_open_layers(p->dir, &p->lower, "upper", err);
+    if (p->root < 0)
+        return p->root;
+    r = p->owed != NULL ? make_folder(p, p->owed, err) : 0;
+    if (r < 0 || in->kind == INSTRUCTION_WORKDIR)
+        return r < 0 ? r : make_folder(p, p->workdir, err);
+    r = set_owner(p, instruction_flag(in, "chown"), err);
+    if (r == 0)
+        r = set_mode(p, instruction_flag(in, "chmod"), err);
+    for (size_t i = 0; r == 0 && i < p->n_items; i++)
+        r = set_target(p, &p->items[i], to, err);
+    return r == 0 ? place_leave_image(p, err) : r;
+}
+
+void place_open(uv_work_t *work)
+{
+    struct place *p = work->data;
+
+    p->result = open_all(p, &p->err);
+}
+
+/* ---- from the ones to the others ------------------------------------------------------------- */
+
+void place_lay(uv_work_t *work)
+{
+    struct place *p = work->data;
+
+    for (p->result = 0; p->at < p->n_items && !p->items[p->at].archive; p->at++) {
+        const struct place_item *item = &p->items[p->at];
+        const struct lay_options o = { .to = item->to,
+                                       .as = item->as,
+                                       .keep_owner = p->keep_owner,
+                                       .uid = p->uid,
+                                       .gid = p->gid,
+                                       .chmod = p->chmod,
+                                       .mode = p->mode,
+                                       .without = item->without,
+                                       .stop = &p->canceled };
+
+        p->result = lay_files(item->from.dir, item->from.name, &o, &p->err);
+        if (p->result < 0)
+            return;
+    }
+}

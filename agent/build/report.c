@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * report.c - what the door hears of each step. */
+#include <errno.h>
+#include <string.h>
+
+#include "agent/build/priv.h"
+#include "common/base/alloc.h"
+
+static bool makes_files(const struct instruction *in)
+{
+    return in->kind == INSTRUCTION_FROM || in->kind == INSTRUCTION_ADD ||
+           in->kind == INSTRUCTION_COPY || in->kind == INSTRUCTION_RUN ||
+           in->kind == INSTRUCTION_WORKDIR;
+}
+
+/* Steps of the stage that make files. */
+static unsigned count(const struct stage_work *w)
+{
+    const struct stage *st = &w->b->stages.v[w->stage];
+    unsigned n = 1;
+
+    for (size_t i = 0; i < w->n_triggers; i++)
+        n += makes_files(&w->triggers[i]);
+    for (size_t i = st->first; i < st->end; i++)
+        n += makes_files(&w->b->file.v[i]);
+    return n;
+}
+
+void tell_begin(struct stage_work *w, const struct instruction *in)
+{
+    struct build *b = w->b;
+
+    w->told = (struct build_step){ .id = ++b->ids,
+                                   .stage = b->stages.n > 1 ? w->name : "",
+                                   .at = ++b->told,
+                                   .all = b->steps,
+                                   .text = in->text,
+                                   .line = in->line,
+                                   .end_line = in->end_line };
+    if (makes_files(in)) {
+        w->told.number = ++w->numbered;
+        w->told.steps = count(w);
+    }
+    b->events->step(b->arg, &w->told, STEP_STARTED);
+}
+
+void tell_running(struct stage_work *w, const char *container)
+{
+    w->told.container = container;
+    w->b->events->step(w->b->arg, &w->told, STEP_RUNNING);
+    w->told.container = NULL;
+}
+
+void tell_end(struct stage_work *w, enum build_step_state state, const char *image)
+{
+    struct build_step told = w->told;
+
+    w->told = (struct build_step){ 0 };
+    told.image = image;
+    if (told.number == 1)
+        told.triggers = w->n_triggers;
+    w->b->events->step(w->b->arg, &told, state);
+}
+
+void tell_export(struct build *b, const char *image)
+{
+    if (image == NULL)
+        b->export =
+            (struct build_step){ .id = ++b->ids, .stage = "", .text = "exporting to image" };
+    b->export.image = image;
+    if (!b->o.no_image)
+        b->events->step(b->arg, &b->export, image != NULL ? STEP_DONE : STEP_STARTED);
+}
+
+void stage_fail(struct stage_work *w, const struct sw_err *err, int code)
+{
+    SW_CLEANUP(sw_free_ptr) char *command = code != 0 ? run_command_text(w) : NULL;
+    struct build_step *told = w->told.id != 0 ? &w->told : &w->b->export;
+    struct sw_err copy = *err;
+
+    told->err = &copy;
+    told->command = command;
+    told->code = code;
+    if (told->id != 0)
+        w->b->events->step(w->b->arg, told, STEP_FAILED);
+    build_fail(w->b, &copy, code);
+}

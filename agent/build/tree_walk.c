@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * tree_walk.c - whoever meets a folder while a thread is spare hands it over, else goes in itself.
+ *
+ * Who has seen all of a folder waits for those that it handed over, and is spare meanwhile: so one
+ * deep folder among flat ones does not end up with a single thread. */
+#include "agent/build/tree_walk.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <uv.h>
+
+#include "common/base/alloc.h"
+#include "common/base/buf.h"
+#include "common/base/macro.h"
+#include "common/base/map.h"
+#include "common/base/strs.h"
+#include "common/io/file.h"
+
+#define DEPTH_MAX    1000
+#define THREADS_MAX  4   /* at work; more wait for the file system's locks */
+#define HANDED_MAX   16  /* of one folder, before it waits for the first of them */
+#define HANDED_DEPTH 16  /* deeper ones are not: each level may keep a thread waiting */
+#define FEW          200 /* entries: so many are done before a thread is of use */
+
+struct walk {
+    const struct each *how;
+    struct sw_buf names;   /* of what is passed over */
+    struct sw_map without; /* the same by path */
+    atomic_int spare;      /* threads; below 0 while one that waited is back too soon */
+    atomic_size_t seen;
+    atomic_bool failed;
+    struct sw_err err; /* the first */
+};
+
+/* A folder that entry() has seen. */
+struct folder {
+    struct walk *w;
+    struct each_entry e;
+    struct stat st;
+    char *path;
+    void *note;
+    uv_thread_t thread; /* if it was handed over */
+};
+
+static int read_without(struct walk *w, struct sw_err *err)
+{
+    struct stat st;
+    uint8_t *to;
+    ssize_t n;
+
+    if (w->how->without < 0)
+        return 0;
+    if (fstat(w->how->without, &st) < 0)
+        return sw_err_errno(err, errno, "copy files");
+    to = sw_buf_reserve(&w->names, (size_t)st.st_size);
+    if (to == NULL)
+        return sw_err_set(err, -ENOMEM, "copy files");
+    n = pread(w->how->without, to, (size_t)st.st_size, 0);
+    if (n != st.st_size)
+        return sw_err_errno(err, n < 0 ? errno : EIO, "copy files");
+    sw_buf_commit(&w->names, (size_t)n);
+    for (size_t at = 0; at < w->names.len;) {
+        const char *path = (const char *)w->names.data + at;
+
+        if (sw_strmap_put(&w->without, path, w) < 0)
+            return sw_err_set(err, -ENOMEM, "copy files");
+        at += strlen(path) + 1;
+    }
+    return 0;
+}
+
+/* The others end at their next entry. */
+static void fail(struct walk *w, const struct sw_err *err)
+{
+    if (!atomic_exchange(&w->failed, true))
+        w->err = *err;
+}
+
+static void folder_free(struct folder *f)
+{
+    if (f->note != NULL)
+        f->w->how->drop(f->note);
+    sw_free(f->path);
+    sw_free(f);
+}
+
+static void inside(struct walk *w, const struct each_entry *of, int dir);
+
+static void go_in(struct folder *f)
+{
+    const struct each *how = f->w->how;
+    SW_CLEANUP(sw_close_ptr)
+    int fd = openat(f->e.dir, f->e.name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    const struct each_entry of = {
+        .path = f->path, .depth = f->e.depth + 1, .in = f->note, .block = f->e.block
+    };
+    struct sw_err err;
+    int r = fd < 0 ? sw_err_errno(&err, errno, "read the folder %.300s", f->path) : 0;
+
+    if (r == 0)
+        inside(f->w, &of, fd);
+    if (r == 0 && how->left != NULL && !atomic_load(&f->w->failed))
+        r = how->left(how->arg, &f->e, &err);
+    if (r < 0)
+        fail(f->w, &err);
+}
+
+/* ---- other threads --------------------------------------------------------------------------- */
+
+static void go_in_aside(void *arg)
+{
+    struct folder *f = arg;
+
+    go_in(f);
+    sw_free(f->e.block);
+    atomic_fetch_add(&f->w->spare, 1);
+}
+
+static bool hand_over(struct folder *f)
+{
+    struct walk *w = f->w;
+    uint8_t *own = f->e.block;
+
+    if (atomic_load(&w->seen) < FEW || f->e.depth >= HANDED_DEPTH)
+        return false;
+    if (atomic_fetch_sub(&w->spare, 1) > 0) {
+        f->e.block = sw_malloc(EACH_BLOCK);
+        if (f->e.block != NULL && uv_thread_create(&f->thread, go_in_aside, f) == 0)
+            return true;
+        sw_free(f->e.block);
+        f->e.block = own;
+    }
+    atomic_fetch_add(&w->spare, 1);
+    return false;
+}
+
+static void take_back(struct folder *f)
+{
+    atomic_fetch_add(&f->w->spare, 1);
+    (void)uv_thread_join(&f->thread);
+    atomic_fetch_sub(&f->w->spare, 1);
+    folder_free(f);
+}
+
+/* ---- entries --------------------------------------------------------------------------------- */
+
+/* @e: borrowed, but for its path, which the folder takes. */
+static int visit_folder(struct walk *w, const struct each_entry *e, char **path,
+                        struct folder **out, struct sw_err *err)
+{
+    struct folder *f = sw_calloc(1, sizeof(*f));
+    int r;
+
+    if (f == NULL)
+        return sw_err_set(err, -ENOMEM, "copy files");
+    *f = (struct folder){ .w = w, .e = *e, .st = *e->st, .path = sw_steal(*path) };
+    f->e.st = &f->st;
+    f->e.note = &f->note;
+    r = w->how->entry(w->how->arg, &f->e, err);
+    if (r < 0)
+        folder_free(f);
+    else
+        *out = f;
+    return r;
+}
+
+/* @of: what all entries of @dir have in common, and its path. @out: set when it is a folder. */
+static int visit(struct walk *w, const struct each_entry *of, int dir, const char *name,
+                 struct folder **out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *path = *of->path != '\0' ? sw_asprintf("%s/%s", of->path, name) : sw_strdup(name);
+    const struct each *how = w->how;
+    struct stat st;
+    const struct each_entry e = { dir, name, path, &st, of->depth, of->in, NULL, of->block };
+
+    if (path == NULL)
+        return sw_err_set(err, -ENOMEM, "copy files");
+    if (how->stop != NULL && atomic_load(how->stop))
+        return sw_err_set(err, SW_E_CANCELED, "canceled");
+    if (sw_strmap_get(&w->without, path) != NULL)
+        return 0;
+    if (fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+        return sw_err_errno(err, errno, "read %.300s", path);
+    atomic_fetch_add(&w->seen, 1);
+    return S_ISDIR(st.st_mode) ? visit_folder(w, &e, &path, out, err)
+                               : how->entry(how->arg, &e, err);
+}
+
+static void visit_all(struct walk *w, const struct each_entry *of, int dir,
+                      const char *const *names, size_t n)
+{
+    struct folder *handed[HANDED_MAX];
+    size_t first = 0;
+    size_t next = 0;
+
+    for (size_t i = 0; i < n && !atomic_load(&w->failed); i++) {
+        struct folder *f = NULL;
+        struct sw_err err;
+
+        if (visit(w, of, dir, names[i], &f, &err) < 0)
+            fail(w, &err);
+        if (f == NULL)
+            continue;
+        if (next - first == HANDED_MAX)
+            take_back(handed[first++ % HANDED_MAX]);
+        if (i + 1 < n && hand_over(f)) {
+            handed[next++ % HANDED_MAX] = f;
+        } else {
+            go_in(f);
+            folder_free(f);
+        }
+    }
+    while (first < next)
+        take_back(handed[first++ % HANDED_MAX]);
+}
+
+static void inside(struct walk *w, const struct each_entry *of, int dir)
+{
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    struct sw_err err;
+    int r = of->depth > DEPTH_MAX ? -ELOOP : sw_dir_names(dir, &names);
+
+    if (r < 0) {
+        (void)sw_err_errno(&err, -r, "read the folder %.300s", of->path);
+        fail(w, &err);
+        return;
+    }
+    visit_all(w, of, dir, (const char *const *)names.v, names.n);
+}
+
+/* One more than processors: a thread that has ended is only replaced at the next folder. */
+unsigned each_threads(void)
+{
+    return SW_MIN(uv_available_parallelism() + 1, (unsigned)THREADS_MAX);
+}
+
+int each_file(int dir, const char *name, const struct each *how, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) uint8_t *block = sw_malloc(EACH_BLOCK);
+    struct walk w = { .how = how, .spare = (int)how->threads - 1 };
+    const struct each_entry top = { .path = "", .in = how->top, .block = block };
+    int r;
+
+    sw_buf_init(&w.names);
+    sw_map_init(&w.without);
+    r = block != NULL ? read_without(&w, err) : sw_err_set(err, -ENOMEM, "copy files");
+    if (r == 0 && *name != '\0')
+        visit_all(&w, &top, dir, &name, 1);
+    else if (r == 0)
+        inside(&w, &top, dir);
+    if (w.failed) {
+        *err = w.err;
+        r = err->code;
+    }
+    sw_map_fini(&w.without);
+    sw_buf_fini(&w.names);
+    return r;
+}

@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/container/commit.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "agent/container/changes.h"
+#include "agent/container/copy.h"
+#include "agent/image/image.h"
+#include "agent/unpack/unpack.h"
+#include "common/base/alloc.h"
+#include "common/io/file.h"
+#include "common/io/thread_job.h"
+
+#define LOOK_MS 60000 /* it reads all folders */
+
+struct keep {
+    struct uv_loop_s *loop;
+    struct unpackers *unpackers;
+    struct sw_aside *look;
+    struct copy *copy;
+    struct image_op *op;
+    struct keep_events events;
+    char image[IMAGE_DIGEST_LEN + 1];
+};
+
+void keep_cancel(struct keep *k)
+{
+    if (k->look != NULL)
+        sw_aside_cancel(k->look);
+    if (k->copy != NULL)
+        copy_cancel(k->copy);
+    if (k->op != NULL)
+        image_op_cancel(k->op);
+    sw_free(k);
+}
+
+static void fail(struct keep *k, const struct sw_err *err)
+{
+    const struct keep_events events = k->events;
+
+    keep_cancel(k);
+    events.done(events.arg, NULL, err);
+}
+
+/* ---- into the store -------------------------------------------------------------------------- */
+
+static void on_packed(void *arg, const void *p, size_t len)
+{
+    struct keep *k = arg;
+
+    if (image_input(k->op, p, len) > IMAGE_INPUT_HIGH)
+        copy_pause(k->copy, true);
+}
+
+static void on_all_packed(void *arg, const struct sw_err *err)
+{
+    struct keep *k = arg;
+
+    k->copy = NULL;
+    if (err != NULL) {
+        fail(k, err);
+        return;
+    }
+    image_input_end(k->op);
+    if (k->events.packed != NULL)
+        k->events.packed(k->events.arg);
+}
+
+static void on_line(const char *id, void *arg)
+{
+    struct keep *k = arg;
+
+    (void)snprintf(k->image, sizeof(k->image), "%s", id);
+}
+
+static void on_drain(void *arg)
+{
+    struct keep *k = arg;
+
+    if (k->copy != NULL)
+        copy_pause(k->copy, false);
+}
+
+static void on_stored(const struct sw_err *err, void *arg)
+{
+    struct keep *k = arg;
+    struct keep last = *k;
+
+    k->op = NULL;
+    if (err != NULL) {
+        fail(k, err);
+        return;
+    }
+    keep_cancel(k);
+    last.events.done(last.events.arg, last.image, NULL);
+}
+
+/* ---- the layer ------------------------------------------------------------------------------- */
+
+struct layer {
+    char *path;
+    int dir, opaque;
+};
+
+static void layer_free(void *data)
+{
+    struct layer *l = data;
+
+    sw_close_ptr(&l->dir);
+    sw_close_ptr(&l->opaque);
+    sw_free(l->path);
+    sw_free(l);
+}
+
+static int open_layer(void *data, struct sw_err *err)
+{
+    struct layer *l = data;
+    int r = sw_dir_make(l->path, 0755, err); /* it may never have been started */
+
+    if (r < 0)
+        return r;
+    l->dir = open(l->path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (l->dir < 0)
+        return sw_err_errno(err, errno, "open a container's layer");
+    l->opaque = changes_opaque(l->dir, err);
+    return l->opaque < 0 ? l->opaque : 0;
+}
+
+static void on_layer(void *arg, void *data, const struct sw_err *err)
+{
+    const struct copy_events ev = { .data = on_packed, .done = on_all_packed, .arg = arg };
+    struct layer *l = data;
+    struct keep *k = arg;
+    struct copy_options o = { .loop = k->loop, .unpackers = k->unpackers, .flags = UNPACK_DIFF };
+    struct sw_err local;
+
+    k->look = NULL;
+    if (err != NULL) {
+        fail(k, err);
+        return;
+    }
+    o.dir = sw_steal_fd(&l->dir);
+    o.root = sw_steal_fd(&l->opaque);
+    if (copy_start(&k->copy, &o, &ev, &local) < 0)
+        fail(k, &local);
+}
+
+int keep_layer(struct keep *k, const char *upper, struct sw_err *err)
+{
+    struct layer *l = sw_calloc(1, sizeof(*l));
+    const struct sw_aside_job job = { .work = open_layer,
+                                      .done = on_layer,
+                                      .free = layer_free,
+                                      .data = l,
+                                      .arg = k,
+                                      .deadline_ms = LOOK_MS,
+                                      .what = "read a container's layer" };
+    int r;
+
+    if (l == NULL)
+        return sw_err_set(err, -ENOMEM, "keep a layer");
+    *l = (struct layer){ sw_strdup(upper), -1, -1 };
+    r = l->path != NULL ? sw_aside_start(&k->look, k->loop, &job, err)
+                        : sw_err_set(err, -ENOMEM, "keep a layer");
+    if (r < 0)
+        layer_free(l);
+    return r;
+}
+
+int keep_start(struct keep **out, struct uv_loop_s *loop, struct image_store *images,
+               const struct image_import *what, const struct keep_events *events,
+               struct sw_err *err)
+{
+    static const struct image_op_cb cb = { on_line, on_drain, on_stored };
+    struct keep *k = sw_calloc(1, sizeof(*k));
+
+    if (k == NULL)
+        return sw_err_set(err, -ENOMEM, "keep an image");
+    *k = (struct keep){ .loop = loop, .unpackers = image_unpackers(images), .events = *events };
+    if (image_import(images, &k->op, what, &cb, k, err) < 0) {
+        sw_free(k);
+        return err->code;
+    }
+    *out = k;
+    return 0;
+}

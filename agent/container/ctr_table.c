@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * ctr_table.c - all containers of a node: their places on the disk, and who is where. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "agent/container/ctr_priv.h"
+#include "agent/container/log/log_driver.h"
+#include "common/base/alloc.h"
+#include "common/io/file.h"
+#include "common/log/log.h"
+#include "proto/pb.h"
+
+/* What containers write there, set-user-id programs and device nodes too, is for nobody else on
+ * this machine. An earlier version left them open. */
+static int make_private(const char *data_dir, const char *name, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", data_dir, name);
+    int r = path != NULL ? sw_dir_make(path, 0700, err) : sw_err_set(err, -ENOMEM, "make %s", name);
+
+    if (r == 0 && chmod(path, 0700) < 0)
+        r = sw_err_errno(err, errno, "protect '%s'", path);
+    return r;
+}
+
+static void remember(void *arg, const char *id, Swarm__V1__BoxRecord *record)
+{
+    struct boxes *all = arg;
+
+    if (box_known(all, id, record) == NULL)
+        all->incomplete = true;
+}
+
+static int open_file(struct boxes *all, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/worker.db", all->data_dir);
+    int r = path != NULL ? file_open(&all->file, path, err)
+                         : sw_err_set(err, -ENOMEM, "open the node's file");
+
+    return r == 0 ? records_open(&all->records, all->file, err) : r;
+}
+
+int boxes_new(struct boxes **out, const struct boxes_options *o, struct sw_err *err)
+{
+    struct boxes *all = sw_calloc(1, sizeof(*all));
+    struct sw_err unread;
+    int r = 0;
+
+    if (all == NULL)
+        return sw_err_set(err, -ENOMEM, "know the containers");
+    all->o = *o;
+    sw_list_init(&all->list);
+    sw_map_init(&all->by_id);
+    all->data_dir = sw_strdup(o->data_dir);
+    all->hostname = sw_strdup(o->hostname);
+    all->log_driver = o->log_driver != NULL ? pb_clone(o->log_driver) : NULL;
+    all->logger = o->logger_path != NULL ? sw_strdup(o->logger_path) : NULL;
+    if (all->data_dir == NULL || all->hostname == NULL ||
+        (o->logger_path != NULL && all->logger == NULL) ||
+        (o->log_driver != NULL && all->log_driver == NULL))
+        r = sw_err_set(err, -ENOMEM, "know the containers");
+    if (r == 0)
+        r = make_private(o->data_dir, "containers", err);
+    if (r == 0)
+        r = make_private(o->data_dir, "volumes", err);
+    if (r == 0)
+        r = open_file(all, err);
+    if (r < 0) {
+        boxes_free(all);
+        return r;
+    }
+    if (records_each(&all->records, remember, all, &unread) < 0) {
+        log_error("%s; what is not known is left alone", unread.msg);
+        all->incomplete = true;
+    }
+    *out = all;
+    return 0;
+}
+
+void boxes_free(struct boxes *all)
+{
+    if (all == NULL)
+        return;
+    adoption_free(all);
+    sw_list_each_safe(l, &all->list) box_free(sw_list_entry(l, struct box, link));
+    sw_map_fini(&all->by_id);
+    records_close(&all->records);
+    file_close(all->file);
+    sw_free(all->data_dir);
+    sw_free(all->hostname);
+    sw_free(all->logger);
+    pb_free(all->log_driver);
+    sw_free(all);
+}
+
+struct sqlite3 *boxes_file(const struct boxes *all)
+{
+    return all->file;
+}
+
+const char *boxes_log_driver(const struct boxes *all)
+{
+    return all->log_driver != NULL ? all->log_driver->name : "json-file";
+}
+
+int boxes_check_log(const struct boxes *all, Swarm__V1__BoxSpec *spec, struct sw_err *err)
+{
+    if (log_driver_settle(&spec->log_driver, all->log_driver) < 0)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    return log_driver_check(spec->log_driver, err);
+}
+
+struct box *boxes_find(const struct boxes *all, const char *id)
+{
+    return sw_strmap_get(&all->by_id, id);
+}
+
+struct box *boxes_named(const struct boxes *all, const char *name)
+{
+    sw_list_each(l, &all->list)
+    {
+        struct box *b = sw_list_entry(l, struct box, link);
+
+        if (strcmp(box_spec(b)->name, name) == 0)
+            return b;
+    }
+    return NULL;
+}
+
+void boxes_each(const struct boxes *all, const char *owner, void (*visit)(void *arg, struct box *b),
+                void *arg)
+{
+    sw_list_each(l, &all->list)
+    {
+        struct box *b = sw_list_entry(l, struct box, link);
+
+        if (strcmp(box_spec(b)->owner, owner) == 0)
+            visit(arg, b);
+    }
+}
+
+/* Or will: it may be found again, or is about to be made again. */
+static bool runs(const struct box *b)
+{
+    return b->finding || b->stage == BOX_RUNNING || (b->again && b->stage < BOX_RUNNING);
+}
+
+const char *boxes_image_user(const struct boxes *all, const char *id, bool *running)
+{
+    const char *user = NULL;
+
+    *running = false;
+    sw_list_each(l, &all->list)
+    {
+        const struct box *b = sw_list_entry(l, struct box, link);
+
+        if (b->id[0] == '\0' || strcmp(b->record->image, id) != 0)
+            continue;
+        user = b->id;
+        *running |= runs(b);
+    }
+    return user;
+}
+
+static bool has_volume(const Swarm__V1__ContainerSpec *c, const char *name)
+{
+    for (size_t i = 0; i < c->n_mounts; i++)
+        if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__VOLUME &&
+            strcmp(c->mounts[i]->source, name) == 0)
+            return true;
+    return false;
+}
+
+bool boxes_volume_users(const struct boxes *all, const char *name,
+                        void (*seen)(void *seen_arg, const char *id), void *seen_arg)
+{
+    sw_list_each(l, &all->list)
+    {
+        const struct box *b = sw_list_entry(l, struct box, link);
+
+        if (b->id[0] != '\0' && has_volume(box_spec(b)->container, name))
+            seen(seen_arg, b->id);
+    }
+    return !all->incomplete;
+}

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/container/db.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "common/base/alloc.h"
+#include "common/log/log.h"
+#include "proto/pb.h"
+
+static const char settings[] =
+    /* exclusive: without a file of shared memory, for which a full disk has no room */
+    "PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; PRAGMA "
+    "busy_timeout=2000;";
+
+int file_failed(sqlite3 *sql, struct sw_err *err, const char *what)
+{
+    return sw_err_set(err, SW_E_CORRUPT, "worker database: %s: %s", what,
+                      sql != NULL ? sqlite3_errmsg(sql) : "no memory");
+}
+
+/* Specifications hold environment variables, hence passwords. Further files of SQLite take after
+ * the first; an earlier version may have left open ones. */
+static int make_private(const char *path)
+{
+    static const char *const more[] = { "-wal", "-shm" };
+    int fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    char name[PATH_MAX];
+    int r;
+
+    if (fd < 0)
+        return -1;
+    r = fchmod(fd, 0600);
+    (void)close(fd);
+    for (size_t i = 0; i < 2 && r == 0; i++) {
+        (void)snprintf(name, sizeof(name), "%s%s", path, more[i]);
+        if (chmod(name, 0600) < 0 && errno != ENOENT)
+            r = -1;
+    }
+    return r;
+}
+
+int file_open(sqlite3 **out, const char *path, struct sw_err *err)
+{
+    sqlite3 *sql = NULL;
+
+    if (make_private(path) < 0)
+        return sw_err_errno(err, errno, "open %s", path);
+    if (sqlite3_open_v2(path, &sql,
+                        SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX,
+                        NULL) != SQLITE_OK ||
+        sqlite3_exec(sql, settings, NULL, NULL, NULL) != SQLITE_OK) {
+        (void)file_failed(sql, err, path);
+        file_close(sql);
+        return err->code;
+    }
+    *out = sql;
+    return 0;
+}
+
+void file_close(sqlite3 *sql)
+{
+    (void)sqlite3_close(sql);
+}
+
+int file_prepare(sqlite3 *sql, const char *table, const struct file_statement *s, size_t n,
+                 struct sw_err *err)
+{
+    if (sqlite3_exec(sql, table, NULL, NULL, NULL) != SQLITE_OK)
+        return file_failed(sql, err, table);
+    for (size_t i = 0; i < n; i++) {
+        if (sqlite3_prepare_v3(sql, s[i].text, -1, SQLITE_PREPARE_PERSISTENT, s[i].out, NULL) !=
+            SQLITE_OK)
+            return file_failed(sql, err, s[i].text);
+    }
+    return 0;
+}
+
+int file_bind(sqlite3_stmt *s, int at, const void *msg)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+
+    if (pb_pack(msg, &b) < 0)
+        return -1;
+    return sqlite3_bind_blob64(s, at, b.data != NULL ? b.data : (const uint8_t *)"", b.len,
+                               SQLITE_TRANSIENT) == SQLITE_OK
+               ? 0
+               : -1;
+}
+
+int file_run(sqlite3_stmt *s)
+{
+    int rc = sqlite3_step(s);
+
+    (void)sqlite3_reset(s);
+    (void)sqlite3_clear_bindings(s);
+    if (rc == SQLITE_DONE)
+        return 0;
+    log_error("worker database: %s", sqlite3_errmsg(sqlite3_db_handle(s)));
+    return -1;
+}

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/container/spec/defaults.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/container/spec/spec_priv.h"
+#include "agent/sandbox/core/ulimit.h"
+
+/* -1 is no limit. Return: what follows the number; NULL: there is none. */
+static const char *read_limit(const char *text, int64_t *out)
+{
+    char *end;
+
+    errno = 0;
+    *out = strtoll(text, &end, 10);
+    return end != text && errno == 0 && *out >= -1 ? end : NULL;
+}
+
+int box_defaults_set_ulimit(struct box_defaults *d, const char *text, struct sw_err *err)
+{
+    size_t n = strcspn(text, "=");
+    int64_t soft = 0;
+    const char *rest = text[n] == '=' ? read_limit(text + n + 1, &soft) : NULL;
+    int64_t hard = soft;
+    char name[32];
+    int resource;
+
+    if (rest != NULL && *rest == ':')
+        rest = read_limit(rest + 1, &hard);
+    if (rest == NULL || *rest != '\0')
+        return sw_err_set(err, SW_E_INVALID, "\"%s\" is not NAME=SOFT[:HARD]", text);
+    (void)snprintf(name, sizeof(name), "%.*s", (int)n, text);
+    resource = ulimit_resource(name);
+    if (resource < 0)
+        return sw_err_set(err, SW_E_INVALID, "there is no limit \"%s\"", name);
+    if ((uint64_t)soft > (uint64_t)hard)
+        return sw_err_set(err, SW_E_INVALID, "\"%s\": the soft limit is above the hard one", text);
+    d->ulimits[resource] = (struct container_ulimit){ ulimit_name((uint32_t)resource), soft, hard };
+    return 0;
+}
+
+void box_defaults_dns(const struct box_defaults *d, struct net_dns *dns)
+{
+    if (dns->n_servers == 0) {
+        dns->servers = d->dns.servers;
+        dns->n_servers = d->dns.n_servers;
+    }
+    if (dns->n_search == 0) {
+        dns->search = d->dns.search;
+        dns->n_search = d->dns.n_search;
+    }
+    if (dns->n_options == 0) {
+        dns->options = d->dns.options;
+        dns->n_options = d->dns.n_options;
+    }
+}
+
+static bool has_ulimit(const struct spec *s, const char *name)
+{
+    for (size_t i = 0; i < s->c.ulimits_len; i++)
+        if (strcmp(s->ulimits[i].name, name) == 0)
+            return true;
+    return false;
+}
+
+void spec_defaults(struct spec *s, const struct spec_input *in)
+{
+    const struct box_defaults *d = in->defaults;
+
+    for (size_t i = 0; i < RLIM_NLIMITS; i++)
+        if (d->ulimits[i].name != NULL && !has_ulimit(s, d->ulimits[i].name))
+            s->ulimits[s->c.ulimits_len++] = d->ulimits[i];
+    if (s->c.shm_bytes == 0)
+        s->c.shm_bytes = (uint64_t)d->shm_bytes;
+    if (in->box->container->init == NULL && s->c.pid_ns == CONTAINER_NS_PRIVATE)
+        s->c.init = d->init;
+    s->c.no_new_privs |= d->no_new_privileges;
+}

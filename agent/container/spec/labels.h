@@ -1,0 +1,16 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * labels.h - the labels of a container. Pure. */
+#ifndef SWARM_AGENT_CONTAINER_SPEC_LABELS_H
+#define SWARM_AGENT_CONTAINER_SPEC_LABELS_H
+
+#include <stddef.h>
+
+#include "agent/image/image.h"
+#include "swarm/v1/container.pb-c.h"
+
+/** labels_each() - the image's, then its own; a later one replaces one of the same name. @image:
+ * NULL when it is gone. @key has @n bytes, all borrowed. */
+void labels_each(const struct image_config *image, const Swarm__V1__BoxSpec *b,
+                 void (*visit)(void *arg, const char *key, size_t n, const char *value), void *arg);
+
+#endif

@@ -1,0 +1,317 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/container/spec/spec.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "agent/container/log/log_options.h"
+#include "agent/container/spec/spec_priv.h"
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/rules/signal_name.h"
+
+void spec_push(struct spec *s, struct strings *l, const char *text)
+{
+    const char **v = sw_realloc(l->v, (l->n + 2) * sizeof(*v));
+
+    if (v == NULL || text == NULL) {
+        s->failed = true;
+        if (v != NULL)
+            l->v = v;
+        return;
+    }
+    l->v = v;
+    l->v[l->n++] = text;
+    l->v[l->n] = NULL;
+}
+
+const char *spec_keep(struct spec *s, char *text)
+{
+    if (text != NULL)
+        spec_push(s, &s->owned, text);
+    else
+        s->failed = true;
+    return text;
+}
+
+void spec_free(struct spec *s)
+{
+    if (s == NULL)
+        return;
+    for (size_t i = 0; i < s->owned.n; i++)
+        sw_free((void *)(uintptr_t)s->owned.v[i]);
+    sw_free(s->owned.v);
+    sw_free(s->argv.v);
+    sw_free(s->env.v);
+    sw_free(s->lower.v);
+    sw_free(s->groups.v);
+    sw_free(s->cap_add.v);
+    sw_free(s->cap_drop.v);
+    sw_free(s->volumes.v);
+    sw_free(s->rules.v);
+    sw_free(s->folders.v);
+    sw_free(s->devices);
+    sw_free(s->block_limits);
+    sw_free(s->mounts);
+    sw_free(s->ulimits);
+    sw_free(s->sysctls);
+    sw_free(s);
+}
+
+/* Command replaces the entrypoint and the image's arguments; Args alone replace the
+ * image's arguments. */
+static int build_argv(struct spec *s, const struct spec_input *in, struct sw_err *err)
+{
+    const Swarm__V1__ContainerSpec *c = in->box->container;
+
+    if (c->n_command > 0) {
+        for (size_t i = 0; i < c->n_command; i++)
+            spec_push(s, &s->argv, c->command[i]);
+    } else {
+        for (size_t i = 0; i < in->image->n_entrypoint; i++)
+            spec_push(s, &s->argv, in->image->entrypoint[i]);
+    }
+    if (c->n_args > 0) {
+        for (size_t i = 0; i < c->n_args; i++)
+            spec_push(s, &s->argv, c->args[i]);
+    } else if (c->n_command == 0) {
+        for (size_t i = 0; i < in->image->n_cmd; i++)
+            spec_push(s, &s->argv, in->image->cmd[i]);
+    }
+    if (s->argv.n == 0)
+        return sw_err_set(err, SW_E_INVALID, "no command specified");
+    return 0;
+}
+
+static size_t name_len(const char *env)
+{
+    const char *eq = strchr(env, '=');
+
+    return eq != NULL ? (size_t)(eq - env) : strlen(env);
+}
+
+static void set_env(struct spec *s, const char *text)
+{
+    size_t n = name_len(text);
+
+    for (size_t i = 0; i < s->env.n; i++) {
+        if (name_len(s->env.v[i]) != n || strncmp(s->env.v[i], text, n) != 0)
+            continue;
+        if (text[n] == '=') {
+            s->env.v[i] = text;
+            return;
+        }
+        memmove(&s->env.v[i], &s->env.v[i + 1], (s->env.n - i) * sizeof(s->env.v[0]));
+        s->env.n--;
+        return;
+    }
+    if (text[n] == '=')
+        spec_push(s, &s->env, text);
+}
+
+static void build_env(struct spec *s, const struct spec_input *in)
+{
+    const Swarm__V1__ContainerSpec *c = in->box->container;
+
+    for (size_t i = 0; in->link_env != NULL && in->link_env[i] != NULL; i++)
+        set_env(s, in->link_env[i]);
+    for (size_t i = 0; i < in->image->n_env; i++)
+        set_env(s, in->image->env[i]);
+    for (size_t i = 0; i < c->n_env; i++)
+        set_env(s, c->env[i]);
+}
+
+/* ---- limits and confinement ------------------------------------------------------------------ */
+
+static int build_limits(struct spec *s, const struct spec_input *in, struct sw_err *err)
+{
+    const Swarm__V1__ContainerSpec *c = in->box->container;
+    const Swarm__V1__ResourceRequirements *rr = in->box->resources;
+
+    if (rr != NULL && rr->limits != NULL) {
+        s->c.resources.nano_cpus = rr->limits->nano_cpus;
+        s->c.resources.memory_bytes = rr->limits->memory_bytes;
+        s->c.resources.pids = rr->limits->pids;
+    }
+    if (rr != NULL && rr->swap_bytes != NULL) /* -1: as much as there is */
+        s->c.resources.memory_swap_bytes =
+            rr->swap_bytes->value < 0 ? -1 : s->c.resources.memory_bytes + rr->swap_bytes->value;
+    if (rr != NULL && rr->reservations != NULL)
+        s->c.resources.memory_low_bytes = rr->reservations->memory_bytes;
+    s->ulimits = sw_calloc(c->n_ulimits + RLIM_NLIMITS, sizeof(*s->ulimits));
+    s->sysctls = sw_calloc(c->n_sysctls + 1, sizeof(*s->sysctls));
+    if (s->ulimits == NULL || s->sysctls == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    for (size_t i = 0; i < c->n_ulimits; i++)
+        s->ulimits[i] = (struct container_ulimit){ c->ulimits[i]->name, c->ulimits[i]->soft,
+                                                   c->ulimits[i]->hard };
+    for (size_t i = 0; i < c->n_sysctls; i++)
+        s->sysctls[i] = (struct container_pair){ c->sysctls[i]->key, c->sysctls[i]->value };
+    s->c.ulimits = s->ulimits;
+    s->c.ulimits_len = c->n_ulimits;
+    s->c.sysctls = s->sysctls;
+    s->c.sysctls_len = c->n_sysctls;
+    if (c->oom_score_adj != NULL) {
+        s->c.oom_score_adj_set = true;
+        s->c.oom_score_adj = (int)c->oom_score_adj->value;
+    }
+    return 0;
+}
+
+/* The image's labels have no say: it could let itself out. */
+static int build_userns(struct spec *s, const Swarm__V1__ContainerSpec *c, struct sw_err *err)
+{
+    for (size_t i = 0; i < c->n_labels; i++) {
+        const char *value = c->labels[i]->value;
+
+        if (strcmp(c->labels[i]->key, SPEC_USERNS_LABEL) != 0)
+            continue;
+        if (strcasecmp(value, "remap") == 0)
+            s->c.userns = CONTAINER_USERNS_REMAP;
+        else if (strcasecmp(value, "host") == 0)
+            s->c.userns = CONTAINER_USERNS_HOST;
+        else
+            return sw_err_set(err, SW_E_INVALID,
+                              "label " SPEC_USERNS_LABEL ": \"%s\" is neither remap nor host",
+                              value);
+    }
+    return 0;
+}
+
+static const char *apparmor_of(const char *mode)
+{
+    if (strcmp(mode, "default") == 0)
+        return CONTAINER_APPARMOR;
+    if (strncmp(mode, SPEC_APPARMOR_NAMED, strlen(SPEC_APPARMOR_NAMED)) == 0)
+        return mode + strlen(SPEC_APPARMOR_NAMED);
+    return strcmp(mode, "disabled") == 0 ? "" : NULL;
+}
+
+static void build_confinement(struct spec *s, const Swarm__V1__ContainerSpec *c)
+{
+    const Swarm__V1__Privileges *p = c->privileges;
+
+    for (size_t i = 0; i < c->n_cap_add; i++)
+        spec_push(s, &s->cap_add, c->cap_add[i]);
+    for (size_t i = 0; i < c->n_cap_drop; i++)
+        spec_push(s, &s->cap_drop, c->cap_drop[i]);
+    s->c.cap_add = s->cap_add.v;
+    s->c.cap_drop = s->cap_drop.v;
+    if (p == NULL)
+        return;
+    s->c.apparmor = apparmor_of(p->apparmor_mode);
+    s->c.no_new_privs = p->no_new_privileges;
+    if (strcmp(p->seccomp_mode, "unconfined") == 0) {
+        s->c.seccomp = CONTAINER_SECCOMP_UNCONFINED;
+    } else if (strcmp(p->seccomp_mode, "custom") == 0) {
+        s->c.seccomp = CONTAINER_SECCOMP_CUSTOM;
+        s->c.seccomp_profile =
+            spec_keep(s, sw_strndup((const char *)p->seccomp_profile.data, p->seccomp_profile.len));
+    }
+}
+
+static int build_process(struct spec *s, const struct spec_input *in, struct sw_err *err)
+{
+    const Swarm__V1__ContainerSpec *c = in->box->container;
+    const char *stop = c->stop_signal[0] != '\0' ? c->stop_signal : in->image->stop_signal;
+    int r;
+
+    r = build_argv(s, in, err);
+    if (r < 0)
+        return r;
+    build_env(s, in);
+    s->c.argv = s->argv.v;
+    s->c.env = s->env.v;
+    s->c.cwd =
+        c->dir[0] != '\0' ? c->dir : (in->image->workdir[0] != '\0' ? in->image->workdir : NULL);
+    s->c.user = c->user[0] != '\0' ? c->user : in->image->user;
+    for (size_t i = 0; i < c->n_groups; i++)
+        spec_push(s, &s->groups, c->groups[i]);
+    s->c.groups = s->groups.v;
+    s->c.tty = c->tty;
+    s->c.open_stdin = c->open_stdin;
+    s->c.init = c->init != NULL && c->init->value;
+    s->c.read_only = c->read_only;
+    if (stop != NULL && stop[0] != '\0') {
+        s->c.stop_signal = sw_signal(stop);
+        if (s->c.stop_signal == 0)
+            return sw_err_set(err, SW_E_INVALID, "invalid signal: %s", stop);
+    }
+    s->c.stop_grace_ms = c->stop_grace_ns != NULL ? c->stop_grace_ns->value / 1000000 : -1;
+    if (spec_network(in->box) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST) {
+        s->c.net_ns = CONTAINER_NS_HOST;
+        s->c.hostname = in->node_hostname; /* by which the others know those interfaces */
+    }
+    if (c->hostname[0] != '\0')
+        s->c.hostname = c->hostname;
+    return 0;
+}
+
+Swarm__V1__NetworkAttachment__Kind spec_network(const Swarm__V1__BoxSpec *b)
+{
+    for (size_t i = 0; i < b->n_networks; i++) {
+        Swarm__V1__NetworkAttachment__Kind kind = b->networks[i]->kind;
+
+        if (kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST ||
+            kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE)
+            return kind;
+    }
+    return SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY;
+}
+
+int spec_build(struct spec **out, const struct spec_input *in, struct sw_err *err)
+{
+    struct spec *s = sw_calloc(1, sizeof(*s));
+    int r;
+
+    if (s == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    container_spec_init(&s->c);
+    s->c.id = in->container_id;
+    s->c.bundle = in->bundle;
+    for (size_t i = 0; i < in->image->n_lower; i++)
+        spec_push(s, &s->lower, in->image->lower[i]);
+    s->c.lower = s->lower.v;
+    s->c.upper = spec_keep(s, sw_asprintf("%s/upper", in->bundle));
+    s->c.work = spec_keep(s, sw_asprintf("%s/work", in->bundle));
+    s->c.hosts = ""; /* both are written when the addresses are known */
+    s->c.resolv_conf = "";
+    r = build_process(s, in, err);
+    if (r == 0)
+        r = spec_mounts(s, in, err);
+    if (r == 0)
+        r = build_limits(s, in, err);
+    if (r == 0)
+        r = log_options_read(in->box, &s->c, err);
+    if (r == 0)
+        r = build_userns(s, in->box->container, err);
+    if (r == 0)
+        build_confinement(s, in->box->container);
+    if (r == 0 && in->box->options != NULL)
+        spec_options(s, in);
+    if (r == 0 && in->defaults != NULL)
+        spec_defaults(s, in);
+    if (r == 0 && s->failed)
+        r = sw_err_set(err, -ENOMEM, "out of memory");
+    if (r < 0) {
+        spec_free(s);
+        return r;
+    }
+    *out = s;
+    return 0;
+}
+
+const struct container_spec *spec_container(const struct spec *s)
+{
+    return &s->c;
+}
+
+size_t spec_volumes(const struct spec *s, const char *const **dirs)
+{
+    *dirs = s->volumes.v;
+    return s->volumes.n;
+}

@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * spec.h - what was asked for and its image to what the sandbox makes. Pure, apart from naming
+ * paths. Source: SwarmKit/moby executor/container. */
+#ifndef SWARM_AGENT_CONTAINER_SPEC_SPEC_H
+#define SWARM_AGENT_CONTAINER_SPEC_SPEC_H
+
+#include "agent/container/spec/defaults.h"
+#include "agent/container/volume_servers.h"
+#include "agent/image/image.h"
+#include "agent/sandbox/container.h"
+#include "swarm/v1/container.pb-c.h"
+
+/* A container's label, "remap" or "host": services have no other word for a user namespace. */
+#define SPEC_USERNS_LABEL "swarm.userns"
+/* Privileges.apparmor_mode of a container that names a profile: this, and the name. */
+#define SPEC_APPARMOR_NAMED "profile:"
+
+struct spec; /* owns everything struct container_spec borrows */
+
+struct spec_input {
+    const Swarm__V1__BoxSpec *box;
+    const struct image_config *image;
+    const char *node_hostname;
+    const char *container_id;
+    const char *bundle;                  /* containers/<id> */
+    const char *volumes_dir;             /* volumes/ */
+    const struct servers *servers;       /* looked up before; NULL: options stay as they are */
+    const struct image_store *images;    /* for mounts of another image's files */
+    const struct box_defaults *defaults; /* NULL: none */
+    char *const *link_env; /* what its links tell it, with NULL at the end; NULL: nothing */
+};
+
+/** spec_build() - @out: spec_free(). Return: 0; SW_E_INVALID with the reason; -ENOMEM. */
+int spec_build(struct spec **out, const struct spec_input *in, struct sw_err *err);
+void spec_free(struct spec *s);
+const struct container_spec *spec_container(const struct spec *s);
+/** spec_volumes() - named volumes it uses: their directories must exist before the create. */
+size_t spec_volumes(const struct spec *s, const char *const **dirs);
+
+/** spec_network() - HOST or NONE: the container has no interfaces of ours; else OVERLAY. */
+Swarm__V1__NetworkAttachment__Kind spec_network(const Swarm__V1__BoxSpec *b);
+
+#endif

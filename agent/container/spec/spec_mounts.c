@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * spec_mounts.c - what a container has mounted. */
+#include <errno.h>
+#include <string.h>
+
+#include "agent/container/spec/spec_priv.h"
+#include "common/base/alloc.h"
+#include "common/base/id.h"
+#include "common/base/macro.h"
+#include "common/crypto/secret.h"
+
+static bool volume_name_is_good(const char *s)
+{
+    if (strlen(s) < 2 || strlen(s) > 200)
+        return false;
+    for (const char *p = s; *p != '\0'; p++) {
+        bool plain =
+            (*p >= '0' && *p <= '9') || (*p >= 'a' && *p <= 'z') || (*p >= 'A' && *p <= 'Z');
+
+        if (!plain && (p == s || strchr("_.-", *p) == NULL))
+            return false;
+    }
+    return true;
+}
+
+/* Nobody keeps it: whoever asks later what the container has must get the same. */
+static const char *anonymous_name(struct spec *s, const struct spec_input *in, const char *target)
+{
+    struct sw_sha256 hash;
+    uint8_t digest[SW_SHA256_BYTES];
+    char hex[2 * SW_SHA256_BYTES + 1];
+
+    sw_sha256_init(&hash);
+    sw_sha256_add(&hash, in->container_id, strlen(in->container_id) + 1);
+    sw_sha256_add(&hash, target, strlen(target));
+    sw_sha256_final(&hash, digest);
+    sw_hex(digest, sizeof(digest), hex);
+    return spec_keep(s, sw_strdup(hex));
+}
+
+static const char *option(const Swarm__V1__Mount *m, const char *key)
+{
+    for (size_t i = 0; i < m->n_volume_driver_opts; i++)
+        if (strcmp(m->volume_driver_opts[i]->key, key) == 0)
+            return m->volume_driver_opts[i]->value;
+    return "";
+}
+
+static bool has_word(const char *list, const char *word)
+{
+    size_t n = strlen(word);
+
+    for (; *list != '\0'; list += strcspn(list, ","), list += *list == ',')
+        if (strcspn(list, ",") == n && strncmp(list, word, n) == 0)
+            return true;
+    return false;
+}
+
+/* A volume with options of its own: type, o and device are those of mount(8). Every node that runs
+ * the task has the same files then, if the device is a server's. */
+static int mount_device(struct spec *s, const struct spec_input *in, const Swarm__V1__Mount *m,
+                        struct container_mount *out, struct sw_err *err)
+{
+    const char *type = option(m, "type");
+    const char *o = option(m, "o");
+    char server[SERVERS_NAME_MAX];
+    const char *address = servers_name(m, server) ? servers_address(in->servers, server) : NULL;
+
+    out->source = option(m, "device");
+    if (has_word(o, "bind") || has_word(o, "rbind")) {
+        out->type = CONTAINER_MOUNT_BIND;
+        out->non_recursive = !has_word(o, "rbind");
+        if (has_word(o, "ro")) { /* the volume itself, not this container's view of it */
+            out->read_only = true;
+            out->copy_up = false;
+        }
+        return 0;
+    }
+    if (type[0] == '\0' || strcmp(type, "none") == 0)
+        return sw_err_set(err, SW_E_INVALID, "missing required option: \"type\"");
+    out->type = CONTAINER_MOUNT_FS;
+    out->fs_type = type;
+    out->fs_options = address != NULL ? spec_keep(s, servers_options(m, address)) : o;
+    return s->failed ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+}
+
+/* Where volumes without a name are: its own, or those of the container it has this one from. */
+static char *folder_of(const struct spec_input *in, const Swarm__V1__Mount *m)
+{
+    const char *end = strrchr(in->bundle, '/');
+
+    return m->volume_of[0] != '\0' && end != NULL
+               ? sw_asprintf("%.*s/%s/volumes", (int)(end - in->bundle), in->bundle, m->volume_of)
+               : sw_asprintf("%s/volumes", in->bundle);
+}
+
+static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm__V1__Mount *m,
+                        struct container_mount *out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *own = folder_of(in, m);
+    const char *volumes = in->volumes_dir;
+    const char *name = m->source;
+    const char *dir;
+
+    if (name[0] == '\0' || m->volume_of[0] != '\0') /* goes with its container */
+        volumes = own;
+    if (name[0] == '\0')
+        name = anonymous_name(s, in, out->target);
+    if (name == NULL || own == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    if (!volume_name_is_good(name))
+        return sw_err_set(err, SW_E_INVALID,
+                          "create %s: \"%s\" includes invalid characters for a local volume name, "
+                          "only \"[a-zA-Z0-9][a-zA-Z0-9_.-]\" are allowed. If you intended to pass "
+                          "a host directory, use absolute path",
+                          name, name);
+    if (m->volume_driver[0] != '\0' && strcmp(m->volume_driver, "local") != 0)
+        return sw_err_set(err, SW_E_INVALID, "volume driver \"%s\" is not supported by swarmd",
+                          m->volume_driver);
+    out->copy_up = !m->volume_nocopy;
+    if (option(m, "device")[0] != '\0')
+        return mount_device(s, in, m, out, err);
+    dir = spec_keep(s, sw_asprintf("%s/%s/_data", volumes, name));
+    if (dir != NULL)
+        spec_push(s, &s->volumes, dir);
+    out->type = CONTAINER_MOUNT_BIND;
+    out->source = dir;
+    out->keep_owners = true;
+    return 0;
+}
+
+/* All that it mounts are folders of the builder's, none that a user has named. */
+static bool is_build_step(const struct spec_input *in)
+{
+    return strcmp(in->box->owner, "build") == 0;
+}
+
+static const char *const *keep_layers(struct spec *s, char *const *from, size_t n)
+{
+    const char **layers = sw_calloc(n + 1, sizeof(*layers));
+
+    (void)spec_keep(s, (char *)layers);
+    for (size_t i = 0; layers != NULL && i < n; i++)
+        layers[i] = spec_keep(s, sw_strdup(from[i]));
+    return layers;
+}
+
+/* What is written there is the container's own, unless it says where else to keep it. */
+static int mount_image(struct spec *s, const struct spec_input *in, const Swarm__V1__Mount *m,
+                       struct container_mount *out, struct sw_err *err)
+{
+    const char *upper = option(m, "upper");
+    struct image_config *image = NULL;
+
+    if (is_build_step(in) && m->source[0] == '/') /* a folder as the only layer */
+        out->layers = keep_layers(s, &m->source, 1);
+    else if (image_resolve(in->images, m->source, &image, err) == 0)
+        out->layers = keep_layers(s, image->lower, image->n_lower);
+    else
+        return err->code;
+    image_config_free(image);
+    out->type = CONTAINER_MOUNT_IMAGE;
+    out->source = m->volume_subpath[0] != '\0' ? m->volume_subpath : ".";
+    out->upper =
+        upper[0] != '\0'
+            ? upper
+            : spec_keep(s, sw_asprintf("%s/image-%zu", in->bundle, (size_t)(out - s->mounts)));
+    return s->failed ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
+}
+
+static int build_mount(struct spec *s, const struct spec_input *in, const Swarm__V1__Mount *m,
+                       struct container_mount *out, struct sw_err *err)
+{
+    out->target = m->target;
+    if (m->target[0] != '/')
+        return sw_err_set(err, SW_E_INVALID, "invalid mount target, must be an absolute path: %s",
+                          m->target);
+    out->read_only = m->read_only;
+    switch (m->type) {
+    case SWARM__V1__MOUNT__TYPE__BIND:
+        out->type = CONTAINER_MOUNT_BIND;
+        out->non_recursive = m->non_recursive;
+        out->keep_owners = is_build_step(in);
+        out->create_source = m->create_mountpoint;
+        out->read_only_top = m->read_only_top;
+        out->propagation = m->propagation[0] != '\0' ? m->propagation : NULL;
+        if (m->source[0] != '/')
+            return sw_err_set(err, SW_E_INVALID,
+                              "invalid bind mount source, must be an absolute "
+                              "path: %s",
+                              m->source);
+        out->source = m->source;
+        return 0;
+    case SWARM__V1__MOUNT__TYPE__TMPFS:
+        out->type = CONTAINER_MOUNT_TMPFS;
+        out->tmpfs_bytes = m->tmpfs_size > 0 ? (uint64_t)m->tmpfs_size : 0;
+        out->tmpfs_mode = m->tmpfs_mode;
+        out->tmpfs_options = m->tmpfs_options[0] != '\0' ? m->tmpfs_options : NULL;
+        return 0;
+    case SWARM__V1__MOUNT__TYPE__VOLUME:
+        return mount_volume(s, in, m, out, err);
+    case SWARM__V1__MOUNT__TYPE__IMAGE:
+        return mount_image(s, in, m, out, err);
+    case SWARM__V1__MOUNT__TYPE__NPIPE:
+    case SWARM__V1__MOUNT__TYPE__CLUSTER:
+    case _SWARM__V1__MOUNT__TYPE_IS_INT_SIZE:
+        break;
+    }
+    return sw_err_set(err, SW_E_INVALID, "mounts of this type are not supported by swarmd");
+}
+
+static bool is_taken(const struct spec *s, size_t n, const char *target)
+{
+    for (size_t i = 0; i < n; i++)
+        if (strcmp(s->mounts[i].target, target) == 0)
+            return true;
+    return false;
+}
+
+int spec_mounts(struct spec *s, const struct spec_input *in, struct sw_err *err)
+{
+    const Swarm__V1__ContainerSpec *c = in->box->container;
+    Swarm__V1__Mount own = SWARM__V1__MOUNT__INIT;
+    const Swarm__V1__BoxOptions *options = in->box->options;
+    size_t volumes = options != NULL && options->without_volumes ? 0 : in->image->n_volumes;
+    size_t n = 0;
+
+    s->mounts = sw_calloc(c->n_mounts + volumes + 1, sizeof(*s->mounts));
+    if (s->mounts == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    for (; n < c->n_mounts; n++) {
+        int r = build_mount(s, in, c->mounts[n], &s->mounts[n], err);
+
+        if (r < 0)
+            return r;
+    }
+    own.type = SWARM__V1__MOUNT__TYPE__VOLUME;
+    for (size_t i = 0; i < volumes; i++) {
+        int r;
+
+        own.target = in->image->volumes[i];
+        if (is_taken(s, n, own.target))
+            continue;
+        r = build_mount(s, in, &own, &s->mounts[n], err);
+        if (r < 0)
+            return r;
+        n++;
+    }
+    s->c.mounts = s->mounts;
+    s->c.mounts_len = n;
+    return 0;
+}

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * spec_options.c - what services have no words for: a container of its own is asked for it. */
+#include "agent/container/spec/spec_priv.h"
+#include "common/base/alloc.h"
+
+static const char *or_null(const char *text)
+{
+    return text[0] != '\0' ? text : NULL;
+}
+
+static void add_devices(struct spec *s, const Swarm__V1__BoxOptions *o)
+{
+    s->devices = sw_calloc(o->n_devices + 1, sizeof(*s->devices));
+    if (s->devices == NULL) {
+        s->failed = true;
+        return;
+    }
+    for (size_t i = 0; i < o->n_devices; i++)
+        s->devices[i] =
+            (struct container_device){ o->devices[i]->source, or_null(o->devices[i]->target),
+                                       or_null(o->devices[i]->permissions) };
+    s->c.devices = s->devices;
+    s->c.devices_len = o->n_devices;
+    for (size_t i = 0; i < o->n_device_rules; i++)
+        spec_push(s, &s->rules, o->device_rules[i]);
+    s->c.device_rules = s->rules.v;
+}
+
+static enum container_ns namespace_of(bool host)
+{
+    return host ? CONTAINER_NS_HOST : CONTAINER_NS_PRIVATE;
+}
+
+static void add_block_limits(struct spec *s, const Swarm__V1__BoxOptions *o)
+{
+    s->block_limits = sw_calloc(o->n_block_limits + 1, sizeof(*s->block_limits));
+    if (s->block_limits == NULL) {
+        s->failed = true;
+        return;
+    }
+    for (size_t i = 0; i < o->n_block_limits; i++)
+        s->block_limits[i] = (struct container_block_limit){
+            (enum container_block)o->block_limits[i]->what, /* the same, in the same order */
+            o->block_limits[i]->device, o->block_limits[i]->value
+        };
+    s->c.resources.block_weight = o->block_weight;
+    s->c.resources.block_limits = s->block_limits;
+    s->c.resources.block_limits_len = o->n_block_limits;
+}
+
+void spec_options(struct spec *s, const struct spec_input *in)
+{
+    const Swarm__V1__BoxOptions *o = in->box->options;
+    struct container_resources *r = &s->c.resources;
+
+    /* After a power failure, the containers of build steps and those with AutoRemove are removed.
+     * Any other can be started again or, like that of a task, be read with cp and commit. */
+    s->c.volatile_upper = o->passing || o->auto_remove;
+    s->c.privileged = o->privileged;
+    s->c.unmask = o->unmasked;
+    add_devices(s, o);
+    s->c.shm_bytes = (uint64_t)o->shm_bytes;
+    s->c.tty_rows = o->tty_rows;
+    s->c.tty_cols = o->tty_cols;
+    s->c.domainname = or_null(o->domainname);
+    s->c.pid_ns = namespace_of(o->host_pid);
+    s->c.ipc_ns = namespace_of(o->host_ipc);
+    s->c.uts_ns = namespace_of(o->host_uts);
+    if (o->host_user)
+        s->c.userns = CONTAINER_USERNS_HOST;
+    s->c.no_shm = o->no_shm;
+    for (size_t i = 0; i < o->n_folders; i++)
+        spec_push(s, &s->folders, o->folders[i]);
+    s->c.folders = s->folders.v;
+    s->c.cgroup_ns = namespace_of(o->host_cgroup);
+    r->cpu_shares = (uint64_t)o->cpu_shares;
+    r->cpu_period_us = (uint64_t)o->cpu_period_us;
+    r->cpu_quota_us = o->cpu_quota_us;
+    r->cpuset_cpus = or_null(o->cpuset_cpus);
+    r->cpuset_mems = or_null(o->cpuset_mems);
+    r->swappiness_set = o->swappiness != NULL;
+    r->swappiness = o->swappiness != NULL ? o->swappiness->value : 0;
+    r->oom_kill_disable = o->oom_kill_disable;
+    s->c.cgroup_parent = or_null(o->cgroup_parent);
+    add_block_limits(s, o);
+    if (o->host_uts) /* by which the others know this machine */
+        s->c.hostname = in->node_hostname;
+}

@@ -1,0 +1,70 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/container/standalone_name.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "common/base/id.h"
+#include "common/base/macro.h"
+
+static bool is_plain_letter(char c)
+{
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+}
+
+static bool is_good(const char *name)
+{
+    if (!is_plain_letter(name[0]) || name[1] == '\0')
+        return false;
+    for (const char *p = name; *p != '\0'; p++)
+        if (!is_plain_letter(*p) && strchr("_.-", *p) == NULL)
+            return false;
+    return true;
+}
+
+int plain_name_check(const struct boxes *all, const char *name, struct sw_err *err)
+{
+    const struct box *b;
+    struct box_info i;
+
+    if (!is_good(name))
+        return sw_err_set(err, SW_E_INVALID,
+                          "Invalid container name (%s), only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed",
+                          name);
+    b = boxes_named(all, name);
+    if (b == NULL)
+        return 0;
+    box_tell(b, &i);
+    return sw_err_set(
+        err, SW_E_CONFLICT,
+        "Conflict. The container name \"/%s\" is already in use by container \"%s\". "
+        "You have to remove (or rename) that container to be able to reuse that name.",
+        name, i.id);
+}
+
+void plain_name_make(const struct boxes *all, char out[PLAIN_NAME_MAX])
+{
+    static const char *const kinds[] = { "amber", "brisk",  "calm",   "clear", "eager", "early",
+                                         "fair",  "fresh",  "gentle", "green", "keen",  "kind",
+                                         "light", "lucky",  "merry",  "mild",  "neat",  "nimble",
+                                         "plain", "proud",  "quick",  "quiet", "ready", "ripe",
+                                         "sharp", "silver", "smart",  "solid", "sunny", "swift",
+                                         "warm",  "wise" };
+    static const char *const things[] = {
+        "acorn", "badger", "beaver", "birch",   "brook", "cedar",   "cloud",  "clover",
+        "crane", "dune",   "falcon", "fern",    "finch", "harbor",  "hazel",  "heron",
+        "lark",  "linden", "maple",  "meadow",  "otter", "pebble",  "pine",   "raven",
+        "reed",  "river",  "robin",  "sparrow", "stone", "thistle", "willow", "wren"
+    };
+    uint8_t dice[4];
+
+    do {
+        int n;
+
+        sw_random(dice, sizeof(dice));
+        n = snprintf(out, PLAIN_NAME_MAX, "%s_%s", kinds[dice[0] % SW_ARRAY_LEN(kinds)],
+                     things[dice[1] % SW_ARRAY_LEN(things)]);
+        if (boxes_named(all, out) != NULL) /* there are a thousand of them */
+            (void)snprintf(out + n, (size_t)(PLAIN_NAME_MAX - n), "_%u", dice[2] * 256u + dice[3]);
+    } while (boxes_named(all, out) != NULL);
+}

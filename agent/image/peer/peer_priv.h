@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * peer_priv.h - what peer_fetch.c and peer_ask.c share. */
+#ifndef SWARM_AGENT_IMAGE_PEER_PEER_PRIV_H
+#define SWARM_AGENT_IMAGE_PEER_PEER_PRIV_H
+
+#include "agent/image/peer/peer.h"
+#include "common/base/list.h"
+
+struct image_fetcher {
+    struct uv_loop_s *loop;
+    struct image_store *store;
+    struct sw_identity *identity;
+    struct sw_list transfers; /* peer_fetch.c */
+    struct sw_list questions; /* peer_ask.c */
+};
+
+/* image_ask_cancel_all() - tell everyone who asked, inside this call. */
+void image_ask_cancel_all(struct image_fetcher *f, const struct sw_err *err);
+
+#endif

@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/image_source.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "agent/image/image.h"
+#include "agent/image/peer/locate.h"
+#include "agent/member/member.h"
+#include "agent/registry/registry.h"
+#include "agent/session/content.h"
+#include "agent/session/pull_slot.h"
+#include "agent/session/session.h"
+#include "common/base/alloc.h"
+#include "common/crypto/secret.h"
+#include "common/io/timer.h"
+#include "proto/pb.h"
+
+#define AGAIN_MS  1000
+#define AGAIN_MAX 15 /* a new leader is found in that time */
+
+struct pull {
+    const struct puller *by;
+    char *reference;
+    uint64_t task;   /* 0: none */
+    char *auth;      /* of a build, or of the task's service */
+    bool on_workers; /* only they have that name */
+    char *pinned;    /* with the digest that its registry names */
+    void (*done)(void *done_arg, const struct sw_err *err);
+    void *done_arg;
+    struct sw_err no_node; /* why none has it */
+    struct session_turn *turn;
+    struct sw_timer again; /* when the leader went away while we waited */
+    unsigned lost;
+};
+
+static void pull_free(struct pull *p)
+{
+    if (p->auth != NULL)
+        sw_wipe(p->auth, strlen(p->auth));
+    sw_free(p->auth);
+    sw_timer_fini(&p->again);
+    sw_free(p->reference);
+    sw_free(p->pinned);
+    sw_free(p);
+}
+
+static void pull_end(struct pull *p, const struct sw_err *err)
+{
+    session_turn_end(p->turn, err);
+    p->done(p->done_arg, err);
+    pull_free(p);
+}
+
+/* A name with a registry in it is that one's business; of others people know what nodes say. */
+static bool names_registry(const char *reference)
+{
+    struct image_ref ref;
+    struct sw_err ignored;
+
+    return image_ref_parse(&ref, reference, &ignored) == 0 &&
+           strncmp(ref.name, "docker.io/", 10) != 0;
+}
+
+static bool is_in_swarm(const struct pull *p)
+{
+    return member_fetcher(*p->by->member) != NULL;
+}
+
+static void on_pulled(void *arg, const struct sw_err *err)
+{
+    struct pull *p = arg;
+    struct sw_err why = *err;
+
+    if (why.code != 0 && is_in_swarm(p) &&
+        (!names_registry(p->reference) || p->no_node.code != SW_E_NOT_FOUND))
+        why = p->no_node;
+    pull_end(p, &why);
+}
+
+static void on_moves(void *arg)
+{
+    session_turn_moves(((struct pull *)arg)->turn);
+}
+
+static void from_registry(struct pull *p)
+{
+    const struct registry_fetch what = { p->reference, p->auth, on_pulled, on_moves, p };
+    struct sw_err ignored;
+
+    if (registry_fetch(p->by->registry, p->by->images, &what, &ignored) < 0)
+        pull_end(p, &p->no_node);
+}
+
+/* ---- a name that workers have: the registry says what it means, they send the layers ---- */
+
+static void on_tagged(const struct sw_err *err, void *arg)
+{
+    static const struct sw_err none;
+
+    pull_end(arg, err != NULL ? err : &none);
+}
+
+static void on_pinned_fetched(void *arg, const struct sw_err *err)
+{
+    struct pull *p = arg;
+    struct image_ref ref;
+    struct sw_err ignored;
+
+    if (err->code != 0 || image_ref_parse(&ref, p->reference, &ignored) < 0 ||
+        image_tag(p->by->images, p->pinned, &ref, on_tagged, p, &ignored) < 0)
+        from_registry(p);
+}
+
+static void on_described(void *arg, const json_t *answer, const struct sw_err *err)
+{
+    const char *digest =
+        json_string_value(json_object_get(json_object_get(answer, "Descriptor"), "digest"));
+    struct pull *p = arg;
+
+    (void)err; /* a pull is more patient, and has the words for it */
+    p->pinned = digest != NULL ? sw_asprintf("%s@%s", p->reference, digest) : NULL;
+    if (p->pinned != NULL)
+        image_locate_and_fetch(p->by->swarm, p->pinned, NULL, on_pinned_fetched, p);
+    else
+        from_registry(p);
+}
+
+static void ask_registry(struct pull *p)
+{
+    struct image_ref ref;
+    struct sw_err ignored;
+
+    if (!p->on_workers || image_ref_parse(&ref, p->reference, &ignored) < 0 ||
+        registry_describe(NULL, p->by->registry, p->by->swarm->loop, &ref, p->auth, on_described, p,
+                          &ignored) < 0)
+        from_registry(p);
+}
+
+static void on_auth(void *arg, const Swarm__V1__ContentReply *reply, const struct sw_err *err)
+{
+    struct pull *p = arg;
+
+    if (err->code == 0)
+        p->auth = sw_strndup((const char *)reply->data.data, reply->data.len);
+    ask_registry(p);
+}
+
+/* Nodes that can't be asked now may have it, and are asked again; a registry need not wait. */
+static void on_no_node(void *arg, const struct sw_err *err)
+{
+    struct pull *p = arg;
+    Swarm__V1__ContentRequest req = SWARM__V1__CONTENT_REQUEST__INIT;
+    struct sw_err ignored;
+
+    p->no_node = *err;
+    if (err->code == 0 ||
+        (err->code != SW_E_NOT_FOUND && !names_registry(p->reference) && is_in_swarm(p))) {
+        pull_end(p, &p->no_node);
+        return;
+    }
+    req.task = p->task;
+    req.registry_auth = true;
+    if (p->task == 0 ||
+        session_ask_content(member_session(*p->by->member), &req, on_auth, p, &ignored) < 0)
+        ask_registry(p);
+}
+
+/* ---- its turn: a whole swarm that wants an image asks the registry about once ---- */
+
+static void ask_turn(void *arg);
+
+static void on_turn(void *arg, const struct sw_err *err)
+{
+    struct pull *p = arg;
+
+    if (err->code != 0)
+        p->turn = NULL;
+    if (err->code != 0 && err->code != SW_E_UNSUPPORTED && p->lost++ < AGAIN_MAX)
+        sw_timer_start(&p->again, AGAIN_MS);
+    else
+        image_locate_and_fetch(p->by->swarm, p->reference, &p->on_workers, on_no_node, p);
+}
+
+/* Without a leader nobody waits, but who did before. */
+static void ask_turn(void *arg)
+{
+    struct pull *p = arg;
+    struct session *s = is_in_swarm(p) ? member_session(*p->by->member) : NULL;
+    char key[IMAGE_REF_MAX + 32];
+    struct sw_err err = { 0 };
+
+    if (s == NULL || image_locate_key(p->reference, key, &err) < 0 ||
+        (session_turn_wait(&p->turn, s, key, on_turn, p, &err) < 0 && p->lost == 0))
+        image_locate_and_fetch(p->by->swarm, p->reference, &p->on_workers, on_no_node, p);
+    else if (p->turn == NULL)
+        on_turn(p, &err);
+}
+
+static struct pull *pull_new(const struct puller *by, const char *reference, const char *auth)
+{
+    struct pull *p = sw_calloc(1, sizeof(*p));
+    struct sw_err ignored;
+
+    if (p == NULL)
+        return NULL;
+    p->by = by;
+    p->reference = sw_strdup(reference);
+    p->auth = auth != NULL ? sw_strdup(auth) : NULL;
+    if (p->reference != NULL && (auth == NULL || p->auth != NULL) &&
+        sw_timer_init(&p->again, by->swarm->loop, ask_turn, p, &ignored) == 0)
+        return p;
+    pull_free(p);
+    return NULL;
+}
+
+void pull_for_task(const struct puller *by, const char *reference, uint64_t task,
+                   void (*done)(void *arg, const struct sw_err *err), void *arg)
+{
+    struct pull *p = pull_new(by, reference, NULL);
+
+    if (p == NULL) { /* without the registry, then */
+        image_locate_and_fetch(by->swarm, reference, NULL, done, arg);
+        return;
+    }
+    p->task = task;
+    p->done = done;
+    p->done_arg = arg;
+    ask_turn(p);
+}
+
+int pull_for_build(const struct puller *by, const char *reference, const char *auth, bool newest,
+                   void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err)
+{
+    const struct registry_fetch what = { reference, auth, done, NULL, arg };
+    struct pull *p;
+
+    if (newest)
+        return registry_fetch(by->registry, by->images, &what, err);
+    p = pull_new(by, reference, auth);
+    if (p == NULL)
+        return sw_err_set(err, -ENOMEM, "pull %s", reference);
+    p->done = done;
+    p->done_arg = arg;
+    ask_turn(p);
+    return 0;
+}

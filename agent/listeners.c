@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/listeners.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/api/node.h"
+#include "agent/tls/address.h"
+#include "agent/tls/protocol.h"
+#include "agent/tls/supervisor.h"
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/http/server.h"
+#include "common/log/log.h"
+
+#define PATIENCE_MS 2000
+
+struct hosts {
+    uv_loop_t *loop;
+    struct http_server *http;
+    const struct agent_options *o;
+    int sockets[TLS_SOCKETS_MAX]; /* for swarm-tls, until it has them */
+    size_t n_sockets;
+    struct tls_door *door; /* NULL: no address with TLS */
+};
+
+/* The swarm-tls of a swarmd that has just ended holds the address a moment longer. */
+static int bind_soon(int fd, const struct sockaddr_storage *a)
+{
+    int r = bind(fd, (const struct sockaddr *)a, sizeof(*a));
+
+    for (int ms = 0; r < 0 && errno == EADDRINUSE && ms < PATIENCE_MS; ms += 20) {
+        (void)usleep(20000);
+        r = bind(fd, (const struct sockaddr *)a, sizeof(*a));
+    }
+    return r;
+}
+
+static int listen_tcp(const char *text, const struct sw_hostport *at, struct sw_err *err)
+{
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    struct sockaddr_storage a;
+    const int on = 1;
+
+    if (sw_hostport_numeric(at, &a, err) < 0)
+        return err->code;
+    fd = socket(a.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 ||
+        bind_soon(fd, &a) < 0 || listen(fd, SOMAXCONN) < 0)
+        return sw_err_errno(err, errno, "host: listen on %s", text);
+    return sw_steal_fd(&fd);
+}
+
+static bool is_same_file(const char *a, const char *b)
+{
+    struct stat x, y;
+
+    return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
+}
+
+static int open_host(struct hosts *h, const char *text, const char *socket, struct sw_err *err)
+{
+    struct host_address a;
+    int fd;
+
+    if (host_address_parse(text, h->o->tlsverify, &a, err) < 0)
+        return err->code;
+    if (a.path != NULL)
+        return is_same_file(a.path, socket)
+                   ? 0
+                   : agent_api_listen(h->http, a.path, h->o->socket_group, err);
+    if (h->o->tlsverify && h->n_sockets == TLS_SOCKETS_MAX)
+        return sw_err_set(err, SW_E_INVALID, "host: more than %d addresses", TLS_SOCKETS_MAX);
+    fd = listen_tcp(text, &a.at, err);
+    if (fd < 0)
+        return fd;
+    if (h->o->tlsverify) {
+        h->sockets[h->n_sockets++] = fd;
+        return 0;
+    }
+    log_warn("every program on this machine can be root by %s: --tlsverify asks for a certificate",
+             text);
+    return http_server_listen_fd(h->http, fd, err);
+}
+
+static void on_client(void *arg, int fd)
+{
+    const struct hosts *h = arg;
+    struct sw_err err;
+
+    if (http_server_adopt(h->http, fd, &err) < 0)
+        log_warn("client turned away: %s", err.msg);
+}
+
+static int open_door(struct hosts *h, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *program = sw_asprintf("%s/swarm-tls", h->o->libexec_dir);
+    const struct tls_door_options o = { .loop = h->loop,
+                                        .program = program,
+                                        .ca = h->o->tlscacert,
+                                        .cert = h->o->tlscert,
+                                        .key = h->o->tlskey,
+                                        .log_level = h->o->log_level,
+                                        .on_client = on_client,
+                                        .arg = h };
+    size_t n = h->n_sockets;
+
+    if (program == NULL)
+        return sw_err_set(err, -ENOMEM, "listen with TLS");
+    h->n_sockets = 0;
+    return tls_door_open(&h->door, &o, h->sockets, n, err);
+}
+
+int hosts_open(struct hosts **out, uv_loop_t *loop, struct http_server *http,
+               const struct agent_options *o, const char *socket, struct sw_err *err)
+{
+    struct hosts *h;
+    int r = 0;
+
+    if (o->hosts.n == 0)
+        return 0;
+    h = sw_calloc(1, sizeof(*h));
+    if (h == NULL)
+        return sw_err_set(err, -ENOMEM, "listen");
+    h->loop = loop;
+    h->http = http;
+    h->o = o;
+    for (size_t i = 0; r == 0 && i < o->hosts.n; i++)
+        r = open_host(h, o->hosts.items[i], socket, err);
+    if (r == 0 && h->n_sockets > 0)
+        r = open_door(h, err);
+    if (r < 0) {
+        hosts_close(h);
+        if (!o->hosts_are_dockers)
+            return r;
+        log_warn("%s/daemon.json: \"hosts\" is not taken: %s", o->registry_config, err->msg);
+        return 0;
+    }
+    *out = h;
+    return 0;
+}
+
+void hosts_renew(struct hosts *h)
+{
+    if (h != NULL && h->door != NULL)
+        tls_door_renew(h->door);
+}
+
+void hosts_close(struct hosts *h)
+{
+    if (h == NULL)
+        return;
+    tls_door_close(h->door);
+    for (size_t i = 0; i < h->n_sockets; i++)
+        (void)close(h->sockets[i]);
+    sw_free(h);
+}

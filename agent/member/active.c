@@ -1,0 +1,289 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * active.c - life as a member: the session, what comes down, the peers. */
+#include <errno.h>
+#include <string.h>
+
+#include "agent/member/address.h"
+#include "agent/member/files.h"
+#include "agent/member/member_priv.h"
+#include "agent/member/role.h"
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/log/log.h"
+#include "proto/pb.h"
+
+#define RESUME_MS 5000 /* a member that could not take part again is tried again */
+
+static void keep_managers(struct member *m)
+{
+    const char *const *managers;
+    size_t n = session_managers(m->session, &managers);
+    bool same = n == m->node->n_managers;
+    struct sw_err err;
+
+    for (size_t i = 0; same && i < n; i++)
+        same = strcmp(managers[i], m->node->managers[i]) == 0;
+    if (same)
+        return;
+    for (size_t i = 0; i < m->node->n_managers; i++)
+        sw_free(m->node->managers[i]);
+    m->node->n_managers = 0;
+    for (size_t i = 0; i < n; i++) {
+        char *copy = sw_strdup(managers[i]);
+
+        if (copy == NULL || pb_add(&m->node->n_managers, &m->node->managers, copy) < 0)
+            sw_free(copy);
+    }
+    if (member_files_save(&m->files, m->identity, m->node, &err) < 0)
+        log_error("%s", err.msg);
+}
+
+static void take_info(struct member *m, const Swarm__V1__SessionInfo *i)
+{
+    struct role_news news;
+
+    keep_managers(m);
+    renew_take_roots(m, i);
+    for (size_t k = 0; k < i->n_refused; k++)
+        net_guest_refused(m->with.net, i->refused[k]->container_id, i->refused[k]->why);
+    news = role_by_leader(&m->identity->cert, m->node->manager, i);
+    if (news.manager_ends) {
+        log_info("this node was demoted: its manager ends");
+        m->node->manager = false;
+        manager_process_end(m->manager, NULL);
+    }
+    if (news.renew)
+        renew_now(m);
+    else
+        promote_follow(m);
+}
+
+static void take_networks(struct member *m, const Swarm__V1__SessionDown *down)
+{
+    struct sw_err err;
+
+    for (size_t i = 0; i < down->n_networks; i++) {
+        if (net_apply_network(m->with.net, down->networks[i], &err) < 0)
+            log_error("network=%s: %s", down->networks[i]->name, err.msg);
+    }
+    for (size_t i = 0; i < down->n_networks_gone; i++)
+        net_remove_network(m->with.net, down->networks_gone[i]);
+    if (!m->networks_complete || down->assignments == NULL || !down->assignments->complete)
+        return;
+    m->networks_complete = false;
+    uint64_t keys[256];
+    size_t n = 0;
+
+    for (size_t i = 0; i < down->n_networks && n < SW_ARRAY_LEN(keys); i++)
+        keys[n++] = down->networks[i]->key;
+    if (n == down->n_networks)
+        net_retain_networks(m->with.net, keys, n);
+}
+
+static void on_down(void *arg, const Swarm__V1__SessionDown *down)
+{
+    struct member *m = arg;
+    struct sw_err err;
+
+    if (down->data_plane != NULL)
+        peers_take(m, down->roster);
+    if (down->data_plane != NULL && net_apply_keys(m->with.net, down->data_plane, &err) < 0)
+        log_error("keys of the data plane: %s", err.msg);
+    take_networks(m, down);
+    if (down->assignments != NULL)
+        worker_assign(m->with.worker, down->assignments);
+    if (down->info != NULL)
+        take_info(m, down->info);
+}
+
+static void on_state(void *arg, bool up, const struct sw_err *err)
+{
+    struct member *m = arg;
+
+    if (!up) {
+        m->trouble = *err;
+        return;
+    }
+    memset(&m->trouble, 0, sizeof(m->trouble));
+    log_info("session with the leader is up");
+    m->networks_complete = true;
+    worker_report_all(m->with.worker);
+    order_session_up(m);
+}
+
+static void on_refused(void *arg, const struct sw_err *err)
+{
+    struct member *m = arg;
+
+    if (err->code == SW_E_PRECONDITION) { /* it has missed a rotation of the root */
+        renew_now(m);
+        return;
+    }
+    /* Removed from the cluster, or too old a certificate: keep trying, quietly, and say so in info;
+     * only the operator ends a membership. */
+    if (!sw_cert_is_current(&m->identity->cert, sw_now_ns()))
+        return; /* renew.c tells how that goes */
+    log_warn("refused by the cluster: %s", err->msg);
+    m->trouble = *err;
+}
+
+static struct sw_identity *identity(void *arg)
+{
+    return ((struct member *)arg)->identity;
+}
+
+static const char *reach(void *arg, const char *address)
+{
+    return address_reach(((struct member *)arg)->node, address);
+}
+
+static const char *own_address(void *arg)
+{
+    return ((struct member *)arg)->node->advertise_addr;
+}
+
+int life_new_session(struct member *m, struct sw_err *err)
+{
+    struct session_options o = {
+        .loop = m->o.loop,
+        .identity = identity,
+        .describe = describe_node,
+        .on_down = on_down,
+        .on_state = on_state,
+        .on_refused = on_refused,
+        .verify = peers_verify_manager,
+        .reach = reach,
+        .self = own_address,
+        .methods = m->session_methods,
+        .n_methods = 1,
+        .arg = m,
+    };
+
+    m->session_methods[0] = (struct sw_rpc_method){
+        .method = SWARM__V1__METHOD__METHOD_LOGS,
+        .name = "node.logs",
+        .allow = SW_RPC_MANAGER,
+        .on_open = worker_on_logs,
+        .arg = m->with.worker,
+    };
+    return session_new(&m->session, &o, err);
+}
+
+/* The managers have moved, or this node was away while all that it knew were replaced. */
+static void on_rally(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__SessionInfo *info = NULL;
+    Swarm__V1__Empty empty = SWARM__V1__EMPTY__INIT;
+    struct member *m = arg;
+    struct sw_err err;
+
+    if (pb_unpack(&swarm__v1__session_info__descriptor, bytes, len, &info, &err) < 0) {
+        sw_rpc_stream_fail(s, &err);
+        return;
+    }
+    if (m->state == MEMBER_IN)
+        session_told(m->session, info);
+    sw_rpc_reply_msg(s, &empty.base);
+}
+
+int life_listen(struct member *m, struct sw_err *err)
+{
+    char address[sizeof("0.0.0.0:65535")];
+    struct sw_rpc_listen l = {
+        .loop = m->o.loop,
+        .address = address,
+        .identity = m->identity,
+        .methods = m->peer_methods,
+        .n_methods = IMAGE_PEER_METHODS + 1,
+        .verify = peers_verify,
+        .arg = m,
+    };
+
+    if (m->peers != NULL)
+        return 0;
+    (void)snprintf(address, sizeof(address), "0.0.0.0:%u", address_peer_port(m->node));
+    image_peer_methods(m->with.images, m->peer_methods);
+    m->peer_methods[IMAGE_PEER_METHODS] =
+        (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_RALLY,
+                                .name = "node.rally",
+                                .allow = SW_RPC_MANAGER | SW_RPC_ANONYMOUS, /* see peers.c */
+                                .on_call = on_rally,
+                                .arg = m };
+    return sw_rpc_server_new(&m->peers, &l, err);
+}
+
+int life_tell_net(struct member *m, struct sw_err *err)
+{
+    struct net_identity ni = {
+        .node_key = m->node->node_key,
+        .node_id = *life_node_id(m),
+        .data_addr = m->node->data_addr,
+        .data_port = (uint16_t)m->node->data_port,
+    };
+
+    return net_set_identity(m->with.net, &ni, err);
+}
+
+int life_begin(struct member *m, struct sw_err *err)
+{
+    int r = life_listen(m, err);
+
+    if (r == 0)
+        r = life_tell_net(m, err);
+    if (r == 0)
+        r = image_fetcher_new(&m->fetcher, m->o.loop, m->with.images, m->identity, err);
+    if (r == 0)
+        r = session_start(m->session, (const char *const *)m->node->managers, m->node->n_managers,
+                          err);
+    if (r < 0) {
+        life_end(m);
+        return r;
+    }
+    m->state = MEMBER_IN;
+    renew_in_time(m);
+    return 0;
+}
+
+void life_resume(void *arg)
+{
+    struct member *m = arg;
+    struct sw_err err;
+
+    if (life_begin(m, &err) == 0)
+        return;
+    if (strcmp(err.msg, m->trouble.msg) != 0)
+        log_error("can't take part in the swarm, will try again every %d s: %s", RESUME_MS / 1000,
+                  err.msg);
+    m->trouble = err;
+    sw_timer_start(&m->resume, RESUME_MS);
+}
+
+void life_end(struct member *m)
+{
+    session_stop(m->session);
+    renew_stop(m);
+    sw_timer_stop(&m->rejoin);
+    sw_timer_stop(&m->resume);
+    image_fetcher_free(m->fetcher);
+    m->fetcher = NULL;
+    sw_rpc_server_free(m->peers);
+    m->peers = NULL;
+    peers_forget(m);
+}
+
+/* Until the containers of an earlier run are known, a member is not at work yet; its manager is. */
+bool life_belongs(const struct member *m)
+{
+    return m->state == MEMBER_IN ||
+           (m->state == MEMBER_ALONE && (m->identity != NULL || m->files.sealed));
+}
+
+const struct sw_id *life_node_id(const struct member *m)
+{
+    return m->identity != NULL ? &m->identity->cert.node_id : &m->files.node_id;
+}
+
+bool life_is_stranded(const struct member *m)
+{
+    return m->state == MEMBER_IN && !m->node->manager && !session_is_up(m->session);
+}

@@ -1,0 +1,438 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * init_join.c - init and join: all or nothing.
+ *
+ *   init:  make a root and our own certificate -> manager (bootstrap) -> keep files -> session
+ *   join:  ask each given manager in turn -> certificate -> (manager: join Raft) -> keep files
+ *          -> session
+ *
+ * What fails before the files are kept leaves this node as it was. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/member/address.h"
+#include "agent/member/files.h"
+#include "agent/member/member_priv.h"
+#include "common/base/alloc.h"
+#include "common/crypto/secret.h"
+#include "common/json/member.h"
+#include "common/log/log.h"
+#include "proto/pb.h"
+
+#define START_WAIT_MS 10000 /* an order waits for a node that has just been started: adopt.c */
+
+static void refuse(struct member *m, const struct sw_err *err)
+{
+    m->state = MEMBER_ALONE;
+    renew_set_identity(m, NULL);
+    pb_free(m->node);
+    m->node = NULL;
+    order_end(m, NULL, err);
+}
+
+static void refuse_while_starting(struct member *m)
+{
+    struct sw_err err;
+
+    (void)sw_err_set(&err, SW_E_UNAVAILABLE, "this node is still starting: try again in a moment");
+    refuse(m, &err);
+}
+
+int enter_check(const struct member *m, struct sw_err *err)
+{
+    if (life_belongs(m))
+        return sw_err_set(
+            err, SW_E_UNAVAILABLE,
+            "This node is already part of a swarm. Use \"docker swarm leave\" to leave "
+            "this swarm and join another one.");
+    if (m->state != MEMBER_ALONE)
+        return sw_err_set(err, SW_E_UNAVAILABLE,
+                          "another swarm operation is in progress on this node");
+    return 0;
+}
+
+void enter_begin(struct member *m, const json_t *body, member_answer *answer, void *arg,
+                 int (*how)(struct member *m, const json_t *body, struct sw_err *err))
+{
+    struct sw_err err = { 0 };
+
+    if (enter_check(m, &err) < 0 || order_take(m, answer, arg, &err) < 0) {
+        answer(arg, NULL, &err);
+        return;
+    }
+    m->state = MEMBER_ENTERING;
+    if (!m->worker_ready) {
+        m->order.begin = how;
+        m->order.body = json_deep_copy(body);
+        m->order.late = refuse_while_starting;
+        sw_timer_start(&m->order.limit, START_WAIT_MS);
+    } else if (how(m, body, &err) < 0) {
+        refuse(m, &err);
+    }
+}
+
+void enter_ready(struct member *m)
+{
+    int (*how)(struct member * m, const json_t *body, struct sw_err *err) = m->order.begin;
+    SW_CLEANUP(json_decrefp) json_t *body = m->order.body;
+    struct sw_err err;
+
+    if (how == NULL)
+        return;
+    m->order.begin = NULL;
+    m->order.late = NULL;
+    m->order.body = NULL;
+    sw_timer_stop(&m->order.limit);
+    if (how(m, body, &err) < 0)
+        refuse(m, &err);
+}
+
+static void on_withdrawn(struct member *m)
+{
+    struct sw_err err = m->order.why;
+
+    refuse(m, &err);
+}
+
+/* The cluster has admitted this node, which can't go on: nothing of it may be left there. */
+static void take_back(struct member *m, const struct sw_err *err)
+{
+    member_files_remove(&m->files);
+    life_end(m);
+    m->order.why = *err;
+    withdraw(m, on_withdrawn);
+}
+
+/* Files are kept: this node is a member from here on. */
+static void enter(struct member *m)
+{
+    struct sw_err err;
+
+    if (member_files_save(&m->files, m->identity, m->node, &err) < 0 || life_begin(m, &err) < 0) {
+        m->state = MEMBER_ENTERING;
+        manager_process_end(m->manager, NULL);
+        take_back(m, &err);
+        return;
+    }
+    order_go_on(m);
+}
+
+/* ---- init ---- */
+
+static void on_bootstrapped(void *arg, const Swarm__V1__ManagerLocalStatus *st,
+                            const struct sw_err *err)
+{
+    struct member *m = arg;
+    struct sw_err local = *err;
+
+    if (err->code != 0) {
+        manager_process_end(m->manager, NULL);
+        refuse(m, &local);
+        return;
+    }
+    m->node->node_key = st->node_key;
+    enter(m);
+}
+
+int enter_as_first(struct member *m, const json_t *body, struct sw_err *err)
+{
+    char addr[300];
+    char *first;
+    int r;
+
+    m->node = pb_new(&swarm__v1__node_file__descriptor);
+    if (m->node == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    m->node->manager = true;
+    r = address_fill_listen(m->node, body, err);
+    if (r == 0)
+        r = address_pick(docker_json_str(body, "AdvertiseAddr"), address_listen_port(m->node), addr,
+                         sizeof(addr), err);
+    if (r < 0)
+        return r;
+    first = sw_strdup(addr);
+    if (pb_set_string(&m->node->advertise_addr, addr) < 0 || first == NULL ||
+        pb_add(&m->node->n_managers, &m->node->managers, first) < 0)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    return address_fill_data(m->node, body, err);
+}
+
+void enter_start_first(struct member *m, Swarm__V1__ManagerSetup *setup)
+{
+    manager_process_end(m->manager, NULL); /* what a crash may have left */
+    manager_process_start(m->manager, setup, on_bootstrapped);
+}
+
+static int begin_init(struct member *m, const json_t *body, struct sw_err *err)
+{
+    Swarm__V1__ManagerSetup *setup = NULL;
+    struct sw_root_key root;
+    int r = enter_as_first(m, body, err);
+
+    if (r == 0)
+        r = bootstrap_cluster(m, body, &root, err);
+    if (r == 0)
+        r = promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__BOOTSTRAP, &setup, err);
+    if (r == 0) {
+        setup->bootstrap = pb_new(&swarm__v1__bootstrap__descriptor);
+        r = setup->bootstrap == NULL ? sw_err_set(err, -ENOMEM, "out of memory")
+                                     : bootstrap_fill(m, body, &root, setup->bootstrap, err);
+    }
+    sw_wipe(&root, sizeof(root));
+    if (r < 0) {
+        pb_free(setup);
+        return r;
+    }
+    enter_start_first(m, setup);
+    return 0;
+}
+
+void member_init(struct member *m, const json_t *body, member_answer *answer, void *arg)
+{
+    const struct sw_err locked = { SW_E_UNAVAILABLE, SW_LOCKED_TEXT };
+
+    if (lock_is_closed(m))
+        answer(arg, NULL, &locked);
+    else if (docker_json_bool(body, "ForceNewCluster", false) && life_belongs(m))
+        force_new(m, body, answer, arg);
+    else
+        enter_begin(m, body, answer, arg, begin_init);
+}
+
+/* ---- join ---- */
+
+static void try_next(struct member *m, const struct sw_err *last);
+
+static void on_raft_joined(void *arg, const Swarm__V1__ManagerLocalStatus *st,
+                           const struct sw_err *err)
+{
+    struct member *m = arg;
+    struct sw_err local = *err;
+
+    (void)st;
+    if (err->code != 0) {
+        manager_process_end(m->manager, NULL);
+        take_back(m, &local);
+        return;
+    }
+    enter(m);
+}
+
+static int take_membership(struct member *m, const Swarm__V1__JoinReply *reply, struct sw_err *err)
+{
+    m->node = m->order.entering;
+    m->order.entering = NULL;
+    m->node->node_key = reply->node_key;
+    m->node->feature_level = reply->feature_level;
+    if (reply->data_path_port != 0 && reply->data_path_port < UINT16_MAX)
+        m->node->data_port = reply->data_path_port;
+    m->node->manager = reply->role == SWARM__V1__NODE_ROLE__MANAGER;
+    for (size_t i = 0; i < reply->n_managers; i++) {
+        char *copy = sw_strdup(reply->managers[i]->addr);
+
+        if (copy == NULL || pb_add(&m->node->n_managers, &m->node->managers, copy) < 0) {
+            sw_free(copy);
+            return sw_err_set(err, -ENOMEM, "out of memory");
+        }
+    }
+    return 0;
+}
+
+static int start_manager(struct member *m, const Swarm__V1__JoinReply *reply, struct sw_err *err)
+{
+    Swarm__V1__ManagerSetup *setup;
+    int r = promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__JOIN, &setup, err);
+
+    for (size_t i = 0; r == 0 && i < reply->n_managers; i++) {
+        void *copy = pb_clone(reply->managers[i]);
+
+        if (copy == NULL || pb_add(&setup->n_managers, &setup->managers, copy) < 0) {
+            pb_free(copy);
+            pb_free(setup);
+            return sw_err_set(err, -ENOMEM, "out of memory");
+        }
+    }
+    if (r < 0)
+        return r;
+    manager_process_end(m->manager, NULL);
+    manager_process_start(m->manager, setup, on_raft_joined);
+    return 0;
+}
+
+static void on_joined(void *arg, struct sw_identity *identity, const Swarm__V1__JoinReply *reply,
+                      const struct sw_err *err)
+{
+    struct member *m = arg;
+    struct sw_err local = *err;
+    int r;
+
+    m->order.join = NULL;
+    if (identity == NULL) {
+        try_next(m, &local);
+        return;
+    }
+    renew_set_identity(m, identity);
+    r = take_membership(m, reply, &local);
+    /* What can fail here must fail before this node counts in the managers' quorum. */
+    if (r == 0)
+        r = member_files_save(&m->files, m->identity, m->node, &local);
+    if (r == 0)
+        r = life_listen(m, &local);
+    if (r == 0 && m->node->manager) {
+        r = start_manager(m, reply, &local);
+        if (r == 0)
+            return;
+    }
+    if (r < 0)
+        take_back(m, &local);
+    else
+        enter(m);
+}
+
+/* The address to advertise: what the user said, or the one we reach the manager from. */
+static int fill_advertise(struct member *m, struct sw_err *err)
+{
+    uint16_t port = address_listen_port(m->order.entering);
+    bool known = false;
+    char text[300];
+
+    if (m->order.entering->advertise_addr[0] != '\0')
+        return 0;
+    for (size_t i = 0; i < m->order.n_remotes && !known; i++)
+        known = address_towards(m->order.remotes[i], port, text, sizeof(text));
+    if (!known && address_pick(NULL, port, text, sizeof(text), err) < 0)
+        return err->code;
+    return pb_set_string(&m->order.entering->advertise_addr, text) < 0
+               ? sw_err_set(err, -ENOMEM, "out of memory")
+               : 0;
+}
+
+static void try_next(struct member *m, const struct sw_err *last)
+{
+    struct join_options o = {
+        .loop = m->o.loop, .token = m->order.token, .done = on_joined, .arg = m
+    };
+    struct sw_err err = *last;
+
+    /* A manager that answered has spoken for all; one that could not be reached has not. */
+    if (m->order.next_remote == m->order.n_remotes ||
+        (m->order.next_remote > 0 && (last->code == SW_E_INVALID || last->code == SW_E_PERMISSION ||
+                                      last->code == SW_E_CRYPTO))) {
+        refuse(m, &err);
+        return;
+    }
+    o.manager = m->order.remotes[m->order.next_remote++];
+    o.availability = m->order.request->availability;
+    o.description = m->order.request->description;
+    if (join_start(&m->order.join, &o, &err) < 0)
+        refuse(m, &err);
+}
+
+static int read_remotes(struct member *m, const json_t *body, struct sw_err *err)
+{
+    const json_t *list = docker_json_get(body, "RemoteAddrs");
+
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *s = json_string_value(json_array_get(list, i));
+        char text[300];
+        char *copy;
+
+        if (s == NULL || s[0] == '\0')
+            continue;
+        if (strchr(s, ':') == NULL)
+            (void)snprintf(text, sizeof(text), "%s:%d", s, MEMBER_MANAGER_PORT);
+        else
+            (void)snprintf(text, sizeof(text), "%s", s);
+        copy = sw_strdup(text);
+        if (copy == NULL || pb_add(&m->order.n_remotes, &m->order.remotes, copy) < 0) {
+            sw_free(copy);
+            return sw_err_set(err, -ENOMEM, "out of memory");
+        }
+    }
+    if (m->order.n_remotes == 0)
+        return sw_err_set(err, SW_E_INVALID, "at least 1 RemoteAddr is required to join");
+    return 0;
+}
+
+static int begin_join(struct member *m, const json_t *body, struct sw_err *err)
+{
+    const char *token = docker_json_str(body, "JoinToken");
+    const char *wish = docker_json_str(body, "AdvertiseAddr");
+    char addr[300];
+    int r;
+
+    m->order.entering = pb_new(&swarm__v1__node_file__descriptor);
+    m->order.request = pb_new(&swarm__v1__join_request__descriptor);
+    m->order.token = sw_strdup(token != NULL ? token : "");
+    if (m->order.entering == NULL || m->order.request == NULL || m->order.token == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    r = read_remotes(m, body, err);
+    if (r == 0)
+        r = bootstrap_availability(body, &m->order.request->availability, err);
+    if (r == 0)
+        r = address_fill_listen(m->order.entering, body, err);
+    if (r == 0 && wish != NULL && wish[0] != '\0') {
+        r = address_pick(wish, address_listen_port(m->order.entering), addr, sizeof(addr), err);
+        if (r == 0 && pb_set_string(&m->order.entering->advertise_addr, addr) < 0)
+            r = sw_err_set(err, -ENOMEM, "out of memory");
+    }
+    if (r == 0)
+        r = fill_advertise(m, err);
+    if (r == 0)
+        r = address_fill_data(m->order.entering, body, err);
+    if (r == 0) {
+        m->order.request->description = describe_node(m);
+        if (m->order.request->description == NULL)
+            r = sw_err_set(err, -ENOMEM, "out of memory");
+    }
+    if (r < 0)
+        return r;
+    (void)sw_err_set(err, SW_E_UNAVAILABLE, "no manager answered");
+    try_next(m, err);
+    return 0;
+}
+
+/* Back to where the managers were. */
+static void not_found(struct member *m)
+{
+    struct sw_err err;
+
+    if (session_start(m->session, (const char *const *)m->node->managers, m->node->n_managers,
+                      &err) < 0)
+        log_error("%s", err.msg);
+    (void)sw_err_set(&err, SW_E_UNAVAILABLE,
+                     "This node is already part of a swarm, and no manager of that answers at "
+                     "%.127s. To join another swarm, leave this one first.",
+                     m->order.remotes[0]);
+    order_end(m, NULL, &err);
+}
+
+/* A worker that finds no manager is told where one is now. Nothing is joined anew: the certificates
+ * show that it is the same swarm. */
+static int find(struct member *m, const json_t *body, member_answer *answer, void *arg,
+                struct sw_err *err)
+{
+    int r = read_remotes(m, body, err);
+
+    if (r == 0)
+        r = session_start(m->session, (const char *const *)m->order.remotes, m->order.n_remotes,
+                          err);
+    if (r == 0)
+        r = order_wait(m, answer, arg, err);
+    m->order.vouches = r == 0;
+    if (r == 0)
+        m->order.late = not_found;
+    return r;
+}
+
+void member_join(struct member *m, const json_t *body, member_answer *answer, void *arg)
+{
+    struct sw_err err;
+
+    if (!life_is_stranded(m) || m->order.answer != NULL) {
+        enter_begin(m, body, answer, arg, begin_join);
+    } else if (find(m, body, answer, arg, &err) < 0) {
+        order_clear(m);
+        answer(arg, NULL, &err);
+    }
+}

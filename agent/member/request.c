@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * request.c - what every order has: whom to answer, and until when that can wait. */
+#include <string.h>
+
+#include "agent/member/member_priv.h"
+#include "common/base/alloc.h"
+#include "common/crypto/secret.h"
+#include "proto/pb.h"
+
+#define SESSION_WAIT_MS 8000
+
+void order_clear(struct member *m)
+{
+    struct order *o = &m->order;
+
+    o->answer = NULL;
+    o->late = o->up = NULL;
+    o->begin = NULL;
+    o->vouches = false;
+    json_decref(o->body);
+    o->body = NULL;
+    sw_timer_fini(&o->limit);
+    join_cancel(o->join);
+    o->join = NULL;
+    pb_free(o->request);
+    o->request = NULL;
+    pb_free(o->entering);
+    o->entering = NULL;
+    for (size_t i = 0; i < o->n_remotes; i++)
+        sw_free(o->remotes[i]);
+    sw_free(o->remotes);
+    o->remotes = NULL;
+    o->n_remotes = o->next_remote = 0;
+    if (o->token != NULL)
+        sw_wipe(o->token, strlen(o->token));
+    sw_free(o->token);
+    o->token = NULL;
+}
+
+void order_end(struct member *m, const char *node_id, const struct sw_err *err)
+{
+    member_answer *answer = m->order.answer;
+    void *arg = m->order.answer_arg;
+
+    order_clear(m);
+    if (answer != NULL)
+        answer(arg, node_id, err);
+}
+
+static void end_as_member(struct member *m)
+{
+    char id[SW_ID_CHARS + 1];
+
+    if (m->state != MEMBER_IN || m->order.answer == NULL)
+        return;
+    sw_id_format(&m->identity->cert.node_id, id);
+    order_end(m, id, NULL);
+}
+
+static void on_limit(void *arg)
+{
+    struct member *m = arg;
+
+    if (m->order.late != NULL)
+        m->order.late(m);
+    else
+        end_as_member(m); /* though without session yet: it goes on trying */
+}
+
+void order_session_up(struct member *m)
+{
+    if (m->order.up != NULL)
+        m->order.up(m);
+    else
+        end_as_member(m);
+}
+
+int order_take(struct member *m, member_answer *answer, void *arg, struct sw_err *err)
+{
+    if (sw_timer_init(&m->order.limit, m->o.loop, on_limit, m, err) < 0)
+        return err->code;
+    m->order.answer = answer;
+    m->order.answer_arg = arg;
+    return 0;
+}
+
+void order_go_on(struct member *m)
+{
+    sw_timer_start(&m->order.limit, SESSION_WAIT_MS);
+}
+
+int order_wait(struct member *m, member_answer *answer, void *arg, struct sw_err *err)
+{
+    int r = order_take(m, answer, arg, err);
+
+    if (r == 0)
+        order_go_on(m);
+    return r;
+}

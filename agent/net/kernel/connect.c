@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * connect.c - a living container joins networks and leaves others.
+ *
+ * What shall be is compared with what is: links of networks that are gone go, missing ones are made,
+ * the others carry on. Ports follow the way out, which may be another one then. */
+#include <errno.h>
+#include <string.h>
+
+#include "agent/net/kernel/kern_priv.h"
+#include "agent/net/netlink/ns.h"
+#include "common/base/alloc.h"
+#include "common/log/log.h"
+
+struct change {
+    struct kern *k;
+    struct kern_cont *c;
+    const struct net_attach *a;
+    struct kern_port *old; /* what it had; of those that stay @c has a copy */
+    size_t n_old;
+    uint32_t old_egress;
+    char old_egress_name[NET_IFNAME_MAX];
+    bool old_bridge;
+};
+
+static const struct kern_port *port_on(const struct kern_port *list, size_t n,
+                                       const struct kern_net *net)
+{
+    for (size_t i = 0; i < n; i++)
+        if (list[i].net == net)
+            return &list[i];
+    return NULL;
+}
+
+/* @c->ports as @a wants them; of new ones only the network is known. */
+static int take_ports(struct change *h, struct sw_err *err)
+{
+    struct kern_cont *c = h->c;
+    int r = 0;
+
+    c->ports = sw_calloc(h->a->n_attachments + 1, sizeof(*c->ports));
+    c->n_ports = 0;
+    if (c->ports == NULL)
+        return sw_err_set(err, -ENOMEM, "change networks");
+    for (size_t i = 0; i < h->a->n_attachments && r == 0; i++) {
+        struct kern_port *p = &c->ports[c->n_ports];
+        const struct kern_port *was;
+
+        r = attach_port(h->k, p, &h->a->attachments[i], err);
+        if (r < 0)
+            continue;
+        c->n_ports++;
+        was = port_on(h->old, h->n_old, p->net);
+        if (was != NULL)
+            *p = *was;
+    }
+    return r;
+}
+
+/* Links of those in @list that are not in @other. */
+static void drop_wire(const struct change *h, const struct kern_port *p)
+{
+    struct sw_err err;
+
+    if (p->inner == 0 || ns_enter(h->c->ns, &err) < 0)
+        return;
+    if (wire_unlink(p, &err) < 0)
+        log_warn("link not removed container=%.12s error=%s", h->c->id, err.msg);
+    ns_leave(h->k->home);
+}
+
+static void doom(struct change *h, const struct kern_port *list, size_t n,
+                 const struct kern_port *other, size_t n_other)
+{
+    char name[NET_IFNAME_MAX];
+
+    for (size_t i = 0; i < n; i++) {
+        if (port_on(other, n_other, list[i].net) != NULL)
+            continue;
+        if (net_is_wire(list[i].net)) {
+            drop_wire(h, &list[i]);
+            continue;
+        }
+        name_of_port(name, h->c->id, list[i].net->key);
+        link_doom(&h->k->over, name);
+    }
+}
+
+static void release(struct kern *k, struct kern_port *list, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        kern_net_release(k, list[i].net);
+    sw_free(list);
+}
+
+static void doom_egress(struct change *h)
+{
+    char name[NET_IFNAME_MAX];
+
+    name_of_port(name, h->c->id, 0);
+    link_doom(&h->k->node, name);
+}
+
+static void undo(struct change *h)
+{
+    struct kern_cont *c = h->c;
+
+    doom(h, c->ports, c->n_ports, h->old, h->n_old);
+    if (h->old_egress == 0 && c->egress_addr != 0)
+        doom_egress(h);
+    attach_del_doomed(h->k);
+    release(h->k, c->ports, c->n_ports);
+    c->ports = h->old;
+    c->n_ports = h->n_old;
+    c->bridge = h->old_bridge;
+    c->egress_addr = h->old_egress;
+    memcpy(c->egress_name, h->old_egress_name, sizeof(c->egress_name));
+    choose_done(h->k, c);
+}
+
+/* Links go first: a name or a route may be wanted again. */
+static void leave(struct change *h)
+{
+    struct kern_cont *c = h->c;
+
+    doom(h, h->old, h->n_old, c->ports, c->n_ports);
+    if (c->egress_addr != 0 && !choose_egress(c, h->a)) {
+        doom_egress(h);
+        c->egress_addr = 0;
+        c->egress_name[0] = '\0';
+    }
+    attach_del_doomed(h->k);
+}
+
+static int join(struct change *h, struct sw_err *err)
+{
+    int r = ns_enter(h->c->ns, err);
+
+    if (r < 0)
+        return r;
+    r = attach_inside(h->k, h->c, h->a, true, err);
+    ns_leave(h->k->home);
+    return r == 0 ? attach_texts(h->c, h->a, err) : r;
+}
+
+/* Published ports lead to another address. */
+static void publish(struct kern *k, const struct kern_cont *c, const struct sw_buf *old)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    struct sw_err err;
+
+    if (k->node_dirty || k->node_hold)
+        return;
+    sw_buf_add(&b, old->data, old->len);
+    egress_ports_text(&b, c, true);
+    if (b.len == 0 || kern_nft(k, k->nft, &b, &err) == 0)
+        return;
+    log_warn("published ports not led elsewhere container=%.12s error=%s", c->id, err.msg);
+    k->node_dirty = true;
+}
+
+int kern_change(struct kern *k, const struct net_attach *a, struct kern_cont **out,
+                struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf ports = SW_BUF_INIT;
+    struct kern_cont *c = kern_cont_find(k, a->container_id);
+    struct change h = { .k = k, .c = c, .a = a };
+    uint32_t addr;
+    int r;
+
+    if (c == NULL)
+        return sw_err_set(err, SW_E_NOT_FOUND, "container %s is not attached", a->container_id);
+    addr = kern_cont_addr(c);
+    egress_ports_text(&ports, c, false);
+    h.old = c->ports;
+    h.n_old = c->n_ports;
+    h.old_egress = c->egress_addr;
+    memcpy(h.old_egress_name, c->egress_name, sizeof(h.old_egress_name));
+    h.old_bridge = c->bridge;
+    c->bridge = a->bridge;
+    r = take_ports(&h, err);
+    if (r == 0) {
+        leave(&h);
+        r = join(&h, err);
+    }
+    if (r < 0) {
+        undo(&h);
+        return sw_err_wrap(err, "network of container %.12s", c->id);
+    }
+    release(k, h.old, h.n_old);
+    if (kern_cont_addr(c) != addr)
+        publish(k, c, &ports);
+    *out = c;
+    return 0;
+}

@@ -1,0 +1,437 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * egress.c - the way to the outside world through the node's namespace, and host-mode ports.
+ *
+ * The bridge swarm0 holds the gateway's address and has no ports: each container's link is routed
+ * on its own, with permanent neighbours at both ends. As bridge ports, a host with br_netfilter
+ * (every host with Docker) would do NAT while bridging: a container could not reach a port
+ * published by itself or by its neighbour. It also keeps containers apart without a filter on the
+ * bridge. */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "agent/net/kernel/kern_priv.h"
+#include "agent/net/model/rules.h"
+#include "agent/net/netlink/ns.h"
+#include "common/base/alloc.h"
+#include "common/base/id.h"
+#include "common/log/log.h"
+
+#define EGRESS_LEN        16
+#define EGRESS_CANDIDATES 4096u /* of one pool */
+#define EGRESS_PORT_FIRST 32768
+#define EGRESS_PORT_COUNT (60999 - EGRESS_PORT_FIRST + 1)
+
+/* ------------------------------------------------------------------------------------- bridge */
+
+struct egress_find {
+    int bridge;   /* index, 0: not there */
+    uint32_t own; /* address the bridge has */
+    uint8_t own_len;
+    uint32_t candidate; /* subnet that is tried */
+    uint8_t len;
+    bool taken;
+};
+
+static void egress_find_addr(void *arg, int index, const struct sw_ip *ip, uint8_t prefix_len)
+{
+    struct egress_find *f = arg;
+
+    if (ip->len != 4 || index != f->bridge || f->own != 0)
+        return;
+    f->own = sw_ip4_number(*ip);
+    f->own_len = prefix_len;
+}
+
+static void egress_find_route(void *arg, uint32_t dst, uint8_t dst_len, int index)
+{
+    struct egress_find *f = arg;
+    uint32_t mask = table_mask(SW_MIN(dst_len, f->len));
+
+    if (dst_len != 0 && index != f->bridge && (dst & mask) == (f->candidate & mask))
+        f->taken = true;
+}
+
+/* Goes on while @f has no subnet that is free. */
+static int egress_try(struct kern *k, const struct net_pool *pool, struct egress_find *f,
+                      struct sw_err *err)
+{
+    int r = 0;
+
+    for (uint32_t i = 0; r == 0 && f->taken && i < SW_MIN(pool->count, EGRESS_CANDIDATES); i++) {
+        f->candidate = net_pool_at(pool, i);
+        f->len = pool->len;
+        f->taken = false;
+        r = link_route_list(&k->node, egress_find_route, f, err);
+    }
+    return r;
+}
+
+/* The subnet: what the bridge has already, what was asked for, or the first that nobody routes. */
+static int egress_choose(struct kern *k, const struct kern_options *o, struct egress_find *f,
+                         struct sw_err *err)
+{
+    const struct net_pool *pools;
+    size_t n_pools = net_defaults_pools(&k->defaults, &pools);
+    int r = 0;
+
+    f->len = o->bridge_len != 0 ? o->bridge_len : EGRESS_LEN;
+    f->candidate = o->bridge_subnet;
+    if (f->bridge != 0)
+        r = link_addr_list(&k->node, egress_find_addr, f, err);
+    if (r == 0 && o->bridge_subnet == 0 && f->own != 0) {
+        f->len = f->own_len;
+        f->candidate = f->own & table_mask(f->own_len);
+        return 0;
+    }
+    if (r < 0 || o->bridge_subnet != 0)
+        return r;
+    f->taken = true;
+    r = egress_try(k, &k->defaults.bridge, f, err);
+    for (size_t i = 0; r == 0 && i < n_pools; i++)
+        r = egress_try(k, &pools[i], f, err);
+    if (r == 0 && f->taken)
+        r = sw_err_set(err, SW_E_EXHAUSTED, "no free subnet for the bridge: give one by --bip");
+    return r;
+}
+
+static int egress_link_sysctls(const char *name, struct sw_err *err)
+{
+    static const char *const on[] = {
+        "route_localnet", /* 127.0.0.1:port of the node */
+        "rp_filter",      /* no foreign source from the container */
+        "forwarding",
+    };
+    struct sw_err ignored;
+    char path[128];
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(on); i++) {
+        snprintf(path, sizeof(path), "net/ipv4/conf/%s/%s", name, on[i]);
+        r = ns_sysctl(path, "1", err);
+    }
+    snprintf(path, sizeof(path), "net/ipv6/conf/%s/disable_ipv6", name);
+    (void)ns_sysctl(path, "1", &ignored); /* no IPv6 in this kernel is as good */
+    return r;
+}
+
+int egress_init(struct kern *k, const struct kern_options *o, struct sw_err *err)
+{
+    struct egress_find f = { 0 };
+    struct link_info l;
+    uint8_t mac[6];
+    int r = link_get(&k->node, k->bridge_name, &l, err);
+
+    if (r < 0)
+        return r;
+    f.bridge = r == 0 ? l.index : 0;
+    if (r == 0 && strcmp(l.kind, "bridge") != 0)
+        return sw_err_set(err, SW_E_CONFLICT, "link %s exists and is no bridge", k->bridge_name);
+    r = egress_choose(k, o, &f, err);
+    if (r < 0)
+        return r;
+    k->bridge_subnet = f.candidate & table_mask(f.len);
+    k->bridge_len = f.len;
+    if (k->defaults.bridge.count > 0 && k->defaults.bridge.first != k->bridge_subnet)
+        log_warn("\"bip\" is not taken: %s",
+                 f.own != 0 ? "the node's bridge keeps its subnet until the machine restarts"
+                            : "another interface has that subnet");
+    link_mac_of(k->bridge_subnet + 1, mac);
+    if (f.bridge == 0) {
+        link_add_bridge(&k->node, k->bridge_name, mac, 0);
+        r = nlk_commit(&k->node, err);
+        if (r == 0)
+            r = link_get(&k->node, k->bridge_name, &l, err);
+    }
+    if (r != 0)
+        return r < 0 ? r : sw_err_set(err, -EIO, "%s vanished", k->bridge_name);
+    k->bridge = l.index;
+    link_up(&k->node, l.index);
+    link_addr_add(&k->node, l.index, k->bridge_subnet + 1, k->bridge_len);
+    r = nlk_commit(&k->node, err);
+    return r == 0 ? forwarding_init(k, &l, f.bridge != 0, err) : r;
+}
+
+int egress_delete(struct kern *k, struct sw_err *err)
+{
+    link_del(&k->node, k->bridge);
+    k->bridge = 0;
+    return nlk_commit(&k->node, err);
+}
+
+/* Thread in the container's namespace: the knobs are the node's. */
+int egress_link(struct kern *k, const struct kern_cont *c, const char *name, int index,
+                struct sw_err *err)
+{
+    struct link_route route = { .dst = c->egress_addr, .dst_len = 32, .oif = index };
+    int r;
+
+    link_neigh_mac(&k->node, index, c->egress_addr, c->result.ifaces[c->n_ports].mac);
+    link_route_add(&k->node, &route);
+    r = nlk_commit(&k->node, err);
+    if (r < 0)
+        return r;
+    ns_leave(k->home);
+    r = egress_link_sysctls(name, err);
+    if (ns_enter(c->ns, err) < 0)
+        return err->code;
+    return r;
+}
+
+static void egress_open_link(const char *name, bool on)
+{
+    static const char *const knobs[] = { "route_localnet", "forwarding" };
+    struct sw_err err;
+    char path[128];
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(knobs); i++) {
+        snprintf(path, sizeof(path), "net/ipv4/conf/%s/%s", name, knobs[i]);
+        if (ns_sysctl(path, on ? "1" : "0", &err) < 0 && err.code != -ENOENT)
+            log_warn("link of a container not switched link=%s error=%s", name, err.msg);
+    }
+}
+
+void egress_open(struct kern *k, bool on)
+{
+    struct kern_cont *c;
+    const struct kern_net *n;
+    size_t it = 0;
+
+    k->closed = !on;
+    egress_open_link(KERN_LEG_NAME, on);
+    while ((c = sw_map_next(&k->conts, &it)) != NULL) {
+        char name[NET_IFNAME_MAX];
+
+        name_of_port(name, c->id, 0);
+        if (c->egress_addr != 0)
+            egress_open_link(name, on);
+    }
+    for (it = 0; (n = sw_map_next(&k->nets, &it)) != NULL;)
+        if (n->t != NULL && n->t->local != NULL && n->has_leg)
+            egress_open_link(n->t->local->link, on);
+}
+
+static bool egress_addr_used(const struct kern *k, uint32_t addr)
+{
+    struct kern_cont *c;
+    size_t it = 0;
+
+    while ((c = sw_map_next(&k->conts, &it)) != NULL)
+        if (c->egress_addr == addr)
+            return true;
+    return false;
+}
+
+struct sw_prefix egress_plain(const struct kern *k)
+{
+    return sw_prefix4(k->bridge_subnet | 1u << (31 - k->bridge_len), k->bridge_len + 1u);
+}
+
+/* In turn, so that an address comes back as late as possible: peers may still know the old owner.
+ */
+int egress_addr_take(struct kern *k, bool plain, uint32_t *addr, struct sw_err *err)
+{
+    uint32_t middle = sw_ip4_number(egress_plain(k).ip);
+    uint32_t first = plain ? middle : k->bridge_subnet + 2;
+    uint32_t last = plain ? (k->bridge_subnet | ~table_mask(k->bridge_len)) - 1 : middle - 1;
+    uint32_t *next = plain ? &k->next_plain : &k->next_egress;
+
+    for (uint32_t tries = last - first + 1; tries > 0; tries--) {
+        uint32_t a = *next >= first && *next <= last ? *next : first;
+
+        *next = a + 1;
+        if (!egress_addr_used(k, a)) {
+            *addr = a;
+            return 0;
+        }
+    }
+    return sw_err_set(err, SW_E_EXHAUSTED, "bridge %s has no free address", k->bridge_name);
+}
+
+/* ------------------------------------------------------------------------------------- ports */
+
+static bool port_clash(const struct net_port *a, const struct net_port *b)
+{
+    static const uint8_t any[sizeof(a->host_ip6)];
+
+    if (a->proto != b->proto || a->published != b->published)
+        return false;
+    if (a->family != NET_IP6 && b->family != NET_IP6)
+        return a->host_addr == 0 || b->host_addr == 0 || a->host_addr == b->host_addr;
+    return a->family != NET_IP4 && b->family != NET_IP4 &&
+           (memcmp(a->host_ip6, any, sizeof(any)) == 0 ||
+            memcmp(b->host_ip6, any, sizeof(any)) == 0 ||
+            memcmp(a->host_ip6, b->host_ip6, sizeof(any)) == 0);
+}
+
+static bool port_is_ingress(const struct table *t, const struct net_port *p)
+{
+    for (size_t i = 0; t != NULL && i < t->n_services; i++)
+        for (size_t j = 0; j < t->services[i].n_ports; j++)
+            if (t->services[i].ports[j].proto == (uint8_t)p->proto &&
+                t->services[i].ports[j].published == p->published)
+                return true;
+    return false;
+}
+
+/* Somebody else on the node may listen there: our rules would take its connections away. Return: 0;
+ * -errno. */
+static int port_try(const struct net_port *p, bool ip6)
+{
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    struct sockaddr_in sa = { .sin_family = AF_INET,
+                              .sin_port = htons(p->published),
+                              .sin_addr.s_addr = htonl(p->host_addr) };
+    struct sockaddr_in6 sa6 = { .sin6_family = AF_INET6, .sin6_port = htons(p->published) };
+    int one = 1;
+
+    fd = socket(ip6 ? AF_INET6 : AF_INET,
+                (p->proto == NET_UDP ? SOCK_DGRAM : SOCK_STREAM) | SOCK_CLOEXEC,
+                p->proto == NET_SCTP ? IPPROTO_SCTP : 0);
+    if (fd < 0)
+        return -errno;
+    if (p->proto == NET_TCP)
+        (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
+    if (!ip6)
+        return bind(fd, (const struct sockaddr *)&sa, sizeof(sa)) < 0 ? -errno : 0;
+    memcpy(&sa6.sin6_addr, p->host_ip6, sizeof(p->host_ip6));
+    (void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &one, sizeof(one));
+    return bind(fd, (const struct sockaddr *)&sa6, sizeof(sa6)) < 0 ? -errno : 0;
+}
+
+static bool port_is_bound(const struct net_port *p)
+{
+    return (p->family != NET_IP6 && port_try(p, false) == -EADDRINUSE) ||
+           (p->family != NET_IP4 && !p->held && port_try(p, true) == -EADDRINUSE);
+}
+
+static bool port_is_taken(const struct kern *k, const struct kern_cont *self, size_t upto,
+                          const struct net_port *p)
+{
+    struct kern_cont *c;
+    size_t it = 0;
+
+    if (k->node_key != 0 && p->proto == NET_UDP &&
+        (p->published == k->data_port || p->published == k->data_port + 1))
+        return true; /* also while no network needs it */
+    for (size_t i = 0; i < upto; i++)
+        if (port_clash(&self->result.ports[i], p))
+            return true;
+    while ((c = sw_map_next(&k->conts, &it)) != NULL)
+        for (size_t i = 0; c != self && i < c->result.n_ports; i++)
+            if (port_clash(&c->result.ports[i], p))
+                return true;
+    return port_is_ingress(k->mesh != NULL ? k->mesh->t : NULL, p) || port_is_bound(p);
+}
+
+static int port_choose(struct kern *k, struct kern_cont *c, size_t at, struct sw_err *err)
+{
+    struct net_port *p = &c->result.ports[at];
+    uint32_t start;
+
+    sw_random(&start, sizeof(start));
+    for (uint32_t i = 0; i < EGRESS_PORT_COUNT; i++) {
+        p->published = (uint16_t)(EGRESS_PORT_FIRST + (start + i) % EGRESS_PORT_COUNT);
+        if (!port_is_taken(k, c, at, p))
+            return 0;
+    }
+    return sw_err_set(err, SW_E_EXHAUSTED, "no free port to publish %u on", p->target);
+}
+
+/* "0.0.0.0:80", "[::1]:80" */
+static const char *port_text(const struct net_port *p, char out[64])
+{
+    char ip[INET6_ADDRSTRLEN] = "";
+
+    if (p->family == NET_IP6)
+        (void)snprintf(out, 64, "[%s]:%u", inet_ntop(AF_INET6, p->host_ip6, ip, sizeof(ip)),
+                       p->published);
+    else
+        (void)snprintf(out, 64, "%s:%u", sw_ip4_text(p->host_addr).s, p->published);
+    return out;
+}
+
+static int port_first(struct kern *k, struct kern_cont *c, size_t at, struct sw_err *err)
+{
+    struct net_port *p = &c->result.ports[at];
+
+    for (uint32_t i = p->first; i <= p->last; i++) {
+        p->published = (uint16_t)i;
+        if (!port_is_taken(k, c, at, p))
+            return 0;
+    }
+    return sw_err_set(err, SW_E_CONFLICT, "all ports are allocated: %u-%u", p->first, p->last);
+}
+
+/* What the kernel says of an address or a protocol that it does not have. */
+static int port_check(const struct net_port *p, struct sw_err *err)
+{
+    char text[64];
+    int r = port_try(p, p->family == NET_IP6);
+
+    if (p->proto == NET_SCTP && (r == -EPROTONOSUPPORT || r == -ESOCKTNOSUPPORT))
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "port %u/sctp: protocol not supported by this node's kernel", p->target);
+    if (r == -EADDRNOTAVAIL || r == -EAFNOSUPPORT)
+        return sw_err_set(err, SW_E_CONFLICT, "listen %s %s: bind: cannot assign requested address",
+                          p->proto == NET_UDP ? "udp" : "tcp", port_text(p, text));
+    return 0;
+}
+
+static int port_refuse(const struct kern *k, const struct net_port *p, struct sw_err *err)
+{
+    bool page = p->proto == NET_TCP && p->published == k->defaults.page_port &&
+                port_try(p, p->family == NET_IP6) == -EADDRINUSE;
+    char text[64];
+
+    return sw_err_set(err, SW_E_CONFLICT, "Bind for %s failed: port is already allocated%s",
+                      port_text(p, text),
+                      page ? ". On a manager the swarm's web page holds it: publish another port, "
+                             "or move the page with \"visualizer-addr\" in swarmd.conf"
+                           : "");
+}
+
+int egress_ports_choose(struct kern *k, struct kern_cont *c, bool adopt, struct sw_err *err)
+{
+    int r = 0;
+
+    for (size_t i = 0; i < c->result.n_ports && r == 0; i++) {
+        struct net_port *p = &c->result.ports[i];
+
+        if (!adopt)
+            r = port_check(p, err);
+        if (r < 0 || (p->published != 0 && (adopt || !port_is_taken(k, c, i, p))))
+            continue;
+        if (p->last != 0)
+            r = port_first(k, c, i, err);
+        else if (p->published == 0 || p->moves)
+            r = port_choose(k, c, i, err);
+        else
+            r = port_refuse(k, p, err);
+    }
+    return r;
+}
+
+void egress_ports_text(struct sw_buf *b, const struct kern_cont *c, bool add)
+{
+    uint32_t addr = kern_cont_addr(c);
+
+    for (size_t i = 0; addr != 0 && i < c->result.n_ports; i++) {
+        const struct net_port *p = &c->result.ports[i];
+        struct rules_host_port h = { .proto = (uint8_t)p->proto,
+                                     .published = p->published,
+                                     .target = p->target,
+                                     .host_addr = p->host_addr,
+                                     .addr = addr };
+
+        if (p->family == NET_IP6)
+            continue;
+        if (add)
+            rules_host_port_add(b, &h);
+        else
+            rules_host_port_del(b, &h);
+    }
+}

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+
+#include "agent/net/kernel/flush.h"
+#include "common/base/alloc.h"
+
+struct published { /* begins like a struct flush_port, by which both are sorted */
+    uint32_t id;
+    uint64_t service;
+    bool serves;
+};
+
+static int by_id(const void *a, const void *b)
+{
+    uint32_t x = *(const uint32_t *)a;
+    uint32_t y = *(const uint32_t *)b;
+
+    return (x > y) - (x < y);
+}
+
+void flush_ports_sort(struct flush_port *p, size_t n)
+{
+    if (n > 1)
+        qsort(p, n, sizeof(*p), by_id);
+}
+
+static size_t count_ports(const struct table *t)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; t != NULL && i < t->n_services; i++)
+        n += t->services[i].n_ports;
+    return n;
+}
+
+/* UDP ports of @t, ascending. */
+static size_t list_ports(const struct table *t, struct published *out)
+{
+    size_t n = 0;
+
+    for (size_t i = 0; t != NULL && i < t->n_services; i++) {
+        const struct table_service *s = &t->services[i];
+
+        for (size_t j = 0; j < s->n_ports; j++)
+            if (s->ports[j].proto == IPPROTO_UDP)
+                out[n++] = (struct published){ FLUSH_PORT_ID(IPPROTO_UDP, s->ports[j].published),
+                                               s->key, s->n_backends > 0 };
+    }
+    if (n > 1)
+        qsort(out, n, sizeof(*out), by_id);
+    return n;
+}
+
+int flush_ports(const struct table *old, const struct table *new, struct flush_port **out,
+                size_t *n)
+{
+    size_t cap_old = count_ports(old);
+    size_t cap_new = count_ports(new);
+    SW_CLEANUP(sw_free_ptr) struct published *a = sw_calloc(cap_old + 1, sizeof(*a));
+    SW_CLEANUP(sw_free_ptr) struct published *b = sw_calloc(cap_new + 1, sizeof(*b));
+    size_t n_a, n_b;
+    size_t i = 0;
+    size_t j = 0;
+
+    *n = 0;
+    *out = sw_calloc(cap_old + cap_new + 1, sizeof(**out));
+    if (a == NULL || b == NULL || *out == NULL)
+        return -ENOMEM;
+    n_a = list_ports(old, a);
+    n_b = list_ports(new, b);
+    while (i < n_a || j < n_b) {
+        if (j == n_b || (i < n_a && a[i].id < b[j].id)) {
+            (*out)[(*n)++] = (struct flush_port){ a[i++].id, true };
+        } else if (i == n_a || b[j].id < a[i].id) {
+            (*out)[(*n)++] = (struct flush_port){ b[j++].id, false };
+        } else {
+            bool moved = a[i].service != b[j].service;
+
+            if (moved || (b[j].serves && !a[i].serves))
+                (*out)[(*n)++] = (struct flush_port){ b[j].id, moved };
+            i++;
+            j++;
+        }
+    }
+    return 0;
+}

@@ -1,0 +1,268 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * local_link.c - a network of this node alone, in the kernel: see local.h for the drawing. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/net/kernel/kern_priv.h"
+#include "agent/net/model/rules.h"
+#include "agent/net/netlink/ns.h"
+#include "common/log/log.h"
+
+#define LOCAL_MTU 1500
+/* IPv6's link-local addresses are never forwarded; Amazon's and Google's metadata services have these. */
+#define LOCAL_METADATA6 "{ fd00:ec2::254, fd20:ce::254 }"
+
+static int leg_sysctls(const char *link, bool six, struct sw_err *err)
+{
+    static const char *const on[] = { "route_localnet", "rp_filter", "forwarding" };
+    struct sw_err ignored;
+    char path[128];
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(on); i++) {
+        (void)snprintf(path, sizeof(path), "net/ipv4/conf/%s/%s", link, on[i]);
+        r = ns_sysctl(path, "1", err);
+    }
+    /* No container is the node's router (CVE-2020-13401). */
+    (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/accept_ra", link);
+    if (r == 0 && six)
+        r = ns_sysctl(path, "0", err);
+    (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/disable_ipv6", link);
+    if (six)
+        return r == 0 ? ns_sysctl(path, "0", err) : r;
+    (void)ns_sysctl(path, "1", &ignored);
+    return r;
+}
+
+static int leg_make(struct kern *k, const struct kern_net *n, const struct table *t,
+                    const char *port, struct sw_err *err)
+{
+    struct link_info l;
+    uint8_t mac[6];
+    struct link_veth v = { .name = port,
+                           .master = n->bridge,
+                           .mtu = n->mtu,
+                           .peer_name = t->local->link,
+                           .peer_mac = mac,
+                           .peer_ns = k->home };
+    int r = link_get(&k->node, t->local->link, &l, err);
+
+    if (r == 0)
+        return sw_err_set(err, SW_E_CONFLICT, "there is a link %s already", t->local->link);
+    link_mac_of(t->gateway, mac);
+    if (r == LINK_ABSENT) {
+        link_add_veth(&k->over, &v);
+        r = nlk_commit(&k->over, err);
+    }
+    if (r == 0)
+        r = link_get(&k->node, t->local->link, &l, err);
+    if (r == 0) {
+        gate_link(k, l.index, gate_of_leg(t));
+        r = link_get(&k->over, port, &l, err);
+    }
+    if (r != 0)
+        return r < 0 ? r : sw_err_set(err, -EIO, "%s vanished", port);
+    link_set_port(&k->over, l.index, LINK_PORT_CONTAINER);
+    link_fdb_put(&k->over, l.index, t->gateway, NULL);
+    return nlk_commit(&k->over, err);
+}
+
+static int leg_up(struct kern *k, const struct kern_net *n, const struct table *t,
+                  struct sw_err *err)
+{
+    bool six = t->local->subnet6.ip.len != 0;
+    struct link_info l;
+    int r = link_get(&k->node, t->local->link, &l, err);
+
+    if (r != 0)
+        return r < 0 ? r : sw_err_set(err, -EIO, "%s vanished", t->local->link);
+    if (l.mtu != n->mtu)
+        link_set_mtu(&k->node, l.index, n->mtu);
+    if (t->local->other[0] != '\0')
+        link_add_name(&k->node, l.index, t->local->other);
+    link_addr_add(&k->node, l.index, t->gateway, t->subnet_len);
+    if (!(l.flags & IFF_UP))
+        link_up(&k->node, l.index);
+    r = nlk_commit(&k->node, err);
+    if (r == 0)
+        r = leg_sysctls(t->local->link, six, err);
+    if (r < 0 || !six)
+        return r;
+    link_addr6_add(&k->node, l.index, &t->local->gateway6, t->local->subnet6.bits);
+    r = nlk_commit(&k->node, err);
+    if (r == 0)
+        r = forwarding_prepare(k, FORWARDING_IP6, err);
+    if (k->forwarding.pending & FORWARDING_IP6)
+        k->six_dirty = true; /* local_rules6() enables it */
+    return r;
+}
+
+/* Both ends are there, and the bridge has its own. */
+static bool leg_stands(struct kern *k, const struct kern_net *n, const struct table *t,
+                       const char *port)
+{
+    struct link_info inner;
+    struct link_info outer;
+    struct sw_err err;
+    uint8_t mac[6];
+
+    link_mac_of(t->gateway, mac);
+    return link_get(&k->over, port, &outer, &err) == 0 && outer.master == n->bridge &&
+           link_get(&k->node, t->local->link, &inner, &err) == 0 &&
+           memcmp(inner.mac, mac, sizeof(mac)) == 0;
+}
+
+static int leg_remove(struct kern *k, const char *port, struct sw_err *err)
+{
+    struct link_info l;
+    int r = link_get(&k->over, port, &l, err);
+
+    if (r != 0)
+        return r < 0 ? r : 0;
+    link_del(&k->over, l.index);
+    return nlk_commit(&k->over, err);
+}
+
+int local_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err)
+{
+    char port[NET_IFNAME_MAX];
+    int r;
+
+    if (t->local->wire)
+        return wire_apply(k, n, t, err);
+    r = overlay_ns(k, err);
+
+    name_of_net(port, 'l', n->key);
+    n->dirty = true;
+    n->mtu = t->mtu != 0 ? t->mtu : LOCAL_MTU;
+    if (r == 0)
+        r = overlay_bridge(k, n, t, err);
+    if (r == 0 && !leg_stands(k, n, t, port)) {
+        r = leg_remove(k, port, err);
+        if (r == 0)
+            r = leg_make(k, n, t, port, err);
+    }
+    if (r == 0)
+        r = leg_up(k, n, t, err);
+    n->has_leg = r == 0;
+    n->dirty = r < 0;
+    if (r < 0)
+        return sw_err_wrap(err, "network %s", t->local->name);
+    link_settle(&k->node, t->local->link);
+    link_settle(&k->over, port);
+    return 0;
+}
+
+void local_text(struct sw_buf *b, const struct table *t, bool add)
+{
+    const struct rules_local l = { t->local->link, t->subnet, t->subnet_len, t->internal,
+                                   t->local->open };
+
+    if (!t->local->wire)
+        rules_local(b, &l, add);
+}
+
+static bool has_ip6(const struct kern_net *n)
+{
+    return !n->gone && n->t != NULL && n->t->local != NULL && !n->t->local->wire &&
+           n->t->local->subnet6.ip.len != 0;
+}
+
+static void text6(struct sw_buf *b, const struct table *t, bool drop_link_local)
+{
+    const char *link = t->local->link;
+
+    sw_buf_printf(b,
+                  "add rule ip6 swarm_local guard iifname \"%s\" ip6 saddr != { ::, fe80::/10 } "
+                  "fib saddr . iif oif missing drop\n",
+                  link);
+    sw_buf_printf(b, "add rule ip6 swarm_local forward oifname \"%s\" drop\n", link);
+    if (drop_link_local)
+        sw_buf_printf(b,
+                      "add rule ip6 swarm_local forward iifname \"%s\" ip6 daddr " LOCAL_METADATA6
+                      " th dport != 53 counter drop\n",
+                      link);
+    if (t->internal)
+        sw_buf_printf(b, "add rule ip6 swarm_local forward iifname \"%s\" drop\n", link);
+    else if (!t->local->open)
+        sw_buf_printf(b,
+                      "add rule ip6 swarm_local post ip6 saddr %s oifname != \"%s\" masquerade\n",
+                      sw_prefix_text(t->local->subnet6).s, link);
+}
+
+static void text6_base(struct sw_buf *b)
+{
+    sw_buf_puts(b,
+                "add table ip6 swarm_local\n"
+                "add chain ip6 swarm_local guard { type filter hook prerouting priority -300 ; }\n"
+                "add chain ip6 swarm_local forward { type filter hook forward priority 0 ; }\n"
+                "add chain ip6 swarm_local post { type nat hook postrouting priority 99 ; }\n"
+                "add rule ip6 swarm_local forward ct state established,related accept\n");
+}
+
+/* These rules follow those of all networks, which drop traffic from one network to another. */
+static void text6_forward_drop(struct sw_buf *b, const struct kern *k)
+{
+    const struct kern_net *n;
+    size_t it = 0;
+
+    sw_buf_puts(b, "add rule ip6 swarm_local forward ct status dnat accept\n");
+    while ((n = sw_map_next(&k->nets, &it)) != NULL)
+        if (has_ip6(n))
+            sw_buf_printf(b, "add rule ip6 swarm_local forward iifname \"%s\" accept\n",
+                          n->t->local->link);
+    rules_forward_drop(b, "ip6 swarm_local");
+}
+
+int local_rules6(struct kern *k, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    const struct kern_net *n;
+    size_t it = 0;
+    bool restricted = forwarding_is_restricted(k, FORWARDING_IP6);
+    bool any = restricted; /* forwarding stays enabled after the last network is removed */
+    int r = 0;
+
+    if (!k->six_dirty || k->node_hold)
+        return 0;
+    sw_buf_puts(&b, "add table ip6 swarm_local\ndelete table ip6 swarm_local\n");
+    if (any)
+        text6_base(&b);
+    while ((n = sw_map_next(&k->nets, &it)) != NULL) {
+        if (!has_ip6(n))
+            continue;
+        if (!any)
+            text6_base(&b);
+        any = true;
+        text6(&b, n->t, k->drop_link_local);
+    }
+    if (restricted)
+        text6_forward_drop(&b, k);
+    /* If swarmd enabled forwarding, the table of an earlier run may exist without any network. */
+    if (any || k->six || (k->forwarding.record & FORWARDING_IP6))
+        r = kern_nft(k, k->nft, &b, err);
+    lost_note(k, KERN_RULES_IP6, any && r == 0);
+    if (r == 0)
+        r = forwarding_enable(k, FORWARDING_IP6, err);
+    k->six = any;
+    k->six_dirty = r < 0;
+    return r < 0 ? sw_err_wrap(err, "rules for IPv6") : 0;
+}
+
+void local_admit(struct kern *k, const struct table *t, bool add)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    struct sw_err err;
+
+    k->six_dirty = k->six_dirty || t->local->subnet6.ip.len != 0;
+    if (k->node_dirty || k->node_hold)
+        return; /* everything is made anew in any case */
+    local_text(&b, t, add);
+    if (b.len == 0)
+        return;
+    if (kern_nft(k, k->nft, &b, &err) == 0)
+        return;
+    log_warn("rules of a network not changed network=%s error=%s", t->local->name, err.msg);
+    k->node_dirty = true;
+}

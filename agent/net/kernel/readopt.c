@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * readopt.c - which links and addresses an adopted container has already. */
+#include <stdio.h>
+
+#include "agent/net/kernel/kern_priv.h"
+
+struct found {
+    const struct kern *k;
+    struct kern_cont *c;
+    int egress;
+};
+
+static bool is_of(const struct kern_port *p, uint32_t addr, uint8_t len)
+{
+    const struct table *t = p->net->t;
+
+    if (p->addr != 0 || t->local == NULL)
+        return p->addr == addr;
+    return len == t->subnet_len && (addr & table_mask(len)) == t->subnet;
+}
+
+static void found_addr(void *arg, int index, const struct sw_ip *ip, uint8_t len)
+{
+    struct found *f = arg;
+    uint32_t a = sw_ip4_number(*ip);
+
+    if (ip->len != 4)
+        return;
+    if (len == f->k->bridge_len && (a & table_mask(len)) == f->k->bridge_subnet) {
+        f->c->egress_addr = a;
+        f->egress = index;
+        return;
+    }
+    for (size_t i = 0; i < f->c->n_ports; i++) {
+        struct kern_port *p = &f->c->ports[i];
+
+        if (!is_of(p, a, len))
+            continue;
+        p->addr = a;
+        p->inner = index;
+    }
+}
+
+static void found_link(void *arg, const struct link_info *l)
+{
+    struct found *f = arg;
+
+    if (l->index == f->egress)
+        (void)snprintf(f->c->egress_name, sizeof(f->c->egress_name), "%s", l->name);
+    for (size_t i = 0; i < f->c->n_ports; i++) {
+        struct kern_port *p = &f->c->ports[i];
+
+        if (p->inner == l->index)
+            (void)snprintf(p->inner_name, sizeof(p->inner_name), "%s", l->name);
+    }
+}
+
+/* Also one that began under a version without these rules: nobody knows what it was allowed. */
+static bool found_router(struct kern *k, const struct kern_cont *c)
+{
+    char name[NET_IFNAME_MAX];
+    struct link_info l;
+    struct sw_err err;
+
+    for (size_t i = 0; k->overlay >= 0 && i < c->n_ports; i++) {
+        name_of_port(name, c->id, c->ports[i].net->key);
+        if (link_get(&k->over, name, &l, &err) == 0 && !sender_is_fixed(&l))
+            return true;
+    }
+    return false;
+}
+
+int found_links(struct kern *k, struct kern_cont *c, struct sw_err *err)
+{
+    struct found f = { k, c, 0 };
+    struct nlk nl;
+    int r = nlk_open(&nl, NETLINK_ROUTE, err);
+
+    if (r < 0)
+        return r;
+    c->router = c->router || found_router(k, c);
+    r = link_addr_list(&nl, found_addr, &f, err);
+    if (r == 0)
+        r = link_list(&nl, found_link, &f, err);
+    nlk_close(&nl);
+    return r;
+}

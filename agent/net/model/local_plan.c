@@ -1,0 +1,348 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * local_plan.c - a network as it was asked for: checked, and made whole. Pure.
+ *
+ * Texts: moby api/types/network/ipam.go and libnetwork, API 1.44. */
+#include <errno.h>
+#include <linux/if_link.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "agent/net/kernel/kern_priv.h"
+#include "agent/net/local.h"
+#include "common/base/alloc.h"
+#include "common/base/id.h"
+#include "proto/pb.h"
+
+#define LEN_MIN 8 /* of an IPv4 subnet, as of all tables */
+#define LEN_MAX 30
+#define MTU_MIN 576
+#define MTU_MAX 65000
+
+const char *net_local_option(const Swarm__V1__LocalNetwork *l, const char *name)
+{
+    for (size_t i = 0; i < l->n_options; i++)
+        if (strcmp(l->options[i]->key, name) == 0)
+            return l->options[i]->value;
+    return NULL;
+}
+
+bool net_local_is_ipvlan(const Swarm__V1__LocalNetwork *l)
+{
+    return strcmp(l->driver, "ipvlan") == 0;
+}
+
+bool net_local_is_wire(const Swarm__V1__LocalNetwork *l)
+{
+    return strcmp(l->driver, "macvlan") == 0 || net_local_is_ipvlan(l);
+}
+
+bool net_local_wire_mode(const Swarm__V1__LocalNetwork *l, uint32_t *out)
+{
+    static const struct {
+        const char *name;
+        uint32_t mode;
+        bool ipvlan;
+    } modes[] = { { "", MACVLAN_MODE_BRIDGE, false },
+                  { "bridge", MACVLAN_MODE_BRIDGE, false },
+                  { "private", MACVLAN_MODE_PRIVATE, false },
+                  { "vepa", MACVLAN_MODE_VEPA, false },
+                  { "passthru", MACVLAN_MODE_PASSTHRU, false },
+                  { "", IPVLAN_MODE_L2, true },
+                  { "l2", IPVLAN_MODE_L2, true },
+                  { "l3", IPVLAN_MODE_L3, true },
+                  { "l3s", IPVLAN_MODE_L3S, true } };
+    bool ipvlan = net_local_is_ipvlan(l);
+    const char *text = net_local_option(l, ipvlan ? NET_LOCAL_IP_MODE : NET_LOCAL_MAC_MODE);
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(modes); i++) {
+        if (modes[i].ipvlan != ipvlan || strcmp(modes[i].name, text != NULL ? text : "") != 0)
+            continue;
+        *out = modes[i].mode;
+        return true;
+    }
+    return false;
+}
+
+static bool is_off(const char *text)
+{
+    static const char *const words[] = { "false", "0", "f", "F", "FALSE", "False" };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(words); i++)
+        if (strcmp(text, words[i]) == 0)
+            return true;
+    return false;
+}
+
+bool net_local_switch(const Swarm__V1__LocalNetwork *l, const char *name)
+{
+    const char *text = net_local_option(l, name);
+
+    return text == NULL || !is_off(text);
+}
+
+/* ---- checks ---------------------------------------------------------------------------------- */
+
+static struct sw_prefix masked(struct sw_prefix p)
+{
+    for (unsigned bit = p.bits; bit < 8u * p.ip.len; bit++)
+        p.ip.b[bit / 8] &= (uint8_t) ~(0x80 >> bit % 8);
+    return p;
+}
+
+static int refuse(struct sw_err *err, const char *what, const char *name, const char *why)
+{
+    return sw_err_set(err, SW_E_INVALID, "invalid network config:\ninvalid %s %s: %s", what, name,
+                      why);
+}
+
+/* @what "gateway" or "auxiliary address", called @name. */
+static int check_address(const struct sw_prefix *in, const char *what, const char *name,
+                         const char *text, struct sw_err *err)
+{
+    char why[128];
+    struct sw_ip ip;
+
+    if (text[0] == '\0')
+        return 0;
+    if (!sw_ip_parse(text, &ip))
+        return refuse(err, what, name, "invalid address");
+    if (sw_prefix_has(*in, ip))
+        return 0;
+    (void)snprintf(why, sizeof(why), "parent subnet %s doesn't contain this address",
+                   sw_prefix_text(*in).s);
+    return refuse(err, what, name, why);
+}
+
+static int check_range(const struct sw_prefix *in, const char *text, struct sw_err *err)
+{
+    struct sw_prefix p;
+    char why[160] = "";
+
+    if (text[0] == '\0')
+        return 0;
+    if (!sw_prefix_parse(text, &p))
+        return refuse(err, "ip-range", text, "invalid CIDR block notation");
+    if (p.bits < in->bits)
+        (void)snprintf(why, sizeof(why), "CIDR block is bigger than its parent subnet %s",
+                       sw_prefix_text(*in).s);
+    else if (!sw_prefix_is_subnet(p))
+        (void)snprintf(why, sizeof(why), "it should be %s", sw_prefix_text(masked(p)).s);
+    else if (!sw_prefix_overlap(*in, p))
+        (void)snprintf(why, sizeof(why), "parent subnet %s doesn't contain ip-range",
+                       sw_prefix_text(*in).s);
+    return why[0] != '\0' ? refuse(err, "ip-range", text, why) : 0;
+}
+
+static int check_subnet(const Swarm__V1__LocalSubnet *s, struct sw_prefix *out, struct sw_err *err)
+{
+    int r;
+
+    if (!sw_prefix_parse(s->subnet, out))
+        return refuse(err, "subnet", s->subnet, "invalid CIDR block notation");
+    if (!sw_prefix_is_subnet(*out)) {
+        char why[80];
+
+        (void)snprintf(why, sizeof(why), "it should be %s", sw_prefix_text(masked(*out)).s);
+        return refuse(err, "subnet", s->subnet, why);
+    }
+    r = check_range(out, s->range, err);
+    if (r == 0)
+        r = check_address(out, "gateway", s->gateway, s->gateway, err);
+    for (size_t i = 0; r == 0 && i < s->n_reserved; i++)
+        r = check_address(out, "auxiliary address", s->reserved[i]->key, s->reserved[i]->value,
+                          err);
+    return r;
+}
+
+static bool overlaps(const struct sw_prefix *p, const struct sw_prefix *list, size_t n)
+{
+    for (size_t i = 0; i < n; i++)
+        if (sw_prefix_overlap(*p, list[i]))
+            return true;
+    return false;
+}
+
+/* ---- choices --------------------------------------------------------------------------------- */
+
+static int put_subnet(Swarm__V1__LocalNetwork *l, const struct sw_prefix *p)
+{
+    Swarm__V1__LocalSubnet *s = pb_new(&swarm__v1__local_subnet__descriptor);
+
+    if (s == NULL || pb_set_string(&s->subnet, sw_prefix_text(*p).s) < 0 ||
+        pb_set_string(&s->gateway, sw_ip4_text(sw_ip4_number(p->ip) + 1).s) < 0 ||
+        pb_add(&l->n_subnets, &l->subnets, s) < 0) {
+        pb_free(s);
+        return -ENOMEM;
+    }
+    return 0;
+}
+
+/* Of the unique local ones: nobody else has it. */
+static int choose_subnet6(const Swarm__V1__NetworkTable *t, struct sw_err *err)
+{
+    struct sw_prefix p = { .ip = { .len = 16, .b = { 0xfd } }, .bits = 64 };
+    Swarm__V1__LocalSubnet *s;
+
+    (void)sw_hex_parse(t->id, p.ip.b + 1, 7);
+    s = pb_new(&swarm__v1__local_subnet__descriptor);
+    if (s != NULL && pb_set_string(&s->subnet, sw_prefix_text(p).s) == 0) {
+        p.ip.b[15] = 1;
+        if (pb_set_string(&s->gateway, sw_ip_text(p.ip).s) == 0 &&
+            pb_add(&t->local->n_subnets, &t->local->subnets, s) == 0)
+            return 0;
+    }
+    pb_free(s);
+    return sw_err_set(err, -ENOMEM, "create a network");
+}
+
+static int choose_subnet(Swarm__V1__LocalNetwork *l, const struct net_local_taken *taken,
+                         struct sw_prefix *out, struct sw_err *err)
+{
+    const struct net_pool *pools;
+    size_t n = net_defaults_pools(taken->defaults, &pools);
+
+    for (size_t i = 0; i < n; i++) {
+        for (uint32_t k = 0; k < pools[i].count; k++) {
+            *out = sw_prefix4(net_pool_at(&pools[i], k), pools[i].len);
+            if (overlaps(out, taken->networks, taken->n_networks) ||
+                overlaps(out, taken->routes, taken->n_routes))
+                continue;
+            return put_subnet(l, out) < 0 ? sw_err_set(err, -ENOMEM, "create a network") : 0;
+        }
+    }
+    return sw_err_set(err, SW_E_EXHAUSTED,
+                      "could not find an available, non-overlapping IPv4 address pool among the "
+                      "defaults to assign to the network");
+}
+
+static int take_subnet(Swarm__V1__NetworkTable *t, const Swarm__V1__LocalSubnet *s,
+                       const struct sw_prefix *p, struct sw_err *err)
+{
+    struct sw_ip gateway;
+
+    if (p->bits < LEN_MIN || p->bits > LEN_MAX)
+        return refuse(err, "subnet", s->subnet, "a length of 8 to 30 is supported by swarmd");
+    t->subnet = sw_ip4_number(p->ip);
+    t->subnet_len = p->bits;
+    t->gateway = sw_ip_parse(s->gateway, &gateway) ? sw_ip4_number(gateway) : t->subnet + 1;
+    return 0;
+}
+
+static int plan_subnets(Swarm__V1__NetworkTable *t, const struct net_local_taken *taken,
+                        struct sw_err *err)
+{
+    Swarm__V1__LocalNetwork *l = t->local;
+    struct sw_prefix p;
+    bool six = false;
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < l->n_subnets; i++) {
+        if (!l->ipv6 && sw_prefix_parse(l->subnets[i]->subnet, &p) && p.ip.len == 16)
+            continue; /* only shown again */
+        r = check_subnet(l->subnets[i], &p, err);
+        if (r == 0 && overlaps(&p, taken->networks, taken->n_networks))
+            r = sw_err_set(err, SW_E_FORBIDDEN,
+                           "invalid pool request: Pool overlaps with other one on this address "
+                           "space");
+        if (r < 0 || p.ip.len != 4) {
+            six = r == 0;
+            continue;
+        }
+        if (t->subnet_len != 0)
+            return sw_err_set(err, SW_E_INVALID, "bridge driver doesn't support multiple subnets");
+        r = take_subnet(t, l->subnets[i], &p, err);
+    }
+    if (r == 0 && l->ipv6 && !six)
+        r = choose_subnet6(t, err);
+    if (r < 0 || t->subnet_len != 0)
+        return r;
+    l->chosen = true;
+    r = choose_subnet(l, taken, &p, err);
+    return r == 0 ? take_subnet(t, l->subnets[l->n_subnets - 1], &p, err) : r;
+}
+
+static int plan_mtu(Swarm__V1__NetworkTable *t, struct sw_err *err)
+{
+    const char *text = net_local_option(t->local, NET_LOCAL_MTU);
+    char *end;
+    unsigned long mtu;
+
+    if (text == NULL || text[0] == '\0')
+        return 0;
+    mtu = strtoul(text, &end, 10);
+    if (*end != '\0' || (mtu != 0 && (mtu < MTU_MIN || mtu > MTU_MAX)))
+        return sw_err_set(err, SW_E_INVALID, "invalid value for " NET_LOCAL_MTU ": %s", text);
+    t->mtu = (uint32_t)mtu;
+    return 0;
+}
+
+/* ---- all of it ------------------------------------------------------------------------------- */
+
+static int check_wire(const Swarm__V1__LocalNetwork *l, struct sw_err *err)
+{
+    const char *parent = net_local_option(l, NET_LOCAL_PARENT);
+    uint32_t mode;
+
+    if (parent == NULL || parent[0] == '\0' || strlen(parent) >= IFNAMSIZ)
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "a network of the driver %s without a parent interface is not supported by swarmd: "
+            "give one with -o parent=",
+            l->driver);
+    if (!net_local_wire_mode(l, &mode))
+        return sw_err_set(
+            err, SW_E_INVALID, "requested %s mode '%s' is not valid", l->driver,
+            net_local_option(l, net_local_is_ipvlan(l) ? NET_LOCAL_IP_MODE : NET_LOCAL_MAC_MODE));
+    return 0;
+}
+
+static int check_words(const Swarm__V1__NetworkTable *t, struct sw_err *err)
+{
+    const char *driver = t->local->driver;
+    const char *link = net_local_option(t->local, NET_LOCAL_LINK);
+    const char *host = net_local_option(t->local, NET_LOCAL_HOST_ADDR);
+    struct sw_ip ip;
+
+    if (t->name[strspn(t->name, " \t\n")] == '\0')
+        return sw_err_set(err, SW_E_INVALID, "invalid name: name is empty");
+    if (net_local_is_wire(t->local))
+        return check_wire(t->local, err);
+    if (driver[0] != '\0' && strcmp(driver, "bridge") != 0)
+        return sw_err_set(err, SW_E_NOT_FOUND, "plugin \"%s\" not found", driver);
+    /* To nftables and iptables a name that ends in * or + stands for all that begin so. */
+    if (link != NULL &&
+        (link[0] == '\0' || strlen(link) >= IFNAMSIZ || strpbrk(link, "/ \t\n\"") != NULL ||
+         strchr("*+", link[strlen(link) - 1]) != NULL || strcmp(link, ".") == 0 ||
+         strcmp(link, "..") == 0))
+        return sw_err_set(err, SW_E_INVALID, "invalid bridge name: %s", link);
+    if (host != NULL && host[0] != '\0' && !sw_ip_parse(host, &ip))
+        return sw_err_set(err, SW_E_INVALID, "invalid ipv4 address for default binding: %s", host);
+    return 0;
+}
+
+int net_local_plan(Swarm__V1__NetworkTable *t, const struct net_local_taken *taken,
+                   struct sw_err *err)
+{
+    const char *link = net_local_option(t->local, NET_LOCAL_LINK);
+    char made[NET_IFNAME_MAX];
+    int r = check_words(t, err);
+
+    if (r == 0)
+        r = plan_mtu(t, err);
+    if (r == 0)
+        r = plan_subnets(t, taken, err);
+    if (r < 0)
+        return r;
+    if (net_local_is_wire(t->local)) {
+        link = net_local_option(t->local, NET_LOCAL_PARENT);
+    } else if (link == NULL) {
+        name_of_net(made, KERN_LOCAL_LINK, t->key);
+        link = made;
+    }
+    if (pb_set_string(&t->local->link, link) < 0 ||
+        (t->local->driver[0] == '\0' && pb_set_string(&t->local->driver, "bridge") < 0) ||
+        (t->local->ipam_driver[0] == '\0' && pb_set_string(&t->local->ipam_driver, "default") < 0))
+        return sw_err_set(err, -ENOMEM, "create a network");
+    return 0;
+}

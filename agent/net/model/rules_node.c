@@ -1,0 +1,300 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * rules_node.c - rules in the node's namespace: routing mesh, host-mode ports, egress.
+ *
+ * Nothing here changes the source of a client from outside: the task sees it, and answers go back
+ * through this node by the mark of rules_return(). Masqueraded is only what could not come back
+ * otherwise: loopback, the bridge's and the ingress network's own addresses. */
+#include <netinet/in.h>
+#include <stdio.h>
+
+#include "agent/net/model/rules.h"
+#include "agent/net/net.h"
+#include "common/base/macro.h"
+
+#define T  "ip swarm "
+#define L4 "meta l4proto { tcp, udp, sctp } "
+
+static const char *proto_name(uint8_t proto)
+{
+    switch (proto) {
+    case IPPROTO_UDP:
+        return "udp";
+    case IPPROTO_SCTP:
+        return "sctp";
+    default:
+        return "tcp";
+    }
+}
+
+static void node_objects(struct sw_buf *b)
+{
+    sw_buf_puts(b, "add table ip swarm\n"
+                   "add map " T "ingress { type inet_proto . inet_service : verdict ; }\n"
+                   "add set " T "refused { type inet_proto . inet_service ; }\n"
+                   "add map " T "host_ports { type inet_proto . inet_service : ipv4_addr . "
+                   "inet_service ; }\n"
+                   "add map " T "host_addr_ports { type ipv4_addr . inet_proto . inet_service : "
+                   "ipv4_addr . inet_service ; }\n"
+                   "add set " T "legs { type ifname ; }\n"
+                   "add set " T "inner_legs { type ifname ; }\n"
+                   "add set " T "hidden { type ipv4_addr ; flags interval ; }\n"
+                   "add chain " T "ports\n"
+                   "add chain " T "guard { type filter hook prerouting priority -300 ; }\n"
+                   "add chain " T "nat_pre { type nat hook prerouting priority -101 ; }\n"
+                   "add chain " T "nat_out { type nat hook output priority -101 ; }\n"
+                   "add chain " T "nat_post { type nat hook postrouting priority 99 ; }\n"
+                   "add chain " T "forward { type filter hook forward priority 0 ; }\n"
+                   "add chain " T "input { type filter hook input priority 0 ; }\n");
+}
+
+/* Some clouds have their nameserver on the address of the metadata service. */
+static void node_link_local(struct sw_buf *b, const struct rules_node *n)
+{
+    static const char rest[] =
+        "ip daddr 169.254.0.0/16 meta l4proto . th dport != { tcp . 53, udp . 53 } counter drop";
+
+    sw_buf_printf(b,
+                  "add rule " T "forward iifname \"%s*\" %s\n"
+                  "add rule " T "forward iifname @legs %s\n",
+                  n->egress, rest, rest);
+}
+
+/* With br_netfilter, bridged frames traverse the forward hook with the bridge as both input and output
+ * interface. nftables cannot compare two interfaces, so the pair (input, input) is added to a set and
+ * the pair (input, output) is looked up in it. Traffic routed between two bridges does not match. */
+void rules_forward_drop(struct sw_buf *b, const char *table)
+{
+    sw_buf_printf(
+        b,
+        "add set %s bridged { type ifname . ifname ; flags dynamic,timeout ; "
+        "timeout 1m ; size 65535 ; }\n"
+        "add rule %s forward meta iifkind \"bridge\" update @bridged { iifname . iifname }\n"
+        "add rule %s forward iifname . oifname @bridged accept\n"
+        "add rule %s forward counter drop\n",
+        table, table, table, table);
+}
+
+static void node_forward_drop(struct sw_buf *b, const struct rules_node *n)
+{
+    sw_buf_printf(b,
+                  "add rule " T "forward iifname \"%s*\" accept\n"
+                  "add rule " T "forward iifname @legs accept\n",
+                  n->egress);
+    rules_forward_drop(b, "ip swarm");
+}
+
+static void node_filters(struct sw_buf *b, const struct rules_node *n)
+{
+    /* route_localnet is on for both, so that 127.0.0.1:port works here. Nobody behind them may use
+     * it: answers arrive under the node's own address and become 127.0.0.1 only after this. */
+    sw_buf_printf(b,
+                  "add rule " T "guard ip daddr 127.0.0.0/8 iifname \"%s*\" drop\n"
+                  "add rule " T "guard ip daddr 127.0.0.0/8 iifname \"%s\" drop\n"
+                  "add rule " T "guard ip daddr 127.0.0.0/8 iifname @legs drop\n",
+                  n->egress, n->leg);
+    /* Their rp_filter is not enough: a host's "all.rp_filter = 2" overrules it. */
+    sw_buf_printf(b,
+                  "add rule " T "guard iifname \"%s*\" fib saddr . iif oif missing drop\n"
+                  "add rule " T "guard iifname @legs fib saddr . iif oif missing drop\n",
+                  n->egress);
+    sw_buf_puts(b, "add rule " T "forward ct state established,related accept\n"
+                   "add rule " T "forward ct status dnat accept\n");
+    if (n->drop_link_local)
+        node_link_local(b, n);
+    sw_buf_printf(b,
+                  "add rule " T "forward oifname \"%s*\" ip saddr %s ip daddr %s accept\n"
+                  "add rule " T "forward oifname \"%s*\" drop\n"
+                  "add rule " T "forward oifname \"%s\" drop\n"
+                  "add rule " T "forward iifname \"%s\" drop\n"
+                  "add rule " T "forward oifname @legs drop\n"
+                  "add rule " T "forward iifname @inner_legs drop\n",
+                  n->egress, sw_prefix_text(n->together).s, sw_prefix_text(n->together).s,
+                  n->egress, n->leg, n->leg);
+    sw_buf_printf(b,
+                  "add rule " T "input ct state established,related accept\n"
+                  "add rule " T "input ct state new meta l4proto . th dport @refused meta l4proto "
+                  "tcp reject with tcp reset\n"
+                  "add rule " T "input ct state new meta l4proto . th dport @refused reject\n"
+                  "add rule " T "input iifname \"%s\" drop\n",
+                  n->leg);
+}
+
+/* Sources that the other end could not answer to, or would answer by a short cut: the node's, the
+ * ingress network's and those of networks made here. Nobody keeps them from overlapping when a node
+ * joins a swarm, and a set refuses intervals that do. */
+static const char *const own_sets[] = { "own", "own_mesh", "own_local" };
+
+static void for_own(struct sw_buf *b, const char *out, const char *also, const char *then)
+{
+    for (size_t i = 0; i < SW_ARRAY_LEN(own_sets); i++)
+        sw_buf_printf(b, "add rule " T "nat_post oifname %s %sip saddr @%s %s\n", out, also,
+                      own_sets[i], then);
+}
+
+static void node_sources(struct sw_buf *b, const struct rules_node *n)
+{
+    struct sw_ip_text net = sw_ip4_text(n->bridge_subnet);
+    struct sw_ip_text together = sw_prefix_text(n->together);
+    char leg[NET_IFNAME_MAX + 2], egress[NET_IFNAME_MAX + 3], snat[64];
+
+    (void)snprintf(leg, sizeof(leg), "\"%s\"", n->leg);
+    (void)snprintf(egress, sizeof(egress), "\"%s*\"", n->egress);
+    (void)snprintf(snat, sizeof(snat), "snat to %s", sw_ip4_text(n->bridge_subnet + 1).s);
+    for (size_t i = 0; i < SW_ARRAY_LEN(own_sets); i++)
+        sw_buf_printf(b, "add set " T "%s { type ipv4_addr ; flags interval ; }\n", own_sets[i]);
+    sw_buf_printf(b, "add element " T "own { 127.0.0.0/8, %s/%u }\n", net.s, n->bridge_len);
+    for_own(b, leg, "", "masquerade");
+    for_own(b, egress, "ct status dnat ", snat);
+    sw_buf_printf(b, "add rule " T "nat_post oifname %s ip saddr %s ip daddr %s accept\n", egress,
+                  together.s, together.s);
+    for_own(b, egress, "", snat);
+    for_own(b, "@legs", "", "masquerade");
+    sw_buf_printf(b,
+                  "add rule " T "nat_post ip saddr @hidden masquerade\n"
+                  "add rule " T "nat_post ip saddr %s/%u oifname != %s masquerade\n",
+                  net.s, n->bridge_len, egress);
+}
+
+void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh)
+{
+    if (!fresh)
+        sw_buf_puts(b, "add table ip swarm\ndelete table ip swarm\n");
+    node_objects(b);
+    node_filters(b, n);
+    if (n->forward_drop)
+        node_forward_drop(b, n);
+    /* The kernel refuses a neighbour's packet for 127.0.0.1 only when it routes it: after this. */
+    sw_buf_puts(b, "add rule " T "nat_pre ip daddr != 127.0.0.0/8 fib daddr type local jump ports\n"
+                   "add rule " T "nat_out fib daddr type local jump ports\n"
+                   "add rule " T "ports " L4
+                   "dnat ip to ip daddr . meta l4proto . th dport map @host_addr_ports\n"
+                   "add rule " T "ports " L4 "dnat ip to meta l4proto . th dport map @host_ports\n"
+                   "add rule " T "ports " L4 "meta l4proto . th dport vmap @ingress\n");
+    node_sources(b, n);
+}
+
+void rules_local(struct sw_buf *b, const struct rules_local *l, bool add)
+{
+    const char *verb = add ? "add" : "delete";
+    struct sw_ip_text net = sw_ip4_text(l->subnet);
+
+    sw_buf_printf(b, "%s element " T "legs { \"%s\" }\n", verb, l->link);
+    sw_buf_printf(b, "%s element " T "own_local { %s/%u }\n", verb, net.s, l->subnet_len);
+    if (l->internal)
+        sw_buf_printf(b, "%s element " T "inner_legs { \"%s\" }\n", verb, l->link);
+    else if (!l->open)
+        sw_buf_printf(b, "%s element " T "hidden { %s/%u }\n", verb, net.s, l->subnet_len);
+}
+
+/* --------------------------------------------------------------------------------------- mesh */
+
+static void mesh_add(struct sw_buf *b, const struct table_service *s, const struct table_port *p)
+{
+    const char *proto = proto_name(p->proto);
+
+    if (s->n_backends == 0) {
+        sw_buf_printf(b, "add element " T "refused { %s . %u }\n", proto, p->published);
+        return;
+    }
+    sw_buf_printf(b,
+                  "add chain " T "p_%s_%u\n"
+                  "add rule " T "p_%s_%u meta l4proto %s dnat to numgen inc mod %zu map {",
+                  proto, p->published, proto, p->published, proto, s->n_backends);
+    for (size_t i = 0; i < s->n_backends; i++)
+        sw_buf_printf(b, "%s %zu : %s", i == 0 ? "" : ",", i, sw_ip4_text(s->backends[i]).s);
+    sw_buf_printf(b,
+                  " } : %u\n"
+                  "add element " T "ingress { %s . %u : goto p_%s_%u }\n",
+                  p->target, proto, p->published, proto, p->published);
+}
+
+static void mesh_del(struct sw_buf *b, const struct table_service *s, const struct table_port *p)
+{
+    const char *proto = proto_name(p->proto);
+
+    if (s->n_backends == 0) {
+        sw_buf_printf(b, "delete element " T "refused { %s . %u }\n", proto, p->published);
+        return;
+    }
+    sw_buf_printf(b,
+                  "delete element " T "ingress { %s . %u }\n"
+                  "flush chain " T "p_%s_%u\n"
+                  "delete chain " T "p_%s_%u\n",
+                  proto, p->published, proto, p->published, proto, p->published);
+}
+
+static const struct table_service *mesh_find(const struct table *t, uint64_t key)
+{
+    size_t lo = 0;
+    size_t hi = t != NULL ? t->n_services : 0;
+
+    while (lo < hi) {
+        size_t mid = (lo + hi) / 2;
+
+        if (t->services[mid].key == key)
+            return &t->services[mid];
+        if (t->services[mid].key < key)
+            lo = mid + 1;
+        else
+            hi = mid;
+    }
+    return NULL;
+}
+
+/* Removals of all services come first: a port may move from one service to another. */
+static void mesh_each(struct sw_buf *b, const struct table *from, const struct table *other,
+                      void (*fn)(struct sw_buf *b, const struct table_service *s,
+                                 const struct table_port *p))
+{
+    for (size_t i = 0; from != NULL && i < from->n_services; i++) {
+        const struct table_service *s = &from->services[i];
+        const struct table_service *o = mesh_find(other, s->key);
+
+        if (o != NULL && table_service_same(s, o))
+            continue;
+        for (size_t j = 0; j < s->n_ports; j++)
+            fn(b, s, &s->ports[j]);
+    }
+}
+
+static void mesh_own(struct sw_buf *b, const char *verb, const struct table *t)
+{
+    sw_buf_printf(b, "%s element " T "own_mesh { %s/%u }\n", verb, sw_ip4_text(t->subnet).s,
+                  t->subnet_len);
+}
+
+void rules_mesh(struct sw_buf *b, const struct table *old, const struct table *new)
+{
+    if (old == NULL && new != NULL)
+        mesh_own(b, "add", new);
+    else if (new == NULL && old != NULL)
+        mesh_own(b, "delete", old);
+    mesh_each(b, old, new, mesh_del);
+    mesh_each(b, new, old, mesh_add);
+}
+
+/* -------------------------------------------------------------------------------- host ports */
+
+static void host_port(struct sw_buf *b, const char *verb, const struct rules_host_port *p,
+                      bool value)
+{
+    if (p->host_addr != 0)
+        sw_buf_printf(b, "%s element " T "host_addr_ports { %s . %s . %u", verb,
+                      sw_ip4_text(p->host_addr).s, proto_name(p->proto), p->published);
+    else
+        sw_buf_printf(b, "%s element " T "host_ports { %s . %u", verb, proto_name(p->proto),
+                      p->published);
+    if (value)
+        sw_buf_printf(b, " : %s . %u", sw_ip4_text(p->addr).s, p->target);
+    sw_buf_puts(b, " }\n");
+}
+
+void rules_host_port_add(struct sw_buf *b, const struct rules_host_port *p)
+{
+    host_port(b, "add", p, true);
+}
+
+void rules_host_port_del(struct sw_buf *b, const struct rules_host_port *p)
+{
+    host_port(b, "delete", p, false);
+}

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * table.h - one network as this node sees it: checked, sorted, ready to be compared.
+ *
+ * Made from a NetworkTable and never changed afterwards. Everything derived from it (kernel
+ * entries, nftables text) is a difference between two of these. Pure. */
+#ifndef SWARM_AGENT_NET_MODEL_TABLE_H
+#define SWARM_AGENT_NET_MODEL_TABLE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "agent/net/netlink/link.h"
+#include "common/base/alloc.h"
+#include "common/base/err.h"
+#include "common/base/map.h"
+#include "swarm/v1/network.pb-c.h"
+
+/* An address that is reached through another node. */
+struct table_remote {
+    uint32_t addr;
+    struct sw_ip dst; /* that node's underlay address */
+};
+
+struct table_port {
+    uint8_t proto; /* IPPROTO_* */
+    uint16_t published;
+    uint16_t target;
+};
+
+struct table_service {
+    uint64_t key;
+    uint32_t vip;             /* 0: none */
+    const uint32_t *backends; /* serving endpoints, ascending */
+    size_t n_backends;
+    const struct table_port *ports; /* ingress only; by protocol, then published */
+    size_t n_ports;
+};
+
+/* What only a network has that was made on this node. */
+struct table_local {
+    char name[256]; /* cut: only to put networks in order */
+    char link[IFNAMSIZ];
+    char other[IFNAMSIZ]; /* a second name of it, "": none */
+    bool wire;            /* macvlan, ipvlan: @link is the one that they share, without a bridge */
+    bool ipvlan;          /* its links have the address of that one's card */
+    uint32_t wire_mode;   /* MACVLAN_MODE_*, IPVLAN_MODE_* */
+    bool apart;           /* its containers don't reach each other */
+    bool open;            /* what leaves the node keeps the containers' addresses */
+    uint32_t host_addr;   /* where ports are published that don't say it; 0: everywhere */
+    uint32_t first, last; /* what containers get */
+    struct sw_prefix subnet6; /* ip.len 0: none */
+    struct sw_ip gateway6;
+    uint32_t *reserved; /* but none of these */
+    size_t n_reserved;
+};
+
+struct table {
+    uint64_t key;
+    uint64_t version;
+    uint32_t subnet;
+    uint8_t subnet_len;
+    uint32_t gateway;
+    uint32_t vni;
+    bool encrypted;
+    bool internal;
+    bool ingress;
+    uint32_t mtu;      /* of the containers' interfaces as the managers want it, 0: derive */
+    uint32_t own_addr; /* of this node on it, 0: none */
+    struct table_remote *remotes; /* ascending by address */
+    size_t n_remotes;
+    struct table_service *services; /* ascending by key */
+    size_t n_services;
+    uint32_t *nodes; /* addresses of all nodes on it, this one too, ascending */
+    size_t n_nodes;
+    uint32_t *addrs; /* every endpoint's address, ascending */
+    size_t n_addrs;
+    uint32_t *silent; /* endpoints left out because their node does not answer, ascending */
+    size_t n_silent;
+    struct table_local *local; /* NULL: the managers tell of it */
+    uint32_t *backend_pool;    /* what services point into */
+    struct table_port *port_pool;
+};
+
+/**
+ * table_new() - check and sort
+ * @out: returned, release with table_free()
+ * @t: borrowed for the call
+ * @node_key: this node; its own endpoints are no remotes
+ *
+ * Endpoints on nodes without a usable underlay address are left out of the remotes: they cannot be
+ * reached until it is known.
+ *
+ * Return: 0; SW_E_INVALID; -ENOMEM.
+ */
+int table_new(struct table **out, const Swarm__V1__NetworkTable *t, uint64_t node_key,
+              struct sw_err *err);
+/** table_new_without() - the same; a service's endpoints on the nodes that are keys of @silent are
+ * no backends, unless all would be missing. @silent: borrowed for the call; NULL: none. */
+int table_new_without(struct table **out, const Swarm__V1__NetworkTable *t, uint64_t node_key,
+                      const struct sw_map *silent, struct sw_err *err);
+void table_free(struct table *t);
+SW_DEFINE_CLEANUP(table_free, struct table *);
+
+/** table_local_new() - table_local.c. Return: 0; SW_E_INVALID; -ENOMEM. */
+int table_local_new(struct table_local **out, const Swarm__V1__NetworkTable *t, struct sw_err *err);
+void table_local_free(struct table_local *l);
+/** table_local_takes() - may a container have @addr, as far as the network is concerned? */
+bool table_local_takes(const struct table *t, uint32_t addr);
+/** table_local_ip6() - the address that goes with @addr; len 0: the network has none. */
+struct sw_ip table_local_ip6(const struct table *t, uint32_t addr);
+/** table_local_pick() - the lowest address that is free. @used: taken ones, sorted here. Return: 0:
+ * there is none. */
+uint32_t table_local_pick(const struct table *t, uint32_t *used, size_t n);
+
+bool table_service_same(const struct table_service *a, const struct table_service *b);
+uint32_t table_mask(uint8_t prefix_len);
+
+#endif

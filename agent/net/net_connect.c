@@ -1,0 +1,254 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * net_connect.c - net_change() from the loop's side, and results that outlive the kernel half's. */
+#include <errno.h>
+#include <string.h>
+
+#include "agent/net/net_priv.h"
+#include "agent/net/net_spec.h"
+#include "common/base/alloc.h"
+#include "common/log/log.h"
+
+/* ---- results --------------------------------------------------------------------------------- */
+
+struct net_result *net_result_copy(const struct net_result *r)
+{
+    struct net_result *copy = sw_memdup(r, sizeof(*r));
+
+    if (copy == NULL)
+        return NULL;
+    copy->ports = sw_memdup(r->ports, r->n_ports * sizeof(*r->ports));
+    copy->resolv_conf = sw_strdup(r->resolv_conf);
+    copy->hosts = sw_strdup(r->hosts);
+    if ((r->n_ports == 0 || copy->ports != NULL) && copy->resolv_conf != NULL &&
+        copy->hosts != NULL)
+        return copy;
+    net_result_free(copy);
+    return NULL;
+}
+
+void net_result_free(struct net_result *r)
+{
+    if (r == NULL)
+        return;
+    sw_free(r->ports);
+    sw_free(r->resolv_conf);
+    sw_free(r->hosts);
+    sw_free(r);
+}
+
+/* ---- change ---------------------------------------------------------------------------------- */
+
+#define CHANGE_WAIT_STEP_MS 100
+
+struct change_job {
+    struct net_job job;
+    struct sw_list link; /* net.changes, while the managers are asked */
+    uint64_t deadline_ms;
+    struct net_attach a; /* a copy */
+    struct net_result *result;
+    net_attach_cb cb;
+    void *arg;
+};
+
+static void change_run(struct net_job *job)
+{
+    struct change_job *j = (struct change_job *)job;
+    struct kern_cont *c = NULL;
+
+    job->result = kern_change(job->net->kern, &j->a, &c, &job->err);
+    if (job->result < 0)
+        return;
+    j->result = net_result_copy(&c->result);
+    if (j->result == NULL)
+        job->result = sw_err_set(&job->err, -ENOMEM, "change networks");
+}
+
+/* The container's key in the map is the text that it has. */
+static void change_take(struct net_cont *c, struct change_job *j)
+{
+    const char *id = c->a.container_id;
+    struct net_attach old = c->a;
+
+    c->a = j->a;
+    old.container_id = j->a.container_id;
+    c->a.container_id = id;
+    j->a = old;
+    net_result_free(c->result);
+    c->result = sw_steal(j->result);
+}
+
+static void change_done(struct net_job *job)
+{
+    struct change_job *j = (struct change_job *)job;
+    struct net_cont *c = sw_strmap_get(&job->net->conts, j->a.container_id);
+    struct sw_err none = { 0 };
+    bool good = job->result == 0;
+
+    if (good && (c == NULL || c->state != CONT_ATTACHED))
+        good = sw_err_set(&job->err, SW_E_CANCELED, "the container has ended") == 0;
+    if (good) {
+        change_take(c, j);
+        net_netd_dns_again(job->net, c);
+        net_local_changed(job->net, &j->a);
+        net_local_changed(job->net, &c->a);
+        net_guests_changed(job->net, &j->a);
+    }
+    j->cb(j->arg, good ? c->result : NULL, good ? &none : &job->err);
+    net_result_free(j->result);
+    net_spec_free(&j->a);
+    sw_free(j);
+}
+
+/* ---- waiting for the managers ---------------------------------------------------------------- */
+
+static void change_submit(struct net *net, struct change_job *j)
+{
+    net_flush_now(net); /* its networks come before it */
+    net_job_submit(net, &j->job, change_run, change_done);
+}
+
+static void change_fail(struct net *net, struct change_job *j, const struct sw_err *err)
+{
+    sw_list_del(&j->link);
+    net_guests_changed(net, &j->a);
+    j->cb(j->arg, NULL, err);
+    net_spec_free(&j->a);
+    sw_free(j);
+}
+
+const struct net_attach *net_change_of(const struct net *net, const char *container_id)
+{
+    sw_list_each(l, &net->changes)
+    {
+        const struct change_job *j = sw_list_entry(l, struct change_job, link);
+
+        if (strcmp(j->a.container_id, container_id) == 0)
+            return &j->a;
+    }
+    return NULL;
+}
+
+void net_change_check(struct net *net)
+{
+    struct sw_err err;
+
+    (void)sw_err_set(&err, SW_E_NOT_FOUND, "network not found");
+    sw_list_each_safe(l, &net->changes)
+    {
+        struct change_job *j = sw_list_entry(l, struct change_job, link);
+
+        if (net_guests_settled(net, &j->a)) {
+            sw_list_del(l);
+            change_submit(net, j);
+        } else if (uv_now(net->loop) >= j->deadline_ms) {
+            change_fail(net, j, &err);
+        }
+    }
+    if (!sw_list_empty(&net->changes) && !net->closing && !sw_timer_is_running(&net->wait))
+        sw_timer_start(&net->wait, CHANGE_WAIT_STEP_MS);
+}
+
+bool net_change_refused(struct net *net, const char *container_id, const struct sw_err *why)
+{
+    sw_list_each_safe(l, &net->changes)
+    {
+        struct change_job *j = sw_list_entry(l, struct change_job, link);
+
+        if (strcmp(j->a.container_id, container_id) != 0)
+            continue;
+        change_fail(net, j, why);
+        return true;
+    }
+    return false;
+}
+
+void net_change_end(struct net *net)
+{
+    struct sw_err err;
+
+    (void)sw_err_set(&err, SW_E_CANCELED, "shutting down");
+    sw_list_each_safe(l, &net->changes)
+        change_fail(net, sw_list_entry(l, struct change_job, link), &err);
+}
+
+void net_rename(struct net *net, const char *container_id, const char *name)
+{
+    struct net_cont *c = sw_strmap_get(&net->conts, container_id);
+    char *copy = c != NULL ? sw_strdup(name) : NULL;
+
+    if (copy == NULL)
+        return;
+    sw_free((void *)(uintptr_t)c->a.container_name);
+    c->a.container_name = copy;
+    if (c->state == CONT_ATTACHED)
+        net_local_changed(net, &c->a);
+    net_guests_changed(net, &c->a);
+}
+
+int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb, void *arg,
+               struct sw_err *err)
+{
+    const struct net_cont *c = sw_strmap_get(&net->conts, a->container_id);
+    struct change_job *j;
+    int r;
+
+    if (c == NULL || c->state != CONT_ATTACHED || net->closing)
+        return sw_err_set(err, SW_E_NOT_FOUND, "container %s is not attached", a->container_id);
+    j = sw_calloc(1, sizeof(*j));
+    if (j == NULL || net_spec_copy(&j->a, a) < 0) {
+        sw_free(j);
+        return sw_err_set(err, -ENOMEM, "change networks");
+    }
+    r = net_local_resolve(net, &j->a, err);
+    if (r < 0) {
+        net_spec_free(&j->a);
+        sw_free(j);
+        return r;
+    }
+    j->cb = cb;
+    j->arg = arg;
+    if (net_guests_settled(net, &j->a)) {
+        change_submit(net, j);
+        return 0;
+    }
+    j->deadline_ms = uv_now(net->loop) + NET_TABLE_WAIT_MS;
+    sw_list_push_back(&net->changes, &j->link);
+    net_guests_changed(net, &j->a);
+    net_cont_poll(net);
+    return 0;
+}
+
+/* ---- routers --------------------------------------------------------------------------------- */
+
+struct route_job {
+    struct net_job job;
+    char id[];
+};
+
+static void route_run(struct net_job *j)
+{
+    j->result = kern_let_route(j->net->kern, ((struct route_job *)j)->id, &j->err);
+}
+
+static void route_done(struct net_job *j)
+{
+    if (j->result < 0)
+        net_failed(j->net, "container may not route yet", &j->err);
+    sw_free(j);
+}
+
+void net_let_route(struct net *net, const char *container_id)
+{
+    size_t size = strlen(container_id) + 1;
+    struct route_job *j;
+
+    if (net->closing)
+        return;
+    j = sw_calloc(1, sizeof(*j) + size);
+    if (j == NULL) {
+        log_error("container may not route container=%.12s error=out of memory", container_id);
+        return;
+    }
+    memcpy(j->id, container_id, size);
+    net_job_submit(net, &j->job, route_run, route_done);
+}

@@ -1,0 +1,150 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * net_standalone.c - containers that people run by hand on networks of the swarm.
+ *
+ *   attach --asked by a name that is none of ours--> the managers are told (net_guests())
+ *     --their table has it as an endpoint--> it has its address: attached as a task is
+ *     --refused, or nothing comes--> the attach fails
+ *
+ * The managers hear of all guests each time, so that a node that was away owes them nothing. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/net/local.h"
+#include "agent/net/net_priv.h"
+#include "common/base/alloc.h"
+#include "proto/pb.h"
+
+#define SHORT_ID_LEN 12
+
+static bool is_called(const Swarm__V1__NetworkTable *t, const char *what)
+{
+    return strcmp(t->name, what) == 0 || strncmp(t->id, what, strlen(what)) == 0;
+}
+
+const Swarm__V1__NetworkTable *net_table_find(const struct net *net, const char *what)
+{
+    const Swarm__V1__NetworkTable *own = net_local_find(net, what);
+    const struct net_table *t;
+    size_t it = 0;
+
+    while (own == NULL && (t = sw_map_next(&net->tables, &it)) != NULL)
+        if (t->msg->local == NULL && !t->msg->ingress && is_called(t->msg, what))
+            own = t->msg;
+    return own;
+}
+
+static bool is_guest(const struct net *net, const struct net_attachment *at)
+{
+    const struct net_table *t = at->network != 0 ? sw_map_get(&net->tables, at->network) : NULL;
+
+    return at->name != NULL && (t == NULL || t->msg->local == NULL);
+}
+
+void net_guests_changed(const struct net *net, const struct net_attach *a)
+{
+    for (size_t i = 0; i < a->n_attachments && !net->closing; i++) {
+        if (!is_guest(net, &a->attachments[i]) || net->cb.on_guests == NULL)
+            continue;
+        net->cb.on_guests(net->cb.arg);
+        return;
+    }
+}
+
+/* ---- told to the managers -------------------------------------------------------------------- */
+
+static int add_alias(Swarm__V1__NodeGuest *g, const char *text)
+{
+    char *copy = sw_strdup(text);
+
+    if (copy == NULL || pb_add(&g->n_aliases, &g->aliases, copy) < 0) {
+        sw_free(copy);
+        return -ENOMEM;
+    }
+    return 0;
+}
+
+static int add_guest(Swarm__V1__NodeDescription *d, const struct net_attach *a,
+                     const struct net_attachment *at)
+{
+    Swarm__V1__NodeGuest *g = pb_new(&swarm__v1__node_guest__descriptor);
+    char id[SHORT_ID_LEN + 1];
+    int r = g != NULL ? 0 : -ENOMEM;
+
+    (void)snprintf(id, sizeof(id), "%s", a->container_id);
+    if (r == 0 &&
+        (pb_set_string(&g->container_id, a->container_id) < 0 ||
+         pb_set_string(&g->container_name, a->container_name) < 0 ||
+         pb_set_string(&g->hostname, a->hostname) < 0 || pb_set_string(&g->network, at->name) < 0))
+        r = -ENOMEM;
+    for (size_t i = 0; r == 0 && i < at->n_aliases; i++)
+        r = add_alias(g, at->aliases[i]);
+    if (r == 0)
+        r = add_alias(g, id);
+    if (r == 0)
+        g->addr = at->wish;
+    if (r < 0 || pb_add(&d->n_guests, &d->guests, g) < 0) {
+        pb_free(g);
+        return -ENOMEM;
+    }
+    return 0;
+}
+
+static int add_guests(const struct net *net, const struct net_attach *a,
+                      Swarm__V1__NodeDescription *d)
+{
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < a->n_attachments; i++)
+        if (is_guest(net, &a->attachments[i]))
+            r = add_guest(d, a, &a->attachments[i]);
+    return r;
+}
+
+int net_guests(const struct net *net, Swarm__V1__NodeDescription *d)
+{
+    const struct net_cont *c;
+    size_t it = 0;
+    int r = 0;
+
+    while (r == 0 && (c = sw_map_next(&net->conts, &it)) != NULL) {
+        const struct net_attach *next = net_change_of(net, c->a.container_id);
+
+        r = add_guests(net, next != NULL ? next : &c->a, d);
+    }
+    return r;
+}
+
+/* ---- heard of them --------------------------------------------------------------------------- */
+
+static bool settle(const struct net *net, const char *id, struct net_attachment *at)
+{
+    const struct net_table *t;
+    size_t it = 0;
+
+    while ((t = sw_map_next(&net->tables, &it)) != NULL) {
+        if (t->msg->local != NULL || !is_called(t->msg, at->name))
+            continue;
+        for (size_t i = 0; i < t->msg->n_endpoints; i++) {
+            const Swarm__V1__NetworkEndpoint *e = t->msg->endpoints[i];
+
+            if (e->task != 0 || strcmp(e->task_id, id) != 0)
+                continue;
+            at->network = t->key;
+            at->addr = e->addr;
+            return true;
+        }
+    }
+    return false;
+}
+
+bool net_guests_settled(const struct net *net, const struct net_attach *a)
+{
+    struct net_attachment *at = (struct net_attachment *)(uintptr_t)a->attachments;
+    bool all = true;
+
+    for (size_t i = 0; i < a->n_attachments; i++)
+        if (at[i].network == 0 && !settle(net, a->container_id, &at[i]))
+            all = false;
+    return all;
+}

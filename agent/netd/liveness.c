@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/netd/liveness.h"
+
+unsigned pulse_turns(unsigned peers)
+{
+    return 1 + peers / PULSE_PEERS_MAX;
+}
+
+enum pulse_news pulse_look(struct netd_pulse *p, uint64_t beats, uint64_t packets, unsigned turns,
+                           int64_t now_ms, bool late)
+{
+    bool first = p->beats == 0 && beats != 0;
+    bool heard = beats != p->beats || (beats != 0 && packets != p->packets);
+
+    p->beats = beats;
+    p->packets = packets;
+    if (heard) {
+        bool back = p->silent || first || p->again;
+
+        p->heard_ms = now_ms;
+        p->silent = p->again = false;
+        return back ? PULSE_HEARD : PULSE_SAME;
+    }
+    if (late && p->heard_ms != 0)
+        p->heard_ms = now_ms;
+    if (p->heard_ms == 0 || (p->silent && !p->again) ||
+        now_ms - p->heard_ms < (int64_t)turns * PULSE_MISSED * PULSE_TICK_MS)
+        return PULSE_SAME;
+    p->silent = true;
+    p->again = false;
+    return PULSE_SILENT;
+}

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/registry/fetch_url.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "agent/registry/helper_setup.h"
+#include "agent/registry/query.h"
+#include "agent/unpack/room.h"
+#include "common/base/alloc.h"
+#include "common/base/fd.h"
+#include "common/base/id.h"
+#include "common/crypto/secret.h"
+
+#define ROOM_EVERY ((size_t)4 << 20)
+
+struct file {
+    int fd;
+    struct sw_sha256 sum;
+    size_t unasked; /* bytes since we looked whether there is room */
+};
+
+static int on_data(void *arg, const void *data, size_t n, struct sw_err *err)
+{
+    struct file *f = arg;
+    int r;
+
+    f->unasked += n;
+    if (f->unasked > ROOM_EVERY) {
+        f->unasked = 0;
+        if (!room_is_left(f->fd))
+            return sw_err_set(err, -ENOSPC, ROOM_NONE);
+    }
+    sw_sha256_add(&f->sum, data, n);
+    r = sw_write_all(f->fd, data, n);
+    return r < 0 ? sw_err_errno(err, -r, "write a file") : 0;
+}
+
+static void add_digest(struct file *f, json_t *answer)
+{
+    uint8_t digest[SW_SHA256_BYTES];
+    char hex[2 * SW_SHA256_BYTES + 1];
+
+    sw_sha256_final(&f->sum, digest);
+    sw_hex(digest, sizeof(digest), hex);
+    (void)json_object_set_new(answer, "digest", json_sprintf("sha256:%s", hex));
+}
+
+static int bring_file(const struct registry_ask *a, struct run *run, json_t **answer,
+                      struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" BRING_FILE, a->repo);
+    SW_CLEANUP(sw_close_ptr)
+    int fd =
+        path != NULL ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600) : -1;
+    struct file f = { .fd = fd };
+    struct timespec times[2] = { { 0 } }; /* a file without a time is as old as can be */
+    const struct run_order o = { .order = json_pack("{s:s, s:s}", "do", "get", "what", a->what),
+                                 .file = -1,
+                                 .take = on_data,
+                                 .arg = &f };
+    int r;
+
+    if (fd < 0) {
+        json_decref(o.order);
+        return sw_err_errno(err, path != NULL ? errno : ENOMEM, "write a file");
+    }
+    sw_sha256_init(&f.sum);
+    r = run_do(run, &o, answer, err);
+    if (r < 0)
+        return r;
+    add_digest(&f, *answer);
+    times[0].tv_sec = times[1].tv_sec = json_integer_value(json_object_get(*answer, "modified"));
+    return futimens(fd, times) < 0 ? sw_err_errno(err, errno, "give a file its time") : 0;
+}
+
+static int bring_repository(const struct registry_ask *a, struct run *run, json_t **answer,
+                            struct sw_err *err)
+{
+    const struct run_order o = { .order = json_pack("{s:s, s:s, s:s}", "do", "clone", "what",
+                                                    a->what, "repo", a->repo),
+                                 .file = -1 };
+
+    return run_do(run, &o, answer, err);
+}
+
+int registry_bring(struct registry_ask **out, const struct registry_settings *s,
+                   struct uv_loop_s *loop, const struct registry_bring *what, registry_answer *done,
+                   void *arg, struct sw_err *err)
+{
+    struct registry_ask *a = sw_calloc(1, sizeof(*a));
+    int r;
+
+    if (a == NULL)
+        return sw_err_set(err, -ENOMEM, "fetch files");
+    a->run = what->ref != NULL ? bring_repository : bring_file;
+    a->done = done;
+    a->arg = arg;
+    a->program = sw_strdup(s->program);
+    a->setup = json_pack("{s:s, s:s, s:s*}", "config", s->config_dir, "web", what->address, "clone",
+                         what->ref != NULL ? what->dir : NULL);
+    a->repo = sw_strdup(what->ref != NULL ? what->ref : what->dir);
+    a->what = sw_strdup(what->address);
+    r = registry_ask_start(a, loop, BRING_MS, err);
+    if (r == 0)
+        *out = a;
+    return r;
+}

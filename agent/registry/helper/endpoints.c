@@ -1,0 +1,297 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/registry/helper/endpoints.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/ip.h"
+#include "common/base/macro.h"
+#include "common/base/text.h"
+#include "common/io/file.h"
+
+#define HUB      "docker.io"
+#define HUB_HOST "registry-1.docker.io"
+#define FILE_MAX ((size_t)1 << 20)
+
+/* ---- files: still as root -------------------------------------------------------------------- */
+
+static bool ends_in(const char *name, const char *end)
+{
+    size_t n = strlen(name);
+    size_t m = strlen(end);
+
+    return n > m && strcmp(name + n - m, end) == 0;
+}
+
+static int read_part(const char *dir, const char *name, struct sw_buf *out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", dir, name);
+    int r = path == NULL ? sw_err_set(err, -ENOMEM, "read certificates")
+                         : sw_file_read(path, FILE_MAX, out, err);
+
+    sw_buf_putc(out, '\n');
+    return r < 0 ? r : 0;
+}
+
+static int read_pair(const char *dir, const char *cert, struct site_end *e, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *key = sw_strndup(cert, strlen(cert) - strlen(".cert"));
+    char name[512];
+    int r;
+
+    if (e->cert.len > 0)
+        return 0; /* one is shown */
+    (void)snprintf(name, sizeof(name), "%.255s.key", key != NULL ? key : "");
+    r = read_part(dir, cert, &e->cert, err);
+    if (r == 0)
+        r = read_part(dir, name, &e->key, err);
+    if (r == 0 && e->key.len <= 1)
+        return sw_err_set(err, SW_E_INVALID, "missing key %.200s for client certificate %.200s",
+                          name, cert);
+    return r;
+}
+
+static int read_certificates(const char *config, struct site_end *e, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *dir = sw_asprintf("%s/certs.d/%s", config, strstr(e->url, "://") + 3);
+    DIR *d = dir == NULL ? NULL : opendir(dir);
+    int r = 0;
+
+    if (dir == NULL)
+        return sw_err_set(err, -ENOMEM, "read certificates");
+    if (d == NULL)
+        return 0;
+    for (const struct dirent *f; r == 0 && (f = readdir(d)) != NULL;) {
+        if (ends_in(f->d_name, ".crt"))
+            r = read_part(dir, f->d_name, &e->ca, err);
+        else if (ends_in(f->d_name, ".cert"))
+            r = read_pair(dir, f->d_name, e, err);
+    }
+    (void)closedir(d);
+    return r < 0 ? sw_err_wrap(err, "certificates in '%.200s'", dir) : 0;
+}
+
+static int add_end(struct site *s, const char *config, const char *url, bool mirror,
+                   struct sw_err *err)
+{
+    struct site_end *e = &s->ends[s->n_ends];
+    size_t n = strlen(url);
+
+    while (n > 0 && url[n - 1] == '/')
+        n--;
+    if (strncmp(url, "https://", 8) != 0 && strncmp(url, "http://", 7) != 0)
+        return sw_err_set(err, SW_E_INVALID, "registry mirror '%.200s' is no http address", url);
+    if (s->n_ends == SITE_ENDS_MAX - 2 && mirror)
+        return sw_err_set(err, SW_E_INVALID, "more than %d registry mirrors", SITE_ENDS_MAX - 2);
+    if (n >= sizeof(e->url))
+        return sw_err_set(err, SW_E_INVALID, "the address of registry '%.100s..' is too long", url);
+    memcpy(e->url, url, n);
+    e->url[n] = '\0';
+    e->mirror = mirror;
+    s->n_ends++;
+    return read_certificates(config, e, err);
+}
+
+static int add_mirrors(struct site *s, const char *config, const json_t *list, struct sw_err *err)
+{
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && strcmp(s->host, HUB) == 0 && i < json_array_size(list); i++) {
+        const char *url = json_string_value(json_array_get(list, i));
+
+        r = add_end(s, config, url != NULL ? url : "", true, err);
+    }
+    return r;
+}
+
+static void add_insecure(struct site *s, const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list); i++) {
+        const char *text = json_string_value(json_array_get(list, i));
+
+        sw_buf_printf(&s->insecure, "%s\n", text != NULL ? text : "");
+    }
+}
+
+/* libcurl reads these; a process's own environment comes first, as with dockerd. */
+static void set_proxies(struct site *s, const json_t *proxies)
+{
+    static const char *const names[][3] = {
+        { "http-proxy", "http_proxy", "HTTP_PROXY" },
+        { "https-proxy", "https_proxy", "HTTPS_PROXY" },
+        { "no-proxy", "no_proxy", "NO_PROXY" },
+    };
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(names); i++) {
+        const char *value = getenv(names[i][2]);
+
+        if (value == NULL)
+            value = json_string_value(json_object_get(proxies, names[i][0]));
+        if (value != NULL)
+            (void)setenv(names[i][1], value, 0);
+    }
+    s->no_proxy = sw_asprintf("%s,localhost,127.0.0.0/8,::1",
+                              getenv("no_proxy") != NULL ? getenv("no_proxy") : "");
+}
+
+static int read_daemon(const char *config, json_t **out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/daemon.json", config);
+    json_error_t je;
+    int r = path == NULL ? sw_err_set(err, -ENOMEM, "read daemon.json")
+                         : sw_file_read(path, FILE_MAX, &text, err);
+
+    if (r == 0 && sw_text_clean(&text, err) < 0)
+        return sw_err_wrap(err, "%s", path);
+    if (r != 0 || strspn(sw_buf_str(&text), " \t\r\n") == text.len)
+        return r < 0 ? r : 0;
+    *out = json_loadb(sw_buf_str(&text), text.len, 0, &je);
+    return *out != NULL ? 0
+                        : sw_err_set(err, SW_E_INVALID, "%s: line %d: %s", path, je.line, je.text);
+}
+
+static char *text_of(const json_t *o, const char *key)
+{
+    const char *s = json_string_value(json_object_get(o, key));
+
+    return s == NULL || *s == '\0' ? NULL : sw_strdup(s);
+}
+
+static void take_auth(struct site *s, const json_t *auth)
+{
+    s->user = text_of(auth, "username");
+    s->password = text_of(auth, "password");
+    s->identity = text_of(auth, "identitytoken");
+    s->token = text_of(auth, "registrytoken");
+}
+
+/* Any server: what is said of registries does not count. */
+static int open_web(struct site *s, const char *address, const char *config, struct sw_err *err)
+{
+    const char *host = strstr(address, "://");
+    json_t *daemon = NULL;
+    int r = read_daemon(config, &daemon, err);
+    int n = host != NULL ? (int)(host + 3 - address + (long)strcspn(host + 3, "/?#")) : 0;
+
+    set_proxies(s, json_object_get(daemon, "proxies"));
+    json_decref(daemon);
+    if (r == 0 && (size_t)n >= sizeof(s->ends[0].url))
+        r = sw_err_set(err, SW_E_INVALID, "the address '%.100s..' is too long", address);
+    if (r == 0)
+        (void)snprintf(s->ends[0].url, sizeof(s->ends[0].url), "%.*s", n, address);
+    s->n_ends = 1;
+    s->web = true;
+    return r;
+}
+
+int site_open(struct site *s, const json_t *setup, struct sw_err *err)
+{
+    const char *web = json_string_value(json_object_get(setup, "web"));
+    const char *host = json_string_value(json_object_get(setup, "registry"));
+    const char *config = json_string_value(json_object_get(setup, "config"));
+    char url[SITE_HOST_MAX + 16];
+    json_t *daemon = NULL;
+    int r;
+
+    if (web != NULL && config != NULL)
+        return open_web(s, web, config, err);
+    if (host == NULL || config == NULL || strlen(host) >= sizeof(s->host))
+        return sw_err_set(err, SW_E_INVALID, "no registry is named");
+    strcpy(s->host, host);
+    r = read_daemon(config, &daemon, err);
+    if (r == 0)
+        r = add_mirrors(s, config, json_object_get(setup, "mirrors"), err);
+    if (r == 0)
+        r = add_mirrors(s, config, json_object_get(daemon, "registry-mirrors"), err);
+    add_insecure(s, json_object_get(setup, "insecure"));
+    add_insecure(s, json_object_get(daemon, "insecure-registries"));
+    set_proxies(s, json_object_get(daemon, "proxies"));
+    json_decref(daemon);
+    take_auth(s, json_object_get(setup, "auth"));
+    (void)snprintf(url, sizeof(url), "https://%s", strcmp(host, HUB) == 0 ? HUB_HOST : host);
+    return r == 0 ? add_end(s, config, url, false, err) : r;
+}
+
+/* ---- addresses: without rights --------------------------------------------------------------- */
+
+static struct sw_ip address_of(const struct sockaddr *sa)
+{
+    struct sw_ip ip = { 0 };
+
+    if (sa->sa_family == AF_INET) {
+        ip.len = 4;
+        memcpy(ip.b, &((const struct sockaddr_in *)(const void *)sa)->sin_addr, 4);
+    } else if (sa->sa_family == AF_INET6) {
+        ip.len = 16;
+        memcpy(ip.b, &((const struct sockaddr_in6 *)(const void *)sa)->sin6_addr, 16);
+    }
+    return ip;
+}
+
+static bool is_within(const struct addrinfo *all, struct sw_prefix p)
+{
+    for (const struct addrinfo *a = all; a != NULL; a = a->ai_next)
+        if (sw_prefix_has(p, address_of(a->ai_addr)))
+            return true;
+    return false;
+}
+
+/* By name, with or without its port, or by address. The machine itself always is. */
+static bool is_insecure(const struct site *s, const char *authority)
+{
+    static const char *const own[] = { "127.0.0.0/8", "::1/128" };
+    const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
+    size_t len = authority[0] == '[' ? strcspn(authority, "]") : strcspn(authority, ":/");
+    SW_CLEANUP(sw_free_ptr)
+    char *name = sw_strndup(authority + (authority[0] == '['), len - (authority[0] == '['));
+    struct addrinfo *all = NULL;
+    struct sw_prefix p;
+    bool found = false;
+
+    if (name == NULL)
+        return false;
+    if (getaddrinfo(name, NULL, &hints, &all) != 0)
+        all = NULL;
+    for (size_t i = 0; i < SW_ARRAY_LEN(own); i++)
+        found = found || (sw_prefix_parse(own[i], &p) && is_within(all, p));
+    for (const char *line = sw_buf_str(&s->insecure); !found && *line != '\0';) {
+        char entry[SITE_HOST_MAX];
+        size_t n = strcspn(line, "\n");
+
+        (void)snprintf(entry, sizeof(entry), "%.*s", (int)n, line);
+        found = strcmp(entry, name) == 0 || strcmp(entry, authority) == 0 ||
+                (sw_prefix_or_ip_parse(entry, &p) && is_within(all, p));
+        line += n + 1;
+    }
+    if (all != NULL)
+        freeaddrinfo(all);
+    return found;
+}
+
+int site_settle(struct site *s, struct sw_err *err)
+{
+    struct site_end *last = &s->ends[s->n_ends - 1];
+    char plain[sizeof(last->url)];
+
+    if (s->web)
+        return 0;
+    for (size_t i = 0; i < s->n_ends; i++)
+        s->ends[i].insecure = is_insecure(s, strstr(s->ends[i].url, "://") + 3);
+    if (!last->insecure)
+        return 0;
+    if (s->no_proxy == NULL)
+        return sw_err_set(err, -ENOMEM, "settings of registries");
+    (void)snprintf(plain, sizeof(plain), "http%s", last->url + strlen("https"));
+    last[1] = (struct site_end){ .insecure = true };
+    strcpy(last[1].url, plain);
+    s->n_ends++;
+    return 0;
+}

@@ -1,0 +1,343 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/registry/helper/http.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include <curl/curl.h>
+
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/base/version.h"
+#include "common/rules/shown_url.h"
+
+#define REFUSAL_MAX ((size_t)64 << 10)
+#define CONNECT_MS  15000L
+#define STALL_S     30L /* without a byte */
+#define HOPS_MAX    5
+
+int web_init(struct web *w, struct sw_err *err)
+{
+    w->easy = curl_easy_init();
+    return w->easy != NULL ? 0 : sw_err_set(err, -ENOMEM, "speak to a registry");
+}
+
+void web_fini(struct web *w)
+{
+    curl_easy_cleanup(w->easy);
+}
+
+struct exchange {
+    struct web_call *call;
+    CURL *easy;
+    bool stopped; /* by take() or alive() */
+};
+
+/* ---- what libcurl calls ---------------------------------------------------------------------- */
+
+static size_t on_data(char *data, size_t one, size_t n, void *arg)
+{
+    struct exchange *x = arg;
+    struct web_call *c = x->call;
+
+    n *= one;
+    (void)curl_easy_getinfo(x->easy, CURLINFO_RESPONSE_CODE, &c->status);
+    if (c->status >= 200 && c->status < 300) {
+        x->stopped = c->take != NULL && c->take(c->arg, data, n) < 0;
+        return x->stopped ? CURL_WRITEFUNC_ERROR : n;
+    }
+    if (c->refusal.len + n > REFUSAL_MAX)
+        return CURL_WRITEFUNC_ERROR; /* enough to know why */
+    sw_buf_add(&c->refusal, data, n);
+    return n;
+}
+
+/* Without a way back: a chunk that breaks off may have arrived in part, and must not be sent again as
+ * a whole before the registry was asked. */
+static size_t on_upload(char *to, size_t one, size_t n, void *arg)
+{
+    struct exchange *x = arg;
+    uint64_t left = x->call->file_size - x->call->sent;
+    ssize_t r = pread(x->call->file, to, (size_t)SW_MIN(left, (uint64_t)(n * one)),
+                      (off_t)(x->call->file_from + x->call->sent));
+
+    if (r < 0 || (r == 0 && left > 0))
+        return CURL_READFUNC_ABORT;
+    x->call->sent += (uint64_t)r;
+    return (size_t)r;
+}
+
+static int on_progress(void *arg, curl_off_t a, curl_off_t b, curl_off_t c, curl_off_t d)
+{
+    struct exchange *x = arg;
+
+    (void)a, (void)b, (void)c, (void)d;
+    x->stopped = x->stopped || (x->call->alive != NULL && x->call->alive(x->call->arg) < 0);
+    return x->stopped;
+}
+
+/* ---- one hop --------------------------------------------------------------------------------- */
+
+static void set_blob(CURL *h, CURLoption option, const struct sw_buf *b)
+{
+    struct curl_blob blob = { b->data, b->len, CURL_BLOB_COPY };
+
+    if (b->len > 0)
+        (void)curl_easy_setopt(h, option, &blob);
+}
+
+/* The system's authorities count as well: libcurl looks them up in their folder. */
+static void set_trust(CURL *h, const struct site_end *e, bool known)
+{
+    if (e->insecure) {
+        (void)curl_easy_setopt(h, CURLOPT_SSL_VERIFYPEER, 0L);
+        (void)curl_easy_setopt(h, CURLOPT_SSL_VERIFYHOST, 0L);
+    }
+    set_blob(h, CURLOPT_CAINFO_BLOB, &e->ca);
+    if (known) {
+        set_blob(h, CURLOPT_SSLCERT_BLOB, &e->cert);
+        set_blob(h, CURLOPT_SSLKEY_BLOB, &e->key);
+    }
+}
+
+static struct curl_slist *add(struct curl_slist *all, const char *name, const char *value)
+{
+    SW_CLEANUP(sw_free_ptr) char *line = value == NULL ? NULL : sw_asprintf("%s: %s", name, value);
+    struct curl_slist *grown = line == NULL ? NULL : curl_slist_append(all, line);
+
+    return grown != NULL ? grown : all;
+}
+
+static struct curl_slist *headers(const struct web_call *c)
+{
+    struct curl_slist *all = curl_slist_append(NULL, "Expect:");
+    char range[64];
+
+    all = add(all, "Accept", c->accept);
+    all = add(all, "Content-Type", c->type);
+    if (!c->elsewhere)
+        all = add(all, "Authorization", c->authorization);
+    if (c->ranged && c->file_size > 0) {
+        (void)snprintf(range, sizeof(range), "%llu-%llu", (unsigned long long)c->file_from,
+                       (unsigned long long)(c->file_from + c->file_size - 1));
+        all = add(all, "Content-Range", range);
+    }
+    if (c->from > 0) {
+        (void)snprintf(range, sizeof(range), "bytes=%llu-", (unsigned long long)c->from);
+        all = add(all, "Range", range);
+    }
+    return all;
+}
+
+static void set_call(CURL *h, struct exchange *x)
+{
+    const struct web_call *c = x->call;
+
+    if (strcmp(c->method, "HEAD") == 0) {
+        (void)curl_easy_setopt(h, CURLOPT_NOBODY, 1L);
+    } else if (c->file >= 0) {
+        (void)curl_easy_setopt(h, CURLOPT_UPLOAD, 1L);
+        (void)curl_easy_setopt(h, CURLOPT_READFUNCTION, on_upload);
+        (void)curl_easy_setopt(h, CURLOPT_READDATA, x);
+        (void)curl_easy_setopt(h, CURLOPT_INFILESIZE_LARGE, (curl_off_t)c->file_size);
+        (void)curl_easy_setopt(h, CURLOPT_CUSTOMREQUEST, c->method);
+    } else if (strcmp(c->method, "GET") != 0) {
+        (void)curl_easy_setopt(h, CURLOPT_POSTFIELDS, c->form != NULL ? c->form : "");
+        (void)curl_easy_setopt(h, CURLOPT_CUSTOMREQUEST, c->method);
+    }
+    (void)curl_easy_setopt(h, CURLOPT_WRITEFUNCTION, on_data);
+    (void)curl_easy_setopt(h, CURLOPT_WRITEDATA, x);
+    (void)curl_easy_setopt(h, CURLOPT_XFERINFOFUNCTION, on_progress);
+    (void)curl_easy_setopt(h, CURLOPT_XFERINFODATA, x);
+    (void)curl_easy_setopt(h, CURLOPT_NOPROGRESS, 0L);
+}
+
+static void set_manners(CURL *h, const struct site *s, const char *url, char *why)
+{
+    SW_CLEANUP(sw_free_ptr) char *agent = sw_asprintf("swarm/%s", sw_version);
+
+    (void)curl_easy_setopt(h, CURLOPT_URL, url);
+    (void)curl_easy_setopt(h, CURLOPT_PROTOCOLS_STR, "http,https");
+    (void)curl_easy_setopt(h, CURLOPT_USERAGENT, agent);
+    (void)curl_easy_setopt(h, CURLOPT_NOPROXY, s->no_proxy);
+    (void)curl_easy_setopt(h, CURLOPT_NOSIGNAL, 1L);
+    (void)curl_easy_setopt(h, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
+    (void)curl_easy_setopt(h, CURLOPT_LOW_SPEED_LIMIT, 1L);
+    (void)curl_easy_setopt(h, CURLOPT_LOW_SPEED_TIME, STALL_S);
+    (void)curl_easy_setopt(h, CURLOPT_BUFFERSIZE, 65536L);
+    (void)curl_easy_setopt(h, CURLOPT_ERRORBUFFER, why);
+}
+
+/* ---- its answer ------------------------------------------------------------------------------ */
+
+static const char *header(CURL *h, const char *name, size_t nth)
+{
+    struct curl_header *found = NULL;
+
+    return curl_easy_header(h, name, nth, CURLH_HEADER, -1, &found) == CURLHE_OK ? found->value
+                                                                                 : NULL;
+}
+
+/* An address relative to the one that was asked. */
+static void resolve(const char *base, const char *where, char out[WEB_URL_MAX])
+{
+    CURLU *u = curl_url();
+    char *whole = NULL;
+
+    out[0] = '\0';
+    if (u != NULL && curl_url_set(u, CURLUPART_URL, base, 0) == CURLUE_OK &&
+        curl_url_set(u, CURLUPART_URL, where, 0) == CURLUE_OK &&
+        curl_url_get(u, CURLUPART_URL, &whole, 0) == CURLUE_OK && strlen(whole) < WEB_URL_MAX)
+        strcpy(out, whole);
+    curl_free(whole);
+    curl_url_cleanup(u);
+}
+
+/* "0-99": a hundred bytes; but "0-0": none. Some write "bytes=" before it. */
+static uint64_t received(const char *range)
+{
+    const char *last = strchr(range, '-');
+    uint64_t n = last != NULL ? strtoull(last + 1, NULL, 10) : 0;
+
+    return n > 0 ? n + 1 : 0;
+}
+
+static void read_headers(CURL *h, const char *url, struct web_call *c)
+{
+    const char *type = header(h, "Content-Type", 0);
+    const char *digest = header(h, "Docker-Content-Digest", 0);
+    const char *where = header(h, "Location", 0);
+    const char *link = header(h, "Link", 0);
+    const char *after = header(h, "Retry-After", 0);
+    const char *range = header(h, "Range", 0);
+    const char *modified = header(h, "Last-Modified", 0);
+    time_t when = modified != NULL ? curl_getdate(modified, NULL) : 0;
+    curl_off_t wait = 0;
+
+    c->modified_s = when > 0 ? when : 0;
+    (void)curl_easy_getinfo(h, CURLINFO_RESPONSE_CODE, &c->status);
+    (void)snprintf(c->media_type, sizeof(c->media_type), "%.*s",
+                   type != NULL ? (int)strcspn(type, "; ") : 0, type != NULL ? type : "");
+    (void)snprintf(c->digest, sizeof(c->digest), "%s", digest != NULL ? digest : "");
+    c->received = range != NULL ? received(range) : 0;
+    c->where[0] = '\0';
+    if (where != NULL) {
+        resolve(url, where, c->where);
+    } else if (link != NULL && *link == '<' && strstr(link, "rel=\"next\"") != NULL) {
+        SW_CLEANUP(sw_free_ptr) char *next = sw_strndup(link + 1, strcspn(link + 1, ">"));
+
+        resolve(url, next != NULL ? next : "", c->where);
+    }
+    if (after != NULL && curl_easy_getinfo(h, CURLINFO_RETRY_AFTER, &wait) == CURLE_OK)
+        c->retry_after_s = (long)wait;
+    memset(&c->challenge, 0, sizeof(c->challenge));
+    for (size_t i = 0; header(h, "WWW-Authenticate", i) != NULL; i++)
+        challenge_add(&c->challenge, header(h, "WWW-Authenticate", i));
+}
+
+static int no_answer(struct web_call *c, CURL *h, const char *url, CURLcode code, const char *why,
+                     struct sw_err *err)
+{
+    long tunnel = 0; /* a proxy's answer */
+
+    (void)curl_easy_getinfo(h, CURLINFO_HTTP_CONNECTCODE, &tunnel);
+    c->no_answer = code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST ||
+                   code == CURLE_COULDNT_RESOLVE_PROXY || code == CURLE_SSL_CONNECT_ERROR ||
+                   code == CURLE_PEER_FAILED_VERIFICATION || code == CURLE_GOT_NOTHING ||
+                   code == CURLE_OPERATION_TIMEDOUT || tunnel >= 300;
+    return sw_err_set(err, SW_E_UNAVAILABLE, "%s \"%s\": %s", c->method, sw_shown_url(url).s,
+                      *why != '\0' ? why : curl_easy_strerror(code));
+}
+
+static int hop(struct web *w, const struct site *s, const struct site_end *e, const char *url,
+               struct web_call *c, struct sw_err *err)
+{
+    char why[CURL_ERROR_SIZE] = "";
+    struct exchange x = { .call = c, .easy = w->easy };
+    struct curl_slist *list = headers(c);
+    CURLcode code;
+
+    curl_easy_reset(w->easy);
+    set_manners(w->easy, s, url, why);
+    set_trust(w->easy, e, web_same_server(url, e->url));
+    set_call(w->easy, &x);
+    (void)curl_easy_setopt(w->easy, CURLOPT_HTTPHEADER, list);
+    sw_buf_clear(&c->refusal);
+    c->status = 0;
+    c->sent = 0;
+    c->retry_after_s = -1;
+    code = curl_easy_perform(w->easy);
+    curl_slist_free_all(list);
+    read_headers(w->easy, url, c);
+    if (x.stopped)
+        return sw_err_set(err, SW_E_CANCELED, "canceled");
+    if (code == CURLE_OK || (code == CURLE_WRITE_ERROR && c->status >= 300))
+        return 0;
+    return no_answer(c, w->easy, url, code, why, err);
+}
+
+/* ---- redirects ------------------------------------------------------------------------------- */
+
+static bool is_redirect(const struct web_call *c)
+{
+    return (c->status == 301 || c->status == 302 || c->status == 303 || c->status == 307 ||
+            c->status == 308) &&
+           c->where[0] != '\0' && c->file < 0 &&
+           (strcmp(c->method, "GET") == 0 || strcmp(c->method, "HEAD") == 0);
+}
+
+static char *part(CURLU *u, CURLUPart what)
+{
+    char *text = NULL;
+
+    return curl_url_get(u, what, &text, CURLU_DEFAULT_PORT) == CURLUE_OK ? text : NULL;
+}
+
+bool web_same_server(const char *a, const char *b)
+{
+    static const CURLUPart parts[] = { CURLUPART_SCHEME, CURLUPART_HOST, CURLUPART_PORT };
+    CURLU *ua = curl_url();
+    CURLU *ub = curl_url();
+    bool same = ua != NULL && ub != NULL && curl_url_set(ua, CURLUPART_URL, a, 0) == CURLUE_OK &&
+                curl_url_set(ub, CURLUPART_URL, b, 0) == CURLUE_OK;
+
+    for (size_t i = 0; same && i < SW_ARRAY_LEN(parts); i++) {
+        char *pa = part(ua, parts[i]);
+        char *pb = part(ub, parts[i]);
+
+        same = pa != NULL && pb != NULL && strcasecmp(pa, pb) == 0;
+        curl_free(pa);
+        curl_free(pb);
+    }
+    curl_url_cleanup(ua);
+    curl_url_cleanup(ub);
+    return same;
+}
+
+int web_ask(struct web *w, const struct site *s, const struct site_end *e, struct web_call *c,
+            struct sw_err *err)
+{
+    char url[WEB_URL_MAX];
+
+    if (strlen(c->url) >= sizeof(url))
+        return sw_err_set(err, SW_E_PROTOCOL, "an address of the registry is too long");
+    strcpy(url, c->url);
+    c->no_answer = false;
+    c->elsewhere = false;
+    for (unsigned i = 0; i <= HOPS_MAX; i++) {
+        int r = hop(w, s, e, url, c, err);
+
+        if (r < 0 || !is_redirect(c))
+            return r;
+        if (strncmp(url, "https:", 6) == 0 && strncmp(c->where, "https:", 6) != 0 && !e->insecure)
+            return sw_err_set(err, SW_E_PROTOCOL, "the registry points from https to %s",
+                              sw_shown_url(c->where).s);
+        c->elsewhere = c->elsewhere || !web_same_server(url, c->where);
+        strcpy(url, c->where);
+    }
+    return sw_err_set(err, SW_E_PROTOCOL, "the registry points from one place to the next");
+}

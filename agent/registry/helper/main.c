@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * main.c - swarm-registry: speaks to one registry while something is pulled or pushed.
+ *
+ * It reads the settings as root, which keys may need, and then gives up all rights before the first
+ * byte goes out: what strangers send is read by nobody. */
+#include <errno.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include <curl/curl.h>
+
+#include "agent/registry/helper/clone.h"
+#include "agent/registry/helper/confine.h"
+#include "agent/registry/helper/serve.h"
+#include "agent/registry/protocol.h"
+#include "agent/unpack/frame.h"
+#include "common/base/macro.h"
+#include "common/base/version.h"
+#include "common/io/unixsock.h"
+
+static const char usage[] = "Usage: swarm-registry [OPTION]\n\n"
+                            "Speaks to a registry, without rights, while an image is pulled or "
+                            "pushed. Started by swarmd, which\n"
+                            "gives its orders by a socket as standard input.\n\n"
+                            "Options:\n"
+                            "  -h, --help                  Print this help and exit\n"
+                            "      --version               Print the version and exit\n";
+
+static struct site site;
+static struct sw_err wrong; /* with the settings: every order is told */
+
+static void refuse_all(int socket)
+{
+    char text[64];
+    int fds[SW_UNIX_FDS_MAX];
+    char words[SW_ERR_MSG_MAX + 16];
+    size_t n = 0;
+
+    (void)snprintf(words, sizeof(words), "%d %s", wrong.code, wrong.msg);
+    while (sw_unix_recv(socket, text, sizeof(text), fds, &n) > 0) {
+        if (n > 0)
+            (void)frame_write(fds[0], FRAME_ERROR, words, strlen(words));
+        for (size_t i = 0; i < n; i++)
+            (void)close(fds[i]);
+    }
+    (void)close(socket);
+}
+
+static void *on_lane(void *arg)
+{
+    int socket = (int)(intptr_t)arg;
+
+    if (wrong.code != 0)
+        refuse_all(socket);
+    else
+        serve_lane(&site, socket);
+    return NULL;
+}
+
+static int start_lane(int socket)
+{
+    pthread_t thread;
+
+    if (pthread_create(&thread, NULL, on_lane, (void *)(intptr_t)socket) != 0)
+        return -1;
+    return pthread_detach(thread);
+}
+
+static int set_up(const char *text, size_t n)
+{
+    json_t *setup = json_loadb(text, n, 0, NULL);
+    const char *folder = json_string_value(json_object_get(setup, "clone"));
+    bool git;
+
+    if (setup == NULL)
+        return -1;
+    if (site_open(&site, setup, &wrong) == 0 && folder != NULL)
+        (void)clone_prepare(folder, CONFINE_USER, &wrong);
+    git = folder != NULL;
+    json_decref(setup);
+    if (confine(git ? CLONE_FILE_BYTES : 0) < 0)
+        return -1;
+    if (wrong.code == 0)
+        (void)site_settle(&site, &wrong);
+    return 0;
+}
+
+static int serve(void)
+{
+    static char text[ORDER_MAX];
+    int fds[SW_UNIX_FDS_MAX];
+    size_t n;
+    ssize_t r = sw_unix_recv(0, text, sizeof(text), fds, &n);
+
+    if (r == -ENOTSOCK)
+        (void)fputs("swarm-registry: standard input is no socket: swarmd starts this program\n"
+                    "See 'swarm-registry --help'.\n",
+                    stderr);
+    if (r <= 0)
+        return r < 0 ? 2 : 0;
+    (void)signal(SIGPIPE, SIG_IGN);
+    if (curl_global_init(CURL_GLOBAL_DEFAULT) != 0 || set_up(text, (size_t)r) < 0)
+        return 1;
+    explicit_bzero(text, sizeof(text));
+    while (sw_unix_recv(0, text, sizeof(text), fds, &n) > 0)
+        for (size_t i = 0; i < n; i++)
+            if (start_lane(fds[i]) < 0)
+                return 1;
+    return 0; /* with all that is under way: nobody waits for it */
+}
+
+int main(int argc, char **argv)
+{
+    if (argc == 2 && strcmp(argv[1], "--version") == 0) {
+        (void)fputs("swarm-registry ", stdout);
+        (void)puts(sw_version);
+        return 0;
+    }
+    if (argc == 2 && (strcmp(argv[1], "--help") == 0 || strcmp(argv[1], "-h") == 0)) {
+        (void)fputs(usage, stdout);
+        return 0;
+    }
+    if (argc > 1) {
+        (void)fputs("swarm-registry: wants no arguments\n"
+                    "See 'swarm-registry --help'.\n",
+                    stderr);
+        return 2;
+    }
+    return serve();
+}

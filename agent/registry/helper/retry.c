@@ -1,0 +1,259 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/registry/helper/retry.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include <jansson.h>
+
+#include "agent/registry/protocol.h"
+#include "agent/unpack/frame.h"
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
+#include "common/crypto/secret.h"
+#include "common/io/backoff.h"
+#include "common/rules/shown_url.h"
+
+#define SENT_MS       100
+#define WAIT_FIRST_MS 300
+#define WAIT_MAX_MS   15000
+#define WAIT_ASKED_S  60 /* a registry that wants more is told of instead */
+
+void lane_call_fini(struct lane_call *c)
+{
+    sw_buf_fini(&c->web.refusal);
+}
+
+void lane_forget(struct lane *l)
+{
+    if (l->pass != NULL)
+        sw_wipe(l->pass, strlen(l->pass));
+    sw_free(l->pass);
+    l->pass = NULL;
+}
+
+/* ---- refusals -------------------------------------------------------------------------------- */
+
+/* MANIFEST_UNKNOWN -> "manifest unknown", as docker writes it. */
+static void words_of(const char *code, char out[64])
+{
+    size_t n = 0;
+
+    for (; code[n] != '\0' && n < 63; n++)
+        out[n] = code[n] == '_' ? ' ' : (char)tolower((unsigned char)code[n]);
+    out[n] = '\0';
+}
+
+static int code_of(long status)
+{
+    switch (status) {
+    case 401:
+        return SW_E_UNAUTHORIZED;
+    case 403:
+        return SW_E_PERMISSION;
+    case 404:
+        return SW_E_NOT_FOUND;
+    default:
+        return status >= 500 || status == 429 ? SW_E_UNAVAILABLE : SW_E_PROTOCOL;
+    }
+}
+
+/* Another server's words may be about what only we can reach: they stay here. */
+int refusal_err(const struct web_call *c, struct sw_err *err)
+{
+    json_t *o = c->elsewhere ? NULL : json_loadb(sw_buf_str(&c->refusal), c->refusal.len, 0, NULL);
+    const json_t *first = json_array_get(json_object_get(o, "errors"), 0);
+    const char *code = json_string_value(json_object_get(first, "code"));
+    const char *message = json_string_value(json_object_get(first, "message"));
+    char words[64] = "";
+    int r = code_of(c->status);
+
+    if (code != NULL)
+        words_of(code, words);
+    if (words[0] != '\0')
+        (void)sw_err_set(err, r, "%s: %.300s", words, message != NULL ? message : words);
+    else
+        (void)sw_err_set(err, r, "%s \"%s\": the server answers with status %ld", c->method,
+                         sw_shown_url(c->url).s, c->status);
+    json_decref(o);
+    return r;
+}
+
+/* ---- again and again ------------------------------------------------------------------------- */
+
+struct asking {
+    struct lane *lane;
+    struct lane_call *call;
+    uint64_t got;  /* bytes of the body, those before @from included */
+    uint64_t skip; /* of this answer: it began too early */
+    bool begun;    /* this answer was looked at */
+    struct sw_backoff pause;
+    unsigned tries;
+    bool introduced; /* the registry knows who asks */
+};
+
+static int tell_alive(struct lane *l)
+{
+    int64_t now = sw_mono_ns();
+
+    if (now - l->told_ns < ORDER_ALIVE_MS * SW_NS_PER_MS)
+        return 0;
+    l->told_ns = now;
+    return frame_write(l->report, FRAME_ALIVE, NULL, 0);
+}
+
+/* Of an upload: how much of the file is gone. */
+static int tell_sent(struct lane *l, const struct lane_call *c)
+{
+    int64_t now = sw_mono_ns();
+    char text[32];
+
+    if (now - l->told_ns < SENT_MS * SW_NS_PER_MS)
+        return 0;
+    l->told_ns = now;
+    (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)(c->file_from + c->web.sent));
+    return frame_write(l->report, FRAME_DATA, text, strlen(text));
+}
+
+static int on_alive(void *arg)
+{
+    const struct asking *a = arg;
+
+    return a->call->file >= 0 ? tell_sent(a->lane, a->call) : tell_alive(a->lane);
+}
+
+static int on_take(void *arg, const void *data, size_t n)
+{
+    struct asking *a = arg;
+    const char *p = data;
+    size_t drop;
+
+    if (!a->begun) { /* a server may not know of ranges, and begins from the start */
+        a->begun = true;
+        a->skip = a->call->web.status == 206 ? 0 : a->got;
+    }
+    drop = (size_t)SW_MIN(a->skip, (uint64_t)n);
+    a->skip -= drop;
+    a->got += n - drop;
+    a->tries = 0;
+    sw_backoff_reset(&a->pause);
+    a->lane->told_ns = sw_mono_ns();
+    return n == drop || a->call->take == NULL ? 0 : a->call->take(a->call->arg, p + drop, n - drop);
+}
+
+static int pause_ms(struct asking *a, uint64_t ms, struct sw_err *err)
+{
+    int64_t end = sw_mono_ns() + (int64_t)ms * SW_NS_PER_MS;
+
+    while (sw_mono_ns() < end) {
+        const struct timespec t = { 0, 50 * SW_NS_PER_MS };
+
+        if (tell_alive(a->lane) < 0)
+            return sw_err_set(err, SW_E_CANCELED, "canceled");
+        (void)nanosleep(&t, NULL);
+    }
+    return 0;
+}
+
+static int ask_once(struct asking *a, struct sw_err *err)
+{
+    struct lane *l = a->lane;
+    struct lane_call *c = a->call;
+    const struct site_end *e = &l->site->ends[l->end];
+    bool absolute = c->path[0] != '/';
+    char url[WEB_URL_MAX];
+    int r;
+
+    if (snprintf(url, sizeof(url), "%s%s", absolute ? "" : e->url, c->path) >= (int)sizeof(url))
+        return sw_err_set(err, SW_E_PROTOCOL, "an address of the registry is too long");
+    c->web.method = c->method;
+    c->web.url = url;
+    c->web.accept = c->accept;
+    c->web.type = c->type;
+    c->web.form = c->form;
+    c->web.file = c->file;
+    c->web.file_from = c->file_from;
+    c->web.file_size = c->file_size;
+    c->web.ranged = c->ranged;
+    c->web.authorization = !absolute || web_same_server(url, e->url) ? l->pass : NULL;
+    c->web.from = a->got;
+    c->web.take = on_take;
+    c->web.alive = on_alive;
+    c->web.arg = a;
+    a->begun = false;
+    r = web_ask(&l->web, l->site, e, &c->web, err);
+    if (r == 0 && c->web.status >= 300)
+        r = refusal_err(&c->web, err);
+    else if (r == 0 && c->size > 0 && a->got < c->size && strcmp(c->method, "GET") == 0)
+        r = sw_err_set(err, SW_E_UNAVAILABLE, "the answer ends after %llu of %llu bytes",
+                       (unsigned long long)a->got, (unsigned long long)c->size);
+    c->web.url = c->path;
+    if (!c->web.no_answer)
+        l->answered = true;
+    return r;
+}
+
+/* Return: whether somebody else can be asked. */
+static bool next_end(struct asking *a)
+{
+    struct lane *l = a->lane;
+
+    if (l->end + 1 >= l->site->n_ends || (l->answered && !l->site->ends[l->end].mirror))
+        return false;
+    l->end++;
+    l->answered = false;
+    lane_forget(l);
+    a->introduced = false;
+    a->tries = 0;
+    return true;
+}
+
+/* Return: 0: once more; < 0: that was it. */
+static int after(struct asking *a, int r, struct sw_err *err)
+{
+    const struct web_call *w = &a->call->web;
+    struct sw_err why = *err;
+    uint64_t ms;
+
+    if (r == SW_E_CANCELED)
+        return r;
+    if (w->status == 401 && !a->introduced && !w->elsewhere) {
+        a->introduced = true;
+        if (token_get(a->lane, a->call, err) == 0)
+            return 0;
+        r = err->code;
+        why = *err;
+    }
+    if (next_end(a))
+        return 0;
+    *err = why;
+    if (r != SW_E_UNAVAILABLE || a->call->once || ++a->tries >= LANE_TRIES ||
+        (w->no_answer && !a->lane->answered))
+        return r;
+    ms = sw_backoff_next(&a->pause, sw_random_unit());
+    if (w->status >= 400 && w->retry_after_s > WAIT_ASKED_S)
+        return sw_err_set(err, r, "%.300s; it may be asked again in %ld s", why.msg,
+                          w->retry_after_s);
+    if (w->status >= 400 && w->retry_after_s >= 0)
+        ms = (uint64_t)w->retry_after_s * 1000;
+    return pause_ms(a, ms, err);
+}
+
+int lane_ask(struct lane *l, struct lane_call *c, struct sw_err *err)
+{
+    struct asking a = { .lane = l, .call = c, .got = c->from };
+    int r;
+
+    sw_backoff_init(&a.pause, WAIT_FIRST_MS, WAIT_MAX_MS);
+    do {
+        r = ask_once(&a, err);
+        if (r == 0)
+            return 0;
+        r = after(&a, r, err);
+    } while (r == 0);
+    return r;
+}

@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/registry/helper/serve.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "agent/registry/helper/retry.h"
+#include "agent/registry/protocol.h"
+#include "agent/unpack/frame.h"
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
+#include "common/io/unixsock.h"
+
+#define MANIFEST_MAX ((size_t)4 << 20)
+#define TAGS_MAX     ((size_t)8 << 20)
+
+struct pass_on {
+    struct lane *lane;
+    uint64_t left; /* of what may come */
+};
+
+static int on_piece(void *arg, const void *data, size_t n)
+{
+    struct pass_on *p = arg;
+    const char *at = data;
+
+    if (n > p->left)
+        return -1;
+    p->left -= n;
+    while (n > 0) {
+        size_t piece = SW_MIN(n, (size_t)FRAME_MAX);
+
+        if (frame_write(p->lane->report, FRAME_DATA, at, piece) < 0)
+            return -1;
+        at += piece;
+        n -= piece;
+    }
+    return 0;
+}
+
+static int too_large(const struct pass_on *p, uint64_t limit, const char *what, struct sw_err *err)
+{
+    return err->code == SW_E_CANCELED && p->left < limit
+               ? sw_err_set(err, SW_E_INVALID, "%s is larger than %llu bytes", what,
+                            (unsigned long long)limit)
+               : err->code;
+}
+
+/* ---- orders ---------------------------------------------------------------------------------- */
+
+static int do_manifest(struct lane *l, const struct order *o, json_t *out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/v2/%s/manifests/%s", o->repo, o->what);
+    struct pass_on to = { l, MANIFEST_MAX };
+    struct lane_call c = { .method = "GET",
+                           .path = path,
+                           .accept = SERVE_MANIFESTS,
+                           .repo = o->repo,
+                           .actions = "pull",
+                           .file = -1,
+                           .take = on_piece,
+                           .arg = &to };
+    int r = path == NULL ? sw_err_set(err, -ENOMEM, "get a manifest") : lane_ask(l, &c, err);
+
+    if (r < 0)
+        r = too_large(&to, MANIFEST_MAX, "the manifest", err);
+    (void)json_object_set_new(out, "type", json_string(c.web.media_type));
+    lane_call_fini(&c);
+    return r;
+}
+
+static int do_blob(struct lane *l, const struct order *o, json_t *out, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/v2/%s/blobs/%s", o->repo, o->what);
+    uint64_t from = (uint64_t)json_integer_value(json_object_get(o->all, "from"));
+    struct pass_on to = { l, o->size - from };
+    struct lane_call c = { .method = "GET",
+                           .path = path,
+                           .repo = o->repo,
+                           .actions = "pull",
+                           .file = -1,
+                           .from = from,
+                           .size = o->size,
+                           .take = on_piece,
+                           .arg = &to };
+    int r = path == NULL ? sw_err_set(err, -ENOMEM, "get a blob") : lane_ask(l, &c, err);
+
+    (void)out;
+    if (r < 0)
+        r = too_large(&to, o->size - from, o->what, err);
+    lane_call_fini(&c);
+    return r;
+}
+
+static int on_text(void *arg, const void *data, size_t n)
+{
+    struct sw_buf *b = arg;
+
+    if (b->len + n > TAGS_MAX)
+        return -1;
+    sw_buf_add(b, data, n);
+    return 0;
+}
+
+static int tell_tags(struct lane *l, const struct sw_buf *text, struct sw_err *err)
+{
+    json_t *o = json_loadb(sw_buf_str(text), text->len, 0, NULL);
+    const json_t *tags = json_object_get(o, "tags");
+    int r = o != NULL ? 0 : sw_err_set(err, SW_E_PROTOCOL, "the registry's list of tags is none");
+
+    for (size_t i = 0; r == 0 && i < json_array_size(tags); i++) {
+        const char *tag = json_string_value(json_array_get(tags, i));
+
+        if (tag != NULL && frame_write(l->report, FRAME_DATA, tag, strlen(tag) + 1) < 0)
+            r = sw_err_set(err, SW_E_CANCELED, "canceled");
+    }
+    json_decref(o);
+    return r;
+}
+
+/* Page by page; the registry says where the next one is. */
+static int do_tags(struct lane *l, const struct order *o, json_t *out, struct sw_err *err)
+{
+    char path[WEB_URL_MAX];
+    int r = 0;
+
+    (void)out;
+    (void)snprintf(path, sizeof(path), "/v2/%s/tags/list", o->repo);
+    for (unsigned pages = 0; r == 0 && path[0] != '\0' && pages < 1000; pages++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+        struct lane_call c = { .method = "GET",
+                               .path = path,
+                               .repo = o->repo,
+                               .actions = "pull",
+                               .file = -1,
+                               .take = on_text,
+                               .arg = &text };
+
+        r = lane_ask(l, &c, err);
+        if (r == 0)
+            r = tell_tags(l, &text, err);
+        lane_call_fini(&c);
+        (void)snprintf(path, sizeof(path), "%s",
+                       web_same_server(c.web.where, l->site->ends[l->end].url) ? c.web.where : "");
+    }
+    return r;
+}
+
+/* Does the registry take these credentials? A token that is good for later may come instead of
+ * them. */
+static int do_login(struct lane *l, const struct order *o, json_t *out, struct sw_err *err)
+{
+    char *refresh = NULL;
+    struct lane_call c = {
+        .method = "GET", .path = "/v2/", .file = -1, .refresh = &refresh, .once = true
+    };
+    int r = lane_ask(l, &c, err);
+
+    (void)o;
+    (void)json_object_set_new(out, "identity", json_string(refresh != NULL ? refresh : ""));
+    sw_free(refresh);
+    lane_call_fini(&c);
+    return r;
+}
+
+static const struct {
+    const char *name;
+    int (*run)(struct lane *l, const struct order *o, json_t *out, struct sw_err *err);
+} orders[] = {
+    { "manifest", do_manifest },   { "blob", do_blob },       { "tags", do_tags },
+    { "login", do_login },         { "has", upload_has },     { "upload", upload_blob },
+    { "put", upload_manifest },    { "copy", copy_manifest }, { "search", search },
+    { "clone", clone_repository }, { "get", download_file },
+};
+
+/* ---- their way ------------------------------------------------------------------------------- */
+
+/* What another lane has found out. */
+static void take_pass(struct lane *l, const json_t *pass)
+{
+    const char *text = json_string_value(json_object_get(pass, "authorization"));
+    size_t end = (size_t)json_integer_value(json_object_get(pass, "end"));
+
+    if (pass == NULL || l->answered || end >= l->site->n_ends)
+        return;
+    l->end = end;
+    l->answered = true;
+    sw_free(l->pass);
+    l->pass = sw_strdup(text);
+}
+
+static void give_pass(const struct lane *l, json_t *out)
+{
+    (void)json_object_set_new(
+        out, "pass", json_pack("{s:I, s:s?}", "end", (json_int_t)l->end, "authorization", l->pass));
+}
+
+static int run(struct lane *l, const json_t *all, int file, json_t *out, struct sw_err *err)
+{
+    const char *name = json_string_value(json_object_get(all, "do"));
+    struct order o = { .all = all,
+                       .repo = json_string_value(json_object_get(all, "repo")),
+                       .what = json_string_value(json_object_get(all, "what")),
+                       .size = (uint64_t)json_integer_value(json_object_get(all, "size")),
+                       .file = file };
+
+    take_pass(l, json_object_get(all, "pass"));
+    for (size_t i = 0; name != NULL && i < SW_ARRAY_LEN(orders); i++)
+        if (strcmp(orders[i].name, name) == 0)
+            return orders[i].run(l, &o, out, err);
+    return sw_err_set(err, SW_E_PROTOCOL, "no such order");
+}
+
+static void report(const struct lane *l, int r, json_t *out, const struct sw_err *err)
+{
+    char text[SW_ERR_MSG_MAX + 16];
+    char *json;
+
+    if (r < 0) {
+        (void)snprintf(text, sizeof(text), "%d %s", r, err->msg);
+        (void)frame_write(l->report, FRAME_ERROR, text, strlen(text));
+        return;
+    }
+    give_pass(l, out);
+    json = json_dumps(out, JSON_COMPACT);
+    if (json != NULL)
+        (void)frame_write(l->report, FRAME_DONE, json, strlen(json));
+    free(json); /* jansson's */
+}
+
+static void serve(struct lane *l, const char *text, size_t n, int file)
+{
+    json_t *order = json_loadb(text, n, 0, NULL);
+    json_t *out = json_object();
+    struct sw_err err = { 0 };
+
+    l->told_ns = sw_mono_ns();
+    report(l, run(l, order, file, out, &err), out, &err);
+    json_decref(out);
+    json_decref(order);
+}
+
+void serve_lane(const struct site *s, int socket)
+{
+    struct lane l = { .site = s };
+    SW_CLEANUP(sw_free_ptr) char *text = sw_malloc(ORDER_MAX);
+    struct sw_err err;
+    int fds[SW_UNIX_FDS_MAX];
+    size_t n = 0;
+    ssize_t r;
+
+    if (text != NULL && web_init(&l.web, &err) == 0) {
+        while ((r = sw_unix_recv(socket, text, ORDER_MAX, fds, &n)) > 0 && n > 0) {
+            l.report = fds[0];
+            serve(&l, text, (size_t)r, n > 1 ? fds[1] : -1);
+            for (size_t i = 0; i < n; i++)
+                (void)close(fds[i]);
+        }
+        web_fini(&l.web);
+    }
+    (void)close(socket);
+    sw_free(l.pass);
+}

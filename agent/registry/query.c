@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/registry/query.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#include "agent/registry/helper_setup.h"
+#include "common/base/alloc.h"
+
+static void ask(void *arg)
+{
+    struct registry_ask *a = arg;
+    struct run run;
+    int r = run_open(&run, a->program, a->setup, a->cancel_fd, &a->err);
+
+    if (r == 0)
+        r = a->run(a, &run, &a->answer, &a->err);
+    run_close(&run);
+    if (r == 0)
+        a->err.code = 0;
+    (void)uv_async_send(&a->ended);
+}
+
+static void ask_free(struct registry_ask *a)
+{
+    json_decref(a->setup);
+    json_decref(a->answer);
+    sw_free(a->program);
+    sw_free(a->repo);
+    sw_free(a->what);
+    sw_close_ptr(&a->cancel_fd);
+    sw_free(a);
+}
+
+static void on_closed(uv_handle_t *h)
+{
+    struct registry_ask *a = h->data;
+
+    if (--a->open_handles == 0)
+        ask_free(a);
+}
+
+static void close_all(struct registry_ask *a)
+{
+    uv_close((uv_handle_t *)&a->ended, on_closed);
+    uv_close((uv_handle_t *)&a->deadline, on_closed);
+}
+
+static void on_ended(uv_async_t *async)
+{
+    struct registry_ask *a = async->data;
+
+    (void)uv_thread_join(&a->thread);
+    if (a->late && a->err.code != 0)
+        (void)sw_err_set(&a->err, SW_E_DEADLINE, "the registry does not answer");
+    if (a->done != NULL)
+        a->done(a->arg, a->answer, a->err.code != 0 ? &a->err : NULL);
+    close_all(a);
+}
+
+static void stop(struct registry_ask *a)
+{
+    uint64_t one = 1;
+
+    (void)!write(a->cancel_fd, &one, sizeof(one));
+}
+
+static void on_late(uv_timer_t *t)
+{
+    struct registry_ask *a = t->data;
+
+    a->late = true;
+    stop(a);
+}
+
+void registry_ask_cancel(struct registry_ask *a)
+{
+    a->done = NULL;
+    stop(a);
+}
+
+int registry_ask_start(struct registry_ask *a, struct uv_loop_s *loop, uint64_t deadline_ms,
+                       struct sw_err *err)
+{
+    a->cancel_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    if (a->cancel_fd < 0 || a->program == NULL || a->setup == NULL || a->repo == NULL ||
+        a->what == NULL) {
+        ask_free(a);
+        return sw_err_set(err, -ENOMEM, "ask a registry");
+    }
+    a->ended.data = a;
+    a->deadline.data = a;
+    a->open_handles = 2;
+    (void)uv_async_init(loop, &a->ended, on_ended);
+    (void)uv_timer_init(loop, &a->deadline);
+    (void)uv_timer_start(&a->deadline, on_late, deadline_ms, 0);
+    if (uv_thread_create(&a->thread, ask, a) == 0)
+        return 0;
+    close_all(a);
+    return sw_err_set(err, -EAGAIN, "start a thread");
+}
+
+/* ---- login ----------------------------------------------------------------------------------- */
+
+static int login_run(const struct registry_ask *a, struct run *run, json_t **answer,
+                     struct sw_err *err)
+{
+    const struct run_order o = { .order = json_pack("{s:s}", "do", "login"), .file = -1 };
+
+    (void)a;
+    return run_do(run, &o, answer, err);
+}
+
+int registry_login(struct registry_ask **out, const struct registry_settings *s,
+                   struct uv_loop_s *loop, const char *auth, registry_answer *done, void *arg,
+                   struct sw_err *err)
+{
+    struct registry_ask *a = sw_calloc(1, sizeof(*a));
+    json_t *who = json_loads(auth, 0, NULL);
+    const char *server = json_string_value(json_object_get(who, "serveraddress"));
+    char host[IMAGE_NAME_MAX + 1];
+    int r;
+
+    if (a == NULL || !json_is_object(who)) {
+        sw_free(a);
+        json_decref(who);
+        return sw_err_set(err, a == NULL ? -ENOMEM : SW_E_INVALID, "credentials are expected");
+    }
+    setup_host(server != NULL ? server : "", host);
+    a->run = login_run;
+    a->done = done;
+    a->arg = arg;
+    a->program = sw_strdup(s->program);
+    a->setup = setup_json(s, host, who);
+    a->repo = sw_strdup("");
+    a->what = sw_strdup("");
+    r = registry_ask_start(a, loop, REGISTRY_LOGIN_MS, err);
+    if (r == 0)
+        *out = a;
+    return r;
+}
+
+/* ---- what a name stands for ------------------------------------------------------------------ */
+
+int registry_describe(struct registry_ask **out, const struct registry_settings *s,
+                      struct uv_loop_s *loop, const struct image_ref *ref, const char *auth,
+                      registry_answer *done, void *arg, struct sw_err *err)
+{
+    struct registry_ask *a;
+    size_t host_len = strcspn(ref->name, "/");
+    SW_CLEANUP(sw_free_ptr) char *host = sw_strndup(ref->name, host_len);
+    json_t *who = NULL;
+    int r = setup_auth(auth, &who, err);
+
+    if (r < 0)
+        return r;
+    a = sw_calloc(1, sizeof(*a));
+    if (a == NULL || host == NULL) {
+        sw_free(a);
+        json_decref(who);
+        return sw_err_set(err, -ENOMEM, "ask a registry");
+    }
+    a->run = describe_run;
+    a->done = done;
+    a->arg = arg;
+    a->program = sw_strdup(s->program);
+    a->setup = setup_json(s, host, who);
+    a->repo = sw_strdup(ref->name + host_len + 1);
+    a->what = sw_strdup(ref->digest[0] != '\0' ? ref->digest
+                        : ref->tag[0] != '\0'  ? ref->tag
+                                               : "latest");
+    r = registry_ask_start(a, loop, REGISTRY_DESCRIBE_MS, err);
+    if (r == 0 && out != NULL)
+        *out = a;
+    return r;
+}
+
+/* ---- search ---------------------------------------------------------------------------------- */
+
+static int on_found(void *arg, const void *data, size_t n, struct sw_err *err)
+{
+    json_t *one = json_loadb(data, n > 0 ? n - 1 : 0, 0, NULL);
+
+    (void)err;
+    if (json_is_string(json_object_get(one, "name")))
+        (void)json_array_append(arg, one);
+    json_decref(one);
+    return 0;
+}
+
+static int search_run(const struct registry_ask *a, struct run *run, json_t **answer,
+                      struct sw_err *err)
+{
+    json_t *found = json_array();
+    const struct run_order o = { .order = json_pack("{s:s, s:s, s:i}", "do", "search", "what",
+                                                    a->what, "size", (int)a->limit),
+                                 .file = -1,
+                                 .take = on_found,
+                                 .arg = found };
+
+    *answer = found;
+    return run_do(run, &o, NULL, err);
+}
+
+int registry_search(struct registry_ask **out, const struct registry_settings *s,
+                    struct uv_loop_s *loop, const char *host, const char *term, unsigned limit,
+                    const char *auth, registry_answer *done, void *arg, struct sw_err *err)
+{
+    struct registry_ask *a;
+    json_t *who = NULL;
+    int r = setup_auth(auth, &who, err);
+
+    if (r < 0)
+        return r;
+    a = sw_calloc(1, sizeof(*a));
+    if (a == NULL) {
+        json_decref(who);
+        return sw_err_set(err, -ENOMEM, "search a registry");
+    }
+    a->run = search_run;
+    a->done = done;
+    a->arg = arg;
+    a->limit = limit;
+    a->program = sw_strdup(s->program);
+    a->setup = setup_json(s, host, who);
+    a->repo = sw_strdup("");
+    a->what = sw_strdup(term);
+    r = registry_ask_start(a, loop, REGISTRY_LOGIN_MS, err);
+    if (r == 0)
+        *out = a;
+    return r;
+}

@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/sandbox/stop_all.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <swarm/v1/shim.pb-c.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "agent/sandbox/container.h"
+#include "agent/sandbox/core/cgroup.h"
+#include "agent/sandbox/core/wire.h"
+#include "agent/sandbox/shimlink.h"
+#include "common/base/alloc.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
+#include "common/log/log.h"
+
+#define KILL_MS 10000 /* a killed container is gone by then */
+
+struct halt { /* one shim per descriptor; closed: -1 */
+    struct pollfd *shims;
+    size_t n, cap;
+    unsigned ran;
+};
+
+/* It is the shim that keeps the time. @grace_ms: -1: the container's own. */
+static int ask_to_stop(int fd, int64_t grace_ms)
+{
+    Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
+    Swarm__V1__ShimStop stop = SWARM__V1__SHIM_STOP__INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+
+    stop.grace_ms = grace_ms;
+    req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_STOP;
+    req.stop = &stop;
+    if (wire_add(&b, &req.base) < 0)
+        return -ENOMEM;
+    return send(fd, b.data, b.len, MSG_NOSIGNAL) == (ssize_t)b.len ? 0 : -EIO;
+}
+
+static void begin(struct halt *h, int dir)
+{
+    int fd;
+
+    if (faccessat(dir, WIRE_EXIT, F_OK, 0) == 0 || faccessat(dir, WIRE_SPEC, F_OK, 0) < 0)
+        return; /* it ended by itself, or never was */
+    (void)wire_halted_write(dir);
+    fd = shimlink_connect(dir);
+    if (fd < 0)
+        return;
+    if (h->n == h->cap) {
+        size_t cap = h->cap != 0 ? 2 * h->cap : 16;
+        struct pollfd *more = sw_realloc(h->shims, cap * sizeof(*more));
+
+        if (more != NULL) {
+            h->shims = more;
+            h->cap = cap;
+        }
+    }
+    h->ran++;
+    if (ask_to_stop(fd, -1) < 0 || h->n == h->cap)
+        (void)close(fd); /* what is left of it is killed at the end */
+    else
+        h->shims[h->n++] = (struct pollfd){ .fd = fd, .events = POLLIN };
+}
+
+/* What a shim tells is not needed: when all is over it hangs up. */
+static void await(struct halt *h, int64_t limit_ms)
+{
+    int64_t end = sw_mono_ns() / SW_NS_PER_MS + limit_ms;
+    char rest[4096];
+
+    for (size_t open = h->n; open > 0;) {
+        int64_t left = end - sw_mono_ns() / SW_NS_PER_MS;
+
+        if (left <= 0 || (poll(h->shims, h->n, (int)SW_MIN(left, 1000)) < 0 && errno != EINTR))
+            return;
+        open = 0;
+        for (size_t i = 0; i < h->n; i++) {
+            struct pollfd *p = &h->shims[i];
+            ssize_t n = p->fd >= 0 && p->revents != 0 ? recv(p->fd, rest, sizeof(rest), 0) : 1;
+
+            if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR)) {
+                (void)close(p->fd);
+                p->fd = -1;
+            }
+            open += p->fd >= 0;
+        }
+    }
+}
+
+/* Processes that a dead shim left, here, where it was asked to be or where an earlier version put
+ * them. */
+static void kill_rest(int dir, const char *id, const char *parent)
+{
+    char own[128];
+    ssize_t n = readlinkat(dir, WIRE_CGROUP, own, sizeof(own) - 1);
+    const char *const parents[] = { parent, "swarm", n > 0 ? own : parent };
+    struct cgroup cg;
+    struct sw_err err;
+
+    own[SW_MAX(n, 0)] = '\0';
+    for (size_t i = 0; i < SW_ARRAY_LEN(parents); i++) {
+        if (cgroup_init(&cg, CGROUP_ROOT, parents[i], id, &err) < 0 || !cgroup_exists(&cg))
+            continue;
+        for (int tries = 0; tries < KILL_MS / 10 && cgroup_kill(&cg) > 0; tries++)
+            (void)usleep(10000);
+        (void)cgroup_remove(&cg);
+    }
+}
+
+static int each_bundle(const char *bundles, void (*visit)(void *arg, int dir, const char *id),
+                       void *arg, struct sw_err *err)
+{
+    DIR *d = opendir(bundles);
+    const struct dirent *e;
+
+    if (d == NULL)
+        return errno == ENOENT ? 0 : sw_err_errno(err, errno, "read '%s'", bundles);
+    while ((e = readdir(d)) != NULL) {
+        int dir;
+
+        if (strlen(e->d_name) != CONTAINER_ID_CHARS)
+            continue;
+        dir = openat(dirfd(d), e->d_name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+        if (dir < 0)
+            continue;
+        visit(arg, dir, e->d_name);
+        (void)close(dir);
+    }
+    (void)closedir(d);
+    return 0;
+}
+
+static void visit_begin(void *arg, int dir, const char *id)
+{
+    (void)id;
+    begin(arg, dir);
+}
+
+static void visit_rest(void *arg, int dir, const char *id)
+{
+    kill_rest(dir, id, arg);
+}
+
+int container_halt_all(const char *bundles, const char *cgroup_parent, int64_t limit_ms,
+                       struct sw_err *err)
+{
+    struct halt h = { 0 };
+    int r = each_bundle(bundles, visit_begin, &h, err);
+
+    if (h.ran > 0)
+        log_info("stopping containers count=%u", h.ran);
+    await(&h, limit_ms);
+    for (size_t i = 0; i < h.n; i++) {
+        if (h.shims[i].fd < 0)
+            continue;
+        log_warn("a container took longer than %lld s to stop: killed", (long long)limit_ms / 1000);
+        (void)ask_to_stop(h.shims[i].fd, 0);
+    }
+    await(&h, KILL_MS);
+    for (size_t i = 0; i < h.n; i++)
+        if (h.shims[i].fd >= 0)
+            (void)close(h.shims[i].fd);
+    sw_free(h.shims);
+    if (r == 0)
+        r = each_bundle(bundles, visit_rest, (void *)(uintptr_t)cgroup_parent, err);
+    return r < 0 ? r : (int)h.ran;
+}

@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/session/pull_slot.h"
+
+#include <errno.h>
+
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+
+#define TELL_MS 5000
+
+struct session_turn {
+    struct sw_rpc_stream *stream; /* NULL: the leader is gone, and has forgotten of us */
+    void (*ready)(void *arg, const struct sw_err *err); /* NULL: was called */
+    void *arg;
+    int64_t told_ns; /* that it moves */
+};
+
+static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    struct session_turn *t = arg;
+    void (*ready)(void *ready_arg, const struct sw_err *err) = t->ready;
+    const struct sw_err good = { 0 };
+
+    (void)s, (void)bytes, (void)len;
+    t->ready = NULL;
+    if (ready != NULL)
+        ready(t->arg, &good); /* may end it */
+}
+
+static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
+{
+    struct session_turn *t = arg;
+    struct sw_err why;
+
+    (void)s;
+    t->stream = NULL;
+    if (t->ready == NULL)
+        return; /* what is under way goes on */
+    if (err != NULL)
+        why = *err;
+    else
+        (void)sw_err_set(&why, SW_E_PROTOCOL, "the leader ended a turn before it came");
+    t->ready(t->arg, &why);
+    sw_free(t);
+}
+
+static const struct sw_rpc_stream_cb turn_cb = { on_message, NULL, NULL, on_close };
+
+int session_turn_wait(struct session_turn **out, struct session *s, const char *reference,
+                      void (*ready)(void *arg, const struct sw_err *err), void *arg,
+                      struct sw_err *err)
+{
+    struct session_turn *t = sw_calloc(1, sizeof(*t));
+    struct sw_rpc_open open = { .method = SWARM__V1__METHOD__METHOD_IMAGE_TURN,
+                                .cb = &turn_cb,
+                                .arg = t };
+    Swarm__V1__LocateImageRequest m = SWARM__V1__LOCATE_IMAGE_REQUEST__INIT;
+    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(reference);
+    int r = t == NULL || copy == NULL ? sw_err_set(err, -ENOMEM, "wait for an image")
+                                      : session_open(s, &t->stream, &open, err);
+
+    if (r < 0) {
+        sw_free(t);
+        return r;
+    }
+    t->ready = ready;
+    t->arg = arg;
+    m.reference = copy;
+    r = sw_rpc_stream_send_msg(t->stream, &m.base, err);
+    if (r < 0) {
+        sw_rpc_stream_cancel(t->stream);
+        sw_free(t);
+        return r;
+    }
+    *out = t;
+    return 0;
+}
+
+void session_turn_moves(struct session_turn *t)
+{
+    const Swarm__V1__Empty sign = SWARM__V1__EMPTY__INIT;
+    int64_t now = sw_mono_ns();
+    struct sw_err ignored;
+
+    if (t == NULL || t->stream == NULL || now - t->told_ns < TELL_MS * SW_NS_PER_MS)
+        return;
+    t->told_ns = now;
+    (void)sw_rpc_stream_send_msg(t->stream, &sign.base, &ignored);
+}
+
+void session_turn_end(struct session_turn *t, const struct sw_err *why)
+{
+    if (t == NULL)
+        return;
+    if (t->stream != NULL && why->code == 0) {
+        sw_rpc_stream_set_cb(t->stream, NULL, NULL);
+        sw_rpc_stream_end(t->stream);
+    } else if (t->stream != NULL) {
+        sw_rpc_stream_fail(t->stream, why);
+    }
+    sw_free(t);
+}

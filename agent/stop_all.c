@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/stop_all.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "agent/net/kernel/kern.h"
+#include "agent/sandbox/stop_all.h"
+#include "common/base/alloc.h"
+#include "common/base/process.h"
+#include "common/io/unixsock.h"
+#include "common/log/log.h"
+
+/* swarm-node.service waits a little longer (TimeoutStopSec=). */
+#define CONTAINERS_MS 300000
+#define PROGRAM_MS    10000
+
+/* End the program that listens at @path, the hard way if need be. */
+static void end_listener(const char *path, const char *name)
+{
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    SW_CLEANUP(sw_close_ptr) int process = -1;
+    struct pollfd p = { .events = POLLIN };
+    struct sw_unix_cred cred;
+    struct sw_err err;
+
+    if (sw_unix_connect(path, &fd, &err) < 0 || sw_unix_cred(fd, &cred, &err) < 0)
+        return;
+    process = p.fd = sw_unix_open_peer(fd);
+    if (process < 0)
+        return;
+    log_info("ending %s pid=%d", name, (int)cred.pid);
+    if (sw_process_signal(process, SIGTERM) == 0 && poll(&p, 1, PROGRAM_MS) == 0) {
+        log_warn("%s does not end: killed", name);
+        (void)sw_process_signal(process, SIGKILL);
+        (void)poll(&p, 1, PROGRAM_MS);
+    }
+}
+
+static int remove_networks(const struct agent_options *o, struct sw_err *err)
+{
+    const struct kern_options ko = { .state_dir = o->state_dir };
+    struct kern *k;
+    int r = kern_new(&k, &ko, err);
+
+    if (r < 0)
+        return r;
+    r = kern_purge(k, true, err);
+    kern_free(k);
+    return r;
+}
+
+int agent_halt(const struct agent_options *o, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *bundles = sw_asprintf("%s/containers", o->state_dir);
+    SW_CLEANUP(sw_free_ptr)
+    char *manager = sw_asprintf("%s/manager/manager-control.sock", o->run_dir);
+    SW_CLEANUP(sw_free_ptr) char *netd = sw_asprintf("%s/netd.sock", o->run_dir);
+    struct sw_err later;
+    int r;
+
+    if (bundles == NULL || manager == NULL || netd == NULL)
+        return sw_err_set(err, -ENOMEM, "stop all");
+    r = container_halt_all(bundles, o->cgroup_parent, CONTAINERS_MS, err);
+    end_listener(manager, "swarm-manager");
+    end_listener(netd, "swarm-netd");
+    if (remove_networks(o, &later) < 0 && r >= 0) {
+        *err = later;
+        r = later.code;
+    }
+    if (r >= 0)
+        log_info("all that ran beside swarmd has ended containers=%d", r);
+    return r < 0 ? r : 0;
+}

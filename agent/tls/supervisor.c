@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * supervisor.c - runs of swarm-tls.
+ *
+ *   next --ready--> serving --the next is ready--> retired --no connections left--> ended
+ *     \---files are wrong---> ended (the one that serves goes on)
+ *
+ * A run lives until its process has ended and its handles are closed. */
+#include "agent/tls/supervisor.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "agent/tls/protocol.h"
+#include "common/base/alloc.h"
+#include "common/base/list.h"
+#include "common/base/macro.h"
+#include "common/io/backoff.h"
+#include "common/io/timer.h"
+#include "common/io/unixsock.h"
+#include "common/log/log.h"
+
+#define START_MS   15000 /* for reading three files on a busy machine */
+#define LOOK_MS    30000 /* at the files */
+#define FIRST_MS   200
+#define LONGEST_MS 30000
+#define STABLE_MS  60000 /* ran so long: its end is a new story */
+
+struct run {
+    struct tls_door *d;  /* NULL: the door is closed */
+    struct sw_list link; /* in tls_door.runs while there is a door */
+    uv_process_t process;
+    uv_poll_t control;
+    int socket;
+    unsigned handles;
+    uint64_t since_ms;
+};
+
+struct stamp {
+    struct timespec changed;
+    ino_t inode;
+    off_t size;
+};
+
+struct tls_door {
+    struct tls_door_options o;
+    char *program;
+    int sockets[TLS_SOCKETS_MAX];
+    size_t n_sockets;
+    struct sw_list runs; /* also those that are retired */
+    struct run *serving;
+    struct run *next;
+    struct stamp stamps[3]; /* of the files that the newest run read */
+    struct sw_timer look;
+    struct sw_timer again;
+    struct sw_backoff pause;
+};
+
+/* ---- the files ------------------------------------------------------------------------------- */
+
+static void take_stamps(const struct tls_door *d, struct stamp out[3])
+{
+    const char *const paths[] = { d->o.ca, d->o.cert, d->o.key };
+
+    memset(out, 0, 3 * sizeof(*out));
+    for (size_t i = 0; i < SW_ARRAY_LEN(paths); i++) {
+        struct stat st;
+
+        if (stat(paths[i], &st) == 0) {
+            out[i].changed = st.st_mtim;
+            out[i].inode = st.st_ino;
+            out[i].size = st.st_size;
+        }
+    }
+}
+
+/* ---- a run ----------------------------------------------------------------------------------- */
+
+static void on_run_closed(uv_handle_t *h)
+{
+    struct run *r = h->data;
+
+    if (--r->handles == 0)
+        sw_free(r);
+}
+
+static void start_later(struct tls_door *d)
+{
+    sw_timer_start(&d->again, sw_backoff_next(&d->pause, sw_random_unit()));
+}
+
+static void on_process_exit(uv_process_t *p, int64_t status, int sig)
+{
+    struct run *r = p->data;
+    struct tls_door *d = r->d;
+
+    if (r->socket >= 0) {
+        uv_close((uv_handle_t *)&r->control, on_run_closed);
+        sw_close_ptr(&r->socket);
+    }
+    if (d != NULL)
+        sw_list_del(&r->link);
+    if (d != NULL && d->serving == r) {
+        log_warn("swarm-tls ended status=%lld signal=%d", (long long)status, sig);
+        d->serving = NULL;
+        if (uv_now(d->o.loop) - r->since_ms > STABLE_MS)
+            sw_backoff_reset(&d->pause);
+        start_later(d);
+    } else if (d != NULL && d->next == r) {
+        d->next = NULL;
+        if (d->serving == NULL)
+            start_later(d);
+        else
+            log_error("the certificate that was read before goes on serving tcp:// addresses");
+    }
+    uv_close((uv_handle_t *)p, on_run_closed);
+}
+
+static void on_ready(struct run *r)
+{
+    const struct iovec retire = { (char[]){ TLS_RETIRE }, 1 };
+    struct tls_door *d = r->d;
+
+    if (d == NULL || d->next != r)
+        return;
+    if (d->serving != NULL && d->serving->socket >= 0)
+        (void)sw_unix_send(d->serving->socket, &retire, 1, NULL, 0);
+    d->next = NULL;
+    d->serving = r;
+    sw_timer_stop(&d->again); /* the one before may have ended meanwhile */
+    log_info("swarm-tls serves tcp:// addresses pid=%d", (int)r->process.pid);
+}
+
+/* Return: 1: there was a message; 0: none now, or none any more; SW_E_INVALID: with its files. */
+static int take_message(struct run *r, struct sw_err *err)
+{
+    char text[TLS_TEXT_MAX + 1];
+    int fds[SW_UNIX_FDS_MAX];
+    size_t n_fds = 0;
+    ssize_t n = sw_unix_recv(r->socket, text, TLS_TEXT_MAX, fds, &n_fds);
+
+    if (n <= 0) {
+        if (n == 0 || (n != -EAGAIN && n != -EMFILE))
+            uv_poll_stop(&r->control); /* its end is reported by on_process_exit() */
+        return 0;
+    }
+    text[n] = '\0';
+    if (text[0] == TLS_CLIENT && n_fds == 1 && r->d != NULL) {
+        r->d->o.on_client(r->d->o.arg, fds[0]);
+        return 1;
+    }
+    for (size_t i = 0; i < n_fds; i++)
+        (void)close(fds[i]);
+    if (text[0] == TLS_READY)
+        on_ready(r);
+    return text[0] == TLS_FAILED ? sw_err_set(err, SW_E_INVALID, "%s", text + 1) : 1;
+}
+
+static void on_control(uv_poll_t *p, int status, int events)
+{
+    struct sw_err err;
+    int left = 64; /* others want their turn */
+    int r = 1;
+
+    (void)status;
+    (void)events;
+    while (r > 0 && left-- > 0)
+        r = take_message(p->data, &err);
+    if (r < 0)
+        log_error("%s", err.msg);
+}
+
+static int spawn(struct run *r, int theirs, struct sw_err *err)
+{
+    const struct tls_door *d = r->d;
+    char count[16];
+    char *args[] = { d->program,
+                     (char *)(uintptr_t) "--sockets",
+                     count,
+                     (char *)(uintptr_t) "--tlscacert",
+                     (char *)(uintptr_t)d->o.ca,
+                     (char *)(uintptr_t) "--tlscert",
+                     (char *)(uintptr_t)d->o.cert,
+                     (char *)(uintptr_t) "--tlskey",
+                     (char *)(uintptr_t)d->o.key,
+                     (char *)(uintptr_t) "--log-level",
+                     (char *)(uintptr_t)d->o.log_level,
+                     NULL };
+    const char *journal = getenv("JOURNAL_STREAM"); /* how log lines begin */
+    SW_CLEANUP(sw_free_ptr) char *stream = sw_asprintf("JOURNAL_STREAM=%s", journal ? journal : "");
+    char *env[] = { stream, NULL };
+    uv_stdio_container_t io[TLS_FIRST_FD + TLS_SOCKETS_MAX] = {
+        { .flags = UV_INHERIT_FD, .data.fd = theirs },
+        { .flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO },
+        { .flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO },
+    };
+    const uv_process_options_t o = { .exit_cb = on_process_exit,
+                                     .file = d->program,
+                                     .args = args,
+                                     .env = env,
+                                     .flags = UV_PROCESS_DETACHED,
+                                     .stdio_count = TLS_FIRST_FD + (int)d->n_sockets,
+                                     .stdio = io };
+    int rc;
+
+    (void)snprintf(count, sizeof(count), "%zu", d->n_sockets);
+    for (size_t i = 0; i < d->n_sockets; i++)
+        io[TLS_FIRST_FD + i] =
+            (uv_stdio_container_t){ .flags = UV_INHERIT_FD, .data.fd = d->sockets[i] };
+    rc = stream != NULL ? uv_spawn(d->o.loop, &r->process, &o) : -ENOMEM;
+    r->process.data = r;
+    return rc < 0 ? sw_err_set(err, rc, "start %s: %s", d->program, uv_strerror(rc)) : 0;
+}
+
+/* The handle of a process that did not start is to be closed as well. */
+static int start(struct tls_door *d, struct sw_err *err)
+{
+    struct run *r = sw_calloc(1, sizeof(*r));
+    int ends[2];
+    int rc;
+
+    if (r == NULL || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0) {
+        sw_free(r);
+        return sw_err_errno(err, r == NULL ? ENOMEM : errno, "start swarm-tls");
+    }
+    *r = (struct run){ .d = d, .socket = -1, .handles = 1, .since_ms = uv_now(d->o.loop) };
+    take_stamps(d, d->stamps);
+    rc = spawn(r, ends[1], err);
+    (void)close(ends[1]);
+    if (rc == 0 && (rc = uv_poll_init(d->o.loop, &r->control, ends[0])) < 0) {
+        r->d = NULL;
+        (void)uv_process_kill(&r->process, SIGKILL);
+        (void)close(ends[0]);
+        return sw_err_set(err, rc, "start swarm-tls: %s",
+                          uv_strerror(rc)); /* on_process_exit() is left */
+    }
+    if (rc < 0) {
+        (void)close(ends[0]);
+        uv_close((uv_handle_t *)&r->process, on_run_closed);
+        return rc;
+    }
+    r->socket = ends[0];
+    r->control.data = r;
+    r->handles = 2;
+    sw_list_push_back(&d->runs, &r->link);
+    (void)uv_poll_start(&r->control, UV_READABLE, on_control);
+    uv_unref((uv_handle_t *)&r->control);
+    uv_unref((uv_handle_t *)&r->process);
+    d->next = r;
+    return 0;
+}
+
+void tls_door_renew(struct tls_door *d)
+{
+    struct sw_err err;
+
+    if (d->next != NULL)
+        return; /* the look at the files finds what it has missed */
+    sw_timer_stop(&d->again);
+    if (start(d, &err) == 0)
+        return;
+    log_error("%s", err.msg);
+    if (d->serving == NULL)
+        start_later(d);
+}
+
+static void on_again(void *arg)
+{
+    tls_door_renew(arg);
+}
+
+static void on_look(void *arg)
+{
+    struct tls_door *d = arg;
+    struct stamp now[3];
+
+    /* One that does not come to an end with its files would keep out all that follow. */
+    if (d->next != NULL && uv_now(d->o.loop) - d->next->since_ms > START_MS) {
+        (void)uv_process_kill(&d->next->process, SIGKILL);
+        memset(d->stamps, 0, sizeof(d->stamps)); /* once more at the next look */
+    }
+    take_stamps(d, now);
+    if (d->serving != NULL && memcmp(now, d->stamps, sizeof(now)) != 0)
+        tls_door_renew(d);
+    sw_timer_start(&d->look, LOOK_MS);
+}
+
+/* ---- the door -------------------------------------------------------------------------------- */
+
+/* The first run's word on its files decides whether swarmd starts. */
+static int await_first(struct tls_door *d, struct sw_err *err)
+{
+    struct run *r = d->next;
+    struct pollfd p = { .fd = r->socket, .events = POLLIN };
+    int rc = 1;
+
+    while (rc == 1 && d->serving == NULL) {
+        rc = poll(&p, 1, START_MS);
+        if (rc < 0 && errno == EINTR)
+            rc = 1;
+        else if (rc == 1)
+            rc = take_message(r, err);
+    }
+    if (d->serving != NULL)
+        return 0;
+    return rc < 0 ? rc : sw_err_set(err, SW_E_UNAVAILABLE, "%s does not answer", d->program);
+}
+
+int tls_door_open(struct tls_door **out, const struct tls_door_options *o, const int *sockets,
+                  size_t n, struct sw_err *err)
+{
+    struct tls_door *d = sw_calloc(1, sizeof(*d));
+    int r = 0;
+
+    assert(n > 0 && n <= TLS_SOCKETS_MAX);
+    if (d == NULL) {
+        for (size_t i = 0; i < n; i++)
+            (void)close(sockets[i]);
+        return sw_err_set(err, -ENOMEM, "listen with TLS");
+    }
+    d->o = *o;
+    memcpy(d->sockets, sockets, n * sizeof(*sockets));
+    d->n_sockets = n;
+    sw_list_init(&d->runs);
+    sw_backoff_init(&d->pause, FIRST_MS, LONGEST_MS);
+    d->program = sw_strdup(o->program);
+    if (d->program == NULL)
+        r = sw_err_set(err, -ENOMEM, "listen with TLS");
+    if (r == 0)
+        r = sw_timer_init(&d->look, o->loop, on_look, d, err);
+    if (r == 0)
+        r = sw_timer_init(&d->again, o->loop, on_again, d, err);
+    if (r == 0)
+        r = start(d, err);
+    if (r == 0)
+        r = await_first(d, err);
+    if (r < 0) {
+        tls_door_close(d);
+        return r;
+    }
+    sw_timer_start(&d->look, LOOK_MS);
+    sw_timer_unref(&d->look);
+    *out = d;
+    return 0;
+}
+
+/* The program sees the end of its standard input. */
+static void leave(struct run *r)
+{
+    sw_list_del(&r->link);
+    r->d = NULL;
+    if (r->socket < 0)
+        return;
+    uv_close((uv_handle_t *)&r->control, on_run_closed);
+    sw_close_ptr(&r->socket);
+}
+
+void tls_door_close(struct tls_door *d)
+{
+    if (d == NULL)
+        return;
+    sw_list_each_safe(i, &d->runs) leave(sw_list_entry(i, struct run, link));
+    for (size_t i = 0; i < d->n_sockets; i++)
+        (void)close(d->sockets[i]);
+    sw_timer_fini(&d->look);
+    sw_timer_fini(&d->again);
+    sw_free(d->program);
+    sw_free(d);
+}

@@ -1,0 +1,38 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/worker/locked_buf.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/mman.h>
+
+#include "common/crypto/secret.h"
+
+int held_new(struct held *h, const void *bytes, size_t len, struct sw_err *err)
+{
+    void *p;
+
+    *h = (struct held){ NULL, len };
+    if (len == 0)
+        return 0;
+    /* pages of its own: a lock is not counted, and would end with that of a neighbour */
+    p = mmap(NULL, len, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    if (p == MAP_FAILED) {
+        h->len = 0;
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    }
+    (void)mlock(p, len); /* where the kernel allows it */
+    (void)madvise(p, len, MADV_DONTDUMP);
+    if (bytes != NULL)
+        memcpy(p, bytes, len);
+    h->p = p;
+    return 0;
+}
+
+void held_free(struct held *h)
+{
+    if (h->p != NULL) {
+        sw_wipe(h->p, h->len);
+        (void)munmap(h->p, h->len);
+    }
+    *h = (struct held){ NULL, 0 };
+}

@@ -1,0 +1,1 @@
+swarm_library(cli_base USES swarm_base PkgConfig::JANSSON m)

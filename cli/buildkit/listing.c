@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/buildkit/listing.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/spec/mounts.h"
+#include "common/io/file.h"
+
+#define LINKS_MAX 40 /* one behind the other, as in the kernel */
+
+struct walk {
+    const char *root;
+    const struct sw_ignore *ignore;
+    struct strv wanted; /* clean, without a first slash; "": all */
+    struct strv *out;
+};
+
+static void want(struct walk *w, const char *path)
+{
+    SW_CLEANUP(sw_free_ptr) char *rooted = cli_printf("/%s", path);
+    SW_CLEANUP(sw_free_ptr) char *clean = mounts_clean_path(rooted);
+
+    if (!strv_has(&w->wanted, clean + 1))
+        strv_add(&w->wanted, clean + 1);
+}
+
+/* Name by name, as far as both go. Return: what is left of @pattern; NULL: they part. */
+static const char *along(const char *pattern, const char *path)
+{
+    while (*pattern != '\0' && *path != '\0') {
+        size_t a = strcspn(pattern, "/"), b = strcspn(path, "/");
+        SW_CLEANUP(sw_free_ptr) char *wild = cli_strndup(pattern, a);
+        SW_CLEANUP(sw_free_ptr) char *name = cli_strndup(path, b);
+
+        if (strcmp(wild, "**") == 0)
+            return "";
+        if (strcmp(wild, name) != 0 && fnmatch(wild, name, 0) != 0)
+            return NULL;
+        pattern += a + (pattern[a] == '/');
+        path += b + (path[b] == '/');
+    }
+    return pattern;
+}
+
+static bool is_wanted(const struct walk *w, const char *path)
+{
+    for (size_t i = 0; i < w->wanted.n; i++) {
+        if (along(w->wanted.v[i], path) != NULL)
+            return true;
+    }
+    return false;
+}
+
+static size_t depth(const char *path)
+{
+    size_t n = *path != '\0';
+
+    for (; *path != '\0'; path++)
+        n += *path == '/';
+    return n;
+}
+
+/* A link that lies somewhere within a wanted folder is only a link. */
+static void follow(struct walk *w, int dir, const char *name, const char *path)
+{
+    char target[PATH_MAX] = "";
+
+    if (readlinkat(dir, name, target, sizeof(target) - 1) < 0)
+        return;
+    for (size_t i = w->wanted.n; i-- > 0;) {
+        const char *rest = along(w->wanted.v[i], path);
+        SW_CLEANUP(sw_free_ptr) char *there = NULL;
+
+        if (rest == NULL || depth(w->wanted.v[i]) < depth(path))
+            continue;
+        there = cli_printf("%s/../%s/%s", *target == '/' ? "" : path, target, rest);
+        want(w, there);
+    }
+}
+
+static int walk(struct walk *w, const char *folder, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *full = cli_printf("%s/%s", w->root, folder);
+    SW_CLEANUP(sw_close_ptr) int dir = open(full, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
+    int r = dir < 0 ? -errno : sw_dir_names(dir, &names);
+
+    if (r < 0)
+        return sw_err_errno(err, -r, "open %s", full);
+    for (size_t i = 0; i < names.n; i++) {
+        SW_CLEANUP(sw_free_ptr)
+        char *path = cli_printf("%s%s%s", folder, *folder != '\0' ? "/" : "", names.v[i]);
+        bool ignored = sw_ignore_has(w->ignore, path);
+        size_t at = w->out->n;
+        struct stat st;
+
+        if (!is_wanted(w, path) || (ignored && !sw_ignore_enters(w->ignore, path)))
+            continue;
+        if (fstatat(dir, names.v[i], &st, AT_SYMLINK_NOFOLLOW) < 0)
+            return sw_err_errno(err, errno, "stat %s/%s", w->root, path);
+        if (S_ISSOCK(st.st_mode))
+            continue;
+        strv_add(w->out, path);
+        if (S_ISLNK(st.st_mode))
+            follow(w, dir, names.v[i], path);
+        if (S_ISDIR(st.st_mode) && walk(w, path, err) < 0)
+            return err->code;
+        if (ignored && w->out->n == at + 1) /* nothing in it was taken back */
+            strv_remove(w->out, at);
+    }
+    return 0;
+}
+
+int listing_make(const char *root, const struct strv *wanted, const struct sw_ignore *ignore,
+                 struct strv *out, struct sw_err *err)
+{
+    struct walk w = { .root = root, .ignore = ignore, .out = out };
+    size_t known = 0;
+    int r = 0;
+
+    for (size_t i = 0; i < wanted->n; i++)
+        want(&w, wanted->v[i]);
+    if (wanted->n == 0)
+        want(&w, "");
+    for (unsigned round = 0; r == 0 && known < w.wanted.n && round < LINKS_MAX; round++) {
+        known = w.wanted.n;
+        strv_fini(out);
+        r = walk(&w, "", err);
+    }
+    strv_fini(&w.wanted);
+    return r;
+}

@@ -1,0 +1,270 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * offer_files.c - a folder for the daemon: we list it, it asks for entries by their position, we send
+ * their bytes; it says FIN and so do we. The folder "dockerfile" is made of the order's texts.
+ * Source: tonistiigi/fsutil send.go. */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "cli/buildkit/listing.h"
+#include "cli/buildkit/offer.h"
+#include "cli/client/url.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
+#include "common/grpc/field.h"
+#include "common/grpc/packet.h"
+
+struct sending {
+    struct offer *offer;
+    struct grpc_call *call;
+    const char *root; /* NULL: the texts */
+    struct strv paths;
+    size_t listed;   /* paths.n + 1 when the list's end is sent, too */
+    uint32_t *asked; /* room for each entry once */
+    size_t n_asked, n_sent;
+    int file;  /* of asked[n_sent]; -1: not open yet */
+    bool full; /* the call takes no more for the moment */
+};
+
+static void sending_free(struct sending *s)
+{
+    sw_close_ptr(&s->file);
+    strv_fini(&s->paths);
+    sw_free(s->asked);
+    sw_free(s);
+}
+
+static void finish(struct sending *s, int status)
+{
+    grpc_end(s->call, status, s->offer->failed.msg, NULL, 0);
+    sending_free(s);
+}
+
+static void send_packet(struct sending *s, enum packet_type type, uint32_t id, const void *p,
+                        size_t n)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf m = SW_BUF_INIT;
+
+    packet_put(&m, type, id, p, n);
+    s->full = grpc_send(s->call, sw_buf_str(&m), m.len) > GRPC_HIGH;
+}
+
+static const struct sw_buf *text_of(const struct sending *s, size_t id)
+{
+    return id == 0 ? &s->offer->order->dockerfile : &s->offer->order->ignore;
+}
+
+/* ---- the list -------------------------------------------------------------------------------- */
+
+/* What a packet_stat borrows. */
+struct stat_room {
+    char link[PATH_MAX], names[4096], values[65536];
+};
+
+static void read_xattrs(const char *path, struct packet_stat *p, struct stat_room *room)
+{
+    ssize_t len = llistxattr(path, room->names, sizeof(room->names));
+    size_t used = 0;
+
+    for (const char *name = room->names; name - room->names < len; name += strlen(name) + 1) {
+        ssize_t n = lgetxattr(path, name, room->values + used, sizeof(room->values) - used);
+
+        if (n < 0 || used + (size_t)n > sizeof(room->values) || p->n_xattrs == PACKET_XATTRS)
+            continue;
+        p->xattrs[p->n_xattrs++] =
+            (struct packet_xattr){ name, room->values + used, strlen(name), (size_t)n };
+        used += (size_t)n;
+    }
+}
+
+/* Owners stay behind: in an image all belongs to root. */
+static int read_stat(const char *root, struct packet_stat *p, struct stat_room *room,
+                     struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s/%s", root, p->path);
+    struct stat st;
+    ssize_t n = lstat(path, &st);
+
+    if (n == 0 && S_ISLNK(st.st_mode))
+        n = readlink(path, room->link, sizeof(room->link));
+    if (n < 0)
+        return sw_err_errno(err, errno, "stat %s", path);
+    p->link = room->link;
+    p->link_len = (size_t)n;
+    p->mode = st.st_mode;
+    p->size = S_ISDIR(st.st_mode) ? 0 : (uint64_t)st.st_size;
+    p->mtime_ns = st.st_mtim.tv_sec * SW_NS_PER_S + st.st_mtim.tv_nsec;
+    p->major = major(st.st_rdev);
+    p->minor = minor(st.st_rdev);
+    read_xattrs(path, p, room);
+    return 0;
+}
+
+static int list_next(struct sending *s, struct sw_err *err)
+{
+    struct packet_stat p = { .mode = S_IFREG | 0644, .mtime_ns = sw_now_ns() };
+    struct stat_room room;
+    size_t id = s->listed++;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf entry = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf m = SW_BUF_INIT;
+
+    if (id == s->paths.n) {
+        send_packet(s, PACKET_STAT, 0, NULL, 0);
+        return 0;
+    }
+    p.path = s->paths.v[id];
+    p.path_len = strlen(p.path);
+    if (s->root == NULL)
+        p.size = text_of(s, id)->len;
+    else if (read_stat(s->root, &p, &room, err) < 0)
+        return err->code;
+    packet_put_stat(&entry, &p);
+    field_put(&m, 2, entry.data, entry.len);
+    s->full = grpc_send(s->call, m.data, m.len) > GRPC_HIGH;
+    return 0;
+}
+
+/* ---- the bytes ------------------------------------------------------------------------------- */
+
+static void send_text(struct sending *s)
+{
+    uint32_t id = s->asked[s->n_sent++];
+    const struct sw_buf *text = text_of(s, id);
+
+    for (size_t at = 0; at < text->len; at += OFFER_PIECE)
+        send_packet(s, PACKET_DATA, id, text->data + at,
+                    SW_MIN(text->len - at, (size_t)OFFER_PIECE));
+    send_packet(s, PACKET_DATA, id, NULL, 0);
+}
+
+static int send_piece(struct sending *s, struct sw_err *err)
+{
+    uint32_t id = s->asked[s->n_sent];
+    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s/%s", s->root, s->paths.v[id]);
+    char block[OFFER_PIECE];
+    ssize_t n;
+
+    if (s->file < 0)
+        s->file = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    n = s->file < 0 ? -1 : read(s->file, block, sizeof(block));
+    if (n < 0)
+        return sw_err_errno(err, errno, "read %s", path);
+    send_packet(s, PACKET_DATA, id, block, (size_t)n);
+    if (n == 0) {
+        (void)close(s->file);
+        s->file = -1;
+        s->n_sent++;
+    }
+    return 0;
+}
+
+static void go_on(struct sending *s)
+{
+    int r = 0;
+
+    while (r == 0 && !s->full) {
+        if (s->listed <= s->paths.n)
+            r = list_next(s, &s->offer->failed);
+        else if (s->n_sent == s->n_asked)
+            break;
+        else if (s->root == NULL)
+            send_text(s);
+        else
+            r = send_piece(s, &s->offer->failed);
+    }
+    if (r < 0)
+        finish(s, GRPC_UNKNOWN);
+}
+
+/* ---- the call -------------------------------------------------------------------------------- */
+
+static void on_message(void *arg, const void *bytes, size_t len)
+{
+    struct sending *s = arg;
+    struct packet p;
+    bool known = packet_read(bytes, len, &p);
+
+    if (known && p.type == PACKET_REQ && p.id < s->paths.n && s->n_asked < s->paths.n) {
+        s->asked[s->n_asked++] = p.id;
+        go_on(s);
+    } else if (known && p.type == PACKET_FIN) {
+        send_packet(s, PACKET_FIN, 0, NULL, 0);
+        finish(s, GRPC_OK);
+    } else {
+        finish(s, GRPC_INVALID_ARGUMENT);
+    }
+}
+
+static void on_drained(void *arg)
+{
+    struct sending *s = arg;
+
+    s->full = false;
+    go_on(s);
+}
+
+static void on_given_up(void *arg, int status, const char *text)
+{
+    (void)status;
+    (void)text;
+    sending_free(arg);
+}
+
+static void read_meta(const struct grpc_call *call, const char *key, struct strv *out)
+{
+    SW_CLEANUP(sw_free_ptr) char *mark = cli_printf("%s-encoded", key);
+    const char *value;
+
+    for (size_t i = 0; (value = grpc_meta(call, key, i, NULL)) != NULL; i++) {
+        strv_add(out, value);
+        if (grpc_meta(call, mark, 0, NULL) != NULL)
+            url_unescape(out->v[out->n - 1]);
+    }
+}
+
+static int list_folder(struct sending *s, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv wanted = { 0 };
+    SW_CLEANUP(strv_fini) struct strv excluded = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf lines = SW_BUF_INIT;
+    struct sw_ignore *ignore = NULL;
+    int r;
+
+    read_meta(s->call, "followpaths", &wanted);
+    read_meta(s->call, "include-patterns", &wanted);
+    read_meta(s->call, "exclude-patterns", &excluded);
+    for (size_t i = 0; i < excluded.n; i++)
+        sw_buf_printf(&lines, "%s%s\n", *excluded.v[i] == '#' ? "/" : "", excluded.v[i]);
+    if (sw_ignore_parse(&ignore, &lines, err) < 0)
+        return sw_err_wrap(err, ".dockerignore");
+    r = listing_make(s->root, &wanted, ignore, &s->paths, err);
+    sw_ignore_free(ignore);
+    return r;
+}
+
+void offer_files(struct offer *o, struct grpc_call *call)
+{
+    static const struct grpc_events events = { on_message, NULL, on_drained, on_given_up };
+    const char *name = grpc_meta(call, "dir-name", 0, NULL);
+    const char *file = js_str(o->order->attrs, "filename");
+    struct sending *s = cli_alloc(sizeof(*s));
+
+    *s = (struct sending){ .offer = o, .call = call, .file = -1 };
+    s->root = json_string_value(json_object_get(o->order->folders, name));
+    grpc_serve(call, &events, s);
+    if (name != NULL && strcmp(name, "dockerfile") == 0) {
+        strv_add(&s->paths, file);
+        if (o->order->has_ignore)
+            strv_take(&s->paths, cli_printf("%s.dockerignore", file));
+    } else if (s->root != NULL && list_folder(s, &o->failed) < 0) { /* any other is empty */
+        finish(s, GRPC_UNKNOWN);
+        return;
+    }
+    s->asked = cli_alloc((s->paths.n + 1) * sizeof(*s->asked));
+    go_on(s);
+}

@@ -1,0 +1,217 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/buildkit/solve.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+
+#include <uv.h>
+
+#include "cli/buildkit/display.h"
+#include "cli/buildkit/offer.h"
+#include "cli/buildkit/wire.h"
+#include "common/base/id.h"
+#include "common/grpc/field.h"
+#include "common/io/timer.h"
+#include "proto/pb.h"
+#include "swarm/v1/buildkit.pb-c.h"
+
+#define CONTROL       "/moby.buildkit.v1.Control/"
+#define LAST_STEPS_MS 3000 /* for Status, once Solve is answered */
+
+struct solving {
+    uv_loop_t loop;
+    uv_signal_t interrupt;
+    struct sw_timer late;
+    struct wire *control, *session;
+    struct offer offer;
+    struct display *display;
+    char id[SW_ID_CHARS + 1]; /* of the build and of its session */
+    json_t *result;
+    struct sw_err verdict;
+    bool solved, told;
+};
+
+void solve_order_init(struct solve_order *o)
+{
+    *o = (struct solve_order){ .attrs = json_object(),
+                               .folders = json_object(),
+                               .secrets = json_object(),
+                               .agents = json_object(),
+                               .exporter = "moby" };
+}
+
+void solve_order_fini(struct solve_order *o)
+{
+    json_decref(o->attrs);
+    json_decref(o->folders);
+    json_decref(o->secrets);
+    json_decref(o->agents);
+    sw_buf_fini(&o->dockerfile);
+    sw_buf_fini(&o->ignore);
+    sw_buf_fini(&o->stdin_head);
+    strv_fini(&o->tags);
+}
+
+/* ---- what the daemon says -------------------------------------------------------------------- */
+
+static void on_result(void *arg, const void *p, size_t len)
+{
+    SW_CLEANUP(pb_free_ptr) Buildkit__SolveResponse *m = NULL;
+    struct solving *s = arg;
+
+    if (pb_unpack(&buildkit__solve_response__descriptor, p, len, &m, &s->verdict) < 0)
+        return;
+    for (size_t i = 0; i < m->n_exporter_response; i++)
+        js_put(s->result, m->exporter_response[i]->key, m->exporter_response[i]->value);
+}
+
+static void on_solved(void *arg, int status, const char *text)
+{
+    struct solving *s = arg;
+
+    if (status != GRPC_OK && !s->solved)
+        (void)sw_err_set(&s->verdict, SW_E_INTERNAL, "%s",
+                         *text != '\0' ? text : "the daemon is gone");
+    s->solved = true;
+    sw_timer_start(&s->late, LAST_STEPS_MS);
+}
+
+static void on_steps(void *arg, const void *p, size_t len)
+{
+    display_put(((struct solving *)arg)->display, p, len);
+}
+
+static void on_told(void *arg, int status, const char *text)
+{
+    (void)status; /* the verdict is Solve's */
+    (void)text;
+    ((struct solving *)arg)->told = true;
+}
+
+static void on_late(void *arg)
+{
+    struct solving *s = arg;
+
+    s->told = true;
+    uv_stop(&s->loop);
+}
+
+static void on_interrupt(uv_signal_t *handle, int number)
+{
+    struct solving *s = handle->data;
+
+    (void)number;
+    (void)sw_err_set(&s->verdict, SW_E_CANCELED, "context canceled");
+    s->solved = s->told = true;
+}
+
+/* ---- what we say ----------------------------------------------------------------------------- */
+
+static int add_pair(size_t *n, Buildkit__Pair ***pairs, const char *key, const char *value)
+{
+    Buildkit__Pair *pair = pb_new(&buildkit__pair__descriptor);
+
+    if (pair != NULL && pb_set_string(&pair->key, key) == 0 &&
+        pb_set_string(&pair->value, value) == 0 && pb_add(n, pairs, pair) == 0)
+        return 0;
+    pb_free(pair);
+    return -ENOMEM;
+}
+
+static int write_order(const struct solve_order *o, const char *id, struct sw_buf *out)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Buildkit__SolveRequest *m = pb_new(&buildkit__solve_request__descriptor);
+    SW_CLEANUP(sw_free_ptr) char *names = strv_join(&o->tags, ",");
+    const char *key;
+    json_t *value;
+
+    if (m == NULL ||
+        (*names != '\0' && add_pair(&m->n_exporter_attrs, &m->exporter_attrs, "name", names) < 0))
+        return -ENOMEM;
+    m->ref = cli_strdup(id);
+    m->session = cli_strdup(id);
+    m->exporter = cli_strdup(o->exporter);
+    m->frontend = cli_strdup("dockerfile.v0");
+    json_object_foreach(o->attrs, key, value)
+    {
+        if (add_pair(&m->n_frontend_attrs, &m->frontend_attrs, key, js_text(value)) < 0)
+            return -ENOMEM;
+    }
+    return pb_pack(m, out);
+}
+
+static int ask(struct solving *s, const char *method, const struct sw_buf *m,
+               const struct grpc_events *events, struct sw_err *err)
+{
+    struct grpc_call *call = NULL;
+
+    if (grpc_call_new(&call, wire_grpc(s->control), method, NULL, 0, events, s, err) < 0)
+        return err->code;
+    (void)grpc_send(call, m->data, m->len);
+    grpc_send_end(call);
+    return 0;
+}
+
+static int start(struct solving *s, struct client *c, struct sw_err *err)
+{
+    static const struct grpc_events solve = { .message = on_result, .end = on_solved };
+    static const struct grpc_events status = { .message = on_steps, .end = on_told };
+    SW_CLEANUP(sw_free_ptr) char *headers = offer_headers(&s->offer, s->id);
+    const struct wire_options session = { "/session", headers, offer_call, &s->offer };
+    const struct wire_options control = { "/grpc", "", NULL, NULL };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf order = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf which = SW_BUF_INIT;
+
+    if (write_order(s->offer.order, s->id, &order) < 0)
+        return sw_err_set(err, -ENOMEM, "order the build");
+    field_put(&which, 1, s->id, strlen(s->id));
+    if (sw_timer_init(&s->late, &s->loop, on_late, s, err) < 0 ||
+        wire_open(&s->session, &s->loop, c, &session, err) < 0 ||
+        wire_open(&s->control, &s->loop, c, &control, err) < 0 ||
+        ask(s, CONTROL "Solve", &order, &solve, err) < 0)
+        return err->code;
+    return ask(s, CONTROL "Status", &which, &status, err);
+}
+
+static int run(struct solving *s, struct sw_err *err)
+{
+    (void)uv_signal_init(&s->loop, &s->interrupt);
+    s->interrupt.data = s;
+    (void)uv_signal_start_oneshot(&s->interrupt, on_interrupt, SIGINT);
+    while (!s->solved || !s->told)
+        (void)uv_run(&s->loop, UV_RUN_ONCE);
+    uv_close((uv_handle_t *)&s->interrupt, NULL);
+    *err = s->offer.failed.code != 0 ? s->offer.failed : s->verdict;
+    return err->code;
+}
+
+int solve_run(struct client *c, const struct solve_order *o, json_t **result, struct sw_err *err)
+{
+    json_auto_t *answer = json_object();
+    struct solving s = { .offer = { .loop = &s.loop, .order = o }, .result = answer };
+    sighandler_t before;
+    struct sw_id id;
+    int r = uv_loop_init(&s.loop);
+
+    if (r < 0)
+        return sw_err_errno(err, -r, "start the build");
+    before = signal(SIGPIPE, SIG_IGN);
+    sw_id_random(&id);
+    sw_id_format(&id, s.id);
+    s.display = display_new(stderr, o->progress);
+    r = start(&s, c, err);
+    if (r == 0)
+        r = run(&s, err);
+    wire_close(s.control);
+    wire_close(s.session);
+    sw_timer_fini(&s.late);
+    (void)uv_run(&s.loop, UV_RUN_DEFAULT);
+    (void)uv_loop_close(&s.loop);
+    display_end(s.display);
+    (void)signal(SIGPIPE, before);
+    if (r == 0)
+        *result = json_incref(answer);
+    return r;
+}

@@ -1,0 +1,109 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * build_output.c - what becomes of a build. Files always come as an archive: for a folder it is unpacked as
+ * by "cp", which writes nothing outside of it. */
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/base/text.h"
+#include "cli/cmd/builder/build_session.h"
+#include "common/io/file.h"
+
+static int on_folder(void *arg, const char *data, size_t n, struct sw_err *err)
+{
+    struct build_output *out = arg;
+
+    if (out->unpack == NULL && (sw_dir_make(out->dest.folder, 0755, err) < 0 ||
+                                unpack_open(&out->unpack, &out->dest, err) < 0))
+        return err->code;
+    return unpack_push(out->unpack, data, n, err);
+}
+
+static int on_archive(void *arg, const char *data, size_t n, struct sw_err *err)
+{
+    struct build_output *out = arg;
+
+    if (out->file == NULL)
+        out->file = strcmp(out->dest.folder, "-") == 0 ? stdout : fopen(out->dest.folder, "we");
+    if (out->file == NULL || fwrite(data, 1, n, out->file) != n)
+        return sw_err_errno(err, errno, "write %s", out->dest.folder);
+    return 0;
+}
+
+static int to_files(struct build_output *out, struct solve_order *o, bool folder, const char *dest,
+                    struct sw_err *err)
+{
+    bool piped = *dest == '\0' || strcmp(dest, "-") == 0;
+
+    if (piped && (folder || isatty(STDOUT_FILENO)))
+        return sw_err_set(err, SW_E_INVALID, "dest is required for the output %s",
+                          folder ? "local" : "tar");
+    out->dest.folder = cli_strdup(piped ? "-" : dest);
+    o->exporter = "tar";
+    o->on_output = folder ? on_folder : on_archive;
+    o->arg = out;
+    return 0;
+}
+
+static int read_output(struct build_output *out, struct solve_order *o, const char *text,
+                       struct sw_err *err)
+{
+    static const char *const known[] = { "type", "dest", "name", "push", NULL };
+    json_auto_t *f = json_object();
+    const char *type;
+
+    if (strchr(text, '=') == NULL)
+        return to_files(out, o, strcmp(text, "-") != 0, text, err);
+    if (build_fields(text, known, f, err) < 0)
+        return err->code;
+    type = js_str(f, "type");
+    if (strcmp(type, "local") == 0 || strcmp(type, "tar") == 0)
+        return to_files(out, o, strcmp(type, "local") == 0, js_str(f, "dest"), err);
+    if (strcmp(type, "cacheonly") == 0)
+        o->exporter = "";
+    else if (js_get(f, "dest") != NULL ||
+             (strcmp(type, "docker") != 0 && strcmp(type, "image") != 0 &&
+              strcmp(type, "registry") != 0))
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "not supported; \"save\" writes an image to a file");
+    if (js_get(f, "name") != NULL)
+        text_split(js_str(f, "name"), ',', &o->tags);
+    out->push = strcmp(type, "registry") == 0;
+    return js_get(f, "push") != NULL ? text_bool(js_str(f, "push"), &out->push, err) : 0;
+}
+
+int build_output_open(struct build_output *out, struct solve_order *o, const struct args *args,
+                      struct sw_err *err)
+{
+    const struct strv *given = args_list(args, "output");
+    const struct strv *tags = args_list(args, "tag");
+
+    for (size_t i = 0; i < tags->n; i++)
+        strv_add(&o->tags, tags->v[i]);
+    if (given->n > 0 && read_output(out, o, given->v[0], err) < 0)
+        return sw_err_wrap(err, "--output %s", given->v[0]);
+    out->push = out->push || args_bool(args, "push");
+    if (given->n > 1 ||
+        (strcmp(o->exporter, "moby") != 0 && (out->push || args_bool(args, "load"))))
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "more than one output of a build is not supported");
+    return out->push && o->tags.n == 0
+               ? sw_err_set(err, SW_E_INVALID, "tag is needed when pushing to registry")
+               : 0;
+}
+
+int build_output_end(struct build_output *out, struct sw_err *err)
+{
+    if (out->file != NULL && fflush(out->file) != 0)
+        return sw_err_errno(err, errno, "write %s", out->dest.folder);
+    return out->unpack != NULL ? unpack_end(out->unpack, err) : 0;
+}
+
+void build_output_fini(struct build_output *out)
+{
+    if (out->file != NULL && out->file != stdout)
+        (void)fclose(out->file);
+    unpack_close(out->unpack);
+    copy_plan_fini(&out->dest);
+}

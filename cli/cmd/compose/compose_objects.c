@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * compose_objects.c - the networks and volumes of a project. A network whose description has changed is made
+ * anew; a volume never is, since it holds data. */
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/cmd/compose/compose.h"
+#include "common/base/macro.h"
+
+#define OBJECT_ABSENT 1
+
+/* @found: returned. Return: 0; OBJECT_ABSENT: it is to be made. */
+static int find(struct composing *x, const char *kind, const json_t *wanted, json_t **found,
+                struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *before = cli_printf("/%ss/", kind);
+    const char *name = js_str(wanted, "name");
+    bool external = js_bool(wanted, "external");
+    int r = cmd_get(x->cli, before, name, found, err);
+
+    if (r < 0 && r != SW_E_NOT_FOUND)
+        return r;
+    if (r < 0 && external)
+        return sw_err_set(err, r, "%s %s declared as external, but could not be found", kind, name);
+    if (!external &&
+        strcmp(js_str(*found, "Name"), name) != 0) /* "db" also finds an id that begins so */
+        return OBJECT_ABSENT;
+    if (!external && strcmp(compose_label(*found, "project"), x->name) != 0)
+        fprintf(stderr,
+                "WARNING: %s %s exists but was not created for project \"%s\". Set `external: "
+                "true` to use it.\n",
+                kind, name, x->name);
+    return 0;
+}
+
+static bool has_changed(const struct composing *x, const json_t *found, const json_t *wanted)
+{
+    const char *was = compose_label(found, "config-hash");
+    SW_CLEANUP(sw_free_ptr) char *is = compose_hash(wanted);
+
+    return !js_bool(wanted, "external") && strcmp(compose_label(found, "project"), x->name) == 0 &&
+           *was != '\0' && strcmp(was, is) != 0;
+}
+
+static int have_volume(struct composing *x, const char *key, struct sw_err *err)
+{
+    json_t *wanted = project_get(x->model, "volumes", key);
+    const char *name = js_str(wanted, "name");
+    json_auto_t *hashed = json_pack("{s:s,s:s}", "name", name, "driver", "local");
+    json_auto_t *body = request_volume(wanted);
+    json_auto_t *found = NULL;
+    int r = find(x, "volume", wanted, &found, err);
+
+    json_object_update(hashed, wanted);
+    if (r == 0 && has_changed(x, found, hashed))
+        fprintf(
+            stderr,
+            "WARNING: volume %s stays as it was made; remove it to have it as the file says now\n",
+            name);
+    if (r != OBJECT_ABSENT)
+        return r;
+    compose_mark(x, body, "volume", key, hashed);
+    if (cmd_post(x->cli, "/volumes/create", body, err) < 0)
+        return sw_err_wrap(err, "volume %s", name);
+    compose_say(x, "Volume", name, "Created");
+    return 0;
+}
+
+/* Its containers lack a network afterwards, by which they are known to be out of date. */
+static int remove_network(struct composing *x, const json_t *found, struct sw_err *err)
+{
+    const char *name = js_str(found, "Name");
+    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("/networks/%s", js_str(found, "Id"));
+    SW_CLEANUP(sw_free_ptr) char *leave = cli_printf("%s/disconnect", path);
+    json_auto_t *ours = compose_replicas(x, NULL, NULL);
+    json_auto_t *others = json_copy(js_get(found, "Containers"));
+
+    for (size_t i = json_array_size(ours); i-- > 0;) {
+        json_object_del(others, js_str(json_array_get(ours, i), "Id"));
+        if (json_object_get(js_get(json_array_get(ours, i), "NetworkSettings.Networks"), name) ==
+            NULL)
+            json_array_remove(ours, i);
+    }
+    if (json_object_size(others) > 0)
+        return sw_err_set(
+            err, SW_E_CONFLICT,
+            "network %s has changed and must be made anew, but container %s runs in it", name,
+            js_str(json_object_iter_value(json_object_iter(others)), "Name"));
+    if (compose_act(x, ACT_STOP, ours, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < json_array_size(ours); i++) {
+        json_auto_t *who = json_pack("{s:s}", "Container", js_str(json_array_get(ours, i), "Id"));
+
+        if (cmd_post(x->cli, leave, who, err) < 0)
+            return err->code;
+    }
+    if (client_call(x->client, "DELETE", path, NULL, NULL, err) < 0)
+        return err->code;
+    compose_say(x, "Network", name, "Removed");
+    return compose_look(x, err);
+}
+
+static int have_network(struct composing *x, const char *key, struct sw_err *err)
+{
+    const json_t *wanted = project_get(x->model, "networks", key);
+    json_auto_t *body = request_network(wanted);
+    json_auto_t *found = NULL;
+    int r = find(x, "network", wanted, &found, err);
+
+    if (r < 0 || (r == 0 && (x->keeps || !has_changed(x, found, wanted))))
+        return r;
+    if (r == 0 && remove_network(x, found, err) < 0)
+        return err->code;
+    compose_mark(x, body, "network", key, wanted);
+    if (cmd_post(x->cli, "/networks/create", body, err) < 0)
+        return sw_err_wrap(err, "network %s", js_str(wanted, "name"));
+    compose_say(x, "Network", js_str(wanted, "name"), "Created");
+    return 0;
+}
+
+bool compose_is_used(const struct composing *x, const char *section, const char *key)
+{
+    for (size_t i = 0; i < x->chosen.n; i++) {
+        const json_t *uses = js_get(compose_service(x, x->chosen.v[i]), section);
+
+        if (json_object_get(uses, key) != NULL)
+            return true;
+        for (size_t k = 0; k < json_array_size(uses); k++) {
+            if (strcmp(js_str(json_array_get(uses, k), "source"), key) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+int compose_content(struct composing *x, const char *section, const char *key, const char **out,
+                    struct sw_err *err)
+{
+    const json_t *object = project_get(x->model, section, key);
+    const char *variable = js_str(object, "environment");
+    const char *text = *variable != '\0' ? compose_getenv(x, variable) : js_str(object, "content");
+
+    if (js_bool(object, "external") || js_get(object, "driver") != NULL ||
+        js_get(object, "template_driver") != NULL)
+        return sw_err_set(err, SW_E_INVALID,
+                          "%s.%s: external, driver and template_driver are only for stacks",
+                          section, key);
+    if (text == NULL)
+        return sw_err_set(err, SW_E_INVALID, "%s.%s: the environment variable %s is not set",
+                          section, key, variable);
+    *out = text;
+    return 0;
+}
+
+static int have(struct composing *x, const char *section, const char *key, struct sw_err *err)
+{
+    const char *content;
+
+    if (strcmp(section, "networks") == 0)
+        return have_network(x, key, err);
+    return strcmp(section, "volumes") == 0 ? have_volume(x, key, err)
+                                           : compose_content(x, section, key, &content, err);
+}
+
+/* What may be lacking comes before anything is made, and a subnet of the file before the daemon picks one. */
+enum turn { TURN_EXTERNAL, TURN_SUBNET, TURN_REST, TURNS };
+
+static enum turn turn_of(const json_t *object)
+{
+    return js_bool(object, "external")         ? TURN_EXTERNAL
+           : js_len(object, "ipam.config") > 0 ? TURN_SUBNET
+                                               : TURN_REST;
+}
+
+int compose_have_objects(struct composing *x, struct sw_err *err)
+{
+    static const char *const sections[] = { "secrets", "configs", "networks", "volumes" };
+    const char *key;
+    json_t *object;
+
+    for (enum turn turn = TURN_EXTERNAL; turn < TURNS; turn++) {
+        for (size_t i = 0; i < SW_ARRAY_LEN(sections); i++) {
+            json_object_foreach(js_get(x->model, sections[i]), key, object)
+            {
+                if (turn_of(object) == turn && compose_is_used(x, sections[i], key) &&
+                    have(x, sections[i], key, err) < 0)
+                    return err->code;
+            }
+        }
+    }
+    return 0;
+}

@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * compose_start.c - containers start when what they depend on is ready, and stop before it. */
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/cmd/compose/compose.h"
+#include "cli/cmd/container/container.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
+
+#define LOOK_MS   100
+#define NOT_YET   1
+#define COMPLETED "service_completed_successfully"
+#define RUNNING   "running_or_healthy" /* the condition of --wait */
+
+int compose_hooks(struct composing *x, const json_t *container, const char *which,
+                  struct sw_err *err)
+{
+    static const char *const same[][2] = {
+        { "user", "user" },
+        { "privileged", "privileged" },
+        { "working_dir", "workdir" },
+        { "environment", "env" },
+    };
+    const json_t *hook;
+    size_t i;
+
+    json_array_foreach(js_get(compose_service(x, js_str(container, "Service")), which), i, hook)
+    {
+        SW_CLEANUP(strv_fini) struct strv words = { 0 };
+        int status;
+
+        strv_add(&words, "exec");
+        for (size_t k = 0; k < SW_ARRAY_LEN(same); k++)
+            compose_spell(&words, same[k][1], js_get(hook, same[k][0]));
+        strv_add(&words, js_str(container, "Id"));
+        for (size_t k = 0; k < js_len(hook, "command"); k++)
+            strv_add(&words, js_text(json_array_get(js_get(hook, "command"), k)));
+        status = command_call(x->cli, &words);
+        if (status != 0)
+            return sw_err_set(err, SW_E_INTERNAL, "container %s: its %s hook exited with status %d",
+                              js_str(container, "Name"), which, status);
+    }
+    return 0;
+}
+
+/* ---- conditions ------------------------------------------------------------------------------ */
+
+/* Return: 0: it is met; NOT_YET; SW_E_PRECONDITION: it never will be. */
+static int judge(const json_t *state, const char *name, const char *condition, struct sw_err *err)
+{
+    const char *health = js_str(state, "Health.Status");
+    bool over = !js_bool(state, "Running") && !js_bool(state, "Restarting");
+    int status = (int)js_int(state, "ExitCode");
+
+    if (strcmp(condition, COMPLETED) == 0 && (!over || status == 0))
+        return over ? 0 : NOT_YET;
+    if (over || js_bool(state, "Restarting"))
+        return sw_err_set(err, SW_E_PRECONDITION, "container %s exited (%d)", name, status);
+    if (*health == '\0' && strcmp(condition, RUNNING) != 0)
+        return sw_err_set(err, SW_E_PRECONDITION, "container %s has no healthcheck configured",
+                          name);
+    if (strcmp(health, "unhealthy") == 0)
+        return sw_err_set(err, SW_E_PRECONDITION, "container %s is unhealthy", name);
+    return strcmp(health, "starting") == 0 ? NOT_YET : 0;
+}
+
+static int check(struct composing *x, const char *service, const char *condition,
+                 struct sw_err *err)
+{
+    json_auto_t *replicas = compose_replicas(x, service, NULL);
+    int r = 0;
+
+    for (size_t i = 0;
+         r == 0 && strcmp(condition, "service_started") != 0 && i < json_array_size(replicas);
+         i++) {
+        const json_t *c = json_array_get(replicas, i);
+        json_auto_t *now = NULL;
+
+        r = container_get(x->cli, js_str(c, "Id"), &now, err);
+        if (r == 0)
+            r = judge(js_get(now, "State"), js_str(c, "Name"), condition, err);
+    }
+    return r;
+}
+
+/* @started: those of the chosen that were. */
+static int check_needs(struct composing *x, const char *service, const struct strv *started,
+                       struct sw_err *err)
+{
+    const char *other;
+    json_t *how;
+
+    json_object_foreach(js_get(compose_service(x, service), "depends_on"), other, how)
+    {
+        int r;
+
+        if (!strv_has(&x->chosen, other))
+            continue;
+        r = strv_has(started, other) ? check(x, other, js_str(how, "condition"), err) : NOT_YET;
+        if (r == SW_E_PRECONDITION && !js_bool(how, "required")) {
+            fprintf(stderr, "WARNING: optional dependency \"%s\" failed to start: %s\n", other,
+                    err->msg);
+            js_set_str(how, "condition", "service_started"); /* said once */
+        } else if (r != 0) {
+            return r < 0 ? sw_err_wrap(err, "dependency failed to start") : r;
+        }
+    }
+    return 0;
+}
+
+static int be_patient(struct composing *x, int64_t begun_ns, struct sw_err *err)
+{
+    int64_t limit_s = args_int(x->args, "wait-timeout");
+
+    if (limit_s > 0 && (sw_mono_ns() - begun_ns) / SW_NS_PER_S >= limit_s)
+        return sw_err_set(err, SW_E_DEADLINE, "application not healthy after %llds",
+                          (long long)limit_s);
+    return compose_pass(x, LOOK_MS, err);
+}
+
+int compose_await_needs(struct composing *x, const char *service, struct sw_err *err)
+{
+    int r;
+
+    while ((r = check_needs(x, service, &x->chosen, err)) == NOT_YET) {
+        if (compose_pass(x, LOOK_MS, err) < 0)
+            return err->code;
+    }
+    return r;
+}
+
+/* One that another waits to complete is not expected to run. */
+static const char *goal_of(const struct composing *x, const char *service)
+{
+    for (size_t i = 0; i < x->chosen.n; i++) {
+        const json_t *needs = js_get(compose_service(x, x->chosen.v[i]), "depends_on");
+
+        if (strcmp(js_str(json_object_get(needs, service), "condition"), COMPLETED) == 0)
+            return COMPLETED;
+    }
+    return RUNNING;
+}
+
+static int await_all(struct composing *x, int64_t begun_ns, struct sw_err *err)
+{
+    for (size_t i = 0; i < x->chosen.n;) {
+        int r = check(x, x->chosen.v[i], goal_of(x, x->chosen.v[i]), err);
+
+        if (r < 0 || (r == NOT_YET && be_patient(x, begun_ns, err) < 0))
+            return err->code;
+        i += r == 0;
+    }
+    return 0;
+}
+
+/* ---- in order -------------------------------------------------------------------------------- */
+
+/* All whose needs are met, at a time. @started: added to. The daemon says why a paused one
+ * cannot start. */
+static int start_ready(struct composing *x, enum compose_action action, struct strv *started,
+                       struct sw_err *err)
+{
+    json_auto_t *wave = json_array();
+    SW_CLEANUP(strv_fini) struct strv ready = { 0 };
+
+    for (size_t i = 0; i < x->chosen.n; i++) {
+        json_auto_t *replicas = compose_replicas(
+            x, x->chosen.v[i], action == ACT_START ? "created exited paused" : NULL);
+        int r = strv_has(started, x->chosen.v[i]) ? NOT_YET
+                                                  : check_needs(x, x->chosen.v[i], started, err);
+
+        if (r < 0)
+            return r;
+        if (r == NOT_YET)
+            continue;
+        json_array_extend(wave, replicas);
+        strv_add(&ready, x->chosen.v[i]);
+    }
+    for (size_t i = 0; i < ready.n; i++)
+        strv_add(started, ready.v[i]);
+    return compose_act(x, action, wave, err);
+}
+
+static int start_all(struct composing *x, enum compose_action action, struct sw_err *err)
+{
+    int64_t begun_ns = sw_mono_ns();
+    SW_CLEANUP(strv_fini) struct strv started = { 0 };
+
+    while (started.n < x->chosen.n && compose_interrupts() == 0) {
+        size_t before = started.n;
+
+        if (start_ready(x, action, &started, err) < 0 ||
+            (started.n == before && be_patient(x, begun_ns, err) < 0))
+            return err->code;
+    }
+    return args_bool(x->args, "wait") ? await_all(x, begun_ns, err) : 0;
+}
+
+int compose_start_chosen(struct composing *x, struct sw_err *err)
+{
+    return start_all(x, ACT_START, err);
+}
+
+int compose_start(struct composing *x, struct sw_err *err)
+{
+    json_auto_t *all = compose_replicas(x, NULL, NULL);
+
+    if (json_array_size(all) == 0)
+        return sw_err_set(err, SW_E_NOT_FOUND,
+                          "project \"%s\" has no container to start: \"up\" makes them", x->name);
+    return compose_start_chosen(x, err);
+}
+
+int compose_restart(struct composing *x, struct sw_err *err)
+{
+    const char *name;
+    json_t *service;
+
+    for (size_t i = 0; !args_bool(x->args, "no-deps") && i < x->chosen.n; i++) {
+        json_object_foreach(js_get(x->model, "services"), name, service)
+        {
+            if (js_bool(json_object_get(js_get(service, "depends_on"), x->chosen.v[i]),
+                        "restart") &&
+                !strv_has(&x->chosen, name))
+                strv_add(&x->chosen, name);
+        }
+    }
+    return start_all(x, ACT_RESTART, err);
+}
+
+/* By one behind it that has not stopped. */
+static bool is_needed(const struct composing *x, size_t at, const struct strv *stopped)
+{
+    for (size_t i = at + 1; i < x->chosen.n; i++) {
+        const json_t *needs = js_get(compose_service(x, x->chosen.v[i]), "depends_on");
+
+        if (json_object_get(needs, x->chosen.v[at]) != NULL && !strv_has(stopped, x->chosen.v[i]))
+            return true;
+    }
+    return false;
+}
+
+int compose_stop(struct composing *x, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv stopped = { 0 };
+
+    while (stopped.n < x->chosen.n) {
+        json_auto_t *wave = json_array();
+
+        for (size_t i = 0; i < x->chosen.n; i++) {
+            json_auto_t *alive = compose_replicas(x, x->chosen.v[i], COMPOSE_ALIVE);
+
+            if (strv_has(&stopped, x->chosen.v[i]) || is_needed(x, i, &stopped))
+                continue;
+            json_array_extend(wave, alive);
+            strv_add(&stopped, x->chosen.v[i]);
+        }
+        if (compose_act(x, ACT_STOP, wave, err) < 0)
+            return err->code;
+    }
+    return 0;
+}

@@ -1,0 +1,187 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/container/container_create.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "cli/base/text.h"
+#include "cli/client/config.h"
+#include "cli/cmd/container/container_body.h"
+#include "cli/cmd/container/container_socket.h"
+#include "cli/cmd/image/image.h"
+#include "common/base/fd.h"
+
+int container_refuse(const struct cli *cli, const char *command, int status,
+                     const struct sw_err *err)
+{
+    (void)fflush(stdout);
+    fprintf(stderr, "%s: %s\n\nRun '%s %s --help' for more information\n", cli->program,
+            cli_error(cli, err), cli->program, command);
+    return status;
+}
+
+/* ---- the file for the id --------------------------------------------------------------------- */
+
+static int open_id_file(const char *path, int *fd, struct sw_err *err)
+{
+    if (*path == '\0')
+        return 0;
+    *fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
+    if (*fd >= 0)
+        return 0;
+    if (errno == EEXIST)
+        return sw_err_set(err, SW_E_CONFLICT,
+                          "container ID file found, make sure the other container isn't running or "
+                          "delete %s",
+                          path);
+    return sw_err_errno(err, errno, "failed to create the container ID file: open %s", path);
+}
+
+static int write_id_file(const char *path, int fd, const char *id, struct sw_err *err)
+{
+    int r = fd < 0 ? 0 : sw_write_all(fd, id, strlen(id));
+
+    return r < 0 ? sw_err_errno(err, -r, "failed to write the container ID to %s", path) : 0;
+}
+
+/* ---- the request ----------------------------------------------------------------------------- */
+
+static void set_console(json_t *body)
+{
+    struct winsize size;
+
+    if (ioctl(1, TIOCGWINSZ, &size) == 0)
+        js_set(body, "HostConfig.ConsoleSize", json_pack("[i,i]", size.ws_row, size.ws_col));
+}
+
+void container_proxies(const struct cli *cli, json_t *body)
+{
+    SW_CLEANUP(strv_fini) struct strv env = { 0 };
+    json_auto_t *config = config_load();
+    const json_t *text;
+    size_t i;
+
+    json_array_foreach(js_get(body, "Env"), i, text) strv_add(&env, json_string_value(text));
+    config_proxies(config, cli->host, &env);
+    if (env.n > 0)
+        js_set(body, "Env", js_strings(&env));
+}
+
+static void warn(const json_t *body, const json_t *answer)
+{
+    const json_t *text;
+    size_t i;
+
+    json_array_foreach(js_get(answer, "Warnings"), i, text)
+    {
+        fprintf(stderr, "WARNING: %s\n", json_string_value(text));
+    }
+    json_array_foreach(js_get(body, "HostConfig.Dns"), i, text)
+    {
+        const char *ip = json_string_value(text);
+
+        if (text_prefix(ip, "127.") || strcmp(ip, "::1") == 0)
+            fprintf(stderr, "WARNING: Localhost DNS (%s) may fail in containers.\n", ip);
+    }
+}
+
+static bool lacks_image(int r, const struct sw_err *err)
+{
+    return r == SW_E_NOT_FOUND && strstr(err->msg, "No such image") != NULL;
+}
+
+/* The daemon is asked first: most often it has the image. */
+static int ask(struct cli *cli, const struct args *args, const json_t *body,
+               const struct imageref *ref, json_t **answer, struct sw_err *err)
+{
+    const char *pull = args_str(args, "pull");
+    const char *standard = getenv("DOCKER_DEFAULT_PLATFORM");
+    const char *platform =
+        args_set(args, "platform") || standard == NULL ? args_str(args, "platform") : standard;
+    bool quiet = args_bool(args, "quiet");
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    struct client *c = NULL;
+    int r;
+
+    sw_buf_puts(&url, "/containers/create");
+    if (args_set(args, "name"))
+        url_query(&url, "name", args_str(args, "name"));
+    if (*platform != '\0')
+        url_query(&url, "platform", platform);
+    if (cli_client(cli, &c, err) < 0 ||
+        (strcmp(pull, "always") == 0 && image_pull(cli, ref, platform, stderr, quiet, err) < 0))
+        return err->code;
+    r = client_call(c, "POST", sw_buf_str(&url), body, answer, err);
+    if (!lacks_image(r, err) || ref->path == NULL || strcmp(pull, "never") == 0 ||
+        strcmp(pull, "always") == 0)
+        return r;
+    if (!quiet) {
+        SW_CLEANUP(sw_free_ptr) char *name = imageref_familiar(ref);
+
+        fprintf(stderr, "Unable to find image '%s' locally\n", name);
+    }
+    if (image_pull(cli, ref, platform, stderr, quiet, err) < 0)
+        return err->code;
+    return client_call(c, "POST", sw_buf_str(&url), body, answer, err);
+}
+
+static bool is_id(const char *image)
+{
+    return strlen(image) == 64 && strspn(image, "0123456789abcdef") == 64;
+}
+
+int container_create(struct cli *cli, const struct args *args, json_t *body, char **id,
+                     struct sw_err *err)
+{
+    const char *id_file = args_str(args, "cidfile");
+    const char *image = args->pos.v[0];
+    SW_CLEANUP(imageref_fini) struct imageref ref = { 0 };
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    json_auto_t *answer = NULL;
+    json_auto_t *auths = NULL;
+    int r;
+
+    container_proxies(cli, body);
+    if (args_bool(args, "use-api-socket") && socket_prepare(cli, body, &auths, err) < 0)
+        return err->code;
+    if (open_id_file(id_file, &fd, err) < 0)
+        return err->code;
+    if (!is_id(image) && !imageref_parse(image, &ref)) {
+        r = image_bad_name(image, err);
+    } else {
+        if (ref.path != NULL && ref.tag == NULL && ref.digest == NULL)
+            ref.tag = cli_strdup("latest");
+        set_console(body);
+        r = ask(cli, args, body, &ref, &answer, err);
+    }
+    if (r == 0) {
+        warn(body, answer);
+        r = write_id_file(id_file, fd, js_str(answer, "Id"), err);
+    }
+    if (r == 0 && auths != NULL)
+        r = socket_hand_over(cli->client, js_str(answer, "Id"), auths, err);
+    if (r < 0) {
+        if (fd >= 0)
+            (void)unlink(id_file);
+        return r;
+    }
+    *id = cli_strdup(js_str(answer, "Id"));
+    return 0;
+}
+
+int container_run_create(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *id = NULL;
+    json_auto_t *body = NULL;
+
+    if (container_body(cli, args, &body, err) < 0)
+        return container_refuse(cli, "create", EXIT_DAEMON, err);
+    if (container_create(cli, args, body, &id, err) < 0)
+        return err->code;
+    printf("%s\n", id);
+    return 0;
+}

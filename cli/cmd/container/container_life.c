@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * From a container's start to its removal. */
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "cli/cmd/common.h"
+#include "cli/cmd/container/container.h"
+#include "cli/cmd/container/container_options.h"
+#include "cli/cmd/container/foreground.h"
+#include "cli/cmd/terminal.h"
+
+/* ---- many at once ---------------------------------------------------------------------------- */
+
+/* The same request for each operand, all at the same time: ten that take ten seconds to stop need
+ * ten seconds. @missing_ok: one that is not there is worth a word only. */
+static int together(struct cli *cli, const struct args *args, const char *method,
+                    const struct sw_buf *after, bool missing_ok, struct sw_err *err)
+{
+    SW_CLEANUP(strv_fini) struct strv paths = { 0 };
+    SW_CLEANUP(sw_free_ptr) struct sw_err *errs = cli_alloc(args->pos.n * sizeof(*errs));
+    struct client *c = NULL;
+    int status = 0;
+
+    for (size_t i = 0; i < args->pos.n; i++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+        const char *name = args->pos.v[i];
+
+        url_path(&url, "/containers/", name + (*name == '/'), sw_buf_str(after));
+        strv_take(&paths, cli_take(&url));
+    }
+    if (cli_client(cli, &c, err) < 0 || client_together(c, method, &paths, errs, NULL, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < args->pos.n; i++) {
+        if (errs[i].code == 0) {
+            printf("%s\n", args->pos.v[i]);
+            continue;
+        }
+        cli_report(cli, &errs[i]);
+        if (!missing_ok || errs[i].code != SW_E_NOT_FOUND)
+            status = 1;
+    }
+    return status;
+}
+
+static int stop_or_restart(struct cli *cli, const struct args *args, const char *path,
+                           struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf after = SW_BUF_INIT;
+
+    sw_buf_puts(&after, path);
+    if (args_set(args, "signal"))
+        url_query(&after, "signal", args_str(args, "signal"));
+    if (args_set(args, "timeout"))
+        url_query(&after, "t", args_str(args, "timeout"));
+    return together(cli, args, "POST", &after, false, err);
+}
+
+int container_run_stop(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    return stop_or_restart(cli, args, "/stop", err);
+}
+
+int container_run_restart(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    return stop_or_restart(cli, args, "/restart", err);
+}
+
+int container_run_kill(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    return stop_or_restart(cli, args, "/kill", err);
+}
+
+int container_run_pause(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    return stop_or_restart(cli, args, "/pause", err);
+}
+
+int container_run_unpause(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    return stop_or_restart(cli, args, "/unpause", err);
+}
+
+int container_run_rm(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf after = SW_BUF_INIT;
+    bool force = args_bool(args, "force");
+
+    if (force)
+        url_query(&after, "force", "1");
+    if (args_bool(args, "link"))
+        url_query(&after, "link", "1");
+    if (args_bool(args, "volumes"))
+        url_query(&after, "v", "1");
+    return together(cli, args, "DELETE", &after, force, err);
+}
+
+/* ---- one after the other --------------------------------------------------------------------- */
+
+int container_run_wait(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    struct client *c = NULL;
+    int status = 0;
+
+    if (cli_client(cli, &c, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < args->pos.n; i++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+        json_auto_t *answer = NULL;
+
+        url_path(&url, "/containers/", args->pos.v[i], "/wait");
+        if (client_call(c, "POST", sw_buf_str(&url), NULL, &answer, err) < 0) {
+            cli_report(cli, err);
+            status = 1;
+            continue;
+        }
+        printf("%lld\n", (long long)js_int(answer, "StatusCode"));
+        (void)fflush(stdout);
+    }
+    return status;
+}
+
+int container_run_rename(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+
+    if (*args->pos.v[0] == '\0' || *args->pos.v[1] == '\0')
+        return sw_err_set(err, SW_E_INVALID, "Error: Neither old nor new names may be empty");
+    url_path(&url, "/containers/", args->pos.v[0], "/rename");
+    url_query(&url, "name", args->pos.v[1]);
+    if (cmd_post(cli, sw_buf_str(&url), NULL, err) == 0)
+        return 0;
+    cli_report(cli, err);
+    return sw_err_set(err, err->code, "Error: failed to rename container named %s", args->pos.v[0]);
+}
+
+/* ---- start ----------------------------------------------------------------------------------- */
+
+static int start_attached(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *keys = session_keys(args);
+    struct foreground f = { .out = true, .err = true, .keys = keys };
+    json_auto_t *container = NULL;
+    int status = 0;
+    int r;
+
+    if (args->pos.n > 1)
+        return sw_err_set(err, SW_E_INVALID,
+                          "you cannot start and attach multiple containers at once");
+    if (container_get(cli, args->pos.v[0], &container, err) < 0)
+        return err->code;
+    f.id = js_str(container, "Id");
+    f.tty = js_bool(container, "Config.Tty");
+    f.in = args_bool(args, "interactive") && js_bool(container, "Config.OpenStdin");
+    f.signals = !f.tty;
+    f.goes = js_bool(container, "HostConfig.AutoRemove");
+    r = foreground(cli, &f, &status, err);
+    return r < 0 ? r : r == SESSION_LEFT ? 0 : status;
+}
+
+int container_run_start(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf failed = SW_BUF_INIT;
+
+    if (args_bool(args, "attach") || args_bool(args, "interactive"))
+        return start_attached(cli, args, err);
+    for (size_t i = 0; i < args->pos.n; i++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+
+        url_path(&url, "/containers/", args->pos.v[i], "/start");
+        if (cmd_post(cli, sw_buf_str(&url), NULL, err) == 0) {
+            printf("%s\n", args->pos.v[i]);
+            continue;
+        }
+        cli_report(cli, err);
+        sw_buf_printf(&failed, failed.len > 0 ? ", %s" : "%s", args->pos.v[i]);
+    }
+    if (failed.len == 0)
+        return 0;
+    fprintf(stderr, "Error: failed to start containers: %s\n", sw_buf_str(&failed));
+    return 1;
+}
+
+/* ---- options --------------------------------------------------------------------------------- */
+
+#define OPTION_SIGNAL                                                                              \
+    {                                                                                              \
+        "signal", 's', OPT_STRING, NULL, "Signal to send to the container", NULL, NULL, false      \
+    }
+
+const struct option container_start_options[] = {
+    { "attach", 'a', OPT_BOOL, NULL, "Attach STDOUT/STDERR and forward signals", NULL, NULL,
+      false },
+    { "detach-keys", 0, OPT_STRING, NULL, DETACH_KEYS_HELP, NULL, NULL, false },
+    { "interactive", 'i', OPT_BOOL, NULL, "Attach container's STDIN", NULL, NULL, false },
+    OPTION_END,
+};
+const struct option container_stop_options[] = {
+    OPTION_SIGNAL,
+    OPTION_ALIAS("time", "timeout"),
+    { "timeout", 't', OPT_INT, NULL, "Seconds to wait before killing the container", NULL, NULL,
+      false },
+    OPTION_END,
+};
+const struct option container_kill_options[] = { OPTION_SIGNAL, OPTION_END };
+const struct option container_rm_options[] = {
+    { "force", 'f', OPT_BOOL, NULL, "Force the removal of a running container (uses SIGKILL)", NULL,
+      NULL, false },
+    { "link", 'l', OPT_BOOL, NULL, "Remove the specified link", NULL, NULL, false },
+    { "volumes", 'v', OPT_BOOL, NULL, "Remove anonymous volumes associated with the container",
+      NULL, NULL, false },
+    OPTION_END,
+};

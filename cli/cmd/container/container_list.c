@@ -1,0 +1,192 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/container/container.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/render/human.h"
+#include "cli/spec/imageref.h"
+#include "common/base/macro.h"
+#include "common/base/time.h"
+
+#define COMMAND_MAX 20
+
+static const struct table_column columns[] = {
+    { "ID", "CONTAINER ID" },    { "Image", "IMAGE" },          { "Command", "COMMAND" },
+    { "RunningFor", "CREATED" }, { "Status", "STATUS" },        { "Ports", "PORTS" },
+    { "Names", "NAMES" },        { "CreatedAt", "CREATED AT" }, { "State", "STATE" },
+    { "Size", "SIZE" },          { "Labels", "LABELS" },        { "Mounts", "MOUNTS" },
+    { "Networks", "NETWORKS" },
+};
+#define BASE_COLUMNS                                                                               \
+    "{{.ID}}\t{{.Image}}\t{{.Command}}\t{{.RunningFor}}\t{{.Status}}\t{{.Ports}}\t{{.Names}}"
+static const struct table container_table = { columns, SW_ARRAY_LEN(columns), BASE_COLUMNS, "ID" };
+static const struct table sized_table = { columns, SW_ARRAY_LEN(columns),
+                                          BASE_COLUMNS "\t{{.Size}}", "ID" };
+
+static int by_port(const void *x, const void *y)
+{
+    const json_t *a = *(json_t *const *)x, *b = *(json_t *const *)y;
+    int64_t pa = js_int(a, "PrivatePort"), pb = js_int(b, "PrivatePort");
+    int r = pa != pb ? (pa < pb ? -1 : 1) : strcmp(js_str(a, "IP"), js_str(b, "IP"));
+
+    return r != 0 ? r : strcmp(js_str(a, "Type"), js_str(b, "Type"));
+}
+
+static char *ports(const json_t *list)
+{
+    size_t n = json_array_size(list);
+    json_t **v = cli_alloc((n + 1) * sizeof(json_t *));
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+
+    for (size_t i = 0; i < n; i++)
+        v[i] = json_array_get(list, i);
+    qsort(v, n, sizeof(*v), by_port);
+    for (size_t i = 0; i < n; i++) {
+        const char *ip = js_str(v[i], "IP");
+        bool v6 = strchr(ip, ':') != NULL;
+
+        sw_buf_puts(&b, i > 0 ? ", " : "");
+        if (js_int(v[i], "PublicPort") != 0)
+            sw_buf_printf(&b, "%s%s%s:%lld->", v6 ? "[" : "", ip, v6 ? "]" : "",
+                          (long long)js_int(v[i], "PublicPort"));
+        sw_buf_printf(&b, "%lld/%s", (long long)js_int(v[i], "PrivatePort"), js_str(v[i], "Type"));
+    }
+    sw_free(v);
+    return cli_take(&b);
+}
+
+static char *names(const json_t *list, bool full)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    size_t i;
+    json_t *n;
+
+    json_array_foreach(list, i, n)
+    {
+        const char *s = json_string_value(n);
+
+        s += *s == '/';
+        if (strchr(s, '/') != NULL && !full)
+            continue; /* a link's alias */
+        sw_buf_printf(&b, b.len > 0 ? ",%s" : "%s", s);
+    }
+    return cli_take(&b);
+}
+
+static char *command_text(const char *s, bool full)
+{
+    if (!full && strlen(s) > COMMAND_MAX)
+        return cli_printf("\"%.*s\xe2\x80\xa6\"", COMMAND_MAX - 1, s);
+    return cli_printf("\"%s\"", s);
+}
+
+static char *joined(const json_t *object_or_array, const char *path)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    SW_CLEANUP(strv_fini) struct strv keys = { 0 };
+    size_t i;
+    json_t *each;
+
+    js_sorted_keys(object_or_array, &keys);
+    for (i = 0; i < keys.n; i++)
+        sw_buf_printf(&b, i > 0 ? ",%s" : "%s", keys.v[i]);
+    json_array_foreach(object_or_array, i, each)
+    {
+        const char *name = js_str(each, path);
+
+        sw_buf_printf(&b, i > 0 ? ",%s" : "%s", *name != '\0' ? name : js_str(each, "Source"));
+    }
+    return cli_take(&b);
+}
+
+static char *size_of(const json_t *c)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+
+    human_size(&b, (double)js_int(c, "SizeRw"), 3);
+    if (js_int(c, "SizeRootFs") > 0) {
+        sw_buf_puts(&b, " (virtual ");
+        human_size(&b, (double)js_int(c, "SizeRootFs"), 3);
+        sw_buf_puts(&b, ")");
+    }
+    return cli_take(&b);
+}
+
+json_t *container_row(const json_t *c, bool full)
+{
+    int64_t created = js_int(c, "Created") * SW_NS_PER_S;
+    SW_CLEANUP(sw_free_ptr) char *id = cmd_id(js_str(c, "Id"), full);
+    SW_CLEANUP(sw_free_ptr) char *command = command_text(js_str(c, "Command"), full);
+    SW_CLEANUP(sw_free_ptr) char *since = cmd_ago(created);
+    SW_CLEANUP(sw_free_ptr) char *published = ports(js_get(c, "Ports"));
+    SW_CLEANUP(sw_free_ptr) char *called = names(js_get(c, "Names"), full);
+    SW_CLEANUP(sw_free_ptr) char *labels = cmd_labels(js_get(c, "Labels"));
+    SW_CLEANUP(sw_free_ptr) char *mounts = joined(js_get(c, "Mounts"), "Name");
+    SW_CLEANUP(sw_free_ptr) char *networks = joined(js_get(c, "NetworkSettings.Networks"), "");
+    SW_CLEANUP(sw_free_ptr) char *size = size_of(c);
+    SW_CLEANUP(sw_free_ptr)
+    char *image = full ? cli_strdup(js_str(c, "Image")) : imageref_undigested(js_str(c, "Image"));
+    SW_CLEANUP(sw_buf_fini) struct sw_buf at = SW_BUF_INIT;
+    json_t *row = json_object();
+
+    human_utc_go(&at, created);
+    js_set_str(row, "ID", id);
+    js_set_str(row, "Image", *image != '\0' ? image : "<no image>");
+    js_set_str(row, "Command", command);
+    js_set_str(row, "CreatedAt", sw_buf_str(&at));
+    js_set_str(row, "RunningFor", since);
+    js_set_str(row, "Status", js_str(c, "Status"));
+    js_set_str(row, "State", js_str(c, "State"));
+    js_set_str(row, "Ports", published);
+    js_set_str(row, "Names", called);
+    js_set_str(row, "Labels", labels);
+    js_set_str(row, "Mounts", mounts);
+    js_set_str(row, "Networks", networks);
+    js_set_str(row, "Size", size);
+    return row;
+}
+
+int container_run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *filters = NULL;
+    json_auto_t *list = NULL;
+    json_auto_t *rows = json_array();
+    size_t i;
+    json_t *c;
+
+    if (cmd_filters(args, &filters, err) < 0)
+        return err->code;
+    sw_buf_puts(&url, "/containers/json");
+    if (args_bool(args, "all"))
+        url_query(&url, "all", "1");
+    if (args_bool(args, "latest"))
+        url_query(&url, "limit", "1");
+    else if (args_set(args, "last"))
+        url_query(&url, "limit", args_str(args, "last"));
+    if (args_bool(args, "size"))
+        url_query(&url, "size", "1");
+    if (cmd_list(cli, sw_buf_str(&url), filters, &list, err) < 0)
+        return err->code;
+    json_array_foreach(list, i, c)
+    {
+        json_array_append_new(rows, container_row(c, args_bool(args, "no-trunc")));
+    }
+    return cmd_table(args_bool(args, "size") ? &sized_table : &container_table, rows, args, err);
+}
+
+const struct option container_ls_options[] = {
+    { "all", 'a', OPT_BOOL, NULL, "Show all containers (default shows just running)", NULL, NULL,
+      false },
+    OPTION_FILTER,
+    OPTION_FORMAT,
+    { "last", 'n', OPT_INT, NULL, "Show n last created containers (includes all states)", "-1",
+      NULL, false },
+    { "latest", 'l', OPT_BOOL, NULL, "Show the latest created container (includes all states)",
+      NULL, NULL, false },
+    { "no-trunc", 0, OPT_BOOL, NULL, "Don't truncate output", NULL, NULL, false },
+    { "quiet", 'q', OPT_BOOL, NULL, "Only display container IDs", NULL, NULL, false },
+    { "size", 's', OPT_BOOL, NULL, "Display total file sizes", NULL, NULL, false },
+    OPTION_END,
+};

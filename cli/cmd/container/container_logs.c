@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/client/frames.h"
+#include "cli/cmd/container/container.h"
+#include "cli/cmd/since.h"
+
+static int put_frame(void *arg, enum frame_stream stream, const char *data, size_t n,
+                     struct sw_err *err)
+{
+    FILE *out = stream == FRAME_STDERR ? stderr : stdout;
+
+    (void)arg;
+    (void)err;
+    fwrite(data, 1, n, out);
+    fflush(out);
+    return 0;
+}
+
+static int put_framed(void *arg, const char *data, size_t n, struct sw_err *err)
+{
+    return frames_push(arg, data, n, err);
+}
+
+static int put_raw(void *arg, const char *data, size_t n, struct sw_err *err)
+{
+    return put_frame(arg, FRAME_STDOUT, data, n, err);
+}
+
+int container_run_logs(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    SW_CLEANUP(frames_fini) struct frames frames = { .on_frame = put_frame };
+    json_auto_t *container = NULL;
+    struct client *c = NULL;
+    struct client_stream s = { .method = "GET", .upload_fd = -1, .arg = &frames };
+
+    url_path(&url, "/containers/", args->pos.v[0], "/json");
+    if (cli_get(cli, sw_buf_str(&url), &container, err) < 0)
+        return err->code;
+    sw_buf_clear(&url);
+    url_path(&url, "/containers/", js_str(container, "Id"), "/logs?stderr=1&stdout=1");
+    if (args_bool(args, "details"))
+        url_query(&url, "details", "1");
+    if (args_bool(args, "follow"))
+        url_query(&url, "follow", "1");
+    if (args_bool(args, "timestamps"))
+        url_query(&url, "timestamps", "1");
+    url_query(&url, "tail", args_set(args, "tail") ? args_str(args, "tail") : "all");
+    if (since_query(&url, args, err) < 0)
+        return err->code;
+    s.path = sw_buf_str(&url);
+    s.on_data = js_bool(container, "Config.Tty") ? put_raw : put_framed;
+    if (cli_client(cli, &c, err) < 0)
+        return err->code;
+    return client_stream(c, &s, err);
+}
+
+const struct option container_logs_options[] = {
+    { "details", 0, OPT_BOOL, NULL, "Show extra details provided to logs", NULL, NULL, false },
+    { "follow", 'f', OPT_BOOL, NULL, "Follow log output", NULL, NULL, false },
+    { "since", 0, OPT_STRING, NULL,
+      "Show logs since timestamp (e.g. \"2013-01-02T13:23:37Z\") or relative (e.g. \"42m\" for 42 "
+      "minutes)",
+      NULL, NULL, false },
+    { "tail", 'n', OPT_STRING, NULL, "Number of lines to show from the end of the logs", "all",
+      NULL, false },
+    { "timestamps", 't', OPT_BOOL, NULL, "Show timestamps", NULL, NULL, false },
+    { "until", 0, OPT_STRING, NULL,
+      "Show logs before a timestamp (e.g. \"2013-01-02T13:23:37Z\") or relative (e.g. \"42m\" for "
+      "42 minutes)",
+      NULL, NULL, false },
+    OPTION_END,
+};

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/common.h"
+#include "cli/cmd/container/container.h"
+#include "cli/cmd/container/container_body.h"
+#include "cli/cmd/option_map.h"
+#include "cli/spec/hostconfig.h"
+#include "common/base/macro.h"
+
+static const struct place limits[] = {
+    { "blkio-weight", "BlkioWeight", AS_INT },
+    { "cpu-period", "CpuPeriod", AS_INT },
+    { "cpu-quota", "CpuQuota", AS_INT },
+    { "cpu-rt-period", "CpuRealtimePeriod", AS_INT },
+    { "cpu-rt-runtime", "CpuRealtimeRuntime", AS_INT },
+    { "cpu-shares", "CpuShares", AS_INT },
+    { "cpus", "NanoCpus", AS_NANO },
+    { "cpuset-cpus", "CpusetCpus", AS_STRING },
+    { "cpuset-mems", "CpusetMems", AS_STRING },
+    { "kernel-memory", "KernelMemory", AS_BYTES },
+    { "memory", "Memory", AS_BYTES },
+    { "memory-reservation", "MemoryReservation", AS_BYTES },
+    { "pids-limit", "PidsLimit", AS_INT },
+};
+
+void container_limits(json_t *host, const struct args *args)
+{
+    struct sw_err checked;
+    int64_t swap = 0;
+
+    places_apply(host, args, limits, SW_ARRAY_LEN(limits));
+    if (args_set(args, "memory-swap") &&
+        swap_parse(args_str(args, "memory-swap"), &swap, &checked) == 0)
+        js_set_int(host, "MemorySwap", swap);
+}
+
+static bool any_given(const struct args *args)
+{
+    for (size_t i = 0; i < args->n_options; i++) {
+        if (args->values[i].set)
+            return true;
+    }
+    return false;
+}
+
+int container_run_update(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    json_auto_t *body = json_object();
+    json_auto_t *warnings = json_array();
+    struct client *c = NULL;
+    json_t *policy = NULL;
+    const json_t *text;
+    int status = 0;
+    size_t i;
+
+    if (!any_given(args))
+        return sw_err_set(err, SW_E_INVALID,
+                          "you must provide one or more flags when using this command");
+    container_limits(body, args);
+    if (*args_str(args, "restart") != '\0') {
+        if (restart_parse(args_str(args, "restart"), &policy, err) < 0)
+            return err->code;
+        js_set(body, "RestartPolicy", policy);
+    }
+    if (cli_client(cli, &c, err) < 0)
+        return err->code;
+    for (i = 0; i < args->pos.n; i++) {
+        SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+        json_auto_t *answer = NULL;
+
+        url_path(&url, "/containers/", args->pos.v[i], "/update");
+        if (client_call(c, "POST", sw_buf_str(&url), body, &answer, err) < 0) {
+            cli_report(cli, err);
+            status = 1;
+            continue;
+        }
+        printf("%s\n", args->pos.v[i]);
+        if (js_len(answer, "Warnings") > 0)
+            json_array_extend(warnings, js_get(answer, "Warnings"));
+    }
+    json_array_foreach(warnings, i, text) printf("%s\n", json_string_value(text));
+    return status;
+}
+
+const struct option container_update_options[] = {
+    { "blkio-weight", 0, OPT_UINT, "uint16",
+      "Block IO (relative weight), between 10 and 1000, or 0 to disable (default 0)", NULL, NULL,
+      false },
+    { "cpu-period", 0, OPT_INT, NULL, "Limit CPU CFS (Completely Fair Scheduler) period", NULL,
+      NULL, false },
+    { "cpu-quota", 0, OPT_INT, NULL, "Limit CPU CFS (Completely Fair Scheduler) quota", NULL, NULL,
+      false },
+    { "cpu-rt-period", 0, OPT_INT, NULL, "Limit the CPU real-time period in microseconds", NULL,
+      NULL, false },
+    { "cpu-rt-runtime", 0, OPT_INT, NULL, "Limit the CPU real-time runtime in microseconds", NULL,
+      NULL, false },
+    { "cpu-shares", 'c', OPT_INT, NULL, "CPU shares (relative weight)", NULL, NULL, false },
+    { "cpus", 0, OPT_CPUS, NULL, "Number of CPUs", NULL, NULL, false },
+    { "cpuset-cpus", 0, OPT_STRING, NULL, "CPUs in which to allow execution (0-3, 0,1)", NULL, NULL,
+      false },
+    { "cpuset-mems", 0, OPT_STRING, NULL, "MEMs in which to allow execution (0-3, 0,1)", NULL, NULL,
+      false },
+    { "kernel-memory", 0, OPT_BYTES, NULL, "Kernel memory limit (deprecated)", NULL, NULL, true },
+    { "memory", 'm', OPT_BYTES, NULL, "Memory limit", NULL, NULL, false },
+    { "memory-reservation", 0, OPT_BYTES, NULL, "Memory soft limit", NULL, NULL, false },
+    { "memory-swap", 0, OPT_STRING, "bytes",
+      "Swap limit equal to memory plus swap: -1 to enable unlimited swap", NULL, swap_check,
+      false },
+    { "pids-limit", 0, OPT_INT, NULL, "Tune container pids limit (set -1 for unlimited)", NULL,
+      NULL, false },
+    { "restart", 0, OPT_STRING, NULL, "Restart policy to apply when a container exits", NULL, NULL,
+      false },
+    OPTION_END,
+};

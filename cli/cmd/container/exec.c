@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/container/exec.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/cmd/container/container.h"
+#include "cli/cmd/container/container_options.h"
+#include "cli/cmd/container/foreground.h"
+#include "cli/cmd/terminal.h"
+#include "cli/render/tabs.h"
+#include "cli/spec/parts.h"
+
+/* ---- exec ------------------------------------------------------------------------------------ */
+
+static int ask_for(const struct cli *cli, struct client *c, const struct args *args, char **id,
+                   struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    SW_CLEANUP(strv_fini) struct strv env = { 0 };
+    SW_CLEANUP(sw_free_ptr) char *keys = session_keys(args);
+    json_auto_t *body = json_object();
+    json_auto_t *answer = NULL;
+    bool detach = args_bool(args, "detach");
+
+    if (cmd_env(cli, args, &env, err) < 0)
+        return err->code;
+    for (size_t i = 1; i < args->pos.n; i++)
+        js_append_str(js_arr(body, "Cmd"), args->pos.v[i]);
+    js_set_bool(body, "AttachStdin", !detach && args_bool(args, "interactive"));
+    js_set_bool(body, "AttachStdout", !detach);
+    js_set_bool(body, "AttachStderr", !detach);
+    js_set_bool(body, "Tty", args_bool(args, "tty"));
+    js_set_bool(body, "Privileged", args_bool(args, "privileged"));
+    js_set_str(body, "User", args_str(args, "user"));
+    js_set_str(body, "WorkingDir", args_str(args, "workdir"));
+    js_set_str(body, "DetachKeys", keys);
+    if (env.n > 0)
+        js_set(body, "Env", js_strings(&env));
+    url_path(&url, "/containers/", args->pos.v[0], "/exec");
+    if (client_call(c, "POST", sw_buf_str(&url), body, &answer, err) < 0)
+        return err->code;
+    *id = cli_strdup(js_str(answer, "Id"));
+    return 0;
+}
+
+/* Return: the exit status of the process. */
+static int follow(struct cli *cli, struct client *c, const struct args *args, const char *id,
+                  struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *start = cli_printf("/exec/%s/start", id);
+    SW_CLEANUP(sw_free_ptr) char *resize = cli_printf("/exec/%s/resize", id);
+    SW_CLEANUP(sw_free_ptr) char *shown = cli_printf("/exec/%s/json", id);
+    SW_CLEANUP(sw_free_ptr) char *keys = session_keys(args);
+    struct session s = { .in = args_bool(args, "interactive"),
+                         .tty = args_bool(args, "tty"),
+                         .resize = resize,
+                         .keys = keys };
+    json_auto_t *how = json_pack("{s:b,s:b}", "Detach", 0, "Tty", s.tty);
+    json_auto_t *answer = NULL;
+    int r = hijack_open(&s.h, c, start, how, err);
+
+    if (r < 0)
+        return r;
+    r = session_run(cli, &s, err);
+    hijack_close(s.h);
+    if (r == SESSION_LEFT)
+        return sw_err_set(err, SW_E_INVALID, SESSION_LEFT_TEXT);
+    if (r == 0)
+        r = client_call(c, "GET", shown, NULL, &answer, err);
+    return r < 0 ? r : (int)js_int(answer, "ExitCode");
+}
+
+int exec_run(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *id = NULL;
+    bool detach = args_bool(args, "detach");
+    struct client *c = NULL;
+
+    if (!detach && session_check(args_bool(args, "interactive"), args_bool(args, "tty"), err) < 0)
+        return err->code;
+    if (cli_client(cli, &c, err) < 0 || ask_for(cli, c, args, &id, err) < 0)
+        return err->code;
+    if (detach) {
+        SW_CLEANUP(sw_free_ptr) char *start = cli_printf("/exec/%s/start", id);
+        json_auto_t *how = json_pack("{s:b,s:b}", "Detach", 1, "Tty", args_bool(args, "tty"));
+
+        return client_call(c, "POST", start, how, NULL, err);
+    }
+    return follow(cli, c, args, id, err);
+}
+
+const struct option exec_options[] = {
+    { "detach", 'd', OPT_BOOL, NULL, "Detached mode: run command in the background", NULL, NULL,
+      false },
+    { "detach-keys", 0, OPT_STRING, NULL, DETACH_KEYS_HELP, NULL, NULL, false },
+    { "env", 'e', OPT_LIST, NULL, "Set environment variables", NULL, env_check, false },
+    { "env-file", 0, OPT_LIST, NULL, "Read in a file of environment variables", NULL, NULL, false },
+    { "interactive", 'i', OPT_BOOL, NULL, "Keep STDIN open even if not attached", NULL, NULL,
+      false },
+    { "privileged", 0, OPT_BOOL, NULL, "Give extended privileges to the command", NULL, NULL,
+      false },
+    { "tty", 't', OPT_BOOL, NULL, "Allocate a pseudo-TTY", NULL, NULL, false },
+    { "user", 'u', OPT_STRING, NULL, "Username or UID (format: \"<name|uid>[:<group|gid>]\")", NULL,
+      NULL, false },
+    { "workdir", 'w', OPT_STRING, NULL, "Working directory inside the container", NULL, NULL,
+      false },
+    OPTION_END,
+};
+
+/* ---- attach ---------------------------------------------------------------------------------- */
+
+static int check_state(const json_t *container, struct sw_err *err)
+{
+    const char *state = !js_bool(container, "State.Running") ? "stopped container, start it first"
+                        : js_bool(container, "State.Paused") ? "paused container, unpause it first"
+                        : js_bool(container, "State.Restarting")
+                            ? "restarting container, wait until it is running"
+                            : NULL;
+
+    return state == NULL ? 0 : sw_err_set(err, SW_E_CONFLICT, "You cannot attach to a %s", state);
+}
+
+int attach_run(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *keys = session_keys(args);
+    struct foreground f = { .out = true, .err = true, .runs = true, .keys = keys };
+    json_auto_t *container = NULL;
+    int status = 0;
+    int r;
+
+    if (container_get(cli, args->pos.v[0], &container, err) < 0 || check_state(container, err) < 0)
+        return err->code;
+    f.id = js_str(container, "Id");
+    f.tty = js_bool(container, "Config.Tty");
+    if (session_check(!args_bool(args, "no-stdin"), f.tty, err) < 0)
+        return err->code;
+    f.in = !args_bool(args, "no-stdin") && js_bool(container, "Config.OpenStdin");
+    f.signals = !f.tty && (!args_set(args, "sig-proxy") || args_bool(args, "sig-proxy"));
+    r = foreground(cli, &f, &status, err);
+    if (r == SESSION_LEFT)
+        return sw_err_set(err, SW_E_INVALID, SESSION_LEFT_TEXT);
+    return r < 0 ? r : status;
+}
+
+const struct option attach_options[] = {
+    { "detach-keys", 0, OPT_STRING, NULL, DETACH_KEYS_HELP, NULL, NULL, false },
+    { "no-stdin", 0, OPT_BOOL, NULL, "Do not attach STDIN", NULL, NULL, false },
+    { "sig-proxy", 0, OPT_BOOL, NULL, "Proxy all received signals to the process", "true", NULL,
+      false },
+    OPTION_END,
+};
+
+/* ---- top ------------------------------------------------------------------------------------- */
+
+static void add_line(struct sw_buf *text, const json_t *cells)
+{
+    const json_t *cell;
+    size_t i;
+
+    json_array_foreach(cells, i, cell)
+    {
+        if (i > 0)
+            sw_buf_putc(text, '\t');
+        sw_buf_puts(text, json_string_value(cell));
+    }
+    sw_buf_putc(text, '\n');
+}
+
+int top_run(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf options = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
+    json_auto_t *answer = NULL;
+    const json_t *row;
+    size_t i;
+
+    for (i = 1; i < args->pos.n; i++) {
+        sw_buf_puts(&options, i > 1 ? " " : "");
+        sw_buf_puts(&options, args->pos.v[i]);
+    }
+    url_path(&url, "/containers/", args->pos.v[0], "/top");
+    if (options.len > 0)
+        url_query(&url, "ps_args", sw_buf_str(&options));
+    if (cli_get(cli, sw_buf_str(&url), &answer, err) < 0)
+        return err->code;
+    add_line(&text, js_get(answer, "Titles"));
+    json_array_foreach(js_get(answer, "Processes"), i, row) add_line(&text, row);
+    tabs_align(&out, sw_buf_str(&text), 20, 3);
+    (void)fputs(sw_buf_str(&out), stdout);
+    return 0;
+}

@@ -1,0 +1,14 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * exec.h - into a container that runs; also offered as first words. */
+#ifndef SWARM_CLI_CMD_CONTAINER_EXEC_H
+#define SWARM_CLI_CMD_CONTAINER_EXEC_H
+
+#include "cli/cmd/command.h"
+
+extern const struct option exec_options[];
+extern const struct option attach_options[];
+int exec_run(struct cli *cli, const struct args *args, struct sw_err *err);
+int attach_run(struct cli *cli, const struct args *args, struct sw_err *err);
+int top_run(struct cli *cli, const struct args *args, struct sw_err *err);
+
+#endif

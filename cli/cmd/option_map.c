@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/option_map.h"
+
+static json_t *map_of(const struct strv *list)
+{
+    json_t *map = json_object();
+
+    for (size_t i = 0; i < list->n; i++)
+        js_map_set(map, list->v[i]);
+    return map;
+}
+
+static json_t *value_of(const struct args *args, const struct place *p)
+{
+    switch (p->type) {
+    case AS_STRING:
+        return js_string(args_str(args, p->option));
+    case AS_BOOL:
+        return json_boolean(args_bool(args, p->option));
+    case AS_INT:
+        return json_integer(args_int(args, p->option));
+    case AS_NS:
+        return json_integer(args_ns(args, p->option));
+    case AS_BYTES:
+        return json_integer(args_bytes(args, p->option));
+    case AS_NANO:
+        return json_integer(args_nano(args, p->option));
+    case AS_LIST:
+        return js_strings(args_list(args, p->option));
+    case AS_MAP:
+        return map_of(args_list(args, p->option));
+    case AS_FLOAT:
+        break;
+    }
+    return json_real(args_float(args, p->option));
+}
+
+void places_apply(json_t *object, const struct args *args, const struct place *places, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (args_set(args, places[i].option))
+            js_set(object, places[i].path, value_of(args, &places[i]));
+    }
+}
+
+bool places_any(const struct args *args, const struct place *places, size_t n)
+{
+    for (size_t i = 0; i < n; i++) {
+        if (args_set(args, places[i].option))
+            return true;
+    }
+    return false;
+}

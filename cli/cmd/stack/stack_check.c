@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "cli/cmd/stack/stack_deploy.h"
+
+int stack_place(const struct deploy *d, const char *kind, const char *name, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *key = cli_printf("%s %s", kind, name);
+    const char *place = json_string_value(json_object_get(js_get(d->wanted, "places"), key));
+
+    if (place == NULL || strcmp(d->cli->program, "docker") == 0)
+        return err->code;
+    return sw_err_wrap(err, "%s", place);
+}
+
+int stack_fail(const struct deploy *d, const char *kind, const char *name, const char *verb,
+               struct sw_err *err)
+{
+    (void)sw_err_wrap(err, "failed to %s %s %s", verb, kind, name);
+    return stack_place(d, kind, name, err);
+}
+
+/* Networks of each node's own: services may be on them where the daemon says so. */
+static int check_builtin(struct deploy *d, const char *name, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *network = NULL;
+
+    url_path(&url, "/networks/", name, "");
+    url_query(&url, "scope", "swarm");
+    return cli_get(d->cli, sw_buf_str(&url), &network, err) == SW_E_UNSUPPORTED ? err->code : 0;
+}
+
+static int check_network(struct deploy *d, const char *name, struct sw_err *err)
+{
+    static const char *const builtin[] = { "bridge", "host", "none", "default" };
+    json_auto_t *network = NULL;
+    int r;
+
+    if (text_prefix(name, "container:"))
+        return 0;
+    for (size_t k = 0; k < 4; k++) {
+        if (strcmp(name, builtin[k]) == 0)
+            return check_builtin(d, name, err);
+    }
+    r = cmd_get(d->cli, "/networks/", name, &network, err);
+    if (r == SW_E_NOT_FOUND)
+        return sw_err_set(
+            err, SW_E_NOT_FOUND,
+            "network \"%s\" is declared as external, but could not be found. You need "
+            "to create a swarm-scoped network before the stack is deployed",
+            name);
+    if (r == 0 && strcmp(js_str(network, "Scope"), "swarm") != 0)
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "network \"%s\" is declared as external, but it is not in the right scope: "
+            "\"%s\" instead of \"swarm\"",
+            name, js_str(network, "Scope"));
+    return r;
+}
+
+/* Secrets or configs of a service that this run doesn't make. */
+static int check_refs(struct deploy *d, const json_t *refs, const char *kind, struct sw_err *err)
+{
+    bool secret = strcmp(kind, "secret") == 0;
+    json_t *own = js_get(d->wanted, secret ? "secrets" : "configs");
+    size_t i, k;
+    json_t *ref, *spec;
+
+    json_array_foreach(refs, i, ref)
+    {
+        const char *name = js_str(ref, secret ? "SecretName" : "ConfigName");
+        json_auto_t *object = NULL;
+        bool made = false;
+        int r;
+
+        json_array_foreach(own, k, spec)
+        {
+            made |= strcmp(js_str(spec, "Name"), name) == 0;
+        }
+        r = made ? 0 : cmd_get(d->cli, secret ? "/secrets/" : "/configs/", name, &object, err);
+        if (r == SW_E_NOT_FOUND)
+            (void)sw_err_set(err, r, "%s not found: %s", kind, name);
+        if (r < 0)
+            return stack_place(d, kind, name, err);
+    }
+    return 0;
+}
+
+static bool is_ingress(const json_t *port)
+{
+    return strcmp(js_str(port, "PublishMode"), "host") != 0;
+}
+
+/* Does the service @other publish @port? Of two in host mode the nodes decide. */
+static bool publishes(const json_t *other, const json_t *port)
+{
+    size_t i;
+    json_t *p;
+
+    json_array_foreach(js_get(other, "Endpoint.Ports"), i, p)
+    {
+        if (js_int(p, "PublishedPort") == js_int(port, "PublishedPort") &&
+            strcmp(js_str(p, "Protocol"), js_str(port, "Protocol")) == 0 &&
+            (is_ingress(p) || is_ingress(port)))
+            return true;
+    }
+    return false;
+}
+
+static int check_ports(struct deploy *d, const json_t *all, const json_t *spec, struct sw_err *err)
+{
+    size_t i, k;
+    json_t *port, *other;
+
+    json_array_foreach(js_get(spec, "EndpointSpec.Ports"), i, port)
+    {
+        json_array_foreach(all, k, other)
+        {
+            const char *name = js_str(other, "Spec.Name");
+
+            if (js_int(port, "PublishedPort") == 0 || json_object_get(d->services, name) != NULL ||
+                !publishes(other, port))
+                continue;
+            (void)sw_err_set(err, SW_E_INVALID, "port '%lld' is already in use by service '%s'",
+                             (long long)js_int(port, "PublishedPort"), name);
+            return stack_place(d, "service", js_str(spec, "Name"), err);
+        }
+    }
+    return 0;
+}
+
+int stack_check(struct deploy *d, struct sw_err *err)
+{
+    json_auto_t *none = json_object();
+    json_auto_t *all = NULL;
+    size_t i;
+    json_t *each;
+
+    json_array_foreach(js_get(d->wanted, "external"), i, each)
+    {
+        if (check_network(d, json_string_value(each), err) < 0)
+            return stack_place(d, "network", json_string_value(each), err);
+    }
+    if (cmd_list(d->cli, "/services", none, &all, err) < 0)
+        return err->code;
+    json_array_foreach(js_get(d->wanted, "services"), i, each)
+    {
+        const json_t *container = js_get(each, "TaskTemplate.ContainerSpec");
+
+        if (check_refs(d, js_get(container, "Secrets"), "secret", err) < 0 ||
+            check_refs(d, js_get(container, "Configs"), "config", err) < 0 ||
+            check_ports(d, all, each, err) < 0)
+            return err->code;
+    }
+    return 0;
+}

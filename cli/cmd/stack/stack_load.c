@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/base/text.h"
+#include "cli/cmd/stack/stack.h"
+#include "cli/spec/mounts.h"
+#include "cli/yaml/dotenv.h"
+
+#define FILE_MAX_BYTES (16u << 20)
+
+static int read_file(void *arg, const char *path, struct sw_buf *out, struct sw_err *err)
+{
+    (void)arg;
+    return cmd_read(path, FILE_MAX_BYTES, out, err);
+}
+
+static void warn(void *arg, const char *text)
+{
+    (void)arg;
+    fprintf(stderr, "WARNING: %s\n", text);
+}
+
+const struct compose_world stack_world = { cmd_getenv, read_file, warn, warn, NULL };
+
+/* The folder of the first file, absolute: all relative paths start there. */
+static char *folder(const char *first)
+{
+    char cwd[4096];
+    const char *slash = strrchr(first, '/');
+    SW_CLEANUP(sw_free_ptr)
+    char *dir = cli_strndup(first, slash != NULL ? (size_t)(slash - first) : 0);
+    SW_CLEANUP(sw_free_ptr) char *joined = NULL;
+
+    if (getcwd(cwd, sizeof(cwd)) == NULL)
+        strcpy(cwd, "/");
+    if (strcmp(first, "-") == 0 || slash == NULL)
+        return cli_strdup(cwd);
+    if (*first == '/')
+        return mounts_clean_path(slash == first ? "/" : dir);
+    joined = cli_printf("%s/%s", cwd, dir);
+    return mounts_clean_path(joined);
+}
+
+static const char *lookup(void *arg, const char *name)
+{
+    const struct stack_files *files = arg;
+    const char *mine = getenv(name);
+
+    return mine != NULL ? mine : dotenv_get(&files->dotenv, name);
+}
+
+/* A folder of that name (Python has such) is none of ours. */
+static int read_dotenv(struct stack_files *files, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s/.env", files->dir);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    int r = cmd_read(path, FILE_MAX_BYTES, &text, err);
+
+    if (r == -ENOENT || r == -EISDIR)
+        return 0;
+    return r < 0 ? r : dotenv_parse(&text, path, cmd_getenv, NULL, &files->dotenv, err);
+}
+
+int stack_load(const struct cli *cli, const struct args *args, struct stack_files *files,
+               struct compose *out, struct sw_err *err)
+{
+    const struct strv *given = args_list(args, "compose-file");
+    /* Called as docker we keep quiet where the stock client does, and like it don't look at ".env".
+     */
+    bool docker = strcmp(cli->program, "docker") == 0;
+    const struct compose_world world = { lookup, read_file, warn, docker ? NULL : warn, files };
+
+    *files = (struct stack_files){ 0 };
+    *out = (struct compose){ 0 };
+    for (size_t i = 0; i < given->n; i++)
+        text_split(given->v[i], ',', &files->names);
+    files->n = files->names.n;
+    if (files->n == 0)
+        return sw_err_set(err, SW_E_INVALID, "Specify a Compose file (with --compose-file)");
+    files->sources = cli_alloc(files->n * sizeof(*files->sources));
+    files->texts = cli_alloc(files->n * sizeof(*files->texts));
+    files->dir = folder(files->names.v[0]);
+    if (!docker && read_dotenv(files, err) < 0)
+        return err->code;
+    for (size_t i = 0; i < files->n; i++) {
+        const char *name = files->names.v[i];
+
+        if (cmd_read(name, FILE_MAX_BYTES, &files->texts[i], err) < 0)
+            return err->code;
+        files->sources[i] = (struct compose_source){ strcmp(name, "-") == 0 ? "<stdin>" : name,
+                                                     files->dir, &files->texts[i] };
+    }
+    return compose_load(out, files->sources, files->n, !args_bool(args, "skip-interpolation"),
+                        &world, err);
+}
+
+void stack_unload(struct stack_files *files, struct compose *c)
+{
+    compose_fini(c);
+    for (size_t i = 0; i < files->n && files->texts != NULL; i++)
+        sw_buf_fini(&files->texts[i]);
+    sw_free(files->texts);
+    sw_free(files->sources);
+    sw_free(files->dir);
+    strv_fini(&files->names);
+    strv_fini(&files->dotenv);
+    *files = (struct stack_files){ 0 };
+}

@@ -1,0 +1,244 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * swarm_backup.c - "swarm backup" and "swarm restore". */
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "cli/cmd/swarm/key_input.h"
+#include "cli/cmd/swarm/swarm.h"
+#include "common/base/fd.h"
+#include "common/base/macro.h"
+#include "common/crypto/backup.h"
+#include "common/crypto/secret.h"
+#include "common/io/file.h"
+
+struct backup {
+    char key[SW_UNLOCK_KEY_CHARS + 1];
+    enum { KEY_GIVEN, KEY_OF_SWARM, KEY_NEW } origin;
+    struct sw_buf file;
+    size_t sent;
+    struct sw_buf answer;
+};
+
+static void backup_fini(struct backup *b)
+{
+    sw_wipe(b->key, sizeof(b->key));
+    sw_buf_fini(&b->file);
+    sw_buf_fini(&b->answer);
+}
+
+static int on_data(void *arg, const char *data, size_t n, struct sw_err *err)
+{
+    struct backup *b = arg;
+
+    sw_buf_add(&b->answer, data, n);
+    if (b->answer.len > SW_BACKUP_MAX_BYTES || sw_buf_failed(&b->answer))
+        return sw_err_set(err, -EFBIG, "the backup is too large");
+    return 0;
+}
+
+static ssize_t on_upload(void *arg, char *out, size_t room)
+{
+    struct backup *b = arg;
+    size_t n = SW_MIN(room, b->file.len - b->sent);
+
+    memcpy(out, b->file.data + b->sent, n);
+    b->sent += n;
+    return (ssize_t)n;
+}
+
+/* With b->file as the body, if there is one. */
+static int request(struct cli *cli, const char *path, struct backup *b, struct sw_err *err)
+{
+    struct client_stream s = { .method = b->file.len > 0 ? "POST" : "GET",
+                               .path = path,
+                               .upload_fd = -1,
+                               .on_upload = b->file.len > 0 ? on_upload : NULL,
+                               .content_type = "application/octet-stream",
+                               .header = SW_BACKUP_KEY_HEADER,
+                               .value = b->key,
+                               .on_data = on_data,
+                               .arg = b };
+    struct client *c = NULL;
+    int r = cli_client(cli, &c, err) < 0 ? err->code : client_stream(c, &s, err);
+
+    if (r == SW_E_NOT_FOUND)
+        return sw_err_set(err, r, "this daemon has no backups: it is Docker, or an earlier swarmd");
+    return r;
+}
+
+/* @path: "-" for standard input. */
+static int read_file(const char *path, struct backup *b, struct sw_err *err)
+{
+    SW_CLEANUP(sw_close_ptr)
+    int fd = strcmp(path, "-") == 0 ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC);
+    struct stat st;
+    int r;
+
+    if (fd < 0 || fstat(fd, &st) < 0)
+        return sw_err_errno(err, errno, "open %s", path);
+    r = st.st_size > (off_t)SW_BACKUP_MAX_BYTES ? -EFBIG
+                                                : sw_fd_read(fd, SW_BACKUP_MAX_BYTES, &b->file);
+    if (r == -EFBIG)
+        return sw_err_set(err, r, "%s: no backup is larger than 1 GiB", path);
+    if (r < 0)
+        return sw_err_errno(err, -r, "read %s", path);
+    return sw_backup_check(b->file.data, b->file.len, err) < 0 ? sw_err_wrap(err, "%s", path) : 0;
+}
+
+/* ---- backup ---- */
+
+static int choose_key(struct cli *cli, const char *file, struct backup *b, struct sw_err *err)
+{
+    uint8_t key[SW_UNLOCK_KEY_BYTES];
+    json_auto_t *answer = NULL;
+
+    if (file[0] != '\0')
+        return key_input(file, "backup key", b->key, err);
+    /* Fetching an unlock key puts it in force, and here nobody would see it. */
+    if (cli_get(cli, "/swarm/unlockkey?inForce=true", &answer, err) < 0)
+        return err->code;
+    (void)snprintf(b->key, sizeof(b->key), "%s", js_str(answer, "UnlockKey"));
+    b->origin = b->key[0] != '\0' ? KEY_OF_SWARM : KEY_NEW;
+    if (b->origin == KEY_NEW) {
+        sw_unlock_key_make(key);
+        sw_unlock_key_format(key, b->key);
+        sw_wipe(key, sizeof(key));
+    }
+    return 0;
+}
+
+static int say_key(FILE *to, const struct backup *b, struct sw_err *err)
+{
+    if (b->origin == KEY_OF_SWARM)
+        fprintf(to, "The backup is sealed with the present unlock key. Keep that key as long as "
+                    "the backup.\n");
+    if (b->origin == KEY_NEW)
+        fprintf(to,
+                "The backup is sealed with this key:\n\n    %s\n\nStore it apart from the backup, "
+                "which cannot be restored without it.\n",
+                b->key);
+    return fflush(to) != 0 ? sw_err_errno(err, errno, "print the key") : 0;
+}
+
+static int sync_folder(const char *path, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *copy = cli_printf("%s", path);
+    SW_CLEANUP(sw_close_ptr) int fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    return fd >= 0 && fsync(fd) < 0 && errno != EINVAL ? sw_err_errno(err, errno, "write %s", path)
+                                                       : 0;
+}
+
+/* An earlier backup of that name stays until the new one was read back and its key was told. */
+static int write_file(const char *path, struct backup *b, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *part = cli_printf("%s.part-XXXXXX", path);
+    SW_CLEANUP(sw_close_ptr) int fd = mkostemp(part, O_CLOEXEC);
+    int r;
+
+    if (fd < 0)
+        return sw_err_errno(err, errno, "write %s", path);
+    r = sw_write_all(fd, b->answer.data, b->answer.len);
+    if (r < 0 || fsync(fd) < 0)
+        r = sw_err_errno(err, r < 0 ? -r : errno, "write %s", path);
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* read the disk, not the cache */
+    if (r == 0)
+        r = read_file(part, b, err);
+    if (r == 0)
+        r = say_key(stdout, b, err);
+    if (r == 0 && rename(part, path) < 0)
+        r = sw_err_errno(err, errno, "write %s", path);
+    if (r < 0)
+        (void)unlink(part);
+    return r < 0 ? r : sync_folder(path, err);
+}
+
+static int write_output(struct backup *b, struct sw_err *err)
+{
+    int r = sw_backup_check(b->answer.data, b->answer.len, err);
+
+    if (r < 0)
+        return r;
+    r = sw_write_all(STDOUT_FILENO, b->answer.data, b->answer.len);
+    return r < 0 ? sw_err_errno(err, -r, "write the backup") : say_key(stderr, b, err);
+}
+
+static int check_target(const char *path, const char *key_file, struct sw_err *err)
+{
+    struct stat st;
+    struct stat key;
+
+    if (strcmp(path, "-") == 0)
+        return isatty(STDOUT_FILENO)
+                   ? sw_err_set(err, SW_E_INVALID,
+                                "a backup is not for a terminal: name a file, or redirect")
+                   : 0;
+    if (lstat(path, &st) < 0)
+        return 0;
+    if (!S_ISREG(st.st_mode))
+        return sw_err_set(err, SW_E_INVALID, "%s is no regular file; \"-\" is standard output",
+                          path);
+    if (stat(key_file, &key) == 0 && key.st_dev == st.st_dev && key.st_ino == st.st_ino)
+        return sw_err_set(err, SW_E_INVALID, "%s: the backup would replace its own key", path);
+    return 0;
+}
+
+int swarm_run_backup(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(backup_fini) struct backup b = { 0 };
+    const char *key_file = args_str(args, "key-file");
+    const char *path = args->pos.v[0];
+
+    if (sw_crypto_init(err) < 0 || check_target(path, key_file, err) < 0 ||
+        choose_key(cli, key_file, &b, err) < 0 || request(cli, "/swarm/backup", &b, err) < 0)
+        return err->code;
+    if (strcmp(path, "-") == 0)
+        return write_output(&b, err);
+    if (write_file(path, &b, err) < 0)
+        return err->code;
+    printf("Backup written to %s and checked (%zu bytes).\n", path, b.file.len);
+    return 0;
+}
+
+/* ---- restore ---- */
+
+static int say_restored(struct cli *cli, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) char *join = command_say(cli, "swarm join");
+    json_auto_t *info = NULL;
+
+    if (cli_get(cli, "/info", &info, err) < 0)
+        return err->code;
+    printf("Swarm restored: current node (%s) is now its only manager.\n\n"
+           "Workers come back by themselves. On one that does not, run:\n\n    %s %s\n\n"
+           "The other managers are no members any more: they must leave and join again.\n",
+           js_str(info, "Swarm.NodeID"), join,
+           js_str(json_array_get(js_get(info, "Swarm.RemoteManagers"), 0), "Addr"));
+    if (js_bool(info, "Swarm.Cluster.Spec.EncryptionConfig.AutoLockManagers"))
+        return swarm_say_unlock_key(cli, err);
+    return 0;
+}
+
+int swarm_run_restore(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(backup_fini) struct backup b = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+
+    if (strcmp(args->pos.v[0], "-") == 0 && !args_set(args, "key-file"))
+        return sw_err_set(err, SW_E_INVALID, "a backup from standard input needs --key-file");
+    sw_buf_puts(&url, "/swarm/restore");
+    url_query(&url, "advertiseAddr", args_str(args, "advertise-addr"));
+    url_query(&url, "dataPathAddr", args_str(args, "data-path-addr"));
+    url_query(&url, "listenAddr", args_str(args, "listen-addr"));
+    if (sw_crypto_init(err) < 0 || read_file(args->pos.v[0], &b, err) < 0 ||
+        key_input(args_str(args, "key-file"), "backup key", b.key, err) < 0)
+        return err->code;
+    if (request(cli, sw_buf_str(&url), &b, err) < 0)
+        return swarm_hint_address(err);
+    return say_restored(cli, err);
+}

@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * context_archive.c - "context export" and "import": meta.json, and tls/ENDPOINT/FILE, as a tar archive. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cli/base/tar.h"
+#include "cli/base/text.h"
+#include "cli/client/context.h"
+#include "cli/cmd/common.h"
+#include "cli/cmd/system/context.h"
+#include "cli/render/gojson.h"
+#include "common/base/fd.h"
+#include "common/base/macro.h"
+
+#define ARCHIVE_MAX (10u << 20)
+
+/* ---- out ------------------------------------------------------------------------------------- */
+
+static void put(struct sw_buf *out, const char *path, enum tar_type type,
+                const struct sw_buf *content)
+{
+    static const char zeros[TAR_BLOCK];
+    SW_CLEANUP(sw_free_ptr) char *name = cli_strdup(path);
+    const struct tar_entry e = { .type = type,
+                                 .path = name,
+                                 .mode = type == TAR_FOLDER ? 0700 : 0600,
+                                 .size = content != NULL ? content->len : 0 };
+
+    tar_put(out, &e);
+    if (content == NULL)
+        return;
+    sw_buf_add(out, content->data, content->len);
+    sw_buf_add(out, zeros, tar_padding(content->len));
+}
+
+static void pack(const struct bundle *b, struct sw_buf *out)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf meta = SW_BUF_INIT;
+    const char *last = "";
+
+    gojson_compact(&meta, b->meta, false);
+    put(out, "meta.json", TAR_FILE, &meta);
+    put(out, "tls", TAR_FOLDER, NULL);
+    for (size_t i = 0; i < b->n; i++) {
+        const struct bundle_file *f = &b->files[i];
+        SW_CLEANUP(sw_free_ptr) char *folder = cli_printf("tls/%s", f->endpoint);
+        SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s/%s", folder, f->name);
+
+        if (strcmp(last, f->endpoint) != 0)
+            put(out, folder, TAR_FOLDER, NULL);
+        last = f->endpoint;
+        put(out, path, TAR_FILE, &f->content);
+    }
+    tar_put_end(out);
+}
+
+int context_run_export(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(bundle_fini) struct bundle b = { 0 };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
+    const char *name = args->pos.v[0];
+    SW_CLEANUP(sw_free_ptr)
+    char *path =
+        args->pos.n > 1 ? cli_strdup(args->pos.v[1]) : cli_printf("%s.dockercontext", name);
+    SW_CLEANUP(sw_close_ptr) int fd = -1;
+    int r;
+
+    if (bundle_load(cli, name, &b, err) < 0)
+        return err->code;
+    pack(&b, &out);
+    if (strcmp(path, "-") == 0) {
+        if (isatty(STDOUT_FILENO))
+            return sw_err_set(err, SW_E_INVALID,
+                              "cowardly refusing to export to a terminal, specify a file path");
+        r = sw_write_all(STDOUT_FILENO, out.data, out.len);
+        return r < 0 ? sw_err_errno(err, -r, "write") : 0;
+    }
+    fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return sw_err_set(err, -errno, "open %s: %s", path,
+                          errno == EEXIST ? "file exists" : strerror(errno));
+    r = sw_write_all(fd, out.data, out.len);
+    if (r < 0)
+        return sw_err_errno(err, -r, "write %s", path);
+    fprintf(stderr, "Written file \"%s\"\n", path);
+    return 0;
+}
+
+/* ---- in -------------------------------------------------------------------------------------- */
+
+struct incoming {
+    struct bundle b;
+    char *path; /* of the file that comes in; NULL: a folder */
+    struct sw_buf content;
+};
+
+static int on_entry(void *arg, const struct tar_entry *e, struct sw_err *err)
+{
+    struct incoming *in = arg;
+
+    sw_free(in->path);
+    in->path = NULL;
+    sw_buf_clear(&in->content);
+    if (e->type != TAR_FILE)
+        return 0;
+    if (e->size > ARCHIVE_MAX)
+        return sw_err_set(err, -EFBIG, "%s is too large", e->path);
+    in->path = cli_strdup(e->path);
+    return 0;
+}
+
+static int on_data(void *arg, const char *data, size_t n, struct sw_err *err)
+{
+    struct incoming *in = arg;
+
+    (void)err;
+    if (in->path != NULL)
+        sw_buf_add(&in->content, data, n);
+    return 0;
+}
+
+/* A name becomes one of a file here. */
+static bool is_plain(const char *name)
+{
+    return *name != '\0' && *name != '.' && strchr(name, '/') == NULL;
+}
+
+static int on_end(void *arg, struct sw_err *err)
+{
+    struct incoming *in = arg;
+    SW_CLEANUP(sw_free_ptr) char *endpoint = NULL;
+    const char *file;
+
+    if (in->path == NULL)
+        return 0;
+    if (strcmp(in->path, "meta.json") == 0) {
+        json_decref(in->b.meta);
+        in->b.meta = json_loadb(sw_buf_str(&in->content), in->content.len, 0, NULL);
+        return json_is_object(in->b.meta)
+                   ? 0
+                   : sw_err_set(err, SW_E_INVALID, "meta.json is no JSON object");
+    }
+    file = text_prefix(in->path, "tls/") ? text_cut(in->path + 4, '/', &endpoint) : NULL;
+    if (file == NULL || !is_plain(endpoint) || !is_plain(file))
+        return sw_err_set(err, SW_E_INVALID, "%s: unexpected context file", in->path);
+    bundle_add(&in->b, endpoint, file, &in->content);
+    return 0;
+}
+
+static int unpack(const struct sw_buf *archive, struct incoming *in, struct sw_err *err)
+{
+    struct tar_reader tar = {
+        .on_entry = on_entry, .on_data = on_data, .on_end = on_end, .arg = in
+    };
+    int r;
+
+    if (archive->len > 4 && memcmp(archive->data, "PK\3\4", 4) == 0)
+        return sw_err_set(
+            err, SW_E_UNSUPPORTED,
+            "zip files are not read: give the tar file that \"context export\" writes");
+    r = tar_push(&tar, sw_buf_str(archive), archive->len, err);
+    if (r == 0)
+        r = tar_close(&tar, err);
+    tar_fini(&tar);
+    if (r == 0 && in->b.meta == NULL)
+        r = sw_err_set(err, SW_E_INVALID, "invalid context: no metadata found");
+    return r;
+}
+
+int context_run_import(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf archive = SW_BUF_INIT;
+    struct incoming in = { .content = SW_BUF_INIT };
+    const char *name = args->pos.v[0];
+    json_auto_t *there = NULL;
+    int r;
+
+    (void)cli;
+    if (context_check_name(name, err) < 0)
+        return err->code;
+    if (context_load(name, &there, err) != SW_E_NOT_FOUND)
+        return sw_err_set(err, SW_E_CONFLICT, "context \"%s\" already exists", name);
+    r = cmd_read(args->pos.v[1], ARCHIVE_MAX, &archive, err);
+    if (r == 0)
+        r = unpack(&archive, &in, err);
+    if (r == 0)
+        r = bundle_save(&in.b, name, err);
+    bundle_fini(&in.b);
+    sw_buf_fini(&in.content);
+    sw_free(in.path);
+    if (r < 0)
+        return r;
+    puts(name);
+    (void)fflush(stdout);
+    fprintf(stderr, "Successfully imported context \"%s\"\n", name);
+    return 0;
+}

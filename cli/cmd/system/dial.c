@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * dial.c - "system dial-stdio": the other end of ssh://. Bytes to the daemon and back, until it closes.
+ *
+ * Neither direction waits for the other: who sends much may read only later. */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <unistd.h>
+
+#include "cli/client/hijack.h"
+#include "cli/cmd/system/system.h"
+#include "common/base/macro.h"
+
+struct way {
+    size_t at, len; /* still to be written */
+    bool ended;
+    char data[32768];
+};
+
+/* Return: false: the daemon has gone. */
+static bool send_on(struct hijack *h, struct way *up)
+{
+    ssize_t n = hijack_send(h, up->data + up->at, up->len);
+
+    if (n < 0)
+        return false;
+    up->at += (size_t)n;
+    up->len -= (size_t)n;
+    return true;
+}
+
+static void read_input(struct hijack *h, struct way *up)
+{
+    ssize_t n = read(STDIN_FILENO, up->data, sizeof(up->data));
+
+    if (n < 0 && (errno == EAGAIN || errno == EINTR))
+        return;
+    up->at = 0;
+    up->len = n > 0 ? (size_t)n : 0;
+    up->ended = n <= 0;
+    if (up->ended)
+        hijack_send_end(h);
+}
+
+static void receive(struct hijack *h, struct way *down)
+{
+    ssize_t n = hijack_receive(h, down->data, sizeof(down->data));
+
+    if (n < 0)
+        return;
+    down->at = 0;
+    down->len = (size_t)n;
+    down->ended = n == 0;
+}
+
+static int write_output(struct way *down, struct sw_err *err)
+{
+    ssize_t n = write(STDOUT_FILENO, down->data + down->at, down->len);
+
+    if (n < 0 && errno != EAGAIN && errno != EINTR)
+        return sw_err_errno(err, errno, "write");
+    down->at += n > 0 ? (size_t)n : 0;
+    down->len -= n > 0 ? (size_t)n : 0;
+    return 0;
+}
+
+static int pass_on(struct hijack *h, struct way *up, struct way *down, struct sw_err *err)
+{
+    int r = 0;
+
+    receive(h, down); /* TLS may have more than the socket shows */
+    while (r == 0 && (!down->ended || down->len > 0)) {
+        bool reads = up->len == 0 && !up->ended;
+        struct pollfd p[] = {
+            { .fd = hijack_fd(h),
+              .events = (short)((down->len == 0 ? POLLIN : 0) | (up->len > 0 ? POLLOUT : 0)) },
+            { .fd = reads ? STDIN_FILENO : -1, .events = POLLIN },
+            { .fd = down->len > 0 ? STDOUT_FILENO : -1, .events = POLLOUT },
+        };
+
+        if (p[0].events == 0)
+            p[0].fd = -1;
+        if (poll(p, SW_ARRAY_LEN(p), -1) < 0)
+            continue;
+        if (p[1].revents != 0)
+            read_input(h, up);
+        if (up->len > 0 && !send_on(h, up))
+            up->len = 0;
+        if (p[2].revents != 0)
+            r = write_output(down, err);
+        if (down->len == 0 && !down->ended)
+            receive(h, down);
+    }
+    return r;
+}
+
+int system_run_dial(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    static struct way up, down;
+    struct hijack *h = NULL;
+    struct client *c = NULL;
+    int out = fcntl(STDOUT_FILENO, F_GETFL);
+    int r;
+
+    (void)args;
+    if (cli_client(cli, &c, err) < 0 || hijack_dial(&h, c, err) < 0)
+        return err->code;
+    (void)fcntl(STDOUT_FILENO, F_SETFL, out | O_NONBLOCK);
+    r = pass_on(h, &up, &down, err);
+    (void)fcntl(STDOUT_FILENO, F_SETFL, out);
+    hijack_close(h);
+    return r;
+}

@@ -1,0 +1,256 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/system/prune.h"
+
+#include <string.h>
+
+#include "cli/cmd/common.h"
+#include "cli/cmd/natural.h"
+#include "cli/render/human.h"
+
+#define SURE "\nAre you sure you want to continue?"
+
+struct kind {
+    const char *path;
+    const char *list; /* member of the answer: what is gone */
+    const char *title;
+};
+static const struct kind containers = { "/containers/prune", "ContainersDeleted",
+                                        "Deleted Containers:" };
+static const struct kind networks = { "/networks/prune", "NetworksDeleted", "Deleted Networks:" };
+static const struct kind volumes = { "/volumes/prune", "VolumesDeleted", "Deleted Volumes:" };
+static const struct kind images = { "/images/prune", "ImagesDeleted", "Deleted Images:" };
+static const struct kind builds = { "/build/prune", "CachesDeleted",
+                                    "Deleted build cache objects:" };
+
+/* @all: for what has no filter for it. @bytes: added to. */
+static int prune(struct cli *cli, const struct kind *k, const json_t *filters, bool all,
+                 int64_t *bytes, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *answer = NULL;
+    struct client *c = NULL;
+    const json_t *one;
+    size_t i;
+
+    sw_buf_puts(&url, k->path);
+    if (all)
+        url_query(&url, "all", "1");
+    url_filters(&url, filters);
+    if (cli_client(cli, &c, err) < 0 ||
+        client_call(c, "POST", sw_buf_str(&url), NULL, &answer, err) < 0)
+        return err->code;
+    *bytes += js_int(answer, "SpaceReclaimed");
+    if (js_len(answer, k->list) == 0)
+        return 0;
+    printf("%s\n", k->title);
+    json_array_foreach(js_get(answer, k->list), i, one)
+    {
+        if (json_is_string(one))
+            printf("%s\n", json_string_value(one));
+        else if (*js_str(one, "Untagged") != '\0')
+            printf("untagged: %s\n", js_str(one, "Untagged"));
+        else
+            printf("deleted: %s\n", js_str(one, "Deleted"));
+    }
+    printf("\n");
+    return 0;
+}
+
+static void say_total(int64_t bytes)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
+
+    human_size(&size, (double)bytes, 4);
+    printf("Total reclaimed space: %s\n", sw_buf_str(&size));
+}
+
+/* @filter: one more, "" for none. */
+static int run(struct cli *cli, const struct args *args, const struct kind *k, const char *question,
+               const char *filter, const char *value, struct sw_err *err)
+{
+    json_auto_t *filters = NULL;
+    int64_t bytes = 0;
+
+    if (cmd_filters(args, &filters, err) < 0)
+        return err->code;
+    if (strcmp(filter, "all") == 0 && json_object_get(filters, "all") != NULL)
+        return sw_err_set(err, SW_E_INVALID,
+                          "conflicting options: cannot specify both --all and --filter all=1");
+    if (*filter != '\0')
+        filters_set(filters, filter, value);
+    if (!args_bool(args, "force") && !cmd_confirm(question))
+        return 0;
+    if (prune(cli, k, filters, false, &bytes, err) < 0)
+        return err->code;
+    if (k != &networks)
+        say_total(bytes);
+    return 0;
+}
+
+int prune_run_containers(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    return run(cli, args, &containers, "WARNING! This will remove all stopped containers." SURE, "",
+               "", err);
+}
+
+int prune_run_networks(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    return run(cli, args, &networks,
+               "WARNING! This will remove all custom networks not used by at least one "
+               "container." SURE,
+               "", "", err);
+}
+
+int prune_run_volumes(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    if (args_bool(args, "all"))
+        return run(cli, args, &volumes,
+                   "WARNING! This will remove all local volumes not used by at least one "
+                   "container." SURE,
+                   "all", "true", err);
+    return run(cli, args, &volumes,
+               "WARNING! This will remove anonymous local volumes not used by at least one "
+               "container." SURE,
+               "", "", err);
+}
+
+int prune_run_images(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    if (args_bool(args, "all"))
+        return run(cli, args, &images,
+                   "WARNING! This will remove all images without at least one container "
+                   "associated to them." SURE,
+                   "dangling", "false", err);
+    return run(cli, args, &images, "WARNING! This will remove all dangling images." SURE,
+               "dangling", "true", err);
+}
+
+int prune_run_builds(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    bool all = args_bool(args, "all");
+    SW_CLEANUP(sw_free_ptr)
+    char *path = cli_printf("%s?all=%d&keep-storage=%lld", builds.path, all,
+                            (long long)args_bytes(args, "keep-storage"));
+    const struct kind some = { path, builds.list, builds.title };
+
+    return run(cli, args, &some,
+               all ? "WARNING! This will remove all build cache." SURE
+                   : "WARNING! This will remove all dangling build cache." SURE,
+               "", "", err);
+}
+
+/* ---- all together ---------------------------------------------------------------------------- */
+
+static char *question_of(const struct args *args, const json_t *filters)
+{
+    static const char *const names[] = { "label", "label!", "until" };
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    json_auto_t *lines = json_array();
+    bool all = args_bool(args, "all");
+    const json_t *line;
+    size_t i;
+
+    sw_buf_puts(&text, "WARNING! This will remove:\n  - all stopped containers\n"
+                       "  - all networks not used by at least one container\n");
+    if (args_bool(args, "volumes"))
+        sw_buf_puts(&text, "  - all anonymous volumes not used by at least one container\n");
+    sw_buf_puts(&text, all ? "  - all images without at least one container associated to them\n"
+                             "  - all build cache\n"
+                           : "  - all dangling images\n  - unused build cache\n");
+    for (i = 0; i < 3; i++) {
+        const char *value;
+        json_t *set;
+
+        json_object_foreach(json_object_get(filters, names[i]), value, set)
+        {
+            SW_CLEANUP(sw_free_ptr) char *one = cli_printf("%s=%s", names[i], value);
+
+            json_array_append_new(lines, json_pack("{s:s}", "Line", one));
+        }
+    }
+    natural_sort(lines, "Line");
+    if (json_array_size(lines) > 0)
+        sw_buf_puts(&text, "\n  Items to be pruned will be filtered with:\n");
+    json_array_foreach(lines, i, line) sw_buf_printf(&text, "  - %s\n", js_str(line, "Line"));
+    sw_buf_puts(&text, "\nAre you sure you want to continue?");
+    return cli_take(&text);
+}
+
+int system_run_prune(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    bool all = args_bool(args, "all");
+    SW_CLEANUP(sw_free_ptr) char *question = NULL;
+    json_auto_t *filters = NULL;
+    json_auto_t *of_images = NULL;
+    int64_t bytes = 0;
+
+    if (cmd_filters(args, &filters, err) < 0)
+        return err->code;
+    if (args_bool(args, "volumes") && json_object_get(filters, "until") != NULL)
+        return sw_err_set(err, SW_E_INVALID,
+                          "ERROR: The \"until\" filter is not supported with \"--volumes\"");
+    question = question_of(args, filters);
+    if (!args_bool(args, "force") && !cmd_confirm(question))
+        return 0;
+    of_images = json_deep_copy(filters);
+    filters_set(of_images, "dangling", all ? "false" : "true");
+    if (prune(cli, &containers, filters, false, &bytes, err) < 0 ||
+        prune(cli, &networks, filters, false, &bytes, err) < 0 ||
+        (args_bool(args, "volumes") && prune(cli, &volumes, filters, false, &bytes, err) < 0) ||
+        prune(cli, &images, of_images, false, &bytes, err) < 0)
+        return err->code;
+    if (prune(cli, &builds, filters, all, &bytes, err) < 0 && err->code != SW_E_NOT_FOUND &&
+        err->code != SW_E_UNSUPPORTED) /* a daemon that does not build has nothing to remove */
+        return err->code;
+    say_total(bytes);
+    return 0;
+}
+
+#define OPTION_PRUNE_FILTER(example)                                                               \
+    {                                                                                              \
+        "filter", 0, OPT_LIST, "filter", "Provide filter values (e.g. \"" example "\")", NULL,     \
+            filters_check, false                                                                   \
+    }
+#define OPTION_PRUNE_FORCE                                                                         \
+    {                                                                                              \
+        "force", 'f', OPT_BOOL, NULL, "Do not prompt for confirmation", NULL, NULL, false          \
+    }
+
+const struct option prune_options[] = {
+    OPTION_PRUNE_FILTER("until=<timestamp>"),
+    OPTION_PRUNE_FORCE,
+    OPTION_END,
+};
+const struct option prune_images_options[] = {
+    { "all", 'a', OPT_BOOL, NULL, "Remove all unused images, not just dangling ones", NULL, NULL,
+      false },
+    OPTION_PRUNE_FILTER("until=<timestamp>"),
+    OPTION_PRUNE_FORCE,
+    OPTION_END,
+};
+const struct option prune_volumes_options[] = {
+    { "all", 'a', OPT_BOOL, NULL, "Remove all unused volumes, not just anonymous ones", NULL, NULL,
+      false },
+    OPTION_PRUNE_FILTER("label=<label>"),
+    OPTION_PRUNE_FORCE,
+    OPTION_END,
+};
+const struct option prune_builds_options[] = {
+    { "all", 'a', OPT_BOOL, NULL, "Remove all unused build cache, not just dangling ones", NULL,
+      NULL, false },
+    OPTION_PRUNE_FILTER("until=24h"),
+    OPTION_PRUNE_FORCE,
+    { "keep-storage", 0, OPT_BYTES, NULL, "Amount of disk space to keep for cache", NULL, NULL,
+      false },
+    OPTION_ALIAS("reserved-space", "keep-storage"),
+    OPTION_END,
+};
+
+const struct option system_prune_options[] = {
+    { "all", 'a', OPT_BOOL, NULL, "Remove all unused images not just dangling ones", NULL, NULL,
+      false },
+    OPTION_PRUNE_FILTER("label=<key>=<value>"),
+    OPTION_PRUNE_FORCE,
+    { "volumes", 0, OPT_BOOL, NULL, "Prune anonymous volumes", NULL, NULL, false },
+    OPTION_END,
+};

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * prune.h - removal of what nobody uses: a command in each group, and "system prune" for all. */
+#ifndef SWARM_CLI_CMD_SYSTEM_PRUNE_H
+#define SWARM_CLI_CMD_SYSTEM_PRUNE_H
+
+#include "cli/cmd/command.h"
+
+extern const struct option prune_options[]; /* of containers and networks */
+extern const struct option prune_images_options[];
+extern const struct option prune_volumes_options[];
+int prune_run_containers(struct cli *cli, const struct args *args, struct sw_err *err);
+int prune_run_networks(struct cli *cli, const struct args *args, struct sw_err *err);
+int prune_run_volumes(struct cli *cli, const struct args *args, struct sw_err *err);
+int prune_run_images(struct cli *cli, const struct args *args, struct sw_err *err);
+extern const struct option prune_builds_options[];
+int prune_run_builds(struct cli *cli, const struct args *args, struct sw_err *err);
+
+extern const struct option system_prune_options[];
+int system_run_prune(struct cli *cli, const struct args *args, struct sw_err *err);
+
+#endif

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * system.h - info, version, events and inspect of anything. */
+#ifndef SWARM_CLI_CMD_SYSTEM_SYSTEM_H
+#define SWARM_CLI_CMD_SYSTEM_SYSTEM_H
+
+#include "cli/cmd/common.h"
+
+int system_run_info(struct cli *cli, const struct args *args, struct sw_err *err);
+int system_run_version(struct cli *cli, const struct args *args, struct sw_err *err);
+int system_run_events(struct cli *cli, const struct args *args, struct sw_err *err);
+int system_run_inspect(struct cli *cli, const struct args *args, struct sw_err *err);
+int system_run_dial(struct cli *cli, const struct args *args, struct sw_err *err);
+int system_run_df(struct cli *cli, const struct args *args, struct sw_err *err);
+extern const struct option system_df_options[];
+extern const struct option system_info_options[];
+extern const struct option system_events_options[];
+extern const struct option system_inspect_options[];
+/* What an absent field stands for, see struct tmpl_options. */
+typedef json_t *(*field_zero)(const char *parent, const char *field);
+/** system_fill() - append one object by --format ("json" or a template). @zero: may be NULL */
+int system_fill(struct sw_buf *out, const char *format, const json_t *object, field_zero zero,
+                struct sw_err *err);
+/** system_format() - the same on standard output. */
+int system_format(const char *format, const json_t *object, struct sw_err *err);
+
+#endif

@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/cmd/terminal.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/signalfd.h>
+#include <termios.h>
+#include <unistd.h>
+
+#include "cli/client/config.h"
+#include "cli/client/frames.h"
+#include "cli/spec/keys.h"
+#include "common/base/fd.h"
+#include "common/base/macro.h"
+
+struct running {
+    struct cli *cli;
+    const struct session *s;
+    struct frames frames;
+    struct client *other; /* for requests meanwhile */
+    struct sw_buf typed;  /* not taken yet */
+    bool input_ended;
+    struct keys keys;
+    bool left; /* by them */
+    int signals;
+};
+
+char *session_keys(const struct args *args)
+{
+    json_auto_t *config = args_set(args, "detach-keys") ? NULL : config_load();
+
+    return cli_strdup(config != NULL ? js_str(config, "detachKeys")
+                                     : args_str(args, "detach-keys"));
+}
+
+int session_check(bool in, bool tty, struct sw_err *err)
+{
+    return in && tty && !isatty(0) ? sw_err_set(err, SW_E_INVALID, "the input device is not a TTY")
+                                   : 0;
+}
+
+static int put_frame(void *arg, enum frame_stream stream, const char *data, size_t n,
+                     struct sw_err *err)
+{
+    int r = sw_write_all(stream == FRAME_STDERR ? 2 : 1, data, n);
+
+    (void)arg;
+    return r < 0 ? sw_err_errno(err, -r, "write") : 0;
+}
+
+/* ---- requests beside the stream -------------------------------------------------------------- */
+
+static void post(struct running *r, struct sw_buf *url)
+{
+    struct client *c = NULL;
+    struct sw_err ignored;
+
+    if (r->other == NULL && cli_client(r->cli, &c, &ignored) == 0)
+        (void)client_clone(&r->other, c, &ignored);
+    if (r->other != NULL)
+        (void)client_call(r->other, "POST", sw_buf_str(url), NULL, NULL, &ignored);
+}
+
+static void tell_size(struct running *r, unsigned more)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    struct winsize size;
+
+    if (!r->s->tty || r->s->resize == NULL || ioctl(1, TIOCGWINSZ, &size) < 0 || size.ws_row == 0)
+        return;
+    sw_buf_printf(&url, "%s?h=%u&w=%u", r->s->resize, size.ws_row + more, size.ws_col + more);
+    post(r, &url);
+}
+
+static void on_signal(struct running *r)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    struct signalfd_siginfo si;
+
+    if (read(r->signals, &si, sizeof(si)) != sizeof(si))
+        return;
+    if (si.ssi_signo == SIGWINCH) {
+        tell_size(r, 0);
+        return;
+    }
+    sw_buf_printf(&url, "%s?signal=%u", r->s->kill, si.ssi_signo);
+    post(r, &url);
+}
+
+static sigset_t watched(const struct session *s)
+{
+    static const int passed_on[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 };
+    sigset_t set;
+
+    (void)sigemptyset(&set);
+    (void)sigaddset(&set, SIGWINCH);
+    for (size_t i = 0; s->kill != NULL && i < SW_ARRAY_LEN(passed_on); i++)
+        (void)sigaddset(&set, passed_on[i]);
+    return set;
+}
+
+void session_hold_signals(const struct session *s)
+{
+    sigset_t set = watched(s);
+
+    (void)sigprocmask(SIG_BLOCK, &set, NULL);
+}
+
+/* ---- bytes ----------------------------------------------------------------------------------- */
+
+static void read_typed(struct running *r)
+{
+    char block[32768];
+    ssize_t n = read(0, block, sizeof(block));
+
+    if (n > 0 && r->s->tty)
+        r->left = keys_filter(&r->keys, block, (size_t)n, &r->typed);
+    else if (n > 0)
+        sw_buf_add(&r->typed, block, (size_t)n);
+    else if (n == 0 || errno != EINTR)
+        r->input_ended = true;
+    if (r->input_ended && r->typed.len == 0)
+        hijack_send_end(r->s->h);
+}
+
+static void send_typed(struct running *r)
+{
+    ssize_t n = hijack_send(r->s->h, r->typed.data, r->typed.len);
+
+    if (n < 0)
+        r->input_ended = true; /* what it still says comes first */
+    sw_buf_consume(&r->typed, n < 0 ? r->typed.len : (size_t)n);
+}
+
+/* Return: 1: the end. */
+static int receive(struct running *r, struct sw_err *err)
+{
+    char block[32768];
+    ssize_t n;
+
+    while ((n = hijack_receive(r->s->h, block, sizeof(block))) > 0) {
+        int failed = r->s->tty ? put_frame(r, FRAME_STDOUT, block, (size_t)n, err)
+                               : frames_push(&r->frames, block, (size_t)n, err);
+
+        if (failed < 0)
+            return failed;
+    }
+    return n == 0;
+}
+
+static int pass_on(struct running *r, struct sw_err *err)
+{
+    int done = receive(r, err); /* what came with the answer */
+
+    while (done == 0 && !r->left) {
+        bool wants_input = r->s->in && !r->input_ended && r->typed.len == 0;
+        struct pollfd p[] = {
+            { .fd = hijack_fd(r->s->h),
+              .events = (short)(POLLIN | (r->typed.len > 0 ? POLLOUT : 0)) },
+            { .fd = r->signals, .events = POLLIN },
+            { .fd = wants_input ? 0 : -1, .events = POLLIN },
+        };
+
+        if (poll(p, SW_ARRAY_LEN(p), -1) < 0)
+            continue;
+        if (p[1].revents != 0)
+            on_signal(r);
+        if (p[2].revents != 0)
+            read_typed(r);
+        if ((p[0].revents & POLLOUT) != 0 && r->typed.len > 0)
+            send_typed(r);
+        if ((p[0].revents & ~POLLOUT) != 0)
+            done = receive(r, err);
+    }
+    return done < 0 ? done : r->left ? SESSION_LEFT : 0;
+}
+
+int session_run(struct cli *cli, const struct session *s, struct sw_err *err)
+{
+    struct running r = { .cli = cli, .s = s, .frames = { .on_frame = put_frame } };
+    sigset_t signals = watched(s);
+    struct termios was;
+    bool raw = s->tty && s->in && tcgetattr(0, &was) == 0;
+    int result;
+
+    if (keys_parse(s->keys != NULL ? s->keys : "", &r.keys, err) < 0)
+        return err->code;
+    session_hold_signals(s);
+    r.signals = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
+    (void)fflush(stdout);
+    if (raw) {
+        struct termios now = was;
+
+        cfmakeraw(&now);
+        (void)tcsetattr(0, TCSADRAIN, &now);
+    }
+    if (s->again)
+        tell_size(&r, 1);
+    tell_size(&r, 0);
+    if (!s->in)
+        hijack_send_end(s->h);
+    result = pass_on(&r, err);
+    if (raw)
+        (void)tcsetattr(0, TCSADRAIN, &was);
+    (void)close(r.signals);
+    client_free(r.other);
+    frames_fini(&r.frames);
+    sw_buf_fini(&r.typed);
+    return result;
+}

@@ -1,1 +1,0 @@
-swarm_library(cli_compose USES cli_spec swarm_rules PkgConfig::FYAML)

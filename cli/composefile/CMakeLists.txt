@@ -1,0 +1,1 @@
+swarm_library(cli_composefile USES cli_stackfile cli_spec)

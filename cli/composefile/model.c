@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * model.c - the project as Go's encoder writes Docker's: members in the order of the tables, names
+ * sorted, what is empty left out. */
+#include <ctype.h>
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "cli/composefile/shape.h"
+
+json_t *project_get(const json_t *model, const char *section, const char *name)
+{
+    return json_object_get(json_object_get(model, section), name);
+}
+
+/* @seen: a model that was made of containers' labels may have a circle. */
+static void visit(const json_t *model, const char *name, struct strv *seen, struct strv *out)
+{
+    const json_t *service = project_get(model, "services", name);
+    const char *other;
+    json_t *how;
+
+    if (service == NULL || strv_has(out, name) || strv_has(seen, name))
+        return;
+    strv_add(seen, name);
+    json_object_foreach(js_get(service, "depends_on"), other, how)
+    {
+        visit(model, other, seen, out);
+    }
+    strv_add(out, name);
+}
+
+void project_order(const json_t *model, const char *service, struct strv *out)
+{
+    SW_CLEANUP(strv_fini) struct strv seen = { 0 };
+
+    visit(model, service, &seen, out);
+}
+
+/* ---- JSON ------------------------------------------------------------------------------------ */
+
+static bool is_said(const json_t *v, const struct shape *s)
+{
+    if ((s->flags & (SHAPE_ZERO | SHAPE_ALWAYS)) != 0)
+        return true;
+    if ((s->flags & (SHAPE_LIST | SHAPE_NAMED)) != 0)
+        return json_array_size(v) + json_object_size(v) > 0;
+    if (json_is_boolean(v))
+        return json_is_true(v) != ((s->flags & SHAPE_UNLESS) != 0);
+    if (json_is_number(v))
+        return json_number_value(v) != 0;
+    return s->form == FORM_MAP || strcmp(js_text(v), s->form == FORM_BYTES  ? "0"
+                                                     : s->form == FORM_TIME ? "0s"
+                                                                            : "") != 0;
+}
+
+static json_t *members_of(const struct yn *map, const struct shape *s);
+
+static json_t *when_absent(const struct shape *s)
+{
+    if (s->standard != NULL)
+        return s->form == FORM_BOOL ? json_true() : js_string(s->standard);
+    if ((s->flags & SHAPE_ALWAYS) == 0)
+        return NULL;
+    return s->form == FORM_MAP ? members_of(NULL, s) : json_null();
+}
+
+static json_t *members_of(const struct yn *map, const struct shape *s)
+{
+    json_t *o;
+
+    if (yn_number(yn_get(map, "single")) != 0) /* a ulimit that is soft and hard */
+        return json_integer(yn_number(yn_get(map, "single")));
+    o = json_object();
+    for (const struct shape *m = s->members; m->key != NULL; m++) {
+        const struct yn *given = yn_get(map, m->key);
+        json_auto_t *v = given != NULL ? model_of(given, m) : when_absent(m);
+        SW_CLEANUP(sw_free_ptr) char *key = cli_strdup(m->key);
+
+        if ((m->flags & SHAPE_UPPER) != 0)
+            *key = (char)toupper((unsigned char)*key);
+        if (v != NULL && is_said(v, m))
+            json_object_set(o, key, v);
+    }
+    return o;
+}
+
+static json_t *items_of(const struct yn *n, const struct shape *s)
+{
+    const struct shape one = shape_one(s);
+    json_t *all = n->kind == YN_SEQ ? json_array() : json_object();
+    SW_CLEANUP(yn_free_ptr) struct yn *sorted = yn_copy(n);
+
+    yn_sort_keys(sorted);
+    for (size_t i = 0; i < n->n; i++) {
+        json_t *v = model_of(sorted->items[i].value, &one);
+
+        if (n->kind == YN_SEQ)
+            json_array_append_new(all, v);
+        else
+            json_object_set_new(all, sorted->items[i].key, v);
+    }
+    if (s->expand == short_hosts)
+        js_sort_strings(all);
+    return all;
+}
+
+json_t *model_of(const struct yn *n, const struct shape *s)
+{
+    switch (n->kind) {
+    case YN_BOOL:
+        return json_boolean(n->flag);
+    case YN_INT:
+        return json_integer(n->number);
+    case YN_FLOAT:
+        return json_real(n->real);
+    case YN_STRING:
+        return js_string(n->text);
+    case YN_SEQ:
+    case YN_MAP:
+        return (s->flags & (SHAPE_LIST | SHAPE_NAMED)) != 0 ? items_of(n, s) : members_of(n, s);
+    case YN_NULL:
+        break;
+    }
+    return json_null();
+}
+
+/* ---- YAML ------------------------------------------------------------------------------------ */
+
+static struct yn *scalar_of(const json_t *v)
+{
+    struct yn *n;
+
+    if (json_is_string(v))
+        return yn_string(js_text(v), NULL);
+    if (json_is_boolean(v))
+        return yn_bool(json_is_true(v), NULL);
+    if (json_is_integer(v))
+        return yn_int(json_integer_value(v), NULL);
+    n = yn_new(json_is_real(v) ? YN_FLOAT : YN_NULL, NULL);
+    n->text = cli_printf("%.9g", json_real_value(v));
+    return n;
+}
+
+/* Without what only Go's encoder has put there. */
+static struct yn *tree_of(const json_t *v, const struct shape *s)
+{
+    const struct shape one = shape_one(s);
+    struct yn *n;
+    const char *key;
+    json_t *each;
+    size_t i;
+
+    if (!json_is_array(v) && !json_is_object(v))
+        return scalar_of(v);
+    n = yn_new(json_is_array(v) ? YN_SEQ : YN_MAP, NULL);
+    json_array_foreach(v, i, each)
+    {
+        yn_append(n, tree_of(each, &one));
+    }
+    json_object_foreach((json_t *)(uintptr_t)v, key, each)
+    {
+        SW_CLEANUP(sw_free_ptr) char *small = text_lower(key);
+        const struct shape *m = (s->flags & SHAPE_NAMED) == 0 ? shape_member(s, small) : NULL;
+        SW_CLEANUP(yn_free_ptr) struct yn *below = tree_of(each, m != NULL ? m : &one);
+
+        if (m == NULL || (m->flags & SHAPE_ALWAYS) == 0 || below->kind == YN_SEQ || below->n > 0)
+            yn_set(n, m != NULL ? m->key : key, sw_steal(below));
+    }
+    return n;
+}
+
+void project_yaml(const json_t *model, struct sw_buf *out)
+{
+    SW_CLEANUP(yn_free_ptr) struct yn *root = tree_of(model, &shape_root);
+
+    compose_dump_tree(root, out);
+}

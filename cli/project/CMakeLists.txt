@@ -1,1 +1,0 @@
-swarm_library(cli_project USES cli_compose cli_spec)

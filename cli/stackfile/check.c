@@ -1,0 +1,315 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/stackfile/check.h"
+
+#include <string.h>
+#include <strings.h>
+
+#include "cli/base/text.h"
+#include "common/base/macro.h"
+#include "common/rules/constraint.h"
+#include "common/rules/limit.h"
+#include "common/rules/name.h"
+
+/* @why: of a rule that was broken. */
+static int refuse(struct convert *x, const struct yn *at, const struct sw_err *why)
+{
+    return yn_fail(at, x->err, "%s", why->msg);
+}
+
+static int check_word(struct convert *x, const struct yn *v, const char *const *words)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf all = SW_BUF_INIT;
+
+    if (v == NULL || *yn_text(v) == '\0')
+        return 0;
+    for (size_t i = 0; words[i] != NULL; i++) {
+        if (strcmp(words[i], yn_text(v)) == 0)
+            return 0;
+        sw_buf_printf(&all, "%s%s", i > 0 ? ", " : "", words[i]);
+    }
+    return yn_fail(v, x->err, "\"%s\" is none of %s", yn_text(v), sw_buf_str(&all));
+}
+
+/* ---- the container --------------------------------------------------------------------------- */
+
+static int check_health(struct convert *x, const struct yn *h)
+{
+    static const struct {
+        const char *key, *name;
+    } times[] = {
+        { "interval", "Interval" },
+        { "timeout", "Timeout" },
+        { "start_period", "StartPeriod" },
+        { "start_interval", "StartInterval" },
+    };
+    struct sw_err why;
+
+    for (size_t i = 0; i < SW_ARRAY_LEN(times); i++) {
+        const struct yn *v = yn_get(h, times[i].key);
+
+        if (sw_limit_health(convert_duration(v), times[i].name, &why) < 0)
+            return refuse(x, v, &why);
+    }
+    if (yn_number(yn_get(h, "retries")) < 0)
+        return yn_fail(yn_get(h, "retries"), x->err, "it cannot be negative");
+    return 0;
+}
+
+static int check_mounts(struct convert *x, const struct yn *list)
+{
+    for (size_t i = 0; list != NULL && i < list->n; i++) {
+        const struct yn *v = list->items[i].value;
+        const char *target = yn_text(yn_get(v, "target"));
+
+        if (*target != '/' && strstr(target, "{{") == NULL)
+            return yn_fail(v, x->err, "the mount's target \"%s\" is not an absolute path", target);
+        for (size_t k = 0; k < i; k++) {
+            const struct yn *other = list->items[k].value;
+
+            if (strcmp(yn_text(yn_get(other, "target")), target) == 0)
+                return yn_fail(v, x->err, "duplicate mount point: %s, first in line %u", target,
+                               other->line);
+        }
+    }
+    return 0;
+}
+
+static const char *file_of(const struct yn *ref)
+{
+    const char *target = yn_text(yn_get(ref, "target"));
+
+    return *target != '\0' ? target : yn_text(yn_get(ref, "source"));
+}
+
+static int check_files(struct convert *x, const struct yn *list)
+{
+    for (size_t i = 0; list != NULL && i < list->n; i++) {
+        const struct yn *v = list->items[i].value;
+
+        for (size_t k = 0; k < i; k++) {
+            const struct yn *other = list->items[k].value;
+
+            if (strcmp(file_of(v), file_of(other)) == 0)
+                return yn_fail(v, x->err, "'%s' and '%s' have a conflicting target: '%s'",
+                               yn_text(yn_get(other, "source")), yn_text(yn_get(v, "source")),
+                               file_of(v));
+        }
+    }
+    return 0;
+}
+
+static int check_ulimits(struct convert *x, const struct yn *map)
+{
+    for (size_t i = 0; map != NULL && i < map->n; i++) {
+        const struct yn *v = map->items[i].value;
+        int64_t soft = yn_number(yn_get(v, "soft"));
+        int64_t hard = yn_number(yn_get(v, "hard"));
+
+        if (v->kind == YN_MAP && hard != -1 && (soft > hard || soft == -1))
+            return yn_fail(v, x->err,
+                           "ulimit soft limit must be less than or equal to hard limit: %lld > "
+                           "%lld",
+                           (long long)soft, (long long)hard);
+    }
+    return 0;
+}
+
+static int check_container(struct convert *x, const struct yn *s)
+{
+    const struct yn *image = yn_get(s, "image");
+    const struct yn *grace = yn_get(s, "stop_grace_period");
+    struct sw_err why;
+
+    if (!sw_name_is_image(yn_text(image)))
+        return yn_fail(image, x->err, "invalid image reference: invalid reference format");
+    if (sw_limit_duration(convert_duration(grace), "stop-grace-period", &why) < 0)
+        return refuse(x, grace, &why);
+    if (check_health(x, yn_get(s, "healthcheck")) < 0 ||
+        check_mounts(x, yn_get(s, "volumes")) < 0 || check_files(x, yn_get(s, "secrets")) < 0 ||
+        check_files(x, yn_get(s, "configs")) < 0 || check_ulimits(x, yn_get(s, "ulimits")) < 0)
+        return x->err->code;
+    return 0;
+}
+
+/* ---- deploy ---------------------------------------------------------------------------------- */
+
+static int check_amounts(struct convert *x, const struct yn *from)
+{
+    const struct yn *cpus = yn_get(from, "cpus");
+    const struct yn *memory = yn_get(from, "memory");
+    const struct yn *pids = yn_get(from, "pids");
+    struct sw_err why;
+    int64_t v = 0;
+
+    if (cpus != NULL && text_cpus(yn_text(cpus), &v, &why) == 0 && sw_limit_cpus(v, &why) < 0)
+        return refuse(x, cpus, &why);
+    if (memory != NULL && text_bytes(yn_text(memory), &v, &why) == 0 &&
+        sw_limit_memory(v, &why) < 0)
+        return refuse(x, memory, &why);
+    return sw_limit_pids(yn_number(pids), &why) < 0 ? refuse(x, pids, &why) : 0;
+}
+
+/* Times of @map. @keys: ends with NULL. */
+static int check_times(struct convert *x, const struct yn *map, const char *const *keys)
+{
+    struct sw_err why;
+
+    for (; *keys != NULL; keys++) {
+        const struct yn *v = yn_get(map, *keys);
+
+        if (sw_limit_duration(convert_duration(v), *keys, &why) < 0)
+            return refuse(x, v, &why);
+    }
+    return 0;
+}
+
+static int check_flow(struct convert *x, const struct yn *f)
+{
+    static const char *const actions[] = { "pause", "continue", "rollback", NULL };
+    static const char *const orders[] = { "stop-first", "start-first", NULL };
+    static const char *const times[] = { "delay", "monitor", NULL };
+    const struct yn *ratio = yn_get(f, "max_failure_ratio");
+    struct sw_err why;
+
+    if (check_word(x, yn_get(f, "failure_action"), actions) < 0 ||
+        check_word(x, yn_get(f, "order"), orders) < 0 || check_times(x, f, times) < 0)
+        return x->err->code;
+    if (yn_number(yn_get(f, "parallelism")) < 0)
+        return yn_fail(yn_get(f, "parallelism"), x->err, "it cannot be negative");
+    if (ratio != NULL &&
+        sw_limit_ratio(yn_is(ratio, YN_FLOAT) ? ratio->real : (double)yn_number(ratio), &why) < 0)
+        return refuse(x, ratio, &why);
+    return 0;
+}
+
+static int check_placement(struct convert *x, const struct yn *p)
+{
+    const struct yn *list = yn_get(p, "constraints");
+    struct sw_constraint parts;
+    struct sw_err why;
+
+    for (size_t i = 0; list != NULL && i < list->n; i++) {
+        if (sw_constraint_split(yn_text(list->items[i].value), &parts, &why) < 0)
+            return refuse(x, list->items[i].value, &why);
+    }
+    return 0;
+}
+
+static int check_replicas(struct convert *x, const struct yn *d)
+{
+    const struct yn *replicas = yn_get(d, "replicas");
+    bool job = text_suffix(yn_text(yn_get(d, "mode")), "-job");
+    int64_t n = yn_number(replicas);
+    struct sw_err why;
+
+    if (n < 0)
+        return yn_fail(replicas, x->err, "it cannot be negative");
+    if ((job ? sw_limit_concurrent : sw_limit_replicas)((uint64_t)n, &why) < 0)
+        return refuse(x, replicas, &why);
+    if (job && yn_get(d, "update_config") != NULL)
+        return yn_fail(yn_get(d, "update_config"), x->err, "Jobs may not have an update config");
+    return 0;
+}
+
+static int check_deploy(struct convert *x, const struct yn *d)
+{
+    static const char *const conditions[] = { "none", "on-failure", "any", NULL };
+    static const char *const modes[] = { "vip", "dnsrr", NULL };
+    static const char *const times[] = { "delay", "window", NULL };
+    const struct yn *restart = yn_get(d, "restart_policy");
+
+    if (check_replicas(x, d) < 0 || check_word(x, yn_get(d, "endpoint_mode"), modes) < 0 ||
+        check_amounts(x, yn_at(d, "resources.limits")) < 0 ||
+        check_amounts(x, yn_at(d, "resources.reservations")) < 0 ||
+        check_word(x, yn_get(restart, "condition"), conditions) < 0 ||
+        check_times(x, restart, times) < 0 || check_placement(x, yn_get(d, "placement")) < 0 ||
+        check_flow(x, yn_get(d, "update_config")) < 0 ||
+        check_flow(x, yn_get(d, "rollback_config")) < 0)
+        return x->err->code;
+    return 0;
+}
+
+/* ---- ports ----------------------------------------------------------------------------------- */
+
+static bool same_word(const struct yn *a, const struct yn *b, const char *key,
+                      const char *otherwise)
+{
+    const char *x = yn_text(yn_get(a, key)), *y = yn_text(yn_get(b, key));
+
+    return strcasecmp(*x != '\0' ? x : otherwise, *y != '\0' ? y : otherwise) == 0;
+}
+
+static bool is_ingress(const struct yn *p)
+{
+    const char *mode = yn_text(yn_get(p, "mode"));
+
+    return *mode == '\0' || strcmp(mode, "ingress") == 0;
+}
+
+/* Does @p publish what a port before it has, in its own service or, through the mesh, in another?
+ */
+static const struct yn *taken(const struct yn *services, size_t service, size_t port)
+{
+    const struct yn *p = yn_get(services->items[service].value, "ports")->items[port].value;
+
+    for (size_t i = 0; i <= service && yn_number(yn_get(p, "published")) != 0; i++) {
+        const struct yn *list = yn_get(services->items[i].value, "ports");
+
+        for (size_t k = 0; list != NULL && k < (i < service ? list->n : port); k++) {
+            const struct yn *q = list->items[k].value;
+
+            if (yn_number(yn_get(q, "published")) == yn_number(yn_get(p, "published")) &&
+                same_word(p, q, "protocol", "tcp") &&
+                (i == service || is_ingress(p) || is_ingress(q)))
+                return q;
+        }
+    }
+    return NULL;
+}
+
+static int check_port(struct convert *x, const struct yn *services, size_t service, size_t port)
+{
+    static const char *const modes[] = { "ingress", "host", NULL };
+    static const char *const protocols[] = { "tcp", "udp", "sctp", NULL };
+    const struct yn *s = services->items[service].value;
+    const struct yn *p = yn_get(s, "ports")->items[port].value;
+    int64_t target = yn_number(yn_get(p, "target"));
+    int64_t published = yn_number(yn_get(p, "published"));
+    const struct yn *other;
+
+    if (target < 1 || target > 65535 || published < 0 || published > 65535)
+        return yn_fail(p, x->err, "port %lld:%lld is not between 1 and 65535", (long long)published,
+                       (long long)target);
+    if (check_word(x, yn_get(p, "mode"), modes) < 0 ||
+        check_word(x, yn_get(p, "protocol"), protocols) < 0)
+        return x->err->code;
+    if (is_ingress(p) && strcmp(yn_text(yn_at(s, "deploy.endpoint_mode")), "dnsrr") == 0)
+        return yn_fail(p, x->err, "port published with ingress mode can't be used with dnsrr mode");
+    other = taken(services, service, port);
+    if (other != NULL)
+        return yn_fail(p, x->err, "port %lld is published twice, first in line %u",
+                       (long long)published, other->line);
+    return 0;
+}
+
+int check_services(struct convert *x)
+{
+    const struct yn *services = yn_get(x->c->root, "services");
+
+    for (size_t i = 0; services != NULL && i < services->n; i++) {
+        const struct yn *s = services->items[i].value;
+        const struct yn *ports = yn_get(s, "ports");
+        SW_CLEANUP(sw_free_ptr) char *full = compose_scope(x->stack, services->items[i].key);
+        struct sw_err why;
+
+        if (sw_name_service(full, &why) < 0)
+            return yn_fail(s, x->err, "\"%s\": %s", full, why.msg);
+        if (check_container(x, s) < 0 || check_deploy(x, yn_get(s, "deploy")) < 0)
+            return x->err->code;
+        for (size_t k = 0; ports != NULL && k < ports->n; k++) {
+            if (check_port(x, services, i, k) < 0)
+                return x->err->code;
+        }
+    }
+    return 0;
+}

@@ -1,0 +1,1 @@
+swarm_library(cli_yaml USES cli_base cli_spec PkgConfig::FYAML)

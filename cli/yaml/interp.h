@@ -1,0 +1,29 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * interp.h - variables in values: $A ${A} ${A:-d} ${A-d} ${A:?e} ${A?e} ${A:+v} ${A+v} $$.
+ *
+ * Names are [_a-zA-Z][_a-zA-Z0-9]*. What stands behind the operator runs to the first "}" and is
+ * not looked into. Keys are never touched. */
+#ifndef SWARM_CLI_YAML_INTERP_H
+#define SWARM_CLI_YAML_INTERP_H
+
+#include "cli/spec/parts.h"
+#include "cli/yaml/tree.h"
+
+struct interp {
+    env_lookup lookup;
+    void *arg;                                 /* for lookup and warn */
+    struct strv unset;                         /* names that had no value, once each; strv_fini() */
+    void (*warn)(void *arg, const char *text); /* for each of them; NULL: nobody wants to know */
+    /* As the Compose Specification has it: variables behind an operator are replaced, too, and a '$'
+ * that begins none stays. */
+    bool nested;
+};
+
+/** interp_string() - @out: returned. @changed: whether anything was substituted.
+ * Return: 0; SW_E_INVALID: malformed, with the text to quote; SW_E_NOT_FOUND: a required variable
+ * is missing. */
+int interp_string(const char *s, struct interp *x, char **out, bool *changed, struct sw_err *err);
+/** interp_tree() - all string values below @n in place. @path: what messages call @n. */
+int interp_tree(struct yn *n, const char *path, struct interp *x, struct sw_err *err);
+
+#endif

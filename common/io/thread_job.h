@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * thread_job.h - work that may never return, on a thread of its own.
+ *
+ * uv_queue_work() has four threads for everybody, and its loop can't end while one works: a file
+ * system whose server does not answer would hold them all. Here somebody waits until a deadline;
+ * the thread then goes on alone, and ends with the process at the latest. */
+#ifndef SWARM_COMMON_IO_THREAD_JOB_H
+#define SWARM_COMMON_IO_THREAD_JOB_H
+
+#include <stdint.h>
+
+#include "common/base/err.h"
+
+struct sw_aside; /* opaque */
+struct uv_loop_s;
+
+struct sw_aside_job {
+    /** work() - on the thread; touches nothing but @data. Return: 0; < 0. */
+    int (*work)(void *data, struct sw_err *err);
+    /** done() - once, on the loop, never inside the start. @data: borrowed; NULL after the deadline.
+     * @err: NULL: it worked. */
+    void (*done)(void *arg, void *data, const struct sw_err *err);
+    /** free() - nobody uses @data any more; on the loop or on the thread. */
+    void (*free)(void *data);
+    void *data; /* owned once it has started */
+    void *arg;
+    uint64_t deadline_ms; /* 0: none */
+    const char *what;     /* for the deadline: "look for a file"; static */
+};
+
+/** sw_aside_start() - @out: valid until done() or sw_aside_cancel(). Return: 0; -errno. */
+int sw_aside_start(struct sw_aside **out, struct uv_loop_s *loop, const struct sw_aside_job *job,
+                   struct sw_err *err);
+/** sw_aside_cancel() - done() is not called, and the loop may end. NULL is fine. */
+void sw_aside_cancel(struct sw_aside *a);
+
+#endif

@@ -1,0 +1,131 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * standalone.c - containers that people run by hand on networks of the swarm: docker run --network.
+ *
+ * A node says in its description which it has, Node.guests what becomes of them: an address each, or
+ * why there is none. Whoever is not asked for any more gives its address back. */
+#include <errno.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "manager/allocator/alloc_private.h"
+#include "proto/pb.h"
+
+typedef Swarm__V1__NodeGuest guest;
+typedef Swarm__V1__NodeGuestAddr guest_addr;
+
+static bool is_same(const guest *g, const guest_addr *a)
+{
+    return strcmp(g->container_id, a->container_id) == 0 && strcmp(g->network, a->asked) == 0 &&
+           (g->addr == 0 || g->addr == a->addr || a->addr == 0);
+}
+
+static bool is_wanted(const Swarm__V1__Node *n, const guest_addr *a)
+{
+    for (size_t i = 0; n->description != NULL && i < n->description->n_guests; i++)
+        if (is_same(n->description->guests[i], a))
+            return true;
+    return false;
+}
+
+static bool is_there(const Swarm__V1__Node *n, const guest *g)
+{
+    for (size_t i = 0; i < n->n_guests; i++)
+        if (is_same(g, n->guests[i]))
+            return true;
+    return false;
+}
+
+static void drop_unwanted(struct alloc_step *s, const struct view_node *vn)
+{
+    const Swarm__V1__Node *cur = alloc_current(s, vn->o);
+    Swarm__V1__Node *edit;
+    size_t unwanted = 0;
+    size_t n = 0;
+
+    for (size_t i = 0; i < cur->n_guests; i++)
+        unwanted += !is_wanted(cur, cur->guests[i]);
+    edit = unwanted > 0 ? txn_edit_node(s->txn, vn) : NULL;
+    if (edit == NULL)
+        return;
+    for (size_t i = 0; i < edit->n_guests; i++) {
+        if (is_wanted(edit, edit->guests[i]))
+            edit->guests[n++] = edit->guests[i];
+        else
+            pb_free(edit->guests[i]);
+    }
+    edit->n_guests = n;
+    txn_mark(s->txn);
+}
+
+static const Swarm__V1__Network *find_network(const struct alloc_step *s, const guest *g,
+                                              struct sw_err *why)
+{
+    struct view_object *o = NULL;
+    const Swarm__V1__Network *n;
+
+    if (view_find(s->view, VIEW_NETWORK, g->network, &o, why) < 0) {
+        (void)sw_err_set(why, SW_E_NOT_FOUND,
+                         "rpc error: code = NotFound desc = network %s not found", g->network);
+        return NULL;
+    }
+    n = o->msg;
+    if (n->spec != NULL && n->spec->attachable && !n->spec->ingress && !n->pending_delete)
+        return n;
+    (void)sw_err_set(why, SW_E_PERMISSION,
+                     "rpc error: code = PermissionDenied desc = network %s not manually attachable",
+                     g->network);
+    return NULL;
+}
+
+/* Return: 0: none, perhaps with the reason in @why; else it may come later. */
+static uint32_t take_addr(struct alloc_step *s, const struct view_node *vn, uint64_t network,
+                          uint32_t wish, struct sw_err *why)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf later = SW_BUF_INIT;
+    struct net *n = alloc_net(s->a, network);
+
+    if (wish == 0 || n == NULL || n->pool.bits == NULL)
+        return alloc_addr(s, network, vn->o->key, &later);
+    if (pool_taken(&n->pool, wish)) {
+        (void)sw_err_set(why, SW_E_CONFLICT, "Address already in use");
+        return 0;
+    }
+    pool_take(&n->pool, wish);
+    alloc_claim(s->a, (struct claim){ CLAIM_ADDR, wish, vn->o->key, network });
+    return wish;
+}
+
+static void admit(struct alloc_step *s, const struct view_node *vn, const guest *g)
+{
+    struct sw_err why = { 0 };
+    const Swarm__V1__Network *n = find_network(s, g, &why);
+    uint32_t addr = n != NULL ? take_addr(s, vn, n->meta->key, g->addr, &why) : 0;
+    Swarm__V1__Node *edit;
+    guest_addr *a;
+
+    if (addr == 0 && why.code == 0)
+        return; /* waits there */
+    edit = txn_edit_node(s->txn, vn);
+    a = edit != NULL ? pb_new(&swarm__v1__node_guest_addr__descriptor) : NULL;
+    if (a == NULL || pb_set_string(&a->container_id, g->container_id) < 0 ||
+        pb_set_string(&a->asked, g->network) < 0 ||
+        pb_set_string(&a->why, addr == 0 ? why.msg : "") < 0 ||
+        pb_add(&edit->n_guests, &edit->guests, a) < 0) {
+        pb_free(a);
+        s->a->stale = true;
+        return;
+    }
+    a->network = addr != 0 ? n->meta->key : 0;
+    a->addr = addr;
+    txn_mark(s->txn);
+}
+
+void alloc_guests(struct alloc_step *s, const struct view_node *vn)
+{
+    const Swarm__V1__NodeDescription *d = vn->n->description;
+
+    drop_unwanted(s, vn);
+    for (size_t i = 0; d != NULL && i < d->n_guests; i++)
+        if (!is_there(alloc_current(s, vn->o), d->guests[i]))
+            admit(s, vn, d->guests[i]);
+}

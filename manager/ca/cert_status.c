@@ -1,0 +1,185 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/ca/cert_status.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "common/rpc/node_list.h"
+#include "manager/leader/rotation.h"
+#include "proto/pb.h"
+
+/* A revocation outlasts the certificate, for clocks that differ. Source: SwarmKit
+ * manager/controlapi/cluster.go. */
+#define REVOKED_GRACE_NS (7 * 24 * 3600 * SW_NS_PER_S)
+
+static const Swarm__V1__RootCa *root_ca(const struct view *v)
+{
+    const Swarm__V1__Cluster *c = view_cluster(v);
+
+    return c != NULL ? c->root_ca : NULL;
+}
+
+/* Borrows from @n. */
+static Swarm__V1__RosterEntry entry_of(const Swarm__V1__Node *n)
+{
+    Swarm__V1__RosterEntry e = SWARM__V1__ROSTER_ENTRY__INIT;
+
+    e.node_id = n->meta->id;
+    if (n->certificate != NULL) {
+        e.ended_serial = n->certificate->ended_serial;
+        e.min_serial = n->certificate->min_serial;
+        if (e.ended_serial != 0)
+            e.static_key = n->certificate->static_key;
+    }
+    return e;
+}
+
+/* The store knows it before the handshake does, and also of connections that are open. */
+static bool is_retired(const Swarm__V1__RootCa *ca, const struct sw_rpc_peer *peer)
+{
+    uint8_t current[SW_SHA256_BYTES];
+    struct sw_root root;
+
+    if (ca == NULL || ca->succession.len == 0)
+        return false;
+    sw_sha256(ca->root_record.data, ca->root_record.len, current);
+    return sw_succession_retired(ca->succession, current, peer->issuer, &root);
+}
+
+int standing_verify(const struct view *v, const Swarm__V1__Node *n, struct sw_rpc_peer *peer,
+                    struct sw_err *err)
+{
+    const Swarm__V1__NodeCertificate *c = n->certificate;
+    const Swarm__V1__RosterEntry e = entry_of(n);
+
+    if (sw_roster_verify_entry(&e, peer, err) < 0)
+        return err->code;
+    if (is_retired(root_ca(v), peer))
+        peer->retired = peer->outdated = true;
+    if (peer->retired && (c == NULL || (!sw_roster_holds(peer, &c->static_key) &&
+                                        !sw_roster_holds(peer, &c->next_static_key))))
+        return sw_err_set(
+            err, SW_E_PERMISSION,
+            "the root that issued this certificate was replaced, and its key is unknown");
+    /* Demoted while it was away: it is a worker that has yet to get its new certificate. */
+    if (n->role != SWARM__V1__NODE_ROLE__MANAGER) {
+        peer->role = SW_ROLE_WORKER;
+        peer->kind = SW_RPC_WORKER;
+    }
+    return 0;
+}
+
+int standing_note_use(const struct view *v, Swarm__V1__NodeCertificate *c,
+                      const struct sw_rpc_peer *peer)
+{
+    const Swarm__V1__RootCa *ca = root_ca(v);
+
+    c->serial = SW_MAX(c->serial, peer->serial);
+    if (!sw_roster_holds(peer, &c->static_key)) {
+        c->ended_serial = c->serial;
+        if (pb_set_bytes(&c->static_key, peer->static_key, SW_KEY_BYTES) < 0 ||
+            pb_set_bytes(&c->next_static_key, NULL, 0) < 0)
+            return -ENOMEM;
+    }
+    if (pb_set_bytes(&c->issuer_key, peer->issuer, SW_SHA256_BYTES) < 0)
+        return -ENOMEM;
+    c->rotate = c->rotate && ca != NULL && rotation_is_behind(ca, c);
+    return 0;
+}
+
+bool standing_must_renew(const struct view *v, const Swarm__V1__Node *n)
+{
+    const Swarm__V1__RootCa *ca = root_ca(v);
+
+    return ca != NULL && rotation_is_behind(ca, n->certificate) &&
+           (n->certificate->rotate || ca->next_record.len == 0);
+}
+
+static void forget_expired(Swarm__V1__Cluster *c, int64_t now_ns)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < c->n_removed_nodes; i++) {
+        if (c->removed_nodes[i]->until_ns > (uint64_t)now_ns)
+            c->removed_nodes[kept++] = c->removed_nodes[i];
+        else
+            pb_free(c->removed_nodes[i]);
+    }
+    c->n_removed_nodes = kept;
+}
+
+/* Return: 0, -ENOMEM. */
+static int add_copy(size_t *n, void *array, const void *msg)
+{
+    void *copy = pb_clone(msg);
+
+    if (copy != NULL && pb_add(n, array, copy) == 0)
+        return 0;
+    pb_free(copy);
+    return -ENOMEM;
+}
+
+int standing_revoke(const struct view *v, const Swarm__V1__Node *n, int64_t now_ns, struct txn *x)
+{
+    Swarm__V1__RemovedNode gone = SWARM__V1__REMOVED_NODE__INIT;
+    const Swarm__V1__Cluster *cluster = view_cluster(v);
+    Swarm__V1__Cluster *c;
+
+    if (cluster == NULL || n->certificate == NULL ||
+        (n->role != SWARM__V1__NODE_ROLE__MANAGER && n->certificate->min_serial == 0))
+        return 0;
+    c = txn_edit(x, view_object(v, cluster->meta->key));
+    if (c == NULL)
+        return -ENOMEM;
+    forget_expired(c, now_ns);
+    gone.node_id = n->meta->id;
+    gone.until_ns = n->certificate->not_after_ns + REVOKED_GRACE_NS;
+    return add_copy(&c->n_removed_nodes, &c->removed_nodes, &gone);
+}
+
+static int add_bytes(size_t *n, ProtobufCBinaryData **list, const ProtobufCBinaryData *bytes)
+{
+    ProtobufCBinaryData *p = sw_realloc(*list, (*n + 1) * sizeof(*p));
+
+    if (p == NULL)
+        return -ENOMEM;
+    *list = p;
+    memset(&p[*n], 0, sizeof(*p));
+    return pb_set_bytes(&p[(*n)++], bytes->data, bytes->len);
+}
+
+Swarm__V1__Roster *standing_roster(const struct view *v, bool managers)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Roster *r = pb_new(&swarm__v1__roster__descriptor);
+    const Swarm__V1__Cluster *c = view_cluster(v);
+
+    if (r == NULL)
+        return NULL;
+    sw_list_each(l, view_list(v, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = view_as_node(sw_list_entry(l, struct view_object, link))->n;
+        const Swarm__V1__RosterEntry e = entry_of(n);
+
+        if ((!managers || n->role == SWARM__V1__NODE_ROLE__MANAGER) &&
+            add_copy(&r->n_nodes, &r->nodes, &e) < 0)
+            return NULL;
+    }
+    for (size_t i = 0; c != NULL && i < c->n_removed_nodes; i++) {
+        if (add_bytes(&r->n_removed, &r->removed, &c->removed_nodes[i]->node_id) < 0)
+            return NULL;
+    }
+    return sw_steal(r);
+}
+
+int standing_roots(const struct view *v, size_t *n, ProtobufCBinaryData **roots,
+                   ProtobufCBinaryData *succession)
+{
+    const Swarm__V1__RootCa *ca = root_ca(v);
+
+    if (ca == NULL)
+        return 0;
+    if (add_bytes(n, roots, &ca->root_record) < 0 ||
+        (ca->next_record.len > 0 && add_bytes(n, roots, &ca->next_record) < 0))
+        return -ENOMEM;
+    return pb_set_bytes(succession, ca->succession.data, ca->succession.len);
+}

@@ -1,0 +1,366 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/daemon/manager.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/io/file.h"
+#include "common/log/log.h"
+#include "manager/api/forward.h"
+#include "manager/ca/cert_status.h"
+#include "manager/daemon/manager_priv.h"
+#include "proto/pb.h"
+
+/* ---- what the modules ask of each other ------------------------------------------------------ */
+
+static bool is_leader(void *arg)
+{
+    return ((struct manager *)arg)->leading;
+}
+
+static bool has_leader(void *arg)
+{
+    return ((struct manager *)arg)->leader_id != 0;
+}
+
+static uint64_t leader(void *arg)
+{
+    return ((struct manager *)arg)->leader_id;
+}
+
+static struct sw_identity *identity(void *arg)
+{
+    return ((struct manager *)arg)->identity;
+}
+
+static struct sw_id self(void *arg)
+{
+    return ((struct manager *)arg)->identity->cert.node_id;
+}
+
+static const char *reachability(void *arg, uint64_t raft_id)
+{
+    const struct manager *m = arg;
+    struct consensus_member members[CONSENSUS_MEMBERS_MAX];
+    size_t n =
+        m->consensus != NULL ? consensus_members(m->consensus, members, CONSENSUS_MEMBERS_MAX) : 0;
+
+    for (size_t i = 0; i < n; i++) {
+        if (members[i].member != raft_id)
+            continue;
+        if (!members[i].self && !members[i].reachable)
+            break;
+        return members[i].voter ? "reachable" : "unknown";
+    }
+    return "unreachable";
+}
+
+static const char *trouble(void *arg, uint64_t raft_id)
+{
+    const struct manager *m = arg;
+    struct consensus_member members[CONSENSUS_MEMBERS_MAX];
+    size_t n =
+        m->consensus != NULL ? consensus_members(m->consensus, members, CONSENSUS_MEMBERS_MAX) : 0;
+
+    for (size_t i = 0; i < n; i++) {
+        if (members[i].member == raft_id)
+            return members[i].disk_low ? "disk nearly full" : NULL;
+    }
+    return NULL;
+}
+
+static void put_off(void *arg, struct http_request *req, const struct sw_err *err)
+{
+    api_put_off(((struct manager *)arg)->api, req, err);
+}
+
+static int api_forward(void *arg, struct http_request *req, struct sw_err *err)
+{
+    struct manager *m = arg;
+    struct sw_rpc_conn *conn = m->link != NULL ? leader_link_conn(m->link, err) : NULL;
+
+    if (m->link == NULL)
+        return sw_err_set(err, SW_E_NO_LEADER, "this manager is stopping");
+    if (conn == NULL)
+        return err->code;
+    forward_request(conn, req, &(struct forward_put_off){ put_off, m });
+    return 0;
+}
+
+static void on_link_up(void *arg)
+{
+    api_leader_found(((struct manager *)arg)->api);
+}
+
+static struct sw_rpc_conn *node_conn(void *arg, uint64_t node)
+{
+    return dispatcher_conn(((struct manager *)arg)->dispatcher, node);
+}
+
+static bool has_session(void *arg, uint64_t node)
+{
+    return dispatcher_conn(((struct manager *)arg)->dispatcher, node) != NULL;
+}
+
+static int session_managers(void *arg, Swarm__V1__SessionInfo *info)
+{
+    return manager_list_managers(arg, &info->n_managers, &info->managers);
+}
+
+static int managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out)
+{
+    return manager_list_managers(arg, n, out);
+}
+
+static Swarm__V1__Roster *roster(void *arg)
+{
+    return standing_roster(((struct manager *)arg)->view, true);
+}
+
+static int data_key(void *arg, Swarm__V1__RaftJoinReply *reply)
+{
+    return manager_keys_hand_out(arg, reply);
+}
+
+static int ca_forward(void *arg, uint32_t method, const ProtobufCMessage *msg,
+                      void (*done)(const uint8_t *bytes, size_t len, const struct sw_err *err,
+                                   void *done_arg),
+                      void *done_arg, struct sw_err *err)
+{
+    struct manager *m = arg;
+    struct sw_rpc_conn *conn = leader_link_conn(m->link, err);
+    struct sw_rpc_call call = { .method = method, .msg = msg, .done = done, .arg = done_arg };
+
+    return conn != NULL ? sw_rpc_call(conn, &call, err) : err->code;
+}
+
+static void on_store_fatal(void *arg, const struct sw_err *err)
+{
+    (void)arg;
+    log_error("the store can't follow the log, ending: %s", err->msg);
+    _Exit(70);
+}
+
+/* ---- building -------------------------------------------------------------------------------- */
+
+static void on_described(void *arg)
+{
+    turns_look(((struct manager *)arg)->turns);
+}
+
+static int build_core(struct manager *m, struct sw_err *err)
+{
+    struct dispatcher_options d = {
+        .loop = m->loop, .managers = session_managers, .on_described = on_described, .arg = m
+    };
+    struct leader_link_options l = {
+        .loop = m->loop, .identity = identity, .on_up = on_link_up, .arg = m
+    };
+    struct roles_options r = { .loop = m->loop,
+                               .identity = identity,
+                               .managers = managers,
+                               .roster = roster,
+                               .data_key = data_key,
+                               .arg = m };
+    struct rally_options y = { .loop = m->loop,
+                               .identity = identity,
+                               .has_session = has_session,
+                               .managers = managers,
+                               .arg = m };
+    struct ca_options c = {
+        .is_leader = is_leader, .managers = managers, .forward = ca_forward, .arg = m
+    };
+
+    m->view = view_new();
+    if (m->view == NULL)
+        return sw_err_set(err, -ENOMEM, "start the manager");
+    if (store_new(&m->store, m->view, err) < 0 ||
+        proposer_new(&m->proposer, m->store, m->view, on_store_fatal, m, err) < 0)
+        return err->code;
+    d.view = r.view = y.view = c.view = m->control.view = m->view;
+    d.proposer = r.proposer = c.proposer = m->control.proposer = m->proposer;
+    m->control.prepare_lock = manager_lock_prepare;
+    m->control.arg = m;
+    if (dispatcher_new(&m->dispatcher, &d, err) < 0 ||
+        turns_new(&m->turns, m->loop, m->view, m->dispatcher, err) < 0 ||
+        driver_new(&m->driver, m->loop, m->view, m->proposer, err) < 0 ||
+        roles_new(&m->roles, &r, err) < 0 || rally_new(&m->rally, &y, err) < 0 ||
+        ca_new(&m->ca, &c, err) < 0 || leader_link_new(&m->link, &l, err) < 0)
+        return err->code;
+    return 0;
+}
+
+static int build_api(struct manager *m, struct sw_err *err)
+{
+    static const struct http_route backup = { "GET", "/swarm/backup", manager_on_backup,
+                                              HTTP_BODY_WHOLE, 0 };
+    struct http_router_options ro = { .engine = true, .server = "swarm" };
+    struct api_options a = { .loop = m->loop,
+                             .control = &m->control,
+                             .is_leader = is_leader,
+                             .has_leader = has_leader,
+                             .forward = api_forward,
+                             .reachability = reachability,
+                             .trouble = trouble,
+                             .leader = leader,
+                             .self = self,
+                             .node_conn = node_conn,
+                             .lock = manager_lock_state,
+                             .unlock_key = manager_lock_fetch,
+                             .arg = m };
+    char path[512];
+
+    if (http_router_new(&m->router, &ro, err) < 0 || api_new(&m->api, &a, err) < 0 ||
+        api_add_routes(m->api, m->router, err) < 0 ||
+        http_router_add(m->router, &backup, 1, m, err) < 0 ||
+        http_server_new(&m->http, m->loop, m->router, NULL, err) < 0)
+        return err->code;
+    (void)snprintf(path, sizeof(path), "%s/manager.sock", m->run_dir);
+    return http_server_listen_unix(m->http, path, 0600, (gid_t)-1, err);
+}
+
+static int build_control(struct manager *m, struct sw_err *err)
+{
+    const struct sw_rpc_method table[] = {
+        { SWARM__V1__METHOD__METHOD_LOCAL_SETUP, "local.setup", SW_RPC_LOCAL, 0, NULL,
+          manager_on_setup, m },
+        { SWARM__V1__METHOD__METHOD_LOCAL_STATUS, "local.status", SW_RPC_LOCAL, 0, NULL,
+          manager_on_status, m },
+        { SWARM__V1__METHOD__METHOD_LOCAL_IDENTITY, "local.identity", SW_RPC_LOCAL, 0, NULL,
+          manager_on_identity, m },
+        { SWARM__V1__METHOD__METHOD_LOCAL_UNLOCK, "local.unlock", SW_RPC_LOCAL, 0, NULL,
+          manager_on_unlock, m },
+    };
+    struct sw_rpc_listen l = {
+        .loop = m->loop, .methods = m->local_methods, .n_methods = SW_ARRAY_LEN(table), .arg = m
+    };
+    char address[512];
+
+    memcpy(m->local_methods, table, sizeof(table));
+    (void)snprintf(address, sizeof(address), "unix:%s/manager-control.sock", m->run_dir);
+    l.address = address;
+    return sw_rpc_server_new(&m->local, &l, err);
+}
+
+int manager_new(struct manager **out, uv_loop_t *loop, const struct manager_options *o,
+                struct sw_err *err)
+{
+    struct manager *m = sw_calloc(1, sizeof(*m));
+    struct sw_err later;
+
+    if (m == NULL)
+        return sw_err_set(err, -ENOMEM, "start the manager");
+    m->loop = loop;
+    m->state_dir = o->state_dir;
+    m->run_dir = o->run_dir;
+    sw_list_init(&m->observer.link);
+    if (sw_dir_make(m->state_dir, 0700, err) < 0 || build_core(m, err) < 0 ||
+        build_api(m, err) < 0 || build_control(m, err) < 0) {
+        sw_free(m); /* the process ends: the rest goes with it */
+        return err->code;
+    }
+    (void)manager_lock_open(m, NULL, &later); /* a setup that needs them tells what is wrong */
+    *out = m;
+    return 0;
+}
+
+/* ---- ending ---------------------------------------------------------------------------------- */
+
+static void on_raft_closed(void *arg)
+{
+    struct manager *m = arg;
+
+    m->consensus = NULL;
+    raft_peers_free(m->peers);
+    m->peers = NULL;
+}
+
+void manager_stop(struct manager *m)
+{
+    if (m->stopping)
+        return;
+    m->stopping = true;
+    log_info("manager stopping");
+    manager_setup_cancel(m);
+    sw_timer_fini(&m->outcast_timer);
+    sw_timer_fini(&m->sweep_timer);
+    sw_timer_fini(&m->retired);
+    sw_timer_fini(&m->keys.timer);
+    roles_stop(m->roles);
+    rally_free(m->rally);
+    m->rally = NULL;
+    driver_stop(m->driver);
+    dispatcher_stop(m->dispatcher);
+    visualizer_free(m->visualizer);
+    m->visualizer = NULL;
+    sw_rpc_server_free(m->server);
+    sw_rpc_server_free(m->local);
+    m->server = m->local = NULL;
+    turns_free(m->turns);
+    m->turns = NULL;
+    api_stop(m->api);
+    http_server_close(m->http, NULL, NULL);
+    leader_link_free(m->link);
+    m->link = NULL;
+    proposer_attach(m->proposer, NULL);
+    if (m->consensus != NULL)
+        consensus_close(m->consensus, on_raft_closed, m);
+    else
+        on_raft_closed(m); /* it was never opened, or that failed: only its network is there */
+    roles_free(m->roles);
+    driver_free(m->driver);
+    dispatcher_free(m->dispatcher);
+}
+
+static void on_retired(void *arg)
+{
+    manager_stop(arg);
+}
+
+static void on_handed_over(void *arg, int status, uint64_t index, int result)
+{
+    struct manager *m = arg;
+
+    (void)index;
+    (void)result;
+    log_info("leadership %s", status == 0 ? "handed over" : "not handed over");
+    if (!m->stopping)
+        sw_timer_start(&m->retired, 0); /* not from within the consensus */
+}
+
+void manager_retire(struct manager *m)
+{
+    struct sw_err err;
+
+    if (m->stopping)
+        return;
+    if (!m->retiring && m->consensus != NULL &&
+        sw_timer_init(&m->retired, m->loop, on_retired, m, &err) == 0)
+        m->retiring = consensus_transfer(m->consensus, 0, on_handed_over, m, &err) == 0;
+    else
+        m->retiring = false;
+    if (!m->retiring)
+        manager_stop(m); /* it does not lead, is the only one, or there is no time */
+}
+
+void manager_free(struct manager *m)
+{
+    if (m == NULL)
+        return;
+    view_unobserve(&m->observer);
+    http_router_free(m->router);
+    api_free(m->api);
+    ca_free(m->ca);
+    proposer_free(m->proposer);
+    store_free(m->store);
+    view_free(m->view);
+    pb_free(m->file);
+    sw_identity_unref(m->identity);
+    sealer_free(m->keys.sealer);
+    vault_free(m->keys.secrets);
+    sw_buf_fini(&m->outcasts);
+    sw_free(m);
+}

@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * manager_backup.c - GET /swarm/backup: the state and this node's identity, sealed.
+ *
+ *   ask the leader how far the log is -> wait until this store is as far -> copy it ->
+ *   on a worker thread: seal, open again, load into a store of its own -> answer
+ *
+ * So it has every write that was acknowledged before the request, and a manager that is cut off
+ * gives an error, not an old state. One at a time: each takes the state's memory several times. */
+#include <errno.h>
+
+#include "common/base/time.h"
+#include "common/crypto/backup.h"
+#include "common/log/log.h"
+#include "manager/daemon/manager_priv.h"
+#include "manager/view/level.h"
+#include "proto/pb.h"
+
+#define LOOK_MS     50
+#define ASK_MS      3000
+#define PATIENCE_NS (10 * SW_NS_PER_S)
+
+struct backup {
+    struct manager *m;
+    struct http_request *req;
+    uint8_t key[SW_UNLOCK_KEY_BYTES];
+    uint64_t index; /* that the store must have; 0: not known yet */
+    struct sw_timer timer;
+    uv_work_t work; /* has what follows to itself */
+    struct sw_backup plain;
+    struct sw_buf file;
+    struct sw_err err;
+};
+
+static void finish(struct backup *b)
+{
+    if (b->err.code != 0) {
+        log_warn("no backup: %s", b->err.msg);
+        http_reply_err(b->req, &b->err);
+    } else {
+        log_info("backup made bytes=%zu", b->file.len);
+        http_reply_owned(b->req, 200, "application/octet-stream", sw_steal(b->file.data),
+                         b->file.len);
+    }
+    b->m->backing_up = false;
+    sw_timer_fini(&b->timer);
+    sw_backup_fini(&b->plain);
+    sw_buf_fini(&b->file);
+    sw_secret_free(b);
+}
+
+static int rehearse(const struct sw_buf *state, struct sw_err *err)
+{
+    struct view *view = view_new();
+    struct store *store = NULL;
+    int r =
+        view != NULL ? store_new(&store, view, err) : sw_err_set(err, -ENOMEM, "check the backup");
+
+    if (r == 0)
+        r = store_restore(store, state->data, state->len, err);
+    store_free(store);
+    view_free(view);
+    return r;
+}
+
+static void seal_and_check(uv_work_t *work)
+{
+    struct backup *b = work->data;
+    int r = sw_backup_seal(&b->plain, b->key, &b->file, &b->err);
+
+    sw_backup_fini(&b->plain);
+    if (r == 0)
+        r = sw_backup_open(b->file.data, b->file.len, b->key, &b->plain, &b->err);
+    if (r == 0)
+        r = rehearse(&b->plain.state, &b->err);
+    b->err.code = r;
+}
+
+static void on_sealed(uv_work_t *work, int status)
+{
+    (void)status; /* never canceled */
+    finish(work->data);
+}
+
+static int copy_state(struct backup *b)
+{
+    SW_CLEANUP(sw_secret_buf_fini) struct sw_buf identity = SW_BUF_INIT;
+    Swarm__V1__BackupHead head = SWARM__V1__BACKUP_HEAD__INIT;
+    const struct manager *m = b->m;
+
+    if (sw_identity_encode(m->identity, &identity, &b->err) < 0)
+        return b->err.code;
+    head.feature_level = level_of_cluster(m->view);
+    head.made_ns = (uint64_t)sw_now_ns();
+    head.identity = (ProtobufCBinaryData){ identity.len, identity.data };
+    head.data_path_port = view_cluster(m->view)->data_path_port;
+    if (pb_pack(&head, &b->plain.head) < 0)
+        return sw_err_set(&b->err, -ENOMEM, "make a backup");
+    return store_snapshot(m->store, &b->plain.state, &b->err);
+}
+
+static void on_leaders_index(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ManagerInfo *info = NULL;
+    struct backup *b = arg;
+
+    if (err != NULL)
+        b->err = *err;
+    else if (pb_unpack(&swarm__v1__manager_info__descriptor, bytes, len, &info, &b->err) == 0)
+        b->index = info->leader ? info->index : 0;
+    sw_timer_start(&b->timer, LOOK_MS);
+}
+
+static int ask_leader(struct backup *b)
+{
+    Swarm__V1__Empty empty = SWARM__V1__EMPTY__INIT;
+    struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_STATUS,
+                                .deadline_ms = ASK_MS,
+                                .msg = &empty.base,
+                                .done = on_leaders_index,
+                                .arg = b };
+    struct sw_rpc_conn *conn = leader_link_conn(b->m->link, &b->err);
+
+    return conn != NULL ? sw_rpc_call(conn, &call, &b->err) : b->err.code;
+}
+
+static bool is_ready(const struct backup *b)
+{
+    return b->m->state == MANAGER_RUNNING && manager_is_current(b->m) &&
+           (b->m->leading || (b->index != 0 && view_index(b->m->view) >= b->index));
+}
+
+static void look(void *arg)
+{
+    struct backup *b = arg;
+
+    if (b->m->stopping || sw_mono_ns() - http_begun_ns(b->req) > PATIENCE_NS) {
+        if (b->m->stopping || b->index != 0 || b->err.code == 0)
+            (void)sw_err_set(&b->err, SW_E_UNAVAILABLE, "it is starting, stopping or behind");
+        (void)sw_err_wrap(&b->err, "this manager may not have the latest state");
+        finish(b);
+    } else if (b->err.code == SW_E_UNSUPPORTED) {
+        (void)sw_err_set(&b->err, SW_E_PRECONDITION,
+                         "a backup needs a newer version of swarm on the leader: upgrade %s",
+                         b->m->leader_addr);
+        finish(b);
+    } else if (!is_ready(b)) {
+        if (b->index != 0 || ask_leader(b) < 0)
+            sw_timer_start(&b->timer, LOOK_MS);
+    } else if (copy_state(b) < 0) {
+        finish(b);
+    } else {
+        (void)uv_queue_work(b->m->loop, &b->work, seal_and_check, on_sealed);
+    }
+}
+
+void manager_on_backup(struct http_request *req, void *arg)
+{
+    const char *key = http_header(req, SW_BACKUP_KEY_HEADER);
+    struct manager *m = arg;
+    struct backup *b;
+
+    if (m->keys.locked || m->backing_up) {
+        http_reply_error(req, 503, "%s",
+                         m->keys.locked ? SW_LOCKED_TEXT
+                                        : "another backup is being made: try again");
+        return;
+    }
+    b = sw_secret_alloc(sizeof(*b));
+    if (b == NULL) {
+        http_reply_error(req, 500, "out of memory");
+        return;
+    }
+    *b = (struct backup){ .m = m, .req = req, .work.data = b };
+    m->backing_up = true;
+    if (sw_unlock_key_parse(key != NULL ? key : "", b->key, &b->err) < 0) {
+        (void)sw_err_wrap(&b->err, "header " SW_BACKUP_KEY_HEADER);
+        finish(b);
+    } else if (sw_timer_init(&b->timer, m->loop, look, b, &b->err) < 0) {
+        finish(b);
+    } else {
+        look(b);
+    }
+}
+
+void manager_on_index(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    Swarm__V1__ManagerInfo info = SWARM__V1__MANAGER_INFO__INIT;
+    const struct manager *m = arg;
+
+    (void)bytes;
+    (void)len;
+    info.leader = m->leading;
+    info.index = view_index(m->view);
+    sw_rpc_reply_msg(s, &info.base);
+}

@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * manager_force_new_cluster.c - `swarm init --force-new-cluster`: this manager goes on without the others.
+ *
+ *   recover: remember it (ManagerFile.alone) -> Raft's log gets a configuration of one member
+ *   lead:    the nodes of managers that are no Raft members are removed, one after the other ->
+ *            forget it
+ *
+ * Nothing runs before that; but when there are other members, as the first step broke off or they
+ * joined since, it waits until this manager happens to lead.
+ *
+ * They are lost for ever, or so the user says. One that comes back all the same is no member, and
+ * must leave and join: two clusters with one past must not meet. */
+#include <stdio.h>
+
+#include "common/base/time.h"
+#include "common/log/log.h"
+#include "manager/control/control.h"
+#include "manager/daemon/manager_members.h"
+#include "manager/daemon/manager_priv.h"
+
+#define LOST_MIN 1000000
+#define RALLY_NS (20 * SW_NS_PER_S) /* for workers to hear where this manager is (leader/rally.h) */
+
+uint64_t manager_lost_numbers(const struct manager *m)
+{
+    return LOST_MIN + (uint64_t)SW_MAX((sw_now_ns() - view_time(m->view)) / SW_NS_PER_MS, 0);
+}
+
+int manager_recover_alone(struct manager *m, struct sw_err *err)
+{
+    struct sw_err ignored;
+    char dir[512];
+    int r;
+
+    (void)snprintf(dir, sizeof(dir), "%s/raft", m->state_dir);
+    m->file->alone = true;
+    r = manager_file_save(m->state_dir, m->file, err);
+    if (r < 0)
+        return r;
+    r = consensus_recover(dir, m->file->raft_id, m->file->advertise_addr, err);
+    if (r < 0) {
+        m->file->alone = false;
+        (void)manager_file_save(m->state_dir, m->file, &ignored);
+    }
+    return r;
+}
+
+static const struct view_node *lost_manager(const struct manager *m)
+{
+    uint64_t ids[CONSENSUS_MEMBERS_MAX];
+    size_t n = manager_raft_members(m, ids);
+
+    return manager_members_lost(m->view, &m->identity->cert.node_id, ids, n);
+}
+
+bool manager_is_clearing(const struct manager *m)
+{
+    struct consensus_status st;
+
+    if (!m->file->alone || m->lingering || m->consensus == NULL)
+        return m->file->alone && !m->lingering;
+    consensus_status(m->consensus, &st);
+    return st.n_members == 1;
+}
+
+static void drop_next(struct manager *m);
+
+/* Until this one begins to lead the next time. */
+static void linger(struct manager *m, const struct sw_err *err)
+{
+    log_warn("the node of a lost manager is still listed: %s", err->msg);
+    m->lingering = true;
+    manager_setup_progress(m);
+}
+
+static void on_dropped(void *arg, const char *id, const struct sw_err *err)
+{
+    struct manager *m = arg;
+
+    (void)id;
+    if (m->stopping)
+        return;
+    m->dropping = false;
+    if (err->code == 0)
+        drop_next(m);
+    else
+        linger(m, err);
+}
+
+static void drop_next(struct manager *m)
+{
+    const struct view_node *n = lost_manager(m);
+    struct sw_err err;
+
+    if (n != NULL) {
+        log_warn("lost manager removed node=%s hostname=%s", n->o->id,
+                 n->n->description != NULL ? n->n->description->hostname : "");
+        m->dropping = control_node_drop(&m->control, n->o->id, on_dropped, m, &err) == 0;
+        if (!m->dropping)
+            linger(m, &err);
+        return;
+    }
+    m->file->alone = false;
+    if (manager_file_save(m->state_dir, m->file, &err) < 0)
+        log_error("%s", err.msg);
+    manager_setup_progress(m);
+}
+
+void manager_drop_others(struct manager *m)
+{
+    if (!m->file->alone || m->dropping)
+        return;
+    proposer_claim(m->proposer, view_next_key(m->view) + manager_lost_numbers(m));
+    dispatcher_wait_longer(m->dispatcher, RALLY_NS);
+    drop_next(m);
+}

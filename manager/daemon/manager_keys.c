@@ -1,0 +1,301 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * manager_keys.c - the keyring at work: kept on disk, told to the others, renewed by the leader.
+ *
+ * Every change is made on a copy, which keep() writes before anything uses it (keys/keyring.h).
+ * What is due follows from the keyring, the store and Raft's members alone: whatever a crash
+ * interrupts, look() finishes here or on the next leader. */
+#include <errno.h>
+
+#include "common/base/time.h"
+#include "common/log/log.h"
+#include "manager/daemon/manager_priv.h"
+#include "manager/view/level.h"
+#include "proto/pb.h"
+
+#define AGAIN_MS 1000
+
+static const struct level_feature rotation = { "a new data key", SW_LEVEL_ROTATION, false };
+
+static int copy_ring(const struct manager *m, Swarm__V1__Keyring **out, struct sw_err *err)
+{
+    *out = pb_clone(m->keys.secrets->keyring);
+    return *out != NULL ? 0 : sw_err_set(err, -ENOMEM, "change the keys of the swarm");
+}
+
+static void unheeded(void *arg, int status, uint64_t index, int result)
+{
+    (void)arg;
+    (void)status;
+    (void)index;
+    (void)result;
+}
+
+static void announce(struct manager *m, const Swarm__V1__Keyring *before)
+{
+    const Swarm__V1__Keyring *now = m->keys.secrets->keyring;
+    struct sw_err ignored;
+
+    if (!pb_equal(keyring_sealing(before), keyring_sealing(now))) {
+        log_info("data key changed generation=%llu",
+                 (unsigned long long)keyring_sealing(now)->generation);
+        if (m->consensus != NULL) /* so that the state itself lies under the new key */
+            (void)consensus_snapshot_now(m->consensus, unheeded, NULL, &ignored);
+    }
+    if (keyring_generation(before->shown) != keyring_generation(now->shown)) {
+        log_info("autolock %s generation=%llu", keyring_locks(now->shown) ? "on" : "off",
+                 (unsigned long long)keyring_generation(now->shown));
+        manager_tell_news(m);
+        if (m->leading) /* a message for the keyring to go ahead of */
+            (void)consensus_barrier(m->consensus, unheeded, NULL, &ignored);
+    }
+}
+
+/* @next: changes places with the keyring when that succeeds. */
+static int keep(struct manager *m, Swarm__V1__Keyring **next, struct sw_err *err)
+{
+    Swarm__V1__ManagerSecrets secrets = *m->keys.secrets;
+    Swarm__V1__Keyring *before = secrets.keyring;
+
+    if (pb_equal(before, *next))
+        return 0;
+    secrets.keyring = *next;
+    if (vault_put(m->file, &secrets, err) < 0 ||
+        manager_file_save(m->state_dir, m->file, err) < 0 ||
+        sealer_learn(m->keys.sealer, *next, err) < 0)
+        return err->code;
+    m->keys.secrets->keyring = *next;
+    m->keys.edition++;
+    *next = before;
+    announce(m, before);
+    manager_keys_look_soon(m, 0);
+    return 0;
+}
+
+static int add_members(const struct manager *m, Swarm__V1__Keyring *ring, struct sw_err *err)
+{
+    uint64_t ids[CONSENSUS_MEMBERS_MAX];
+
+    return keyring_add_holders(ring, ids, manager_raft_members(m, ids), err);
+}
+
+static bool is_member(const struct manager *m, uint64_t member)
+{
+    uint64_t ids[CONSENSUS_MEMBERS_MAX];
+
+    for (size_t i = manager_raft_members(m, ids); i-- > 0;) {
+        if (ids[i] == member)
+            return true;
+    }
+    return false;
+}
+
+int manager_keys_follow(struct manager *m, struct sw_err *err)
+{
+    SW_CLEANUP(keyring_free_ptr) Swarm__V1__Keyring *next = NULL;
+    const Swarm__V1__Cluster *c = view_cluster(m->view);
+    int r = copy_ring(m, &next, err);
+
+    if (r == 0 && c != NULL) {
+        next->feature_level = SW_MAX(next->feature_level, c->feature_level);
+        r = keyring_commit(next, c->unlock_key, err);
+    }
+    if (r == 0 && m->keys.fetched == keyring_generation(next->latest))
+        r = keyring_show(next, err);
+    /* A follower may not have heard of a removal yet: it learns the holders from the leader, once
+     * keyrings are sent. */
+    if (r == 0 && m->consensus != NULL && (m->leading || next->feature_level == SW_LEVEL_FIRST))
+        r = add_members(m, next, err);
+    return r != 0 ? r : keep(m, &next, err);
+}
+
+/* ---- the leader ---- */
+
+int manager_keys_rotate(struct manager *m, struct sw_err *err)
+{
+    SW_CLEANUP(keyring_free_ptr) Swarm__V1__Keyring *next = NULL;
+
+    if (!m->leading)
+        return sw_err_set(err, SW_E_NO_LEADER, "this manager does not lead");
+    if (level_check(m->view, &rotation, err) < 0 || copy_ring(m, &next, err) < 0 ||
+        keyring_rotate(next, err) < 0 || add_members(m, next, err) < 0)
+        return err->code;
+    return keep(m, &next, err);
+}
+
+static bool has_lost_holder(const struct manager *m)
+{
+    const Swarm__V1__Keyring *ring = m->keys.secrets->keyring;
+
+    for (size_t i = 0; i < ring->n_holders; i++) {
+        if (!is_member(m, ring->holders[i]))
+            return true;
+    }
+    return false;
+}
+
+static void on_written(void *arg, uint64_t index, const struct sw_err *err)
+{
+    struct manager *m = arg;
+
+    (void)index;
+    m->keys.writing = false;
+    manager_keys_look_soon(m, err->code == 0 || err->code == SW_E_SEQUENCE ? 0 : AGAIN_MS);
+}
+
+static int fill_cluster(const struct manager *m, Swarm__V1__Cluster *c)
+{
+    const Swarm__V1__Keyring *ring = m->keys.secrets->keyring;
+
+    c->feature_level = SW_MAX(c->feature_level, ring->feature_level);
+    if (keyring_generation(ring->latest) <= keyring_generation(c->unlock_key))
+        return 0;
+    pb_free(c->unlock_key);
+    c->unlock_key = pb_clone(ring->latest);
+    c->spec->autolock = keyring_locks(ring->latest);
+    return c->unlock_key != NULL ? 0 : -ENOMEM;
+}
+
+/* The keyring is ahead of the store after a cluster's first new data key, after init, and on a
+ * manager that went on alone with a log that was behind. */
+static int write_cluster(struct manager *m, struct sw_err *err)
+{
+    const Swarm__V1__Keyring *ring = m->keys.secrets->keyring;
+    const Swarm__V1__Cluster *c = view_cluster(m->view);
+    Swarm__V1__Cluster *copy;
+    struct txn *x;
+    int r;
+
+    if (c == NULL || m->keys.writing ||
+        (c->feature_level >= ring->feature_level &&
+         keyring_generation(c->unlock_key) >= keyring_generation(ring->latest)))
+        return 0;
+    x = txn_new(proposer_keys(m->proposer), sw_now_ns(), proposer_random());
+    copy = x != NULL ? txn_edit(x, view_object(m->view, c->meta->key)) : NULL;
+    if (copy == NULL || fill_cluster(m, copy) < 0) {
+        txn_free(x);
+        return sw_err_set(err, -ENOMEM, "write the keys of the swarm");
+    }
+    r = proposer_propose_all(m->proposer, x, on_written, m, err);
+    m->keys.writing = r == 0;
+    return r;
+}
+
+void manager_keys_look(void *arg)
+{
+    struct manager *m = arg;
+    struct sw_err err;
+    int r;
+
+    if (m->stopping)
+        return;
+    r = manager_keys_follow(m, &err);
+    if (r == 0 && m->leading && has_lost_holder(m))
+        r = manager_keys_rotate(m, &err);
+    if (r == 0 && m->leading)
+        r = write_cluster(m, &err);
+    if (r < 0 && r != m->keys.trouble)
+        log_warn("keys not changed yet: %s", err.msg);
+    if (r < 0)
+        manager_keys_look_soon(m, AGAIN_MS);
+    m->keys.trouble = r;
+}
+
+void manager_keys_look_soon(struct manager *m, uint64_t ms)
+{
+    if (!m->stopping)
+        sw_timer_start(&m->keys.timer, ms);
+}
+
+void manager_keys_cluster_changed(struct manager *m)
+{
+    struct sw_err ignored; /* look() tries again, and tells */
+
+    (void)manager_keys_follow(m, &ignored); /* on disk before the user gets an answer */
+    manager_keys_look_soon(m, 0);
+}
+
+/* ---- the other managers ---- */
+
+const ProtobufCMessage *manager_keys_preface(void *arg, uint64_t member, uint64_t *edition)
+{
+    const struct manager *m = arg;
+    const Swarm__V1__Keyring *ring = m->keys.secrets->keyring;
+    struct consensus_status st;
+
+    if (*edition == m->keys.edition || ring->feature_level == SW_LEVEL_FIRST ||
+        m->consensus == NULL)
+        return NULL;
+    /* Only a leader sends sealed bytes, and only it knows for sure who is still a member. */
+    consensus_status(m->consensus, &st);
+    if (!keyring_has_holder(ring, member) && !(st.role == CONSENSUS_LEADER && is_member(m, member)))
+        return NULL;
+    *edition = m->keys.edition;
+    return &ring->base;
+}
+
+int manager_keys_on_preface(void *arg, const uint8_t *bytes, size_t len, struct sw_err *err)
+{
+    SW_CLEANUP(keyring_free_ptr) Swarm__V1__Keyring *theirs = NULL;
+    SW_CLEANUP(keyring_free_ptr) Swarm__V1__Keyring *next = NULL;
+    struct manager *m = arg;
+
+    if (pb_unpack(&swarm__v1__keyring__descriptor, bytes, len, &theirs, err) < 0 ||
+        keyring_check(theirs, err) < 0 || copy_ring(m, &next, err) < 0 ||
+        keyring_merge(next, theirs, err) < 0)
+        return err->code;
+    return keep(m, &next, err);
+}
+
+int manager_keys_hand_out(struct manager *m, Swarm__V1__RaftJoinReply *reply)
+{
+    const Swarm__V1__SealKey *key;
+    struct sw_err err;
+
+    if (manager_keys_follow(m, &err) < 0 || copy_ring(m, &reply->keyring, &err) < 0)
+        return err.code;
+    if (reply->keyring->feature_level > SW_LEVEL_FIRST)
+        return 0;
+    key = keyring_sealing(reply->keyring);
+    reply->data_key_id = key->id;
+    return pb_set_bytes(&reply->data_key, key->key.data, key->key.len);
+}
+
+/* ---- the beginning ---- */
+
+static int begin_with(struct manager *m, const Swarm__V1__Keyring *ring, struct sw_err *err)
+{
+    vault_free(sw_steal(m->keys.secrets));
+    m->keys.locked = false;
+    if (vault_new(&m->keys.secrets, ring, err) < 0)
+        return err->code;
+    return vault_put(m->file, m->keys.secrets, err);
+}
+
+int manager_keys_make(struct manager *m, const Swarm__V1__UnlockKey *lock, struct sw_err *err)
+{
+    SW_CLEANUP(keyring_free_ptr) Swarm__V1__Keyring *ring = NULL;
+
+    if (keyring_first(&ring, NULL, err) < 0 || keyring_commit(ring, lock, err) < 0 ||
+        keyring_show(ring, err) < 0)
+        return err->code;
+    ring->feature_level = lock != NULL ? SW_LEVEL_ROTATION : SW_LEVEL_FIRST;
+    return begin_with(m, ring, err);
+}
+
+int manager_keys_take(struct manager *m, const Swarm__V1__RaftJoinReply *reply, struct sw_err *err)
+{
+    SW_CLEANUP(keyring_free_ptr) Swarm__V1__Keyring *first = NULL;
+
+    if (reply->keyring != NULL)
+        return begin_with(m, reply->keyring, err);
+    return keyring_first(&first, &reply->data_key, err) < 0 ? err->code : begin_with(m, first, err);
+}
+
+int manager_keys_start(struct manager *m, struct sw_err *err)
+{
+    m->keys.edition = 1;
+    if (sw_timer_init(&m->keys.timer, m->loop, manager_keys_look, m, err) < 0 ||
+        sealer_new(&m->keys.sealer, &m->identity->cert.cluster_id, err) < 0)
+        return err->code;
+    return sealer_learn(m->keys.sealer, m->keys.secrets->keyring, err);
+}

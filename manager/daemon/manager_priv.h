@@ -1,0 +1,218 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * manager_priv.h - what the files that wire a manager share. */
+#ifndef SWARM_MANAGER_DAEMON_MANAGER_PRIV_H
+#define SWARM_MANAGER_DAEMON_MANAGER_PRIV_H
+
+#include "common/crypto/identity.h"
+#include "common/http/server.h"
+#include "common/io/timer.h"
+#include "common/rpc/rpc.h"
+#include "manager/api/api.h"
+#include "manager/ca/ca.h"
+#include "manager/consensus/consensus.h"
+#include "manager/consensus/peer.h"
+#include "manager/daemon/manager.h"
+#include "manager/dispatcher/dispatcher.h"
+#include "manager/dispatcher/image/pull_queue.h"
+#include "manager/keys/sealer.h"
+#include "manager/keys/vault.h"
+#include "manager/leader/announce.h"
+#include "manager/leader/driver.h"
+#include "manager/leader/link.h"
+#include "manager/leader/proposer.h"
+#include "manager/leader/roles.h"
+#include "manager/store/store.h"
+#include "manager/visualizer/visualizer.h"
+#include "swarm/v1/local.pb-c.h"
+
+enum manager_state {
+    MANAGER_WAITING,
+    MANAGER_STARTING,
+    MANAGER_RUNNING,
+    MANAGER_FAILED,
+    MANAGER_STATES
+};
+
+struct manager_keys {
+    Swarm__V1__ManagerSecrets
+        *secrets; /* as on disk; NULL: there are none yet, or they are locked */
+    bool locked;
+    struct sealer *sealer;
+    uint64_t edition; /* +1 for each change of the keyring */
+    uint64_t fetched; /* generation of the unlock key that a user got from here last */
+    struct sw_timer timer;
+    bool writing; /* the cluster object */
+    int trouble;  /* of the last look */
+};
+
+struct manager {
+    uv_loop_t *loop;
+    const char *state_dir;
+    const char *run_dir;
+    enum manager_state state;
+    bool stopping;
+    bool retiring;
+    struct sw_timer retired; /* leadership is with another: time to stop */
+
+    struct sw_identity *identity;
+    Swarm__V1__ManagerFile *file;
+    struct manager_keys keys;
+
+    struct view *view;
+    struct view_observer observer;
+    struct store *store;
+    struct proposer *proposer;
+    struct consensus *consensus;
+    struct raft_peers *peers;
+    struct control control;
+    struct dispatcher *dispatcher;
+    struct turns *turns;
+    size_t located; /* questions where an image is */
+    struct driver *driver;
+    struct roles *roles;
+    struct rally *rally;
+    struct ca *ca;
+    struct leader_link *link;
+    struct api *api;
+    struct visualizer *visualizer;
+
+    struct http_router *router;
+    struct http_server *http;
+    struct sw_rpc_server *local;  /* control socket */
+    struct sw_rpc_server *server; /* 2377 */
+    struct sw_rpc_method methods[13];
+    struct sw_rpc_method local_methods[4];
+    struct sw_timer outcast_timer;
+    struct sw_timer sweep_timer;
+    struct sw_buf outcasts; /* ids of nodes that lost rights: their connections are closed soon */
+
+    uint64_t start_index; /* end of the log when it was opened */
+    bool current;         /* the store is as new as file->members: see manager_members.h */
+
+    bool backing_up;
+    bool leading;
+    bool dropping;  /* the nodes of lost managers are being removed */
+    bool lingering; /* that failed */
+    uint64_t leader_id;
+    char leader_addr[SW_RPC_ADDRESS_MAX];
+
+    /* The setup under way. */
+    struct sw_rpc_stream *setup_stream;
+    Swarm__V1__ManagerSetup *setup;
+    struct sw_rpc_conn *join_conn;
+    bool joining;     /* the setup ends when this new manager votes */
+    size_t join_next; /* which of setup->managers is asked */
+    struct sw_err join_err;
+    struct sw_timer join_timer;
+    bool bootstrapping;      /* the first transaction was proposed */
+    struct sw_err setup_err; /* FAILED: why */
+};
+
+/* manager_force_new_cluster.c */
+/* manager_recover_alone() - before Raft is opened: this one is the only member from now on. */
+int manager_recover_alone(struct manager *m, struct sw_err *err);
+/* manager_drop_others() - this manager leads: if it was made the only one, others are forgotten. */
+void manager_drop_others(struct manager *m);
+/* manager_is_clearing() - that is still to be done, before anything else. */
+bool manager_is_clearing(const struct manager *m);
+/* manager_lost_numbers() - more keys or indexes than the lost managers can have used since the
+ * store's last write: a thousand a second. Workers may know those, so they are not used again. */
+uint64_t manager_lost_numbers(const struct manager *m);
+
+/* manager_backup.c */
+http_handler manager_on_backup;
+void manager_on_index(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
+
+/* manager_restore.c */
+/* manager_restore() - do as a setup of mode RESTORE says; m->file is a new one. */
+int manager_restore(struct manager *m, struct sw_err *err);
+
+/* manager_file.c */
+int manager_file_load(const char *dir, Swarm__V1__ManagerFile **out, struct sw_err *err);
+int manager_file_save(const char *dir, const Swarm__V1__ManagerFile *f, struct sw_err *err);
+
+/* manager_keys.c */
+/* manager_keys_make() - put the keys of a new log into m->file. @lock: to lock them; NULL: don't. */
+int manager_keys_make(struct manager *m, const Swarm__V1__UnlockKey *lock, struct sw_err *err);
+/* manager_keys_take() - the same with those that the leader's manager_keys_hand_out() gave. */
+int manager_keys_take(struct manager *m, const Swarm__V1__RaftJoinReply *reply, struct sw_err *err);
+int manager_keys_hand_out(struct manager *m, Swarm__V1__RaftJoinReply *reply);
+/* manager_keys_start() - before Raft is opened, and before all that follow here. */
+int manager_keys_start(struct manager *m, struct sw_err *err);
+/* manager_keys_follow() - bring the keyring up to date with the store and Raft's members. */
+int manager_keys_follow(struct manager *m, struct sw_err *err);
+/* manager_keys_rotate() - the leader: what is proposed from now on has a new data key. */
+int manager_keys_rotate(struct manager *m, struct sw_err *err);
+/* manager_keys_look() - do what is due; @arg: the manager. */
+void manager_keys_look(void *arg);
+void manager_keys_look_soon(struct manager *m, uint64_t ms);
+void manager_keys_cluster_changed(struct manager *m);
+/* For raft_peers_options. */
+const ProtobufCMessage *manager_keys_preface(void *arg, uint64_t member, uint64_t *edition);
+int manager_keys_on_preface(void *arg, const uint8_t *bytes, size_t len, struct sw_err *err);
+
+/* manager_autolock.c */
+/* manager_lock_open() - read the keys from the disk, unless that is done. @key: the unlock key, or
+ * NULL. Return: as manager_file_load() and vault_get(). */
+int manager_lock_open(struct manager *m, const uint8_t *key, struct sw_err *err);
+/* manager_lock_first() - manager_keys_make() for init --autolock. There is nothing to lose yet, so
+ * it locks before the key was shown: no key is ever on the disk in the clear. */
+int manager_lock_first(struct manager *m, struct sw_err *err);
+int manager_lock_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *st);
+void manager_on_unlock(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
+/* For api_options and struct control. */
+enum api_lock manager_lock_state(void *arg);
+int manager_lock_fetch(void *arg, bool in_force, char out[SW_UNLOCK_KEY_CHARS + 1],
+                       struct sw_err *err);
+int manager_lock_prepare(void *arg, uint64_t *generation, struct sw_err *err);
+
+/* manager_status.c */
+bool manager_votes(const struct manager *m);
+void manager_on_status(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
+void manager_reply_status(const struct manager *m, struct sw_rpc_stream *s);
+/* manager_tell_news() - send swarmd the status unasked. */
+void manager_tell_news(struct manager *m);
+
+/* manager_setup.c */
+void manager_on_setup(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
+void manager_on_identity(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
+void manager_setup_failed(struct manager *m, const struct sw_err *err);
+/* manager_setup_progress() - look whether the setup can be answered now. */
+void manager_setup_progress(struct manager *m);
+void manager_setup_cancel(struct manager *m);
+
+/* manager_raft.c */
+int manager_raft_open(struct manager *m, struct sw_err *err);
+/* manager_raft_members() - by the latest configuration. Return: how many. */
+size_t manager_raft_members(const struct manager *m, uint64_t ids[CONSENSUS_MEMBERS_MAX]);
+/* manager_raft_configure() - what the cluster's specification says about Raft may have changed. */
+void manager_raft_configure(struct manager *m);
+int manager_list_managers(const struct manager *m, size_t *n, Swarm__V1__ManagerPeer ***out);
+
+/* manager_keep_members() - the managers changed: remember them for the next start, once the store
+ * is as new as what is remembered. */
+void manager_keep_members(struct manager *m);
+/* manager_tell_address() - Raft hears where this manager is by the store. */
+void manager_tell_address(struct manager *m, const Swarm__V1__Node *n);
+/* manager_is_current() - is it? Notices when it has become so. */
+bool manager_is_current(struct manager *m);
+
+/* manager_usage.c */
+void manager_on_usage(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
+/* manager_poll_usage() - bring the visualizer's figures up to date; @arg: the manager. */
+void manager_poll_usage(void *arg);
+
+/* manager_serve.c */
+/* manager_watch_node() - a node changed; one that lost rights loses its connections, too: what a
+ * peer may do is decided when it connects. @before, @after: NULL when there was or is none. */
+void manager_watch_node(struct manager *m, const Swarm__V1__Node *before,
+                        const Swarm__V1__Node *after);
+/* manager_set_identity() - the node has a new certificate, or trusts other roots. @id: owned. */
+void manager_set_identity(struct manager *m, struct sw_identity *id);
+/* manager_cast_out() - close its connections soon. */
+void manager_cast_out(struct manager *m, const uint8_t *node_id);
+/* manager_judge_again() - cast out whoever would not get the rights now that it was let in with. */
+void manager_judge_again(struct manager *m);
+int manager_serve(struct manager *m, struct sw_err *err); /* listen for nodes and browsers */
+
+#endif

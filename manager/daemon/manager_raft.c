@@ -1,0 +1,276 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * manager_raft.c - consensus with this manager's store, keys and network; what happens when
+ * leadership comes and goes. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/log/log.h"
+#include "manager/ca/cert_status.h"
+#include "manager/daemon/manager_members.h"
+#include "manager/daemon/manager_priv.h"
+#include "proto/pb.h"
+
+/* The first of the other managers stands after 0.8 to 1.6 s without word, with two of them on the
+ * average after 1.07 s: a write is accepted again within 1.5 s of a leader's death as a rule. Eight
+ * heartbeats may be lost, and the loop may stand still for as long (a snapshot of 100 000 tasks
+ * takes it 60 ms). Docker's 10 s are for its tick of one second. */
+#define ELECTION_MS 800
+
+/* ---- leadership ------------------------------------------------------------------------------ */
+
+static void on_leader(void *arg, bool is_leader, uint64_t term)
+{
+    struct manager *m = arg;
+
+    log_info("raft leadership %s term=%llu", is_leader ? "gained" : "lost",
+             (unsigned long long)term);
+    m->leading = is_leader;
+    if (is_leader) {
+        manager_keys_look(m);
+        dispatcher_start(m->dispatcher);
+        driver_start(m->driver);
+        roles_start(m->roles, m->consensus);
+        rally_start(m->rally);
+        manager_drop_others(m);
+        api_leader_found(m->api);
+    } else {
+        if (m->rally != NULL)
+            rally_stop(m->rally);
+        roles_stop(m->roles);
+        driver_stop(m->driver);
+        dispatcher_stop(m->dispatcher);
+    }
+    manager_setup_progress(m);
+}
+
+static void on_leader_changed(void *arg, uint64_t member, const char *address)
+{
+    struct manager *m = arg;
+    bool self = member == m->file->raft_id;
+
+    m->leader_id = member;
+    (void)snprintf(m->leader_addr, sizeof(m->leader_addr), "%s", address);
+    leader_link_set(m->link, self ? "" : address);
+    visualizer_set_raft(m->visualizer, m->file->raft_id, member);
+    dispatcher_managers_changed(m->dispatcher);
+    manager_setup_progress(m);
+}
+
+static void on_members(void *arg)
+{
+    struct manager *m = arg;
+
+    manager_keys_look(m);
+    dispatcher_managers_changed(m->dispatcher);
+    manager_setup_progress(m);
+}
+
+static void on_removed(void *arg)
+{
+    struct manager *m = arg;
+
+    log_info("this manager was removed from the cluster");
+    manager_stop(m);
+}
+
+static void on_fatal(void *arg, const struct sw_err *err)
+{
+    (void)arg;
+    log_error("raft can't go on, ending: %s", err->msg);
+    _Exit(70); /* nothing more may be written: a restart is safe, going on is not */
+}
+
+/* ---- who the managers are -------------------------------------------------------------------- */
+
+static int add_peer(size_t *n, Swarm__V1__ManagerPeer ***out, const uint8_t *node_id,
+                    const char *addr, uint64_t raft_id, bool leader)
+{
+    Swarm__V1__ManagerPeer *p = pb_new(&swarm__v1__manager_peer__descriptor);
+
+    if (p == NULL)
+        return -ENOMEM;
+    p->raft_id = raft_id;
+    p->leader = leader;
+    if (pb_set_bytes(&p->node_id, node_id, SW_ID_BYTES) < 0 || pb_set_string(&p->addr, addr) < 0 ||
+        pb_add(n, out, p) < 0) {
+        pb_free(p);
+        return -ENOMEM;
+    }
+    return 0;
+}
+
+int manager_list_managers(const struct manager *m, size_t *n, Swarm__V1__ManagerPeer ***out)
+{
+    sw_list_each(l, view_list(m->view, VIEW_NODE))
+    {
+        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+        const Swarm__V1__ManagerStatus *s = node->n->manager;
+
+        if (s != NULL && add_peer(n, out, node->n->meta->id.data, s->addr, s->raft_id,
+                                  s->raft_id == m->leader_id) < 0)
+            return -ENOMEM;
+    }
+    return 0;
+}
+
+/* Who is who must be known before the log tells it again: after a restart nothing is applied until
+ * the leader has been heard, and the leader is only heard when its node is known as a member. */
+static void keep_members(struct manager *m)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Roster *roster = standing_roster(m->view, true);
+    Swarm__V1__ManagerPeer **list = NULL;
+    struct sw_err err;
+    size_t n = 0;
+    bool same;
+
+    if (m->file == NULL || roster == NULL || manager_list_managers(m, &n, &list) < 0)
+        return;
+    same = n == m->file->n_members && pb_equal(roster, m->file->managers);
+    for (size_t i = 0; i < n; i++) {
+        list[i]->leader = false; /* changes too often to be kept */
+        same = same && pb_equal(list[i], m->file->members[i]);
+    }
+    for (size_t i = 0; !same && i < m->file->n_members; i++)
+        pb_free(m->file->members[i]);
+    for (size_t i = 0; same && i < n; i++)
+        pb_free(list[i]);
+    if (same) {
+        sw_free(list);
+        return;
+    }
+    sw_free(m->file->members);
+    m->file->members = list;
+    m->file->n_members = n;
+    pb_free(m->file->managers);
+    m->file->managers = sw_steal(roster);
+    m->file->members_ns = (uint64_t)view_time(m->view);
+    if (manager_file_save(m->state_dir, m->file, &err) < 0)
+        log_error("%s", err.msg);
+}
+
+void manager_tell_address(struct manager *m, const Swarm__V1__Node *n)
+{
+    if (m->consensus != NULL && n->manager != NULL)
+        consensus_moved(m->consensus, n->manager->raft_id, n->manager->addr);
+}
+
+void manager_keep_members(struct manager *m)
+{
+    if (m->file != NULL && manager_is_current(m))
+        keep_members(m);
+}
+
+bool manager_is_current(struct manager *m)
+{
+    struct consensus_status st;
+
+    if (m->current || m->consensus == NULL || m->file == NULL)
+        return m->current;
+    consensus_status(m->consensus, &st);
+    m->current = manager_members_is_current(m->view, m->file, &m->identity->cert.node_id,
+                                            st.applied_index, m->start_index);
+    if (!m->current)
+        return false;
+    manager_judge_again(m); /* those in the list were welcome until now, whatever they are */
+    keep_members(m);
+    return true;
+}
+
+size_t manager_raft_members(const struct manager *m, uint64_t ids[CONSENSUS_MEMBERS_MAX])
+{
+    struct consensus_member members[CONSENSUS_MEMBERS_MAX];
+    size_t n = consensus_members(m->consensus, members, CONSENSUS_MEMBERS_MAX);
+
+    n = SW_MIN(n, (size_t)CONSENSUS_MEMBERS_MAX);
+    for (size_t i = 0; i < n; i++)
+        ids[i] = members[i].member;
+    return n;
+}
+
+static bool may_claim(const struct manager *m, uint64_t claimed)
+{
+    uint64_t ids[CONSENSUS_MEMBERS_MAX];
+    size_t n = manager_raft_members(m, ids);
+
+    return manager_members_may_claim(m->file, m->leader_id, ids, n, claimed);
+}
+
+/* A Raft connection's peer: the member id that belongs to an authenticated node. 0: none. */
+static uint64_t member_of_peer(void *arg, const struct sw_rpc_peer *peer, uint64_t claimed)
+{
+    struct manager *m = arg;
+
+    if (m->consensus == NULL || consensus_is_removed(m->consensus, claimed))
+        claimed = 0;
+    else if (!may_claim(m, claimed))
+        return 0;
+    return manager_members_raft_id(m->view, m->file, manager_is_current(m), peer, claimed);
+}
+
+static struct sw_identity *identity(void *arg)
+{
+    return ((struct manager *)arg)->identity;
+}
+
+#define KNOB_MAX 1000000u /* entries: more would keep the whole log in memory for ever */
+
+static unsigned knob(uint64_t n)
+{
+    return (unsigned)SW_MIN(n, (uint64_t)KNOB_MAX);
+}
+
+void manager_raft_configure(struct manager *m)
+{
+    const Swarm__V1__Cluster *c = view_cluster(m->view);
+
+    if (m->consensus != NULL && c != NULL && c->spec != NULL)
+        consensus_set_snapshots(m->consensus, knob(c->spec->snapshot_interval),
+                                knob(c->spec->log_entries_for_slow_followers));
+}
+
+int manager_raft_open(struct manager *m, struct sw_err *err)
+{
+    struct consensus_options o = CONSENSUS_OPTIONS_INIT;
+    struct raft_peers_options po = {
+        .loop = m->loop,
+        .member = m->file->raft_id,
+        .identity = identity,
+        .member_of_peer = member_of_peer,
+        .preface = manager_keys_preface,
+        .on_preface = manager_keys_on_preface,
+        .arg = m,
+    };
+    struct consensus_status st;
+    char dir[512];
+    int r = manager_keys_start(m, err);
+
+    if (r == 0)
+        r = raft_peers_new(&m->peers, &po, err);
+    if (r < 0)
+        return r;
+    (void)snprintf(dir, sizeof(dir), "%s/raft", m->state_dir);
+    o.loop = m->loop;
+    o.election_ms = ELECTION_MS;
+    o.dir = dir;
+    o.member = m->file->raft_id;
+    o.address = m->file->advertise_addr;
+    o.fsm = proposer_fsm(m->proposer);
+    o.seal = sealer_hooks(m->keys.sealer);
+    o.transport = raft_peers_transport(m->peers);
+    o.events = (struct consensus_events){ m,          on_leader,  on_leader_changed,
+                                          on_members, on_removed, on_fatal };
+    r = consensus_open(&m->consensus, &o, err);
+    if (r < 0)
+        return r;
+    consensus_status(m->consensus, &st);
+    m->start_index = st.last_index;
+    for (size_t i = 0; i < m->file->n_members; i++)
+        consensus_moved(m->consensus, m->file->members[i]->raft_id, m->file->members[i]->addr);
+    raft_peers_attach(m->peers, m->consensus);
+    manager_raft_configure(m);
+    proposer_attach(m->proposer, m->consensus);
+    return 0;
+}

@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * manager_restore.c - a state directory from a backup.
+ *
+ * This node has the identity of the manager that wrote the backup. It gets a new log with new keys,
+ * which begins with the backup's state, and goes on as after --force-new-cluster (manager_force_new_cluster.c).
+ */
+#include <errno.h>
+#include <stdio.h>
+
+#include "common/base/time.h"
+#include "common/crypto/backup.h"
+#include "common/io/file.h"
+#include "common/log/log.h"
+#include "manager/daemon/manager_priv.h"
+#include "proto/pb.h"
+
+/* The lost manager may have renewed its key since, or been demoted. The workers then want
+ * a certificate with a higher serial, and swarmd asks for that at once. */
+static int raise_serial(struct manager *m, const struct view_node *self, uint64_t gap,
+                        struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__Transaction *t = NULL;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
+    struct txn *x = txn_new(view_next_key(m->view), sw_now_ns(), proposer_random());
+    Swarm__V1__Node *copy = x != NULL ? txn_edit_node(x, self) : NULL;
+    struct sw_err refusal;
+
+    if (copy != NULL) {
+        copy->certificate->serial += gap;
+        (void)txn_take(x, &t);
+    }
+    txn_free(x);
+    if (t == NULL || pb_pack(t, &bytes) < 0)
+        return sw_err_set(err, -ENOMEM, "restore the backup");
+    if (store_apply(m->store, view_index(m->view) + 1, bytes.data, bytes.len, &refusal, err) == 0)
+        *err = refusal;
+    return err->code;
+}
+
+static int take_place(struct manager *m, struct sw_err *err)
+{
+    const struct view_node *self = view_node_by_id(m->view, m->identity->cert.node_id.b);
+    uint64_t gap = manager_lost_numbers(m);
+
+    if (view_cluster(m->view) == NULL || self == NULL || self->n->manager == NULL ||
+        self->n->certificate == NULL)
+        return sw_err_set(err, SW_E_INVALID, "the node that wrote this backup was no manager");
+    m->file->raft_id = self->n->manager->raft_id;
+    m->file->alone = true;
+    return store_leap(m->store, gap, err) < 0 ? err->code : raise_serial(m, self, gap, err);
+}
+
+static int load(struct manager *m, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf file = SW_BUF_INIT;
+    SW_CLEANUP(sw_backup_fini) struct sw_backup b = { 0 };
+    const Swarm__V1__ManagerSetup *s = m->setup;
+    int r = sw_file_read(s->backup_path, SW_BACKUP_MAX_BYTES, &file, err);
+
+    if (r == SW_FILE_ABSENT || s->backup_key.len != SW_UNLOCK_KEY_BYTES)
+        return sw_err_set(err, SW_E_INVALID, "restore without a backup");
+    if (r == 0)
+        r = sw_backup_open(file.data, file.len, s->backup_key.data, &b, err);
+    sw_buf_fini(&file);
+    if (r == 0)
+        r = store_restore(m->store, b.state.data, b.state.len, err);
+    return r < 0 ? r : take_place(m, err);
+}
+
+static int seed(struct manager *m, struct sw_err *err)
+{
+    char dir[512];
+    struct consensus_options o = { .dir = dir,
+                                   .member = m->file->raft_id,
+                                   .address = m->file->advertise_addr,
+                                   .fsm = proposer_fsm(m->proposer) };
+    struct sealer *sealer = NULL;
+    int r = sealer_new(&sealer, &m->identity->cert.cluster_id, err);
+
+    (void)snprintf(dir, sizeof(dir), "%s/raft", m->state_dir);
+    o.seal = sealer_hooks(sealer);
+    if (r == 0)
+        r = sealer_learn(sealer, m->keys.secrets->keyring, err);
+    if (r == 0)
+        r = consensus_seed(&o, view_index(m->view), err);
+    sealer_free(sealer);
+    return r;
+}
+
+int manager_restore(struct manager *m, struct sw_err *err)
+{
+    int r;
+
+    view_unobserve(&m->observer); /* it hears of the state when the log is opened */
+    r = load(m, err);
+    view_observe(m->view, &m->observer);
+    if (r < 0)
+        return r;
+    if (manager_keys_make(m, view_cluster(m->view)->unlock_key, err) < 0 ||
+        manager_serve(m, err) < 0 || seed(m, err) < 0 ||
+        manager_file_save(m->state_dir, m->file, err) < 0)
+        return err->code;
+    log_info("backup restored services=%zu", view_count(m->view, VIEW_SERVICE));
+    return manager_raft_open(m, err);
+}

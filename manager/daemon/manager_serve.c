@@ -1,0 +1,362 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * manager_serve.c - what this manager answers: the table of methods on port 2377. */
+#include <errno.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/log/log.h"
+#include "manager/api/forward.h"
+#include "manager/daemon/manager_members.h"
+#include "manager/daemon/manager_priv.h"
+#include "manager/dispatcher/content.h"
+#include "manager/dispatcher/image/holders.h"
+#include "proto/pb.h"
+
+#define SWEEP_MS 5000
+
+static void on_raft(struct sw_rpc_stream *s, void *arg)
+{
+    struct manager *m = arg;
+    struct sw_err err;
+
+    if (m->peers != NULL) {
+        raft_peers_on_open(s, m->peers);
+        return;
+    }
+    (void)sw_err_set(&err, SW_E_UNAVAILABLE, "this manager is still joining");
+    sw_rpc_stream_fail(s, &err);
+}
+
+static void on_api(struct sw_rpc_stream *s, void *arg)
+{
+    struct manager *m = arg;
+    struct sw_err err;
+
+    if (m->leading) {
+        forward_on_open(s, m->router);
+        return;
+    }
+    (void)sw_err_set(&err, SW_E_NO_LEADER,
+                     "rpc error: code = Unknown desc = The swarm does not have a leader. It's "
+                     "possible that too few managers are online. Make sure more than half of the "
+                     "managers are online.");
+    sw_rpc_stream_fail(s, &err);
+}
+
+static void on_image_turn(struct sw_rpc_stream *s, void *arg)
+{
+    const struct manager *m = arg;
+    struct sw_err err;
+
+    if (m->leading) {
+        turns_on_open(s, m->turns);
+        return;
+    }
+    (void)sw_err_set(&err, SW_E_NO_LEADER, "this manager does not lead");
+    sw_rpc_stream_fail(s, &err);
+}
+
+/* What a name means, and the peers to fetch the image from. */
+static void on_locate_image(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__LocateImageRequest *req = NULL;
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__LocateImageReply *reply = pb_new(&swarm__v1__locate_image_reply__descriptor);
+    struct manager *m = arg;
+    struct sw_err err;
+
+    (void)sw_err_set(&err, -ENOMEM, "locate an image");
+    if (reply == NULL ||
+        pb_unpack(&swarm__v1__locate_image_request__descriptor, bytes, len, &req, &err) < 0 ||
+        holders_of(m->dispatcher, req, m->located++, reply, &err) < 0) {
+        sw_rpc_stream_fail(s, &err);
+        return;
+    }
+    sw_rpc_reply_msg(s, &reply->base);
+}
+
+/* A node makes a container that has this secret or config. */
+static void on_content(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ContentRequest *req = NULL;
+    Swarm__V1__ContentReply *reply = NULL;
+    struct manager *m = arg;
+    const struct view_node *n = view_node_by_id(m->view, sw_rpc_stream_peer(s)->node_id.b);
+    struct sw_err err;
+    int r = m->leading ? 0 : sw_err_set(&err, SW_E_NO_LEADER, "this manager does not lead");
+
+    if (r == 0)
+        r = pb_unpack(&swarm__v1__content_request__descriptor, bytes, len, &req, &err);
+    if (r == 0)
+        r = content_for(m->view, n != NULL ? n->o->key : 0, req, &reply, &err);
+    if (r < 0) {
+        sw_rpc_stream_fail(s, &err);
+        return;
+    }
+    sw_rpc_reply_msg(s, &reply->base);
+    content_free(reply);
+}
+
+static void on_join(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    ca_on_join(s, bytes, len, ((struct manager *)arg)->ca);
+}
+
+static void on_join_forward(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    ca_on_join_forward(s, bytes, len, ((struct manager *)arg)->ca);
+}
+
+static void on_renew(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    struct manager *m = arg;
+    struct sw_err err;
+
+    if (dispatcher_admit_renewal(m->dispatcher, &sw_rpc_stream_peer(s)->node_id, &err) < 0)
+        sw_rpc_stream_fail(s, &err);
+    else
+        ca_on_renew(s, bytes, len, m->ca);
+}
+
+static void on_leave(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    ca_on_leave(s, bytes, len, ((struct manager *)arg)->ca);
+}
+
+static void on_raft_join(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    roles_on_raft_join(s, bytes, len, ((struct manager *)arg)->roles);
+}
+
+static void on_session(struct sw_rpc_stream *s, void *arg)
+{
+    dispatcher_on_session(s, ((struct manager *)arg)->dispatcher);
+}
+
+static int verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)
+{
+    struct manager *m = arg;
+
+    return manager_members_verify(m->view, m->file, manager_is_current(m), peer, err);
+}
+
+/* Until the store has come, anybody may be a member. */
+static bool knows(const char *host, void *arg)
+{
+    const struct manager *m = arg;
+
+    sw_list_each(l, view_list(m->view, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = view_as_node(sw_list_entry(l, struct view_object, link))->n;
+
+        if (n->status != NULL && strcmp(n->status->addr, host) == 0)
+            return true;
+    }
+    return view_cluster(m->view) == NULL || strcmp(host, "127.0.0.1") == 0;
+}
+
+enum { METHODS = 13 };
+
+static void fill_methods(struct manager *m)
+{
+    const struct sw_rpc_method table[METHODS] = {
+        { SWARM__V1__METHOD__METHOD_JOIN, "ca.join", SW_RPC_ANONYMOUS, SW_BIT(SW_RPC_JOIN), NULL,
+          on_join, m },
+        { SWARM__V1__METHOD__METHOD_JOIN_FORWARD, "ca.join-forward", SW_RPC_MANAGER, 0, NULL,
+          on_join_forward, m },
+        { SWARM__V1__METHOD__METHOD_RENEW, "ca.renew", SW_RPC_MEMBER | SW_RPC_OUTDATED, 0, NULL,
+          on_renew, m },
+        { SWARM__V1__METHOD__METHOD_LEAVE, "ca.leave", SW_RPC_MEMBER, 0, NULL, on_leave, m },
+        { SWARM__V1__METHOD__METHOD_SESSION, "dispatcher.session", SW_RPC_MEMBER, 0, on_session,
+          NULL, m },
+        { SWARM__V1__METHOD__METHOD_LOCATE_IMAGE, "image.locate", SW_RPC_MEMBER, 0, NULL,
+          on_locate_image, m },
+        { SWARM__V1__METHOD__METHOD_CONTENT, "content", SW_RPC_MEMBER, 0, NULL, on_content, m },
+        { SWARM__V1__METHOD__METHOD_IMAGE_TURN, "image.turn", SW_RPC_MEMBER, 0, on_image_turn, NULL,
+          m },
+        { SWARM__V1__METHOD__METHOD_RAFT, "raft", SW_RPC_MANAGER | SW_RPC_OUTDATED,
+          SW_BIT(SW_RPC_RAFT), on_raft, NULL, m },
+        { SWARM__V1__METHOD__METHOD_RAFT_JOIN, "raft.join", SW_RPC_MANAGER, 0, NULL, on_raft_join,
+          m },
+        { SWARM__V1__METHOD__METHOD_API, "api", SW_RPC_MANAGER, 0, on_api, NULL, m },
+        { SWARM__V1__METHOD__METHOD_USAGE, "dispatcher.usage", SW_RPC_MANAGER, 0, NULL,
+          manager_on_usage, m },
+        { SWARM__V1__METHOD__METHOD_STATUS, "manager.index", SW_RPC_MANAGER, 0, NULL,
+          manager_on_index, m },
+    };
+
+    memcpy(m->methods, table, sizeof(table));
+}
+
+/* ---- keys and roots that were replaced ------------------------------------------------------- */
+
+static void sweep_soon(struct manager *m)
+{
+    if (m->server != NULL && !sw_timer_is_running(&m->sweep_timer))
+        sw_timer_start(&m->sweep_timer, SWEEP_MS);
+}
+
+/* A connection made with a key that has ended since is marked, and closed at the next sweep: its
+ * node has made a new one, and what it had asked before is still answered. */
+static void sweep(struct sw_rpc_conn *conn, void *arg)
+{
+    struct manager *m = arg;
+    struct sw_err why;
+
+    if (manager_members_keeps(m->view, m->file, manager_is_current(m), sw_rpc_conn_peer(conn)))
+        return;
+    if (sw_rpc_conn_data(conn) == NULL) {
+        sw_rpc_conn_set_data(conn, m);
+        sweep_soon(m);
+        return;
+    }
+    (void)sw_err_set(&why, SW_E_UNAVAILABLE, "the node's certificate was replaced");
+    sw_rpc_conn_fail(conn, &why);
+}
+
+static void on_sweep(void *arg)
+{
+    struct manager *m = arg;
+
+    sw_rpc_server_each(m->server, sweep, m);
+}
+
+void manager_set_identity(struct manager *m, struct sw_identity *id)
+{
+    bool renewed;
+
+    if (m->identity == NULL) { /* not set up yet: it is told again after that */
+        sw_identity_unref(id);
+        return;
+    }
+    renewed = m->identity->cert.serial != id->cert.serial;
+    sw_identity_unref(m->identity);
+    m->identity = id;
+    if (m->server == NULL)
+        return;
+    sw_rpc_server_set_identity(m->server, id);
+    sweep_soon(m);
+    if (renewed && m->peers != NULL) {
+        raft_peers_redial(m->peers);
+        leader_link_redial(m->link);
+    }
+}
+
+/* ---- nodes that lost rights ------------------------------------------------------------------ */
+
+static void on_outcasts(void *arg)
+{
+    struct manager *m = arg;
+    struct sw_err why;
+    struct sw_id id;
+
+    (void)sw_err_set(&why, SW_E_PERMISSION, "this node's rights changed: connect again");
+    for (size_t at = 0; at + SW_ID_BYTES <= m->outcasts.len; at += SW_ID_BYTES) {
+        memcpy(id.b, m->outcasts.data + at, SW_ID_BYTES);
+        if (m->server != NULL && !sw_id_equal(&id, &m->identity->cert.node_id))
+            (void)sw_rpc_server_close_node(m->server, &id, &why);
+    }
+    m->outcasts.len = 0;
+}
+
+static uint64_t min_serial(const Swarm__V1__Node *n)
+{
+    return n->certificate != NULL ? n->certificate->min_serial : 0;
+}
+
+void manager_watch_node(struct manager *m, const Swarm__V1__Node *before,
+                        const Swarm__V1__Node *after)
+{
+    bool lost = before != NULL &&
+                (after == NULL || min_serial(after) > min_serial(before) ||
+                 (before->role == SWARM__V1__NODE_ROLE__MANAGER && after->role != before->role));
+    struct sw_id id;
+
+    if (before == NULL || after == NULL || before->role != after->role ||
+        !pb_equal(before->certificate, after->certificate)) {
+        manager_keep_members(m);
+        sweep_soon(m);
+    }
+    if (!lost)
+        return;
+    memcpy(id.b, before->meta->id.data, SW_ID_BYTES);
+    /* What happened long ago must not cut off the leader that tells of it. */
+    if (!manager_is_current(m) && m->file != NULL && manager_members_listed(m->file, &id) != 0)
+        return;
+    manager_cast_out(m, id.b);
+}
+
+void manager_cast_out(struct manager *m, const uint8_t *node_id)
+{
+    if (m->server == NULL)
+        return;
+    /* Not now: the log is being applied, and a connection's end calls many. */
+    sw_buf_add(&m->outcasts, node_id, SW_ID_BYTES);
+    sw_timer_start(&m->outcast_timer, 0);
+}
+
+static void judge(struct sw_rpc_conn *conn, void *arg)
+{
+    const struct sw_rpc_peer *peer = sw_rpc_conn_peer(conn);
+    struct manager *m = arg;
+
+    if (!manager_members_keeps(m->view, m->file, manager_is_current(m), peer))
+        manager_cast_out(m, peer->node_id.b);
+}
+
+void manager_judge_again(struct manager *m)
+{
+    if (m->server != NULL)
+        sw_rpc_server_each(m->server, judge, m);
+}
+
+static void on_visualizer(struct manager *m)
+{
+    struct visualizer_options o = { .loop = m->loop,
+                                    .view = m->view,
+                                    .address = m->file->visualizer_addr,
+                                    .setup = m->setup->visualizer,
+                                    .poll = manager_poll_usage,
+                                    .arg = m };
+    struct sw_err err;
+
+    if (m->file->visualizer_addr[0] == '\0' || m->visualizer != NULL)
+        return;
+    if (visualizer_new(&m->visualizer, &o, &err) < 0)
+        log_error("visualizer not started: %s", err.msg); /* the cluster works without it */
+    else
+        visualizer_set_raft(m->visualizer, m->file->raft_id, m->leader_id);
+}
+
+int manager_serve(struct manager *m, struct sw_err *err)
+{
+    struct sw_rpc_listen l = {
+        .loop = m->loop,
+        .address = m->file->listen_addr,
+        .identity = m->identity,
+        .allow_join = true,
+        .allow_outdated = true,
+        .methods = m->methods,
+        .n_methods = METHODS,
+        .verify = verify,
+        .knows = knows,
+        .arg = m,
+    };
+    int r;
+
+    if (m->server != NULL)
+        return 0;
+    fill_methods(m);
+    r = sw_timer_init(&m->outcast_timer, m->loop, on_outcasts, m, err);
+    if (r == 0)
+        r = sw_timer_init(&m->sweep_timer, m->loop, on_sweep, m, err);
+    if (r == 0)
+        r = sw_rpc_server_new(&m->server, &l, err);
+    if (r < 0) {
+        sw_timer_fini(&m->outcast_timer);
+        sw_timer_fini(&m->sweep_timer);
+    }
+    if (r == 0)
+        on_visualizer(m);
+    return r;
+}

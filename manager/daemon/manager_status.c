@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * manager_status.c - what swarmd is told of its manager. */
+#include <errno.h>
+
+#include "common/log/log.h"
+#include "manager/daemon/manager_priv.h"
+#include "proto/pb.h"
+
+bool manager_votes(const struct manager *m)
+{
+    struct consensus_status st;
+
+    if (m->consensus == NULL)
+        return false;
+    consensus_status(m->consensus, &st);
+    return st.voter;
+}
+
+static int fill_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *s)
+{
+    const struct view_node *n;
+
+    s->running = m->state == MANAGER_STARTING || m->state == MANAGER_RUNNING;
+    s->leader = m->leading;
+    s->has_leader = m->leader_id != 0;
+    s->voter = manager_votes(m);
+    if (m->file != NULL) {
+        s->raft_id = m->file->raft_id;
+        if (pb_set_string(&s->advertise_addr, m->file->advertise_addr) < 0)
+            return -ENOMEM;
+    }
+    if (m->identity != NULL && m->view != NULL) {
+        n = view_node_by_id(m->view, m->identity->cert.node_id.b);
+        s->node_key = n != NULL ? n->o->key : 0;
+    }
+    if (m->state == MANAGER_FAILED && pb_set_string(&s->failure, m->setup_err.msg) < 0)
+        return -ENOMEM;
+    if (manager_lock_status(m, s) < 0)
+        return -ENOMEM;
+    return pb_set_string(&s->leader_addr, m->leader_addr);
+}
+
+void manager_reply_status(const struct manager *m, struct sw_rpc_stream *s)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ManagerLocalStatus *st = pb_new(&swarm__v1__manager_local_status__descriptor);
+    struct sw_err err;
+
+    if (st == NULL || fill_status(m, st) < 0) {
+        (void)sw_err_set(&err, -ENOMEM, "report the status");
+        sw_rpc_stream_fail(s, &err);
+        return;
+    }
+    sw_rpc_reply_msg(s, &st->base);
+}
+
+void manager_on_status(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    struct manager *m = arg;
+    struct sw_err later; /* a setup that needs the keys tells what is wrong */
+
+    (void)bytes;
+    (void)len;
+    if (m->state == MANAGER_WAITING && !m->keys.locked) /* the file may have been put back */
+        (void)manager_lock_open(m, NULL, &later);
+    manager_reply_status(m, s);
+}
+
+static void on_told(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
+{
+    (void)bytes;
+    (void)len;
+    (void)arg;
+    if (err != NULL) /* the next swarmd asks for the status */
+        log_warn("swarmd did not take the news: %s", err->msg);
+}
+
+static void tell(struct sw_rpc_conn *conn, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ManagerLocalStatus *st = pb_new(&swarm__v1__manager_local_status__descriptor);
+    struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_LOCAL_NEWS, .done = on_told };
+    struct sw_err err;
+
+    (void)sw_err_set(&err, -ENOMEM, "report the status");
+    if (st != NULL && fill_status(arg, st) == 0)
+        call.msg = &st->base;
+    if (call.msg == NULL || sw_rpc_call(conn, &call, &err) < 0)
+        on_told(NULL, 0, &err, NULL);
+}
+
+void manager_tell_news(struct manager *m)
+{
+    if (m->local != NULL)
+        sw_rpc_server_each(m->local, tell, m);
+}

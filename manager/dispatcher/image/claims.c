@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/dispatcher/image/claims.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "proto/pb.h"
+
+typedef Swarm__V1__ImageClaim claim;
+
+Swarm__V1__ImageName *claims_new(const char *name)
+{
+    Swarm__V1__ImageName *r = pb_new(&swarm__v1__image_name__descriptor);
+
+    if (r != NULL && pb_set_string(&r->name, name) == 0)
+        return r;
+    pb_free(r);
+    return NULL;
+}
+
+bool claims_is_left(const struct view *v, const claim *c)
+{
+    const struct view_node *n = view_node(v, c->node);
+
+    return n == NULL || n->n->role != SWARM__V1__NODE_ROLE__MANAGER;
+}
+
+static claim *claim_of(const Swarm__V1__ImageName *row, uint64_t node)
+{
+    for (size_t i = 0; i < row->n_claims; i++) {
+        if (row->claims[i]->node == node)
+            return row->claims[i];
+    }
+    return NULL;
+}
+
+bool claims_differ(const Swarm__V1__ImageName *row, const struct claimant *who,
+                   const Swarm__V1__GivenName *has)
+{
+    const claim *c = claim_of(row, who->node);
+
+    if (c == NULL || has == NULL)
+        return c != NULL || has != NULL;
+    return strcmp(c->engine, who->engine) != 0 || strcmp(c->digest, has->digest) != 0 ||
+           (has->exact && has->given_ns != c->given_ns);
+}
+
+/* @own, which may be NULL, and with @left those that are. */
+static void drop(const struct view *v, Swarm__V1__ImageName *row, const claim *own, bool left)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; i < row->n_claims; i++) {
+        if (row->claims[i] == own || (left && claims_is_left(v, row->claims[i])))
+            pb_free(row->claims[i]);
+        else
+            row->claims[kept++] = row->claims[i];
+    }
+    row->n_claims = kept;
+}
+
+static claim *insert(Swarm__V1__ImageName *row, size_t at, const char *digest)
+{
+    claim *c = pb_new(&swarm__v1__image_claim__descriptor);
+
+    if (c == NULL || pb_set_string(&c->digest, digest) < 0 ||
+        pb_add(&row->n_claims, &row->claims, c) < 0) {
+        pb_free(c);
+        return NULL;
+    }
+    memmove(&row->claims[at + 1], &row->claims[at], (row->n_claims - 1 - at) * sizeof(claim *));
+    row->claims[at] = c;
+    return c;
+}
+
+static size_t place_of(const Swarm__V1__ImageName *row, const struct claimant *who,
+                       const Swarm__V1__GivenName *has)
+{
+    size_t at = 0;
+
+    if (who->live && has->given_ns != 0)
+        return 0;
+    while (at < row->n_claims && row->claims[at]->given_ns >= has->given_ns)
+        at++;
+    return at;
+}
+
+int claims_take(const struct view *v, Swarm__V1__ImageName *row, const struct claimant *who,
+                const Swarm__V1__GivenName *has)
+{
+    claim *c = claim_of(row, who->node);
+    size_t at;
+
+    if (!claims_differ(row, who, has))
+        return 0;
+    if (c != NULL &&
+        strcmp(c->engine, who->engine) != 0) { /* lost with a machine, not taken away */
+        c->node = 0;
+        c = NULL;
+    }
+    drop(v, row, c, c != NULL && has == NULL);
+    if (has == NULL)
+        return 0;
+    at = place_of(row, who, has);
+    drop(v, row, NULL, at == 0);
+    c = insert(row, at, has->digest);
+    if (c == NULL)
+        return -ENOMEM;
+    c->node = who->node;
+    c->given_ns = has->given_ns;
+    return pb_set_string(&c->engine, who->engine);
+}
+
+int claims_leave(Swarm__V1__ImageName *row, const char *digest)
+{
+    for (size_t i = 0; i < row->n_claims; i++) {
+        if (strcmp(row->claims[i]->digest, digest) == 0)
+            return 0;
+    }
+    return insert(row, row->n_claims, digest) != NULL ? 0 : -ENOMEM;
+}

@@ -1,0 +1,367 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/dispatcher/image/names.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/io/timer.h"
+#include "common/log/log.h"
+#include "manager/dispatcher/image/draft.h"
+#include "manager/view/description.h"
+#include "proto/pb.h"
+
+#define RETRY_MS 200
+
+const struct level_feature names_feature = { "keeping names of images", SW_LEVEL_NAMES, false };
+
+typedef Swarm__V1__GivenName given;
+typedef Swarm__V1__ImageName row;
+
+struct told { /* what a manager said last */
+    struct sw_list link;
+    struct claimant who;
+    Swarm__V1__ImageNames *list;
+    bool unwritten;
+};
+
+struct names {
+    struct view *view;
+    struct proposer *proposer;
+    struct view_observer observer;
+    struct sw_timer timer;
+    struct sw_list told;   /* in the order in which they spoke: the last one wins */
+    struct sw_map rescued; /* name -> given, owned. Followers keep them too: they may lead next */
+    bool leading;
+    bool writing;
+    bool full; /* the last write left names out */
+    bool freed;
+};
+
+static bool is_manager(const Swarm__V1__Node *n)
+{
+    return n != NULL && n->role == SWARM__V1__NODE_ROLE__MANAGER;
+}
+
+static bool table_is_empty(const struct names *all)
+{
+    return view_count(all->view, VIEW_IMAGE_NAME) == 0;
+}
+
+static void write_soon(struct names *all, uint64_t ms)
+{
+    if (all->leading && !all->writing)
+        sw_timer_start(&all->timer, ms);
+}
+
+static const given *find_given(const Swarm__V1__ImageNames *list, const char *name)
+{
+    for (size_t i = 0; list != NULL && i < list->n_names; i++) {
+        if (strcmp(list->names[i]->name, name) == 0)
+            return list->names[i];
+    }
+    return NULL;
+}
+
+/* ---- names in descriptions ------------------------------------------------------------------- */
+
+/* Those of @n, but what it @still has. */
+static void rescue(struct names *all, const Swarm__V1__Node *n, const Swarm__V1__ImageNames *still)
+{
+    const Swarm__V1__NodeDescription *d = n->description;
+
+    for (size_t i = 0; d != NULL && i < d->n_images; i++) {
+        const char *digest = description_digest_of(d, i);
+        given *g;
+
+        if (digest == NULL || find_given(still, d->images[i]) != NULL ||
+            sw_strmap_get(&all->rescued, d->images[i]) != NULL)
+            continue;
+        g = pb_new(&swarm__v1__given_name__descriptor);
+        if (g == NULL || pb_set_string(&g->name, d->images[i]) < 0 ||
+            pb_set_string(&g->digest, digest) < 0 || sw_strmap_put(&all->rescued, g->name, g) < 0) {
+            log_error("no memory to keep the name of image=%s", d->images[i]);
+            pb_free(g);
+        }
+    }
+}
+
+static void forget_rescued(struct names *all)
+{
+    given *g;
+
+    for (size_t it = 0; (g = sw_map_next(&all->rescued, &it)) != NULL;)
+        pb_free(g);
+    sw_map_fini(&all->rescued);
+}
+
+/* ---- what managers tell ---------------------------------------------------------------------- */
+
+static struct told *told_by(const struct names *all, uint64_t node)
+{
+    sw_list_each(l, &all->told)
+    {
+        struct told *t = sw_list_entry(l, struct told, link);
+
+        if (t->who.node == node)
+            return t;
+    }
+    return NULL;
+}
+
+static void told_free(struct told *t)
+{
+    if (t == NULL)
+        return;
+    sw_list_del(&t->link);
+    pb_free(t->list);
+    sw_free(t);
+}
+
+void names_told(struct names *all, uint64_t node, Swarm__V1__ImageNames *list, bool opening)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ImageNames *owned = list;
+    const struct view_node *n = view_node(all->view, node);
+    struct told *t;
+
+    if (opening)
+        told_free(told_by(all, node));
+    t = told_by(all, node);
+    if (list == NULL || n == NULL || !is_manager(n->n) ||
+        (t != NULL && !all->full && pb_equal(t->list, list)))
+        return;
+    if (t != NULL) {
+        t->who.live |= !t->unwritten;
+        sw_list_del(&t->link);
+    } else {
+        t = sw_calloc(1, sizeof(*t));
+        if (t == NULL)
+            return; /* it tells them again */
+        if (table_is_empty(all))
+            rescue(all, n->n, list);
+    }
+    sw_list_push_back(&all->told, &t->link);
+    pb_free(t->list);
+    t->list = sw_steal(owned);
+    t->who.node = node;
+    t->who.engine = t->list->engine;
+    t->unwritten = true;
+    write_soon(all, 0);
+}
+
+row *names_claims(const struct names *all, const char *name)
+{
+    SW_CLEANUP(pb_free_ptr) row *r = NULL;
+    const given *rescued = sw_strmap_get(&all->rescued, name);
+    const row *stored = NULL;
+
+    sw_list_each(l, view_list(all->view, VIEW_IMAGE_NAME))
+    {
+        const row *one = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (strcmp(one->name, name) == 0)
+            stored = one;
+    }
+    r = stored != NULL ? pb_clone(stored) : claims_new(name);
+    if (r == NULL || (rescued != NULL && claims_leave(r, rescued->digest) < 0))
+        return NULL;
+    sw_list_each(l, &all->told)
+    {
+        const struct told *t = sw_list_entry(l, struct told, link);
+
+        if (claims_take(all->view, r, &t->who, find_given(t->list, name)) < 0)
+            return NULL;
+    }
+    return sw_steal(r);
+}
+
+/* ---- writing --------------------------------------------------------------------------------- */
+
+static void draft_all(struct draft *d, struct names *all)
+{
+    const given *g;
+
+    draft_init(d, all->view);
+    for (size_t it = 0; (g = sw_map_next(&all->rescued, &it)) != NULL;)
+        draft_leave(d, g->name, g->digest);
+    sw_list_each(l, &all->told)
+    {
+        struct told *t = sw_list_entry(l, struct told, link);
+
+        if (t->unwritten)
+            draft_told(d, &t->who, t->list);
+        t->unwritten = false;
+    }
+}
+
+static void write_again(struct names *all)
+{
+    sw_list_each(l, &all->told) sw_list_entry(l, struct told, link)->unwritten = true;
+    write_soon(all, RETRY_MS);
+}
+
+static void on_written(void *arg, uint64_t index, const struct sw_err *err)
+{
+    struct names *all = arg;
+
+    (void)index;
+    all->writing = false;
+    if (all->freed) {
+        sw_free(all);
+    } else if (err->code != 0) {
+        log_debug("names of images not written now: %s", err->msg);
+        write_again(all);
+    } else {
+        forget_rescued(all);
+        write_soon(all, 0); /* what was told meanwhile */
+    }
+}
+
+static bool is_due(const struct names *all)
+{
+    sw_list_each(l, &all->told)
+    {
+        if (sw_list_entry(l, struct told, link)->unwritten)
+            return level_of_cluster(all->view) >= SW_LEVEL_NAMES || all->rescued.len > 0;
+    }
+    return all->rescued.len > 0;
+}
+
+/* Return: 0: it is under way; SW_E_NOT_MODIFIED; as the proposer. */
+static int propose(struct names *all, struct sw_err *err)
+{
+    SW_CLEANUP(draft_fini) struct draft d = { 0 };
+    struct txn *x = txn_new(proposer_keys(all->proposer), sw_now_ns(), proposer_random());
+    size_t refused;
+
+    if (x == NULL)
+        return sw_err_set(err, -ENOMEM, "write names of images");
+    sw_list_each(l, view_list(all->view, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (table_is_empty(all) && is_manager(n) && told_by(all, n->meta->key) == NULL)
+            rescue(all, n, NULL);
+    }
+    draft_all(&d, all);
+    refused = draft_put(&d, NAMES_MAX, x);
+    if (d.failed) {
+        txn_free(x);
+        return sw_err_set(err, -ENOMEM, "write names of images");
+    }
+    if (refused > 0 && !all->full)
+        log_warn("the swarm keeps %d names of images: %zu more last only as long as the managers "
+                 "that have them. Remove images there",
+                 NAMES_MAX, refused);
+    all->full = refused > 0;
+    return proposer_propose_all(all->proposer, x, on_written, all, err);
+}
+
+static void on_raised(void *arg, uint64_t index, const struct sw_err *err)
+{
+    struct names *all = arg;
+
+    (void)index;
+    all->writing = false;
+    if (all->freed)
+        sw_free(all);
+    else
+        write_soon(all, err->code == 0 ? 0 : RETRY_MS);
+}
+
+/* By itself: the rows may take several transactions, and none is to go before it has succeeded. */
+static int raise_level(struct names *all, struct sw_err *err)
+{
+    struct txn *x = txn_new(proposer_keys(all->proposer), sw_now_ns(), proposer_random());
+
+    if (x == NULL)
+        return sw_err_set(err, -ENOMEM, "raise the feature level");
+    if (level_use(all->view, &names_feature, x, err) == 0)
+        return proposer_propose_all(all->proposer, x, on_raised, all, err);
+    txn_free(x);
+    return err->code;
+}
+
+static void on_timer(void *arg)
+{
+    struct names *all = arg;
+    struct sw_err err;
+    int r;
+
+    if (!is_due(all))
+        return;
+    all->writing = true;
+    r = level_of_cluster(all->view) < SW_LEVEL_NAMES ? raise_level(all, &err) : propose(all, &err);
+    all->writing = r == 0;
+    if (r == SW_E_NOT_MODIFIED)
+        forget_rescued(all);
+    else if (r < 0 && r != SW_E_PRECONDITION)
+        write_again(all);
+}
+
+/* ---- life ------------------------------------------------------------------------------------ */
+
+static void on_change(void *arg, const struct view *v, const struct view_change *c)
+{
+    struct names *all = arg;
+
+    (void)v;
+    if (c->kind == VIEW_NODE && is_manager(c->before) && !is_manager(c->after)) {
+        told_free(told_by(all, c->key));
+        if (table_is_empty(all))
+            rescue(all, c->before, NULL);
+    }
+    if (c->kind == VIEW_IMAGE_NAME && !all->leading)
+        forget_rescued(all);
+    if (c->kind == VIEW_CLUSTER || (c->kind == VIEW_NODE && all->rescued.len > 0))
+        write_soon(all, 0); /* the level has risen, or can now */
+}
+
+static void on_reset(void *arg, const struct view *v)
+{
+    (void)v;
+    if (!table_is_empty(arg))
+        forget_rescued(arg);
+}
+
+void names_lead(struct names *all, bool leading)
+{
+    all->leading = leading;
+    sw_timer_stop(&all->timer);
+    sw_list_each_safe(l, &all->told) told_free(sw_list_entry(l, struct told, link));
+    write_soon(all, 0);
+}
+
+int names_new(struct names **out, struct uv_loop_s *loop, struct view *view,
+              struct proposer *proposer, struct sw_err *err)
+{
+    struct names *all = sw_calloc(1, sizeof(*all));
+
+    if (all == NULL || sw_timer_init(&all->timer, loop, on_timer, all, err) < 0) {
+        sw_free(all);
+        return sw_err_set(err, -ENOMEM, "keep names of images");
+    }
+    all->view = view;
+    all->proposer = proposer;
+    sw_list_init(&all->told);
+    sw_map_init(&all->rescued);
+    all->observer =
+        (struct view_observer){ .on_change = on_change, .on_reset = on_reset, .arg = all };
+    view_observe(view, &all->observer);
+    *out = all;
+    return 0;
+}
+
+void names_free(struct names *all)
+{
+    if (all == NULL)
+        return;
+    names_lead(all, false);
+    forget_rescued(all);
+    view_unobserve(&all->observer);
+    sw_timer_fini(&all->timer);
+    all->freed = true;
+    if (!all->writing) /* else its callback does */
+        sw_free(all);
+}

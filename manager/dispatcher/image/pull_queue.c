@@ -1,0 +1,300 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/dispatcher/image/pull_queue.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/io/timer.h"
+#include "common/log/log.h"
+#include "manager/view/description.h"
+#include "proto/pb.h"
+#include "swarm/v1/dispatcher.pb-c.h"
+
+#define SERVES     2u    /* nodes that take an image from the same one */
+#define FAILED_MAX 10u   /* each doubles how many may try */
+#define SOON_MS    5     /* several descriptions come together */
+#define STUCK_MS   30000 /* without a sign that the image comes */
+#define TOLD_MS    5000  /* after that a node's description would have said that it has the image */
+
+struct turns {
+    const struct view *view;
+    const struct dispatcher *dispatcher;
+    struct view_observer observer;
+    struct sw_list wanted;
+    struct sw_timer later;
+};
+
+struct wanted { /* an image */
+    struct sw_list link;
+    struct turns *all;
+    struct sw_list turns; /* in the order of arrival */
+    unsigned failed;
+    char reference[];
+};
+
+/*   WAITS --its turn--> GETS --stream ended--> GOT --description, or time--> gone
+ *     \------ stream broke ------+-> gone */
+enum turn_state { TURN_WAITS, TURN_GETS, TURN_GOT };
+
+struct turn {
+    struct sw_list link;
+    struct wanted *image; /* NULL: not named yet */
+    struct turns *all;
+    struct sw_rpc_stream *stream; /* NULL: GOT */
+    enum turn_state state;
+    struct sw_id node;
+    int64_t moved_ns; /* GETS: last sign of the image; GOT: since then */
+};
+
+static bool has_image(const struct turns *all, const Swarm__V1__Node *n, const char *reference)
+{
+    return description_has_image(dispatcher_description(all->dispatcher, n), reference);
+}
+
+static unsigned holders(const struct turns *all, const char *reference)
+{
+    unsigned count = 0;
+
+    sw_list_each(l, view_list(all->view, VIEW_NODE))
+    {
+        const Swarm__V1__Node *n = view_as_node(sw_list_entry(l, struct view_object, link))->n;
+
+        count += n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY &&
+                 has_image(all, n, reference);
+    }
+    return count;
+}
+
+static void turn_free(struct turn *t)
+{
+    if (t->image != NULL)
+        sw_list_del(&t->link);
+    sw_free(t);
+}
+
+/* ---- who goes -------------------------------------------------------------------------------- */
+
+static bool is_told(const struct turn *t)
+{
+    const struct view_node *n = view_node_by_id(t->all->view, t->node.b);
+
+    return n == NULL || has_image(t->all, n->n, t->image->reference) ||
+           sw_mono_ns() - t->moved_ns >= TOLD_MS * SW_NS_PER_MS;
+}
+
+/* From other nodes it comes without signs. */
+static bool is_stuck(const struct turn *t, unsigned have)
+{
+    return t->state == TURN_GETS && have == 0 &&
+           sw_mono_ns() - t->moved_ns >= STUCK_MS * SW_NS_PER_MS;
+}
+
+/* Two tasks of a node share what it gets. */
+static bool node_goes(const struct wanted *w, const struct sw_id *node)
+{
+    sw_list_each(l, &w->turns)
+    {
+        const struct turn *t = sw_list_entry(l, struct turn, link);
+
+        if (t->state != TURN_WAITS && sw_id_equal(&t->node, node))
+            return true;
+    }
+    return false;
+}
+
+static void let_go(struct turn *t)
+{
+    const Swarm__V1__Empty now = SWARM__V1__EMPTY__INIT;
+    struct sw_err err;
+
+    t->state = TURN_GETS;
+    t->moved_ns = sw_mono_ns();
+    if (sw_rpc_stream_send_msg(t->stream, &now.base, &err) < 0)
+        log_debug("a node is not told its turn: %s", err.msg); /* its stream ends as well */
+}
+
+/* Return: whether anybody is still to be waited for. */
+static bool settle(struct wanted *w)
+{
+    unsigned have = holders(w->all, w->reference);
+    unsigned room = (have > 0 ? have * SERVES : 1) << w->failed;
+    unsigned going = 0;
+
+    sw_list_each_safe(l, &w->turns)
+    {
+        struct turn *t = sw_list_entry(l, struct turn, link);
+
+        if (t->state == TURN_GOT && is_told(t))
+            turn_free(t);
+        else
+            going += t->state != TURN_WAITS && !is_stuck(t, have);
+    }
+    sw_list_each(l, &w->turns)
+    {
+        struct turn *t = sw_list_entry(l, struct turn, link);
+        bool along = t->state == TURN_WAITS && node_goes(w, &t->node);
+
+        if (t->state != TURN_WAITS || (going >= room && !along))
+            continue;
+        let_go(t);
+        going += !along;
+    }
+    if (!sw_list_empty(&w->turns))
+        return true;
+    sw_list_del(&w->link);
+    sw_free(w);
+    return false;
+}
+
+static void on_later(void *arg)
+{
+    struct turns *all = arg;
+    bool more = false;
+
+    sw_list_each_safe(l, &all->wanted)
+    {
+        more = settle(sw_list_entry(l, struct wanted, link)) || more;
+    }
+    if (more)
+        sw_timer_start(&all->later, TOLD_MS);
+}
+
+void turns_look(struct turns *all)
+{
+    if (!sw_list_empty(&all->wanted))
+        sw_timer_start(&all->later, SOON_MS);
+}
+
+static void on_change(void *arg, const struct view *v, const struct view_change *c)
+{
+    (void)v;
+    if (c->kind == VIEW_NODE)
+        turns_look(arg);
+}
+
+/* ---- a node's stream ------------------------------------------------------------------------- */
+
+static struct wanted *wanted_get(struct turns *all, const char *reference)
+{
+    size_t n = strlen(reference) + 1;
+    struct wanted *w;
+
+    sw_list_each(l, &all->wanted)
+    {
+        w = sw_list_entry(l, struct wanted, link);
+        if (strcmp(w->reference, reference) == 0)
+            return w;
+    }
+    w = sw_calloc(1, sizeof(*w) + n);
+    if (w == NULL)
+        return NULL;
+    memcpy(w->reference, reference, n);
+    w->all = all;
+    sw_list_init(&w->turns);
+    sw_list_push_back(&all->wanted, &w->link);
+    return w;
+}
+
+static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__LocateImageRequest *req = NULL;
+    struct turn *t = arg;
+    struct sw_err err;
+
+    if (t->image != NULL) {
+        t->moved_ns = sw_mono_ns();
+        return;
+    }
+    if (pb_unpack(&swarm__v1__locate_image_request__descriptor, bytes, len, &req, &err) == 0) {
+        t->image = wanted_get(t->all, req->reference);
+        (void)sw_err_set(&err, -ENOMEM, "wait for an image");
+    }
+    if (t->image == NULL) {
+        sw_rpc_stream_fail(s, &err);
+        turn_free(t);
+        return;
+    }
+    sw_list_push_back(&t->image->turns, &t->link);
+    sw_timer_start(&t->all->later, 0);
+}
+
+static void on_end(struct sw_rpc_stream *s, void *arg)
+{
+    (void)arg;
+    sw_rpc_stream_end(s);
+}
+
+static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
+{
+    struct turn *t = arg;
+    struct turns *all = t->all;
+
+    (void)s;
+    t->stream = NULL;
+    if (t->state == TURN_GETS && err == NULL) {
+        t->state = TURN_GOT;
+        t->moved_ns = sw_mono_ns();
+    } else {
+        if (t->state == TURN_GETS && err->code != SW_E_CANCELED && t->image->failed < FAILED_MAX)
+            t->image->failed++;
+        turn_free(t);
+    }
+    sw_timer_start(&all->later, 0);
+}
+
+static const struct sw_rpc_stream_cb stream_cb = { on_message, on_end, NULL, on_close };
+
+void turns_on_open(struct sw_rpc_stream *s, struct turns *all)
+{
+    struct turn *t = sw_calloc(1, sizeof(*t));
+    struct sw_err err;
+
+    if (t == NULL) {
+        (void)sw_err_set(&err, -ENOMEM, "wait for an image");
+        sw_rpc_stream_fail(s, &err);
+        return;
+    }
+    t->all = all;
+    t->stream = s;
+    t->node = sw_rpc_stream_peer(s)->node_id;
+    sw_rpc_stream_set_cb(s, &stream_cb, t);
+}
+
+void turns_free(struct turns *all)
+{
+    if (all == NULL)
+        return;
+    sw_list_each_safe(i, &all->wanted)
+    {
+        struct wanted *w = sw_list_entry(i, struct wanted, link);
+
+        sw_list_each_safe(k, &w->turns)
+        {
+            turn_free(sw_list_entry(k, struct turn, link));
+        }
+        sw_free(w);
+    }
+    view_unobserve(&all->observer);
+    sw_timer_fini(&all->later);
+    sw_free(all);
+}
+
+int turns_new(struct turns **out, struct uv_loop_s *loop, struct view *view,
+              const struct dispatcher *d, struct sw_err *err)
+{
+    struct turns *all = sw_calloc(1, sizeof(*all));
+
+    if (all == NULL || sw_timer_init(&all->later, loop, on_later, all, err) < 0) {
+        sw_free(all);
+        return sw_err_set(err, -ENOMEM, "start the manager");
+    }
+    all->view = view;
+    all->dispatcher = d;
+    sw_list_init(&all->wanted);
+    all->observer = (struct view_observer){ .on_change = on_change, .arg = all };
+    view_observe(view, &all->observer);
+    *out = all;
+    return 0;
+}

@@ -1,0 +1,22 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/dispatcher/write_limit.h"
+
+#include "common/base/macro.h"
+
+#define WRITE_BYTES_MIN ((size_t)256) /* an entry costs a wait for the disks, however small */
+
+static int64_t time_for(size_t bytes)
+{
+    return (int64_t)SW_MAX(bytes, WRITE_BYTES_MIN) * PACE_NS / (int64_t)PACE_BYTES;
+}
+
+bool pace_allows(const struct pace *p, size_t bytes, size_t burst_bytes)
+{
+    return p->full_ns - sw_mono_ns() <=
+           time_for(burst_bytes) - time_for(SW_MIN(bytes, burst_bytes));
+}
+
+void pace_charge(struct pace *p, size_t bytes)
+{
+    p->full_ns = SW_MAX(p->full_ns, sw_mono_ns()) + time_for(bytes);
+}

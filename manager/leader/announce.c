@@ -1,0 +1,179 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/leader/announce.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/io/timer.h"
+#include "common/log/log.h"
+#include "proto/pb.h"
+
+#define EVERY_MS 5000
+#define STEP_MS  100 /* within a round */
+#define CALLS    16  /* at a time: an address where nobody is costs a whole CALL_MS */
+#define CALL_MS  4000
+
+struct call {
+    struct rally *r;
+    struct sw_rpc_conn *conn; /* NULL: free */
+};
+
+struct rally {
+    struct rally_options o;
+    struct sw_timer timer;
+    struct call calls[CALLS];
+    uint64_t last; /* key of the node that was called last; 0: between rounds */
+};
+
+static void end(struct call *c, const struct sw_err *err)
+{
+    struct sw_rpc_conn *conn = c->conn;
+
+    if (err != NULL)
+        log_debug("node without a session not reached: %s", err->msg);
+    c->conn = NULL;
+    sw_rpc_conn_close(conn);
+}
+
+static void on_told(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
+{
+    (void)bytes;
+    (void)len;
+    end(arg, err);
+}
+
+static void on_up(struct sw_rpc_conn *conn, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__SessionInfo *info = pb_new(&swarm__v1__session_info__descriptor);
+    struct call *c = arg;
+    const struct rally_options *o = &c->r->o;
+    struct sw_rpc_call call = {
+        .method = SWARM__V1__METHOD__METHOD_RALLY, .deadline_ms = CALL_MS, .done = on_told, .arg = c
+    };
+    struct sw_err err;
+
+    (void)sw_err_set(&err, -ENOMEM, "call a node");
+    if (info != NULL && o->managers(o->arg, &info->n_managers, &info->managers) == 0) {
+        call.msg = &info->base;
+        if (sw_rpc_call(conn, &call, &err) == 0) {
+            log_debug("node without a session told where the managers are addr=%s",
+                      sw_rpc_conn_peer(conn)->address);
+            return;
+        }
+    }
+    end(c, &err);
+}
+
+static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *arg)
+{
+    struct call *c = arg;
+
+    (void)conn;
+    c->conn = NULL;
+    end(c, err);
+}
+
+static bool is_lost(const struct rally *r, const struct view_node *n)
+{
+    const struct sw_identity *self = r->o.identity(r->o.arg);
+
+    return n->n->description != NULL && n->n->description->peer_addr[0] != '\0' && self != NULL &&
+           memcmp(n->n->meta->id.data, self->cert.node_id.b, SW_ID_BYTES) != 0 &&
+           !r->o.has_session(r->o.arg, n->o->key);
+}
+
+/* The one with the next higher key. */
+static const struct view_node *next_lost(const struct rally *r)
+{
+    const struct view_object *o = view_after(r->o.view, VIEW_NODE, r->last);
+
+    while (o != NULL && !is_lost(r, view_as_node(o)))
+        o = view_after(r->o.view, VIEW_NODE, o->key);
+    return o != NULL ? view_as_node(o) : NULL;
+}
+
+static void call_node(struct rally *r, struct call *c, const struct view_node *n)
+{
+    struct sw_id id;
+    struct sw_rpc_dial d = {
+        .loop = r->o.loop,
+        .address = n->n->description->peer_addr,
+        .purpose = SW_RPC_NODE,
+        .identity = r->o.identity(r->o.arg),
+        .expect = SW_RPC_MEMBER,
+        .expect_node = &id,
+        .allow_outdated = true, /* it may have been away for long; it hears nothing secret */
+        .timeout_ms = CALL_MS,
+        .on_up = on_up,
+        .on_down = on_down,
+        .arg = c,
+    };
+    struct sw_err err;
+
+    memcpy(id.b, n->n->meta->id.data, SW_ID_BYTES);
+    if (sw_rpc_dial(&c->conn, &d, &err) < 0) {
+        c->conn = NULL;
+        end(c, &err);
+    }
+}
+
+/* A round goes through all nodes, as fast as calls end: tasks of one that comes late are replaced. */
+static void on_round(void *arg)
+{
+    struct rally *r = arg;
+
+    for (size_t i = 0; i < CALLS; i++) {
+        const struct view_node *n;
+
+        if (r->calls[i].conn != NULL)
+            continue;
+        n = next_lost(r);
+        r->last = n != NULL ? n->o->key : 0;
+        if (n == NULL)
+            break;
+        call_node(r, &r->calls[i], n);
+    }
+    sw_timer_start(&r->timer, r->last != 0 ? STEP_MS : r->o.every_ms);
+}
+
+int rally_new(struct rally **out, const struct rally_options *o, struct sw_err *err)
+{
+    struct rally *r = sw_calloc(1, sizeof(*r));
+
+    if (r == NULL)
+        return sw_err_set(err, -ENOMEM, "create the rally");
+    r->o = *o;
+    if (r->o.every_ms == 0)
+        r->o.every_ms = EVERY_MS;
+    for (size_t i = 0; i < CALLS; i++)
+        r->calls[i].r = r;
+    if (sw_timer_init(&r->timer, o->loop, on_round, r, err) < 0) {
+        sw_free(r);
+        return err->code;
+    }
+    *out = r;
+    return 0;
+}
+
+void rally_start(struct rally *r)
+{
+    sw_timer_start(&r->timer, r->o.every_ms);
+}
+
+void rally_stop(struct rally *r)
+{
+    sw_timer_stop(&r->timer);
+    for (size_t i = 0; i < CALLS; i++)
+        end(&r->calls[i], NULL);
+}
+
+void rally_free(struct rally *r)
+{
+    if (r == NULL)
+        return;
+    rally_stop(r);
+    sw_timer_fini(&r->timer);
+    sw_free(r);
+}

@@ -1,0 +1,229 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/scheduler/volume_affinity.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "manager/scheduler/scheduler.h"
+#include "manager/scheduler/volume_nodes.h"
+#include "manager/view/status.h"
+#include "proto/pb.h"
+
+void tie_fini(struct tie *tie)
+{
+    local_volumes_fini(&tie->volumes);
+}
+
+/* ---- where the data is ----------------------------------------------------------------------- */
+
+static void set_node(struct tie *tie, const struct view *v, uint64_t key, const char *volume)
+{
+    const struct view_node *node = view_node(v, key);
+
+    tie->node = key;
+    tie->volume = volume;
+    if (node != NULL)
+        tie->hostname = node->n->description != NULL ? node->n->description->hostname : node->o->id;
+}
+
+/* @names were used on @node. One that turns out to be a mount there, of NFS say, ties nothing. */
+static void match(struct tie *tie, const struct view *v, uint64_t node, char *const *names,
+                  size_t n)
+{
+    for (size_t i = 0; tie->node == 0 && i < tie->volumes.n; i++) {
+        const char *name = tie->volumes.names[i];
+        const Swarm__V1__NodeVolume *there = local_volume_on(view_node(v, node), name);
+
+        for (size_t k = 0; k < n; k++) {
+            if (strcmp(name, names[k]) == 0 && (there == NULL || !there->mounted))
+                set_node(tie, v, node, name);
+        }
+    }
+}
+
+static int last_used(struct tie *tie, const struct view *v, const struct view_task *t)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes had = { 0 };
+    const struct view_task *before = view_task(v, t->t->replaces);
+    const Swarm__V1__Volume *home = homes_find(v, t);
+
+    if (before != NULL && before->node != NULL && homes_has_run(before->t)) {
+        if (local_volumes_of(before, &had) < 0)
+            return -ENOMEM;
+        match(tie, v, before->t->node, had.names, had.n);
+    }
+    if (tie->node == 0 && home != NULL) {
+        tie->hostname = home->hostname;
+        match(tie, v, home->node, home->names, home->n_names);
+    }
+    return 0;
+}
+
+static const char *held_by(const struct tie *tie, const struct view_node *node)
+{
+    for (size_t i = 0; i < tie->volumes.n; i++) {
+        const Swarm__V1__NodeVolume *there = local_volume_on(node, tie->volumes.names[i]);
+
+        if (there != NULL && !there->mounted)
+            return tie->volumes.names[i];
+    }
+    return NULL;
+}
+
+static bool is_in_use(const struct view_node *node, const char *volume)
+{
+    sw_list_each(l, &node->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
+        const Swarm__V1__TaskSpec *spec =
+            status_wanted(t->t) && !status_ended(t->t) ? view_task_spec(t, NULL) : NULL;
+        const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
+
+        for (size_t i = 0; c != NULL && i < c->n_mounts; i++) {
+            if (strcmp(c->mounts[i]->source, volume) == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Lowest is best: where another service uses it, as a backup wants; then the fewest tasks. */
+static uint64_t rank_of(const struct filter_run *f, uint32_t i, const char *volume)
+{
+    if (filter_refusal(f, i) != FILTERS)
+        return UINT32_MAX;
+    return f->nodes->active[i] + (is_in_use(view_node(f->view, f->nodes->rare[i].key), volume)
+                                      ? 0
+                                      : SCHED_NODE_TASKS_MAX);
+}
+
+/* A task that failed on a node may have left the volume there itself.
+ * @insist: when none takes it, one to wait for. */
+static void best_holder(struct tie *tie, const struct filter_run *f, int64_t now_ns, bool insist)
+{
+    uint64_t best = insist ? UINT64_MAX : UINT32_MAX;
+
+    for (uint32_t i = 0; i < f->nodes->n; i++) {
+        const char *volume;
+        uint64_t rank;
+
+        if (!tie->volumes.of_slot && specs_count(f->svc, i) > 0)
+            continue;
+        volume = held_by(tie, view_node(f->view, f->nodes->rare[i].key));
+        if (volume == NULL || !filter_allows(f, i) ||
+            specs_failures(f->svc, f->spec->version, i, now_ns - SCHED_FAILURE_WINDOW_NS) > 0)
+            continue;
+        rank = rank_of(f, i, volume);
+        if (rank < best) {
+            best = rank;
+            set_node(tie, f->view, f->nodes->rare[i].key, volume);
+        }
+    }
+}
+
+/* ---- what follows ---------------------------------------------------------------------------- */
+
+static const char *why_lost(const struct view_node *node)
+{
+    if (node == NULL)
+        return "was removed";
+    if (node->n->status != NULL && node->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
+        return "is down";
+    if (node->n->spec != NULL &&
+        node->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN)
+        return "is drained";
+    return NULL;
+}
+
+/* Other slots of the service have its place there: waiting would not end. */
+static bool is_displaced(const struct filter_run *f, const struct view_task *t, uint32_t i)
+{
+    const struct view_task *before = view_task(f->view, t->t->replaces);
+    uint32_t own = before != NULL && before->t->node == f->nodes->rare[i].key &&
+                   status_wanted(before->t) && !status_ended(before->t);
+    uint64_t most = f->spec->n_host_ports > 0 ? 1 : f->spec->max_replicas;
+    uint32_t all = specs_count(f->svc, i);
+
+    return most != 0 && all >= own && all - own >= most;
+}
+
+static enum tie_verdict judge(struct tie *tie, const struct filter_run *f,
+                              const struct view_task *t, bool wait)
+{
+    static const char *const refusals[FILTERS] = {
+        [FILTER_READY] = "is not available for new tasks",
+        [FILTER_TASKS] = "has the most tasks a node takes",
+        [FILTER_RESOURCES] = "has insufficient resources",
+        [FILTER_PLUGINS] = "is missing a plugin",
+        [FILTER_CONSTRAINTS] = "is ruled out by the service's placement",
+        [FILTER_HOST_PORT] = "has the host-mode port in use",
+        [FILTER_MAX_REPLICAS] = "has no room beside the other replicas",
+    };
+    const struct view_node *node = view_node(f->view, tie->node);
+    uint32_t i = nodes_find(f->nodes, tie->node);
+    enum filter refusal;
+
+    if (node != NULL && !filter_allows(f, i)) {
+        tie->why = refusals[FILTER_CONSTRAINTS];
+        return TIE_LEAVE;
+    }
+    tie->why = why_lost(node);
+    if (tie->why == NULL && is_displaced(f, t, i))
+        tie->why = refusals[FILTER_MAX_REPLICAS];
+    if (tie->why != NULL)
+        return wait ? TIE_WAIT : TIE_LEAVE;
+    refusal = filter_refusal(f, i);
+    if (refusal == FILTERS)
+        return TIE_GO;
+    tie->why = refusals[refusal];
+    return TIE_CROWDED;
+}
+
+int tie_find(const struct filter_run *f, const struct view_task *t, int64_t now_ns, struct tie *out)
+{
+    struct local_volume_policy policy;
+    struct sw_err ignored; /* earlier versions took any label */
+
+    *out = (struct tie){ 0 };
+    if (t->t->node != 0 || !local_volume_any(f->spec->task))
+        return 0;
+    (void)local_volume_policy(view_task_service(t), &policy, &ignored);
+    if (!policy.follow)
+        return 0;
+    if (local_volumes_of(t, &out->volumes) < 0 || last_used(out, f->view, t) < 0)
+        return -ENOMEM;
+    if (out->node == 0 && out->volumes.n > 0)
+        best_holder(out, f, now_ns, policy.wait && (t->t->slot == 1 || out->volumes.of_slot));
+    if (out->node != 0)
+        out->verdict = judge(out, f, t, policy.wait);
+    return 0;
+}
+
+/* ---- in words: clients show the first 30 characters unless asked for more -------------------- */
+
+void tie_explain(const struct tie *tie, struct sw_buf *out)
+{
+    sw_buf_printf(out, "waiting for volume %s: it is on %s, which %s%s", tie->volume, tie->hostname,
+                  tie->why, tie->verdict == TIE_WAIT ? " (" LOCAL_VOLUME_LOST "=wait)" : "");
+}
+
+int tie_note(const struct tie *tie, const struct view *v, Swarm__V1__Task *edit)
+{
+    Swarm__V1__TaskVolume note = SWARM__V1__TASK_VOLUME__INIT;
+    SW_CLEANUP(sw_free_ptr) char *text = NULL;
+
+    if (tie->verdict == TIE_NONE)
+        return 0;
+    note.left = tie->verdict == TIE_LEAVE;
+    if (note.left)
+        text = sw_asprintf(
+            "started with %s volume %s: its data is on %s, which %s",
+            local_volume_on(view_node(v, edit->node), tie->volume) != NULL ? "another" : "an empty",
+            tie->volume, tie->hostname, tie->why);
+    else
+        text = sw_asprintf("placed on %s, which has volume %s", tie->hostname, tie->volume);
+    note.note = text;
+    edit->volume = text != NULL ? pb_clone(&note) : NULL;
+    return edit->volume != NULL ? 0 : -ENOMEM;
+}

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/scheduler/volume_nodes.h"
+
+#include <errno.h>
+#include <stdio.h>
+
+#include "common/base/alloc.h"
+#include "manager/scheduler/local_volume.h"
+#include "manager/view/status.h"
+#include "proto/pb.h"
+
+#define NAME_BYTES 128 /* a service's name has 63 at most */
+
+void homes_fini(struct homes *h)
+{
+    sw_free(h->started);
+    *h = (struct homes){ 0 };
+}
+
+bool homes_has_run(const Swarm__V1__Task *t)
+{
+    return t->status != NULL && (t->status->running_ns != 0 || t->status->pid != 0 ||
+                                 t->status->state == SWARM__V1__TASK_STATE__TASK_COMPLETE);
+}
+
+int homes_note(struct homes *h, uint64_t task)
+{
+    if (h->n == h->cap) {
+        size_t cap = h->cap * 2 + 8;
+        uint64_t *grown = sw_realloc(h->started, cap * sizeof(*grown));
+
+        if (grown == NULL)
+            return -ENOMEM;
+        h->started = grown;
+        h->cap = cap;
+    }
+    h->started[h->n++] = task;
+    return 0;
+}
+
+/* Return: false: its slot has no home. A global task has its node, a job's slot runs once. */
+static bool name_of(const struct view_task *t, char out[NAME_BYTES])
+{
+    if (t->service == NULL ||
+        t->service->s->spec->mode_case != SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+        return false;
+    (void)snprintf(out, NAME_BYTES, "%s.%llu", t->service->o->name, (unsigned long long)t->t->slot);
+    return true;
+}
+
+const Swarm__V1__Volume *homes_find(const struct view *v, const struct view_task *t)
+{
+    char name[NAME_BYTES];
+    const struct view_object *o = name_of(t, name) ? view_by_name(v, VIEW_VOLUME, name) : NULL;
+
+    return o != NULL ? o->msg : NULL;
+}
+
+/* @written: name -> message, of this step. */
+static int write_home(const struct view *v, const struct view_task *t, struct sw_map *written,
+                      struct txn *x)
+{
+    SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
+    const Swarm__V1__Volume *was = homes_find(v, t);
+    Swarm__V1__Annotations annotations = SWARM__V1__ANNOTATIONS__INIT;
+    Swarm__V1__Volume home = SWARM__V1__VOLUME__INIT;
+    Swarm__V1__Volume *copy;
+    char name[NAME_BYTES];
+
+    /* One that was dropped because the task before it came back has not moved the data. */
+    if (t->node == NULL || !name_of(t, name) || sw_strmap_get(written, name) != NULL ||
+        (was != NULL && (was->task >= t->o->key || !status_wanted(t->t))))
+        return 0;
+    if (local_volumes_of(t, &volumes) < 0)
+        return -ENOMEM;
+    if (volumes.n == 0)
+        return 0;
+    annotations.name = name;
+    home.meta = was != NULL ? was->meta : NULL;
+    home.annotations = &annotations;
+    home.service = t->service->o->name;
+    home.names = volumes.names;
+    home.n_names = volumes.n;
+    home.node = t->t->node;
+    home.hostname =
+        t->node->n->description != NULL ? t->node->n->description->hostname : t->node->o->id;
+    home.task = t->o->key;
+    copy = pb_clone(&home);
+    if (copy == NULL)
+        return -ENOMEM;
+    if (was != NULL)
+        txn_update(x, VIEW_VOLUME, copy);
+    else
+        (void)txn_create(x, VIEW_VOLUME, copy);
+    txn_mark(x);
+    return txn_failed(x) ? -ENOMEM : sw_strmap_put(written, copy->annotations->name, copy);
+}
+
+static bool is_needed(const struct view *v, const Swarm__V1__Volume *home)
+{
+    if (view_by_name(v, VIEW_SERVICE, home->service) != NULL)
+        return true;
+    for (size_t i = 0; i < home->n_names; i++) {
+        if (local_volume_on(view_node(v, home->node), home->names[i]) != NULL)
+            return true;
+    }
+    return false;
+}
+
+static void sweep(const struct view *v, struct txn *x)
+{
+    sw_list_each(l, view_list(v, VIEW_VOLUME))
+    {
+        const Swarm__V1__Volume *home = sw_list_entry(l, struct view_object, link)->msg;
+
+        if (!is_needed(v, home)) {
+            txn_delete(x, VIEW_VOLUME, home);
+            txn_mark(x);
+        }
+    }
+}
+
+int homes_step(struct homes *h, const struct view *v, struct txn *x)
+{
+    struct sw_map written;
+    int r = 0;
+
+    sw_map_init(&written);
+    while (r == 0 && h->n > 0) { /* the newest of a slot comes first */
+        const struct view_task *t = view_task(v, h->started[--h->n]);
+
+        if (t != NULL)
+            r = write_home(v, t, &written, x);
+    }
+    sw_map_fini(&written);
+    if (h->sweep)
+        sweep(v, x);
+    homes_fini(h);
+    return r;
+}

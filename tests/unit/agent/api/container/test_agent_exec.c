@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * docker exec before there is a process: what is taken, and what is refused in docker's words. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "agent/api/api_priv.h"
+#include "agent/api/container/detach_keys.h"
+#include "agent/api/node_priv.h"
+#include "common/base/macro.h"
+#include "tests/unit/manager/api/answer.h"
+
+/* ---- detach keys ---- */
+
+static void keys_are_read_as_docker_writes_them(void **state)
+{
+    static const struct {
+        const char *text;
+        const char *keys;
+        size_t len;
+    } cases[] = {
+        { NULL, "\x10\x11", 2 },  { "", "\x10\x11", 2 },   { "ctrl-a,x", "\x01x", 2 },
+        { "ctrl-@", "\0", 1 },    { "ctrl-[", "\x1b", 1 }, { "ctrl-_,DEL", "\x1f\x7f", 2 },
+        { "ctrl-\\", "\x1c", 1 },
+    };
+    struct detach_keys k;
+    struct sw_err err;
+
+    (void)state;
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        assert_int_equal(detach_keys_parse(&k, cases[i].text, &err), 0);
+        assert_int_equal(k.len, cases[i].len);
+        assert_memory_equal(k.keys, cases[i].keys, k.len);
+    }
+    assert_int_equal(detach_keys_parse(&k, "ctrl-1", &err), SW_E_INVALID);
+    assert_int_equal(detach_keys_parse(&k, "a,,b", &err), SW_E_INVALID);
+    assert_int_equal(detach_keys_parse(&k, "a,a,a,a,a,a,a,a,a,a,a,a,a,a,a,a,a", &err),
+                     SW_E_INVALID);
+}
+
+/* One byte at a time, as they are typed. */
+static bool type(struct detach_keys *k, const char *text, struct sw_buf *out)
+{
+    bool leaves = false;
+
+    for (; *text != '\0' && !leaves; text++)
+        leaves = detach_keys_filter(k, (const uint8_t *)text, 1, out);
+    return leaves;
+}
+
+static void only_the_keys_are_held_back(void **state)
+{
+    struct detach_keys k;
+    struct sw_buf out = SW_BUF_INIT;
+    struct sw_err err;
+
+    (void)state;
+    assert_int_equal(detach_keys_parse(&k, "a,a,b", &err), 0);
+    assert_false(type(&k, "xa", &out));
+    assert_string_equal(sw_buf_str(&out), "x");
+    assert_false(type(&k, "c", &out));
+    assert_string_equal(sw_buf_str(&out), "xac");
+    assert_true(type(&k, "aaab", &out)); /* the first a is none of them */
+    assert_string_equal(sw_buf_str(&out), "xaca");
+    sw_buf_clear(&out);
+    assert_int_equal(detach_keys_parse(&k, NULL, &err), 0);
+    assert_true(detach_keys_filter(&k, (const uint8_t *)"ls\n\x10\x11rest", 9, &out));
+    assert_string_equal(sw_buf_str(&out), "ls\n");
+    sw_buf_fini(&out);
+}
+
+/* ---- requests ---- */
+
+static int find(const char *name, struct node_found *out, void *arg, struct sw_err *err)
+{
+    (void)arg;
+    if (strcmp(name, "dead") != 0)
+        return sw_err_set(err, SW_E_NOT_FOUND, "No such container: %s", name);
+    memset(out, 0, sizeof(*out));
+    strcpy(out->id, "d1d1");
+    return 0;
+}
+
+static void refusals_are_dockers(void **state)
+{
+    static const struct {
+        const char *method, *target, *body;
+        int status;
+        const char *text;
+    } cases[] = {
+        { "POST", "/containers/dead/exec", "{\"Cmd\":[\"ls\"]}", 409,
+          "Container d1d1 is not running" },
+        { "POST", "/containers/x/exec", "{\"Cmd\":[\"ls\"]}", 404, "No such container: x" },
+        { "POST", "/containers/dead/exec", "{\"Cmd\":[]}", 400, "No exec command specified" },
+        { "POST", "/containers/dead/exec", "{\"Cmd\":\"ls\"}", 400, "ExecConfig.Cmd" },
+        { "POST", "/containers/dead/exec", "{\"Cmd\":[1]}", 400, "ExecConfig.Cmd" },
+        { "POST", "/containers/dead/exec", "{\"Cmd\":[\"a\"],\"Env\":[null]}", 400,
+          "ExecConfig.Env" },
+        { "POST", "/containers/dead/exec", "{\"Cmd\":[\"a\"],\"DetachKeys\":\"ctrl-1\"}", 400,
+          "Invalid detach keys (ctrl-1) provided" },
+        { "POST", "/exec/abc/start", "{}", 404, "No such exec instance: abc" },
+        { "POST", "/exec/abc/resize?h=1&w=1", NULL, 404, "No such exec instance: abc" },
+        { "GET", "/exec/abc/json", NULL, 404, "No such exec instance: abc" },
+        { "GET", "/containers/dead/top", NULL, 409, "Container d1d1 is not running" },
+        { "GET", "/containers/dead/top?ps_args=-Z", NULL, 400, "option \\\"Z\\\"" },
+        { "POST", "/containers/dead/resize?h=1&w=1", NULL, 409, "Container d1d1 is not running" },
+        { "POST", "/containers/dead/resize?h=65536&w=1", NULL, 400, "between 0 and 65535" },
+    };
+    static const struct agent_api_ops ops = { .container_find = find };
+    struct agent_api_options o = { .ops = &ops, .version = "1", .data_dir = "/" };
+    struct agent_api *api;
+    struct sw_err err;
+
+    (void)state;
+    assert_int_equal(agent_api_new(&api, &o, &err), 0);
+    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
+        struct answer a;
+
+        answer_ask(&a, agent_api_router(api), cases[i].method, cases[i].target, cases[i].body);
+        answer_is(&a, cases[i].status, cases[i].text);
+    }
+    agent_api_free(api);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(keys_are_read_as_docker_writes_them),
+        cmocka_unit_test(only_the_keys_are_held_back),
+        cmocka_unit_test(refusals_are_dockers),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

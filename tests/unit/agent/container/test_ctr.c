@@ -1,0 +1,309 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * A container that no task asked for: its orders, step by step, and what its owner hears. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/container/ctr.h"
+#include "proto/pb.h"
+#include "tests/unit/agent/worker/world.h"
+
+static struct {
+    struct box *box;
+    char heard[512]; /* "prepared, started, exit 3, " */
+    bool named;
+    bool refuses; /* the owner can't keep its name */
+    bool has_files;
+    unsigned dropped;
+} own;
+
+static void hear(const char *what)
+{
+    assert_true(strlen(own.heard) + strlen(what) + 3 < sizeof(own.heard));
+    strcat(strcat(own.heard, what), ", ");
+}
+
+static void heard(const char *want)
+{
+    assert_string_equal(own.heard, want);
+    own.heard[0] = '\0';
+}
+
+static void on_done(void *arg, enum box_order order, const struct sw_err *err)
+{
+    static const char *const names[] = { "prepared", "started", "stopped", "removed" };
+
+    (void)arg;
+    if (err != NULL)
+        hear("not");
+    hear(names[order]);
+    if (err != NULL)
+        hear(err->msg);
+    if (order == BOX_REMOVE)
+        own.box = NULL;
+}
+
+static void on_ended(void *arg, const struct container_exit *exit)
+{
+    char text[32];
+
+    (void)arg;
+    (void)snprintf(text, sizeof(text), "exit %d", exit->code);
+    hear(text);
+}
+
+static void on_ports(void *arg, Swarm__V1__PortConfig *const *ports, size_t n)
+{
+    char text[32];
+
+    (void)arg;
+    for (size_t i = 0; i < n; i++) {
+        (void)snprintf(text, sizeof(text), "port %u", ports[i]->published);
+        hear(text);
+    }
+}
+
+static int on_named(void *arg, const char *id, const char *image_id, struct sw_err *err)
+{
+    (void)arg;
+    assert_int_equal(strlen(id), CONTAINER_ID_CHARS);
+    assert_string_equal(image_id, "sha256:1");
+    own.named = true;
+    return own.refuses ? sw_err_set(err, SW_E_INTERNAL, "no room") : 0;
+}
+
+static int ask_files(void *arg, struct sw_err *err)
+{
+    (void)arg;
+    (void)err;
+    return own.has_files ? 0 : BOX_NO_FILES;
+}
+
+static const struct container_file *files(void *arg, size_t *n)
+{
+    (void)arg;
+    *n = 0;
+    hear("files");
+    return NULL;
+}
+
+static void drop_files(void *arg)
+{
+    (void)arg;
+    own.dropped++;
+}
+
+static const struct box_ops ops = { .done = on_done,
+                                    .ended = on_ended,
+                                    .ports = on_ports,
+                                    .named = on_named,
+                                    .ask_files = ask_files,
+                                    .files = files,
+                                    .drop_files = drop_files };
+
+/* "docker run -p 80 web:1" */
+static struct world *begin(void **state)
+{
+    Swarm__V1__BoxSpec *s = pb_new(&swarm__v1__box_spec__descriptor);
+    Swarm__V1__PortConfig *p = pb_new(&swarm__v1__port_config__descriptor);
+    struct world *w = *state;
+
+    assert_true(s != NULL && p != NULL);
+    s->container = pb_new(&swarm__v1__container_spec__descriptor);
+    assert_non_null(s->container);
+    assert_int_equal(pb_set_string(&s->name, "web"), 0);
+    assert_int_equal(pb_set_string(&s->container->image, "web:1"), 0);
+    p->target = 80;
+    p->mode = SWARM__V1__PORT_CONFIG__MODE__HOST;
+    assert_int_equal(pb_add(&s->n_ports, &s->ports, p), 0);
+    memset(&own, 0, sizeof(own));
+    own.box = box_new(w->boxes, s, &ops, NULL);
+    assert_non_null(own.box);
+    return w;
+}
+
+static enum box_stage stage(void)
+{
+    struct box_info i;
+
+    box_tell(own.box, &i);
+    return i.stage;
+}
+
+static void it_is_prepared_started_stopped_and_removed(void **state)
+{
+    struct world *w = begin(state);
+    struct box_info i;
+
+    box_prepare(own.box);
+    world_ordered(w, "create, ");
+    assert_true(own.named);
+    world_answer(w);
+    world_ordered(w, "attach 6/0->80, ");
+    heard("");
+    world_answer(w);
+    heard("port 32768, prepared, ");
+    assert_int_equal(stage(), BOX_PREPARED);
+    box_start(own.box);
+    world_ordered(w, "start, ");
+    world_answer(w);
+    heard("started, ");
+    box_tell(own.box, &i);
+    assert_int_equal(i.stage, BOX_RUNNING);
+    assert_int_equal(i.pid, w->body[0].pid);
+    assert_string_equal(i.spec->name, "web");
+    assert_ptr_equal(boxes_find(w->boxes, w->body[0].id), own.box);
+    box_stop(own.box, 1500);
+    world_ordered(w, "stop 0 1500, ");
+    world_settle(w);
+    heard("exit 143, stopped, ");
+    world_ordered(w, "detach, ");
+    box_remove(own.box);
+    world_settle(w);
+    heard("removed, ");
+    world_ordered(w, "remove, ");
+    assert_null(boxes_find(w->boxes, w->body[0].id));
+}
+
+static void given_up_while_its_image_comes_it_is_never_made(void **state)
+{
+    struct world *w = begin(state);
+
+    w->no_image = true;
+    box_prepare(own.box);
+    world_ordered(w, "fetch web:1, ");
+    assert_int_equal(stage(), BOX_IMAGE);
+    box_stop(own.box, 0);
+    test_clock_pass(0);
+    heard("not, prepared, stopped before it was prepared, stopped, ");
+    world_settle(w); /* the image comes all the same */
+    world_ordered(w, "");
+    box_remove(own.box);
+    world_settle(w);
+    heard("removed, ");
+    assert_false(own.named);
+}
+
+static void given_up_while_it_is_made_it_ends_before_its_start(void **state)
+{
+    struct world *w = begin(state);
+
+    box_prepare(own.box);
+    box_stop(own.box, 0);
+    test_clock_pass(0);
+    heard("");
+    world_ordered(w, "create, ");
+    world_answer(w);
+    heard("not, prepared, stopped before it was prepared, ");
+    world_ordered(w, "stop 0 0, ");
+    world_settle(w);
+    heard("exit 143, stopped, ");
+}
+
+static void its_files_are_held_until_it_has_them(void **state)
+{
+    static const struct sw_err none = { 0 };
+    struct world *w = begin(state);
+
+    own.has_files = true;
+    box_prepare(own.box);
+    world_settle(w);
+    world_ordered(w, "");
+    assert_int_equal(own.dropped, 0);
+    box_files_ready(own.box, &none);
+    heard("files, ");
+    assert_int_equal(own.dropped, 1);
+    world_settle(w);
+    heard("port 32768, prepared, ");
+}
+
+static void who_gives_up_holds_no_files(void **state)
+{
+    struct world *w = begin(state);
+
+    own.has_files = true;
+    box_prepare(own.box);
+    box_stop(own.box, 0);
+    assert_int_equal(own.dropped, 1);
+    world_settle(w);
+    heard("not, prepared, stopped before it was prepared, stopped, ");
+}
+
+/* A full disk: after a restart nobody would know whose it is. */
+static void one_that_its_owner_can_not_keep_is_not_made(void **state)
+{
+    struct world *w = begin(state);
+
+    own.refuses = true;
+    box_prepare(own.box);
+    world_settle(w);
+    heard("not, prepared, no room, ");
+    world_ordered(w, "");
+}
+
+static void a_dead_one_is_made_again_from_its_files(void **state)
+{
+    struct world *w = begin(state);
+
+    box_prepare(own.box);
+    world_settle(w);
+    box_start(own.box);
+    world_settle(w);
+    world_exit(&w->body[0], 3);
+    heard("port 32768, prepared, started, exit 3, ");
+    w->orders[0] = '\0';
+    box_revive(own.box);
+    box_prepare(own.box);
+    world_settle(w);
+    box_start(own.box);
+    world_settle(w);
+    world_ordered(w, "create again, attach 6/32768->80, start, ");
+    heard("port 32768, prepared, started, ");
+}
+
+static void one_that_ends_before_it_runs_could_not_be_started(void **state)
+{
+    struct world *w = begin(state);
+
+    box_prepare(own.box);
+    world_settle(w);
+    box_start(own.box);
+    world_exit(&w->body[0], 137);
+    heard("port 32768, prepared, not, started, the container ended before it was started, ");
+    box_remove(own.box);
+    world_settle(w);
+    heard("removed, ");
+}
+
+static void nobody_has_to_listen(void **state)
+{
+    struct world *w = begin(state);
+
+    box_claim(own.box, NULL, NULL);
+    box_prepare(own.box);
+    world_settle(w);
+    box_start(own.box);
+    world_settle(w);
+    world_exit(&w->body[0], 0);
+    assert_int_equal(stage(), BOX_DEAD);
+    box_remove(own.box);
+    world_settle(w);
+    assert_null(boxes_find(w->boxes, w->body[0].id));
+    heard("");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WORLD_CASE(it_is_prepared_started_stopped_and_removed),
+        WORLD_CASE(given_up_while_its_image_comes_it_is_never_made),
+        WORLD_CASE(given_up_while_it_is_made_it_ends_before_its_start),
+        WORLD_CASE(its_files_are_held_until_it_has_them),
+        WORLD_CASE(who_gives_up_holds_no_files),
+        WORLD_CASE(one_that_its_owner_can_not_keep_is_not_made),
+        WORLD_CASE(a_dead_one_is_made_again_from_its_files),
+        WORLD_CASE(one_that_ends_before_it_runs_could_not_be_started),
+        WORLD_CASE(nobody_has_to_listen),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * What is told of a container's life, in dockerd's words. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/container/ctr.h"
+#include "agent/event/event.h"
+#include "common/base/macro.h"
+#include "proto/pb.h"
+#include "tests/unit/agent/worker/world.h"
+
+static struct {
+    struct event_reader *reader;
+    struct box *box;
+    char got[512];
+} t;
+
+static int64_t now(void)
+{
+    return 1000;
+}
+
+/* "die exitCode=3, " */
+static bool take(const struct event *e, void *arg)
+{
+    static const char *const shown[] = { "signal", "exitCode" };
+    size_t n = strlen(t.got);
+
+    (void)arg;
+    n += (size_t)snprintf(t.got + n, sizeof(t.got) - n, "%s", e->action);
+    for (size_t i = 0; i < SW_ARRAY_LEN(shown); i++) {
+        const char *value = event_value(e, shown[i]);
+
+        if (value != NULL)
+            n += (size_t)snprintf(t.got + n, sizeof(t.got) - n, " %s=%s", shown[i], value);
+    }
+    (void)snprintf(t.got + n, sizeof(t.got) - n, ", ");
+    if (strcmp(e->type, "container") != 0)
+        return true;
+    assert_string_equal(event_value(e, "name"), "web");
+    assert_string_equal(event_value(e, "image"), "web:1");
+    assert_string_equal(event_value(e, "com.example.a"), "b");
+    assert_int_equal(strlen(e->id), CONTAINER_ID_CHARS);
+    return true;
+}
+
+static void on_ended(void *arg)
+{
+    (void)arg;
+}
+
+static void heard(const char *want)
+{
+    assert_string_equal(t.got, want);
+    t.got[0] = '\0';
+}
+
+static Swarm__V1__BoxSpec *spec(void)
+{
+    Swarm__V1__BoxSpec *s = pb_new(&swarm__v1__box_spec__descriptor);
+    Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
+
+    s->container = pb_new(&swarm__v1__container_spec__descriptor);
+    assert_int_equal(pb_set_string(&s->name, "web"), 0);
+    assert_int_equal(pb_set_string(&s->container->image, "web:1"), 0);
+    assert_int_equal(pb_set_string(&s->container->stop_signal, "SIGINT"), 0);
+    assert_int_equal(pb_set_string(&l->key, "com.example.a"), 0);
+    assert_int_equal(pb_set_string(&l->value, "b"), 0);
+    assert_int_equal(pb_add(&s->container->n_labels, &s->container->labels, l), 0);
+    return s;
+}
+
+static struct world *begin(void **state)
+{
+    const struct event_reader_options o = { .take = take, .ended = on_ended };
+    struct world *w = *state;
+    struct sw_err err;
+
+    world_end(w);
+    memset(&t, 0, sizeof(t));
+    assert_int_equal(event_log_new(&w->events, now, &err), 0);
+    assert_int_equal(event_reader_new(&t.reader, w->events, &o, &err), 0);
+    event_reader_go_on(t.reader);
+    world_begin(w);
+    world_settle(w);
+    t.box = box_new(w->boxes, spec(), NULL, NULL);
+    assert_non_null(t.box);
+    return w;
+}
+
+static void end(struct world *w)
+{
+    world_end(w);
+    event_log_free(w->events);
+    w->events = NULL;
+    world_begin(w); /* for the teardown */
+    world_settle(w);
+}
+
+static void run(struct world *w)
+{
+    box_prepare(t.box);
+    world_settle(w);
+    heard("create, ");
+    box_start(t.box);
+    world_settle(w);
+    heard("start, ");
+}
+
+static void one_that_is_stopped(void **state)
+{
+    struct world *w = begin(state);
+
+    run(w);
+    box_stop(t.box, 1500);
+    world_settle(w);
+    heard("kill signal=2, die exitCode=143, stop, ");
+    box_remove(t.box);
+    world_settle(w);
+    heard("destroy, ");
+    end(w);
+}
+
+/* docker kill, docker rm -f */
+static void one_that_gets_no_grace_gets_no_stop_signal(void **state)
+{
+    struct world *w = begin(state);
+
+    run(w);
+    box_stop(t.box, 0);
+    test_clock_pass(0);
+    heard("");
+    world_settle(w);
+    heard("die exitCode=143, stop, ");
+    end(w);
+}
+
+static void one_that_ends_by_itself_and_is_made_again(void **state)
+{
+    struct world *w = begin(state);
+
+    run(w);
+    world_exit(&w->body[0], 3);
+    heard("die exitCode=3, ");
+    box_revive(t.box);
+    box_prepare(t.box);
+    world_settle(w);
+    box_start(t.box);
+    world_settle(w);
+    heard("start, ");
+    end(w);
+}
+
+static void one_that_never_ran_is_not_said_to_die(void **state)
+{
+    struct world *w = begin(state);
+
+    box_prepare(t.box);
+    world_settle(w);
+    heard("create, ");
+    box_stop(t.box, 0);
+    world_settle(w);
+    heard("");
+    box_remove(t.box);
+    world_settle(w);
+    heard("destroy, ");
+    end(w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        WORLD_CASE(one_that_is_stopped),
+        WORLD_CASE(one_that_gets_no_grace_gets_no_stop_signal),
+        WORLD_CASE(one_that_ends_by_itself_and_is_made_again),
+        WORLD_CASE(one_that_never_ran_is_not_said_to_die),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

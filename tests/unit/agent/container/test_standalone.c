@@ -1,0 +1,354 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Containers that people run by hand: many clients, one container. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/container/standalone.h"
+#include "proto/pb.h"
+#include "tests/unit/agent/worker/world.h"
+
+static struct {
+    struct plains *plains;
+    char id[CONTAINER_ID_CHARS + 1];
+    char heard[512]; /* "done, not modified, exit 3, " */
+} t;
+
+static void hear(const char *what)
+{
+    assert_true(strlen(t.heard) + strlen(what) + 3 < sizeof(t.heard));
+    strcat(strcat(t.heard, what), ", ");
+}
+
+static void heard(const char *want)
+{
+    assert_string_equal(t.heard, want);
+    t.heard[0] = '\0';
+}
+
+static void on_created(void *arg, const char *id, const struct sw_err *err)
+{
+    (void)arg;
+    (void)snprintf(t.id, sizeof(t.id), "%s", id != NULL ? id : "");
+    hear(err == NULL ? "created" : err->msg);
+}
+
+static void on_done(void *arg, const struct sw_err *err)
+{
+    (void)arg;
+    hear(err == NULL ? "done" : (err->code == SW_E_NOT_MODIFIED ? "not modified" : err->msg));
+}
+
+static void on_over(struct box_wait *w, int code)
+{
+    char text[32];
+
+    (void)w;
+    (void)snprintf(text, sizeof(text), "exit %d", code);
+    hear(text);
+}
+
+static Swarm__V1__BoxSpec *spec(const char *name)
+{
+    Swarm__V1__BoxSpec *s = pb_new(&swarm__v1__box_spec__descriptor);
+
+    assert_non_null(s);
+    s->container = pb_new(&swarm__v1__container_spec__descriptor);
+    s->options = pb_new(&swarm__v1__box_options__descriptor);
+    s->restart = pb_new(&swarm__v1__box_restart__descriptor);
+    s->ports_at_start = true;
+    assert_true(s->container != NULL && s->options != NULL && s->restart != NULL);
+    assert_int_equal(pb_set_string(&s->name, name), 0);
+    return s;
+}
+
+static void create(struct world *w, Swarm__V1__BoxSpec *s)
+{
+    struct sw_err err;
+
+    if (t.plains == NULL) {
+        assert_int_equal(plains_new(&t.plains, NULL, w->boxes, &err), 0);
+        plains_found(t.plains);
+    }
+    assert_int_equal(plain_create(t.plains, s, on_created, NULL, &err), 0);
+    world_settle(w);
+    heard("created, ");
+    world_ordered(w, "create, ");
+}
+
+static void order(enum plain_what what, bool force)
+{
+    const struct plain_order o = {
+        .what = what, .grace_ms = 5000, .force = force, .done = on_done
+    };
+    struct sw_err err;
+
+    assert_int_equal(plain_order(plain_find(t.plains, t.id), &o, &err), 0);
+}
+
+static int teardown(void **state)
+{
+    plains_free(t.plains);
+    memset(&t, 0, sizeof(t));
+    return world_teardown(state);
+}
+#define CASE(f) cmocka_unit_test_setup_teardown(f, world_setup, teardown)
+
+static void it_lives_as_it_is_told(void **state)
+{
+    struct world *w = *state;
+
+    create(w, spec("web"));
+    order(PLAIN_START, false);
+    order(PLAIN_START, false);
+    order(PLAIN_REMOVE, false);
+    world_settle(w);
+    assert_non_null(strstr(t.heard, "done, not modified, You cannot remove a running container "));
+    t.heard[0] = '\0';
+    world_ordered(w, "attach, start, ");
+    order(PLAIN_RESTART, false);
+    world_settle(w);
+    heard("done, ");
+    world_ordered(w, "stop 0 5000, detach, create again, attach, start, ");
+    order(PLAIN_STOP, false);
+    order(PLAIN_STOP, false);
+    order(PLAIN_REMOVE, false);
+    world_settle(w);
+    heard("done, not modified, done, ");
+    world_ordered(w, "stop 0 5000, detach, remove, ");
+    assert_null(plain_find(t.plains, t.id));
+}
+
+static void who_has_less_patience_is_heard_at_once(void **state)
+{
+    struct world *w = *state;
+
+    create(w, spec(""));
+    order(PLAIN_START, false);
+    world_settle(w);
+    order(PLAIN_STOP, false);
+    test_clock_pass(0);
+    world_ordered(w, "attach, start, stop 0 5000, ");
+    order(PLAIN_REMOVE, true);
+    world_ordered(w, "stop 0 0, ");
+    world_settle(w);
+    heard("done, done, done, ");
+    world_ordered(w, "detach, remove, ");
+}
+
+/* A process in an uninterruptible wait: nobody waits for it for ever, and it is told once it ends. */
+static void who_kills_what_does_not_end_hears_so(void **state)
+{
+    struct world *w = *state;
+
+    create(w, spec("stuck"));
+    order(PLAIN_START, false);
+    world_settle(w);
+    heard("done, ");
+    order(PLAIN_STOP, false);
+    test_clock_pass(16000);
+    heard("");
+    test_clock_pass(2000);
+    heard(
+        "cannot stop container: stuck: tried to kill it, but it does not end: its process waits in "
+        "the kernel, as for a disk or a file server, ");
+    order(PLAIN_START, false);
+    order(PLAIN_REMOVE, true);
+    test_clock_pass(12001);
+    assert_non_null(strstr(t.heard, "not modified, cannot remove container: stuck: "));
+    t.heard[0] = '\0';
+    world_ordered(w, "attach, start, stop 0 5000, stop 0 0, ");
+    order(PLAIN_REMOVE, true);
+    test_clock_pass(0);
+    world_settle(w);
+    heard("done, ");
+    world_ordered(w, "stop 0 0, detach, remove, ");
+    assert_null(plain_find(t.plains, t.id));
+}
+
+static void of_two_limits_the_nearer_one_counts(void **state)
+{
+    const struct plain_order patient = { .what = PLAIN_STOP, .grace_ms = 60000, .done = on_done };
+    struct world *w = *state;
+    struct sw_err err;
+
+    create(w, spec("stuck"));
+    order(PLAIN_START, false);
+    world_settle(w);
+    heard("done, ");
+    order(PLAIN_STOP, false); /* 5 s */
+    test_clock_pass(0);
+    assert_int_equal(plain_order(plain_find(t.plains, t.id), &patient, &err), 0);
+    test_clock_pass(16999);
+    heard("");
+    test_clock_pass(1);
+    assert_non_null(strstr(t.heard, "cannot stop container: stuck: "));
+    world_settle(w);
+}
+
+/* "docker restart" of what was run with --rm: it goes with its own end, not with this one. */
+static void one_that_goes_by_itself_stays_when_it_is_restarted(void **state)
+{
+    struct world *w = *state;
+    struct plain_order term = {
+        .what = PLAIN_RESTART, .signo = 15, .grace_ms = 5000, .done = on_done
+    };
+    Swarm__V1__BoxSpec *s = spec("once");
+    struct sw_err err;
+
+    s->options->auto_remove = true;
+    create(w, s);
+    order(PLAIN_START, false);
+    order(PLAIN_RESTART, false);
+    world_settle(w);
+    heard("done, done, ");
+    world_ordered(w, "attach, start, stop 0 5000, detach, create again, attach, start, ");
+    assert_int_equal(plain_order(plain_find(t.plains, t.id), &term, &err), 0);
+    world_settle(w);
+    heard("done, ");
+    world_ordered(w, "stop 15 5000, detach, create again, attach, start, ");
+    assert_non_null(plain_find(t.plains, t.id));
+    world_exit(&w->body[0], 0);
+    world_settle(w);
+    world_ordered(w, "detach, remove, ");
+    assert_null(plain_find(t.plains, t.id));
+}
+
+static void one_that_its_node_starts_again_is_not_started_twice(void **state)
+{
+    struct world *w = *state;
+    Swarm__V1__BoxSpec *s = spec("loops");
+
+    s->restart->when = SWARM__V1__BOX_RESTART__WHEN__ALWAYS;
+    create(w, s);
+    order(PLAIN_START, false);
+    world_settle(w);
+    world_exit(&w->body[0], 1);
+    test_clock_pass(100);
+    world_ordered(w, "attach, start, detach, create again, ");
+    order(PLAIN_START, false);
+    test_clock_pass(0);
+    world_ordered(w, "");
+    world_settle(w);
+    heard("done, not modified, ");
+    world_ordered(w, "attach, start, ");
+}
+
+static void who_waits_hears_of_its_end_and_of_its_removal(void **state)
+{
+    struct world *w = *state;
+    struct box_wait now = { .until = BOX_NOT_RUNNING, .done = on_over };
+    struct box_wait next = { .until = BOX_NEXT_EXIT, .done = on_over };
+    struct box_wait gone = { .until = BOX_REMOVED, .done = on_over };
+    Swarm__V1__BoxSpec *s = spec("once");
+
+    s->options->auto_remove = true;
+    create(w, s);
+    assert_false(box_wait(plain_box(plain_find(t.plains, t.id)), &now));
+    assert_true(box_wait(plain_box(plain_find(t.plains, t.id)), &next));
+    assert_true(box_wait(plain_box(plain_find(t.plains, t.id)), &gone));
+    order(PLAIN_START, false);
+    world_settle(w);
+    heard("done, ");
+    world_exit(&w->body[0], 3);
+    heard("exit 3, ");
+    world_settle(w);
+    heard("exit 3, ");
+    assert_null(plain_find(t.plains, t.id));
+}
+
+/* "docker wait" between two starts: it has not ended for good. */
+static void who_waits_for_one_that_is_started_again_goes_on_waiting(void **state)
+{
+    struct world *w = *state;
+    struct box_wait now = { .until = BOX_NOT_RUNNING, .done = on_over };
+    Swarm__V1__BoxSpec *s = spec("loops");
+
+    s->restart->when = SWARM__V1__BOX_RESTART__WHEN__ALWAYS;
+    create(w, s);
+    order(PLAIN_START, false);
+    world_settle(w);
+    world_exit(&w->body[0], 1);
+    heard("done, ");
+    assert_true(box_wait(plain_box(plain_find(t.plains, t.id)), &now));
+    test_clock_pass(100);
+    world_settle(w);
+    heard("");
+    world_exit(&w->body[0], 5);
+    heard("exit 5, ");
+}
+
+static void what_can_not_be_started_says_why_and_may_go(void **state)
+{
+    struct world *w = *state;
+    struct box_wait gone = { .until = BOX_REMOVED, .done = on_over };
+    Swarm__V1__BoxSpec *s = spec("bad");
+
+    s->options->auto_remove = true;
+    create(w, s);
+    assert_true(box_wait(plain_box(plain_find(t.plains, t.id)), &gone));
+    order(PLAIN_START, false);
+    test_clock_pass(0);
+    world_answer(w); /* attach */
+    world_fail(w, SW_E_INVALID, "exec: \"x\": executable file not found in $PATH");
+    world_settle(w);
+    heard("exec: \"x\": executable file not found in $PATH, exit 127, ");
+}
+
+static void names_are_unique_and_made_up(void **state)
+{
+    struct world *w = *state;
+    struct sw_err err;
+    struct box_info i;
+
+    create(w, spec("web"));
+    assert_int_equal(plain_create(t.plains, spec("web"), on_created, NULL, &err), SW_E_CONFLICT);
+    assert_non_null(strstr(err.msg, t.id));
+    assert_int_equal(plain_create(t.plains, spec("a b"), on_created, NULL, &err), SW_E_INVALID);
+    create(w, spec(""));
+    box_tell(plain_box(plain_find(t.plains, t.id)), &i);
+    assert_non_null(strchr(i.spec->name, '_'));
+}
+
+static void they_are_known_again(void **state)
+{
+    struct world *w = *state;
+    struct sw_err err;
+
+    create(w, spec("web"));
+    order(PLAIN_START, false);
+    world_settle(w);
+    plains_free(t.plains);
+    world_end(w);
+    world_exit(&w->body[0], 4);
+    w->orders[0] = '\0';
+    world_begin(w);
+    assert_int_equal(plains_new(&t.plains, NULL, w->boxes, &err), 0);
+    heard("done, ");
+    order(PLAIN_START, false); /* before it is known what became of it */
+    world_settle(w);
+    heard("");
+    plains_found(t.plains);
+    assert_int_equal(plain_code(plain_find(t.plains, t.id)), 4);
+    world_settle(w);
+    heard("done, ");
+    world_ordered(w, "create again, attach, start, ");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CASE(it_lives_as_it_is_told),
+        CASE(who_has_less_patience_is_heard_at_once),
+        CASE(who_kills_what_does_not_end_hears_so),
+        CASE(of_two_limits_the_nearer_one_counts),
+        CASE(one_that_goes_by_itself_stays_when_it_is_restarted),
+        CASE(one_that_its_node_starts_again_is_not_started_twice),
+        CASE(who_waits_hears_of_its_end_and_of_its_removal),
+        CASE(who_waits_for_one_that_is_started_again_goes_on_waiting),
+        CASE(what_can_not_be_started_says_why_and_may_go),
+        CASE(names_are_unique_and_made_up),
+        CASE(they_are_known_again),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

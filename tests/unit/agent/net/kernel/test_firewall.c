@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * test_firewall.c - listings of the host's firewall in, commands out. */
+#include <netinet/in.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "agent/net/host_routes.h"
+#include "agent/net/kernel/firewall.h"
+#include "agent/net/kernel/flush.h"
+#include "common/base/alloc.h"
+#include "common/base/buf.h"
+#include "proto/pb.h"
+#include "tests/unit/agent/net/build.h"
+
+#define IP(a, b, c, d)                                                                             \
+    ((uint32_t)(a) << 24 | (uint32_t)(b) << 16 | (uint32_t)(c) << 8 | (uint32_t)(d))
+#define POLICIES "-P INPUT ACCEPT\n-P FORWARD DROP\n-P OUTPUT ACCEPT\n"
+#define OURS                                                                                       \
+    "-A FORWARD -o swn+ -j ACCEPT\n-A FORWARD -i swn+ -j ACCEPT\n"                                 \
+    "-A FORWARD -o swgw -j ACCEPT\n-A FORWARD -i swgw -j ACCEPT\n"                                 \
+    "-A FORWARD -o swe+ -j ACCEPT\n-A FORWARD -i swe+ -j ACCEPT\n"
+
+static void expect(const char *listing, bool add, const char *commands)
+{
+    struct firewall_step steps[FIREWALL_STEPS_MAX];
+    struct sw_buf b = SW_BUF_INIT;
+    size_t n = firewall_plan(listing, add, steps);
+
+    for (size_t i = 0; i < n; i++)
+        for (size_t j = 0; steps[i].words[j] != NULL; j++)
+            sw_buf_printf(&b, "%s%s", steps[i].words[j],
+                          steps[i].words[j + 1] != NULL ? " " : "\n");
+    assert_string_equal(sw_buf_str(&b), commands);
+    sw_buf_fini(&b);
+}
+
+static void the_administrators_chain_comes_before_ours(void **state)
+{
+    (void)state;
+    expect(POLICIES, true,
+           "-N DOCKER-USER\n-I FORWARD 1 -j DOCKER-USER\n-I FORWARD 2 -i swe+ -j ACCEPT\n"
+           "-I FORWARD 2 -o swe+ -j ACCEPT\n-I FORWARD 2 -i swgw -j ACCEPT\n"
+           "-I FORWARD 2 -o swgw -j ACCEPT\n-I FORWARD 2 -i swn+ -j ACCEPT\n"
+           "-I FORWARD 2 -o swn+ -j ACCEPT\n");
+    expect(POLICIES "-N DOCKER-USER\n-A FORWARD -j DOCKER-USER\n" OURS, true, "");
+    /* Rules of a swarmd that knew no such chain. */
+    expect(POLICIES OURS "-A FORWARD -j DOCKER-FORWARD\n", true,
+           "-N DOCKER-USER\n-I FORWARD 1 -j DOCKER-USER\n");
+    /* Docker's is used, wherever it is, and one of ours was lost. */
+    expect(POLICIES "-N DOCKER\n-N DOCKER-USER\n-A FORWARD -i x -j ACCEPT\n"
+                    "-A FORWARD -j DOCKER-USER\n-A FORWARD -o swgw -j ACCEPT\n"
+                    "-A FORWARD -i swgw -j ACCEPT\n-A FORWARD -i swe+ -j ACCEPT\n"
+                    "-A FORWARD -i swn+ -j ACCEPT\n-A FORWARD -o swn+ -j ACCEPT\n",
+           true, "-I FORWARD 3 -o swe+ -j ACCEPT\n");
+}
+
+static void a_link_with_a_name_of_its_own_passes_too(void **state)
+{
+    static const char all[] = POLICIES "-N DOCKER-USER\n-A FORWARD -j DOCKER-USER\n" OURS;
+    struct firewall_step steps[FIREWALL_STEPS_MAX];
+
+    (void)state;
+    assert_int_equal(firewall_plan_link(all, "lan0", true, steps), 2);
+    assert_string_equal(steps[0].words[2], "2");
+    assert_string_equal(steps[0].words[4], "lan0");
+    assert_int_equal(firewall_plan_link(all, "lan0", false, steps), 0);
+    assert_int_equal(firewall_plan_link(all, "swgw", true, steps), 0);
+    assert_int_equal(firewall_plan_link(all, "swgw", false, steps), 2);
+    assert_string_equal(steps[1].words[0], "-D");
+}
+
+static void what_the_administrator_wrote_is_never_removed(void **state)
+{
+    (void)state;
+    expect(POLICIES "-N DOCKER-USER\n-A FORWARD -j DOCKER-USER\n-A FORWARD -i swgw -j ACCEPT\n",
+           false, "-D FORWARD -i swgw -j ACCEPT\n-D FORWARD -j DOCKER-USER\n-X DOCKER-USER\n");
+    expect(POLICIES "-N DOCKER-USER\n-A FORWARD -j DOCKER-USER\n"
+                    "-A DOCKER-USER -s 192.0.2.1/32 -j DROP\n",
+           false, "");
+    expect(POLICIES "-N DOCKER\n-N DOCKER-USER\n-A FORWARD -j DOCKER-USER\n", false, "");
+}
+
+#define CHAIN(policy, rules)                                                                       \
+    "table inet f {\n\tchain x {\n\t\ttype filter hook forward priority filter; policy " policy    \
+    ";\n" rules "\t}\n}\n"
+
+static void a_chain_drops_by_policy_or_by_its_last_word(void **state)
+{
+    (void)state;
+    assert_true(firewall_drops(CHAIN("drop", "")));
+    assert_true(firewall_drops(CHAIN("drop", "\t\tiifname \"eth1\" accept\n")));
+    assert_true(firewall_drops(CHAIN("accept", "\t\treject with icmpx admin-prohibited\n")));
+    assert_true(firewall_drops(CHAIN("accept", "\t\tcounter packets 3 bytes 180 drop\n")));
+    assert_false(firewall_drops(CHAIN("accept", "")));
+    assert_false(firewall_drops(CHAIN("accept", "\t\tct state invalid drop\n")));
+    assert_false(
+        firewall_drops(CHAIN("accept", "\t\tip saddr 1.2.3.4 counter packets 0 bytes 0 drop\n")));
+    assert_false(firewall_knows_us(CHAIN("drop", "\t\tiifname \"swp1\" accept\n")));
+    assert_true(firewall_knows_us(CHAIN("drop", "\t\tiifname \"swgw\" accept\n")));
+    assert_true(firewall_knows_us(CHAIN("drop", "\t\toifname \"swe*\" accept\n")));
+}
+
+static struct table *mesh(struct build *b)
+{
+    struct table *t = NULL;
+    struct sw_err err;
+
+    if (table_new(&t, &b->t, 1, &err) < 0)
+        fail_msg("%s", err.msg);
+    return t;
+}
+
+static void udp_clients_are_led_anew_where_the_answer_changed(void **state)
+{
+    struct flush_port *p = NULL;
+    struct build b;
+    struct table *old;
+    struct table *new;
+    size_t n = 0;
+
+    (void)state;
+    build_start(&b, 3, IP(10, 0, 0, 0), 24);
+    b.t.ingress = true;
+    build_service(&b, 0x28, 0);
+    build_port(&b, SWARM__V1__PORT_CONFIG__PROTOCOL__UDP, 53, 53);
+    build_port(&b, SWARM__V1__PORT_CONFIG__PROTOCOL__TCP, 80, 80);
+    build_service(&b, 0x29, 0);
+    build_port(&b, SWARM__V1__PORT_CONFIG__PROTOCOL__UDP, 514, 514);
+    build_endpoint(&b, 0x28, 1, IP(10, 0, 0, 6));
+    old = mesh(&b);
+    assert_int_equal(flush_ports(NULL, old, &p, &n), 0);
+    assert_int_equal(n, 2);
+    assert_int_equal(p[0].id, FLUSH_PORT_ID(IPPROTO_UDP, 53));
+    assert_false(p[0].all);
+    sw_free(p);
+    assert_int_equal(flush_ports(old, old, &p, &n), 0);
+    assert_int_equal(n, 0);
+    sw_free(p);
+    b.sv[1].key = 0x30; /* 514 is another service's, and 53 is published no more */
+    b.po[0].protocol = SWARM__V1__PORT_CONFIG__PROTOCOL__SCTP;
+    new = mesh(&b);
+    assert_int_equal(flush_ports(old, new, &p, &n), 0);
+    assert_int_equal(n, 2);
+    assert_true(p[0].all && p[1].all);
+    sw_free(p);
+    table_free(old);
+    table_free(new);
+}
+
+static void a_node_tells_what_its_routes_lead_to(void **state)
+{
+    static const char routes[] =
+        "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT\n"
+        "eth0\t00000000\t0100000A\t0003\t0\t0\t0\t00000000\t0\t0\t0\n"  /* default */
+        "tun0\t00000080\t0100000A\t0003\t0\t0\t0\t00000080\t0\t0\t0\n"  /* 128.0.0.0/1 */
+        "eth0\t0000000A\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0\n"  /* 10.0.0.0/24 */
+        "eth1\t0000000A\t00000000\t0001\t0\t0\t9\t00FFFFFF\t0\t0\t0\n"  /* again */
+        "swgw\t0001000A\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0\n"  /* our own */
+        "eth1\t0010A8C0\t0100000A\t0003\t0\t0\t0\t00F0FFFF\t0\t0\t0\n"; /* 192.168.16.0/20 */
+    Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
+
+    (void)state;
+    assert_int_equal(site_parse(routes, d), 0);
+    assert_int_equal(d->n_site_subnets, 2);
+    assert_int_equal(d->site_subnets[0]->subnet, IP(10, 0, 0, 0));
+    assert_int_equal(d->site_subnets[0]->subnet_len, 24);
+    assert_string_equal(d->site_subnets[0]->link, "eth0");
+    assert_int_equal(d->site_subnets[1]->subnet, IP(192, 168, 16, 0));
+    assert_int_equal(d->site_subnets[1]->subnet_len, 20);
+    pb_free(d);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_administrators_chain_comes_before_ours),
+        cmocka_unit_test(what_the_administrator_wrote_is_never_removed),
+        cmocka_unit_test(a_link_with_a_name_of_its_own_passes_too),
+        cmocka_unit_test(a_chain_drops_by_policy_or_by_its_last_word),
+        cmocka_unit_test(a_node_tells_what_its_routes_lead_to),
+        cmocka_unit_test(udp_clients_are_led_anew_where_the_answer_changed),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

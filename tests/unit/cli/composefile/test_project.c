@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "cli/base/text.h"
+#include "cli/composefile/request.h"
+#include "common/base/macro.h"
+
+#define WEB "services:\n  web:\n    image: x\n"
+
+static const char *first, *second; /* the files "one" and "two" */
+
+static const char *lookup(void *arg, const char *name)
+{
+    (void)arg;
+    return strcmp(name, "SET") == 0 ? "val" : NULL;
+}
+
+static int read_file(void *arg, const char *path, struct sw_buf *out, struct sw_err *err)
+{
+    const char *const files[][2] = {
+        { "one", first },
+        { "two", second },
+        { "/p/a.env", "A=\"a b\" # why\r\nB=file\r\nSET\r\n" },
+        { "/p/sub/.env", "TAG=7\nSET=theirs\n" },
+        { "/p/sub/c.yaml",
+          "services: {db: {image: 'db:$TAG-$SET', build: {}, volumes: ['./d:/d']}}" },
+        { "/p/self.yaml", "include: [self.yaml]" },
+        { "/p/db.yaml", "services: {db: {image: other}}" },
+    };
+
+    (void)arg;
+    for (size_t i = 0; i < SW_ARRAY_LEN(files); i++) {
+        if (strcmp(files[i][0], path) == 0) {
+            sw_buf_puts(out, files[i][1]);
+            return 0;
+        }
+    }
+    return sw_err_set(err, -ENOENT, "no %s", path);
+}
+
+static json_t *load(const char *one, const char *two, struct sw_err *err)
+{
+    static const struct compose_world world = { lookup, read_file, NULL, NULL, NULL };
+    struct project_options o = { .name = "", .dir = "/p", .world = &world };
+    json_auto_t *dormant = NULL;
+    json_t *model = NULL;
+
+    first = one;
+    second = two;
+    text_split(two != NULL ? "one two" : "one", ' ', &o.files);
+    *err = (struct sw_err){ 0 };
+    (void)project_load(&o, &model, &dormant, err);
+    strv_fini(&o.files);
+    return model;
+}
+
+/* @json: in this order, without quotes. */
+static void assert_json(const json_t *v, const char *json)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = json_dumps(v, JSON_COMPACT | JSON_ENCODE_ANY);
+    SW_CLEANUP(sw_free_ptr) char *bare = NULL;
+    SW_CLEANUP(strv_fini) struct strv parts = { 0 };
+
+    text_split(text != NULL ? text : "absent", '"', &parts);
+    bare = strv_join(&parts, "");
+    assert_string_equal(bare, json);
+}
+
+static void expect(const char *one, const char *two, const char *path, const char *json)
+{
+    struct sw_err err;
+    json_auto_t *model = load(one, two, &err);
+
+    if (model == NULL)
+        fail_msg("%s", err.msg);
+    assert_json(js_get(js_get(model, "services"), path), json);
+}
+
+static void refused(const char *one, const char *message)
+{
+    struct sw_err err;
+
+    assert_null(load(one, NULL, &err));
+    assert_string_equal(err.msg, message);
+}
+
+static void the_model_is_dockers_json(void **state)
+{
+    (void)state;
+    expect(WEB "    tty: no\n    init: false\n    mem_limit: 1k\n    deploy: {}\n    x-a: 1\n",
+           NULL, "web",
+           "{command:null,deploy:{resources:{},placement:{}},entrypoint:null,image:x,init:false,"
+           "mem_limit:1024,networks:{default:null}}");
+    expect(WEB "    ports: ['[::1]:80-82:8/udp']", NULL, "web.ports",
+           "[{mode:ingress,host_ip:::1,target:8,published:80-82,protocol:udp}]");
+    expect(WEB "    ulimits: {nproc: 3}", NULL, "web.ulimits", "{nproc:3}");
+    expect(WEB "  b: {image: x, pid: 'service:web'}", NULL, "b.depends_on",
+           "{web:{condition:service_started,restart:true,required:true}}");
+    expect(WEB "    profiles: [p]\n    env_file: nowhere", NULL, "web", "absent");
+}
+
+static void variables_nest_and_files_lie_below_the_service(void **state)
+{
+    (void)state;
+    expect("name: My.App\n" WEB "    user: ${A:-${B:-$SET}} $$1 $ $COMPOSE_PROJECT_NAME", NULL,
+           "web.user", "val $1 $ myapp");
+    expect(WEB "    env_file: [a.env, {path: no, required: false}]\n    environment: [B=own, C]",
+           NULL, "web.environment", "{A:a b,B:own,C:null,SET:val}");
+}
+
+static void later_files_merge_by_the_specification(void **state)
+{
+    (void)state;
+    expect(WEB "    dns: a", WEB "    dns: [b, a]", "web.dns", "[a,b]");
+    expect(WEB "    dns: a", WEB "    dns: !override [b]", "web.dns", "[b]");
+    expect(WEB "    dns: a", WEB "    dns: !reset", "web.dns", "absent");
+    expect(WEB "    dns: a", "# nothing", "web.dns", "[a]");
+    expect(WEB "    command: a a", WEB "    command: [b, b]", "web.command", "[b,b]");
+    expect(WEB "    labels: [a=1, b=2]", WEB "    labels: {a: !reset null, c: 3}", "web.labels",
+           "{b:2,c:3}");
+    expect(WEB "    volumes: [/d]", WEB "    volumes: ['.:/d/']", "web.volumes",
+           "[{type:bind,source:/p,target:/d,bind:{}}]");
+}
+
+static void other_files_keep_their_folder_and_variables(void **state)
+{
+    (void)state;
+    expect("include: [sub/c.yaml, sub/c.yaml]", NULL, "db.image", "db:7-val");
+    expect("include: [sub/c.yaml]", NULL, "db.build.context", "/p/sub");
+    expect(WEB "    extends: b\n  b: {extends: {file: sub/c.yaml, service: db}}", NULL,
+           "web.volumes", "[{type:bind,source:/p/sub/d,target:/d,bind:{}}]");
+}
+
+static void mistakes_have_file_and_line(void **state)
+{
+    (void)state;
+    refused(WEB "    prots: []",
+            "one:4: services.web.prots: additional property prots is not allowed");
+    refused(WEB "    models: [m]",
+            "one:4: services.web.models: models is not supported: there is no Docker Model Runner");
+    refused(WEB "    volumes: ['v:/v']", "one:4: services.web.volumes.0: undefined volume \"v\"");
+    refused(WEB "    ports: [{published: 1}]", "one:4: services.web.ports.0: target is required");
+    refused(WEB "    depends_on: [web]",
+            "one:4: services.web.depends_on: dependency cycle detected: web -> web");
+    refused(WEB "    extends: web",
+            "one:4: services.web.extends: services extend each other in a circle");
+    refused("include: [self.yaml]",
+            "/p/self.yaml:1: include.0: files include each other in a circle");
+    refused("include: [no.yaml]", "one:1: include.0: no /p/no.yaml");
+    refused("include: [sub/c.yaml, db.yaml]",
+            "/p/sub/c.yaml:1: services.db: conflicts with that of /p/db.yaml:1");
+}
+
+static void a_service_becomes_a_request(void **state)
+{
+    const struct request_names names = { .container = "c", .service = "web" };
+    struct sw_err err;
+    json_auto_t *model =
+        load(WEB "    cpus: 0.3\n    restart: on-failure:2\n    volumes: ['v:/v:ro']\n"
+                 "    networks: {a: , b: {priority: 1, aliases: [w]}}\n"
+                 "networks: {a: , b: {name: own}}\nvolumes: {v: }",
+             NULL, &err);
+    json_auto_t *body = NULL;
+
+    (void)state;
+    assert_int_equal(request_container(model, js_get(model, "services.web"), &names, &body, &err),
+                     0);
+    assert_json(js_get(body, "HostConfig"), "{NanoCpus:300000000,Binds:[p_v:/v:ro],NetworkMode:own,"
+                                            "RestartPolicy:{Name:on-failure,MaximumRetryCount:2}}");
+    assert_json(js_get(body, "NetworkingConfig.EndpointsConfig"),
+                "{p_a:{Aliases:[c,web]},own:{Aliases:[c,web,w]}}");
+}
+
+static void what_is_printed_reads_back_the_same(void **state)
+{
+    struct sw_err err;
+    json_auto_t *model =
+        load(WEB "    labels: {a: 'no', b: \"x\\n\\n\", c: '010', d: ''}\n    entrypoint: ''\n"
+                 "    blkio_config: {device_read_bps: [{path: /dev/a, rate: 1k}]}",
+             NULL, &err);
+    json_auto_t *again = NULL;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+
+    (void)state;
+    project_yaml(model, &text);
+    again = load(sw_buf_str(&text), NULL, &err);
+    assert_true(json_equal(model, again));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_model_is_dockers_json),
+        cmocka_unit_test(variables_nest_and_files_lie_below_the_service),
+        cmocka_unit_test(later_files_merge_by_the_specification),
+        cmocka_unit_test(other_files_keep_their_folder_and_variables),
+        cmocka_unit_test(mistakes_have_file_and_line),
+        cmocka_unit_test(a_service_becomes_a_request),
+        cmocka_unit_test(what_is_printed_reads_back_the_same),
+    };
+
+    js_setup();
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

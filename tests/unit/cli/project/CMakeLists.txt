@@ -1,1 +1,0 @@
-swarm_test(test_cli_project SOURCES test_project.c USES cli_project)

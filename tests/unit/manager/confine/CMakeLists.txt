@@ -1,4 +1,0 @@
-if(NOT SWARM_SANITIZE) # they make calls of their own, so such a manager has no filter
-    swarm_test(test_manager_confine SOURCES test_confine.c ${CMAKE_SOURCE_DIR}/manager/confine.c
-        USES swarm_base PkgConfig::SECCOMP Threads::Threads)
-endif()

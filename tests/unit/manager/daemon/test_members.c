@@ -1,0 +1,376 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Who is a Raft member, for a manager whose store is old and for one whose store is not. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "manager/ca/cert_status.h"
+#include "manager/daemon/manager_members.h"
+#include "proto/pb.h"
+#include "tests/sim/model.h"
+
+struct fixture {
+    struct model m;
+    Swarm__V1__ManagerFile *file;
+    uint64_t self, other;
+    struct sw_err err;
+};
+
+static struct sw_id id_of(struct fixture *f, uint64_t node)
+{
+    struct sw_id id;
+
+    memcpy(id.b, view_node(f->m.view, node)->n->meta->id.data, SW_ID_BYTES);
+    return id;
+}
+
+/* @raft_id 0: a worker. */
+static void set_manager(struct fixture *f, uint64_t node, uint64_t raft_id)
+{
+    struct txn *x = model_begin(&f->m);
+    Swarm__V1__Node *n = txn_edit_node(x, view_node(f->m.view, node));
+
+    if (n == NULL)
+        abort();
+    pb_free(n->manager);
+    n->manager = raft_id == 0 ? NULL : pb_new(&swarm__v1__manager_status__descriptor);
+    if (n->manager != NULL)
+        n->manager->raft_id = raft_id;
+    n->role = raft_id == 0 ? SWARM__V1__NODE_ROLE__WORKER : SWARM__V1__NODE_ROLE__MANAGER;
+    model_commit(&f->m, x);
+}
+
+static void list(struct fixture *f, const struct sw_id *node, uint64_t raft_id)
+{
+    Swarm__V1__ManagerPeer *p = pb_new(&swarm__v1__manager_peer__descriptor);
+
+    p->raft_id = raft_id;
+    assert_int_equal(pb_set_bytes(&p->node_id, node->b, SW_ID_BYTES), 0);
+    assert_int_equal(pb_add(&f->file->n_members, &f->file->members, p), 0);
+}
+
+static int setup(void **state)
+{
+    static struct fixture f;
+
+    memset(&f, 0, sizeof(f));
+    model_init(&f.m, 1);
+    f.self = model_node(&f.m, "self", 1, 1);
+    f.other = model_node(&f.m, "other", 1, 1);
+    f.file = pb_new(&swarm__v1__manager_file__descriptor);
+    f.file->raft_id = 10;
+    *state = &f;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct fixture *f = *state;
+
+    pb_free(f->file);
+    model_fini(&f->m);
+    return 0;
+}
+
+static void the_store_is_current_once_it_knows_this_manager_and_the_whole_old_log(void **state)
+{
+    struct fixture *f = *state;
+    struct sw_id self = id_of(f, f->self);
+
+    assert_false(manager_members_is_current(f->m.view, f->file, &self, 5, 5)); /* still a worker */
+    set_manager(f, f->self, 9);                                                /* long ago */
+    assert_false(manager_members_is_current(f->m.view, f->file, &self, 5, 5));
+    set_manager(f, f->self, 10);
+    assert_false(manager_members_is_current(f->m.view, f->file, &self, 4, 5));
+    assert_true(manager_members_is_current(f->m.view, f->file, &self, 5, 5));
+}
+
+/* It joined after the snapshot this manager restarted from, and leads now. */
+static void a_leader_the_snapshot_does_not_know_is_heard(void **state)
+{
+    struct sw_rpc_peer peer = { .purpose = SW_RPC_RAFT,
+                                .kind = SW_RPC_MANAGER,
+                                .role = SW_ROLE_MANAGER };
+    struct fixture *f = *state;
+
+    sw_id_random(&peer.node_id);
+    list(f, &peer.node_id, 77);
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, false, &peer, 0), 77);
+    assert_int_equal(manager_members_verify(f->m.view, f->file, false, &peer, &f->err), 0);
+    assert_int_equal(peer.kind, SW_RPC_MANAGER);
+    /* Later the store decides: it was removed. */
+    assert_int_equal(manager_members_verify(f->m.view, f->file, true, &peer, &f->err),
+                     SW_E_PERMISSION);
+}
+
+/* The log is at the time when it was a worker, or a manager under another Raft id. */
+static void neither_does_its_past_cut_it_off(void **state)
+{
+    struct sw_rpc_peer peer = { .purpose = SW_RPC_RAFT,
+                                .kind = SW_RPC_MANAGER,
+                                .role = SW_ROLE_MANAGER };
+    struct fixture *f = *state;
+
+    peer.node_id = id_of(f, f->other);
+    list(f, &peer.node_id, 77);
+    assert_int_equal(manager_members_verify(f->m.view, f->file, false, &peer, &f->err), 0);
+    assert_int_equal(peer.kind, SW_RPC_MANAGER);
+    set_manager(f, f->other, 66);
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, false, &peer, 0), 77);
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 0), 66);
+    set_manager(f, f->other, 0);
+    assert_int_equal(manager_members_verify(f->m.view, f->file, true, &peer, &f->err), 0);
+    assert_int_equal(peer.kind, SW_RPC_WORKER);
+}
+
+/* Only Raft, only with a manager's certificate, only who is listed. */
+static void nobody_else_gets_in_by_that(void **state)
+{
+    struct sw_rpc_peer peer = { .purpose = SW_RPC_NODE,
+                                .kind = SW_RPC_MANAGER,
+                                .role = SW_ROLE_MANAGER };
+    struct fixture *f = *state;
+
+    sw_id_random(&peer.node_id);
+    list(f, &peer.node_id, 77);
+    assert_int_equal(manager_members_verify(f->m.view, f->file, false, &peer, &f->err),
+                     SW_E_PERMISSION);
+    peer.purpose = SW_RPC_RAFT;
+    peer.kind = SW_RPC_WORKER;
+    peer.role = SW_ROLE_WORKER;
+    assert_int_equal(manager_members_verify(f->m.view, f->file, false, &peer, &f->err),
+                     SW_E_PERMISSION);
+    peer.kind = SW_RPC_MANAGER;
+    peer.role = SW_ROLE_MANAGER;
+    peer.node_id.b[0] ^= 1;
+    assert_int_equal(manager_members_verify(f->m.view, f->file, false, &peer, &f->err),
+                     SW_E_PERMISSION);
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, false, &peer, 0), 0);
+}
+
+/* Not in the list, but the store says so: it joined while this one was running behind. */
+static void the_store_may_know_more(void **state)
+{
+    struct fixture *f = *state;
+    struct sw_rpc_peer peer = { .purpose = SW_RPC_RAFT };
+
+    peer.node_id = id_of(f, f->other);
+    set_manager(f, f->other, 66);
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, false, &peer, 0), 66);
+}
+
+/* It joined while this manager was away, and leads now: neither store nor list has it. */
+static void a_leader_nobody_told_of_is_heard(void **state)
+{
+    struct sw_rpc_peer peer = { .purpose = SW_RPC_RAFT,
+                                .kind = SW_RPC_MANAGER,
+                                .role = SW_ROLE_MANAGER };
+    struct fixture *f = *state;
+
+    set_manager(f, f->other, 66);
+    sw_id_random(&peer.node_id);
+    peer.issued_ns = view_time(f->m.view) + 1;
+    for (int current = 0; current < 2; current++) {
+        assert_int_equal(manager_members_verify(f->m.view, f->file, current, &peer, &f->err), 0);
+        assert_int_equal(manager_members_raft_id(f->m.view, f->file, current, &peer, 77), 77);
+        /* It can't be another one, nor this one itself. */
+        assert_int_equal(manager_members_raft_id(f->m.view, f->file, current, &peer, 66), 0);
+        assert_int_equal(manager_members_raft_id(f->m.view, f->file, current, &peer, 10), 0);
+    }
+    assert_int_equal(peer.kind, SW_RPC_MANAGER);
+}
+
+/* Known as a worker, or as a manager of old that was removed and came back. */
+static void a_new_certificate_counts_more_than_an_old_store(void **state)
+{
+    struct sw_rpc_peer peer = { .purpose = SW_RPC_RAFT,
+                                .kind = SW_RPC_MANAGER,
+                                .role = SW_ROLE_MANAGER };
+    struct fixture *f = *state;
+
+    peer.node_id = id_of(f, f->other);
+    peer.issued_ns = view_time(f->m.view) + 1;
+    assert_int_equal(manager_members_verify(f->m.view, f->file, true, &peer, &f->err), 0);
+    assert_int_equal(peer.kind, SW_RPC_MANAGER);
+    set_manager(f, f->other, 66);
+    peer.issued_ns = view_time(f->m.view) + 1;
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 77), 77);
+    peer.issued_ns = view_time(f->m.view);
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 77), 66);
+}
+
+/* Its certificate is as good as ever, but the store has heard of later things than that. */
+static void one_that_was_removed_stays_out(void **state)
+{
+    struct sw_rpc_peer peer = { .purpose = SW_RPC_RAFT,
+                                .kind = SW_RPC_MANAGER,
+                                .role = SW_ROLE_MANAGER };
+    struct fixture *f = *state;
+
+    sw_id_random(&peer.node_id);
+    set_manager(f, f->other, 66);
+    peer.issued_ns = view_time(f->m.view);
+    assert_int_equal(manager_members_verify(f->m.view, f->file, true, &peer, &f->err),
+                     SW_E_PERMISSION);
+    /* Nor when it is dialed, as a member that nobody else is. */
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 77), 0);
+    /* Nor after a start, when the store is older than what is kept beside it. */
+    f->file->members_ns = (uint64_t)view_time(f->m.view) + 100;
+    peer.issued_ns = view_time(f->m.view) + 100;
+    assert_int_equal(manager_members_verify(f->m.view, f->file, false, &peer, &f->err),
+                     SW_E_PERMISSION);
+}
+
+/* All were switched off until their certificates had ended. */
+static void an_expired_certificate_is_good_for_those_who_are_known(void **state)
+{
+    struct sw_rpc_peer peer = {
+        .purpose = SW_RPC_RAFT, .kind = SW_RPC_MANAGER, .role = SW_ROLE_MANAGER, .outdated = true
+    };
+    struct fixture *f = *state;
+
+    set_manager(f, f->other, 66);
+    peer.node_id = id_of(f, f->other);
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 66), 66);
+    sw_id_random(&peer.node_id); /* joined later, it says, or was removed */
+    peer.issued_ns = view_time(f->m.view) + 1;
+    assert_int_equal(manager_members_verify(f->m.view, f->file, true, &peer, &f->err),
+                     SW_E_PERMISSION);
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 77), 0);
+    list(f, &peer.node_id, 77);
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, false, &peer, 77), 77);
+}
+
+#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+static void managers_that_are_no_members_are_lost(void **state)
+{
+    struct fixture *f = *state;
+    const uint64_t alone[] = { 10 };
+    const uint64_t two[] = { 10, 11 };
+    uint64_t worker = model_node(&f->m, "worker", 1, 1);
+    struct sw_id self = id_of(f, f->self);
+
+    assert_true(worker != 0);
+    set_manager(f, f->self, 10);
+    assert_null(manager_members_lost(f->m.view, &self, alone, 1));
+    set_manager(f, f->other, 11);
+    assert_ptr_equal(manager_members_lost(f->m.view, &self, alone, 1),
+                     view_node(f->m.view, f->other));
+    assert_null(manager_members_lost(f->m.view, &self, two, 2)); /* it is there, and stays */
+    set_manager(f, f->other, 12);
+    assert_ptr_equal(manager_members_lost(f->m.view, &self, two, 2),
+                     view_node(f->m.view, f->other));
+}
+
+/* After --force-new-cluster, nothing happens here for long. Those it was cut off from live on, and
+ * admit a manager, who finds this one's address in their configuration. */
+static void who_goes_on_alone_hears_no_managers_of_the_others(void **state)
+{
+    struct fixture *f = *state;
+    const uint64_t alone[] = { 10 };
+    const uint64_t three[] = { 10, 11, 12 };
+
+    assert_false(manager_members_may_claim(f->file, 10, alone, 1, 77));
+    assert_false(manager_members_may_claim(f->file, 0, alone, 1, 77)); /* as it starts */
+    /* Whom it admits itself is in the configuration first. */
+    assert_true(manager_members_may_claim(f->file, 12, three, 3, 11));
+    assert_false(manager_members_may_claim(f->file, 12, three, 3, 77));
+    /* One that was away, or is about to join, has yet to hear who there is. */
+    assert_true(manager_members_may_claim(f->file, 0, three, 3, 77));
+    assert_true(manager_members_may_claim(f->file, 0, NULL, 0, 77));
+    /* The leader of today has spoken, but its snapshot has not come. */
+    assert_true(manager_members_may_claim(f->file, 77, three, 3, 77));
+    assert_true(manager_members_may_claim(f->file, 77, NULL, 0, 77));
+}
+
+/* Its store is empty, and then shows the time when the other one was a manager. */
+static void a_joiner_hears_only_those_that_the_leader_named(void **state)
+{
+    struct sw_rpc_peer peer = { .purpose = SW_RPC_RAFT,
+                                .kind = SW_RPC_MANAGER,
+                                .role = SW_ROLE_MANAGER };
+    struct fixture *f = *state;
+    struct view *empty = view_new();
+
+    peer.node_id = id_of(f, f->other);
+    peer.issued_ns = view_time(f->m.view);
+    assert_int_equal(manager_members_raft_id(empty, f->file, false, &peer, 77),
+                     77); /* an earlier build's answer */
+    set_manager(f, f->self, 10);
+    f->file->managers = standing_roster(f->m.view, true);
+    f->file->members_ns = (uint64_t)(view_time(f->m.view) + MODEL_S(60));
+    set_manager(f, f->other, 77);
+    assert_int_equal(manager_members_raft_id(empty, f->file, false, &peer, 77), 0);
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, false, &peer, 77), 0);
+
+    pb_free(f->file->managers);
+    f->file->managers = standing_roster(f->m.view, true); /* named, though no Raft member yet */
+    assert_int_equal(manager_members_raft_id(empty, f->file, false, &peer, 77), 77);
+    view_free(empty);
+}
+
+static void a_revoked_manager_is_no_news_whatever_the_time_of_its_certificate(void **state)
+{
+    struct sw_rpc_peer peer = { .purpose = SW_RPC_RAFT,
+                                .kind = SW_RPC_MANAGER,
+                                .role = SW_ROLE_MANAGER,
+                                .issued_ns = INT64_MAX };
+    ProtobufCBinaryData id = { SW_ID_BYTES, peer.node_id.b };
+    Swarm__V1__Roster roster = SWARM__V1__ROSTER__INIT;
+    struct fixture *f = *state;
+
+    sw_id_random(&peer.node_id);
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 77), 77);
+    roster.n_removed = 1;
+    roster.removed = &id;
+    f->file->managers = pb_clone(&roster);
+    assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 77), 0);
+}
+
+static void a_joiner_takes_no_answer_of_a_removed_or_outdated_manager(void **state)
+{
+    struct fixture *f = *state;
+    struct sw_rpc_peer peer = { .role = SW_ROLE_MANAGER, .node_id = id_of(f, f->other) };
+    ProtobufCBinaryData id = { SW_ID_BYTES, peer.node_id.b };
+    Swarm__V1__RaftJoinReply reply = SWARM__V1__RAFT_JOIN_REPLY__INIT;
+    Swarm__V1__ManagerSetup told = SWARM__V1__MANAGER_SETUP__INIT;
+    Swarm__V1__Roster managers = SWARM__V1__ROSTER__INIT;
+    Swarm__V1__Roster revoked = SWARM__V1__ROSTER__INIT;
+
+    assert_int_equal(manager_members_may_admit(&told, &peer, &reply, &f->err), 0);
+    told.feature_level = 1;
+    assert_int_equal(manager_members_may_admit(&told, &peer, &reply, &f->err), SW_E_UNAVAILABLE);
+    reply.managers = &managers;
+    told.revoked = &revoked;
+    assert_int_equal(manager_members_may_admit(&told, &peer, &reply, &f->err), 0);
+    revoked.n_removed = 1;
+    revoked.removed = &id;
+    assert_int_equal(manager_members_may_admit(&told, &peer, &reply, &f->err), SW_E_UNAVAILABLE);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        T(the_store_is_current_once_it_knows_this_manager_and_the_whole_old_log),
+        T(a_leader_the_snapshot_does_not_know_is_heard),
+        T(neither_does_its_past_cut_it_off),
+        T(nobody_else_gets_in_by_that),
+        T(the_store_may_know_more),
+        T(a_leader_nobody_told_of_is_heard),
+        T(a_new_certificate_counts_more_than_an_old_store),
+        T(an_expired_certificate_is_good_for_those_who_are_known),
+        T(one_that_was_removed_stays_out),
+        T(managers_that_are_no_members_are_lost),
+        T(who_goes_on_alone_hears_no_managers_of_the_others),
+        T(a_joiner_hears_only_those_that_the_leader_named),
+        T(a_joiner_takes_no_answer_of_a_removed_or_outdated_manager),
+        T(a_revoked_manager_is_no_news_whatever_the_time_of_its_certificate),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

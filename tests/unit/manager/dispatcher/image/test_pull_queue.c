@@ -1,0 +1,254 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Many nodes want an image that none has: who gets it when. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+
+#include <cmocka.h>
+#include <uv.h>
+
+#include "common/base/alloc.h"
+#include "manager/dispatcher/image/pull_queue.h"
+#include "proto/pb.h"
+#include "swarm/v1/dispatcher.pb-c.h"
+#include "tests/lib/test_clock.h"
+#include "tests/sim/model.h"
+
+#define METHOD 7
+#define IMAGE  "docker.io/library/web:1"
+
+enum { NODES = 6 };
+
+struct node {
+    uint64_t key;
+    struct sw_rpc_conn *ends[2];
+    struct sw_rpc_stream *stream;
+    bool goes;
+};
+
+struct fixture {
+    uv_loop_t loop;
+    struct model m;
+    struct turns *turns;
+    struct sw_rpc_method method;
+    struct node n[NODES];
+};
+
+static void on_open(struct sw_rpc_stream *s, void *arg)
+{
+    turns_on_open(s, ((struct fixture *)arg)->turns);
+}
+
+static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    (void)s, (void)bytes, (void)len;
+    ((struct node *)arg)->goes = true;
+}
+
+static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
+{
+    (void)s, (void)err;
+    ((struct node *)arg)->stream = NULL;
+}
+
+static const struct sw_rpc_stream_cb node_cb = { on_message, NULL, NULL, on_close };
+
+static void run(struct fixture *f)
+{
+    for (unsigned i = 0; i < 5; i++) {
+        for (unsigned k = 0; k < 20; k++)
+            (void)uv_run(&f->loop, UV_RUN_NOWAIT);
+        test_clock_pass(10);
+    }
+}
+
+static void want(struct node *n)
+{
+    struct sw_rpc_open open = { .method = METHOD, .cb = &node_cb, .arg = n };
+    Swarm__V1__LocateImageRequest m = SWARM__V1__LOCATE_IMAGE_REQUEST__INIT;
+    char reference[] = IMAGE;
+    struct sw_err err;
+
+    m.reference = reference;
+    assert_int_equal(sw_rpc_stream_open(&n->stream, n->ends[0], &open, &err), 0);
+    assert_int_equal(sw_rpc_stream_send_msg(n->stream, &m.base, &err), 0);
+}
+
+static void connect_node(struct fixture *f, struct node *n)
+{
+    const struct view_node *seen = view_node(f->m.view, n->key);
+    struct sw_rpc_end a = { 0 };
+    struct sw_rpc_end b = { .methods = &f->method, .n_methods = 1 };
+    struct sw_err err;
+
+    a.sees.purpose = b.sees.purpose = SW_RPC_NODE;
+    a.sees.kind = SW_RPC_MANAGER;
+    b.sees.kind = SW_RPC_WORKER;
+    memcpy(b.sees.node_id.b, seen->n->meta->id.data, SW_ID_BYTES);
+    assert_int_equal(sw_rpc_pair(&f->loop, &a, &b, n->ends, &err), 0);
+}
+
+static int setup(void **state)
+{
+    static struct fixture f;
+    static const char *const names[NODES] = { "n0", "n1", "n2", "n3", "n4", "n5" };
+    struct sw_err err;
+
+    test_clock_reset();
+    memset(&f, 0, sizeof(f));
+    assert_int_equal(uv_loop_init(&f.loop), 0);
+    model_init(&f.m, 3);
+    assert_int_equal(turns_new(&f.turns, &f.loop, f.m.view, NULL, &err), 0);
+    f.method = (struct sw_rpc_method){
+        .method = METHOD, .name = "turn", .allow = SW_RPC_WORKER, .on_open = on_open, .arg = &f
+    };
+    for (unsigned i = 0; i < NODES; i++) {
+        f.n[i].key = model_node(&f.m, names[i], 1, 1);
+        connect_node(&f, &f.n[i]);
+    }
+    run(&f);
+    for (unsigned i = 0; i < NODES; i++)
+        want(&f.n[i]);
+    run(&f);
+    *state = &f;
+    return 0;
+}
+
+static int teardown(void **state)
+{
+    struct fixture *f = *state;
+
+    for (unsigned i = 0; i < NODES; i++) {
+        sw_rpc_conn_close(f->n[i].ends[0]);
+        sw_rpc_conn_close(f->n[i].ends[1]);
+    }
+    turns_free(f->turns);
+    model_fini(&f->m);
+    for (unsigned i = 0; i < 20; i++)
+        (void)uv_run(&f->loop, UV_RUN_NOWAIT);
+    assert_int_equal(uv_loop_close(&f->loop), 0);
+    return 0;
+}
+
+static unsigned going(const struct fixture *f)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < NODES; i++)
+        n += f->n[i].goes;
+    return n;
+}
+
+static void has_it(struct fixture *f, struct node *n)
+{
+    sw_rpc_stream_end(n->stream);
+    run(f);
+}
+
+static void describes_it(struct fixture *f, const struct node *n)
+{
+    struct txn *x = model_begin(&f->m);
+    Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(f->m.view, n->key))->description;
+
+    assert_int_equal(pb_add(&d->n_images, &d->images, sw_strdup(IMAGE)), 0);
+    model_commit(&f->m, x);
+    run(f);
+}
+
+static void one_node_goes_and_each_that_has_it_serves_two(void **state)
+{
+    struct fixture *f = *state;
+
+    assert_int_equal(going(f), 1);
+    assert_true(f->n[0].goes); /* it came first */
+    has_it(f, &f->n[0]);
+    assert_int_equal(going(f), 1); /* nobody could take it from there yet */
+    describes_it(f, &f->n[0]);
+    assert_int_equal(going(f), 3);
+    has_it(f, &f->n[1]);
+    describes_it(f, &f->n[1]);
+    assert_int_equal(going(f), NODES);
+}
+
+static void a_failure_lets_two_try(void **state)
+{
+    const struct sw_err silent = { SW_E_UNAVAILABLE, "the registry is silent" };
+    struct fixture *f = *state;
+
+    sw_rpc_stream_fail(f->n[0].stream, &silent);
+    run(f);
+    assert_int_equal(going(f), 3);
+    sw_rpc_stream_fail(f->n[1].stream, &silent);
+    run(f);
+    assert_int_equal(going(f), NODES);
+}
+
+static void who_leaves_gives_its_turn_back(void **state)
+{
+    struct fixture *f = *state;
+
+    sw_rpc_stream_cancel(f->n[0].stream);
+    sw_rpc_stream_cancel(f->n[1].stream); /* it waited */
+    run(f);
+    assert_int_equal(going(f), 2);
+    assert_true(f->n[2].goes);
+}
+
+static void a_node_that_never_describes_it_is_not_waited_for(void **state)
+{
+    struct fixture *f = *state;
+
+    has_it(f, &f->n[0]);
+    test_clock_pass(6000);
+    run(f);
+    assert_int_equal(going(f), 2);
+}
+
+static void who_gets_nothing_keeps_nobody_waiting(void **state)
+{
+    const Swarm__V1__Empty sign = SWARM__V1__EMPTY__INIT;
+    struct fixture *f = *state;
+    struct sw_err err;
+
+    for (unsigned i = 0; i < 8; i++) {
+        assert_int_equal(sw_rpc_stream_send_msg(f->n[0].stream, &sign.base, &err), 0);
+        run(f);
+        test_clock_pass(10000);
+        run(f);
+    }
+    assert_int_equal(going(f), 1);
+    for (unsigned i = 0; i < 4; i++) {
+        test_clock_pass(10000);
+        run(f);
+    }
+    assert_int_equal(going(f), 2);
+}
+
+static void two_tasks_of_a_node_go_together(void **state)
+{
+    struct fixture *f = *state;
+    struct node again = f->n[0];
+
+    again.goes = false;
+    want(&again);
+    run(f);
+    assert_true(again.goes);
+    assert_int_equal(going(f), 1);
+    sw_rpc_stream_cancel(again.stream);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+    const struct CMUnitTest tests[] = {
+        TEST(one_node_goes_and_each_that_has_it_serves_two),
+        TEST(a_failure_lets_two_try),
+        TEST(who_leaves_gives_its_turn_back),
+        TEST(a_node_that_never_describes_it_is_not_waited_for),
+        TEST(who_gets_nothing_keeps_nobody_waiting),
+        TEST(two_tasks_of_a_node_go_together),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
