@@ -57,8 +57,8 @@ struct agent {
     struct puller puller;
     struct net *net;
     struct volumes *volumes;
-    struct boxes *boxes;
-    struct plains *plains;
+    struct ctr_table *ctr_table;
+    struct standalone_table *standalone_table;
     struct builds *builds;
     struct buildkit *buildkit;
     struct worker *worker;
@@ -66,7 +66,7 @@ struct agent {
     struct agent_api_node node;
     struct agent_api *api;
     struct http_server *http;
-    struct hosts *hosts;
+    struct listeners *listeners;
 };
 
 /* ---- what the modules ask of each other; @arg: the agent ---- */
@@ -142,7 +142,7 @@ static const char *in_use(const char *id, bool *running, void *arg)
     *running = a->builds != NULL && builds_use(a->builds, id);
     if (*running)
         return "of a build"; /* as one says it of a container */
-    return a->boxes != NULL ? boxes_image_user(a->boxes, id, running) : NULL;
+    return a->ctr_table != NULL ? ctr_table_image_user(a->ctr_table, id, running) : NULL;
 }
 
 static bool volume_users_of(void *arg, const char *name,
@@ -150,7 +150,7 @@ static bool volume_users_of(void *arg, const char *name,
 {
     const struct agent *a = arg;
 
-    return a->boxes != NULL && boxes_volume_users(a->boxes, name, seen, seen_arg);
+    return a->ctr_table != NULL && ctr_table_volume_users(a->ctr_table, name, seen, seen_arg);
 }
 
 static void on_images_changed(void *arg)
@@ -195,7 +195,7 @@ static void on_worker_started(void *arg)
 {
     struct agent *a = arg;
 
-    plains_found(a->plains);
+    standalone_table_found(a->standalone_table);
     member_go_on(a->member);
     sw_timer_start(&a->tidy, TIDY_MS);
 }
@@ -322,7 +322,7 @@ static int build_containers(struct agent *a, struct sw_err *err)
     char dir[512];
     struct container_host_options o = { .cgroup_parent = a->o.cgroup_parent,
                                         .userns_remap = a->o.userns_remap };
-    struct boxes_options b = {
+    struct ctr_table_options b = {
         .loop = a->loop,
         .images = a->images,
         .net = a->net,
@@ -360,13 +360,13 @@ static int build_containers(struct agent *a, struct sw_err *err)
         return r;
     b.log_driver = log_driver;
     a->puller = (struct puller){ a->images, &a->swarm, &a->registry, &a->member };
-    r = boxes_new(&a->boxes, &b, err);
+    r = ctr_table_new(&a->ctr_table, &b, err);
     if (r < 0)
         return r;
-    r = plains_new(&a->plains, a->loop, a->boxes, err);
+    r = standalone_table_new(&a->standalone_table, a->loop, a->ctr_table, err);
     if (r < 0)
         return r;
-    w.boxes = a->boxes;
+    w.ctr_table = a->ctr_table;
     return worker_new(&a->worker, &w, err);
 }
 
@@ -388,7 +388,7 @@ static int build_builds(struct agent *a, struct sw_err *err)
     char dir[512];
     const struct builds_options o = { .loop = a->loop,
                                       .images = a->images,
-                                      .boxes = a->boxes,
+                                      .ctr_table = a->ctr_table,
                                       .dir = dir,
                                       .keep_bytes = (uint64_t)a->o.build_cache,
                                       .fetch_image = pull_base,
@@ -439,8 +439,8 @@ static int build_api(struct agent *a, struct sw_err *err)
                                        .warnings = a->o.warnings,
                                        .n_warnings = a->o.n_warnings,
                                        .host = a->host,
-                                       .boxes = a->boxes,
-                                       .plains = a->plains,
+                                       .ctr_table = a->ctr_table,
+                                       .standalone_table = a->standalone_table,
                                        .builds = a->builds,
                                        .buildkit = a->buildkit,
                                        .images = a->images,
@@ -457,7 +457,7 @@ static int build_api(struct agent *a, struct sw_err *err)
         r = http_server_new(&a->http, a->loop, agent_api_router(a->api), &server, err);
     if (r == 0)
         r = agent_api_listen(a->http, path, a->o.socket_group, err);
-    return r < 0 ? r : hosts_open(&a->hosts, a->loop, a->http, &a->o, path, err);
+    return r < 0 ? r : listeners_open(&a->listeners, a->loop, a->http, &a->o, path, err);
 }
 
 int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o,
@@ -525,10 +525,10 @@ static void on_end(void *arg)
     a->buildkit = NULL;
     builds_free(a->builds);
     a->builds = NULL;
-    plains_free(a->plains);
-    a->plains = NULL;
-    boxes_free(a->boxes);
-    a->boxes = NULL;
+    standalone_table_free(a->standalone_table);
+    a->standalone_table = NULL;
+    ctr_table_free(a->ctr_table);
+    a->ctr_table = NULL;
     volumes_free(a->volumes);
     sw_timer_fini(&a->tidy);
     sw_timer_fini(&a->end);
@@ -545,7 +545,7 @@ void agent_stop(struct agent *a)
         return;
     a->stopping = true;
     log_info("node agent stopping; containers go on");
-    hosts_close(a->hosts);
+    listeners_close(a->listeners);
     http_server_close(a->http, NULL, NULL);
     sw_timer_start(&a->end, 0);
 }
@@ -553,7 +553,7 @@ void agent_stop(struct agent *a)
 void agent_renew(struct agent *a)
 {
     if (!a->stopping)
-        hosts_renew(a->hosts);
+        listeners_renew(a->listeners);
 }
 
 void agent_free(struct agent *a)

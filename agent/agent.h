@@ -47,7 +47,7 @@ struct agent_options { /* all borrowed */
     struct sw_opt_list insecure_registries;
     int64_t build_cache;       /* bytes that builds leave for the next ones; 0: see build.h */
     struct sw_opt_list labels; /* of the engine: "name=value" */
-    struct box_defaults containers;
+    struct ctr_defaults containers;
     struct net_defaults networks;
     const char *const *warnings; /* for "docker info" */
     size_t n_warnings;

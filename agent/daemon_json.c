@@ -70,7 +70,7 @@ static void take(void *arg, const struct dockerd_setting *s)
     leave(h, s->key, err.msg);
 }
 
-void inherit_from_docker(struct options *o)
+void daemon_json_apply(struct options *o)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct heir h = { .o = o };

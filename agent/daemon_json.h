@@ -8,8 +8,8 @@
 
 #include "agent/options.h"
 
-/** inherit_from_docker() - add to @o, which has passed options_settle(), and fill its warnings.
+/** daemon_json_apply() - add to @o, which has passed options_settle(), and fill its warnings.
  * New texts live as long as the process. Blocks for a small file; call once. */
-void inherit_from_docker(struct options *o);
+void daemon_json_apply(struct options *o);
 
 #endif

@@ -29,7 +29,7 @@ struct pull {
     void (*done)(void *done_arg, const struct sw_err *err);
     void *done_arg;
     struct sw_err no_node; /* why none has it */
-    struct session_turn *turn;
+    struct pull_slot *slot;
     struct sw_timer again; /* when the leader went away while we waited */
     unsigned lost;
 };
@@ -47,7 +47,7 @@ static void pull_free(struct pull *p)
 
 static void pull_end(struct pull *p, const struct sw_err *err)
 {
-    session_turn_end(p->turn, err);
+    pull_slot_end(p->slot, err);
     p->done(p->done_arg, err);
     pull_free(p);
 }
@@ -80,7 +80,7 @@ static void on_pulled(void *arg, const struct sw_err *err)
 
 static void on_moves(void *arg)
 {
-    session_turn_moves(((struct pull *)arg)->turn);
+    pull_slot_progress(((struct pull *)arg)->slot);
 }
 
 static void from_registry(struct pull *p)
@@ -168,14 +168,14 @@ static void on_no_node(void *arg, const struct sw_err *err)
 
 /* ---- its turn: a whole swarm that wants an image asks the registry about once ---- */
 
-static void ask_turn(void *arg);
+static void request_slot(void *arg);
 
-static void on_turn(void *arg, const struct sw_err *err)
+static void on_slot(void *arg, const struct sw_err *err)
 {
     struct pull *p = arg;
 
     if (err->code != 0)
-        p->turn = NULL;
+        p->slot = NULL;
     if (err->code != 0 && err->code != SW_E_UNSUPPORTED && p->lost++ < AGAIN_MAX)
         sw_timer_start(&p->again, AGAIN_MS);
     else
@@ -183,7 +183,7 @@ static void on_turn(void *arg, const struct sw_err *err)
 }
 
 /* Without a leader nobody waits, but who did before. */
-static void ask_turn(void *arg)
+static void request_slot(void *arg)
 {
     struct pull *p = arg;
     struct session *s = is_in_swarm(p) ? member_session(*p->by->member) : NULL;
@@ -191,10 +191,10 @@ static void ask_turn(void *arg)
     struct sw_err err = { 0 };
 
     if (s == NULL || image_locate_key(p->reference, key, &err) < 0 ||
-        (session_turn_wait(&p->turn, s, key, on_turn, p, &err) < 0 && p->lost == 0))
+        (pull_slot_wait(&p->slot, s, key, on_slot, p, &err) < 0 && p->lost == 0))
         image_locate_and_fetch(p->by->swarm, p->reference, &p->on_workers, on_no_node, p);
-    else if (p->turn == NULL)
-        on_turn(p, &err);
+    else if (p->slot == NULL)
+        on_slot(p, &err);
 }
 
 static struct pull *pull_new(const struct puller *by, const char *reference, const char *auth)
@@ -208,7 +208,7 @@ static struct pull *pull_new(const struct puller *by, const char *reference, con
     p->reference = sw_strdup(reference);
     p->auth = auth != NULL ? sw_strdup(auth) : NULL;
     if (p->reference != NULL && (auth == NULL || p->auth != NULL) &&
-        sw_timer_init(&p->again, by->swarm->loop, ask_turn, p, &ignored) == 0)
+        sw_timer_init(&p->again, by->swarm->loop, request_slot, p, &ignored) == 0)
         return p;
     pull_free(p);
     return NULL;
@@ -226,7 +226,7 @@ void pull_for_task(const struct puller *by, const char *reference, uint64_t task
     p->task = task;
     p->done = done;
     p->done_arg = arg;
-    ask_turn(p);
+    request_slot(p);
 }
 
 int pull_for_build(const struct puller *by, const char *reference, const char *auth, bool newest,
@@ -242,6 +242,6 @@ int pull_for_build(const struct puller *by, const char *reference, const char *a
         return sw_err_set(err, -ENOMEM, "pull %s", reference);
     p->done = done;
     p->done_arg = arg;
-    ask_turn(p);
+    request_slot(p);
     return 0;
 }

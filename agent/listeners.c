@@ -18,13 +18,13 @@
 
 #define PATIENCE_MS 2000
 
-struct hosts {
+struct listeners {
     uv_loop_t *loop;
     struct http_server *http;
     const struct agent_options *o;
     int sockets[TLS_SOCKETS_MAX]; /* for swarm-tls, until it has them */
     size_t n_sockets;
-    struct tls_door *door; /* NULL: no address with TLS */
+    struct tls_supervisor *tls_supervisor; /* NULL: no address with TLS */
 };
 
 /* The swarm-tls of a swarmd that has just ended holds the address a moment longer. */
@@ -61,7 +61,7 @@ static bool is_same_file(const char *a, const char *b)
     return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev && x.st_ino == y.st_ino;
 }
 
-static int open_host(struct hosts *h, const char *text, const char *socket, struct sw_err *err)
+static int open_host(struct listeners *h, const char *text, const char *socket, struct sw_err *err)
 {
     struct host_address a;
     int fd;
@@ -88,36 +88,36 @@ static int open_host(struct hosts *h, const char *text, const char *socket, stru
 
 static void on_client(void *arg, int fd)
 {
-    const struct hosts *h = arg;
+    const struct listeners *h = arg;
     struct sw_err err;
 
     if (http_server_adopt(h->http, fd, &err) < 0)
         log_warn("client turned away: %s", err.msg);
 }
 
-static int open_door(struct hosts *h, struct sw_err *err)
+static int start_tls(struct listeners *h, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *program = sw_asprintf("%s/swarm-tls", h->o->libexec_dir);
-    const struct tls_door_options o = { .loop = h->loop,
-                                        .program = program,
-                                        .ca = h->o->tlscacert,
-                                        .cert = h->o->tlscert,
-                                        .key = h->o->tlskey,
-                                        .log_level = h->o->log_level,
-                                        .on_client = on_client,
-                                        .arg = h };
+    const struct tls_supervisor_options o = { .loop = h->loop,
+                                              .program = program,
+                                              .ca = h->o->tlscacert,
+                                              .cert = h->o->tlscert,
+                                              .key = h->o->tlskey,
+                                              .log_level = h->o->log_level,
+                                              .on_client = on_client,
+                                              .arg = h };
     size_t n = h->n_sockets;
 
     if (program == NULL)
         return sw_err_set(err, -ENOMEM, "listen with TLS");
     h->n_sockets = 0;
-    return tls_door_open(&h->door, &o, h->sockets, n, err);
+    return tls_supervisor_start(&h->tls_supervisor, &o, h->sockets, n, err);
 }
 
-int hosts_open(struct hosts **out, uv_loop_t *loop, struct http_server *http,
-               const struct agent_options *o, const char *socket, struct sw_err *err)
+int listeners_open(struct listeners **out, uv_loop_t *loop, struct http_server *http,
+                   const struct agent_options *o, const char *socket, struct sw_err *err)
 {
-    struct hosts *h;
+    struct listeners *h;
     int r = 0;
 
     if (o->hosts.n == 0)
@@ -131,9 +131,9 @@ int hosts_open(struct hosts **out, uv_loop_t *loop, struct http_server *http,
     for (size_t i = 0; r == 0 && i < o->hosts.n; i++)
         r = open_host(h, o->hosts.items[i], socket, err);
     if (r == 0 && h->n_sockets > 0)
-        r = open_door(h, err);
+        r = start_tls(h, err);
     if (r < 0) {
-        hosts_close(h);
+        listeners_close(h);
         if (!o->hosts_are_dockers)
             return r;
         log_warn("%s/daemon.json: \"hosts\" is not taken: %s", o->registry_config, err->msg);
@@ -143,17 +143,17 @@ int hosts_open(struct hosts **out, uv_loop_t *loop, struct http_server *http,
     return 0;
 }
 
-void hosts_renew(struct hosts *h)
+void listeners_renew(struct listeners *h)
 {
-    if (h != NULL && h->door != NULL)
-        tls_door_renew(h->door);
+    if (h != NULL && h->tls_supervisor != NULL)
+        tls_supervisor_renew(h->tls_supervisor);
 }
 
-void hosts_close(struct hosts *h)
+void listeners_close(struct listeners *h)
 {
     if (h == NULL)
         return;
-    tls_door_close(h->door);
+    tls_supervisor_stop(h->tls_supervisor);
     for (size_t i = 0; i < h->n_sockets; i++)
         (void)close(h->sockets[i]);
     sw_free(h);

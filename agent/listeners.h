@@ -5,21 +5,21 @@
 
 #include "agent/agent.h"
 
-struct hosts; /* opaque */
+struct listeners; /* opaque */
 struct http_server;
 
 /**
- * hosts_open() - listen at all of them
- * @out:    returned, release with hosts_close()
+ * listeners_open() - listen at all of them
+ * @out:    returned, release with listeners_close()
  * @http:   borrowed, must outlive it; listens on @socket already
  * @o:      borrowed
  * @socket: the API's own, which may be named once more
  *
  * Return: 0; SW_E_INVALID: an address, or a file for TLS, in words; -errno.
  */
-int hosts_open(struct hosts **out, uv_loop_t *loop, struct http_server *http,
-               const struct agent_options *o, const char *socket, struct sw_err *err);
-void hosts_renew(struct hosts *h); /* read the files for TLS again */
-void hosts_close(struct hosts *h);
+int listeners_open(struct listeners **out, uv_loop_t *loop, struct http_server *http,
+                   const struct agent_options *o, const char *socket, struct sw_err *err);
+void listeners_renew(struct listeners *h); /* read the files for TLS again */
+void listeners_close(struct listeners *h);
 
 #endif

@@ -86,7 +86,7 @@ static bool complete(struct options *o)
         log_error("can't start: %s", err.msg);
         return false;
     }
-    inherit_from_docker(o);
+    daemon_json_apply(o);
     for (size_t i = 0; i < o->a.n_warnings; i++)
         log_warn("%s", o->a.warnings[i]);
     sw_log_init("swarmd", (enum sw_log_level)o->log_level);
@@ -117,7 +117,7 @@ static int stop_all(const struct agent_options *o)
 {
     struct sw_err err = { 0 };
 
-    if (lock_state(o->state_dir, STOP_WAIT_MS, &err) == 0 && agent_halt(o, &err) == 0)
+    if (lock_state(o->state_dir, STOP_WAIT_MS, &err) == 0 && agent_stop_all(o, &err) == 0)
         return 0;
     if (err.code == SW_E_CONFLICT)
         (void)sw_err_set(&err, SW_E_CONFLICT, "swarmd still runs with %s: stop it first",

@@ -281,7 +281,7 @@ const struct sw_conf options_conf = {
 
 static int settle_containers(struct options *o, struct sw_err *err)
 {
-    struct box_defaults *d = &o->a.containers;
+    struct ctr_defaults *d = &o->a.containers;
     struct sw_ip ip;
 
     for (size_t i = 0; i < o->dns.n; i++)
@@ -293,7 +293,7 @@ static int settle_containers(struct options *o, struct sw_err *err)
         return sw_err_set(err, SW_E_INVALID, "ip: \"%s\" is no IPv4 address", o->ip);
     d->host_addr = o->ip != NULL ? sw_ip4_number(ip) : 0;
     for (size_t i = 0; i < o->ulimits.n; i++)
-        if (box_defaults_set_ulimit(d, o->ulimits.items[i], err) < 0)
+        if (ctr_defaults_set_ulimit(d, o->ulimits.items[i], err) < 0)
             return sw_err_wrap(err, "default-ulimit");
     return 0;
 }

@@ -53,7 +53,7 @@ static int remove_networks(const struct agent_options *o, struct sw_err *err)
     return r;
 }
 
-int agent_halt(const struct agent_options *o, struct sw_err *err)
+int agent_stop_all(const struct agent_options *o, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *bundles = sw_asprintf("%s/containers", o->state_dir);
     SW_CLEANUP(sw_free_ptr)
@@ -64,7 +64,7 @@ int agent_halt(const struct agent_options *o, struct sw_err *err)
 
     if (bundles == NULL || manager == NULL || netd == NULL)
         return sw_err_set(err, -ENOMEM, "stop all");
-    r = container_halt_all(bundles, o->cgroup_parent, CONTAINERS_MS, err);
+    r = container_stop_all(bundles, o->cgroup_parent, CONTAINERS_MS, err);
     end_listener(manager, "swarm-manager");
     end_listener(netd, "swarm-netd");
     if (remove_networks(o, &later) < 0 && r >= 0) {

@@ -6,12 +6,12 @@
 #include "agent/agent.h"
 
 /**
- * agent_halt() - containers, then swarm-manager and swarm-netd, then their networks and rules
+ * agent_stop_all() - containers, then swarm-manager and swarm-netd, then their networks and rules
  * @o: borrowed; the state directory must be locked
  *
  * State stays: the next swarmd starts the tasks again. Blocks, at most some five minutes.
  * Return: 0, or the first failure; all is tried.
  */
-int agent_halt(const struct agent_options *o, struct sw_err *err);
+int agent_stop_all(const struct agent_options *o, struct sw_err *err);
 
 #endif

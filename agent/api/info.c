@@ -28,7 +28,7 @@ struct counts {
     int total, running, paused, stopped;
 };
 
-static void count(void *arg, const struct node_box *t)
+static void count(void *arg, const struct container_view *t)
 {
     struct counts *c = arg;
 
@@ -96,7 +96,7 @@ void node_info(json_t *o, void *arg)
     (void)json_object_set_new(o, "ContainersRunning", json_integer(c.running));
     (void)json_object_set_new(o, "ContainersPaused", json_integer(c.paused));
     (void)json_object_set_new(o, "ContainersStopped", json_integer(c.stopped));
-    (void)json_object_set_new(o, "LoggingDriver", json_string(boxes_log_driver(n->boxes)));
+    (void)json_object_set_new(o, "LoggingDriver", json_string(ctr_table_log_driver(n->ctr_table)));
     (void)json_object_set_new(o, "CgroupVersion", json_string(version));
     add_security(json_object_get(o, "SecurityOptions"), n->host);
     (void)json_object_set_new(o, "Name", json_string(n->hostname));

@@ -99,17 +99,17 @@ static void container_event(const char *id, const char *action, const struct eve
                             size_t n_more, void *arg)
 {
     const struct agent_api_node *n = arg;
-    const struct box *b = boxes_find(n->boxes, id);
+    const struct ctr *b = ctr_table_find(n->ctr_table, id);
 
     if (b != NULL)
-        box_tell_event(b, action, more, n_more);
+        ctr_emit_event(b, action, more, n_more);
 }
 
 static void container_privileged(const char *id, void *arg)
 {
     const struct agent_api_node *n = arg;
 
-    box_let_route(boxes_find(n->boxes, id));
+    ctr_let_route(ctr_table_find(n->ctr_table, id));
 }
 
 const struct agent_api_ops agent_api_node_ops = {

@@ -5,7 +5,7 @@
 
 #include "agent/api/api.h"
 
-struct boxes;
+struct ctr_table;
 struct buildkit;
 struct builds;
 struct container_host;
@@ -14,7 +14,7 @@ struct image_store;
 struct image_swarm;
 struct member;
 struct net;
-struct plains;
+struct standalone_table;
 struct worker;
 
 #define AGENT_API_GROUP "swarm-users" /* may be absent; any other may not */
@@ -28,10 +28,10 @@ struct agent_api_node { /* all borrowed */
     const char *const *warnings; /* about its settings */
     size_t n_warnings;
     struct container_host *host;
-    struct boxes *boxes;
+    struct ctr_table *ctr_table;
     struct builds *builds;
     struct buildkit *buildkit;
-    struct plains *plains;
+    struct standalone_table *standalone_table;
     struct image_store *images;
     const struct image_swarm *swarm;
     struct net *net;

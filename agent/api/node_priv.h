@@ -15,9 +15,9 @@ void node_info(json_t *info, void *arg);
 
 /* ---- view.c ---- */
 
-struct node_box { /* a container as clients see it; borrowed for the call */
-    const Swarm__V1__BoxSpec *spec;
-    bool plain; /* run by hand; else a task's */
+struct container_view { /* a container as clients see it; borrowed for the call */
+    const Swarm__V1__ContainerConfig *spec;
+    bool standalone; /* run by hand; else a task's */
     const char *name, *container_id, *image_id, *bundle;
     const char *state;       /* "created", "running", "paused", "restarting", "exited" */
     bool running;            /* also while it is paused */
@@ -30,7 +30,7 @@ struct node_box { /* a container as clients see it; borrowed for the call */
     int64_t created_ns, started_ns, finished_ns;
     const char *health; /* "starting", "healthy", "unhealthy", also of a dead one; NULL: no check */
     unsigned health_failures;       /* in a row */
-    const struct box_probe *probes; /* the last ones, oldest first */
+    const struct ctr_probe *probes; /* the last ones, oldest first */
     size_t n_probes;
     Swarm__V1__PortConfig *const *asked; /* to publish, also by the mesh */
     size_t n_asked;
@@ -38,12 +38,12 @@ struct node_box { /* a container as clients see it; borrowed for the call */
     size_t n_ports;
 };
 /** node_each() - all that have been made, the oldest first among their kind. */
-void node_each(const struct agent_api_node *n, void (*visit)(void *arg, const struct node_box *b),
-               void *arg);
-/** node_plain() - the same for one alone, by its whole id. Return: false: it is none that people run
+void node_each(const struct agent_api_node *n,
+               void (*visit)(void *arg, const struct container_view *b), void *arg);
+/** node_standalone() - the same for one alone, by its whole id. Return: false: it is none that people run
  * by hand. */
-bool node_plain(const struct agent_api_node *n, const char *id,
-                void (*visit)(void *arg, const struct node_box *b), void *arg);
+bool node_standalone(const struct agent_api_node *n, const char *id,
+                     void (*visit)(void *arg, const struct container_view *b), void *arg);
 
 /* ---- inspect.c: containers as docker ps and docker inspect show them ---- */
 
@@ -56,7 +56,7 @@ struct node_found { /* one container by id, unique prefix or name */
     char bundle[512];
     struct container *container; /* borrowed until the loop's next turn; NULL: it has ended */
     bool tty;
-    bool plain; /* run by hand; else a task's */
+    bool standalone; /* run by hand; else a task's */
 };
 int node_container_find(const struct agent_api_node *n, const char *name, struct node_found *out,
                         struct sw_err *err);

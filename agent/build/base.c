@@ -231,7 +231,7 @@ static int from_stage(struct stage_work *w, const struct stage_work *parent, str
         return no_memory(err);
     memcpy(w->base, parent->base, sizeof(w->base));
     memcpy(w->key, parent->key, sizeof(w->key));
-    key_add(w->key, "FROM"); /* an ENTRYPOINT now takes the CMD of before away */
+    cache_key_add(w->key, "FROM"); /* an ENTRYPOINT now takes the CMD of before away */
     w->changed = parent->changed;
     w->said = parent->said;
     w->b->said += parent->said;
@@ -245,7 +245,7 @@ static int from_nothing(struct stage_work *w, const char *files, struct sw_err *
 
     w->image = from_scratch();
     w->changed = true;
-    key_begin(w->key, "scratch");
+    cache_key_begin(w->key, "scratch");
     config = json_object_get(w->image, "config");
     if (config == NULL ||
         (files != NULL &&
@@ -264,7 +264,7 @@ static int from_image(struct stage_work *w, const char *name, struct sw_err *err
         r = check_platform(w, st->platform, name, w->base, err);
     if (r == 0)
         r = build_document(w->b->all, w->base, &w->image, err);
-    key_begin(w->key, w->base);
+    cache_key_begin(w->key, w->base);
     return r;
 }
 

@@ -107,7 +107,7 @@ int builds_new(struct builds **out, const struct builds_options *o, struct sw_er
     all->dir = sw_asprintf("%s/work", o->dir);
     all->caches = sw_asprintf("%s/caches", o->dir);
     r = all->dir != NULL && all->caches != NULL
-            ? sw_turn_init(&all->turn, o->loop, builds_turn, all, err)
+            ? sw_turn_init(&all->turn, o->loop, builds_schedule, all, err)
             : sw_err_set(err, -ENOMEM, "builds");
     if (r == 0)
         r = usage_new(&all->usage, all, err);
@@ -169,8 +169,8 @@ static void build_free(struct build *b)
     dockerfile_fini(&b->file);
     questions_fini(b);
     remotes_fini(b);
-    if (b->pump != NULL)
-        pump_cancel(b->pump);
+    if (b->file_stream != NULL)
+        file_stream_cancel(b->file_stream);
     options_fini(&b->o);
     sw_free(b->tags);
     builds_remove_dir(b->all, b->dir);
@@ -226,9 +226,9 @@ static void on_context(void *arg, const struct sw_err *err)
     struct sw_err failed;
 
     b->context = NULL;
-    if (b->pump != NULL)
-        pump_cancel(b->pump);
-    b->pump = NULL;
+    if (b->file_stream != NULL)
+        file_stream_cancel(b->file_stream);
+    b->file_stream = NULL;
     if (err != NULL) {
         failed = *err;
         (void)sw_err_wrap(&failed, "read the build context");
@@ -242,8 +242,8 @@ static void on_drained(void *arg)
 {
     const struct build *b = arg;
 
-    if (b->pump != NULL)
-        pump_go_on(b->pump);
+    if (b->file_stream != NULL)
+        file_stream_resume(b->file_stream);
     else if (b->o.remote == NULL)
         b->events->drained(b->arg);
 }

@@ -14,7 +14,7 @@
 #include "common/base/list.h"
 #include "common/base/strs.h"
 
-struct boxes;
+struct ctr_table;
 struct builds; /* all of a node; opaque */
 struct build;  /* one; opaque */
 struct image_ref;
@@ -25,7 +25,7 @@ struct uv_loop_s;
 struct builds_options {
     struct uv_loop_s *loop; /* all borrowed */
     struct image_store *images;
-    struct boxes *boxes;
+    struct ctr_table *ctr_table;
     const char *dir; /* for work in progress, and what commands keep for the next time; copied */
     uint64_t keep_bytes; /* of what builds leave for the next ones; 0: a tenth of the disk */
     /** fetch_image() - get an image that is not here. @auth: X-Registry-Auth, may be NULL. @newest:

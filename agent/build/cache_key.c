@@ -6,7 +6,7 @@
 #include "common/base/id.h"
 #include "common/crypto/secret.h"
 
-void key_begin(char key[BUILD_KEY_CHARS + 1], const char *what)
+void cache_key_begin(char key[BUILD_KEY_CHARS + 1], const char *what)
 {
     uint8_t digest[SW_SHA256_BYTES];
 
@@ -14,7 +14,7 @@ void key_begin(char key[BUILD_KEY_CHARS + 1], const char *what)
     sw_hex(digest, sizeof(digest), key);
 }
 
-void key_add(char key[BUILD_KEY_CHARS + 1], const char *what)
+void cache_key_add(char key[BUILD_KEY_CHARS + 1], const char *what)
 {
     uint8_t digest[SW_SHA256_BYTES];
     struct sw_sha256 s;

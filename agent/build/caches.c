@@ -65,7 +65,7 @@ int cache_take(struct stage_work *w, const char *id, enum cache_sharing how, cha
     const struct builds *all = w->b->all;
     char key[BUILD_KEY_CHARS + 1];
 
-    key_begin(key, id);
+    cache_key_begin(key, id);
     for (unsigned i = 0;; i++) {
         SW_CLEANUP(sw_free_ptr)
         char *at = i == 0 ? sw_asprintf("%s/%s", all->caches, key)

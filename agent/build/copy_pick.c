@@ -30,14 +30,14 @@ static void add_rule(struct sw_buf *text, const char *pattern)
     sw_buf_printf(text, "%s./%s\n", back ? "!" : "", pattern + back);
 }
 
-static int read_rules(const struct place *p, const char *only, struct sw_ignore **out,
+static int read_rules(const struct copy_step *p, const char *only, struct sw_ignore **out,
                       struct sw_err *err)
 {
     const struct instruction *in = &p->in_words;
-    const char *keep = instruction_flag(in, "keep-git-dir");
+    const char *commit = instruction_flag(in, "keep-git-dir");
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
-    if (p->repository && (keep == NULL || strcasecmp(keep, "false") == 0))
+    if (p->repository && (commit == NULL || strcasecmp(commit, "false") == 0))
         sw_buf_puts(&text, ".git\n");
 
     if (only != NULL)
@@ -111,7 +111,8 @@ static int keep_list(const struct sw_buf *b, struct sw_err *err)
     return r < 0 ? sw_err_errno(err, -r, "copy files") : fd;
 }
 
-int place_pick(const struct place *p, struct place_item *item, const char *only, struct sw_err *err)
+int copy_step_pick(const struct copy_step *p, struct copy_step_item *item, const char *only,
+                   struct sw_err *err)
 {
     struct pick k = { NULL, SW_BUF_INIT };
     bool any = false;
@@ -121,7 +122,7 @@ int place_pick(const struct place *p, struct place_item *item, const char *only,
     if (r < 0 || k.rules == NULL)
         return r;
     if (!item->from.folder) {
-        r = sw_ignore_has(k.rules, item->name) ? PLACE_LEFT_OUT : 0;
+        r = sw_ignore_has(k.rules, item->name) ? COPY_STEP_LEFT_OUT : 0;
     } else {
         fd = fcntl(item->from.dir, F_DUPFD_CLOEXEC, 3);
         r = fd < 0 ? -errno : walk(&k, fd, "", 0, &any);
@@ -131,7 +132,7 @@ int place_pick(const struct place *p, struct place_item *item, const char *only,
             r = sw_err_errno(err, -r, "copy files");
         else if (k.out.len > 0)
             r = item->without = keep_list(&k.out, err);
-        r = r < 0 ? r : (any ? 0 : PLACE_LEFT_OUT);
+        r = r < 0 ? r : (any ? 0 : COPY_STEP_LEFT_OUT);
     }
     sw_ignore_free(k.rules);
     sw_buf_fini(&k.out);

@@ -18,12 +18,12 @@
 
 #define QUEUE_HIGH ((size_t)1 << 20)
 
-static void test_next(struct place *p);
-static void move_next(struct place *p);
+static void test_next(struct copy_step *p);
+static void move_next(struct copy_step *p);
 
 /* ---- the end -------------------------------------------------------------------------------- */
 
-static void place_free(struct place *p)
+static void copy_step_free(struct copy_step *p)
 {
     for (size_t i = 0; i < p->n_items; i++) {
         source_fini(&p->items[i].from);
@@ -46,64 +46,64 @@ static void place_free(struct place *p)
     sw_free(p);
 }
 
-static void finish(struct place *p, const struct sw_err *err)
+static void finish(struct copy_step *p, const struct sw_err *err)
 {
-    const struct place_events *events = p->events;
+    const struct copy_step_events *events = p->events;
     void *arg = p->arg;
     bool changed = p->changed;
     struct sw_err copy = err != NULL ? *err : (struct sw_err){ 0 };
 
-    place_free(p); /* unmounts the files: the layer can be read now */
+    copy_step_free(p); /* unmounts the files: the layer can be read now */
     events->done(arg, changed, err != NULL ? &copy : NULL);
 }
 
-static void stop_copies(struct place *p)
+static void stop_copies(struct copy_step *p)
 {
     if (p->in != NULL)
         copy_cancel(p->in);
-    if (p->pump != NULL)
-        pump_cancel(p->pump);
+    if (p->file_stream != NULL)
+        file_stream_cancel(p->file_stream);
     p->in = NULL;
-    p->pump = NULL;
+    p->file_stream = NULL;
 }
 
-static void fail(struct place *p, const struct sw_err *err)
+static void fail(struct copy_step *p, const struct sw_err *err)
 {
     stop_copies(p);
     finish(p, err);
 }
 
-void place_cancel(struct place *p)
+void copy_step_cancel(struct copy_step *p)
 {
     stop_copies(p);
     p->canceled = true;
     if (!p->working)
-        place_free(p);
+        copy_step_free(p);
 }
 
 /* ---- bytes from one place to the other ------------------------------------------------------- */
 
 static void on_drained(void *arg)
 {
-    struct place *p = arg;
+    struct copy_step *p = arg;
 
-    if (p->pump != NULL)
-        pump_go_on(p->pump);
+    if (p->file_stream != NULL)
+        file_stream_resume(p->file_stream);
 }
 
 static void on_data(void *arg, const void *data, size_t len)
 {
-    struct place *p = arg;
+    struct copy_step *p = arg;
 
     if (copy_write(p->in, data, len) <= QUEUE_HIGH)
-        pump_go_on(p->pump);
+        file_stream_resume(p->file_stream);
 }
 
 static void on_all_read(void *arg, const struct sw_err *err)
 {
-    struct place *p = arg;
+    struct copy_step *p = arg;
 
-    p->pump = NULL;
+    p->file_stream = NULL;
     if (err == NULL) {
         copy_write_end(p->in);
         return;
@@ -115,12 +115,12 @@ static void on_all_read(void *arg, const struct sw_err *err)
 
 static void on_opened(uv_work_t *work, int status)
 {
-    struct place *p = work->data;
+    struct copy_step *p = work->data;
 
     (void)status;
     p->working = false;
     if (p->canceled) {
-        place_free(p);
+        copy_step_free(p);
     } else if (p->result < 0) {
         finish(p, &p->err);
     } else {
@@ -129,27 +129,27 @@ static void on_opened(uv_work_t *work, int status)
     }
 }
 
-static void open_target(struct place *p)
+static void open_target(struct copy_step *p)
 {
     p->working = true;
-    (void)uv_queue_work(p->loop, &p->work, place_open, on_opened);
+    (void)uv_queue_work(p->loop, &p->work, copy_step_open, on_opened);
 }
 
 /* ---- is it an archive, or does it only look like one? ---------------------------------------- */
 
 static void on_tested(void *arg, const struct sw_err *err)
 {
-    struct place *p = arg;
+    struct copy_step *p = arg;
 
     p->in = NULL;
-    if (p->pump != NULL)
-        pump_cancel(p->pump);
-    p->pump = NULL;
+    if (p->file_stream != NULL)
+        file_stream_cancel(p->file_stream);
+    p->file_stream = NULL;
     p->items[p->at++].archive = err == NULL;
     test_next(p);
 }
 
-static void summed_up(struct place *p)
+static void summed_up(struct copy_step *p)
 {
     uint8_t digest[SW_SHA256_BYTES];
     char hex[2 * SW_SHA256_BYTES + 1];
@@ -159,15 +159,15 @@ static void summed_up(struct place *p)
     if (p->events->found(p->arg, hex))
         open_target(p);
     else
-        place_free(p);
+        copy_step_free(p);
 }
 
-static void test_next(struct place *p)
+static void test_next(struct copy_step *p)
 {
     const struct copy_events in = { .drained = on_drained, .done = on_tested, .arg = p };
     const struct copy_events ev = { .data = on_data, .done = on_all_read, .arg = p };
     struct copy_options o = { .loop = p->loop, .unpackers = p->unpackers, .in = true };
-    const struct place_item *item;
+    const struct copy_step_item *item;
     struct sw_err err;
 
     while (p->at < p->n_items && !p->items[p->at].archive)
@@ -181,18 +181,18 @@ static void test_next(struct place *p)
     o.dir = fcntl(item->from.dir, F_DUPFD_CLOEXEC, 3);
     o.root = fcntl(item->from.dir, F_DUPFD_CLOEXEC, 3);
     if (copy_start(&p->in, &o, &in, &err) < 0 ||
-        pump_start(&p->pump, p->loop, item->from.dir, item->from.name, &ev, &err) < 0)
+        file_stream_start(&p->file_stream, p->loop, item->from.dir, item->from.name, &ev, &err) < 0)
         fail(p, &err);
 }
 
 static void on_looked(uv_work_t *work, int status)
 {
-    struct place *p = work->data;
+    struct copy_step *p = work->data;
 
     (void)status;
     p->working = false;
     if (p->canceled)
-        place_free(p);
+        copy_step_free(p);
     else if (p->result < 0)
         finish(p, &p->err);
     else
@@ -203,7 +203,7 @@ static void on_looked(uv_work_t *work, int status)
 
 static void on_moved_in(void *arg, const struct sw_err *err)
 {
-    struct place *p = arg;
+    struct copy_step *p = arg;
 
     p->in = NULL;
     if (err != NULL) {
@@ -215,7 +215,7 @@ static void on_moved_in(void *arg, const struct sw_err *err)
     move_next(p);
 }
 
-static int unpack_in(struct place *p, const struct place_item *item, struct sw_err *err)
+static int unpack_in(struct copy_step *p, const struct copy_step_item *item, struct sw_err *err)
 {
     const struct copy_events ev = { .drained = on_drained, .done = on_moved_in, .arg = p };
     struct copy_options o = { .loop = p->loop,
@@ -236,22 +236,22 @@ static int unpack_in(struct place *p, const struct place_item *item, struct sw_e
 
 static void on_laid(uv_work_t *work, int status)
 {
-    struct place *p = work->data;
+    struct copy_step *p = work->data;
 
     (void)status;
     p->working = false;
     if (p->canceled)
-        place_free(p);
+        copy_step_free(p);
     else if (p->result < 0)
         finish(p, &p->err);
     else
         move_next(p);
 }
 
-static void move_next(struct place *p)
+static void move_next(struct copy_step *p)
 {
     const struct copy_events ev = { .data = on_data, .done = on_all_read, .arg = p };
-    const struct place_item *item = &p->items[p->at];
+    const struct copy_step_item *item = &p->items[p->at];
     struct sw_err err;
 
     if (p->at == p->n_items) {
@@ -261,9 +261,10 @@ static void move_next(struct place *p)
     p->changed = true;
     if (!item->archive) {
         p->working = true;
-        (void)uv_queue_work(p->loop, &p->work, place_lay, on_laid);
+        (void)uv_queue_work(p->loop, &p->work, copy_step_write, on_laid);
     } else if (unpack_in(p, item, &err) < 0 ||
-               pump_start(&p->pump, p->loop, item->from.dir, item->from.name, &ev, &err) < 0) {
+               file_stream_start(&p->file_stream, p->loop, item->from.dir, item->from.name, &ev,
+                                 &err) < 0) {
         fail(p, &err);
     }
 }
@@ -276,23 +277,23 @@ static void add_all(struct sw_strs *out, const char *const *v, size_t n)
         sw_strs_add(out, v[i]);
 }
 
-int place_start(struct place **out, const struct place_options *o,
-                const struct place_events *events, void *arg, struct sw_err *err)
+int copy_step_start(struct copy_step **out, const struct copy_step_options *o,
+                    const struct copy_step_events *events, void *arg, struct sw_err *err)
 {
-    struct place *p = sw_calloc(1, sizeof(*p));
+    struct copy_step *p = sw_calloc(1, sizeof(*p));
 
     if (p == NULL)
         return sw_err_set(err, -ENOMEM, "copy files");
-    *p = (struct place){ .loop = o->loop,
-                         .unpackers = o->unpackers,
-                         .events = events,
-                         .arg = arg,
-                         .source = -1,
-                         .root = -1,
-                         .dir = sw_strdup(o->dir),
-                         .context = sw_strdup(o->context),
-                         .workdir = sw_strdup(o->workdir),
-                         .owed = sw_strdup(o->owed) };
+    *p = (struct copy_step){ .loop = o->loop,
+                             .unpackers = o->unpackers,
+                             .events = events,
+                             .arg = arg,
+                             .source = -1,
+                             .root = -1,
+                             .dir = sw_strdup(o->dir),
+                             .context = sw_strdup(o->context),
+                             .workdir = sw_strdup(o->workdir),
+                             .owed = sw_strdup(o->owed) };
     add_all(&p->lower, o->lower, o->n_lower);
     add_all(&p->from, o->from, o->n_from);
     if (o->remotes != NULL)
@@ -302,7 +303,7 @@ int place_start(struct place **out, const struct place_options *o,
     if (p->dir == NULL || p->workdir == NULL || (o->context != NULL && p->context == NULL) ||
         sw_strs_failed(&p->lower) || sw_strs_failed(&p->from) || sw_strs_failed(&p->remotes) ||
         instruction_copy(o->in, &p->in_words, err) < 0) {
-        place_free(p);
+        copy_step_free(p);
         return sw_err_set(err, -ENOMEM, "copy files");
     }
     *out = p;
@@ -311,5 +312,5 @@ int place_start(struct place **out, const struct place_options *o,
         return 0;
     }
     p->working = true;
-    return uv_queue_work(p->loop, &p->work, place_look, on_looked);
+    return uv_queue_work(p->loop, &p->work, copy_step_look, on_looked);
 }

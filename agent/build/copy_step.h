@@ -14,11 +14,11 @@
 #include "common/base/err.h"
 
 struct instruction;
-struct place; /* opaque */
+struct copy_step; /* opaque */
 struct unpackers;
 struct uv_loop_s;
 
-struct place_options {
+struct copy_step_options {
     struct uv_loop_s *loop;      /* borrowed */
     struct unpackers *unpackers; /* image_unpackers() */
     const char *dir;             /* an empty folder to work in; copied */
@@ -35,7 +35,7 @@ struct place_options {
     const char *owed;             /* another folder that shall be there; NULL: none. Copied */
 };
 
-struct place_events {
+struct copy_step_events {
     /** found() - the sum of all that is to be copied, in hex. Return: false: it is known already;
      * @arg hears no more, and the place is gone. Not called for WORKDIR. */
     bool (*found)(void *arg, const char *sum);
@@ -43,10 +43,10 @@ struct place_events {
     void (*done)(void *arg, bool changed, const struct sw_err *err);
 };
 
-/** place_start() - Return: 0; -ENOMEM. */
-int place_start(struct place **out, const struct place_options *o,
-                const struct place_events *events, void *arg, struct sw_err *err);
-/** place_cancel() - no event follows. What it works on must stay for a moment: it is freed later. */
-void place_cancel(struct place *p);
+/** copy_step_start() - Return: 0; -ENOMEM. */
+int copy_step_start(struct copy_step **out, const struct copy_step_options *o,
+                    const struct copy_step_events *events, void *arg, struct sw_err *err);
+/** copy_step_cancel() - no event follows. What it works on must stay for a moment: it is freed later. */
+void copy_step_cancel(struct copy_step *p);
 
 #endif

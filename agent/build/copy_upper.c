@@ -30,7 +30,7 @@ static char *path_in_layer(int folder)
     return n < 0 ? NULL : sw_strndup(path, (size_t)n);
 }
 
-int place_leave_image(struct place *p, struct sw_err *err)
+int copy_step_leave_image(struct copy_step *p, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *upper = sw_asprintf("%s/upper", p->dir);
     SW_CLEANUP(sw_strs_fini) struct sw_strs paths = { 0 };

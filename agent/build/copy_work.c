@@ -22,8 +22,8 @@
 #include "common/base/fd.h"
 #include "common/io/file.h"
 
-int place_open_layers(const char *dir, const struct sw_strs *layers, const char *name,
-                      struct sw_err *err)
+int copy_step_open_layers(const char *dir, const struct sw_strs *layers, const char *name,
+                          struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *upper = sw_asprintf("%s/%s", dir, name);
     SW_CLEANUP(sw_free_ptr) char *work = sw_asprintf("%s/%s-work", dir, name);
@@ -51,18 +51,18 @@ int place_open_layers(const char *dir, const struct sw_strs *layers, const char 
 
 /* ---- sources -------------------------------------------------------------------------------- */
 
-static struct place_item *add_item(struct place *p)
+static struct copy_step_item *add_item(struct copy_step *p)
 {
-    struct place_item *v = sw_realloc(p->items, (p->n_items + 1) * sizeof(*v));
+    struct copy_step_item *v = sw_realloc(p->items, (p->n_items + 1) * sizeof(*v));
 
     if (v == NULL)
         return NULL;
     p->items = v;
-    v[p->n_items] = (struct place_item){ .from = { .dir = -1 }, .without = -1, .to = -1 };
+    v[p->n_items] = (struct copy_step_item){ .from = { .dir = -1 }, .without = -1, .to = -1 };
     return &v[p->n_items++];
 }
 
-bool place_is_packed(const struct source *s)
+bool copy_step_is_packed(const struct source *s)
 {
     static const struct {
         const char *magic;
@@ -89,16 +89,16 @@ bool place_is_packed(const struct source *s)
     return false;
 }
 
-static bool flag_is(const struct place *p, const char *name, const char *value)
+static bool flag_is(const struct copy_step *p, const char *name, const char *value)
 {
     const char *flag = instruction_flag(&p->in_words, name);
 
     return flag != NULL && strcasecmp(flag, value) == 0;
 }
 
-static void drop_last(struct place *p)
+static void drop_last(struct copy_step *p)
 {
-    struct place_item *item = &p->items[--p->n_items];
+    struct copy_step_item *item = &p->items[--p->n_items];
 
     source_fini(&item->from);
     sw_close_ptr(&item->without);
@@ -106,11 +106,11 @@ static void drop_last(struct place *p)
     p->dropped = true;
 }
 
-/* @only: as of place_pick() */
-static int add_source(struct place *p, int root, const char *path, const char *only,
+/* @only: as of copy_step_pick() */
+static int add_source(struct copy_step *p, int root, const char *path, const char *only,
                       struct sw_err *err)
 {
-    struct place_item *item = add_item(p);
+    struct copy_step_item *item = add_item(p);
     const char *slash = strrchr(path, '/');
     int r;
 
@@ -121,16 +121,16 @@ static int add_source(struct place *p, int root, const char *path, const char *o
     if (r == 0 && item->name == NULL)
         r = sw_err_set(err, -ENOMEM, "copy files");
     if (r == 0)
-        r = place_pick(p, item, only, err);
-    if (r == PLACE_LEFT_OUT)
+        r = copy_step_pick(p, item, only, err);
+    if (r == COPY_STEP_LEFT_OUT)
         drop_last(p);
     else if (r == 0 && p->in_words.kind == INSTRUCTION_ADD && !flag_is(p, "unpack", "false"))
-        item->archive = place_is_packed(&item->from);
+        item->archive = copy_step_is_packed(&item->from);
     return r < 0 ? r : 0;
 }
 
 /* "<<EOF": a file that stands in the Dockerfile itself. */
-static int add_document(struct place *p, const char *word, struct sw_err *err)
+static int add_document(struct copy_step *p, const char *word, struct sw_err *err)
 {
     const char *name = word + 2 + (word[2] == '-');
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/docs", p->dir);
@@ -162,7 +162,7 @@ static bool has_wildcard(const char *s)
 }
 
 /* COPY --parents: "a/./b/c.txt" is "b/c.txt" of "a", and of all without a "/./". */
-static int look_with_parents(struct place *p, const char *word, struct sw_err *err)
+static int look_with_parents(struct copy_step *p, const char *word, struct sw_err *err)
 {
     const char *pivot = strstr(word, "/./");
     const char *only = pivot != NULL ? pivot + 3 : word;
@@ -183,7 +183,7 @@ static int look_with_parents(struct place *p, const char *word, struct sw_err *e
 }
 
 /* Archives from elsewhere stay as they are, unless that is said. */
-static int add_remote(struct place *p, const char *word, struct sw_err *err)
+static int add_remote(struct copy_step *p, const char *word, struct sw_err *err)
 {
     const struct sw_strs *all = &p->remotes;
     size_t i = 0;
@@ -199,9 +199,9 @@ static int add_remote(struct place *p, const char *word, struct sw_err *err)
     if (fd < 0)
         return sw_err_errno(err, errno, "open %.300s", word);
     p->repository = address_kind(word) == ADDRESS_REPOSITORY;
-    r = add_source(p, fd, p->repository ? all->v[i + 2] : BRING_FILE, NULL, err);
+    r = add_source(p, fd, p->repository ? all->v[i + 2] : FETCH_URL_FILE, NULL, err);
     if (r == 0 && !p->repository && p->n_items > 0) {
-        struct place_item *item = &p->items[p->n_items - 1];
+        struct copy_step_item *item = &p->items[p->n_items - 1];
 
         sw_free(item->name);
         item->name = sw_strdup(all->v[i + 2]);
@@ -212,7 +212,7 @@ static int add_remote(struct place *p, const char *word, struct sw_err *err)
     return r;
 }
 
-static int look_for(struct place *p, const char *word, struct sw_err *err)
+static int look_for(struct copy_step *p, const char *word, struct sw_err *err)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
     int r;
@@ -239,7 +239,7 @@ static bool names_folder(const char *path)
     return *last == '\0' || strcmp(last, ".") == 0 || strcmp(last, "..") == 0;
 }
 
-static int look(struct place *p, struct sw_err *err)
+static int look(struct copy_step *p, struct sw_err *err)
 {
     const struct sw_strs *args = &p->in_words.args;
     const char *to = args->v[args->n - 1];
@@ -248,7 +248,7 @@ static int look(struct place *p, struct sw_err *err)
     p->keep_owner = instruction_flag(&p->in_words, "from") != NULL &&
                     instruction_flag(&p->in_words, "chown") == NULL;
     p->source = p->context != NULL ? open(p->context, O_PATH | O_DIRECTORY | O_CLOEXEC)
-                                   : place_open_layers(p->dir, &p->from, "from", err);
+                                   : copy_step_open_layers(p->dir, &p->from, "from", err);
     if (p->source < 0)
         return p->context != NULL ? sw_err_errno(err, errno, "open the build context") : p->source;
     for (size_t i = 0; r == 0 && i + 1 < args->n; i++)
@@ -265,26 +265,26 @@ static int look(struct place *p, struct sw_err *err)
     return 0;
 }
 
-static int sum_up(struct place *p, struct sw_err *err)
+static int sum_up(struct copy_step *p, struct sw_err *err)
 {
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < p->n_items; i++) {
-        const struct place_item *item = &p->items[i];
-        const struct sum_options o = { .owners = p->keep_owner,
-                                       .kept = p->context != NULL,
-                                       .without = item->without,
-                                       .stop = &p->canceled };
+        const struct copy_step_item *item = &p->items[i];
+        const struct tree_digest_options o = { .owners = p->keep_owner,
+                                               .kept = p->context != NULL,
+                                               .without = item->without,
+                                               .stop = &p->canceled };
 
         sw_sha256_add(&p->sum, item->name, strlen(item->name) + 1);
-        r = sum_files(&p->sum, item->from.dir, item->from.name, &o, err);
+        r = tree_digest(&p->sum, item->from.dir, item->from.name, &o, err);
     }
     return r;
 }
 
-void place_look(uv_work_t *work)
+void copy_step_look(uv_work_t *work)
 {
-    struct place *p = work->data;
+    struct copy_step *p = work->data;
 
     p->result = look(p, &p->err);
     if (p->result == 0)
@@ -294,7 +294,7 @@ void place_look(uv_work_t *work)
 /* ---- targets -------------------------------------------------------------------------------- */
 
 /* Return: descriptor of the folder, whose new parts belong to whom the files do. */
-static int make_folders(struct place *p, const char *path, struct sw_err *err)
+static int make_folders(struct copy_step *p, const char *path, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *at = sw_strdup(path);
     int fd;
@@ -326,7 +326,7 @@ static int make_folders(struct place *p, const char *path, struct sw_err *err)
     return fd < 0 ? sw_err_errno(err, -fd, "open the folder %.200s", path) : fd;
 }
 
-static int make_folder(struct place *p, const char *path, struct sw_err *err)
+static int make_folder(struct copy_step *p, const char *path, struct sw_err *err)
 {
     int fd = make_folders(p, path, err);
 
@@ -335,7 +335,7 @@ static int make_folder(struct place *p, const char *path, struct sw_err *err)
     return fd < 0 ? fd : 0;
 }
 
-static bool is_folder(const struct place *p, const char *path)
+static bool is_folder(const struct copy_step *p, const char *path)
 {
     int fd = names_folder(path) ? -1 : inroot_open(p->root, path, O_PATH | O_DIRECTORY, 0);
 
@@ -344,7 +344,8 @@ static bool is_folder(const struct place *p, const char *path)
     return fd >= 0 || names_folder(path);
 }
 
-static int set_target(struct place *p, struct place_item *item, const char *to, struct sw_err *err)
+static int set_target(struct copy_step *p, struct copy_step_item *item, const char *to,
+                      struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = sw_strdup(to);
     char *slash = dir != NULL ? strrchr(dir, '/') : NULL;
@@ -366,7 +367,7 @@ static int set_target(struct place *p, struct place_item *item, const char *to, 
 }
 
 /* "node", "1000", "node:staff": who has no group named has the one of the same name or number. */
-static int set_owner(struct place *p, const char *chown, struct sw_err *err)
+static int set_owner(struct copy_step *p, const char *chown, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *who = NULL;
     struct user u;
@@ -385,7 +386,7 @@ static int set_owner(struct place *p, const char *chown, struct sw_err *err)
 }
 
 /* "0755", "u=rwX,go=rX" */
-static int set_mode(struct place *p, const char *chmod, struct sw_err *err)
+static int set_mode(struct copy_step *p, const char *chmod, struct sw_err *err)
 {
     char *end = NULL;
     unsigned long mode = chmod != NULL ? strtoul(chmod, &end, 8) : 0;
@@ -401,7 +402,7 @@ static int set_mode(struct place *p, const char *chmod, struct sw_err *err)
     return 0;
 }
 
-static int open_all(struct place *p, struct sw_err *err)
+static int open_all(struct copy_step *p, struct sw_err *err)
 {
     const struct instruction *in = &p->in_words;
     const char *word = in->args.v[in->args.n - 1];
@@ -411,7 +412,7 @@ static int open_all(struct place *p, struct sw_err *err)
 
     if (to == NULL)
         return sw_err_set(err, -ENOMEM, "copy files");
-    p->root = place_open_layers(p->dir, &p->lower, "upper", err);
+    p->root = copy_step_open_layers(p->dir, &p->lower, "upper", err);
     if (p->root < 0)
         return p->root;
     r = p->owed != NULL ? make_folder(p, p->owed, err) : 0;
@@ -422,35 +423,35 @@ static int open_all(struct place *p, struct sw_err *err)
         r = set_mode(p, instruction_flag(in, "chmod"), err);
     for (size_t i = 0; r == 0 && i < p->n_items; i++)
         r = set_target(p, &p->items[i], to, err);
-    return r == 0 ? place_leave_image(p, err) : r;
+    return r == 0 ? copy_step_leave_image(p, err) : r;
 }
 
-void place_open(uv_work_t *work)
+void copy_step_open(uv_work_t *work)
 {
-    struct place *p = work->data;
+    struct copy_step *p = work->data;
 
     p->result = open_all(p, &p->err);
 }
 
 /* ---- from the ones to the others ------------------------------------------------------------- */
 
-void place_lay(uv_work_t *work)
+void copy_step_write(uv_work_t *work)
 {
-    struct place *p = work->data;
+    struct copy_step *p = work->data;
 
     for (p->result = 0; p->at < p->n_items && !p->items[p->at].archive; p->at++) {
-        const struct place_item *item = &p->items[p->at];
-        const struct lay_options o = { .to = item->to,
-                                       .as = item->as,
-                                       .keep_owner = p->keep_owner,
-                                       .uid = p->uid,
-                                       .gid = p->gid,
-                                       .chmod = p->chmod,
-                                       .mode = p->mode,
-                                       .without = item->without,
-                                       .stop = &p->canceled };
+        const struct copy_step_item *item = &p->items[p->at];
+        const struct tree_copy_options o = { .to = item->to,
+                                             .as = item->as,
+                                             .keep_owner = p->keep_owner,
+                                             .uid = p->uid,
+                                             .gid = p->gid,
+                                             .chmod = p->chmod,
+                                             .mode = p->mode,
+                                             .without = item->without,
+                                             .stop = &p->canceled };
 
-        p->result = lay_files(item->from.dir, item->from.name, &o, &p->err);
+        p->result = tree_copy(item->from.dir, item->from.name, &o, &p->err);
         if (p->result < 0)
             return;
     }

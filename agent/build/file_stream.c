@@ -8,7 +8,7 @@
 #include "agent/container/copy.h"
 #include "common/base/alloc.h"
 
-struct pump {
+struct file_stream {
     uv_fs_t req;
     uv_loop_t *loop;
     struct copy_events events;
@@ -17,7 +17,7 @@ struct pump {
     char block[256 << 10];
 };
 
-static void pump_free(struct pump *p)
+static void file_stream_free(struct file_stream *p)
 {
     (void)close(p->fd);
     sw_free(p);
@@ -25,7 +25,7 @@ static void pump_free(struct pump *p)
 
 static void on_read(uv_fs_t *req)
 {
-    struct pump *p = req->data;
+    struct file_stream *p = req->data;
     ssize_t n = req->result;
     struct copy_events ev = p->events;
     struct sw_err err;
@@ -33,18 +33,18 @@ static void on_read(uv_fs_t *req)
     uv_fs_req_cleanup(req);
     p->reading = false;
     if (p->canceled) {
-        pump_free(p);
+        file_stream_free(p);
     } else if (n > 0) {
         ev.data(ev.arg, p->block, (size_t)n);
     } else {
         if (n < 0)
             (void)sw_err_set(&err, (int)n, "read an archive: %s", uv_strerror((int)n));
-        pump_free(p);
+        file_stream_free(p);
         ev.done(ev.arg, n < 0 ? &err : NULL);
     }
 }
 
-void pump_go_on(struct pump *p)
+void file_stream_resume(struct file_stream *p)
 {
     uv_buf_t buf = uv_buf_init(p->block, sizeof(p->block));
 
@@ -54,14 +54,14 @@ void pump_go_on(struct pump *p)
     (void)uv_fs_read(p->loop, &p->req, p->fd, &buf, 1, -1, on_read);
 }
 
-int pump_start(struct pump **out, uv_loop_t *loop, int dir, const char *name,
-               const struct copy_events *events, struct sw_err *err)
+int file_stream_start(struct file_stream **out, uv_loop_t *loop, int dir, const char *name,
+                      const struct copy_events *events, struct sw_err *err)
 {
-    struct pump *p = sw_malloc(sizeof(*p));
+    struct file_stream *p = sw_malloc(sizeof(*p));
 
     if (p == NULL)
         return sw_err_set(err, -ENOMEM, "read an archive");
-    *p = (struct pump){ .loop = loop, .events = *events };
+    *p = (struct file_stream){ .loop = loop, .events = *events };
     p->req.data = p;
     p->fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
     if (p->fd < 0) {
@@ -69,13 +69,13 @@ int pump_start(struct pump **out, uv_loop_t *loop, int dir, const char *name,
         return sw_err_errno(err, errno, "read an archive");
     }
     *out = p;
-    pump_go_on(p);
+    file_stream_resume(p);
     return 0;
 }
 
-void pump_cancel(struct pump *p)
+void file_stream_cancel(struct file_stream *p)
 {
     p->canceled = true;
     if (!p->reading)
-        pump_free(p);
+        file_stream_free(p);
 }

@@ -8,13 +8,13 @@
 #include "common/base/err.h"
 
 struct copy_events;
-struct pump; /* opaque */
+struct file_stream; /* opaque */
 
-/** pump_start() - @dir, @name: of the file. @events: copied; data() and done() are called. Return: 0;
+/** file_stream_start() - @dir, @name: of the file. @events: copied; data() and done() are called. Return: 0;
  * -errno. */
-int pump_start(struct pump **out, uv_loop_t *loop, int dir, const char *name,
-               const struct copy_events *events, struct sw_err *err);
-void pump_go_on(struct pump *p); /* after each data() */
-void pump_cancel(struct pump *p);
+int file_stream_start(struct file_stream **out, uv_loop_t *loop, int dir, const char *name,
+                      const struct copy_events *events, struct sw_err *err);
+void file_stream_resume(struct file_stream *p); /* after each data() */
+void file_stream_cancel(struct file_stream *p);
 
 #endif

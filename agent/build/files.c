@@ -15,15 +15,15 @@
 
 void files_cancel(struct stage_work *w)
 {
-    if (w->place != NULL)
-        place_cancel(w->place);
-    if (w->keep != NULL) /* before its files go */
-        keep_cancel(w->keep);
+    if (w->copy_step != NULL)
+        copy_step_cancel(w->copy_step);
+    if (w->commit != NULL) /* before its files go */
+        commit_cancel(w->commit);
     if (w->run != NULL)
         run_end(w->run);
-    w->place = NULL;
+    w->copy_step = NULL;
     w->run = NULL;
-    w->keep = NULL;
+    w->commit = NULL;
 }
 
 static bool counts(const struct stage_work *w)
@@ -58,7 +58,7 @@ static void on_kept(void *arg, const char *image, const struct sw_err *err)
 {
     struct stage_work *w = arg;
 
-    w->keep = NULL;
+    w->commit = NULL;
     if (w->run != NULL) {
         run_end(w->run);
         w->run = NULL;
@@ -92,7 +92,7 @@ static void keep_files(struct stage_work *w, char *upper, const char *created_by
 
 static void on_started(void *arg, const char *id)
 {
-    tell_running(arg, id);
+    build_report_running(arg, id);
 }
 
 static void on_output(void *arg, int stream, const void *p, size_t len)
@@ -129,7 +129,7 @@ static int begin_run(struct stage_work *w, struct sw_err *err)
 {
     static const struct run_events events = { on_started, on_output, on_ran };
     struct run_options o = { .loop = w->b->all->o.loop,
-                             .boxes = w->b->all->o.boxes,
+                             .ctr_table = w->b->all->o.ctr_table,
                              .files = &w->files,
                              .all = &w->b->all->runs };
     int r = run_spec(w, &o.spec, err);
@@ -176,12 +176,12 @@ static bool on_found(void *arg, const char *sum)
     struct stage_work *w = arg;
 
     memcpy(w->before, w->key, sizeof(w->key));
-    key_add(w->key, sum);
+    cache_key_add(w->key, sum);
     if (build_known(w) == NULL && !(counts(w) && build_is_made(w))) {
         w->making = true;
         return true;
     }
-    w->place = NULL;
+    w->copy_step = NULL;
     w->next = take_or_place;
     build_go_on(w);
     return false;
@@ -191,12 +191,12 @@ static void on_placed(void *arg, bool changed, const struct sw_err *err)
 {
     struct stage_work *w = arg;
 
-    w->place = NULL;
+    w->copy_step = NULL;
     if (err != NULL) {
         stage_fail(w, err, 0);
     } else if (!changed && w->in.kind == INSTRUCTION_WORKDIR) {
         w->making = false;
-        tell_end(w, STEP_DONE, NULL);
+        build_report_end(w, STEP_DONE, NULL);
         build_go_on(w);
     } else {
         keep_files(w, sw_asprintf("%s/%u/upper", w->b->dir, w->told.id), w->in.text);
@@ -210,8 +210,8 @@ static bool on_mounts_found(void *arg, const char *sum)
 {
     struct stage_work *w = arg;
 
-    w->place = NULL;
-    key_add(w->key, sum);
+    w->copy_step = NULL;
+    cache_key_add(w->key, sum);
     w->next = sum_mounts;
     build_go_on(w);
     return false; /* nothing is to be copied */
@@ -220,19 +220,19 @@ static bool on_mounts_found(void *arg, const char *sum)
 static int sum_folder(struct stage_work *w, const struct origin *from, struct instruction *in,
                       struct sw_err *err)
 {
-    static const struct place_events events = { on_mounts_found, on_placed };
-    const struct place_options o = { .loop = w->b->all->o.loop,
-                                     .unpackers = image_unpackers(w->b->all->o.images),
-                                     .dir = w->b->dir,
-                                     .context = from->folder,
-                                     .in = in,
-                                     .workdir = "/" };
+    static const struct copy_step_events events = { on_mounts_found, on_placed };
+    const struct copy_step_options o = { .loop = w->b->all->o.loop,
+                                         .unpackers = image_unpackers(w->b->all->o.images),
+                                         .dir = w->b->dir,
+                                         .context = from->folder,
+                                         .in = in,
+                                         .workdir = "/" };
     int r;
 
     sw_strs_add(&in->args, "/");
     if (sw_strs_failed(&in->args))
         return sw_err_set(err, -ENOMEM, "run a command");
-    r = place_start(&w->place, &o, &events, w, err);
+    r = copy_step_start(&w->copy_step, &o, &events, w, err);
     return r < 0 ? r : BUILD_LATER;
 }
 
@@ -256,8 +256,8 @@ static int sum_mounts(struct stage_work *w, struct sw_err *err)
 }
 
 /* Where the files come from. */
-static int find_origin(struct stage_work *w, struct place_options *o, struct image_config **from,
-                       struct sw_err *err)
+static int find_origin(struct stage_work *w, struct copy_step_options *o,
+                       struct image_config **from, struct sw_err *err)
 {
     const struct origin *origin = origin_of(w, instruction_flag(&w->in, "from"));
     int r;
@@ -276,20 +276,20 @@ static int find_origin(struct stage_work *w, struct place_options *o, struct ima
 
 static int begin_place(struct stage_work *w, struct sw_err *err)
 {
-    static const struct place_events events = { on_found, on_placed };
+    static const struct copy_step_events events = { on_found, on_placed };
     const json_t *config = json_object_get(w->image, "config");
     const char *workdir = json_string_value(json_object_get(config, "WorkingDir"));
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%u", w->b->dir, w->told.id);
     SW_CLEANUP(sw_strs_fini) struct sw_strs remotes = { 0 };
     struct image_config *base = NULL;
     struct image_config *from = NULL;
-    struct place_options o = { .loop = w->b->all->o.loop,
-                               .unpackers = image_unpackers(w->b->all->o.images),
-                               .dir = dir,
-                               .remotes = &remotes,
-                               .in = &w->in,
-                               .workdir = workdir != NULL ? workdir : "/",
-                               .owed = w->owed };
+    struct copy_step_options o = { .loop = w->b->all->o.loop,
+                                   .unpackers = image_unpackers(w->b->all->o.images),
+                                   .dir = dir,
+                                   .remotes = &remotes,
+                                   .in = &w->in,
+                                   .workdir = workdir != NULL ? workdir : "/",
+                                   .owed = w->owed };
     int r = dir != NULL ? find_origin(w, &o, &from, err) : sw_err_set(err, -ENOMEM, "copy files");
 
     if (r == 0)
@@ -301,7 +301,7 @@ static int begin_place(struct stage_work *w, struct sw_err *err)
         o.n_lower = base->n_lower;
     }
     if (r == 0)
-        r = place_start(&w->place, &o, &events, w, err);
+        r = copy_step_start(&w->copy_step, &o, &events, w, err);
     image_config_free(base);
     image_config_free(from);
     w->making = w->in.kind == INSTRUCTION_WORKDIR; /* of a COPY only on_found() knows the key */
@@ -315,7 +315,7 @@ int files_begin(struct stage_work *w, struct sw_err *err)
     if (w->in.kind == INSTRUCTION_RUN) {
         r = run_command(w, err);
         for (size_t i = 0; r == 0 && i < w->n_origins; i++)
-            key_add(w->key, w->origins[i].image);
+            cache_key_add(w->key, w->origins[i].image);
         w->summed = 0;
         return r == 0 ? sum_mounts(w, err) : r;
     }

@@ -59,7 +59,7 @@ static int name_next(struct stage_work *w, struct sw_err *err)
     if (r < 0)
         return r;
     tell_names(b);
-    tell_export(b, w->base);
+    build_report_export(b, w->base);
     w->state = WORK_DONE;
     return 0;
 }
@@ -70,7 +70,7 @@ static void on_kept(void *arg, const char *image, const struct sw_err *err)
 {
     struct stage_work *w = arg;
 
-    w->keep = NULL;
+    w->commit = NULL;
     if (err != NULL) {
         stage_fail(w, err, 0);
         return;
@@ -95,11 +95,12 @@ int build_keep(struct stage_work *w, const char *upper,
                                        .upper = upper,
                                        .opaque = changes_opaque,
                                        .later = true };
-    const struct keep_events events = { .done = done, .arg = w };
+    const struct commit_events events = { .done = done, .arg = w };
     int r;
 
-    r = text != NULL ? keep_start(&w->keep, b->all->o.loop, b->all->o.images, &what, &events, err)
-                     : sw_err_set(err, -ENOMEM, "keep an image");
+    r = text != NULL
+            ? commit_start(&w->commit, b->all->o.loop, b->all->o.images, &what, &events, err)
+            : sw_err_set(err, -ENOMEM, "keep an image");
     free(text); /* jansson's */
     return r;
 }
@@ -119,7 +120,7 @@ static int add_labels(struct stage_work *w)
         char *pair = b->o.labels.v[i];
         char *equals = strchr(pair, '=');
 
-        key_add(w->key, pair);
+        cache_key_add(w->key, pair);
         *equals = '\0';
         if (json_object_set_new(labels, pair, json_string(equals + 1)) < 0)
             return -ENOMEM;
@@ -194,12 +195,12 @@ int build_finish(struct stage_work *w, struct sw_err *err)
 {
     if (add_labels(w) < 0)
         return sw_err_set(err, -ENOMEM, "build an image");
-    tell_export(w->b, NULL);
+    build_report_export(w->b, NULL);
     if (w->changed)
-        key_add(w->key, "image");
+        cache_key_add(w->key, "image");
     w->next = w->changed ? take_or_keep : name_next;
     if (w->b->o.squash && strcmp(w->from, w->base) != 0) {
-        key_add(w->key, "squash");
+        cache_key_add(w->key, "squash");
         w->next = take_or_squash;
     }
     return 0;

@@ -8,7 +8,7 @@
  *
  * Every operation that takes time is a module of its own with one last callback, after which
  * build_go_on() is called. All that waits for something else (a stage, an answer, a processor, the same
- * step in another build) is tried again in each turn: builds_turn(), asked for whenever something has
+ * step in another build) is tried again in each turn: builds_schedule(), asked for whenever something has
  * happened. */
 #ifndef SWARM_AGENT_BUILD_PRIV_H
 #define SWARM_AGENT_BUILD_PRIV_H
@@ -101,9 +101,9 @@ struct stage_work {
     bool making;    /* files, which are kept by the key */
 
     /* What is under way; all others are NULL. */
-    struct place *place;
+    struct copy_step *copy_step;
     struct run *run;
-    struct keep *keep;
+    struct commit *commit;
 };
 
 /* Something that the door was asked for. */
@@ -139,10 +139,10 @@ struct build {
     size_t said;              /* of all stages: stage_work.said */
     struct build_step export;
 
-    struct copy *context; /* while it comes in */
-    struct pump *pump;    /* from a file that was fetched */
-    unsigned waiting;     /* for images and names: neither can be canceled */
-    bool ended;           /* only what it is waiting for keeps it in memory */
+    struct copy *context;            /* while it comes in */
+    struct file_stream *file_stream; /* from a file that was fetched */
+    unsigned waiting;                /* for images and names: neither can be canceled */
+    bool ended;                      /* only what it is waiting for keeps it in memory */
 };
 
 #define BUILD_LATER 1 /* something is under way: build_go_on() follows */
@@ -189,19 +189,19 @@ typedef void squash_done(struct stage_work *w, const char *upper, const struct s
 int squash_start(struct stage_work *w, squash_done *done, struct sw_err *err);
 
 /* report.c: the events of steps */
-/** tell_begin() - @in: as it was written. */
-void tell_begin(struct stage_work *w, const struct instruction *in);
-void tell_running(struct stage_work *w, const char *container);
-/** tell_end() - @image: the stage's so far; NULL: as before. */
-void tell_end(struct stage_work *w, enum build_step_state state, const char *image);
-/** tell_export() - "exporting to image" begins and ends: @image. */
-void tell_export(struct build *b, const char *image);
+/** build_report_begin() - @in: as it was written. */
+void build_report_begin(struct stage_work *w, const struct instruction *in);
+void build_report_running(struct stage_work *w, const char *container);
+/** build_report_end() - @image: the stage's so far; NULL: as before. */
+void build_report_end(struct stage_work *w, enum build_step_state state, const char *image);
+/** build_report_export() - "exporting to image" begins and ends: @image. */
+void build_report_export(struct build *b, const char *image);
 /** stage_fail() - the step has failed, and with it the build, which is gone. @code: of its command,
  * else 0. */
 void stage_fail(struct stage_work *w, const struct sw_err *err, int code);
 
 /* schedule.c */
-void builds_turn(void *all);
+void builds_schedule(void *all);
 /** build_go_on() - what the stage waited for is done. */
 void build_go_on(struct stage_work *w);
 /** build_is_made() - another stage, of whatever build, is making what has the same key: two images
@@ -234,7 +234,7 @@ void origins_fini(struct stage_work *w);
 /* remote.c: sources of ADD that have an address */
 /** remotes_find() - have those of the step at hand. Return: 0; BUILD_WAIT; < 0. */
 int remotes_find(struct stage_work *w, struct sw_err *err);
-/** remotes_add() - place_options.remotes. Return: 0; -ENOMEM. */
+/** remotes_add() - copy_step_options.remotes. Return: 0; -ENOMEM. */
 int remotes_add(const struct stage_work *w, struct sw_strs *out, struct sw_err *err);
 void remotes_fini(struct build *b);
 /** remote_context() - have the context, when it has an address. Return: 0; BUILD_WAIT; < 0. */
@@ -279,7 +279,7 @@ int run_command(struct stage_work *w, struct sw_err *err);
 char *run_command_text(const struct stage_work *w);
 /** run_spec() - the container for it, and w->files. @out: returned, pb_free(). Return: 0; BUILD_WAIT;
  * < 0. */
-int run_spec(struct stage_work *w, Swarm__V1__BoxSpec **out, struct sw_err *err);
+int run_spec(struct stage_work *w, Swarm__V1__ContainerConfig **out, struct sw_err *err);
 
 /* caches.c */
 enum cache_sharing { CACHE_SHARED, CACHE_PRIVATE, CACHE_LOCKED };
@@ -329,8 +329,8 @@ int uses_add(struct uses *u, const struct use *one);
 void uses_fini(struct uses *u);
 
 /* cache_key.c, pure: what a step depends on */
-void key_begin(char key[BUILD_KEY_CHARS + 1], const char *what);
-void key_add(char key[BUILD_KEY_CHARS + 1], const char *what);
+void cache_key_begin(char key[BUILD_KEY_CHARS + 1], const char *what);
+void cache_key_add(char key[BUILD_KEY_CHARS + 1], const char *what);
 
 /* run_mounts.c */
 /** run_mounts_sources() - what the command sees of a folder, appended to @out. @from: as in --from, "":

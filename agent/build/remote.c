@@ -25,9 +25,9 @@ struct remote {
     char *word; /* the address as it is written */
     char *dir;
     struct address address;
-    struct registry_ask *ask; /* NULL: it is answered */
-    char *got;                /* "sha256:..", or a commit */
-    struct sw_err err;        /* code 0: it is there */
+    struct registry_query *ask; /* NULL: it is answered */
+    char *got;                  /* "sha256:..", or a commit */
+    struct sw_err err;          /* code 0: it is there */
 };
 
 void remotes_fini(struct build *b)
@@ -67,14 +67,15 @@ static void on_brought(void *arg, const json_t *answer, const struct sw_err *err
 static int start(struct remote *m, struct sw_err *err)
 {
     const struct builds_options *o = &m->b->all->o;
-    const struct registry_bring what = { .address = m->address.url,
-                                         .ref = m->address.ref,
-                                         .dir = m->dir };
+    const struct registry_fetch_url what = { .address = m->address.url,
+                                             .ref = m->address.ref,
+                                             .dir = m->dir };
     int r = sw_dir_make(m->dir, 0700, err);
 
     if (r == 0 && o->registry == NULL)
         r = sw_err_set(err, SW_E_UNSUPPORTED, "nothing can be fetched here");
-    return r == 0 ? registry_bring(&m->ask, o->registry, o->loop, &what, on_brought, m, err) : r;
+    return r == 0 ? registry_fetch_url(&m->ask, o->registry, o->loop, &what, on_brought, m, err)
+                  : r;
 }
 
 static struct remote *find(const struct build *b, const char *word)
@@ -215,7 +216,7 @@ static void on_data(void *arg, const void *data, size_t len)
     struct build *b = arg;
 
     if (copy_write(b->context, data, len) <= BUILD_CONTEXT_HIGH)
-        pump_go_on(b->pump); /* else when it is drained */
+        file_stream_resume(b->file_stream); /* else when it is drained */
 }
 
 static void on_all_read(void *arg, const struct sw_err *err)
@@ -223,7 +224,7 @@ static void on_all_read(void *arg, const struct sw_err *err)
     struct build *b = arg;
 
     (void)err; /* the reader finds that it is cut off */
-    b->pump = NULL;
+    b->file_stream = NULL;
     if (b->context != NULL)
         copy_write_end(b->context);
 }
@@ -233,16 +234,16 @@ static int take_file(struct build *b, const struct remote *m, struct sw_err *err
 {
     const struct copy_events ev = { .data = on_data, .done = on_all_read, .arg = b };
     SW_CLEANUP(sw_close_ptr) int dir = open(m->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const struct source file = { .dir = dir, .name = (char *)(uintptr_t)BRING_FILE };
+    const struct source file = { .dir = dir, .name = (char *)(uintptr_t)FETCH_URL_FILE };
     int r;
 
     if (dir < 0)
         return sw_err_errno(err, errno, "read the build context");
-    if (!place_is_packed(&file)) {
+    if (!copy_step_is_packed(&file)) {
         b->context_dir = sw_strdup(m->dir);
         sw_free((char *)(uintptr_t)b->o.dockerfile);
         b->o.dockerfile = NULL;
-        return renameat(dir, BRING_FILE, dir, "Dockerfile") < 0 || b->context_dir == NULL
+        return renameat(dir, FETCH_URL_FILE, dir, "Dockerfile") < 0 || b->context_dir == NULL
                    ? sw_err_errno(err, errno, "read the Dockerfile")
                    : 0;
     }
@@ -250,7 +251,7 @@ static int take_file(struct build *b, const struct remote *m, struct sw_err *err
     r = b->context_dir != NULL ? build_begin_context(b, err)
                                : sw_err_set(err, -ENOMEM, "read the build context");
     if (r == 0)
-        r = pump_start(&b->pump, b->all->o.loop, dir, BRING_FILE, &ev, err);
+        r = file_stream_start(&b->file_stream, b->all->o.loop, dir, FETCH_URL_FILE, &ev, err);
     return r == 0 ? BUILD_WAIT : r;
 }
 

@@ -26,7 +26,7 @@ static unsigned count(const struct stage_work *w)
     return n;
 }
 
-void tell_begin(struct stage_work *w, const struct instruction *in)
+void build_report_begin(struct stage_work *w, const struct instruction *in)
 {
     struct build *b = w->b;
 
@@ -44,14 +44,14 @@ void tell_begin(struct stage_work *w, const struct instruction *in)
     b->events->step(b->arg, &w->told, STEP_STARTED);
 }
 
-void tell_running(struct stage_work *w, const char *container)
+void build_report_running(struct stage_work *w, const char *container)
 {
     w->told.container = container;
     w->b->events->step(w->b->arg, &w->told, STEP_RUNNING);
     w->told.container = NULL;
 }
 
-void tell_end(struct stage_work *w, enum build_step_state state, const char *image)
+void build_report_end(struct stage_work *w, enum build_step_state state, const char *image)
 {
     struct build_step told = w->told;
 
@@ -62,7 +62,7 @@ void tell_end(struct stage_work *w, enum build_step_state state, const char *ima
     w->b->events->step(w->b->arg, &told, state);
 }
 
-void tell_export(struct build *b, const char *image)
+void build_report_export(struct build *b, const char *image)
 {
     if (image == NULL)
         b->export =

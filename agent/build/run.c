@@ -3,7 +3,7 @@
  *
  *   PREPARE -> START -> its process ends and all its output is there -> done() -> run_end(): REMOVE
  *
- * Its box is nobody's after a restart of swarmd, and goes then. */
+ * Its container is nobody's after a restart of swarmd, and goes then. */
 #include "agent/build/run.h"
 
 #include <errno.h>
@@ -16,8 +16,8 @@
 
 struct run {
     struct sw_list link;
-    struct box *box;
-    struct box_client client;
+    struct ctr *ctr;
+    struct ctr_client client;
     bool waits; /* to be connected */
     struct container_stream *stream;
     const struct run_events *events;
@@ -64,7 +64,7 @@ static void on_end(struct container_stream *s, int status, void *data)
     tell(r, NULL);
 }
 
-static void on_joined(struct box_client *w, struct container *c)
+static void on_joined(struct ctr_client *w, struct container *c)
 {
     struct run *r = sw_container_of(w, struct run, client);
     const struct container_attach_options o = { .out = true, .err = true };
@@ -90,7 +90,7 @@ static void run_free(struct run *r)
     run_files_fini(&r->files);
     sw_turn_fini(&r->turn);
     if (r->waits)
-        box_client_end(&r->client);
+        ctr_client_end(&r->client);
     container_stream_close(r->stream);
     sw_free(r);
 }
@@ -100,15 +100,15 @@ static void remove_now(struct run *r)
     if (r->removing)
         return;
     r->removing = true;
-    box_remove(r->box);
+    ctr_remove(r->ctr);
 }
 
-static void on_done(void *arg, enum box_order order, const struct sw_err *err)
+static void on_done(void *arg, enum ctr_op order, const struct sw_err *err)
 {
     struct run *r = arg;
-    struct box_info info;
+    struct ctr_info info;
 
-    if (order == BOX_REMOVE) {
+    if (order == CTR_REMOVE) {
         run_free(r);
     } else if (r->ending) {
         remove_now(r);
@@ -117,13 +117,13 @@ static void on_done(void *arg, enum box_order order, const struct sw_err *err)
             container_stream_close(r->stream);
         r->stream = NULL;
         tell(r, err);
-    } else if (order == BOX_PREPARE) {
-        box_tell(r->box, &info);
+    } else if (order == CTR_PREPARE) {
+        ctr_get_info(r->ctr, &info);
         r->events->started(r->arg, info.id);
         r->client.joined = on_joined;
         r->waits = true;
-        box_client_wait(r->box, &r->client);
-        box_start(r->box);
+        ctr_client_wait(r->ctr, &r->client);
+        ctr_start(r->ctr);
     }
 }
 
@@ -140,7 +140,7 @@ static void on_files(void *arg)
 {
     const struct sw_err fine = { 0 };
 
-    box_files_ready(((struct run *)arg)->box, &fine);
+    ctr_files_ready(((struct run *)arg)->ctr, &fine);
 }
 
 static int ask_files(void *arg, struct sw_err *err)
@@ -149,7 +149,7 @@ static int ask_files(void *arg, struct sw_err *err)
 
     (void)err;
     if (r->files.n == 0)
-        return BOX_NO_FILES;
+        return CTR_NO_FILES;
     sw_turn_ask(&r->turn);
     return 0;
 }
@@ -173,7 +173,7 @@ static void drop_files(void *arg)
 int run_start(struct run **out, const struct run_options *o, const struct run_events *events,
               void *arg, struct sw_err *err)
 {
-    static const struct box_ops ops = { .done = on_done,
+    static const struct ctr_ops ops = { .done = on_done,
                                         .ended = on_exit,
                                         .ask_files = ask_files,
                                         .files = files,
@@ -192,34 +192,34 @@ int run_start(struct run **out, const struct run_options *o, const struct run_ev
     r->arg = arg;
     r->files = *o->files;
     *o->files = (struct run_files){ 0 };
-    r->box = box_new(o->boxes, o->spec, &ops, r);
-    if (r->box == NULL) {
+    r->ctr = ctr_new(o->ctr_table, o->spec, &ops, r);
+    if (r->ctr == NULL) {
         run_free(r);
         return sw_err_set(err, -ENOMEM, "run a command");
     }
     sw_list_push_back(o->all, &r->link);
     *out = r;
-    box_prepare(r->box);
+    ctr_prepare(r->ctr);
     return 0;
 }
 
 char *run_layer(const struct run *r)
 {
-    SW_CLEANUP(sw_free_ptr) char *bundle = box_bundle(r->box);
+    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(r->ctr);
 
     return bundle != NULL ? sw_asprintf("%s/upper", bundle) : NULL;
 }
 
 void run_end(struct run *r)
 {
-    struct box_info info;
+    struct ctr_info info;
 
     r->ending = true;
-    box_tell(r->box, &info);
-    if (r->told || info.stage == BOX_DEAD || info.stage == BOX_BROKEN)
+    ctr_get_info(r->ctr, &info);
+    if (r->told || info.stage == CTR_DEAD || info.stage == CTR_BROKEN)
         remove_now(r);
     else
-        box_stop(r->box, 0); /* on_done() goes on */
+        ctr_stop(r->ctr, 0); /* on_done() goes on */
 }
 
 void runs_free(struct sw_list *all)
@@ -228,7 +228,7 @@ void runs_free(struct sw_list *all)
     {
         struct run *r = sw_list_entry(l, struct run, link);
 
-        box_claim(r->box, NULL, NULL);
+        ctr_claim(r->ctr, NULL, NULL);
         run_free(r);
     }
 }

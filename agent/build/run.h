@@ -11,7 +11,7 @@
 #include "common/base/list.h"
 #include "swarm/v1/container.pb-c.h"
 
-struct boxes;
+struct ctr_table;
 struct run; /* opaque */
 struct uv_loop_s;
 
@@ -23,9 +23,9 @@ struct run_events {
 };
 
 struct run_options {
-    struct uv_loop_s *loop; /* borrowed */
-    struct boxes *boxes;    /* borrowed */
-    Swarm__V1__BoxSpec *spec;
+    struct uv_loop_s *loop;      /* borrowed */
+    struct ctr_table *ctr_table; /* borrowed */
+    Swarm__V1__ContainerConfig *spec;
     struct run_files *files; /* emptied */
     struct sw_list *all;     /* has it until it is gone: runs_free() */
 };

@@ -48,9 +48,9 @@ static void add_network_to_key(struct stage_work *w)
 
     if (instruction_flag(&w->in, "network") == NULL && strcmp(network, "default") != 0 &&
         strcmp(network, "bridge") != 0)
-        key_add(w->key, network);
+        cache_key_add(w->key, network);
     for (size_t i = 0; i < o->hosts.n; i++)
-        key_add(w->key, o->hosts.v[i]);
+        cache_key_add(w->key, o->hosts.v[i]);
 }
 
 int run_command(struct stage_work *w, struct sw_err *err)
@@ -76,7 +76,7 @@ int run_command(struct stage_work *w, struct sw_err *err)
     text = json_dumps(w->command, JSON_COMPACT);
     if (text == NULL)
         return no_memory(err);
-    key_add(w->key, text);
+    cache_key_add(w->key, text);
     free(text); /* jansson's */
     add_network_to_key(w);
     return 0;
@@ -195,7 +195,7 @@ static int fill_container(const struct stage_work *w, Swarm__V1__ContainerSpec *
     return r == 0 && c->health == NULL ? -ENOMEM : r;
 }
 
-static int join_network(const struct stage_work *w, Swarm__V1__BoxSpec *s)
+static int join_network(const struct stage_work *w, Swarm__V1__ContainerConfig *s)
 {
     const char *own = instruction_flag(&w->in, "network");
     const char *name = own != NULL ? own : (w->b->o.network != NULL ? w->b->o.network : "");
@@ -215,7 +215,7 @@ static int join_network(const struct stage_work *w, Swarm__V1__BoxSpec *s)
 }
 
 /* The classic builder's commands find the folders of volumes. */
-static int add_folders(const struct stage_work *w, Swarm__V1__BoxOptions *o)
+static int add_folders(const struct stage_work *w, Swarm__V1__StandaloneOptions *o)
 {
     json_t *volumes = json_object_get(json_object_get(w->image, "config"), "Volumes");
     const char *path;
@@ -230,7 +230,7 @@ static int add_folders(const struct stage_work *w, Swarm__V1__BoxOptions *o)
     return r;
 }
 
-static int fill_resources(const struct stage_work *w, Swarm__V1__BoxSpec *s)
+static int fill_resources(const struct stage_work *w, Swarm__V1__ContainerConfig *s)
 {
     s->options->shm_bytes = w->b->o.shm_bytes;
     s->options->without_volumes = true;
@@ -247,9 +247,9 @@ static int fill_resources(const struct stage_work *w, Swarm__V1__BoxSpec *s)
     return 0;
 }
 
-int run_spec(struct stage_work *w, Swarm__V1__BoxSpec **out, struct sw_err *err)
+int run_spec(struct stage_work *w, Swarm__V1__ContainerConfig **out, struct sw_err *err)
 {
-    Swarm__V1__BoxSpec *s = pb_new(&swarm__v1__box_spec__descriptor);
+    Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
     SW_CLEANUP(sw_free_ptr)
     char *name = sw_asprintf("build_%llx_%u", (unsigned long long)sw_now_ns(), w->told.id);
     int r = s != NULL && name != NULL ? pb_set_string(&s->name, name) : -ENOMEM;
@@ -258,7 +258,7 @@ int run_spec(struct stage_work *w, Swarm__V1__BoxSpec **out, struct sw_err *err)
         r = pb_set_string(&s->owner, "build"); /* nobody claims it after a restart */
     if (r == 0) {
         s->container = pb_new(&swarm__v1__container_spec__descriptor);
-        s->options = pb_new(&swarm__v1__box_options__descriptor);
+        s->options = pb_new(&swarm__v1__standalone_options__descriptor);
         s->log_driver = pb_new(&swarm__v1__log_driver__descriptor);
         r = s->container != NULL && s->options != NULL && s->log_driver != NULL
                 ? pb_set_string(&s->log_driver->name, "none")

@@ -71,7 +71,7 @@ static void turn(struct build *b)
         build_done(b, b->works[b->stages.target].base);
 }
 
-void builds_turn(void *arg)
+void builds_schedule(void *arg)
 {
     struct builds *all = arg;
     unsigned last = 0;

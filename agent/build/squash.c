@@ -75,7 +75,7 @@ static int drop(const struct squash *s, const char *path, struct sw_err *err)
     return sw_remove_tree(full, err);
 }
 
-static int on_entry(void *arg, const struct each_entry *e, struct sw_err *err)
+static int on_entry(void *arg, const struct tree_walk_entry *e, struct sw_err *err)
 {
     bool gone = S_ISCHR(e->st->st_mode) && e->st->st_rdev == 0;
 
@@ -87,7 +87,7 @@ struct hidden {
     const char *folder;
 };
 
-static int on_hidden(void *arg, const struct each_entry *e, struct sw_err *err)
+static int on_hidden(void *arg, const struct tree_walk_entry *e, struct sw_err *err)
 {
     const struct hidden *in = arg;
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", in->folder, e->path);
@@ -100,9 +100,9 @@ static int drop_hidden(const struct squash *s, const char *folder, struct sw_err
 {
     SW_CLEANUP(sw_close_ptr) int fd = inroot_open(s->to, folder, O_RDONLY | O_DIRECTORY, 0);
     struct hidden in = { s, folder };
-    const struct each how = { .without = -1, .entry = on_hidden, .arg = &in };
+    const struct tree_walker how = { .without = -1, .entry = on_hidden, .arg = &in };
 
-    return fd >= 0 ? each_file(fd, "", &how, err) : 0;
+    return fd >= 0 ? tree_walk(fd, "", &how, err) : 0;
 }
 
 static int drop_all_hidden(const struct squash *s, int layer, struct sw_err *err)
@@ -127,8 +127,8 @@ static int drop_all_hidden(const struct squash *s, int layer, struct sw_err *err
 static int drop_gone(struct squash *s, const char *path, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int layer = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    const struct each how = { .without = -1, .entry = on_entry, .arg = s };
-    int r = layer >= 0 ? each_file(layer, "", &how, err) : sw_err_errno(err, errno, "open a layer");
+    const struct tree_walker how = { .without = -1, .entry = on_entry, .arg = s };
+    int r = layer >= 0 ? tree_walk(layer, "", &how, err) : sw_err_errno(err, errno, "open a layer");
 
     return r == 0 ? drop_all_hidden(s, layer, err) : r;
 }
@@ -137,7 +137,7 @@ static int merge(struct squash *s, struct sw_err *err)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs all = { 0 };
     SW_CLEANUP(sw_close_ptr) int from = -1;
-    struct lay_options o = { .as = "", .keep_owner = true, .without = -1 };
+    struct tree_copy_options o = { .as = "", .keep_owner = true, .without = -1 };
     int r = 0;
 
     for (size_t i = 0; i < s->base.n; i++)
@@ -146,15 +146,15 @@ static int merge(struct squash *s, struct sw_err *err)
         sw_strs_add(&all, s->more.v[i]);
     if (sw_strs_failed(&all))
         return sw_err_set(err, -ENOMEM, "squash layers");
-    s->whole = place_open_layers(s->dir, &all, "whole", err);
-    from = s->whole < 0 ? s->whole : place_open_layers(s->dir, &s->more, "more", err);
-    s->to = from < 0 ? from : place_open_layers(s->dir, &s->base, "upper", err);
+    s->whole = copy_step_open_layers(s->dir, &all, "whole", err);
+    from = s->whole < 0 ? s->whole : copy_step_open_layers(s->dir, &s->more, "more", err);
+    s->to = from < 0 ? from : copy_step_open_layers(s->dir, &s->base, "upper", err);
     if (s->to < 0)
         return s->to;
     for (size_t i = 0; r == 0 && i < s->more.n; i++)
         r = drop_gone(s, s->more.v[i], err);
     o.to = s->to;
-    return r == 0 ? lay_files(from, "", &o, err) : r;
+    return r == 0 ? tree_copy(from, "", &o, err) : r;
 }
 
 static void on_thread(uv_work_t *work)

@@ -35,10 +35,10 @@ static int add_words_to_key(struct stage_work *w, const struct instruction *in)
     json_decref(a);
     if (text == NULL)
         return -ENOMEM;
-    key_add(w->key, text);
+    cache_key_add(w->key, text);
     free(text); /* jansson's */
     for (size_t i = 0; i < in->n_docs; i++)
-        key_add(w->key, in->docs[i].text); /* in whatever encoding */
+        cache_key_add(w->key, in->docs[i].text); /* in whatever encoding */
     return 0;
 }
 
@@ -113,7 +113,7 @@ static int take_args(struct stage_work *w, struct sw_err *err)
              args_value(w->in.args.v[i], NULL, &b->stages.platform, &pair) < 0))
             return sw_err_set(err, -ENOMEM, "build an image");
         if (pair != NULL) {
-            key_add(w->key, pair);
+            cache_key_add(w->key, pair);
             sw_strs_take(&w->args, pair);
         }
     }
@@ -189,7 +189,7 @@ static int carry_out(struct stage_work *w, struct sw_err *err)
     }
     r = configure(w, err);
     if (r == 0)
-        tell_end(w, STEP_DONE, NULL);
+        build_report_end(w, STEP_DONE, NULL);
     return r;
 }
 
@@ -211,7 +211,7 @@ static int when_its_files_are_there(struct stage_work *w, struct sw_err *err)
     int r = origins_find(w, err);
 
     if (r != BUILD_WAIT && w->told.id == 0)
-        tell_begin(w, w->written); /* a step that waits for another has not begun */
+        build_report_begin(w, w->written); /* a step that waits for another has not begun */
     if (r != 0)
         return r;
     w->next = step_next;
@@ -233,7 +233,7 @@ int step_next(struct stage_work *w, struct sw_err *err)
     if (r == 0)
         r = origins_begin(w, err);
     if (r < 0)
-        tell_begin(w, in);
+        build_report_begin(w, in);
     w->written = in;
     w->next = when_its_files_are_there;
     return r;
@@ -247,11 +247,11 @@ int step_begin_stage(struct stage_work *w, struct sw_err *err)
     if (st->parent != STAGE_NONE && w->b->works[st->parent].state != WORK_DONE)
         return BUILD_WAIT;
     if (w->told.id == 0)
-        tell_begin(w, &w->b->file.v[st->first - 1]);
+        build_report_begin(w, &w->b->file.v[st->first - 1]);
     r = base_begin(w, err);
     if (r != 0)
         return r;
-    tell_end(w, STEP_DONE, w->base[0] != '\0' ? w->base : NULL);
+    build_report_end(w, STEP_DONE, w->base[0] != '\0' ? w->base : NULL);
     w->next = step_next;
     return 0;
 }
@@ -269,10 +269,10 @@ int build_take(struct stage_work *w, const char *image, enum build_step_state st
     w->image = document;
     memcpy(w->base, image, sizeof(w->base));
     /* what follows depends on these files, not only on how they were made */
-    key_add(w->key, image);
+    cache_key_add(w->key, image);
     w->changed = false;
     w->making = false;
-    tell_end(w, state, w->base);
+    build_report_end(w, state, w->base);
     return 0;
 }
 

@@ -25,14 +25,14 @@
 #define PIECE      ((size_t)32 << 20)
 
 struct laying {
-    const struct lay_options *o;
+    const struct tree_copy_options *o;
     atomic_bool by_pages; /* the disk can't copy by itself */
     pthread_mutex_t lock;
     struct sw_map linked; /* file with several names -> the first of them; under the lock */
     struct sw_strs names; /* these */
 };
 
-static int fail(const struct each_entry *e, int r, struct sw_err *err)
+static int fail(const struct tree_walk_entry *e, int r, struct sw_err *err)
 {
     return r < 0 ? sw_err_errno(err, -r, "copy %.300s", e->path) : 0;
 }
@@ -68,12 +68,12 @@ static uid_t owner_of(const struct laying *l, const struct stat *st, gid_t *gid)
 
 /* ---- files ----------------------------------------------------------------------------------- */
 
-static ssize_t copy_piece(struct laying *l, const struct each_entry *e, int from, int to)
+static ssize_t copy_piece(struct laying *l, const struct tree_walk_entry *e, int from, int to)
 {
     ssize_t n;
 
-    if (e->st->st_size <= (off_t)EACH_BLOCK) { /* the kernel's own way is the longer one */
-        n = read(from, e->block, EACH_BLOCK);
+    if (e->st->st_size <= (off_t)TREE_WALK_BLOCK) { /* the kernel's own way is the longer one */
+        n = read(from, e->block, TREE_WALK_BLOCK);
         return n > 0 && sw_write_all(to, e->block, (size_t)n) < 0 ? -1 : n;
     }
     n = l->by_pages ? -1 : copy_file_range(from, NULL, to, NULL, PIECE, 0);
@@ -84,7 +84,7 @@ static ssize_t copy_piece(struct laying *l, const struct each_entry *e, int from
     return n;
 }
 
-static int copy_bytes(struct laying *l, const struct each_entry *e, int from, int to)
+static int copy_bytes(struct laying *l, const struct tree_walk_entry *e, int from, int to)
 {
     for (off_t done = 0; done < e->st->st_size;) {
         const ssize_t n = copy_piece(l, e, from, to);
@@ -141,7 +141,8 @@ static int create(int dir, const char *name)
 #define LINKED (-1 - 4096) /* no errno */
 
 /* Under the lock: the first name is there before another thread hears of it. */
-static int create_or_link(struct laying *l, const struct each_entry *e, int dir, const char *name)
+static int create_or_link(struct laying *l, const struct tree_walk_entry *e, int dir,
+                          const char *name)
 {
     const uint64_t key = sw_hash_u64(e->st->st_dev) ^ e->st->st_ino;
     const char *first = sw_map_get(&l->linked, key);
@@ -161,7 +162,7 @@ static int create_or_link(struct laying *l, const struct each_entry *e, int dir,
 }
 
 /* Return: descriptor of an empty file; LINKED: it is one more name of a file that is there; -errno. */
-static int begin_file(struct laying *l, const struct each_entry *e, int dir, const char *name)
+static int begin_file(struct laying *l, const struct tree_walk_entry *e, int dir, const char *name)
 {
     int fd;
 
@@ -173,7 +174,7 @@ static int begin_file(struct laying *l, const struct each_entry *e, int dir, con
     return fd;
 }
 
-static int copy_file(struct laying *l, const struct each_entry *e, int dir, const char *name)
+static int copy_file(struct laying *l, const struct tree_walk_entry *e, int dir, const char *name)
 {
     SW_CLEANUP(sw_close_ptr)
     int from = openat(e->dir, e->name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
@@ -187,7 +188,8 @@ static int copy_file(struct laying *l, const struct each_entry *e, int dir, cons
     return r == LINKED ? 0 : r;
 }
 
-static int make_other(const struct laying *l, const struct each_entry *e, int dir, const char *name)
+static int make_other(const struct laying *l, const struct tree_walk_entry *e, int dir,
+                      const char *name)
 {
     const struct timespec times[2] = { e->st->st_mtim, e->st->st_mtim };
     char target[PATH_MAX];
@@ -241,7 +243,7 @@ static int make_folder(int dir, const char *name)
 }
 
 /* The note about a folder is the descriptor of its copy. */
-static int enter(const struct each_entry *e, int dir, const char *name)
+static int enter(const struct tree_walk_entry *e, int dir, const char *name)
 {
     int *fd = sw_malloc(sizeof(*fd));
 
@@ -258,7 +260,7 @@ static void drop(void *note)
     sw_free(note);
 }
 
-static int on_entry(void *arg, const struct each_entry *e, struct sw_err *err)
+static int on_entry(void *arg, const struct tree_walk_entry *e, struct sw_err *err)
 {
     struct laying *l = arg;
     const int dir = *(const int *)e->in;
@@ -272,27 +274,27 @@ static int on_entry(void *arg, const struct each_entry *e, struct sw_err *err)
 }
 
 /* Its time last: what was put into it has changed that. */
-static int on_left(void *arg, const struct each_entry *e, struct sw_err *err)
+static int on_left(void *arg, const struct tree_walk_entry *e, struct sw_err *err)
 {
     return fail(e, set_meta(arg, *(const int *)*e->note, e->st), err);
 }
 
-int lay_files(int dir, const char *name, const struct lay_options *o, struct sw_err *err)
+int tree_copy(int dir, const char *name, const struct tree_copy_options *o, struct sw_err *err)
 {
     struct laying l = { .o = o, .lock = PTHREAD_MUTEX_INITIALIZER };
     int to = o->to;
-    const struct each how = { .without = o->without,
-                              .stop = o->stop,
-                              .threads = each_threads(),
-                              .entry = on_entry,
-                              .left = on_left,
-                              .drop = drop,
-                              .top = &to,
-                              .arg = &l };
+    const struct tree_walker how = { .without = o->without,
+                                     .stop = o->stop,
+                                     .threads = tree_walk_threads(),
+                                     .entry = on_entry,
+                                     .left = on_left,
+                                     .drop = drop,
+                                     .top = &to,
+                                     .arg = &l };
     int r;
 
     sw_map_init(&l.linked);
-    r = each_file(dir, name, &how, err);
+    r = tree_walk(dir, name, &how, err);
     sw_map_fini(&l.linked);
     sw_strs_fini(&l.names);
     return r;

@@ -12,19 +12,19 @@
 
 #include "common/base/err.h"
 
-struct lay_options {
+struct tree_copy_options {
     int to;         /* folder */
     const char *as; /* name there of a file; of a folder, whose insides go: "" */
     bool keep_owner;
     uint32_t uid, gid; /* of all; not with keep_owner */
     const char *chmod; /* "u=rwX", of all; "": @mode; NULL: as they are */
     uint32_t mode;
-    int without;             /* as of struct each */
+    int without;             /* as of struct tree_walker */
     const atomic_bool *stop; /* likewise */
 };
 
-/** lay_files() - @name of @dir, as each_file(). Folders are merged, all else that is in the way goes.
- * Blocks: for a thread. Return: as each_file(); a part may be there then. */
-int lay_files(int dir, const char *name, const struct lay_options *o, struct sw_err *err);
+/** tree_copy() - @name of @dir, as tree_walk(). Folders are merged, all else that is in the way goes.
+ * Blocks: for a thread. Return: as tree_walk(); a part may be there then. */
+int tree_copy(int dir, const char *name, const struct tree_copy_options *o, struct sw_err *err);
 
 #endif

@@ -44,7 +44,7 @@ struct name {
 };
 
 struct summing {
-    const struct sum_options *o;
+    const struct tree_digest_options *o;
     pthread_mutex_t lock;
     struct sw_buf digests; /* of folders; under the lock */
     struct sw_buf names;   /* struct name, of files that have more than one; likewise */
@@ -59,15 +59,15 @@ struct folder {
 
 /* Where a folder's files are read. */
 struct reading {
-    const struct sum_options *o;
+    const struct tree_digest_options *o;
     int dir;
     const char *path;
-    uint8_t *block; /* EACH_BLOCK bytes */
+    uint8_t *block; /* TREE_WALK_BLOCK bytes */
 };
 
 /* ---- the bytes of files ---------------------------------------------------------------------- */
 
-void sum_keep(int fd, struct sw_sha256 *sum)
+void tree_digest_keep(int fd, struct sw_sha256 *sum)
 {
     struct file_note k;
     struct stat st;
@@ -79,7 +79,7 @@ void sum_keep(int fd, struct sw_sha256 *sum)
     (void)!fsetxattr(fd, ATTRIBUTE, &k, sizeof(k), 0); /* without it the file is read once more */
 }
 
-static bool is_stopped(const struct sum_options *o)
+static bool is_stopped(const struct tree_digest_options *o)
 {
     return o->stop != NULL && atomic_load(o->stop);
 }
@@ -98,7 +98,7 @@ static int digest_file(const struct reading *in, int fd, uint8_t out[SW_SHA256_B
     }
     sw_sha256_init(&sum);
     for (ssize_t n = 1; n != 0;) {
-        n = read(fd, in->block, EACH_BLOCK);
+        n = read(fd, in->block, TREE_WALK_BLOCK);
         if (n < 0 && errno != EINTR)
             return -errno;
         if (n > 0)
@@ -164,7 +164,7 @@ static int digest_files(const struct reading *in, struct folder *f, uint8_t out[
 
 /* ---- files with several names ---------------------------------------------------------------- */
 
-static void add_name(struct summing *s, const struct each_entry *e)
+static void add_name(struct summing *s, const struct tree_walk_entry *e)
 {
     struct name n = { .file = { e->st->st_dev, e->st->st_ino } };
 
@@ -223,7 +223,7 @@ static void folder_free(void *note)
     sw_free(f);
 }
 
-static void list_file(struct folder *f, const struct each_entry *e)
+static void list_file(struct folder *f, const struct tree_walk_entry *e)
 {
     const uint64_t facts[] = { e->st->st_ino,
                                (uint64_t)e->st->st_size,
@@ -237,7 +237,7 @@ static void list_file(struct folder *f, const struct each_entry *e)
     f->n_files++;
 }
 
-static int add_link(struct folder *f, const struct each_entry *e, struct sw_err *err)
+static int add_link(struct folder *f, const struct tree_walk_entry *e, struct sw_err *err)
 {
     char target[PATH_MAX];
     const ssize_t n = readlinkat(e->dir, e->name, target, sizeof(target));
@@ -249,7 +249,7 @@ static int add_link(struct folder *f, const struct each_entry *e, struct sw_err 
     return 0;
 }
 
-static int on_entry(void *arg, const struct each_entry *e, struct sw_err *err)
+static int on_entry(void *arg, const struct tree_walk_entry *e, struct sw_err *err)
 {
     struct summing *s = arg;
     struct folder *f = e->in;
@@ -273,7 +273,7 @@ static int on_entry(void *arg, const struct each_entry *e, struct sw_err *err)
 }
 
 /* @e: the folder; what is in it has been seen. */
-static int add_folder(struct summing *s, const struct each_entry *e, struct folder *f,
+static int add_folder(struct summing *s, const struct tree_walk_entry *e, struct folder *f,
                       struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr)
@@ -295,7 +295,7 @@ static int add_folder(struct summing *s, const struct each_entry *e, struct fold
     return 0;
 }
 
-static int on_left(void *arg, const struct each_entry *e, struct sw_err *err)
+static int on_left(void *arg, const struct tree_walk_entry *e, struct sw_err *err)
 {
     return add_folder(arg, e, *e->note, err);
 }
@@ -307,17 +307,17 @@ static int by_bytes(const void *a, const void *b)
 
 static int walk(struct summing *s, int dir, const char *name, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) uint8_t *block = sw_malloc(EACH_BLOCK);
-    const struct each_entry top = { .dir = dir, .name = ".", .path = "", .block = block };
-    const struct each how = { .without = s->o->without,
-                              .stop = s->o->stop,
-                              .threads = each_threads(),
-                              .entry = on_entry,
-                              .left = on_left,
-                              .drop = folder_free,
-                              .top = folder_new(),
-                              .arg = s };
-    int r = block != NULL && how.top != NULL ? each_file(dir, name, &how, err)
+    SW_CLEANUP(sw_free_ptr) uint8_t *block = sw_malloc(TREE_WALK_BLOCK);
+    const struct tree_walk_entry top = { .dir = dir, .name = ".", .path = "", .block = block };
+    const struct tree_walker how = { .without = s->o->without,
+                                     .stop = s->o->stop,
+                                     .threads = tree_walk_threads(),
+                                     .entry = on_entry,
+                                     .left = on_left,
+                                     .drop = folder_free,
+                                     .top = folder_new(),
+                                     .arg = s };
+    int r = block != NULL && how.top != NULL ? tree_walk(dir, name, &how, err)
                                              : sw_err_set(err, -ENOMEM, "copy files");
 
     if (r == 0)
@@ -328,8 +328,8 @@ static int walk(struct summing *s, int dir, const char *name, struct sw_err *err
     return r;
 }
 
-int sum_files(struct sw_sha256 *sum, int dir, const char *name, const struct sum_options *o,
-              struct sw_err *err)
+int tree_digest(struct sw_sha256 *sum, int dir, const char *name,
+                const struct tree_digest_options *o, struct sw_err *err)
 {
     struct summing s = { o, PTHREAD_MUTEX_INITIALIZER, SW_BUF_INIT, SW_BUF_INIT };
     int r = walk(&s, dir, name, err);

@@ -12,18 +12,18 @@
 #include "common/base/err.h"
 #include "common/crypto/secret.h"
 
-/** sum_keep() - with the file @fd, which is complete. @sum: of its bytes; spent. */
-void sum_keep(int fd, struct sw_sha256 *sum);
+/** tree_digest_keep() - with the file @fd, which is complete. @sum: of its bytes; spent. */
+void tree_digest_keep(int fd, struct sw_sha256 *sum);
 
-struct sum_options {
+struct tree_digest_options {
     bool owners;             /* they count */
-    bool kept;               /* what sum_keep() said is still true in this folder */
-    int without;             /* as of struct each */
+    bool kept;               /* what tree_digest_keep() said is still true in this folder */
+    int without;             /* as of struct tree_walker */
     const atomic_bool *stop; /* likewise */
 };
-/** sum_files() - add @name of @dir, as each_file(), to @sum. Blocks: for a thread. Return: as
- * each_file(). */
-int sum_files(struct sw_sha256 *sum, int dir, const char *name, const struct sum_options *o,
-              struct sw_err *err);
+/** tree_digest() - add @name of @dir, as tree_walk(), to @sum. Blocks: for a thread. Return: as
+ * tree_walk(). */
+int tree_digest(struct sw_sha256 *sum, int dir, const char *name,
+                const struct tree_digest_options *o, struct sw_err *err);
 
 #endif

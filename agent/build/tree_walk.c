@@ -27,7 +27,7 @@
 #define FEW          200 /* entries: so many are done before a thread is of use */
 
 struct walk {
-    const struct each *how;
+    const struct tree_walker *how;
     struct sw_buf names;   /* of what is passed over */
     struct sw_map without; /* the same by path */
     atomic_int spare;      /* threads; below 0 while one that waited is back too soon */
@@ -39,7 +39,7 @@ struct walk {
 /* A folder that entry() has seen. */
 struct folder {
     struct walk *w;
-    struct each_entry e;
+    struct tree_walk_entry e;
     struct stat st;
     char *path;
     void *note;
@@ -88,14 +88,14 @@ static void folder_free(struct folder *f)
     sw_free(f);
 }
 
-static void inside(struct walk *w, const struct each_entry *of, int dir);
+static void inside(struct walk *w, const struct tree_walk_entry *of, int dir);
 
 static void go_in(struct folder *f)
 {
-    const struct each *how = f->w->how;
+    const struct tree_walker *how = f->w->how;
     SW_CLEANUP(sw_close_ptr)
     int fd = openat(f->e.dir, f->e.name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-    const struct each_entry of = {
+    const struct tree_walk_entry of = {
         .path = f->path, .depth = f->e.depth + 1, .in = f->note, .block = f->e.block
     };
     struct sw_err err;
@@ -128,7 +128,7 @@ static bool hand_over(struct folder *f)
     if (atomic_load(&w->seen) < FEW || f->e.depth >= HANDED_DEPTH)
         return false;
     if (atomic_fetch_sub(&w->spare, 1) > 0) {
-        f->e.block = sw_malloc(EACH_BLOCK);
+        f->e.block = sw_malloc(TREE_WALK_BLOCK);
         if (f->e.block != NULL && uv_thread_create(&f->thread, go_in_aside, f) == 0)
             return true;
         sw_free(f->e.block);
@@ -149,7 +149,7 @@ static void take_back(struct folder *f)
 /* ---- entries --------------------------------------------------------------------------------- */
 
 /* @e: borrowed, but for its path, which the folder takes. */
-static int visit_folder(struct walk *w, const struct each_entry *e, char **path,
+static int visit_folder(struct walk *w, const struct tree_walk_entry *e, char **path,
                         struct folder **out, struct sw_err *err)
 {
     struct folder *f = sw_calloc(1, sizeof(*f));
@@ -169,14 +169,14 @@ static int visit_folder(struct walk *w, const struct each_entry *e, char **path,
 }
 
 /* @of: what all entries of @dir have in common, and its path. @out: set when it is a folder. */
-static int visit(struct walk *w, const struct each_entry *of, int dir, const char *name,
+static int visit(struct walk *w, const struct tree_walk_entry *of, int dir, const char *name,
                  struct folder **out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
     char *path = *of->path != '\0' ? sw_asprintf("%s/%s", of->path, name) : sw_strdup(name);
-    const struct each *how = w->how;
+    const struct tree_walker *how = w->how;
     struct stat st;
-    const struct each_entry e = { dir, name, path, &st, of->depth, of->in, NULL, of->block };
+    const struct tree_walk_entry e = { dir, name, path, &st, of->depth, of->in, NULL, of->block };
 
     if (path == NULL)
         return sw_err_set(err, -ENOMEM, "copy files");
@@ -191,7 +191,7 @@ static int visit(struct walk *w, const struct each_entry *of, int dir, const cha
                                : how->entry(how->arg, &e, err);
 }
 
-static void visit_all(struct walk *w, const struct each_entry *of, int dir,
+static void visit_all(struct walk *w, const struct tree_walk_entry *of, int dir,
                       const char *const *names, size_t n)
 {
     struct folder *handed[HANDED_MAX];
@@ -219,7 +219,7 @@ static void visit_all(struct walk *w, const struct each_entry *of, int dir,
         take_back(handed[first++ % HANDED_MAX]);
 }
 
-static void inside(struct walk *w, const struct each_entry *of, int dir)
+static void inside(struct walk *w, const struct tree_walk_entry *of, int dir)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     struct sw_err err;
@@ -234,16 +234,16 @@ static void inside(struct walk *w, const struct each_entry *of, int dir)
 }
 
 /* One more than processors: a thread that has ended is only replaced at the next folder. */
-unsigned each_threads(void)
+unsigned tree_walk_threads(void)
 {
     return SW_MIN(uv_available_parallelism() + 1, (unsigned)THREADS_MAX);
 }
 
-int each_file(int dir, const char *name, const struct each *how, struct sw_err *err)
+int tree_walk(int dir, const char *name, const struct tree_walker *how, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) uint8_t *block = sw_malloc(EACH_BLOCK);
+    SW_CLEANUP(sw_free_ptr) uint8_t *block = sw_malloc(TREE_WALK_BLOCK);
     struct walk w = { .how = how, .spare = (int)how->threads - 1 };
-    const struct each_entry top = { .path = "", .in = how->top, .block = block };
+    const struct tree_walk_entry top = { .path = "", .in = how->top, .block = block };
     int r;
 
     sw_buf_init(&w.names);

@@ -12,9 +12,9 @@
 
 #include "common/base/err.h"
 
-#define EACH_BLOCK ((size_t)64 << 10)
+#define TREE_WALK_BLOCK ((size_t)64 << 10)
 
-struct each_entry {
+struct tree_walk_entry {
     int dir; /* it lies in */
     const char *name;
     const char *path; /* from where it began */
@@ -22,28 +22,28 @@ struct each_entry {
     unsigned depth; /* of folders above it */
     void *in;       /* the note about the folder that it lies in */
     void **note;    /* of a folder: entry() may set it, which drop() releases */
-    uint8_t *block; /* EACH_BLOCK bytes, this thread's to use */
+    uint8_t *block; /* TREE_WALK_BLOCK bytes, this thread's to use */
 };
 
-struct each {
+struct tree_walker {
     int without;             /* file with paths that are passed over, "a/b\0c\0"; -1: none */
     const atomic_bool *stop; /* may be set on another thread; NULL: it never is */
-    unsigned threads;        /* at most, see each_threads(); 0, 1: the caller's alone */
+    unsigned threads;        /* at most, see tree_walk_threads(); 0, 1: the caller's alone */
     /** entry() - no link is followed. Return: 0; < 0 with @err: that ends it. */
-    int (*entry)(void *arg, const struct each_entry *e, struct sw_err *err);
+    int (*entry)(void *arg, const struct tree_walk_entry *e, struct sw_err *err);
     /** left() - behind all that is in a folder; NULL: not called. */
-    int (*left)(void *arg, const struct each_entry *e, struct sw_err *err);
+    int (*left)(void *arg, const struct tree_walk_entry *e, struct sw_err *err);
     /** drop() - a note that is not NULL, last and also after a failure. */
     void (*drop)(void *note);
     void *top; /* the note about where it begins; borrowed */
     void *arg;
 };
 
-/** each_threads() - as many as are of use on this machine. */
-unsigned each_threads(void);
+/** tree_walk_threads() - as many as are of use on this machine. */
+unsigned tree_walk_threads(void);
 
-/** each_file() - @name of @dir with all that is in it; "": only what is in @dir. Return: 0;
+/** tree_walk() - @name of @dir with all that is in it; "": only what is in @dir. Return: 0;
  * SW_E_CANCELED; -errno; as entry(). */
-int each_file(int dir, const char *name, const struct each *how, struct sw_err *err);
+int tree_walk(int dir, const char *name, const struct tree_walker *how, struct sw_err *err);
 
 #endif

@@ -43,7 +43,7 @@ struct usage {
     struct sw_list asked;
     struct scan *next; /* while its folders are measured */
     struct sw_sizes *sizes;
-    struct sw_aside *scan;
+    struct sw_thread_job *scan;
 };
 
 /* ---- reading, on a thread -------------------------------------------------------------------- */
@@ -252,14 +252,14 @@ static void on_scanned(void *arg, void *data, const struct sw_err *err)
 
 static int start_scan(struct usage *u, struct sw_err *err)
 {
-    const struct sw_aside_job job = { .work = scan,
-                                      .done = on_scanned,
-                                      .free = scan_free,
-                                      .data = u->next,
-                                      .arg = u,
-                                      .deadline_ms = SCAN_MS,
-                                      .what = "read what builds have used" };
-    int r = sw_aside_start(&u->scan, u->all->o.loop, &job, err);
+    const struct sw_thread_job_ops job = { .work = scan,
+                                           .done = on_scanned,
+                                           .free = scan_free,
+                                           .data = u->next,
+                                           .arg = u,
+                                           .deadline_ms = SCAN_MS,
+                                           .what = "read what builds have used" };
+    int r = sw_thread_job_start(&u->scan, u->all->o.loop, &job, err);
 
     if (r < 0)
         scan_free(u->next);
@@ -396,7 +396,7 @@ void usage_free(struct usage *u)
     if (u == NULL)
         return;
     sw_sizes_cancel(u->sizes);
-    sw_aside_cancel(u->scan);
+    sw_thread_job_cancel(u->scan);
     if (u->next != NULL)
         scan_free(u->next);
     sw_list_each_safe(l, &u->asked) sw_free(sw_list_entry(l, struct asked, link));

@@ -24,7 +24,7 @@
 #define SILENT_MS 5000
 
 struct adoption {
-    struct boxes *all; /* NULL: they are freed, and only net_readopt() is waited for */
+    struct ctr_table *all; /* NULL: they are freed, and only net_readopt() is waited for */
     struct sw_timer settle;
     size_t n;
     int64_t began_ns;
@@ -35,7 +35,7 @@ struct adoption {
     void *arg;
 };
 
-void adoption_free(struct boxes *all)
+void adoption_free(struct ctr_table *all)
 {
     struct adoption *a = all->adoption;
 
@@ -48,16 +48,16 @@ void adoption_free(struct boxes *all)
         sw_free(a);
 }
 
-static bool is_living(const struct box *b)
+static bool is_living(const struct ctr *b)
 {
-    return b->stage == BOX_RUNNING || b->stage == BOX_PREPARED;
+    return b->stage == CTR_RUNNING || b->stage == CTR_PREPARED;
 }
 
 /* ---- what nobody knows ----------------------------------------------------------------------- */
 
 static bool is_known(const char *id, void *data)
 {
-    return boxes_find(data, id) != NULL;
+    return ctr_table_find(data, id) != NULL;
 }
 
 static void on_rubbish_removed(int status, const struct sw_err *err, void *data)
@@ -68,7 +68,7 @@ static void on_rubbish_removed(int status, const struct sw_err *err, void *data)
 }
 
 /* Directories that no row mentions: a crash between making one and writing its row. */
-static void sweep_bundles(struct boxes *all)
+static void sweep_bundles(struct ctr_table *all)
 {
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/containers", all->data_dir);
     DIR *d = dir != NULL ? opendir(dir) : NULL;
@@ -96,7 +96,7 @@ static void on_swept(unsigned ended, void *data)
         log_info("containers nobody knows were ended count=%u", ended);
 }
 
-static void sweep(struct boxes *all)
+static void sweep(struct ctr_table *all)
 {
     struct sw_err err;
 
@@ -112,7 +112,7 @@ static void sweep(struct boxes *all)
 static void finish(void *arg)
 {
     struct adoption *a = arg;
-    struct boxes *all = a->all;
+    struct ctr_table *all = a->all;
     void (*done)(void *arg) = a->done;
     void *done_arg = a->arg;
 
@@ -123,24 +123,24 @@ static void finish(void *arg)
     }
     sw_list_each(l, &all->list)
     {
-        struct box *b = sw_list_entry(l, struct box, link);
+        struct ctr *b = sw_list_entry(l, struct ctr, link);
 
         if (!b->finding)
             continue; /* made meanwhile */
         b->finding = false;
         b->pid = b->container != NULL ? (int)container_pid(b->container) : 0;
         if (b->net_lost && is_living(b))
-            box_rejoin_start(b);
-        if (b->net_kept && b->stage == BOX_DEAD) { /* it ended meanwhile */
+            ctr_rejoin_start(b);
+        if (b->net_kept && b->stage == CTR_DEAD) { /* it ended meanwhile */
             b->detached = true;
             net_detach(all->o.net, b->id, NULL, NULL);
         }
-        if (b->stage == BOX_RUNNING || b->stage == BOX_DEAD)
-            box_send_found(b);
-        if (b->stage == BOX_RUNNING)
-            box_health_start(b);
-        else if (b->stage == BOX_DEAD || b->stage == BOX_PREPARED) /* it was about to start */
-            box_restart_ended(b, true);
+        if (b->stage == CTR_RUNNING || b->stage == CTR_DEAD)
+            ctr_log_forward_found(b);
+        if (b->stage == CTR_RUNNING)
+            ctr_health_start(b);
+        else if (b->stage == CTR_DEAD || b->stage == CTR_PREPARED) /* it was about to start */
+            ctr_restart_ended(b, true);
     }
     sweep(all);
     adoption_free(all);
@@ -153,7 +153,7 @@ static void on_each(void *arg, const char *container_id, const struct net_result
                     const struct sw_err *err)
 {
     struct adoption *a = arg;
-    struct box *b = a->all != NULL && err->code != 0 ? boxes_find(a->all, container_id) : NULL;
+    struct ctr *b = a->all != NULL && err->code != 0 ? ctr_table_find(a->all, container_id) : NULL;
 
     (void)r;
     if (b != NULL)
@@ -161,24 +161,24 @@ static void on_each(void *arg, const char *container_id, const struct net_result
 }
 
 /* What net_attach() was told, with the ports that were chosen then. */
-static int living(struct boxes *all, struct box_attach *out, struct net_attach *list, size_t *n)
+static int living(struct ctr_table *all, struct ctr_attach *out, struct net_attach *list, size_t *n)
 {
     *n = 0;
     sw_list_each(l, &all->list)
     {
-        struct box *b = sw_list_entry(l, struct box, link);
+        struct ctr *b = sw_list_entry(l, struct ctr, link);
 
         if (!b->finding || !is_living(b))
             continue;
         /* What was attached has its ports in the row; one that is started again and again has had
          * them there before, and is attached anew. */
-        b->unattached = b->stage == BOX_PREPARED && box_spec(b)->ports_at_start &&
-                        (b->record->n_ports == 0 || box_spec(b)->restart != NULL);
+        b->unattached = b->stage == CTR_PREPARED && ctr_spec(b)->ports_at_start &&
+                        (b->record->n_ports == 0 || ctr_spec(b)->restart != NULL);
         if (b->unattached)
             publish_end(b->container); /* it may have got them just before that agent ended */
-        if (b->unattached || box_is_apart(b))
+        if (b->unattached || ctr_is_apart(b))
             continue;
-        if (box_attach_living(b, &out[*n]) < 0)
+        if (ctr_attach_living(b, &out[*n]) < 0)
             return -ENOMEM;
         list[*n] = out[*n].a;
         (*n)++;
@@ -189,7 +189,7 @@ static int living(struct boxes *all, struct box_attach *out, struct net_attach *
 
 static void readopt_network(struct adoption *a)
 {
-    struct box_attach *attach = sw_calloc(a->n + 1, sizeof(*attach));
+    struct ctr_attach *attach = sw_calloc(a->n + 1, sizeof(*attach));
     struct net_attach *list = sw_calloc(a->n + 1, sizeof(*list));
     struct sw_err err;
     size_t n = 0;
@@ -202,25 +202,25 @@ static void readopt_network(struct adoption *a)
         finish(a);
     }
     for (size_t i = 0; i < n; i++)
-        box_attach_fini(&attach[i]);
+        ctr_attach_fini(&attach[i]);
     sw_free(attach);
     sw_free(list);
 }
 
 /* ---- containers ------------------------------------------------------------------------------ */
 
-static void judge(struct box *b)
+static void judge(struct ctr *b)
 {
     struct sw_err err;
 
-    if (!b->finding || b->container == NULL || b->stage == BOX_DEAD)
+    if (!b->finding || b->container == NULL || b->stage == CTR_DEAD)
         return;
     switch (container_state(b->container)) {
     case CONTAINER_CREATED:
-        b->stage = BOX_PREPARED;
+        b->stage = CTR_PREPARED;
         return;
     case CONTAINER_RUNNING:
-        b->stage = BOX_RUNNING;
+        b->stage = CTR_RUNNING;
         return;
     case CONTAINER_CREATING:
     case CONTAINER_STARTING:
@@ -231,7 +231,7 @@ static void judge(struct box *b)
     case CONTAINER_STATES:
         break;
     }
-    b->stage = BOX_DEAD;
+    b->stage = CTR_DEAD;
     b->exit.code = CONTAINER_EXIT_LOST;
 }
 
@@ -241,18 +241,18 @@ static void look(struct adoption *a, bool give_up)
         return;
     sw_list_each(l, &a->all->list)
     {
-        const struct box *b = sw_list_entry(l, struct box, link);
+        const struct ctr *b = sw_list_entry(l, struct ctr, link);
 
         if (!give_up && b->finding && !b->settled)
             return;
     }
     a->over = true;
     sw_timer_stop(&a->settle);
-    sw_list_each(l, &a->all->list) judge(sw_list_entry(l, struct box, link));
+    sw_list_each(l, &a->all->list) judge(sw_list_entry(l, struct ctr, link));
     readopt_network(a);
 }
 
-void box_settled(struct box *b)
+void ctr_settled(struct ctr *b)
 {
     b->settled = true;
     look(b->all->adoption, false);
@@ -266,7 +266,7 @@ static void on_settle(void *arg)
 
     sw_list_each(l, &a->all->list)
     {
-        struct box *b = sw_list_entry(l, struct box, link);
+        struct ctr *b = sw_list_entry(l, struct ctr, link);
 
         if (a->late)
             break;
@@ -291,38 +291,38 @@ static void on_settle(void *arg)
 
 static void settled_created(struct container *c, pid_t pid, void *data)
 {
-    struct box *b = data;
+    struct ctr *b = data;
     struct adoption *a = b->all->adoption;
 
-    box_container_events.created(c, pid, data);
+    ctr_container_events.created(c, pid, data);
     if (b->finding && !b->settled && a != NULL && !a->over)
         sw_timer_start(&a->settle, QUIET_MS);
 }
 
 static void settled_started(struct container *c, pid_t pid, int64_t started_ns, void *data)
 {
-    struct box *b = data;
+    struct ctr *b = data;
 
-    if (b->stage == BOX_DEAD)
+    if (b->stage == CTR_DEAD)
         return; /* too late: it is being killed */
-    box_container_events.started(c, pid, started_ns, data);
+    ctr_container_events.started(c, pid, started_ns, data);
     if (!b->finding || b->settled)
         return;
-    b->stage = BOX_RUNNING;
-    box_settled(b);
+    b->stage = CTR_RUNNING;
+    ctr_settled(b);
 }
 
-static void adopt_one(struct box *b)
+static void adopt_one(struct ctr *b)
 {
-    SW_CLEANUP(sw_free_ptr) char *bundle = box_bundle(b);
-    struct container_events e = box_container_events;
+    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(b);
+    struct container_events e = ctr_container_events;
     struct sw_err err;
 
     if (bundle == NULL) {
         b->settled = true;
         return;
     }
-    b->created_ns = box_created_at(bundle);
+    b->created_ns = ctr_created_at(bundle);
     e.data = b;
     e.created = settled_created;
     e.started = settled_started;
@@ -331,27 +331,27 @@ static void adopt_one(struct box *b)
     if (err.code != SW_E_NOT_FOUND)
         log_warn("container=%.12s not found again: %s", b->id, err.msg);
     b->container = NULL;
-    b->stage = BOX_DEAD;
+    b->stage = CTR_DEAD;
     b->exit.code = CONTAINER_EXIT_LOST;
     b->settled = true;
 }
 
 /* Its owner does not know it: an older version ran meanwhile, and removed or replaced it. */
-static void drop_unclaimed(struct boxes *all)
+static void drop_unclaimed(struct ctr_table *all)
 {
     sw_list_each_safe(l, &all->list)
     {
-        struct box *b = sw_list_entry(l, struct box, link);
+        struct ctr *b = sw_list_entry(l, struct ctr, link);
 
-        if (b->claimed || box_spec(b)->owner[0] == '\0')
+        if (b->claimed || ctr_spec(b)->owner[0] == '\0')
             continue;
         if (!all->incomplete)
             (void)records_erase(&all->records, b->id);
-        box_free(b);
+        ctr_free(b);
     }
 }
 
-void boxes_start(struct boxes *all, bool complete, void (*done)(void *arg), void *arg)
+void ctr_table_start(struct ctr_table *all, bool complete, void (*done)(void *arg), void *arg)
 {
     struct adoption *a = sw_calloc(1, sizeof(*a));
     bool asked = false; /* a shim, which answers later */
@@ -371,9 +371,9 @@ void boxes_start(struct boxes *all, bool complete, void (*done)(void *arg), void
     drop_unclaimed(all);
     sw_list_each(l, &all->list)
     {
-        struct box *b = sw_list_entry(l, struct box, link);
+        struct ctr *b = sw_list_entry(l, struct ctr, link);
 
-        box_find_volumes(b);
+        ctr_find_volumes(b);
         adopt_one(b);
         asked |= !b->settled;
         a->n++;

@@ -37,19 +37,19 @@ static void read_mac(const char *text, uint8_t out[6])
                      &out[3], &out[4], &out[5]);
 }
 
-static void add_networks(const Swarm__V1__BoxSpec *s, struct box_attach *out)
+static void add_networks(const Swarm__V1__ContainerConfig *s, struct ctr_attach *out)
 {
-    bool plain = s->owner[0] == '\0';
+    bool standalone = s->owner[0] == '\0';
 
-    out->a.bridge = plain && s->n_networks == 0 && (s->options == NULL || !s->options->parted);
-    if (plain && s->n_networks == 0 && !out->a.bridge)
+    out->a.bridge = standalone && s->n_networks == 0 && (s->options == NULL || !s->options->parted);
+    if (standalone && s->n_networks == 0 && !out->a.bridge)
         out->a.egress = NET_EGRESS_NEVER;
     for (size_t i = 0; i < s->n_networks; i++) {
         const Swarm__V1__NetworkAttachment *at = s->networks[i];
 
         if (at->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__BRIDGE) {
             out->a.egress = NET_EGRESS_ALWAYS; /* all there is to that network */
-            out->a.bridge = plain;
+            out->a.bridge = standalone;
             read_mac(at->mac, out->a.mac);
             continue;
         }
@@ -68,7 +68,8 @@ static void add_networks(const Swarm__V1__BoxSpec *s, struct box_attach *out)
 }
 
 /* @host_addr: of those that name none; 0: all of the node. */
-static void add_ports(const Swarm__V1__BoxSpec *s, uint32_t host_addr, struct box_attach *out)
+static void add_ports(const Swarm__V1__ContainerConfig *s, uint32_t host_addr,
+                      struct ctr_attach *out)
 {
     for (size_t i = 0; i < s->n_ports; i++) {
         const Swarm__V1__PortConfig *p = s->ports[i];
@@ -95,7 +96,8 @@ static void add_ports(const Swarm__V1__BoxSpec *s, uint32_t host_addr, struct bo
     out->a.n_ports = s->n_ports;
 }
 
-static int attach_of(const struct box *b, const Swarm__V1__BoxSpec *s, struct box_attach *out)
+static int attach_of(const struct ctr *b, const Swarm__V1__ContainerConfig *s,
+                     struct ctr_attach *out)
 {
     const Swarm__V1__ContainerSpec *c = s->container;
 
@@ -103,7 +105,7 @@ static int attach_of(const struct box *b, const Swarm__V1__BoxSpec *s, struct bo
     out->nets = sw_calloc(s->n_networks + 1, sizeof(*out->nets));
     out->ports = sw_calloc(s->n_ports + 1, sizeof(*out->ports));
     if (out->nets == NULL || out->ports == NULL) {
-        box_attach_fini(out);
+        ctr_attach_fini(out);
         return -ENOMEM;
     }
     out->a.container_id = b->id;
@@ -111,7 +113,7 @@ static int attach_of(const struct box *b, const Swarm__V1__BoxSpec *s, struct bo
     out->a.netns_fd = -1;
     out->a.pid = b->pid;
     out->a.task = s->key;
-    out->a.router = box_is_router(s);
+    out->a.router = ctr_is_router(s);
     add_networks(s, out);
     add_ports(s, out->a.bridge ? b->all->o.defaults.host_addr : 0, out);
     /* The name the container sees: what it looks up to find its own address. */
@@ -127,28 +129,28 @@ static int attach_of(const struct box *b, const Swarm__V1__BoxSpec *s, struct bo
                               (const char *const *)c->dns->search,      c->dns->n_search,
                               (const char *const *)c->dns->options,     c->dns->n_options };
     }
-    box_defaults_dns(&b->all->o.defaults, &out->a.dns);
+    ctr_defaults_dns(&b->all->o.defaults, &out->a.dns);
     out->a.hosts = (const char *const *)c->hosts;
     out->a.n_hosts = c->n_hosts;
-    if (s->owner[0] != '\0' || box_links_add(b, s, out) == 0)
+    if (s->owner[0] != '\0' || ctr_links_add(b, s, out) == 0)
         return 0;
-    box_attach_fini(out);
+    ctr_attach_fini(out);
     return -ENOMEM;
 }
 
-int box_attach_spec(const struct box *b, struct box_attach *out)
+int ctr_attach_spec(const struct ctr *b, struct ctr_attach *out)
 {
-    return attach_of(b, box_spec(b), out);
+    return attach_of(b, ctr_spec(b), out);
 }
 
-int box_attach_living(struct box *b, struct box_attach *out)
+int ctr_attach_living(struct ctr *b, struct ctr_attach *out)
 {
-    return box_attach_as(b, box_spec(b), out);
+    return ctr_attach_as(b, ctr_spec(b), out);
 }
 
-int box_attach_as(struct box *b, const Swarm__V1__BoxSpec *s, struct box_attach *out)
+int ctr_attach_as(struct ctr *b, const Swarm__V1__ContainerConfig *s, struct ctr_attach *out)
 {
-    const Swarm__V1__BoxRecord *r = b->record;
+    const Swarm__V1__ContainerRecord *r = b->record;
 
     b->pid = (int)container_pid(b->container);
     if (attach_of(b, s, out) < 0)
@@ -160,7 +162,7 @@ int box_attach_as(struct box *b, const Swarm__V1__BoxSpec *s, struct box_attach 
     return 0;
 }
 
-void box_attach_fini(struct box_attach *a)
+void ctr_attach_fini(struct ctr_attach *a)
 {
     for (size_t i = 0; a->lines != NULL && a->lines[i] != NULL; i++)
         sw_free(a->lines[i]);
@@ -173,7 +175,7 @@ void box_attach_fini(struct box_attach *a)
 
 /* ---- attaching ------------------------------------------------------------------------------- */
 
-static int add_port(Swarm__V1__BoxRecord *r, const struct net_port *from)
+static int add_port(Swarm__V1__ContainerRecord *r, const struct net_port *from)
 {
     struct sw_ip ip = { 0 };
     Swarm__V1__PortConfig *p = pb_new(&swarm__v1__port_config__descriptor);
@@ -195,9 +197,9 @@ static int add_port(Swarm__V1__BoxRecord *r, const struct net_port *from)
     return pb_set_string(&p->host_ip, sw_ip_text(ip).s);
 }
 
-void box_keep_ports(struct box *b, const struct net_result *n)
+void ctr_keep_ports(struct ctr *b, const struct net_result *n)
 {
-    Swarm__V1__BoxRecord *r = b->record;
+    Swarm__V1__ContainerRecord *r = b->record;
     bool changed = r->n_ports + n->n_ports > 0;
 
     while (r->n_ports > 0)
@@ -207,12 +209,12 @@ void box_keep_ports(struct box *b, const struct net_result *n)
             break;
     }
     if (changed)
-        (void)box_save(b);
+        (void)ctr_save(b);
     if (b->ops->ports != NULL)
         b->ops->ports(b->arg, r->ports, r->n_ports);
 }
 
-static int set_files(const struct box *b, const char *hosts, const char *resolv_conf,
+static int set_files(const struct ctr *b, const char *hosts, const char *resolv_conf,
                      struct sw_err *err)
 {
     int r = container_set_hosts(b->container, hosts, err);
@@ -220,64 +222,64 @@ static int set_files(const struct box *b, const char *hosts, const char *resolv_
     return r == 0 ? container_set_resolv_conf(b->container, resolv_conf, err) : r;
 }
 
-static void attached(struct box *b, const struct sw_err *err)
+static void attached(struct ctr *b, const struct sw_err *err)
 {
     if (err->code != 0 || b->stopping) {
-        box_give_up(b, err);
+        ctr_give_up(b, err);
         return;
     }
-    b->stage = BOX_PREPARED;
-    box_joined(b, true);
+    b->stage = CTR_PREPARED;
+    ctr_joined(b, true);
     if (b->starting)
-        box_launch(b);
+        ctr_launch(b);
     else
-        box_answer(b, BOX_PREPARE, NULL);
+        ctr_answer(b, CTR_PREPARE, NULL);
 }
 
 static void on_attached(void *arg, const struct net_result *r, const struct sw_err *err)
 {
-    struct box *b = arg;
+    struct ctr *b = arg;
     struct sw_err local = *err;
     struct sw_err why;
 
     b->attach_open = false;
     if (b->freed) {
-        box_free(b);
+        ctr_free(b);
         return;
     }
-    if (b->stage != BOX_ATTACHING)
+    if (b->stage != CTR_ATTACHING)
         return; /* the container ended meanwhile: that was answered */
     /* The ports last: its shim keeps them, and they could not be given to it again. */
     if (err->code == 0 && set_files(b, r->hosts, r->resolv_conf, &local) == 0 &&
         publish_ip6(b->container, r, &local) == 0)
-        box_keep_ports(b, r);
+        ctr_keep_ports(b, r);
     else if (err->code == 0)
         net_detach(b->all->o.net, b->id, NULL, NULL);
-    if (box_spec(b)->owner[0] == '\0' &&
+    if (ctr_spec(b)->owner[0] == '\0' &&
         (local.code == SW_E_CONFLICT || local.code == SW_E_UNSUPPORTED)) {
         why = local;
         (void)sw_err_set(&local, SW_E_INTERNAL,
                          "driver failed programming external connectivity on endpoint %.50s (%s): "
                          "%.300s",
-                         box_spec(b)->name, b->id, why.msg);
+                         ctr_spec(b)->name, b->id, why.msg);
     }
     attached(b, &local);
 }
 
-bool box_shares_network(const struct box *b)
+bool ctr_shares_network(const struct ctr *b)
 {
-    const Swarm__V1__BoxOptions *o = box_spec(b)->options;
+    const Swarm__V1__StandaloneOptions *o = ctr_spec(b)->options;
 
     return o != NULL && o->network_of[0] != '\0';
 }
 
 /* In the node's network, another container's or none: nothing is made, and published ports are the
  * program's own. */
-static void attach_apart(struct box *b, const struct net_attach *a)
+static void attach_apart(struct ctr *b, const struct net_attach *a)
 {
-    bool host = spec_network(box_spec(b)) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST;
-    SW_CLEANUP(sw_free_ptr) char *hosts = box_shares_network(b) ? box_other_file(b, "hosts") : NULL;
-    SW_CLEANUP(sw_free_ptr) char *resolv = hosts != NULL ? box_other_file(b, "resolv.conf") : NULL;
+    bool host = spec_network(ctr_spec(b)) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST;
+    SW_CLEANUP(sw_free_ptr) char *hosts = ctr_shares_network(b) ? ctr_other_file(b, "hosts") : NULL;
+    SW_CLEANUP(sw_free_ptr) char *resolv = hosts != NULL ? ctr_other_file(b, "resolv.conf") : NULL;
     struct sw_err err = { 0 };
 
     if (hosts == NULL)
@@ -292,35 +294,35 @@ static void attach_apart(struct box *b, const struct net_attach *a)
     attached(b, &err);
 }
 
-bool box_is_apart(const struct box *b)
+bool ctr_is_apart(const struct ctr *b)
 {
-    return spec_network(box_spec(b)) != SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY ||
-           box_shares_network(b);
+    return spec_network(ctr_spec(b)) != SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY ||
+           ctr_shares_network(b);
 }
 
-void box_attach(struct box *b)
+void ctr_attach(struct ctr *b)
 {
-    struct box_attach a;
+    struct ctr_attach a;
     struct sw_err err;
 
-    if (box_spec(b)->owner[0] == '\0' && box_links_check(b, &err) < 0) {
-        box_give_up(b, &err);
+    if (ctr_spec(b)->owner[0] == '\0' && ctr_links_check(b, &err) < 0) {
+        ctr_give_up(b, &err);
         return;
     }
     (void)sw_err_set(&err, -ENOMEM, "attach networks");
-    if ((b->again ? box_attach_living(b, &a) : box_attach_spec(b, &a)) < 0) {
-        box_give_up(b, &err);
+    if ((b->again ? ctr_attach_living(b, &a) : ctr_attach_spec(b, &a)) < 0) {
+        ctr_give_up(b, &err);
         return;
     }
-    b->stage = BOX_ATTACHING;
+    b->stage = CTR_ATTACHING;
     b->detached = false;
-    if (a.a.router && box_shares_network(b))
-        box_let_route(b);
-    if (box_is_apart(b))
+    if (a.a.router && ctr_shares_network(b))
+        ctr_let_route(b);
+    if (ctr_is_apart(b))
         attach_apart(b, &a.a);
     else if (net_attach(b->all->o.net, &a.a, on_attached, b, &err) < 0)
-        box_give_up(b, &err);
+        ctr_give_up(b, &err);
     else
         b->attach_open = true;
-    box_attach_fini(&a);
+    ctr_attach_fini(&a);
 }

@@ -16,20 +16,20 @@
 
 #define LOOK_MS 60000 /* it reads all folders */
 
-struct keep {
+struct commit {
     struct uv_loop_s *loop;
     struct unpackers *unpackers;
-    struct sw_aside *look;
+    struct sw_thread_job *look;
     struct copy *copy;
     struct image_op *op;
-    struct keep_events events;
+    struct commit_events events;
     char image[IMAGE_DIGEST_LEN + 1];
 };
 
-void keep_cancel(struct keep *k)
+void commit_cancel(struct commit *k)
 {
     if (k->look != NULL)
-        sw_aside_cancel(k->look);
+        sw_thread_job_cancel(k->look);
     if (k->copy != NULL)
         copy_cancel(k->copy);
     if (k->op != NULL)
@@ -37,11 +37,11 @@ void keep_cancel(struct keep *k)
     sw_free(k);
 }
 
-static void fail(struct keep *k, const struct sw_err *err)
+static void fail(struct commit *k, const struct sw_err *err)
 {
-    const struct keep_events events = k->events;
+    const struct commit_events events = k->events;
 
-    keep_cancel(k);
+    commit_cancel(k);
     events.done(events.arg, NULL, err);
 }
 
@@ -49,7 +49,7 @@ static void fail(struct keep *k, const struct sw_err *err)
 
 static void on_packed(void *arg, const void *p, size_t len)
 {
-    struct keep *k = arg;
+    struct commit *k = arg;
 
     if (image_input(k->op, p, len) > IMAGE_INPUT_HIGH)
         copy_pause(k->copy, true);
@@ -57,7 +57,7 @@ static void on_packed(void *arg, const void *p, size_t len)
 
 static void on_all_packed(void *arg, const struct sw_err *err)
 {
-    struct keep *k = arg;
+    struct commit *k = arg;
 
     k->copy = NULL;
     if (err != NULL) {
@@ -71,14 +71,14 @@ static void on_all_packed(void *arg, const struct sw_err *err)
 
 static void on_line(const char *id, void *arg)
 {
-    struct keep *k = arg;
+    struct commit *k = arg;
 
     (void)snprintf(k->image, sizeof(k->image), "%s", id);
 }
 
 static void on_drain(void *arg)
 {
-    struct keep *k = arg;
+    struct commit *k = arg;
 
     if (k->copy != NULL)
         copy_pause(k->copy, false);
@@ -86,15 +86,15 @@ static void on_drain(void *arg)
 
 static void on_stored(const struct sw_err *err, void *arg)
 {
-    struct keep *k = arg;
-    struct keep last = *k;
+    struct commit *k = arg;
+    struct commit last = *k;
 
     k->op = NULL;
     if (err != NULL) {
         fail(k, err);
         return;
     }
-    keep_cancel(k);
+    commit_cancel(k);
     last.events.done(last.events.arg, last.image, NULL);
 }
 
@@ -133,7 +133,7 @@ static void on_layer(void *arg, void *data, const struct sw_err *err)
 {
     const struct copy_events ev = { .data = on_packed, .done = on_all_packed, .arg = arg };
     struct layer *l = data;
-    struct keep *k = arg;
+    struct commit *k = arg;
     struct copy_options o = { .loop = k->loop, .unpackers = k->unpackers, .flags = UNPACK_DIFF };
     struct sw_err local;
 
@@ -148,38 +148,38 @@ static void on_layer(void *arg, void *data, const struct sw_err *err)
         fail(k, &local);
 }
 
-int keep_layer(struct keep *k, const char *upper, struct sw_err *err)
+int commit_layer(struct commit *k, const char *upper, struct sw_err *err)
 {
     struct layer *l = sw_calloc(1, sizeof(*l));
-    const struct sw_aside_job job = { .work = open_layer,
-                                      .done = on_layer,
-                                      .free = layer_free,
-                                      .data = l,
-                                      .arg = k,
-                                      .deadline_ms = LOOK_MS,
-                                      .what = "read a container's layer" };
+    const struct sw_thread_job_ops job = { .work = open_layer,
+                                           .done = on_layer,
+                                           .free = layer_free,
+                                           .data = l,
+                                           .arg = k,
+                                           .deadline_ms = LOOK_MS,
+                                           .what = "read a container's layer" };
     int r;
 
     if (l == NULL)
         return sw_err_set(err, -ENOMEM, "keep a layer");
     *l = (struct layer){ sw_strdup(upper), -1, -1 };
-    r = l->path != NULL ? sw_aside_start(&k->look, k->loop, &job, err)
+    r = l->path != NULL ? sw_thread_job_start(&k->look, k->loop, &job, err)
                         : sw_err_set(err, -ENOMEM, "keep a layer");
     if (r < 0)
         layer_free(l);
     return r;
 }
 
-int keep_start(struct keep **out, struct uv_loop_s *loop, struct image_store *images,
-               const struct image_import *what, const struct keep_events *events,
-               struct sw_err *err)
+int commit_start(struct commit **out, struct uv_loop_s *loop, struct image_store *images,
+                 const struct image_import *what, const struct commit_events *events,
+                 struct sw_err *err)
 {
     static const struct image_op_cb cb = { on_line, on_drain, on_stored };
-    struct keep *k = sw_calloc(1, sizeof(*k));
+    struct commit *k = sw_calloc(1, sizeof(*k));
 
     if (k == NULL)
         return sw_err_set(err, -ENOMEM, "keep an image");
-    *k = (struct keep){ .loop = loop, .unpackers = image_unpackers(images), .events = *events };
+    *k = (struct commit){ .loop = loop, .unpackers = image_unpackers(images), .events = *events };
     if (image_import(images, &k->op, what, &cb, k, err) < 0) {
         sw_free(k);
         return err->code;

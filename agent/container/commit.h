@@ -10,24 +10,24 @@
 
 struct image_import;
 struct image_store;
-struct keep; /* opaque */
+struct commit; /* opaque */
 struct uv_loop_s;
 
-struct keep_events {
+struct commit_events {
     void (*packed)(void *arg); /* the layer may change again; may be NULL */
     /** done() - once, the last; the keep is gone. @image: its id, NULL with @err. */
     void (*done)(void *arg, const char *image, const struct sw_err *err);
     void *arg;
 };
 
-/** keep_start() - @loop, @images: borrowed until done(); @events: copied. Return: 0; as
+/** commit_start() - @loop, @images: borrowed until done(); @events: copied. Return: 0; as
  * image_import(). */
-int keep_start(struct keep **out, struct uv_loop_s *loop, struct image_store *images,
-               const struct image_import *what, const struct keep_events *events,
-               struct sw_err *err);
-/** keep_layer() - @upper: a layer of overlayfs that rests until packed(); copied. To follow, unless
- * what->no_layer. Return: 0; < 0: keep_cancel() is to follow. */
-int keep_layer(struct keep *k, const char *upper, struct sw_err *err);
-void keep_cancel(struct keep *k); /* no event follows */
+int commit_start(struct commit **out, struct uv_loop_s *loop, struct image_store *images,
+                 const struct image_import *what, const struct commit_events *events,
+                 struct sw_err *err);
+/** commit_layer() - @upper: a layer of overlayfs that rests until packed(); copied. To follow, unless
+ * what->no_layer. Return: 0; < 0: commit_cancel() is to follow. */
+int commit_layer(struct commit *k, const char *upper, struct sw_err *err);
+void commit_cancel(struct commit *k); /* no event follows */
 
 #endif

@@ -15,42 +15,42 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-static const struct box_ops nobody = { 0 };
+static const struct ctr_ops nobody = { 0 };
 
 /* ---- answers --------------------------------------------------------------------------------- */
 
 static void on_answer(void *arg)
 {
-    struct box *b = arg;
-    enum box_order order = b->order;
-    const struct box_ops *ops = b->ops;
+    struct ctr *b = arg;
+    enum ctr_op order = b->order;
+    const struct ctr_ops *ops = b->ops;
     void *owner = b->arg;
     struct sw_err err = b->err;
     bool failed = b->result < 0;
     bool untold = b->untold;
 
     b->pending = false;
-    if (b->stopping && (order == BOX_PREPARE || order == BOX_START))
-        box_stop_now(b);
+    if (b->stopping && (order == CTR_PREPARE || order == CTR_START))
+        ctr_stop_now(b);
     if (untold) {
-        box_restart_answered(b, order, failed ? &err : NULL);
+        ctr_restart_answered(b, order, failed ? &err : NULL);
         return;
     }
-    if (order == BOX_REMOVE) {
-        box_wake(b, true, b->exit.code);
+    if (order == CTR_REMOVE) {
+        ctr_wake(b, true, b->exit.code);
         if (b->id[0] != '\0')
             (void)records_erase(&b->all->records, b->id);
-        box_free(b);
+        ctr_free(b);
     }
     if (ops->done != NULL)
         ops->done(owner, order, failed ? &err : NULL);
 }
 
-void box_answer(struct box *b, enum box_order order, const struct sw_err *err)
+void ctr_answer(struct ctr *b, enum ctr_op order, const struct sw_err *err)
 {
     b->pending = true;
     b->order = order;
-    b->untold = (order == BOX_PREPARE || order == BOX_START) && box_restart_is_under_way(b);
+    b->untold = (order == CTR_PREPARE || order == CTR_START) && ctr_restart_is_under_way(b);
     b->result = err != NULL ? err->code : 0;
     if (err != NULL)
         b->err = *err;
@@ -59,22 +59,22 @@ void box_answer(struct box *b, enum box_order order, const struct sw_err *err)
 
 static void on_drained(void *arg)
 {
-    struct box *b = arg;
+    struct ctr *b = arg;
     struct sw_err err;
 
     if (b->container == NULL)
         return;
     if (container_stop(b->container, 0, b->grace_ms, &err) == 0)
-        box_signaled(b);
+        ctr_signaled(b);
     else if (err.code != SW_E_NOT_MODIFIED)
         log_warn("can't stop container=%.12s: %s", b->id, err.msg);
 }
 
 /* ---- life ------------------------------------------------------------------------------------ */
 
-static struct box *make(struct boxes *all, Swarm__V1__BoxRecord *record)
+static struct ctr *make(struct ctr_table *all, Swarm__V1__ContainerRecord *record)
 {
-    struct box *b = record != NULL ? sw_calloc(1, sizeof(*b)) : NULL;
+    struct ctr *b = record != NULL ? sw_calloc(1, sizeof(*b)) : NULL;
     struct sw_err err;
 
     if (b == NULL) {
@@ -90,18 +90,18 @@ static struct box *make(struct boxes *all, Swarm__V1__BoxRecord *record)
     sw_list_init(&b->joins);
     if (sw_timer_init(&b->answer, all->o.loop, on_answer, b, &err) < 0 ||
         sw_timer_init(&b->drain, all->o.loop, on_drained, b, &err) < 0) {
-        box_free(b);
+        ctr_free(b);
         return NULL;
     }
     sw_list_push_back(&all->list, &b->link);
     return b;
 }
 
-struct box *box_new(struct boxes *all, Swarm__V1__BoxSpec *spec, const struct box_ops *ops,
-                    void *arg)
+struct ctr *ctr_new(struct ctr_table *all, Swarm__V1__ContainerConfig *spec,
+                    const struct ctr_ops *ops, void *arg)
 {
-    Swarm__V1__BoxRecord *record = pb_new(&swarm__v1__box_record__descriptor);
-    struct box *b;
+    Swarm__V1__ContainerRecord *record = pb_new(&swarm__v1__container_record__descriptor);
+    struct ctr *b;
 
     if (record != NULL)
         record->spec = spec;
@@ -113,11 +113,11 @@ struct box *box_new(struct boxes *all, Swarm__V1__BoxSpec *spec, const struct bo
     }
     b = make(all, record);
     if (b != NULL)
-        box_claim(b, ops, arg);
+        ctr_claim(b, ops, arg);
     return b;
 }
 
-int box_identify(struct box *b, const char *id)
+int ctr_identify(struct ctr *b, const char *id)
 {
     (void)snprintf(b->id, sizeof(b->id), "%s", id);
     if (sw_strmap_put(&b->all->by_id, b->id, b) == 0)
@@ -126,50 +126,50 @@ int box_identify(struct box *b, const char *id)
     return -ENOMEM;
 }
 
-struct box *box_known(struct boxes *all, const char *id, Swarm__V1__BoxRecord *r)
+struct ctr *ctr_known(struct ctr_table *all, const char *id, Swarm__V1__ContainerRecord *r)
 {
-    struct box *b = make(all, r);
+    struct ctr *b = make(all, r);
 
     if (b == NULL)
         return NULL;
-    if (box_identify(b, id) < 0) {
-        box_free(b);
+    if (ctr_identify(b, id) < 0) {
+        ctr_free(b);
         return NULL;
     }
     b->finding = true;
     return b;
 }
 
-struct box *box_import(struct boxes *all, const char *id, Swarm__V1__BoxRecord *r)
+struct ctr *ctr_import(struct ctr_table *all, const char *id, Swarm__V1__ContainerRecord *r)
 {
-    struct box *b = box_known(all, id, r);
+    struct ctr *b = ctr_known(all, id, r);
 
     if (b != NULL)
-        (void)box_save(b); /* else it is imported again next time */
+        (void)ctr_save(b); /* else it is imported again next time */
     return b;
 }
 
-void box_claim(struct box *b, const struct box_ops *ops, void *arg)
+void ctr_claim(struct ctr *b, const struct ctr_ops *ops, void *arg)
 {
-    box_drop_files(b); /* they are the former owner's */
+    ctr_drop_files(b); /* they are the former owner's */
     b->ops = ops != NULL ? ops : &nobody;
     b->arg = arg;
     b->claimed = ops != NULL;
 }
 
-void box_free(struct box *b)
+void ctr_free(struct ctr *b)
 {
     if (!b->freed) {
         b->freed = true;
-        box_clients_join(b, NULL);
-        box_wake(b, true, -1);
-        box_joins_end(b);
-        box_health_free(b);
-        box_drop_files(b);
-        box_drop_fetch(b);
-        box_rejoin_stop(b);
-        box_restart_free(b);
-        box_send_free(b);
+        ctr_clients_join(b, NULL);
+        ctr_wake(b, true, -1);
+        ctr_joins_end(b);
+        ctr_health_free(b);
+        ctr_drop_files(b);
+        ctr_drop_fetch(b);
+        ctr_rejoin_stop(b);
+        ctr_restart_free(b);
+        ctr_log_forward_free(b);
         sw_timer_fini(&b->answer);
         sw_timer_fini(&b->drain);
         if (b->container != NULL)
@@ -178,7 +178,7 @@ void box_free(struct box *b)
         sw_list_del(&b->link);
         if (sw_strmap_get(&b->all->by_id, b->id) == b)
             (void)sw_strmap_del(&b->all->by_id, b->id);
-        servers_free(b->servers);
+        volume_servers_free(b->servers);
         b->servers = NULL;
         pb_free(b->record);
         b->record = NULL;
@@ -188,17 +188,17 @@ void box_free(struct box *b)
     sw_free(b);
 }
 
-int box_save(struct box *b)
+int ctr_save(struct ctr *b)
 {
     return records_put(&b->all->records, b->id, b->record);
 }
 
-int box_change(struct box *b, Swarm__V1__BoxSpec *spec)
+int ctr_change(struct ctr *b, Swarm__V1__ContainerConfig *spec)
 {
-    Swarm__V1__BoxSpec *was = b->record->spec;
+    Swarm__V1__ContainerConfig *was = b->record->spec;
 
     b->record->spec = spec;
-    if (b->id[0] != '\0' && box_save(b) < 0) {
+    if (b->id[0] != '\0' && ctr_save(b) < 0) {
         b->record->spec = was;
         pb_free(spec);
         return -1;
@@ -211,12 +211,12 @@ int box_change(struct box *b, Swarm__V1__BoxSpec *spec)
 
 /* ---- what there is to know ------------------------------------------------------------------- */
 
-char *box_bundle(const struct box *b)
+char *ctr_bundle(const struct ctr *b)
 {
     return sw_asprintf("%s/containers/%s", b->all->data_dir, b->id);
 }
 
-int64_t box_created_at(const char *bundle)
+int64_t ctr_created_at(const char *bundle)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/spec.pb", bundle);
     struct stat st;
@@ -226,10 +226,10 @@ int64_t box_created_at(const char *bundle)
     return (int64_t)st.st_mtim.tv_sec * SW_NS_PER_S + st.st_mtim.tv_nsec;
 }
 
-void box_tell(const struct box *b, struct box_info *out)
+void ctr_get_info(const struct ctr *b, struct ctr_info *out)
 {
-    *out = (struct box_info){
-        .spec = box_spec(b),
+    *out = (struct ctr_info){
+        .spec = ctr_spec(b),
         .id = b->id,
         .image_id = b->record->image,
         .stage = b->stage,
@@ -242,38 +242,38 @@ void box_tell(const struct box *b, struct box_info *out)
         .ports = b->record->ports,
         .n_ports = b->record->n_ports,
     };
-    box_health_tell(b, out);
-    box_restart_tell(b, out);
+    ctr_health_get_info(b, out);
+    ctr_restart_get_info(b, out);
 }
 
-const char *box_exit_reason(const struct container_exit *exit)
+const char *ctr_exit_reason(const struct container_exit *exit)
 {
     if (exit->lost)
         return "its parent swarm-shim was killed";
     return exit->oom_killed ? "out of memory" : NULL;
 }
 
-int box_log_open(const struct box *b, struct container_log **out,
+int ctr_log_open(const struct ctr *b, struct container_log **out,
                  const struct container_log_options *o, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *bundle = box_bundle(b);
+    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(b);
 
     if (bundle == NULL)
         return sw_err_set(err, -ENOMEM, "open a log");
     return container_log_open(out, b->all->o.host, bundle, o, err);
 }
 
-int box_log_readable(const struct box *b, struct sw_err *err)
+int ctr_log_readable(const struct ctr *b, struct sw_err *err)
 {
-    return log_driver_readable(box_spec(b)->log_driver, err);
+    return log_driver_readable(ctr_spec(b)->log_driver, err);
 }
 
 /* Its environment is that which it was started with. */
-char *box_log_attributes(const struct box *b)
+char *ctr_log_attributes(const struct ctr *b)
 {
-    SW_CLEANUP(sw_free_ptr) char *bundle = box_bundle(b);
-    const Swarm__V1__LogDriver *log = box_spec(b)->log_driver;
-    struct log_source source = { .box = box_spec(b), .container_id = b->id };
+    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(b);
+    const Swarm__V1__LogDriver *log = ctr_spec(b)->log_driver;
+    struct log_source source = { .ctr = ctr_spec(b), .container_id = b->id };
     struct image_config *image = NULL;
     struct spec *spec = NULL;
     struct sw_err ignored;
@@ -281,7 +281,7 @@ char *box_log_attributes(const struct box *b)
 
     if (log != NULL && log->n_options > 0 && bundle != NULL &&
         image_resolve(b->all->o.images, b->record->image, &image, &ignored) == 0) {
-        struct spec_input in = { .box = box_spec(b),
+        struct spec_input in = { .ctr = ctr_spec(b),
                                  .image = image,
                                  .node_hostname = b->all->hostname,
                                  .container_id = b->id,

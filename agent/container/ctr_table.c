@@ -24,26 +24,26 @@ static int make_private(const char *data_dir, const char *name, struct sw_err *e
     return r;
 }
 
-static void remember(void *arg, const char *id, Swarm__V1__BoxRecord *record)
+static void remember(void *arg, const char *id, Swarm__V1__ContainerRecord *record)
 {
-    struct boxes *all = arg;
+    struct ctr_table *all = arg;
 
-    if (box_known(all, id, record) == NULL)
+    if (ctr_known(all, id, record) == NULL)
         all->incomplete = true;
 }
 
-static int open_file(struct boxes *all, struct sw_err *err)
+static int open_file(struct ctr_table *all, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/worker.db", all->data_dir);
-    int r = path != NULL ? file_open(&all->file, path, err)
+    int r = path != NULL ? node_db_open(&all->file, path, err)
                          : sw_err_set(err, -ENOMEM, "open the node's file");
 
     return r == 0 ? records_open(&all->records, all->file, err) : r;
 }
 
-int boxes_new(struct boxes **out, const struct boxes_options *o, struct sw_err *err)
+int ctr_table_new(struct ctr_table **out, const struct ctr_table_options *o, struct sw_err *err)
 {
-    struct boxes *all = sw_calloc(1, sizeof(*all));
+    struct ctr_table *all = sw_calloc(1, sizeof(*all));
     struct sw_err unread;
     int r = 0;
 
@@ -67,7 +67,7 @@ int boxes_new(struct boxes **out, const struct boxes_options *o, struct sw_err *
     if (r == 0)
         r = open_file(all, err);
     if (r < 0) {
-        boxes_free(all);
+        ctr_table_free(all);
         return r;
     }
     if (records_each(&all->records, remember, all, &unread) < 0) {
@@ -78,15 +78,15 @@ int boxes_new(struct boxes **out, const struct boxes_options *o, struct sw_err *
     return 0;
 }
 
-void boxes_free(struct boxes *all)
+void ctr_table_free(struct ctr_table *all)
 {
     if (all == NULL)
         return;
     adoption_free(all);
-    sw_list_each_safe(l, &all->list) box_free(sw_list_entry(l, struct box, link));
+    sw_list_each_safe(l, &all->list) ctr_free(sw_list_entry(l, struct ctr, link));
     sw_map_fini(&all->by_id);
     records_close(&all->records);
-    file_close(all->file);
+    node_db_close(all->file);
     sw_free(all->data_dir);
     sw_free(all->hostname);
     sw_free(all->logger);
@@ -94,66 +94,67 @@ void boxes_free(struct boxes *all)
     sw_free(all);
 }
 
-struct sqlite3 *boxes_file(const struct boxes *all)
+struct sqlite3 *ctr_table_db(const struct ctr_table *all)
 {
     return all->file;
 }
 
-const char *boxes_log_driver(const struct boxes *all)
+const char *ctr_table_log_driver(const struct ctr_table *all)
 {
     return all->log_driver != NULL ? all->log_driver->name : "json-file";
 }
 
-int boxes_check_log(const struct boxes *all, Swarm__V1__BoxSpec *spec, struct sw_err *err)
+int ctr_table_check_log(const struct ctr_table *all, Swarm__V1__ContainerConfig *spec,
+                        struct sw_err *err)
 {
     if (log_driver_settle(&spec->log_driver, all->log_driver) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
     return log_driver_check(spec->log_driver, err);
 }
 
-struct box *boxes_find(const struct boxes *all, const char *id)
+struct ctr *ctr_table_find(const struct ctr_table *all, const char *id)
 {
     return sw_strmap_get(&all->by_id, id);
 }
 
-struct box *boxes_named(const struct boxes *all, const char *name)
+struct ctr *ctr_table_named(const struct ctr_table *all, const char *name)
 {
     sw_list_each(l, &all->list)
     {
-        struct box *b = sw_list_entry(l, struct box, link);
+        struct ctr *b = sw_list_entry(l, struct ctr, link);
 
-        if (strcmp(box_spec(b)->name, name) == 0)
+        if (strcmp(ctr_spec(b)->name, name) == 0)
             return b;
     }
     return NULL;
 }
 
-void boxes_each(const struct boxes *all, const char *owner, void (*visit)(void *arg, struct box *b),
-                void *arg)
+void ctr_table_each(const struct ctr_table *all, const char *owner,
+                    void (*visit)(void *arg, struct ctr *b), void *arg)
 {
     sw_list_each(l, &all->list)
     {
-        struct box *b = sw_list_entry(l, struct box, link);
+        struct ctr *b = sw_list_entry(l, struct ctr, link);
 
-        if (strcmp(box_spec(b)->owner, owner) == 0)
+        if (strcmp(ctr_spec(b)->owner, owner) == 0)
             visit(arg, b);
     }
 }
 
 /* Or will: it may be found again, or is about to be made again. */
-static bool runs(const struct box *b)
+static bool runs(const struct ctr *b)
 {
-    return b->finding || b->stage == BOX_RUNNING || (b->again && b->stage < BOX_RUNNING);
+    return b->finding || b->stage == CTR_RUNNING || (b->again && b->stage < CTR_RUNNING);
 }
 
-const char *boxes_image_user(const struct boxes *all, const char *id, bool *running)
+const char *ctr_table_image_user(const struct ctr_table *all, const char *id, bool *running)
 {
     const char *user = NULL;
 
     *running = false;
     sw_list_each(l, &all->list)
     {
-        const struct box *b = sw_list_entry(l, struct box, link);
+        const struct ctr *b = sw_list_entry(l, struct ctr, link);
 
         if (b->id[0] == '\0' || strcmp(b->record->image, id) != 0)
             continue;
@@ -172,14 +173,14 @@ static bool has_volume(const Swarm__V1__ContainerSpec *c, const char *name)
     return false;
 }
 
-bool boxes_volume_users(const struct boxes *all, const char *name,
-                        void (*seen)(void *seen_arg, const char *id), void *seen_arg)
+bool ctr_table_volume_users(const struct ctr_table *all, const char *name,
+                            void (*seen)(void *seen_arg, const char *id), void *seen_arg)
 {
     sw_list_each(l, &all->list)
     {
-        const struct box *b = sw_list_entry(l, struct box, link);
+        const struct ctr *b = sw_list_entry(l, struct ctr, link);
 
-        if (b->id[0] != '\0' && has_volume(box_spec(b)->container, name))
+        if (b->id[0] != '\0' && has_volume(ctr_spec(b)->container, name))
             seen(seen_arg, b->id);
     }
     return !all->incomplete;

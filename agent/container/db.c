@@ -17,7 +17,7 @@ static const char settings[] =
     "PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; PRAGMA "
     "busy_timeout=2000;";
 
-int file_failed(sqlite3 *sql, struct sw_err *err, const char *what)
+int node_db_failed(sqlite3 *sql, struct sw_err *err, const char *what)
 {
     return sw_err_set(err, SW_E_CORRUPT, "worker database: %s: %s", what,
                       sql != NULL ? sqlite3_errmsg(sql) : "no memory");
@@ -44,7 +44,7 @@ static int make_private(const char *path)
     return r;
 }
 
-int file_open(sqlite3 **out, const char *path, struct sw_err *err)
+int node_db_open(sqlite3 **out, const char *path, struct sw_err *err)
 {
     sqlite3 *sql = NULL;
 
@@ -54,33 +54,33 @@ int file_open(sqlite3 **out, const char *path, struct sw_err *err)
                         SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX,
                         NULL) != SQLITE_OK ||
         sqlite3_exec(sql, settings, NULL, NULL, NULL) != SQLITE_OK) {
-        (void)file_failed(sql, err, path);
-        file_close(sql);
+        (void)node_db_failed(sql, err, path);
+        node_db_close(sql);
         return err->code;
     }
     *out = sql;
     return 0;
 }
 
-void file_close(sqlite3 *sql)
+void node_db_close(sqlite3 *sql)
 {
     (void)sqlite3_close(sql);
 }
 
-int file_prepare(sqlite3 *sql, const char *table, const struct file_statement *s, size_t n,
-                 struct sw_err *err)
+int node_db_prepare(sqlite3 *sql, const char *table, const struct node_db_statement *s, size_t n,
+                    struct sw_err *err)
 {
     if (sqlite3_exec(sql, table, NULL, NULL, NULL) != SQLITE_OK)
-        return file_failed(sql, err, table);
+        return node_db_failed(sql, err, table);
     for (size_t i = 0; i < n; i++) {
         if (sqlite3_prepare_v3(sql, s[i].text, -1, SQLITE_PREPARE_PERSISTENT, s[i].out, NULL) !=
             SQLITE_OK)
-            return file_failed(sql, err, s[i].text);
+            return node_db_failed(sql, err, s[i].text);
     }
     return 0;
 }
 
-int file_bind(sqlite3_stmt *s, int at, const void *msg)
+int node_db_bind(sqlite3_stmt *s, int at, const void *msg)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
 
@@ -92,7 +92,7 @@ int file_bind(sqlite3_stmt *s, int at, const void *msg)
                : -1;
 }
 
-int file_run(sqlite3_stmt *s)
+int node_db_run(sqlite3_stmt *s)
 {
     int rc = sqlite3_step(s);
 

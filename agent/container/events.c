@@ -40,26 +40,26 @@ static void add_label(void *arg, const char *key, size_t n, const char *value)
     a->n++;
 }
 
-static void tell(const struct box *b, const struct image_config *image, const char *action,
+static void tell(const struct ctr *b, const struct image_config *image, const char *action,
                  const struct event_attribute *more, size_t n_more)
 {
     struct event e = { .type = "container", .action = action, .id = b->id };
     struct attributes a = { .room = 0 };
     size_t n_labels;
 
-    labels_each(image, box_spec(b), count_label, &a);
+    labels_each(image, ctr_spec(b), count_label, &a);
     a.list = sw_calloc(a.room + n_more + 2, sizeof(*a.list));
     a.names = sw_calloc(a.room + 1, sizeof(*a.names));
     if (a.list != NULL && a.names != NULL) {
-        labels_each(image, box_spec(b), add_label, &a);
+        labels_each(image, ctr_spec(b), add_label, &a);
         n_labels = a.n;
         for (size_t i = 0; i < n_more; i++)
             a.list[a.n++] = more[i];
-        a.list[a.n++] = (struct event_attribute){ "image", box_spec(b)->container->image };
-        a.list[a.n++] = (struct event_attribute){ "name", box_spec(b)->name };
+        a.list[a.n++] = (struct event_attribute){ "image", ctr_spec(b)->container->image };
+        a.list[a.n++] = (struct event_attribute){ "name", ctr_spec(b)->name };
         e.attributes = a.list;
         e.n_attributes = a.n;
-        event_tell(b->all->o.events, &e);
+        event_emit(b->all->o.events, &e);
         while (n_labels > 0)
             sw_free(a.names[--n_labels]);
     }
@@ -67,7 +67,7 @@ static void tell(const struct box *b, const struct image_config *image, const ch
     sw_free(a.list);
 }
 
-static struct image_config *image_of(const struct box *b)
+static struct image_config *image_of(const struct ctr *b)
 {
     struct image_config *image = NULL;
     struct sw_err ignored;
@@ -75,7 +75,7 @@ static struct image_config *image_of(const struct box *b)
     return image_resolve(b->all->o.images, b->record->image, &image, &ignored) == 0 ? image : NULL;
 }
 
-void box_tell_event(const struct box *b, const char *action, const struct event_attribute *more,
+void ctr_emit_event(const struct ctr *b, const char *action, const struct event_attribute *more,
                     size_t n)
 {
     struct image_config *image;
@@ -87,14 +87,14 @@ void box_tell_event(const struct box *b, const char *action, const struct event_
     image_config_free(image);
 }
 
-void box_happened(const struct box *b, const char *action)
+void ctr_happened(const struct ctr *b, const char *action)
 {
-    box_tell_event(b, action, NULL, 0);
+    ctr_emit_event(b, action, NULL, 0);
 }
 
-static int stop_signal(const struct box *b, const struct image_config *image)
+static int stop_signal(const struct ctr *b, const struct image_config *image)
 {
-    const char *name = box_spec(b)->container->stop_signal;
+    const char *name = ctr_spec(b)->container->stop_signal;
     int signo;
 
     if (name[0] == '\0' && image != NULL)
@@ -103,7 +103,7 @@ static int stop_signal(const struct box *b, const struct image_config *image)
     return signo != 0 ? signo : SIGTERM;
 }
 
-static void tell_signal(const struct box *b, const struct image_config *image, int signo)
+static void tell_signal(const struct ctr *b, const struct image_config *image, int signo)
 {
     char number[12];
     const struct event_attribute signal = { "signal", number };
@@ -112,7 +112,7 @@ static void tell_signal(const struct box *b, const struct image_config *image, i
     tell(b, image, "kill", &signal, 1);
 }
 
-void box_sent(const struct box *b, int signo)
+void ctr_sent(const struct ctr *b, int signo)
 {
     struct image_config *image;
 
@@ -123,20 +123,20 @@ void box_sent(const struct box *b, int signo)
     image_config_free(image);
 }
 
-void box_signaled(const struct box *b)
+void ctr_signaled(const struct ctr *b)
 {
     if (b->grace_ms != 0) /* else it is killed at once, which is told with its death */
-        box_sent(b, 0);
+        ctr_sent(b, 0);
 }
 
 /* Its grace was over: the shim sent the last signal by itself. */
-static bool was_killed(const struct box *b, const struct image_config *image)
+static bool was_killed(const struct ctr *b, const struct image_config *image)
 {
     return b->stopping && b->exit.signal == SIGKILL && !b->exit.oom_killed &&
            (b->grace_ms == 0 || stop_signal(b, image) != SIGKILL);
 }
 
-void box_died(const struct box *b)
+void ctr_died(const struct ctr *b)
 {
     char code[12];
     char seconds[24];
@@ -159,7 +159,7 @@ void box_died(const struct box *b)
 
 /* ---- networks -------------------------------------------------------------------------------- */
 
-static void tell_network(const struct box *b, bool joined, const char *id, const char *name,
+static void tell_network(const struct ctr *b, bool joined, const char *id, const char *name,
                          const char *driver)
 {
     const struct event_attribute a[] = { { "container", b->id },
@@ -171,25 +171,25 @@ static void tell_network(const struct box *b, bool joined, const char *id, const
                        .attributes = a,
                        .n_attributes = SW_ARRAY_LEN(a) };
 
-    event_tell(b->all->o.events, &e);
+    event_emit(b->all->o.events, &e);
 }
 
-static const char *own_network(const struct box *b)
+static const char *own_network(const struct ctr *b)
 {
-    Swarm__V1__NetworkAttachment__Kind kind = spec_network(box_spec(b));
+    Swarm__V1__NetworkAttachment__Kind kind = spec_network(ctr_spec(b));
 
     if (kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST)
         return "host";
     return kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE ? "none" : "bridge";
 }
 
-void box_tell_network(const struct box *b, bool joined, const struct box_network *n)
+void ctr_emit_network_event(const struct ctr *b, bool joined, const struct ctr_network *n)
 {
     if (b->all->o.events != NULL)
         tell_network(b, joined, n->id, n->name, n->driver);
 }
 
-void box_joined(const struct box *b, bool joined)
+void ctr_joined(const struct ctr *b, bool joined)
 {
     const struct net_result *r;
     const struct sw_predefined *own;
@@ -206,7 +206,7 @@ void box_joined(const struct box *b, bool joined)
         tell_network(b, joined, t->id, t->name, t->local != NULL ? t->local->driver : "overlay");
         n++;
     }
-    if (n > 0 || (r == NULL && !box_is_apart(b)) || box_shares_network(b))
+    if (n > 0 || (r == NULL && !ctr_is_apart(b)) || ctr_shares_network(b))
         return;
     own = sw_predefined_find(own_network(b));
     tell_network(b, joined, own->id, own->name, own->driver);

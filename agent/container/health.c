@@ -23,8 +23,8 @@
 #define PROBES_KEPT         5    /* as Docker */
 #define OUTPUT_MAX          4096 /* bytes */
 
-struct box_health {
-    struct box *b;
+struct ctr_health {
+    struct ctr *b;
     struct sw_timer next;    /* the next probe */
     struct sw_timer timeout; /* of the one that runs */
     struct container_exec *exec;
@@ -38,18 +38,18 @@ struct box_health {
     char **argv;
     int64_t probed_ns; /* CLOCK_REALTIME at which the present probe began */
     struct sw_buf output;
-    struct box_probe log[PROBES_KEPT]; /* oldest first */
+    struct ctr_probe log[PROBES_KEPT]; /* oldest first */
     size_t n_log;
 };
 
-static const char *status(const struct box_health *h)
+static const char *status(const struct ctr_health *h)
 {
     return h->failures >= h->retries ? "unhealthy" : (h->succeeded ? "healthy" : "starting");
 }
 
-void box_health_tell(const struct box *b, struct box_info *out)
+void ctr_health_get_info(const struct ctr *b, struct ctr_info *out)
 {
-    const struct box_health *h = b->health;
+    const struct ctr_health *h = b->health;
 
     if (h == NULL)
         return;
@@ -76,9 +76,9 @@ static char *readable(const struct sw_buf *b)
 }
 
 /* @why: instead of what it printed, or NULL. */
-static void note(struct box_health *h, int exit_code, const char *why)
+static void note(struct ctr_health *h, int exit_code, const char *why)
 {
-    struct box_probe p = { h->probed_ns, sw_now_ns(), exit_code, NULL };
+    struct ctr_probe p = { h->probed_ns, sw_now_ns(), exit_code, NULL };
 
     p.output = why != NULL ? sw_strdup(why) : readable(&h->output);
     if (h->n_log == PROBES_KEPT) {
@@ -92,7 +92,7 @@ static void note(struct box_health *h, int exit_code, const char *why)
 static void on_output(struct container_exec *x, enum container_stdio which, const uint8_t *p,
                       size_t len, void *data)
 {
-    struct box_health *h = data;
+    struct ctr_health *h = data;
 
     (void)x;
     (void)which;
@@ -101,7 +101,7 @@ static void on_output(struct container_exec *x, enum container_stdio which, cons
 
 /* ---- the loop -------------------------------------------------------------------------------- */
 
-static void schedule(struct box_health *h)
+static void schedule(struct ctr_health *h)
 {
     bool starting = !h->succeeded && sw_mono_ns() - h->began_ns < h->start_period_ns;
 
@@ -109,9 +109,9 @@ static void schedule(struct box_health *h)
                    (uint64_t)((starting ? h->start_interval_ns : h->interval_ns) / SW_NS_PER_MS));
 }
 
-static void verdict(struct box_health *h, bool ok)
+static void verdict(struct ctr_health *h, bool ok)
 {
-    const struct box_ops *ops = h->b->ops;
+    const struct ctr_ops *ops = h->b->ops;
     const char *was = status(h);
     bool first = ok && !h->succeeded;
     char action[32];
@@ -125,12 +125,12 @@ static void verdict(struct box_health *h, bool ok)
     schedule(h);
     (void)snprintf(action, sizeof(action), "health_status: %s", status(h));
     if (strcmp(was, status(h)) != 0)
-        box_happened(h->b, action);
+        ctr_happened(h->b, action);
     if (ops->health != NULL && (first || h->failures >= h->retries))
         ops->health(h->b->arg, ok); /* may end the probe loop */
 }
 
-static void probe_over(struct box_health *h, bool ok)
+static void probe_over(struct ctr_health *h, bool ok)
 {
     sw_timer_stop(&h->timeout);
     container_exec_free(h->exec);
@@ -149,7 +149,7 @@ static void on_failed(struct container_exec *x, int exit_code, const struct sw_e
 
 static void on_exited(struct container_exec *x, int exit_code, void *data)
 {
-    struct box_health *h = data;
+    struct ctr_health *h = data;
     char late[80];
 
     (void)x;
@@ -161,7 +161,7 @@ static void on_exited(struct container_exec *x, int exit_code, void *data)
 
 static void on_timeout(void *arg)
 {
-    struct box_health *h = arg;
+    struct ctr_health *h = arg;
     struct sw_err err;
 
     h->timed_out = true;
@@ -171,14 +171,14 @@ static void on_timeout(void *arg)
 
 static void on_next(void *arg)
 {
-    struct box_health *h = arg;
+    struct ctr_health *h = arg;
     struct container_exec_options o = { .argv = (const char *const *)h->argv };
     struct container_exec_events e = {
         .failed = on_failed, .output = on_output, .exited = on_exited, .data = h
     };
     struct sw_err err;
 
-    if (h->b->container == NULL || h->b->stage != BOX_RUNNING)
+    if (h->b->container == NULL || h->b->stage != CTR_RUNNING)
         return;
     h->timed_out = false;
     h->probed_ns = sw_now_ns();
@@ -197,7 +197,7 @@ static int64_t or_default(int64_t v, int64_t fallback)
     return v > 0 ? v : fallback;
 }
 
-static void health_free(struct box_health *h)
+static void health_free(struct ctr_health *h)
 {
     if (!h->stopped) {
         sw_timer_fini(&h->next);
@@ -212,7 +212,7 @@ static void health_free(struct box_health *h)
     sw_free(h);
 }
 
-static void configure(struct box_health *h, const struct probe_config *c)
+static void configure(struct ctr_health *h, const struct probe_config *c)
 {
     h->interval_ns = or_default(c->interval_ns, DEFAULT_INTERVAL_NS);
     h->timeout_ns = or_default(c->timeout_ns, DEFAULT_TIMEOUT_NS);
@@ -222,14 +222,14 @@ static void configure(struct box_health *h, const struct probe_config *c)
 }
 
 /* Its own check, or its image's. @image: NULL when it is gone since. */
-static void begin(struct box *b, const struct image_config *image)
+static void begin(struct ctr *b, const struct image_config *image)
 {
     struct probe_config c;
-    struct box_health *h;
+    struct ctr_health *h;
     struct sw_err err;
     char **argv;
 
-    probe_merge(&c, box_spec(b)->container->health, image);
+    probe_merge(&c, ctr_spec(b)->container->health, image);
     if (probe_argv(&c, image, &argv) < 0 || argv == NULL)
         return;
     h = sw_calloc(1, sizeof(*h));
@@ -250,7 +250,7 @@ static void begin(struct box *b, const struct image_config *image)
     schedule(h);
 }
 
-void box_health_start(struct box *b)
+void ctr_health_start(struct ctr *b)
 {
     struct image_config *image = NULL;
     struct sw_err ignored;
@@ -263,9 +263,9 @@ void box_health_start(struct box *b)
     image_config_free(image);
 }
 
-void box_health_stop(struct box *b)
+void ctr_health_stop(struct ctr *b)
 {
-    struct box_health *h = b->health;
+    struct ctr_health *h = b->health;
 
     if (h == NULL || h->stopped)
         return;
@@ -277,7 +277,7 @@ void box_health_stop(struct box *b)
     h->exec = NULL;
 }
 
-void box_health_free(struct box *b)
+void ctr_health_free(struct ctr *b)
 {
     if (b->health != NULL)
         health_free(b->health);

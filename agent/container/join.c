@@ -11,19 +11,19 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-struct box_join {
+struct ctr_join {
     struct sw_list link; /* box.joins; the first one is under way */
-    struct box *b;
-    struct box_network net;           /* texts are owned */
+    struct ctr *b;
+    struct ctr_network net;           /* texts are owned */
     Swarm__V1__NetworkAttachment *at; /* NULL: it leaves */
-    Swarm__V1__BoxSpec *spec;         /* as it shall be */
+    Swarm__V1__ContainerConfig *spec; /* as it shall be */
     void (*done)(void *arg, const struct sw_err *err);
     void *arg;
 };
 
-static void next(struct box *b);
+static void next(struct ctr *b);
 
-static void join_free(struct box_join *j)
+static void join_free(struct ctr_join *j)
 {
     sw_free((void *)(uintptr_t)j->net.name);
     sw_free((void *)(uintptr_t)j->net.id);
@@ -35,12 +35,12 @@ static void join_free(struct box_join *j)
 
 /* ---- what it is on --------------------------------------------------------------------------- */
 
-static bool is_bridge(const struct box_network *n)
+static bool is_bridge(const struct ctr_network *n)
 {
     return strcmp(n->name, "bridge") == 0;
 }
 
-static bool is_it(const Swarm__V1__NetworkAttachment *a, const struct box_network *n)
+static bool is_it(const Swarm__V1__NetworkAttachment *a, const struct ctr_network *n)
 {
     if (a->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__BRIDGE)
         return is_bridge(n);
@@ -48,7 +48,7 @@ static bool is_it(const Swarm__V1__NetworkAttachment *a, const struct box_networ
            (strcmp(a->name, n->name) == 0 || strncmp(a->name, n->id, strlen(a->name)) == 0);
 }
 
-bool box_is_on(const Swarm__V1__BoxSpec *s, const struct box_network *n)
+bool ctr_is_on(const Swarm__V1__ContainerConfig *s, const struct ctr_network *n)
 {
     if (s->n_networks == 0)
         return is_bridge(n) && !s->options->parted;
@@ -58,7 +58,7 @@ bool box_is_on(const Swarm__V1__BoxSpec *s, const struct box_network *n)
     return false;
 }
 
-static int add_bridge(Swarm__V1__BoxSpec *s)
+static int add_bridge(Swarm__V1__ContainerConfig *s)
 {
     Swarm__V1__NetworkAttachment *a = pb_new(&swarm__v1__network_attachment__descriptor);
 
@@ -70,7 +70,7 @@ static int add_bridge(Swarm__V1__BoxSpec *s)
     return 0;
 }
 
-static void drop(Swarm__V1__BoxSpec *s, const struct box_network *n)
+static void drop(Swarm__V1__ContainerConfig *s, const struct ctr_network *n)
 {
     size_t kept = 0;
 
@@ -84,7 +84,7 @@ static void drop(Swarm__V1__BoxSpec *s, const struct box_network *n)
 }
 
 /* None means the node's bridge, unless it left that. */
-static int change(Swarm__V1__BoxSpec *s, struct box_join *j)
+static int change(Swarm__V1__ContainerConfig *s, struct ctr_join *j)
 {
     if (s->n_networks == 0 && !s->options->parted && add_bridge(s) < 0)
         return -ENOMEM;
@@ -98,22 +98,22 @@ static int change(Swarm__V1__BoxSpec *s, struct box_join *j)
 
 /* ---- doing it -------------------------------------------------------------------------------- */
 
-static void finish(struct box_join *j, const struct sw_err *err)
+static void finish(struct ctr_join *j, const struct sw_err *err)
 {
-    struct box *b = j->b;
+    struct ctr *b = j->b;
 
     sw_list_del(&j->link);
     j->done(j->arg, err != NULL && err->code != 0 ? err : NULL);
     join_free(j);
     if (b->freed)
-        box_free(b);
+        ctr_free(b);
     else
         next(b);
 }
 
-static void keep(struct box_join *j, const struct net_result *r, bool joined)
+static void keep(struct ctr_join *j, const struct net_result *r, bool joined)
 {
-    struct box *b = j->b;
+    struct ctr *b = j->b;
     struct sw_err err = { 0 };
 
     if (r != NULL && b->container != NULL &&
@@ -121,16 +121,16 @@ static void keep(struct box_join *j, const struct net_result *r, bool joined)
          container_set_resolv_conf(b->container, r->resolv_conf, &err) < 0))
         log_warn("hosts and resolver of container=%.12s: %s", b->id, err.msg);
     err.code = 0;
-    if (box_change(b, sw_steal(j->spec)) < 0)
+    if (ctr_change(b, sw_steal(j->spec)) < 0)
         (void)sw_err_set(&err, SW_E_INTERNAL, "the worker's database can't be written");
     else if (r != NULL)
-        box_tell_network(b, joined, &j->net);
+        ctr_emit_network_event(b, joined, &j->net);
     finish(j, &err);
 }
 
 static void on_changed(void *arg, const struct net_result *r, const struct sw_err *err)
 {
-    struct box_join *j = arg;
+    struct ctr_join *j = arg;
     struct sw_err local = *err;
 
     j->b->joining = false;
@@ -139,18 +139,18 @@ static void on_changed(void *arg, const struct net_result *r, const struct sw_er
     if (local.code != 0)
         finish(j, &local);
     else
-        keep(j, r, box_is_on(j->spec, &j->net));
+        keep(j, r, ctr_is_on(j->spec, &j->net));
 }
 
-static void begin(struct box_join *j)
+static void begin(struct ctr_join *j)
 {
-    struct box *b = j->b;
-    struct box_attach a;
+    struct ctr *b = j->b;
+    struct ctr_attach a;
     struct sw_err err;
     int r;
 
     (void)sw_err_set(&err, -ENOMEM, "out of memory");
-    j->spec = pb_clone(box_spec(b));
+    j->spec = pb_clone(ctr_spec(b));
     if (j->spec == NULL || change(j->spec, j) < 0) {
         finish(j, &err);
         return;
@@ -159,10 +159,10 @@ static void begin(struct box_join *j)
         keep(j, NULL, false);
         return;
     }
-    r = box_attach_as(b, j->spec, &a);
+    r = ctr_attach_as(b, j->spec, &a);
     if (r == 0) {
         r = net_change(b->all->o.net, &a.a, on_changed, j, &err);
-        box_attach_fini(&a);
+        ctr_attach_fini(&a);
     }
     if (r < 0)
         finish(j, &err);
@@ -170,19 +170,19 @@ static void begin(struct box_join *j)
         b->joining = true;
 }
 
-static void next(struct box *b)
+static void next(struct ctr *b)
 {
     if (!b->joining && !sw_list_empty(&b->joins))
-        begin(sw_list_entry(b->joins.next, struct box_join, link));
+        begin(sw_list_entry(b->joins.next, struct ctr_join, link));
 }
 
-static int add(struct box *b, const struct box_network *n, Swarm__V1__NetworkAttachment *at,
+static int add(struct ctr *b, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
                void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err)
 {
-    struct box_join *j = sw_calloc(1, sizeof(*j));
+    struct ctr_join *j = sw_calloc(1, sizeof(*j));
 
     if (j != NULL) {
-        j->net = (struct box_network){ sw_strdup(n->name), sw_strdup(n->id), sw_strdup(n->driver) };
+        j->net = (struct ctr_network){ sw_strdup(n->name), sw_strdup(n->id), sw_strdup(n->driver) };
         j->at = at;
     }
     if (j == NULL || j->net.name == NULL || j->net.id == NULL || j->net.driver == NULL) {
@@ -200,26 +200,26 @@ static int add(struct box *b, const struct box_network *n, Swarm__V1__NetworkAtt
     return 0;
 }
 
-int box_join(struct box *b, const struct box_network *n, Swarm__V1__NetworkAttachment *at,
+int ctr_join(struct ctr *b, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
              void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err)
 {
     return add(b, n, at, done, arg, err);
 }
 
-int box_part(struct box *b, const struct box_network *n,
+int ctr_part(struct ctr *b, const struct ctr_network *n,
              void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err)
 {
     return add(b, n, NULL, done, arg, err);
 }
 
-void box_joins_end(struct box *b)
+void ctr_joins_end(struct ctr *b)
 {
     struct sw_err err;
     struct sw_list *l = b->joining ? b->joins.next->next : b->joins.next;
 
     (void)sw_err_set(&err, SW_E_CANCELED, "the container is gone");
     while (l != &b->joins) {
-        struct box_join *j = sw_list_entry(l, struct box_join, link);
+        struct ctr_join *j = sw_list_entry(l, struct ctr_join, link);
 
         l = l->next;
         sw_list_del(&j->link);

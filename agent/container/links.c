@@ -12,7 +12,7 @@
 #include "agent/container/spec/link_env.h"
 #include "common/base/alloc.h"
 
-static const Swarm__V1__NetworkAttachment *on_bridge(const Swarm__V1__BoxSpec *s)
+static const Swarm__V1__NetworkAttachment *on_bridge(const Swarm__V1__ContainerConfig *s)
 {
     for (size_t i = 0; i < s->n_networks; i++)
         if (s->networks[i]->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__BRIDGE)
@@ -21,19 +21,19 @@ static const Swarm__V1__NetworkAttachment *on_bridge(const Swarm__V1__BoxSpec *s
 }
 
 /* "db:database", "/db" */
-static const struct box *target(const struct box *b, const char *link, const char **alias)
+static const struct ctr *target(const struct ctr *b, const char *link, const char **alias)
 {
     char name[256];
-    const struct box *found;
+    const struct ctr *found;
 
     link += link[0] == '/';
     (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(link, ":"), link);
     *alias = strchr(link, ':') != NULL ? strchr(link, ':') + 1 : link;
-    found = boxes_named(b->all, name);
-    return found != NULL ? found : boxes_find(b->all, name);
+    found = ctr_table_named(b->all, name);
+    return found != NULL ? found : ctr_table_find(b->all, name);
 }
 
-static uint32_t address(const struct box *b)
+static uint32_t address(const struct ctr *b)
 {
     const struct net_result *r = b != NULL ? net_result_of(b->all->o.net, b->id) : NULL;
 
@@ -43,45 +43,45 @@ static uint32_t address(const struct box *b)
     return 0;
 }
 
-int box_links_check(const struct box *b, struct sw_err *err)
+int ctr_links_check(const struct ctr *b, struct sw_err *err)
 {
-    const Swarm__V1__NetworkAttachment *at = on_bridge(box_spec(b));
+    const Swarm__V1__NetworkAttachment *at = on_bridge(ctr_spec(b));
 
     for (size_t i = 0; at != NULL && i < at->n_links; i++) {
         const char *alias;
-        const struct box *to = target(b, at->links[i], &alias);
+        const struct ctr *to = target(b, at->links[i], &alias);
 
         if (to == NULL)
             return sw_err_set(err, SW_E_NOT_FOUND, "could not get container for %s", at->links[i]);
         if (address(to) == 0)
             return sw_err_set(err, SW_E_INTERNAL,
                               "Cannot link to a non running container: /%s AS /%s/%s",
-                              box_spec(to)->name, box_spec(b)->name, alias);
+                              ctr_spec(to)->name, ctr_spec(b)->name, alias);
     }
     return 0;
 }
 
-bool box_has_links(const Swarm__V1__BoxSpec *s)
+bool ctr_has_links(const Swarm__V1__ContainerConfig *s)
 {
     const Swarm__V1__NetworkAttachment *at = on_bridge(s);
 
     return at != NULL && at->n_links > 0;
 }
 
-void box_links_env(const struct box *b, struct sw_strs *out)
+void ctr_links_env(const struct ctr *b, struct sw_strs *out)
 {
-    const Swarm__V1__NetworkAttachment *at = on_bridge(box_spec(b));
+    const Swarm__V1__NetworkAttachment *at = on_bridge(ctr_spec(b));
 
     for (size_t i = 0; at != NULL && i < at->n_links; i++) {
-        struct link_env l = { .from = box_spec(b)->name };
-        const struct box *to = target(b, at->links[i], &l.alias);
+        struct link_env l = { .from = ctr_spec(b)->name };
+        const struct ctr *to = target(b, at->links[i], &l.alias);
         struct image_config *image = NULL;
         struct sw_err ignored;
 
         l.addr = address(to);
         if (l.addr == 0 || image_resolve(b->all->o.images, to->record->image, &image, &ignored) < 0)
             continue;
-        l.to = box_spec(to);
+        l.to = ctr_spec(to);
         l.image = image;
         link_env_add(&l, out);
         image_config_free(image);
@@ -89,9 +89,9 @@ void box_links_env(const struct box *b, struct sw_strs *out)
 }
 
 /* Alias, host name, and the container's name where that is another. */
-static char *hosts_line(const struct box *to, const char *alias, uint32_t addr)
+static char *hosts_line(const struct ctr *to, const char *alias, uint32_t addr)
 {
-    const Swarm__V1__BoxSpec *s = box_spec(to);
+    const Swarm__V1__ContainerConfig *s = ctr_spec(to);
     const char *host = s->container->hostname;
     bool other = strcmp(alias, s->name) != 0;
 
@@ -99,7 +99,7 @@ static char *hosts_line(const struct box *to, const char *alias, uint32_t addr)
                        host[0] == '\0' ? to->id : "", other ? " " : "", other ? s->name : "");
 }
 
-int box_links_add(const struct box *b, const Swarm__V1__BoxSpec *s, struct box_attach *out)
+int ctr_links_add(const struct ctr *b, const Swarm__V1__ContainerConfig *s, struct ctr_attach *out)
 {
     const Swarm__V1__NetworkAttachment *at = on_bridge(s);
     size_t n = 0;
@@ -112,7 +112,7 @@ int box_links_add(const struct box *b, const Swarm__V1__BoxSpec *s, struct box_a
         return -ENOMEM;
     for (size_t i = 0; i < at->n_links; i++) {
         const char *alias;
-        const struct box *to = target(b, at->links[i], &alias);
+        const struct ctr *to = target(b, at->links[i], &alias);
         uint32_t addr = address(to);
 
         if (addr == 0)

@@ -15,11 +15,11 @@ struct records { /* zeroed: closed */
 int records_open(struct records *r, sqlite3 *sql, struct sw_err *err);
 void records_close(struct records *r);
 /** records_put() - in place of an earlier one. Return: 0; < 0: the disk is full, say. */
-int records_put(struct records *r, const char *id, const Swarm__V1__BoxRecord *record);
+int records_put(struct records *r, const char *id, const Swarm__V1__ContainerRecord *record);
 int records_erase(struct records *r, const char *id);
 /** records_each() - @record: owned by the visitor. Return: 0; SW_E_CORRUPT: some can't be read. */
 int records_each(struct records *r,
-                 void (*visit)(void *arg, const char *id, Swarm__V1__BoxRecord *record), void *arg,
-                 struct sw_err *err);
+                 void (*visit)(void *arg, const char *id, Swarm__V1__ContainerRecord *record),
+                 void *arg, struct sw_err *err);
 
 #endif

@@ -18,12 +18,12 @@
 #define TRIES    3
 #define PAUSE_MS 1000
 
-struct box_rejoin {
+struct ctr_rejoin {
     struct sw_timer next;
     unsigned tries;
 };
 
-void box_rejoin_stop(struct box *b)
+void ctr_rejoin_stop(struct ctr *b)
 {
     if (b->rejoin == NULL)
         return;
@@ -32,7 +32,7 @@ void box_rejoin_stop(struct box *b)
     b->rejoin = NULL;
 }
 
-static void failed(struct box *b, const struct sw_err *err)
+static void failed(struct ctr *b, const struct sw_err *err)
 {
     char why[SW_ERR_MSG_MAX];
 
@@ -41,7 +41,7 @@ static void failed(struct box *b, const struct sw_err *err)
         sw_timer_start(&b->rejoin->next, PAUSE_MS);
         return;
     }
-    box_rejoin_stop(b);
+    ctr_rejoin_stop(b);
     (void)snprintf(why, sizeof(why), "network lost when the node agent restarted: %.200s",
                    err->msg);
     if (b->ops->broken != NULL)
@@ -50,12 +50,12 @@ static void failed(struct box *b, const struct sw_err *err)
 
 static void on_attached(void *arg, const struct net_result *r, const struct sw_err *err)
 {
-    struct box *b = arg;
+    struct ctr *b = arg;
     struct sw_err local = *err;
 
     b->attach_open = false;
     if (b->freed) {
-        box_free(b);
+        ctr_free(b);
         return;
     }
     if (b->rejoin == NULL)
@@ -68,19 +68,19 @@ static void on_attached(void *arg, const struct net_result *r, const struct sw_e
     if (container_set_hosts(b->container, r->hosts, &local) < 0)
         log_warn("hosts of container=%.12s: %s", b->id, local.msg);
     publish_moved(b->container, r);
-    box_keep_ports(b, r); /* another program may have taken one that was chosen at random */
+    ctr_keep_ports(b, r); /* another program may have taken one that was chosen at random */
     log_info("network made anew container=%.12s", b->id);
-    box_rejoin_stop(b);
+    ctr_rejoin_stop(b);
 }
 
 static void on_next(void *arg)
 {
-    struct box *b = arg;
-    struct box_attach a;
+    struct ctr *b = arg;
+    struct ctr_attach a;
     struct sw_err err;
 
     (void)sw_err_set(&err, -ENOMEM, "attach networks");
-    if (box_attach_living(b, &a) < 0) {
+    if (ctr_attach_living(b, &a) < 0) {
         failed(b, &err);
         return;
     }
@@ -89,14 +89,14 @@ static void on_next(void *arg)
         a.ports[i].held = true; /* by its shim, which lives */
     if (net_attach(b->all->o.net, &a.a, on_attached, b, &err) == 0)
         b->attach_open = true;
-    box_attach_fini(&a);
+    ctr_attach_fini(&a);
     if (!b->attach_open)
         failed(b, &err);
 }
 
-void box_rejoin_start(struct box *b)
+void ctr_rejoin_start(struct ctr *b)
 {
-    struct box_rejoin *j = sw_calloc(1, sizeof(*j));
+    struct ctr_rejoin *j = sw_calloc(1, sizeof(*j));
     struct sw_err err;
 
     if (j == NULL || sw_timer_init(&j->next, b->all->o.loop, on_next, b, &err) < 0) {

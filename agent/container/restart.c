@@ -17,35 +17,35 @@
 #define LONGEST_MS 60000u
 #define STEADY_NS  (10 * SW_NS_PER_S)
 
-struct box_restart {
+struct ctr_restart {
     struct sw_timer pause;
     uint64_t pause_ms;
     bool under_way;
 };
 
 /* @found: it is looked at after a restart of the node agent. */
-static bool is_wanted(const struct box *b, bool found)
+static bool is_wanted(const struct ctr *b, bool found)
 {
-    const Swarm__V1__BoxRestart *r = box_spec(b)->restart;
+    const Swarm__V1__ContainerRestart *r = ctr_spec(b)->restart;
 
     if (r == NULL || !b->record->started)
         return false;
     switch (r->when) {
-    case SWARM__V1__BOX_RESTART__WHEN__ALWAYS:
+    case SWARM__V1__CONTAINER_RESTART__WHEN__ALWAYS:
         return found || !b->record->stopped;
-    case SWARM__V1__BOX_RESTART__WHEN__UNLESS_STOPPED:
+    case SWARM__V1__CONTAINER_RESTART__WHEN__UNLESS_STOPPED:
         return !b->record->stopped;
-    case SWARM__V1__BOX_RESTART__WHEN__ON_FAILURE:
-        return !b->record->stopped && (b->exit.code != 0 || b->stage == BOX_PREPARED) &&
+    case SWARM__V1__CONTAINER_RESTART__WHEN__ON_FAILURE:
+        return !b->record->stopped && (b->exit.code != 0 || b->stage == CTR_PREPARED) &&
                (r->max_attempts == 0 || b->record->restarts < r->max_attempts);
-    case SWARM__V1__BOX_RESTART__WHEN__NEVER:
-    case _SWARM__V1__BOX_RESTART__WHEN_IS_INT_SIZE:
+    case SWARM__V1__CONTAINER_RESTART__WHEN__NEVER:
+    case _SWARM__V1__CONTAINER_RESTART__WHEN_IS_INT_SIZE:
         break;
     }
     return false;
 }
 
-static void pause_first(struct box_restart *r)
+static void pause_first(struct ctr_restart *r)
 {
     r->under_way = false;
     sw_timer_start(&r->pause, r->pause_ms);
@@ -54,19 +54,19 @@ static void pause_first(struct box_restart *r)
 
 static void on_pause(void *arg)
 {
-    struct box *b = arg;
+    struct ctr *b = arg;
 
     b->record->restarts++;
-    (void)box_save(b);
+    (void)ctr_save(b);
     b->restart->under_way = true;
-    if (b->stage != BOX_PREPARED) /* else it only found no network, and still waits for one */
-        box_revive(b);
-    box_prepare(b);
+    if (b->stage != CTR_PREPARED) /* else it only found no network, and still waits for one */
+        ctr_revive(b);
+    ctr_prepare(b);
 }
 
-static struct box_restart *restart_new(struct box *b)
+static struct ctr_restart *restart_new(struct ctr *b)
 {
-    struct box_restart *r = sw_calloc(1, sizeof(*r));
+    struct ctr_restart *r = sw_calloc(1, sizeof(*r));
     struct sw_err err;
 
     if (r == NULL || sw_timer_init(&r->pause, b->all->o.loop, on_pause, b, &err) < 0) {
@@ -78,7 +78,7 @@ static struct box_restart *restart_new(struct box *b)
     return r;
 }
 
-void box_restart_ended(struct box *b, bool found)
+void ctr_restart_ended(struct ctr *b, bool found)
 {
     if (!is_wanted(b, found))
         return;
@@ -91,14 +91,14 @@ void box_restart_ended(struct box *b, bool found)
     pause_first(b->restart);
 }
 
-bool box_restart_is_under_way(const struct box *b)
+bool ctr_restart_is_under_way(const struct ctr *b)
 {
     return b->restart != NULL && b->restart->under_way;
 }
 
-void box_restart_answered(struct box *b, enum box_order order, const struct sw_err *err)
+void ctr_restart_answered(struct ctr *b, enum ctr_op order, const struct sw_err *err)
 {
-    struct box_restart *r = b->restart;
+    struct ctr_restart *r = b->restart;
 
     if (!r->under_way)
         return; /* it has ended since */
@@ -109,40 +109,40 @@ void box_restart_answered(struct box *b, enum box_order order, const struct sw_e
         r->under_way = false;
         if (is_wanted(b, false))
             pause_first(r);
-    } else if (order == BOX_PREPARE) {
-        box_start(b);
+    } else if (order == CTR_PREPARE) {
+        ctr_start(b);
     } else {
         r->under_way = false;
     }
 }
 
-void box_restart_tell(const struct box *b, struct box_info *out)
+void ctr_restart_get_info(const struct ctr *b, struct ctr_info *out)
 {
-    const struct box_restart *r = b->restart;
+    const struct ctr_restart *r = b->restart;
 
     out->restarting = r != NULL && (r->under_way || sw_timer_is_running(&r->pause));
     out->restarts = b->record->restarts;
 }
 
-void box_restart_anew(struct box *b)
+void ctr_restart_anew(struct ctr *b)
 {
-    if (box_restart_is_under_way(b))
+    if (ctr_restart_is_under_way(b))
         return;
     if (b->record->restarts != 0) {
         b->record->restarts = 0;
-        (void)box_save(b);
+        (void)ctr_save(b);
     }
     if (b->restart != NULL)
         b->restart->pause_ms = FIRST_MS;
 }
 
-void box_restart_stop(struct box *b)
+void ctr_restart_stop(struct ctr *b)
 {
     if (b->restart != NULL)
         sw_timer_stop(&b->restart->pause);
 }
 
-void box_restart_free(struct box *b)
+void ctr_restart_free(struct ctr *b)
 {
     if (b->restart == NULL)
         return;

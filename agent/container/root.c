@@ -13,9 +13,9 @@
 #include "common/io/file.h"
 #include "proto/pb.h"
 
-struct made { /* what a box is made from, as its image and its specification have it */
+struct made { /* what a container is made from, as its image and its specification have it */
     char *bundle, *volumes;
-    Swarm__V1__BoxSpec *box; /* it may be gone before who looks at its files */
+    Swarm__V1__ContainerConfig *ctr; /* it may be gone before who looks at its files */
     struct image_config *image;
     struct spec *spec;
 };
@@ -24,12 +24,12 @@ static void made_fini(struct made *m)
 {
     spec_free(m->spec);
     image_config_free(m->image);
-    pb_free(m->box);
+    pb_free(m->ctr);
     sw_free(m->bundle);
     sw_free(m->volumes);
 }
 
-static int make(const struct box *b, struct made *m, struct sw_err *err)
+static int make(const struct ctr *b, struct made *m, struct sw_err *err)
 {
     struct spec_input in = { .node_hostname = b->all->hostname,
                              .container_id = b->id,
@@ -37,14 +37,14 @@ static int make(const struct box *b, struct made *m, struct sw_err *err)
     const char *image = b->record->image;
     int r;
 
-    *m = (struct made){ .bundle = box_bundle(b),
+    *m = (struct made){ .bundle = ctr_bundle(b),
                         .volumes = sw_asprintf("%s/volumes", b->all->data_dir),
-                        .box = pb_clone(box_spec(b)) };
-    if (m->bundle == NULL || m->volumes == NULL || m->box == NULL)
+                        .ctr = pb_clone(ctr_spec(b)) };
+    if (m->bundle == NULL || m->volumes == NULL || m->ctr == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    in.box = m->box;
+    in.ctr = m->ctr;
     r = image_resolve(b->all->o.images,
-                      image != NULL && *image != '\0' ? image : in.box->container->image, &m->image,
+                      image != NULL && *image != '\0' ? image : in.ctr->container->image, &m->image,
                       err);
     in.image = m->image;
     in.bundle = m->bundle;
@@ -54,13 +54,13 @@ static int make(const struct box *b, struct made *m, struct sw_err *err)
 
 /* ---- its files ------------------------------------------------------------------------------- */
 
-struct box_files {
+struct ctr_files {
     struct made made;
     int root; /* of one that runs; -1 */
     struct container_isolation isolation;
 };
 
-void box_files_free(struct box_files *f)
+void ctr_files_free(struct ctr_files *f)
 {
     if (f == NULL)
         return;
@@ -69,9 +69,9 @@ void box_files_free(struct box_files *f)
     sw_free(f);
 }
 
-int box_files_new(struct box_files **out, const struct box *b, struct sw_err *err)
+int ctr_files_new(struct ctr_files **out, const struct ctr *b, struct sw_err *err)
 {
-    struct box_files *f = sw_calloc(1, sizeof(*f));
+    struct ctr_files *f = sw_calloc(1, sizeof(*f));
     bool rests = b->container == NULL || container_pid(b->container) == 0;
     int r;
 
@@ -82,7 +82,7 @@ int box_files_new(struct box_files **out, const struct box *b, struct sw_err *er
     if (r == 0 && rests) /* it may never have been started */
         r = sw_dir_make(f->made.bundle, 0700, err);
     if (r == 0 && rests)
-        r = box_make_volumes(b, f->made.spec, err);
+        r = ctr_make_volumes(b, f->made.spec, err);
     if (r == 0 && rests)
         r = container_ids(b->all->o.host, spec_container(f->made.spec), &f->isolation.ids, err);
     if (r == 0 && !rests)
@@ -90,14 +90,14 @@ int box_files_new(struct box_files **out, const struct box *b, struct sw_err *er
     if (r == 0 && !rests)
         r = f->root = container_root_open(b->container, err);
     if (r < 0) {
-        box_files_free(f);
+        ctr_files_free(f);
         return r;
     }
     *out = f;
     return 0;
 }
 
-int box_files_open(struct box_files *f, struct box_root *out, struct sw_err *err)
+int ctr_files_open(struct ctr_files *f, struct ctr_root *out, struct sw_err *err)
 {
     const struct container_spec *s = spec_container(f->made.spec);
     int lease = -1;
@@ -108,7 +108,7 @@ int box_files_open(struct box_files *f, struct box_root *out, struct sw_err *err
 
     if (fd < 0)
         return fd;
-    *out = (struct box_root){
+    *out = (struct ctr_root){
         .fd = fd, .lease = lease, .read_only = s->read_only, .ids = f->isolation.ids
     };
     if (user_resolve(fd, s->user != NULL ? s->user : "", NULL, 0, &u, &unknown) == 0) {
@@ -149,7 +149,7 @@ static void on_compared(uv_work_t *work, int status)
     sw_free(c);
 }
 
-int box_changes(const struct box *b,
+int ctr_changes(const struct ctr *b,
                 void (*done)(void *arg, const struct changes *c, const struct sw_err *err),
                 void *arg, struct sw_err *err)
 {

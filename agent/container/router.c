@@ -17,7 +17,7 @@ static bool turns_forwarding_on(const Swarm__V1__Label *sysctl)
            (strcmp(last, ".ip_forward") == 0 || strcmp(last, ".forwarding") == 0);
 }
 
-bool box_is_router(const Swarm__V1__BoxSpec *s)
+bool ctr_is_router(const Swarm__V1__ContainerConfig *s)
 {
     const Swarm__V1__ContainerSpec *c = s->container;
 
@@ -30,10 +30,10 @@ bool box_is_router(const Swarm__V1__BoxSpec *s)
     return s->options != NULL && s->options->privileged;
 }
 
-void box_let_route(const struct box *b)
+void ctr_let_route(const struct ctr *b)
 {
-    for (int i = 0; b != NULL && box_shares_network(b) && i < SHARE_DEPTH_MAX; i++)
-        b = box_network_of(b);
+    for (int i = 0; b != NULL && ctr_shares_network(b) && i < SHARE_DEPTH_MAX; i++)
+        b = ctr_network_of(b);
     if (b != NULL)
         net_let_route(b->all->o.net, b->id);
 }

@@ -18,24 +18,24 @@
 
 /* ---- namespaces ------------------------------------------------------------------------------ */
 
-bool box_joins_others(const Swarm__V1__BoxSpec *s)
+bool ctr_joins_others(const Swarm__V1__ContainerConfig *s)
 {
-    const Swarm__V1__BoxOptions *o = s->options;
+    const Swarm__V1__StandaloneOptions *o = s->options;
 
-    return box_has_links(s) || (o != NULL && (o->network_of[0] != '\0' || o->pid_of[0] != '\0' ||
+    return ctr_has_links(s) || (o != NULL && (o->network_of[0] != '\0' || o->pid_of[0] != '\0' ||
                                               o->ipc_of[0] != '\0'));
 }
 
-static struct box *other(const struct box *b, const char *id)
+static struct ctr *other(const struct ctr *b, const char *id)
 {
-    struct box *found = boxes_find(b->all, id);
+    struct ctr *found = ctr_table_find(b->all, id);
 
-    return found != NULL ? found : boxes_named(b->all, id);
+    return found != NULL ? found : ctr_table_named(b->all, id);
 }
 
 /* Whose network is the node's, perhaps by way of others, has none to give: @b is on the node's then, and
  * may not change its parameters. */
-static bool has_nodes_network(const struct box *of)
+static bool has_nodes_network(const struct ctr *of)
 {
     char path[64];
     struct stat theirs;
@@ -50,16 +50,16 @@ static bool has_nodes_network(const struct box *of)
 typedef const char *const refusal[2];
 
 /* Return: the container @id, whose namespace it is; NULL: @err says why not. */
-static const struct box *join(const struct box *b, const char *id, refusal words,
+static const struct ctr *join(const struct ctr *b, const char *id, refusal words,
                               enum container_ns *ns, pid_t *pid, struct sw_err *err)
 {
-    const struct box *of = other(b, id);
+    const struct ctr *of = other(b, id);
 
     if (of == NULL) {
         (void)sw_err_set(err, SW_E_NOT_FOUND, "No such container: %s", id);
         return NULL;
     }
-    if (of->stage != BOX_RUNNING) {
+    if (of->stage != CTR_RUNNING) {
         (void)sw_err_set(err, SW_E_CONFLICT, "%s%s%s", words[0], of->id, words[1]);
         return NULL;
     }
@@ -68,11 +68,11 @@ static const struct box *join(const struct box *b, const char *id, refusal words
     return of;
 }
 
-static int join_network(const struct box *b, const char *id, struct container_spec *c,
+static int join_network(const struct ctr *b, const char *id, struct container_spec *c,
                         struct sw_err *err)
 {
     static refusal words = { "cannot join network of a non running container: ", "" };
-    const struct box *of = join(b, id, words, &c->net_ns, &c->net_pid, err);
+    const struct ctr *of = join(b, id, words, &c->net_ns, &c->net_pid, err);
 
     if (of == NULL)
         return err->code;
@@ -81,12 +81,12 @@ static int join_network(const struct box *b, const char *id, struct container_sp
     return 0;
 }
 
-static int join_ipc(const struct box *b, const char *id, struct container_spec *c,
+static int join_ipc(const struct ctr *b, const char *id, struct container_spec *c,
                     struct sw_err *err)
 {
     static refusal words = { "container ", " is not running" };
-    const struct box *of = join(b, id, words, &c->ipc_ns, &c->ipc_pid, err);
-    const Swarm__V1__BoxOptions *theirs = of != NULL ? box_spec(of)->options : NULL;
+    const struct ctr *of = join(b, id, words, &c->ipc_ns, &c->ipc_pid, err);
+    const Swarm__V1__StandaloneOptions *theirs = of != NULL ? ctr_spec(of)->options : NULL;
 
     if (theirs != NULL && theirs->ipc_shareable)
         return 0;
@@ -96,11 +96,11 @@ static int join_ipc(const struct box *b, const char *id, struct container_spec *
     return sw_err_wrap(err, "can't join IPC of container %s", id);
 }
 
-int box_join_others(const struct box *b, struct container_spec *c, struct sw_err *err)
+int ctr_join_others(const struct ctr *b, struct container_spec *c, struct sw_err *err)
 {
     static refusal words = { "cannot join PID of a non running container: container ",
                              " is not running" };
-    const Swarm__V1__BoxOptions *o = box_spec(b)->options;
+    const Swarm__V1__StandaloneOptions *o = ctr_spec(b)->options;
 
     if (!b->again || o == NULL)
         return 0; /* it is made once more before it starts: standalone.c */
@@ -111,15 +111,15 @@ int box_join_others(const struct box *b, struct container_spec *c, struct sw_err
     return o->ipc_of[0] != '\0' ? join_ipc(b, o->ipc_of, c, err) : 0;
 }
 
-const struct box *box_network_of(const struct box *b)
+const struct ctr *ctr_network_of(const struct ctr *b)
 {
-    return other(b, box_spec(b)->options->network_of);
+    return other(b, ctr_spec(b)->options->network_of);
 }
 
-char *box_other_file(const struct box *b, const char *name)
+char *ctr_other_file(const struct ctr *b, const char *name)
 {
-    const struct box *of = box_network_of(b);
-    SW_CLEANUP(sw_free_ptr) char *bundle = of != NULL ? box_bundle(of) : NULL;
+    const struct ctr *of = ctr_network_of(b);
+    SW_CLEANUP(sw_free_ptr) char *bundle = of != NULL ? ctr_bundle(of) : NULL;
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct sw_err ignored;
@@ -132,9 +132,9 @@ char *box_other_file(const struct box *b, const char *name)
 
 /* ---- volumes --------------------------------------------------------------------------------- */
 
-static bool has(const struct box *b, const char *owner, const char *volume)
+static bool has(const struct ctr *b, const char *owner, const char *volume)
 {
-    const Swarm__V1__ContainerSpec *c = box_spec(b)->container;
+    const Swarm__V1__ContainerSpec *c = ctr_spec(b)->container;
 
     for (size_t i = 0; i < c->n_mounts; i++)
         if (strcmp(c->mounts[i]->volume_of, owner) == 0 &&
@@ -143,19 +143,19 @@ static bool has(const struct box *b, const char *owner, const char *volume)
     return false;
 }
 
-static void tell_owner(struct box *b, const char *was, const char *volume, const char *owner)
+static void tell_owner(struct ctr *b, const char *was, const char *volume, const char *owner)
 {
-    const Swarm__V1__ContainerSpec *c = box_spec(b)->container;
+    const Swarm__V1__ContainerSpec *c = ctr_spec(b)->container;
 
     for (size_t i = 0; i < c->n_mounts; i++)
         if (strcmp(c->mounts[i]->volume_of, was) == 0 && strcmp(c->mounts[i]->source, volume) == 0)
             (void)pb_set_string(&c->mounts[i]->volume_of, owner);
-    (void)box_save(b);
+    (void)ctr_save(b);
 }
 
 /* Its next owner is the first who has it, too; who has it mounted notices nothing.
  * Return: false: it is where it was. */
-static bool leave(const struct box *b, const char *volume)
+static bool leave(const struct ctr *b, const char *volume)
 {
     const char *dir = b->all->data_dir;
     SW_CLEANUP(sw_free_ptr) char *from = NULL;
@@ -166,7 +166,7 @@ static bool leave(const struct box *b, const char *volume)
 
     sw_list_each(l, &b->all->list)
     {
-        const struct box *h = sw_list_entry(l, struct box, link);
+        const struct ctr *h = sw_list_entry(l, struct ctr, link);
 
         if (heir == NULL && h != b && h->id[0] != '\0' && !h->leaving && has(h, b->id, volume))
             heir = h->id;
@@ -184,7 +184,7 @@ static bool leave(const struct box *b, const char *volume)
     }
     sw_list_each(l, &b->all->list)
     {
-        struct box *h = sw_list_entry(l, struct box, link);
+        struct ctr *h = sw_list_entry(l, struct ctr, link);
 
         if (h != b && has(h, b->id, volume))
             tell_owner(h, b->id, volume, heir);
@@ -192,7 +192,7 @@ static bool leave(const struct box *b, const char *volume)
     return true;
 }
 
-static bool is_there(const struct box *b, const char *owner, const char *volume)
+static bool is_there(const struct ctr *b, const char *owner, const char *volume)
 {
     SW_CLEANUP(sw_free_ptr)
     char *path = sw_asprintf("%s/containers/%s/volumes/%s", b->all->data_dir, owner, volume);
@@ -200,9 +200,9 @@ static bool is_there(const struct box *b, const char *owner, const char *volume)
     return path == NULL || access(path, F_OK) == 0;
 }
 
-void box_find_volumes(struct box *b)
+void ctr_find_volumes(struct ctr *b)
 {
-    const Swarm__V1__ContainerSpec *c = box_spec(b)->container;
+    const Swarm__V1__ContainerSpec *c = ctr_spec(b)->container;
     bool found = false;
 
     for (size_t i = 0; i < c->n_mounts; i++) {
@@ -212,7 +212,7 @@ void box_find_volumes(struct box *b)
             continue;
         sw_list_each(l, &b->all->list)
         {
-            const struct box *h = sw_list_entry(l, struct box, link);
+            const struct ctr *h = sw_list_entry(l, struct ctr, link);
 
             if (h->id[0] == '\0' || !is_there(b, h->id, m->source))
                 continue;
@@ -221,12 +221,12 @@ void box_find_volumes(struct box *b)
         }
     }
     if (found)
-        (void)box_save(b);
+        (void)ctr_save(b);
 }
 
 /* @node: takes those that no other container has; NULL: they stay in the bundle.
- * @own: as of box_keep_volumes(). */
-static int leave_all(const struct box *b, struct volumes *node, bool own, struct sw_err *err)
+ * @own: as of ctr_keep_volumes(). */
+static int leave_all(const struct ctr *b, struct volumes *node, bool own, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
     char *path = sw_asprintf("%s/containers/%s/volumes", b->all->data_dir, b->id);
@@ -252,7 +252,7 @@ static int leave_all(const struct box *b, struct volumes *node, bool own, struct
     return r;
 }
 
-void box_leave_volumes(const struct box *b)
+void ctr_leave_volumes(const struct ctr *b)
 {
     struct sw_err err;
 
@@ -260,10 +260,10 @@ void box_leave_volumes(const struct box *b)
         log_warn("volumes not left to others: container=%.12s error=\"%s\"", b->id, err.msg);
 }
 
-int box_keep_volumes(const struct box *b, bool own, struct sw_err *err)
+int ctr_keep_volumes(const struct ctr *b, bool own, struct sw_err *err)
 {
     if (b->id[0] != '\0' && leave_all(b, b->all->o.volumes, own, err) < 0)
         return sw_err_wrap(err, "cannot keep an anonymous volume of %s (\"rm -v\" removes both)",
-                           box_spec(b)->name);
+                           ctr_spec(b)->name);
     return 0;
 }

@@ -7,7 +7,7 @@
  *   restart:  [stop,] revive, prepare, start
  *   remove:   [stop,] remove
  *
- * Each word is an order to its box, which answers before the next one. */
+ * Each word is an order to its container, which answers before the next one. */
 #include "agent/container/standalone.h"
 
 #include <errno.h>
@@ -24,27 +24,27 @@
 
 struct job {
     struct sw_list link;
-    struct plain_order o;
+    struct standalone_request o;
     void (*created)(void *arg, const char *id, const struct sw_err *err); /* it is being made */
-    bool by_signal; /* stopped by a signal that is not its own: box_ops.ended answers */
+    bool by_signal; /* stopped by a signal that is not its own: ctr_ops.ended answers */
 };
 
-struct plain {
+struct standalone {
     struct sw_list link;
-    struct plains *all;
-    struct box *box;
+    struct standalone_table *all;
+    struct ctr *ctr;
     struct sw_list jobs;   /* the first one is under way while @busy */
-    struct sw_timer turn;  /* the next job, never inside plain_order() */
+    struct sw_timer turn;  /* the next job, never inside standalone_request() */
     struct sw_timer limit; /* of its end, which somebody waits for */
     int64_t limit_ns;      /* when that is, by sw_mono_ns() */
     bool busy;
-    bool stopping;     /* its box owes the answer to box_stop() */
+    bool stopping;     /* its container owes the answer to ctr_stop() */
     int code;          /* of its last end */
     struct sw_err why; /* it was not made or started */
 };
 
-struct plains {
-    struct boxes *boxes;
+struct standalone_table {
+    struct ctr_table *ctr_table;
     struct sw_list list;
     struct uv_loop_s *loop;
     bool ready;
@@ -52,51 +52,51 @@ struct plains {
 
 /* ---- what it is ------------------------------------------------------------------------------ */
 
-static struct box_info tell(const struct plain *p)
+static struct ctr_info tell(const struct standalone *p)
 {
-    struct box_info i;
+    struct ctr_info i;
 
-    box_tell(p->box, &i);
+    ctr_get_info(p->ctr, &i);
     return i;
 }
 
-bool plain_is_running(const struct plain *p)
+bool standalone_is_running(const struct standalone *p)
 {
-    const struct box_info i = tell(p);
+    const struct ctr_info i = tell(p);
 
-    return i.stage == BOX_RUNNING || i.restarting;
+    return i.stage == CTR_RUNNING || i.restarting;
 }
 
-struct box *plain_box(const struct plain *p)
+struct ctr *standalone_ctr(const struct standalone *p)
 {
-    return p->box;
+    return p->ctr;
 }
 
-const char *plain_error(const struct plain *p)
+const char *standalone_error(const struct standalone *p)
 {
     return p->why.msg;
 }
 
-int plain_code(const struct plain *p)
+int standalone_code(const struct standalone *p)
 {
     return p->code;
 }
 
-static bool goes_by_itself(const struct plain *p)
+static bool goes_by_itself(const struct standalone *p)
 {
-    const struct box_info i = tell(p);
+    const struct ctr_info i = tell(p);
 
     return i.spec->options != NULL && i.spec->options->auto_remove;
 }
 
 /* ---- jobs ------------------------------------------------------------------------------------ */
 
-static struct job *first(const struct plain *p)
+static struct job *first(const struct standalone *p)
 {
     return sw_list_entry(p->jobs.next, struct job, link);
 }
 
-static struct job *present(const struct plain *p)
+static struct job *present(const struct standalone *p)
 {
     return p->busy ? first(p) : NULL;
 }
@@ -110,12 +110,12 @@ static void answer(struct job *j, const char *id, const struct sw_err *err)
     sw_free(j);
 }
 
-static void finish(struct plain *p, const struct sw_err *err)
+static void finish(struct standalone *p, const struct sw_err *err)
 {
     struct job *j = first(p);
 
-    if (j->o.what == PLAIN_RESTART && err == NULL)
-        box_tell_event(p->box, "restart", NULL, 0);
+    if (j->o.what == STANDALONE_RESTART && err == NULL)
+        ctr_emit_event(p->ctr, "restart", NULL, 0);
     p->busy = false;
     sw_timer_stop(&p->limit); /* another order's is its own */
     sw_list_del(&j->link);
@@ -123,7 +123,7 @@ static void finish(struct plain *p, const struct sw_err *err)
     answer(j, tell(p).id, err);
 }
 
-static void refuse(struct plain *p, int code, const char *text)
+static void refuse(struct standalone *p, int code, const char *text)
 {
     struct sw_err err;
 
@@ -131,7 +131,7 @@ static void refuse(struct plain *p, int code, const char *text)
     finish(p, &err);
 }
 
-static void forget(struct plain *p, const struct sw_err *err)
+static void forget(struct standalone *p, const struct sw_err *err)
 {
     for (struct sw_list *l = sw_list_pop_front(&p->jobs); l != NULL;
          l = sw_list_pop_front(&p->jobs))
@@ -149,14 +149,14 @@ static void forget(struct plain *p, const struct sw_err *err)
 #define OWN_GRACE_MS 10000
 
 /* Of two the shorter one counts. */
-static void set_limit(struct plain *p, int64_t grace_ms)
+static void set_limit(struct standalone *p, int64_t grace_ms)
 {
     const Swarm__V1__ContainerSpec *c = tell(p).spec->container;
     int64_t at;
 
     if (grace_ms < 0)
         grace_ms = c->stop_grace_ns != NULL ? c->stop_grace_ns->value / SW_NS_PER_MS : OWN_GRACE_MS;
-    if (grace_ms >= PLAIN_FOREVER_MS)
+    if (grace_ms >= STANDALONE_FOREVER_MS)
         return;
     at = sw_mono_ns() + (grace_ms + KILLED_MS) * SW_NS_PER_MS;
     if (sw_timer_is_running(&p->limit) && p->limit_ns <= at)
@@ -169,7 +169,7 @@ static void set_limit(struct plain *p, int64_t grace_ms)
 static void on_limit(void *arg)
 {
     static const char *const words[] = { "start", "stop", "restart", "remove" };
-    struct plain *p = arg;
+    struct standalone *p = arg;
     const struct job *j = present(p);
     struct sw_err err;
 
@@ -182,14 +182,14 @@ static void on_limit(void *arg)
     finish(p, &err);
 }
 
-static void stop_box(struct plain *p, int64_t grace_ms)
+static void stop_ctr(struct standalone *p, int64_t grace_ms)
 {
-    const struct box_info i = tell(p);
+    const struct ctr_info i = tell(p);
     struct sw_err ignored;
 
     set_limit(p, grace_ms);
     if (!p->stopping)
-        box_stop(p->box, grace_ms);
+        ctr_stop(p->ctr, grace_ms);
     else if (i.container != NULL)
         (void)container_stop(i.container, 0, grace_ms, &ignored);
     p->stopping = true;
@@ -197,56 +197,56 @@ static void stop_box(struct plain *p, int64_t grace_ms)
 
 /* ---- each job -------------------------------------------------------------------------------- */
 
-static void begin_start(struct plain *p)
+static void begin_start(struct standalone *p)
 {
-    const struct box_info i = tell(p);
+    const struct ctr_info i = tell(p);
 
     p->why = (struct sw_err){ 0 };
-    if (i.stage == BOX_PREPARED && !box_joins_others(i.spec)) {
-        box_start(p->box);
-    } else if (i.stage == BOX_PREPARED || i.stage == BOX_BROKEN) { /* its container goes first */
-        stop_box(p, 0);
+    if (i.stage == CTR_PREPARED && !ctr_joins_others(i.spec)) {
+        ctr_start(p->ctr);
+    } else if (i.stage == CTR_PREPARED || i.stage == CTR_BROKEN) { /* its container goes first */
+        stop_ctr(p, 0);
     } else {
-        box_revive(p->box);
-        box_prepare(p->box);
+        ctr_revive(p->ctr);
+        ctr_prepare(p->ctr);
     }
 }
 
-static void begin_stop(struct plain *p, struct job *j)
+static void begin_stop(struct standalone *p, struct job *j)
 {
-    const struct box_info i = tell(p);
+    const struct ctr_info i = tell(p);
     struct sw_err err;
 
-    if (j->o.signo == 0 || i.container == NULL || i.stage != BOX_RUNNING) {
-        stop_box(p, j->o.grace_ms);
+    if (j->o.signo == 0 || i.container == NULL || i.stage != CTR_RUNNING) {
+        stop_ctr(p, j->o.grace_ms);
         return;
     }
     set_limit(p, j->o.grace_ms);
-    box_keep_off(p->box);
+    ctr_keep_off(p->ctr);
     j->by_signal = container_stop(i.container, j->o.signo, j->o.grace_ms, &err) == 0;
     if (j->by_signal)
-        box_sent(p->box, j->o.signo);
+        ctr_sent(p->ctr, j->o.signo);
     else
-        stop_box(p, 0); /* it is dead already */
+        stop_ctr(p, 0); /* it is dead already */
 }
 
-static void begin_remove(struct plain *p, const struct job *j)
+static void begin_remove(struct standalone *p, const struct job *j)
 {
     struct sw_err err;
 
-    if (!j->o.volumes && box_keep_volumes(p->box, !goes_by_itself(p), &err) < 0)
+    if (!j->o.volumes && ctr_keep_volumes(p->ctr, !goes_by_itself(p), &err) < 0)
         finish(p, &err);
     else
-        box_remove(p->box);
+        ctr_remove(p->ctr);
 }
 
-static void run(struct plain *p, struct job *j)
+static void run(struct standalone *p, struct job *j)
 {
-    bool running = plain_is_running(p);
+    bool running = standalone_is_running(p);
     char text[256];
 
     switch (j->o.what) {
-    case PLAIN_START:
+    case STANDALONE_START:
         if (running && tell(p).container != NULL && container_is_paused(tell(p).container))
             refuse(p, SW_E_CONFLICT, "cannot start a paused container, try unpause instead");
         else if (running) /* or its node is about to start it, or does */
@@ -254,19 +254,19 @@ static void run(struct plain *p, struct job *j)
         else
             begin_start(p);
         return;
-    case PLAIN_STOP:
+    case STANDALONE_STOP:
         if (running)
             begin_stop(p, j);
         else
             refuse(p, SW_E_NOT_MODIFIED, "it does not run");
         return;
-    case PLAIN_RESTART:
+    case STANDALONE_RESTART:
         if (running)
             begin_stop(p, j);
         else
             begin_start(p);
         return;
-    case PLAIN_REMOVE:
+    case STANDALONE_REMOVE:
         if (running && !j->o.force) {
             (void)snprintf(text, sizeof(text),
                            "You cannot remove a running container %s. Stop the container before "
@@ -274,7 +274,7 @@ static void run(struct plain *p, struct job *j)
                            tell(p).id);
             refuse(p, SW_E_CONFLICT, text);
         } else if (running) {
-            stop_box(p, 0);
+            stop_ctr(p, 0);
         } else {
             begin_remove(p, j);
         }
@@ -284,16 +284,16 @@ static void run(struct plain *p, struct job *j)
 
 static void on_turn(void *arg)
 {
-    struct plain *p = arg;
+    struct standalone *p = arg;
 
     if (p->busy || !p->all->ready || sw_list_empty(&p->jobs) ||
-        (p->stopping && !plain_is_running(p))) /* the box is about to answer */
+        (p->stopping && !standalone_is_running(p))) /* the container is about to answer */
         return;
     p->busy = true;
     run(p, first(p));
 }
 
-static struct job *add(struct plain *p, const struct plain_order *o)
+static struct job *add(struct standalone *p, const struct standalone_request *o)
 {
     struct job *j = sw_calloc(1, sizeof(*j));
 
@@ -305,18 +305,19 @@ static struct job *add(struct plain *p, const struct plain_order *o)
     return j;
 }
 
-int plain_order(struct plain *p, const struct plain_order *o, struct sw_err *err)
+int standalone_request(struct standalone *p, const struct standalone_request *o, struct sw_err *err)
 {
     const struct job *j = present(p);
-    const struct box_info i = tell(p);
+    const struct ctr_info i = tell(p);
     struct sw_err ignored;
 
     if (add(p, o) == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
     /* Of two stops the shorter grace wins. */
-    if (j != NULL && i.stage == BOX_RUNNING && i.container != NULL && j->o.what != PLAIN_START &&
-        (o->what == PLAIN_STOP || (o->what == PLAIN_REMOVE && o->force))) {
-        int64_t grace_ms = o->what == PLAIN_STOP ? o->grace_ms : 0;
+    if (j != NULL && i.stage == CTR_RUNNING && i.container != NULL &&
+        j->o.what != STANDALONE_START &&
+        (o->what == STANDALONE_STOP || (o->what == STANDALONE_REMOVE && o->force))) {
+        int64_t grace_ms = o->what == STANDALONE_STOP ? o->grace_ms : 0;
 
         set_limit(p, grace_ms);
         (void)container_stop(i.container, o->signo, grace_ms, &ignored);
@@ -324,29 +325,29 @@ int plain_order(struct plain *p, const struct plain_order *o, struct sw_err *err
     return 0;
 }
 
-static void remove_later(struct plain *p)
+static void remove_later(struct standalone *p)
 {
-    const struct plain_order o = { .what = PLAIN_REMOVE, .force = true };
+    const struct standalone_request o = { .what = STANDALONE_REMOVE, .force = true };
 
     if (add(p, &o) == NULL)
         log_error("no memory to remove container=%.12s", tell(p).id);
 }
 
-/* ---- what its box says ----------------------------------------------------------------------- */
+/* ---- what its container says ----------------------------------------------------------------------- */
 
-static void on_stopped(struct plain *p, const struct job *j)
+static void on_stopped(struct standalone *p, const struct job *j)
 {
     sw_timer_stop(&p->limit);
-    if (j->o.what == PLAIN_REMOVE)
+    if (j->o.what == STANDALONE_REMOVE)
         begin_remove(p, j);
-    else if (j->o.what == PLAIN_STOP)
+    else if (j->o.what == STANDALONE_STOP)
         finish(p, NULL);
     else
         begin_start(p);
 }
 
-/* There is no box any more. */
-static void on_removed(struct plain *p)
+/* There is no container any more. */
+static void on_removed(struct standalone *p)
 {
     struct job *j = first(p);
     struct sw_err gone;
@@ -358,7 +359,7 @@ static void on_removed(struct plain *p)
     forget(p, &gone);
 }
 
-static void on_started(struct plain *p, const struct sw_err *err)
+static void on_started(struct standalone *p, const struct sw_err *err)
 {
     if (err != NULL) {
         int code = tell(p).exit->code;
@@ -371,42 +372,42 @@ static void on_started(struct plain *p, const struct sw_err *err)
     finish(p, err != NULL ? &p->why : NULL);
 }
 
-static void on_prepared(struct plain *p, const struct job *j, const struct sw_err *err)
+static void on_prepared(struct standalone *p, const struct job *j, const struct sw_err *err)
 {
     if (j->created == NULL && err == NULL) {
-        box_start(p->box);
+        ctr_start(p->ctr);
     } else if (j->created == NULL) {
         on_started(p, err);
     } else if (err == NULL) {
         finish(p, NULL);
     } else {
         p->why = *err;
-        box_remove(p->box);
+        ctr_remove(p->ctr);
     }
 }
 
-static void on_done(void *arg, enum box_order order, const struct sw_err *err)
+static void on_done(void *arg, enum ctr_op order, const struct sw_err *err)
 {
-    struct plain *p = arg;
+    struct standalone *p = arg;
     const struct job *j = present(p);
 
-    if (order == BOX_STOP)
+    if (order == CTR_STOP)
         p->stopping = false;
     if (j == NULL) {
         sw_timer_start(&p->turn, 0);
         return;
     }
     switch (order) {
-    case BOX_PREPARE:
+    case CTR_PREPARE:
         on_prepared(p, j, err);
         return;
-    case BOX_START:
+    case CTR_START:
         on_started(p, err);
         return;
-    case BOX_STOP:
+    case CTR_STOP:
         on_stopped(p, j);
         return;
-    case BOX_REMOVE:
+    case CTR_REMOVE:
         on_removed(p);
         return;
     }
@@ -414,14 +415,14 @@ static void on_done(void *arg, enum box_order order, const struct sw_err *err)
 
 static void on_ended(void *arg, const struct container_exit *exit)
 {
-    struct plain *p = arg;
+    struct standalone *p = arg;
     struct job *j = present(p);
-    bool again = j != NULL && j->o.what == PLAIN_RESTART;
+    bool again = j != NULL && j->o.what == STANDALONE_RESTART;
 
     if (!exit->started)
         return;
     p->code = exit->code;
-    if (goes_by_itself(p) && !again && (j == NULL || j->o.what != PLAIN_REMOVE))
+    if (goes_by_itself(p) && !again && (j == NULL || j->o.what != STANDALONE_REMOVE))
         remove_later(p);
     if (j != NULL && j->by_signal) {
         j->by_signal = false;
@@ -429,13 +430,13 @@ static void on_ended(void *arg, const struct container_exit *exit)
     }
 }
 
-static const struct box_ops ops = { .done = on_done, .ended = on_ended };
+static const struct ctr_ops ops = { .done = on_done, .ended = on_ended };
 
 /* ---- all of them ----------------------------------------------------------------------------- */
 
-static struct plain *make(struct plains *all)
+static struct standalone *make(struct standalone_table *all)
 {
-    struct plain *p = sw_calloc(1, sizeof(*p));
+    struct standalone *p = sw_calloc(1, sizeof(*p));
     struct sw_err err;
 
     if (p == NULL || sw_timer_init(&p->turn, all->loop, on_turn, p, &err) < 0 ||
@@ -451,48 +452,49 @@ static struct plain *make(struct plains *all)
     return p;
 }
 
-static void claim(void *arg, struct box *b)
+static void claim(void *arg, struct ctr *b)
 {
-    struct plain *p = make(arg);
+    struct standalone *p = make(arg);
 
     if (p == NULL) {
         log_error("no memory to know a container again");
         return;
     }
-    p->box = b;
-    box_claim(b, &ops, p);
+    p->ctr = b;
+    ctr_claim(b, &ops, p);
 }
 
-int plains_new(struct plains **out, struct uv_loop_s *loop, struct boxes *boxes, struct sw_err *err)
+int standalone_table_new(struct standalone_table **out, struct uv_loop_s *loop,
+                         struct ctr_table *ctr_table, struct sw_err *err)
 {
-    struct plains *all = sw_calloc(1, sizeof(*all));
+    struct standalone_table *all = sw_calloc(1, sizeof(*all));
 
     if (all == NULL)
         return sw_err_set(err, -ENOMEM, "know the containers");
     all->loop = loop;
-    all->boxes = boxes;
+    all->ctr_table = ctr_table;
     sw_list_init(&all->list);
-    boxes_each(boxes, "", claim, all);
+    ctr_table_each(ctr_table, "", claim, all);
     *out = all;
     return 0;
 }
 
-void plains_found(struct plains *all)
+void standalone_table_found(struct standalone_table *all)
 {
     all->ready = true;
     sw_list_each(l, &all->list)
     {
-        struct plain *p = sw_list_entry(l, struct plain, link);
-        const struct box_info i = tell(p);
+        struct standalone *p = sw_list_entry(l, struct standalone, link);
+        const struct ctr_info i = tell(p);
 
         p->code = i.exit->code;
-        if (i.stage == BOX_DEAD && (i.exit->started || i.exit->lost) && goes_by_itself(p))
+        if (i.stage == CTR_DEAD && (i.exit->started || i.exit->lost) && goes_by_itself(p))
             remove_later(p);
         sw_timer_start(&p->turn, 0);
     }
 }
 
-void plains_free(struct plains *all)
+void standalone_table_free(struct standalone_table *all)
 {
     struct sw_err err;
 
@@ -501,29 +503,29 @@ void plains_free(struct plains *all)
     (void)sw_err_set(&err, SW_E_UNAVAILABLE, "the node agent ends");
     sw_list_each_safe(l, &all->list)
     {
-        struct plain *p = sw_list_entry(l, struct plain, link);
+        struct standalone *p = sw_list_entry(l, struct standalone, link);
 
-        box_claim(p->box, NULL, NULL);
+        ctr_claim(p->ctr, NULL, NULL);
         forget(p, &err);
     }
     sw_free(all);
 }
 
-void plains_each(const struct plains *all, void (*visit)(void *arg, const struct plain *p),
-                 void *arg)
+void standalone_table_each(const struct standalone_table *all,
+                           void (*visit)(void *arg, const struct standalone *p), void *arg)
 {
-    sw_list_each(l, &all->list) visit(arg, sw_list_entry(l, struct plain, link));
+    sw_list_each(l, &all->list) visit(arg, sw_list_entry(l, struct standalone, link));
 }
 
-struct plain *plain_find(const struct plains *all, const char *id)
+struct standalone *standalone_find(const struct standalone_table *all, const char *id)
 {
-    const struct box *b = boxes_find(all->boxes, id);
+    const struct ctr *b = ctr_table_find(all->ctr_table, id);
 
     sw_list_each(l, &all->list)
     {
-        struct plain *p = sw_list_entry(l, struct plain, link);
+        struct standalone *p = sw_list_entry(l, struct standalone, link);
 
-        if (b != NULL && p->box == b)
+        if (b != NULL && p->ctr == b)
             return p;
     }
     return NULL;
@@ -531,26 +533,27 @@ struct plain *plain_find(const struct plains *all, const char *id)
 
 /* ---- a new one, and its name ----------------------------------------------------------------- */
 
-static int name_it(const struct plains *all, Swarm__V1__BoxSpec *spec, struct sw_err *err)
+static int name_it(const struct standalone_table *all, Swarm__V1__ContainerConfig *spec,
+                   struct sw_err *err)
 {
-    char made[PLAIN_NAME_MAX];
+    char made[STANDALONE_NAME_MAX];
 
     if (spec->name[0] != '\0')
-        return plain_name_check(all->boxes, spec->name, err);
-    plain_name_make(all->boxes, made);
+        return standalone_name_check(all->ctr_table, spec->name, err);
+    standalone_name_make(all->ctr_table, made);
     return pb_set_string(&spec->name, made) < 0 ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
 }
 
-int plain_create(struct plains *all, Swarm__V1__BoxSpec *spec,
-                 void (*done)(void *arg, const char *id, const struct sw_err *err), void *arg,
-                 struct sw_err *err)
+int standalone_create(struct standalone_table *all, Swarm__V1__ContainerConfig *spec,
+                      void (*done)(void *arg, const char *id, const struct sw_err *err), void *arg,
+                      struct sw_err *err)
 {
-    struct plain *p = NULL;
+    struct standalone *p = NULL;
     struct job *j = NULL;
     int r = name_it(all, spec, err);
 
     if (r == 0)
-        r = boxes_check_log(all->boxes, spec, err);
+        r = ctr_table_check_log(all->ctr_table, spec, err);
     if (r < 0) {
         pb_free(spec);
         return r;
@@ -560,11 +563,11 @@ int plain_create(struct plains *all, Swarm__V1__BoxSpec *spec,
     if (j == NULL)
         pb_free(spec);
     else
-        p->box = box_new(all->boxes, spec, &ops, p);
+        p->ctr = ctr_new(all->ctr_table, spec, &ops, p);
     (void)sw_err_set(err, -ENOMEM, "create a container");
     if (p == NULL)
         return err->code;
-    if (j == NULL || p->box == NULL) {
+    if (j == NULL || p->ctr == NULL) {
         sw_free(j);
         forget(p, err);
         return err->code;
@@ -573,20 +576,21 @@ int plain_create(struct plains *all, Swarm__V1__BoxSpec *spec,
     j->o.arg = arg;
     sw_list_push_back(&p->jobs, &j->link);
     p->busy = true;
-    box_prepare(p->box);
+    ctr_prepare(p->ctr);
     return 0;
 }
 
-int plain_change(struct plain *p, Swarm__V1__BoxSpec *spec, struct sw_err *err)
+int standalone_change(struct standalone *p, Swarm__V1__ContainerConfig *spec, struct sw_err *err)
 {
     const char *was = tell(p).spec->name;
-    int r = strcmp(was, spec->name) != 0 ? plain_name_check(p->all->boxes, spec->name, err) : 0;
+    int r = strcmp(was, spec->name) != 0 ? standalone_name_check(p->all->ctr_table, spec->name, err)
+                                         : 0;
 
     if (r < 0) {
         pb_free(spec);
         return r;
     }
-    return box_change(p->box, spec) < 0
+    return ctr_change(p->ctr, spec) < 0
                ? sw_err_set(err, SW_E_INTERNAL, "the worker's database can't be written")
                : 0;
 }

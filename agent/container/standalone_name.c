@@ -22,19 +22,19 @@ static bool is_good(const char *name)
     return true;
 }
 
-int plain_name_check(const struct boxes *all, const char *name, struct sw_err *err)
+int standalone_name_check(const struct ctr_table *all, const char *name, struct sw_err *err)
 {
-    const struct box *b;
-    struct box_info i;
+    const struct ctr *b;
+    struct ctr_info i;
 
     if (!is_good(name))
         return sw_err_set(err, SW_E_INVALID,
                           "Invalid container name (%s), only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed",
                           name);
-    b = boxes_named(all, name);
+    b = ctr_table_named(all, name);
     if (b == NULL)
         return 0;
-    box_tell(b, &i);
+    ctr_get_info(b, &i);
     return sw_err_set(
         err, SW_E_CONFLICT,
         "Conflict. The container name \"/%s\" is already in use by container \"%s\". "
@@ -42,7 +42,7 @@ int plain_name_check(const struct boxes *all, const char *name, struct sw_err *e
         name, i.id);
 }
 
-void plain_name_make(const struct boxes *all, char out[PLAIN_NAME_MAX])
+void standalone_name_make(const struct ctr_table *all, char out[STANDALONE_NAME_MAX])
 {
     static const char *const kinds[] = { "amber", "brisk",  "calm",   "clear", "eager", "early",
                                          "fair",  "fresh",  "gentle", "green", "keen",  "kind",
@@ -62,9 +62,10 @@ void plain_name_make(const struct boxes *all, char out[PLAIN_NAME_MAX])
         int n;
 
         sw_random(dice, sizeof(dice));
-        n = snprintf(out, PLAIN_NAME_MAX, "%s_%s", kinds[dice[0] % SW_ARRAY_LEN(kinds)],
+        n = snprintf(out, STANDALONE_NAME_MAX, "%s_%s", kinds[dice[0] % SW_ARRAY_LEN(kinds)],
                      things[dice[1] % SW_ARRAY_LEN(things)]);
-        if (boxes_named(all, out) != NULL) /* there are a thousand of them */
-            (void)snprintf(out + n, (size_t)(PLAIN_NAME_MAX - n), "_%u", dice[2] * 256u + dice[3]);
-    } while (boxes_named(all, out) != NULL);
+        if (ctr_table_named(all, out) != NULL) /* there are a thousand of them */
+            (void)snprintf(out + n, (size_t)(STANDALONE_NAME_MAX - n), "_%u",
+                           dice[2] * 256u + dice[3]);
+    } while (ctr_table_named(all, out) != NULL);
 }

@@ -5,11 +5,11 @@
 
 #include "agent/container/ctr.h"
 
-#define PLAIN_NAME_MAX 64
+#define STANDALONE_NAME_MAX 64
 
-/** plain_name_check() - Return: 0; SW_E_INVALID; SW_E_CONFLICT: another container has it. */
-int plain_name_check(const struct boxes *all, const char *name, struct sw_err *err);
-/** plain_name_make() - one that nobody has. */
-void plain_name_make(const struct boxes *all, char out[PLAIN_NAME_MAX]);
+/** standalone_name_check() - Return: 0; SW_E_INVALID; SW_E_CONFLICT: another container has it. */
+int standalone_name_check(const struct ctr_table *all, const char *name, struct sw_err *err);
+/** standalone_name_make() - one that nobody has. */
+void standalone_name_make(const struct ctr_table *all, char out[STANDALONE_NAME_MAX]);
 
 #endif

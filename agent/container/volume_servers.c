@@ -44,7 +44,7 @@ static bool is_address(const char *s)
     return inet_pton(AF_INET, s, ignored) == 1 || inet_pton(AF_INET6, s, ignored) == 1;
 }
 
-bool servers_name(const Swarm__V1__Mount *m, char name[SERVERS_NAME_MAX])
+bool volume_servers_name(const Swarm__V1__Mount *m, char name[VOLUME_SERVERS_NAME_MAX])
 {
     const char *type = option(m, "type");
     const char *device = option(m, "device");
@@ -57,14 +57,14 @@ bool servers_name(const Swarm__V1__Mount *m, char name[SERVERS_NAME_MAX])
     if (at == NULL && cifs && strncmp(device, "//", 2) == 0)
         at = device + 2;
     n = at != NULL ? strcspn(at, at == device + 2 ? "/" : ",") : 0;
-    if (n == 0 || n >= SERVERS_NAME_MAX)
+    if (n == 0 || n >= VOLUME_SERVERS_NAME_MAX)
         return false;
     memcpy(name, at, n);
     name[n] = '\0';
     return !is_address(name);
 }
 
-char *servers_options(const Swarm__V1__Mount *m, const char *address)
+char *volume_servers_options(const Swarm__V1__Mount *m, const char *address)
 {
     const char *o = option(m, "o");
     const char *at = address_of(o);
@@ -77,7 +77,7 @@ char *servers_options(const Swarm__V1__Mount *m, const char *address)
 /* ---- looking up ------------------------------------------------------------------------------ */
 
 struct server {
-    char name[SERVERS_NAME_MAX];
+    char name[VOLUME_SERVERS_NAME_MAX];
     char address[INET6_ADDRSTRLEN];
 };
 
@@ -100,7 +100,7 @@ static void destroy(struct servers *s)
     sw_free(s);
 }
 
-void servers_free(struct servers *s)
+void volume_servers_free(struct servers *s)
 {
     if (s == NULL)
         return;
@@ -113,7 +113,7 @@ void servers_free(struct servers *s)
         destroy(s);
 }
 
-const char *servers_address(const struct servers *s, const char *name)
+const char *volume_servers_address(const struct servers *s, const char *name)
 {
     for (size_t i = 0; s != NULL && i < s->found; i++) {
         if (strcmp(s->v[i].name, name) == 0)
@@ -217,14 +217,16 @@ static void add(struct servers *s, const char *name)
         if (strcmp(s->v[i].name, name) == 0)
             return;
     }
-    (void)snprintf(s->v[s->n++].name, SERVERS_NAME_MAX, "%s", name);
+    (void)snprintf(s->v[s->n++].name, VOLUME_SERVERS_NAME_MAX, "%s", name);
 }
 
-int servers_find(struct servers **out, struct uv_loop_s *loop, const Swarm__V1__ContainerSpec *c,
-                 void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err)
+int volume_servers_find(struct servers **out, struct uv_loop_s *loop,
+                        const Swarm__V1__ContainerSpec *c,
+                        void (*done)(void *arg, const struct sw_err *err), void *arg,
+                        struct sw_err *err)
 {
     struct servers *s = sw_calloc(1, sizeof(*s));
-    char name[SERVERS_NAME_MAX];
+    char name[VOLUME_SERVERS_NAME_MAX];
     int r = 0;
 
     *out = NULL;
@@ -240,7 +242,7 @@ int servers_find(struct servers **out, struct uv_loop_s *loop, const Swarm__V1__
     s->req.data = s;
     for (size_t i = 0; i < c->n_mounts; i++) {
         if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__VOLUME &&
-            servers_name(c->mounts[i], name))
+            volume_servers_name(c->mounts[i], name))
             add(s, name);
     }
     if (s->n > 0)
@@ -250,7 +252,7 @@ int servers_find(struct servers **out, struct uv_loop_s *loop, const Swarm__V1__
     if (r == 0 && s->n > 0)
         r = ask(s, err);
     if (r < 0 || s->n == 0) {
-        servers_free(s);
+        volume_servers_free(s);
         return r;
     }
     sw_timer_start(&s->limit, PATIENCE_MS);

@@ -2,37 +2,37 @@
  * wait.c - who waits for its end: docker wait. */
 #include "agent/container/ctr_priv.h"
 
-bool box_wait(struct box *b, struct box_wait *w)
+bool ctr_wait(struct ctr *b, struct ctr_wait *w)
 {
-    struct box_info i;
+    struct ctr_info i;
 
-    box_tell(b, &i);
+    ctr_get_info(b, &i);
     sw_list_init(&w->link);
-    if (w->until == BOX_NOT_RUNNING && i.stage != BOX_RUNNING && !i.restarting)
+    if (w->until == CTR_NOT_RUNNING && i.stage != CTR_RUNNING && !i.restarting)
         return false;
     sw_list_push_back(&b->waiting, &w->link);
     return true;
 }
 
-void box_wait_end(struct box_wait *w)
+void ctr_wait_end(struct ctr_wait *w)
 {
     sw_list_del(&w->link);
 }
 
-void box_wake(struct box *b, bool removed, int code)
+void ctr_wake(struct ctr *b, bool removed, int code)
 {
     struct sw_list now;
 
     sw_list_init(&now);
     sw_list_each_safe(l, &b->waiting)
     {
-        if (!removed && sw_list_entry(l, struct box_wait, link)->until == BOX_REMOVED)
+        if (!removed && sw_list_entry(l, struct ctr_wait, link)->until == CTR_REMOVED)
             continue;
         sw_list_del(l);
         sw_list_push_back(&now, l);
     }
     for (struct sw_list *l = sw_list_pop_front(&now); l != NULL; l = sw_list_pop_front(&now)) {
-        struct box_wait *w = sw_list_entry(l, struct box_wait, link);
+        struct ctr_wait *w = sw_list_entry(l, struct ctr_wait, link);
 
         w->done(w, code);
     }

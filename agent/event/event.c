@@ -255,7 +255,7 @@ static void add(struct event_log *l, struct kept *k)
     l->kept[at] = k;
 }
 
-void event_tell(struct event_log *l, const struct event *e)
+void event_emit(struct event_log *l, const struct event *e)
 {
     struct event whole = *e;
     struct kept *k;

@@ -46,9 +46,9 @@ int event_log_new(struct event_log **out, int64_t (*now_ns)(void), struct sw_err
 /** event_log_free() - ends all readers. NULL is legal. */
 void event_log_free(struct event_log *l);
 
-/** event_tell() - it happened. @l: NULL: nobody listens. @e: copied; without memory for that it is
+/** event_emit() - it happened. @l: NULL: nobody listens. @e: copied; without memory for that it is
  * lost, and all readers are ended. */
-void event_tell(struct event_log *l, const struct event *e);
+void event_emit(struct event_log *l, const struct event *e);
 /** event_lost() - some happened that nobody can tell any more: ends all readers. @why: for the log. */
 void event_lost(struct event_log *l, const char *why);
 int64_t event_now(const struct event_log *l); /* by its clock */

@@ -71,7 +71,7 @@ static void tell(struct event_swarm *s, const json_t *o)
             attributes[e.n_attributes++] =
                 (struct event_attribute){ name, json_string_value(value) };
     }
-    event_tell(s->log, &e);
+    event_emit(s->log, &e);
 }
 
 static void on_line(struct event_swarm *s, const char *line, size_t len)

@@ -70,7 +70,7 @@ int image_tag(struct image_store *s, const char *what, const struct image_ref *r
     if (r == 0)
         r = store_commit(s, done, arg, err);
     if (r == 0)
-        store_tell(s, img, "tag", NULL, image_name_familiar(full));
+        store_emit(s, img, "tag", NULL, image_name_familiar(full));
     return r;
 }
 
@@ -102,7 +102,7 @@ static int untag(const struct image_store *s, struct image *img, const char *ful
     if (r == 0 && !strings_remove(img->names, &img->n_names, full))
         strings_remove(img->digests, &img->n_digests, full);
     if (r == 0)
-        store_tell(s, img, "untag", NULL, img->id);
+        store_emit(s, img, "untag", NULL, img->id);
     return r;
 }
 
@@ -127,7 +127,7 @@ static int drop(struct image_store *s, struct image *img, struct image_removed *
         r = append(&out->deleted, &out->n_deleted, img->layers[i].diff_id);
     }
     if (r == 0) {
-        store_tell(s, img, "delete", NULL, img->id);
+        store_emit(s, img, "delete", NULL, img->id);
         store_drop(s, img);
     }
     return r;
@@ -261,7 +261,7 @@ int image_prune(struct image_store *s, bool all, bool (*keep)(const struct image
         image_removed_fini(&removed);
         return r;
     }
-    store_tell_prune(s, removed.bytes);
+    store_emit_prune(s, removed.bytes);
     s->sweep_wanted = s->sweep_partial = true;
     *out = removed;
     return 0;

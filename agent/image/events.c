@@ -19,7 +19,7 @@ static size_t labels_of(struct image_config *c, struct event_attribute *out)
     return c->n_labels;
 }
 
-void store_tell(const struct image_store *s, const struct image *img, const char *action,
+void store_emit(const struct image_store *s, const struct image *img, const char *action,
                 const char *id, const char *name)
 {
     struct event e = { .type = "image", .action = action, .id = id != NULL ? id : img->id };
@@ -36,13 +36,13 @@ void store_tell(const struct image_store *s, const struct image *img, const char
         e.attributes = attributes;
         e.n_attributes = config != NULL ? labels_of(config, attributes) : 0;
         attributes[e.n_attributes++] = (struct event_attribute){ "name", name };
-        event_tell(s->opt.events, &e);
+        event_emit(s->opt.events, &e);
     }
     sw_free(attributes);
     image_config_free(config);
 }
 
-void store_tell_prune(const struct image_store *s, uint64_t bytes)
+void store_emit_prune(const struct image_store *s, uint64_t bytes)
 {
     char text[24];
     struct event_attribute reclaimed = { "reclaimed", text };
@@ -51,5 +51,5 @@ void store_tell_prune(const struct image_store *s, uint64_t bytes)
     };
 
     (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)bytes);
-    event_tell(s->opt.events, &e);
+    event_emit(s->opt.events, &e);
 }

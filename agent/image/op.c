@@ -329,9 +329,9 @@ static void tell_added(const struct image_op *op, const struct image *img, const
     struct sw_err ignored;
 
     if (op->kind == OP_CLIENT)
-        store_tell(op->store, img, op->show_id ? "import" : "load", NULL, img->id);
+        store_emit(op->store, img, op->show_id ? "import" : "load", NULL, img->id);
     else
-        store_tell(op->store, img, "pull", name,
+        store_emit(op->store, img, "pull", name,
                    image_ref_parse(&ref, name, &ignored) == 0 ? image_name_familiar(ref.name)
                                                               : name);
 }

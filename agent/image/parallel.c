@@ -10,7 +10,7 @@
 #include "agent/image/remote.h"
 
 struct shared {
-    const struct lanes_job *job;
+    const struct parallel_job *job;
     atomic_size_t next;
     atomic_bool failed;
     struct sw_err err; /* of the first that failed */
@@ -26,7 +26,7 @@ static void lane_run(void *arg)
 {
     const struct lane *l = arg;
     struct shared *all = l->all;
-    const struct lanes_job *j = all->job;
+    const struct parallel_job *j = all->job;
     uint64_t one = 1;
     struct sw_err err;
 
@@ -41,7 +41,7 @@ static void lane_run(void *arg)
         j->end(j->arg, l->number);
 }
 
-int lanes_run(const struct lanes_job *job, struct sw_err *err)
+int parallel_run(const struct parallel_job *job, struct sw_err *err)
 {
     struct shared all = { .job = job };
     struct lane lanes[IMAGE_LANES];

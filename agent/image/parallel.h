@@ -7,7 +7,7 @@
 
 #include "common/base/err.h"
 
-struct lanes_job {
+struct parallel_job {
     size_t n; /* parts */
     /** run() - part @i, on the thread of @lane, which is below IMAGE_LANES. Return: 0 or < 0. */
     int (*run)(void *arg, unsigned lane, size_t i, struct sw_err *err);
@@ -16,7 +16,7 @@ struct lanes_job {
     int cancel_fd; /* eventfd: set when a part fails, so that the others end */
 };
 
-/** lanes_run() - blocks. Return: 0; the first failure. */
-int lanes_run(const struct lanes_job *job, struct sw_err *err);
+/** parallel_run() - blocks. Return: 0; the first failure. */
+int parallel_run(const struct parallel_job *job, struct sw_err *err);
 
 #endif

@@ -263,11 +263,11 @@ static size_t find_missing(const struct pull_layers *p, bool *missing)
 
 static int run_lanes(struct job *j, struct sw_err *err)
 {
-    const struct lanes_job all = { .n = j->p->manifest->n_items,
-                                   .run = get_layer,
-                                   .end = end_lane,
-                                   .arg = j,
-                                   .cancel_fd = j->p->op->cancel_fd };
+    const struct parallel_job all = { .n = j->p->manifest->n_items,
+                                      .run = get_layer,
+                                      .end = end_lane,
+                                      .arg = j,
+                                      .cancel_fd = j->p->op->cancel_fd };
     struct sw_err local;
     int r;
 
@@ -276,7 +276,7 @@ static int run_lanes(struct job *j, struct sw_err *err)
         return sw_err_set(err, -ENOMEM, "pull layers");
     for (unsigned i = 0; i < IMAGE_LANES; i++)
         stage_lane(&j->stages[i], j->p->stage);
-    r = lanes_run(&all, err);
+    r = parallel_run(&all, err);
     for (unsigned i = 0; i < IMAGE_LANES; i++) {
         if (stage_join(j->p->stage, &j->stages[i], &local) < 0 && r == 0) {
             *err = local;

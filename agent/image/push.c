@@ -128,7 +128,7 @@ static int send_image(const struct push *p, const struct stage *s, struct sendin
                       struct sw_err *err)
 {
     struct layers all = { p, s, image };
-    const struct lanes_job job = {
+    const struct parallel_job job = {
         .n = image->n_layers, .run = send_layer, .arg = &all, .cancel_fd = p->op->cancel_fd
     };
     const struct push_part *top;
@@ -139,7 +139,7 @@ static int send_image(const struct push *p, const struct stage *s, struct sendin
         progress_step(&p->say, image->layers[i - 1].shown, "Preparing");
     r = send_part(p, s, 0, &image->config, (char[IMAGE_NAME_MAX + 32]){ "" }, err);
     if (r == 0)
-        r = lanes_run(&job, err);
+        r = parallel_run(&job, err);
     if (r == 0)
         r = send_documents(p, s, image, err);
     if (r < 0)
@@ -285,7 +285,7 @@ static void remember(const struct push *p)
             continue;
         img->pulled = true;
         (void)snprintf(full, sizeof(full), "%s:%s", image_name_familiar(p->ref.name), x->tag);
-        store_tell(s, img, "push", full, image_name_familiar(p->ref.name));
+        store_emit(s, img, "push", full, image_name_familiar(p->ref.name));
     }
     (void)store_commit(s, NULL, NULL, &err);
 }

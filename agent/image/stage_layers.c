@@ -59,11 +59,11 @@ int stage_layers(struct stage *s, const struct stage_image *what, struct sw_err 
     bool *missing = sw_calloc(what->manifest->n_items + 1, sizeof(*missing));
     SW_CLEANUP(sw_free_ptr) struct stage *lanes = sw_calloc(IMAGE_LANES, sizeof(*lanes));
     struct unpacking u = { what, lanes, missing };
-    const struct lanes_job job = { .n = what->manifest->n_items,
-                                   .run = unpack_one,
-                                   .end = end_lane,
-                                   .arg = &u,
-                                   .cancel_fd = s->cancel_fd };
+    const struct parallel_job job = { .n = what->manifest->n_items,
+                                      .run = unpack_one,
+                                      .end = end_lane,
+                                      .arg = &u,
+                                      .cancel_fd = s->cancel_fd };
     struct sw_err why;
     int r;
 
@@ -73,7 +73,7 @@ int stage_layers(struct stage *s, const struct stage_image *what, struct sw_err 
         return 0; /* stage_image() does it by itself */
     for (unsigned i = 0; i < IMAGE_LANES; i++)
         stage_lane(&lanes[i], s);
-    r = lanes_run(&job, err);
+    r = parallel_run(&job, err);
     for (unsigned i = 0; i < IMAGE_LANES; i++) {
         if (stage_join(s, &lanes[i], &why) < 0 && r == 0) {
             *err = why;

@@ -76,10 +76,10 @@ int strings_add(char ***v, size_t *n, const char *s); /* sorted, once; 0 or -ENO
 void strings_free(char **v, size_t n);
 
 /* events.c: events */
-/** store_tell() - what happened to @img. @id: NULL: its own. @name: of the image in the event. */
-void store_tell(const struct image_store *s, const struct image *img, const char *action,
+/** store_emit() - what happened to @img. @id: NULL: its own. @name: of the image in the event. */
+void store_emit(const struct image_store *s, const struct image *img, const char *action,
                 const char *id, const char *name);
-void store_tell_prune(const struct image_store *s, uint64_t bytes);
+void store_emit_prune(const struct image_store *s, uint64_t bytes);
 
 /* index.c, pure */
 char *index_encode(struct image *const *images, size_t n); /* sw_free(); NULL: memory is gone */

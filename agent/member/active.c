@@ -45,7 +45,7 @@ static void take_info(struct member *m, const Swarm__V1__SessionInfo *i)
     keep_managers(m);
     renew_take_roots(m, i);
     for (size_t k = 0; k < i->n_refused; k++)
-        net_guest_refused(m->with.net, i->refused[k]->container_id, i->refused[k]->why);
+        net_standalone_refused(m->with.net, i->refused[k]->container_id, i->refused[k]->why);
     news = role_by_leader(&m->identity->cert, m->node->manager, i);
     if (news.manager_ends) {
         log_info("this node was demoted: its manager ends");
@@ -86,7 +86,7 @@ static void on_down(void *arg, const Swarm__V1__SessionDown *down)
     struct sw_err err;
 
     if (down->data_plane != NULL)
-        peers_take(m, down->roster);
+        peers_take(m, down->node_list);
     if (down->data_plane != NULL && net_apply_keys(m->with.net, down->data_plane, &err) < 0)
         log_error("keys of the data plane: %s", err.msg);
     take_networks(m, down);
@@ -108,7 +108,7 @@ static void on_state(void *arg, bool up, const struct sw_err *err)
     log_info("session with the leader is up");
     m->networks_complete = true;
     worker_report_all(m->with.worker);
-    order_session_up(m);
+    member_request_session_up(m);
 }
 
 static void on_refused(void *arg, const struct sw_err *err)
@@ -142,7 +142,7 @@ static const char *own_address(void *arg)
     return ((struct member *)arg)->node->advertise_addr;
 }
 
-int life_new_session(struct member *m, struct sw_err *err)
+int member_active_new_session(struct member *m, struct sw_err *err)
 {
     struct session_options o = {
         .loop = m->o.loop,
@@ -170,7 +170,7 @@ int life_new_session(struct member *m, struct sw_err *err)
 }
 
 /* The managers have moved, or this node was away while all that it knew were replaced. */
-static void on_rally(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+static void on_leader_announce(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__SessionInfo *info = NULL;
     Swarm__V1__Empty empty = SWARM__V1__EMPTY__INIT;
@@ -186,7 +186,7 @@ static void on_rally(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, 
     sw_rpc_reply_msg(s, &empty.base);
 }
 
-int life_listen(struct member *m, struct sw_err *err)
+int member_active_listen(struct member *m, struct sw_err *err)
 {
     char address[sizeof("0.0.0.0:65535")];
     struct sw_rpc_listen l = {
@@ -207,16 +207,16 @@ int life_listen(struct member *m, struct sw_err *err)
         (struct sw_rpc_method){ .method = SWARM__V1__METHOD__METHOD_RALLY,
                                 .name = "node.rally",
                                 .allow = SW_RPC_MANAGER | SW_RPC_ANONYMOUS, /* see peers.c */
-                                .on_call = on_rally,
+                                .on_call = on_leader_announce,
                                 .arg = m };
     return sw_rpc_server_new(&m->peers, &l, err);
 }
 
-int life_tell_net(struct member *m, struct sw_err *err)
+int member_active_configure_net(struct member *m, struct sw_err *err)
 {
     struct net_identity ni = {
         .node_key = m->node->node_key,
-        .node_id = *life_node_id(m),
+        .node_id = *member_active_node_id(m),
         .data_addr = m->node->data_addr,
         .data_port = (uint16_t)m->node->data_port,
     };
@@ -224,19 +224,19 @@ int life_tell_net(struct member *m, struct sw_err *err)
     return net_set_identity(m->with.net, &ni, err);
 }
 
-int life_begin(struct member *m, struct sw_err *err)
+int member_active_begin(struct member *m, struct sw_err *err)
 {
-    int r = life_listen(m, err);
+    int r = member_active_listen(m, err);
 
     if (r == 0)
-        r = life_tell_net(m, err);
+        r = member_active_configure_net(m, err);
     if (r == 0)
         r = image_fetcher_new(&m->fetcher, m->o.loop, m->with.images, m->identity, err);
     if (r == 0)
         r = session_start(m->session, (const char *const *)m->node->managers, m->node->n_managers,
                           err);
     if (r < 0) {
-        life_end(m);
+        member_active_end(m);
         return r;
     }
     m->state = MEMBER_IN;
@@ -244,12 +244,12 @@ int life_begin(struct member *m, struct sw_err *err)
     return 0;
 }
 
-void life_resume(void *arg)
+void member_active_resume(void *arg)
 {
     struct member *m = arg;
     struct sw_err err;
 
-    if (life_begin(m, &err) == 0)
+    if (member_active_begin(m, &err) == 0)
         return;
     if (strcmp(err.msg, m->trouble.msg) != 0)
         log_error("can't take part in the swarm, will try again every %d s: %s", RESUME_MS / 1000,
@@ -258,7 +258,7 @@ void life_resume(void *arg)
     sw_timer_start(&m->resume, RESUME_MS);
 }
 
-void life_end(struct member *m)
+void member_active_end(struct member *m)
 {
     session_stop(m->session);
     renew_stop(m);
@@ -272,18 +272,18 @@ void life_end(struct member *m)
 }
 
 /* Until the containers of an earlier run are known, a member is not at work yet; its manager is. */
-bool life_belongs(const struct member *m)
+bool member_active_belongs(const struct member *m)
 {
     return m->state == MEMBER_IN ||
-           (m->state == MEMBER_ALONE && (m->identity != NULL || m->files.sealed));
+           (m->state == MEMBER_FORCE_NEW_CLUSTER && (m->identity != NULL || m->files.sealed));
 }
 
-const struct sw_id *life_node_id(const struct member *m)
+const struct sw_id *member_active_node_id(const struct member *m)
 {
     return m->identity != NULL ? &m->identity->cert.node_id : &m->files.node_id;
 }
 
-bool life_is_stranded(const struct member *m)
+bool member_active_is_stranded(const struct member *m)
 {
     return m->state == MEMBER_IN && !m->node->manager && !session_is_up(m->session);
 }

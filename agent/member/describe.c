@@ -125,7 +125,7 @@ static int add_labels(const struct member *m, Swarm__V1__NodeDescription *d)
 
 static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
 {
-    const Swarm__V1__NodeFile *node = m->node != NULL ? m->node : m->order.entering;
+    const Swarm__V1__NodeFile *node = m->node != NULL ? m->node : m->member_request.entering;
     struct sysinfo si;
     struct utsname un;
     char host[256] = "";
@@ -155,8 +155,8 @@ static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
         pb_set_string(&d->peer_addr, peer) < 0 || add_log_drivers(d) < 0 ||
         add_plugin(d, "Network", "overlay") < 0 || add_plugin(d, "Network", "bridge") < 0 ||
         add_plugin(d, "Network", "host") < 0 || add_plugin(d, "Volume", "local") < 0 ||
-        add_volumes(m, d) < 0 || add_labels(m, d) < 0 || site_describe(d) < 0 ||
-        net_guests(m->with.net, d) < 0)
+        add_volumes(m, d) < 0 || add_labels(m, d) < 0 || host_routes_describe(d) < 0 ||
+        net_standalone_endpoints(m->with.net, d) < 0)
         return -ENOMEM;
     if (m->identity != NULL && pb_set_bytes(&d->trust_root, m->identity->roots[0].record,
                                             m->identity->roots[0].record_len) < 0)

@@ -13,7 +13,7 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define PATIENCE_MS 7000 /* less than order_wait() takes */
+#define PATIENCE_MS 7000 /* less than member_request_wait() takes */
 
 static int only_this_manager(struct member *m, struct sw_err *err)
 {
@@ -48,23 +48,24 @@ static void is_uncertain(struct sw_err *err)
 static void on_forced(void *arg, const Swarm__V1__ManagerLocalStatus *st, const struct sw_err *err)
 {
     struct member *m = arg;
-    member_answer *answer = m->order.answer;
+    member_answer *answer = m->member_request.answer;
     Swarm__V1__ManagerSetup *setup;
     struct sw_err local = *err;
 
     (void)st;
-    m->order.answer = NULL;
+    m->member_request.answer = NULL;
     if (local.code == 0)
         (void)only_this_manager(m, &local);
     if (local.code == 0) {
         log_warn("this node is the only manager of its swarm now");
-        if (answer == NULL || order_wait(m, answer, m->order.answer_arg, &local) == 0)
+        if (answer == NULL ||
+            member_request_wait(m, answer, m->member_request.answer_arg, &local) == 0)
             return;
     }
     is_uncertain(&local);
     log_error("force a new cluster: %s", local.msg);
     if (answer != NULL)
-        answer(m->order.answer_arg, NULL, &local);
+        answer(m->member_request.answer_arg, NULL, &local);
     if (promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__OPEN, &setup, &local) == 0)
         manager_process_replace(m->manager, setup, NULL); /* with what it has now */
     else
@@ -73,7 +74,7 @@ static void on_forced(void *arg, const Swarm__V1__ManagerLocalStatus *st, const 
 
 static int check(const struct member *m, struct sw_err *err)
 {
-    if (m->state != MEMBER_IN || m->order.answer != NULL)
+    if (m->state != MEMBER_IN || m->member_request.answer != NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "this node is still starting, or another swarm operation is in progress: "
                           "try again in a moment");
@@ -117,30 +118,30 @@ static bool may_have_leader(const struct member *m)
 /* Now that it is known whether there is a leader. */
 static void again(struct member *m)
 {
-    SW_CLEANUP(json_decrefp) json_t *body = json_incref(m->order.body);
-    member_answer *answer = m->order.answer;
-    void *arg = m->order.answer_arg;
+    SW_CLEANUP(json_decrefp) json_t *body = json_incref(m->member_request.body);
+    member_answer *answer = m->member_request.answer;
+    void *arg = m->member_request.answer_arg;
 
-    order_clear(m);
-    force_new(m, body, answer, arg);
+    member_request_clear(m);
+    force_new_cluster_start(m, body, answer, arg);
 }
 
-void force_new(struct member *m, const json_t *body, member_answer *answer, void *arg)
+void force_new_cluster_start(struct member *m, const json_t *body, member_answer *answer, void *arg)
 {
     struct sw_err err;
     int r = check(m, &err);
 
     if (r == 0 && may_have_leader(m)) {
-        r = order_wait(m, answer, arg, &err);
+        r = member_request_wait(m, answer, arg, &err);
         if (r == 0) {
-            m->order.late = m->order.up = again;
-            m->order.body = json_deep_copy(body);
+            m->member_request.late = m->member_request.up = again;
+            m->member_request.body = json_deep_copy(body);
         }
     } else if (r == 0) {
         r = begin(m, body, &err);
         if (r == 0) {
-            m->order.answer = answer;
-            m->order.answer_arg = arg;
+            m->member_request.answer = answer;
+            m->member_request.answer_arg = arg;
         }
     }
     if (r < 0)

@@ -23,11 +23,11 @@
 
 static void refuse(struct member *m, const struct sw_err *err)
 {
-    m->state = MEMBER_ALONE;
+    m->state = MEMBER_FORCE_NEW_CLUSTER;
     renew_set_identity(m, NULL);
     pb_free(m->node);
     m->node = NULL;
-    order_end(m, NULL, err);
+    member_request_end(m, NULL, err);
 }
 
 static void refuse_while_starting(struct member *m)
@@ -40,12 +40,12 @@ static void refuse_while_starting(struct member *m)
 
 int enter_check(const struct member *m, struct sw_err *err)
 {
-    if (life_belongs(m))
+    if (member_active_belongs(m))
         return sw_err_set(
             err, SW_E_UNAVAILABLE,
             "This node is already part of a swarm. Use \"docker swarm leave\" to leave "
             "this swarm and join another one.");
-    if (m->state != MEMBER_ALONE)
+    if (m->state != MEMBER_FORCE_NEW_CLUSTER)
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "another swarm operation is in progress on this node");
     return 0;
@@ -56,16 +56,16 @@ void enter_begin(struct member *m, const json_t *body, member_answer *answer, vo
 {
     struct sw_err err = { 0 };
 
-    if (enter_check(m, &err) < 0 || order_take(m, answer, arg, &err) < 0) {
+    if (enter_check(m, &err) < 0 || member_request_take(m, answer, arg, &err) < 0) {
         answer(arg, NULL, &err);
         return;
     }
     m->state = MEMBER_ENTERING;
     if (!m->worker_ready) {
-        m->order.begin = how;
-        m->order.body = json_deep_copy(body);
-        m->order.late = refuse_while_starting;
-        sw_timer_start(&m->order.limit, START_WAIT_MS);
+        m->member_request.begin = how;
+        m->member_request.body = json_deep_copy(body);
+        m->member_request.late = refuse_while_starting;
+        sw_timer_start(&m->member_request.limit, START_WAIT_MS);
     } else if (how(m, body, &err) < 0) {
         refuse(m, &err);
     }
@@ -73,23 +73,23 @@ void enter_begin(struct member *m, const json_t *body, member_answer *answer, vo
 
 void enter_ready(struct member *m)
 {
-    int (*how)(struct member * m, const json_t *body, struct sw_err *err) = m->order.begin;
-    SW_CLEANUP(json_decrefp) json_t *body = m->order.body;
+    int (*how)(struct member * m, const json_t *body, struct sw_err *err) = m->member_request.begin;
+    SW_CLEANUP(json_decrefp) json_t *body = m->member_request.body;
     struct sw_err err;
 
     if (how == NULL)
         return;
-    m->order.begin = NULL;
-    m->order.late = NULL;
-    m->order.body = NULL;
-    sw_timer_stop(&m->order.limit);
+    m->member_request.begin = NULL;
+    m->member_request.late = NULL;
+    m->member_request.body = NULL;
+    sw_timer_stop(&m->member_request.limit);
     if (how(m, body, &err) < 0)
         refuse(m, &err);
 }
 
 static void on_withdrawn(struct member *m)
 {
-    struct sw_err err = m->order.why;
+    struct sw_err err = m->member_request.why;
 
     refuse(m, &err);
 }
@@ -98,8 +98,8 @@ static void on_withdrawn(struct member *m)
 static void take_back(struct member *m, const struct sw_err *err)
 {
     member_files_remove(&m->files);
-    life_end(m);
-    m->order.why = *err;
+    member_active_end(m);
+    m->member_request.why = *err;
     withdraw(m, on_withdrawn);
 }
 
@@ -108,13 +108,14 @@ static void enter(struct member *m)
 {
     struct sw_err err;
 
-    if (member_files_save(&m->files, m->identity, m->node, &err) < 0 || life_begin(m, &err) < 0) {
+    if (member_files_save(&m->files, m->identity, m->node, &err) < 0 ||
+        member_active_begin(m, &err) < 0) {
         m->state = MEMBER_ENTERING;
         manager_process_end(m->manager, NULL);
         take_back(m, &err);
         return;
     }
-    order_go_on(m);
+    member_request_continue(m);
 }
 
 /* ---- init ---- */
@@ -193,8 +194,8 @@ void member_init(struct member *m, const json_t *body, member_answer *answer, vo
 
     if (lock_is_closed(m))
         answer(arg, NULL, &locked);
-    else if (docker_json_bool(body, "ForceNewCluster", false) && life_belongs(m))
-        force_new(m, body, answer, arg);
+    else if (docker_json_bool(body, "ForceNewCluster", false) && member_active_belongs(m))
+        force_new_cluster_start(m, body, answer, arg);
     else
         enter_begin(m, body, answer, arg, begin_init);
 }
@@ -220,8 +221,8 @@ static void on_raft_joined(void *arg, const Swarm__V1__ManagerLocalStatus *st,
 
 static int take_membership(struct member *m, const Swarm__V1__JoinReply *reply, struct sw_err *err)
 {
-    m->node = m->order.entering;
-    m->order.entering = NULL;
+    m->node = m->member_request.entering;
+    m->member_request.entering = NULL;
     m->node->node_key = reply->node_key;
     m->node->feature_level = reply->feature_level;
     if (reply->data_path_port != 0 && reply->data_path_port < UINT16_MAX)
@@ -266,7 +267,7 @@ static void on_joined(void *arg, struct sw_identity *identity, const Swarm__V1__
     struct sw_err local = *err;
     int r;
 
-    m->order.join = NULL;
+    m->member_request.join = NULL;
     if (identity == NULL) {
         try_next(m, &local);
         return;
@@ -277,7 +278,7 @@ static void on_joined(void *arg, struct sw_identity *identity, const Swarm__V1__
     if (r == 0)
         r = member_files_save(&m->files, m->identity, m->node, &local);
     if (r == 0)
-        r = life_listen(m, &local);
+        r = member_active_listen(m, &local);
     if (r == 0 && m->node->manager) {
         r = start_manager(m, reply, &local);
         if (r == 0)
@@ -292,17 +293,17 @@ static void on_joined(void *arg, struct sw_identity *identity, const Swarm__V1__
 /* The address to advertise: what the user said, or the one we reach the manager from. */
 static int fill_advertise(struct member *m, struct sw_err *err)
 {
-    uint16_t port = address_listen_port(m->order.entering);
+    uint16_t port = address_listen_port(m->member_request.entering);
     bool known = false;
     char text[300];
 
-    if (m->order.entering->advertise_addr[0] != '\0')
+    if (m->member_request.entering->advertise_addr[0] != '\0')
         return 0;
-    for (size_t i = 0; i < m->order.n_remotes && !known; i++)
-        known = address_towards(m->order.remotes[i], port, text, sizeof(text));
+    for (size_t i = 0; i < m->member_request.n_remotes && !known; i++)
+        known = address_towards(m->member_request.remotes[i], port, text, sizeof(text));
     if (!known && address_pick(NULL, port, text, sizeof(text), err) < 0)
         return err->code;
-    return pb_set_string(&m->order.entering->advertise_addr, text) < 0
+    return pb_set_string(&m->member_request.entering->advertise_addr, text) < 0
                ? sw_err_set(err, -ENOMEM, "out of memory")
                : 0;
 }
@@ -310,21 +311,22 @@ static int fill_advertise(struct member *m, struct sw_err *err)
 static void try_next(struct member *m, const struct sw_err *last)
 {
     struct join_options o = {
-        .loop = m->o.loop, .token = m->order.token, .done = on_joined, .arg = m
+        .loop = m->o.loop, .token = m->member_request.token, .done = on_joined, .arg = m
     };
     struct sw_err err = *last;
 
     /* A manager that answered has spoken for all; one that could not be reached has not. */
-    if (m->order.next_remote == m->order.n_remotes ||
-        (m->order.next_remote > 0 && (last->code == SW_E_INVALID || last->code == SW_E_PERMISSION ||
-                                      last->code == SW_E_CRYPTO))) {
+    if (m->member_request.next_remote == m->member_request.n_remotes ||
+        (m->member_request.next_remote > 0 &&
+         (last->code == SW_E_INVALID || last->code == SW_E_PERMISSION ||
+          last->code == SW_E_CRYPTO))) {
         refuse(m, &err);
         return;
     }
-    o.manager = m->order.remotes[m->order.next_remote++];
-    o.availability = m->order.request->availability;
-    o.description = m->order.request->description;
-    if (join_start(&m->order.join, &o, &err) < 0)
+    o.manager = m->member_request.remotes[m->member_request.next_remote++];
+    o.availability = m->member_request.request->availability;
+    o.description = m->member_request.request->description;
+    if (join_start(&m->member_request.join, &o, &err) < 0)
         refuse(m, &err);
 }
 
@@ -344,12 +346,13 @@ static int read_remotes(struct member *m, const json_t *body, struct sw_err *err
         else
             (void)snprintf(text, sizeof(text), "%s", s);
         copy = sw_strdup(text);
-        if (copy == NULL || pb_add(&m->order.n_remotes, &m->order.remotes, copy) < 0) {
+        if (copy == NULL ||
+            pb_add(&m->member_request.n_remotes, &m->member_request.remotes, copy) < 0) {
             sw_free(copy);
             return sw_err_set(err, -ENOMEM, "out of memory");
         }
     }
-    if (m->order.n_remotes == 0)
+    if (m->member_request.n_remotes == 0)
         return sw_err_set(err, SW_E_INVALID, "at least 1 RemoteAddr is required to join");
     return 0;
 }
@@ -361,28 +364,30 @@ static int begin_join(struct member *m, const json_t *body, struct sw_err *err)
     char addr[300];
     int r;
 
-    m->order.entering = pb_new(&swarm__v1__node_file__descriptor);
-    m->order.request = pb_new(&swarm__v1__join_request__descriptor);
-    m->order.token = sw_strdup(token != NULL ? token : "");
-    if (m->order.entering == NULL || m->order.request == NULL || m->order.token == NULL)
+    m->member_request.entering = pb_new(&swarm__v1__node_file__descriptor);
+    m->member_request.request = pb_new(&swarm__v1__join_request__descriptor);
+    m->member_request.token = sw_strdup(token != NULL ? token : "");
+    if (m->member_request.entering == NULL || m->member_request.request == NULL ||
+        m->member_request.token == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
     r = read_remotes(m, body, err);
     if (r == 0)
-        r = bootstrap_availability(body, &m->order.request->availability, err);
+        r = bootstrap_availability(body, &m->member_request.request->availability, err);
     if (r == 0)
-        r = address_fill_listen(m->order.entering, body, err);
+        r = address_fill_listen(m->member_request.entering, body, err);
     if (r == 0 && wish != NULL && wish[0] != '\0') {
-        r = address_pick(wish, address_listen_port(m->order.entering), addr, sizeof(addr), err);
-        if (r == 0 && pb_set_string(&m->order.entering->advertise_addr, addr) < 0)
+        r = address_pick(wish, address_listen_port(m->member_request.entering), addr, sizeof(addr),
+                         err);
+        if (r == 0 && pb_set_string(&m->member_request.entering->advertise_addr, addr) < 0)
             r = sw_err_set(err, -ENOMEM, "out of memory");
     }
     if (r == 0)
         r = fill_advertise(m, err);
     if (r == 0)
-        r = address_fill_data(m->order.entering, body, err);
+        r = address_fill_data(m->member_request.entering, body, err);
     if (r == 0) {
-        m->order.request->description = describe_node(m);
-        if (m->order.request->description == NULL)
+        m->member_request.request->description = describe_node(m);
+        if (m->member_request.request->description == NULL)
             r = sw_err_set(err, -ENOMEM, "out of memory");
     }
     if (r < 0)
@@ -403,8 +408,8 @@ static void not_found(struct member *m)
     (void)sw_err_set(&err, SW_E_UNAVAILABLE,
                      "This node is already part of a swarm, and no manager of that answers at "
                      "%.127s. To join another swarm, leave this one first.",
-                     m->order.remotes[0]);
-    order_end(m, NULL, &err);
+                     m->member_request.remotes[0]);
+    member_request_end(m, NULL, &err);
 }
 
 /* A worker that finds no manager is told where one is now. Nothing is joined anew: the certificates
@@ -415,13 +420,13 @@ static int find(struct member *m, const json_t *body, member_answer *answer, voi
     int r = read_remotes(m, body, err);
 
     if (r == 0)
-        r = session_start(m->session, (const char *const *)m->order.remotes, m->order.n_remotes,
-                          err);
+        r = session_start(m->session, (const char *const *)m->member_request.remotes,
+                          m->member_request.n_remotes, err);
     if (r == 0)
-        r = order_wait(m, answer, arg, err);
-    m->order.vouches = r == 0;
+        r = member_request_wait(m, answer, arg, err);
+    m->member_request.vouches = r == 0;
     if (r == 0)
-        m->order.late = not_found;
+        m->member_request.late = not_found;
     return r;
 }
 
@@ -429,10 +434,10 @@ void member_join(struct member *m, const json_t *body, member_answer *answer, vo
 {
     struct sw_err err;
 
-    if (!life_is_stranded(m) || m->order.answer != NULL) {
+    if (!member_active_is_stranded(m) || m->member_request.answer != NULL) {
         enter_begin(m, body, answer, arg, begin_join);
     } else if (find(m, body, answer, arg, &err) < 0) {
-        order_clear(m);
+        member_request_clear(m);
         answer(arg, NULL, &err);
     }
 }

@@ -52,10 +52,10 @@ static void on_purged(void *arg, const struct sw_err *err)
     renew_set_identity(m, NULL);
     pb_free(m->node);
     m->node = NULL;
-    m->state = MEMBER_ALONE;
+    m->state = MEMBER_FORCE_NEW_CLUSTER;
     memset(&m->trouble, 0, sizeof(m->trouble));
     log_info("left the swarm");
-    order_end(m, NULL, NULL);
+    member_request_end(m, NULL, NULL);
 }
 
 static void on_manager_ended(void *arg)
@@ -77,10 +77,12 @@ void member_leave(struct member *m, bool force, member_answer *answer, void *arg
     struct sw_err err = { 0 };
 
     /* A member that can't take part, as its port is taken, may still leave. */
-    if (m->order.answer != NULL || (m->state != MEMBER_IN && !(life_belongs(m) && m->worker_ready)))
+    if (m->member_request.answer != NULL ||
+        (m->state != MEMBER_IN && !(member_active_belongs(m) && m->worker_ready)))
         (void)sw_err_set(&err, SW_E_UNAVAILABLE, "%s",
-                         life_belongs(m) ? "this node is still starting: try again in a moment"
-                                         : "This node is not part of a swarm");
+                         member_active_belongs(m)
+                             ? "this node is still starting: try again in a moment"
+                             : "This node is not part of a swarm");
     else if (!force)
         (void)check(m, &err);
     if (err.code != 0) {
@@ -88,8 +90,8 @@ void member_leave(struct member *m, bool force, member_answer *answer, void *arg
         return;
     }
     m->state = MEMBER_LEAVING;
-    m->order.answer = answer;
-    m->order.answer_arg = arg;
-    life_end(m);
+    m->member_request.answer = answer;
+    m->member_request.answer_arg = arg;
+    member_active_end(m);
     worker_forget_all(m->with.worker, TASKS_MS, on_tasks_gone, m);
 }

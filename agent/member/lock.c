@@ -21,7 +21,7 @@ static void on_late(struct member *m)
 
     (void)sw_err_set(&err, SW_E_UNAVAILABLE, "the manager of this node does not answer. %s",
                      manager_process_trouble(m->manager)->msg);
-    order_end(m, NULL, &err);
+    member_request_end(m, NULL, &err);
 }
 
 static void wait_on(struct member *m)
@@ -33,13 +33,14 @@ void lock_answer(void *arg, const struct sw_err *err)
 {
     struct member *m = arg;
 
-    if (m->order.late == on_late)
-        order_end(m, NULL, err);
+    if (m->member_request.late == on_late)
+        member_request_end(m, NULL, err);
 }
 
 bool lock_is_closed(const struct member *m)
 {
-    return life_belongs(m) && (m->identity == NULL || manager_process_is_locked(m->manager));
+    return member_active_belongs(m) &&
+           (m->identity == NULL || manager_process_is_locked(m->manager));
 }
 
 bool lock_is_certain(const struct member *m)
@@ -60,7 +61,7 @@ static void write_identity(struct member *m)
 
 void lock_save(struct member *m)
 {
-    if (m->seal_unsaved && life_belongs(m) && m->identity != NULL)
+    if (m->seal_unsaved && member_active_belongs(m) && m->identity != NULL)
         write_identity(m);
     if (member_files_exposed(&m->files))
         renew_now(m); /* which ends them */
@@ -90,7 +91,7 @@ static uint64_t lock_of(const Swarm__V1__ManagerLocalStatus *st)
 static void set_lock(struct member *m, uint64_t lock)
 {
     struct member_files *f = &m->files;
-    bool unwritten = !life_belongs(m) && m->order.token == NULL; /* by init */
+    bool unwritten = !member_active_belongs(m) && m->member_request.token == NULL; /* by init */
 
     if (f->sealed != (lock != 0) || (f->lock != 0 && f->lock != lock))
         m->seal_unsaved = true;
@@ -115,7 +116,7 @@ static int unseal(struct member *m, bool has_key)
         return m->trouble.code;
     renew_set_identity(m, id);
     if (m->worker_ready)
-        life_resume(m);
+        member_active_resume(m);
     return 0;
 }
 
@@ -126,7 +127,7 @@ void lock_on_open(void *arg, const Swarm__V1__ManagerLocalStatus *st)
 
     if (has_key)
         memcpy(m->files.key, st->identity_key.data, sizeof(m->files.key));
-    if (life_belongs(m) && m->identity == NULL && unseal(m, has_key) < 0) {
+    if (member_active_belongs(m) && m->identity == NULL && unseal(m, has_key) < 0) {
         lock_answer(m, &m->trouble);
         return;
     }
@@ -142,11 +143,11 @@ void lock_on_erase(void *arg)
 
 static int check(const struct member *m, const char *text, uint8_t *key, struct sw_err *err)
 {
-    if (!life_belongs(m))
+    if (!member_active_belongs(m))
         return sw_err_set(err, SW_E_UNAVAILABLE, "This node is not part of a swarm");
     if (!lock_is_closed(m))
         return sw_err_set(err, SW_E_CONFLICT, "swarm is not locked");
-    if (m->order.answer != NULL)
+    if (m->member_request.answer != NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "another swarm operation is in progress on this node");
     if (text == NULL || sw_unlock_key_parse(text, key, err) < 0)
@@ -161,11 +162,11 @@ void member_unlock(struct member *m, const char *text, member_answer *answer, vo
     uint8_t key[SW_UNLOCK_KEY_BYTES];
     struct sw_err err;
 
-    if (check(m, text, key, &err) < 0 || order_wait(m, answer, arg, &err) < 0) {
+    if (check(m, text, key, &err) < 0 || member_request_wait(m, answer, arg, &err) < 0) {
         answer(arg, NULL, &err);
     } else {
-        m->order.late = on_late;
-        m->order.up = wait_on;
+        m->member_request.late = on_late;
+        m->member_request.up = wait_on;
         manager_process_unlock(m->manager, key);
     }
     sw_wipe(key, sizeof(key));

@@ -103,7 +103,7 @@ static void find_itself(struct member *m, const char *wish)
     if (address_follow(m->node, wish, &err) < 0 ||
         member_files_save(&m->files, m->identity, m->node, &err) < 0)
         log_error("%s", err.msg);
-    if (life_tell_net(m, &err) < 0)
+    if (member_active_configure_net(m, &err) < 0)
         log_error("networks of running containers can't be taken over: %s", err.msg);
 }
 
@@ -116,10 +116,10 @@ int member_open(struct member *m, const struct member_modules *modules, const ch
     restore_clear(m);
     if (sw_timer_init(&m->renew, m->o.loop, renew_look, m, err) < 0 ||
         sw_timer_init(&m->rejoin, m->o.loop, promote_again, m, err) < 0 ||
-        sw_timer_init(&m->resume, m->o.loop, life_resume, m, err) < 0 ||
+        sw_timer_init(&m->resume, m->o.loop, member_active_resume, m, err) < 0 ||
         sw_timer_init(&m->describe, m->o.loop, on_describe, m, err) < 0)
         return err->code;
-    r = life_new_session(m, err);
+    r = member_active_new_session(m, err);
     if (r == 0)
         r = new_manager(m, err);
     if (r < 0)
@@ -143,7 +143,7 @@ void member_go_on(struct member *m)
     }
     if (m->node->manager && !manager_process_is_wanted(m->manager))
         manager_process_start(m->manager, NULL, NULL);
-    life_resume(m);
+    member_active_resume(m);
     lock_save(m);
 }
 
@@ -151,9 +151,9 @@ void member_stop(struct member *m)
 {
     m->stopping = true;
     withdraw_cancel(m);
-    order_clear(m);
+    member_request_clear(m);
     restore_clear(m);
-    life_end(m);
+    member_active_end(m);
     manager_process_stop(m->manager);
     session_free(m->session);
     m->session = NULL;
@@ -178,12 +178,12 @@ void member_free(struct member *m)
 void member_facts(const struct member *m, struct member_facts *out)
 {
     *out = (struct member_facts){ .state = m->state,
-                                  .belongs = life_belongs(m),
-                                  .stranded = life_is_stranded(m),
+                                  .belongs = member_active_belongs(m),
+                                  .stranded = member_active_is_stranded(m),
                                   .trouble = m->trouble.msg };
     if (!out->belongs)
         return;
-    sw_id_format(life_node_id(m), out->id);
+    sw_id_format(member_active_node_id(m), out->id);
     address_host(m->node->advertise_addr, out->host, sizeof(out->host));
     out->managers = (const char *const *)m->node->managers;
     out->n_managers = m->node->n_managers;

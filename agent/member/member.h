@@ -35,7 +35,13 @@ struct member; /* opaque */
 #define MEMBER_MANAGER_PORT 2377 /* where managers listen unless told otherwise */
 #define MEMBER_PEER_PORT    7946
 
-enum member_state { MEMBER_ALONE, MEMBER_ENTERING, MEMBER_IN, MEMBER_LEAVING, MEMBER_STATES };
+enum member_state {
+    MEMBER_FORCE_NEW_CLUSTER,
+    MEMBER_ENTERING,
+    MEMBER_IN,
+    MEMBER_LEAVING,
+    MEMBER_STATES
+};
 
 struct member_options { /* all borrowed */
     struct uv_loop_s *loop;

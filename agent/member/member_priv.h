@@ -31,7 +31,7 @@
 #include "swarm/v1/local.pb-c.h"
 
 /* The order under way: init, join or leave. */
-struct order {
+struct member_request {
     member_answer *answer; /* NULL: nobody waits */
     void *answer_arg;
     struct sw_timer limit;
@@ -78,10 +78,10 @@ struct member {
     struct image_fetcher *fetcher;
     struct sw_rpc_server *peers; /* 7946 */
     struct sw_rpc_method peer_methods[IMAGE_PEER_METHODS + 1];
-    Swarm__V1__Roster *roster; /* NULL: not told since this process began */
-    bool rosterless;           /* the leader is of a build that tells none */
-    struct sw_timer resume;    /* life_resume() failed: again */
-    struct sw_timer describe;  /* it looks at itself from time to time */
+    Swarm__V1__NodeList *node_list; /* NULL: not told since this process began */
+    bool rosterless;                /* the leader is of a build that tells none */
+    struct sw_timer resume;         /* member_active_resume() failed: again */
+    struct sw_timer describe;       /* it looks at itself from time to time */
 
     struct sw_timer renew;
     int64_t renew_at_ns; /* wall clock: its certificate is due */
@@ -91,24 +91,24 @@ struct member {
     struct sw_identity *fresh; /* the keys that a certificate is asked for */
     struct ask *renewal;       /* without a session */
 
-    struct order order;
+    struct member_request member_request;
     struct restore *restore; /* NULL: the order is none */
 };
 
 /* ---- request.c: one at a time ---- */
 
-/** order_take() - @answer is owed from now on. Its limit does not run yet. */
-int order_take(struct member *m, member_answer *answer, void *arg, struct sw_err *err);
-/** order_wait() - @answer gets this node's id as soon as it has a session, or after a while
+/** member_request_take() - @answer is owed from now on. Its limit does not run yet. */
+int member_request_take(struct member *m, member_answer *answer, void *arg, struct sw_err *err);
+/** member_request_wait() - @answer gets this node's id as soon as it has a session, or after a while
  * without. Return: 0, < 0: it is the caller's still. */
-int order_wait(struct member *m, member_answer *answer, void *arg, struct sw_err *err);
-/** order_go_on() - it is a member now: the answer waits for the first session, so that `node ls` is
+int member_request_wait(struct member *m, member_answer *answer, void *arg, struct sw_err *err);
+/** member_request_continue() - it is a member now: the answer waits for the first session, so that `node ls` is
  * right. */
-void order_go_on(struct member *m);
-void order_session_up(struct member *m);
-/** order_end() - forget it, then answer as of member_answer. */
-void order_end(struct member *m, const char *node_id, const struct sw_err *err);
-void order_clear(struct member *m); /* without an answer */
+void member_request_continue(struct member *m);
+void member_request_session_up(struct member *m);
+/** member_request_end() - forget it, then answer as of member_answer. */
+void member_request_end(struct member *m, const char *node_id, const struct sw_err *err);
+void member_request_clear(struct member *m); /* without an answer */
 
 /* ---- describe.c ---- */
 
@@ -139,8 +139,8 @@ int renew_sign_data_key(void *arg, Swarm__V1__NodeDataKey *key);
 
 /* ---- peers.c: which other nodes are heard ---- */
 
-/** peers_take() - @roster: copied; NULL: the leader tells none. Who is not on it is cut off. */
-void peers_take(struct member *m, const Swarm__V1__Roster *roster);
+/** peers_take() - @node_list: copied; NULL: the leader tells none. Who is not on it is cut off. */
+void peers_take(struct member *m, const Swarm__V1__NodeList *node_list);
 void peers_forget(struct member *m);
 /** peers_verify() - sw_rpc_listen.verify of port 7946; @arg: the member. */
 int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err);
@@ -149,19 +149,19 @@ int peers_verify_manager(void *arg, const struct sw_rpc_peer *peer, struct sw_er
 
 /* ---- active.c: as a member ---- */
 
-int life_new_session(struct member *m, struct sw_err *err);
-int life_begin(struct member *m, struct sw_err *err);
-/** life_resume() - after a restart; tries until it succeeds or the node leaves. */
-void life_resume(void *arg);
-/** life_listen() - the part of it that others can be in the way of. */
-int life_listen(struct member *m, struct sw_err *err);
-/** life_tell_net() - who we are; before containers of an earlier run are taken over. */
-int life_tell_net(struct member *m, struct sw_err *err);
-void life_end(struct member *m);
-bool life_belongs(const struct member *m);     /* member_facts.belongs */
-bool life_is_stranded(const struct member *m); /* member_facts.stranded */
-/** life_node_id() - of a node that belongs, also while its identity is sealed. */
-const struct sw_id *life_node_id(const struct member *m);
+int member_active_new_session(struct member *m, struct sw_err *err);
+int member_active_begin(struct member *m, struct sw_err *err);
+/** member_active_resume() - after a restart; tries until it succeeds or the node leaves. */
+void member_active_resume(void *arg);
+/** member_active_listen() - the part of it that others can be in the way of. */
+int member_active_listen(struct member *m, struct sw_err *err);
+/** member_active_configure_net() - who we are; before containers of an earlier run are taken over. */
+int member_active_configure_net(struct member *m, struct sw_err *err);
+void member_active_end(struct member *m);
+bool member_active_belongs(const struct member *m);     /* member_facts.belongs */
+bool member_active_is_stranded(const struct member *m); /* member_facts.stranded */
+/** member_active_node_id() - of a node that belongs, also while its identity is sealed. */
+const struct sw_id *member_active_node_id(const struct member *m);
 
 /* ---- bootstrap.c: the first node ---- */
 
@@ -183,8 +183,9 @@ void withdraw_cancel(struct member *m); /* @done is not called; also when there 
 
 /* ---- force_new_cluster.c: a swarm that lost most of its managers ---- */
 
-/** force_new() - `swarm init --force-new-cluster` on a node that belongs to one. */
-void force_new(struct member *m, const json_t *body, member_answer *answer, void *arg);
+/** force_new_cluster_start() - `swarm init --force-new-cluster` on a node that belongs to one. */
+void force_new_cluster_start(struct member *m, const json_t *body, member_answer *answer,
+                             void *arg);
 
 /* ---- lock.c: autolock ---- */
 

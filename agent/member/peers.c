@@ -15,12 +15,12 @@
 
 static int look_up(const struct member *m, struct sw_rpc_peer *peer, struct sw_err *err)
 {
-    const Swarm__V1__Roster *kept = m->node != NULL ? m->node->revoked : NULL;
-    const Swarm__V1__RosterEntry *e = sw_roster_find(m->roster, peer);
-    int r = sw_roster_verify(m->roster != NULL ? m->roster : kept, peer, err);
+    const Swarm__V1__NodeList *kept = m->node != NULL ? m->node->revoked : NULL;
+    const Swarm__V1__NodeListEntry *e = sw_node_list_find(m->node_list, peer);
+    int r = sw_node_list_verify(m->node_list != NULL ? m->node_list : kept, peer, err);
 
     if (r < 0 && e != NULL && peer->role == SW_ROLE_MANAGER && peer->serial >= e->min_serial)
-        return SW_ROSTER_UNLISTED;
+        return SW_NODE_LIST_UNLISTED;
     return r;
 }
 
@@ -29,12 +29,12 @@ int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)
     const struct member *m = arg;
     int r = look_up(m, peer, err);
 
-    if (r != SW_ROSTER_UNLISTED)
+    if (r != SW_NODE_LIST_UNLISTED)
         return r;
     if (m->rosterless)
         return 0;
     if (peer->role != SW_ROLE_MANAGER)
-        return sw_roster_not_member(peer, err);
+        return sw_node_list_not_member(peer, err);
     peer->kind = SW_RPC_ANONYMOUS; /* good for METHOD_RALLY alone */
     return 0;
 }
@@ -45,7 +45,7 @@ int peers_verify_manager(void *arg, const struct sw_rpc_peer *peer, struct sw_er
     struct sw_rpc_peer now = *peer;
 
     /* "swarm join ADDRESS" vouches for it: it may be a manager's backup from before its removal. */
-    if (m->order.vouches)
+    if (m->member_request.vouches)
         return 0;
     if (look_up(arg, &now, err) < 0 || now.role != SW_ROLE_MANAGER)
         return sw_err_set(err, SW_E_UNAVAILABLE, "%s is no manager any more", peer->address);
@@ -58,20 +58,20 @@ static void judge(struct sw_rpc_conn *conn, void *arg)
     const struct member *m = arg;
     struct sw_err why;
 
-    if (sw_roster_find(m->roster, sw_rpc_conn_peer(conn)) != NULL)
+    if (sw_node_list_find(m->node_list, sw_rpc_conn_peer(conn)) != NULL)
         return;
-    (void)sw_roster_not_member(sw_rpc_conn_peer(conn), &why);
+    (void)sw_node_list_not_member(sw_rpc_conn_peer(conn), &why);
     sw_rpc_conn_fail(conn, &why);
 }
 
 static void keep_removed(struct member *m)
 {
-    Swarm__V1__Roster removed = SWARM__V1__ROSTER__INIT;
-    Swarm__V1__Roster *copy;
+    Swarm__V1__NodeList removed = SWARM__V1__NODE_LIST__INIT;
+    Swarm__V1__NodeList *copy;
     struct sw_err err;
 
-    removed.n_removed = m->roster->n_removed;
-    removed.removed = m->roster->removed;
+    removed.n_removed = m->node_list->n_removed;
+    removed.removed = m->node_list->removed;
     if (m->node->revoked != NULL ? pb_equal(&removed, m->node->revoked) : removed.n_removed == 0)
         return;
     copy = pb_clone(&removed);
@@ -83,14 +83,14 @@ static void keep_removed(struct member *m)
         log_error("%s", err.msg);
 }
 
-void peers_take(struct member *m, const Swarm__V1__Roster *roster)
+void peers_take(struct member *m, const Swarm__V1__NodeList *node_list)
 {
     peers_forget(m);
-    m->rosterless = roster == NULL;
-    if (roster == NULL)
+    m->rosterless = node_list == NULL;
+    if (node_list == NULL)
         return;
-    m->roster = pb_clone(roster); /* without memory nobody is on it */
-    if (m->roster != NULL)
+    m->node_list = pb_clone(node_list); /* without memory nobody is on it */
+    if (m->node_list != NULL)
         keep_removed(m);
     if (m->peers != NULL)
         sw_rpc_server_each(m->peers, judge, m);
@@ -98,6 +98,6 @@ void peers_take(struct member *m, const Swarm__V1__Roster *roster)
 
 void peers_forget(struct member *m)
 {
-    pb_free(sw_steal(m->roster));
+    pb_free(sw_steal(m->node_list));
     m->rosterless = false;
 }

@@ -9,9 +9,9 @@
 
 #define SESSION_WAIT_MS 8000
 
-void order_clear(struct member *m)
+void member_request_clear(struct member *m)
 {
-    struct order *o = &m->order;
+    struct member_request *o = &m->member_request;
 
     o->answer = NULL;
     o->late = o->up = NULL;
@@ -37,12 +37,12 @@ void order_clear(struct member *m)
     o->token = NULL;
 }
 
-void order_end(struct member *m, const char *node_id, const struct sw_err *err)
+void member_request_end(struct member *m, const char *node_id, const struct sw_err *err)
 {
-    member_answer *answer = m->order.answer;
-    void *arg = m->order.answer_arg;
+    member_answer *answer = m->member_request.answer;
+    void *arg = m->member_request.answer_arg;
 
-    order_clear(m);
+    member_request_clear(m);
     if (answer != NULL)
         answer(arg, node_id, err);
 }
@@ -51,49 +51,49 @@ static void end_as_member(struct member *m)
 {
     char id[SW_ID_CHARS + 1];
 
-    if (m->state != MEMBER_IN || m->order.answer == NULL)
+    if (m->state != MEMBER_IN || m->member_request.answer == NULL)
         return;
     sw_id_format(&m->identity->cert.node_id, id);
-    order_end(m, id, NULL);
+    member_request_end(m, id, NULL);
 }
 
 static void on_limit(void *arg)
 {
     struct member *m = arg;
 
-    if (m->order.late != NULL)
-        m->order.late(m);
+    if (m->member_request.late != NULL)
+        m->member_request.late(m);
     else
         end_as_member(m); /* though without session yet: it goes on trying */
 }
 
-void order_session_up(struct member *m)
+void member_request_session_up(struct member *m)
 {
-    if (m->order.up != NULL)
-        m->order.up(m);
+    if (m->member_request.up != NULL)
+        m->member_request.up(m);
     else
         end_as_member(m);
 }
 
-int order_take(struct member *m, member_answer *answer, void *arg, struct sw_err *err)
+int member_request_take(struct member *m, member_answer *answer, void *arg, struct sw_err *err)
 {
-    if (sw_timer_init(&m->order.limit, m->o.loop, on_limit, m, err) < 0)
+    if (sw_timer_init(&m->member_request.limit, m->o.loop, on_limit, m, err) < 0)
         return err->code;
-    m->order.answer = answer;
-    m->order.answer_arg = arg;
+    m->member_request.answer = answer;
+    m->member_request.answer_arg = arg;
     return 0;
 }
 
-void order_go_on(struct member *m)
+void member_request_continue(struct member *m)
 {
-    sw_timer_start(&m->order.limit, SESSION_WAIT_MS);
+    sw_timer_start(&m->member_request.limit, SESSION_WAIT_MS);
 }
 
-int order_wait(struct member *m, member_answer *answer, void *arg, struct sw_err *err)
+int member_request_wait(struct member *m, member_answer *answer, void *arg, struct sw_err *err)
 {
-    int r = order_take(m, answer, arg, err);
+    int r = member_request_take(m, answer, arg, err);
 
     if (r == 0)
-        order_go_on(m);
+        member_request_continue(m);
     return r;
 }

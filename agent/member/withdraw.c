@@ -16,11 +16,11 @@
 static void on_asked(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
 {
     struct member *m = arg;
-    void (*done)(struct member *) = m->order.withdrawn;
+    void (*done)(struct member *) = m->member_request.withdrawn;
 
     (void)bytes;
     (void)len;
-    m->order.withdrawal = NULL;
+    m->member_request.withdrawal = NULL;
     if (err != NULL && err->code != SW_E_PRECONDITION)
         log_warn("no manager took the record of this node back in time: %s", err->msg);
     done(m);
@@ -28,8 +28,8 @@ static void on_asked(const uint8_t *bytes, size_t len, const struct sw_err *err,
 
 void withdraw_cancel(struct member *m)
 {
-    ask_cancel(m->order.withdrawal);
-    m->order.withdrawal = NULL;
+    ask_cancel(m->member_request.withdrawal);
+    m->member_request.withdrawal = NULL;
 }
 
 void withdraw(struct member *m, void (*done)(struct member *m))
@@ -46,13 +46,13 @@ void withdraw(struct member *m, void (*done)(struct member *m))
                              .arg = m };
     struct sw_err err;
 
-    m->order.withdrawn = done;
+    m->member_request.withdrawn = done;
     /* One that makes a cluster is its only manager: it goes with it. (One that was a member before
      * may still be listed, at the same address.) */
     if (m->node == NULL || m->identity == NULL || m->node->n_managers == 0 ||
         (m->node->n_managers == 1 && strcmp(m->node->managers[0], m->node->advertise_addr) == 0)) {
         done(m);
-    } else if (ask_start(&m->order.withdrawal, &o, &err) < 0) {
+    } else if (ask_start(&m->member_request.withdrawal, &o, &err) < 0) {
         log_warn("%s", err.msg);
         done(m);
     }

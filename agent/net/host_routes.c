@@ -11,14 +11,14 @@
 #include "common/base/buf.h"
 #include "proto/pb.h"
 
-#define SITE_LEN_MIN 4 /* 0.0.0.0/1 and the like stand for a default route */
+#define HOST_ROUTES_LEN_MIN 4 /* 0.0.0.0/1 and the like stand for a default route */
 
-static bool site_is_ours(const char *link)
+static bool host_routes_is_ours(const char *link)
 {
     return strcmp(link, KERN_LEG_NAME) == 0 || name_is_egress(link);
 }
 
-static bool site_known(const Swarm__V1__NodeDescription *d, uint32_t base, uint32_t len)
+static bool host_routes_known(const Swarm__V1__NodeDescription *d, uint32_t base, uint32_t len)
 {
     for (size_t i = 0; i < d->n_site_subnets; i++)
         if (d->site_subnets[i]->subnet == base && d->site_subnets[i]->subnet_len == len)
@@ -26,7 +26,8 @@ static bool site_known(const Swarm__V1__NodeDescription *d, uint32_t base, uint3
     return false;
 }
 
-static int site_add(Swarm__V1__NodeDescription *d, const char *link, uint32_t base, uint32_t len)
+static int host_routes_add(Swarm__V1__NodeDescription *d, const char *link, uint32_t base,
+                           uint32_t len)
 {
     Swarm__V1__SiteSubnet *s = pb_new(&swarm__v1__site_subnet__descriptor);
 
@@ -40,9 +41,9 @@ static int site_add(Swarm__V1__NodeDescription *d, const char *link, uint32_t ba
     return 0;
 }
 
-int site_parse(const char *routes, Swarm__V1__NodeDescription *d)
+int host_routes_parse(const char *routes, Swarm__V1__NodeDescription *d)
 {
-    for (const char *line = routes; line != NULL && d->n_site_subnets < SITE_SUBNETS_MAX;
+    for (const char *line = routes; line != NULL && d->n_site_subnets < HOST_ROUTES_MAX;
          line = strchr(line, '\n')) {
         char link[NET_IFNAME_MAX];
         unsigned dst, flags, mask;
@@ -53,16 +54,16 @@ int site_parse(const char *routes, Swarm__V1__NodeDescription *d)
         if (sscanf(line, "%15s %8x %*8x %4x %*d %*d %*d %8x", link, &dst, &flags, &mask) != 4)
             continue;
         len = (uint32_t)__builtin_popcount(mask);
-        if (len < SITE_LEN_MIN || (flags & RTF_REJECT) != 0 || site_is_ours(link) ||
-            site_known(d, ntohl(dst), len))
+        if (len < HOST_ROUTES_LEN_MIN || (flags & RTF_REJECT) != 0 || host_routes_is_ours(link) ||
+            host_routes_known(d, ntohl(dst), len))
             continue;
-        if (site_add(d, link, ntohl(dst), len) < 0)
+        if (host_routes_add(d, link, ntohl(dst), len) < 0)
             return -ENOMEM;
     }
     return 0;
 }
 
-int site_describe(Swarm__V1__NodeDescription *d)
+int host_routes_describe(Swarm__V1__NodeDescription *d)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     FILE *f = fopen("/proc/thread-self/net/route", "re");
@@ -74,5 +75,5 @@ int site_describe(Swarm__V1__NodeDescription *d)
     while ((n = fread(chunk, 1, sizeof(chunk), f)) > 0)
         sw_buf_add(&b, chunk, n);
     fclose(f);
-    return sw_buf_failed(&b) ? -ENOMEM : site_parse(sw_buf_str(&b), d);
+    return sw_buf_failed(&b) ? -ENOMEM : host_routes_parse(sw_buf_str(&b), d);
 }

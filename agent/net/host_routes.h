@@ -5,18 +5,18 @@
 
 #include "swarm/v1/objects.pb-c.h"
 
-#define SITE_SUBNETS_MAX 64
+#define HOST_ROUTES_MAX 64
 
 /**
- * site_parse() - add what the routes lead to, without our own links. Pure.
+ * host_routes_parse() - add what the routes lead to, without our own links. Pure.
  * @routes: text of /proc/net/route
  *
  * Default routes, also those made of two halves, say nothing of hosts and are left out; more than
- * SITE_SUBNETS_MAX too. Return: 0 or -ENOMEM.
+ * HOST_ROUTES_MAX too. Return: 0 or -ENOMEM.
  */
-int site_parse(const char *routes, Swarm__V1__NodeDescription *d);
+int host_routes_parse(const char *routes, Swarm__V1__NodeDescription *d);
 
-/** site_describe() - the same for the calling thread's namespace. Reads one file of /proc. */
-int site_describe(Swarm__V1__NodeDescription *d);
+/** host_routes_describe() - the same for the calling thread's namespace. Reads one file of /proc. */
+int host_routes_describe(Swarm__V1__NodeDescription *d);
 
 #endif

@@ -56,8 +56,8 @@ struct net_callbacks {
     void (*on_epoch_installed)(void *arg, uint64_t epoch);
     /** swarm-netd was started. May be NULL. */
     void (*on_netd_started)(void *arg, int pid);
-    /** on_guests() - the managers shall hear of other guests: net_guests(). May be NULL. */
-    void (*on_guests)(void *arg);
+    /** on_standalone_endpoints() - the managers shall hear of other guests: net_standalone_endpoints(). May be NULL. */
+    void (*on_standalone_endpoints)(void *arg);
 };
 
 struct net_options {
@@ -178,11 +178,11 @@ void net_tables(const struct net *net, void (*visit)(void *arg, const Swarm__V1_
 /** net_table_of() - one of them, NULL: unknown. Borrowed until the loop's next turn. */
 const Swarm__V1__NetworkTable *net_table_of(const struct net *net, uint64_t key);
 
-/** net_guests() - add to what the managers are told of this node: containers that people run by hand
+/** net_standalone_endpoints() - add to what the managers are told of this node: containers that people run by hand
  * on networks of the swarm. Return: 0 or -ENOMEM. */
-int net_guests(const struct net *net, Swarm__V1__NodeDescription *d);
-/** net_guest_refused() - one of them has to fail. @why: in words. */
-void net_guest_refused(struct net *net, const char *container_id, const char *why);
+int net_standalone_endpoints(const struct net *net, Swarm__V1__NodeDescription *d);
+/** net_standalone_refused() - one of them has to fail. @why: in words. */
+void net_standalone_refused(struct net *net, const char *container_id, const char *why);
 
 /* ---------------------------------------------------------------------------------- containers */
 

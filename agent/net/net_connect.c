@@ -91,7 +91,7 @@ static void change_done(struct net_job *job)
         net_netd_dns_again(job->net, c);
         net_local_changed(job->net, &j->a);
         net_local_changed(job->net, &c->a);
-        net_guests_changed(job->net, &j->a);
+        net_standalone_changed(job->net, &j->a);
     }
     j->cb(j->arg, good ? c->result : NULL, good ? &none : &job->err);
     net_result_free(j->result);
@@ -110,7 +110,7 @@ static void change_submit(struct net *net, struct change_job *j)
 static void change_fail(struct net *net, struct change_job *j, const struct sw_err *err)
 {
     sw_list_del(&j->link);
-    net_guests_changed(net, &j->a);
+    net_standalone_changed(net, &j->a);
     j->cb(j->arg, NULL, err);
     net_spec_free(&j->a);
     sw_free(j);
@@ -137,7 +137,7 @@ void net_change_check(struct net *net)
     {
         struct change_job *j = sw_list_entry(l, struct change_job, link);
 
-        if (net_guests_settled(net, &j->a)) {
+        if (net_standalone_settled(net, &j->a)) {
             sw_list_del(l);
             change_submit(net, j);
         } else if (uv_now(net->loop) >= j->deadline_ms) {
@@ -182,7 +182,7 @@ void net_rename(struct net *net, const char *container_id, const char *name)
     c->a.container_name = copy;
     if (c->state == CONT_ATTACHED)
         net_local_changed(net, &c->a);
-    net_guests_changed(net, &c->a);
+    net_standalone_changed(net, &c->a);
 }
 
 int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb, void *arg,
@@ -207,13 +207,13 @@ int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb, vo
     }
     j->cb = cb;
     j->arg = arg;
-    if (net_guests_settled(net, &j->a)) {
+    if (net_standalone_settled(net, &j->a)) {
         change_submit(net, j);
         return 0;
     }
     j->deadline_ms = uv_now(net->loop) + NET_TABLE_WAIT_MS;
     sw_list_push_back(&net->changes, &j->link);
-    net_guests_changed(net, &j->a);
+    net_standalone_changed(net, &j->a);
     net_cont_poll(net);
     return 0;
 }

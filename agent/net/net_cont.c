@@ -69,7 +69,7 @@ static void cont_forget(struct net_cont *c)
     if (sw_strmap_get(&c->net->conts, c->a.container_id) != c)
         return;
     sw_strmap_del(&c->net->conts, c->a.container_id);
-    net_guests_changed(c->net, &c->a);
+    net_standalone_changed(c->net, &c->a);
 }
 
 /* -------------------------------------------------------------------------------------- attach */
@@ -168,7 +168,7 @@ static void cont_attach(struct net_cont *c)
 
 static bool cont_ready(const struct net_cont *c)
 {
-    if (!c->net->adopted || !net_guests_settled(c->net, &c->a))
+    if (!c->net->adopted || !net_standalone_settled(c->net, &c->a))
         return false;
     for (size_t i = 0; i < c->a.n_attachments; i++)
         if (!net_has_table(c->net, c->a.attachments[i].network))
@@ -223,7 +223,7 @@ void net_cont_wait_fire(void *arg)
     net_change_check(arg);
 }
 
-void net_guest_refused(struct net *net, const char *container_id, const char *why)
+void net_standalone_refused(struct net *net, const char *container_id, const char *why)
 {
     struct net_cont *c = sw_strmap_get(&net->conts, container_id);
     struct sw_err err;
@@ -328,7 +328,7 @@ int net_cont_add(struct net *net, const struct net_attach *a, bool adopt, net_at
     c->cb = cb;
     c->cb_arg = arg;
     net_netd_wanted(net);
-    net_guests_changed(net, &c->a);
+    net_standalone_changed(net, &c->a);
     net_cont_poll(net);
     return 0;
 }

@@ -212,11 +212,11 @@ int net_local_names(const struct net *net, const struct net_table *t, struct net
 void net_local_names_fini(struct net_local_names *n);
 
 /* net_standalone.c */
-/** net_guests_changed() - @a comes or goes: if it is a guest somewhere, the managers shall know. */
-void net_guests_changed(const struct net *net, const struct net_attach *a);
-/** net_guests_settled() - fill in the networks and addresses that the managers gave. Return: whether
+/** net_standalone_changed() - @a comes or goes: if it is a guest somewhere, the managers shall know. */
+void net_standalone_changed(const struct net *net, const struct net_attach *a);
+/** net_standalone_settled() - fill in the networks and addresses that the managers gave. Return: whether
  * all are there. */
-bool net_guests_settled(const struct net *net, const struct net_attach *a);
+bool net_standalone_settled(const struct net *net, const struct net_attach *a);
 
 /* net_connect.c */
 /** net_change_of() - what a container shall have, while the managers are asked; NULL: as it is. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * net_standalone.c - containers that people run by hand on networks of the swarm.
  *
- *   attach --asked by a name that is none of ours--> the managers are told (net_guests())
+ *   attach --asked by a name that is none of ours--> the managers are told (net_standalone_endpoints())
  *     --their table has it as an endpoint--> it has its address: attached as a task is
  *     --refused, or nothing comes--> the attach fails
  *
@@ -34,26 +34,26 @@ const Swarm__V1__NetworkTable *net_table_find(const struct net *net, const char 
     return own;
 }
 
-static bool is_guest(const struct net *net, const struct net_attachment *at)
+static bool is_standalone(const struct net *net, const struct net_attachment *at)
 {
     const struct net_table *t = at->network != 0 ? sw_map_get(&net->tables, at->network) : NULL;
 
     return at->name != NULL && (t == NULL || t->msg->local == NULL);
 }
 
-void net_guests_changed(const struct net *net, const struct net_attach *a)
+void net_standalone_changed(const struct net *net, const struct net_attach *a)
 {
     for (size_t i = 0; i < a->n_attachments && !net->closing; i++) {
-        if (!is_guest(net, &a->attachments[i]) || net->cb.on_guests == NULL)
+        if (!is_standalone(net, &a->attachments[i]) || net->cb.on_standalone_endpoints == NULL)
             continue;
-        net->cb.on_guests(net->cb.arg);
+        net->cb.on_standalone_endpoints(net->cb.arg);
         return;
     }
 }
 
 /* ---- told to the managers -------------------------------------------------------------------- */
 
-static int add_alias(Swarm__V1__NodeGuest *g, const char *text)
+static int add_alias(Swarm__V1__StandaloneEndpoint *g, const char *text)
 {
     char *copy = sw_strdup(text);
 
@@ -64,10 +64,10 @@ static int add_alias(Swarm__V1__NodeGuest *g, const char *text)
     return 0;
 }
 
-static int add_guest(Swarm__V1__NodeDescription *d, const struct net_attach *a,
-                     const struct net_attachment *at)
+static int add_standalone(Swarm__V1__NodeDescription *d, const struct net_attach *a,
+                          const struct net_attachment *at)
 {
-    Swarm__V1__NodeGuest *g = pb_new(&swarm__v1__node_guest__descriptor);
+    Swarm__V1__StandaloneEndpoint *g = pb_new(&swarm__v1__standalone_endpoint__descriptor);
     char id[SHORT_ID_LEN + 1];
     int r = g != NULL ? 0 : -ENOMEM;
 
@@ -83,25 +83,25 @@ static int add_guest(Swarm__V1__NodeDescription *d, const struct net_attach *a,
         r = add_alias(g, id);
     if (r == 0)
         g->addr = at->wish;
-    if (r < 0 || pb_add(&d->n_guests, &d->guests, g) < 0) {
+    if (r < 0 || pb_add(&d->n_standalone_endpoints, &d->standalone_endpoints, g) < 0) {
         pb_free(g);
         return -ENOMEM;
     }
     return 0;
 }
 
-static int add_guests(const struct net *net, const struct net_attach *a,
-                      Swarm__V1__NodeDescription *d)
+static int add_standalone_endpoints(const struct net *net, const struct net_attach *a,
+                                    Swarm__V1__NodeDescription *d)
 {
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < a->n_attachments; i++)
-        if (is_guest(net, &a->attachments[i]))
-            r = add_guest(d, a, &a->attachments[i]);
+        if (is_standalone(net, &a->attachments[i]))
+            r = add_standalone(d, a, &a->attachments[i]);
     return r;
 }
 
-int net_guests(const struct net *net, Swarm__V1__NodeDescription *d)
+int net_standalone_endpoints(const struct net *net, Swarm__V1__NodeDescription *d)
 {
     const struct net_cont *c;
     size_t it = 0;
@@ -110,7 +110,7 @@ int net_guests(const struct net *net, Swarm__V1__NodeDescription *d)
     while (r == 0 && (c = sw_map_next(&net->conts, &it)) != NULL) {
         const struct net_attach *next = net_change_of(net, c->a.container_id);
 
-        r = add_guests(net, next != NULL ? next : &c->a, d);
+        r = add_standalone_endpoints(net, next != NULL ? next : &c->a, d);
     }
     return r;
 }
@@ -138,7 +138,7 @@ static bool settle(const struct net *net, const char *id, struct net_attachment 
     return false;
 }
 
-bool net_guests_settled(const struct net *net, const struct net_attach *a)
+bool net_standalone_settled(const struct net *net, const struct net_attach *a)
 {
     struct net_attachment *at = (struct net_attachment *)(uintptr_t)a->attachments;
     bool all = true;

@@ -35,7 +35,7 @@ static void watch_run(struct net_job *j)
     struct watch_job *w = (struct watch_job *)j;
     struct kern *k = j->net->kern;
 
-    w->lost = kern_lost(k);
+    w->lost = kern_ruleset_check(k);
     if (w->lost)
         j->result = kern_repair(k, &j->err);
     if (w->all && !k->node_hold && k->bridge != 0)

@@ -166,7 +166,7 @@ static int conn_on_frame(void *ctx, struct netd_pipe *pipe, const uint8_t *bytes
             code = netd_control_do(conn->control, m, fds, m->fds, &a, &why);
         }
         if (code == 0 && !conn->greeted)
-            netd_keyring_pulse_again(conn->control->keys);
+            netd_keyring_liveness_again(conn->control->keys);
         if (code == 0)
             conn->greeted = true;
         r = reply(conn, m->seq, &a, code, &why, err);
@@ -276,7 +276,7 @@ static void on_flush(void *arg)
         conn_drop(c);
 }
 
-static void tell_pulse(void *ctx, uint64_t node, bool heard)
+static void tell_liveness(void *ctx, uint64_t node, bool heard)
 {
     netd_control_event(ctx,
                        heard ? SWARM__V1__NETD_EVENT__KIND__PEER_HEARD
@@ -302,7 +302,7 @@ static void on_tick(void *arg)
     uint64_t node;
     uint32_t mtu = netd_workers_path_mtu(c->workers, &node);
 
-    static_assert(TICK_MS == PULSE_TICK_MS, "a beat a tick");
+    static_assert(TICK_MS == LIVENESS_TICK_MS, "a beat a tick");
     static_assert(SW_ARRAY_LEN(bad) <= SW_ARRAY_LEN(c->last_drops), "one memory a row");
     if (mtu != 0)
         netd_control_event(c, SWARM__V1__NETD_EVENT__KIND__PATH_MTU, node, mtu,
@@ -315,7 +315,7 @@ static void on_tick(void *arg)
                                bad[i].text);
         c->last_drops[i] = n;
     }
-    netd_workers_beat(c->workers, netd_keyring_pulse(c->keys, now_ms(), tell_pulse, c));
+    netd_workers_beat(c->workers, netd_keyring_liveness(c->keys, now_ms(), tell_liveness, c));
     if (netd_keyring_expire(c->keys, now_ms())) {
         c->dirty = true;
         settle(c);

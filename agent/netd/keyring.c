@@ -299,7 +299,7 @@ void netd_keyring_fill(const struct netd_keyring *k, struct vtep_table *t)
     qsort(t->peers, n, sizeof(t->peers[0]), peer_order);
 }
 
-static enum pulse_news peer_pulse(struct peer *p, unsigned turns, int64_t now_ms, bool late)
+static enum liveness_news peer_liveness(struct peer *p, unsigned turns, int64_t now_ms, bool late)
 {
     uint64_t beats = 0;
     uint64_t packets = 0;
@@ -308,35 +308,36 @@ static enum pulse_news peer_pulse(struct peer *p, unsigned turns, int64_t now_ms
         beats += atomic_load_explicit(&p->count[w].rx_beats, memory_order_relaxed);
         packets += atomic_load_explicit(&p->count[w].rx_packets, memory_order_relaxed);
     }
-    return pulse_look(&p->pulse, beats, packets, turns, now_ms, late);
+    return liveness_look(&p->liveness, beats, packets, turns, now_ms, late);
 }
 
-unsigned netd_keyring_pulse(struct netd_keyring *k, int64_t now_ms,
-                            void (*tell)(void *ctx, uint64_t node, bool heard), void *ctx)
+unsigned netd_keyring_liveness(struct netd_keyring *k, int64_t now_ms,
+                               void (*tell)(void *ctx, uint64_t node, bool heard), void *ctx)
 {
-    bool late = now_ms - k->pulse_ms > 2 * PULSE_TICK_MS;
+    bool late = now_ms - k->liveness_ms > 2 * LIVENESS_TICK_MS;
     size_t n_peers, n_rx;
     unsigned turns;
 
     netd_keyring_sizes(k, &n_peers, &n_rx);
-    turns = pulse_turns((unsigned)n_peers);
-    k->pulse_ms = now_ms;
+    turns = liveness_changes((unsigned)n_peers);
+    k->liveness_ms = now_ms;
     sw_list_each(l, &k->peers)
     {
         struct peer *p = sw_list_entry(l, struct peer, link);
-        enum pulse_news news = p->present ? peer_pulse(p, turns, now_ms, late) : PULSE_SAME;
+        enum liveness_news news =
+            p->present ? peer_liveness(p, turns, now_ms, late) : LIVENESS_SAME;
 
-        if (news != PULSE_SAME)
-            tell(ctx, p->node, news == PULSE_HEARD);
+        if (news != LIVENESS_SAME)
+            tell(ctx, p->node, news == LIVENESS_HEARD);
     }
     return turns;
 }
 
-void netd_keyring_pulse_again(struct netd_keyring *k)
+void netd_keyring_liveness_again(struct netd_keyring *k)
 {
     sw_list_each(l, &k->peers)
     {
-        sw_list_entry(l, struct peer, link)->pulse.again = true;
+        sw_list_entry(l, struct peer, link)->liveness.again = true;
     }
 }
 

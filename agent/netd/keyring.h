@@ -75,12 +75,12 @@ bool netd_keyring_expire(struct netd_keyring *k, int64_t now_ms);
 void netd_keyring_sizes(const struct netd_keyring *k, size_t *n_peers, size_t *n_rx);
 void netd_keyring_fill(const struct netd_keyring *k, struct vtep_table *t);
 
-/** netd_keyring_pulse() - look which peers are heard; see liveness.h.
+/** netd_keyring_liveness() - look which peers are heard; see liveness.h.
  * @tell: once a change. Return: how many peers take turns (netd_workers_beat()). */
-unsigned netd_keyring_pulse(struct netd_keyring *k, int64_t now_ms,
-                            void (*tell)(void *ctx, uint64_t node, bool heard), void *ctx);
-/** netd_keyring_pulse_again() - tell of all once more. */
-void netd_keyring_pulse_again(struct netd_keyring *k);
+unsigned netd_keyring_liveness(struct netd_keyring *k, int64_t now_ms,
+                               void (*tell)(void *ctx, uint64_t node, bool heard), void *ctx);
+/** netd_keyring_liveness_again() - tell of all once more. */
+void netd_keyring_liveness_again(struct netd_keyring *k);
 
 uint64_t netd_keyring_send_epoch(const struct netd_keyring *k);
 /** netd_keyring_stats() - appends to @s, allocated with malloc() as protobuf-c frees it.

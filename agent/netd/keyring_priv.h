@@ -49,7 +49,7 @@ struct peer {
     bool mute; /* has no usable key, and that was told */
     struct sockaddr_storage addr;
     uint32_t addr_len;
-    struct netd_pulse pulse;
+    struct netd_liveness liveness;
     struct pair *send; /* borrowed from pairs; NULL: nothing in common */
     struct sw_list pairs;
     size_t n_verified;
@@ -64,7 +64,7 @@ struct netd_keyring {
     uint64_t self;
     struct sw_id self_id;
     uint64_t send_epoch;
-    int64_t pulse_ms; /* when peers were last looked at */
+    int64_t liveness_ms; /* when peers were last looked at */
     size_t n_pairs;
     size_t n_epochs;
     struct epoch epochs[NETD_EPOCHS_MAX]; /* ascending */

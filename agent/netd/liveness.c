@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/netd/liveness.h"
 
-unsigned pulse_turns(unsigned peers)
+unsigned liveness_changes(unsigned peers)
 {
-    return 1 + peers / PULSE_PEERS_MAX;
+    return 1 + peers / LIVENESS_PEERS_MAX;
 }
 
-enum pulse_news pulse_look(struct netd_pulse *p, uint64_t beats, uint64_t packets, unsigned turns,
-                           int64_t now_ms, bool late)
+enum liveness_news liveness_look(struct netd_liveness *p, uint64_t beats, uint64_t packets,
+                                 unsigned turns, int64_t now_ms, bool late)
 {
     bool first = p->beats == 0 && beats != 0;
     bool heard = beats != p->beats || (beats != 0 && packets != p->packets);
@@ -19,14 +19,14 @@ enum pulse_news pulse_look(struct netd_pulse *p, uint64_t beats, uint64_t packet
 
         p->heard_ms = now_ms;
         p->silent = p->again = false;
-        return back ? PULSE_HEARD : PULSE_SAME;
+        return back ? LIVENESS_HEARD : LIVENESS_SAME;
     }
     if (late && p->heard_ms != 0)
         p->heard_ms = now_ms;
     if (p->heard_ms == 0 || (p->silent && !p->again) ||
-        now_ms - p->heard_ms < (int64_t)turns * PULSE_MISSED * PULSE_TICK_MS)
-        return PULSE_SAME;
+        now_ms - p->heard_ms < (int64_t)turns * LIVENESS_MISSED * LIVENESS_TICK_MS)
+        return LIVENESS_SAME;
     p->silent = true;
     p->again = false;
-    return PULSE_SILENT;
+    return LIVENESS_SILENT;
 }

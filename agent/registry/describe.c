@@ -39,19 +39,20 @@ static json_t *platform_json(const char *os, const char *arch, const char *varia
 }
 
 /* Of an image for one kind of machine its config says which. */
-static int add_own(const struct registry_ask *a, struct run *run, const struct manifest *m,
+static int add_own(const struct registry_query *a, struct run *run, const struct manifest *m,
                    json_t *list, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(config_facts_fini) struct config_facts facts = { 0 };
-    const struct run_order o = { .order = json_pack("{s:s, s:s, s:s, s:I, s:i}", "do", "blob",
-                                                    "repo", a->repo, "what", m->config.digest,
-                                                    "size", (json_int_t)m->config.size, "from", 0),
-                                 .file = -1,
-                                 .take = on_text,
-                                 .arg = &text };
+    const struct helper_request o = {
+        .request = json_pack("{s:s, s:s, s:s, s:I, s:i}", "do", "blob", "repo", a->repo, "what",
+                             m->config.digest, "size", (json_int_t)m->config.size, "from", 0),
+        .file = -1,
+        .take = on_text,
+        .arg = &text
+    };
     char digest[IMAGE_DIGEST_LEN + 1];
-    int r = run_do(run, &o, NULL, err);
+    int r = helper_client_call(run, &o, NULL, err);
 
     if (r == 0)
         digest_of(&text, digest);
@@ -76,20 +77,21 @@ static void add_listed(const struct manifest *index, json_t *list)
     }
 }
 
-int describe_run(const struct registry_ask *a, struct run *run, json_t **answer, struct sw_err *err)
+int describe_run(const struct registry_query *a, struct run *run, json_t **answer,
+                 struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(manifest_fini) struct manifest m = { 0 };
-    const struct run_order o = { .order = json_pack("{s:s, s:s, s:s}", "do", "manifest", "repo",
-                                                    a->repo, "what", a->what),
-                                 .file = -1,
-                                 .take = on_text,
-                                 .arg = &text };
+    const struct helper_request o = { .request = json_pack("{s:s, s:s, s:s}", "do", "manifest",
+                                                           "repo", a->repo, "what", a->what),
+                                      .file = -1,
+                                      .take = on_text,
+                                      .arg = &text };
     json_t *platforms = json_array();
     json_t *said = NULL;
     const char *type;
     char digest[IMAGE_DIGEST_LEN + 1];
-    int r = run_do(run, &o, &said, err);
+    int r = helper_client_call(run, &o, &said, err);
 
     if (r == 0)
         r = manifest_parse(&m, sw_buf_str(&text), text.len, err);

@@ -49,27 +49,28 @@ static void add_digest(struct file *f, json_t *answer)
     (void)json_object_set_new(answer, "digest", json_sprintf("sha256:%s", hex));
 }
 
-static int bring_file(const struct registry_ask *a, struct run *run, json_t **answer,
-                      struct sw_err *err)
+static int fetch_url_file(const struct registry_query *a, struct run *run, json_t **answer,
+                          struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" BRING_FILE, a->repo);
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" FETCH_URL_FILE, a->repo);
     SW_CLEANUP(sw_close_ptr)
     int fd =
         path != NULL ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600) : -1;
     struct file f = { .fd = fd };
     struct timespec times[2] = { { 0 } }; /* a file without a time is as old as can be */
-    const struct run_order o = { .order = json_pack("{s:s, s:s}", "do", "get", "what", a->what),
-                                 .file = -1,
-                                 .take = on_data,
-                                 .arg = &f };
+    const struct helper_request o = { .request =
+                                          json_pack("{s:s, s:s}", "do", "get", "what", a->what),
+                                      .file = -1,
+                                      .take = on_data,
+                                      .arg = &f };
     int r;
 
     if (fd < 0) {
-        json_decref(o.order);
+        json_decref(o.request);
         return sw_err_errno(err, path != NULL ? errno : ENOMEM, "write a file");
     }
     sw_sha256_init(&f.sum);
-    r = run_do(run, &o, answer, err);
+    r = helper_client_call(run, &o, answer, err);
     if (r < 0)
         return r;
     add_digest(&f, *answer);
@@ -77,26 +78,26 @@ static int bring_file(const struct registry_ask *a, struct run *run, json_t **an
     return futimens(fd, times) < 0 ? sw_err_errno(err, errno, "give a file its time") : 0;
 }
 
-static int bring_repository(const struct registry_ask *a, struct run *run, json_t **answer,
-                            struct sw_err *err)
+static int fetch_url_repository(const struct registry_query *a, struct run *run, json_t **answer,
+                                struct sw_err *err)
 {
-    const struct run_order o = { .order = json_pack("{s:s, s:s, s:s}", "do", "clone", "what",
-                                                    a->what, "repo", a->repo),
-                                 .file = -1 };
+    const struct helper_request o = { .request = json_pack("{s:s, s:s, s:s}", "do", "clone", "what",
+                                                           a->what, "repo", a->repo),
+                                      .file = -1 };
 
-    return run_do(run, &o, answer, err);
+    return helper_client_call(run, &o, answer, err);
 }
 
-int registry_bring(struct registry_ask **out, const struct registry_settings *s,
-                   struct uv_loop_s *loop, const struct registry_bring *what, registry_answer *done,
-                   void *arg, struct sw_err *err)
+int registry_fetch_url(struct registry_query **out, const struct registry_settings *s,
+                       struct uv_loop_s *loop, const struct registry_fetch_url *what,
+                       registry_answer *done, void *arg, struct sw_err *err)
 {
-    struct registry_ask *a = sw_calloc(1, sizeof(*a));
+    struct registry_query *a = sw_calloc(1, sizeof(*a));
     int r;
 
     if (a == NULL)
         return sw_err_set(err, -ENOMEM, "fetch files");
-    a->run = what->ref != NULL ? bring_repository : bring_file;
+    a->run = what->ref != NULL ? fetch_url_repository : fetch_url_file;
     a->done = done;
     a->arg = arg;
     a->program = sw_strdup(s->program);
@@ -104,7 +105,7 @@ int registry_bring(struct registry_ask **out, const struct registry_settings *s,
                          what->ref != NULL ? what->dir : NULL);
     a->repo = sw_strdup(what->ref != NULL ? what->ref : what->dir);
     a->what = sw_strdup(what->address);
-    r = registry_ask_start(a, loop, BRING_MS, err);
+    r = registry_query_start(a, loop, FETCH_URL_MS, err);
     if (r == 0)
         *out = a;
     return r;

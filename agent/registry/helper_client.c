@@ -36,9 +36,9 @@ static int send_json(int socket, const json_t *o, const int *fds, size_t n, stru
     char *text = json_dumps(o, JSON_COMPACT);
     size_t len = text == NULL ? 0 : strlen(text);
     const struct iovec message = { text, len };
-    ssize_t r = text == NULL      ? -ENOMEM
-                : len > ORDER_MAX ? -EMSGSIZE
-                                  : sw_unix_send(socket, &message, 1, fds, n);
+    ssize_t r = text == NULL                 ? -ENOMEM
+                : len > REGISTRY_REQUEST_MAX ? -EMSGSIZE
+                                             : sw_unix_send(socket, &message, 1, fds, n);
 
     if (text != NULL)
         explicit_bzero(text, len); /* credentials may be in it */
@@ -46,15 +46,15 @@ static int send_json(int socket, const json_t *o, const int *fds, size_t n, stru
     return r < 0 ? sw_err_errno(err, (int)-r, "give an order to swarm-registry") : 0;
 }
 
-int run_open(struct run *r, const char *path, const json_t *setup, int cancel_fd,
-             struct sw_err *err)
+int helper_client_open(struct run *r, const char *path, const json_t *setup, int cancel_fd,
+                       struct sw_err *err)
 {
     char *env[8];
     int ends[2];
     int rc;
 
     *r = (struct run){ .socket = -1, .cancel_fd = cancel_fd };
-    for (size_t i = 0; i < ORDER_LANES; i++)
+    for (size_t i = 0; i < REGISTRY_CHANNELS; i++)
         r->lanes[i] = -1;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
         return sw_err_errno(err, errno, "start swarm-registry");
@@ -67,14 +67,14 @@ int run_open(struct run *r, const char *path, const json_t *setup, int cancel_fd
     return send_json(r->socket, setup, NULL, 0, err);
 }
 
-void run_close(struct run *r)
+void helper_client_close(struct run *r)
 {
     if (r->pid > 0) {
         (void)kill(r->pid, SIGKILL);
         while (waitpid(r->pid, NULL, 0) < 0 && errno == EINTR)
             continue;
     }
-    for (size_t i = 0; i < ORDER_LANES; i++)
+    for (size_t i = 0; i < REGISTRY_CHANNELS; i++)
         sw_close_ptr(&r->lanes[i]);
     sw_close_ptr(&r->socket);
     json_decref(r->pass);
@@ -111,10 +111,10 @@ static int take_error(const struct frame *f, struct sw_err *err)
     return sw_err_set(err, code < 0 ? (int)code : SW_E_PROTOCOL, "%.500s", words + (*words == ' '));
 }
 
-static int read_report(const struct run *r, int report, struct frame *f, const struct run_order *o,
-                       struct sw_err *err)
+static int read_report(const struct run *r, int report, struct frame *f,
+                       const struct helper_request *o, struct sw_err *err)
 {
-    const struct frame_wait wait = { r->cancel_fd, ORDER_SILENCE_MS };
+    const struct frame_wait wait = { r->cancel_fd, REGISTRY_SILENCE_MS };
 
     for (;;) {
         int rc = frame_read(report, &wait, f, err);
@@ -135,7 +135,8 @@ static int read_report(const struct run *r, int report, struct frame *f, const s
     }
 }
 
-int run_do(struct run *r, const struct run_order *o, json_t **out, struct sw_err *err)
+int helper_client_call(struct run *r, const struct helper_request *o, json_t **out,
+                       struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) struct frame *f = sw_malloc(sizeof(*f));
     int report[2] = { -1, -1 };
@@ -148,10 +149,10 @@ int run_do(struct run *r, const struct run_order *o, json_t **out, struct sw_err
         const int fds[] = { report[1], o->file };
 
         if (r->pass != NULL)
-            (void)json_object_set(o->order, "pass", r->pass);
-        rc = send_json(r->lanes[o->lane], o->order, fds, o->file >= 0 ? 2 : 1, err);
+            (void)json_object_set(o->request, "pass", r->pass);
+        rc = send_json(r->lanes[o->lane], o->request, fds, o->file >= 0 ? 2 : 1, err);
     }
-    json_decref(o->order);
+    json_decref(o->request);
     sw_close_ptr(&report[1]);
     if (rc == 0)
         rc = read_report(r, report[0], f, o, err);

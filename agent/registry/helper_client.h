@@ -15,27 +15,28 @@
 struct run {
     pid_t pid; /* 0: does not run */
     int socket;
-    int lanes[ORDER_LANES]; /* each for one thread at a time; -1: not needed so far */
+    int lanes[REGISTRY_CHANNELS]; /* each for one thread at a time; -1: not needed so far */
     int cancel_fd;
     json_t *pass; /* what the first answer told, for all that come later; then constant */
 };
 
-/** run_open() - @path: the program. @setup: protocol.h's first message. @cancel_fd: borrowed. */
-int run_open(struct run *r, const char *path, const json_t *setup, int cancel_fd,
-             struct sw_err *err);
-/** run_close() - end the program and whatever it does. Fine after a run_open() that failed. */
-void run_close(struct run *r);
+/** helper_client_open() - @path: the program. @setup: protocol.h's first message. @cancel_fd: borrowed. */
+int helper_client_open(struct run *r, const char *path, const json_t *setup, int cancel_fd,
+                       struct sw_err *err);
+/** helper_client_close() - end the program and whatever it does. Fine after a helper_client_open() that failed. */
+void helper_client_close(struct run *r);
 
-struct run_order {
+struct helper_request {
     unsigned lane;
-    json_t *order; /* stolen */
-    int file;      /* to be sent, -1: none */
+    json_t *request; /* stolen */
+    int file;        /* to be sent, -1: none */
     /** take() - what comes, in pieces; may be NULL. Return: 0; < 0 with @err. */
     int (*take)(void *arg, const void *data, size_t n, struct sw_err *err);
     void *arg;
 };
-/** run_do() - @out: what the program says in the end, json_decref(); may be NULL. Return: 0; the
+/** helper_client_call() - @out: what the program says in the end, json_decref(); may be NULL. Return: 0; the
  * program's code and words; SW_E_CANCELED; SW_E_PROTOCOL. */
-int run_do(struct run *r, const struct run_order *o, json_t **out, struct sw_err *err);
+int helper_client_call(struct run *r, const struct helper_request *o, json_t **out,
+                       struct sw_err *err);
 
 #endif

@@ -33,10 +33,10 @@
 #ifndef SWARM_AGENT_REGISTRY_PROTOCOL_H
 #define SWARM_AGENT_REGISTRY_PROTOCOL_H
 
-#define ORDER_MAX   65536u /* bytes of a message */
-#define ORDER_LANES 4u     /* at most */
+#define REGISTRY_REQUEST_MAX 65536u /* bytes of a message */
+#define REGISTRY_CHANNELS    4u     /* at most */
 
-#define ORDER_ALIVE_MS   5000  /* at least one frame in this time */
-#define ORDER_SILENCE_MS 90000 /* after that swarmd gives the program up */
+#define REGISTRY_ALIVE_MS   5000  /* at least one frame in this time */
+#define REGISTRY_SILENCE_MS 90000 /* after that swarmd gives the program up */
 
 #endif

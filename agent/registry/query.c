@@ -11,19 +11,19 @@
 
 static void ask(void *arg)
 {
-    struct registry_ask *a = arg;
+    struct registry_query *a = arg;
     struct run run;
-    int r = run_open(&run, a->program, a->setup, a->cancel_fd, &a->err);
+    int r = helper_client_open(&run, a->program, a->setup, a->cancel_fd, &a->err);
 
     if (r == 0)
         r = a->run(a, &run, &a->answer, &a->err);
-    run_close(&run);
+    helper_client_close(&run);
     if (r == 0)
         a->err.code = 0;
     (void)uv_async_send(&a->ended);
 }
 
-static void ask_free(struct registry_ask *a)
+static void ask_free(struct registry_query *a)
 {
     json_decref(a->setup);
     json_decref(a->answer);
@@ -36,13 +36,13 @@ static void ask_free(struct registry_ask *a)
 
 static void on_closed(uv_handle_t *h)
 {
-    struct registry_ask *a = h->data;
+    struct registry_query *a = h->data;
 
     if (--a->open_handles == 0)
         ask_free(a);
 }
 
-static void close_all(struct registry_ask *a)
+static void close_all(struct registry_query *a)
 {
     uv_close((uv_handle_t *)&a->ended, on_closed);
     uv_close((uv_handle_t *)&a->deadline, on_closed);
@@ -50,7 +50,7 @@ static void close_all(struct registry_ask *a)
 
 static void on_ended(uv_async_t *async)
 {
-    struct registry_ask *a = async->data;
+    struct registry_query *a = async->data;
 
     (void)uv_thread_join(&a->thread);
     if (a->late && a->err.code != 0)
@@ -60,7 +60,7 @@ static void on_ended(uv_async_t *async)
     close_all(a);
 }
 
-static void stop(struct registry_ask *a)
+static void stop(struct registry_query *a)
 {
     uint64_t one = 1;
 
@@ -69,20 +69,20 @@ static void stop(struct registry_ask *a)
 
 static void on_late(uv_timer_t *t)
 {
-    struct registry_ask *a = t->data;
+    struct registry_query *a = t->data;
 
     a->late = true;
     stop(a);
 }
 
-void registry_ask_cancel(struct registry_ask *a)
+void registry_ask_cancel(struct registry_query *a)
 {
     a->done = NULL;
     stop(a);
 }
 
-int registry_ask_start(struct registry_ask *a, struct uv_loop_s *loop, uint64_t deadline_ms,
-                       struct sw_err *err)
+int registry_query_start(struct registry_query *a, struct uv_loop_s *loop, uint64_t deadline_ms,
+                         struct sw_err *err)
 {
     a->cancel_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (a->cancel_fd < 0 || a->program == NULL || a->setup == NULL || a->repo == NULL ||
@@ -104,20 +104,20 @@ int registry_ask_start(struct registry_ask *a, struct uv_loop_s *loop, uint64_t 
 
 /* ---- login ----------------------------------------------------------------------------------- */
 
-static int login_run(const struct registry_ask *a, struct run *run, json_t **answer,
+static int login_run(const struct registry_query *a, struct run *run, json_t **answer,
                      struct sw_err *err)
 {
-    const struct run_order o = { .order = json_pack("{s:s}", "do", "login"), .file = -1 };
+    const struct helper_request o = { .request = json_pack("{s:s}", "do", "login"), .file = -1 };
 
     (void)a;
-    return run_do(run, &o, answer, err);
+    return helper_client_call(run, &o, answer, err);
 }
 
-int registry_login(struct registry_ask **out, const struct registry_settings *s,
+int registry_login(struct registry_query **out, const struct registry_settings *s,
                    struct uv_loop_s *loop, const char *auth, registry_answer *done, void *arg,
                    struct sw_err *err)
 {
-    struct registry_ask *a = sw_calloc(1, sizeof(*a));
+    struct registry_query *a = sw_calloc(1, sizeof(*a));
     json_t *who = json_loads(auth, 0, NULL);
     const char *server = json_string_value(json_object_get(who, "serveraddress"));
     char host[IMAGE_NAME_MAX + 1];
@@ -136,7 +136,7 @@ int registry_login(struct registry_ask **out, const struct registry_settings *s,
     a->setup = setup_json(s, host, who);
     a->repo = sw_strdup("");
     a->what = sw_strdup("");
-    r = registry_ask_start(a, loop, REGISTRY_LOGIN_MS, err);
+    r = registry_query_start(a, loop, REGISTRY_LOGIN_MS, err);
     if (r == 0)
         *out = a;
     return r;
@@ -144,11 +144,11 @@ int registry_login(struct registry_ask **out, const struct registry_settings *s,
 
 /* ---- what a name stands for ------------------------------------------------------------------ */
 
-int registry_describe(struct registry_ask **out, const struct registry_settings *s,
+int registry_describe(struct registry_query **out, const struct registry_settings *s,
                       struct uv_loop_s *loop, const struct image_ref *ref, const char *auth,
                       registry_answer *done, void *arg, struct sw_err *err)
 {
-    struct registry_ask *a;
+    struct registry_query *a;
     size_t host_len = strcspn(ref->name, "/");
     SW_CLEANUP(sw_free_ptr) char *host = sw_strndup(ref->name, host_len);
     json_t *who = NULL;
@@ -171,7 +171,7 @@ int registry_describe(struct registry_ask **out, const struct registry_settings 
     a->what = sw_strdup(ref->digest[0] != '\0' ? ref->digest
                         : ref->tag[0] != '\0'  ? ref->tag
                                                : "latest");
-    r = registry_ask_start(a, loop, REGISTRY_DESCRIBE_MS, err);
+    r = registry_query_start(a, loop, REGISTRY_DESCRIBE_MS, err);
     if (r == 0 && out != NULL)
         *out = a;
     return r;
@@ -190,25 +190,25 @@ static int on_found(void *arg, const void *data, size_t n, struct sw_err *err)
     return 0;
 }
 
-static int search_run(const struct registry_ask *a, struct run *run, json_t **answer,
+static int search_run(const struct registry_query *a, struct run *run, json_t **answer,
                       struct sw_err *err)
 {
     json_t *found = json_array();
-    const struct run_order o = { .order = json_pack("{s:s, s:s, s:i}", "do", "search", "what",
-                                                    a->what, "size", (int)a->limit),
-                                 .file = -1,
-                                 .take = on_found,
-                                 .arg = found };
+    const struct helper_request o = { .request = json_pack("{s:s, s:s, s:i}", "do", "search",
+                                                           "what", a->what, "size", (int)a->limit),
+                                      .file = -1,
+                                      .take = on_found,
+                                      .arg = found };
 
     *answer = found;
-    return run_do(run, &o, NULL, err);
+    return helper_client_call(run, &o, NULL, err);
 }
 
-int registry_search(struct registry_ask **out, const struct registry_settings *s,
+int registry_search(struct registry_query **out, const struct registry_settings *s,
                     struct uv_loop_s *loop, const char *host, const char *term, unsigned limit,
                     const char *auth, registry_answer *done, void *arg, struct sw_err *err)
 {
-    struct registry_ask *a;
+    struct registry_query *a;
     json_t *who = NULL;
     int r = setup_auth(auth, &who, err);
 
@@ -227,7 +227,7 @@ int registry_search(struct registry_ask **out, const struct registry_settings *s
     a->setup = setup_json(s, host, who);
     a->repo = sw_strdup("");
     a->what = sw_strdup(term);
-    r = registry_ask_start(a, loop, REGISTRY_LOGIN_MS, err);
+    r = registry_query_start(a, loop, REGISTRY_LOGIN_MS, err);
     if (r == 0)
         *out = a;
     return r;

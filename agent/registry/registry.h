@@ -48,29 +48,29 @@ struct registry_fetch {
 int registry_fetch(const struct registry_settings *s, struct image_store *images,
                    const struct registry_fetch *what, struct sw_err *err);
 
-struct registry_ask; /* one question, opaque */
+struct registry_query; /* one question, opaque */
 /** registry_answer() - once, on the loop, unless canceled. @answer: borrowed, NULL with @err. */
 typedef void registry_answer(void *arg, const json_t *answer, const struct sw_err *err);
-void registry_ask_cancel(struct registry_ask *a);
+void registry_ask_cancel(struct registry_query *a);
 
 #define REGISTRY_LOGIN_MS    30000
 #define REGISTRY_DESCRIBE_MS 8000 /* somebody waits, and may do without */
 
 /** registry_login() - does a registry take these credentials? @auth: JSON as of POST /auth. The
  * answer's "identity" is a token to use instead, or "". */
-int registry_login(struct registry_ask **out, const struct registry_settings *s,
+int registry_login(struct registry_query **out, const struct registry_settings *s,
                    struct uv_loop_s *loop, const char *auth, registry_answer *done, void *arg,
                    struct sw_err *err);
 /** registry_describe() - what an image's name stands for; answered as GET /distribution is. @auth:
  * as above. @out: may be NULL. */
-int registry_describe(struct registry_ask **out, const struct registry_settings *s,
+int registry_describe(struct registry_query **out, const struct registry_settings *s,
                       struct uv_loop_s *loop, const struct image_ref *ref, const char *auth,
                       registry_answer *done, void *arg, struct sw_err *err);
 
 /** registry_search() - images of @host ("docker.io") whose name has @term in it. @auth: as above. The
  * answer is an array of at most @limit objects: name, description, star_count, is_official,
  * is_automated; only the name is always there. */
-int registry_search(struct registry_ask **out, const struct registry_settings *s,
+int registry_search(struct registry_query **out, const struct registry_settings *s,
                     struct uv_loop_s *loop, const char *host, const char *term, unsigned limit,
                     const char *auth, registry_answer *done, void *arg, struct sw_err *err);
 

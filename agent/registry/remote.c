@@ -33,27 +33,27 @@ static int remote_open(void *arg, int cancel_fd, struct sw_err *err)
 {
     struct remote *m = arg;
 
-    return run_open(&m->run, m->program, m->setup, cancel_fd, err);
+    return helper_client_open(&m->run, m->program, m->setup, cancel_fd, err);
 }
 
 static void remote_close(void *arg)
 {
     struct remote *m = arg;
 
-    run_close(&m->run);
+    helper_client_close(&m->run);
 }
 
 static int remote_manifest(void *arg, const char *what, struct sw_buf *out, char type[128],
                            struct sw_err *err)
 {
     struct remote *m = arg;
-    struct run_order o = { .order = json_pack("{s:s, s:s, s:s}", "do", "manifest", "repo", m->repo,
-                                              "what", what),
-                           .file = -1,
-                           .take = on_text,
-                           .arg = out };
+    struct helper_request o = { .request = json_pack("{s:s, s:s, s:s}", "do", "manifest", "repo",
+                                                     m->repo, "what", what),
+                                .file = -1,
+                                .take = on_text,
+                                .arg = out };
     json_t *answer = NULL;
-    int r = run_do(&m->run, &o, &answer, err);
+    int r = helper_client_call(&m->run, &o, &answer, err);
     const char *said = json_string_value(json_object_get(answer, "type"));
 
     (void)snprintf(type, 128, "%s", said != NULL ? said : "");
@@ -64,12 +64,12 @@ static int remote_manifest(void *arg, const char *what, struct sw_buf *out, char
 static int remote_tags(void *arg, struct sw_buf *out, struct sw_err *err)
 {
     struct remote *m = arg;
-    struct run_order o = { .order = json_pack("{s:s, s:s}", "do", "tags", "repo", m->repo),
-                           .file = -1,
-                           .take = on_text,
-                           .arg = out };
+    struct helper_request o = { .request = json_pack("{s:s, s:s}", "do", "tags", "repo", m->repo),
+                                .file = -1,
+                                .take = on_text,
+                                .arg = out };
 
-    return run_do(&m->run, &o, NULL, err);
+    return helper_client_call(&m->run, &o, NULL, err);
 }
 
 static int remote_blob(void *arg, unsigned lane, const char *digest, uint64_t size, uint64_t from,
@@ -77,26 +77,26 @@ static int remote_blob(void *arg, unsigned lane, const char *digest, uint64_t si
                        void *take_arg, struct sw_err *err)
 {
     struct remote *m = arg;
-    struct run_order o = { .lane = lane,
-                           .order = json_pack("{s:s, s:s, s:s, s:I, s:I}", "do", "blob", "repo",
-                                              m->repo, "what", digest, "size", (json_int_t)size,
-                                              "from", (json_int_t)from),
-                           .file = -1,
-                           .take = take,
-                           .arg = take_arg };
+    struct helper_request o = { .lane = lane,
+                                .request = json_pack("{s:s, s:s, s:s, s:I, s:I}", "do", "blob",
+                                                     "repo", m->repo, "what", digest, "size",
+                                                     (json_int_t)size, "from", (json_int_t)from),
+                                .file = -1,
+                                .take = take,
+                                .arg = take_arg };
 
-    return run_do(&m->run, &o, NULL, err);
+    return helper_client_call(&m->run, &o, NULL, err);
 }
 
 static int remote_has(void *arg, unsigned lane, const char *digest, bool *out, struct sw_err *err)
 {
     struct remote *m = arg;
-    struct run_order o = { .lane = lane,
-                           .order = json_pack("{s:s, s:s, s:s}", "do", "has", "repo", m->repo,
-                                              "what", digest),
-                           .file = -1 };
+    struct helper_request o = { .lane = lane,
+                                .request = json_pack("{s:s, s:s, s:s}", "do", "has", "repo",
+                                                     m->repo, "what", digest),
+                                .file = -1 };
     json_t *answer = NULL;
-    int r = run_do(&m->run, &o, &answer, err);
+    int r = helper_client_call(&m->run, &o, &answer, err);
 
     *out = json_is_true(json_object_get(answer, "has"));
     json_decref(answer);
@@ -116,15 +116,15 @@ static int remote_send(void *arg, unsigned lane, const struct image_sending *wha
                        struct sw_err *err)
 {
     struct remote *m = arg;
-    struct run_order o = { .lane = lane,
-                           .order = json_pack("{s:s, s:s, s:s, s:I, s:s}", "do", "upload", "repo",
-                                              m->repo, "what", what->digest, "size",
-                                              (json_int_t)what->size, "mount", what->mount),
-                           .file = what->file,
-                           .take = on_sent,
-                           .arg = (void *)(uintptr_t)what };
+    struct helper_request o = { .lane = lane,
+                                .request = json_pack("{s:s, s:s, s:s, s:I, s:s}", "do", "upload",
+                                                     "repo", m->repo, "what", what->digest, "size",
+                                                     (json_int_t)what->size, "mount", what->mount),
+                                .file = what->file,
+                                .take = on_sent,
+                                .arg = (void *)(uintptr_t)what };
     json_t *answer = NULL;
-    int r = run_do(&m->run, &o, &answer, err);
+    int r = helper_client_call(&m->run, &o, &answer, err);
 
     *mounted = json_is_true(json_object_get(answer, "mounted"));
     json_decref(answer);
@@ -135,22 +135,22 @@ static int remote_put(void *arg, const char *what, const char *type, int file, u
                       struct sw_err *err)
 {
     struct remote *m = arg;
-    struct run_order o = { .order =
-                               json_pack("{s:s, s:s, s:s, s:s, s:I}", "do", "put", "repo", m->repo,
-                                         "what", what, "type", type, "size", (json_int_t)size),
-                           .file = file };
+    struct helper_request o = { .request = json_pack("{s:s, s:s, s:s, s:s, s:I}", "do", "put",
+                                                     "repo", m->repo, "what", what, "type", type,
+                                                     "size", (json_int_t)size),
+                                .file = file };
 
-    return run_do(&m->run, &o, NULL, err);
+    return helper_client_call(&m->run, &o, NULL, err);
 }
 
 static int remote_copy(void *arg, const char *digest, const char *from, struct sw_err *err)
 {
     struct remote *m = arg;
-    struct run_order o = { .order = json_pack("{s:s, s:s, s:s, s:s}", "do", "copy", "repo", m->repo,
-                                              "what", digest, "from", from),
-                           .file = -1 };
+    struct helper_request o = { .request = json_pack("{s:s, s:s, s:s, s:s}", "do", "copy", "repo",
+                                                     m->repo, "what", digest, "from", from),
+                                .file = -1 };
 
-    return run_do(&m->run, &o, NULL, err);
+    return helper_client_call(&m->run, &o, NULL, err);
 }
 
 static void remote_free(void *arg)

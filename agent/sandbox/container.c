@@ -110,9 +110,9 @@ static void end_exited(struct container *c)
         c->events.exited(c, &c->exit, c->events.data);
 }
 
-static bool was_halted(const struct container *c)
+static bool was_interrupted(const struct container *c)
 {
-    return faccessat(c->dir, WIRE_HALTED, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+    return faccessat(c->dir, WIRE_INTERRUPTED, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
 static bool read_exit(struct container *c)
@@ -125,7 +125,7 @@ static bool read_exit(struct container *c)
                                        .signal = x.signal,
                                        .oom_killed = x.oom_killed,
                                        .started = x.started,
-                                       .halted = was_halted(c),
+                                       .interrupted = was_interrupted(c),
                                        .lost = c->exit.lost,
                                        .started_ns = x.started_ns,
                                        .finished_ns = x.finished_ns };
@@ -137,7 +137,7 @@ static void end_lost(struct container *c)
     struct wire_exit x = { .code = CONTAINER_EXIT_LOST, .finished_ns = sw_now_ns() };
 
     if (c->adopted && !spec_is_of_this_boot(c->host, c->bundle)) {
-        (void)wire_halted_write(c->dir);
+        (void)wire_interrupted_write(c->dir);
         log_info("the machine went down with container=%.12s", c->id);
     } else {
         log_warn("shim lost container=%.12s", c->id);
@@ -213,7 +213,7 @@ static void on_event(const Swarm__V1__ShimEvent *ev, void *arg)
                                            .signal = ev->exited->signal,
                                            .oom_killed = ev->exited->oom_killed,
                                            .started = ev->exited->started,
-                                           .halted = was_halted(c),
+                                           .interrupted = was_interrupted(c),
                                            .started_ns = ev->exited->started_ns,
                                            .finished_ns = ev->exited->finished_ns };
         end_exited(c);
@@ -345,7 +345,7 @@ int container_create(struct container **out, struct container_host *host,
     if (r != 0)
         return r;
     (void)unlinkat(c->dir, WIRE_EXIT, 0);
-    (void)unlinkat(c->dir, WIRE_HALTED, 0);
+    (void)unlinkat(c->dir, WIRE_INTERRUPTED, 0);
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0)
         return sw_err_errno(err, errno, "connect to swarm-shim");
     r = make_link(c, pair[0], err);

@@ -311,7 +311,7 @@ struct container_exit {
     int signal;         /* 0 or the signal */
     bool oom_killed;    /* the kernel killed a process of the container for want of memory */
     bool started;       /* false: it ended between created and started */
-    bool halted;        /* the machine was stopped, lost its power, or container_halt_all() was
+    bool interrupted;   /* the machine was stopped, lost its power, or container_stop_all() was
                            told: the container did not end by itself, @code says nothing */
     bool lost;          /* its shim died without a word; @code is CONTAINER_EXIT_LOST */
     int64_t started_ns; /* CLOCK_REALTIME; 0: never */

@@ -22,7 +22,7 @@
 
 #define KILL_MS 10000 /* a killed container is gone by then */
 
-struct halt { /* one shim per descriptor; closed: -1 */
+struct stop_all { /* one shim per descriptor; closed: -1 */
     struct pollfd *shims;
     size_t n, cap;
     unsigned ran;
@@ -43,13 +43,13 @@ static int ask_to_stop(int fd, int64_t grace_ms)
     return send(fd, b.data, b.len, MSG_NOSIGNAL) == (ssize_t)b.len ? 0 : -EIO;
 }
 
-static void begin(struct halt *h, int dir)
+static void begin(struct stop_all *h, int dir)
 {
     int fd;
 
     if (faccessat(dir, WIRE_EXIT, F_OK, 0) == 0 || faccessat(dir, WIRE_SPEC, F_OK, 0) < 0)
         return; /* it ended by itself, or never was */
-    (void)wire_halted_write(dir);
+    (void)wire_interrupted_write(dir);
     fd = shimlink_connect(dir);
     if (fd < 0)
         return;
@@ -70,7 +70,7 @@ static void begin(struct halt *h, int dir)
 }
 
 /* What a shim tells is not needed: when all is over it hangs up. */
-static void await(struct halt *h, int64_t limit_ms)
+static void await(struct stop_all *h, int64_t limit_ms)
 {
     int64_t end = sw_mono_ns() / SW_NS_PER_MS + limit_ms;
     char rest[4096];
@@ -148,10 +148,10 @@ static void visit_rest(void *arg, int dir, const char *id)
     kill_rest(dir, id, arg);
 }
 
-int container_halt_all(const char *bundles, const char *cgroup_parent, int64_t limit_ms,
+int container_stop_all(const char *bundles, const char *cgroup_parent, int64_t limit_ms,
                        struct sw_err *err)
 {
-    struct halt h = { 0 };
+    struct stop_all h = { 0 };
     int r = each_bundle(bundles, visit_begin, &h, err);
 
     if (h.ran > 0)

@@ -8,7 +8,7 @@
 #include "common/base/err.h"
 
 /**
- * container_halt_all() - each by its own stop signal, with its own grace period, all at once
+ * container_stop_all() - each by its own stop signal, with its own grace period, all at once
  * @bundles:       directory of the containers' bundles
  * @cgroup_parent: as in container_host_options, not NULL
  * @limit_ms:      what still runs then is killed
@@ -17,7 +17,7 @@
  * (container_exit.halted). Blocks until nothing of them runs. For a program without a loop.
  * Return: number of containers that ran; negative when @bundles can't be read.
  */
-int container_halt_all(const char *bundles, const char *cgroup_parent, int64_t limit_ms,
+int container_stop_all(const char *bundles, const char *cgroup_parent, int64_t limit_ms,
                        struct sw_err *err);
 
 #endif

@@ -8,7 +8,7 @@
 
 #define TELL_MS 5000
 
-struct session_turn {
+struct pull_slot {
     struct sw_rpc_stream *stream; /* NULL: the leader is gone, and has forgotten of us */
     void (*ready)(void *arg, const struct sw_err *err); /* NULL: was called */
     void *arg;
@@ -17,7 +17,7 @@ struct session_turn {
 
 static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
-    struct session_turn *t = arg;
+    struct pull_slot *t = arg;
     void (*ready)(void *ready_arg, const struct sw_err *err) = t->ready;
     const struct sw_err good = { 0 };
 
@@ -29,7 +29,7 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
 
 static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
 {
-    struct session_turn *t = arg;
+    struct pull_slot *t = arg;
     struct sw_err why;
 
     (void)s;
@@ -44,15 +44,15 @@ static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *ar
     sw_free(t);
 }
 
-static const struct sw_rpc_stream_cb turn_cb = { on_message, NULL, NULL, on_close };
+static const struct sw_rpc_stream_cb pull_slot_cb = { on_message, NULL, NULL, on_close };
 
-int session_turn_wait(struct session_turn **out, struct session *s, const char *reference,
-                      void (*ready)(void *arg, const struct sw_err *err), void *arg,
-                      struct sw_err *err)
+int pull_slot_wait(struct pull_slot **out, struct session *s, const char *reference,
+                   void (*ready)(void *arg, const struct sw_err *err), void *arg,
+                   struct sw_err *err)
 {
-    struct session_turn *t = sw_calloc(1, sizeof(*t));
+    struct pull_slot *t = sw_calloc(1, sizeof(*t));
     struct sw_rpc_open open = { .method = SWARM__V1__METHOD__METHOD_IMAGE_TURN,
-                                .cb = &turn_cb,
+                                .cb = &pull_slot_cb,
                                 .arg = t };
     Swarm__V1__LocateImageRequest m = SWARM__V1__LOCATE_IMAGE_REQUEST__INIT;
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(reference);
@@ -76,7 +76,7 @@ int session_turn_wait(struct session_turn **out, struct session *s, const char *
     return 0;
 }
 
-void session_turn_moves(struct session_turn *t)
+void pull_slot_progress(struct pull_slot *t)
 {
     const Swarm__V1__Empty sign = SWARM__V1__EMPTY__INIT;
     int64_t now = sw_mono_ns();
@@ -88,7 +88,7 @@ void session_turn_moves(struct session_turn *t)
     (void)sw_rpc_stream_send_msg(t->stream, &sign.base, &ignored);
 }
 
-void session_turn_end(struct session_turn *t, const struct sw_err *why)
+void pull_slot_end(struct pull_slot *t, const struct sw_err *why)
 {
     if (t == NULL)
         return;

@@ -7,25 +7,25 @@
 
 #include "agent/session/session.h"
 
-struct session_turn; /* opaque */
+struct pull_slot; /* opaque */
 
 /**
- * session_turn_wait() - ask the leader for a turn
- * @out:       until session_turn_end(), or ready() with an error
+ * pull_slot_wait() - ask the leader for a turn
+ * @out:       until pull_slot_end(), or ready() with an error
  * @reference: full name, or a digest; copied
  * @ready:     once, never inside the call; @err has a code of 0 when it is our turn. Otherwise
  *             nobody can say, and the turn is gone: SW_E_UNSUPPORTED from leaders that know of none
  *
  * Return: 0; < 0: the leader can't be asked now, and @ready is not called.
  */
-int session_turn_wait(struct session_turn **out, struct session *s, const char *reference,
-                      void (*ready)(void *arg, const struct sw_err *err), void *arg,
-                      struct sw_err *err);
+int pull_slot_wait(struct pull_slot **out, struct session *s, const char *reference,
+                   void (*ready)(void *arg, const struct sw_err *err), void *arg,
+                   struct sw_err *err);
 
-/** session_turn_moves() - after ready(): some of the image has come. As often as one likes. NULL is legal. */
-void session_turn_moves(struct session_turn *t);
-/** session_turn_end() - after ready(). @why: its code is 0 when the image is here: others may have
+/** pull_slot_progress() - after ready(): some of the image has come. As often as one likes. NULL is legal. */
+void pull_slot_progress(struct pull_slot *t);
+/** pull_slot_end() - after ready(). @why: its code is 0 when the image is here: others may have
  * it from this node; else somebody else tries. NULL is legal for @t. */
-void session_turn_end(struct session_turn *t, const struct sw_err *why);
+void pull_slot_end(struct pull_slot *t, const struct sw_err *why);
 
 #endif

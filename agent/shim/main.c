@@ -345,7 +345,7 @@ static void take_signals(struct shim *s)
     while (read(s->signal_fd, &info, sizeof(info)) > 0) {
         if (info.ssi_signo != SIGTERM || s->reaped)
             continue;
-        (void)wire_halted_write(s->bundle);
+        (void)wire_interrupted_write(s->bundle);
         shim_stop(s, 0, -1);
     }
 }

@@ -129,7 +129,7 @@ static void decide(struct task *t, Swarm__V1__TaskState state, const char *messa
         return;
     t->verdict = state;
     if (state != STATE(SHUTDOWN))
-        t->status->halted = false; /* it has a reason of its own */
+        t->status->interrupted = false; /* it has a reason of its own */
     (void)snprintf(t->verdict_message, sizeof(t->verdict_message), "%s", message);
     (void)snprintf(t->verdict_err, sizeof(t->verdict_err), "%s", err);
 }
@@ -158,13 +158,13 @@ static void adopt(struct task *t, const struct task_adopt *a)
         t->phase = has_ended(t) ? STOPPED : STARTED;
         if (!has_ended(t)) {
             task_on_exited(t, a->exit_code, a->why);
-            t->status->halted = a->with_node;
+            t->status->interrupted = a->with_node;
         }
         break;
-    case TASK_FOUND_HALTED:
+    case TASK_FOUND_INTERRUPTED:
         t->phase = has_ended(t) ? STOPPED : IDLE;
         t->held = t->again = !has_ended(t);
-        t->status->halted |= t->again;
+        t->status->interrupted |= t->again;
         break;
     }
 }
@@ -340,7 +340,7 @@ void task_on_exited(struct task *t, int exit_code, const char *why)
 {
     t->status->exit_code = exit_code;
     t->status->has_exit_code = true;
-    t->status->halted = false;
+    t->status->interrupted = false;
     if (t->phase == STOPPING || t->phase >= STOPPED)
         return; /* told to, or after an unhealthy verdict */
     if (exit_code == 0 && why == NULL) {
@@ -547,7 +547,7 @@ static void lose_patience(struct task *t, int64_t now_ns)
 static int64_t hold(struct task *t, int64_t now_ns)
 {
     if (t->held && t->held_till_ns == 0)
-        t->held_till_ns = now_ns + TASK_HALTED_NS;
+        t->held_till_ns = now_ns + TASK_INTERRUPTED_NS;
     if (now_ns >= t->held_till_ns)
         t->held = false;
     return t->held && t->phase == IDLE ? t->held_till_ns : 0;

@@ -17,7 +17,7 @@
  * starts again.
  *
  * What ended because the machine was stopped did not end by itself: the task keeps its state, and
- * its container is prepared and started again (TASK_FOUND_HALTED). It waits until the managers send
+ * its container is prepared and started again (TASK_FOUND_INTERRUPTED). It waits until the managers send
  * the task again, as its replacement may run elsewhere; without managers it goes on alone after a
  * while.
  *
@@ -40,17 +40,18 @@ struct task; /* opaque */
 #define TASK_RETRY_FIRST_NS   (100 * 1000000ll) /* doubled each time */
 #define TASK_RETRY_LONGEST_NS (8 * 1000000000ll)
 #define TASK_PATIENCE_NS      (30 * 1000000000ll) /* preparing fails for so long: it is refused */
-#define TASK_HALTED_NS        (30 * 1000000000ll) /* after a halt: so long the managers are waited for */
+#define TASK_INTERRUPTED_NS                                                                        \
+    (30 * 1000000000ll) /* after a halt: so long the managers are waited for */
 
 enum task_health { TASK_HEALTHY, TASK_UNHEALTHY };
 
 /* What is left of a task when the agent starts again. */
 enum task_found {
-    TASK_FOUND_NOTHING,  /* no container */
-    TASK_FOUND_PREPARED, /* container made, process not started */
-    TASK_FOUND_STARTED,  /* process runs; @healthy in task_adopt() */
-    TASK_FOUND_EXITED,   /* @exit_code */
-    TASK_FOUND_HALTED    /* the machine was stopped, and the process with it */
+    TASK_FOUND_NOTHING,    /* no container */
+    TASK_FOUND_PREPARED,   /* container made, process not started */
+    TASK_FOUND_STARTED,    /* process runs; @healthy in task_adopt() */
+    TASK_FOUND_EXITED,     /* @exit_code */
+    TASK_FOUND_INTERRUPTED /* the machine was stopped, and the process with it */
 };
 
 struct task_adopt {

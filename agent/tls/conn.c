@@ -50,7 +50,7 @@ struct watch {
 };
 
 struct conn {
-    struct gate *g;
+    struct tls_server *g;
     struct sw_list link; /* in gate.strangers, but for CONN_RELAY */
     enum conn_state state;
     SSL *tls;
@@ -100,7 +100,7 @@ static void wait_for(struct watch *w, int events, uv_poll_cb cb)
 static void on_closed(uv_handle_t *h)
 {
     struct conn *c = h->data;
-    struct gate *g = c->g;
+    struct tls_server *g = c->g;
 
     if (--c->handles > 0)
         return;
@@ -240,7 +240,7 @@ static void begin(struct conn *c)
 
 static void say_refused(struct conn *c, const char *why)
 {
-    struct gate *g = c->g;
+    struct tls_server *g = c->g;
     uint64_t now = uv_now(g->loop);
 
     if (g->said_ms != 0 && now - g->said_ms < SILENT_MS) {
@@ -334,7 +334,7 @@ static void set_options(int fd)
         (void)setsockopt(fd, options[i].level, options[i].name, &options[i].value, sizeof(int));
 }
 
-void conn_new(struct gate *g, int fd, const struct sockaddr_storage *from)
+void conn_new(struct tls_server *g, int fd, const struct sockaddr_storage *from)
 {
     struct conn *c = sw_calloc(1, sizeof(*c));
     struct sw_err err;

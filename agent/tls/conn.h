@@ -17,19 +17,19 @@
 #define CONN_STRANGERS_MAX 256
 #define CONN_CLIENTS_MAX   4096
 
-struct gate { /* filled by main() */
+struct tls_server { /* filled by main() */
     uv_loop_t *loop;
     SSL_CTX *tls;
     int control;              /* to swarmd */
     struct sw_list strangers; /* no certificate yet, or leaving; the oldest first */
     size_t n_strangers;
     size_t n_clients;
-    void (*on_empty)(struct gate *g); /* the last connection has ended */
-    uint64_t said_ms;                 /* when a refusal was last logged */
-    unsigned unsaid;                  /* since then */
+    void (*on_empty)(struct tls_server *g); /* the last connection has ended */
+    uint64_t said_ms;                       /* when a refusal was last logged */
+    unsigned unsaid;                        /* since then */
 };
 
 /** conn_new() - @fd: owned, non-blocking. Refusals are logged, at most one a second. */
-void conn_new(struct gate *g, int fd, const struct sockaddr_storage *from);
+void conn_new(struct tls_server *g, int fd, const struct sockaddr_storage *from);
 
 #endif

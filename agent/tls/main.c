@@ -79,7 +79,7 @@ struct listening {
     uv_poll_t sockets[TLS_SOCKETS_MAX];
     size_t n;
     bool retired;
-    struct gate gate;
+    struct tls_server tls_server;
 };
 
 static void tell(char what, const char *words)
@@ -106,13 +106,13 @@ static void on_connection(uv_poll_t *p, int status, int events)
 
         if (fd < 0)
             return;
-        conn_new(&l->gate, fd, &from);
+        conn_new(&l->tls_server, fd, &from);
     }
 }
 
-static void on_empty(struct gate *g)
+static void on_empty(struct tls_server *g)
 {
-    const struct listening *l = sw_container_of(g, struct listening, gate);
+    const struct listening *l = sw_container_of(g, struct listening, tls_server);
 
     if (l->retired)
         exit(0);
@@ -125,7 +125,7 @@ static void retire(struct listening *l)
         (void)uv_poll_stop(&l->sockets[i]);
         (void)close(TLS_FIRST_FD + (int)i);
     }
-    if (l->gate.n_clients + l->gate.n_strangers == 0)
+    if (l->tls_server.n_clients + l->tls_server.n_strangers == 0)
         exit(0);
 }
 
@@ -144,7 +144,7 @@ static void on_control(uv_poll_t *p, int status, int events)
 
 static int open_all(struct listening *l, const struct options *o, struct sw_err *err)
 {
-    int r = tls_files_load(&l->gate.tls, &o->files, err);
+    int r = tls_files_load(&l->tls_server.tls, &o->files, err);
 
     if (r < 0)
         return r;
@@ -158,9 +158,9 @@ static int open_all(struct listening *l, const struct options *o, struct sw_err 
     if (r < 0)
         return sw_err_set(err, r, "take connections: %s", uv_strerror(r));
     l->control.data = l;
-    l->gate.loop = &l->loop;
-    l->gate.on_empty = on_empty;
-    sw_list_init(&l->gate.strangers);
+    l->tls_server.loop = &l->loop;
+    l->tls_server.on_empty = on_empty;
+    sw_list_init(&l->tls_server.strangers);
     r = confine();
     return r < 0 ? sw_err_errno(err, -r, "give up root's rights") : 0;
 }

@@ -36,8 +36,8 @@
 #define STABLE_MS  60000 /* ran so long: its end is a new story */
 
 struct run {
-    struct tls_door *d;  /* NULL: the door is closed */
-    struct sw_list link; /* in tls_door.runs while there is a door */
+    struct tls_supervisor *d; /* NULL: the door is closed */
+    struct sw_list link;      /* in tls_supervisor.runs while there is a door */
     uv_process_t process;
     uv_poll_t control;
     int socket;
@@ -51,8 +51,8 @@ struct stamp {
     off_t size;
 };
 
-struct tls_door {
-    struct tls_door_options o;
+struct tls_supervisor {
+    struct tls_supervisor_options o;
     char *program;
     int sockets[TLS_SOCKETS_MAX];
     size_t n_sockets;
@@ -67,7 +67,7 @@ struct tls_door {
 
 /* ---- the files ------------------------------------------------------------------------------- */
 
-static void take_stamps(const struct tls_door *d, struct stamp out[3])
+static void take_stamps(const struct tls_supervisor *d, struct stamp out[3])
 {
     const char *const paths[] = { d->o.ca, d->o.cert, d->o.key };
 
@@ -93,7 +93,7 @@ static void on_run_closed(uv_handle_t *h)
         sw_free(r);
 }
 
-static void start_later(struct tls_door *d)
+static void start_later(struct tls_supervisor *d)
 {
     sw_timer_start(&d->again, sw_backoff_next(&d->pause, sw_random_unit()));
 }
@@ -101,7 +101,7 @@ static void start_later(struct tls_door *d)
 static void on_process_exit(uv_process_t *p, int64_t status, int sig)
 {
     struct run *r = p->data;
-    struct tls_door *d = r->d;
+    struct tls_supervisor *d = r->d;
 
     if (r->socket >= 0) {
         uv_close((uv_handle_t *)&r->control, on_run_closed);
@@ -128,7 +128,7 @@ static void on_process_exit(uv_process_t *p, int64_t status, int sig)
 static void on_ready(struct run *r)
 {
     const struct iovec retire = { (char[]){ TLS_RETIRE }, 1 };
-    struct tls_door *d = r->d;
+    struct tls_supervisor *d = r->d;
 
     if (d == NULL || d->next != r)
         return;
@@ -181,7 +181,7 @@ static void on_control(uv_poll_t *p, int status, int events)
 
 static int spawn(struct run *r, int theirs, struct sw_err *err)
 {
-    const struct tls_door *d = r->d;
+    const struct tls_supervisor *d = r->d;
     char count[16];
     char *args[] = { d->program,
                      (char *)(uintptr_t) "--sockets",
@@ -222,7 +222,7 @@ static int spawn(struct run *r, int theirs, struct sw_err *err)
 }
 
 /* The handle of a process that did not start is to be closed as well. */
-static int start(struct tls_door *d, struct sw_err *err)
+static int start(struct tls_supervisor *d, struct sw_err *err)
 {
     struct run *r = sw_calloc(1, sizeof(*r));
     int ends[2];
@@ -259,7 +259,7 @@ static int start(struct tls_door *d, struct sw_err *err)
     return 0;
 }
 
-void tls_door_renew(struct tls_door *d)
+void tls_supervisor_renew(struct tls_supervisor *d)
 {
     struct sw_err err;
 
@@ -275,12 +275,12 @@ void tls_door_renew(struct tls_door *d)
 
 static void on_again(void *arg)
 {
-    tls_door_renew(arg);
+    tls_supervisor_renew(arg);
 }
 
 static void on_look(void *arg)
 {
-    struct tls_door *d = arg;
+    struct tls_supervisor *d = arg;
     struct stamp now[3];
 
     /* One that does not come to an end with its files would keep out all that follow. */
@@ -290,14 +290,14 @@ static void on_look(void *arg)
     }
     take_stamps(d, now);
     if (d->serving != NULL && memcmp(now, d->stamps, sizeof(now)) != 0)
-        tls_door_renew(d);
+        tls_supervisor_renew(d);
     sw_timer_start(&d->look, LOOK_MS);
 }
 
 /* ---- the door -------------------------------------------------------------------------------- */
 
 /* The first run's word on its files decides whether swarmd starts. */
-static int await_first(struct tls_door *d, struct sw_err *err)
+static int await_first(struct tls_supervisor *d, struct sw_err *err)
 {
     struct run *r = d->next;
     struct pollfd p = { .fd = r->socket, .events = POLLIN };
@@ -315,10 +315,10 @@ static int await_first(struct tls_door *d, struct sw_err *err)
     return rc < 0 ? rc : sw_err_set(err, SW_E_UNAVAILABLE, "%s does not answer", d->program);
 }
 
-int tls_door_open(struct tls_door **out, const struct tls_door_options *o, const int *sockets,
-                  size_t n, struct sw_err *err)
+int tls_supervisor_start(struct tls_supervisor **out, const struct tls_supervisor_options *o,
+                         const int *sockets, size_t n, struct sw_err *err)
 {
-    struct tls_door *d = sw_calloc(1, sizeof(*d));
+    struct tls_supervisor *d = sw_calloc(1, sizeof(*d));
     int r = 0;
 
     assert(n > 0 && n <= TLS_SOCKETS_MAX);
@@ -344,7 +344,7 @@ int tls_door_open(struct tls_door **out, const struct tls_door_options *o, const
     if (r == 0)
         r = await_first(d, err);
     if (r < 0) {
-        tls_door_close(d);
+        tls_supervisor_stop(d);
         return r;
     }
     sw_timer_start(&d->look, LOOK_MS);
@@ -364,7 +364,7 @@ static void leave(struct run *r)
     sw_close_ptr(&r->socket);
 }
 
-void tls_door_close(struct tls_door *d)
+void tls_supervisor_stop(struct tls_supervisor *d)
 {
     if (d == NULL)
         return;

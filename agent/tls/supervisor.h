@@ -11,10 +11,10 @@
 
 #include "common/base/err.h"
 
-struct tls_door; /* opaque */
+struct tls_supervisor; /* opaque */
 struct uv_loop_s;
 
-struct tls_door_options {
+struct tls_supervisor_options {
     struct uv_loop_s *loop; /* borrowed */
     const char *program;    /* copied */
     const char *ca;         /* this and all below: borrowed */
@@ -28,18 +28,18 @@ struct tls_door_options {
 };
 
 /**
- * tls_door_open() - waits until the program has read its files
- * @out:     returned; release with tls_door_close()
+ * tls_supervisor_start() - waits until the program has read its files
+ * @out:     returned; release with tls_supervisor_stop()
  * @sockets: listening, non-blocking; owned also on failure
  * @n:       1 .. TLS_SOCKETS_MAX
  *
  * Return: 0; SW_E_INVALID: with a file, in words; -errno.
  */
-int tls_door_open(struct tls_door **out, const struct tls_door_options *o, const int *sockets,
-                  size_t n, struct sw_err *err);
-/** tls_door_renew() - read the files again, now. What is wrong with them is logged. */
-void tls_door_renew(struct tls_door *d);
-/** tls_door_close() - ends the program and all connections through it. */
-void tls_door_close(struct tls_door *d);
+int tls_supervisor_start(struct tls_supervisor **out, const struct tls_supervisor_options *o,
+                         const int *sockets, size_t n, struct sw_err *err);
+/** tls_supervisor_renew() - read the files again, now. What is wrong with them is logged. */
+void tls_supervisor_renew(struct tls_supervisor *d);
+/** tls_supervisor_stop() - ends the program and all connections through it. */
+void tls_supervisor_stop(struct tls_supervisor *d);
 
 #endif

@@ -121,7 +121,7 @@ static int create(struct volumes *all, const struct volume_wish *w, const char *
     if (r == 0)
         r = volume_load(all, name, err);
     if (r == 0)
-        volume_tell(all, "create", name, "driver", "local");
+        volume_emit(all, "create", name, "driver", "local");
     if (r == 0 && all->o.on_change != NULL)
         all->o.on_change(all->o.arg);
     return r;

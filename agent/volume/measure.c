@@ -49,7 +49,7 @@ static size_t remove_them(struct volume_job *j)
         }
     }
     (void)snprintf(reclaimed, sizeof(reclaimed), "%" PRIu64, sum);
-    volume_tell(j->all, "prune", NULL, "reclaimed", reclaimed);
+    volume_emit(j->all, "prune", NULL, "reclaimed", reclaimed);
     j->all->pruning = false;
     return n;
 }

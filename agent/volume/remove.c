@@ -59,7 +59,7 @@ static void on_swept(void *arg, void *data, const struct sw_err *err)
 
 void volume_sweep_start(struct volumes *all)
 {
-    struct sw_aside_job job = {
+    struct sw_thread_job_ops job = {
         .work = sweep, .done = on_swept, .free = sw_free, .arg = all, .what = "remove volumes"
     };
     struct sw_err err;
@@ -68,7 +68,7 @@ void volume_sweep_start(struct volumes *all)
     if (all->sweep != NULL)
         return;
     job.data = sw_strdup(all->dir);
-    if (job.data != NULL && sw_aside_start(&all->sweep, all->o.loop, &job, &err) == 0)
+    if (job.data != NULL && sw_thread_job_start(&all->sweep, all->o.loop, &job, &err) == 0)
         return;
     log_warn("removed volumes keep their place on the disk until the next start: no memory");
     sw_free(job.data);
@@ -76,7 +76,7 @@ void volume_sweep_start(struct volumes *all)
 
 void volume_sweep_forget(struct volumes *all)
 {
-    sw_aside_cancel(all->sweep);
+    sw_thread_job_cancel(all->sweep);
     all->sweep = NULL;
 }
 
@@ -122,7 +122,7 @@ int volume_remove(struct volumes *all, const char *name, bool force, struct sw_e
                           sw_buf_str(&ids));
     if (volume_discard(all, name, err) < 0)
         return sw_err_wrap(err, "remove %s", name);
-    volume_tell(all, "destroy", name, "driver", "local");
+    volume_emit(all, "destroy", name, "driver", "local");
     volume_forget(all, name);
     if (all->o.on_change != NULL)
         all->o.on_change(all->o.arg);

@@ -16,10 +16,10 @@ struct volumes {
     char *dir;
     struct volume **v; /* by name */
     size_t n;
-    struct sw_aside *sweep; /* NULL: nothing is being removed */
-    bool swept_late;        /* something came while it was */
-    uint64_t next_gone;     /* names for those */
-    struct sw_list jobs;    /* measure.c */
+    struct sw_thread_job *sweep; /* NULL: nothing is being removed */
+    bool swept_late;             /* something came while it was */
+    uint64_t next_gone;          /* names for those */
+    struct sw_list jobs;         /* measure.c */
     bool pruning;
 };
 
@@ -27,8 +27,8 @@ struct volumes {
 /** volume_load() - the directory @name is a volume. Return: 0; -errno. */
 int volume_load(struct volumes *all, const char *name, struct sw_err *err);
 void volume_forget(struct volumes *all, const char *name);
-/** volume_tell() - an event, as dockerd's. @name: NULL: of no volume in particular. */
-void volume_tell(const struct volumes *all, const char *action, const char *name, const char *key,
+/** volume_emit() - an event, as dockerd's. @name: NULL: of no volume in particular. */
+void volume_emit(const struct volumes *all, const char *action, const char *name, const char *key,
                  const char *value);
 
 /* remove.c */

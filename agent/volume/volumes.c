@@ -136,7 +136,7 @@ void volume_forget(struct volumes *all, const char *name)
     memmove(&all->v[at], &all->v[at + 1], (all->n - at) * sizeof(struct volume *));
 }
 
-void volume_tell(const struct volumes *all, const char *action, const char *name, const char *key,
+void volume_emit(const struct volumes *all, const char *action, const char *name, const char *key,
                  const char *value)
 {
     const struct event_attribute attribute = { key, value };
@@ -145,7 +145,7 @@ void volume_tell(const struct volumes *all, const char *action, const char *name
     };
 
     if (all->o.events != NULL)
-        event_tell(all->o.events, &e);
+        event_emit(all->o.events, &e);
 }
 
 /* ---- all ------------------------------------------------------------------------------------- */

@@ -16,10 +16,11 @@ struct reading {
 /* ---- containers ------------------------------------------------------------------------------ */
 
 /* Versions before there were rows for containers have what is needed in the task's. */
-static Swarm__V1__BoxRecord *record_of(const struct unit *u, const char *image_id)
+static Swarm__V1__ContainerRecord *record_of(const struct unit *u, const char *image_id)
 {
     const Swarm__V1__TaskStatus *s = u->old_status;
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__BoxRecord *r = pb_new(&swarm__v1__box_record__descriptor);
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ContainerRecord *r = pb_new(&swarm__v1__container_record__descriptor);
     struct template_node node = unit_node(u->w);
     struct sw_err err;
 
@@ -39,21 +40,21 @@ static Swarm__V1__BoxRecord *record_of(const struct unit *u, const char *image_i
     return sw_steal(r);
 }
 
-static int take_box(struct unit *u, const char *id, const char *image_id)
+static int take_ctr(struct unit *u, const char *id, const char *image_id)
 {
-    Swarm__V1__BoxRecord *r;
-    struct box_info info;
+    Swarm__V1__ContainerRecord *r;
+    struct ctr_info info;
     struct sw_err err;
 
-    u->box = boxes_find(u->w->o.boxes, id);
-    if (u->box == NULL) {
+    u->ctr = ctr_table_find(u->w->o.ctr_table, id);
+    if (u->ctr == NULL) {
         r = record_of(u, image_id);
-        u->box = r != NULL ? box_import(u->w->o.boxes, id, r) : NULL;
+        u->ctr = r != NULL ? ctr_import(u->w->o.ctr_table, id, r) : NULL;
     }
-    if (u->box == NULL)
+    if (u->ctr == NULL)
         return -ENOMEM;
-    box_claim(u->box, &unit_box_ops, u);
-    box_tell(u->box, &info);
+    ctr_claim(u->ctr, &unit_ctr_ops, u);
+    ctr_get_info(u->ctr, &info);
     return volume_wait_add(u, info.spec, &err);
 }
 
@@ -72,7 +73,7 @@ static void visit(void *arg, Swarm__V1__AssignedTask *t, Swarm__V1__TaskStatus *
     u->old_task = t;
     u->signals_due = t->signals_due;
     u->old_status = s;
-    if (container_id[0] != '\0' && take_box(u, container_id, image_id) < 0) {
+    if (container_id[0] != '\0' && take_ctr(u, container_id, image_id) < 0) {
         r->complete = false;
         unit_free(u);
     }
@@ -85,32 +86,32 @@ static bool has_ended(const struct unit *u)
     return u->old_status != NULL && u->old_status->state > SWARM__V1__TASK_STATE__TASK_RUNNING;
 }
 
-static void look_at_box(struct unit *u, const struct box_info *i, struct task_adopt *out)
+static void look_at_ctr(struct unit *u, const struct ctr_info *i, struct task_adopt *out)
 {
-    if (i->stage == BOX_PREPARED) {
+    if (i->stage == CTR_PREPARED) {
         out->found = TASK_FOUND_PREPARED;
-    } else if (i->stage == BOX_RUNNING) {
+    } else if (i->stage == CTR_RUNNING) {
         out->found = TASK_FOUND_STARTED;
         out->healthy = i->health == NULL;
-    } else if (i->stage == BOX_DEAD && i->exit->halted && !has_ended(u)) {
-        out->found = TASK_FOUND_HALTED;
-        box_revive(u->box);
-    } else if (i->stage == BOX_DEAD) {
+    } else if (i->stage == CTR_DEAD && i->exit->interrupted && !has_ended(u)) {
+        out->found = TASK_FOUND_INTERRUPTED;
+        ctr_revive(u->ctr);
+    } else if (i->stage == CTR_DEAD) {
         out->found = TASK_FOUND_EXITED;
         out->exit_code = i->exit->code;
         out->with_node = i->exit->lost;
-        out->why = box_exit_reason(i->exit);
+        out->why = ctr_exit_reason(i->exit);
     }
 }
 
 static void make_machine(struct unit *u)
 {
     struct task_adopt adopt = { .found = TASK_FOUND_NOTHING, .status = u->old_status };
-    struct box_info i;
+    struct ctr_info i;
 
-    if (u->box != NULL) {
-        box_tell(u->box, &i);
-        look_at_box(u, &i, &adopt);
+    if (u->ctr != NULL) {
+        ctr_get_info(u->ctr, &i);
+        look_at_ctr(u, &i, &adopt);
     }
     u->task = task_new(u->old_task, &unit_ops, u, &adopt);
     if (u->task == NULL) {
@@ -151,5 +152,5 @@ void adopt_all(struct worker *w)
         log_error("%s; containers that are not known by it are left alone", err.msg);
         r.complete = false;
     }
-    boxes_start(w->o.boxes, r.complete, on_found, w);
+    ctr_table_start(w->o.ctr_table, r.complete, on_found, w);
 }

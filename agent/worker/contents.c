@@ -21,8 +21,8 @@ struct item {
     const Swarm__V1__FileTarget *file; /* where and whose */
     uint64_t key;
     bool golang;
-    struct held data; /* as the managers have it */
-    struct held full; /* with its placeholders filled in */
+    struct locked_buf data; /* as the managers have it */
+    struct locked_buf full; /* with its placeholders filled in */
     char *target;
 };
 
@@ -55,8 +55,8 @@ void contents_free(struct contents *c)
     if (c->asking)
         return; /* the answer frees it */
     for (size_t i = 0; c->items != NULL && i < c->n; i++) {
-        held_free(&c->items[i].data);
-        held_free(&c->items[i].full);
+        locked_buf_free(&c->items[i].data);
+        locked_buf_free(&c->items[i].full);
         sw_free(c->items[i].target);
     }
     for (size_t i = 0; c->env != NULL && i < c->task->spec->container->n_env; i++)
@@ -140,7 +140,7 @@ static int fill(struct contents *c, struct item *it, struct sw_err *err)
                        "than %u",
                        n, SW_CONFIG_BYTES_MAX);
     if (r == 0)
-        r = held_new(&it->full, NULL, n, err);
+        r = locked_buf_new(&it->full, NULL, n, err);
     if (r == 0)
         r = sw_template_fill(it->data.p, it->data.len, &t, it->full.p, &n, err);
     return r < 0 ? sw_err_wrap(err, "%s '%s'", kind(it), it->name) : 0;
@@ -163,7 +163,7 @@ static void finish(struct contents *c)
             r = fill(c, &c->items[i], &err);
     }
     for (size_t i = 0; r == 0 && i < c->n; i++) {
-        const struct held *h = c->items[i].golang ? &c->items[i].full : &c->items[i].data;
+        const struct locked_buf *h = c->items[i].golang ? &c->items[i].full : &c->items[i].data;
 
         c->files[i].data = h->p;
         c->files[i].len = h->len;
@@ -192,7 +192,7 @@ static void on_answer(void *arg, const Swarm__V1__ContentReply *reply, const str
     if (why.code == 0 && reply->templating[0] != '\0' && strcmp(reply->templating, "golang") != 0)
         (void)sw_err_set(&why, SW_E_INVALID, "template driver \"%s\" is not supported",
                          reply->templating);
-    if (why.code == 0 && held_new(&it->data, reply->data.data, reply->data.len, &why) == 0) {
+    if (why.code == 0 && locked_buf_new(&it->data, reply->data.data, reply->data.len, &why) == 0) {
         it->golang = reply->templating[0] != '\0';
         c->at++;
         sw_timer_start(&c->next, 0);

@@ -12,7 +12,7 @@ int db_open(struct db *db, sqlite3 *sql, struct sw_err *err)
     static const char table[] =
         "CREATE TABLE IF NOT EXISTS tasks(key INTEGER PRIMARY KEY, assigned BLOB NOT NULL, status"
         " BLOB, container TEXT NOT NULL DEFAULT '', image TEXT NOT NULL DEFAULT '');";
-    const struct file_statement rows[] = {
+    const struct node_db_statement rows[] = {
         { &db->put, "INSERT INTO tasks(key, assigned) VALUES(?1, ?2)"
                     " ON CONFLICT(key) DO UPDATE SET assigned = ?2" },
         { &db->status, "UPDATE tasks SET status = ?2 WHERE key = ?1" },
@@ -22,7 +22,7 @@ int db_open(struct db *db, sqlite3 *sql, struct sw_err *err)
     };
 
     *db = (struct db){ .sql = sql };
-    return file_prepare(sql, table, rows, SW_ARRAY_LEN(rows), err);
+    return node_db_prepare(sql, table, rows, SW_ARRAY_LEN(rows), err);
 }
 
 void db_close(struct db *db)
@@ -38,17 +38,17 @@ void db_close(struct db *db)
 int db_put(struct db *db, const Swarm__V1__AssignedTask *t)
 {
     (void)sqlite3_bind_int64(db->put, 1, (sqlite3_int64)t->key);
-    if (file_bind(db->put, 2, t) < 0)
+    if (node_db_bind(db->put, 2, t) < 0)
         return -1;
-    return file_run(db->put);
+    return node_db_run(db->put);
 }
 
 int db_status(struct db *db, uint64_t key, const Swarm__V1__TaskStatus *s)
 {
     (void)sqlite3_bind_int64(db->status, 1, (sqlite3_int64)key);
-    if (file_bind(db->status, 2, s) < 0)
+    if (node_db_bind(db->status, 2, s) < 0)
         return -1;
-    return file_run(db->status);
+    return node_db_run(db->status);
 }
 
 int db_container(struct db *db, uint64_t key, const char *container_id, const char *image_id)
@@ -56,7 +56,7 @@ int db_container(struct db *db, uint64_t key, const char *container_id, const ch
     (void)sqlite3_bind_int64(db->container, 1, (sqlite3_int64)key);
     (void)sqlite3_bind_text(db->container, 2, container_id, -1, SQLITE_TRANSIENT);
     (void)sqlite3_bind_text(db->container, 3, image_id, -1, SQLITE_TRANSIENT);
-    if (file_run(db->container) < 0)
+    if (node_db_run(db->container) < 0)
         return -1;
     return sqlite3_changes(db->sql) == 1 ? 0 : -1;
 }
@@ -64,7 +64,7 @@ int db_container(struct db *db, uint64_t key, const char *container_id, const ch
 int db_erase(struct db *db, uint64_t key)
 {
     (void)sqlite3_bind_int64(db->erase, 1, (sqlite3_int64)key);
-    return file_run(db->erase);
+    return node_db_run(db->erase);
 }
 
 int db_each(struct db *db,
@@ -95,6 +95,6 @@ int db_each(struct db *db,
     }
     (void)sqlite3_reset(db->all);
     if (rc != SQLITE_DONE)
-        return file_failed(db->sql, err, "read");
+        return node_db_failed(db->sql, err, "read");
     return bad == 0 ? 0 : sw_err_set(err, SW_E_CORRUPT, "worker database: %d unreadable rows", bad);
 }

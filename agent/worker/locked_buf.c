@@ -7,11 +7,11 @@
 
 #include "common/crypto/secret.h"
 
-int held_new(struct held *h, const void *bytes, size_t len, struct sw_err *err)
+int locked_buf_new(struct locked_buf *h, const void *bytes, size_t len, struct sw_err *err)
 {
     void *p;
 
-    *h = (struct held){ NULL, len };
+    *h = (struct locked_buf){ NULL, len };
     if (len == 0)
         return 0;
     /* pages of its own: a lock is not counted, and would end with that of a neighbour */
@@ -28,11 +28,11 @@ int held_new(struct held *h, const void *bytes, size_t len, struct sw_err *err)
     return 0;
 }
 
-void held_free(struct held *h)
+void locked_buf_free(struct locked_buf *h)
 {
     if (h->p != NULL) {
         sw_wipe(h->p, h->len);
         (void)munmap(h->p, h->len);
     }
-    *h = (struct held){ NULL, 0 };
+    *h = (struct locked_buf){ NULL, 0 };
 }

@@ -7,14 +7,14 @@
 
 #include "common/base/err.h"
 
-struct held { /* zeroed: nothing */
+struct locked_buf { /* zeroed: nothing */
     void *p;
     size_t len;
 };
 
-/** held_new() - a copy of @bytes, or @len zeroes when that is NULL. Return: 0 or -ENOMEM. */
-int held_new(struct held *h, const void *bytes, size_t len, struct sw_err *err);
-/** held_free() - legal on a zeroed struct and twice. */
-void held_free(struct held *h);
+/** locked_buf_new() - a copy of @bytes, or @len zeroes when that is NULL. Return: 0 or -ENOMEM. */
+int locked_buf_new(struct locked_buf *h, const void *bytes, size_t len, struct sw_err *err);
+/** locked_buf_free() - legal on a zeroed struct and twice. */
+void locked_buf_free(struct locked_buf *h);
 
 #endif

@@ -8,20 +8,20 @@
 #include "common/base/text.h"
 #include "common/io/timer.h"
 
-struct last_words {
+struct log_tail {
     struct container_log *log;
     struct sw_timer deadline;
-    last_words_done *done;
+    log_tail_done *done;
     void *arg;
     bool mid_line; /* the beginning of the first line was pushed out */
     size_t len;
-    char text[LAST_WORDS_BYTES + 1];
+    char text[LOG_TAIL_BYTES + 1];
 };
 
-static void append(struct last_words *w, const uint8_t *p, size_t len)
+static void append(struct log_tail *w, const uint8_t *p, size_t len)
 {
-    size_t take = SW_MIN(len, (size_t)LAST_WORDS_BYTES);
-    size_t keep = SW_MIN(w->len, LAST_WORDS_BYTES - take);
+    size_t take = SW_MIN(len, (size_t)LOG_TAIL_BYTES);
+    size_t keep = SW_MIN(w->len, LOG_TAIL_BYTES - take);
 
     if (take < len || keep < w->len)
         w->mid_line = take < len || w->text[w->len - keep - 1] != '\n';
@@ -34,14 +34,14 @@ static void append(struct last_words *w, const uint8_t *p, size_t len)
 
 static void finish(void *arg)
 {
-    struct last_words *w = arg;
+    struct log_tail *w = arg;
     const char *end = w->mid_line ? strchr(w->text, '\n') : NULL;
 
     container_log_close(sw_steal(w->log));
     sw_timer_stop(&w->deadline);
     sw_text_repair(w->text);
     /* A line that was cut is left out, unless it is most of what there is. */
-    w->done(w->arg, end != NULL && end - w->text < LAST_WORDS_BYTES / 2 ? end + 1 : w->text);
+    w->done(w->arg, end != NULL && end - w->text < LOG_TAIL_BYTES / 2 ? end + 1 : w->text);
 }
 
 static void on_batch(struct container_log *log, int status,
@@ -56,26 +56,26 @@ static void on_batch(struct container_log *log, int status,
         finish(arg);
 }
 
-struct last_words *last_words_read(struct uv_loop_s *loop, const struct box *box,
-                                   last_words_done *done, void *arg)
+struct log_tail *log_tail_read(struct uv_loop_s *loop, const struct ctr *ctr, log_tail_done *done,
+                               void *arg)
 {
-    const struct container_log_options o = { .out = true, .err = true, .tail = LAST_WORDS_LINES };
-    struct last_words *w = sw_calloc(1, sizeof(*w));
+    const struct container_log_options o = { .out = true, .err = true, .tail = LOG_TAIL_LINES };
+    struct log_tail *w = sw_calloc(1, sizeof(*w));
     struct sw_err err;
 
     if (w == NULL || sw_timer_init(&w->deadline, loop, finish, w, &err) < 0 ||
-        box_log_open(box, &w->log, &o, &err) < 0) {
-        last_words_free(w);
+        ctr_log_open(ctr, &w->log, &o, &err) < 0) {
+        log_tail_free(w);
         return NULL;
     }
     w->done = done;
     w->arg = arg;
-    sw_timer_start(&w->deadline, LAST_WORDS_MS);
+    sw_timer_start(&w->deadline, LOG_TAIL_MS);
     container_log_next(w->log, on_batch, w);
     return w;
 }
 
-void last_words_free(struct last_words *w)
+void log_tail_free(struct log_tail *w)
 {
     if (w == NULL)
         return;

@@ -109,11 +109,11 @@ static int open_log(struct reader *r, const Swarm__V1__LogsRequest *q, struct sw
         .tail = q->tail < 0 ? -1 : q->tail,
     };
 
-    if (u == NULL || u->box == NULL)
+    if (u == NULL || u->ctr == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "the task has no container on this node");
     if (q->details)
-        r->attributes = box_log_attributes(u->box);
-    return box_log_open(u->box, &r->log, &o, err);
+        r->attributes = ctr_log_attributes(u->ctr);
+    return ctr_log_open(u->ctr, &r->log, &o, err);
 }
 
 static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)

@@ -159,12 +159,12 @@ static bool is_default(const char *mode)
     return mode[0] == '\0' || strcmp(mode, "default") == 0;
 }
 
-static bool is_confined(const Swarm__V1__BoxSpec *box)
+static bool is_confined(const Swarm__V1__ContainerConfig *ctr)
 {
-    const Swarm__V1__Privileges *p = box->container->privileges;
+    const Swarm__V1__Privileges *p = ctr->container->privileges;
 
-    for (size_t i = 0; i < box->container->n_labels; i++) {
-        const Swarm__V1__Label *l = box->container->labels[i];
+    for (size_t i = 0; i < ctr->container->n_labels; i++) {
+        const Swarm__V1__Label *l = ctr->container->labels[i];
 
         if (strcmp(l->key, SPEC_USERNS_LABEL) == 0 && strcasecmp(l->value, "remap") != 0)
             return false;
@@ -188,9 +188,9 @@ static int check_log(const struct policy *p, const Swarm__V1__LogDriver *d, stru
     return 0;
 }
 
-static int check(const struct policy *p, const Swarm__V1__BoxSpec *box, struct sw_err *err)
+static int check(const struct policy *p, const Swarm__V1__ContainerConfig *ctr, struct sw_err *err)
 {
-    const Swarm__V1__ContainerSpec *c = box->container;
+    const Swarm__V1__ContainerSpec *c = ctr->container;
 
     for (size_t i = 0; i < c->n_mounts; i++)
         if (check_mount(p, c->mounts[i], err) < 0)
@@ -198,14 +198,14 @@ static int check(const struct policy *p, const Swarm__V1__BoxSpec *box, struct s
     for (size_t i = 0; i < c->n_cap_add; i++)
         if (caps_of(c->cap_add[i]) == 0 || (caps_of(c->cap_add[i]) & ~p->caps) != 0)
             return refuse(p, "capability", c->cap_add[i], err);
-    if (!p->host_network && spec_network(box) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST)
+    if (!p->host_network && spec_network(ctr) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST)
         return refuse(p, "host-network", "true", err);
-    if (!p->unconfined && !is_confined(box))
+    if (!p->unconfined && !is_confined(ctr))
         return refuse(p, "unconfined", "true", err);
-    return box->log_driver != NULL ? check_log(p, box->log_driver, err) : 0;
+    return ctr->log_driver != NULL ? check_log(p, ctr->log_driver, err) : 0;
 }
 
-int policy_check(const char *path, const Swarm__V1__BoxSpec *box, struct sw_err *err)
+int policy_check(const char *path, const Swarm__V1__ContainerConfig *ctr, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct policy p = { .path = path };
@@ -218,5 +218,5 @@ int policy_check(const char *path, const Swarm__V1__BoxSpec *box, struct sw_err 
         return 0;
     if (r < 0 || parse(&p, &text, err) < 0)
         return sw_err_wrap(err, "this node's policy");
-    return box != NULL ? check(&p, box, err) : 0;
+    return ctr != NULL ? check(&p, ctr, err) : 0;
 }

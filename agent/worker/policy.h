@@ -12,10 +12,10 @@
 /**
  * policy_check() - may a task have this container? Blocks for a small file
  * @path: of the policy; NULL or absent: there is none
- * @box:  borrowed, its placeholders filled in; NULL: only the file is checked
+ * @ctr:  borrowed, its placeholders filled in; NULL: only the file is checked
  *
  * Return: 0; SW_E_INVALID: with the line that would allow it, or the line that is wrong; -errno.
  */
-int policy_check(const char *path, const Swarm__V1__BoxSpec *box, struct sw_err *err);
+int policy_check(const char *path, const Swarm__V1__ContainerConfig *ctr, struct sw_err *err);
 
 #endif

@@ -125,7 +125,7 @@ static void drop_references(Swarm__V1__ContainerSpec *c)
 
 /* ---- networks -------------------------------------------------------------------------------- */
 
-static int copy_networks(const Swarm__V1__AssignedTask *t, Swarm__V1__BoxSpec *b)
+static int copy_networks(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerConfig *b)
 {
     for (size_t i = 0; i < t->n_networks; i++) {
         void *copy = pb_clone(t->networks[i]);
@@ -150,7 +150,7 @@ static int copy_networks(const Swarm__V1__AssignedTask *t, Swarm__V1__BoxSpec *b
     return 0;
 }
 
-static int copy(Swarm__V1__BoxSpec *b, const Swarm__V1__AssignedTask *t)
+static int copy(Swarm__V1__ContainerConfig *b, const Swarm__V1__AssignedTask *t)
 {
     static const Swarm__V1__TaskSpec nothing = SWARM__V1__TASK_SPEC__INIT;
     const Swarm__V1__TaskSpec *s = t->spec != NULL ? t->spec : &nothing;
@@ -168,11 +168,12 @@ static int copy(Swarm__V1__BoxSpec *b, const Swarm__V1__AssignedTask *t)
     return copy_networks(t, b);
 }
 
-int translate_task(Swarm__V1__BoxSpec **out, const Swarm__V1__AssignedTask *t,
+int translate_task(Swarm__V1__ContainerConfig **out, const Swarm__V1__AssignedTask *t,
                    const struct template_node *node, struct sw_err *err)
 {
     const struct translation tr = { t, node, err };
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__BoxSpec *b = pb_new(&swarm__v1__box_spec__descriptor);
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__ContainerConfig *b = pb_new(&swarm__v1__container_config__descriptor);
 
     if (b == NULL || copy(b, t) < 0)
         return no_memory(err);

@@ -6,7 +6,7 @@
 #include "agent/worker/template.h"
 #include "swarm/v1/container.pb-c.h"
 
-#define TRANSLATE_OWNER "task" /* BoxSpec.owner; its key is the task's */
+#define TRANSLATE_OWNER "task" /* ContainerConfig.owner; its key is the task's */
 
 /**
  * translate_task() - placeholders are filled in, what says whose it is is among the labels
@@ -15,7 +15,7 @@
  *
  * Return: 0; SW_E_INVALID: a placeholder without value; -ENOMEM.
  */
-int translate_task(Swarm__V1__BoxSpec **out, const Swarm__V1__AssignedTask *t,
+int translate_task(Swarm__V1__ContainerConfig **out, const Swarm__V1__AssignedTask *t,
                    const struct template_node *node, struct sw_err *err);
 
 #endif

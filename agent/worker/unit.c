@@ -17,16 +17,16 @@ static void on_answer(void *arg)
     unsigned orders = u->unanswered;
 
     u->unanswered = 0;
-    if ((orders & SW_BIT(BOX_PREPARE)) != 0)
+    if ((orders & SW_BIT(CTR_PREPARE)) != 0)
         task_on_prepared(u->task, u->refusal.code, &u->refusal);
-    if ((orders & SW_BIT(BOX_STOP)) != 0)
+    if ((orders & SW_BIT(CTR_STOP)) != 0)
         task_on_stopped(u->task, 0, NULL);
-    if ((orders & SW_BIT(BOX_REMOVE)) != 0)
+    if ((orders & SW_BIT(CTR_REMOVE)) != 0)
         task_on_removed(u->task, 0, NULL);
     unit_run(u);
 }
 
-void unit_answer(struct unit *u, enum box_order order)
+void unit_answer(struct unit *u, enum ctr_op order)
 {
     u->unanswered |= SW_BIT(order);
     sw_timer_start(&u->answer, 0);
@@ -82,11 +82,11 @@ void unit_free(struct unit *u)
 {
     struct worker *w = u->w;
 
-    if (u->box != NULL)
-        box_claim(u->box, NULL, NULL);
+    if (u->ctr != NULL)
+        ctr_claim(u->ctr, NULL, NULL);
     volume_wait_remove(u);
     contents_free(u->contents);
-    last_words_free(u->words);
+    log_tail_free(u->words);
     contents_free(u->reloading);
     sw_timer_fini(&u->step);
     sw_timer_fini(&u->answer);

@@ -23,15 +23,15 @@ struct unit {
     struct worker *w;
     uint64_t key;
     struct task *task;           /* NULL until its container is found again */
-    struct box *box;             /* NULL: nothing was ordered for it yet, or it is removed */
+    struct ctr *ctr;             /* NULL: nothing was ordered for it yet, or it is removed */
     struct contents *contents;   /* until the container is made; NULL: none */
-    struct last_words *words;    /* while they are read; the machine waits for its stop */
+    struct log_tail *words;      /* while they are read; the machine waits for its stop */
     struct contents *reloading;  /* new ones for a container that runs; NULL: none */
     struct volume_user *volumes; /* NULL: it writes to no named volume */
     uint64_t signals_due;        /* as of AssignedTask */
     struct sw_timer step;        /* when the machine wants to be called again */
     struct sw_timer answer;      /* to orders that came to no container */
-    unsigned unanswered;         /* those: SW_BIT() of enum box_order */
+    unsigned unanswered;         /* those: SW_BIT() of enum ctr_op */
     struct sw_err refusal;       /* why there is none */
     /* of before a restart, until there is a machine */
     Swarm__V1__AssignedTask *old_task;
@@ -61,7 +61,7 @@ struct unit *unit_new(struct worker *w, uint64_t key);
 void unit_run(struct unit *u);
 void unit_free(struct unit *u);
 /* unit_answer() - in a later turn, to an order that needs no container. */
-void unit_answer(struct unit *u, enum box_order order);
+void unit_answer(struct unit *u, enum ctr_op order);
 /* unit_node() - this node, for placeholders; borrowed from the worker. */
 struct template_node unit_node(const struct worker *w);
 /* unit_save() - its task, to the node's file. */
@@ -77,7 +77,7 @@ void unit_reloaded(struct unit *u);
 
 /* unit_exec.c: the machine's orders, and what its container tells. */
 extern const struct task_exec_ops unit_ops;
-extern const struct box_ops unit_box_ops;
+extern const struct ctr_ops unit_ctr_ops;
 
 /* adopt.c */
 void adopt_all(struct worker *w);

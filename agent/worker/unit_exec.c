@@ -10,10 +10,10 @@
 
 /* ---- orders ---------------------------------------------------------------------------------- */
 
-static int make_box(struct unit *u, struct sw_err *err)
+static int make_ctr(struct unit *u, struct sw_err *err)
 {
     struct template_node node = unit_node(u->w);
-    Swarm__V1__BoxSpec *spec = NULL;
+    Swarm__V1__ContainerConfig *spec = NULL;
 
     if (translate_task(&spec, task_assigned(u->task), &node, err) < 0)
         return err->code;
@@ -21,8 +21,8 @@ static int make_box(struct unit *u, struct sw_err *err)
         pb_free(spec);
         return err->code;
     }
-    u->box = box_new(u->w->o.boxes, spec, &unit_box_ops, u);
-    return u->box != NULL ? 0 : sw_err_set(err, -ENOMEM, "out of memory");
+    u->ctr = ctr_new(u->w->o.ctr_table, spec, &unit_ctr_ops, u);
+    return u->ctr != NULL ? 0 : sw_err_set(err, -ENOMEM, "out of memory");
 }
 
 static void prepare(void *arg, struct task *t)
@@ -30,16 +30,16 @@ static void prepare(void *arg, struct task *t)
     struct unit *u = arg;
 
     (void)t;
-    if (u->box == NULL && make_box(u, &u->refusal) < 0)
-        unit_answer(u, BOX_PREPARE);
+    if (u->ctr == NULL && make_ctr(u, &u->refusal) < 0)
+        unit_answer(u, CTR_PREPARE);
     else
-        box_prepare(u->box);
+        ctr_prepare(u->ctr);
 }
 
 static void start(void *arg, struct task *t)
 {
     (void)t;
-    box_start(((struct unit *)arg)->box); /* it is prepared */
+    ctr_start(((struct unit *)arg)->ctr); /* it is prepared */
 }
 
 static void stop(void *arg, struct task *t, int64_t grace_ns)
@@ -47,21 +47,21 @@ static void stop(void *arg, struct task *t, int64_t grace_ns)
     struct unit *u = arg;
 
     (void)t;
-    if (u->box != NULL)
-        box_stop(u->box, grace_ns / SW_NS_PER_MS);
+    if (u->ctr != NULL)
+        ctr_stop(u->ctr, grace_ns / SW_NS_PER_MS);
     else
-        unit_answer(u, BOX_STOP);
+        unit_answer(u, CTR_STOP);
 }
 
-static void remove_box(void *arg, struct task *t)
+static void remove_ctr(void *arg, struct task *t)
 {
     struct unit *u = arg;
 
     (void)t;
-    if (u->box != NULL)
-        box_remove(u->box);
+    if (u->ctr != NULL)
+        ctr_remove(u->ctr);
     else
-        unit_answer(u, BOX_REMOVE);
+        unit_answer(u, CTR_REMOVE);
 }
 
 static void report(void *arg, struct task *t, const Swarm__V1__TaskStatus *status)
@@ -73,24 +73,24 @@ static void report(void *arg, struct task *t, const Swarm__V1__TaskStatus *statu
     u->w->o.report(u->w->o.arg, u->key, status);
 }
 
-const struct task_exec_ops unit_ops = { prepare, start, stop, remove_box, report };
+const struct task_exec_ops unit_ops = { prepare, start, stop, remove_ctr, report };
 
 /* ---- what the container tells ---------------------------------------------------------------- */
 
 static void on_started(struct unit *u, int result, const struct sw_err *err)
 {
-    struct box_info i;
+    struct ctr_info i;
 
-    box_tell(u->box, &i);
+    ctr_get_info(u->ctr, &i);
     task_on_started(u->task, result, i.id, i.pid, i.health == NULL, err);
 }
 
-static void on_last_words(void *arg, const char *text)
+static void on_log_tail(void *arg, const char *text)
 {
     struct unit *u = arg;
 
     task_set_output(u->task, text);
-    last_words_free(u->words);
+    log_tail_free(u->words);
     u->words = NULL;
     task_on_stopped(u->task, 0, NULL);
     unit_run(u);
@@ -99,28 +99,28 @@ static void on_last_words(void *arg, const char *text)
 static void on_stopped(struct unit *u, int result, const struct sw_err *err)
 {
     if (result == 0 && u->words == NULL && task_is_failing(u->task))
-        u->words = last_words_read(u->w->o.loop, u->box, on_last_words, u);
+        u->words = log_tail_read(u->w->o.loop, u->ctr, on_log_tail, u);
     if (u->words == NULL)
         task_on_stopped(u->task, result, err);
 }
 
-static void on_done(void *arg, enum box_order order, const struct sw_err *err)
+static void on_done(void *arg, enum ctr_op order, const struct sw_err *err)
 {
     struct unit *u = arg;
     int result = err != NULL ? err->code : 0;
 
     switch (order) {
-    case BOX_PREPARE:
+    case CTR_PREPARE:
         task_on_prepared(u->task, result, err);
         break;
-    case BOX_START:
+    case CTR_START:
         on_started(u, result, err);
         break;
-    case BOX_STOP:
+    case CTR_STOP:
         on_stopped(u, result, err);
         break;
-    case BOX_REMOVE:
-        u->box = NULL;
+    case CTR_REMOVE:
+        u->ctr = NULL;
         task_on_removed(u->task, result, err);
         break;
     }
@@ -132,7 +132,7 @@ static void on_ended(void *arg, const struct container_exit *exit)
     struct unit *u = arg;
 
     if (exit->started)
-        task_on_exited(u->task, exit->code, box_exit_reason(exit));
+        task_on_exited(u->task, exit->code, ctr_exit_reason(exit));
     unit_run(u);
 }
 
@@ -155,9 +155,9 @@ static void on_broken(void *arg, const char *why)
 static void on_ports(void *arg, Swarm__V1__PortConfig *const *ports, size_t n)
 {
     struct unit *u = arg;
-    struct box_info i;
+    struct ctr_info i;
 
-    box_tell(u->box, &i);
+    ctr_get_info(u->ctr, &i);
     (void)task_set_container(u->task, i.id, ports, n);
 }
 
@@ -174,7 +174,7 @@ static int on_named(void *arg, const char *id, const char *image_id, struct sw_e
 
 static void on_contents(void *arg, const struct sw_err *err)
 {
-    box_files_ready(((struct unit *)arg)->box, err);
+    ctr_files_ready(((struct unit *)arg)->ctr, err);
 }
 
 static int ask_files(void *arg, struct sw_err *err)
@@ -182,7 +182,7 @@ static int ask_files(void *arg, struct sw_err *err)
     struct unit *u = arg;
 
     if (!contents_wanted(task_assigned(u->task)))
-        return BOX_NO_FILES;
+        return CTR_NO_FILES;
     unit_reloaded(u); /* it starts with the newest */
     return unit_ask_contents(u, &u->contents, on_contents, err);
 }
@@ -205,5 +205,5 @@ static uint64_t pulls_for(void *arg)
     return ((struct unit *)arg)->key;
 }
 
-const struct box_ops unit_box_ops = { on_done,  on_ended,  on_health, on_broken,  on_ports,
+const struct ctr_ops unit_ctr_ops = { on_done,  on_ended,  on_health, on_broken,  on_ports,
                                       on_named, ask_files, files,     drop_files, pulls_for };

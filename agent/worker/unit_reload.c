@@ -60,12 +60,12 @@ static bool waits(const struct unit *u)
 /* NULL: not now. A task that is not healthy yet may be waiting for just this content. */
 static struct container *receiver(const struct unit *u)
 {
-    struct box_info i;
+    struct ctr_info i;
 
-    if (u->box == NULL || task_assigned(u->task)->desired > SWARM__V1__TASK_STATE__TASK_COMPLETE)
+    if (u->ctr == NULL || task_assigned(u->task)->desired > SWARM__V1__TASK_STATE__TASK_COMPLETE)
         return NULL;
-    box_tell(u->box, &i);
-    return i.stage == (waits(u) ? BOX_PREPARED : BOX_RUNNING) ? i.container : NULL;
+    ctr_get_info(u->ctr, &i);
+    return i.stage == (waits(u) ? CTR_PREPARED : CTR_RUNNING) ? i.container : NULL;
 }
 
 static int deliver(struct unit *u, struct container *c, struct sw_err *err)
@@ -80,7 +80,7 @@ static int deliver(struct unit *u, struct container *c, struct sw_err *err)
             continue;
         if (container_signal(c, (int)signo, err) < 0)
             return err->code;
-        box_sent(u->box, (int)signo);
+        ctr_sent(u->ctr, (int)signo);
     }
     return 0;
 }

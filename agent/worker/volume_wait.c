@@ -103,7 +103,7 @@ static void on_deadline(void *arg)
     release_waiters(user);
 }
 
-int volume_wait_add(struct unit *u, const Swarm__V1__BoxSpec *spec, struct sw_err *err)
+int volume_wait_add(struct unit *u, const Swarm__V1__ContainerConfig *spec, struct sw_err *err)
 {
     const Swarm__V1__ContainerSpec *c = spec->container;
     struct volume_user *user;
@@ -156,20 +156,20 @@ void volume_wait_remove(struct unit *u)
 
 /* ---- tasks that stop ------------------------------------------------------------------------- */
 
-static struct box_info container_of_unit(const struct unit *u)
+static struct ctr_info container_of_unit(const struct unit *u)
 {
-    struct box_info info = { .stage = BOX_NOTHING };
+    struct ctr_info info = { .stage = CTR_NOTHING };
 
-    if (u->box != NULL)
-        box_tell(u->box, &info);
+    if (u->ctr != NULL)
+        ctr_get_info(u->ctr, &info);
     return info;
 }
 
 static bool has_process(const struct unit *u)
 {
-    enum box_stage stage = container_of_unit(u).stage;
+    enum ctr_stage stage = container_of_unit(u).stage;
 
-    return stage == BOX_STARTING || stage == BOX_RUNNING;
+    return stage == CTR_STARTING || stage == CTR_RUNNING;
 }
 
 void volume_wait_update(struct unit *u)
@@ -205,14 +205,14 @@ static int64_t last_use_ns(const struct written_volume *v, uint64_t service)
     sw_list_each(l, &v->mounts)
     {
         const struct unit *u = sw_list_entry(l, struct volume_mount, link)->user->unit;
-        struct box_info info;
+        struct ctr_info info;
 
         if (task_assigned(u->task)->service != service)
             continue;
         info = container_of_unit(u);
-        if (info.stage == BOX_RUNNING && !task_is_ending(u->task))
+        if (info.stage == CTR_RUNNING && !task_is_ending(u->task))
             return IN_USE_NOW;
-        if (info.stage == BOX_DEAD && info.exit->started)
+        if (info.stage == CTR_DEAD && info.exit->started)
             last_ns = SW_MAX(last_ns, info.finished_ns);
     }
     return last_ns;

@@ -36,7 +36,7 @@ struct volume_user; /* opaque: the writable volumes of one task */
  *
  * Return: 0 or -ENOMEM.
  */
-int volume_wait_add(struct unit *u, const Swarm__V1__BoxSpec *spec, struct sw_err *err);
+int volume_wait_add(struct unit *u, const Swarm__V1__ContainerConfig *spec, struct sw_err *err);
 
 /** volume_wait_remove() - unregister @u and wake the tasks that wait for it. */
 void volume_wait_remove(struct unit *u);

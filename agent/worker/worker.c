@@ -26,7 +26,7 @@ int worker_new(struct worker **out, const struct worker_options *o, struct sw_er
     r = w->hostname == NULL ? sw_err_set(err, -ENOMEM, "create the worker")
                             : sw_timer_init(&w->forget_limit, o->loop, on_forget_limit, w, err);
     if (r == 0)
-        r = db_open(&w->db, boxes_file(o->boxes), err);
+        r = db_open(&w->db, ctr_table_db(o->ctr_table), err);
     if (r < 0) {
         worker_free(w);
         return r;
@@ -195,12 +195,12 @@ void worker_forget_all(struct worker *w, uint64_t limit_ms, void (*done)(void *a
 
 static void tell(const struct unit *u, struct worker_task *t)
 {
-    struct box_info i;
+    struct ctr_info i;
 
     t->container_id = t->image_id = "";
-    if (u->box == NULL)
+    if (u->ctr == NULL)
         return;
-    box_tell(u->box, &i);
+    ctr_get_info(u->ctr, &i);
     t->spec = i.spec;
     if (i.created_ns !=
         0) /* it has its id before it is made, and a task that is rejected keeps that */
@@ -221,7 +221,7 @@ void worker_each(struct worker *w, void (*visit)(void *arg, const struct worker_
     sw_list_each(l, &w->units)
     {
         const struct unit *u = sw_list_entry(l, struct unit, link);
-        SW_CLEANUP(sw_free_ptr) char *bundle = u->box != NULL ? box_bundle(u->box) : NULL;
+        SW_CLEANUP(sw_free_ptr) char *bundle = u->ctr != NULL ? ctr_bundle(u->ctr) : NULL;
         struct worker_task t = { .bundle = bundle != NULL ? bundle : "" };
 
         if (u->task == NULL)

@@ -16,10 +16,10 @@ struct uv_loop_s;
 struct worker; /* opaque */
 
 struct worker_options {
-    struct uv_loop_s *loop; /* all borrowed */
-    struct boxes *boxes;    /* must outlive the worker */
-    const char *hostname;   /* of the node, for templates; copied */
-    const char *policy;     /* file of policy.h, borrowed; NULL: none */
+    struct uv_loop_s *loop;      /* all borrowed */
+    struct ctr_table *ctr_table; /* must outlive the worker */
+    const char *hostname;        /* of the node, for templates; copied */
+    const char *policy;          /* file of policy.h, borrowed; NULL: none */
     /** report() - a task's status changed; @status is borrowed. */
     void (*report)(void *arg, uint64_t task, const Swarm__V1__TaskStatus *status);
     /** ask_content() - what a secret or config of a task holds. @done: once, never inside the call;
@@ -37,7 +37,7 @@ int worker_new(struct worker **out, const struct worker_options *o, struct sw_er
 /** worker_free() - forget; containers live on. */
 void worker_free(struct worker *w);
 
-/** worker_start() - find the containers of before again, boxes_start(), then go on with their
+/** worker_start() - find the containers of before again, ctr_table_start(), then go on with their
  * tasks.
  * @done: once, on the loop; assignments are taken from then on (earlier ones wait). */
 void worker_start(struct worker *w, void (*done)(void *arg), void *arg);
@@ -57,7 +57,7 @@ void worker_on_logs(struct sw_rpc_stream *s, void *arg);
 struct worker_task {
     const Swarm__V1__AssignedTask *assigned;
     const Swarm__V1__TaskStatus *status;
-    const Swarm__V1__BoxSpec
+    const Swarm__V1__ContainerConfig
         *spec;                /* what its container was asked to be; NULL before there is one */
     const char *container_id; /* "" before there is one */
     const char *image_id;     /* "" before it is known */
@@ -66,7 +66,7 @@ struct worker_task {
     int64_t created_ns, started_ns, finished_ns;
     const char *health; /* "starting", "healthy", "unhealthy", also of a dead one; NULL: no check */
     unsigned health_failures;       /* in a row */
-    const struct box_probe *probes; /* the last ones, oldest first */
+    const struct ctr_probe *probes; /* the last ones, oldest first */
     size_t n_probes;
 };
 void worker_each(struct worker *w, void (*visit)(void *arg, const struct worker_task *t),

@@ -4,7 +4,7 @@
 #include "cli/cmd/option_map.h"
 #include "common/base/macro.h"
 
-static const struct place places[] = {
+static const struct option_map places[] = {
     { "health-interval", "Healthcheck.Interval", AS_NS },
     { "health-timeout", "Healthcheck.Timeout", AS_NS },
     { "health-start-period", "Healthcheck.StartPeriod", AS_NS },
@@ -24,7 +24,8 @@ static json_t *test_of(const char *how, const char *command)
 
 int health_options(json_t *container, const struct args *args, struct sw_err *err)
 {
-    bool settings = args_set(args, "health-cmd") || places_any(args, places, SW_ARRAY_LEN(places));
+    bool settings =
+        args_set(args, "health-cmd") || option_map_any(args, places, SW_ARRAY_LEN(places));
 
     if (args_bool(args, "no-healthcheck")) {
         if (settings)
@@ -42,6 +43,6 @@ int health_options(json_t *container, const struct args *args, struct sw_err *er
         js_set(container, "Healthcheck.Test", test_of("CMD-SHELL", args_str(args, "health-cmd")));
     else if (args_set(args, "health-cmd"))
         js_del(container, "Healthcheck.Test");
-    places_apply(container, args, places, SW_ARRAY_LEN(places));
+    option_map_apply(container, args, places, SW_ARRAY_LEN(places));
     return 0;
 }

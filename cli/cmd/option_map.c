@@ -10,7 +10,7 @@ static json_t *map_of(const struct strv *list)
     return map;
 }
 
-static json_t *value_of(const struct args *args, const struct place *p)
+static json_t *value_of(const struct args *args, const struct option_map *p)
 {
     switch (p->type) {
     case AS_STRING:
@@ -35,7 +35,8 @@ static json_t *value_of(const struct args *args, const struct place *p)
     return json_real(args_float(args, p->option));
 }
 
-void places_apply(json_t *object, const struct args *args, const struct place *places, size_t n)
+void option_map_apply(json_t *object, const struct args *args, const struct option_map *places,
+                      size_t n)
 {
     for (size_t i = 0; i < n; i++) {
         if (args_set(args, places[i].option))
@@ -43,7 +44,7 @@ void places_apply(json_t *object, const struct args *args, const struct place *p
     }
 }
 
-bool places_any(const struct args *args, const struct place *places, size_t n)
+bool option_map_any(const struct args *args, const struct option_map *places, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
         if (args_set(args, places[i].option))

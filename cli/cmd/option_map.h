@@ -18,14 +18,15 @@ enum place_type {
     AS_MAP,  /* an object of all "K=V" */
 };
 
-struct place {
+struct option_map {
     const char *option;
     const char *path;
     enum place_type type;
 };
 
-/** places_apply() - put the options that were given into @object. */
-void places_apply(json_t *object, const struct args *args, const struct place *places, size_t n);
-bool places_any(const struct args *args, const struct place *places, size_t n);
+/** option_map_apply() - put the options that were given into @object. */
+void option_map_apply(json_t *object, const struct args *args, const struct option_map *places,
+                      size_t n);
+bool option_map_any(const struct args *args, const struct option_map *places, size_t n);
 
 #endif

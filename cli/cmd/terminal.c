@@ -19,7 +19,7 @@
 
 struct running {
     struct cli *cli;
-    const struct session *s;
+    const struct terminal *s;
     struct frames frames;
     struct client *other; /* for requests meanwhile */
     struct sw_buf typed;  /* not taken yet */
@@ -29,7 +29,7 @@ struct running {
     int signals;
 };
 
-char *session_keys(const struct args *args)
+char *terminal_keys(const struct args *args)
 {
     json_auto_t *config = args_set(args, "detach-keys") ? NULL : config_load();
 
@@ -37,7 +37,7 @@ char *session_keys(const struct args *args)
                                      : args_str(args, "detach-keys"));
 }
 
-int session_check(bool in, bool tty, struct sw_err *err)
+int terminal_check(bool in, bool tty, struct sw_err *err)
 {
     return in && tty && !isatty(0) ? sw_err_set(err, SW_E_INVALID, "the input device is not a TTY")
                                    : 0;
@@ -91,7 +91,7 @@ static void on_signal(struct running *r)
     post(r, &url);
 }
 
-static sigset_t watched(const struct session *s)
+static sigset_t watched(const struct terminal *s)
 {
     static const int passed_on[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 };
     sigset_t set;
@@ -103,7 +103,7 @@ static sigset_t watched(const struct session *s)
     return set;
 }
 
-void session_hold_signals(const struct session *s)
+void terminal_hold_signals(const struct terminal *s)
 {
     sigset_t set = watched(s);
 
@@ -176,10 +176,10 @@ static int pass_on(struct running *r, struct sw_err *err)
         if ((p[0].revents & ~POLLOUT) != 0)
             done = receive(r, err);
     }
-    return done < 0 ? done : r->left ? SESSION_LEFT : 0;
+    return done < 0 ? done : r->left ? TERMINAL_DETACHED : 0;
 }
 
-int session_run(struct cli *cli, const struct session *s, struct sw_err *err)
+int terminal_run(struct cli *cli, const struct terminal *s, struct sw_err *err)
 {
     struct running r = { .cli = cli, .s = s, .frames = { .on_frame = put_frame } };
     sigset_t signals = watched(s);
@@ -189,7 +189,7 @@ int session_run(struct cli *cli, const struct session *s, struct sw_err *err)
 
     if (keys_parse(s->keys != NULL ? s->keys : "", &r.keys, err) < 0)
         return err->code;
-    session_hold_signals(s);
+    terminal_hold_signals(s);
     r.signals = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);
     (void)fflush(stdout);
     if (raw) {

@@ -6,7 +6,7 @@
 #include "cli/client/hijack.h"
 #include "cli/cmd/command.h"
 
-struct session {
+struct terminal {
     struct hijack *h;
     bool in;            /* pass on what is typed */
     bool tty;           /* the process has a terminal: its output is raw, ours too */
@@ -15,16 +15,16 @@ struct session {
     const char *keys;   /* that leave the process; "" stands for ctrl-p,ctrl-q */
     bool again;         /* it ran before: have its shell show the prompt once more */
 };
-#define SESSION_LEFT      1 /* by its keys */
-#define SESSION_LEFT_TEXT "read escape sequence"
+#define TERMINAL_DETACHED      1 /* by its keys */
+#define TERMINAL_DETACHED_TEXT "read escape sequence"
 
-/** session_keys() - the option --detach-keys, or else what config.json says. Returned. */
-char *session_keys(const struct args *args);
-/** session_check() - Return: 0; SW_E_INVALID: a terminal is wanted and there is none. */
-int session_check(bool in, bool tty, struct sw_err *err);
-/** session_hold_signals() - those for @s->kill wait from now on until session_run() passes them on. */
-void session_hold_signals(const struct session *s);
-/** session_run() - until the process ends or the user leaves. Return: 0, SESSION_LEFT. */
-int session_run(struct cli *cli, const struct session *s, struct sw_err *err);
+/** terminal_keys() - the option --detach-keys, or else what config.json says. Returned. */
+char *terminal_keys(const struct args *args);
+/** terminal_check() - Return: 0; SW_E_INVALID: a terminal is wanted and there is none. */
+int terminal_check(bool in, bool tty, struct sw_err *err);
+/** terminal_hold_signals() - those for @s->kill wait from now on until terminal_run() passes them on. */
+void terminal_hold_signals(const struct terminal *s);
+/** terminal_run() - until the process ends or the user leaves. Return: 0, TERMINAL_DETACHED. */
+int terminal_run(struct cli *cli, const struct terminal *s, struct sw_err *err);
 
 #endif

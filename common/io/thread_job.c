@@ -17,8 +17,8 @@
 
 enum { WORKING, WORKED, LEFT };
 
-struct sw_aside {
-    struct sw_aside_job job;
+struct sw_thread_job {
+    struct sw_thread_job_ops job;
     uv_async_t async;
     struct sw_timer deadline;
     atomic_int state;
@@ -28,20 +28,20 @@ struct sw_aside {
     struct sw_err err;
 };
 
-static void aside_free(struct sw_aside *a)
+static void thread_job_free(struct sw_thread_job *a)
 {
     a->job.free(a->job.data);
     sw_free(a);
 }
 
-static void release(struct sw_aside *a)
+static void release(struct sw_thread_job *a)
 {
     if (atomic_fetch_sub(&a->users, 1) == 1)
-        aside_free(a);
+        thread_job_free(a);
 }
 
 /* Return: false: the other side was faster. */
-static bool go(struct sw_aside *a, int next)
+static bool go(struct sw_thread_job *a, int next)
 {
     int working = WORKING;
 
@@ -50,7 +50,7 @@ static bool go(struct sw_aside *a, int next)
 
 static void *thread_main(void *arg)
 {
-    struct sw_aside *a = arg;
+    struct sw_thread_job *a = arg;
 
     a->result = a->job.work(a->job.data, &a->err);
     if (go(a, WORKED))
@@ -62,15 +62,15 @@ static void *thread_main(void *arg)
 
 static void on_closed(uv_handle_t *h)
 {
-    struct sw_aside *a = h->data;
+    struct sw_thread_job *a = h->data;
 
     if (atomic_load(&a->state) == LEFT)
         release(a);
     else
-        aside_free(a);
+        thread_job_free(a);
 }
 
-static void loop_ends(struct sw_aside *a)
+static void loop_ends(struct sw_thread_job *a)
 {
     sw_timer_fini(&a->deadline);
     uv_close((uv_handle_t *)&a->async, on_closed);
@@ -78,7 +78,7 @@ static void loop_ends(struct sw_aside *a)
 
 static void on_worked(uv_async_t *async)
 {
-    struct sw_aside *a = async->data;
+    struct sw_thread_job *a = async->data;
 
     if (atomic_load(&a->state) != WORKED)
         return;
@@ -88,7 +88,7 @@ static void on_worked(uv_async_t *async)
 }
 
 /* Return: false: it has worked, and on_worked() comes. */
-static bool leave(struct sw_aside *a)
+static bool leave(struct sw_thread_job *a)
 {
     if (!go(a, LEFT))
         return false;
@@ -98,7 +98,7 @@ static bool leave(struct sw_aside *a)
 
 static void on_deadline(void *arg)
 {
-    struct sw_aside *a = arg;
+    struct sw_thread_job *a = arg;
     struct sw_err err;
 
     if (!leave(a))
@@ -108,13 +108,13 @@ static void on_deadline(void *arg)
     a->job.done(a->job.arg, NULL, &err);
 }
 
-void sw_aside_cancel(struct sw_aside *a)
+void sw_thread_job_cancel(struct sw_thread_job *a)
 {
     if (a != NULL)
         a->canceled = !leave(a);
 }
 
-static int start_thread(struct sw_aside *a)
+static int start_thread(struct sw_thread_job *a)
 {
     pthread_attr_t attr;
     pthread_t thread;
@@ -133,10 +133,10 @@ static void on_unused(uv_handle_t *h)
     sw_free(h->data);
 }
 
-int sw_aside_start(struct sw_aside **out, struct uv_loop_s *loop, const struct sw_aside_job *job,
-                   struct sw_err *err)
+int sw_thread_job_start(struct sw_thread_job **out, struct uv_loop_s *loop,
+                        const struct sw_thread_job_ops *job, struct sw_err *err)
 {
-    struct sw_aside *a = sw_calloc(1, sizeof(*a));
+    struct sw_thread_job *a = sw_calloc(1, sizeof(*a));
     int r;
 
     if (a == NULL)

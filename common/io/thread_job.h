@@ -11,10 +11,10 @@
 
 #include "common/base/err.h"
 
-struct sw_aside; /* opaque */
+struct sw_thread_job; /* opaque */
 struct uv_loop_s;
 
-struct sw_aside_job {
+struct sw_thread_job_ops {
     /** work() - on the thread; touches nothing but @data. Return: 0; < 0. */
     int (*work)(void *data, struct sw_err *err);
     /** done() - once, on the loop, never inside the start. @data: borrowed; NULL after the deadline.
@@ -28,10 +28,10 @@ struct sw_aside_job {
     const char *what;     /* for the deadline: "look for a file"; static */
 };
 
-/** sw_aside_start() - @out: valid until done() or sw_aside_cancel(). Return: 0; -errno. */
-int sw_aside_start(struct sw_aside **out, struct uv_loop_s *loop, const struct sw_aside_job *job,
-                   struct sw_err *err);
-/** sw_aside_cancel() - done() is not called, and the loop may end. NULL is fine. */
-void sw_aside_cancel(struct sw_aside *a);
+/** sw_thread_job_start() - @out: valid until done() or sw_thread_job_cancel(). Return: 0; -errno. */
+int sw_thread_job_start(struct sw_thread_job **out, struct uv_loop_s *loop,
+                        const struct sw_thread_job_ops *job, struct sw_err *err);
+/** sw_thread_job_cancel() - done() is not called, and the loop may end. NULL is fine. */
+void sw_thread_job_cancel(struct sw_thread_job *a);
 
 #endif

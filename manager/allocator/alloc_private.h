@@ -119,7 +119,7 @@ bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct s
 void alloc_wake_tasks(struct alloc_step *s, const struct view_service *vs);
 void alloc_task(struct alloc_step *s, const struct view_task *vt);
 void alloc_node(struct alloc_step *s, const struct view_node *vn);
-void alloc_guests(struct alloc_step *s, const struct view_node *vn);
+void alloc_standalone_endpoints(struct alloc_step *s, const struct view_node *vn);
 /** alloc_look_at_idle() - make nodes dirty whose idle addresses are due or wanted by others. */
 void alloc_look_at_idle(struct alloc_step *s);
 

@@ -260,22 +260,22 @@ static void hold_node(struct allocator *a, const Swarm__V1__Node *n, bool taken)
 {
     for (size_t i = 0; n != NULL && i < n->n_network_addrs; i++)
         alloc_hold(a, n->network_addrs[i]->network, n->network_addrs[i]->addr, taken);
-    for (size_t i = 0; n != NULL && i < n->n_guests; i++) {
-        alloc_hold(a, n->guests[i]->network, n->guests[i]->addr, taken);
-        use(a, n->guests[i]->network, taken ? 1 : -1);
+    for (size_t i = 0; n != NULL && i < n->n_standalone_endpoints; i++) {
+        alloc_hold(a, n->standalone_endpoints[i]->network, n->standalone_endpoints[i]->addr, taken);
+        use(a, n->standalone_endpoints[i]->network, taken ? 1 : -1);
     }
 }
 
-static bool same_guests(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
+static bool same_standalone_endpoints(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
 {
     const Swarm__V1__NodeDescription *x = a->description;
     const Swarm__V1__NodeDescription *y = b->description;
-    size_t n = x != NULL ? x->n_guests : 0;
+    size_t n = x != NULL ? x->n_standalone_endpoints : 0;
 
-    if (n != (y != NULL ? y->n_guests : 0))
+    if (n != (y != NULL ? y->n_standalone_endpoints : 0))
         return false;
     for (size_t i = 0; i < n; i++)
-        if (!pb_equal(x->guests[i], y->guests[i]))
+        if (!pb_equal(x->standalone_endpoints[i], y->standalone_endpoints[i]))
             return false;
     return true;
 }
@@ -291,7 +291,8 @@ static void note_node(struct allocator *a, uint64_t key, const Swarm__V1__Node *
         if (n != NULL)
             sw_free(n->nets);
         sw_free(n);
-    } else if (before == NULL ? node_of(a, key) != NULL : !same_guests(before, after)) {
+    } else if (before == NULL ? node_of(a, key) != NULL
+                              : !same_standalone_endpoints(before, after)) {
         alloc_dirty_node(a, key);
     }
 }

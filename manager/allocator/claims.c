@@ -57,8 +57,9 @@ static bool node_holds(const Swarm__V1__Node *n, const struct claim *c)
         if (n->network_addrs[i]->network == c->network && n->network_addrs[i]->addr == c->value)
             return true;
     }
-    for (size_t i = 0; i < n->n_guests; i++) {
-        if (n->guests[i]->network == c->network && n->guests[i]->addr == c->value)
+    for (size_t i = 0; i < n->n_standalone_endpoints; i++) {
+        if (n->standalone_endpoints[i]->network == c->network &&
+            n->standalone_endpoints[i]->addr == c->value)
             return true;
     }
     return false;

@@ -116,7 +116,7 @@ void alloc_node(struct alloc_step *s, const struct view_node *vn)
         return;
     drop_unneeded(s, vn, an);
     drop_entries(s, vn, an);
-    alloc_guests(s, vn);
+    alloc_standalone_endpoints(s, vn);
     if (s->a->ingress != 0)
         give_addr(s, vn, s->a->ingress);
     for (size_t i = 0; i < an->n_nets; i++) {

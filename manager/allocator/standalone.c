@@ -10,27 +10,27 @@
 #include "manager/allocator/alloc_private.h"
 #include "proto/pb.h"
 
-typedef Swarm__V1__NodeGuest guest;
-typedef Swarm__V1__NodeGuestAddr guest_addr;
+typedef Swarm__V1__StandaloneEndpoint standalone;
+typedef Swarm__V1__StandaloneEndpointAddr standalone_addr;
 
-static bool is_same(const guest *g, const guest_addr *a)
+static bool is_same(const standalone *g, const standalone_addr *a)
 {
     return strcmp(g->container_id, a->container_id) == 0 && strcmp(g->network, a->asked) == 0 &&
            (g->addr == 0 || g->addr == a->addr || a->addr == 0);
 }
 
-static bool is_wanted(const Swarm__V1__Node *n, const guest_addr *a)
+static bool is_wanted(const Swarm__V1__Node *n, const standalone_addr *a)
 {
-    for (size_t i = 0; n->description != NULL && i < n->description->n_guests; i++)
-        if (is_same(n->description->guests[i], a))
+    for (size_t i = 0; n->description != NULL && i < n->description->n_standalone_endpoints; i++)
+        if (is_same(n->description->standalone_endpoints[i], a))
             return true;
     return false;
 }
 
-static bool is_there(const Swarm__V1__Node *n, const guest *g)
+static bool is_there(const Swarm__V1__Node *n, const standalone *g)
 {
-    for (size_t i = 0; i < n->n_guests; i++)
-        if (is_same(g, n->guests[i]))
+    for (size_t i = 0; i < n->n_standalone_endpoints; i++)
+        if (is_same(g, n->standalone_endpoints[i]))
             return true;
     return false;
 }
@@ -42,22 +42,22 @@ static void drop_unwanted(struct alloc_step *s, const struct view_node *vn)
     size_t unwanted = 0;
     size_t n = 0;
 
-    for (size_t i = 0; i < cur->n_guests; i++)
-        unwanted += !is_wanted(cur, cur->guests[i]);
+    for (size_t i = 0; i < cur->n_standalone_endpoints; i++)
+        unwanted += !is_wanted(cur, cur->standalone_endpoints[i]);
     edit = unwanted > 0 ? txn_edit_node(s->txn, vn) : NULL;
     if (edit == NULL)
         return;
-    for (size_t i = 0; i < edit->n_guests; i++) {
-        if (is_wanted(edit, edit->guests[i]))
-            edit->guests[n++] = edit->guests[i];
+    for (size_t i = 0; i < edit->n_standalone_endpoints; i++) {
+        if (is_wanted(edit, edit->standalone_endpoints[i]))
+            edit->standalone_endpoints[n++] = edit->standalone_endpoints[i];
         else
-            pb_free(edit->guests[i]);
+            pb_free(edit->standalone_endpoints[i]);
     }
-    edit->n_guests = n;
+    edit->n_standalone_endpoints = n;
     txn_mark(s->txn);
 }
 
-static const Swarm__V1__Network *find_network(const struct alloc_step *s, const guest *g,
+static const Swarm__V1__Network *find_network(const struct alloc_step *s, const standalone *g,
                                               struct sw_err *why)
 {
     struct view_object *o = NULL;
@@ -95,22 +95,22 @@ static uint32_t take_addr(struct alloc_step *s, const struct view_node *vn, uint
     return wish;
 }
 
-static void admit(struct alloc_step *s, const struct view_node *vn, const guest *g)
+static void admit(struct alloc_step *s, const struct view_node *vn, const standalone *g)
 {
     struct sw_err why = { 0 };
     const Swarm__V1__Network *n = find_network(s, g, &why);
     uint32_t addr = n != NULL ? take_addr(s, vn, n->meta->key, g->addr, &why) : 0;
     Swarm__V1__Node *edit;
-    guest_addr *a;
+    standalone_addr *a;
 
     if (addr == 0 && why.code == 0)
         return; /* waits there */
     edit = txn_edit_node(s->txn, vn);
-    a = edit != NULL ? pb_new(&swarm__v1__node_guest_addr__descriptor) : NULL;
+    a = edit != NULL ? pb_new(&swarm__v1__standalone_endpoint_addr__descriptor) : NULL;
     if (a == NULL || pb_set_string(&a->container_id, g->container_id) < 0 ||
         pb_set_string(&a->asked, g->network) < 0 ||
         pb_set_string(&a->why, addr == 0 ? why.msg : "") < 0 ||
-        pb_add(&edit->n_guests, &edit->guests, a) < 0) {
+        pb_add(&edit->n_standalone_endpoints, &edit->standalone_endpoints, a) < 0) {
         pb_free(a);
         s->a->stale = true;
         return;
@@ -120,12 +120,12 @@ static void admit(struct alloc_step *s, const struct view_node *vn, const guest 
     txn_mark(s->txn);
 }
 
-void alloc_guests(struct alloc_step *s, const struct view_node *vn)
+void alloc_standalone_endpoints(struct alloc_step *s, const struct view_node *vn)
 {
     const Swarm__V1__NodeDescription *d = vn->n->description;
 
     drop_unwanted(s, vn);
-    for (size_t i = 0; d != NULL && i < d->n_guests; i++)
-        if (!is_there(alloc_current(s, vn->o), d->guests[i]))
-            admit(s, vn, d->guests[i]);
+    for (size_t i = 0; d != NULL && i < d->n_standalone_endpoints; i++)
+        if (!is_there(alloc_current(s, vn->o), d->standalone_endpoints[i]))
+            admit(s, vn, d->standalone_endpoints[i]);
 }

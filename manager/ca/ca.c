@@ -105,7 +105,7 @@ static int fill_reply(struct grant *g, Swarm__V1__JoinReply *r)
     if (c == NULL || pb_set_bytes(&r->certificate, g->cert.bytes, g->cert.len) < 0 ||
         pb_set_bytes(&r->node_id, g->node_id.b, sizeof(g->node_id.b)) < 0 ||
         pb_set_bytes(&r->cluster_id, c->meta->id.data, c->meta->id.len) < 0 ||
-        standing_roots(g->ca->o.view, &r->n_roots, &r->roots, &r->succession) < 0)
+        cert_status_roots(g->ca->o.view, &r->n_roots, &r->roots, &r->succession) < 0)
         return -ENOMEM;
     r->data_path_port = c->data_path_port;
     r->feature_level = c->feature_level;
@@ -248,7 +248,7 @@ static int admit(struct ca *ca, struct grant *g, const Swarm__V1__JoinRequest *r
                           "rpc error: code = InvalidArgument desc = A valid join token is "
                           "necessary to join this cluster");
     if (description_fit(req->description, err) < 0 ||
-        site_check(ca->o.view, req->description, err) < 0)
+        subnet_check(ca->o.view, req->description, err) < 0)
         return err->code;
     if (role == SW_ROLE_MANAGER && level_admit_manager(ca->o.view, req->description, err) < 0)
         return err->code;
@@ -397,7 +397,7 @@ static int renew_node(struct grant *g, struct txn *x, struct view_node *node, st
     enum sw_role role;
     int r;
 
-    if (c == NULL || standing_note_use(g->ca->o.view, c, &g->peer) < 0)
+    if (c == NULL || cert_status_note_use(g->ca->o.view, c, &g->peer) < 0)
         return sw_err_set(err, -ENOMEM, "renew a certificate");
     role = n->role == SWARM__V1__NODE_ROLE__MANAGER ? SW_ROLE_MANAGER : SW_ROLE_WORKER;
     r = issue(g->ca, g, wish, role, c->serial + 1, err);
@@ -421,7 +421,7 @@ static int renew(struct grant *g, struct sw_err *err)
 
     if (n == NULL)
         return sw_err_set(err, SW_E_PERMISSION, "this node was removed from the swarm");
-    if (standing_verify(ca->o.view, n->n, &g->peer, err) < 0)
+    if (cert_status_verify(ca->o.view, n->n, &g->peer, err) < 0)
         return err->code;
     g->node_key = n->o->key;
     x = txn_new(proposer_keys(ca->o.proposer), sw_now_ns(), proposer_random());
@@ -494,7 +494,7 @@ static int withdraw(struct ca *ca, struct grant *g, struct sw_err *err)
         return sw_err_set(err, SW_E_PRECONDITION, "only a node that never took part may withdraw");
     log_info("node=%s could not finish joining: its record goes", n->o->id);
     x = txn_new(proposer_keys(ca->o.proposer), sw_now_ns(), proposer_random());
-    if (x == NULL || standing_revoke(ca->o.view, n->n, sw_now_ns(), x) < 0) {
+    if (x == NULL || cert_status_revoke(ca->o.view, n->n, sw_now_ns(), x) < 0) {
         txn_free(x);
         return sw_err_set(err, -ENOMEM, "withdraw a node");
     }
@@ -537,8 +537,8 @@ int ca_verify(const struct view *view, struct sw_rpc_peer *peer, struct sw_err *
                    : sw_err_set(err, SW_E_UNAVAILABLE, "this manager is still joining");
     n = view_node_by_id(view, peer->node_id.b);
     if (n == NULL)
-        return sw_roster_not_member(peer, err);
-    return standing_verify(view, n->n, peer, err);
+        return sw_node_list_not_member(peer, err);
+    return cert_status_verify(view, n->n, peer, err);
 }
 
 int ca_token(const struct view *view, enum sw_role role, char out[SW_TOKEN_CHARS + 1],

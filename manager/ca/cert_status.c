@@ -20,9 +20,9 @@ static const Swarm__V1__RootCa *root_ca(const struct view *v)
 }
 
 /* Borrows from @n. */
-static Swarm__V1__RosterEntry entry_of(const Swarm__V1__Node *n)
+static Swarm__V1__NodeListEntry entry_of(const Swarm__V1__Node *n)
 {
-    Swarm__V1__RosterEntry e = SWARM__V1__ROSTER_ENTRY__INIT;
+    Swarm__V1__NodeListEntry e = SWARM__V1__NODE_LIST_ENTRY__INIT;
 
     e.node_id = n->meta->id;
     if (n->certificate != NULL) {
@@ -46,18 +46,18 @@ static bool is_retired(const Swarm__V1__RootCa *ca, const struct sw_rpc_peer *pe
     return sw_succession_retired(ca->succession, current, peer->issuer, &root);
 }
 
-int standing_verify(const struct view *v, const Swarm__V1__Node *n, struct sw_rpc_peer *peer,
-                    struct sw_err *err)
+int cert_status_verify(const struct view *v, const Swarm__V1__Node *n, struct sw_rpc_peer *peer,
+                       struct sw_err *err)
 {
     const Swarm__V1__NodeCertificate *c = n->certificate;
-    const Swarm__V1__RosterEntry e = entry_of(n);
+    const Swarm__V1__NodeListEntry e = entry_of(n);
 
-    if (sw_roster_verify_entry(&e, peer, err) < 0)
+    if (sw_node_list_verify_entry(&e, peer, err) < 0)
         return err->code;
     if (is_retired(root_ca(v), peer))
         peer->retired = peer->outdated = true;
-    if (peer->retired && (c == NULL || (!sw_roster_holds(peer, &c->static_key) &&
-                                        !sw_roster_holds(peer, &c->next_static_key))))
+    if (peer->retired && (c == NULL || (!sw_node_list_holds(peer, &c->static_key) &&
+                                        !sw_node_list_holds(peer, &c->next_static_key))))
         return sw_err_set(
             err, SW_E_PERMISSION,
             "the root that issued this certificate was replaced, and its key is unknown");
@@ -69,13 +69,13 @@ int standing_verify(const struct view *v, const Swarm__V1__Node *n, struct sw_rp
     return 0;
 }
 
-int standing_note_use(const struct view *v, Swarm__V1__NodeCertificate *c,
-                      const struct sw_rpc_peer *peer)
+int cert_status_note_use(const struct view *v, Swarm__V1__NodeCertificate *c,
+                         const struct sw_rpc_peer *peer)
 {
     const Swarm__V1__RootCa *ca = root_ca(v);
 
     c->serial = SW_MAX(c->serial, peer->serial);
-    if (!sw_roster_holds(peer, &c->static_key)) {
+    if (!sw_node_list_holds(peer, &c->static_key)) {
         c->ended_serial = c->serial;
         if (pb_set_bytes(&c->static_key, peer->static_key, SW_KEY_BYTES) < 0 ||
             pb_set_bytes(&c->next_static_key, NULL, 0) < 0)
@@ -87,7 +87,7 @@ int standing_note_use(const struct view *v, Swarm__V1__NodeCertificate *c,
     return 0;
 }
 
-bool standing_must_renew(const struct view *v, const Swarm__V1__Node *n)
+bool cert_status_must_renew(const struct view *v, const Swarm__V1__Node *n)
 {
     const Swarm__V1__RootCa *ca = root_ca(v);
 
@@ -119,7 +119,8 @@ static int add_copy(size_t *n, void *array, const void *msg)
     return -ENOMEM;
 }
 
-int standing_revoke(const struct view *v, const Swarm__V1__Node *n, int64_t now_ns, struct txn *x)
+int cert_status_revoke(const struct view *v, const Swarm__V1__Node *n, int64_t now_ns,
+                       struct txn *x)
 {
     Swarm__V1__RemovedNode gone = SWARM__V1__REMOVED_NODE__INIT;
     const Swarm__V1__Cluster *cluster = view_cluster(v);
@@ -148,9 +149,9 @@ static int add_bytes(size_t *n, ProtobufCBinaryData **list, const ProtobufCBinar
     return pb_set_bytes(&p[(*n)++], bytes->data, bytes->len);
 }
 
-Swarm__V1__Roster *standing_roster(const struct view *v, bool managers)
+Swarm__V1__NodeList *cert_status_node_list(const struct view *v, bool managers)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Roster *r = pb_new(&swarm__v1__roster__descriptor);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeList *r = pb_new(&swarm__v1__node_list__descriptor);
     const Swarm__V1__Cluster *c = view_cluster(v);
 
     if (r == NULL)
@@ -158,7 +159,7 @@ Swarm__V1__Roster *standing_roster(const struct view *v, bool managers)
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
         const Swarm__V1__Node *n = view_as_node(sw_list_entry(l, struct view_object, link))->n;
-        const Swarm__V1__RosterEntry e = entry_of(n);
+        const Swarm__V1__NodeListEntry e = entry_of(n);
 
         if ((!managers || n->role == SWARM__V1__NODE_ROLE__MANAGER) &&
             add_copy(&r->n_nodes, &r->nodes, &e) < 0)
@@ -171,8 +172,8 @@ Swarm__V1__Roster *standing_roster(const struct view *v, bool managers)
     return sw_steal(r);
 }
 
-int standing_roots(const struct view *v, size_t *n, ProtobufCBinaryData **roots,
-                   ProtobufCBinaryData *succession)
+int cert_status_roots(const struct view *v, size_t *n, ProtobufCBinaryData **roots,
+                      ProtobufCBinaryData *succession)
 {
     const Swarm__V1__RootCa *ca = root_ca(v);
 

@@ -14,25 +14,26 @@
 #include "manager/view/txn.h"
 #include "swarm/v1/identity.pb-c.h"
 
-/** standing_verify() - judge @peer, whose node @n is; it may be lowered or marked as retired.
+/** cert_status_verify() - judge @peer, whose node @n is; it may be lowered or marked as retired.
  * Return: 0; SW_E_PERMISSION with the reason. */
-int standing_verify(const struct view *v, const Swarm__V1__Node *n, struct sw_rpc_peer *peer,
-                    struct sw_err *err);
-/** standing_note_use() - @peer, which passed standing_verify(), has used its certificate.
+int cert_status_verify(const struct view *v, const Swarm__V1__Node *n, struct sw_rpc_peer *peer,
+                       struct sw_err *err);
+/** cert_status_note_use() - @peer, which passed cert_status_verify(), has used its certificate.
  * @c->public_key is left to the writer of the overlay's keys, which it signs. Return: 0, -ENOMEM. */
-int standing_note_use(const struct view *v, Swarm__V1__NodeCertificate *c,
-                      const struct sw_rpc_peer *peer);
-/** standing_must_renew() - is it time for @n to get a certificate of the root that issues? */
-bool standing_must_renew(const struct view *v, const Swarm__V1__Node *n);
-/** standing_revoke() - @n is removed in @x. If it ever had a manager's certificate it is listed
+int cert_status_note_use(const struct view *v, Swarm__V1__NodeCertificate *c,
+                         const struct sw_rpc_peer *peer);
+/** cert_status_must_renew() - is it time for @n to get a certificate of the root that issues? */
+bool cert_status_must_renew(const struct view *v, const Swarm__V1__Node *n);
+/** cert_status_revoke() - @n is removed in @x. If it ever had a manager's certificate it is listed
  * until that expires: managers are heard even by nodes that don't know them. Return: 0, -ENOMEM. */
-int standing_revoke(const struct view *v, const Swarm__V1__Node *n, int64_t now_ns, struct txn *x);
+int cert_status_revoke(const struct view *v, const Swarm__V1__Node *n, int64_t now_ns,
+                       struct txn *x);
 
-/** standing_roster() - all nodes, or only the @managers.
+/** cert_status_node_list() - all nodes, or only the @managers.
  * Return: returned, pb_free(); NULL when memory is gone. */
-Swarm__V1__Roster *standing_roster(const struct view *v, bool managers);
-/** standing_roots() - fill a message's fields with what nodes are to trust. Return: 0, -ENOMEM. */
-int standing_roots(const struct view *v, size_t *n, ProtobufCBinaryData **roots,
-                   ProtobufCBinaryData *succession);
+Swarm__V1__NodeList *cert_status_node_list(const struct view *v, bool managers);
+/** cert_status_roots() - fill a message's fields with what nodes are to trust. Return: 0, -ENOMEM. */
+int cert_status_roots(const struct view *v, size_t *n, ProtobufCBinaryData **roots,
+                      ProtobufCBinaryData *succession);
 
 #endif

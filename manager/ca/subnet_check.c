@@ -15,7 +15,7 @@ static const Swarm__V1__Network *ingress_of(const struct view *v)
     return NULL;
 }
 
-int site_check(const struct view *v, const Swarm__V1__NodeDescription *d, struct sw_err *err)
+int subnet_check(const struct view *v, const Swarm__V1__NodeDescription *d, struct sw_err *err)
 {
     const Swarm__V1__Network *n = ingress_of(v);
 

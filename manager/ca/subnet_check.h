@@ -7,13 +7,13 @@
 #include "manager/view/view.h"
 
 /**
- * site_check() - the ingress network lies on every node: it must hide none of its neighbours
+ * subnet_check() - the ingress network lies on every node: it must hide none of its neighbours
  * @d: of the node that wants to join; NULL is fine
  *
  * A wider route, as that of a whole company, does no harm: the ingress network's own comes first.
  *
  * Return: 0; SW_E_CONFLICT naming both networks.
  */
-int site_check(const struct view *v, const Swarm__V1__NodeDescription *d, struct sw_err *err);
+int subnet_check(const struct view *v, const Swarm__V1__NodeDescription *d, struct sw_err *err);
 
 #endif

@@ -218,19 +218,20 @@ static int check_unused(struct control *c, const struct view_object *o, struct s
     return 0;
 }
 
-static int check_guests(struct control *c, const struct view_object *o, struct sw_err *err)
+static int check_standalone_endpoints(struct control *c, const struct view_object *o,
+                                      struct sw_err *err)
 {
     sw_list_each(l, view_list(c->view, VIEW_NODE))
     {
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
 
-        for (size_t i = 0; i < n->n_guests; i++)
-            if (n->guests[i]->network == o->key)
+        for (size_t i = 0; i < n->n_standalone_endpoints; i++)
+            if (n->standalone_endpoints[i]->network == o->key)
                 return sw_err_set(
                     err, SW_E_PRECONDITION,
                     "rpc error: code = FailedPrecondition desc = network %s is in use "
                     "by container %.12s",
-                    o->id, n->guests[i]->container_id);
+                    o->id, n->standalone_endpoints[i]->container_id);
     }
     return 0;
 }
@@ -248,7 +249,7 @@ static int remove_make(struct control *c, void *op, const struct view_object *o,
                           o->name, o->id);
     r = check_unused(c, o, err);
     if (r == 0)
-        r = check_guests(c, o, err);
+        r = check_standalone_endpoints(c, o, err);
     if (r == 0)
         txn_delete(x, VIEW_NETWORK, o->msg);
     return r;

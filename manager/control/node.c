@@ -154,7 +154,7 @@ static int drop(struct control *c, void *op, const struct view_object *o, struct
 {
     (void)op;
     if (orphan_tasks(x, view_as_node(o)) < 0 ||
-        standing_revoke(c->view, o->msg, sw_now_ns(), x) < 0)
+        cert_status_revoke(c->view, o->msg, sw_now_ns(), x) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
     txn_delete(x, VIEW_NODE, o->msg);
     return 0;

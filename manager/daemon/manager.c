@@ -115,9 +115,9 @@ static int managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out)
     return manager_list_managers(arg, n, out);
 }
 
-static Swarm__V1__Roster *roster(void *arg)
+static Swarm__V1__NodeList *node_list(void *arg)
 {
-    return standing_roster(((struct manager *)arg)->view, true);
+    return cert_status_node_list(((struct manager *)arg)->view, true);
 }
 
 static int data_key(void *arg, Swarm__V1__RaftJoinReply *reply)
@@ -148,7 +148,7 @@ static void on_store_fatal(void *arg, const struct sw_err *err)
 
 static void on_described(void *arg)
 {
-    turns_look(((struct manager *)arg)->turns);
+    pull_queue_review(((struct manager *)arg)->pull_queue);
 }
 
 static int build_core(struct manager *m, struct sw_err *err)
@@ -162,14 +162,14 @@ static int build_core(struct manager *m, struct sw_err *err)
     struct roles_options r = { .loop = m->loop,
                                .identity = identity,
                                .managers = managers,
-                               .roster = roster,
+                               .node_list = node_list,
                                .data_key = data_key,
                                .arg = m };
-    struct rally_options y = { .loop = m->loop,
-                               .identity = identity,
-                               .has_session = has_session,
-                               .managers = managers,
-                               .arg = m };
+    struct leader_announce_options y = { .loop = m->loop,
+                                         .identity = identity,
+                                         .has_session = has_session,
+                                         .managers = managers,
+                                         .arg = m };
     struct ca_options c = {
         .is_leader = is_leader, .managers = managers, .forward = ca_forward, .arg = m
     };
@@ -182,13 +182,14 @@ static int build_core(struct manager *m, struct sw_err *err)
         return err->code;
     d.view = r.view = y.view = c.view = m->control.view = m->view;
     d.proposer = r.proposer = c.proposer = m->control.proposer = m->proposer;
-    m->control.prepare_lock = manager_lock_prepare;
+    m->control.prepare_lock = manager_autolock_prepare;
     m->control.arg = m;
     if (dispatcher_new(&m->dispatcher, &d, err) < 0 ||
-        turns_new(&m->turns, m->loop, m->view, m->dispatcher, err) < 0 ||
+        pull_queue_new(&m->pull_queue, m->loop, m->view, m->dispatcher, err) < 0 ||
         driver_new(&m->driver, m->loop, m->view, m->proposer, err) < 0 ||
-        roles_new(&m->roles, &r, err) < 0 || rally_new(&m->rally, &y, err) < 0 ||
-        ca_new(&m->ca, &c, err) < 0 || leader_link_new(&m->link, &l, err) < 0)
+        roles_new(&m->roles, &r, err) < 0 ||
+        leader_announce_new(&m->leader_announce, &y, err) < 0 || ca_new(&m->ca, &c, err) < 0 ||
+        leader_link_new(&m->link, &l, err) < 0)
         return err->code;
     return 0;
 }
@@ -208,8 +209,8 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .leader = leader,
                              .self = self,
                              .node_conn = node_conn,
-                             .lock = manager_lock_state,
-                             .unlock_key = manager_lock_fetch,
+                             .lock = manager_autolock_state,
+                             .unlock_key = manager_autolock_fetch,
                              .arg = m };
     char path[512];
 
@@ -262,7 +263,7 @@ int manager_new(struct manager **out, uv_loop_t *loop, const struct manager_opti
         sw_free(m); /* the process ends: the rest goes with it */
         return err->code;
     }
-    (void)manager_lock_open(m, NULL, &later); /* a setup that needs them tells what is wrong */
+    (void)manager_autolock_open(m, NULL, &later); /* a setup that needs them tells what is wrong */
     *out = m;
     return 0;
 }
@@ -290,8 +291,8 @@ void manager_stop(struct manager *m)
     sw_timer_fini(&m->retired);
     sw_timer_fini(&m->keys.timer);
     roles_stop(m->roles);
-    rally_free(m->rally);
-    m->rally = NULL;
+    leader_announce_free(m->leader_announce);
+    m->leader_announce = NULL;
     driver_stop(m->driver);
     dispatcher_stop(m->dispatcher);
     visualizer_free(m->visualizer);
@@ -299,8 +300,8 @@ void manager_stop(struct manager *m)
     sw_rpc_server_free(m->server);
     sw_rpc_server_free(m->local);
     m->server = m->local = NULL;
-    turns_free(m->turns);
-    m->turns = NULL;
+    pull_queue_free(m->pull_queue);
+    m->pull_queue = NULL;
     api_stop(m->api);
     http_server_close(m->http, NULL, NULL);
     leader_link_free(m->link);

@@ -13,7 +13,7 @@
 
 #define ANSWER_MS 2 /* for an answer to leave this process */
 
-int manager_lock_open(struct manager *m, const uint8_t *key, struct sw_err *err)
+int manager_autolock_open(struct manager *m, const uint8_t *key, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ManagerFile *file = NULL;
     int r;
@@ -28,7 +28,7 @@ int manager_lock_open(struct manager *m, const uint8_t *key, struct sw_err *err)
     return r;
 }
 
-int manager_lock_first(struct manager *m, struct sw_err *err)
+int manager_autolock_first(struct manager *m, struct sw_err *err)
 {
     Swarm__V1__UnlockKey lock = SWARM__V1__UNLOCK_KEY__INIT;
     uint8_t key[SW_UNLOCK_KEY_BYTES];
@@ -52,7 +52,7 @@ void manager_on_unlock(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     if (r == 0 && given->key.len != SW_UNLOCK_KEY_BYTES)
         r = sw_err_set(&err, SW_E_INVALID, "invalid key string");
     if (r == 0) {
-        r = manager_lock_open(m, given->key.data, &err);
+        r = manager_autolock_open(m, given->key.data, &err);
         sw_wipe(given->key.data, given->key.len);
     }
     if (r < 0) {
@@ -64,7 +64,7 @@ void manager_on_unlock(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     manager_reply_status(m, s);
 }
 
-int manager_lock_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *st)
+int manager_autolock_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *st)
 {
     const Swarm__V1__ManagerSecrets *s = m->keys.secrets;
     const Swarm__V1__UnlockKey *shown;
@@ -78,7 +78,7 @@ int manager_lock_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *
     return pb_set_bytes(&st->identity_key, s->identity_key.data, s->identity_key.len);
 }
 
-enum api_lock manager_lock_state(void *arg)
+enum api_lock manager_autolock_state(void *arg)
 {
     const struct manager *m = arg;
     const Swarm__V1__Keyring *ring;
@@ -92,8 +92,8 @@ enum api_lock manager_lock_state(void *arg)
                : API_UNLOCKED;
 }
 
-int manager_lock_fetch(void *arg, bool in_force, char out[SW_UNLOCK_KEY_CHARS + 1],
-                       struct sw_err *err)
+int manager_autolock_fetch(void *arg, bool in_force, char out[SW_UNLOCK_KEY_CHARS + 1],
+                           struct sw_err *err)
 {
     struct manager *m = arg;
     const Swarm__V1__UnlockKey *k;
@@ -110,7 +110,7 @@ int manager_lock_fetch(void *arg, bool in_force, char out[SW_UNLOCK_KEY_CHARS + 
     return 0;
 }
 
-int manager_lock_prepare(void *arg, uint64_t *generation, struct sw_err *err)
+int manager_autolock_prepare(void *arg, uint64_t *generation, struct sw_err *err)
 {
     struct manager *m = arg;
 

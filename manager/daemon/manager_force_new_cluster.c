@@ -19,14 +19,15 @@
 #include "manager/daemon/manager_priv.h"
 
 #define LOST_MIN 1000000
-#define RALLY_NS (20 * SW_NS_PER_S) /* for workers to hear where this manager is (leader/rally.h) */
+#define ANNOUNCE_NS                                                                                \
+    (20 * SW_NS_PER_S) /* for workers to hear where this manager is (leader/rally.h) */
 
 uint64_t manager_lost_numbers(const struct manager *m)
 {
     return LOST_MIN + (uint64_t)SW_MAX((sw_now_ns() - view_time(m->view)) / SW_NS_PER_MS, 0);
 }
 
-int manager_recover_alone(struct manager *m, struct sw_err *err)
+int manager_force_new_cluster(struct manager *m, struct sw_err *err)
 {
     struct sw_err ignored;
     char dir[512];
@@ -111,6 +112,6 @@ void manager_drop_others(struct manager *m)
     if (!m->file->alone || m->dropping)
         return;
     proposer_claim(m->proposer, view_next_key(m->view) + manager_lost_numbers(m));
-    dispatcher_wait_longer(m->dispatcher, RALLY_NS);
+    dispatcher_wait_longer(m->dispatcher, ANNOUNCE_NS);
     drop_next(m);
 }

@@ -54,7 +54,7 @@ static bool is_taken(const struct view *view, const Swarm__V1__ManagerFile *file
 int manager_members_verify(const struct view *view, const Swarm__V1__ManagerFile *file,
                            bool current, struct sw_rpc_peer *peer, struct sw_err *err)
 {
-    int r = sw_roster_verify(file != NULL ? file->managers : NULL, peer, err);
+    int r = sw_node_list_verify(file != NULL ? file->managers : NULL, peer, err);
 
     if (r < 0)
         return r;
@@ -62,10 +62,10 @@ int manager_members_verify(const struct view *view, const Swarm__V1__ManagerFile
         return ca_verify(view, peer, err);
     if (is_news(view, file, peer) ||
         (!current &&
-         (r != SW_ROSTER_UNLISTED || manager_members_listed(file, &peer->node_id) != 0)))
+         (r != SW_NODE_LIST_UNLISTED || manager_members_listed(file, &peer->node_id) != 0)))
         return 0;
     if (!current && file->managers != NULL && view_time(view) <= (int64_t)file->members_ns)
-        return sw_roster_not_member(peer, err);
+        return sw_node_list_not_member(peer, err);
     return ca_verify(view, peer, err);
 }
 
@@ -84,7 +84,7 @@ int manager_members_may_admit(const Swarm__V1__ManagerSetup *setup, const struct
 {
     struct sw_rpc_peer now = *peer;
 
-    if (sw_roster_verify(setup->revoked, &now, err) < 0 ||
+    if (sw_node_list_verify(setup->revoked, &now, err) < 0 ||
         (reply->managers == NULL && setup->feature_level > SW_LEVEL_FIRST))
         return sw_err_set(err, SW_E_UNAVAILABLE, "%s is no manager any more", peer->address);
     return 0;

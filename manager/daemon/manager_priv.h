@@ -66,11 +66,11 @@ struct manager {
     struct raft_peers *peers;
     struct control control;
     struct dispatcher *dispatcher;
-    struct turns *turns;
+    struct pull_queue *pull_queue;
     size_t located; /* questions where an image is */
     struct driver *driver;
     struct roles *roles;
-    struct rally *rally;
+    struct leader_announce *leader_announce;
     struct ca *ca;
     struct leader_link *link;
     struct api *api;
@@ -109,8 +109,8 @@ struct manager {
 };
 
 /* manager_force_new_cluster.c */
-/* manager_recover_alone() - before Raft is opened: this one is the only member from now on. */
-int manager_recover_alone(struct manager *m, struct sw_err *err);
+/* manager_force_new_cluster() - before Raft is opened: this one is the only member from now on. */
+int manager_force_new_cluster(struct manager *m, struct sw_err *err);
 /* manager_drop_others() - this manager leads: if it was made the only one, others are forgotten. */
 void manager_drop_others(struct manager *m);
 /* manager_is_clearing() - that is still to be done, before anything else. */
@@ -152,19 +152,19 @@ const ProtobufCMessage *manager_keys_preface(void *arg, uint64_t member, uint64_
 int manager_keys_on_preface(void *arg, const uint8_t *bytes, size_t len, struct sw_err *err);
 
 /* manager_autolock.c */
-/* manager_lock_open() - read the keys from the disk, unless that is done. @key: the unlock key, or
+/* manager_autolock_open() - read the keys from the disk, unless that is done. @key: the unlock key, or
  * NULL. Return: as manager_file_load() and vault_get(). */
-int manager_lock_open(struct manager *m, const uint8_t *key, struct sw_err *err);
-/* manager_lock_first() - manager_keys_make() for init --autolock. There is nothing to lose yet, so
+int manager_autolock_open(struct manager *m, const uint8_t *key, struct sw_err *err);
+/* manager_autolock_first() - manager_keys_make() for init --autolock. There is nothing to lose yet, so
  * it locks before the key was shown: no key is ever on the disk in the clear. */
-int manager_lock_first(struct manager *m, struct sw_err *err);
-int manager_lock_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *st);
+int manager_autolock_first(struct manager *m, struct sw_err *err);
+int manager_autolock_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *st);
 void manager_on_unlock(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 /* For api_options and struct control. */
-enum api_lock manager_lock_state(void *arg);
-int manager_lock_fetch(void *arg, bool in_force, char out[SW_UNLOCK_KEY_CHARS + 1],
-                       struct sw_err *err);
-int manager_lock_prepare(void *arg, uint64_t *generation, struct sw_err *err);
+enum api_lock manager_autolock_state(void *arg);
+int manager_autolock_fetch(void *arg, bool in_force, char out[SW_UNLOCK_KEY_CHARS + 1],
+                           struct sw_err *err);
+int manager_autolock_prepare(void *arg, uint64_t *generation, struct sw_err *err);
 
 /* manager_status.c */
 bool manager_votes(const struct manager *m);

@@ -33,12 +33,12 @@ static void on_leader(void *arg, bool is_leader, uint64_t term)
         dispatcher_start(m->dispatcher);
         driver_start(m->driver);
         roles_start(m->roles, m->consensus);
-        rally_start(m->rally);
+        leader_announce_start(m->leader_announce);
         manager_drop_others(m);
         api_leader_found(m->api);
     } else {
-        if (m->rally != NULL)
-            rally_stop(m->rally);
+        if (m->leader_announce != NULL)
+            leader_announce_stop(m->leader_announce);
         roles_stop(m->roles);
         driver_stop(m->driver);
         dispatcher_stop(m->dispatcher);
@@ -120,15 +120,15 @@ int manager_list_managers(const struct manager *m, size_t *n, Swarm__V1__Manager
  * the leader has been heard, and the leader is only heard when its node is known as a member. */
 static void keep_members(struct manager *m)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Roster *roster = standing_roster(m->view, true);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeList *node_list = cert_status_node_list(m->view, true);
     Swarm__V1__ManagerPeer **list = NULL;
     struct sw_err err;
     size_t n = 0;
     bool same;
 
-    if (m->file == NULL || roster == NULL || manager_list_managers(m, &n, &list) < 0)
+    if (m->file == NULL || node_list == NULL || manager_list_managers(m, &n, &list) < 0)
         return;
-    same = n == m->file->n_members && pb_equal(roster, m->file->managers);
+    same = n == m->file->n_members && pb_equal(node_list, m->file->managers);
     for (size_t i = 0; i < n; i++) {
         list[i]->leader = false; /* changes too often to be kept */
         same = same && pb_equal(list[i], m->file->members[i]);
@@ -145,7 +145,7 @@ static void keep_members(struct manager *m)
     m->file->members = list;
     m->file->n_members = n;
     pb_free(m->file->managers);
-    m->file->managers = sw_steal(roster);
+    m->file->managers = sw_steal(node_list);
     m->file->members_ns = (uint64_t)view_time(m->view);
     if (manager_file_save(m->state_dir, m->file, &err) < 0)
         log_error("%s", err.msg);

@@ -43,13 +43,13 @@ static void on_api(struct sw_rpc_stream *s, void *arg)
     sw_rpc_stream_fail(s, &err);
 }
 
-static void on_image_turn(struct sw_rpc_stream *s, void *arg)
+static void on_pull_slot(struct sw_rpc_stream *s, void *arg)
 {
     const struct manager *m = arg;
     struct sw_err err;
 
     if (m->leading) {
-        turns_on_open(s, m->turns);
+        pull_queue_on_open(s, m->pull_queue);
         return;
     }
     (void)sw_err_set(&err, SW_E_NO_LEADER, "this manager does not lead");
@@ -172,7 +172,7 @@ static void fill_methods(struct manager *m)
         { SWARM__V1__METHOD__METHOD_LOCATE_IMAGE, "image.locate", SW_RPC_MEMBER, 0, NULL,
           on_locate_image, m },
         { SWARM__V1__METHOD__METHOD_CONTENT, "content", SW_RPC_MEMBER, 0, NULL, on_content, m },
-        { SWARM__V1__METHOD__METHOD_IMAGE_TURN, "image.turn", SW_RPC_MEMBER, 0, on_image_turn, NULL,
+        { SWARM__V1__METHOD__METHOD_IMAGE_TURN, "image.turn", SW_RPC_MEMBER, 0, on_pull_slot, NULL,
           m },
         { SWARM__V1__METHOD__METHOD_RAFT, "raft", SW_RPC_MANAGER | SW_RPC_OUTDATED,
           SW_BIT(SW_RPC_RAFT), on_raft, NULL, m },

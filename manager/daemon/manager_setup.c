@@ -208,7 +208,7 @@ static int bootstrap(struct manager *m, struct sw_err *err)
     do
         sw_random(&m->file->raft_id, sizeof(m->file->raft_id));
     while (m->file->raft_id == 0);
-    r = m->setup->bootstrap->spec->autolock ? manager_lock_first(m, err)
+    r = m->setup->bootstrap->spec->autolock ? manager_autolock_first(m, err)
                                             : manager_keys_make(m, NULL, err);
     if (r < 0)
         return r;
@@ -395,7 +395,7 @@ static int reopen(struct manager *m, struct sw_err *err)
         m->setup->n_managers > 0)
         return join(m, err); /* promoted, and its last try to join broke off */
     if (r == 0)
-        r = manager_lock_open(m, NULL, err);
+        r = manager_autolock_open(m, NULL, err);
     if (r == 0 && m->setup->listen_addr[0] != '\0' &&
         pb_set_string(&m->file->listen_addr, m->setup->listen_addr) < 0)
         r = sw_err_set(err, -ENOMEM, "open the manager");
@@ -413,7 +413,7 @@ static int reopen(struct manager *m, struct sw_err *err)
     if (r == 0)
         r = manager_serve(m, err);
     if (r == 0 && m->setup->mode == SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW)
-        r = manager_recover_alone(m, err);
+        r = manager_force_new_cluster(m, err);
     if (r == 0)
         r = manager_raft_open(m, err);
     return r;

@@ -35,7 +35,7 @@ static int fill_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *s
     }
     if (m->state == MANAGER_FAILED && pb_set_string(&s->failure, m->setup_err.msg) < 0)
         return -ENOMEM;
-    if (manager_lock_status(m, s) < 0)
+    if (manager_autolock_status(m, s) < 0)
         return -ENOMEM;
     return pb_set_string(&s->leader_addr, m->leader_addr);
 }
@@ -62,7 +62,7 @@ void manager_on_status(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     (void)bytes;
     (void)len;
     if (m->state == MANAGER_WAITING && !m->keys.locked) /* the file may have been put back */
-        (void)manager_lock_open(m, NULL, &later);
+        (void)manager_autolock_open(m, NULL, &later);
     manager_reply_status(m, s);
 }
 

@@ -111,32 +111,32 @@ static bool is_down(const Swarm__V1__Node *n)
 }
 
 /* Their addresses, or what they are called. */
-static bool guests_differ(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
+static bool standalone_endpoints_differ(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
 {
     const Swarm__V1__NodeDescription *x = a != NULL ? a->description : NULL;
     const Swarm__V1__NodeDescription *y = b != NULL ? b->description : NULL;
-    size_t n = a != NULL ? a->n_guests : 0;
+    size_t n = a != NULL ? a->n_standalone_endpoints : 0;
 
-    if (n != (b != NULL ? b->n_guests : 0))
+    if (n != (b != NULL ? b->n_standalone_endpoints : 0))
         return true;
     for (size_t i = 0; i < n; i++) {
-        if (!pb_equal(a->guests[i], b->guests[i]))
+        if (!pb_equal(a->standalone_endpoints[i], b->standalone_endpoints[i]))
             return true;
     }
-    if (n == 0 || x == NULL || y == NULL || x->n_guests != y->n_guests)
+    if (n == 0 || x == NULL || y == NULL || x->n_standalone_endpoints != y->n_standalone_endpoints)
         return n > 0;
-    for (size_t i = 0; i < x->n_guests; i++) {
-        if (!pb_equal(x->guests[i], y->guests[i]))
+    for (size_t i = 0; i < x->n_standalone_endpoints; i++) {
+        if (!pb_equal(x->standalone_endpoints[i], y->standalone_endpoints[i]))
             return true;
     }
     return false;
 }
 
-static void mark_guests(struct dispatcher *d, const Swarm__V1__Node *n)
+static void mark_standalone_endpoints(struct dispatcher *d, const Swarm__V1__Node *n)
 {
-    for (size_t i = 0; n != NULL && i < n->n_guests; i++)
-        if (n->guests[i]->network != 0)
-            dispatcher_mark_network(d, n->guests[i]->network);
+    for (size_t i = 0; n != NULL && i < n->n_standalone_endpoints; i++)
+        if (n->standalone_endpoints[i]->network != 0)
+            dispatcher_mark_network(d, n->standalone_endpoints[i]->network);
 }
 
 /* What runs on a node serves no more when it is down, and again when it is back. */
@@ -153,11 +153,11 @@ static void mark_networks_of(struct dispatcher *d, uint64_t node)
         for (size_t i = 0; tables_task_serves(t) && i < t->n_networks; i++)
             dispatcher_mark_network(d, t->networks[i]->network);
     }
-    mark_guests(d, n->n);
+    mark_standalone_endpoints(d, n->n);
 }
 
-static bool standing_differs(const Swarm__V1__NodeCertificate *a,
-                             const Swarm__V1__NodeCertificate *b)
+static bool cert_status_differs(const Swarm__V1__NodeCertificate *a,
+                                const Swarm__V1__NodeCertificate *b)
 {
     return a != NULL && b != NULL &&
            (a->ended_serial != b->ended_serial || a->min_serial != b->min_serial);
@@ -166,7 +166,7 @@ static bool standing_differs(const Swarm__V1__NodeCertificate *a,
 static bool node_keys_differ(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
 {
     if (a == NULL || b == NULL || a->n_data_keys != b->n_data_keys ||
-        standing_differs(a->certificate, b->certificate))
+        cert_status_differs(a->certificate, b->certificate))
         return true;
     for (size_t i = 0; i < a->n_data_keys; i++) {
         if (!pb_equal(a->data_keys[i], b->data_keys[i]))
@@ -197,11 +197,11 @@ static void node_changed(struct dispatcher *d, uint64_t key, const Swarm__V1__No
 {
     if (after == NULL)
         forget_node(d, key);
-    if (guests_differ(before, after)) {
-        mark_guests(d, before);
-        mark_guests(d, after);
+    if (standalone_endpoints_differ(before, after)) {
+        mark_standalone_endpoints(d, before);
+        mark_standalone_endpoints(d, after);
     }
-    if (node_info_differs(before, after) || guests_differ(before, after)) {
+    if (node_info_differs(before, after) || standalone_endpoints_differ(before, after)) {
         struct session *s = sw_map_get(&d->by_node, key);
 
         if (s != NULL)
@@ -428,7 +428,7 @@ void dispatcher_on_session(struct sw_rpc_stream *stream, void *arg)
         refuse_not_leader(d, stream);
         return;
     }
-    if (n != NULL && standing_verify(d->view, n->n, &peer, &err) < 0) {
+    if (n != NULL && cert_status_verify(d->view, n->n, &peer, &err) < 0) {
         sw_rpc_stream_fail(stream, &err);
         return;
     }

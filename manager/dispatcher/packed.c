@@ -79,9 +79,9 @@ int packed_keys(struct packed *p, const struct view *v, struct sw_buf *out)
 
         if (down != NULL) {
             down->data_plane = tables_keys(v);
-            down->roster = standing_roster(v, false);
+            down->node_list = cert_status_node_list(v, false);
         }
-        if (down == NULL || down->data_plane == NULL || down->roster == NULL ||
+        if (down == NULL || down->data_plane == NULL || down->node_list == NULL ||
             pb_pack(down, &p->keys) < 0) {
             sw_buf_fini(&p->keys);
             return -ENOMEM;

@@ -2,7 +2,7 @@
  * register.c - what the dispatcher writes about a node: that it is there, what it is, that it is
  * gone. A write that lost a race (the node changed meanwhile) is tried again from the new state.
  *
- * A worker's description is written once in PACE_NS, and sooner only with a new session or when
+ * A worker's description is written once in WRITE_LIMIT_NS, and sooner only with a new session or when
  * somebody waits for it (description_is_awaited()). All its writes together keep the pace of write_limit.h.
  * What comes too soon waits, and is replaced by what comes after it. */
 #include <errno.h>
@@ -20,9 +20,11 @@
 #define PERIOD_MAX_NS (24 * 3600 * SW_NS_PER_S) /* users may write any number */
 
 #define KEYS_BYTES_MAX 4096
-#define BURST_BYTES    (PACE_BYTES + PACE_BYTES / 4) /* a whole description, and what comes with it */
-#define BURST_WHOLE    (9 * PACE_BYTES) /* without patches, each small change costs as much */
-#define RENEWAL_BYTES  (PACE_BYTES / 2) /* one in 5 s, which is how often a refused node asks */
+#define BURST_BYTES                                                                                \
+    (WRITE_LIMIT_BYTES + WRITE_LIMIT_BYTES / 4) /* a whole description, and what comes with it */
+#define BURST_WHOLE (9 * WRITE_LIMIT_BYTES) /* without patches, each small change costs as much */
+#define RENEWAL_BYTES                                                                              \
+    (WRITE_LIMIT_BYTES / 2) /* one in 5 s, which is how often a refused node asks */
 #define RENEWALS_BURST 30
 
 int64_t register_heartbeat_ms(const struct dispatcher *d)
@@ -85,7 +87,7 @@ static int set_certificate(const struct session *s, Swarm__V1__Node *n)
     if (s->request->n_data_keys > 0 &&
         pb_set_bytes(&n->certificate->public_key, s->peer.public_key, SW_KEY_BYTES) < 0)
         return -ENOMEM;
-    return standing_note_use(s->d->view, n->certificate, &s->peer);
+    return cert_status_note_use(s->d->view, n->certificate, &s->peer);
 }
 
 static int fill(struct session *s, Swarm__V1__Node *n)
@@ -143,7 +145,7 @@ static void on_registered(void *arg, uint64_t index, const struct sw_err *err)
         return;
     }
     if (s->describing)
-        s->describe_ns = sw_mono_ns() + PACE_NS;
+        s->describe_ns = sw_mono_ns() + WRITE_LIMIT_NS;
     if (current)
         registered(s);
     register_node(s); /* something newer may have come in meanwhile */
@@ -234,7 +236,7 @@ static bool may_write(const struct session *s, const Swarm__V1__Node *was,
 
     return !is_worker(was) || was->status == NULL || was->status->state != now->status->state ||
            ended_serial(was) != ended_serial(now) ||
-           pace_allows(&s->writes, bytes, whole ? BURST_WHOLE : BURST_BYTES);
+           write_limit_allows(&s->writes, bytes, whole ? BURST_WHOLE : BURST_BYTES);
 }
 
 /* The level rises when an image comes or goes, or a node has written what patches would have spared:
@@ -244,7 +246,7 @@ static int propose(struct session *s, const Swarm__V1__Node *was, Swarm__V1__Nod
 {
     struct txn *x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
     bool used = (s->up && !description_same_images(was->description, now->description)) ||
-                (is_worker(was) && !pace_allows(&s->writes, bytes, 4 * PACE_BYTES));
+                (is_worker(was) && !write_limit_allows(&s->writes, bytes, 4 * WRITE_LIMIT_BYTES));
     struct sw_err not_yet;
 
     if (x == NULL) {
@@ -254,7 +256,7 @@ static int propose(struct session *s, const Swarm__V1__Node *was, Swarm__V1__Nod
     if (used && level_of_cluster(s->d->view) < SW_LEVEL_NAMES)
         (void)level_use(s->d->view, &names_feature, x, &not_yet);
     if (is_worker(was))
-        pace_charge(&s->writes, bytes);
+        write_limit_charge(&s->writes, bytes);
     txn_update(x, VIEW_NODE, now);
     s->sent = sw_steal(s->request);
     s->writing = true;
@@ -270,7 +272,7 @@ static int write_node(struct session *s, const Swarm__V1__Node *was, struct sw_e
     SW_CLEANUP(pb_free_ptr) Swarm__V1__Node *now = NULL;
     size_t bytes;
 
-    if (standing_verify(s->d->view, was, &s->peer, err) < 0)
+    if (cert_status_verify(s->d->view, was, &s->peer, err) < 0)
         return err->code;
     if (s->request == NULL)
         s->request = pb_new(&swarm__v1__session_request__descriptor);
@@ -317,9 +319,9 @@ int dispatcher_admit_renewal(struct dispatcher *d, const struct sw_id *node, str
 
     if (s == NULL) /* the CA has the words for it */
         return 0;
-    if (!pace_allows(&s->renewals, RENEWAL_BYTES, RENEWALS_BURST * RENEWAL_BYTES))
+    if (!write_limit_allows(&s->renewals, RENEWAL_BYTES, RENEWALS_BURST * RENEWAL_BYTES))
         return sw_err_set(err, SW_E_EXHAUSTED, "this node asks for certificates too often");
-    pace_charge(&s->renewals, RENEWAL_BYTES);
+    write_limit_charge(&s->renewals, RENEWAL_BYTES);
     return 0;
 }
 

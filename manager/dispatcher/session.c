@@ -185,8 +185,10 @@ static int fill_info(struct session *s, struct view_node *n, Swarm__V1__SessionD
     i->availability = n->n->spec != NULL ? n->n->spec->availability : 0;
     i->heartbeat_ms = (uint64_t)register_heartbeat_ms(s->d);
     i->min_serial = n->n->certificate != NULL ? n->n->certificate->min_serial : 0;
-    for (size_t k = 0; k < n->n->n_guests; k++) {
-        void *copy = n->n->guests[k]->addr == 0 ? pb_clone(n->n->guests[k]) : NULL;
+    for (size_t k = 0; k < n->n->n_standalone_endpoints; k++) {
+        void *copy = n->n->standalone_endpoints[k]->addr == 0
+                         ? pb_clone(n->n->standalone_endpoints[k])
+                         : NULL;
 
         if (copy != NULL && pb_add(&i->n_refused, &i->refused, copy) < 0) {
             pb_free(copy);
@@ -197,8 +199,8 @@ static int fill_info(struct session *s, struct view_node *n, Swarm__V1__SessionD
         return -ENOMEM;
     if (c != NULL && pb_set_bytes(&i->cluster_id, c->meta->id.data, c->meta->id.len) < 0)
         return -ENOMEM;
-    i->renew = standing_must_renew(s->d->view, n->n);
-    if (standing_roots(s->d->view, &i->n_roots, &i->roots, &i->succession) < 0)
+    i->renew = cert_status_must_renew(s->d->view, n->n);
+    if (cert_status_roots(s->d->view, &i->n_roots, &i->roots, &i->succession) < 0)
         return -ENOMEM;
     return s->d->o.managers(s->d->o.arg, i);
 }

@@ -28,8 +28,8 @@ struct session {
     bool up;                      /* registered: pushes go out */
     bool writing;                 /* a transaction about this node is under way */
     int64_t deadline_ns;          /* monotonic; 0: no lease, the node is down */
-    struct pace writes;           /* of its node object */
-    struct pace renewals;
+    struct write_limit writes;    /* of its node object */
+    struct write_limit renewals;
     int64_t describe_ns; /* monotonic: from then on @said is written though nobody waits for it */
     bool describing;     /* the transaction has a new description */
     bool put_off;        /* @request or @said waits for the pace */

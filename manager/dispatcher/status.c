@@ -19,10 +19,10 @@
 #define PORT_BYTES  128  /* beside its name, and for both families of addresses */
 #define TEXT_BYTES  1024
 #define ID_BYTES    128
-#define BURST_BYTES (8 * PACE_BYTES) /* a new word on each of 1000 tasks, twice */
+#define BURST_BYTES (8 * WRITE_LIMIT_BYTES) /* a new word on each of 1000 tasks, twice */
 
 struct reporter { /* a node */
-    struct pace pace;
+    struct write_limit write_limit;
     bool warned;
 };
 
@@ -190,7 +190,8 @@ static bool is_step(const Swarm__V1__Task *t, const Swarm__V1__TaskStatus *s)
 
 static bool may_go(const Swarm__V1__Task *t, const struct entry *e)
 {
-    return is_step(t, e->status) || pace_allows(&e->by->pace, size_of(e->status), BURST_BYTES);
+    return is_step(t, e->status) ||
+           write_limit_allows(&e->by->write_limit, size_of(e->status), BURST_BYTES);
 }
 
 static void set_held(struct status_queue *q, struct entry *e, bool held)
@@ -217,7 +218,7 @@ static void put_into(struct status_queue *q, struct entry *e, struct txn *x)
     if (copy == NULL)
         return; /* stays for the next batch */
     if (!is_step(t->t, copy))
-        pace_charge(&e->by->pace, size_of(copy));
+        write_limit_charge(&e->by->write_limit, size_of(copy));
     stamp(copy, t->t->status);
     txn_task_status(x, e->task, copy);
     txn_mark(x);

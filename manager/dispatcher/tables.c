@@ -34,8 +34,8 @@ bool tables_node_takes_part(const struct view_node *n, const Swarm__V1__Network 
 {
     if (net->spec != NULL && net->spec->ingress)
         return true;
-    for (size_t i = 0; i < n->n->n_guests; i++) {
-        if (n->n->guests[i]->network == net->meta->key)
+    for (size_t i = 0; i < n->n->n_standalone_endpoints; i++) {
+        if (n->n->standalone_endpoints[i]->network == net->meta->key)
             return true;
     }
     sw_list_each(l, &n->tasks)
@@ -184,11 +184,11 @@ static int add_service(Swarm__V1__NetworkTable *tab, const struct view_service *
     return 0;
 }
 
-static const Swarm__V1__NodeGuest *guest_of(const Swarm__V1__Node *n,
-                                            const Swarm__V1__NodeGuestAddr *a)
+static const Swarm__V1__StandaloneEndpoint *
+standalone_of(const Swarm__V1__Node *n, const Swarm__V1__StandaloneEndpointAddr *a)
 {
-    for (size_t i = 0; n->description != NULL && i < n->description->n_guests; i++) {
-        const Swarm__V1__NodeGuest *g = n->description->guests[i];
+    for (size_t i = 0; n->description != NULL && i < n->description->n_standalone_endpoints; i++) {
+        const Swarm__V1__StandaloneEndpoint *g = n->description->standalone_endpoints[i];
 
         if (strcmp(g->container_id, a->container_id) == 0 && strcmp(g->network, a->asked) == 0)
             return g;
@@ -197,13 +197,14 @@ static const Swarm__V1__NodeGuest *guest_of(const Swarm__V1__Node *n,
 }
 
 /* Containers that people run by hand there. */
-static int add_guests(Swarm__V1__NetworkTable *tab, const struct view_node *n)
+static int add_standalone_endpoints(Swarm__V1__NetworkTable *tab, const struct view_node *n)
 {
     bool down = n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
 
-    for (size_t i = 0; i < n->n->n_guests; i++) {
-        const Swarm__V1__NodeGuestAddr *a = n->n->guests[i];
-        const Swarm__V1__NodeGuest *g = a->network == tab->key ? guest_of(n->n, a) : NULL;
+    for (size_t i = 0; i < n->n->n_standalone_endpoints; i++) {
+        const Swarm__V1__StandaloneEndpointAddr *a = n->n->standalone_endpoints[i];
+        const Swarm__V1__StandaloneEndpoint *g =
+            a->network == tab->key ? standalone_of(n->n, a) : NULL;
         Swarm__V1__NetworkEndpoint *e;
 
         if (g == NULL)
@@ -289,7 +290,7 @@ Swarm__V1__NetworkTable *tables_network(const struct view *v, const Swarm__V1__N
     {
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
 
-        if (add_node(tab, n, net) < 0 || add_guests(tab, n) < 0)
+        if (add_node(tab, n, net) < 0 || add_standalone_endpoints(tab, n) < 0)
             goto fail;
     }
     return tab;

@@ -7,16 +7,16 @@
 
 static int64_t time_for(size_t bytes)
 {
-    return (int64_t)SW_MAX(bytes, WRITE_BYTES_MIN) * PACE_NS / (int64_t)PACE_BYTES;
+    return (int64_t)SW_MAX(bytes, WRITE_BYTES_MIN) * WRITE_LIMIT_NS / (int64_t)WRITE_LIMIT_BYTES;
 }
 
-bool pace_allows(const struct pace *p, size_t bytes, size_t burst_bytes)
+bool write_limit_allows(const struct write_limit *p, size_t bytes, size_t burst_bytes)
 {
     return p->full_ns - sw_mono_ns() <=
            time_for(burst_bytes) - time_for(SW_MIN(bytes, burst_bytes));
 }
 
-void pace_charge(struct pace *p, size_t bytes)
+void write_limit_charge(struct write_limit *p, size_t bytes)
 {
     p->full_ns = SW_MAX(p->full_ns, sw_mono_ns()) + time_for(bytes);
 }

@@ -15,12 +15,12 @@
 #define CALL_MS  4000
 
 struct call {
-    struct rally *r;
+    struct leader_announce *r;
     struct sw_rpc_conn *conn; /* NULL: free */
 };
 
-struct rally {
-    struct rally_options o;
+struct leader_announce {
+    struct leader_announce_options o;
     struct sw_timer timer;
     struct call calls[CALLS];
     uint64_t last; /* key of the node that was called last; 0: between rounds */
@@ -48,7 +48,7 @@ static void on_up(struct sw_rpc_conn *conn, void *arg)
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__SessionInfo *info = pb_new(&swarm__v1__session_info__descriptor);
     struct call *c = arg;
-    const struct rally_options *o = &c->r->o;
+    const struct leader_announce_options *o = &c->r->o;
     struct sw_rpc_call call = {
         .method = SWARM__V1__METHOD__METHOD_RALLY, .deadline_ms = CALL_MS, .done = on_told, .arg = c
     };
@@ -75,7 +75,7 @@ static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *ar
     end(c, err);
 }
 
-static bool is_lost(const struct rally *r, const struct view_node *n)
+static bool is_lost(const struct leader_announce *r, const struct view_node *n)
 {
     const struct sw_identity *self = r->o.identity(r->o.arg);
 
@@ -85,7 +85,7 @@ static bool is_lost(const struct rally *r, const struct view_node *n)
 }
 
 /* The one with the next higher key. */
-static const struct view_node *next_lost(const struct rally *r)
+static const struct view_node *next_lost(const struct leader_announce *r)
 {
     const struct view_object *o = view_after(r->o.view, VIEW_NODE, r->last);
 
@@ -94,7 +94,7 @@ static const struct view_node *next_lost(const struct rally *r)
     return o != NULL ? view_as_node(o) : NULL;
 }
 
-static void call_node(struct rally *r, struct call *c, const struct view_node *n)
+static void call_node(struct leader_announce *r, struct call *c, const struct view_node *n)
 {
     struct sw_id id;
     struct sw_rpc_dial d = {
@@ -122,7 +122,7 @@ static void call_node(struct rally *r, struct call *c, const struct view_node *n
 /* A round goes through all nodes, as fast as calls end: tasks of one that comes late are replaced. */
 static void on_round(void *arg)
 {
-    struct rally *r = arg;
+    struct leader_announce *r = arg;
 
     for (size_t i = 0; i < CALLS; i++) {
         const struct view_node *n;
@@ -138,9 +138,10 @@ static void on_round(void *arg)
     sw_timer_start(&r->timer, r->last != 0 ? STEP_MS : r->o.every_ms);
 }
 
-int rally_new(struct rally **out, const struct rally_options *o, struct sw_err *err)
+int leader_announce_new(struct leader_announce **out, const struct leader_announce_options *o,
+                        struct sw_err *err)
 {
-    struct rally *r = sw_calloc(1, sizeof(*r));
+    struct leader_announce *r = sw_calloc(1, sizeof(*r));
 
     if (r == NULL)
         return sw_err_set(err, -ENOMEM, "create the rally");
@@ -157,23 +158,23 @@ int rally_new(struct rally **out, const struct rally_options *o, struct sw_err *
     return 0;
 }
 
-void rally_start(struct rally *r)
+void leader_announce_start(struct leader_announce *r)
 {
     sw_timer_start(&r->timer, r->o.every_ms);
 }
 
-void rally_stop(struct rally *r)
+void leader_announce_stop(struct leader_announce *r)
 {
     sw_timer_stop(&r->timer);
     for (size_t i = 0; i < CALLS; i++)
         end(&r->calls[i], NULL);
 }
 
-void rally_free(struct rally *r)
+void leader_announce_free(struct leader_announce *r)
 {
     if (r == NULL)
         return;
-    rally_stop(r);
+    leader_announce_stop(r);
     sw_timer_fini(&r->timer);
     sw_free(r);
 }

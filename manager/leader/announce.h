@@ -12,9 +12,9 @@
 #include "manager/view/view.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
-struct rally; /* opaque */
+struct leader_announce; /* opaque */
 
-struct rally_options {
+struct leader_announce_options {
     struct uv_loop_s *loop; /* borrowed */
     struct view *view;      /* borrowed */
     uint64_t every_ms;      /* between rounds; 0: 5 000 */
@@ -27,9 +27,11 @@ struct rally_options {
     void *arg;
 };
 
-int rally_new(struct rally **out, const struct rally_options *o, struct sw_err *err);
-void rally_free(struct rally *r);  /* NULL is legal */
-void rally_start(struct rally *r); /* this manager leads; the first calls come after one round */
-void rally_stop(struct rally *r);
+int leader_announce_new(struct leader_announce **out, const struct leader_announce_options *o,
+                        struct sw_err *err);
+void leader_announce_free(struct leader_announce *r); /* NULL is legal */
+void leader_announce_start(
+    struct leader_announce *r); /* this manager leads; the first calls come after one round */
+void leader_announce_stop(struct leader_announce *r);
 
 #endif

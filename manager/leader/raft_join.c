@@ -63,7 +63,7 @@ static void reply(struct join *j)
     struct sw_err err;
 
     if (m != NULL)
-        m->managers = o->roster(o->arg);
+        m->managers = o->node_list(o->arg);
     if (m == NULL || m->managers == NULL || o->managers(o->arg, &m->n_members, &m->members) < 0 ||
         o->data_key(o->arg, m) < 0) {
         (void)sw_err_set(&err, -ENOMEM, "answer a new manager");

@@ -52,7 +52,7 @@ static int remember(struct attempt *a, uint64_t key, uint32_t node, const Swarm_
 
 static void assign(struct attempt *a, const struct view_task *vt, uint32_t node, bool in_place)
 {
-    SW_CLEANUP(tie_fini) struct tie tie = { 0 };
+    SW_CLEANUP(volume_affinity_fini) struct volume_affinity volume_affinity = { 0 };
     Swarm__V1__Task *t = txn_edit_task(a->txn, vt);
     bool preassigned;
 
@@ -61,7 +61,8 @@ static void assign(struct attempt *a, const struct view_task *vt, uint32_t node,
     preassigned = t->node != 0;
     t->node = a->s->nodes.rare[node].key;
     t->in_place |= in_place;
-    if (tie_find(&a->f, vt, a->now_ns, &tie) < 0 || tie_note(&tie, a->f.view, t) < 0 ||
+    if (volume_affinity_find(&a->f, vt, a->now_ns, &volume_affinity) < 0 ||
+        volume_affinity_note(&volume_affinity, a->f.view, t) < 0 ||
         nodes_generic_pick(&a->s->nodes, node, a->spec, &t->n_assigned_generic,
                            &t->assigned_generic) < 0 ||
         status_write(t, SWARM__V1__TASK_STATE__TASK_ASSIGNED, a->now_ns,
@@ -190,25 +191,26 @@ static void try_preassigned(struct attempt *a, const struct view_task *vt, size_
 }
 
 /* Return: false: no volume holds it, and it is placed like any other. */
-static bool try_tied(struct attempt *a, const struct view_task *vt, size_t *kept)
+static bool try_volume_node(struct attempt *a, const struct view_task *vt, size_t *kept)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
-    SW_CLEANUP(tie_fini) struct tie tie = { 0 };
+    SW_CLEANUP(volume_affinity_fini) struct volume_affinity volume_affinity = { 0 };
     const struct view_task *old;
 
-    if (tie_find(&a->f, vt, a->now_ns, &tie) < 0)
+    if (volume_affinity_find(&a->f, vt, a->now_ns, &volume_affinity) < 0)
         a->s->stale = true;
-    if (tie.verdict == TIE_NONE || tie.verdict == TIE_LEAVE)
+    if (volume_affinity.verdict == VOLUME_AFFINITY_NONE ||
+        volume_affinity.verdict == VOLUME_AFFINITY_LEAVE)
         return false;
-    if (tie.verdict == TIE_GO) {
-        assign(a, vt, nodes_find(&a->s->nodes, tie.node), false);
+    if (volume_affinity.verdict == VOLUME_AFFINITY_GO) {
+        assign(a, vt, nodes_find(&a->s->nodes, volume_affinity.node), false);
         return true;
     }
     old = predecessor(a, vt);
-    if (tie.verdict == TIE_CROWDED && old != NULL && old->t->node == tie.node &&
-        try_in_place(a, vt))
+    if (volume_affinity.verdict == VOLUME_AFFINITY_CROWDED && old != NULL &&
+        old->t->node == volume_affinity.node && try_in_place(a, vt))
         return true;
-    tie_explain(&tie, &why);
+    volume_affinity_explain(&volume_affinity, &why);
     explain(a, vt, sw_buf_str(&why));
     keep(a, vt, kept);
     return true;
@@ -330,7 +332,7 @@ size_t attempt_run(struct attempt *a, size_t budget)
             continue; /* a note brings it back when it becomes PENDING */
         if (t->node != 0)
             try_preassigned(a, vt, &kept);
-        else if (!try_tied(a, vt, &kept))
+        else if (!try_volume_node(a, vt, &kept))
             todo[n++] = vt;
     }
     grouped = n > 0;

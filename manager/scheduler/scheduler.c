@@ -47,7 +47,7 @@ static void clear(struct scheduler *s)
     while ((t = sw_map_next(&s->tentative, &it)) != NULL)
         sched_tentative_free(t);
     sw_map_fini(&s->tentative);
-    homes_fini(&s->homes);
+    volume_nodes_fini(&s->volume_nodes);
     specs_fini(&s->specs);
     nodes_fini(&s->nodes);
     sw_list_init(&s->dirty);
@@ -211,7 +211,8 @@ static void note_run(struct scheduler *s, const Swarm__V1__Task *t)
     const struct service_specs *svc = specs_service(&s->specs, t->service);
     const struct spec *p = svc != NULL ? specs_find(svc, t->spec_version) : NULL;
 
-    if (p != NULL && local_volume_any(p->task) && homes_note(&s->homes, t->meta->key) < 0)
+    if (p != NULL && local_volume_any(p->task) &&
+        volume_nodes_note(&s->volume_nodes, t->meta->key) < 0)
         s->stale = true;
 }
 
@@ -232,7 +233,7 @@ static void note_task(struct scheduler *s, const Swarm__V1__Task *before,
         enqueue(s, after);
     if (before == NULL || status_state(before) != status_state(after))
         note_failure(s, after);
-    if (homes_has_run(after) && (before == NULL || !homes_has_run(before)))
+    if (volume_nodes_has_run(after) && (before == NULL || !volume_nodes_has_run(before)))
         note_run(s, after);
 }
 
@@ -242,7 +243,7 @@ void scheduler_note(struct scheduler *s, const struct view_change *c)
         return; /* is taken from the view in its turn */
     switch (c->kind) {
     case VIEW_NODE:
-        s->homes.sweep = true;
+        s->volume_nodes.sweep = true;
         s->event = true;
         if (c->after == NULL)
             nodes_del(&s->nodes, c->key);
@@ -250,7 +251,7 @@ void scheduler_note(struct scheduler *s, const struct view_change *c)
             s->stale = true;
         break;
     case VIEW_SERVICE:
-        s->homes.sweep |= c->after == NULL;
+        s->volume_nodes.sweep |= c->after == NULL;
         s->event |= c->before != NULL; /* a label may have told its tasks to wait */
         if (c->after == NULL)
             specs_del(&s->specs, c->key);
@@ -292,7 +293,7 @@ static void rebuild(struct scheduler *s, const struct view *v)
     s->stale = false;
     s->loading = true;
     s->loaded = 0;
-    s->homes.sweep = true;
+    s->volume_nodes.sweep = true;
     s->event = true;
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
@@ -340,9 +341,9 @@ void scheduler_retry(struct scheduler *s, const struct view *v,
         struct service_specs *svc;
         struct spec *p;
 
-        s->homes.sweep |= c->action == SWARM__V1__CHANGE__ACTION__DELETE;
+        s->volume_nodes.sweep |= c->action == SWARM__V1__CHANGE__ACTION__DELETE;
         if (c->object_case == SWARM__V1__CHANGE__OBJECT_VOLUME &&
-            homes_note(&s->homes, c->volume->task) < 0)
+            volume_nodes_note(&s->volume_nodes, c->volume->task) < 0)
             s->stale = true;
         if (c->object_case != SWARM__V1__CHANGE__OBJECT_TASK || c->task == NULL)
             continue;
@@ -455,7 +456,7 @@ int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns
     if (s->stale || s->loading)
         return now_ns;
     settle(s);
-    if (homes_step(&s->homes, v, txn) < 0)
+    if (volume_nodes_step(&s->volume_nodes, v, txn) < 0)
         s->stale = true;
     wake = unblock(s, now_ns);
     place_all(s, &a);

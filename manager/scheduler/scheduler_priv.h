@@ -28,7 +28,7 @@ struct tentative {
 struct scheduler {
     struct nodes nodes;
     struct specs specs;
-    struct homes homes;
+    struct volume_nodes volume_nodes;
     struct sw_map tentative; /* task -> struct tentative */
     struct sw_list dirty;    /* spec.dirty: to be tried */
     struct sw_list blocked;  /* spec.blocked: fitted nowhere */

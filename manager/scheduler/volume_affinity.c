@@ -10,63 +10,68 @@
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
-void tie_fini(struct tie *tie)
+void volume_affinity_fini(struct volume_affinity *volume_affinity)
 {
-    local_volumes_fini(&tie->volumes);
+    local_volumes_fini(&volume_affinity->volumes);
 }
 
 /* ---- where the data is ----------------------------------------------------------------------- */
 
-static void set_node(struct tie *tie, const struct view *v, uint64_t key, const char *volume)
+static void set_node(struct volume_affinity *volume_affinity, const struct view *v, uint64_t key,
+                     const char *volume)
 {
     const struct view_node *node = view_node(v, key);
 
-    tie->node = key;
-    tie->volume = volume;
+    volume_affinity->node = key;
+    volume_affinity->volume = volume;
     if (node != NULL)
-        tie->hostname = node->n->description != NULL ? node->n->description->hostname : node->o->id;
+        volume_affinity->hostname =
+            node->n->description != NULL ? node->n->description->hostname : node->o->id;
 }
 
 /* @names were used on @node. One that turns out to be a mount there, of NFS say, ties nothing. */
-static void match(struct tie *tie, const struct view *v, uint64_t node, char *const *names,
-                  size_t n)
+static void match(struct volume_affinity *volume_affinity, const struct view *v, uint64_t node,
+                  char *const *names, size_t n)
 {
-    for (size_t i = 0; tie->node == 0 && i < tie->volumes.n; i++) {
-        const char *name = tie->volumes.names[i];
+    for (size_t i = 0; volume_affinity->node == 0 && i < volume_affinity->volumes.n; i++) {
+        const char *name = volume_affinity->volumes.names[i];
         const Swarm__V1__NodeVolume *there = local_volume_on(view_node(v, node), name);
 
         for (size_t k = 0; k < n; k++) {
             if (strcmp(name, names[k]) == 0 && (there == NULL || !there->mounted))
-                set_node(tie, v, node, name);
+                set_node(volume_affinity, v, node, name);
         }
     }
 }
 
-static int last_used(struct tie *tie, const struct view *v, const struct view_task *t)
+static int last_used(struct volume_affinity *volume_affinity, const struct view *v,
+                     const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes had = { 0 };
     const struct view_task *before = view_task(v, t->t->replaces);
-    const Swarm__V1__Volume *home = homes_find(v, t);
+    const Swarm__V1__Volume *home = volume_nodes_find(v, t);
 
-    if (before != NULL && before->node != NULL && homes_has_run(before->t)) {
+    if (before != NULL && before->node != NULL && volume_nodes_has_run(before->t)) {
         if (local_volumes_of(before, &had) < 0)
             return -ENOMEM;
-        match(tie, v, before->t->node, had.names, had.n);
+        match(volume_affinity, v, before->t->node, had.names, had.n);
     }
-    if (tie->node == 0 && home != NULL) {
-        tie->hostname = home->hostname;
-        match(tie, v, home->node, home->names, home->n_names);
+    if (volume_affinity->node == 0 && home != NULL) {
+        volume_affinity->hostname = home->hostname;
+        match(volume_affinity, v, home->node, home->names, home->n_names);
     }
     return 0;
 }
 
-static const char *held_by(const struct tie *tie, const struct view_node *node)
+static const char *held_by(const struct volume_affinity *volume_affinity,
+                           const struct view_node *node)
 {
-    for (size_t i = 0; i < tie->volumes.n; i++) {
-        const Swarm__V1__NodeVolume *there = local_volume_on(node, tie->volumes.names[i]);
+    for (size_t i = 0; i < volume_affinity->volumes.n; i++) {
+        const Swarm__V1__NodeVolume *there =
+            local_volume_on(node, volume_affinity->volumes.names[i]);
 
         if (there != NULL && !there->mounted)
-            return tie->volumes.names[i];
+            return volume_affinity->volumes.names[i];
     }
     return NULL;
 }
@@ -100,7 +105,8 @@ static uint64_t rank_of(const struct filter_run *f, uint32_t i, const char *volu
 
 /* A task that failed on a node may have left the volume there itself.
  * @insist: when none takes it, one to wait for. */
-static void best_holder(struct tie *tie, const struct filter_run *f, int64_t now_ns, bool insist)
+static void best_holder(struct volume_affinity *volume_affinity, const struct filter_run *f,
+                        int64_t now_ns, bool insist)
 {
     uint64_t best = insist ? UINT64_MAX : UINT32_MAX;
 
@@ -108,16 +114,16 @@ static void best_holder(struct tie *tie, const struct filter_run *f, int64_t now
         const char *volume;
         uint64_t rank;
 
-        if (!tie->volumes.of_slot && specs_count(f->svc, i) > 0)
+        if (!volume_affinity->volumes.of_slot && specs_count(f->svc, i) > 0)
             continue;
-        volume = held_by(tie, view_node(f->view, f->nodes->rare[i].key));
+        volume = held_by(volume_affinity, view_node(f->view, f->nodes->rare[i].key));
         if (volume == NULL || !filter_allows(f, i) ||
             specs_failures(f->svc, f->spec->version, i, now_ns - SCHED_FAILURE_WINDOW_NS) > 0)
             continue;
         rank = rank_of(f, i, volume);
         if (rank < best) {
             best = rank;
-            set_node(tie, f->view, f->nodes->rare[i].key, volume);
+            set_node(volume_affinity, f->view, f->nodes->rare[i].key, volume);
         }
     }
 }
@@ -148,8 +154,9 @@ static bool is_displaced(const struct filter_run *f, const struct view_task *t, 
     return most != 0 && all >= own && all - own >= most;
 }
 
-static enum tie_verdict judge(struct tie *tie, const struct filter_run *f,
-                              const struct view_task *t, bool wait)
+static enum volume_affinity_verdict judge(struct volume_affinity *volume_affinity,
+                                          const struct filter_run *f, const struct view_task *t,
+                                          bool wait)
 {
     static const char *const refusals[FILTERS] = {
         [FILTER_READY] = "is not available for new tasks",
@@ -160,32 +167,33 @@ static enum tie_verdict judge(struct tie *tie, const struct filter_run *f,
         [FILTER_HOST_PORT] = "has the host-mode port in use",
         [FILTER_MAX_REPLICAS] = "has no room beside the other replicas",
     };
-    const struct view_node *node = view_node(f->view, tie->node);
-    uint32_t i = nodes_find(f->nodes, tie->node);
+    const struct view_node *node = view_node(f->view, volume_affinity->node);
+    uint32_t i = nodes_find(f->nodes, volume_affinity->node);
     enum filter refusal;
 
     if (node != NULL && !filter_allows(f, i)) {
-        tie->why = refusals[FILTER_CONSTRAINTS];
-        return TIE_LEAVE;
+        volume_affinity->why = refusals[FILTER_CONSTRAINTS];
+        return VOLUME_AFFINITY_LEAVE;
     }
-    tie->why = why_lost(node);
-    if (tie->why == NULL && is_displaced(f, t, i))
-        tie->why = refusals[FILTER_MAX_REPLICAS];
-    if (tie->why != NULL)
-        return wait ? TIE_WAIT : TIE_LEAVE;
+    volume_affinity->why = why_lost(node);
+    if (volume_affinity->why == NULL && is_displaced(f, t, i))
+        volume_affinity->why = refusals[FILTER_MAX_REPLICAS];
+    if (volume_affinity->why != NULL)
+        return wait ? VOLUME_AFFINITY_WAIT : VOLUME_AFFINITY_LEAVE;
     refusal = filter_refusal(f, i);
     if (refusal == FILTERS)
-        return TIE_GO;
-    tie->why = refusals[refusal];
-    return TIE_CROWDED;
+        return VOLUME_AFFINITY_GO;
+    volume_affinity->why = refusals[refusal];
+    return VOLUME_AFFINITY_CROWDED;
 }
 
-int tie_find(const struct filter_run *f, const struct view_task *t, int64_t now_ns, struct tie *out)
+int volume_affinity_find(const struct filter_run *f, const struct view_task *t, int64_t now_ns,
+                         struct volume_affinity *out)
 {
     struct local_volume_policy policy;
     struct sw_err ignored; /* earlier versions took any label */
 
-    *out = (struct tie){ 0 };
+    *out = (struct volume_affinity){ 0 };
     if (t->t->node != 0 || !local_volume_any(f->spec->task))
         return 0;
     (void)local_volume_policy(view_task_service(t), &policy, &ignored);
@@ -202,27 +210,32 @@ int tie_find(const struct filter_run *f, const struct view_task *t, int64_t now_
 
 /* ---- in words: clients show the first 30 characters unless asked for more -------------------- */
 
-void tie_explain(const struct tie *tie, struct sw_buf *out)
+void volume_affinity_explain(const struct volume_affinity *volume_affinity, struct sw_buf *out)
 {
-    sw_buf_printf(out, "waiting for volume %s: it is on %s, which %s%s", tie->volume, tie->hostname,
-                  tie->why, tie->verdict == TIE_WAIT ? " (" LOCAL_VOLUME_LOST "=wait)" : "");
+    sw_buf_printf(out, "waiting for volume %s: it is on %s, which %s%s", volume_affinity->volume,
+                  volume_affinity->hostname, volume_affinity->why,
+                  volume_affinity->verdict == VOLUME_AFFINITY_WAIT ? " (" LOCAL_VOLUME_LOST "=wait)"
+                                                                   : "");
 }
 
-int tie_note(const struct tie *tie, const struct view *v, Swarm__V1__Task *edit)
+int volume_affinity_note(const struct volume_affinity *volume_affinity, const struct view *v,
+                         Swarm__V1__Task *edit)
 {
     Swarm__V1__TaskVolume note = SWARM__V1__TASK_VOLUME__INIT;
     SW_CLEANUP(sw_free_ptr) char *text = NULL;
 
-    if (tie->verdict == TIE_NONE)
+    if (volume_affinity->verdict == VOLUME_AFFINITY_NONE)
         return 0;
-    note.left = tie->verdict == TIE_LEAVE;
+    note.left = volume_affinity->verdict == VOLUME_AFFINITY_LEAVE;
     if (note.left)
         text = sw_asprintf(
             "started with %s volume %s: its data is on %s, which %s",
-            local_volume_on(view_node(v, edit->node), tie->volume) != NULL ? "another" : "an empty",
-            tie->volume, tie->hostname, tie->why);
+            local_volume_on(view_node(v, edit->node), volume_affinity->volume) != NULL ? "another"
+                                                                                       : "an empty",
+            volume_affinity->volume, volume_affinity->hostname, volume_affinity->why);
     else
-        text = sw_asprintf("placed on %s, which has volume %s", tie->hostname, tie->volume);
+        text = sw_asprintf("placed on %s, which has volume %s", volume_affinity->hostname,
+                           volume_affinity->volume);
     note.note = text;
     edit->volume = text != NULL ? pb_clone(&note) : NULL;
     return edit->volume != NULL ? 0 : -ENOMEM;

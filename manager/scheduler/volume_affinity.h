@@ -16,16 +16,16 @@
 #include "manager/scheduler/filter.h"
 #include "manager/scheduler/local_volume.h"
 
-enum tie_verdict {
-    TIE_NONE,
-    TIE_GO,
-    TIE_CROWDED, /* it waits, unless it fits in the place of the task before it */
-    TIE_WAIT,
-    TIE_LEAVE,
+enum volume_affinity_verdict {
+    VOLUME_AFFINITY_NONE,
+    VOLUME_AFFINITY_GO,
+    VOLUME_AFFINITY_CROWDED, /* it waits, unless it fits in the place of the task before it */
+    VOLUME_AFFINITY_WAIT,
+    VOLUME_AFFINITY_LEAVE,
 };
 
-struct tie { /* {0}; borrows from the view */
-    enum tie_verdict verdict;
+struct volume_affinity { /* {0}; borrows from the view */
+    enum volume_affinity_verdict verdict;
     uint64_t node; /* key of the one that has the data */
     const char *hostname;
     const char *volume; /* one of @volumes */
@@ -33,16 +33,17 @@ struct tie { /* {0}; borrows from the view */
     struct local_volumes volumes;
 };
 
-/** tie_find() - for a pending task of f->spec. @out: tie_fini(), also on failure.
+/** volume_affinity_find() - for a pending task of f->spec. @out: volume_affinity_fini(), also on failure.
  * Return: 0 or -ENOMEM. */
-int tie_find(const struct filter_run *f, const struct view_task *t, int64_t now_ns,
-             struct tie *out);
-void tie_fini(struct tie *tie);
+int volume_affinity_find(const struct filter_run *f, const struct view_task *t, int64_t now_ns,
+                         struct volume_affinity *out);
+void volume_affinity_fini(struct volume_affinity *volume_affinity);
 
-/** tie_explain() - why the task is pending. */
-void tie_explain(const struct tie *tie, struct sw_buf *out);
-/** tie_note() - write into @edit, which has its node now, what that means for its data.
+/** volume_affinity_explain() - why the task is pending. */
+void volume_affinity_explain(const struct volume_affinity *volume_affinity, struct sw_buf *out);
+/** volume_affinity_note() - write into @edit, which has its node now, what that means for its data.
  * Return: 0 or -ENOMEM. */
-int tie_note(const struct tie *tie, const struct view *v, Swarm__V1__Task *edit);
+int volume_affinity_note(const struct volume_affinity *volume_affinity, const struct view *v,
+                         Swarm__V1__Task *edit);
 
 #endif

@@ -11,19 +11,19 @@
 
 #define NAME_BYTES 128 /* a service's name has 63 at most */
 
-void homes_fini(struct homes *h)
+void volume_nodes_fini(struct volume_nodes *h)
 {
     sw_free(h->started);
-    *h = (struct homes){ 0 };
+    *h = (struct volume_nodes){ 0 };
 }
 
-bool homes_has_run(const Swarm__V1__Task *t)
+bool volume_nodes_has_run(const Swarm__V1__Task *t)
 {
     return t->status != NULL && (t->status->running_ns != 0 || t->status->pid != 0 ||
                                  t->status->state == SWARM__V1__TASK_STATE__TASK_COMPLETE);
 }
 
-int homes_note(struct homes *h, uint64_t task)
+int volume_nodes_note(struct volume_nodes *h, uint64_t task)
 {
     if (h->n == h->cap) {
         size_t cap = h->cap * 2 + 8;
@@ -48,7 +48,7 @@ static bool name_of(const struct view_task *t, char out[NAME_BYTES])
     return true;
 }
 
-const Swarm__V1__Volume *homes_find(const struct view *v, const struct view_task *t)
+const Swarm__V1__Volume *volume_nodes_find(const struct view *v, const struct view_task *t)
 {
     char name[NAME_BYTES];
     const struct view_object *o = name_of(t, name) ? view_by_name(v, VIEW_VOLUME, name) : NULL;
@@ -57,11 +57,11 @@ const Swarm__V1__Volume *homes_find(const struct view *v, const struct view_task
 }
 
 /* @written: name -> message, of this step. */
-static int write_home(const struct view *v, const struct view_task *t, struct sw_map *written,
-                      struct txn *x)
+static int write_volume_node(const struct view *v, const struct view_task *t,
+                             struct sw_map *written, struct txn *x)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
-    const Swarm__V1__Volume *was = homes_find(v, t);
+    const Swarm__V1__Volume *was = volume_nodes_find(v, t);
     Swarm__V1__Annotations annotations = SWARM__V1__ANNOTATIONS__INIT;
     Swarm__V1__Volume home = SWARM__V1__VOLUME__INIT;
     Swarm__V1__Volume *copy;
@@ -120,7 +120,7 @@ static void sweep(const struct view *v, struct txn *x)
     }
 }
 
-int homes_step(struct homes *h, const struct view *v, struct txn *x)
+int volume_nodes_step(struct volume_nodes *h, const struct view *v, struct txn *x)
 {
     struct sw_map written;
     int r = 0;
@@ -130,11 +130,11 @@ int homes_step(struct homes *h, const struct view *v, struct txn *x)
         const struct view_task *t = view_task(v, h->started[--h->n]);
 
         if (t != NULL)
-            r = write_home(v, t, &written, x);
+            r = write_volume_node(v, t, &written, x);
     }
     sw_map_fini(&written);
     if (h->sweep)
         sweep(v, x);
-    homes_fini(h);
+    volume_nodes_fini(h);
     return r;
 }

@@ -12,20 +12,20 @@
 
 #include "manager/view/txn.h"
 
-struct homes {         /* {0}: nothing to do */
+struct volume_nodes {  /* {0}: nothing to do */
     uint64_t *started; /* keys of tasks to look at */
     size_t n, cap;
     bool sweep; /* a service or a node's volume may have gone */
 };
 
-void homes_fini(struct homes *h);
-/** homes_has_run() - a process of it has had its volumes. */
-bool homes_has_run(const Swarm__V1__Task *t);
-/** homes_note() - a task with local volumes has run. Return: 0 or -ENOMEM. */
-int homes_note(struct homes *h, uint64_t task);
-/** homes_step() - write what was noted. Return: 0 or -ENOMEM. */
-int homes_step(struct homes *h, const struct view *v, struct txn *x);
-/** homes_find() - of the slot of @t. Return: borrowed from the view; NULL: none. */
-const Swarm__V1__Volume *homes_find(const struct view *v, const struct view_task *t);
+void volume_nodes_fini(struct volume_nodes *h);
+/** volume_nodes_has_run() - a process of it has had its volumes. */
+bool volume_nodes_has_run(const Swarm__V1__Task *t);
+/** volume_nodes_note() - a task with local volumes has run. Return: 0 or -ENOMEM. */
+int volume_nodes_note(struct volume_nodes *h, uint64_t task);
+/** volume_nodes_step() - write what was noted. Return: 0 or -ENOMEM. */
+int volume_nodes_step(struct volume_nodes *h, const struct view *v, struct txn *x);
+/** volume_nodes_find() - of the slot of @t. Return: borrowed from the view; NULL: none. */
+const Swarm__V1__Volume *volume_nodes_find(const struct view *v, const struct view_task *t);
 
 #endif

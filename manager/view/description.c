@@ -18,10 +18,10 @@ int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err)
 {
     size_t size = size_of(d);
 
-    if (d != NULL && d->n_guests > DESCRIPTION_GUESTS_MAX)
+    if (d != NULL && d->n_standalone_endpoints > DESCRIPTION_STANDALONE_ENDPOINTS_MAX)
         return sw_err_set(err, SW_E_INVALID,
                           "the node wants %zu addresses for containers of no service, more than %d",
-                          d->n_guests, DESCRIPTION_GUESTS_MAX);
+                          d->n_standalone_endpoints, DESCRIPTION_STANDALONE_ENDPOINTS_MAX);
     while (size > DESCRIPTION_BYTES_MAX && d->n_images > 0) {
         char *image = d->images[--d->n_images];
         size_t len = strlen(image);
@@ -87,8 +87,8 @@ static Swarm__V1__NodeDescription awaited_part(const Swarm__V1__NodeDescription 
 {
     Swarm__V1__NodeDescription part = SWARM__V1__NODE_DESCRIPTION__INIT;
 
-    part.guests = d->guests;
-    part.n_guests = d->n_guests;
+    part.standalone_endpoints = d->standalone_endpoints;
+    part.n_standalone_endpoints = d->n_standalone_endpoints;
     part.volumes = d->volumes;
     part.n_volumes = d->n_volumes;
     part.peer_addr = d->peer_addr;

@@ -8,8 +8,8 @@
 #include "common/base/err.h"
 #include "swarm/v1/objects.pb-c.h"
 
-#define DESCRIPTION_BYTES_MAX  (64 * 1024)
-#define DESCRIPTION_GUESTS_MAX 1024 /* the allocator writes an answer for each */
+#define DESCRIPTION_BYTES_MAX                (64 * 1024)
+#define DESCRIPTION_STANDALONE_ENDPOINTS_MAX 1024 /* the allocator writes an answer for each */
 
 /** description_fit() - leave out its oldest images until @d is small enough; NULL is.
  * Return: 0; SW_E_INVALID: it is too large without any, or has too many guests. */

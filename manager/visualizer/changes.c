@@ -143,7 +143,7 @@ static int observed(const Swarm__V1__Task *t)
 
 static const char *shown(const Swarm__V1__Task *t)
 {
-    if (t->status != NULL && t->status->halted && observed(t) > (int)RUNNING)
+    if (t->status != NULL && t->status->interrupted && observed(t) > (int)RUNNING)
         return "interrupted";
     return t->desired >= SHUTDOWN && observed(t) <= (int)RUNNING ? "stopping"
                                                                  : state_task_word(observed(t));

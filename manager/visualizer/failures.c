@@ -81,7 +81,7 @@ static void count(struct failures *f, const Swarm__V1__Task *t, bool may_loop)
     r->exit_code = state_task_exit(t);
     sw_free(r->error);
     r->error = sw_asprintf("%.*s", STATE_ERROR_MAX, state_task_error(t));
-    if (may_loop && !t->status->halted)
+    if (may_loop && !t->status->interrupted)
         follow_loop(r, state_task_ms(t));
 }
 

@@ -88,15 +88,15 @@ const char *state_task_error(const Swarm__V1__Task *t)
 {
     if (t->status == NULL || t->status->err == NULL)
         return "";
-    return t->status->halted && status_ended(t) ? "its node lost power or was restarted"
-                                                : t->status->err;
+    return t->status->interrupted && status_ended(t) ? "its node lost power or was restarted"
+                                                     : t->status->err;
 }
 
 int state_task_exit(const Swarm__V1__Task *t)
 {
     const Swarm__V1__TaskStatus *s = t->status;
 
-    return s != NULL && s->has_exit_code && !s->halted ? s->exit_code : 0;
+    return s != NULL && s->has_exit_code && !s->interrupted ? s->exit_code : 0;
 }
 
 int64_t state_task_ms(const Swarm__V1__Task *t)
@@ -262,7 +262,7 @@ json_t *state_task(const struct view *v, const Swarm__V1__Task *t, bool output)
         text_put(j, "error", state_task_error(t), STATE_ERROR_MAX);
         text_put(j, "message", s->message, STATE_ERROR_MAX);
         state_put_int(j, "exit", state_task_exit(t));
-        state_put_int(j, "halted", s->halted);
+        state_put_int(j, "halted", s->interrupted);
         text_put(j, "output", output ? s->output : NULL, STATE_OUTPUT_MAX);
     }
     state_put_int(j, "cpus", r != NULL ? r->nano_cpus : 0);

@@ -8,15 +8,15 @@
 #include "common/rpc/node_list.h"
 #include "proto/pb.h"
 
-static void roster(const uint8_t *data, size_t size)
+static void node_list(const uint8_t *data, size_t size)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Roster *r = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeList *r = NULL;
     struct sw_rpc_peer peer = { .kind = SW_RPC_WORKER, .role = SW_ROLE_WORKER, .serial = 2 };
     struct sw_err err;
 
-    if (pb_unpack(&swarm__v1__roster__descriptor, data, size, &r, &err) < 0)
+    if (pb_unpack(&swarm__v1__node_list__descriptor, data, size, &r, &err) < 0)
         return;
-    if (sw_roster_verify(r, &peer, &err) == 0 && sw_roster_find(r, &peer) == NULL)
+    if (sw_node_list_verify(r, &peer, &err) == 0 && sw_node_list_find(r, &peer) == NULL)
         abort();
     if (peer.role != SW_ROLE_WORKER)
         abort(); /* a list only takes rights away */
@@ -43,7 +43,7 @@ static void addresses(const uint8_t *data, size_t size)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-    roster(data, size);
+    node_list(data, size);
     addresses(data, size);
     return 0;
 }

@@ -14,14 +14,14 @@ static void file(const uint8_t *data, size_t size)
 {
     Swarm__V1__Mount mount = SWARM__V1__MOUNT__INIT;
     Swarm__V1__ContainerSpec c = SWARM__V1__CONTAINER_SPEC__INIT;
-    Swarm__V1__BoxSpec box = SWARM__V1__BOX_SPEC__INIT;
+    Swarm__V1__ContainerConfig ctr = SWARM__V1__CONTAINER_CONFIG__INIT;
 
     mount.type = SWARM__V1__MOUNT__TYPE__BIND;
     mount.source = (char[]){ "/" };
     c.n_mounts = 1;
     c.mounts = (Swarm__V1__Mount *[]){ &mount };
-    box.container = &c;
-    if (policy_check(files_put("policy.conf", data, size), &box, &err) == 0 &&
+    ctr.container = &c;
+    if (policy_check(files_put("policy.conf", data, size), &ctr, &err) == 0 &&
         memchr(data, '/', size) == NULL)
         abort(); /* what is not named is not allowed */
 }
@@ -29,14 +29,14 @@ static void file(const uint8_t *data, size_t size)
 static void container(const uint8_t *data, size_t size)
 {
     static const uint8_t policy[] = "bind = /a\nvolume-type = nfs\nlog-driver = gelf\n";
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__BoxSpec *box = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *ctr = NULL;
 
-    if (pb_unpack(&swarm__v1__box_spec__descriptor, data, size, &box, &err) < 0 ||
-        box->container == NULL ||
-        policy_check(files_put("policy.conf", policy, sizeof(policy) - 1), box, &err) < 0)
+    if (pb_unpack(&swarm__v1__container_config__descriptor, data, size, &ctr, &err) < 0 ||
+        ctr->container == NULL ||
+        policy_check(files_put("policy.conf", policy, sizeof(policy) - 1), ctr, &err) < 0)
         return;
-    for (size_t i = 0; i < box->container->n_mounts; i++) {
-        const Swarm__V1__Mount *m = box->container->mounts[i];
+    for (size_t i = 0; i < ctr->container->n_mounts; i++) {
+        const Swarm__V1__Mount *m = ctr->container->mounts[i];
 
         if (m->type == SWARM__V1__MOUNT__TYPE__BIND &&
             (strncmp(m->source, "/a", 2) != 0 || m->source[2 + strspn(m->source + 2, "/")] != '\0'))

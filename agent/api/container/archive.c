@@ -24,7 +24,7 @@ struct transfer {
     struct http_request *req;
     const struct agent_api_node *node;
     enum archive_for what;
-    struct sw_aside *look; /* NULL: it is over */
+    struct sw_thread_job *look; /* NULL: it is over */
     struct copy *copy;
     int lease; /* of struct archive_found */
 };
@@ -40,7 +40,7 @@ static void on_gone(struct http_request *req, void *arg)
     struct transfer *t = arg;
 
     if (t->look != NULL)
-        sw_aside_cancel(t->look);
+        sw_thread_job_cancel(t->look);
     else
         copy_cancel(t->copy);
     http_abort(req);
@@ -174,15 +174,15 @@ static void take_files(struct transfer *t, struct archive_found *f)
 /* ---- the request ----------------------------------------------------------------------------- */
 
 /* Return: NULL: none. */
-static const struct box *find_box(const struct agent_api_node *n, const char *name,
+static const struct ctr *find_ctr(const struct agent_api_node *n, const char *name,
                                   struct sw_err *err)
 {
     struct node_found c = { 0 };
-    const struct box *b;
+    const struct ctr *b;
 
     if (node_container_find(n, name, &c, err) < 0)
         return NULL;
-    b = boxes_find(n->boxes, c.id);
+    b = ctr_table_find(n->ctr_table, c.id);
     if (b == NULL)
         (void)sw_err_set(err, SW_E_NOT_FOUND, "No such container: %s", name);
     return b;
@@ -194,10 +194,10 @@ static void tell(const struct transfer *t)
                                            [ARCHIVE_INTO] = "extract-to-dir",
                                            [ARCHIVE_WHOLE] = "export" };
     struct sw_err ignored;
-    const struct box *b = find_box(t->node, http_arg(t->req, "id"), &ignored);
+    const struct ctr *b = find_ctr(t->node, http_arg(t->req, "id"), &ignored);
 
     if (b != NULL)
-        box_tell_event(b, actions[t->what], NULL, 0);
+        ctr_emit_event(b, actions[t->what], NULL, 0);
 }
 
 static void on_found(void *arg, void *data, const struct sw_err *err)
@@ -230,14 +230,14 @@ static void begin(struct http_request *req, const struct agent_api_node *n, cons
 {
     struct transfer *t = sw_calloc(1, sizeof(*t));
     struct sw_err err;
-    const struct box *b = find_box(n, name, &err);
+    const struct ctr *b = find_ctr(n, name, &err);
 
     if (t == NULL) {
         http_reply_error(req, 500, "out of memory");
         return;
     }
     *t = (struct transfer){ .req = req, .node = n, .what = what, .lease = -1 };
-    if (b == NULL || archive_look(&t->look, n->loop, b, what, http_query(req, "path"), name,
+    if (b == NULL || archive_stat(&t->look, n->loop, b, what, http_query(req, "path"), name,
                                   on_found, t, &err) < 0)
         refuse(t, &err);
     else
@@ -279,8 +279,8 @@ static void on_changes(void *arg, const struct changes *c, const struct sw_err *
 void node_container_changes(struct http_request *req, const char *name, void *arg)
 {
     struct sw_err err;
-    const struct box *b = find_box(arg, name, &err);
+    const struct ctr *b = find_ctr(arg, name, &err);
 
-    if (b == NULL || box_changes(b, on_changes, req, &err) < 0)
+    if (b == NULL || ctr_changes(b, on_changes, req, &err) < 0)
         http_reply_err(req, &err);
 }

@@ -20,7 +20,7 @@
 struct look {
     struct archive_found found; /* first: what done() is given */
     enum archive_for what;
-    struct box_files *files;
+    struct ctr_files *files;
     char *path, *name;
 };
 
@@ -29,7 +29,7 @@ static void look_free(void *data)
     struct look *k = data;
 
     container_root_close((const int[]){ k->found.dir, k->found.root, k->found.lease }, 3);
-    box_files_free(k->files);
+    ctr_files_free(k->files);
     sw_free(k->path);
     sw_free(k->name);
     sw_free(k);
@@ -77,7 +77,7 @@ static int find_file(struct look *k, int root, struct sw_err *err)
 }
 
 /* The folder to write to. */
-static int find_folder(struct look *k, const struct box_root *root, struct sw_err *err)
+static int find_folder(struct look *k, const struct ctr_root *root, struct sw_err *err)
 {
     struct archive_path *p = &k->found.at;
     struct statvfs fs = { 0 };
@@ -108,8 +108,8 @@ static int find_folder(struct look *k, const struct box_root *root, struct sw_er
 static int look(void *data, struct sw_err *err)
 {
     struct look *k = data;
-    struct box_root root = { .fd = -1 };
-    int r = box_files_open(k->files, &root, err);
+    struct ctr_root root = { .fd = -1 };
+    int r = ctr_files_open(k->files, &root, err);
 
     if (r < 0)
         return r;
@@ -132,19 +132,19 @@ static int look(void *data, struct sw_err *err)
 
 /* ---- the loop -------------------------------------------------------------------------------- */
 
-int archive_look(struct sw_aside **out, struct uv_loop_s *loop, const struct box *b,
+int archive_stat(struct sw_thread_job **out, struct uv_loop_s *loop, const struct ctr *b,
                  enum archive_for what, const char *path, const char *name,
                  void (*done)(void *arg, void *found, const struct sw_err *err), void *arg,
                  struct sw_err *err)
 {
     struct look *k = sw_calloc(1, sizeof(*k));
-    const struct sw_aside_job job = { .work = look,
-                                      .done = done,
-                                      .free = look_free,
-                                      .data = k,
-                                      .arg = arg,
-                                      .deadline_ms = LOOK_MS,
-                                      .what = "look into the container" };
+    const struct sw_thread_job_ops job = { .work = look,
+                                           .done = done,
+                                           .free = look_free,
+                                           .data = k,
+                                           .arg = arg,
+                                           .deadline_ms = LOOK_MS,
+                                           .what = "look into the container" };
     int r;
 
     if (k == NULL)
@@ -158,9 +158,9 @@ int archive_look(struct sw_aside **out, struct uv_loop_s *loop, const struct box
     else if (what != ARCHIVE_WHOLE && !archive_path_read(&k->found.at, path))
         r = not_there(k, -ENAMETOOLONG, err);
     else
-        r = box_files_new(&k->files, b, err);
+        r = ctr_files_new(&k->files, b, err);
     if (r == 0)
-        r = sw_aside_start(out, loop, &job, err);
+        r = sw_thread_job_start(out, loop, &job, err);
     if (r < 0)
         look_free(k);
     return r;

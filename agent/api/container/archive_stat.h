@@ -8,7 +8,7 @@
 #include "agent/sandbox/core/userns.h"
 #include "common/io/thread_job.h"
 
-struct box;
+struct ctr;
 
 enum archive_for { ARCHIVE_FROM, ARCHIVE_INTO, ARCHIVE_WHOLE };
 
@@ -24,12 +24,12 @@ struct archive_found {
 };
 
 /**
- * archive_look() - once, and @done comes from the loop
+ * archive_stat() - once, and @done comes from the loop
  * @path: as the client has it; not for ARCHIVE_WHOLE. @name: what he calls the container
  * @done: @found: borrowed; NULL with @err: SW_E_NOT_FOUND, SW_E_FORBIDDEN, SW_E_DEADLINE ...
  * Return: 0; < 0: @done does not come.
  */
-int archive_look(struct sw_aside **out, struct uv_loop_s *loop, const struct box *b,
+int archive_stat(struct sw_thread_job **out, struct uv_loop_s *loop, const struct ctr *b,
                  enum archive_for what, const char *path, const char *name,
                  void (*done)(void *arg, void *found, const struct sw_err *err), void *arg,
                  struct sw_err *err);

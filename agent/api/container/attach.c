@@ -22,7 +22,7 @@ struct attach {
     char id[CONTAINER_ID_CHARS + 1];
     bool stream;               /* not only the log */
     struct container_log *log; /* NULL: it has been read */
-    struct box_client wait;
+    struct ctr_client wait;
     bool waits;
     struct container_attach_options o;
     struct container_stream *joined; /* NULL: not yet */
@@ -34,7 +34,7 @@ struct attach {
 static void attach_free(struct attach *t)
 {
     if (t->waits)
-        box_client_end(&t->wait);
+        ctr_client_end(&t->wait);
     container_log_close(t->log);
     container_stream_close(t->joined);
     sw_buf_fini(&t->early);
@@ -49,10 +49,10 @@ static void attach_end(struct attach *t)
 
 static void tell(const struct attach *t, const char *action)
 {
-    const struct box *b = boxes_find(t->n->boxes, t->id);
+    const struct ctr *b = ctr_table_find(t->n->ctr_table, t->id);
 
     if (b != NULL)
-        box_tell_event(b, action, NULL, 0);
+        ctr_emit_event(b, action, NULL, 0);
 }
 
 /* ---- the process ---- */
@@ -99,7 +99,7 @@ static int join(struct attach *t, struct container *c)
     return 0;
 }
 
-static void on_start(struct box_client *w, struct container *c)
+static void on_start(struct ctr_client *w, struct container *c)
 {
     struct attach *t = sw_container_of(w, struct attach, wait);
 
@@ -112,7 +112,7 @@ static void join_or_wait(struct attach *t)
 {
     struct node_found c = { 0 };
     struct sw_err err;
-    struct box *b;
+    struct ctr *b;
 
     if (!t->stream || node_container_find(t->n, t->id, &c, &err) < 0) {
         attach_end(t);
@@ -120,14 +120,14 @@ static void join_or_wait(struct attach *t)
     }
     if (c.container != NULL && join(t, c.container) == 0)
         return;
-    b = boxes_find(t->n->boxes, t->id);
+    b = ctr_table_find(t->n->ctr_table, t->id);
     if (b == NULL) {
         attach_end(t);
         return;
     }
     t->wait.joined = on_start;
     t->waits = true;
-    box_client_wait(b, &t->wait);
+    ctr_client_wait(b, &t->wait);
 }
 
 /* ---- the log ---- */

@@ -23,7 +23,7 @@ struct commit {
     char id[CONTAINER_ID_CHARS + 1];
     char *upper;
     bool pausing, paused; /* by us */
-    struct keep *keep;
+    struct commit *commit;
 };
 
 static void commit_free(struct commit *t)
@@ -40,7 +40,7 @@ static void thaw(void *arg)
 
     if (t->paused && node_container_find(t->n, t->id, &c, &ignored) == 0 && c.container != NULL &&
         container_pause(c.container, false, NULL, NULL, &ignored) == 0)
-        box_tell_event(boxes_find(t->n->boxes, t->id), "unpause", NULL, 0);
+        ctr_emit_event(ctr_table_find(t->n->ctr_table, t->id), "unpause", NULL, 0);
     t->paused = false;
 }
 
@@ -48,9 +48,9 @@ static void thaw(void *arg)
 static void stop(struct commit *t)
 {
     t->req = NULL;
-    if (t->keep != NULL)
-        keep_cancel(t->keep);
-    t->keep = NULL;
+    if (t->commit != NULL)
+        commit_cancel(t->commit);
+    t->commit = NULL;
     if (t->pausing)
         return; /* on_paused() ends it */
     thaw(t);
@@ -77,15 +77,15 @@ static void on_kept(void *arg, const char *image, const struct sw_err *err)
     const char *comment = http_query(t->req, "comment");
     const struct event_attribute more[] = { { "comment", comment != NULL ? comment : "" },
                                             { "imageID", image } };
-    const struct box *b = boxes_find(t->n->boxes, t->id);
+    const struct ctr *b = ctr_table_find(t->n->ctr_table, t->id);
 
-    t->keep = NULL;
+    t->commit = NULL;
     if (err != NULL) {
         refuse(t, err);
         return;
     }
     if (b != NULL)
-        box_tell_event(b, "commit", more, SW_ARRAY_LEN(more));
+        ctr_emit_event(b, "commit", more, SW_ARRAY_LEN(more));
     http_reply_json(t->req, 201, json_pack("{s:s}", "Id", image));
     commit_free(t);
 }
@@ -94,7 +94,7 @@ static void pack(struct commit *t)
 {
     struct sw_err err;
 
-    if (keep_layer(t->keep, t->upper, &err) < 0)
+    if (commit_layer(t->commit, t->upper, &err) < 0)
         refuse(t, &err);
 }
 
@@ -202,7 +202,7 @@ static int read_name(const struct http_request *req, struct image_ref *ref,
 /* The image store waits for the tar from here on. */
 static int begin_image(struct commit *t, const json_t *asked, struct sw_err *err)
 {
-    const struct keep_events events = { thaw, on_kept, t };
+    const struct commit_events events = { thaw, on_kept, t };
     const char *changes[CHANGES_MAX];
     SW_CLEANUP(sw_free_ptr) char *created_by = NULL;
     struct image_import what = { .changes = changes,
@@ -228,7 +228,7 @@ static int begin_image(struct commit *t, const json_t *asked, struct sw_err *err
     what.config = text;
     what.created_by = created_by;
     r = text == NULL ? sw_err_set(err, SW_E_INTERNAL, "out of memory")
-                     : keep_start(&t->keep, t->n->loop, t->n->images, &what, &events, err);
+                     : commit_start(&t->commit, t->n->loop, t->n->images, &what, &events, err);
     free(text); /* jansson's */
     json_decref(config);
     json_decref(container);
@@ -286,7 +286,7 @@ void node_commit(struct http_request *req, void *arg)
                  !container_is_paused(c.container) &&
                  container_pause(c.container, true, on_paused, t, &err) == 0;
     if (t->pausing)
-        box_tell_event(boxes_find(t->n->boxes, t->id), "pause", NULL, 0);
+        ctr_emit_event(ctr_table_find(t->n->ctr_table, t->id), "pause", NULL, 0);
     else
         pack(t);
 }

@@ -16,7 +16,7 @@
 #include "common/base/time.h"
 #include "common/json/container.h"
 
-static void status_text(const struct node_box *t, char out[96])
+static void status_text(const struct container_view *t, char out[96])
 {
     char span[SW_SPAN_MAX];
 
@@ -93,10 +93,10 @@ static bool is_shut_in(const struct net_result *r)
 }
 
 /* On interfaces of its own that lead somewhere, and while it has them. */
-static bool has_ports(const struct maker *m, const struct node_box *t)
+static bool has_ports(const struct inspect_ctx *m, const struct container_view *t)
 {
     Swarm__V1__NetworkAttachment__Kind kind = spec_network(t->spec);
-    const Swarm__V1__BoxOptions *o = t->spec->options;
+    const Swarm__V1__StandaloneOptions *o = t->spec->options;
 
     return t->running && kind != SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST &&
            kind != SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE &&
@@ -106,9 +106,9 @@ static bool has_ports(const struct maker *m, const struct node_box *t)
 
 /* What the image exposes, what was asked for, and the node's own ports for it:
  * {"80/tcp":[{"HostIp":"0.0.0.0","HostPort":"8080"}],"99/tcp":null} */
-static json_t *bound_ports(const struct maker *m, const struct node_box *t)
+static json_t *bound_ports(const struct inspect_ctx *m, const struct container_view *t)
 {
-    const Swarm__V1__BoxOptions *own = t->spec->options;
+    const Swarm__V1__StandaloneOptions *own = t->spec->options;
     json_t *o = json_object();
     char key[32];
 
@@ -126,7 +126,7 @@ static json_t *bound_ports(const struct maker *m, const struct node_box *t)
     return o;
 }
 
-static json_t *listed_ports(const struct maker *m, const struct node_box *t)
+static json_t *listed_ports(const struct inspect_ctx *m, const struct container_view *t)
 {
     json_t *ports = has_ports(m, t) ? bound_ports(m, t) : NULL;
     json_t *out = json_array();
@@ -159,7 +159,7 @@ static json_t *listed_ports(const struct maker *m, const struct node_box *t)
 /* ---- list ------------------------------------------------------------------------------------ */
 
 struct listing {
-    struct maker maker;
+    struct inspect_ctx inspect_ctx;
     json_t *out;
     bool all;
 };
@@ -177,12 +177,12 @@ static json_t *command_text(const struct container_spec *c)
     return json_string(sw_buf_str(&b));
 }
 
-static json_t *probes_json(const struct node_box *t)
+static json_t *probes_json(const struct container_view *t)
 {
     json_t *log = json_array();
 
     for (size_t i = 0; i < t->n_probes; i++) {
-        const struct box_probe *p = &t->probes[i];
+        const struct ctr_probe *p = &t->probes[i];
         char start[SW_RFC3339_MAX];
         char end[SW_RFC3339_MAX];
 
@@ -195,7 +195,7 @@ static json_t *probes_json(const struct node_box *t)
     return log;
 }
 
-static void add_health(json_t *o, const struct node_box *t, bool log)
+static void add_health(json_t *o, const struct container_view *t, bool log)
 {
     json_t *h;
 
@@ -222,9 +222,9 @@ static void insert(json_t *list, json_t *o)
     (void)json_array_insert_new(list, i, o);
 }
 
-static void list_one(void *arg, const struct node_box *t)
+static void list_one(void *arg, const struct container_view *t)
 {
-    const Swarm__V1__ContainerSpec *w = made_words(t);
+    const Swarm__V1__ContainerSpec *w = inspect_args(t);
     const struct container_spec *c = NULL;
     struct listing *l = arg;
     struct spec *s;
@@ -234,18 +234,19 @@ static void list_one(void *arg, const struct node_box *t)
 
     if (!l->all && !t->running && !t->restarting)
         return;
-    s = made_from(&l->maker, t);
+    s = inspect_ctx_from(&l->inspect_ctx, t);
     if (s != NULL)
         c = spec_container(s);
     (void)snprintf(name, sizeof(name), "/%s", t->name);
     status_text(t, status);
-    o = json_pack("{s:s,s:[s],s:s,s:s,s:o,s:I,s:o,s:o,s:s,s:s,s:{s:s},s:{s:o},s:o}", "Id",
-                  t->container_id, "Names", name, "Image", w != NULL ? w->image : "", "ImageID",
-                  t->image_id, "Command", command_text(c), "Created",
-                  (json_int_t)(t->created_ns / SW_NS_PER_S), "Ports", listed_ports(&l->maker, t),
-                  "Labels", made_labels(l->maker.image, t), "State", t->state, "Status", status,
-                  "HostConfig", "NetworkMode", made_network_mode(t), "NetworkSettings", "Networks",
-                  made_networks(l->maker.n, t), "Mounts", made_mounts(t, c));
+    o = json_pack(
+        "{s:s,s:[s],s:s,s:s,s:o,s:I,s:o,s:o,s:s,s:s,s:{s:s},s:{s:o},s:o}", "Id", t->container_id,
+        "Names", name, "Image", w != NULL ? w->image : "", "ImageID", t->image_id, "Command",
+        command_text(c), "Created", (json_int_t)(t->created_ns / SW_NS_PER_S), "Ports",
+        listed_ports(&l->inspect_ctx, t), "Labels", inspect_labels(l->inspect_ctx.image, t),
+        "State", t->state, "Status", status, "HostConfig", "NetworkMode", inspect_network_mode(t),
+        "NetworkSettings", "Networks", inspect_networks(l->inspect_ctx.n, t), "Mounts",
+        inspect_mounts(t, c));
     add_health(o, t, false);
     insert(l->out, o);
     spec_free(s);
@@ -256,9 +257,9 @@ json_t *node_containers(bool all, void *arg)
     const struct agent_api_node *n = arg;
     struct listing l = { .out = json_array(), .all = all };
 
-    made_init(&l.maker, n);
+    inspect_ctx_init(&l.inspect_ctx, n);
     node_each(n, list_one, &l);
-    image_config_free(l.maker.image);
+    image_config_free(l.inspect_ctx.image);
     return l.out;
 }
 
@@ -268,13 +269,13 @@ struct search {
     const char *what;
     size_t len; /* of the beginning of an id; 0: all of it, or the name */
     unsigned found;
-    void (*visit)(struct search *s, const struct node_box *t);
+    void (*visit)(struct search *s, const struct container_view *t);
     const struct agent_api_node *n;
     json_t *json;
     struct node_found *at;
 };
 
-static void search_one(void *arg, const struct node_box *t)
+static void search_one(void *arg, const struct container_view *t)
 {
     struct search *s = arg;
 
@@ -288,7 +289,7 @@ static void search_one(void *arg, const struct node_box *t)
 static int search(struct search *s, const char *name, struct sw_err *err)
 {
     s->what = name[0] == '/' ? name + 1 : name;
-    if (!node_plain(s->n, s->what, search_one, s))
+    if (!node_standalone(s->n, s->what, search_one, s))
         node_each(s->n, search_one, s);
     s->len = strlen(s->what);
     if (s->found == 0 && s->len > 0)
@@ -298,7 +299,7 @@ static int search(struct search *s, const char *name, struct sw_err *err)
     return s->found == 1 ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "No such container: %s", name);
 }
 
-static json_t *state_json(const struct node_box *t)
+static json_t *state_json(const struct container_view *t)
 {
     char started[SW_RFC3339_MAX];
     char finished[SW_RFC3339_MAX];
@@ -317,14 +318,14 @@ static json_t *state_json(const struct node_box *t)
     return o;
 }
 
-static void set_path(json_t *o, const char *key, const struct node_box *t, const char *file)
+static void set_path(json_t *o, const char *key, const struct container_view *t, const char *file)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", t->bundle, file);
 
     (void)json_object_set_new(o, key, json_string(path != NULL ? path : ""));
 }
 
-static json_t *apparmor_json(const struct node_box *t)
+static json_t *apparmor_json(const struct container_view *t)
 {
     struct container_isolation given;
     struct sw_err unmade;
@@ -343,16 +344,16 @@ static void add_task_mounts(json_t *host, const Swarm__V1__ContainerSpec *c)
                                     codec_write(&codec_mount, c->mounts[i]));
 }
 
-static void inspect_one(struct search *s, const struct node_box *t)
+static void inspect_one(struct search *s, const struct container_view *t)
 {
     const struct container_spec *c = NULL;
     char created[SW_RFC3339_MAX];
     struct spec *spec;
-    struct maker m;
+    struct inspect_ctx m;
     char name[300];
 
-    made_init(&m, s->n);
-    spec = made_from(&m, t);
+    inspect_ctx_init(&m, s->n);
+    spec = inspect_ctx_from(&m, t);
     if (spec != NULL)
         c = spec_container(spec);
     sw_rfc3339(t->created_ns, created);
@@ -361,24 +362,24 @@ static void inspect_one(struct search *s, const struct node_box *t)
         "{s:s,s:s,s:s,s:o,s:o,s:s,s:s,s:i,s:s,s:s,s:s,s:s,s:s,s:n,s:o,s:{s:n,s:s},s:o,s:o,"
         "s:{s:s,s:s,s:o,s:s,s:o}}",
         "Id", t->container_id, "Created", created, "Path", c != NULL ? c->argv[0] : "", "Args",
-        made_strings(c != NULL ? c->argv + 1 : NULL), "State", state_json(t), "Image", t->image_id,
-        "Name", name, "RestartCount", (int)t->restarts, "Driver", "overlay2", "Platform", "linux",
-        "MountLabel", "", "ProcessLabel", "", "AppArmorProfile", "", "ExecIDs", "HostConfig",
-        made_host_config(t, c), "GraphDriver", "Data", "Name", "overlay2", "Mounts",
-        made_mounts(t, c), "Config", made_config(&m, t, c), "NetworkSettings", "Bridge", "",
-        "SandboxID", t->container_id, "Ports", bound_ports(&m, t), "SandboxKey", "", "Networks",
-        made_networks(s->n, t));
-    made_bridge_settings(json_object_get(s->json, "NetworkSettings"));
+        inspect_strings(c != NULL ? c->argv + 1 : NULL), "State", state_json(t), "Image",
+        t->image_id, "Name", name, "RestartCount", (int)t->restarts, "Driver", "overlay2",
+        "Platform", "linux", "MountLabel", "", "ProcessLabel", "", "AppArmorProfile", "", "ExecIDs",
+        "HostConfig", inspect_host_config(t, c), "GraphDriver", "Data", "Name", "overlay2",
+        "Mounts", inspect_mounts(t, c), "Config", inspect_config(&m, t, c), "NetworkSettings",
+        "Bridge", "", "SandboxID", t->container_id, "Ports", bound_ports(&m, t), "SandboxKey", "",
+        "Networks", inspect_networks(s->n, t));
+    inspect_bridge_settings(json_object_get(s->json, "NetworkSettings"));
     (void)json_object_set_new(s->json, "AppArmorProfile", apparmor_json(t));
     set_path(s->json, "ResolvConfPath", t, "resolv.conf");
     set_path(s->json, "HostnamePath", t, "hostname");
     set_path(s->json, "HostsPath", t, "hosts");
     set_path(s->json, "LogPath", t, "log");
     if (t->spec->options != NULL)
-        made_as_asked(s->json, t->spec->options);
+        inspect_as_requested(s->json, t->spec->options);
     else
-        add_task_mounts(json_object_get(s->json, "HostConfig"), made_words(t));
-    host_defaults_add(json_object_get(s->json, "HostConfig"));
+        add_task_mounts(json_object_get(s->json, "HostConfig"), inspect_args(t));
+    inspect_defaults_add(json_object_get(s->json, "HostConfig"));
     if (!has_ports(&m, t))
         (void)json_object_clear(
             json_object_get(json_object_get(s->json, "NetworkSettings"), "Ports"));
@@ -398,16 +399,16 @@ int node_container_inspect(const char *name, json_t **out, void *arg, struct sw_
     return r;
 }
 
-static void find_one(struct search *s, const struct node_box *t)
+static void find_one(struct search *s, const struct container_view *t)
 {
-    const Swarm__V1__ContainerSpec *w = made_words(t);
+    const Swarm__V1__ContainerSpec *w = inspect_args(t);
 
     (void)snprintf(s->at->id, sizeof(s->at->id), "%s", t->container_id);
     (void)snprintf(s->at->name, sizeof(s->at->name), "/%s", t->name);
     (void)snprintf(s->at->bundle, sizeof(s->at->bundle), "%s", t->bundle);
     s->at->container = t->running ? t->container : NULL;
     s->at->tty = w != NULL && w->tty;
-    s->at->plain = t->plain;
+    s->at->standalone = t->standalone;
 }
 
 int node_container_find(const struct agent_api_node *n, const char *name, struct node_found *out,

@@ -10,7 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 
-const Swarm__V1__ContainerSpec *made_words(const struct node_box *t)
+const Swarm__V1__ContainerSpec *inspect_args(const struct container_view *t)
 {
     return t->spec->container;
 }
@@ -20,7 +20,7 @@ static void add_label(void *labels, const char *key, size_t n, const char *value
     (void)json_object_setn_new(labels, key, n, json_string(value));
 }
 
-json_t *made_labels(const struct image_config *image, const struct node_box *t)
+json_t *inspect_labels(const struct image_config *image, const struct container_view *t)
 {
     json_t *l = json_object();
 
@@ -28,16 +28,16 @@ json_t *made_labels(const struct image_config *image, const struct node_box *t)
     return l;
 }
 
-void made_init(struct maker *m, const struct agent_api_node *n)
+void inspect_ctx_init(struct inspect_ctx *m, const struct agent_api_node *n)
 {
-    *m = (struct maker){ .n = n };
+    *m = (struct inspect_ctx){ .n = n };
 }
 
 /* Return: as it was started, spec_free(); NULL when its image is gone. */
-struct spec *made_from(struct maker *m, const struct node_box *t)
+struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view *t)
 {
     SW_CLEANUP(sw_free_ptr) char *volumes = sw_asprintf("%s/volumes", m->n->state_dir);
-    struct spec_input in = { .box = t->spec,
+    struct spec_input in = { .ctr = t->spec,
                              .node_hostname = m->n->hostname,
                              .container_id = t->container_id,
                              .bundle = t->bundle,
@@ -56,7 +56,7 @@ struct spec *made_from(struct maker *m, const struct node_box *t)
     return volumes != NULL && spec_build(&s, &in, &ignored) == 0 ? s : NULL;
 }
 
-json_t *made_strings(const char *const *v)
+json_t *inspect_strings(const char *const *v)
 {
     json_t *a = json_array();
 
@@ -68,7 +68,7 @@ json_t *made_strings(const char *const *v)
 /* PATH is put before the others when nobody gave one; "NAME" alone takes one of the image away. */
 static json_t *environment(const char *const *env, const Swarm__V1__ContainerSpec *w)
 {
-    json_t *a = made_strings(env);
+    json_t *a = inspect_strings(env);
 
     for (size_t i = 0; w != NULL && i < w->n_env; i++)
         if (strchr(w->env[i], '=') == NULL)
@@ -115,9 +115,10 @@ static json_t *volumes_json(const struct image_config *image)
     return json_null();
 }
 
-json_t *made_config(const struct maker *m, const struct node_box *t, const struct container_spec *c)
+json_t *inspect_config(const struct inspect_ctx *m, const struct container_view *t,
+                       const struct container_spec *c)
 {
-    const Swarm__V1__ContainerSpec *w = made_words(t);
+    const Swarm__V1__ContainerSpec *w = inspect_args(t);
     const char *stop = w != NULL && w->stop_signal[0] != '\0' ? w->stop_signal
                        : m->image != NULL                     ? m->image->stop_signal
                                                               : NULL;
@@ -141,7 +142,7 @@ json_t *made_config(const struct maker *m, const struct node_box *t, const struc
                   "StdinOnce", 0, "Env", environment(c != NULL ? c->env : NULL, w), "Cmd",
                   or_null(command), "Image", w != NULL ? w->image : "", "Volumes",
                   volumes_json(m->image), "WorkingDir", c != NULL && c->cwd != NULL ? c->cwd : "",
-                  "OnBuild", "Labels", made_labels(m->image, t));
+                  "OnBuild", "Labels", inspect_labels(m->image, t));
     if (stop != NULL && stop[0] != '\0')
         (void)json_object_set_new(o, "StopSignal", json_string(stop));
     (void)json_object_set_new(o, "Healthcheck", health_json(w, m->image));
@@ -165,7 +166,7 @@ json_t *made_config(const struct maker *m, const struct node_box *t, const struc
     return o;
 }
 
-const char *made_network_mode(const struct node_box *t)
+const char *inspect_network_mode(const struct container_view *t)
 {
     Swarm__V1__NetworkAttachment__Kind kind = spec_network(t->spec);
 
@@ -173,12 +174,12 @@ const char *made_network_mode(const struct node_box *t)
         return "host";
     if (kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE)
         return "none";
-    return t->plain && t->spec->n_networks > 0 && t->spec->networks[0]->name[0] != '\0'
+    return t->standalone && t->spec->n_networks > 0 && t->spec->networks[0]->name[0] != '\0'
                ? t->spec->networks[0]->name
                : "default";
 }
 
-json_t *made_host_config(const struct node_box *t, const struct container_spec *c)
+json_t *inspect_host_config(const struct container_view *t, const struct container_spec *c)
 {
     const Swarm__V1__LogDriver *log = t->spec->log_driver;
     json_t *options = json_object();
@@ -190,13 +191,13 @@ json_t *made_host_config(const struct node_box *t, const struct container_spec *
         "{s:n,s:{s:s,s:o},s:s,s:{},s:{s:s,s:i},s:b,s:o,s:o,s:s,s:s,s:b,s:b,s:I,s:s,s:s,s:I,s:I,s:"
         "o}",
         "Binds", "LogConfig", "Type", log != NULL && log->name[0] != '\0' ? log->name : "json-file",
-        "Config", options, "NetworkMode", made_network_mode(t), "PortBindings", "RestartPolicy",
+        "Config", options, "NetworkMode", inspect_network_mode(t), "PortBindings", "RestartPolicy",
         "Name", "", "MaximumRetryCount", 0, "AutoRemove", 0, "CapAdd",
-        or_null(made_strings(c != NULL ? c->cap_add : NULL)), "CapDrop",
-        or_null(made_strings(c != NULL ? c->cap_drop : NULL)), "IpcMode", "private", "CgroupnsMode",
-        "private", "Privileged", 0, "ReadonlyRootfs", (int)(c != NULL && c->read_only), "ShmSize",
-        (json_int_t)CONTAINER_SHM_BYTES, "Runtime", "swarm-shim", "Isolation",
-        t->spec->options != NULL ? "" : "default", "Memory",
+        or_null(inspect_strings(c != NULL ? c->cap_add : NULL)), "CapDrop",
+        or_null(inspect_strings(c != NULL ? c->cap_drop : NULL)), "IpcMode", "private",
+        "CgroupnsMode", "private", "Privileged", 0, "ReadonlyRootfs",
+        (int)(c != NULL && c->read_only), "ShmSize", (json_int_t)CONTAINER_SHM_BYTES, "Runtime",
+        "swarm-shim", "Isolation", t->spec->options != NULL ? "" : "default", "Memory",
         (json_int_t)(c != NULL ? c->resources.memory_bytes : 0), "NanoCpus",
         (json_int_t)(c != NULL ? c->resources.nano_cpus : 0), "PidsLimit",
         c != NULL && c->resources.pids > 0 ? json_integer(c->resources.pids) : json_null());
@@ -294,7 +295,7 @@ static void show_swap(json_t *host)
         (void)json_object_set_new(host, "MemorySwap", json_integer(2 * memory));
 }
 
-void made_as_asked(json_t *inspected, const Swarm__V1__BoxOptions *o)
+void inspect_as_requested(json_t *inspected, const Swarm__V1__StandaloneOptions *o)
 {
     show(inspected, "Config", o->config, false);
     show(inspected, "HostConfig", o->host_config, true);

@@ -38,7 +38,7 @@ static void add(json_t *host, const char *const *names, size_t n, json_t *value)
     json_decref(value);
 }
 
-void host_defaults_add(json_t *host)
+void inspect_defaults_add(json_t *host)
 {
     static const char *const no[] = { "OomKillDisable", "PublishAllPorts" };
     static const char *const sizes[] = { "ConsoleSize" };

@@ -5,8 +5,8 @@
 
 #include <jansson.h>
 
-/** host_defaults_add() - what is not in @host, as dockerd shows it: programs read such members
+/** inspect_defaults_add() - what is not in @host, as dockerd shows it: programs read such members
  * without a look whether they are there. */
-void host_defaults_add(json_t *host);
+void inspect_defaults_add(json_t *host);
 
 #endif

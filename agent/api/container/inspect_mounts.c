@@ -54,14 +54,15 @@ static bool is_asked(const json_t *host, const char *target)
 
 /* The words that came with it; Docker gives volumes with a name "z" when there are none. @m: NULL: it
  * is of the image. */
-static const char *mode(const struct node_box *t, const json_t *host, const Swarm__V1__Mount *m)
+static const char *mode(const struct container_view *t, const json_t *host,
+                        const Swarm__V1__Mount *m)
 {
     const char *given = m != NULL ? mode_of_bind(host, m->target) : NULL;
 
     if (given != NULL && given[0] != '\0')
         return given;
     return m != NULL && m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
-                   (given != NULL || !t->plain || is_asked(host, m->target))
+                   (given != NULL || !t->standalone || is_asked(host, m->target))
                ? "z"
                : "";
 }
@@ -89,11 +90,11 @@ static json_t *mount_json(size_t type, const struct container_mount *at, const c
     return o;
 }
 
-json_t *made_mounts(const struct node_box *t, const struct container_spec *c)
+json_t *inspect_mounts(const struct container_view *t, const struct container_spec *c)
 {
     /* as it was made: here volumes have the options that are theirs */
     const Swarm__V1__ContainerSpec *w = t->spec->container;
-    const Swarm__V1__BoxOptions *asked = t->spec->options;
+    const Swarm__V1__StandaloneOptions *asked = t->spec->options;
     json_t *host = asked != NULL ? json_loadb((const char *)asked->host_config.data,
                                               asked->host_config.len, 0, NULL)
                                  : NULL;

@@ -38,7 +38,7 @@ static void add_name(json_t *list, const char *name)
 }
 
 /* Its short id and its own hostname are some, too, once it was started. */
-static json_t *aliases_json(const struct node_box *t, const A *at)
+static json_t *aliases_json(const struct container_view *t, const A *at)
 {
     json_t *list = codec_strings(at->n_aliases, at->aliases);
     char id[SHORT_ID + 1];
@@ -51,7 +51,7 @@ static json_t *aliases_json(const struct node_box *t, const A *at)
     return or_null(list);
 }
 
-static json_t *names_json(const struct node_box *t, const A *at)
+static json_t *names_json(const struct container_view *t, const A *at)
 {
     json_t *list = json_array();
     char id[SHORT_ID + 1];
@@ -84,7 +84,7 @@ static json_t *ipam_json(const A *at)
 }
 
 /* @i: NULL: it does not run. @at: NULL: nothing was asked for. */
-static json_t *endpoint_json(const struct node_box *t, const char *network_id, const A *at,
+static json_t *endpoint_json(const struct container_view *t, const char *network_id, const A *at,
                              const struct net_iface *i)
 {
     uint32_t gateway = i == NULL ? 0 : i->gateway != 0 ? i->gateway : i->dead_end;
@@ -121,14 +121,15 @@ static const struct net_iface *iface_on(const struct net_result *r, uint64_t net
 
 /* ---- of one that people run by hand ---------------------------------------------------------- */
 
-static void put_bridge(json_t *o, const struct node_box *t, const A *at, const struct net_result *r)
+static void put_bridge(json_t *o, const struct container_view *t, const A *at,
+                       const struct net_result *r)
 {
     const struct sw_predefined *own = sw_predefined_find("bridge");
 
     (void)json_object_set_new(o, own->name, endpoint_json(t, own->id, at, iface_on(r, 0)));
 }
 
-static void put_asked(json_t *o, const struct agent_api_node *n, const struct node_box *t,
+static void put_asked(json_t *o, const struct agent_api_node *n, const struct container_view *t,
                       const A *at, const struct net_result *r)
 {
     const Swarm__V1__NetworkTable *table;
@@ -145,7 +146,7 @@ static void put_asked(json_t *o, const struct agent_api_node *n, const struct no
 
 /* ---- of a task ------------------------------------------------------------------------------- */
 
-static const A *asked_for(const struct node_box *t, uint64_t network)
+static const A *asked_for(const struct container_view *t, uint64_t network)
 {
     for (size_t i = 0; i < t->spec->n_networks; i++)
         if (t->spec->networks[i]->network == network)
@@ -154,7 +155,7 @@ static const A *asked_for(const struct node_box *t, uint64_t network)
 }
 
 /* By name. The node's own bridge counts when there is nothing else, as docker's default one. */
-static void put_found(json_t *o, const struct agent_api_node *n, const struct node_box *t,
+static void put_found(json_t *o, const struct agent_api_node *n, const struct container_view *t,
                       const struct net_result *r)
 {
     for (size_t i = 0; r != NULL && i < r->n_ifaces; i++) {
@@ -169,16 +170,16 @@ static void put_found(json_t *o, const struct agent_api_node *n, const struct no
     }
 }
 
-json_t *made_networks(const struct agent_api_node *n, const struct node_box *t)
+json_t *inspect_networks(const struct agent_api_node *n, const struct container_view *t)
 {
     const struct net_result *r = net_result_of(n->net, t->container_id);
-    const struct sw_predefined *own = sw_predefined_find(made_network_mode(t));
+    const struct sw_predefined *own = sw_predefined_find(inspect_network_mode(t));
     json_t *o = json_object();
 
     if (own != NULL && strcmp(own->name, "bridge") != 0) {
         (void)json_object_set_new(o, own->name, endpoint_json(t, own->id, NULL, NULL));
         (void)json_object_set_new(json_object_get(o, own->name), "NetworkID", json_string(own->id));
-    } else if (!t->plain) {
+    } else if (!t->standalone) {
         put_found(o, n, t, r);
     } else {
         for (size_t i = 0; i < t->spec->n_networks; i++)
@@ -189,7 +190,7 @@ json_t *made_networks(const struct agent_api_node *n, const struct node_box *t)
     return o;
 }
 
-void made_bridge_settings(json_t *settings)
+void inspect_bridge_settings(json_t *settings)
 {
     static const char *const same[] = { "EndpointID",  "Gateway",     "GlobalIPv6Address",
                                         "IPAddress",   "IPPrefixLen", "GlobalIPv6PrefixLen",

@@ -19,15 +19,15 @@
 #include "proto/pb.h"
 
 /* Return: NULL: replied. */
-static struct plain *find(struct http_request *req, const struct agent_api_node *n)
+static struct standalone *find(struct http_request *req, const struct agent_api_node *n)
 {
     const char *name = http_arg(req, "id");
     struct node_found c;
     struct sw_err err;
 
     if (node_container_find(n, name, &c, &err) == 0) {
-        if (c.plain)
-            return plain_find(n->plains, c.id);
+        if (c.standalone)
+            return standalone_find(n->standalone_table, c.id);
         (void)sw_err_set(&err, SW_E_CONFLICT,
                          "container %s belongs to a service, which looks after it: change that",
                          name);
@@ -44,14 +44,14 @@ static void reply(void *arg, const struct sw_err *err)
         http_reply_empty(arg, 204);
 }
 
-static void order(struct http_request *req, struct plain *p, struct plain_order *o)
+static void order(struct http_request *req, struct standalone *p, struct standalone_request *o)
 {
     struct sw_err err;
 
     o->arg = req;
     if (o->done == NULL)
         o->done = reply;
-    if (plain_order(p, o, &err) < 0)
+    if (standalone_request(p, o, &err) < 0)
         http_reply_err(req, &err);
 }
 
@@ -92,13 +92,13 @@ static const char *wanted_image(const json_t *body)
 }
 
 static int decode(const struct agent_api_node *n, json_t *body, const struct image_config *image,
-                  json_t *warnings, Swarm__V1__BoxSpec **out, struct sw_err *err)
+                  json_t *warnings, Swarm__V1__ContainerConfig **out, struct sw_err *err)
 {
     json_t *host = docker_json_get(body, "HostConfig");
     int r = create_others_named(n, host, err);
 
     if (r == 0)
-        r = create_machine(host, n->host, warnings, err);
+        r = create_host_support(host, n->host, warnings, err);
     if (r == 0)
         r = create_decode(out, body, image, err);
     if (r == 0)
@@ -112,7 +112,7 @@ static int create(struct http_request *req, const struct agent_api_node *n, json
     const char *name = http_query(req, "name");
     struct creation *c = sw_calloc(1, sizeof(*c));
     struct image_config *image = NULL;
-    Swarm__V1__BoxSpec *s = NULL;
+    Swarm__V1__ContainerConfig *s = NULL;
     int r;
 
     if (c == NULL)
@@ -126,7 +126,7 @@ static int create(struct http_request *req, const struct agent_api_node *n, json
     if (r == 0 && name != NULL && pb_set_string(&s->name, name[0] == '/' ? name + 1 : name) < 0)
         r = sw_err_set(err, -ENOMEM, "out of memory");
     if (r == 0)
-        r = plain_create(n->plains, sw_steal(s), on_created, c, err);
+        r = standalone_create(n->standalone_table, sw_steal(s), on_created, c, err);
     pb_free(s);
     if (r < 0)
         creation_free(c);
@@ -191,8 +191,8 @@ static void on_started(void *arg, const struct sw_err *err)
 
 static void on_start(struct http_request *req, void *arg)
 {
-    struct plain_order o = { .what = PLAIN_START, .done = on_started };
-    struct plain *p;
+    struct standalone_request o = { .what = STANDALONE_START, .done = on_started };
+    struct standalone *p;
     size_t len;
 
     (void)http_body(req, &len);
@@ -212,7 +212,8 @@ static void on_start(struct http_request *req, void *arg)
 }
 
 /* "t" and "signal" of stop and restart. */
-static int read_stop(const struct http_request *req, struct plain_order *o, struct sw_err *err)
+static int read_stop(const struct http_request *req, struct standalone_request *o,
+                     struct sw_err *err)
 {
     const char *signal = http_query(req, "signal");
     int64_t s;
@@ -220,26 +221,27 @@ static int read_stop(const struct http_request *req, struct plain_order *o, stru
 
     if (r < 0)
         return r;
-    o->grace_ms = s == INT64_MIN
-                      ? -1
-                      : (s < 0 ? PLAIN_FOREVER_MS : SW_MIN(s, PLAIN_FOREVER_MS / 1000) * 1000);
+    o->grace_ms = s == INT64_MIN ? -1
+                                 : (s < 0 ? STANDALONE_FOREVER_MS
+                                          : SW_MIN(s, STANDALONE_FOREVER_MS / 1000) * 1000);
     if (signal == NULL || signal[0] == '\0')
         return 0;
     o->signo = sw_signal(signal);
     return o->signo != 0 ? 0 : sw_err_set(err, SW_E_INVALID, "Invalid signal: %s", signal);
 }
 
-static void end(struct http_request *req, const struct agent_api_node *n, enum plain_what what)
+static void end(struct http_request *req, const struct agent_api_node *n,
+                enum standalone_action what)
 {
-    struct plain_order o = { .what = what };
+    struct standalone_request o = { .what = what };
     struct sw_err err;
-    struct plain *p;
+    struct standalone *p;
 
     if (read_stop(req, &o, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
-    if (what == PLAIN_RESTART)
+    if (what == STANDALONE_RESTART)
         o.done = on_started;
     p = find(req, n);
     if (p != NULL)
@@ -248,20 +250,20 @@ static void end(struct http_request *req, const struct agent_api_node *n, enum p
 
 static void on_stop(struct http_request *req, void *arg)
 {
-    end(req, arg, PLAIN_STOP);
+    end(req, arg, STANDALONE_STOP);
 }
 
 static void on_restart(struct http_request *req, void *arg)
 {
-    end(req, arg, PLAIN_RESTART);
+    end(req, arg, STANDALONE_RESTART);
 }
 
 /* It is over when the process is: docker kill and docker rm follow each other. */
-static int kill_plain(struct http_request *req, struct plain *p, struct sw_err *err)
+static int kill_standalone(struct http_request *req, struct standalone *p, struct sw_err *err)
 {
-    struct plain_order o = { .what = PLAIN_STOP, .done = reply, .arg = req };
+    struct standalone_request o = { .what = STANDALONE_STOP, .done = reply, .arg = req };
 
-    return plain_order(p, &o, err);
+    return standalone_request(p, &o, err);
 }
 
 static void on_kill(struct http_request *req, void *arg)
@@ -281,24 +283,24 @@ static void on_kill(struct http_request *req, void *arg)
     if (r == 0 && c.container == NULL)
         r = sw_err_set(&err, SW_E_CONFLICT,
                        "Cannot kill container: %s: Container %s is not running", name, c.id);
-    if (r == 0 && c.plain && signo == SIGKILL) {
-        r = kill_plain(req, plain_find(n->plains, c.id), &err);
+    if (r == 0 && c.standalone && signo == SIGKILL) {
+        r = kill_standalone(req, standalone_find(n->standalone_table, c.id), &err);
         if (r == 0)
             return;
     }
-    if (r == 0 && c.plain && signo == SIGTERM)
-        box_keep_off(plain_box(plain_find(n->plains, c.id)));
+    if (r == 0 && c.standalone && signo == SIGTERM)
+        ctr_keep_off(standalone_ctr(standalone_find(n->standalone_table, c.id)));
     if (r == 0)
         r = container_signal(c.container, signo, &err);
     if (r == 0)
-        box_sent(boxes_find(n->boxes, c.id), signo);
+        ctr_sent(ctr_table_find(n->ctr_table, c.id), signo);
     reply(req, r < 0 ? &err : NULL);
 }
 
 /* ---- wait ------------------------------------------------------------------------------------ */
 
 struct waiting {
-    struct box_wait wait;
+    struct ctr_wait wait;
     struct http_request *req;
 };
 
@@ -308,7 +310,7 @@ static void tell_code(struct http_request *req, int code)
     http_stream_end(req);
 }
 
-static void on_over(struct box_wait *w, int code)
+static void on_over(struct ctr_wait *w, int code)
 {
     struct waiting *v = sw_container_of(w, struct waiting, wait);
 
@@ -323,7 +325,7 @@ static void on_waiter_gone(struct http_request *req, void *arg)
 {
     struct waiting *v = arg;
 
-    box_wait_end(&v->wait);
+    ctr_wait_end(&v->wait);
     http_abort(req);
     sw_free(v);
 }
@@ -331,11 +333,11 @@ static void on_waiter_gone(struct http_request *req, void *arg)
 /* What it ended with last, or was not started with. */
 static int code_of(const struct agent_api_node *n, const struct node_found *c)
 {
-    struct box_info i;
+    struct ctr_info i;
 
-    if (c->plain)
-        return plain_code(plain_find(n->plains, c->id));
-    box_tell(boxes_find(n->boxes, c->id), &i);
+    if (c->standalone)
+        return standalone_code(standalone_find(n->standalone_table, c->id));
+    ctr_get_info(ctr_table_find(n->ctr_table, c->id), &i);
     return i.exit->code;
 }
 
@@ -366,10 +368,10 @@ static void on_wait(struct http_request *req, void *arg)
         return;
     }
     v->req = req;
-    v->wait.until = (enum box_until)until;
+    v->wait.until = (enum ctr_until)until;
     v->wait.done = on_over;
     http_stream_start(req, 200, "application/json"); /* clients start it when they see this */
-    if (!box_wait(boxes_find(n->boxes, c.id), &v->wait)) {
+    if (!ctr_wait(ctr_table_find(n->ctr_table, c.id), &v->wait)) {
         sw_free(v);
         tell_code(req, code_of(n, &c));
         return;
@@ -381,7 +383,7 @@ static void on_wait(struct http_request *req, void *arg)
 
 struct freezing {
     struct http_request *req;
-    const struct boxes *boxes;
+    const struct ctr_table *ctr_table;
     char id[CONTAINER_ID_CHARS + 1];
     bool pause;
 };
@@ -389,7 +391,7 @@ struct freezing {
 static void on_frozen(int status, void *data)
 {
     struct freezing *f = data;
-    const struct box *b = boxes_find(f->boxes, f->id);
+    const struct ctr *b = ctr_table_find(f->ctr_table, f->id);
 
     if (status == -ESRCH) { /* it ended, or is being stopped */
         http_reply_error(f->req, 409, "Container %s is not running", f->id);
@@ -398,7 +400,7 @@ static void on_frozen(int status, void *data)
                          strerror(-status));
     } else {
         if (b != NULL)
-            box_tell_event(b, f->pause ? "pause" : "unpause", NULL, 0);
+            ctr_emit_event(b, f->pause ? "pause" : "unpause", NULL, 0);
         http_reply_empty(f->req, 204);
     }
     sw_free(f);
@@ -418,7 +420,7 @@ static void freeze(struct http_request *req, const struct agent_api_node *n, boo
         r = sw_err_set(&err, pause ? SW_E_CONFLICT : SW_E_SEQUENCE, "Container %s is %s paused",
                        c.id, pause ? "already" : "not");
     if (r == 0) {
-        *f = (struct freezing){ .req = req, .boxes = n->boxes, .pause = pause };
+        *f = (struct freezing){ .req = req, .ctr_table = n->ctr_table, .pause = pause };
         memcpy(f->id, c.id, sizeof(f->id));
         r = container_pause(c.container, pause, on_frozen, f, &err);
     }
@@ -440,11 +442,11 @@ static void on_unpause(struct http_request *req, void *arg)
 
 /* ---- change ---------------------------------------------------------------------------------- */
 
-static Swarm__V1__BoxSpec *copy_of(const struct plain *p)
+static Swarm__V1__ContainerConfig *copy_of(const struct standalone *p)
 {
-    struct box_info i;
+    struct ctr_info i;
 
-    box_tell(plain_box(p), &i);
+    ctr_get_info(standalone_ctr(p), &i);
     return pb_clone(i.spec);
 }
 
@@ -452,8 +454,8 @@ static void on_rename(struct http_request *req, void *arg)
 {
     char was[300];
     const char *name = http_query(req, "name");
-    struct plain *p = find(req, arg);
-    Swarm__V1__BoxSpec *s;
+    struct standalone *p = find(req, arg);
+    Swarm__V1__ContainerConfig *s;
     struct sw_err err;
     int r = 0;
 
@@ -474,18 +476,18 @@ static void on_rename(struct http_request *req, void *arg)
     else if (pb_set_string(&s->name, name) < 0)
         r = sw_err_set(&err, -ENOMEM, "out of memory");
     if (r == 0)
-        r = plain_change(p, sw_steal(s), &err);
+        r = standalone_change(p, sw_steal(s), &err);
     if (r == 0)
-        box_tell_event(plain_box(p), "rename", &(struct event_attribute){ "oldName", was }, 1);
+        ctr_emit_event(standalone_ctr(p), "rename", &(struct event_attribute){ "oldName", was }, 1);
     pb_free(s);
     reply(req, r < 0 ? &err : NULL);
 }
 
 /* What is 0 stays as it is. */
-static struct container_resources limits_of(const Swarm__V1__BoxSpec *s)
+static struct container_resources limits_of(const Swarm__V1__ContainerConfig *s)
 {
     const Swarm__V1__ResourceRequirements *rr = s->resources;
-    const Swarm__V1__BoxOptions *o = s->options;
+    const Swarm__V1__StandaloneOptions *o = s->options;
 
     return (struct container_resources){
         .nano_cpus = rr->limits->nano_cpus,
@@ -505,29 +507,29 @@ static struct container_resources limits_of(const Swarm__V1__BoxSpec *s)
     };
 }
 
-static int update(struct plain *p, json_t *body, struct sw_err *err)
+static int update(struct standalone *p, json_t *body, struct sw_err *err)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__BoxSpec *s = copy_of(p);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *s = copy_of(p);
     struct container_resources limits;
-    struct box_info i;
+    struct ctr_info i;
     int r = s != NULL ? update_decode(s, body, err) : sw_err_set(err, -ENOMEM, "out of memory");
 
-    box_tell(plain_box(p), &i);
-    if (r == 0 && i.stage == BOX_RUNNING && i.container != NULL) {
+    ctr_get_info(standalone_ctr(p), &i);
+    if (r == 0 && i.stage == CTR_RUNNING && i.container != NULL) {
         limits = limits_of(s);
         r = container_update(i.container, &limits, err);
     }
     if (r == 0)
-        r = plain_change(p, sw_steal(s), err);
+        r = standalone_change(p, sw_steal(s), err);
     if (r == 0)
-        box_tell_event(plain_box(p), "update", NULL, 0);
+        ctr_emit_event(standalone_ctr(p), "update", NULL, 0);
     return r;
 }
 
 static void on_update(struct http_request *req, void *arg)
 {
     const struct agent_api_node *n = arg;
-    struct plain *p = find(req, n);
+    struct standalone *p = find(req, n);
     json_t *warnings = json_array();
     json_t *body = NULL;
     struct sw_err err;
@@ -539,7 +541,7 @@ static void on_update(struct http_request *req, void *arg)
     }
     r = http_body_json(req, false, &body, &err);
     if (r == 0)
-        r = create_machine(body, n->host, warnings, &err);
+        r = create_host_support(body, n->host, warnings, &err);
     if (r == 0)
         r = update(p, body, &err);
     json_decref(body);
@@ -554,10 +556,10 @@ static void on_update(struct http_request *req, void *arg)
 
 static void on_delete(struct http_request *req, void *arg)
 {
-    struct plain_order o = { .what = PLAIN_REMOVE,
-                             .force = http_query_bool(req, "force", false),
-                             .volumes = http_query_bool(req, "v", false) };
-    struct plain *p;
+    struct standalone_request o = { .what = STANDALONE_REMOVE,
+                                    .force = http_query_bool(req, "force", false),
+                                    .volumes = http_query_bool(req, "v", false) };
+    struct standalone *p;
 
     if (http_query_bool(req, "link", false)) {
         http_reply_error(req, 501, "link is not supported by swarmd");

@@ -91,17 +91,17 @@ static void on_reader_gone(struct http_request *req, void *arg)
 
 static char *log_attributes_of(const struct agent_api_node *n, const char *id)
 {
-    const struct box *b = boxes_find(n->boxes, id);
+    const struct ctr *b = ctr_table_find(n->ctr_table, id);
 
-    return b != NULL ? box_log_attributes(b) : NULL;
+    return b != NULL ? ctr_log_attributes(b) : NULL;
 }
 
 /* Of a container that keeps its log here, in whatever form it goes elsewhere. */
 static int check_readable(const struct agent_api_node *n, const char *id, struct sw_err *err)
 {
-    const struct box *b = boxes_find(n->boxes, id);
+    const struct ctr *b = ctr_table_find(n->ctr_table, id);
 
-    return b != NULL ? box_log_readable(b, err) : 0;
+    return b != NULL ? ctr_log_readable(b, err) : 0;
 }
 
 void node_container_logs(struct http_request *req, const char *name, void *arg)

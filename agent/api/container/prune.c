@@ -79,16 +79,17 @@ static void prune_all(struct prune *p)
     json_array_foreach(all, i, c)
     {
         const char *id = json_string_value(json_object_get(c, "Id"));
-        struct plain *one = is_wanted(p, c) ? plain_find(p->n->plains, id) : NULL;
+        struct standalone *one =
+            is_wanted(p, c) ? standalone_find(p->n->standalone_table, id) : NULL;
         struct pruned *q = one != NULL ? sw_calloc(1, sizeof(*q)) : NULL;
-        struct plain_order o = { .what = PLAIN_REMOVE, .done = on_pruned, .arg = q };
+        struct standalone_request o = { .what = STANDALONE_REMOVE, .done = on_pruned, .arg = q };
         struct sw_err err;
 
         if (q == NULL)
             continue;
         q->of = p;
         (void)snprintf(q->id, sizeof(q->id), "%s", id);
-        if (plain_order(one, &o, &err) == 0)
+        if (standalone_request(one, &o, &err) == 0)
             p->open++;
         else
             sw_free(q);

@@ -7,7 +7,7 @@
 #include "common/base/alloc.h"
 
 struct visit {
-    void (*fn)(void *arg, const struct node_box *b);
+    void (*fn)(void *arg, const struct container_view *b);
     void *arg;
 };
 
@@ -15,7 +15,7 @@ static void task_one(void *arg, const struct worker_task *t)
 {
     const struct visit *v = arg;
     Swarm__V1__TaskState state = t->status->state;
-    struct node_box b = {
+    struct container_view b = {
         .spec = t->spec,
         .name = t->assigned->name,
         .container_id = t->container_id,
@@ -50,28 +50,28 @@ static void task_one(void *arg, const struct worker_task *t)
     v->fn(v->arg, &b);
 }
 
-static const char *state_of(const struct box_info *i, bool paused)
+static const char *state_of(const struct ctr_info *i, bool paused)
 {
     if (i->restarting)
         return "restarting";
-    if (i->stage == BOX_RUNNING)
+    if (i->stage == CTR_RUNNING)
         return paused ? "paused" : "running";
     return i->started_ns != 0 || i->exit->lost ? "exited" : "created";
 }
 
-static void plain_one(void *arg, const struct plain *p)
+static void standalone_one(void *arg, const struct standalone *p)
 {
     const struct visit *v = arg;
-    SW_CLEANUP(sw_free_ptr) char *bundle = box_bundle(plain_box(p));
-    struct box_info i;
-    struct node_box b;
+    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(standalone_ctr(p));
+    struct ctr_info i;
+    struct container_view b;
 
-    box_tell(plain_box(p), &i);
+    ctr_get_info(standalone_ctr(p), &i);
     if (i.id[0] == '\0' || bundle == NULL)
         return;
-    b = (struct node_box){
+    b = (struct container_view){
         .spec = i.spec,
-        .plain = true,
+        .standalone = true,
         .name = i.spec->name,
         .container_id = i.id,
         .image_id = i.image_id,
@@ -80,12 +80,12 @@ static void plain_one(void *arg, const struct plain *p)
         .created_ns = i.created_ns,
         .started_ns = i.started_ns,
         .finished_ns = i.finished_ns,
-        .running = i.stage == BOX_RUNNING,
+        .running = i.stage == CTR_RUNNING,
         .restarting = i.restarting,
         .restarts = i.restarts,
-        .exit_code = i.stage == BOX_RUNNING ? 0 : plain_code(p),
-        .error = plain_error(p),
-        .oom_killed = i.stage != BOX_RUNNING && i.exit->oom_killed,
+        .exit_code = i.stage == CTR_RUNNING ? 0 : standalone_code(p),
+        .error = standalone_error(p),
+        .oom_killed = i.stage != CTR_RUNNING && i.exit->oom_killed,
         .health = i.health,
         .health_failures = i.health_failures,
         .probes = i.probes,
@@ -93,29 +93,29 @@ static void plain_one(void *arg, const struct plain *p)
         .asked = i.spec->ports,
         .n_asked = i.spec->n_ports,
         .ports = i.ports,
-        .n_ports = i.stage == BOX_RUNNING ? i.n_ports : 0,
+        .n_ports = i.stage == CTR_RUNNING ? i.n_ports : 0,
     };
     b.paused = b.running && b.container != NULL && container_is_paused(b.container);
     b.state = state_of(&i, b.paused);
     v->fn(v->arg, &b);
 }
 
-bool node_plain(const struct agent_api_node *n, const char *id,
-                void (*visit)(void *arg, const struct node_box *b), void *arg)
+bool node_standalone(const struct agent_api_node *n, const char *id,
+                     void (*visit)(void *arg, const struct container_view *b), void *arg)
 {
     struct visit v = { visit, arg };
-    const struct plain *p = plain_find(n->plains, id);
+    const struct standalone *p = standalone_find(n->standalone_table, id);
 
     if (p != NULL)
-        plain_one(&v, p);
+        standalone_one(&v, p);
     return p != NULL;
 }
 
-void node_each(const struct agent_api_node *n, void (*visit)(void *arg, const struct node_box *b),
-               void *arg)
+void node_each(const struct agent_api_node *n,
+               void (*visit)(void *arg, const struct container_view *b), void *arg)
 {
     struct visit v = { visit, arg };
 
     worker_each(n->worker, task_one, &v);
-    plains_each(n->plains, plain_one, &v);
+    standalone_table_each(n->standalone_table, standalone_one, &v);
 }

@@ -19,7 +19,7 @@
 #include "proto/pb.h"
 
 typedef Swarm__V1__ContainerSpec C;
-typedef Swarm__V1__BoxOptions O;
+typedef Swarm__V1__StandaloneOptions O;
 
 static int no_memory(struct sw_err *err)
 {
@@ -108,7 +108,7 @@ static const struct codec_field config_option_fields[] = {
     F(O, stdin_once, "StdinOnce", CODEC_BOOL),
 };
 static const struct codec codec_config_options =
-    CODEC("Config", swarm__v1__box_options__descriptor, config_option_fields);
+    CODEC("Config", swarm__v1__standalone_options__descriptor, config_option_fields);
 
 /* ---- HostConfig: what a service's container has, too ----------------------------------------- */
 
@@ -285,11 +285,11 @@ static const struct codec_field option_fields[] = {
     F_REFUSED("Cgroup"),
 };
 static const struct codec codec_options =
-    CODEC("HostConfig", swarm__v1__box_options__descriptor, option_fields);
+    CODEC("HostConfig", swarm__v1__standalone_options__descriptor, option_fields);
 
 /* ---- restart policy -------------------------------------------------------------------------- */
 
-static int read_restart(Swarm__V1__BoxRestart *r, const json_t *v, struct sw_err *err)
+static int read_restart(Swarm__V1__ContainerRestart *r, const json_t *v, struct sw_err *err)
 {
     static const char *const names[] = { "no", "on-failure", "always", "unless-stopped" };
     const char *name = docker_json_str(v, "Name");
@@ -306,19 +306,19 @@ static int read_restart(Swarm__V1__BoxRestart *r, const json_t *v, struct sw_err
             continue;
         if (max < 0)
             return sw_err_set(err, SW_E_INVALID, "maximum retry count cannot be negative");
-        if (max > 0 && i != SWARM__V1__BOX_RESTART__WHEN__ON_FAILURE)
+        if (max > 0 && i != SWARM__V1__CONTAINER_RESTART__WHEN__ON_FAILURE)
             return sw_err_set(err, SW_E_INVALID,
                               "maximum retry count cannot be used with restart policy '%s'", name);
-        r->when = (Swarm__V1__BoxRestart__When)i;
+        r->when = (Swarm__V1__ContainerRestart__When)i;
         r->max_attempts = (uint32_t)max;
         return 0;
     }
     return sw_err_set(err, SW_E_INVALID, "invalid restart policy '%s'", name);
 }
 
-static int check_auto_remove(const Swarm__V1__BoxSpec *s, struct sw_err *err)
+static int check_auto_remove(const Swarm__V1__ContainerConfig *s, struct sw_err *err)
 {
-    return s->options->auto_remove && s->restart->when != SWARM__V1__BOX_RESTART__WHEN__NEVER
+    return s->options->auto_remove && s->restart->when != SWARM__V1__CONTAINER_RESTART__WHEN__NEVER
                ? sw_err_set(err, SW_E_INVALID,
                             "can't create 'AutoRemove' container with restart policy")
                : 0;
@@ -326,15 +326,15 @@ static int check_auto_remove(const Swarm__V1__BoxSpec *s, struct sw_err *err)
 
 /* ---- all of it ------------------------------------------------------------------------------- */
 
-static Swarm__V1__BoxSpec *empty(void)
+static Swarm__V1__ContainerConfig *empty(void)
 {
-    Swarm__V1__BoxSpec *s = pb_new(&swarm__v1__box_spec__descriptor);
+    Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
 
     if (s == NULL)
         return NULL;
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
-    s->options = pb_new(&swarm__v1__box_options__descriptor);
-    s->restart = pb_new(&swarm__v1__box_restart__descriptor);
+    s->options = pb_new(&swarm__v1__standalone_options__descriptor);
+    s->restart = pb_new(&swarm__v1__container_restart__descriptor);
     s->log_driver = pb_new(&swarm__v1__log_driver__descriptor);
     s->resources = pb_new(&swarm__v1__resource_requirements__descriptor);
     if (s->resources != NULL) {
@@ -361,7 +361,7 @@ static void drop_empty_entrypoint(C *c)
     c->n_args = 0;
 }
 
-static int read_config(Swarm__V1__BoxSpec *s, const json_t *body, struct sw_err *err)
+static int read_config(Swarm__V1__ContainerConfig *s, const json_t *body, struct sw_err *err)
 {
     int r = codec_read(&codec_config, s->container, body, err);
 
@@ -393,7 +393,7 @@ static int check_types(const json_t *host, struct sw_err *err)
     return r;
 }
 
-static int read_host(Swarm__V1__BoxSpec *s, const json_t *config, const json_t *host,
+static int read_host(Swarm__V1__ContainerConfig *s, const json_t *config, const json_t *host,
                      struct sw_err *err)
 {
     const json_t *log = docker_json_get(host, "LogConfig");
@@ -431,7 +431,7 @@ static int keep(ProtobufCBinaryData *out, const json_t *o, struct sw_err *err)
     return r < 0 ? no_memory(err) : 0;
 }
 
-static int keep_both(Swarm__V1__BoxSpec *s, const json_t *body, const json_t *host,
+static int keep_both(Swarm__V1__ContainerConfig *s, const json_t *body, const json_t *host,
                      struct sw_err *err)
 {
     json_t *config = json_copy((json_t *)(uintptr_t)body);
@@ -506,10 +506,10 @@ static int check(const C *c, struct sw_err *err)
     return 0;
 }
 
-int create_decode(Swarm__V1__BoxSpec **out, const json_t *body, const struct image_config *image,
-                  struct sw_err *err)
+int create_decode(Swarm__V1__ContainerConfig **out, const json_t *body,
+                  const struct image_config *image, struct sw_err *err)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__BoxSpec *s = empty();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *s = empty();
     json_t *nothing = json_object();
     const json_t *host = docker_json_get(body, "HostConfig");
     int r = s != NULL ? read_config(s, body, err) : no_memory(err);
@@ -536,7 +536,7 @@ int create_decode(Swarm__V1__BoxSpec **out, const json_t *body, const struct ima
     return 0;
 }
 
-int update_decode(Swarm__V1__BoxSpec *s, const json_t *body, struct sw_err *err)
+int update_decode(Swarm__V1__ContainerConfig *s, const json_t *body, struct sw_err *err)
 {
     json_t *host = json_loadb((const char *)s->options->host_config.data,
                               s->options->host_config.len, 0, NULL);

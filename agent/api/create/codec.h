@@ -18,10 +18,10 @@
  * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED naming the member; SW_E_NOT_FOUND: it needs the image;
  * -ENOMEM.
  */
-int create_decode(Swarm__V1__BoxSpec **out, const json_t *body, const struct image_config *image,
-                  struct sw_err *err);
+int create_decode(Swarm__V1__ContainerConfig **out, const json_t *body,
+                  const struct image_config *image, struct sw_err *err);
 /** update_decode() - change the limits and the restart policy of @spec; what is 0 stays. Return: as
  * create_decode(). */
-int update_decode(Swarm__V1__BoxSpec *spec, const json_t *body, struct sw_err *err);
+int update_decode(Swarm__V1__ContainerConfig *spec, const json_t *body, struct sw_err *err);
 
 #endif

@@ -137,8 +137,8 @@ static int check_set(const json_t *host, const char *member, const char *of, con
                             list, (int)strcspn(sw_buf_str(&have), "\n"), sw_buf_str(&have));
 }
 
-int create_machine(json_t *host, const struct container_host *machine, json_t *warnings,
-                   struct sw_err *err)
+int create_host_support(json_t *host, const struct container_host *machine, json_t *warnings,
+                        struct sw_err *err)
 {
     int64_t processors = sysconf(_SC_NPROCESSORS_ONLN);
     int64_t wanted = docker_json_int(host, "NanoCpus", 0);

@@ -11,7 +11,7 @@
 #define MEMORY_MIN        (6 << 20) /* bytes, as Docker's */
 #define CGROUP_PARENT_MAX 120
 
-typedef Swarm__V1__BoxOptions O;
+typedef Swarm__V1__StandaloneOptions O;
 typedef Swarm__V1__Resources R;
 
 /* -1: the kernel's */
@@ -75,7 +75,7 @@ static const struct codec_field limit_option_fields[] = {
     F_REFUSED("KernelMemoryTCP"),
 };
 static const struct codec codec_limit_options =
-    CODEC("Resources", swarm__v1__box_options__descriptor, limit_option_fields);
+    CODEC("Resources", swarm__v1__standalone_options__descriptor, limit_option_fields);
 
 static const struct codec_field limit_fields[] = {
     F_FLAGS(R, memory_bytes, "Memory", CODEC_I64, CODEC_NO_ZERO),
@@ -152,7 +152,7 @@ static int check(const Swarm__V1__ResourceRequirements *rr, const O *o, struct s
     return 0;
 }
 
-int create_limits(Swarm__V1__BoxSpec *s, const json_t *host, struct sw_err *err)
+int create_limits(Swarm__V1__ContainerConfig *s, const json_t *host, struct sw_err *err)
 {
     Swarm__V1__ResourceRequirements *rr = s->resources;
     int64_t was = rr->limits->memory_bytes;

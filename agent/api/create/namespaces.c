@@ -10,7 +10,7 @@
 #include "common/json/table.h"
 #include "proto/pb.h"
 
-typedef Swarm__V1__BoxOptions O;
+typedef Swarm__V1__StandaloneOptions O;
 
 const char *create_other(const char *mode)
 {
@@ -88,7 +88,8 @@ static const struct codec_field fields[] = {
     F_CUSTOM("UTSMode", read_uts, NULL),     F_CUSTOM("CgroupnsMode", read_cgroup, NULL),
     F_CUSTOM("UsernsMode", read_user, NULL),
 };
-static const struct codec codec = CODEC("HostConfig", swarm__v1__box_options__descriptor, fields);
+static const struct codec codec =
+    CODEC("HostConfig", swarm__v1__standalone_options__descriptor, fields);
 
 /* ---- what does not go together --------------------------------------------------------------- */
 

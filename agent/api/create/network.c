@@ -19,7 +19,8 @@ static int no_memory(struct sw_err *err)
 /* ---- networks -------------------------------------------------------------------------------- */
 
 /* Any other than the node's own are looked up when it starts, and may come later. */
-static int join(Swarm__V1__BoxSpec *s, const char *name, const json_t *settings, struct sw_err *err)
+static int join(Swarm__V1__ContainerConfig *s, const char *name, const json_t *settings,
+                struct sw_err *err)
 {
     Swarm__V1__NetworkAttachment *a = NULL;
     int r;
@@ -33,7 +34,7 @@ static int join(Swarm__V1__BoxSpec *s, const char *name, const json_t *settings,
 }
 
 /* What it would get anyway needs no word. */
-static void drop_default(Swarm__V1__BoxSpec *s)
+static void drop_default(Swarm__V1__ContainerConfig *s)
 {
     const Swarm__V1__NetworkAttachment *a = s->n_networks == 1 ? s->networks[0] : NULL;
 
@@ -63,7 +64,7 @@ static json_t *settings_of(const char *network, const json_t *given, const struc
     return o;
 }
 
-static int join_as(Swarm__V1__BoxSpec *s, const char *network, const json_t *given,
+static int join_as(Swarm__V1__ContainerConfig *s, const char *network, const json_t *given,
                    const struct wishes *w, struct sw_err *err)
 {
     json_t *settings = settings_of(network, given, w);
@@ -73,7 +74,7 @@ static int join_as(Swarm__V1__BoxSpec *s, const char *network, const json_t *giv
     return r;
 }
 
-static bool is_apart(const Swarm__V1__BoxSpec *s)
+static bool is_apart(const Swarm__V1__ContainerConfig *s)
 {
     for (size_t i = 0; i < s->n_networks; i++)
         if (s->networks[i]->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST ||
@@ -83,7 +84,7 @@ static bool is_apart(const Swarm__V1__BoxSpec *s)
 }
 
 /* The node's own bridge is what a container without any network gets. */
-static int join_all(Swarm__V1__BoxSpec *s, const json_t *endpoints, const struct wishes *w,
+static int join_all(Swarm__V1__ContainerConfig *s, const json_t *endpoints, const struct wishes *w,
                     struct sw_err *err)
 {
     /* Whoever names networks and no mode wants no others. */
@@ -156,8 +157,8 @@ static int read_published(const char *text, Swarm__V1__PortConfig *p, struct sw_
     return 0;
 }
 
-static int publish(Swarm__V1__BoxSpec *s, const char *target, const char *ip, const char *port,
-                   struct sw_err *err)
+static int publish(Swarm__V1__ContainerConfig *s, const char *target, const char *ip,
+                   const char *port, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__PortConfig *p = pb_new(&swarm__v1__port_config__descriptor);
     struct sw_ip addr = { 0 };
@@ -176,7 +177,7 @@ static int publish(Swarm__V1__BoxSpec *s, const char *target, const char *ip, co
     return 0;
 }
 
-static int read_bindings(Swarm__V1__BoxSpec *s, const json_t *of, struct sw_err *err)
+static int read_bindings(Swarm__V1__ContainerConfig *s, const json_t *of, struct sw_err *err)
 {
     const char *target;
     const json_t *list;
@@ -196,7 +197,7 @@ static int read_bindings(Swarm__V1__BoxSpec *s, const json_t *of, struct sw_err 
     return 0;
 }
 
-static bool is_bound(const Swarm__V1__BoxSpec *s, const Swarm__V1__PortConfig *p)
+static bool is_bound(const Swarm__V1__ContainerConfig *s, const Swarm__V1__PortConfig *p)
 {
     for (size_t i = 0; i < s->n_ports; i++)
         if (s->ports[i]->target == p->target && s->ports[i]->protocol == p->protocol)
@@ -204,7 +205,8 @@ static bool is_bound(const Swarm__V1__BoxSpec *s, const Swarm__V1__PortConfig *p
     return false;
 }
 
-static int publish_exposed(Swarm__V1__BoxSpec *s, char *const *ports, size_t n, struct sw_err *err)
+static int publish_exposed(Swarm__V1__ContainerConfig *s, char *const *ports, size_t n,
+                           struct sw_err *err)
 {
     for (size_t i = 0; i < n; i++) {
         Swarm__V1__PortConfig p = SWARM__V1__PORT_CONFIG__INIT;
@@ -218,7 +220,7 @@ static int publish_exposed(Swarm__V1__BoxSpec *s, char *const *ports, size_t n, 
     return 0;
 }
 
-static int read_exposed(Swarm__V1__BoxSpec *s, const json_t *of, struct sw_err *err)
+static int read_exposed(Swarm__V1__ContainerConfig *s, const json_t *of, struct sw_err *err)
 {
     const char *port;
     const json_t *ignored;
@@ -239,8 +241,8 @@ static int read_exposed(Swarm__V1__BoxSpec *s, const json_t *of, struct sw_err *
     return 0;
 }
 
-int create_network(Swarm__V1__BoxSpec *s, const json_t *body, const struct image_config *image,
-                   struct sw_err *err)
+int create_network(Swarm__V1__ContainerConfig *s, const json_t *body,
+                   const struct image_config *image, struct sw_err *err)
 {
     const json_t *host = docker_json_get(body, "HostConfig");
     const json_t *networking = docker_json_get(body, "NetworkingConfig");

@@ -8,11 +8,11 @@
 struct agent_api_node;
 
 /** create_limits() - Memory, CpuShares, ...; what is 0 stays as it is. */
-int create_limits(Swarm__V1__BoxSpec *s, const json_t *host, struct sw_err *err);
+int create_limits(Swarm__V1__ContainerConfig *s, const json_t *host, struct sw_err *err);
 /** create_devices() - Devices, DeviceRequests and how much of which disk; an update can't. */
-int create_devices(Swarm__V1__BoxOptions *o, const json_t *host, struct sw_err *err);
+int create_devices(Swarm__V1__StandaloneOptions *o, const json_t *host, struct sw_err *err);
 /** create_namespaces() - PidMode, IpcMode, ..., and what does not go together with them. */
-int create_namespaces(Swarm__V1__BoxOptions *o, const json_t *config, const json_t *host,
+int create_namespaces(Swarm__V1__StandaloneOptions *o, const json_t *config, const json_t *host,
                       struct sw_err *err);
 /** create_other() - "web" of the mode "container:web", else NULL. */
 const char *create_other(const char *mode);
@@ -20,18 +20,19 @@ const char *create_other(const char *mode);
 int create_security(void *msg, const json_t *v, struct sw_err *err);
 struct container_host;
 /**
- * create_machine() - what this machine can't do, and does not have
+ * create_host_support() - what this machine can't do, and does not have
  * @host:     HostConfig, or the body of an update; what Docker discards is removed from it
  * @warnings: what it says of that
  * Return: 0; SW_E_INVALID: more processors than there are.
  */
-int create_machine(json_t *host, const struct container_host *machine, json_t *warnings,
-                   struct sw_err *err);
+int create_host_support(json_t *host, const struct container_host *machine, json_t *warnings,
+                        struct sw_err *err);
 struct agent_api_node;
 /** create_others_named() - "container:web" of HostConfig's modes becomes "container:<id>". */
 int create_others_named(const struct agent_api_node *n, json_t *host, struct sw_err *err);
 /** create_hostname() - that of the container whose network it shares. */
-int create_hostname(const struct agent_api_node *n, Swarm__V1__BoxSpec *s, struct sw_err *err);
+int create_hostname(const struct agent_api_node *n, Swarm__V1__ContainerConfig *s,
+                    struct sw_err *err);
 /** create_mounts() - Binds, Tmpfs and Volumes, beside the Mounts that are there. */
 int create_mounts(Swarm__V1__ContainerSpec *c, const json_t *config, const json_t *host,
                   struct sw_err *err);
@@ -47,7 +48,7 @@ const char *create_network_name(const char *name);
 int create_endpoint(Swarm__V1__NetworkAttachment **out, const char *network, const json_t *settings,
                     struct sw_err *err);
 /** create_network() - NetworkMode, EndpointsConfig, PortBindings, ExposedPorts, PublishAllPorts. */
-int create_network(Swarm__V1__BoxSpec *s, const json_t *body, const struct image_config *image,
-                   struct sw_err *err);
+int create_network(Swarm__V1__ContainerConfig *s, const json_t *body,
+                   const struct image_config *image, struct sw_err *err);
 
 #endif

@@ -54,7 +54,7 @@ struct naming {
     bool failed;
 };
 
-static void name_as(void *arg, const struct node_box *b)
+static void name_as(void *arg, const struct container_view *b)
 {
     struct naming *t = arg;
     const char *own = b->spec->container->hostname;
@@ -68,7 +68,8 @@ static void name_as(void *arg, const struct node_box *b)
         pb_set_string(&t->to->hostname, own[0] != '\0' ? own : (node ? t->n->hostname : id)) < 0;
 }
 
-int create_hostname(const struct agent_api_node *n, Swarm__V1__BoxSpec *s, struct sw_err *err)
+int create_hostname(const struct agent_api_node *n, Swarm__V1__ContainerConfig *s,
+                    struct sw_err *err)
 {
     struct naming t = { .n = n, .to = s->container, .id = s->options->network_of };
 

@@ -73,18 +73,18 @@ static int take(struct taking *t, const struct container_mount *m, const Swarm__
     return 0;
 }
 
-static void visit(void *arg, const struct node_box *b)
+static void visit(void *arg, const struct container_view *b)
 {
     struct taking *t = arg;
     const Swarm__V1__ContainerSpec *asked = b->spec->container;
     const struct container_spec *c;
     struct spec *s;
-    struct maker m;
+    struct inspect_ctx m;
 
     if (strcmp(b->container_id, t->id) != 0)
         return;
-    made_init(&m, t->n);
-    s = made_from(&m, b);
+    inspect_ctx_init(&m, t->n);
+    s = inspect_ctx_from(&m, b);
     c = s != NULL ? spec_container(s) : NULL;
     t->result =
         c != NULL ? 0 : sw_err_set(t->err, SW_E_NOT_FOUND, "the image of %s is gone", t->id);
@@ -121,7 +121,7 @@ static int take_all(const struct agent_api_node *n, const char *text, Swarm__V1_
 /* ---- a container that is made anew ----------------------------------------------------------- */
 
 /* A folder of @b's is called as the volume. */
-static void visit_owner(void *arg, const struct node_box *b)
+static void visit_owner(void *arg, const struct container_view *b)
 {
     Swarm__V1__Mount *m = arg;
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/volumes/%s", b->bundle, m->source);

@@ -25,9 +25,9 @@ struct asking {
     const struct agent_api *a;
     struct http_request *req; /* NULL: answered */
     struct image_ref ref;
-    char name[IMAGE_REF_MAX + 32]; /* as it was asked for */
-    char why[SW_ERR_MSG_MAX];      /* the first that did not know */
-    struct registry_ask *registry; /* under way */
+    char name[IMAGE_REF_MAX + 32];   /* as it was asked for */
+    char why[SW_ERR_MSG_MAX];        /* the first that did not know */
+    struct registry_query *registry; /* under way */
     bool registry_asked;
     bool nodes_asked;
     bool nodes_answered;

@@ -132,7 +132,7 @@ static void on_push(struct http_request *req, void *arg)
 
 struct entering {
     struct http_request *req;
-    struct registry_ask *login;
+    struct registry_query *login;
 };
 
 static void on_login(void *arg, const json_t *answer, const struct sw_err *err)

@@ -14,7 +14,7 @@
 
 struct searching {
     struct http_request *req;
-    struct registry_ask *ask;
+    struct registry_query *ask;
     struct docker_filters *f;
     char host[IMAGE_NAME_MAX + 1]; /* of the term, with a slash; "": Docker Hub */
     bool only_official, official;

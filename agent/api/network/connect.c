@@ -14,7 +14,7 @@
 #include "proto/pb.h"
 
 /* Return: 0; SW_E_NOT_FOUND. */
-static int find_network(const struct agent_api_node *n, const char *name, struct box_network *out,
+static int find_network(const struct agent_api_node *n, const char *name, struct ctr_network *out,
                         struct sw_err *err)
 {
     const struct sw_predefined *p = sw_predefined_find(name);
@@ -24,34 +24,34 @@ static int find_network(const struct agent_api_node *n, const char *name, struct
     member_facts(n->member, &f);
 
     if (p != NULL)
-        *out = (struct box_network){ p->name, p->id, p->driver };
+        *out = (struct ctr_network){ p->name, p->id, p->driver };
     else if (t != NULL)
         *out =
-            (struct box_network){ t->name, t->id, t->local != NULL ? t->local->driver : "overlay" };
+            (struct ctr_network){ t->name, t->id, t->local != NULL ? t->local->driver : "overlay" };
     else if (f.belongs)
-        *out = (struct box_network){ name, name, "overlay" }; /* if the managers know it */
+        *out = (struct ctr_network){ name, name, "overlay" }; /* if the managers know it */
     else
         return sw_err_set(err, SW_E_NOT_FOUND, "network %s not found", name);
     return 0;
 }
 
-static int find_box(const struct agent_api_node *n, const char *name, struct box **out,
+static int find_ctr(const struct agent_api_node *n, const char *name, struct ctr **out,
                     struct sw_err *err)
 {
     struct node_found c;
     int r = node_container_find(n, name, &c, err);
 
-    if (r == 0 && !c.plain)
+    if (r == 0 && !c.standalone)
         r = sw_err_set(err, SW_E_CONFLICT,
                        "container %s belongs to a service, which looks after it: change that",
                        name);
     if (r == 0)
-        *out = plain_box(plain_find(n->plains, c.id));
+        *out = standalone_ctr(standalone_find(n->standalone_table, c.id));
     return r;
 }
 
 /* In the node's network, or in none. */
-static int check_apart(const struct box_info *i, const struct box_network *net, struct sw_err *err)
+static int check_apart(const struct ctr_info *i, const struct ctr_network *net, struct sw_err *err)
 {
     Swarm__V1__NetworkAttachment__Kind kind = spec_network(i->spec);
 
@@ -83,45 +83,45 @@ static int connect_it(struct http_request *req, const struct agent_api_node *n, 
 {
     const char *name = docker_json_str(body, "Container");
     Swarm__V1__NetworkAttachment *at = NULL;
-    struct box_network net;
-    struct box *b = NULL;
-    struct box_info i;
+    struct ctr_network net;
+    struct ctr *b = NULL;
+    struct ctr_info i;
     int r = find_network(n, http_arg(req, "id"), &net, err);
 
     if (r == 0)
-        r = find_box(n, name != NULL ? name : "", &b, err);
+        r = find_ctr(n, name != NULL ? name : "", &b, err);
     if (r < 0)
         return r;
-    box_tell(b, &i);
+    ctr_get_info(b, &i);
     r = check_apart(&i, &net, err);
-    if (r == 0 && i.stage == BOX_RUNNING && box_is_on(i.spec, &net))
+    if (r == 0 && i.stage == CTR_RUNNING && ctr_is_on(i.spec, &net))
         r = sw_err_set(err, SW_E_FORBIDDEN, "endpoint with name %s already exists in network %s",
                        i.spec->name, net.name);
     if (r == 0)
         r = create_endpoint(&at, net.name, docker_json_get(body, "EndpointConfig"), err);
-    return r == 0 ? box_join(b, &net, at, on_done, req, err) : r;
+    return r == 0 ? ctr_join(b, &net, at, on_done, req, err) : r;
 }
 
 static int disconnect_it(struct http_request *req, const struct agent_api_node *n,
                          const json_t *body, struct sw_err *err)
 {
     const char *name = docker_json_str(body, "Container");
-    struct box_network net;
-    struct box *b = NULL;
-    struct box_info i;
+    struct ctr_network net;
+    struct ctr *b = NULL;
+    struct ctr_info i;
     int r = find_network(n, http_arg(req, "id"), &net, err);
 
     if (r == 0)
-        r = find_box(n, name != NULL ? name : "", &b, err);
+        r = find_ctr(n, name != NULL ? name : "", &b, err);
     if (r < 0)
         return r;
-    box_tell(b, &i);
+    ctr_get_info(b, &i);
     if (spec_network(i.spec) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST)
         return check_apart(&i, &net, err);
-    if (!box_is_on(i.spec, &net))
+    if (!ctr_is_on(i.spec, &net))
         return sw_err_set(err, SW_E_INTERNAL, "container %s is not connected to %snetwork %s", i.id,
-                          i.stage == BOX_RUNNING ? "" : "the ", net.name);
-    return box_part(b, &net, on_done, req, err);
+                          i.stage == CTR_RUNNING ? "" : "the ", net.name);
+    return ctr_part(b, &net, on_done, req, err);
 }
 
 static void serve(struct http_request *req, const struct agent_api_node *n,

@@ -172,7 +172,7 @@ struct order {
     char id[80], name[256], driver[16]; /* of one that is removed */
 };
 
-void network_local_tell(struct event_log *events, const char *action, const char *id,
+void network_local_emit(struct event_log *events, const char *action, const char *id,
                         const char *name, const char *driver)
 {
     const struct event_attribute a[] = { { "name", name }, { "type", driver } };
@@ -182,7 +182,7 @@ void network_local_tell(struct event_log *events, const char *action, const char
                              .attributes = a,
                              .n_attributes = SW_ARRAY_LEN(a) };
 
-    event_tell(events, &e);
+    event_emit(events, &e);
 }
 
 static void on_created(void *arg, const Swarm__V1__NetworkTable *t, const struct sw_err *err)
@@ -192,7 +192,7 @@ static void on_created(void *arg, const Swarm__V1__NetworkTable *t, const struct
     if (err != NULL) {
         http_reply_err(o->req, err);
     } else {
-        network_local_tell(o->events, "create", t->id, t->name, t->local->driver);
+        network_local_emit(o->events, "create", t->id, t->name, t->local->driver);
         http_reply_json(o->req, 201, json_pack("{s:s,s:s}", "Id", t->id, "Warning", ""));
     }
     sw_free(o);
@@ -241,7 +241,7 @@ static void on_removed(void *arg, const Swarm__V1__NetworkTable *t, const struct
     if (err != NULL) {
         http_reply_err(o->req, err);
     } else {
-        network_local_tell(o->events, "destroy", o->id, o->name, o->driver);
+        network_local_emit(o->events, "destroy", o->id, o->name, o->driver);
         http_reply_empty(o->req, 204);
     }
     sw_free(o);

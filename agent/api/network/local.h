@@ -23,8 +23,8 @@ const Swarm__V1__NetworkTable *network_local_named(const struct agent_api *a, co
 void network_local_create(struct http_request *req, const struct agent_api *a, const json_t *body);
 void network_local_remove(struct http_request *req, const struct agent_api *a,
                           const Swarm__V1__NetworkTable *t);
-/** network_local_tell() - an event: "create", "destroy". */
-void network_local_tell(struct event_log *events, const char *action, const char *id,
+/** network_local_emit() - an event: "create", "destroy". */
+void network_local_emit(struct event_log *events, const char *action, const char *id,
                         const char *name, const char *driver);
 
 /** network_prune() - a http_handler; @arg: struct agent_api */

@@ -67,7 +67,7 @@ struct members {
     json_t *out;
 };
 
-static void add_member(void *arg, const struct node_box *w)
+static void add_member(void *arg, const struct container_view *w)
 {
     struct members *m = arg;
     const struct net_result *r = net_result_of(m->n->net, w->container_id);

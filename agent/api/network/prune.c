@@ -157,7 +157,7 @@ static void on_removed(void *arg, const Swarm__V1__NetworkTable *t, const struct
 
     (void)t;
     if (err == NULL) {
-        network_local_tell(p->a->events, "destroy", text_of(n, "Id"), text_of(n, "Name"),
+        network_local_emit(p->a->events, "destroy", text_of(n, "Id"), text_of(n, "Name"),
                            text_of(n, "Driver"));
         add_deleted(p);
     }

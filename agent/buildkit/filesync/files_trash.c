@@ -16,8 +16,8 @@
 struct files_trash {
     struct uv_loop_s *loop;
     char *dir;
-    struct sw_aside *job; /* NULL: nobody empties it */
-    bool again;           /* something came while it was emptied */
+    struct sw_thread_job *job; /* NULL: nobody empties it */
+    bool again;                /* something came while it was emptied */
     bool ended;
 };
 
@@ -56,12 +56,12 @@ static void on_emptied(void *arg, void *data, const struct sw_err *err)
 
 static void start(struct files_trash *t)
 {
-    const struct sw_aside_job job = { .work = empty,
-                                      .done = on_emptied,
-                                      .free = sw_free,
-                                      .data = sw_strdup(t->dir),
-                                      .arg = t,
-                                      .what = "remove files" };
+    const struct sw_thread_job_ops job = { .work = empty,
+                                           .done = on_emptied,
+                                           .free = sw_free,
+                                           .data = sw_strdup(t->dir),
+                                           .arg = t,
+                                           .what = "remove files" };
     struct sw_err err;
 
     t->again = t->job != NULL;
@@ -69,7 +69,7 @@ static void start(struct files_trash *t)
         sw_free(job.data);
         return;
     }
-    if (sw_aside_start(&t->job, t->loop, &job, &err) < 0) {
+    if (sw_thread_job_start(&t->job, t->loop, &job, &err) < 0) {
         log_warn("files of earlier builds can't be removed: error=\"%s\"", err.msg);
         sw_free(job.data);
     }
@@ -114,7 +114,7 @@ int files_trash_new(struct files_trash **out, struct uv_loop_s *loop, const char
 void files_trash_end(struct files_trash *t)
 {
     t->ended = true;
-    sw_aside_cancel(t->job);
+    sw_thread_job_cancel(t->job);
     t->job = NULL;
 }
 

@@ -362,7 +362,7 @@ static int end_file(struct files_tree *t, struct coming *c, struct sw_err *err)
 
     *c = t->coming[--t->n_coming];
     files_list_stat(&t->now, file.id, &s);
-    sum_keep(file.fd, &file.sum);
+    tree_digest_keep(file.fd, &file.sum);
     r = files_set_meta(file.fd, &s);
     (void)close(file.fd);
     if (file.got < s.size)

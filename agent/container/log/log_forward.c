@@ -30,38 +30,38 @@
 #define FIRST_MS   500
 #define LONGEST_MS 60000
 
-struct box_sender {
-    struct box *b;
+struct ctr_log_forwarder {
+    struct ctr *b;
     uv_process_t *process; /* NULL: none runs. Its data: the sender, NULL: that is gone */
     int stop;              /* it ends when this is closed */
     struct sw_timer timer; /* for the next one, or for the end of @removed's patience */
     struct sw_backoff pause;
-    void (*removed)(struct box *b); /* NULL: the container stays */
+    void (*removed)(struct ctr *b); /* NULL: the container stays */
 };
 
-static void start(struct box_sender *s);
+static void start(struct ctr_log_forwarder *s);
 
-static bool sends(const struct box *b)
+static bool sends(const struct ctr *b)
 {
-    const Swarm__V1__LogDriver *d = box_spec(b)->log_driver;
+    const Swarm__V1__LogDriver *d = ctr_spec(b)->log_driver;
 
     return d != NULL && sw_log_driver_sends(d->name) && b->all->logger != NULL;
 }
 
-static char *target_path(const struct box *b)
+static char *target_path(const struct ctr *b)
 {
-    SW_CLEANUP(sw_free_ptr) char *bundle = box_bundle(b);
+    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(b);
 
     return bundle != NULL ? sw_asprintf("%s/" WIRE_LOG_TO, bundle) : NULL;
 }
 
 /* ---- what is said of it ---------------------------------------------------------------------- */
 
-int box_send_prepare(const struct box *b, const struct spec *spec, const struct image_config *image,
-                     struct sw_err *err)
+int ctr_log_forward_prepare(const struct ctr *b, const struct spec *spec,
+                            const struct image_config *image, struct sw_err *err)
 {
     const struct container_spec *c = spec_container(spec);
-    const struct log_source source = { .box = box_spec(b),
+    const struct log_source source = { .ctr = ctr_spec(b),
                                        .image = image,
                                        .env = c->env,
                                        .argv = c->argv,
@@ -96,26 +96,26 @@ static void on_closed(uv_handle_t *h)
 }
 
 /* Of a container that may start again, the next log begins anew. */
-static void all_is_sent(struct box *b)
+static void all_is_sent(struct ctr *b)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = b->stage == BOX_DEAD ? target_path(b) : NULL;
+    SW_CLEANUP(sw_free_ptr) char *path = b->stage == CTR_DEAD ? target_path(b) : NULL;
 
     if (path != NULL)
         (void)unlink(path);
 }
 
-static void leave(struct box_sender *s)
+static void leave(struct ctr_log_forwarder *s)
 {
-    void (*removed)(struct box * b) = s->removed;
-    struct box *b = s->b;
+    void (*removed)(struct ctr * b) = s->removed;
+    struct ctr *b = s->b;
 
-    box_send_free(b);
+    ctr_log_forward_free(b);
     removed(b);
 }
 
 static void on_exit(uv_process_t *p, int64_t status, int sig)
 {
-    struct box_sender *s = p->data;
+    struct ctr_log_forwarder *s = p->data;
 
     uv_close((uv_handle_t *)p, on_closed);
     if (s == NULL)
@@ -131,16 +131,16 @@ static void on_exit(uv_process_t *p, int64_t status, int sig)
         sw_timer_start(&s->timer, sw_backoff_next(&s->pause, sw_random_unit()));
     } else {
         sw_backoff_reset(&s->pause);
-        if (s->b->stage == BOX_RUNNING) /* again */
+        if (s->b->stage == CTR_RUNNING) /* again */
             start(s);
         else
             all_is_sent(s->b);
     }
 }
 
-static int spawn(struct box_sender *s, int ours, int theirs, struct sw_err *err)
+static int spawn(struct ctr_log_forwarder *s, int ours, int theirs, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *bundle = box_bundle(s->b);
+    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(s->b);
     char *args[] = { s->b->all->logger, bundle, NULL };
     uv_stdio_container_t io[] = { { .flags = UV_INHERIT_FD, .data.fd = theirs },
                                   { .flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO },
@@ -168,7 +168,7 @@ static int spawn(struct box_sender *s, int ours, int theirs, struct sw_err *err)
     return 0;
 }
 
-static void start(struct box_sender *s)
+static void start(struct ctr_log_forwarder *s)
 {
     struct sw_err err;
     int ends[2];
@@ -193,7 +193,7 @@ static void start(struct box_sender *s)
 
 static void on_timer(void *arg)
 {
-    struct box_sender *s = arg;
+    struct ctr_log_forwarder *s = arg;
 
     if (s->removed == NULL) {
         start(s);
@@ -203,9 +203,9 @@ static void on_timer(void *arg)
     leave(s);
 }
 
-/* ---- for the box ----------------------------------------------------------------------------- */
+/* ---- for the container ----------------------------------------------------------------------------- */
 
-void box_send_start(struct box *b)
+void ctr_log_forward_start(struct ctr *b)
 {
     struct sw_err err;
 
@@ -227,17 +227,17 @@ void box_send_start(struct box *b)
     start(b->sender);
 }
 
-void box_send_found(struct box *b)
+void ctr_log_forward_found(struct ctr *b)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sends(b) ? target_path(b) : NULL;
 
     if (path != NULL && access(path, F_OK) == 0)
-        box_send_start(b);
+        ctr_log_forward_start(b);
 }
 
-bool box_send_rest(struct box *b, void (*then)(struct box *b))
+bool ctr_log_forward_rest(struct ctr *b, void (*then)(struct ctr *b))
 {
-    struct box_sender *s = b->sender;
+    struct ctr_log_forwarder *s = b->sender;
 
     if (s == NULL || s->process == NULL)
         return false;
@@ -246,9 +246,9 @@ bool box_send_rest(struct box *b, void (*then)(struct box *b))
     return true;
 }
 
-void box_send_free(struct box *b)
+void ctr_log_forward_free(struct ctr *b)
 {
-    struct box_sender *s = b->sender;
+    struct ctr_log_forwarder *s = b->sender;
 
     if (s == NULL)
         return;

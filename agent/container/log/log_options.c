@@ -66,7 +66,7 @@ static void pairs_set(void *arg, const char *key, size_t n, const char *value)
     p->v[p->n++] = (struct pair){ key, n, value };
 }
 
-static const char *option(const Swarm__V1__BoxSpec *b, const char *key)
+static const char *option(const Swarm__V1__ContainerConfig *b, const char *key)
 {
     const Swarm__V1__LogDriver *d = b->log_driver;
 
@@ -111,14 +111,14 @@ static bool put_field(struct sw_buf *b, const char *s, size_t n, const struct lo
         { ".FullID", id, false },
         { ".ImageID", image_id, true },
         { ".ImageFullID", image_id, false },
-        { ".Name", src->box->name, false },
-        { ".ImageName", src->box->container->image, false },
+        { ".Name", src->ctr->name, false },
+        { ".ImageName", src->ctr->container->image, false },
         { ".DaemonName", "docker", false },
         { ".Hostname", src->hostname != NULL ? src->hostname : "", false },
         { ".ContainerID", id, false },
-        { ".ContainerName", src->box->name, false },
+        { ".ContainerName", src->ctr->name, false },
         { ".ContainerImageID", image_id, false },
-        { ".ContainerImageName", src->box->container->image, false },
+        { ".ContainerImageName", src->ctr->container->image, false },
     };
     size_t skip = strlen(indexed);
 
@@ -147,7 +147,7 @@ static bool put_field(struct sw_buf *b, const char *s, size_t n, const struct lo
 static int expand_tag(const struct log_source *src, const struct pairs *labels, struct sw_buf *b,
                       struct sw_err *err)
 {
-    const char *tag = option(src->box, "tag");
+    const char *tag = option(src->ctr, "tag");
     const char *p = tag;
 
     for (const char *open = strstr(p, "{{"); open != NULL; open = strstr(p, "{{")) {
@@ -197,11 +197,12 @@ static int read_size(const char *name, const char *text, uint64_t *out, struct s
     return 0;
 }
 
-int log_options_read(const Swarm__V1__BoxSpec *b, struct container_spec *out, struct sw_err *err)
+int log_options_read(const Swarm__V1__ContainerConfig *b, struct container_spec *out,
+                     struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf tag = SW_BUF_INIT;
     const Swarm__V1__LogDriver *d = b->log_driver;
-    const struct log_source nothing = { .box = b };
+    const struct log_source nothing = { .ctr = b };
     const struct pairs none = { 0 };
     const char *mode;
     double files;
@@ -311,15 +312,15 @@ static void choose(const struct log_source *s, struct pairs *labels, struct pair
 {
     SW_CLEANUP(pairs_fini) struct pairs env = { 0 };
 
-    labels_each(s->image, s->box, pairs_set, labels);
+    labels_each(s->image, s->ctr, pairs_set, labels);
     for (size_t i = 0; s->env != NULL && s->env[i] != NULL; i++) {
         const char *value = strchr(s->env[i], '=');
 
         if (value != NULL)
             pairs_set(&env, s->env[i], (size_t)(value - s->env[i]), value + 1);
     }
-    pick(out, labels, option(s->box, "labels"), option(s->box, "labels-regex"));
-    pick(out, &env, option(s->box, "env"), option(s->box, "env-regex"));
+    pick(out, labels, option(s->ctr, "labels"), option(s->ctr, "labels-regex"));
+    pick(out, &env, option(s->ctr, "env"), option(s->ctr, "env-regex"));
     out->failed |= labels->failed || env.failed;
 }
 
@@ -330,7 +331,7 @@ char *log_attributes(const struct log_source *s)
     SW_CLEANUP(sw_buf_fini) struct sw_buf tag = SW_BUF_INIT;
     struct sw_err ignored;
 
-    if (s->box->log_driver == NULL)
+    if (s->ctr->log_driver == NULL)
         return sw_strdup("");
     choose(s, &labels, &out);
     if (expand_tag(s, &labels, &tag, &ignored) == 0 && tag.len > 0)
@@ -382,12 +383,12 @@ static int fill(Swarm__V1__LogTarget *t, const struct log_source *s)
     if (expand_tag(s, &labels, &tag, &ignored) < 0 || tag.len == 0)
         puts_short(&tag, s->container_id);
     t->created_ns = s->created_ns;
-    t->driver = pb_clone(s->box->log_driver);
+    t->driver = pb_clone(s->ctr->log_driver);
     if (t->driver == NULL || extra.failed || sw_buf_failed(&tag) || sw_buf_failed(&command) ||
         pb_set_string(&t->container_id, s->container_id) < 0 ||
-        pb_set_string(&t->container_name, s->box->name) < 0 ||
+        pb_set_string(&t->container_name, s->ctr->name) < 0 ||
         pb_set_string(&t->image_id, s->image != NULL ? s->image->id : "") < 0 ||
-        pb_set_string(&t->image_name, s->box->container->image) < 0 ||
+        pb_set_string(&t->image_name, s->ctr->container->image) < 0 ||
         pb_set_string(&t->command, sw_buf_str(&command)) < 0 ||
         pb_set_string(&t->hostname, s->hostname) < 0 ||
         pb_set_string(&t->tag, sw_buf_str(&tag)) < 0)

@@ -21,10 +21,11 @@
 
 /** log_options_read() - sets @out's log_*. Return: 0; SW_E_INVALID naming driver or option;
  * -ENOMEM. */
-int log_options_read(const Swarm__V1__BoxSpec *b, struct container_spec *out, struct sw_err *err);
+int log_options_read(const Swarm__V1__ContainerConfig *b, struct container_spec *out,
+                     struct sw_err *err);
 
 struct log_source { /* all borrowed */
-    const Swarm__V1__BoxSpec *box;
+    const Swarm__V1__ContainerConfig *ctr;
     const struct image_config *image; /* NULL: gone */
     const char *const *env;           /* "K=V"; NULL: none is known */
     const char *const *argv;          /* NULL: it is not known either */

@@ -19,7 +19,7 @@ static const char *read_limit(const char *text, int64_t *out)
     return end != text && errno == 0 && *out >= -1 ? end : NULL;
 }
 
-int box_defaults_set_ulimit(struct box_defaults *d, const char *text, struct sw_err *err)
+int ctr_defaults_set_ulimit(struct ctr_defaults *d, const char *text, struct sw_err *err)
 {
     size_t n = strcspn(text, "=");
     int64_t soft = 0;
@@ -42,7 +42,7 @@ int box_defaults_set_ulimit(struct box_defaults *d, const char *text, struct sw_
     return 0;
 }
 
-void box_defaults_dns(const struct box_defaults *d, struct net_dns *dns)
+void ctr_defaults_dns(const struct ctr_defaults *d, struct net_dns *dns)
 {
     if (dns->n_servers == 0) {
         dns->servers = d->dns.servers;
@@ -68,14 +68,14 @@ static bool has_ulimit(const struct spec *s, const char *name)
 
 void spec_defaults(struct spec *s, const struct spec_input *in)
 {
-    const struct box_defaults *d = in->defaults;
+    const struct ctr_defaults *d = in->defaults;
 
     for (size_t i = 0; i < RLIM_NLIMITS; i++)
         if (d->ulimits[i].name != NULL && !has_ulimit(s, d->ulimits[i].name))
             s->ulimits[s->c.ulimits_len++] = d->ulimits[i];
     if (s->c.shm_bytes == 0)
         s->c.shm_bytes = (uint64_t)d->shm_bytes;
-    if (in->box->container->init == NULL && s->c.pid_ns == CONTAINER_NS_PRIVATE)
+    if (in->ctr->container->init == NULL && s->c.pid_ns == CONTAINER_NS_PRIVATE)
         s->c.init = d->init;
     s->c.no_new_privs |= d->no_new_privileges;
 }

@@ -11,7 +11,7 @@
 #include "agent/net/net.h"
 #include "agent/sandbox/container.h"
 
-struct box_defaults {                              /* {0}: none */
+struct ctr_defaults {                              /* {0}: none */
     struct net_dns dns;                            /* borrowed */
     uint32_t host_addr;                            /* of ports published from the node's bridge */
     struct container_ulimit ulimits[RLIM_NLIMITS]; /* by resource; without a name: none */
@@ -20,9 +20,9 @@ struct box_defaults {                              /* {0}: none */
     bool no_new_privileges;
 };
 
-/** box_defaults_set_ulimit() - "nofile=1024:4096", "core=-1". Return: 0; SW_E_INVALID. */
-int box_defaults_set_ulimit(struct box_defaults *d, const char *text, struct sw_err *err);
-/** box_defaults_dns() - fill those of @dns' lists that are empty; it then borrows as @d does. */
-void box_defaults_dns(const struct box_defaults *d, struct net_dns *dns);
+/** ctr_defaults_set_ulimit() - "nofile=1024:4096", "core=-1". Return: 0; SW_E_INVALID. */
+int ctr_defaults_set_ulimit(struct ctr_defaults *d, const char *text, struct sw_err *err);
+/** ctr_defaults_dns() - fill those of @dns' lists that are empty; it then borrows as @d does. */
+void ctr_defaults_dns(const struct ctr_defaults *d, struct net_dns *dns);
 
 #endif

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-void labels_each(const struct image_config *image, const Swarm__V1__BoxSpec *b,
+void labels_each(const struct image_config *image, const Swarm__V1__ContainerConfig *b,
                  void (*visit)(void *arg, const char *key, size_t n, const char *value), void *arg)
 {
     const Swarm__V1__ContainerSpec *c = b->container;

@@ -10,7 +10,7 @@
 
 /** labels_each() - the image's, then its own; a later one replaces one of the same name. @image:
  * NULL when it is gone. @key has @n bytes, all borrowed. */
-void labels_each(const struct image_config *image, const Swarm__V1__BoxSpec *b,
+void labels_each(const struct image_config *image, const Swarm__V1__ContainerConfig *b,
                  void (*visit)(void *arg, const char *key, size_t n, const char *value), void *arg);
 
 #endif

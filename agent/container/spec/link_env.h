@@ -11,7 +11,7 @@
 struct link_env {     /* all borrowed */
     const char *from; /* name of the container that gets them */
     const char *alias;
-    const Swarm__V1__BoxSpec *to;
+    const Swarm__V1__ContainerConfig *to;
     const struct image_config *image; /* of @to */
     uint32_t addr;                    /* of @to */
 };

@@ -66,7 +66,7 @@ void spec_free(struct spec *s)
  * image's arguments. */
 static int build_argv(struct spec *s, const struct spec_input *in, struct sw_err *err)
 {
-    const Swarm__V1__ContainerSpec *c = in->box->container;
+    const Swarm__V1__ContainerSpec *c = in->ctr->container;
 
     if (c->n_command > 0) {
         for (size_t i = 0; i < c->n_command; i++)
@@ -115,7 +115,7 @@ static void set_env(struct spec *s, const char *text)
 
 static void build_env(struct spec *s, const struct spec_input *in)
 {
-    const Swarm__V1__ContainerSpec *c = in->box->container;
+    const Swarm__V1__ContainerSpec *c = in->ctr->container;
 
     for (size_t i = 0; in->link_env != NULL && in->link_env[i] != NULL; i++)
         set_env(s, in->link_env[i]);
@@ -129,8 +129,8 @@ static void build_env(struct spec *s, const struct spec_input *in)
 
 static int build_limits(struct spec *s, const struct spec_input *in, struct sw_err *err)
 {
-    const Swarm__V1__ContainerSpec *c = in->box->container;
-    const Swarm__V1__ResourceRequirements *rr = in->box->resources;
+    const Swarm__V1__ContainerSpec *c = in->ctr->container;
+    const Swarm__V1__ResourceRequirements *rr = in->ctr->resources;
 
     if (rr != NULL && rr->limits != NULL) {
         s->c.resources.nano_cpus = rr->limits->nano_cpus;
@@ -216,7 +216,7 @@ static void build_confinement(struct spec *s, const Swarm__V1__ContainerSpec *c)
 
 static int build_process(struct spec *s, const struct spec_input *in, struct sw_err *err)
 {
-    const Swarm__V1__ContainerSpec *c = in->box->container;
+    const Swarm__V1__ContainerSpec *c = in->ctr->container;
     const char *stop = c->stop_signal[0] != '\0' ? c->stop_signal : in->image->stop_signal;
     int r;
 
@@ -242,7 +242,7 @@ static int build_process(struct spec *s, const struct spec_input *in, struct sw_
             return sw_err_set(err, SW_E_INVALID, "invalid signal: %s", stop);
     }
     s->c.stop_grace_ms = c->stop_grace_ns != NULL ? c->stop_grace_ns->value / 1000000 : -1;
-    if (spec_network(in->box) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST) {
+    if (spec_network(in->ctr) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST) {
         s->c.net_ns = CONTAINER_NS_HOST;
         s->c.hostname = in->node_hostname; /* by which the others know those interfaces */
     }
@@ -251,7 +251,7 @@ static int build_process(struct spec *s, const struct spec_input *in, struct sw_
     return 0;
 }
 
-Swarm__V1__NetworkAttachment__Kind spec_network(const Swarm__V1__BoxSpec *b)
+Swarm__V1__NetworkAttachment__Kind spec_network(const Swarm__V1__ContainerConfig *b)
 {
     for (size_t i = 0; i < b->n_networks; i++) {
         Swarm__V1__NetworkAttachment__Kind kind = b->networks[i]->kind;
@@ -286,12 +286,12 @@ int spec_build(struct spec **out, const struct spec_input *in, struct sw_err *er
     if (r == 0)
         r = build_limits(s, in, err);
     if (r == 0)
-        r = log_options_read(in->box, &s->c, err);
+        r = log_options_read(in->ctr, &s->c, err);
     if (r == 0)
-        r = build_userns(s, in->box->container, err);
+        r = build_userns(s, in->ctr->container, err);
     if (r == 0)
-        build_confinement(s, in->box->container);
-    if (r == 0 && in->box->options != NULL)
+        build_confinement(s, in->ctr->container);
+    if (r == 0 && in->ctr->options != NULL)
         spec_options(s, in);
     if (r == 0 && in->defaults != NULL)
         spec_defaults(s, in);

@@ -18,7 +18,7 @@
 struct spec; /* owns everything struct container_spec borrows */
 
 struct spec_input {
-    const Swarm__V1__BoxSpec *box;
+    const Swarm__V1__ContainerConfig *ctr;
     const struct image_config *image;
     const char *node_hostname;
     const char *container_id;
@@ -26,7 +26,7 @@ struct spec_input {
     const char *volumes_dir;             /* volumes/ */
     const struct servers *servers;       /* looked up before; NULL: options stay as they are */
     const struct image_store *images;    /* for mounts of another image's files */
-    const struct box_defaults *defaults; /* NULL: none */
+    const struct ctr_defaults *defaults; /* NULL: none */
     char *const *link_env; /* what its links tell it, with NULL at the end; NULL: nothing */
 };
 
@@ -38,6 +38,6 @@ const struct container_spec *spec_container(const struct spec *s);
 size_t spec_volumes(const struct spec *s, const char *const **dirs);
 
 /** spec_network() - HOST or NONE: the container has no interfaces of ours; else OVERLAY. */
-Swarm__V1__NetworkAttachment__Kind spec_network(const Swarm__V1__BoxSpec *b);
+Swarm__V1__NetworkAttachment__Kind spec_network(const Swarm__V1__ContainerConfig *b);
 
 #endif

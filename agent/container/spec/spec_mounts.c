@@ -63,8 +63,9 @@ static int mount_device(struct spec *s, const struct spec_input *in, const Swarm
 {
     const char *type = option(m, "type");
     const char *o = option(m, "o");
-    char server[SERVERS_NAME_MAX];
-    const char *address = servers_name(m, server) ? servers_address(in->servers, server) : NULL;
+    char server[VOLUME_SERVERS_NAME_MAX];
+    const char *address =
+        volume_servers_name(m, server) ? volume_servers_address(in->servers, server) : NULL;
 
     out->source = option(m, "device");
     if (has_word(o, "bind") || has_word(o, "rbind")) {
@@ -80,7 +81,7 @@ static int mount_device(struct spec *s, const struct spec_input *in, const Swarm
         return sw_err_set(err, SW_E_INVALID, "missing required option: \"type\"");
     out->type = CONTAINER_MOUNT_FS;
     out->fs_type = type;
-    out->fs_options = address != NULL ? spec_keep(s, servers_options(m, address)) : o;
+    out->fs_options = address != NULL ? spec_keep(s, volume_servers_options(m, address)) : o;
     return s->failed ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
 }
 
@@ -132,7 +133,7 @@ static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm
 /* All that it mounts are folders of the builder's, none that a user has named. */
 static bool is_build_step(const struct spec_input *in)
 {
-    return strcmp(in->box->owner, "build") == 0;
+    return strcmp(in->ctr->owner, "build") == 0;
 }
 
 static const char *const *keep_layers(struct spec *s, char *const *from, size_t n)
@@ -219,9 +220,9 @@ static bool is_taken(const struct spec *s, size_t n, const char *target)
 
 int spec_mounts(struct spec *s, const struct spec_input *in, struct sw_err *err)
 {
-    const Swarm__V1__ContainerSpec *c = in->box->container;
+    const Swarm__V1__ContainerSpec *c = in->ctr->container;
     Swarm__V1__Mount own = SWARM__V1__MOUNT__INIT;
-    const Swarm__V1__BoxOptions *options = in->box->options;
+    const Swarm__V1__StandaloneOptions *options = in->ctr->options;
     size_t volumes = options != NULL && options->without_volumes ? 0 : in->image->n_volumes;
     size_t n = 0;
 

@@ -8,7 +8,7 @@ static const char *or_null(const char *text)
     return text[0] != '\0' ? text : NULL;
 }
 
-static void add_devices(struct spec *s, const Swarm__V1__BoxOptions *o)
+static void add_devices(struct spec *s, const Swarm__V1__StandaloneOptions *o)
 {
     s->devices = sw_calloc(o->n_devices + 1, sizeof(*s->devices));
     if (s->devices == NULL) {
@@ -31,7 +31,7 @@ static enum container_ns namespace_of(bool host)
     return host ? CONTAINER_NS_HOST : CONTAINER_NS_PRIVATE;
 }
 
-static void add_block_limits(struct spec *s, const Swarm__V1__BoxOptions *o)
+static void add_block_limits(struct spec *s, const Swarm__V1__StandaloneOptions *o)
 {
     s->block_limits = sw_calloc(o->n_block_limits + 1, sizeof(*s->block_limits));
     if (s->block_limits == NULL) {
@@ -50,7 +50,7 @@ static void add_block_limits(struct spec *s, const Swarm__V1__BoxOptions *o)
 
 void spec_options(struct spec *s, const struct spec_input *in)
 {
-    const Swarm__V1__BoxOptions *o = in->box->options;
+    const Swarm__V1__StandaloneOptions *o = in->ctr->options;
     struct container_resources *r = &s->c.resources;
 
     /* After a power failure, the containers of build steps and those with AutoRemove are removed.

@@ -5,8 +5,8 @@
  * know a port by its link group, which is a kind and the link's index:
  *
  *   0             not checked: uplinks, legs, routers on networks of this node
- *   SENDER_MAC    a router on a network of the swarm, where a MAC says who is a gateway
- *   SENDER_ALL    everybody else
+ *   ANTISPOOF_MAC    a router on a network of the swarm, where a MAC says who is a gateway
+ *   ANTISPOOF_ALL    everybody else
  *
  * So the next swarmd reads the kind from the link. An index is never given twice, so elements of
  * ports that are gone do no harm. They stay until there are many: each deletion would make the kernel
@@ -19,13 +19,13 @@
 #include "agent/net/netlink/ns.h"
 #include "common/log/log.h"
 
-#define SENDER_MAC   0x20000000u
-#define SENDER_ALL   0x40000000u
-#define SENDER_SPARE 256 /* containers that may be added before the table is built anew */
+#define ANTISPOOF_MAC   0x20000000u
+#define ANTISPOOF_ALL   0x40000000u
+#define ANTISPOOF_SPARE 256 /* containers that may be added before the table is built anew */
 
 #define T "bridge swarm_ports "
 
-static const char sender_empty[] =
+static const char antispoof_empty[] =
     "add table " T "\ndelete table " T "\nadd table " T "\n"
     "add chain " T "from { type filter hook prerouting priority -200 ; }\n";
 
@@ -33,7 +33,7 @@ static const char sender_empty[] =
  * receivers ignore tag 0. @th,64,128 is the address that a neighbour advertisement speaks for (RFC 4861,
  * 4.4). Link-local IPv6 addresses are the containers' own choice: so there is no IPv6 on the
  * ingress network, where the rules that keep tasks from each other know only IPv4. */
-static const char sender_rules[] =
+static const char antispoof_rules[] =
     "add set " T "macs { type devgroup . ether_addr ; }\n"
     "add set " T "own { type devgroup . ether_addr . ipv4_addr ; }\n"
     "add set " T "own6 { type devgroup . ipv6_addr ; }\n"
@@ -53,19 +53,19 @@ static const char sender_rules[] =
     "add rule " T "from ip6 saddr { ::, fe80::/64 } accept\n"
     "add rule " T "from meta protocol { ip, ip6, arp } counter drop\n";
 
-bool sender_is_fixed(const struct link_info *l)
+bool antispoof_is_fixed(const struct link_info *l)
 {
-    return l->group == (SENDER_ALL | (uint32_t)l->index);
+    return l->group == (ANTISPOOF_ALL | (uint32_t)l->index);
 }
 
-static uint32_t sender_group(const struct kern_cont *c, const struct kern_port *p)
+static uint32_t antispoof_group(const struct kern_cont *c, const struct kern_port *p)
 {
     if (p->outer == 0 || (c->router && p->net->t->local != NULL))
         return 0;
-    return (c->router ? SENDER_MAC : SENDER_ALL) | (uint32_t)p->outer;
+    return (c->router ? ANTISPOOF_MAC : ANTISPOOF_ALL) | (uint32_t)p->outer;
 }
 
-static void sender_ip6(struct sw_buf *b, uint32_t group, struct sw_ip ip)
+static void antispoof_ip6(struct sw_buf *b, uint32_t group, struct sw_ip ip)
 {
     sw_buf_printf(b, "add element " T "own6 { %u . %s }\nadd element " T "targets { %u . 0x", group,
                   sw_ip_text(ip).s, group);
@@ -74,11 +74,11 @@ static void sender_ip6(struct sw_buf *b, uint32_t group, struct sw_ip ip)
     sw_buf_puts(b, " }\n");
 }
 
-static void sender_elements(struct sw_buf *b, const struct kern_cont *c)
+static void antispoof_elements(struct sw_buf *b, const struct kern_cont *c)
 {
     for (size_t i = 0; i < c->n_ports; i++) {
         const struct kern_port *p = &c->ports[i];
-        uint32_t group = sender_group(c, p);
+        uint32_t group = antispoof_group(c, p);
         uint8_t m[6];
         char key[40];
 
@@ -94,18 +94,18 @@ static void sender_elements(struct sw_buf *b, const struct kern_cont *c)
         if (p->net->t->ingress)
             sw_buf_printf(b, "add element " T "ingress { %u }\n", group);
         if (p->addr6.len != 0)
-            sender_ip6(b, group, p->addr6);
+            antispoof_ip6(b, group, p->addr6);
     }
 }
 
-static void sender_mark(struct kern *k, const struct kern_cont *c)
+static void antispoof_mark(struct kern *k, const struct kern_cont *c)
 {
     for (size_t i = 0; i < c->n_ports; i++)
         if (c->ports[i].outer != 0)
-            link_set_group(&k->over, c->ports[i].outer, sender_group(c, &c->ports[i]));
+            link_set_group(&k->over, c->ports[i].outer, antispoof_group(c, &c->ports[i]));
 }
 
-static bool sender_has_ports(const struct kern_cont *c)
+static bool antispoof_has_ports(const struct kern_cont *c)
 {
     for (size_t i = 0; i < c->n_ports; i++)
         if (c->ports[i].outer != 0)
@@ -114,34 +114,34 @@ static bool sender_has_ports(const struct kern_cont *c)
 }
 
 /* The thread may be in any namespace, and stays there. */
-static int sender_open(struct kern *k, struct sw_err *err)
+static int antispoof_open(struct kern *k, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int here = -1;
 
-    if (k->sender.nft != NULL)
+    if (k->antispoof.nft != NULL)
         return 0;
     here = ns_open_self(err);
     if (here < 0 || ns_enter(k->overlay, err) < 0)
         return err->code;
-    k->sender.nft = nft_open();
+    k->antispoof.nft = nft_open();
     ns_leave(here);
-    return k->sender.nft != NULL ? 0 : sw_err_set(err, -ENOMEM, "nftables");
+    return k->antispoof.nft != NULL ? 0 : sw_err_set(err, -ENOMEM, "nftables");
 }
 
-void sender_close(struct kern *k)
+void antispoof_close(struct kern *k)
 {
-    nft_close(k->sender.nft);
-    k->sender = (struct kern_sender){ 0 };
+    nft_close(k->antispoof.nft);
+    k->antispoof = (struct kern_antispoof){ 0 };
 }
 
 /* After a refusal: does the kernel not even take a bridge's empty chain? */
-static bool sender_is_unsupported(struct kern *k)
+static bool antispoof_is_unsupported(struct kern *k)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct sw_err err;
 
-    sw_buf_puts(&b, sender_empty);
-    if (nft_check(k->sender.nft, &b, &err) != -EINVAL)
+    sw_buf_puts(&b, antispoof_empty);
+    if (nft_check(k->antispoof.nft, &b, &err) != -EINVAL)
         return false;
     log_warn("containers of this node can use each other's addresses: the kernel lacks "
              "CONFIG_NF_TABLES_BRIDGE error=%s",
@@ -149,51 +149,51 @@ static bool sender_is_unsupported(struct kern *k)
     return true;
 }
 
-int sender_build(struct kern *k, struct sw_err *err)
+int antispoof_build(struct kern *k, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     const struct kern_cont *c;
     size_t n = 0;
     int r;
 
-    if (k->node_hold || k->sender.unsupported || k->sender.room > 0)
+    if (k->node_hold || k->antispoof.unsupported || k->antispoof.room > 0)
         return 0;
-    sw_buf_puts(&b, sender_empty);
-    sw_buf_puts(&b, sender_rules);
+    sw_buf_puts(&b, antispoof_empty);
+    sw_buf_puts(&b, antispoof_rules);
     for (size_t it = 0; (c = sw_map_next(&k->conts, &it)) != NULL;) {
-        n += sender_has_ports(c);
-        sender_elements(&b, c);
+        n += antispoof_has_ports(c);
+        antispoof_elements(&b, c);
     }
     if (n == 0)
         return 0;
-    r = sender_open(k, err);
+    r = antispoof_open(k, err);
     if (r == 0)
-        r = kern_nft(k, k->sender.nft, &b, err);
-    k->sender.unsupported = r == -EINVAL && sender_is_unsupported(k);
+        r = kern_nft(k, k->antispoof.nft, &b, err);
+    k->antispoof.unsupported = r == -EINVAL && antispoof_is_unsupported(k);
     if (r < 0)
-        return k->sender.unsupported ? 0 : sw_err_wrap(err, "rules of bridge ports");
+        return k->antispoof.unsupported ? 0 : sw_err_wrap(err, "rules of bridge ports");
     for (size_t it = 0; (c = sw_map_next(&k->conts, &it)) != NULL;)
-        sender_mark(k, c);
+        antispoof_mark(k, c);
     r = nlk_commit(&k->over, err);
     if (r == 0)
-        k->sender.room = n + SENDER_SPARE;
+        k->antispoof.room = n + ANTISPOOF_SPARE;
     return r;
 }
 
-int sender_admit(struct kern *k, const struct kern_cont *c, struct sw_err *err)
+int antispoof_admit(struct kern *k, const struct kern_cont *c, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct sw_err ignored;
 
-    if (!sender_has_ports(c))
+    if (!antispoof_has_ports(c))
         return 0;
-    sender_elements(&b, c);
-    if (k->sender.room == 0 || kern_nft(k, k->sender.nft, &b, &ignored) < 0) {
-        k->sender.room = 0;
-        return sender_build(k, err);
+    antispoof_elements(&b, c);
+    if (k->antispoof.room == 0 || kern_nft(k, k->antispoof.nft, &b, &ignored) < 0) {
+        k->antispoof.room = 0;
+        return antispoof_build(k, err);
     }
-    k->sender.room--;
-    sender_mark(k, c);
+    k->antispoof.room--;
+    antispoof_mark(k, c);
     return nlk_commit(&k->over, err);
 }
 
@@ -204,5 +204,5 @@ int kern_let_route(struct kern *k, const char *id, struct sw_err *err)
     if (c == NULL || c->router)
         return 0;
     c->router = true;
-    return sender_admit(k, c, err);
+    return antispoof_admit(k, c, err);
 }

@@ -146,7 +146,7 @@ static int cont_veths(struct kern *k, struct kern_cont *c, bool adopt, struct sw
                                .gso_max = KERN_GSO_MAX };
 
         if (net_is_wire(p->net)) {
-            r = wire_link(k, c, p, c->result.ifaces[i].mac, err);
+            r = macvlan_link(k, c, p, c->result.ifaces[i].mac, err);
             continue;
         }
         name_of_port(name, c->id, p->net->key);
@@ -177,7 +177,7 @@ static int cont_veths(struct kern *k, struct kern_cont *c, bool adopt, struct sw
             return r;
         c->gated = !adopt || !k->node_hold;
         if (c->gated)
-            gate_link(k, index, GATE_FROM);
+            failclosed_link(k, index, FAILCLOSED_FROM);
         r = egress_link(k, c, name, index, err);
     }
     return r;
@@ -221,7 +221,7 @@ int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *
     choose_done(k, c);
     r = cont_veths(k, c, adopt, err);
     if (r == 0)
-        r = sender_admit(k, c, err);
+        r = antispoof_admit(k, c, err);
     if (r == 0)
         r = inside_links(k, c, err);
     if (r < 0)
@@ -240,7 +240,7 @@ static int cont_inside(struct kern *k, struct kern_cont *c, const struct kern_sp
     int r = inside_sysctls(cont_on_mesh(c), err);
 
     if (r == 0 && s->adopt)
-        r = found_links(k, c, err);
+        r = readopt_links(k, c, err);
     c->has_table = s->adopt || s->a->again;
     return r == 0 ? attach_inside(k, c, s->a, s->adopt, err) : r;
 }
@@ -287,7 +287,7 @@ static int cont_node_rules(struct kern *k, struct sw_err *err)
     r = mesh_rules(k, NULL, k->mesh != NULL ? k->mesh->t : NULL, err);
     if (r == 0 && local_rules6(k, &six) < 0) /* IPv4 does not wait for them */
         log_warn("network not repaired error=%s", six.msg);
-    return r == 0 ? gate_settle(k, err) : r;
+    return r == 0 ? failclosed_settle(k, err) : r;
 }
 
 int kern_attach(struct kern *k, struct kern_spec *s, struct kern_cont **out, struct sw_err *err)

@@ -63,7 +63,7 @@ static void drop_wire(const struct change *h, const struct kern_port *p)
 
     if (p->inner == 0 || ns_enter(h->c->ns, &err) < 0)
         return;
-    if (wire_unlink(p, &err) < 0)
+    if (macvlan_unlink(p, &err) < 0)
         log_warn("link not removed container=%.12s error=%s", h->c->id, err.msg);
     ns_leave(h->k->home);
 }

@@ -13,61 +13,61 @@
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 
-#define T          "inet swarm_pass "
-#define GATE_EMPTY "add table " T "\ndelete table " T "\n"
+#define T                "inet swarm_pass "
+#define FAILCLOSED_EMPTY "add table " T "\ndelete table " T "\n"
 
 /* ---------------------------------------------------------------------------------------- links */
 
-void gate_init(struct kern *k)
+void failclosed_init(struct kern *k)
 {
-    for (size_t i = 0; i < GATE_PROGRAMS; i++)
-        k->gate.programs[i] = -1;
+    for (size_t i = 0; i < FAILCLOSED_PROGRAMS; i++)
+        k->failclosed.programs[i] = -1;
 }
 
-void gate_fini(struct kern *k)
+void failclosed_fini(struct kern *k)
 {
-    for (size_t i = 0; i < GATE_PROGRAMS; i++)
-        sw_close_ptr(&k->gate.programs[i]);
-    sw_free(k->gate.text);
+    for (size_t i = 0; i < FAILCLOSED_PROGRAMS; i++)
+        sw_close_ptr(&k->failclosed.programs[i]);
+    sw_free(k->failclosed.text);
 }
 
-void gate_link(struct kern *k, int index, enum gate_program in)
+void failclosed_link(struct kern *k, int index, enum failclosed_program in)
 {
-    int *p = k->gate.programs;
+    int *p = k->failclosed.programs;
     struct sw_err err;
     int r = 0;
 
-    for (enum gate_program i = 0; i < GATE_PROGRAMS && r >= 0; i++)
+    for (enum failclosed_program i = 0; i < FAILCLOSED_PROGRAMS && r >= 0; i++)
         if (p[i] < 0)
-            r = p[i] = gate_program_load(i, &err);
-    if (r >= 0 && in == GATE_UNWRAPPED) {
-        r = gate_program_attach(&k->over, index, p[in], -1, &err);
+            r = p[i] = failclosed_program_load(i, &err);
+    if (r >= 0 && in == FAILCLOSED_UNWRAPPED) {
+        r = failclosed_program_attach(&k->over, index, p[in], -1, &err);
     } else if (r >= 0) {
         link_set_group(&k->node, index, KERN_GATE_GROUP);
-        r = gate_program_attach(&k->node, index, p[in], p[GATE_TO], &err);
+        r = failclosed_program_attach(&k->node, index, p[in], p[FAILCLOSED_TO], &err);
     }
-    if (r >= 0 || r == -ENODEV || r == k->gate.refusal)
+    if (r >= 0 || r == -ENODEV || r == k->failclosed.refusal)
         return;
-    k->gate.refusal = r;
+    k->failclosed.refusal = r;
     log_warn("links stay open when the firewall is flushed while swarmd is stopped error=%s",
              err.msg);
 }
 
-enum gate_program gate_of_leg(const struct table *t)
+enum failclosed_program failclosed_of_leg(const struct table *t)
 {
-    return t->local != NULL && t->local->subnet6.ip.len != 0 ? GATE_FROM6 : GATE_FROM;
+    return t->local != NULL && t->local->subnet6.ip.len != 0 ? FAILCLOSED_FROM6 : FAILCLOSED_FROM;
 }
 
-static void gate_named(struct kern *k, const char *name, enum gate_program in)
+static void failclosed_named(struct kern *k, const char *name, enum failclosed_program in)
 {
     struct link_info l;
     struct sw_err err;
 
     if (link_get(&k->node, name, &l, &err) == 0)
-        gate_link(k, l.index, in);
+        failclosed_link(k, l.index, in);
 }
 
-static void gate_found(struct kern *k)
+static void failclosed_found(struct kern *k)
 {
     char name[NET_IFNAME_MAX];
     struct kern_cont *c;
@@ -77,17 +77,17 @@ static void gate_found(struct kern *k)
         if (c->gated || c->egress_addr == 0)
             continue;
         name_of_port(name, c->id, 0);
-        gate_named(k, name, GATE_FROM);
+        failclosed_named(k, name, FAILCLOSED_FROM);
         c->gated = true;
     }
     for (size_t it = 0; (n = sw_map_next(&k->nets, &it)) != NULL;) {
         if (n->gated || n->t == NULL || n->dirty)
             continue;
         if (n->has_leg)
-            gate_named(k, n->t->local != NULL ? n->t->local->link : KERN_LEG_NAME,
-                       gate_of_leg(n->t));
+            failclosed_named(k, n->t->local != NULL ? n->t->local->link : KERN_LEG_NAME,
+                             failclosed_of_leg(n->t));
         if (n->uplink != 0 && !n->t->encrypted)
-            gate_link(k, n->uplink, GATE_UNWRAPPED);
+            failclosed_link(k, n->uplink, FAILCLOSED_UNWRAPPED);
         n->gated = true;
     }
 }
@@ -109,54 +109,56 @@ static void text_open(struct sw_buf *b, const struct kern *k)
                   "add chain " T "toward { type filter hook postrouting priority 10000 ; }\n"
                   "add rule " T "from meta priority %x:%x meta pkttype set host accept\n"
                   "add rule " T "toward oifgroup %u meta priority set %x:%x\n",
-                  NOTE(GATE_HELD), KERN_GATE_GROUP, NOTE(six ? GATE_OUT6 : GATE_OUT));
+                  NOTE(FAILCLOSED_HELD), KERN_GATE_GROUP,
+                  NOTE(six ? FAILCLOSED_OUT6 : FAILCLOSED_OUT));
     if (six)
         sw_buf_printf(b,
                       "add chain ip6 swarm_local forward\n"
                       "add rule " T "from meta priority %x:%x meta pkttype set host\n",
-                      NOTE(GATE_HELD6));
-    if (k->gate.vxlan_port != 0)
+                      NOTE(FAILCLOSED_HELD6));
+    if (k->failclosed.vxlan_port != 0)
         sw_buf_printf(b,
                       "add chain inet swarm_vxlan inner\n"
                       "add chain " T "input { type filter hook input priority 10000 ; }\n"
                       "add rule " T "input udp dport %u meta priority set %x:%x\n",
-                      k->gate.vxlan_port, NOTE(GATE_VXLAN));
+                      k->failclosed.vxlan_port, NOTE(FAILCLOSED_VXLAN));
 }
 
-int gate_settle(struct kern *k, struct sw_err *err)
+int failclosed_settle(struct kern *k, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-    bool open = !k->closed && !k->gate.vxlan_unguarded;
+    bool open = !k->closed && !k->failclosed.vxlan_unguarded;
     int r = 0;
 
     if (k->node_hold || k->bridge == 0 || (open && k->node_dirty))
         return 0; /* the rules of before stand, and their table with them */
-    sw_buf_puts(&b, GATE_EMPTY);
+    sw_buf_puts(&b, FAILCLOSED_EMPTY);
     if (open)
         text_open(&b, k);
-    if (sw_buf_failed(&b) || k->gate.text == NULL || strcmp(k->gate.text, sw_buf_str(&b)) != 0) {
+    if (sw_buf_failed(&b) || k->failclosed.text == NULL ||
+        strcmp(k->failclosed.text, sw_buf_str(&b)) != 0) {
         r = kern_nft(k, k->nft, &b, err);
-        sw_free(k->gate.text);
-        k->gate.text = r == 0 ? sw_buf_steal(&b) : NULL;
+        sw_free(k->failclosed.text);
+        k->failclosed.text = r == 0 ? sw_buf_steal(&b) : NULL;
         if (r == 0)
-            lost_note(k, KERN_RULES_PASS, open);
+            ruleset_check_note(k, KERN_RULES_PASS, open);
     }
     if (r == 0 || !open)
-        gate_found(k);
+        failclosed_found(k);
     return r < 0 ? sw_err_wrap(err, "rules that open the containers' links") : 0;
 }
 
-void gate_forget(struct kern *k)
+void failclosed_forget(struct kern *k)
 {
-    sw_free(k->gate.text);
-    k->gate.text = NULL;
+    sw_free(k->failclosed.text);
+    k->failclosed.text = NULL;
     k->built[KERN_RULES_PASS].wanted = false;
 }
 
-void gate_purge(struct kern *k, struct sw_buf *b)
+void failclosed_purge(struct kern *k, struct sw_buf *b)
 {
-    sw_buf_puts(b, GATE_EMPTY);
-    gate_forget(k);
-    k->gate.vxlan_port = 0;
-    k->gate.vxlan_unguarded = false;
+    sw_buf_puts(b, FAILCLOSED_EMPTY);
+    failclosed_forget(k);
+    k->failclosed.vxlan_port = 0;
+    k->failclosed.vxlan_unguarded = false;
 }

@@ -6,11 +6,11 @@
  * "inet swarm_pass", which stands only while the others do, undoes that for each packet:
  *
  *                      the link's filter                         swarm_pass
- *   from a container   calls it a broadcast, which the kernel    sees GATE_HELD, calls it
- *                      does not forward, and notes GATE_HELD;    this host's again
+ *   from a container   calls it a broadcast, which the kernel    sees FAILCLOSED_HELD, calls it
+ *                      does not forward, and notes FAILCLOSED_HELD;    this host's again
  *                      drops what is for 127.0.0.0/8
- *   to a container     drops what was routed, but for GATE_OUT   notes GATE_OUT, last of all
- *   out of VXLAN       drops all but GATE_VXLAN                  notes that on the outer packet
+ *   to a container     drops what was routed, but for FAILCLOSED_OUT   notes FAILCLOSED_OUT, last of all
+ *   out of VXLAN       drops all but FAILCLOSED_VXLAN                  notes that on the outer packet
  *
  * The note is the packet's priority, not its mark: no bit of the mark is free on every host, and the
  * mark is lost between namespaces. A container cannot forge it: the first filter overwrites it. */
@@ -21,37 +21,37 @@
 #include "common/base/err.h"
 
 /* Where a note is left on a packet, the last four bits choose its queue: 0 is the usual one. */
-enum gate_note {
-    GATE_HELD = 0x53570010,
-    GATE_HELD6 = 0x53570020,
-    GATE_OUT = 0x53570030,  /* IPv4 may */
-    GATE_OUT6 = 0x53570040, /* both may */
-    GATE_VXLAN = 0x53570050,
+enum failclosed_note {
+    FAILCLOSED_HELD = 0x53570010,
+    FAILCLOSED_HELD6 = 0x53570020,
+    FAILCLOSED_OUT = 0x53570030,  /* IPv4 may */
+    FAILCLOSED_OUT6 = 0x53570040, /* both may */
+    FAILCLOSED_VXLAN = 0x53570050,
 };
 
-enum gate_program {
-    GATE_FROM, /* drops IPv6 */
-    GATE_FROM6,
-    GATE_TO,
-    GATE_UNWRAPPED,
-    GATE_PROGRAMS
+enum failclosed_program {
+    FAILCLOSED_FROM, /* drops IPv6 */
+    FAILCLOSED_FROM6,
+    FAILCLOSED_TO,
+    FAILCLOSED_UNWRAPPED,
+    FAILCLOSED_PROGRAMS
 };
 
 /**
- * gate_program_load() - one of the filters above
+ * failclosed_program_load() - one of the filters above
  *
  * Return: a descriptor, returned; -errno.
  * syscalls: bpf
  */
-int gate_program_load(enum gate_program which, struct sw_err *err);
+int failclosed_program_load(enum failclosed_program which, struct sw_err *err);
 
 /**
- * gate_program_attach() - put filters on link @index, in the place of ours of before
+ * failclosed_program_attach() - put filters on link @index, in the place of ours of before
  * @in, @out: borrowed descriptors, for what the link receives and sends; @out -1: none
  *
  * They stay as long as the link. Return: 0 or -errno.
  * Source: tc-bpf(8).
  */
-int gate_program_attach(struct nlk *nl, int index, int in, int out, struct sw_err *err);
+int failclosed_program_attach(struct nlk *nl, int index, int in, int out, struct sw_err *err);
 
 #endif

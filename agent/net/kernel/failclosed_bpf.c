@@ -66,9 +66,9 @@ static int load_from(bool six, struct sw_err *err)
         WRITE(priority),
         READ(protocol),
         RETURN_IF(htons(ETH_P_ARP), GO_ON),
-        SET(7, GATE_HELD6),
+        SET(7, FAILCLOSED_HELD6),
         SKIP_IF(BPF_JEQ, htons(ETH_P_IPV6), six ? 8 : 0), /* to pkt_type */
-        SET(7, GATE_HELD),
+        SET(7, FAILCLOSED_HELD),
         RETURN_UNLESS(htons(ETH_P_IP), DROP),
         READ_BYTE(IP_TARGET),
         RETURN_IF(IN_LOOPBACKNET, DROP),
@@ -91,8 +91,8 @@ static int load_to(struct sw_err *err)
     const struct bpf_insn insns[] = {
         COPY(6, 1),
         READ(priority),
-        RETURN_IF(GATE_OUT6, GO_ON),
-        SKIP_IF(BPF_JNE, GATE_OUT, 4), /* to ingress_ifindex */
+        RETURN_IF(FAILCLOSED_OUT6, GO_ON),
+        SKIP_IF(BPF_JNE, FAILCLOSED_OUT, 4), /* to ingress_ifindex */
         READ(protocol),
         RETURN_IF(htons(ETH_P_IP), GO_ON),
         READ(ingress_ifindex),
@@ -108,18 +108,18 @@ static int load_unwrapped(struct sw_err *err)
     const struct bpf_insn insns[] = {
         COPY(6, 1),
         READ(priority),
-        RETURN_IF(GATE_VXLAN, GO_ON),
+        RETURN_IF(FAILCLOSED_VXLAN, GO_ON),
         RETURN(DROP),
     };
 
     return load(insns, SW_ARRAY_LEN(insns), err);
 }
 
-int gate_program_load(enum gate_program which, struct sw_err *err)
+int failclosed_program_load(enum failclosed_program which, struct sw_err *err)
 {
-    if (which == GATE_FROM || which == GATE_FROM6)
-        return load_from(which == GATE_FROM6, err);
-    return which == GATE_TO ? load_to(err) : load_unwrapped(err);
+    if (which == FAILCLOSED_FROM || which == FAILCLOSED_FROM6)
+        return load_from(which == FAILCLOSED_FROM6, err);
+    return which == FAILCLOSED_TO ? load_to(err) : load_unwrapped(err);
 }
 
 static void queue_filter(struct nlk *nl, int index, uint32_t side, int program)
@@ -142,7 +142,7 @@ static void queue_filter(struct nlk *nl, int index, uint32_t side, int program)
     nlk_queue(nl, m, 0, "tc filter");
 }
 
-int gate_program_attach(struct nlk *nl, int index, int in, int out, struct sw_err *err)
+int failclosed_program_attach(struct nlk *nl, int index, int in, int out, struct sw_err *err)
 {
     struct tcmsg tc = { .tcm_ifindex = index,
                         .tcm_handle = TC_H_MAKE(TC_H_CLSACT, 0),

@@ -135,8 +135,8 @@ int guard_apply(struct kern *k, struct table *const *new, size_t n_new, struct s
     }
     if (!guard_is_needed(list, n))
         n = 0;
-    k->gate.vxlan_port = n > 0 ? (uint16_t)(k->data_port + 1) : 0;
-    k->gate.vxlan_unguarded = false;
+    k->failclosed.vxlan_port = n > 0 ? (uint16_t)(k->data_port + 1) : 0;
+    k->failclosed.vxlan_unguarded = false;
     if (n == 0 && k->guard == NULL)
         return 0;
     rules_guard(&b, (uint16_t)(k->data_port + 1), list, n);
@@ -148,10 +148,10 @@ int guard_apply(struct kern *k, struct table *const *new, size_t n_new, struct s
     sw_free(k->guard);
     k->guard = r == 0 && n > 0 ? sw_strdup(sw_buf_str(&b)) : NULL; /* else: again next time */
     if (r == 0)
-        lost_note(k, KERN_RULES_VXLAN, n > 0);
+        ruleset_check_note(k, KERN_RULES_VXLAN, n > 0);
     else
-        k->gate.vxlan_unguarded = n > 0 && lost_is_missing(k, KERN_RULES_VXLAN);
-    for (size_t i = 0; k->gate.vxlan_unguarded && i < n; i++)
+        k->failclosed.vxlan_unguarded = n > 0 && ruleset_check_is_missing(k, KERN_RULES_VXLAN);
+    for (size_t i = 0; k->failclosed.vxlan_unguarded && i < n; i++)
         overlay_cut(k, list[i]);
     return r < 0 ? sw_err_wrap(err, "rules of unencrypted networks") : 0;
 }

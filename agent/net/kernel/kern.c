@@ -26,7 +26,7 @@ int kern_nft(struct kern *k, struct nft_ctx *c, const struct sw_buf *text, struc
     int r = nft_run(c, text, err);
 
     k->nft_runs++;
-    if (c == k->nft || (c != NULL && c == k->sender.nft)) /* which stay */
+    if (c == k->nft || (c != NULL && c == k->antispoof.nft)) /* which stay */
         nft_forget(c);
     return r;
 }
@@ -40,7 +40,7 @@ int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err
         return sw_err_set(err, -ENOMEM, "node network");
     k->overlay = -1;
     k->home = -1;
-    gate_init(k);
+    failclosed_init(k);
     k->defaults = o->defaults;
     k->node_dirty = true;
     k->drop_link_local = o->drop_link_local;
@@ -90,8 +90,8 @@ void kern_free(struct kern *k)
     sw_map_fini(&k->conts);
     sw_map_fini(&k->nets);
     nft_close(k->nft);
-    sender_close(k);
-    gate_fini(k);
+    antispoof_close(k);
+    failclosed_fini(k);
     nlk_close(&k->node);
     nlk_close(&k->over);
     sw_close_ptr(&k->home);
@@ -233,7 +233,7 @@ static int kern_apply_deltas(struct kern *k, struct inside_delta *d, size_t n, s
                   err);
     if (local_rules6(k, &one) < 0 && kern_needs_ip6(d, n))
         kern_note(k, one.code, &one, &first, err);
-    kern_note(k, gate_settle(k, &one), &one, &first, err);
+    kern_note(k, failclosed_settle(k, &one), &one, &first, err);
     kern_note(k, inside_update(k, d, n, &one), &one, &first, err);
     flush_conntrack(k, d, n);
     if (anew && !k->node_dirty)
@@ -286,7 +286,7 @@ static void kern_rules_less(struct kern *k)
 
     kern_note(k, guard_apply(k, NULL, 0, &one), &one, &first, &err);
     kern_note(k, local_rules6(k, &one), &one, &first, &err);
-    kern_note(k, gate_settle(k, &one), &one, &first, &err);
+    kern_note(k, failclosed_settle(k, &one), &one, &first, &err);
     if (first < 0)
         log_warn("rules of a network not removed error=%s", err.msg);
 }
@@ -341,7 +341,7 @@ int kern_repair(struct kern *k, struct sw_err *err)
             kern_apply_links(k, n, n->t, &first, err);
     }
     kern_note(k, kern_apply_deltas(k, NULL, 0, &one), &one, &first, err);
-    kern_note(k, sender_build(k, &one), &one, &first, err);
+    kern_note(k, antispoof_build(k, &one), &one, &first, err);
     return first;
 }
 
@@ -353,7 +353,7 @@ void kern_hold(struct kern *k)
 int kern_release(struct kern *k, struct sw_err *err)
 {
     k->node_hold = false;
-    if (k->guard != NULL && lost_is_missing(k, KERN_RULES_VXLAN))
+    if (k->guard != NULL && ruleset_check_is_missing(k, KERN_RULES_VXLAN))
         guard_forget(k);
     kern_firewall(k, true);
     return kern_repair(k, err);
@@ -500,17 +500,17 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
         if (ip6_table)
             sw_buf_puts(&b, "add table ip6 swarm_local\ndelete table ip6 swarm_local\n");
         k->six = false;
-        lost_note(k, KERN_RULES_IP6, false);
+        ruleset_check_note(k, KERN_RULES_IP6, false);
         rules_guard(&b, 0, NULL, 0);
         guard_forget(k);
-        gate_purge(k, &b);
+        failclosed_purge(k, &b);
         kern_note(k, kern_nft(k, k->nft, &b, &one), &one, &first, err);
         k->node_dirty = true;
     }
     k->node_key = 0;
     if (local)
         return first;
-    sender_close(k);
+    antispoof_close(k);
     nlk_close(&k->over);
     sw_close_ptr(&k->overlay);
     k->overlay = -1;

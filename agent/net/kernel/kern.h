@@ -94,18 +94,18 @@ struct kern_built {
     unsigned rules;  /* but for those of single published ports */
 };
 
-struct kern_sender {     /* antispoof.c */
+struct kern_antispoof {  /* antispoof.c */
     struct nft_ctx *nft; /* in the overlay namespace; NULL: not needed so far */
     size_t room;         /* containers that can be added; 0: the table is to be built anew */
     bool unsupported;    /* by this kernel */
 };
 
-struct kern_gate {               /* failclosed.c */
-    int programs[GATE_PROGRAMS]; /* negative: not loaded */
-    int refusal;                 /* the last that was logged */
-    char *text;                  /* of the table in force; NULL: unknown */
-    uint16_t vxlan_port;         /* 0: there is no unencrypted network */
-    bool vxlan_unguarded;        /* there is one, and its rules are missing */
+struct kern_failclosed {               /* failclosed.c */
+    int programs[FAILCLOSED_PROGRAMS]; /* negative: not loaded */
+    int refusal;                       /* the last that was logged */
+    char *text;                        /* of the table in force; NULL: unknown */
+    uint16_t vxlan_port;               /* 0: there is no unencrypted network */
+    bool vxlan_unguarded;              /* there is one, and its rules are missing */
 };
 
 struct kern_forwarding { /* forwarding.c */
@@ -125,8 +125,8 @@ struct kern {
     struct nlk node;
     struct nlk over;
     struct nft_ctx *nft;
-    struct kern_sender sender;
-    struct kern_gate gate;
+    struct kern_antispoof antispoof;
+    struct kern_failclosed failclosed;
     struct kern_forwarding forwarding;
     uint64_t node_key; /* 0: not a member */
     struct sw_ip data_addr;
@@ -178,10 +178,10 @@ struct kern_net *kern_net_find(const struct kern *k, uint64_t key);
 /** kern_firewall() - rules in iptables' FORWARD chain, and a word about other firewalls that drop
  * ours: see firewall.c. Others rewrite all that as they like: to be repeated. */
 void kern_firewall(struct kern *k, bool add);
-/** kern_lost() - did somebody take our rules away ("nft flush ruleset"), or put back old ones? Then
+/** kern_ruleset_check() - did somebody take our rules away ("nft flush ruleset"), or put back old ones? Then
  * what is only safe with them is switched off, and kern_repair() builds everything anew. Return:
  * true when so. */
-bool kern_lost(struct kern *k);
+bool kern_ruleset_check(struct kern *k);
 
 /** kern_sweep() - remove links of ours that nothing known accounts for: what is left of containers
  * that died, and of networks when @networks. Return: 0 or negative. */

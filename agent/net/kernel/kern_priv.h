@@ -56,26 +56,26 @@ int guard_apply(struct kern *k, struct table *const *new, size_t n_new, struct s
 void guard_forget(struct kern *k); /* its rules are gone */
 
 /* failclosed.c */
-void gate_init(struct kern *k);
-void gate_fini(struct kern *k); /* filters and table stay */
-/** gate_link() - shut a link: with @in GATE_UNWRAPPED one of the overlay namespace, else of the node's.
+void failclosed_init(struct kern *k);
+void failclosed_fini(struct kern *k); /* filters and table stay */
+/** failclosed_link() - shut a link: with @in FAILCLOSED_UNWRAPPED one of the overlay namespace, else of the node's.
  * From any namespace. Where the kernel refuses, the link stays open and the log says so. */
-void gate_link(struct kern *k, int index, enum gate_program in);
-enum gate_program gate_of_leg(const struct table *t);
-/** gate_settle() - after the other tables changed: open the links that they guard, and no others.
+void failclosed_link(struct kern *k, int index, enum failclosed_program in);
+enum failclosed_program failclosed_of_leg(const struct table *t);
+/** failclosed_settle() - after the other tables changed: open the links that they guard, and no others.
  * Return: 0 or negative. */
-int gate_settle(struct kern *k, struct sw_err *err);
-void gate_forget(struct kern *k);                  /* its table is gone */
-void gate_purge(struct kern *k, struct sw_buf *b); /* it goes with what is added to @b */
+int failclosed_settle(struct kern *k, struct sw_err *err);
+void failclosed_forget(struct kern *k);                  /* its table is gone */
+void failclosed_purge(struct kern *k, struct sw_buf *b); /* it goes with what is added to @b */
 
 /* antispoof.c */
-/** sender_admit() - fix what @c may send on its bridge ports. From any namespace. Return: 0, also
+/** antispoof_admit() - fix what @c may send on its bridge ports. From any namespace. Return: 0, also
  * where the kernel cannot; negative. */
-int sender_admit(struct kern *k, const struct kern_cont *c, struct sw_err *err);
-/** sender_build() - the same for all containers, if that is due. */
-int sender_build(struct kern *k, struct sw_err *err);
-bool sender_is_fixed(const struct link_info *port); /* false: a router's, or never admitted */
-void sender_close(struct kern *k);                  /* the rules stay */
+int antispoof_admit(struct kern *k, const struct kern_cont *c, struct sw_err *err);
+/** antispoof_build() - the same for all containers, if that is due. */
+int antispoof_build(struct kern *k, struct sw_err *err);
+bool antispoof_is_fixed(const struct link_info *port); /* false: a router's, or never admitted */
+void antispoof_close(struct kern *k);                  /* the rules stay */
 
 /* egress.c */
 int egress_init(struct kern *k, const struct kern_options *o, struct sw_err *err);
@@ -111,10 +111,10 @@ int forwarding_enable(struct kern *k, enum forwarding_family family, struct sw_e
 int forwarding_restore(struct kern *k, struct sw_err *err);
 
 /* ruleset_check.c */
-/** lost_note() - a table was just built; or removed, without @wanted. */
-void lost_note(struct kern *k, enum kern_rules which, bool wanted);
-/** lost_is_missing() - it is not there, lacks rules, or is another than was built. */
-bool lost_is_missing(const struct kern *k, enum kern_rules which);
+/** ruleset_check_note() - a table was just built; or removed, without @wanted. */
+void ruleset_check_note(struct kern *k, enum kern_rules which, bool wanted);
+/** ruleset_check_is_missing() - it is not there, lacks rules, or is another than was built. */
+bool ruleset_check_is_missing(const struct kern *k, enum kern_rules which);
 
 /* flush.c: connections that the rules would now lead elsewhere; after the rules changed */
 void flush_conntrack(struct kern *k, const struct inside_delta *d, size_t n);
@@ -122,14 +122,14 @@ void flush_host_ports(struct kern *k, const struct kern_cont *c, bool gone);
 void flush_published(struct kern *k); /* everything was built anew */
 
 /* macvlan.c: macvlan, ipvlan */
-/** wire_apply() - as overlay_apply(). Return: 0; SW_E_UNSUPPORTED; others. */
-int wire_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
-/** wire_link() - the container's link, unless it has it; thread is inside. @mac: replaced where the
+/** macvlan_apply() - as overlay_apply(). Return: 0; SW_E_UNSUPPORTED; others. */
+int macvlan_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
+/** macvlan_link() - the container's link, unless it has it; thread is inside. @mac: replaced where the
  * driver chooses it. Return: 0 or negative. */
-int wire_link(struct kern *k, const struct kern_cont *c, const struct kern_port *p, uint8_t mac[6],
-              struct sw_err *err);
-/** wire_unlink() - thread is inside. */
-int wire_unlink(const struct kern_port *p, struct sw_err *err);
+int macvlan_link(struct kern *k, const struct kern_cont *c, const struct kern_port *p,
+                 uint8_t mac[6], struct sw_err *err);
+/** macvlan_unlink() - thread is inside. */
+int macvlan_unlink(const struct kern_port *p, struct sw_err *err);
 static inline bool net_is_wire(const struct kern_net *n)
 {
     return n->t != NULL && n->t->local != NULL && n->t->local->wire;
@@ -146,9 +146,9 @@ static inline bool net_has_own_link(const struct kern_net *n)
 void kern_firewall_link(const char *link, bool add);
 
 /* readopt.c */
-/** found_links() - names and addresses that an adopted container has. Thread is inside. Return: 0 or
+/** readopt_links() - names and addresses that an adopted container has. Thread is inside. Return: 0 or
  * negative. */
-int found_links(struct kern *k, struct kern_cont *c, struct sw_err *err);
+int readopt_links(struct kern *k, struct kern_cont *c, struct sw_err *err);
 
 /* choose.c */
 bool choose_egress(const struct kern_cont *c,

@@ -58,7 +58,7 @@ static int leg_make(struct kern *k, const struct kern_net *n, const struct table
     if (r == 0)
         r = link_get(&k->node, t->local->link, &l, err);
     if (r == 0) {
-        gate_link(k, l.index, gate_of_leg(t));
+        failclosed_link(k, l.index, failclosed_of_leg(t));
         r = link_get(&k->over, port, &l, err);
     }
     if (r != 0)
@@ -130,7 +130,7 @@ int local_apply(struct kern *k, struct kern_net *n, const struct table *t, struc
     int r;
 
     if (t->local->wire)
-        return wire_apply(k, n, t, err);
+        return macvlan_apply(k, n, t, err);
     r = overlay_ns(k, err);
 
     name_of_net(port, 'l', n->key);
@@ -242,7 +242,7 @@ int local_rules6(struct kern *k, struct sw_err *err)
     /* If swarmd enabled forwarding, the table of an earlier run may exist without any network. */
     if (any || k->six || (k->forwarding.record & FORWARDING_IP6))
         r = kern_nft(k, k->nft, &b, err);
-    lost_note(k, KERN_RULES_IP6, any && r == 0);
+    ruleset_check_note(k, KERN_RULES_IP6, any && r == 0);
     if (r == 0)
         r = forwarding_enable(k, FORWARDING_IP6, err);
     k->six = any;

@@ -19,7 +19,7 @@ static int find_parent(struct kern *k, const struct table *t, struct link_info *
 }
 
 /* Whether the kernel has such links is only known when there is one. */
-int wire_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err)
+int macvlan_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err)
 {
     struct link_wire v = {
         .name = PROBE, .ipvlan = t->local->ipvlan, .mode = t->local->wire_mode, .ns = -1
@@ -66,8 +66,8 @@ static int name_it(const char *name, const char *wanted, struct sw_err *err)
     return r == LINK_ABSENT ? sw_err_set(err, -ENODEV, "%s vanished", name) : r;
 }
 
-int wire_link(struct kern *k, const struct kern_cont *c, const struct kern_port *p, uint8_t mac[6],
-              struct sw_err *err)
+int macvlan_link(struct kern *k, const struct kern_cont *c, const struct kern_port *p,
+                 uint8_t mac[6], struct sw_err *err)
 {
     const struct table_local *t = p->net->t->local;
     char name[NET_IFNAME_MAX];
@@ -96,7 +96,7 @@ int wire_link(struct kern *k, const struct kern_cont *c, const struct kern_port 
     return r == 0 ? name_it(name, p->inner_name, err) : r;
 }
 
-int wire_unlink(const struct kern_port *p, struct sw_err *err)
+int macvlan_unlink(const struct kern_port *p, struct sw_err *err)
 {
     struct nlk nl;
     int r = nlk_open(&nl, NETLINK_ROUTE, err);

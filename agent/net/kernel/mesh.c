@@ -42,7 +42,7 @@ static int leg_make(struct kern *k, struct kern_net *n, const struct table *t, s
         r = link_get(&k->node, KERN_LEG_NAME, &l, err);
     if (r != 0)
         return r < 0 ? r : sw_err_set(err, -EIO, KERN_LEG_NAME " vanished");
-    gate_link(k, l.index, GATE_FROM);
+    failclosed_link(k, l.index, FAILCLOSED_FROM);
     link_addr_add(&k->node, l.index, t->own_addr, t->subnet_len);
     link_up(&k->node, l.index);
     r = nlk_commit(&k->node, err);
@@ -149,11 +149,11 @@ int mesh_rules(struct kern *k, const struct table *old, const struct table *new,
         r = forwarding_enable(k, FORWARDING_IP4, err);
     k->node_dirty = r < 0;
     if (r == 0 && anew)
-        lost_note(k, KERN_RULES_NODE, true);
+        ruleset_check_note(k, KERN_RULES_NODE, true);
     k->six_dirty = k->six_dirty || anew;
     if (r == 0 && k->closed)
         egress_open(k, true);
-    else if (r < 0 && lost_is_missing(k, KERN_RULES_NODE))
+    else if (r < 0 && ruleset_check_is_missing(k, KERN_RULES_NODE))
         egress_open(k, false);
     return r < 0 ? sw_err_wrap(err, "rules of published ports") : 0;
 }

@@ -173,7 +173,7 @@ static int overlay_uplink(struct kern *k, struct kern_net *n, const struct table
         if (r == LINK_ABSENT)
             r = sw_err_set(err, -EIO, "%s vanished", name);
         if (r == 0 && !t->encrypted)
-            gate_link(k, l.index, GATE_UNWRAPPED);
+            failclosed_link(k, l.index, FAILCLOSED_UNWRAPPED);
     }
     if (r < 0)
         return sw_err_wrap(err, "uplink");

@@ -64,13 +64,13 @@ static bool found_router(struct kern *k, const struct kern_cont *c)
 
     for (size_t i = 0; k->overlay >= 0 && i < c->n_ports; i++) {
         name_of_port(name, c->id, c->ports[i].net->key);
-        if (link_get(&k->over, name, &l, &err) == 0 && !sender_is_fixed(&l))
+        if (link_get(&k->over, name, &l, &err) == 0 && !antispoof_is_fixed(&l))
             return true;
     }
     return false;
 }
 
-int found_links(struct kern *k, struct kern_cont *c, struct sw_err *err)
+int readopt_links(struct kern *k, struct kern_cont *c, struct sw_err *err)
 {
     struct found f = { k, c, 0 };
     struct nlk nl;

@@ -15,11 +15,11 @@
 
 #define FAMILY_INET 1 /* NFPROTO_INET: linux/netfilter.h does not go with netinet/in.h */
 
-static const struct lost_table {
+static const struct ruleset_check_table {
     uint8_t family;
     const char *name;
     const char *chains[8]; /* NULL at the end */
-} lost_tables[KERN_RULES_COUNT] = {
+} ruleset_check_tables[KERN_RULES_COUNT] = {
     [KERN_RULES_NODE] = { AF_INET,
                           "swarm",
                           { "guard", "forward", "input", "ports", "nat_pre", "nat_out",
@@ -31,15 +31,15 @@ static const struct lost_table {
     [KERN_RULES_PASS] = { FAMILY_INET, "swarm_pass", { "from", "toward", "input" } },
 };
 
-static void lost_count(void *arg, struct nlmsghdr *h)
+static void ruleset_check_count(void *arg, struct nlmsghdr *h)
 {
     (void)h;
     ++*(unsigned *)arg;
 }
 
 /* Add the rules of one chain to @n; those of a missing table are none. */
-static int lost_rules(struct nlk *nl, uint8_t family, const char *table, const char *chain,
-                      unsigned *n, struct sw_err *err)
+static int ruleset_check_rules(struct nlk *nl, uint8_t family, const char *table, const char *chain,
+                               unsigned *n, struct sw_err *err)
 {
     struct nfgenmsg nf = { .nfgen_family = family, .version = NFNETLINK_V0 };
     struct nl_msg *m =
@@ -50,11 +50,11 @@ static int lost_rules(struct nlk *nl, uint8_t family, const char *table, const c
         nla_put_string(m, NFTA_RULE_TABLE, table);
         nla_put_string(m, NFTA_RULE_CHAIN, chain);
     }
-    r = nlk_dump(nl, m, lost_count, n, err);
+    r = nlk_dump(nl, m, ruleset_check_count, n, err);
     return r == -ENOENT ? 0 : r;
 }
 
-static void lost_table_one(void *arg, struct nlmsghdr *h)
+static void ruleset_check_table_one(void *arg, struct nlmsghdr *h)
 {
     struct nlattr *a[NFTA_TABLE_MAX + 1];
     uint64_t handle;
@@ -67,8 +67,8 @@ static void lost_table_one(void *arg, struct nlmsghdr *h)
 }
 
 /* The kernel's number of our table, 0: there is none. */
-static int lost_handle(struct nlk *nl, const struct lost_table *t, uint64_t *handle,
-                       struct sw_err *err)
+static int ruleset_check_handle(struct nlk *nl, const struct ruleset_check_table *t,
+                                uint64_t *handle, struct sw_err *err)
 {
     struct nfgenmsg nf = { .nfgen_family = t->family, .version = NFNETLINK_V0 };
     struct nl_msg *m = nlk_msg(NFNL_SUBSYS_NFTABLES << 8 | NFT_MSG_GETTABLE, 0, &nf, sizeof(nf));
@@ -77,58 +77,58 @@ static int lost_handle(struct nlk *nl, const struct lost_table *t, uint64_t *han
     *handle = 0;
     if (m != NULL)
         nla_put_string(m, NFTA_TABLE_NAME, t->name);
-    r = nlk_dump(nl, m, lost_table_one, handle, err);
+    r = nlk_dump(nl, m, ruleset_check_table_one, handle, err);
     return r == -ENOENT ? 0 : r;
 }
 
 /* Return: whether the kernel told. */
-static bool lost_look(enum kern_rules which, struct kern_built *out)
+static bool ruleset_check_look(enum kern_rules which, struct kern_built *out)
 {
-    const struct lost_table *t = &lost_tables[which];
+    const struct ruleset_check_table *t = &ruleset_check_tables[which];
     struct sw_err err;
     struct nlk nl;
     int r = nlk_open(&nl, NETLINK_NETFILTER, &err);
 
     if (r == 0)
-        r = lost_handle(&nl, t, &out->handle, &err);
+        r = ruleset_check_handle(&nl, t, &out->handle, &err);
     for (size_t i = 0; r == 0 && t->chains[i] != NULL; i++)
-        r = lost_rules(&nl, t->family, t->name, t->chains[i], &out->rules, &err);
+        r = ruleset_check_rules(&nl, t->family, t->name, t->chains[i], &out->rules, &err);
     nlk_close(&nl);
     if (r < 0)
         log_warn("not known whether our firewall rules are there error=%s", err.msg);
     return r == 0;
 }
 
-void lost_note(struct kern *k, enum kern_rules which, bool wanted)
+void ruleset_check_note(struct kern *k, enum kern_rules which, bool wanted)
 {
     k->built[which] = (struct kern_built){ .wanted = wanted };
     if (wanted)
-        (void)lost_look(which, &k->built[which]);
+        (void)ruleset_check_look(which, &k->built[which]);
 }
 
-bool lost_is_missing(const struct kern *k, enum kern_rules which)
+bool ruleset_check_is_missing(const struct kern *k, enum kern_rules which)
 {
     const struct kern_built *was = &k->built[which];
     struct kern_built now = { 0 };
 
-    return lost_look(which, &now) && (now.rules == 0 || now.rules < was->rules ||
-                                      (was->handle != 0 && now.handle != was->handle));
+    return ruleset_check_look(which, &now) && (now.rules == 0 || now.rules < was->rules ||
+                                               (was->handle != 0 && now.handle != was->handle));
 }
 
-bool kern_lost(struct kern *k)
+bool kern_ruleset_check(struct kern *k)
 {
     bool lost = false;
 
     if (k->node_hold || k->bridge == 0)
         return false; /* built anew in any case */
     for (enum kern_rules i = 0; i < KERN_RULES_COUNT && !lost; i++)
-        lost = k->built[i].wanted && lost_is_missing(k, i);
+        lost = k->built[i].wanted && ruleset_check_is_missing(k, i);
     if (!lost)
         return false;
     egress_open(k, false);
     k->node_dirty = true;
     k->built[KERN_RULES_NODE].wanted = false; /* lost once, however long the repair takes */
     guard_forget(k);
-    gate_forget(k);
+    failclosed_forget(k);
     return true;
 }

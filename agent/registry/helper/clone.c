@@ -80,7 +80,7 @@ static int listen_to(const struct lane *l, int out, struct sw_buf *text, struct 
     while (n != 0) {
         struct pollfd p = { .fd = out, .events = POLLIN };
 
-        if (poll(&p, 1, ORDER_ALIVE_MS / 2) == 0) {
+        if (poll(&p, 1, REGISTRY_ALIVE_MS / 2) == 0) {
             if (frame_write(l->report, FRAME_ALIVE, NULL, 0) < 0)
                 return sw_err_set(err, SW_E_CANCELED, "canceled");
             if (!has_room())
@@ -196,7 +196,7 @@ static int get(const struct lane *l, const char *url, const char *ref, struct sw
     return r == 0 ? git(l, take_ref, text, err) : r;
 }
 
-int clone_repository(struct lane *l, const struct order *o, json_t *out, struct sw_err *err)
+int clone_repository(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
     static const char *const init[] = { "git", "init", "-q", NULL };
     static const char *const which[] = { "git", "rev-parse", "HEAD", NULL };

@@ -23,7 +23,7 @@ static int on_text(void *arg, const void *data, size_t n)
 }
 
 /* @document: NULL: only whether it is there. @type: filled. */
-static int get(struct lane *l, const struct order *o, const char *repo, const char *from,
+static int get(struct lane *l, const struct request *o, const char *repo, const char *from,
                struct sw_buf *document, char type[256], struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/v2/%s/manifests/%s", repo, o->what);
@@ -38,12 +38,12 @@ static int get(struct lane *l, const struct order *o, const char *repo, const ch
                            .arg = document };
     int r = path == NULL ? sw_err_set(err, -ENOMEM, "copy a manifest") : lane_ask(l, &c, err);
 
-    (void)snprintf(type, 256, "%s", c.web.media_type);
+    (void)snprintf(type, 256, "%s", c.http_client.media_type);
     lane_call_fini(&c);
     return r;
 }
 
-static int put(struct lane *l, const struct order *o, const struct sw_buf *document,
+static int put(struct lane *l, const struct request *o, const struct sw_buf *document,
                const char *type, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/v2/%s/manifests/%s", o->repo, o->what);
@@ -60,11 +60,11 @@ static int put(struct lane *l, const struct order *o, const struct sw_buf *docum
     return r;
 }
 
-static int mount(struct lane *l, const struct order *o, const json_t *blob, const char *from,
+static int mount(struct lane *l, const struct request *o, const json_t *blob, const char *from,
                  struct sw_err *err)
 {
     const char *digest = json_string_value(json_object_get(blob, "digest"));
-    char where[WEB_URL_MAX];
+    char where[HTTP_URL_MAX];
     int r = digest == NULL ? sw_err_set(err, SW_E_PROTOCOL, "a manifest names no blob")
                            : upload_begin(l, o->repo, digest, from, where, err);
 
@@ -74,7 +74,7 @@ static int mount(struct lane *l, const struct order *o, const json_t *blob, cons
                : r;
 }
 
-int copy_manifest(struct lane *l, const struct order *o, json_t *out, struct sw_err *err)
+int copy_manifest(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
     const char *from = json_string_value(json_object_get(o->all, "from"));
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;

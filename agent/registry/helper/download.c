@@ -23,15 +23,15 @@ static int on_piece(void *arg, const void *data, size_t n)
     return 0;
 }
 
-int download_file(struct lane *l, const struct order *o, json_t *out, struct sw_err *err)
+int download_file(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
     struct lane_call c = {
         .method = "GET", .path = o->what, .file = -1, .take = on_piece, .arg = l
     };
     int r = lane_ask(l, &c, err);
 
-    (void)json_object_set_new(out, "modified", json_integer(c.web.modified_s));
-    (void)json_object_set_new(out, "type", json_string(c.web.media_type));
+    (void)json_object_set_new(out, "modified", json_integer(c.http_client.modified_s));
+    (void)json_object_set_new(out, "type", json_string(c.http_client.media_type));
     lane_call_fini(&c);
     return r;
 }

@@ -39,7 +39,7 @@ static int read_part(const char *dir, const char *name, struct sw_buf *out, stru
     return r < 0 ? r : 0;
 }
 
-static int read_pair(const char *dir, const char *cert, struct site_end *e, struct sw_err *err)
+static int read_pair(const char *dir, const char *cert, struct endpoint *e, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *key = sw_strndup(cert, strlen(cert) - strlen(".cert"));
     char name[512];
@@ -57,7 +57,7 @@ static int read_pair(const char *dir, const char *cert, struct site_end *e, stru
     return r;
 }
 
-static int read_certificates(const char *config, struct site_end *e, struct sw_err *err)
+static int read_certificates(const char *config, struct endpoint *e, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
     char *dir = sw_asprintf("%s/certs.d/%s", config, strstr(e->url, "://") + 3);
@@ -78,18 +78,18 @@ static int read_certificates(const char *config, struct site_end *e, struct sw_e
     return r < 0 ? sw_err_wrap(err, "certificates in '%.200s'", dir) : 0;
 }
 
-static int add_end(struct site *s, const char *config, const char *url, bool mirror,
+static int add_end(struct endpoints *s, const char *config, const char *url, bool mirror,
                    struct sw_err *err)
 {
-    struct site_end *e = &s->ends[s->n_ends];
+    struct endpoint *e = &s->ends[s->n_ends];
     size_t n = strlen(url);
 
     while (n > 0 && url[n - 1] == '/')
         n--;
     if (strncmp(url, "https://", 8) != 0 && strncmp(url, "http://", 7) != 0)
         return sw_err_set(err, SW_E_INVALID, "registry mirror '%.200s' is no http address", url);
-    if (s->n_ends == SITE_ENDS_MAX - 2 && mirror)
-        return sw_err_set(err, SW_E_INVALID, "more than %d registry mirrors", SITE_ENDS_MAX - 2);
+    if (s->n_ends == ENDPOINTS_MAX - 2 && mirror)
+        return sw_err_set(err, SW_E_INVALID, "more than %d registry mirrors", ENDPOINTS_MAX - 2);
     if (n >= sizeof(e->url))
         return sw_err_set(err, SW_E_INVALID, "the address of registry '%.100s..' is too long", url);
     memcpy(e->url, url, n);
@@ -99,7 +99,8 @@ static int add_end(struct site *s, const char *config, const char *url, bool mir
     return read_certificates(config, e, err);
 }
 
-static int add_mirrors(struct site *s, const char *config, const json_t *list, struct sw_err *err)
+static int add_mirrors(struct endpoints *s, const char *config, const json_t *list,
+                       struct sw_err *err)
 {
     int r = 0;
 
@@ -111,7 +112,7 @@ static int add_mirrors(struct site *s, const char *config, const json_t *list, s
     return r;
 }
 
-static void add_insecure(struct site *s, const json_t *list)
+static void add_insecure(struct endpoints *s, const json_t *list)
 {
     for (size_t i = 0; i < json_array_size(list); i++) {
         const char *text = json_string_value(json_array_get(list, i));
@@ -121,7 +122,7 @@ static void add_insecure(struct site *s, const json_t *list)
 }
 
 /* libcurl reads these; a process's own environment comes first, as with dockerd. */
-static void set_proxies(struct site *s, const json_t *proxies)
+static void set_proxies(struct endpoints *s, const json_t *proxies)
 {
     static const char *const names[][3] = {
         { "http-proxy", "http_proxy", "HTTP_PROXY" },
@@ -165,7 +166,7 @@ static char *text_of(const json_t *o, const char *key)
     return s == NULL || *s == '\0' ? NULL : sw_strdup(s);
 }
 
-static void take_auth(struct site *s, const json_t *auth)
+static void take_auth(struct endpoints *s, const json_t *auth)
 {
     s->user = text_of(auth, "username");
     s->password = text_of(auth, "password");
@@ -174,7 +175,8 @@ static void take_auth(struct site *s, const json_t *auth)
 }
 
 /* Any server: what is said of registries does not count. */
-static int open_web(struct site *s, const char *address, const char *config, struct sw_err *err)
+static int open_web(struct endpoints *s, const char *address, const char *config,
+                    struct sw_err *err)
 {
     const char *host = strstr(address, "://");
     json_t *daemon = NULL;
@@ -188,21 +190,21 @@ static int open_web(struct site *s, const char *address, const char *config, str
     if (r == 0)
         (void)snprintf(s->ends[0].url, sizeof(s->ends[0].url), "%.*s", n, address);
     s->n_ends = 1;
-    s->web = true;
+    s->http_client = true;
     return r;
 }
 
-int site_open(struct site *s, const json_t *setup, struct sw_err *err)
+int endpoints_open(struct endpoints *s, const json_t *setup, struct sw_err *err)
 {
-    const char *web = json_string_value(json_object_get(setup, "web"));
+    const char *http_client = json_string_value(json_object_get(setup, "web"));
     const char *host = json_string_value(json_object_get(setup, "registry"));
     const char *config = json_string_value(json_object_get(setup, "config"));
-    char url[SITE_HOST_MAX + 16];
+    char url[ENDPOINTS_HOST_MAX + 16];
     json_t *daemon = NULL;
     int r;
 
-    if (web != NULL && config != NULL)
-        return open_web(s, web, config, err);
+    if (http_client != NULL && config != NULL)
+        return open_web(s, http_client, config, err);
     if (host == NULL || config == NULL || strlen(host) >= sizeof(s->host))
         return sw_err_set(err, SW_E_INVALID, "no registry is named");
     strcpy(s->host, host);
@@ -245,7 +247,7 @@ static bool is_within(const struct addrinfo *all, struct sw_prefix p)
 }
 
 /* By name, with or without its port, or by address. The machine itself always is. */
-static bool is_insecure(const struct site *s, const char *authority)
+static bool is_insecure(const struct endpoints *s, const char *authority)
 {
     static const char *const own[] = { "127.0.0.0/8", "::1/128" };
     const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
@@ -263,7 +265,7 @@ static bool is_insecure(const struct site *s, const char *authority)
     for (size_t i = 0; i < SW_ARRAY_LEN(own); i++)
         found = found || (sw_prefix_parse(own[i], &p) && is_within(all, p));
     for (const char *line = sw_buf_str(&s->insecure); !found && *line != '\0';) {
-        char entry[SITE_HOST_MAX];
+        char entry[ENDPOINTS_HOST_MAX];
         size_t n = strcspn(line, "\n");
 
         (void)snprintf(entry, sizeof(entry), "%.*s", (int)n, line);
@@ -276,12 +278,12 @@ static bool is_insecure(const struct site *s, const char *authority)
     return found;
 }
 
-int site_settle(struct site *s, struct sw_err *err)
+int endpoints_settle(struct endpoints *s, struct sw_err *err)
 {
-    struct site_end *last = &s->ends[s->n_ends - 1];
+    struct endpoint *last = &s->ends[s->n_ends - 1];
     char plain[sizeof(last->url)];
 
-    if (s->web)
+    if (s->http_client)
         return 0;
     for (size_t i = 0; i < s->n_ends; i++)
         s->ends[i].insecure = is_insecure(s, strstr(s->ends[i].url, "://") + 3);
@@ -290,7 +292,7 @@ int site_settle(struct site *s, struct sw_err *err)
     if (s->no_proxy == NULL)
         return sw_err_set(err, -ENOMEM, "settings of registries");
     (void)snprintf(plain, sizeof(plain), "http%s", last->url + strlen("https"));
-    last[1] = (struct site_end){ .insecure = true };
+    last[1] = (struct endpoint){ .insecure = true };
     strcpy(last[1].url, plain);
     s->n_ends++;
     return 0;

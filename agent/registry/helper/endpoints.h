@@ -15,10 +15,10 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
-#define SITE_ENDS_MAX 16
-#define SITE_HOST_MAX 280
+#define ENDPOINTS_MAX      16
+#define ENDPOINTS_HOST_MAX 280
 
-struct site_end {
+struct endpoint {
     char url[512];      /* "https://registry.example:5000", no slash at its end */
     bool mirror;        /* of others: gets no credentials, and may fail in any way */
     bool insecure;      /* its certificate may be anybody's */
@@ -27,9 +27,9 @@ struct site_end {
     struct sw_buf key;
 };
 
-struct site {
-    char host[SITE_HOST_MAX];            /* as names have it: "docker.io" */
-    struct site_end ends[SITE_ENDS_MAX]; /* tried in this order */
+struct endpoints {
+    char host[ENDPOINTS_HOST_MAX];       /* as names have it: "docker.io" */
+    struct endpoint ends[ENDPOINTS_MAX]; /* tried in this order */
     size_t n_ends;
     struct sw_buf insecure; /* "10.0.0.0/8\n", "host:5000\n" */
     char *user;             /* NULL: nobody */
@@ -37,14 +37,14 @@ struct site {
     char *identity; /* a refresh token, instead of a password */
     char *token;    /* for the registry itself */
     char *no_proxy;
-    bool web; /* it is no registry */
+    bool http_client; /* it is no registry */
 };
 
-/** site_open() - Return: 0; SW_E_INVALID for settings that are none; -errno; -ENOMEM. The process
+/** endpoints_open() - Return: 0; SW_E_INVALID for settings that are none; -errno; -ENOMEM. The process
  * ends with what was made. */
-int site_open(struct site *s, const json_t *setup, struct sw_err *err);
-/** site_settle() - what needs the network: may it be spoken to without certificate, or in clear?
+int endpoints_open(struct endpoints *s, const json_t *setup, struct sw_err *err);
+/** endpoints_settle() - what needs the network: may it be spoken to without certificate, or in clear?
  * After the rights are gone. */
-int site_settle(struct site *s, struct sw_err *err);
+int endpoints_settle(struct endpoints *s, struct sw_err *err);
 
 #endif

@@ -20,19 +20,19 @@
 #define STALL_S     30L /* without a byte */
 #define HOPS_MAX    5
 
-int web_init(struct web *w, struct sw_err *err)
+int http_client_init(struct http_client *w, struct sw_err *err)
 {
     w->easy = curl_easy_init();
     return w->easy != NULL ? 0 : sw_err_set(err, -ENOMEM, "speak to a registry");
 }
 
-void web_fini(struct web *w)
+void http_client_fini(struct http_client *w)
 {
     curl_easy_cleanup(w->easy);
 }
 
 struct exchange {
-    struct web_call *call;
+    struct http_client_call *call;
     CURL *easy;
     bool stopped; /* by take() or alive() */
 };
@@ -42,7 +42,7 @@ struct exchange {
 static size_t on_data(char *data, size_t one, size_t n, void *arg)
 {
     struct exchange *x = arg;
-    struct web_call *c = x->call;
+    struct http_client_call *c = x->call;
 
     n *= one;
     (void)curl_easy_getinfo(x->easy, CURLINFO_RESPONSE_CODE, &c->status);
@@ -91,7 +91,7 @@ static void set_blob(CURL *h, CURLoption option, const struct sw_buf *b)
 }
 
 /* The system's authorities count as well: libcurl looks them up in their folder. */
-static void set_trust(CURL *h, const struct site_end *e, bool known)
+static void set_trust(CURL *h, const struct endpoint *e, bool known)
 {
     if (e->insecure) {
         (void)curl_easy_setopt(h, CURLOPT_SSL_VERIFYPEER, 0L);
@@ -112,7 +112,7 @@ static struct curl_slist *add(struct curl_slist *all, const char *name, const ch
     return grown != NULL ? grown : all;
 }
 
-static struct curl_slist *headers(const struct web_call *c)
+static struct curl_slist *headers(const struct http_client_call *c)
 {
     struct curl_slist *all = curl_slist_append(NULL, "Expect:");
     char range[64];
@@ -135,7 +135,7 @@ static struct curl_slist *headers(const struct web_call *c)
 
 static void set_call(CURL *h, struct exchange *x)
 {
-    const struct web_call *c = x->call;
+    const struct http_client_call *c = x->call;
 
     if (strcmp(c->method, "HEAD") == 0) {
         (void)curl_easy_setopt(h, CURLOPT_NOBODY, 1L);
@@ -156,7 +156,7 @@ static void set_call(CURL *h, struct exchange *x)
     (void)curl_easy_setopt(h, CURLOPT_NOPROGRESS, 0L);
 }
 
-static void set_manners(CURL *h, const struct site *s, const char *url, char *why)
+static void set_manners(CURL *h, const struct endpoints *s, const char *url, char *why)
 {
     SW_CLEANUP(sw_free_ptr) char *agent = sw_asprintf("swarm/%s", sw_version);
 
@@ -183,7 +183,7 @@ static const char *header(CURL *h, const char *name, size_t nth)
 }
 
 /* An address relative to the one that was asked. */
-static void resolve(const char *base, const char *where, char out[WEB_URL_MAX])
+static void resolve(const char *base, const char *where, char out[HTTP_URL_MAX])
 {
     CURLU *u = curl_url();
     char *whole = NULL;
@@ -191,7 +191,7 @@ static void resolve(const char *base, const char *where, char out[WEB_URL_MAX])
     out[0] = '\0';
     if (u != NULL && curl_url_set(u, CURLUPART_URL, base, 0) == CURLUE_OK &&
         curl_url_set(u, CURLUPART_URL, where, 0) == CURLUE_OK &&
-        curl_url_get(u, CURLUPART_URL, &whole, 0) == CURLUE_OK && strlen(whole) < WEB_URL_MAX)
+        curl_url_get(u, CURLUPART_URL, &whole, 0) == CURLUE_OK && strlen(whole) < HTTP_URL_MAX)
         strcpy(out, whole);
     curl_free(whole);
     curl_url_cleanup(u);
@@ -206,7 +206,7 @@ static uint64_t received(const char *range)
     return n > 0 ? n + 1 : 0;
 }
 
-static void read_headers(CURL *h, const char *url, struct web_call *c)
+static void read_headers(CURL *h, const char *url, struct http_client_call *c)
 {
     const char *type = header(h, "Content-Type", 0);
     const char *digest = header(h, "Docker-Content-Digest", 0);
@@ -239,8 +239,8 @@ static void read_headers(CURL *h, const char *url, struct web_call *c)
         challenge_add(&c->challenge, header(h, "WWW-Authenticate", i));
 }
 
-static int no_answer(struct web_call *c, CURL *h, const char *url, CURLcode code, const char *why,
-                     struct sw_err *err)
+static int no_answer(struct http_client_call *c, CURL *h, const char *url, CURLcode code,
+                     const char *why, struct sw_err *err)
 {
     long tunnel = 0; /* a proxy's answer */
 
@@ -253,8 +253,8 @@ static int no_answer(struct web_call *c, CURL *h, const char *url, CURLcode code
                       *why != '\0' ? why : curl_easy_strerror(code));
 }
 
-static int hop(struct web *w, const struct site *s, const struct site_end *e, const char *url,
-               struct web_call *c, struct sw_err *err)
+static int hop(struct http_client *w, const struct endpoints *s, const struct endpoint *e,
+               const char *url, struct http_client_call *c, struct sw_err *err)
 {
     char why[CURL_ERROR_SIZE] = "";
     struct exchange x = { .call = c, .easy = w->easy };
@@ -263,7 +263,7 @@ static int hop(struct web *w, const struct site *s, const struct site_end *e, co
 
     curl_easy_reset(w->easy);
     set_manners(w->easy, s, url, why);
-    set_trust(w->easy, e, web_same_server(url, e->url));
+    set_trust(w->easy, e, http_same_server(url, e->url));
     set_call(w->easy, &x);
     (void)curl_easy_setopt(w->easy, CURLOPT_HTTPHEADER, list);
     sw_buf_clear(&c->refusal);
@@ -282,7 +282,7 @@ static int hop(struct web *w, const struct site *s, const struct site_end *e, co
 
 /* ---- redirects ------------------------------------------------------------------------------- */
 
-static bool is_redirect(const struct web_call *c)
+static bool is_redirect(const struct http_client_call *c)
 {
     return (c->status == 301 || c->status == 302 || c->status == 303 || c->status == 307 ||
             c->status == 308) &&
@@ -297,7 +297,7 @@ static char *part(CURLU *u, CURLUPart what)
     return curl_url_get(u, what, &text, CURLU_DEFAULT_PORT) == CURLUE_OK ? text : NULL;
 }
 
-bool web_same_server(const char *a, const char *b)
+bool http_same_server(const char *a, const char *b)
 {
     static const CURLUPart parts[] = { CURLUPART_SCHEME, CURLUPART_HOST, CURLUPART_PORT };
     CURLU *ua = curl_url();
@@ -318,10 +318,10 @@ bool web_same_server(const char *a, const char *b)
     return same;
 }
 
-int web_ask(struct web *w, const struct site *s, const struct site_end *e, struct web_call *c,
-            struct sw_err *err)
+int http_client_send(struct http_client *w, const struct endpoints *s, const struct endpoint *e,
+                     struct http_client_call *c, struct sw_err *err)
 {
-    char url[WEB_URL_MAX];
+    char url[HTTP_URL_MAX];
 
     if (strlen(c->url) >= sizeof(url))
         return sw_err_set(err, SW_E_PROTOCOL, "an address of the registry is too long");
@@ -336,7 +336,7 @@ int web_ask(struct web *w, const struct site *s, const struct site_end *e, struc
         if (strncmp(url, "https:", 6) == 0 && strncmp(c->where, "https:", 6) != 0 && !e->insecure)
             return sw_err_set(err, SW_E_PROTOCOL, "the registry points from https to %s",
                               sw_shown_url(c->where).s);
-        c->elsewhere = c->elsewhere || !web_same_server(url, c->where);
+        c->elsewhere = c->elsewhere || !http_same_server(url, c->where);
         strcpy(url, c->where);
     }
     return sw_err_set(err, SW_E_PROTOCOL, "the registry points from one place to the next");

@@ -15,13 +15,13 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
-#define WEB_URL_MAX 8192
+#define HTTP_URL_MAX 8192
 
-struct web {
+struct http_client {
     void *easy; /* libcurl's handle: keeps connections */
 };
 
-struct web_call {
+struct http_client_call {
     const char *method; /* "GET" */
     const char *url;
     const char *authorization;     /* "Bearer ..", for the server of @url alone; NULL: none */
@@ -43,27 +43,27 @@ struct web_call {
     int64_t modified_s; /* since 1970; 0: not said */
     char media_type[256];
     char digest[128];
-    char where[WEB_URL_MAX]; /* Location, absolute; Link's next page */
-    long retry_after_s;      /* -1: not said */
-    uint64_t received;       /* of an upload, so far; 0: nothing, or not said */
+    char where[HTTP_URL_MAX]; /* Location, absolute; Link's next page */
+    long retry_after_s;       /* -1: not said */
+    uint64_t received;        /* of an upload, so far; 0: nothing, or not said */
     struct challenge challenge;
     struct sw_buf refusal; /* the beginning of an answer that is none of 2xx; sw_buf_fini() */
     bool elsewhere;        /* it came from another server than was asked */
     bool no_answer;        /* could not be reached, or did not speak this protocol */
 };
 
-int web_init(struct web *w, struct sw_err *err);
-void web_fini(struct web *w);
+int http_client_init(struct http_client *w, struct sw_err *err);
+void http_client_fini(struct http_client *w);
 /**
- * web_ask() - blocks until the answer is complete
+ * http_client_send() - blocks until the answer is complete
  * @e: whom to trust
  *
  * Return: 0, whatever the status; SW_E_UNAVAILABLE when there is none or it breaks off;
  * SW_E_CANCELED after take() or alive(); SW_E_PROTOCOL for redirects that are not followed.
  */
-int web_ask(struct web *w, const struct site *s, const struct site_end *e, struct web_call *c,
-            struct sw_err *err);
-/** web_same_server() - scheme, host and port of two addresses are the same. */
-bool web_same_server(const char *a, const char *b);
+int http_client_send(struct http_client *w, const struct endpoints *s, const struct endpoint *e,
+                     struct http_client_call *c, struct sw_err *err);
+/** http_same_server() - scheme, host and port of two addresses are the same. */
+bool http_same_server(const char *a, const char *b);
 
 #endif

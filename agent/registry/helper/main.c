@@ -31,7 +31,7 @@ static const char usage[] = "Usage: swarm-registry [OPTION]\n\n"
                             "  -h, --help                  Print this help and exit\n"
                             "      --version               Print the version and exit\n";
 
-static struct site site;
+static struct endpoints endpoints;
 static struct sw_err wrong; /* with the settings: every order is told */
 
 static void refuse_all(int socket)
@@ -58,7 +58,7 @@ static void *on_lane(void *arg)
     if (wrong.code != 0)
         refuse_all(socket);
     else
-        serve_lane(&site, socket);
+        serve_lane(&endpoints, socket);
     return NULL;
 }
 
@@ -79,20 +79,20 @@ static int set_up(const char *text, size_t n)
 
     if (setup == NULL)
         return -1;
-    if (site_open(&site, setup, &wrong) == 0 && folder != NULL)
+    if (endpoints_open(&endpoints, setup, &wrong) == 0 && folder != NULL)
         (void)clone_prepare(folder, CONFINE_USER, &wrong);
     git = folder != NULL;
     json_decref(setup);
     if (confine(git ? CLONE_FILE_BYTES : 0) < 0)
         return -1;
     if (wrong.code == 0)
-        (void)site_settle(&site, &wrong);
+        (void)endpoints_settle(&endpoints, &wrong);
     return 0;
 }
 
 static int serve(void)
 {
-    static char text[ORDER_MAX];
+    static char text[REGISTRY_REQUEST_MAX];
     int fds[SW_UNIX_FDS_MAX];
     size_t n;
     ssize_t r = sw_unix_recv(0, text, sizeof(text), fds, &n);

@@ -25,7 +25,7 @@
 
 void lane_call_fini(struct lane_call *c)
 {
-    sw_buf_fini(&c->web.refusal);
+    sw_buf_fini(&c->http_client.refusal);
 }
 
 void lane_forget(struct lane *l)
@@ -63,7 +63,7 @@ static int code_of(long status)
 }
 
 /* Another server's words may be about what only we can reach: they stay here. */
-int refusal_err(const struct web_call *c, struct sw_err *err)
+int refusal_err(const struct http_client_call *c, struct sw_err *err)
 {
     json_t *o = c->elsewhere ? NULL : json_loadb(sw_buf_str(&c->refusal), c->refusal.len, 0, NULL);
     const json_t *first = json_array_get(json_object_get(o, "errors"), 0);
@@ -100,7 +100,7 @@ static int tell_alive(struct lane *l)
 {
     int64_t now = sw_mono_ns();
 
-    if (now - l->told_ns < ORDER_ALIVE_MS * SW_NS_PER_MS)
+    if (now - l->told_ns < REGISTRY_ALIVE_MS * SW_NS_PER_MS)
         return 0;
     l->told_ns = now;
     return frame_write(l->report, FRAME_ALIVE, NULL, 0);
@@ -115,7 +115,8 @@ static int tell_sent(struct lane *l, const struct lane_call *c)
     if (now - l->told_ns < SENT_MS * SW_NS_PER_MS)
         return 0;
     l->told_ns = now;
-    (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)(c->file_from + c->web.sent));
+    (void)snprintf(text, sizeof(text), "%llu",
+                   (unsigned long long)(c->file_from + c->http_client.sent));
     return frame_write(l->report, FRAME_DATA, text, strlen(text));
 }
 
@@ -134,7 +135,7 @@ static int on_take(void *arg, const void *data, size_t n)
 
     if (!a->begun) { /* a server may not know of ranges, and begins from the start */
         a->begun = true;
-        a->skip = a->call->web.status == 206 ? 0 : a->got;
+        a->skip = a->call->http_client.status == 206 ? 0 : a->got;
     }
     drop = (size_t)SW_MIN(a->skip, (uint64_t)n);
     a->skip -= drop;
@@ -163,36 +164,36 @@ static int ask_once(struct asking *a, struct sw_err *err)
 {
     struct lane *l = a->lane;
     struct lane_call *c = a->call;
-    const struct site_end *e = &l->site->ends[l->end];
+    const struct endpoint *e = &l->endpoints->ends[l->end];
     bool absolute = c->path[0] != '/';
-    char url[WEB_URL_MAX];
+    char url[HTTP_URL_MAX];
     int r;
 
     if (snprintf(url, sizeof(url), "%s%s", absolute ? "" : e->url, c->path) >= (int)sizeof(url))
         return sw_err_set(err, SW_E_PROTOCOL, "an address of the registry is too long");
-    c->web.method = c->method;
-    c->web.url = url;
-    c->web.accept = c->accept;
-    c->web.type = c->type;
-    c->web.form = c->form;
-    c->web.file = c->file;
-    c->web.file_from = c->file_from;
-    c->web.file_size = c->file_size;
-    c->web.ranged = c->ranged;
-    c->web.authorization = !absolute || web_same_server(url, e->url) ? l->pass : NULL;
-    c->web.from = a->got;
-    c->web.take = on_take;
-    c->web.alive = on_alive;
-    c->web.arg = a;
+    c->http_client.method = c->method;
+    c->http_client.url = url;
+    c->http_client.accept = c->accept;
+    c->http_client.type = c->type;
+    c->http_client.form = c->form;
+    c->http_client.file = c->file;
+    c->http_client.file_from = c->file_from;
+    c->http_client.file_size = c->file_size;
+    c->http_client.ranged = c->ranged;
+    c->http_client.authorization = !absolute || http_same_server(url, e->url) ? l->pass : NULL;
+    c->http_client.from = a->got;
+    c->http_client.take = on_take;
+    c->http_client.alive = on_alive;
+    c->http_client.arg = a;
     a->begun = false;
-    r = web_ask(&l->web, l->site, e, &c->web, err);
-    if (r == 0 && c->web.status >= 300)
-        r = refusal_err(&c->web, err);
+    r = http_client_send(&l->http_client, l->endpoints, e, &c->http_client, err);
+    if (r == 0 && c->http_client.status >= 300)
+        r = refusal_err(&c->http_client, err);
     else if (r == 0 && c->size > 0 && a->got < c->size && strcmp(c->method, "GET") == 0)
         r = sw_err_set(err, SW_E_UNAVAILABLE, "the answer ends after %llu of %llu bytes",
                        (unsigned long long)a->got, (unsigned long long)c->size);
-    c->web.url = c->path;
-    if (!c->web.no_answer)
+    c->http_client.url = c->path;
+    if (!c->http_client.no_answer)
         l->answered = true;
     return r;
 }
@@ -202,7 +203,7 @@ static bool next_end(struct asking *a)
 {
     struct lane *l = a->lane;
 
-    if (l->end + 1 >= l->site->n_ends || (l->answered && !l->site->ends[l->end].mirror))
+    if (l->end + 1 >= l->endpoints->n_ends || (l->answered && !l->endpoints->ends[l->end].mirror))
         return false;
     l->end++;
     l->answered = false;
@@ -215,7 +216,7 @@ static bool next_end(struct asking *a)
 /* Return: 0: once more; < 0: that was it. */
 static int after(struct asking *a, int r, struct sw_err *err)
 {
-    const struct web_call *w = &a->call->web;
+    const struct http_client_call *w = &a->call->http_client;
     struct sw_err why = *err;
     uint64_t ms;
 

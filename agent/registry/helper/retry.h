@@ -14,8 +14,8 @@
 #define LANE_TRIES 6 /* without any progress */
 
 struct lane {
-    const struct site *site;
-    struct web web;
+    const struct endpoints *endpoints;
+    struct http_client http_client;
     size_t end;      /* of the site: who is asked */
     bool answered;   /* that one speaks our protocol */
     char *pass;      /* what it gets as authorization; NULL: nothing */
@@ -34,15 +34,15 @@ struct lane_call {
     const char *form;
     int file;
     uint64_t file_from, file_size;
-    bool ranged;   /* as web_call.ranged */
+    bool ranged;   /* as http_client_call.ranged */
     uint64_t from; /* GET: bytes that are there already */
     uint64_t size; /* GET: of the whole; 0: as much as comes */
-    /** take() - as web_call.take; nothing comes twice. */
+    /** take() - as http_client_call.take; nothing comes twice. */
     int (*take)(void *arg, const void *data, size_t n);
     void *arg;
     char **refresh; /* returned, if the registry has one: a token instead of the password */
     bool once;      /* not to be repeated as it is: its answer is for the caller, whatever it is */
-    struct web_call web; /* the last answer; lane_call_fini() */
+    struct http_client_call http_client; /* the last answer; lane_call_fini() */
 };
 
 /**
@@ -61,6 +61,6 @@ void lane_forget(struct lane *l);
  * Return: 0; SW_E_UNAUTHORIZED. */
 int token_get(struct lane *l, const struct lane_call *c, struct sw_err *err);
 /** refusal_err() - an answer that is none of 2xx, in the registry's words. Return: < 0. */
-int refusal_err(const struct web_call *c, struct sw_err *err);
+int refusal_err(const struct http_client_call *c, struct sw_err *err);
 
 #endif

@@ -30,7 +30,7 @@ static int on_text(void *arg, const void *data, size_t n)
 }
 
 /* @next: filled: where the next page is; "": this was the last. */
-static int ask(struct lane *l, const char *path, json_t **out, char next[WEB_URL_MAX],
+static int ask(struct lane *l, const char *path, json_t **out, char next[HTTP_URL_MAX],
                struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -39,8 +39,10 @@ static int ask(struct lane *l, const char *path, json_t **out, char next[WEB_URL
     };
     int r = path == NULL ? sw_err_set(err, -ENOMEM, "search a registry") : lane_ask(l, &c, err);
 
-    (void)snprintf(next, WEB_URL_MAX, "%s",
-                   web_same_server(c.web.where, l->site->ends[l->end].url) ? c.web.where : "");
+    (void)snprintf(next, HTTP_URL_MAX, "%s",
+                   http_same_server(c.http_client.where, l->endpoints->ends[l->end].url)
+                       ? c.http_client.where
+                       : "");
     lane_call_fini(&c);
     if (r < 0)
         return r;
@@ -61,19 +63,19 @@ static int tell(const struct lane *l, const json_t *found, struct sw_err *err)
     return r;
 }
 
-static int by_index(struct lane *l, const struct order *o, struct sw_err *err)
+static int by_index(struct lane *l, const struct request *o, struct sw_err *err)
 {
-    bool hub = strcmp(l->site->host, "docker.io") == 0;
+    bool hub = strcmp(l->endpoints->host, "docker.io") == 0;
     char *term = curl_easy_escape(NULL, o->what, 0);
     SW_CLEANUP(sw_free_ptr)
     char *path = sw_asprintf("%s/v1/search?q=%s&n=%llu", hub ? HUB_SEARCH : "",
                              term != NULL ? term : "", (unsigned long long)o->size);
-    char next[WEB_URL_MAX];
+    char next[HTTP_URL_MAX];
     json_t *answer = NULL;
     const json_t *results;
     int r;
 
-    while (hub && l->site->ends[l->end].mirror) /* whose certificate may be anybody's */
+    while (hub && l->endpoints->ends[l->end].mirror) /* whose certificate may be anybody's */
         l->end++;
     r = ask(l, path, &answer, next, err);
     results = json_object_get(answer, "results");
@@ -84,14 +86,14 @@ static int by_index(struct lane *l, const struct order *o, struct sw_err *err)
     return r;
 }
 
-static int by_catalog(struct lane *l, const struct order *o, struct sw_err *err)
+static int by_catalog(struct lane *l, const struct request *o, struct sw_err *err)
 {
-    char path[WEB_URL_MAX] = "/v2/_catalog?n=" PAGE;
+    char path[HTTP_URL_MAX] = "/v2/_catalog?n=" PAGE;
     uint64_t found = 0;
     int r = 0;
 
     for (unsigned page = 0; r == 0 && path[0] != '\0' && page < PAGES_MAX; page++) {
-        char next[WEB_URL_MAX];
+        char next[HTTP_URL_MAX];
         json_t *answer = NULL;
         const json_t *names;
 
@@ -115,14 +117,14 @@ static int by_catalog(struct lane *l, const struct order *o, struct sw_err *err)
     return r;
 }
 
-int search(struct lane *l, const struct order *o, json_t *out, struct sw_err *err)
+int search(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
     struct sw_err why;
     int r = by_index(l, o, err);
 
     (void)out;
     if (r == 0 || r == SW_E_CANCELED || r == SW_E_UNAVAILABLE ||
-        strcmp(l->site->host, "docker.io") == 0)
+        strcmp(l->endpoints->host, "docker.io") == 0)
         return r;
     r = by_catalog(l, o, &why);
     if (r == SW_E_UNAUTHORIZED || r == SW_E_UNAVAILABLE || r == SW_E_CANCELED)
@@ -130,6 +132,6 @@ int search(struct lane *l, const struct order *o, json_t *out, struct sw_err *er
     else if (r < 0)
         (void)sw_err_set(err, SW_E_NOT_FOUND,
                          "registry %s offers no search, and does not list what it has: %.250s",
-                         l->site->host, why.msg);
+                         l->endpoints->host, why.msg);
     return r == 0 ? 0 : err->code;
 }

@@ -51,7 +51,7 @@ static int too_large(const struct pass_on *p, uint64_t limit, const char *what, 
 
 /* ---- orders ---------------------------------------------------------------------------------- */
 
-static int do_manifest(struct lane *l, const struct order *o, json_t *out, struct sw_err *err)
+static int do_manifest(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/v2/%s/manifests/%s", o->repo, o->what);
     struct pass_on to = { l, MANIFEST_MAX };
@@ -67,12 +67,12 @@ static int do_manifest(struct lane *l, const struct order *o, json_t *out, struc
 
     if (r < 0)
         r = too_large(&to, MANIFEST_MAX, "the manifest", err);
-    (void)json_object_set_new(out, "type", json_string(c.web.media_type));
+    (void)json_object_set_new(out, "type", json_string(c.http_client.media_type));
     lane_call_fini(&c);
     return r;
 }
 
-static int do_blob(struct lane *l, const struct order *o, json_t *out, struct sw_err *err)
+static int do_blob(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/v2/%s/blobs/%s", o->repo, o->what);
     uint64_t from = (uint64_t)json_integer_value(json_object_get(o->all, "from"));
@@ -122,9 +122,9 @@ static int tell_tags(struct lane *l, const struct sw_buf *text, struct sw_err *e
 }
 
 /* Page by page; the registry says where the next one is. */
-static int do_tags(struct lane *l, const struct order *o, json_t *out, struct sw_err *err)
+static int do_tags(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
-    char path[WEB_URL_MAX];
+    char path[HTTP_URL_MAX];
     int r = 0;
 
     (void)out;
@@ -144,14 +144,16 @@ static int do_tags(struct lane *l, const struct order *o, json_t *out, struct sw
             r = tell_tags(l, &text, err);
         lane_call_fini(&c);
         (void)snprintf(path, sizeof(path), "%s",
-                       web_same_server(c.web.where, l->site->ends[l->end].url) ? c.web.where : "");
+                       http_same_server(c.http_client.where, l->endpoints->ends[l->end].url)
+                           ? c.http_client.where
+                           : "");
     }
     return r;
 }
 
 /* Does the registry take these credentials? A token that is good for later may come instead of
  * them. */
-static int do_login(struct lane *l, const struct order *o, json_t *out, struct sw_err *err)
+static int do_login(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
     char *refresh = NULL;
     struct lane_call c = {
@@ -168,7 +170,7 @@ static int do_login(struct lane *l, const struct order *o, json_t *out, struct s
 
 static const struct {
     const char *name;
-    int (*run)(struct lane *l, const struct order *o, json_t *out, struct sw_err *err);
+    int (*run)(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
 } orders[] = {
     { "manifest", do_manifest },   { "blob", do_blob },       { "tags", do_tags },
     { "login", do_login },         { "has", upload_has },     { "upload", upload_blob },
@@ -184,7 +186,7 @@ static void take_pass(struct lane *l, const json_t *pass)
     const char *text = json_string_value(json_object_get(pass, "authorization"));
     size_t end = (size_t)json_integer_value(json_object_get(pass, "end"));
 
-    if (pass == NULL || l->answered || end >= l->site->n_ends)
+    if (pass == NULL || l->answered || end >= l->endpoints->n_ends)
         return;
     l->end = end;
     l->answered = true;
@@ -201,11 +203,11 @@ static void give_pass(const struct lane *l, json_t *out)
 static int run(struct lane *l, const json_t *all, int file, json_t *out, struct sw_err *err)
 {
     const char *name = json_string_value(json_object_get(all, "do"));
-    struct order o = { .all = all,
-                       .repo = json_string_value(json_object_get(all, "repo")),
-                       .what = json_string_value(json_object_get(all, "what")),
-                       .size = (uint64_t)json_integer_value(json_object_get(all, "size")),
-                       .file = file };
+    struct request o = { .all = all,
+                         .repo = json_string_value(json_object_get(all, "repo")),
+                         .what = json_string_value(json_object_get(all, "what")),
+                         .size = (uint64_t)json_integer_value(json_object_get(all, "size")),
+                         .file = file };
 
     take_pass(l, json_object_get(all, "pass"));
     for (size_t i = 0; name != NULL && i < SW_ARRAY_LEN(orders); i++)
@@ -233,33 +235,33 @@ static void report(const struct lane *l, int r, json_t *out, const struct sw_err
 
 static void serve(struct lane *l, const char *text, size_t n, int file)
 {
-    json_t *order = json_loadb(text, n, 0, NULL);
+    json_t *request = json_loadb(text, n, 0, NULL);
     json_t *out = json_object();
     struct sw_err err = { 0 };
 
     l->told_ns = sw_mono_ns();
-    report(l, run(l, order, file, out, &err), out, &err);
+    report(l, run(l, request, file, out, &err), out, &err);
     json_decref(out);
-    json_decref(order);
+    json_decref(request);
 }
 
-void serve_lane(const struct site *s, int socket)
+void serve_lane(const struct endpoints *s, int socket)
 {
-    struct lane l = { .site = s };
-    SW_CLEANUP(sw_free_ptr) char *text = sw_malloc(ORDER_MAX);
+    struct lane l = { .endpoints = s };
+    SW_CLEANUP(sw_free_ptr) char *text = sw_malloc(REGISTRY_REQUEST_MAX);
     struct sw_err err;
     int fds[SW_UNIX_FDS_MAX];
     size_t n = 0;
     ssize_t r;
 
-    if (text != NULL && web_init(&l.web, &err) == 0) {
-        while ((r = sw_unix_recv(socket, text, ORDER_MAX, fds, &n)) > 0 && n > 0) {
+    if (text != NULL && http_client_init(&l.http_client, &err) == 0) {
+        while ((r = sw_unix_recv(socket, text, REGISTRY_REQUEST_MAX, fds, &n)) > 0 && n > 0) {
             l.report = fds[0];
             serve(&l, text, (size_t)r, n > 1 ? fds[1] : -1);
             for (size_t i = 0; i < n; i++)
                 (void)close(fds[i]);
         }
-        web_fini(&l.web);
+        http_client_fini(&l.http_client);
     }
     (void)close(socket);
     sw_free(l.pass);

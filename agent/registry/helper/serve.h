@@ -6,7 +6,7 @@
 #include "agent/registry/helper/endpoints.h"
 
 /** serve_lane() - until swarmd closes it. @socket: owned. */
-void serve_lane(const struct site *s, int socket);
+void serve_lane(const struct endpoints *s, int socket);
 
 /* Those we can read come first; the last lets a registry say what else it has, to be named. */
 #define SERVE_MANIFESTS                                                                            \
@@ -18,7 +18,7 @@ void serve_lane(const struct site *s, int socket);
 
 /* upload.c, copy.c: orders that send; see retry.h for what is returned */
 struct lane;
-struct order {
+struct request {
     const json_t *all;
     const char *repo;
     const char *what;
@@ -26,14 +26,14 @@ struct order {
     int file; /* -1: none */
 };
 /* download.c, clone.c: @what is an address, of a repository @repo its ref */
-int download_file(struct lane *l, const struct order *o, json_t *out, struct sw_err *err);
-int clone_repository(struct lane *l, const struct order *o, json_t *out, struct sw_err *err);
-int upload_has(struct lane *l, const struct order *o, json_t *out, struct sw_err *err);
-int upload_blob(struct lane *l, const struct order *o, json_t *out, struct sw_err *err);
-int upload_manifest(struct lane *l, const struct order *o, json_t *out, struct sw_err *err);
-int copy_manifest(struct lane *l, const struct order *o, json_t *out, struct sw_err *err);
+int download_file(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
+int clone_repository(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
+int upload_has(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
+int upload_blob(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
+int upload_manifest(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
+int copy_manifest(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
 /** search() - order.what: a part of names; size: how many at most. */
-int search(struct lane *l, const struct order *o, json_t *out, struct sw_err *err);
+int search(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
 /** upload_begin() - where a blob goes. @mount: a repository that may have it, NULL, "": none. @where:
  * filled; "": the registry has taken it from there. */
 int upload_begin(struct lane *l, const char *repo, const char *digest, const char *mount,

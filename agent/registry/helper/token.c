@@ -29,7 +29,7 @@ static void drop_ptr(void *p)
     drop(*(char **)p);
 }
 
-static char *basic(const struct site *s)
+static char *basic(const struct endpoints *s)
 {
     SW_CLEANUP(drop_ptr) char *pair = NULL;
     SW_CLEANUP(drop_ptr) char *text = NULL;
@@ -105,19 +105,19 @@ static int read_token(struct lane *l, const struct sw_buf *text, char **refresh,
 /* A mirror is not told who we are. */
 static int ask_token(struct lane *l, const struct lane_call *c, struct sw_err *err)
 {
-    const struct site *s = l->site;
-    const struct site_end *e = &s->ends[l->end];
-    const struct challenge *wanted = &c->web.challenge;
+    const struct endpoints *s = l->endpoints;
+    const struct endpoint *e = &s->ends[l->end];
+    const struct challenge *wanted = &c->http_client.challenge;
     const char *identity = e->mirror ? NULL : s->identity;
     SW_CLEANUP(sw_secret_buf_fini) struct sw_buf query = SW_BUF_INIT;
     SW_CLEANUP(sw_secret_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(drop_ptr) char *who = e->mirror || identity != NULL ? NULL : basic(s);
     SW_CLEANUP(sw_free_ptr) char *url = NULL;
-    struct web_call ask = { .method = identity != NULL ? "POST" : "GET",
-                            .authorization = who,
-                            .file = -1,
-                            .take = on_token,
-                            .arg = &text };
+    struct http_client_call ask = { .method = identity != NULL ? "POST" : "GET",
+                                    .authorization = who,
+                                    .file = -1,
+                                    .take = on_token,
+                                    .arg = &text };
     int r;
 
     add(&query, "service", wanted->service);
@@ -142,7 +142,7 @@ static int ask_token(struct lane *l, const struct lane_call *c, struct sw_err *e
     if (url == NULL || sw_buf_failed(&query))
         return sw_err_set(err, -ENOMEM, "ask for a token");
     ask.url = url;
-    r = web_ask(&l->web, s, e, &ask, err);
+    r = http_client_send(&l->http_client, s, e, &ask, err);
     if (r == 0 && ask.status >= 300) {
         r = refusal_err(&ask, err);
         if (ask.status == 401 || ask.status == 403)
@@ -154,12 +154,12 @@ static int ask_token(struct lane *l, const struct lane_call *c, struct sw_err *e
 
 int token_get(struct lane *l, const struct lane_call *c, struct sw_err *err)
 {
-    const struct site_end *e = &l->site->ends[l->end];
-    const struct challenge *wanted = &c->web.challenge;
+    const struct endpoint *e = &l->endpoints->ends[l->end];
+    const struct challenge *wanted = &c->http_client.challenge;
     char *who;
 
-    if (l->site->token != NULL && !e->mirror && l->pass == NULL) {
-        set_pass(l, sw_asprintf("Bearer %s", l->site->token));
+    if (l->endpoints->token != NULL && !e->mirror && l->pass == NULL) {
+        set_pass(l, sw_asprintf("Bearer %s", l->endpoints->token));
         return 0;
     }
     if (wanted->bearer && wanted->realm[0] != '\0') {
@@ -170,12 +170,12 @@ int token_get(struct lane *l, const struct lane_call *c, struct sw_err *err)
                               wanted->realm);
         return ask_token(l, c, err);
     }
-    who = !wanted->basic || e->mirror ? NULL : basic(l->site);
+    who = !wanted->basic || e->mirror ? NULL : basic(l->endpoints);
     if (who == NULL || (l->pass != NULL && strcmp(who, l->pass) == 0)) {
         bool known = who != NULL;
 
         drop(who);
-        return known ? refusal_err(&c->web, err)
+        return known ? refusal_err(&c->http_client, err)
                      : sw_err_set(err, SW_E_UNAUTHORIZED, "%s \"%s\": no basic auth credentials",
                                   c->method, sw_shown_url(c->path).s);
     }

@@ -15,7 +15,7 @@
 #define RESUMES     3u /* without any progress */
 #define BEGINNINGS  3u
 
-int upload_has(struct lane *l, const struct order *o, json_t *out, struct sw_err *err)
+int upload_has(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/v2/%s/blobs/%s", o->repo, o->what);
     struct lane_call c = {
@@ -47,22 +47,23 @@ int upload_begin(struct lane *l, const char *repo, const char *digest, const cha
     if (mounting) /* the token must allow for both */
         lane_forget(l);
     r = path == NULL ? sw_err_set(err, -ENOMEM, "send a blob") : lane_ask(l, &c, err);
-    if (r == 0 && c.web.status != 201 && c.web.where[0] == '\0')
+    if (r == 0 && c.http_client.status != 201 && c.http_client.where[0] == '\0')
         r = sw_err_set(err, SW_E_PROTOCOL, "the registry does not say where blobs go");
-    (void)snprintf(where, WEB_URL_MAX, "%s", c.web.status == 201 ? "" : c.web.where);
+    (void)snprintf(where, HTTP_URL_MAX, "%s",
+                   c.http_client.status == 201 ? "" : c.http_client.where);
     lane_call_fini(&c);
     return r;
 }
 
-static void follow(char where[WEB_URL_MAX], const struct lane_call *c)
+static void follow(char where[HTTP_URL_MAX], const struct lane_call *c)
 {
-    if (c->web.where[0] != '\0')
-        (void)snprintf(where, WEB_URL_MAX, "%s", c->web.where);
+    if (c->http_client.where[0] != '\0')
+        (void)snprintf(where, HTTP_URL_MAX, "%s", c->http_client.where);
 }
 
 /* Bytes of one chunk need no range, and not every registry knows of them. */
-static int send_chunk(struct lane *l, const struct order *o, uint64_t from, uint64_t n,
-                      char where[WEB_URL_MAX], struct sw_err *err)
+static int send_chunk(struct lane *l, const struct request *o, uint64_t from, uint64_t n,
+                      char where[HTTP_URL_MAX], struct sw_err *err)
 {
     struct lane_call c = { .method = "PATCH",
                            .path = where,
@@ -82,7 +83,7 @@ static int send_chunk(struct lane *l, const struct order *o, uint64_t from, uint
     return r;
 }
 
-static int finish(struct lane *l, const struct order *o, const char *where, struct sw_err *err)
+static int finish(struct lane *l, const struct request *o, const char *where, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
     char *path =
@@ -101,25 +102,25 @@ static int finish(struct lane *l, const struct order *o, const char *where, stru
 
 /* After a chunk that broke off: where to go on. Return: 0; < 0: the registry has given the upload up.
  */
-static int ask_received(struct lane *l, const struct order *o, uint64_t *at,
-                        char where[WEB_URL_MAX], struct sw_err *err)
+static int ask_received(struct lane *l, const struct request *o, uint64_t *at,
+                        char where[HTTP_URL_MAX], struct sw_err *err)
 {
     struct lane_call c = {
         .method = "GET", .path = where, .repo = o->repo, .actions = SERVE_PUSH, .file = -1
     };
     int r = lane_ask(l, &c, err);
 
-    if (r == 0 && c.web.received > o->size)
+    if (r == 0 && c.http_client.received > o->size)
         r = sw_err_set(err, SW_E_PROTOCOL, "the registry has more of a blob than there is");
     if (r == 0) {
-        *at = c.web.received;
+        *at = c.http_client.received;
         follow(where, &c);
     }
     lane_call_fini(&c);
     return r;
 }
 
-static int send_all(struct lane *l, const struct order *o, char where[WEB_URL_MAX],
+static int send_all(struct lane *l, const struct request *o, char where[HTTP_URL_MAX],
                     struct sw_err *err)
 {
     uint64_t at = 0;
@@ -143,10 +144,10 @@ static int send_all(struct lane *l, const struct order *o, char where[WEB_URL_MA
 }
 
 /* A registry may give up an upload that broke off, as docker's own does: the blob begins anew. */
-int upload_blob(struct lane *l, const struct order *o, json_t *out, struct sw_err *err)
+int upload_blob(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
     const char *mount = json_string_value(json_object_get(o->all, "mount"));
-    char where[WEB_URL_MAX];
+    char where[HTTP_URL_MAX];
     int r = SW_E_UNAVAILABLE;
 
     for (unsigned i = 0; r == SW_E_UNAVAILABLE && i < BEGINNINGS; i++) {
@@ -158,7 +159,7 @@ int upload_blob(struct lane *l, const struct order *o, json_t *out, struct sw_er
     return r;
 }
 
-int upload_manifest(struct lane *l, const struct order *o, json_t *out, struct sw_err *err)
+int upload_manifest(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/v2/%s/manifests/%s", o->repo, o->what);
     struct lane_call c = { .method = "PUT",

@@ -85,9 +85,9 @@ int wire_exit_read(int dir, struct wire_exit *x)
     return 0;
 }
 
-int wire_halted_write(int dir)
+int wire_interrupted_write(int dir)
 {
-    int fd = openat(dir, WIRE_HALTED, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    int fd = openat(dir, WIRE_INTERRUPTED, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 
     return fd < 0 ? -errno : close(fd);
 }

@@ -14,15 +14,15 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
-#define WIRE_HEAD      4
-#define WIRE_FRAME_MAX (4u << 20) /* an exec may carry a long environment */
-#define WIRE_SPEC_MAX  (16u << 20)
-#define WIRE_SOCKET    "shim.sock"
-#define WIRE_SPEC      "spec.pb"
-#define WIRE_EXIT      "exit"
-#define WIRE_HALTED    "halted"
-#define WIRE_CGROUP    "cgroup" /* a link to the parent of its cgroup, when it is not the node's */
-#define WIRE_LOG_TO    "log.to" /* LogTarget: what swarmd tells swarm-logger */
+#define WIRE_HEAD        4
+#define WIRE_FRAME_MAX   (4u << 20) /* an exec may carry a long environment */
+#define WIRE_SPEC_MAX    (16u << 20)
+#define WIRE_SOCKET      "shim.sock"
+#define WIRE_SPEC        "spec.pb"
+#define WIRE_EXIT        "exit"
+#define WIRE_INTERRUPTED "halted"
+#define WIRE_CGROUP      "cgroup" /* a link to the parent of its cgroup, when it is not the node's */
+#define WIRE_LOG_TO      "log.to" /* LogTarget: what swarmd tells swarm-logger */
 
 #define WIRE_LOGGER_STOPPED                                                                        \
     3 /* swarm-logger ends with this when its standard input does; 0: all is sent */
@@ -49,8 +49,8 @@ int wire_exit_write(int dir, const struct wire_exit *x);
 /** wire_exit_read() - Return: 0, -ENOENT, SW_E_CORRUPT, -errno. */
 int wire_exit_read(int dir, struct wire_exit *x);
 
-/** wire_halted_write() - leave word that the node was stopped, and the container with it: how it
+/** wire_interrupted_write() - leave word that the node was stopped, and the container with it: how it
  * ended says nothing of it. Gone when the container is made again. Return: 0 or -errno. */
-int wire_halted_write(int dir);
+int wire_interrupted_write(int dir);
 
 #endif

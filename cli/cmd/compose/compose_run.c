@@ -51,15 +51,15 @@ static int add_volume(struct composing *x, json_t *service, const char *text, js
 
 static int change_service(struct composing *x, json_t *service, json_t *binds, struct sw_err *err)
 {
-    static const struct place places[] = { { "user", "user", AS_STRING },
-                                           { "workdir", "working_dir", AS_STRING } };
+    static const struct option_map places[] = { { "user", "user", AS_STRING },
+                                                { "workdir", "working_dir", AS_STRING } };
     static const char *const lists[][2] = { { "cap-add", "cap_add" }, { "cap-drop", "cap_drop" } };
     const struct strv *volumes = args_list(x->args, "volume");
     const struct strv *env = args_list(x->args, "env");
     const struct strv command = { .v = x->args->pos.v + 1, .n = x->args->pos.n - 1 };
     SW_CLEANUP(strv_fini) struct strv entrypoint = { 0 };
 
-    places_apply(service, x->args, places, SW_ARRAY_LEN(places));
+    option_map_apply(service, x->args, places, SW_ARRAY_LEN(places));
     js_del(service, "restart");
     js_del(service, "deploy.restart_policy");
     if (!args_bool(x->args, "service-ports"))
@@ -133,7 +133,7 @@ static int start_needs(struct composing *x, struct sw_err *err)
 
 int compose_run(struct composing *x, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *keys = session_keys(x->args);
+    SW_CLEANUP(sw_free_ptr) char *keys = terminal_keys(x->args);
     SW_CLEANUP(sw_free_ptr) char *id = NULL;
     SW_CLEANUP(sw_free_ptr) char *start = NULL;
     json_auto_t *binds = json_array();
@@ -149,7 +149,7 @@ int compose_run(struct composing *x, struct sw_err *err)
     };
     int status = 0;
 
-    if (session_check(f.in && !detach, f.tty, err) < 0 ||
+    if (terminal_check(f.in && !detach, f.tty, err) < 0 ||
         change_service(x, compose_service(x, x->named.v[0]), binds, err) < 0 ||
         start_needs(x, err) < 0 || make(x, &f, binds, &id, err) < 0)
         return err->code;

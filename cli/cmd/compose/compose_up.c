@@ -12,7 +12,7 @@
 #include "common/base/time.h"
 
 #define EXIT_INTERRUPTED 130
-#define LAST_WORDS_S     5 /* for the logs of what has ended */
+#define LOG_TAIL_S       5 /* for the logs of what has ended */
 
 static volatile sig_atomic_t interrupts;
 
@@ -148,7 +148,7 @@ static int status_of(struct composing *x, struct sw_err *err)
     return (int)js_int(c, "State.ExitCode");
 }
 
-static void last_words(struct composing *x, int64_t seconds)
+static void log_tail(struct composing *x, int64_t seconds)
 {
     int64_t end_ns = sw_mono_ns() + seconds * SW_NS_PER_S;
     struct sw_err ignored;
@@ -162,7 +162,7 @@ static int attend(struct composing *x, struct sw_err *err)
     const struct follow_end *end = compose_followed(x);
 
     if (compose_start_chosen(x, err) < 0) {
-        last_words(x, 1); /* they tell why */
+        log_tail(x, 1); /* they tell why */
         return err->code;
     }
     if (compose_follow_look(x, err) < 0)
@@ -178,7 +178,7 @@ static int attend(struct composing *x, struct sw_err *err)
           stderr);
     if (compose_look(x, err) < 0 || compose_stop(x, err) < 0)
         return err->code;
-    last_words(x, LAST_WORDS_S);
+    log_tail(x, LOG_TAIL_S);
     return interrupts > 0 ? EXIT_INTERRUPTED : status_of(x, err);
 }
 

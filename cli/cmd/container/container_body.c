@@ -20,7 +20,7 @@
 #define HOST         "HostConfig."
 #define PROFILE_SIZE (1u << 20)
 
-static const struct place places[] = {
+static const struct option_map places[] = {
     { "hostname", "Hostname", AS_STRING },
     { "domainname", "Domainname", AS_STRING },
     { "user", "User", AS_STRING },
@@ -364,7 +364,7 @@ int container_body(const struct cli *cli, const struct args *args, json_t **out,
     set_command(body, args);
     set_streams(body, args);
     set_capabilities(body, args);
-    places_apply(body, args, places, SW_ARRAY_LEN(places));
+    option_map_apply(body, args, places, SW_ARRAY_LEN(places));
     container_limits(js_obj(body, "HostConfig"), args);
     if (set_volumes(body, args, err) < 0 || set_ports(body, args, err) < 0 ||
         set_objects(body, args, err) < 0 || set_devices(body, args, err) < 0 ||

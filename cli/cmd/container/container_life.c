@@ -138,7 +138,7 @@ int container_run_rename(struct cli *cli, const struct args *args, struct sw_err
 
 static int start_attached(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *keys = session_keys(args);
+    SW_CLEANUP(sw_free_ptr) char *keys = terminal_keys(args);
     struct foreground f = { .out = true, .err = true, .keys = keys };
     json_auto_t *container = NULL;
     int status = 0;
@@ -155,7 +155,7 @@ static int start_attached(struct cli *cli, const struct args *args, struct sw_er
     f.signals = !f.tty;
     f.goes = js_bool(container, "HostConfig.AutoRemove");
     r = foreground(cli, &f, &status, err);
-    return r < 0 ? r : r == SESSION_LEFT ? 0 : status;
+    return r < 0 ? r : r == TERMINAL_DETACHED ? 0 : status;
 }
 
 int container_run_start(struct cli *cli, const struct args *args, struct sw_err *err)

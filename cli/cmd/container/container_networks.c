@@ -10,7 +10,7 @@
 #include "cli/spec/parts.h"
 #include "common/base/macro.h"
 
-static const struct place places[] = {
+static const struct option_map places[] = {
     { "network-alias", "Aliases", AS_LIST },
     { "ip", "IPAMConfig.IPv4Address", AS_STRING },
     { "ip6", "IPAMConfig.IPv6Address", AS_STRING },
@@ -40,7 +40,7 @@ static int add_shared(json_t *endpoint, const struct args *args, bool user_defin
                               "conflicting options: cannot specify both --%s and per-network %s",
                               places[i].option, meanings[i]);
     }
-    places_apply(endpoint, args, places, SW_ARRAY_LEN(places));
+    option_map_apply(endpoint, args, places, SW_ARRAY_LEN(places));
     if (user_defined && args_set(args, "link"))
         js_set(endpoint, "Links", js_strings(args_list(args, "link")));
     return 0;

@@ -47,7 +47,7 @@ int container_run_run(struct cli *cli, const struct args *args, struct sw_err *e
 {
     SW_CLEANUP(sw_free_ptr) char *id = NULL;
     bool detach = args_bool(args, "detach");
-    SW_CLEANUP(sw_free_ptr) char *keys = session_keys(args);
+    SW_CLEANUP(sw_free_ptr) char *keys = terminal_keys(args);
     struct foreground f = { .keys = keys, .goes = args_bool(args, "rm") };
     json_auto_t *body = NULL;
     struct keys scratch;
@@ -64,7 +64,7 @@ int container_run_run(struct cli *cli, const struct args *args, struct sw_err *e
     if (detach && args_set(args, "attach"))
         return sw_err_set(err, SW_E_INVALID,
                           "conflicting options: cannot specify both --attach and --detach");
-    if ((!detach && session_check(f.in, f.tty, err) < 0) || keys_parse(f.keys, &scratch, err) < 0)
+    if ((!detach && terminal_check(f.in, f.tty, err) < 0) || keys_parse(f.keys, &scratch, err) < 0)
         return err->code;
     if (container_create(cli, args, body, &id, err) < 0)
         return fail(cli, err);
@@ -74,5 +74,5 @@ int container_run_run(struct cli *cli, const struct args *args, struct sw_err *e
     r = foreground(cli, &f, &status, err);
     if (r < 0)
         return fail(cli, err);
-    return r == SESSION_LEFT ? 0 : status;
+    return r == TERMINAL_DETACHED ? 0 : status;
 }

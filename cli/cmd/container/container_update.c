@@ -6,7 +6,7 @@
 #include "cli/spec/hostconfig.h"
 #include "common/base/macro.h"
 
-static const struct place limits[] = {
+static const struct option_map limits[] = {
     { "blkio-weight", "BlkioWeight", AS_INT },
     { "cpu-period", "CpuPeriod", AS_INT },
     { "cpu-quota", "CpuQuota", AS_INT },
@@ -27,7 +27,7 @@ void container_limits(json_t *host, const struct args *args)
     struct sw_err checked;
     int64_t swap = 0;
 
-    places_apply(host, args, limits, SW_ARRAY_LEN(limits));
+    option_map_apply(host, args, limits, SW_ARRAY_LEN(limits));
     if (args_set(args, "memory-swap") &&
         swap_parse(args_str(args, "memory-swap"), &swap, &checked) == 0)
         js_set_int(host, "MemorySwap", swap);

@@ -18,7 +18,7 @@ static int ask_for(const struct cli *cli, struct client *c, const struct args *a
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(strv_fini) struct strv env = { 0 };
-    SW_CLEANUP(sw_free_ptr) char *keys = session_keys(args);
+    SW_CLEANUP(sw_free_ptr) char *keys = terminal_keys(args);
     json_auto_t *body = json_object();
     json_auto_t *answer = NULL;
     bool detach = args_bool(args, "detach");
@@ -51,21 +51,21 @@ static int follow(struct cli *cli, struct client *c, const struct args *args, co
     SW_CLEANUP(sw_free_ptr) char *start = cli_printf("/exec/%s/start", id);
     SW_CLEANUP(sw_free_ptr) char *resize = cli_printf("/exec/%s/resize", id);
     SW_CLEANUP(sw_free_ptr) char *shown = cli_printf("/exec/%s/json", id);
-    SW_CLEANUP(sw_free_ptr) char *keys = session_keys(args);
-    struct session s = { .in = args_bool(args, "interactive"),
-                         .tty = args_bool(args, "tty"),
-                         .resize = resize,
-                         .keys = keys };
+    SW_CLEANUP(sw_free_ptr) char *keys = terminal_keys(args);
+    struct terminal s = { .in = args_bool(args, "interactive"),
+                          .tty = args_bool(args, "tty"),
+                          .resize = resize,
+                          .keys = keys };
     json_auto_t *how = json_pack("{s:b,s:b}", "Detach", 0, "Tty", s.tty);
     json_auto_t *answer = NULL;
     int r = hijack_open(&s.h, c, start, how, err);
 
     if (r < 0)
         return r;
-    r = session_run(cli, &s, err);
+    r = terminal_run(cli, &s, err);
     hijack_close(s.h);
-    if (r == SESSION_LEFT)
-        return sw_err_set(err, SW_E_INVALID, SESSION_LEFT_TEXT);
+    if (r == TERMINAL_DETACHED)
+        return sw_err_set(err, SW_E_INVALID, TERMINAL_DETACHED_TEXT);
     if (r == 0)
         r = client_call(c, "GET", shown, NULL, &answer, err);
     return r < 0 ? r : (int)js_int(answer, "ExitCode");
@@ -77,7 +77,7 @@ int exec_run(struct cli *cli, const struct args *args, struct sw_err *err)
     bool detach = args_bool(args, "detach");
     struct client *c = NULL;
 
-    if (!detach && session_check(args_bool(args, "interactive"), args_bool(args, "tty"), err) < 0)
+    if (!detach && terminal_check(args_bool(args, "interactive"), args_bool(args, "tty"), err) < 0)
         return err->code;
     if (cli_client(cli, &c, err) < 0 || ask_for(cli, c, args, &id, err) < 0)
         return err->code;
@@ -123,7 +123,7 @@ static int check_state(const json_t *container, struct sw_err *err)
 
 int attach_run(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *keys = session_keys(args);
+    SW_CLEANUP(sw_free_ptr) char *keys = terminal_keys(args);
     struct foreground f = { .out = true, .err = true, .runs = true, .keys = keys };
     json_auto_t *container = NULL;
     int status = 0;
@@ -133,13 +133,13 @@ int attach_run(struct cli *cli, const struct args *args, struct sw_err *err)
         return err->code;
     f.id = js_str(container, "Id");
     f.tty = js_bool(container, "Config.Tty");
-    if (session_check(!args_bool(args, "no-stdin"), f.tty, err) < 0)
+    if (terminal_check(!args_bool(args, "no-stdin"), f.tty, err) < 0)
         return err->code;
     f.in = !args_bool(args, "no-stdin") && js_bool(container, "Config.OpenStdin");
     f.signals = !f.tty && (!args_set(args, "sig-proxy") || args_bool(args, "sig-proxy"));
     r = foreground(cli, &f, &status, err);
-    if (r == SESSION_LEFT)
-        return sw_err_set(err, SW_E_INVALID, SESSION_LEFT_TEXT);
+    if (r == TERMINAL_DETACHED)
+        return sw_err_set(err, SW_E_INVALID, TERMINAL_DETACHED_TEXT);
     return r < 0 ? r : status;
 }
 

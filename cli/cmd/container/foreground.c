@@ -55,18 +55,18 @@ int foreground(struct cli *cli, const struct foreground *f, int *status, struct 
                                       : "?condition=next-exit");
     SW_CLEANUP(sw_free_ptr) char *resize = cli_printf("/containers/%s/resize", f->id);
     SW_CLEANUP(sw_free_ptr) char *kill = cli_printf("/containers/%s/kill", f->id);
-    struct session s = { .in = f->in,
-                         .tty = f->tty,
-                         .resize = resize,
-                         .kill = f->signals ? kill : NULL,
-                         .keys = f->keys,
-                         .again = f->runs };
+    struct terminal s = { .in = f->in,
+                          .tty = f->tty,
+                          .resize = resize,
+                          .kill = f->signals ? kill : NULL,
+                          .keys = f->keys,
+                          .again = f->runs };
     struct client *c = NULL;
     int r = cli_client(cli, &c, err);
 
     if (r < 0)
         return r;
-    session_hold_signals(&s);
+    terminal_hold_signals(&s);
     say_attach(f, &url);
     if (hijack_open(&s.h, c, sw_buf_str(&url), NULL, err) < 0)
         return err->code;
@@ -74,7 +74,7 @@ int foreground(struct cli *cli, const struct foreground *f, int *status, struct 
     if (r == 0 && !f->runs)
         r = start(c, f->id, end, f->goes, err);
     if (r == 0)
-        r = session_run(cli, &s, err);
+        r = terminal_run(cli, &s, err);
     hijack_close(s.h);
     return r == 0 ? get_status(end, status, err) : r;
 }

@@ -17,7 +17,7 @@ struct foreground {
 
 /** foreground() - attach, start unless it @f->runs, pass everything on until it ends
  * @status: its exit status; untouched when it was left
- * Return: 0; SESSION_LEFT; < 0 with @err filled. */
+ * Return: 0; TERMINAL_DETACHED; < 0 with @err filled. */
 int foreground(struct cli *cli, const struct foreground *f, int *status, struct sw_err *err);
 
 #endif

@@ -152,7 +152,7 @@ static int run_rm(struct cli *cli, const struct args *args, struct sw_err *err)
 
 /* ---- a container's way in and out ------------------------------------------------------------ */
 
-static const struct place endpoint_places[] = {
+static const struct option_map endpoint_places[] = {
     { "ip", "IPAMConfig.IPv4Address", AS_STRING },
     { "ip6", "IPAMConfig.IPv6Address", AS_STRING },
     { "gw-priority", "GwPriority", AS_INT },
@@ -177,7 +177,7 @@ static int run_connect(struct cli *cli, const struct args *args, struct sw_err *
     json_t *endpoint = js_obj(body, "EndpointConfig");
 
     js_set_str(body, "Container", args->pos.v[1]);
-    places_apply(endpoint, args, endpoint_places, SW_ARRAY_LEN(endpoint_places));
+    option_map_apply(endpoint, args, endpoint_places, SW_ARRAY_LEN(endpoint_places));
     set_strings(endpoint, args, "alias", "Aliases");
     set_strings(endpoint, args, "link-local-ip", "IPAMConfig.LinkLocalIPs");
     network_strings(args, "driver-opt", &opts);

@@ -14,7 +14,7 @@
 #define TASK      "TaskTemplate."
 #define CONTAINER "TaskTemplate.ContainerSpec."
 
-static const struct place container_places[] = {
+static const struct option_map container_places[] = {
     { "hostname", CONTAINER "Hostname", AS_STRING },
     { "workdir", CONTAINER "Dir", AS_STRING },
     { "user", CONTAINER "User", AS_STRING },
@@ -34,14 +34,14 @@ static const struct place container_places[] = {
     { "replicas-max-per-node", TASK "Placement.MaxReplicas", AS_INT },
 };
 
-static const struct place restart_places[] = {
+static const struct option_map restart_places[] = {
     { "restart-condition", TASK "RestartPolicy.Condition", AS_STRING },
     { "restart-delay", TASK "RestartPolicy.Delay", AS_NS },
     { "restart-max-attempts", TASK "RestartPolicy.MaxAttempts", AS_INT },
     { "restart-window", TASK "RestartPolicy.Window", AS_NS },
 };
 
-static const struct place update_places[] = {
+static const struct option_map update_places[] = {
     { "update-parallelism", "UpdateConfig.Parallelism", AS_INT },
     { "update-delay", "UpdateConfig.Delay", AS_NS },
     { "update-failure-action", "UpdateConfig.FailureAction", AS_STRING },
@@ -50,7 +50,7 @@ static const struct place update_places[] = {
     { "update-order", "UpdateConfig.Order", AS_STRING },
 };
 
-static const struct place rollback_places[] = {
+static const struct option_map rollback_places[] = {
     { "rollback-parallelism", "RollbackConfig.Parallelism", AS_INT },
     { "rollback-delay", "RollbackConfig.Delay", AS_NS },
     { "rollback-failure-action", "RollbackConfig.FailureAction", AS_STRING },
@@ -113,21 +113,21 @@ int service_flags(json_t *spec, const struct args *args, struct sw_err *err)
 {
     if (entrypoint(spec, args, err) < 0)
         return err->code;
-    places_apply(spec, args, container_places, SW_ARRAY_LEN(container_places));
+    option_map_apply(spec, args, container_places, SW_ARRAY_LEN(container_places));
     if (health_options(js_obj(spec, "TaskTemplate.ContainerSpec"), args, err) < 0)
         return err->code;
-    if (places_any(args, restart_places, SW_ARRAY_LEN(restart_places))) {
+    if (option_map_any(args, restart_places, SW_ARRAY_LEN(restart_places))) {
         restart_defaults(spec);
-        places_apply(spec, args, restart_places, SW_ARRAY_LEN(restart_places));
+        option_map_apply(spec, args, restart_places, SW_ARRAY_LEN(restart_places));
     }
     log_driver(spec, args);
-    if (places_any(args, update_places, SW_ARRAY_LEN(update_places))) {
+    if (option_map_any(args, update_places, SW_ARRAY_LEN(update_places))) {
         flow_defaults(spec, "UpdateConfig");
-        places_apply(spec, args, update_places, SW_ARRAY_LEN(update_places));
+        option_map_apply(spec, args, update_places, SW_ARRAY_LEN(update_places));
     }
-    if (places_any(args, rollback_places, SW_ARRAY_LEN(rollback_places))) {
+    if (option_map_any(args, rollback_places, SW_ARRAY_LEN(rollback_places))) {
         flow_defaults(spec, "RollbackConfig");
-        places_apply(spec, args, rollback_places, SW_ARRAY_LEN(rollback_places));
+        option_map_apply(spec, args, rollback_places, SW_ARRAY_LEN(rollback_places));
     }
     return 0;
 }

@@ -24,7 +24,7 @@ static void add_holder(Swarm__V1__LocateImageReply *reply, const Swarm__V1__Node
 }
 
 /* Each time another one comes first, so that they share the work. */
-static void take_turns(Swarm__V1__LocateImageReply *r, size_t first)
+static void grant_slots(Swarm__V1__LocateImageReply *r, size_t first)
 {
     for (; r->n_peer_addrs > 1 && first % r->n_peer_addrs > 0; first--) {
         char *address = r->peer_addrs[0];
@@ -86,7 +86,7 @@ static void add_unsure(const struct dispatcher *d, const char *reference,
     }
 }
 
-int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *req, size_t turn,
+int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *req, size_t slot,
                Swarm__V1__LocateImageReply *reply, struct sw_err *err)
 {
     const char *reference = req->reference;
@@ -110,7 +110,7 @@ int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *
     }
     if (reply->n_peer_addrs == 0)
         add_unsure(d, reference, reply);
-    take_turns(reply, turn);
+    grant_slots(reply, slot);
     if (reply->n_peer_addrs + reply->n_down == 0 && worker != NULL)
         return sw_err_set(
             err, SW_E_NOT_FOUND,

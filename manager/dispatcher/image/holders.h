@@ -13,11 +13,11 @@
 /**
  * holders_of() - fill @reply, best first; without memory it names fewer
  * @req:  its reference is a full name, or a digest
- * @turn: another number each time, so that they share the work
+ * @slot: another number each time, so that they share the work
  *
  * Return: 0; SW_E_NOT_FOUND: only workers have that name, and @err names one; -ENOMEM.
  */
-int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *req, size_t turn,
+int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *req, size_t slot,
                Swarm__V1__LocateImageReply *reply, struct sw_err *err);
 
 #endif

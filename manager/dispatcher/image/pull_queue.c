@@ -18,7 +18,7 @@
 #define STUCK_MS   30000 /* without a sign that the image comes */
 #define TOLD_MS    5000  /* after that a node's description would have said that it has the image */
 
-struct turns {
+struct pull_queue {
     const struct view *view;
     const struct dispatcher *dispatcher;
     struct view_observer observer;
@@ -28,32 +28,32 @@ struct turns {
 
 struct wanted { /* an image */
     struct sw_list link;
-    struct turns *all;
-    struct sw_list turns; /* in the order of arrival */
+    struct pull_queue *all;
+    struct sw_list pull_queue; /* in the order of arrival */
     unsigned failed;
     char reference[];
 };
 
 /*   WAITS --its turn--> GETS --stream ended--> GOT --description, or time--> gone
  *     \------ stream broke ------+-> gone */
-enum turn_state { TURN_WAITS, TURN_GETS, TURN_GOT };
+enum slot_state { SLOT_WAITING, SLOT_PULLING, SLOT_DONE };
 
-struct turn {
+struct slot {
     struct sw_list link;
     struct wanted *image; /* NULL: not named yet */
-    struct turns *all;
+    struct pull_queue *all;
     struct sw_rpc_stream *stream; /* NULL: GOT */
-    enum turn_state state;
+    enum slot_state state;
     struct sw_id node;
     int64_t moved_ns; /* GETS: last sign of the image; GOT: since then */
 };
 
-static bool has_image(const struct turns *all, const Swarm__V1__Node *n, const char *reference)
+static bool has_image(const struct pull_queue *all, const Swarm__V1__Node *n, const char *reference)
 {
     return description_has_image(dispatcher_description(all->dispatcher, n), reference);
 }
 
-static unsigned holders(const struct turns *all, const char *reference)
+static unsigned holders(const struct pull_queue *all, const char *reference)
 {
     unsigned count = 0;
 
@@ -67,7 +67,7 @@ static unsigned holders(const struct turns *all, const char *reference)
     return count;
 }
 
-static void turn_free(struct turn *t)
+static void slot_free(struct slot *t)
 {
     if (t->image != NULL)
         sw_list_del(&t->link);
@@ -76,7 +76,7 @@ static void turn_free(struct turn *t)
 
 /* ---- who goes -------------------------------------------------------------------------------- */
 
-static bool is_told(const struct turn *t)
+static bool is_told(const struct slot *t)
 {
     const struct view_node *n = view_node_by_id(t->all->view, t->node.b);
 
@@ -85,31 +85,31 @@ static bool is_told(const struct turn *t)
 }
 
 /* From other nodes it comes without signs. */
-static bool is_stuck(const struct turn *t, unsigned have)
+static bool is_stuck(const struct slot *t, unsigned have)
 {
-    return t->state == TURN_GETS && have == 0 &&
+    return t->state == SLOT_PULLING && have == 0 &&
            sw_mono_ns() - t->moved_ns >= STUCK_MS * SW_NS_PER_MS;
 }
 
 /* Two tasks of a node share what it gets. */
 static bool node_goes(const struct wanted *w, const struct sw_id *node)
 {
-    sw_list_each(l, &w->turns)
+    sw_list_each(l, &w->pull_queue)
     {
-        const struct turn *t = sw_list_entry(l, struct turn, link);
+        const struct slot *t = sw_list_entry(l, struct slot, link);
 
-        if (t->state != TURN_WAITS && sw_id_equal(&t->node, node))
+        if (t->state != SLOT_WAITING && sw_id_equal(&t->node, node))
             return true;
     }
     return false;
 }
 
-static void let_go(struct turn *t)
+static void let_go(struct slot *t)
 {
     const Swarm__V1__Empty now = SWARM__V1__EMPTY__INIT;
     struct sw_err err;
 
-    t->state = TURN_GETS;
+    t->state = SLOT_PULLING;
     t->moved_ns = sw_mono_ns();
     if (sw_rpc_stream_send_msg(t->stream, &now.base, &err) < 0)
         log_debug("a node is not told its turn: %s", err.msg); /* its stream ends as well */
@@ -122,26 +122,26 @@ static bool settle(struct wanted *w)
     unsigned room = (have > 0 ? have * SERVES : 1) << w->failed;
     unsigned going = 0;
 
-    sw_list_each_safe(l, &w->turns)
+    sw_list_each_safe(l, &w->pull_queue)
     {
-        struct turn *t = sw_list_entry(l, struct turn, link);
+        struct slot *t = sw_list_entry(l, struct slot, link);
 
-        if (t->state == TURN_GOT && is_told(t))
-            turn_free(t);
+        if (t->state == SLOT_DONE && is_told(t))
+            slot_free(t);
         else
-            going += t->state != TURN_WAITS && !is_stuck(t, have);
+            going += t->state != SLOT_WAITING && !is_stuck(t, have);
     }
-    sw_list_each(l, &w->turns)
+    sw_list_each(l, &w->pull_queue)
     {
-        struct turn *t = sw_list_entry(l, struct turn, link);
-        bool along = t->state == TURN_WAITS && node_goes(w, &t->node);
+        struct slot *t = sw_list_entry(l, struct slot, link);
+        bool along = t->state == SLOT_WAITING && node_goes(w, &t->node);
 
-        if (t->state != TURN_WAITS || (going >= room && !along))
+        if (t->state != SLOT_WAITING || (going >= room && !along))
             continue;
         let_go(t);
         going += !along;
     }
-    if (!sw_list_empty(&w->turns))
+    if (!sw_list_empty(&w->pull_queue))
         return true;
     sw_list_del(&w->link);
     sw_free(w);
@@ -150,7 +150,7 @@ static bool settle(struct wanted *w)
 
 static void on_later(void *arg)
 {
-    struct turns *all = arg;
+    struct pull_queue *all = arg;
     bool more = false;
 
     sw_list_each_safe(l, &all->wanted)
@@ -161,7 +161,7 @@ static void on_later(void *arg)
         sw_timer_start(&all->later, TOLD_MS);
 }
 
-void turns_look(struct turns *all)
+void pull_queue_review(struct pull_queue *all)
 {
     if (!sw_list_empty(&all->wanted))
         sw_timer_start(&all->later, SOON_MS);
@@ -171,12 +171,12 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
 {
     (void)v;
     if (c->kind == VIEW_NODE)
-        turns_look(arg);
+        pull_queue_review(arg);
 }
 
 /* ---- a node's stream ------------------------------------------------------------------------- */
 
-static struct wanted *wanted_get(struct turns *all, const char *reference)
+static struct wanted *wanted_get(struct pull_queue *all, const char *reference)
 {
     size_t n = strlen(reference) + 1;
     struct wanted *w;
@@ -192,7 +192,7 @@ static struct wanted *wanted_get(struct turns *all, const char *reference)
         return NULL;
     memcpy(w->reference, reference, n);
     w->all = all;
-    sw_list_init(&w->turns);
+    sw_list_init(&w->pull_queue);
     sw_list_push_back(&all->wanted, &w->link);
     return w;
 }
@@ -200,7 +200,7 @@ static struct wanted *wanted_get(struct turns *all, const char *reference)
 static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__LocateImageRequest *req = NULL;
-    struct turn *t = arg;
+    struct slot *t = arg;
     struct sw_err err;
 
     if (t->image != NULL) {
@@ -213,10 +213,10 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     }
     if (t->image == NULL) {
         sw_rpc_stream_fail(s, &err);
-        turn_free(t);
+        slot_free(t);
         return;
     }
-    sw_list_push_back(&t->image->turns, &t->link);
+    sw_list_push_back(&t->image->pull_queue, &t->link);
     sw_timer_start(&t->all->later, 0);
 }
 
@@ -228,27 +228,27 @@ static void on_end(struct sw_rpc_stream *s, void *arg)
 
 static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
 {
-    struct turn *t = arg;
-    struct turns *all = t->all;
+    struct slot *t = arg;
+    struct pull_queue *all = t->all;
 
     (void)s;
     t->stream = NULL;
-    if (t->state == TURN_GETS && err == NULL) {
-        t->state = TURN_GOT;
+    if (t->state == SLOT_PULLING && err == NULL) {
+        t->state = SLOT_DONE;
         t->moved_ns = sw_mono_ns();
     } else {
-        if (t->state == TURN_GETS && err->code != SW_E_CANCELED && t->image->failed < FAILED_MAX)
+        if (t->state == SLOT_PULLING && err->code != SW_E_CANCELED && t->image->failed < FAILED_MAX)
             t->image->failed++;
-        turn_free(t);
+        slot_free(t);
     }
     sw_timer_start(&all->later, 0);
 }
 
 static const struct sw_rpc_stream_cb stream_cb = { on_message, on_end, NULL, on_close };
 
-void turns_on_open(struct sw_rpc_stream *s, struct turns *all)
+void pull_queue_on_open(struct sw_rpc_stream *s, struct pull_queue *all)
 {
-    struct turn *t = sw_calloc(1, sizeof(*t));
+    struct slot *t = sw_calloc(1, sizeof(*t));
     struct sw_err err;
 
     if (t == NULL) {
@@ -262,7 +262,7 @@ void turns_on_open(struct sw_rpc_stream *s, struct turns *all)
     sw_rpc_stream_set_cb(s, &stream_cb, t);
 }
 
-void turns_free(struct turns *all)
+void pull_queue_free(struct pull_queue *all)
 {
     if (all == NULL)
         return;
@@ -270,9 +270,9 @@ void turns_free(struct turns *all)
     {
         struct wanted *w = sw_list_entry(i, struct wanted, link);
 
-        sw_list_each_safe(k, &w->turns)
+        sw_list_each_safe(k, &w->pull_queue)
         {
-            turn_free(sw_list_entry(k, struct turn, link));
+            slot_free(sw_list_entry(k, struct slot, link));
         }
         sw_free(w);
     }
@@ -281,10 +281,10 @@ void turns_free(struct turns *all)
     sw_free(all);
 }
 
-int turns_new(struct turns **out, struct uv_loop_s *loop, struct view *view,
-              const struct dispatcher *d, struct sw_err *err)
+int pull_queue_new(struct pull_queue **out, struct uv_loop_s *loop, struct view *view,
+                   const struct dispatcher *d, struct sw_err *err)
 {
-    struct turns *all = sw_calloc(1, sizeof(*all));
+    struct pull_queue *all = sw_calloc(1, sizeof(*all));
 
     if (all == NULL || sw_timer_init(&all->later, loop, on_later, all, err) < 0) {
         sw_free(all);

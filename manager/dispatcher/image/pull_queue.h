@@ -16,18 +16,18 @@
 #include "common/rpc/rpc.h"
 #include "manager/dispatcher/dispatcher.h"
 
-struct turns; /* opaque */
+struct pull_queue; /* opaque */
 
-/** turns_new() - all borrowed. @d: for dispatcher_description(). Return: 0; -ENOMEM. */
-int turns_new(struct turns **out, struct uv_loop_s *loop, struct view *view,
-              const struct dispatcher *d, struct sw_err *err);
-/** turns_free() - after the server whose streams these are. */
-void turns_free(struct turns *all);
+/** pull_queue_new() - all borrowed. @d: for dispatcher_description(). Return: 0; -ENOMEM. */
+int pull_queue_new(struct pull_queue **out, struct uv_loop_s *loop, struct view *view,
+                   const struct dispatcher *d, struct sw_err *err);
+/** pull_queue_free() - after the server whose streams these are. */
+void pull_queue_free(struct pull_queue *all);
 
-/** turns_on_open() - a node's stream (METHOD_IMAGE_TURN). */
-void turns_on_open(struct sw_rpc_stream *s, struct turns *all);
+/** pull_queue_on_open() - a node's stream (METHOD_IMAGE_TURN). */
+void pull_queue_on_open(struct sw_rpc_stream *s, struct pull_queue *all);
 
-/** turns_look() - a node has described itself anew. */
-void turns_look(struct turns *all);
+/** pull_queue_review() - a node has described itself anew. */
+void pull_queue_review(struct pull_queue *all);
 
 #endif

@@ -103,7 +103,7 @@ static void happens(const char *type, const char *action, int64_t time_ns)
 {
     const struct event_attribute a[] = { { "image", "web:1" }, { "name", "web" } };
 
-    event_tell(t.log, &(struct event){ .type = type,
+    event_emit(t.log, &(struct event){ .type = type,
                                        .action = action,
                                        .id = "12ab",
                                        .attributes = a,

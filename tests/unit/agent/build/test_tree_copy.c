@@ -80,9 +80,9 @@ static int teardown(void **state)
     return 0;
 }
 
-static void lay(struct fixture *f, const char *name, const struct lay_options *o)
+static void lay(struct fixture *f, const char *name, const struct tree_copy_options *o)
 {
-    if (lay_files(f->from, name, o, &f->err) < 0)
+    if (tree_copy(f->from, name, o, &f->err) < 0)
         fail_msg("%s", f->err.msg);
 }
 
@@ -106,7 +106,7 @@ static void a_folder_is_copied_as_it_is(void **state)
     char target[16] = "";
     struct stat b, c;
 
-    lay(f, "", &(struct lay_options){ .to = f->to, .as = "", .without = -1 });
+    lay(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
     assert_file(f, "a/file", "text", 0644);
     assert_file(f, "tool", "run", 04755);
     assert_true(readlinkat(f->to, "a/link", target, sizeof(target) - 1) > 0);
@@ -132,7 +132,7 @@ static void folders_are_merged_and_all_else_gives_way(void **state)
     assert_int_equal(mkdirat(f->to, "b", 0700), 0);
     write_file(f->to, "b/inside", "goes", 0600);
     assert_int_equal(symlinkat(f->dir, f->to, "tool"), 0);
-    lay(f, "", &(struct lay_options){ .to = f->to, .as = "", .without = -1 });
+    lay(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
     assert_file(f, "a/own", "stays", 0600);
     assert_file(f, "a/file", "text", 0644);
     assert_file(f, "b", "the same", 0640);
@@ -144,7 +144,7 @@ static void folders_are_merged_and_all_else_gives_way(void **state)
     (void)snprintf(path, sizeof(path), "%s/away", f->dir);
     assert_int_equal(mkdir(path, 0755), 0);
     assert_int_equal(symlinkat(path, f->to, "a"), 0); /* not followed */
-    lay(f, "", &(struct lay_options){ .to = f->to, .as = "", .without = -1 });
+    lay(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
     assert_file(f, "a/file", "text", 0644);
     assert_int_equal(rmdir(path), 0); /* it is empty */
 }
@@ -156,13 +156,14 @@ static void what_is_wanted_otherwise_is_changed(void **state)
     struct stat st;
 
     lay(f, "b",
-        &(struct lay_options){
+        &(struct tree_copy_options){
             .to = f->to, .as = "new", .without = -1, .chmod = "", .mode = 0400 });
     assert_file(f, "new", "the same", 0400);
-    lay(f, "b", &(struct lay_options){ .to = f->to, .as = "new", .without = -1, .chmod = "a+x" });
+    lay(f, "b",
+        &(struct tree_copy_options){ .to = f->to, .as = "new", .without = -1, .chmod = "a+x" });
     assert_file(f, "new", "the same", 0751);
     assert_int_equal(write(without, "a/link\0b", 9), 9);
-    lay(f, "", &(struct lay_options){ .to = f->to, .as = "", .without = without });
+    lay(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = without });
     assert_int_equal(faccessat(f->to, "a/file", F_OK, 0), 0);
     assert_int_equal(faccessat(f->to, "a/link", F_OK, AT_SYMLINK_NOFOLLOW), -1);
     assert_int_equal(faccessat(f->to, "b", F_OK, 0), -1);
@@ -170,14 +171,14 @@ static void what_is_wanted_otherwise_is_changed(void **state)
     if (geteuid() != 0)
         return;
     lay(f, "tool",
-        &(struct lay_options){ .to = f->to, .as = "", .without = -1, .uid = 7, .gid = 8 });
+        &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1, .uid = 7, .gid = 8 });
     assert_int_equal(fstatat(f->to, "tool", &st, 0), 0);
     assert_int_equal(st.st_uid, 7);
     assert_int_equal(st.st_gid, 8);
     assert_int_equal(st.st_mode & 07777, 04755);
     assert_int_equal(fchown(f->to, 0, 9), 0);
     assert_int_equal(fchmod(f->to, 02775), 0);
-    lay(f, "b", &(struct lay_options){ .to = f->to, .as = "mine", .without = -1 });
+    lay(f, "b", &(struct tree_copy_options){ .to = f->to, .as = "mine", .without = -1 });
     assert_int_equal(fstatat(f->to, "mine", &st, 0), 0);
     assert_int_equal(st.st_gid, 0);
 }
@@ -186,9 +187,9 @@ static void it_ends_when_nobody_waits(void **state)
 {
     struct fixture *f = *state;
     const atomic_bool stop = true;
-    const struct lay_options o = { .to = f->to, .as = "", .without = -1, .stop = &stop };
+    const struct tree_copy_options o = { .to = f->to, .as = "", .without = -1, .stop = &stop };
 
-    assert_int_equal(lay_files(f->from, "", &o, &f->err), SW_E_CANCELED);
+    assert_int_equal(tree_copy(f->from, "", &o, &f->err), SW_E_CANCELED);
 }
 
 /* ---- sums ------------------------------------------------------------------------------------ */
@@ -197,13 +198,13 @@ static const char *sum_of(struct fixture *f, int dir, const char *name, bool kep
 {
     static char out[2][2 * SW_SHA256_BYTES + 1];
     static unsigned turn;
-    const struct sum_options o = { .kept = kept, .without = -1 };
+    const struct tree_digest_options o = { .kept = kept, .without = -1 };
     uint8_t digest[SW_SHA256_BYTES];
     struct sw_sha256 s;
     char *hex = out[turn++ % 2];
 
     sw_sha256_init(&s);
-    assert_int_equal(sum_files(&s, dir, name, &o, &f->err), 0);
+    assert_int_equal(tree_digest(&s, dir, name, &o, &f->err), 0);
     sw_sha256_final(&s, digest);
     for (size_t i = 0; i < sizeof(digest); i++)
         (void)snprintf(hex + 2 * i, 3, "%02x", digest[i]);
@@ -273,7 +274,7 @@ static void a_kept_sum_is_true_for_its_file_alone(void **state)
     (void)snprintf(before, sizeof(before), "%s", sum(f, false));
     sw_sha256_init(&s);
     sw_sha256_add(&s, "text", 4);
-    sum_keep(fd, &s);
+    tree_digest_keep(fd, &s);
     n = fgetxattr(fd, "trusted.swarm.sum", value, sizeof(value));
     if (n < 0) { /* not root, or no such attributes here */
         (void)close(fd);
@@ -327,7 +328,7 @@ static void a_large_tree_arrives_whole(void **state)
     struct stat st;
 
     plant(f);
-    lay(f, "", &(struct lay_options){ .to = f->to, .as = "", .without = -1 });
+    lay(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
     for (int i = 0; i < FOLDERS; i++) {
         for (int k = 0; k < FILES; k++) {
             (void)snprintf(name, sizeof(name), "%d/%d", i, k);
@@ -350,7 +351,7 @@ struct count {
     const char *bad;
 };
 
-static int count_entry(void *arg, const struct each_entry *e, struct sw_err *err)
+static int count_entry(void *arg, const struct tree_walk_entry *e, struct sw_err *err)
 {
     struct count *c = arg;
 
@@ -372,16 +373,16 @@ static void a_failure_on_any_thread_ends_the_walk(void **state)
     static const char *const bad[] = { "9/deep/7", "31/deep", "25" };
     struct fixture *f = *state;
     struct count c = { .bad = "" };
-    const struct each how = {
+    const struct tree_walker how = {
         .without = -1, .threads = 4, .entry = count_entry, .drop = count_drop, .arg = &c
     };
 
     plant(f);
-    assert_int_equal(each_file(f->from, "", &how, &f->err), 0);
+    assert_int_equal(tree_walk(f->from, "", &how, &f->err), 0);
     assert_int_equal(c.entries, 6 + FOLDERS * (2 + 2 * FILES));
     for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++) {
         c.bad = bad[i];
-        assert_int_equal(each_file(f->from, "", &how, &f->err), SW_E_INVALID);
+        assert_int_equal(tree_walk(f->from, "", &how, &f->err), SW_E_INVALID);
         assert_string_equal(f->err.msg + strlen("bad "), bad[i]);
         assert_int_equal(c.notes, 0);
     }

@@ -8,7 +8,7 @@
 #include "tests/unit/agent/worker/world.h"
 
 static struct {
-    struct box *box;
+    struct ctr *ctr;
     char heard[512]; /* "prepared, started, exit 3, " */
     bool named;
     bool refuses; /* the owner can't keep its name */
@@ -28,7 +28,7 @@ static void heard(const char *want)
     own.heard[0] = '\0';
 }
 
-static void on_done(void *arg, enum box_order order, const struct sw_err *err)
+static void on_done(void *arg, enum ctr_op order, const struct sw_err *err)
 {
     static const char *const names[] = { "prepared", "started", "stopped", "removed" };
 
@@ -38,8 +38,8 @@ static void on_done(void *arg, enum box_order order, const struct sw_err *err)
     hear(names[order]);
     if (err != NULL)
         hear(err->msg);
-    if (order == BOX_REMOVE)
-        own.box = NULL;
+    if (order == CTR_REMOVE)
+        own.ctr = NULL;
 }
 
 static void on_ended(void *arg, const struct container_exit *exit)
@@ -75,7 +75,7 @@ static int ask_files(void *arg, struct sw_err *err)
 {
     (void)arg;
     (void)err;
-    return own.has_files ? 0 : BOX_NO_FILES;
+    return own.has_files ? 0 : CTR_NO_FILES;
 }
 
 static const struct container_file *files(void *arg, size_t *n)
@@ -92,7 +92,7 @@ static void drop_files(void *arg)
     own.dropped++;
 }
 
-static const struct box_ops ops = { .done = on_done,
+static const struct ctr_ops ops = { .done = on_done,
                                     .ended = on_ended,
                                     .ports = on_ports,
                                     .named = on_named,
@@ -103,7 +103,7 @@ static const struct box_ops ops = { .done = on_done,
 /* "docker run -p 80 web:1" */
 static struct world *begin(void **state)
 {
-    Swarm__V1__BoxSpec *s = pb_new(&swarm__v1__box_spec__descriptor);
+    Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
     Swarm__V1__PortConfig *p = pb_new(&swarm__v1__port_config__descriptor);
     struct world *w = *state;
 
@@ -116,25 +116,25 @@ static struct world *begin(void **state)
     p->mode = SWARM__V1__PORT_CONFIG__MODE__HOST;
     assert_int_equal(pb_add(&s->n_ports, &s->ports, p), 0);
     memset(&own, 0, sizeof(own));
-    own.box = box_new(w->boxes, s, &ops, NULL);
-    assert_non_null(own.box);
+    own.ctr = ctr_new(w->ctr_table, s, &ops, NULL);
+    assert_non_null(own.ctr);
     return w;
 }
 
-static enum box_stage stage(void)
+static enum ctr_stage stage(void)
 {
-    struct box_info i;
+    struct ctr_info i;
 
-    box_tell(own.box, &i);
+    ctr_get_info(own.ctr, &i);
     return i.stage;
 }
 
 static void it_is_prepared_started_stopped_and_removed(void **state)
 {
     struct world *w = begin(state);
-    struct box_info i;
+    struct ctr_info i;
 
-    box_prepare(own.box);
+    ctr_prepare(own.ctr);
     world_ordered(w, "create, ");
     assert_true(own.named);
     world_answer(w);
@@ -142,26 +142,26 @@ static void it_is_prepared_started_stopped_and_removed(void **state)
     heard("");
     world_answer(w);
     heard("port 32768, prepared, ");
-    assert_int_equal(stage(), BOX_PREPARED);
-    box_start(own.box);
+    assert_int_equal(stage(), CTR_PREPARED);
+    ctr_start(own.ctr);
     world_ordered(w, "start, ");
     world_answer(w);
     heard("started, ");
-    box_tell(own.box, &i);
-    assert_int_equal(i.stage, BOX_RUNNING);
+    ctr_get_info(own.ctr, &i);
+    assert_int_equal(i.stage, CTR_RUNNING);
     assert_int_equal(i.pid, w->body[0].pid);
     assert_string_equal(i.spec->name, "web");
-    assert_ptr_equal(boxes_find(w->boxes, w->body[0].id), own.box);
-    box_stop(own.box, 1500);
+    assert_ptr_equal(ctr_table_find(w->ctr_table, w->body[0].id), own.ctr);
+    ctr_stop(own.ctr, 1500);
     world_ordered(w, "stop 0 1500, ");
     world_settle(w);
     heard("exit 143, stopped, ");
     world_ordered(w, "detach, ");
-    box_remove(own.box);
+    ctr_remove(own.ctr);
     world_settle(w);
     heard("removed, ");
     world_ordered(w, "remove, ");
-    assert_null(boxes_find(w->boxes, w->body[0].id));
+    assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
 }
 
 static void given_up_while_its_image_comes_it_is_never_made(void **state)
@@ -169,15 +169,15 @@ static void given_up_while_its_image_comes_it_is_never_made(void **state)
     struct world *w = begin(state);
 
     w->no_image = true;
-    box_prepare(own.box);
+    ctr_prepare(own.ctr);
     world_ordered(w, "fetch web:1, ");
-    assert_int_equal(stage(), BOX_IMAGE);
-    box_stop(own.box, 0);
+    assert_int_equal(stage(), CTR_IMAGE);
+    ctr_stop(own.ctr, 0);
     test_clock_pass(0);
     heard("not, prepared, stopped before it was prepared, stopped, ");
     world_settle(w); /* the image comes all the same */
     world_ordered(w, "");
-    box_remove(own.box);
+    ctr_remove(own.ctr);
     world_settle(w);
     heard("removed, ");
     assert_false(own.named);
@@ -187,8 +187,8 @@ static void given_up_while_it_is_made_it_ends_before_its_start(void **state)
 {
     struct world *w = begin(state);
 
-    box_prepare(own.box);
-    box_stop(own.box, 0);
+    ctr_prepare(own.ctr);
+    ctr_stop(own.ctr, 0);
     test_clock_pass(0);
     heard("");
     world_ordered(w, "create, ");
@@ -205,11 +205,11 @@ static void its_files_are_held_until_it_has_them(void **state)
     struct world *w = begin(state);
 
     own.has_files = true;
-    box_prepare(own.box);
+    ctr_prepare(own.ctr);
     world_settle(w);
     world_ordered(w, "");
     assert_int_equal(own.dropped, 0);
-    box_files_ready(own.box, &none);
+    ctr_files_ready(own.ctr, &none);
     heard("files, ");
     assert_int_equal(own.dropped, 1);
     world_settle(w);
@@ -221,8 +221,8 @@ static void who_gives_up_holds_no_files(void **state)
     struct world *w = begin(state);
 
     own.has_files = true;
-    box_prepare(own.box);
-    box_stop(own.box, 0);
+    ctr_prepare(own.ctr);
+    ctr_stop(own.ctr, 0);
     assert_int_equal(own.dropped, 1);
     world_settle(w);
     heard("not, prepared, stopped before it was prepared, stopped, ");
@@ -234,7 +234,7 @@ static void one_that_its_owner_can_not_keep_is_not_made(void **state)
     struct world *w = begin(state);
 
     own.refuses = true;
-    box_prepare(own.box);
+    ctr_prepare(own.ctr);
     world_settle(w);
     heard("not, prepared, no room, ");
     world_ordered(w, "");
@@ -244,17 +244,17 @@ static void a_dead_one_is_made_again_from_its_files(void **state)
 {
     struct world *w = begin(state);
 
-    box_prepare(own.box);
+    ctr_prepare(own.ctr);
     world_settle(w);
-    box_start(own.box);
+    ctr_start(own.ctr);
     world_settle(w);
     world_exit(&w->body[0], 3);
     heard("port 32768, prepared, started, exit 3, ");
     w->orders[0] = '\0';
-    box_revive(own.box);
-    box_prepare(own.box);
+    ctr_revive(own.ctr);
+    ctr_prepare(own.ctr);
     world_settle(w);
-    box_start(own.box);
+    ctr_start(own.ctr);
     world_settle(w);
     world_ordered(w, "create again, attach 6/32768->80, start, ");
     heard("port 32768, prepared, started, ");
@@ -264,12 +264,12 @@ static void one_that_ends_before_it_runs_could_not_be_started(void **state)
 {
     struct world *w = begin(state);
 
-    box_prepare(own.box);
+    ctr_prepare(own.ctr);
     world_settle(w);
-    box_start(own.box);
+    ctr_start(own.ctr);
     world_exit(&w->body[0], 137);
     heard("port 32768, prepared, not, started, the container ended before it was started, ");
-    box_remove(own.box);
+    ctr_remove(own.ctr);
     world_settle(w);
     heard("removed, ");
 }
@@ -278,16 +278,16 @@ static void nobody_has_to_listen(void **state)
 {
     struct world *w = begin(state);
 
-    box_claim(own.box, NULL, NULL);
-    box_prepare(own.box);
+    ctr_claim(own.ctr, NULL, NULL);
+    ctr_prepare(own.ctr);
     world_settle(w);
-    box_start(own.box);
+    ctr_start(own.ctr);
     world_settle(w);
     world_exit(&w->body[0], 0);
-    assert_int_equal(stage(), BOX_DEAD);
-    box_remove(own.box);
+    assert_int_equal(stage(), CTR_DEAD);
+    ctr_remove(own.ctr);
     world_settle(w);
-    assert_null(boxes_find(w->boxes, w->body[0].id));
+    assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
     heard("");
 }
 

@@ -11,7 +11,7 @@
 
 static struct {
     struct event_reader *reader;
-    struct box *box;
+    struct ctr *ctr;
     char got[512];
 } t;
 
@@ -55,9 +55,9 @@ static void heard(const char *want)
     t.got[0] = '\0';
 }
 
-static Swarm__V1__BoxSpec *spec(void)
+static Swarm__V1__ContainerConfig *spec(void)
 {
-    Swarm__V1__BoxSpec *s = pb_new(&swarm__v1__box_spec__descriptor);
+    Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
     Swarm__V1__Label *l = pb_new(&swarm__v1__label__descriptor);
 
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
@@ -83,8 +83,8 @@ static struct world *begin(void **state)
     event_reader_go_on(t.reader);
     world_begin(w);
     world_settle(w);
-    t.box = box_new(w->boxes, spec(), NULL, NULL);
-    assert_non_null(t.box);
+    t.ctr = ctr_new(w->ctr_table, spec(), NULL, NULL);
+    assert_non_null(t.ctr);
     return w;
 }
 
@@ -99,10 +99,10 @@ static void end(struct world *w)
 
 static void run(struct world *w)
 {
-    box_prepare(t.box);
+    ctr_prepare(t.ctr);
     world_settle(w);
     heard("create, ");
-    box_start(t.box);
+    ctr_start(t.ctr);
     world_settle(w);
     heard("start, ");
 }
@@ -112,10 +112,10 @@ static void one_that_is_stopped(void **state)
     struct world *w = begin(state);
 
     run(w);
-    box_stop(t.box, 1500);
+    ctr_stop(t.ctr, 1500);
     world_settle(w);
     heard("kill signal=2, die exitCode=143, stop, ");
-    box_remove(t.box);
+    ctr_remove(t.ctr);
     world_settle(w);
     heard("destroy, ");
     end(w);
@@ -127,7 +127,7 @@ static void one_that_gets_no_grace_gets_no_stop_signal(void **state)
     struct world *w = begin(state);
 
     run(w);
-    box_stop(t.box, 0);
+    ctr_stop(t.ctr, 0);
     test_clock_pass(0);
     heard("");
     world_settle(w);
@@ -142,10 +142,10 @@ static void one_that_ends_by_itself_and_is_made_again(void **state)
     run(w);
     world_exit(&w->body[0], 3);
     heard("die exitCode=3, ");
-    box_revive(t.box);
-    box_prepare(t.box);
+    ctr_revive(t.ctr);
+    ctr_prepare(t.ctr);
     world_settle(w);
-    box_start(t.box);
+    ctr_start(t.ctr);
     world_settle(w);
     heard("start, ");
     end(w);
@@ -155,13 +155,13 @@ static void one_that_never_ran_is_not_said_to_die(void **state)
 {
     struct world *w = begin(state);
 
-    box_prepare(t.box);
+    ctr_prepare(t.ctr);
     world_settle(w);
     heard("create, ");
-    box_stop(t.box, 0);
+    ctr_stop(t.ctr, 0);
     world_settle(w);
     heard("");
-    box_remove(t.box);
+    ctr_remove(t.ctr);
     world_settle(w);
     heard("destroy, ");
     end(w);

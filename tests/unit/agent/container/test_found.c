@@ -10,23 +10,23 @@
 #include "proto/pb.h"
 #include "tests/unit/agent/worker/world.h"
 
-static const struct box_ops deaf = { 0 };
+static const struct ctr_ops deaf = { 0 };
 
-static struct box *make(struct world *w, const char *owner, bool start)
+static struct ctr *make(struct world *w, const char *owner, bool start)
 {
-    Swarm__V1__BoxSpec *s = pb_new(&swarm__v1__box_spec__descriptor);
-    struct box *b;
+    Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
+    struct ctr *b;
 
     assert_non_null(s);
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
     assert_non_null(s->container);
     assert_int_equal(pb_set_string(&s->owner, owner), 0);
-    b = box_new(w->boxes, s, &deaf, NULL);
+    b = ctr_new(w->ctr_table, s, &deaf, NULL);
     assert_non_null(b);
-    box_prepare(b);
+    ctr_prepare(b);
     world_settle(w);
     if (start)
-        box_start(b);
+        ctr_start(b);
     world_settle(w);
     return b;
 }
@@ -72,13 +72,13 @@ static void restart(struct world *w, const char *text)
     world_settle(w);
 }
 
-static void look(const struct world *w, size_t i, enum box_stage stage, int exit_code)
+static void look(const struct world *w, size_t i, enum ctr_stage stage, int exit_code)
 {
-    const struct box *b = boxes_find(w->boxes, w->body[i].id);
-    struct box_info info;
+    const struct ctr *b = ctr_table_find(w->ctr_table, w->body[i].id);
+    struct ctr_info info;
 
     assert_non_null(b);
-    box_tell(b, &info);
+    ctr_get_info(b, &info);
     assert_int_equal(info.stage, stage);
     assert_int_equal(info.exit->code, exit_code);
     assert_string_equal(info.image_id, "sha256:1");
@@ -96,21 +96,21 @@ static void the_nodes_own_are_all_kept(void **state)
     w->body[3].removed = true;
     restart(w, NULL);
     world_ordered(w, "readopt, readopt, ");
-    look(w, 0, BOX_RUNNING, 0);
-    look(w, 1, BOX_PREPARED, 0);
-    look(w, 2, BOX_DEAD, 3);
-    look(w, 3, BOX_DEAD, CONTAINER_EXIT_LOST);
+    look(w, 0, CTR_RUNNING, 0);
+    look(w, 1, CTR_PREPARED, 0);
+    look(w, 2, CTR_DEAD, 3);
+    look(w, 3, CTR_DEAD, CONTAINER_EXIT_LOST);
 }
 
 static void one_that_is_removed_is_not_found_again(void **state)
 {
     struct world *w = *state;
 
-    box_remove(make(w, "", false));
+    ctr_remove(make(w, "", false));
     world_settle(w);
     restart(w, NULL);
     world_ordered(w, "");
-    assert_null(boxes_find(w->boxes, w->body[0].id));
+    assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
 }
 
 /* With --restart always it would run again, without its files. */
@@ -118,10 +118,10 @@ static void nor_is_one_whose_removal_was_under_way(void **state)
 {
     struct world *w = *state;
 
-    box_remove(make(w, "", false));
+    ctr_remove(make(w, "", false));
     restart(w, NULL);
     world_ordered(w, "");
-    assert_null(boxes_find(w->boxes, w->body[0].id));
+    assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
 }
 
 static void a_tasks_container_goes_to_its_task(void **state)
@@ -132,13 +132,13 @@ static void a_tasks_container_goes_to_its_task(void **state)
     (void)make(w, "", true);
     restart(w, NULL);
     world_told(w, "");
-    look(w, 0, BOX_RUNNING, 0);
-    look(w, 1, BOX_RUNNING, 0);
+    look(w, 0, CTR_RUNNING, 0);
+    look(w, 1, CTR_RUNNING, 0);
     world_assign(w, STATE(SHUTDOWN));
     world_settle(w);
     world_told(w, "SHUTDOWN, ");
-    look(w, 0, BOX_DEAD, 143);
-    look(w, 1, BOX_RUNNING, 0);
+    look(w, 0, CTR_DEAD, 143);
+    look(w, 1, CTR_RUNNING, 0);
 }
 
 static void one_that_its_owner_does_not_know_is_ended(void **state)
@@ -148,7 +148,7 @@ static void one_that_its_owner_does_not_know_is_ended(void **state)
     (void)make(w, "task", true);
     restart(w, NULL);
     world_ordered(w, "sweep, remove, ");
-    assert_null(boxes_find(w->boxes, w->body[0].id));
+    assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
     restart(w, NULL);
     world_ordered(w, "");
 }
@@ -169,7 +169,7 @@ static void an_agent_that_ends_while_it_looks_for_them_does_no_harm(void **state
     world_begin(w);
     world_settle(w);
     assert_int_equal(w->begun, 2);
-    look(w, 0, BOX_RUNNING, 0);
+    look(w, 0, CTR_RUNNING, 0);
 }
 
 /* Its network was lost, and another program is quicker. */
@@ -205,7 +205,7 @@ static void a_file_without_containers_has_them_in_its_tasks(void **state)
         restart(w, i == 0 ? "DROP TABLE containers" : NULL);
         world_ordered(w, "readopt 6/32768->80, ");
         world_told(w, "");
-        look(w, 0, BOX_RUNNING, 0);
+        look(w, 0, CTR_RUNNING, 0);
     }
     world_assign(w, STATE(SHUTDOWN));
     world_settle(w);
@@ -251,8 +251,8 @@ static void what_an_older_version_replaced_is_gone(void **state)
     restart(w, "UPDATE tasks SET container = replace(hex(zeroblob(32)), '0', 'f')");
     world_ordered(w, "readopt, sweep, remove, ");
     world_told(w, "");
-    assert_null(boxes_find(w->boxes, w->body[0].id));
-    look(w, 1, BOX_RUNNING, 0);
+    assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
+    look(w, 1, CTR_RUNNING, 0);
 }
 
 /* Better too many than one too few. */

@@ -6,8 +6,8 @@
 #include "proto/pb.h"
 #include "tests/unit/agent/worker/world.h"
 
-static const struct box_network bridge = { "bridge", "b1", "bridge" };
-static const struct box_network lan = { "lan", "0123456789abcdef", "bridge" };
+static const struct ctr_network bridge = { "bridge", "b1", "bridge" };
+static const struct ctr_network lan = { "lan", "0123456789abcdef", "bridge" };
 
 static void on_done(void *arg, const struct sw_err *err)
 {
@@ -24,61 +24,61 @@ static Swarm__V1__NetworkAttachment *named(const char *name)
     return a;
 }
 
-static struct box *resting(struct world *w)
+static struct ctr *resting(struct world *w)
 {
-    static const struct box_ops ops = { 0 };
-    Swarm__V1__BoxSpec *s = pb_new(&swarm__v1__box_spec__descriptor);
+    static const struct ctr_ops ops = { 0 };
+    Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
 
     assert_non_null(s);
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
-    s->options = pb_new(&swarm__v1__box_options__descriptor);
+    s->options = pb_new(&swarm__v1__standalone_options__descriptor);
     assert_true(s->container != NULL && s->options != NULL);
-    return box_new(w->boxes, s, &ops, NULL);
+    return ctr_new(w->ctr_table, s, &ops, NULL);
 }
 
 /* "bridge lan" */
-static void expect(const struct box *b, const char *want)
+static void expect(const struct ctr *b, const char *want)
 {
-    struct box_info i;
+    struct ctr_info i;
     char have[64] = "";
 
-    box_tell(b, &i);
-    if (box_is_on(i.spec, &bridge))
+    ctr_get_info(b, &i);
+    if (ctr_is_on(i.spec, &bridge))
         strcat(have, "bridge ");
-    if (box_is_on(i.spec, &lan))
+    if (ctr_is_on(i.spec, &lan))
         strcat(have, "lan ");
     assert_string_equal(have, want);
 }
 
 static void without_a_word_it_is_on_the_nodes_bridge_until_it_leaves(void **state)
 {
-    struct box *b = resting(*state);
+    struct ctr *b = resting(*state);
     struct sw_err err;
     unsigned done = 0;
 
     expect(b, "bridge ");
-    assert_int_equal(box_join(b, &lan, named("lan"), on_done, &done, &err), 0);
+    assert_int_equal(ctr_join(b, &lan, named("lan"), on_done, &done, &err), 0);
     expect(b, "bridge lan ");
-    assert_int_equal(box_part(b, &bridge, on_done, &done, &err), 0);
+    assert_int_equal(ctr_part(b, &bridge, on_done, &done, &err), 0);
     expect(b, "lan ");
-    assert_int_equal(box_part(b, &lan, on_done, &done, &err), 0);
+    assert_int_equal(ctr_part(b, &lan, on_done, &done, &err), 0);
     expect(b, "");
-    assert_int_equal(box_join(b, &lan, named("lan"), on_done, &done, &err), 0);
+    assert_int_equal(ctr_join(b, &lan, named("lan"), on_done, &done, &err), 0);
     expect(b, "lan ");
     assert_int_equal(done, 4);
 }
 
 static void one_that_is_named_by_its_id_is_the_same(void **state)
 {
-    struct box *b = resting(*state);
-    struct box_info i;
+    struct ctr *b = resting(*state);
+    struct ctr_info i;
     struct sw_err err;
     unsigned done = 0;
 
-    assert_int_equal(box_join(b, &lan, named("01234567"), on_done, &done, &err), 0);
+    assert_int_equal(ctr_join(b, &lan, named("01234567"), on_done, &done, &err), 0);
     expect(b, "bridge lan ");
-    assert_int_equal(box_join(b, &lan, named("lan"), on_done, &done, &err), 0);
-    box_tell(b, &i);
+    assert_int_equal(ctr_join(b, &lan, named("lan"), on_done, &done, &err), 0);
+    ctr_get_info(b, &i);
     assert_int_equal(i.spec->n_networks, 2);
     assert_int_equal(done, 2);
 }

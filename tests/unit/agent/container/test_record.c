@@ -26,14 +26,14 @@ struct fixture {
 
 static void open_records(struct fixture *f)
 {
-    assert_int_equal(file_open(&f->file, f->path, &f->err), 0);
+    assert_int_equal(node_db_open(&f->file, f->path, &f->err), 0);
     assert_int_equal(records_open(&f->r, f->file, &f->err), 0);
 }
 
 static void close_records(struct fixture *f)
 {
     records_close(&f->r);
-    file_close(f->file);
+    node_db_close(f->file);
 }
 
 static int setup(void **state)
@@ -61,8 +61,8 @@ static int teardown(void **state)
 
 static void put(struct fixture *f, const char *id, char *name)
 {
-    Swarm__V1__BoxRecord r = SWARM__V1__BOX_RECORD__INIT;
-    Swarm__V1__BoxSpec s = SWARM__V1__BOX_SPEC__INIT;
+    Swarm__V1__ContainerRecord r = SWARM__V1__CONTAINER_RECORD__INIT;
+    Swarm__V1__ContainerConfig s = SWARM__V1__CONTAINER_CONFIG__INIT;
     Swarm__V1__ContainerSpec c = SWARM__V1__CONTAINER_SPEC__INIT;
 
     r.spec = &s;
@@ -71,7 +71,7 @@ static void put(struct fixture *f, const char *id, char *name)
     assert_int_equal(records_put(&f->r, id, &r), 0);
 }
 
-static void visit(void *arg, const char *id, Swarm__V1__BoxRecord *record)
+static void visit(void *arg, const char *id, Swarm__V1__ContainerRecord *record)
 {
     struct fixture *f = arg;
     size_t n = strlen(f->seen);

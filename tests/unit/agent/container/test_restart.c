@@ -7,12 +7,12 @@
 #include "proto/pb.h"
 #include "tests/unit/agent/worker/world.h"
 
-#define WHEN(x) SWARM__V1__BOX_RESTART__WHEN__##x
+#define WHEN(x) SWARM__V1__CONTAINER_RESTART__WHEN__##x
 
 static const char again[] = "detach, create again, attach, start, ";
 static unsigned answers;
 
-static void on_done(void *arg, enum box_order order, const struct sw_err *err)
+static void on_done(void *arg, enum ctr_op order, const struct sw_err *err)
 {
     (void)arg;
     (void)order;
@@ -20,26 +20,27 @@ static void on_done(void *arg, enum box_order order, const struct sw_err *err)
     answers++;
 }
 
-static const struct box_ops ops = { .done = on_done };
+static const struct ctr_ops ops = { .done = on_done };
 
 /* One that runs. */
-static struct box *begin(struct world *w, Swarm__V1__BoxRestart__When when, uint32_t max_attempts)
+static struct ctr *begin(struct world *w, Swarm__V1__ContainerRestart__When when,
+                         uint32_t max_attempts)
 {
-    Swarm__V1__BoxSpec *s = pb_new(&swarm__v1__box_spec__descriptor);
-    struct box *b;
+    Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
+    struct ctr *b;
 
     assert_non_null(s);
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
-    s->restart = pb_new(&swarm__v1__box_restart__descriptor);
+    s->restart = pb_new(&swarm__v1__container_restart__descriptor);
     assert_true(s->container != NULL && s->restart != NULL);
     s->restart->when = when;
     s->restart->max_attempts = max_attempts;
     s->ports_at_start = true; /* as of all that people run by hand */
-    b = box_new(w->boxes, s, &ops, NULL);
+    b = ctr_new(w->ctr_table, s, &ops, NULL);
     assert_non_null(b);
-    box_prepare(b);
+    ctr_prepare(b);
     world_settle(w);
-    box_start(b);
+    ctr_start(b);
     world_settle(w);
     w->orders[0] = '\0';
     answers = 0;
@@ -120,17 +121,17 @@ static void it_is_tried_as_often_as_asked_for(void **state)
 static void how_often_it_was_started_again_is_known_to_the_next_agent(void **state)
 {
     struct world *w = *state;
-    struct box *b = begin(w, WHEN(ON_FAILURE), 2);
+    struct ctr *b = begin(w, WHEN(ON_FAILURE), 2);
     char id[CONTAINER_ID_CHARS + 1];
-    struct box_info i;
+    struct ctr_info i;
 
     ends(w, 3);
     follows(w, 100, again);
-    box_tell(b, &i);
+    ctr_get_info(b, &i);
     assert_int_equal(i.restarts, 1);
     (void)snprintf(id, sizeof(id), "%s", i.id);
     restart_agent(w);
-    box_tell(boxes_find(w->boxes, id), &i);
+    ctr_get_info(ctr_table_find(w->ctr_table, id), &i);
     assert_int_equal(i.restarts, 1);
     w->orders[0] = '\0';
     ends(w, 3);
@@ -143,9 +144,9 @@ static void how_often_it_was_started_again_is_known_to_the_next_agent(void **sta
 static void who_stops_it_means_it(void **state)
 {
     struct world *w = *state;
-    struct box *b = begin(w, WHEN(ALWAYS), 0);
+    struct ctr *b = begin(w, WHEN(ALWAYS), 0);
 
-    box_stop(b, 0);
+    ctr_stop(b, 0);
     world_settle(w);
     assert_int_equal(answers, 1);
     test_clock_pass(60000);
@@ -155,10 +156,10 @@ static void who_stops_it_means_it(void **state)
 static void a_stop_between_two_starts_ends_it(void **state)
 {
     struct world *w = *state;
-    struct box *b = begin(w, WHEN(ALWAYS), 0);
+    struct ctr *b = begin(w, WHEN(ALWAYS), 0);
 
     ends(w, 1);
-    box_stop(b, 0);
+    ctr_stop(b, 0);
     test_clock_pass(60000);
     assert_int_equal(answers, 1);
     world_ordered(w, "detach, ");
@@ -167,10 +168,10 @@ static void a_stop_between_two_starts_ends_it(void **state)
 static void one_that_is_removed_between_two_starts_is_gone(void **state)
 {
     struct world *w = *state;
-    struct box *b = begin(w, WHEN(ALWAYS), 0);
+    struct ctr *b = begin(w, WHEN(ALWAYS), 0);
 
     ends(w, 1);
-    box_remove(b);
+    ctr_remove(b);
     world_settle(w);
     test_clock_pass(60000);
     assert_int_equal(answers, 1);
@@ -180,12 +181,12 @@ static void one_that_is_removed_between_two_starts_is_gone(void **state)
 static void a_stop_while_it_is_made_again_ends_it(void **state)
 {
     struct world *w = *state;
-    struct box *b = begin(w, WHEN(ALWAYS), 0);
+    struct ctr *b = begin(w, WHEN(ALWAYS), 0);
 
     ends(w, 1);
     test_clock_pass(100);
     world_ordered(w, "detach, create again, ");
-    box_stop(b, 0);
+    ctr_stop(b, 0);
     world_settle(w);
     test_clock_pass(60000);
     assert_int_equal(answers, 1);
@@ -256,7 +257,7 @@ static void one_that_ends_while_its_network_is_taken_over_gets_another(void **st
 
 static void nor_is_one_forgotten_that_was_just_being_started_again(void **state)
 {
-    static const Swarm__V1__BoxRestart__When when[] = { WHEN(ALWAYS), WHEN(ON_FAILURE) };
+    static const Swarm__V1__ContainerRestart__When when[] = { WHEN(ALWAYS), WHEN(ON_FAILURE) };
     struct world *w = *state;
 
     for (unsigned i = 0; i < 2; i++) {
@@ -271,9 +272,9 @@ static void nor_is_one_forgotten_that_was_just_being_started_again(void **state)
         test_clock_pass(100);
         world_settle(w);
         world_ordered(w, "attach, start, ");
-        box_stop(boxes_find(w->boxes, w->body[0].id), 0);
+        ctr_stop(ctr_table_find(w->ctr_table, w->body[0].id), 0);
         world_settle(w);
-        box_remove(boxes_find(w->boxes, w->body[0].id));
+        ctr_remove(ctr_table_find(w->ctr_table, w->body[0].id));
         world_settle(w);
         w->orders[0] = '\0';
     }
@@ -283,14 +284,14 @@ static void what_was_stopped_stays_so_unless_it_is_always_wanted(void **state)
 {
     struct world *w = *state;
 
-    box_stop(begin(w, WHEN(UNLESS_STOPPED), 0), 0);
+    ctr_stop(begin(w, WHEN(UNLESS_STOPPED), 0), 0);
     world_settle(w);
     restart_agent(w);
     world_ordered(w, "");
-    box_remove(boxes_find(w->boxes, w->body[0].id));
+    ctr_remove(ctr_table_find(w->ctr_table, w->body[0].id));
     world_settle(w);
     w->n_bodies = 0;
-    box_stop(begin(w, WHEN(ALWAYS), 0), 0);
+    ctr_stop(begin(w, WHEN(ALWAYS), 0), 0);
     world_settle(w);
     restart_agent(w);
     world_ordered(w, "create again, attach, start, ");
@@ -299,14 +300,14 @@ static void what_was_stopped_stays_so_unless_it_is_always_wanted(void **state)
 static void one_that_was_never_started_is_not_by_itself(void **state)
 {
     struct world *w = *state;
-    Swarm__V1__BoxSpec *s = pb_new(&swarm__v1__box_spec__descriptor);
+    Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
 
     assert_non_null(s);
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
-    s->restart = pb_new(&swarm__v1__box_restart__descriptor);
+    s->restart = pb_new(&swarm__v1__container_restart__descriptor);
     assert_true(s->container != NULL && s->restart != NULL);
     s->restart->when = WHEN(ALWAYS);
-    box_prepare(box_new(w->boxes, s, &ops, NULL));
+    ctr_prepare(ctr_new(w->ctr_table, s, &ops, NULL));
     world_settle(w);
     world_end(w);
     ends(w, 137); /* a halt */
@@ -318,20 +319,20 @@ static void one_that_was_never_started_is_not_by_itself(void **state)
 static void nor_is_one_that_could_not_be_started(void **state)
 {
     struct world *w = *state;
-    Swarm__V1__BoxSpec *s = pb_new(&swarm__v1__box_spec__descriptor);
-    struct box *b;
+    Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
+    struct ctr *b;
 
     assert_non_null(s);
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
-    s->restart = pb_new(&swarm__v1__box_restart__descriptor);
+    s->restart = pb_new(&swarm__v1__container_restart__descriptor);
     assert_true(s->container != NULL && s->restart != NULL);
     s->restart->when = WHEN(ALWAYS);
     s->ports_at_start = true;
-    b = box_new(w->boxes, s, NULL, NULL);
+    b = ctr_new(w->ctr_table, s, NULL, NULL);
     assert_non_null(b);
-    box_prepare(b);
+    ctr_prepare(b);
     world_settle(w);
-    box_start(b);
+    ctr_start(b);
     world_fail(w, SW_E_CONFLICT, "the port is taken");
     world_end(w);
     ends(w, 137); /* a halt */

@@ -8,7 +8,7 @@
 #include "tests/unit/agent/worker/world.h"
 
 static struct {
-    struct plains *plains;
+    struct standalone_table *standalone_table;
     char id[CONTAINER_ID_CHARS + 1];
     char heard[512]; /* "done, not modified, exit 3, " */
 } t;
@@ -38,7 +38,7 @@ static void on_done(void *arg, const struct sw_err *err)
     hear(err == NULL ? "done" : (err->code == SW_E_NOT_MODIFIED ? "not modified" : err->msg));
 }
 
-static void on_over(struct box_wait *w, int code)
+static void on_over(struct ctr_wait *w, int code)
 {
     char text[32];
 
@@ -47,47 +47,47 @@ static void on_over(struct box_wait *w, int code)
     hear(text);
 }
 
-static Swarm__V1__BoxSpec *spec(const char *name)
+static Swarm__V1__ContainerConfig *spec(const char *name)
 {
-    Swarm__V1__BoxSpec *s = pb_new(&swarm__v1__box_spec__descriptor);
+    Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
 
     assert_non_null(s);
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
-    s->options = pb_new(&swarm__v1__box_options__descriptor);
-    s->restart = pb_new(&swarm__v1__box_restart__descriptor);
+    s->options = pb_new(&swarm__v1__standalone_options__descriptor);
+    s->restart = pb_new(&swarm__v1__container_restart__descriptor);
     s->ports_at_start = true;
     assert_true(s->container != NULL && s->options != NULL && s->restart != NULL);
     assert_int_equal(pb_set_string(&s->name, name), 0);
     return s;
 }
 
-static void create(struct world *w, Swarm__V1__BoxSpec *s)
+static void create(struct world *w, Swarm__V1__ContainerConfig *s)
 {
     struct sw_err err;
 
-    if (t.plains == NULL) {
-        assert_int_equal(plains_new(&t.plains, NULL, w->boxes, &err), 0);
-        plains_found(t.plains);
+    if (t.standalone_table == NULL) {
+        assert_int_equal(standalone_table_new(&t.standalone_table, NULL, w->ctr_table, &err), 0);
+        standalone_table_found(t.standalone_table);
     }
-    assert_int_equal(plain_create(t.plains, s, on_created, NULL, &err), 0);
+    assert_int_equal(standalone_create(t.standalone_table, s, on_created, NULL, &err), 0);
     world_settle(w);
     heard("created, ");
     world_ordered(w, "create, ");
 }
 
-static void order(enum plain_what what, bool force)
+static void order(enum standalone_action what, bool force)
 {
-    const struct plain_order o = {
+    const struct standalone_request o = {
         .what = what, .grace_ms = 5000, .force = force, .done = on_done
     };
     struct sw_err err;
 
-    assert_int_equal(plain_order(plain_find(t.plains, t.id), &o, &err), 0);
+    assert_int_equal(standalone_request(standalone_find(t.standalone_table, t.id), &o, &err), 0);
 }
 
 static int teardown(void **state)
 {
-    plains_free(t.plains);
+    standalone_table_free(t.standalone_table);
     memset(&t, 0, sizeof(t));
     return world_teardown(state);
 }
@@ -98,24 +98,24 @@ static void it_lives_as_it_is_told(void **state)
     struct world *w = *state;
 
     create(w, spec("web"));
-    order(PLAIN_START, false);
-    order(PLAIN_START, false);
-    order(PLAIN_REMOVE, false);
+    order(STANDALONE_START, false);
+    order(STANDALONE_START, false);
+    order(STANDALONE_REMOVE, false);
     world_settle(w);
     assert_non_null(strstr(t.heard, "done, not modified, You cannot remove a running container "));
     t.heard[0] = '\0';
     world_ordered(w, "attach, start, ");
-    order(PLAIN_RESTART, false);
+    order(STANDALONE_RESTART, false);
     world_settle(w);
     heard("done, ");
     world_ordered(w, "stop 0 5000, detach, create again, attach, start, ");
-    order(PLAIN_STOP, false);
-    order(PLAIN_STOP, false);
-    order(PLAIN_REMOVE, false);
+    order(STANDALONE_STOP, false);
+    order(STANDALONE_STOP, false);
+    order(STANDALONE_REMOVE, false);
     world_settle(w);
     heard("done, not modified, done, ");
     world_ordered(w, "stop 0 5000, detach, remove, ");
-    assert_null(plain_find(t.plains, t.id));
+    assert_null(standalone_find(t.standalone_table, t.id));
 }
 
 static void who_has_less_patience_is_heard_at_once(void **state)
@@ -123,12 +123,12 @@ static void who_has_less_patience_is_heard_at_once(void **state)
     struct world *w = *state;
 
     create(w, spec(""));
-    order(PLAIN_START, false);
+    order(STANDALONE_START, false);
     world_settle(w);
-    order(PLAIN_STOP, false);
+    order(STANDALONE_STOP, false);
     test_clock_pass(0);
     world_ordered(w, "attach, start, stop 0 5000, ");
-    order(PLAIN_REMOVE, true);
+    order(STANDALONE_REMOVE, true);
     world_ordered(w, "stop 0 0, ");
     world_settle(w);
     heard("done, done, done, ");
@@ -141,43 +141,46 @@ static void who_kills_what_does_not_end_hears_so(void **state)
     struct world *w = *state;
 
     create(w, spec("stuck"));
-    order(PLAIN_START, false);
+    order(STANDALONE_START, false);
     world_settle(w);
     heard("done, ");
-    order(PLAIN_STOP, false);
+    order(STANDALONE_STOP, false);
     test_clock_pass(16000);
     heard("");
     test_clock_pass(2000);
     heard(
         "cannot stop container: stuck: tried to kill it, but it does not end: its process waits in "
         "the kernel, as for a disk or a file server, ");
-    order(PLAIN_START, false);
-    order(PLAIN_REMOVE, true);
+    order(STANDALONE_START, false);
+    order(STANDALONE_REMOVE, true);
     test_clock_pass(12001);
     assert_non_null(strstr(t.heard, "not modified, cannot remove container: stuck: "));
     t.heard[0] = '\0';
     world_ordered(w, "attach, start, stop 0 5000, stop 0 0, ");
-    order(PLAIN_REMOVE, true);
+    order(STANDALONE_REMOVE, true);
     test_clock_pass(0);
     world_settle(w);
     heard("done, ");
     world_ordered(w, "stop 0 0, detach, remove, ");
-    assert_null(plain_find(t.plains, t.id));
+    assert_null(standalone_find(t.standalone_table, t.id));
 }
 
 static void of_two_limits_the_nearer_one_counts(void **state)
 {
-    const struct plain_order patient = { .what = PLAIN_STOP, .grace_ms = 60000, .done = on_done };
+    const struct standalone_request patient = { .what = STANDALONE_STOP,
+                                                .grace_ms = 60000,
+                                                .done = on_done };
     struct world *w = *state;
     struct sw_err err;
 
     create(w, spec("stuck"));
-    order(PLAIN_START, false);
+    order(STANDALONE_START, false);
     world_settle(w);
     heard("done, ");
-    order(PLAIN_STOP, false); /* 5 s */
+    order(STANDALONE_STOP, false); /* 5 s */
     test_clock_pass(0);
-    assert_int_equal(plain_order(plain_find(t.plains, t.id), &patient, &err), 0);
+    assert_int_equal(standalone_request(standalone_find(t.standalone_table, t.id), &patient, &err),
+                     0);
     test_clock_pass(16999);
     heard("");
     test_clock_pass(1);
@@ -189,43 +192,43 @@ static void of_two_limits_the_nearer_one_counts(void **state)
 static void one_that_goes_by_itself_stays_when_it_is_restarted(void **state)
 {
     struct world *w = *state;
-    struct plain_order term = {
-        .what = PLAIN_RESTART, .signo = 15, .grace_ms = 5000, .done = on_done
+    struct standalone_request term = {
+        .what = STANDALONE_RESTART, .signo = 15, .grace_ms = 5000, .done = on_done
     };
-    Swarm__V1__BoxSpec *s = spec("once");
+    Swarm__V1__ContainerConfig *s = spec("once");
     struct sw_err err;
 
     s->options->auto_remove = true;
     create(w, s);
-    order(PLAIN_START, false);
-    order(PLAIN_RESTART, false);
+    order(STANDALONE_START, false);
+    order(STANDALONE_RESTART, false);
     world_settle(w);
     heard("done, done, ");
     world_ordered(w, "attach, start, stop 0 5000, detach, create again, attach, start, ");
-    assert_int_equal(plain_order(plain_find(t.plains, t.id), &term, &err), 0);
+    assert_int_equal(standalone_request(standalone_find(t.standalone_table, t.id), &term, &err), 0);
     world_settle(w);
     heard("done, ");
     world_ordered(w, "stop 15 5000, detach, create again, attach, start, ");
-    assert_non_null(plain_find(t.plains, t.id));
+    assert_non_null(standalone_find(t.standalone_table, t.id));
     world_exit(&w->body[0], 0);
     world_settle(w);
     world_ordered(w, "detach, remove, ");
-    assert_null(plain_find(t.plains, t.id));
+    assert_null(standalone_find(t.standalone_table, t.id));
 }
 
 static void one_that_its_node_starts_again_is_not_started_twice(void **state)
 {
     struct world *w = *state;
-    Swarm__V1__BoxSpec *s = spec("loops");
+    Swarm__V1__ContainerConfig *s = spec("loops");
 
-    s->restart->when = SWARM__V1__BOX_RESTART__WHEN__ALWAYS;
+    s->restart->when = SWARM__V1__CONTAINER_RESTART__WHEN__ALWAYS;
     create(w, s);
-    order(PLAIN_START, false);
+    order(STANDALONE_START, false);
     world_settle(w);
     world_exit(&w->body[0], 1);
     test_clock_pass(100);
     world_ordered(w, "attach, start, detach, create again, ");
-    order(PLAIN_START, false);
+    order(STANDALONE_START, false);
     test_clock_pass(0);
     world_ordered(w, "");
     world_settle(w);
@@ -236,40 +239,40 @@ static void one_that_its_node_starts_again_is_not_started_twice(void **state)
 static void who_waits_hears_of_its_end_and_of_its_removal(void **state)
 {
     struct world *w = *state;
-    struct box_wait now = { .until = BOX_NOT_RUNNING, .done = on_over };
-    struct box_wait next = { .until = BOX_NEXT_EXIT, .done = on_over };
-    struct box_wait gone = { .until = BOX_REMOVED, .done = on_over };
-    Swarm__V1__BoxSpec *s = spec("once");
+    struct ctr_wait now = { .until = CTR_NOT_RUNNING, .done = on_over };
+    struct ctr_wait next = { .until = CTR_NEXT_EXIT, .done = on_over };
+    struct ctr_wait gone = { .until = CTR_REMOVED, .done = on_over };
+    Swarm__V1__ContainerConfig *s = spec("once");
 
     s->options->auto_remove = true;
     create(w, s);
-    assert_false(box_wait(plain_box(plain_find(t.plains, t.id)), &now));
-    assert_true(box_wait(plain_box(plain_find(t.plains, t.id)), &next));
-    assert_true(box_wait(plain_box(plain_find(t.plains, t.id)), &gone));
-    order(PLAIN_START, false);
+    assert_false(ctr_wait(standalone_ctr(standalone_find(t.standalone_table, t.id)), &now));
+    assert_true(ctr_wait(standalone_ctr(standalone_find(t.standalone_table, t.id)), &next));
+    assert_true(ctr_wait(standalone_ctr(standalone_find(t.standalone_table, t.id)), &gone));
+    order(STANDALONE_START, false);
     world_settle(w);
     heard("done, ");
     world_exit(&w->body[0], 3);
     heard("exit 3, ");
     world_settle(w);
     heard("exit 3, ");
-    assert_null(plain_find(t.plains, t.id));
+    assert_null(standalone_find(t.standalone_table, t.id));
 }
 
 /* "docker wait" between two starts: it has not ended for good. */
 static void who_waits_for_one_that_is_started_again_goes_on_waiting(void **state)
 {
     struct world *w = *state;
-    struct box_wait now = { .until = BOX_NOT_RUNNING, .done = on_over };
-    Swarm__V1__BoxSpec *s = spec("loops");
+    struct ctr_wait now = { .until = CTR_NOT_RUNNING, .done = on_over };
+    Swarm__V1__ContainerConfig *s = spec("loops");
 
-    s->restart->when = SWARM__V1__BOX_RESTART__WHEN__ALWAYS;
+    s->restart->when = SWARM__V1__CONTAINER_RESTART__WHEN__ALWAYS;
     create(w, s);
-    order(PLAIN_START, false);
+    order(STANDALONE_START, false);
     world_settle(w);
     world_exit(&w->body[0], 1);
     heard("done, ");
-    assert_true(box_wait(plain_box(plain_find(t.plains, t.id)), &now));
+    assert_true(ctr_wait(standalone_ctr(standalone_find(t.standalone_table, t.id)), &now));
     test_clock_pass(100);
     world_settle(w);
     heard("");
@@ -280,13 +283,13 @@ static void who_waits_for_one_that_is_started_again_goes_on_waiting(void **state
 static void what_can_not_be_started_says_why_and_may_go(void **state)
 {
     struct world *w = *state;
-    struct box_wait gone = { .until = BOX_REMOVED, .done = on_over };
-    Swarm__V1__BoxSpec *s = spec("bad");
+    struct ctr_wait gone = { .until = CTR_REMOVED, .done = on_over };
+    Swarm__V1__ContainerConfig *s = spec("bad");
 
     s->options->auto_remove = true;
     create(w, s);
-    assert_true(box_wait(plain_box(plain_find(t.plains, t.id)), &gone));
-    order(PLAIN_START, false);
+    assert_true(ctr_wait(standalone_ctr(standalone_find(t.standalone_table, t.id)), &gone));
+    order(STANDALONE_START, false);
     test_clock_pass(0);
     world_answer(w); /* attach */
     world_fail(w, SW_E_INVALID, "exec: \"x\": executable file not found in $PATH");
@@ -298,14 +301,16 @@ static void names_are_unique_and_made_up(void **state)
 {
     struct world *w = *state;
     struct sw_err err;
-    struct box_info i;
+    struct ctr_info i;
 
     create(w, spec("web"));
-    assert_int_equal(plain_create(t.plains, spec("web"), on_created, NULL, &err), SW_E_CONFLICT);
+    assert_int_equal(standalone_create(t.standalone_table, spec("web"), on_created, NULL, &err),
+                     SW_E_CONFLICT);
     assert_non_null(strstr(err.msg, t.id));
-    assert_int_equal(plain_create(t.plains, spec("a b"), on_created, NULL, &err), SW_E_INVALID);
+    assert_int_equal(standalone_create(t.standalone_table, spec("a b"), on_created, NULL, &err),
+                     SW_E_INVALID);
     create(w, spec(""));
-    box_tell(plain_box(plain_find(t.plains, t.id)), &i);
+    ctr_get_info(standalone_ctr(standalone_find(t.standalone_table, t.id)), &i);
     assert_non_null(strchr(i.spec->name, '_'));
 }
 
@@ -315,20 +320,20 @@ static void they_are_known_again(void **state)
     struct sw_err err;
 
     create(w, spec("web"));
-    order(PLAIN_START, false);
+    order(STANDALONE_START, false);
     world_settle(w);
-    plains_free(t.plains);
+    standalone_table_free(t.standalone_table);
     world_end(w);
     world_exit(&w->body[0], 4);
     w->orders[0] = '\0';
     world_begin(w);
-    assert_int_equal(plains_new(&t.plains, NULL, w->boxes, &err), 0);
+    assert_int_equal(standalone_table_new(&t.standalone_table, NULL, w->ctr_table, &err), 0);
     heard("done, ");
-    order(PLAIN_START, false); /* before it is known what became of it */
+    order(STANDALONE_START, false); /* before it is known what became of it */
     world_settle(w);
     heard("");
-    plains_found(t.plains);
-    assert_int_equal(plain_code(plain_find(t.plains, t.id)), 4);
+    standalone_table_found(t.standalone_table);
+    assert_int_equal(standalone_code(standalone_find(t.standalone_table, t.id)), 4);
     world_settle(w);
     heard("done, ");
     world_ordered(w, "create again, attach, start, ");

@@ -14,12 +14,12 @@
 #include "tests/unit/agent/worker/world.h"
 
 static uv_loop_t loop; /* of what is removed in the background */
-static const struct box_ops nobody;
+static const struct ctr_ops nobody;
 
 static bool users(void *arg, const char *name, void (*seen)(void *seen_arg, const char *id),
                   void *seen_arg)
 {
-    return boxes_volume_users(((const struct world *)arg)->boxes, name, seen, seen_arg);
+    return ctr_table_volume_users(((const struct world *)arg)->ctr_table, name, seen, seen_arg);
 }
 
 static struct world *begin(void **state)
@@ -50,11 +50,11 @@ static void end(struct world *w)
 }
 
 /* "docker run -v NAME:/data web:1" */
-static struct box *run(struct world *w, const char *name)
+static struct ctr *run(struct world *w, const char *name)
 {
-    Swarm__V1__BoxSpec *s = pb_new(&swarm__v1__box_spec__descriptor);
+    Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
     Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
-    struct box *b;
+    struct ctr *b;
 
     assert_true(s != NULL && m != NULL);
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
@@ -64,9 +64,9 @@ static struct box *run(struct world *w, const char *name)
     assert_int_equal(pb_set_string(&m->source, name), 0);
     assert_int_equal(pb_set_string(&m->target, "/data"), 0);
     assert_int_equal(pb_add(&s->container->n_mounts, &s->container->mounts, m), 0);
-    b = box_new(w->boxes, s, &nobody, NULL);
+    b = ctr_new(w->ctr_table, s, &nobody, NULL);
     assert_non_null(b);
-    box_prepare(b);
+    ctr_prepare(b);
     world_settle(w);
     return b;
 }
@@ -74,18 +74,18 @@ static struct box *run(struct world *w, const char *name)
 static void one_is_made_with_its_first_container_and_held_by_each(void **state)
 {
     struct world *w = begin(state);
-    struct box *first = run(w, "data");
-    struct box *second = run(w, "data");
+    struct ctr *first = run(w, "data");
+    struct ctr *second = run(w, "data");
     struct sw_err err;
 
     assert_non_null(volume_find(w->volumes, "data"));
-    box_remove(first);
+    ctr_remove(first);
     world_settle(w);
     assert_int_equal(volume_remove(w->volumes, "data", false, &err), SW_E_CONFLICT);
     assert_non_null(strstr(err.msg, w->body[1].id));
     assert_null(strstr(err.msg, w->body[0].id));
     assert_int_equal(volume_remove(w->volumes, "other", true, &err), 0);
-    box_remove(second);
+    ctr_remove(second);
     world_settle(w);
     assert_int_equal(volume_remove(w->volumes, "data", false, &err), 0);
     end(w);
@@ -121,11 +121,11 @@ static void one_that_was_made_with_options_is_mounted_with_them(void **state)
 #define UNNAMED "0123456789abcdef"
 
 /* Has the volume UNNAMED of the container @owner; NULL: its own. */
-static struct box *share(struct world *w, const char *owner)
+static struct ctr *share(struct world *w, const char *owner)
 {
-    Swarm__V1__BoxSpec *s = pb_new(&swarm__v1__box_spec__descriptor);
+    Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
     Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
-    struct box *b;
+    struct ctr *b;
 
     assert_true(s != NULL && m != NULL);
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
@@ -136,9 +136,9 @@ static struct box *share(struct world *w, const char *owner)
         assert_true(pb_set_string(&m->source, UNNAMED) == 0 &&
                     pb_set_string(&m->volume_of, owner) == 0);
     assert_int_equal(pb_add(&s->container->n_mounts, &s->container->mounts, m), 0);
-    b = box_new(w->boxes, s, &nobody, NULL);
+    b = ctr_new(w->ctr_table, s, &nobody, NULL);
     assert_non_null(b);
-    box_prepare(b);
+    ctr_prepare(b);
     world_settle(w);
     return b;
 }
@@ -167,21 +167,21 @@ static bool has_file(const struct world *w, unsigned i)
 
 static const char *owner_of(const struct world *w, unsigned i)
 {
-    struct box_info info;
+    struct ctr_info info;
 
-    box_tell(boxes_find(w->boxes, w->body[i].id), &info);
+    ctr_get_info(ctr_table_find(w->ctr_table, w->body[i].id), &info);
     return info.spec->container->mounts[0]->volume_of;
 }
 
 static void one_without_a_name_stays_with_who_has_it_too(void **state)
 {
     struct world *w = *state;
-    struct box *first = share(w, NULL);
+    struct ctr *first = share(w, NULL);
 
     put_file(w, 0);
     (void)share(w, w->body[0].id);
     (void)share(w, w->body[0].id);
-    box_remove(first);
+    ctr_remove(first);
     world_settle(w);
     assert_true(has_file(w, 1));
     for (int i = 0; i < 2; i++) {
@@ -191,7 +191,7 @@ static void one_without_a_name_stays_with_who_has_it_too(void **state)
         world_begin(w);
         world_settle(w);
     }
-    box_remove(boxes_find(w->boxes, w->body[1].id));
+    ctr_remove(ctr_table_find(w->ctr_table, w->body[1].id));
     world_settle(w);
     assert_true(has_file(w, 2));
     assert_string_equal(owner_of(w, 2), w->body[2].id);
@@ -224,22 +224,22 @@ static void none_is_left_to_one_that_goes_itself(void **state)
     struct world *w = *state;
 
     for (int late = 0; late < 2; late++) {
-        struct box *first;
-        struct box *second;
+        struct ctr *first;
+        struct ctr *second;
 
         w->n_bodies = 0;
         first = share(w, NULL);
         put_file(w, 0);
         second = share(w, w->body[0].id);
         (void)share(w, w->body[0].id);
-        box_remove(second);
+        ctr_remove(second);
         if (late == 1)
             world_answer_now(w); /* its files are gone, and nobody was told yet */
-        box_remove(first);
+        ctr_remove(first);
         world_settle(w);
         assert_true(has_file(w, 2));
         assert_string_equal(owner_of(w, 2), w->body[2].id);
-        box_remove(boxes_find(w->boxes, w->body[2].id));
+        ctr_remove(ctr_table_find(w->ctr_table, w->body[2].id));
         world_settle(w);
     }
 }

@@ -75,7 +75,7 @@ static void join(struct client *c, int64_t since_ns, int64_t until_ns)
 
 static void tell(const char *id, int64_t time_ns, bool late)
 {
-    event_tell(t.log,
+    event_emit(t.log,
                &(struct event){
                    .type = "image", .action = "tag", .id = id, .time_ns = time_ns, .late = late });
 }
@@ -145,7 +145,7 @@ static void large_ones_take_the_place_of_many(void **state)
     memset(text, 'x', sizeof(text) - 1);
     join(&lazy, 0, 0);
     for (int i = 0; i < 5; i++)
-        event_tell(t.log, &(struct event){ .type = "container",
+        event_emit(t.log, &(struct event){ .type = "container",
                                            .action = "start",
                                            .id = ids[i],
                                            .time_ns = 1000 + i,
@@ -154,13 +154,13 @@ static void large_ones_take_the_place_of_many(void **state)
     join(&c, 1, 0);
     heard(&c, "2 3 4 "); /* 1 MiB */
     for (int i = 5; i < 29; i++)
-        event_tell(t.log,
+        event_emit(t.log,
                    &(struct event){
                        .type = "container", .action = "die", .attributes = a, .n_attributes = 1 });
     assert_false(lazy.ended);
-    event_tell(t.log,
+    event_emit(t.log,
                &(struct event){ .type = "x", .action = "y", .attributes = a, .n_attributes = 1 });
-    event_tell(t.log, &(struct event){ .type = "x", .action = "y" });
+    event_emit(t.log, &(struct event){ .type = "x", .action = "y" });
     assert_true(lazy.ended); /* 8 MiB */
 }
 
@@ -264,7 +264,7 @@ static void it_keeps_texts_of_its_own(void **state)
     struct event_reader_options o = { .since_ns = 1, .take = check, .ended = on_ended, .arg = &c };
 
     (void)state;
-    event_tell(t.log, &(struct event){ .type = "container",
+    event_emit(t.log, &(struct event){ .type = "container",
                                        .action = "die",
                                        .attributes = a,
                                        .n_attributes = SW_ARRAY_LEN(a) });
@@ -272,7 +272,7 @@ static void it_keeps_texts_of_its_own(void **state)
     assert_int_equal(event_reader_new(&c.reader, t.log, &o, &t.err), 0);
     event_reader_go_on(c.reader);
     assert_true(c.ended);
-    event_tell(NULL, &(struct event){ .type = "x", .action = "y" }); /* nobody listens */
+    event_emit(NULL, &(struct event){ .type = "x", .action = "y" }); /* nobody listens */
 }
 
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)

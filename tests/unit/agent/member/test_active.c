@@ -121,7 +121,7 @@ int net_set_identity(struct net *net, const struct net_identity *id, struct sw_e
     return 0;
 }
 
-void net_guest_refused(struct net *net, const char *container_id, const char *why)
+void net_standalone_refused(struct net *net, const char *container_id, const char *why)
 {
     (void)net;
     hear(container_id, 0);
@@ -191,7 +191,7 @@ void renew_stop(struct member *m)
     (void)m;
 }
 
-void order_session_up(struct member *m)
+void member_request_session_up(struct member *m)
 {
     (void)m;
     hear("up", 0);
@@ -229,7 +229,7 @@ static int setup(void **state)
     f.m->node = pb_new(&swarm__v1__node_file__descriptor);
     f.m->identity = calloc(1, sizeof(*f.m->identity));
     assert_true(f.m->node != NULL && f.m->identity != NULL);
-    return life_new_session(f.m, &err);
+    return member_active_new_session(f.m, &err);
 }
 
 static int teardown(void **state)
@@ -331,7 +331,7 @@ static void who_is_demoted_ends_its_manager_at_once(void **state)
 {
     Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
     Swarm__V1__SessionInfo info = SWARM__V1__SESSION_INFO__INIT;
-    Swarm__V1__NodeGuestAddr refusal = SWARM__V1__NODE_GUEST_ADDR__INIT;
+    Swarm__V1__StandaloneEndpointAddr refusal = SWARM__V1__STANDALONE_ENDPOINT_ADDR__INIT;
 
     (void)state;
     f.m->node->manager = true;
@@ -340,7 +340,7 @@ static void who_is_demoted_ends_its_manager_at_once(void **state)
     info.min_serial = 4;
     refusal.container_id = TEXT("c1");
     refusal.why = TEXT("no address is left");
-    info.refused = (Swarm__V1__NodeGuestAddr *[]){ &refusal };
+    info.refused = (Swarm__V1__StandaloneEndpointAddr *[]){ &refusal };
     info.n_refused = 1;
     down.info = &info;
     f.session.on_down(f.session.arg, &down);

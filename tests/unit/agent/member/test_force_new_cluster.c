@@ -105,14 +105,14 @@ static void one_that_takes_too_long_may_still_come_about(void **state)
     node.manager = true;
     m->node = &node;
     m->state = MEMBER_IN;
-    force_new(m, NULL, answered, &answer);
+    force_new_cluster_start(m, NULL, answered, &answer);
     assert_int_equal(answer.code, 0);
     assert_int_equal(manager.mode, SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW);
     (void)sw_err_set(&err, SW_E_DEADLINE, "no answer within 30 s");
     manager.done(m, NULL, &err);
     assert_int_equal(manager.mode, SWARM__V1__MANAGER_SETUP__MODE__OPEN);
     assert_null(manager.done); /* until it runs */
-    assert_null(m->order.answer);
+    assert_null(m->member_request.answer);
     assert_int_equal(answer.code, SW_E_DEADLINE);
     assert_non_null(strstr(answer.msg,
                            "no answer within 30 s. If the other managers were cut off by then, "

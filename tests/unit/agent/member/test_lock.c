@@ -29,23 +29,23 @@ void renew_set_identity(struct member *m, struct sw_identity *id)
     m->identity = id;
 }
 
-bool life_belongs(const struct member *m)
+bool member_active_belongs(const struct member *m)
 {
     return m->state == MEMBER_IN;
 }
 
-void life_resume(void *arg)
+void member_active_resume(void *arg)
 {
     (void)arg;
 }
 
-int order_wait(struct member *m, member_answer *answer, void *arg, struct sw_err *err)
+int member_request_wait(struct member *m, member_answer *answer, void *arg, struct sw_err *err)
 {
     (void)m, (void)answer, (void)arg, (void)err;
     return 0;
 }
 
-void order_end(struct member *m, const char *node_id, const struct sw_err *err)
+void member_request_end(struct member *m, const char *node_id, const struct sw_err *err)
 {
     (void)m, (void)node_id, (void)err;
 }

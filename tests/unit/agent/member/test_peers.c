@@ -42,17 +42,17 @@ static void end(void)
 
 static void tell(struct sw_identity *listed, struct sw_identity *removed)
 {
-    Swarm__V1__Roster roster = SWARM__V1__ROSTER__INIT;
-    Swarm__V1__RosterEntry entry = SWARM__V1__ROSTER_ENTRY__INIT;
-    Swarm__V1__RosterEntry *list = &entry;
+    Swarm__V1__NodeList node_list = SWARM__V1__NODE_LIST__INIT;
+    Swarm__V1__NodeListEntry entry = SWARM__V1__NODE_LIST_ENTRY__INIT;
+    Swarm__V1__NodeListEntry *list = &entry;
     ProtobufCBinaryData gone = { SW_ID_BYTES, removed != NULL ? removed->cert.node_id.b : NULL };
 
     entry.node_id = (ProtobufCBinaryData){ SW_ID_BYTES, listed->cert.node_id.b };
-    roster.n_nodes = 1;
-    roster.nodes = &list;
-    roster.n_removed = removed != NULL;
-    roster.removed = &gone;
-    peers_take(&m, &roster);
+    node_list.n_nodes = 1;
+    node_list.nodes = &list;
+    node_list.n_removed = removed != NULL;
+    node_list.removed = &gone;
+    peers_take(&m, &node_list);
 }
 
 static void refused(struct fixture *f, struct sw_identity *id)
@@ -98,9 +98,9 @@ static void an_unknown_manager_reads_nothing_and_a_removed_one_is_not_heard(void
     peers_forget(&m); /* as after a restart */
     refused(f, f->w.manager);
     assert_int_equal(peers_verify_manager(&m, &manager, &f->w.err), SW_E_UNAVAILABLE);
-    m.order.vouches = true; /* a user has named it */
+    m.member_request.vouches = true; /* a user has named it */
     assert_int_equal(peers_verify_manager(&m, &manager, &f->w.err), 0);
-    m.order.vouches = false;
+    m.member_request.vouches = false;
     end();
 }
 
@@ -113,11 +113,11 @@ static void a_manager_from_a_backup_leads_unless_it_was_demoted(void **state)
 
     begin(f);
     tell(f->w.manager, NULL);
-    m.roster->nodes[0]->ended_serial = 2;
+    m.node_list->nodes[0]->ended_serial = 2;
     assert_int_equal(peers_verify_manager(&m, &old, &f->w.err), 0);
     assert_int_equal(peers_verify(&old, &m, &f->w.err), 0);
     assert_int_equal(old.kind, SW_RPC_ANONYMOUS);
-    m.roster->nodes[0]->min_serial = 3;
+    m.node_list->nodes[0]->min_serial = 3;
     assert_int_equal(peers_verify_manager(&m, &old, &f->w.err), SW_E_UNAVAILABLE);
     end();
 }

@@ -65,7 +65,7 @@ static void an_end_in_our_absence_is_told(void **state)
     assert_true(box_until(b, &b->exited));
     assert_int_equal(b->exit.code, 5);
     assert_true(b->exit.started);
-    assert_false(b->exit.halted);
+    assert_false(b->exit.interrupted);
     box_read_log(b);
     assert_string_equal(box_out(b), "late");
 }
@@ -195,7 +195,7 @@ static void the_end_of_the_machine_is_not_the_containers(void **state)
     adopt_events(b, &ev);
     assert_int_equal(container_adopt(&b->c, b->host, b->id, b->bundle, &ev, &b->err), 0);
     assert_true(box_until(b, &b->exited));
-    assert_true(b->exit.halted);
+    assert_true(b->exit.interrupted);
     assert_false(b->exit.lost);
 }
 
@@ -215,13 +215,13 @@ static void stopping_all_gives_each_its_signal_and_says_so(void **state)
     }
     container_free(b->c);
     b->c = NULL;
-    assert_int_equal(container_halt_all(b->dir, "swarm-none", 60000, &b->err), 1);
-    assert_int_equal(container_halt_all(b->dir, "swarm-none", 60000, &b->err), 0);
+    assert_int_equal(container_stop_all(b->dir, "swarm-none", 60000, &b->err), 1);
+    assert_int_equal(container_stop_all(b->dir, "swarm-none", 60000, &b->err), 0);
     adopt_events(b, &ev);
     assert_int_equal(container_adopt(&b->c, b->host, b->id, b->bundle, &ev, &b->err), 0);
     assert_true(box_until(b, &b->exited));
     assert_int_equal(b->exit.code, 3);
-    assert_true(b->exit.halted);
+    assert_true(b->exit.interrupted);
     box_read_log(b);
     assert_string_equal(box_out(b), "up\nbye");
 }

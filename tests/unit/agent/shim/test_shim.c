@@ -310,7 +310,7 @@ static void the_end_of_the_machine_stops_the_container(void **state)
     assert_int_equal(kill(parent_of(b->pid), SIGTERM), 0);
     assert_true(box_until(b, &b->exited));
     assert_int_equal(b->exit.code, 3);
-    assert_true(b->exit.halted);
+    assert_true(b->exit.interrupted);
 }
 
 /* The shim has much to do just when it is asked to start: a short program is over before it looks. */

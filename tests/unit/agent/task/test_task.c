@@ -397,7 +397,7 @@ static void what_a_halt_ended_runs_again_as_the_same_task(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__TaskStatus s = SWARM__V1__TASK_STATUS__INIT;
-    struct task_adopt a = { .found = TASK_FOUND_HALTED, .status = &s };
+    struct task_adopt a = { .found = TASK_FOUND_INTERRUPTED, .status = &s };
 
     s.state = STATE(RUNNING);
     s.timestamp_ns = 5;
@@ -418,7 +418,7 @@ static void what_a_halt_ended_stays_so_when_it_was_replaced(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__TaskStatus s = SWARM__V1__TASK_STATUS__INIT;
-    struct task_adopt a = { .found = TASK_FOUND_HALTED, .status = &s };
+    struct task_adopt a = { .found = TASK_FOUND_INTERRUPTED, .status = &s };
 
     s.state = STATE(RUNNING);
     s.timestamp_ns = 5;
@@ -434,14 +434,14 @@ static void without_managers_a_halt_is_over_after_a_while(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__TaskStatus s = SWARM__V1__TASK_STATUS__INIT;
-    struct task_adopt a = { .found = TASK_FOUND_HALTED, .status = &s };
+    struct task_adopt a = { .found = TASK_FOUND_INTERRUPTED, .status = &s };
     int64_t at;
 
     s.state = STATE(RUNNING);
     s.timestamp_ns = 5;
     begin(f, STATE(RUNNING), &a);
     at = step(f);
-    assert_int_equal(at, 1000 + TASK_HALTED_NS);
+    assert_int_equal(at, 1000 + TASK_INTERRUPTED_NS);
     f->now = at;
     (void)step(f);
     assert_string_equal(f->orders, "p");

@@ -178,7 +178,7 @@ static void halt(struct world *w, struct world_body *b)
 {
     world_end(w);
     world_exit(b, 137);
-    b->exit.halted = true;
+    b->exit.interrupted = true;
     w->orders[0] = '\0';
     world_begin(w);
     world_settle(w);

@@ -43,7 +43,7 @@ static int teardown(void **state)
     struct fixture *f = *state;
 
     db_close(&f->db);
-    file_close(f->file);
+    node_db_close(f->file);
     assert_int_equal(sw_remove_tree(f->dir, &f->err), 0);
     free(f);
     return 0;
@@ -51,7 +51,7 @@ static int teardown(void **state)
 
 static void open_db(struct fixture *f)
 {
-    assert_int_equal(file_open(&f->file, f->path, &f->err), 0);
+    assert_int_equal(node_db_open(&f->file, f->path, &f->err), 0);
     assert_int_equal(db_open(&f->db, f->file, &f->err), 0);
 }
 
@@ -102,7 +102,7 @@ static void rows_survive_a_restart(void **state)
     put(f, 3, "three");
     assert_int_equal(db_erase(&f->db, 2), 0);
     db_close(&f->db);
-    file_close(f->file);
+    node_db_close(f->file);
     open_db(f);
     assert_int_equal(db_each(&f->db, visit, f, &f->err), 0);
     assert_int_equal(f->seen, 2);

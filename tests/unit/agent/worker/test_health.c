@@ -115,7 +115,7 @@ struct found {
     char health[16];
     unsigned failures;
     size_t n;
-    struct box_probe probe[8];
+    struct ctr_probe probe[8];
     char output[8][64];
 };
 

@@ -79,9 +79,9 @@ static void option(const char *key, const char *value)
 }
 
 /* As its worker makes it: release with pb_free(). */
-static Swarm__V1__BoxSpec *box(void)
+static Swarm__V1__ContainerConfig *ctr(void)
 {
-    Swarm__V1__BoxSpec *b = NULL;
+    Swarm__V1__ContainerConfig *b = NULL;
 
     assert_int_equal(translate_task(&b, &f.task, NULL, &f.err), 0);
     return b;
@@ -89,16 +89,16 @@ static Swarm__V1__BoxSpec *box(void)
 
 static int read_options(void)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__BoxSpec *b = box();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *b = ctr();
 
     return log_options_read(b, &f.out, &f.err);
 }
 
 static void shows(const char *what)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__BoxSpec *b = box();
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *b = ctr();
     struct log_source s = {
-        .box = b, .image = &f.image, .env = env, .container_id = "c0ffee0123456789"
+        .ctr = b, .image = &f.image, .env = env, .container_id = "c0ffee0123456789"
     };
     SW_CLEANUP(sw_free_ptr) char *text = log_attributes(&s);
 
@@ -237,7 +237,7 @@ static void only_what_is_kept_can_be_read(void **state)
 static void a_server_is_told_who_speaks(void **state)
 {
     static const char *const argv[] = { "sh", "-c", "x", NULL };
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__BoxSpec *b = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *b = NULL;
     SW_CLEANUP(pb_free_ptr) Swarm__V1__LogTarget *t = NULL;
     struct log_source s = { .image = &f.image,
                             .env = env,
@@ -250,7 +250,7 @@ static void a_server_is_told_who_speaks(void **state)
     f.log.name = (char *)(uintptr_t) "syslog";
     option("labels", "os");
     option("env", "APP_MODE");
-    s.box = b = box();
+    s.ctr = b = ctr();
     t = log_target(&s);
     assert_string_equal(t->tag, "c0ffee012345");
     assert_string_equal(t->command, "sh -c x");
@@ -267,7 +267,7 @@ static void a_server_is_told_who_speaks(void **state)
     pb_free(t);
     pb_free(b);
     option("tag", "{{.ImageID}} {{.Command}} {{.Hostname}}");
-    s.box = b = box();
+    s.ctr = b = ctr();
     t = log_target(&s);
     assert_string_equal(t->tag, "0123456789ab sh -c x node1");
 }

@@ -83,16 +83,16 @@ static void a_halt_is_told_and_does_not_excuse_the_next_failure(void **state)
 
     world_end(w);
     world_exit(b, 255);
-    b->exit.halted = true;
+    b->exit.interrupted = true;
     world_begin(w);
     world_settle(w);
     world_assign(w, STATE(RUNNING));
     world_settle(w);
-    assert_true(w->halted);
+    assert_true(w->interrupted);
     world_exit(&w->body[w->n_bodies - 1], 3);
     world_settle(w);
     assert_int_equal(w->exit_code, 3);
-    assert_false(w->halted);
+    assert_false(w->interrupted);
 }
 
 int main(void)

@@ -27,22 +27,22 @@ static struct {
 } f;
 
 #define LOG    ((struct container_log *)(void *)&f.asked)
-#define BOX    ((struct box *)(void *)&f.unit)
+#define CTR    ((struct ctr *)(void *)&f.unit)
 #define STREAM ((struct sw_rpc_stream *)(void *)&f.cb)
 
 /* ---- in place of the container and the stream ------------------------------------------------ */
 
-char *box_log_attributes(const struct box *b)
+char *ctr_log_attributes(const struct ctr *b)
 {
-    assert_ptr_equal(b, BOX);
+    assert_ptr_equal(b, CTR);
     return sw_strdup("a=b");
 }
 
-int box_log_open(const struct box *b, struct container_log **out,
+int ctr_log_open(const struct ctr *b, struct container_log **out,
                  const struct container_log_options *o, struct sw_err *err)
 {
     (void)err;
-    assert_ptr_equal(b, BOX);
+    assert_ptr_equal(b, CTR);
     f.asked = *o;
     *out = LOG;
     return 0;
@@ -120,7 +120,7 @@ static int setup(void **state)
     (void)state;
     memset(&f, 0, sizeof(f));
     sw_map_init(&f.w.by_key);
-    f.unit.box = BOX;
+    f.unit.ctr = CTR;
     return sw_map_put(&f.w.by_key, 7, &f.unit);
 }
 

@@ -334,13 +334,13 @@ static void lists_have_the_container_and_its_times(void **state)
     test_clock_pass(1000);
     (void)world_run(w);
     worker_each(w->worker, look_at_one, w);
-    assert_string_equal(boxes_image_user(w->boxes, "sha256:1", &running), w->body[0].id);
+    assert_string_equal(ctr_table_image_user(w->ctr_table, "sha256:1", &running), w->body[0].id);
     assert_true(running);
     test_clock_pass(1000);
     world_exit(&w->body[0], 0);
     worker_each(w->worker, look_at_one, w);
     assert_int_equal(w->left, 2);
-    assert_string_equal(boxes_image_user(w->boxes, "sha256:1", &running), w->body[0].id);
+    assert_string_equal(ctr_table_image_user(w->ctr_table, "sha256:1", &running), w->body[0].id);
     assert_false(running);
 }
 

@@ -21,7 +21,7 @@ struct fixture {
     Swarm__V1__TaskSpec spec;
     Swarm__V1__ContainerSpec container;
     struct image_config image;
-    Swarm__V1__BoxSpec *box;
+    Swarm__V1__ContainerConfig *ctr;
     struct spec *out;
 };
 
@@ -58,7 +58,7 @@ static int teardown(void **state)
     struct fixture *f = *state;
 
     spec_free(f->out);
-    pb_free(f->box);
+    pb_free(f->ctr);
     return 0;
 }
 
@@ -74,10 +74,10 @@ static const struct container_spec *built(struct fixture *f)
 
     spec_free(f->out);
     f->out = NULL;
-    pb_free(f->box);
-    f->box = NULL;
-    assert_int_equal(translate_task(&f->box, &f->task, &node, &err), 0);
-    in.box = f->box;
+    pb_free(f->ctr);
+    f->ctr = NULL;
+    assert_int_equal(translate_task(&f->ctr, &f->task, &node, &err), 0);
+    in.ctr = f->ctr;
     assert_int_equal(spec_build(&f->out, &in, &err), 0);
     return spec_container(f->out);
 }

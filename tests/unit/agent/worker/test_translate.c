@@ -20,7 +20,7 @@ static struct {
     Swarm__V1__AssignedTask task;
     Swarm__V1__TaskSpec spec;
     Swarm__V1__ContainerSpec container;
-    Swarm__V1__BoxSpec *out;
+    Swarm__V1__ContainerConfig *out;
     struct sw_err err;
 } f;
 

@@ -117,13 +117,13 @@ static void which_server_a_volume_names(void **state)
 
     (void)state;
     for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
-        char name[SERVERS_NAME_MAX];
+        char name[VOLUME_SERVERS_NAME_MAX];
         struct volume v;
         const Swarm__V1__Mount *m = volume(&v, cases[i].type, cases[i].o, cases[i].device);
 
-        assert_int_equal(servers_name(m, name), cases[i].name != NULL);
+        assert_int_equal(volume_servers_name(m, name), cases[i].name != NULL);
         if (cases[i].name != NULL) {
-            SW_CLEANUP(sw_free_ptr) char *o = servers_options(m, "10.0.0.9");
+            SW_CLEANUP(sw_free_ptr) char *o = volume_servers_options(m, "10.0.0.9");
 
             assert_string_equal(name, cases[i].name);
             assert_string_equal(o, cases[i].with);

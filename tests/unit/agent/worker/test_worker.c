@@ -23,7 +23,7 @@
 struct fixture {
     char dir[64];
     uv_loop_t loop;
-    struct boxes *boxes;
+    struct ctr_table *ctr_table;
     struct worker *worker;
     struct sw_err err;
 };
@@ -47,7 +47,7 @@ static int teardown(void **state)
     struct fixture *f = *state;
 
     worker_free(f->worker);
-    boxes_free(f->boxes);
+    ctr_table_free(f->ctr_table);
     (void)uv_run(&f->loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&f->loop), 0);
     assert_int_equal(sw_remove_tree(f->dir, &f->err), 0);
@@ -57,11 +57,13 @@ static int teardown(void **state)
 
 static void open_worker(struct fixture *f)
 {
-    const struct boxes_options b = { .loop = &f->loop, .data_dir = f->dir, .hostname = "node1" };
+    const struct ctr_table_options b = { .loop = &f->loop,
+                                         .data_dir = f->dir,
+                                         .hostname = "node1" };
     struct worker_options o = { .loop = &f->loop, .hostname = "node1" };
 
-    assert_int_equal(boxes_new(&f->boxes, &b, &f->err), 0);
-    o.boxes = f->boxes;
+    assert_int_equal(ctr_table_new(&f->ctr_table, &b, &f->err), 0);
+    o.ctr_table = f->ctr_table;
     assert_int_equal(worker_new(&f->worker, &o, &f->err), 0);
 }
 
@@ -115,17 +117,17 @@ static void an_image_is_in_use_while_its_container_is_looked_for(void **state)
     struct db db;
 
     (void)snprintf(path, sizeof(path), "%s/worker.db", f->dir);
-    assert_int_equal(file_open(&file, path, &f->err), 0);
+    assert_int_equal(node_db_open(&file, path, &f->err), 0);
     assert_int_equal(db_open(&db, file, &f->err), 0);
     t.key = 7;
     assert_int_equal(db_put(&db, &t), 0);
     assert_int_equal(db_container(&db, t.key, "c0ffee", "sha256:1"), 0);
     db_close(&db);
-    file_close(file);
+    node_db_close(file);
     open_worker(f);
     worker_start(f->worker, on_started, f);
-    assert_null(boxes_image_user(f->boxes, "sha256:2", &running));
-    assert_string_equal(boxes_image_user(f->boxes, "sha256:1", &running), "c0ffee");
+    assert_null(ctr_table_image_user(f->ctr_table, "sha256:2", &running));
+    assert_string_equal(ctr_table_image_user(f->ctr_table, "sha256:1", &running), "c0ffee");
     assert_true(running);
 }
 

@@ -473,7 +473,7 @@ static void on_report(void *arg, uint64_t task, const Swarm__V1__TaskStatus *s)
     strcat(strcat(w->told, v->name + strlen("TASK_")), ", ");
     (void)snprintf(w->why, sizeof(w->why), "%s", s->err);
     (void)snprintf(w->output, sizeof(w->output), "%s", s->output);
-    w->halted = s->halted;
+    w->interrupted = s->interrupted;
     w->exit_code = s->exit_code;
     w->told_ns = (int64_t)s->timestamp_ns;
 }
@@ -485,17 +485,17 @@ static void on_begun(void *arg)
 
 void world_begin(struct world *w)
 {
-    const struct boxes_options b = { .volumes = w->volumes,
-                                     .events = w->events,
-                                     .data_dir = w->dir,
-                                     .hostname = "node1",
-                                     .fetch_image = fetch_image,
-                                     .arg = w };
+    const struct ctr_table_options b = { .volumes = w->volumes,
+                                         .events = w->events,
+                                         .data_dir = w->dir,
+                                         .hostname = "node1",
+                                         .fetch_image = fetch_image,
+                                         .arg = w };
     struct worker_options o = { .hostname = "node1", .report = on_report, .arg = w };
     struct sw_err err;
 
-    assert_int_equal(boxes_new(&w->boxes, &b, &err), 0);
-    o.boxes = w->boxes;
+    assert_int_equal(ctr_table_new(&w->ctr_table, &b, &err), 0);
+    o.ctr_table = w->ctr_table;
     assert_int_equal(worker_new(&w->worker, &o, &err), 0);
     worker_start(w->worker, on_begun, w);
 }
@@ -504,8 +504,8 @@ void world_end(struct world *w)
 {
     worker_free(w->worker);
     w->worker = NULL;
-    boxes_free(w->boxes);
-    w->boxes = NULL;
+    ctr_table_free(w->ctr_table);
+    w->ctr_table = NULL;
     world_settle(w); /* some callbacks are waited for */
 }
 

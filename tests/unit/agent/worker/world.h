@@ -41,7 +41,7 @@ struct world {
     char dir[64];
     struct volumes *volumes;  /* a test's, from the next world_begin() on */
     struct event_log *events; /* of the next world_begin(); NULL: nobody listens */
-    struct boxes *boxes;
+    struct ctr_table *ctr_table;
     struct worker *worker;
     char orders[2048]; /* "create, attach 5:10.0.0.2, start, " */
     char told[512];    /* statuses, of all tasks: "PREPARING, READY, " */
@@ -49,7 +49,7 @@ struct world {
     int exit_code;     /* exit status */
     int64_t told_ns;   /* and time */
     char output[2048]; /* ... and what it printed */
-    bool halted;
+    bool interrupted;
     bool has_log;
     struct container_log *log; /* that is being read */
     struct world_body body[WORLD_BODIES];

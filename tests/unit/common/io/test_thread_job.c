@@ -49,19 +49,19 @@ static void on_free(void *data)
     (void)sem_post(&t.gone);
 }
 
-static void start(struct sw_aside **a, int (*work)(void *, struct sw_err *), void *data,
+static void start(struct sw_thread_job **a, int (*work)(void *, struct sw_err *), void *data,
                   uint64_t deadline_ms)
 {
-    const struct sw_aside_job job = { .work = work,
-                                      .done = on_done,
-                                      .free = on_free,
-                                      .data = data,
-                                      .arg = &t,
-                                      .deadline_ms = deadline_ms,
-                                      .what = "look" };
+    const struct sw_thread_job_ops job = { .work = work,
+                                           .done = on_done,
+                                           .free = on_free,
+                                           .data = data,
+                                           .arg = &t,
+                                           .deadline_ms = deadline_ms,
+                                           .what = "look" };
     struct sw_err err;
 
-    assert_int_equal(sw_aside_start(a, &t.loop, &job, &err), 0);
+    assert_int_equal(sw_thread_job_start(a, &t.loop, &job, &err), 0);
     assert_int_equal(t.told, 0);
 }
 
@@ -73,7 +73,7 @@ static void wait_gone(void)
 
 static void its_result_comes_from_the_loop(void **state)
 {
-    struct sw_aside *a;
+    struct sw_thread_job *a;
     int number = 0;
 
     (void)state;
@@ -88,7 +88,7 @@ static void its_result_comes_from_the_loop(void **state)
 
 static void its_failure_is_told(void **state)
 {
-    struct sw_aside *a;
+    struct sw_thread_job *a;
     int number = 0;
 
     (void)state;
@@ -103,7 +103,7 @@ static void its_failure_is_told(void **state)
 /* The loop ends at once; the thread keeps what it works on until it returns. */
 static void after_the_deadline_nobody_waits(void **state)
 {
-    struct sw_aside *a;
+    struct sw_thread_job *a;
     int number = 0;
 
     (void)state;
@@ -119,17 +119,17 @@ static void after_the_deadline_nobody_waits(void **state)
 
 static void canceled_work_is_not_told(void **state)
 {
-    struct sw_aside *a;
+    struct sw_thread_job *a;
     int number = 0;
 
     (void)state;
     start(&a, wait_and_fail, &number, 60000);
-    sw_aside_cancel(a);
+    sw_thread_job_cancel(a);
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);
     assert_int_equal(t.told, 0);
     (void)sem_post(&t.go);
     wait_gone();
-    sw_aside_cancel(NULL);
+    sw_thread_job_cancel(NULL);
 }
 
 static int setup(void **state)

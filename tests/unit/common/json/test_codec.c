@@ -23,7 +23,7 @@ static const struct codec_field limit_fields[] = {
 static const struct codec limit = CODEC("Limit", swarm__v1__ulimit__descriptor, limit_fields);
 
 static const char *const colours[] = { "red", "green", NULL };
-static const struct codec_field box_fields[] = {
+static const struct codec_field ctr_fields[] = {
     F_ALWAYS(Box, image, "Image", CODEC_STRING),
     F_LIST(Box, env, "Env", CODEC_STRINGS),
     F_LIST(Box, labels, "Labels", CODEC_LABELS),
@@ -35,7 +35,7 @@ static const struct codec_field box_fields[] = {
     F_FORMER(Box, user, "User", CODEC_STRING),
     F_REFUSED("Wings"),
 };
-static const struct codec box = CODEC("Box", swarm__v1__container_spec__descriptor, box_fields);
+static const struct codec ctr = CODEC("Box", swarm__v1__container_spec__descriptor, ctr_fields);
 
 static json_t *parse(const char *text)
 {
@@ -49,7 +49,7 @@ static int decode(const char *text, const Box *was, Box **out, struct sw_err *er
 {
     json_t *v = parse(text);
     int r =
-        was != NULL ? codec_decode_again(&box, v, was, out, err) : codec_decode(&box, v, out, err);
+        was != NULL ? codec_decode_again(&ctr, v, was, out, err) : codec_decode(&ctr, v, out, err);
 
     json_decref(v);
     return r;
@@ -76,7 +76,7 @@ static void each_kind_comes_back_as_it_was_sent(void **state)
         struct sw_err err;
 
         assert_int_equal(decode(rows[i][0], NULL, &b, &err), 0);
-        got = codec_write(&box, b);
+        got = codec_write(&ctr, b);
         assert_true(json_equal(got, want));
         json_decref(got);
         json_decref(want);
@@ -135,7 +135,7 @@ static void a_change_keeps_what_is_not_given(void **state)
 
     (void)state;
     assert_int_equal(decode(all, NULL, &b, &err), 0);
-    assert_int_equal(codec_read(&box, b, change, &err), 0);
+    assert_int_equal(codec_read(&ctr, b, change, &err), 0);
     assert_int_equal(b->n_env, 1);
     assert_string_equal(b->env[0], "C");
     assert_false(b->tty);
@@ -156,7 +156,7 @@ static void what_is_given_again_takes_the_place_of_the_first(void **state)
     (void)state;
     test_heap_init(&heap);
     assert_int_equal(decode(all, NULL, &b, &err), 0);
-    assert_int_equal(codec_read(&box, b, again, &err), 0);
+    assert_int_equal(codec_read(&ctr, b, again, &err), 0);
     assert_string_equal(b->image, "db");
     assert_string_equal(b->labels[0]->key, "c");
     assert_int_equal(b->stop_grace_ns->value, 7);

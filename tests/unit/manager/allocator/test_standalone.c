@@ -48,16 +48,16 @@ static const Swarm__V1__Node *has(struct fixture *f, const char *id, const char 
 {
     struct txn *x = model_begin(&f->m);
     Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(f->m.view, f->node))->description;
-    Swarm__V1__NodeGuest *g;
+    Swarm__V1__StandaloneEndpoint *g;
 
-    while (d->n_guests > 0 && id == NULL)
-        pb_free(d->guests[--d->n_guests]);
+    while (d->n_standalone_endpoints > 0 && id == NULL)
+        pb_free(d->standalone_endpoints[--d->n_standalone_endpoints]);
     if (id != NULL) {
-        g = pb_new(&swarm__v1__node_guest__descriptor);
+        g = pb_new(&swarm__v1__standalone_endpoint__descriptor);
         (void)pb_set_string(&g->container_id, id);
         (void)pb_set_string(&g->network, network);
         g->addr = addr;
-        assert_int_equal(pb_add(&d->n_guests, &d->guests, g), 0);
+        assert_int_equal(pb_add(&d->n_standalone_endpoints, &d->standalone_endpoints, g), 0);
     }
     model_commit(&f->m, x);
     model_settle(&f->m);
@@ -70,15 +70,15 @@ static void each_gets_an_address_and_keeps_it(void **state)
     const Swarm__V1__Node *n = has(f, "c1", "lan", 0);
     uint32_t first;
 
-    assert_int_equal(n->n_guests, 1);
-    assert_int_equal(n->guests[0]->network, f->lan);
-    first = n->guests[0]->addr;
+    assert_int_equal(n->n_standalone_endpoints, 1);
+    assert_int_equal(n->standalone_endpoints[0]->network, f->lan);
+    first = n->standalone_endpoints[0]->addr;
     assert_int_equal(first & 0xffffff00, view_network(f->m.view, f->lan)->subnet);
     n = has(f, "c2", "lan", 0);
-    assert_int_equal(n->n_guests, 2);
-    assert_int_equal(n->guests[0]->addr, first);
-    assert_int_not_equal(n->guests[1]->addr, first);
-    assert_int_equal(has(f, NULL, NULL, 0)->n_guests, 0);
+    assert_int_equal(n->n_standalone_endpoints, 2);
+    assert_int_equal(n->standalone_endpoints[0]->addr, first);
+    assert_int_not_equal(n->standalone_endpoints[1]->addr, first);
+    assert_int_equal(has(f, NULL, NULL, 0)->n_standalone_endpoints, 0);
 }
 
 static void one_that_is_asked_for_is_given_once(void **state)
@@ -86,10 +86,11 @@ static void one_that_is_asked_for_is_given_once(void **state)
     struct fixture *f = *state;
     uint32_t wish = view_network(f->m.view, f->lan)->subnet + 77;
 
-    assert_int_equal(has(f, "c1", "lan", wish)->guests[0]->addr, wish);
-    assert_string_equal(has(f, "c2", "lan", wish)->guests[1]->why, "Address already in use");
+    assert_int_equal(has(f, "c1", "lan", wish)->standalone_endpoints[0]->addr, wish);
+    assert_string_equal(has(f, "c2", "lan", wish)->standalone_endpoints[1]->why,
+                        "Address already in use");
     (void)has(f, NULL, NULL, 0);
-    assert_int_equal(has(f, "c3", "lan", wish)->guests[0]->addr, wish);
+    assert_int_equal(has(f, "c3", "lan", wish)->standalone_endpoints[0]->addr, wish);
 }
 
 static void who_may_not_join_is_told_why(void **state)
@@ -99,11 +100,11 @@ static void who_may_not_join_is_told_why(void **state)
 
     (void)has(f, "c1", "closed", 0);
     n = has(f, "c2", "nosuch", 0);
-    assert_int_equal(n->guests[0]->addr, 0);
-    assert_string_equal(n->guests[0]->why,
+    assert_int_equal(n->standalone_endpoints[0]->addr, 0);
+    assert_string_equal(n->standalone_endpoints[0]->why,
                         "rpc error: code = PermissionDenied desc = network closed "
                         "not manually attachable");
-    assert_string_equal(n->guests[1]->why,
+    assert_string_equal(n->standalone_endpoints[1]->why,
                         "rpc error: code = NotFound desc = network nosuch not found");
 }
 

@@ -40,7 +40,7 @@ static void use(struct fixture *f, const struct sw_cert *c)
 {
     struct sw_rpc_peer p = peer_of(c);
 
-    assert_int_equal(standing_note_use(f->m.view, node_of(f, c)->certificate, &p), 0);
+    assert_int_equal(cert_status_note_use(f->m.view, node_of(f, c)->certificate, &p), 0);
 }
 
 static struct sw_cert renewed(struct fixture *f, const struct sw_cert *with)
@@ -149,7 +149,7 @@ static size_t told(struct fixture *f, const struct sw_cert *certs, size_t n)
     size_t count = 0;
 
     for (size_t i = 0; i < n; i++)
-        count += standing_must_renew(f->m.view, node_of(f, &certs[i]));
+        count += cert_status_must_renew(f->m.view, node_of(f, &certs[i]));
     return count;
 }
 
@@ -216,13 +216,13 @@ static void revoke_at(struct fixture *f, enum sw_role role, int64_t now_ns)
 
     joined(f, role);
     x = model_begin(&f->m);
-    assert_int_equal(standing_revoke(f->m.view, stored(f), now_ns, x), 0);
+    assert_int_equal(cert_status_revoke(f->m.view, stored(f), now_ns, x), 0);
     model_commit(&f->m, x);
 }
 
 static void removed_managers_are_listed_until_their_certificates_end(void **state)
 {
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__Roster *roster = NULL;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeList *node_list = NULL;
     struct fixture *f = *state;
 
     revoke_at(f, SW_ROLE_WORKER, sw_now_ns());
@@ -231,9 +231,10 @@ static void removed_managers_are_listed_until_their_certificates_end(void **stat
     assert_int_equal(cluster_of(f)->n_removed_nodes, 2);
     revoke_at(f, SW_ROLE_MANAGER, sw_now_ns() + 2 * SW_CERT_EXPIRY_NS);
     assert_int_equal(cluster_of(f)->n_removed_nodes, 1);
-    roster = standing_roster(f->m.view, false); /* which is how all other ports hear of it */
-    assert_int_equal(roster->n_removed, 1);
-    assert_memory_equal(roster->removed[0].data, f->cert.node_id.b, SW_ID_BYTES);
+    node_list =
+        cert_status_node_list(f->m.view, false); /* which is how all other ports hear of it */
+    assert_int_equal(node_list->n_removed, 1);
+    assert_memory_equal(node_list->removed[0].data, f->cert.node_id.b, SW_ID_BYTES);
 }
 
 int main(void)

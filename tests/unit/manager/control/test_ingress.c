@@ -99,7 +99,7 @@ static int join_from(uint32_t subnet, uint32_t len, struct sw_err *err)
     s.link = (char *)(uintptr_t) "eth0";
     d.n_site_subnets = 1;
     d.site_subnets = &list;
-    return site_check(f.m.view, &d, err);
+    return subnet_check(f.m.view, &d, err);
 }
 
 static void a_node_whose_neighbours_would_be_hidden_is_told_so(void **state)
@@ -109,7 +109,7 @@ static void a_node_whose_neighbours_would_be_hidden_is_told_so(void **state)
     (void)state;
     (void)model_node(&f.m, "n1", CPU, GIB);
     model_settle(&f.m); /* ingress gets 10.0.0.0/24 */
-    assert_int_equal(site_check(f.m.view, NULL, &err), 0);
+    assert_int_equal(subnet_check(f.m.view, NULL, &err), 0);
     assert_int_equal(join_from(0x0a000100, 24, &err), 0);
     assert_int_equal(join_from(0x0a000000, 8, &err), 0);
     assert_int_equal(join_from(0x0a000000, 24, &err), SW_E_CONFLICT);

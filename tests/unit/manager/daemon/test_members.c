@@ -302,14 +302,15 @@ static void a_joiner_hears_only_those_that_the_leader_named(void **state)
     assert_int_equal(manager_members_raft_id(empty, f->file, false, &peer, 77),
                      77); /* an earlier build's answer */
     set_manager(f, f->self, 10);
-    f->file->managers = standing_roster(f->m.view, true);
+    f->file->managers = cert_status_node_list(f->m.view, true);
     f->file->members_ns = (uint64_t)(view_time(f->m.view) + MODEL_S(60));
     set_manager(f, f->other, 77);
     assert_int_equal(manager_members_raft_id(empty, f->file, false, &peer, 77), 0);
     assert_int_equal(manager_members_raft_id(f->m.view, f->file, false, &peer, 77), 0);
 
     pb_free(f->file->managers);
-    f->file->managers = standing_roster(f->m.view, true); /* named, though no Raft member yet */
+    f->file->managers =
+        cert_status_node_list(f->m.view, true); /* named, though no Raft member yet */
     assert_int_equal(manager_members_raft_id(empty, f->file, false, &peer, 77), 77);
     view_free(empty);
 }
@@ -321,14 +322,14 @@ static void a_revoked_manager_is_no_news_whatever_the_time_of_its_certificate(vo
                                 .role = SW_ROLE_MANAGER,
                                 .issued_ns = INT64_MAX };
     ProtobufCBinaryData id = { SW_ID_BYTES, peer.node_id.b };
-    Swarm__V1__Roster roster = SWARM__V1__ROSTER__INIT;
+    Swarm__V1__NodeList node_list = SWARM__V1__NODE_LIST__INIT;
     struct fixture *f = *state;
 
     sw_id_random(&peer.node_id);
     assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 77), 77);
-    roster.n_removed = 1;
-    roster.removed = &id;
-    f->file->managers = pb_clone(&roster);
+    node_list.n_removed = 1;
+    node_list.removed = &id;
+    f->file->managers = pb_clone(&node_list);
     assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 77), 0);
 }
 
@@ -339,8 +340,8 @@ static void a_joiner_takes_no_answer_of_a_removed_or_outdated_manager(void **sta
     ProtobufCBinaryData id = { SW_ID_BYTES, peer.node_id.b };
     Swarm__V1__RaftJoinReply reply = SWARM__V1__RAFT_JOIN_REPLY__INIT;
     Swarm__V1__ManagerSetup told = SWARM__V1__MANAGER_SETUP__INIT;
-    Swarm__V1__Roster managers = SWARM__V1__ROSTER__INIT;
-    Swarm__V1__Roster revoked = SWARM__V1__ROSTER__INIT;
+    Swarm__V1__NodeList managers = SWARM__V1__NODE_LIST__INIT;
+    Swarm__V1__NodeList revoked = SWARM__V1__NODE_LIST__INIT;
 
     assert_int_equal(manager_members_may_admit(&told, &peer, &reply, &f->err), 0);
     told.feature_level = 1;

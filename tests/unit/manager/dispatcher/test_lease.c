@@ -206,13 +206,14 @@ static void a_workers_description_is_written_once_in_ten_seconds(void **state)
     assert_int_equal(known(f)->data_port, 125);
 }
 
-static Swarm__V1__NodeDescription *with_guests(Swarm__V1__NodeDescription *d, unsigned n)
+static Swarm__V1__NodeDescription *with_standalone_endpoints(Swarm__V1__NodeDescription *d,
+                                                             unsigned n)
 {
     for (unsigned i = 0; i < n; i++) {
-        Swarm__V1__NodeGuest *g = pb_new(&swarm__v1__node_guest__descriptor);
+        Swarm__V1__StandaloneEndpoint *g = pb_new(&swarm__v1__standalone_endpoint__descriptor);
 
         g->container_id = sw_asprintf("%u", i);
-        assert_int_equal(pb_add(&d->n_guests, &d->guests, g), 0);
+        assert_int_equal(pb_add(&d->n_standalone_endpoints, &d->standalone_endpoints, g), 0);
     }
     return d;
 }
@@ -224,11 +225,11 @@ static void a_container_does_not_wait_for_its_address(void **state)
     use_patches(f);
     dispatcher_start(f->d);
     for (unsigned i = 0; i <= 30; i++) {
-        says(f, with_guests(description(0, 880), i));
-        assert_int_equal(known(f)->n_guests, i);
+        says(f, with_standalone_endpoints(description(0, 880), i));
+        assert_int_equal(known(f)->n_standalone_endpoints, i);
     }
-    says(f, with_guests(description(0, 0), 1025));
-    assert_int_equal(known(f)->n_guests, 30);
+    says(f, with_standalone_endpoints(description(0, 0), 1025));
+    assert_int_equal(known(f)->n_standalone_endpoints, 30);
 }
 
 /* Each description is all new, and has something that is waited for. */
@@ -239,7 +240,7 @@ static void a_node_writes_no_more_than_its_share(void **state)
     use_patches(f);
     dispatcher_start(f->d);
     for (unsigned i = 1; i <= 300; i++) {
-        says(f, with_guests(description(i * 1000, 1000), i));
+        says(f, with_standalone_endpoints(description(i * 1000, 1000), i));
         lives(f, 200);
     }
     assert_int_equal(proposals.attempts, 1 + 6);
@@ -253,7 +254,7 @@ static void a_node_that_writes_much_brings_patches_about(void **state)
     says(f, description(0, 880));
     assert_int_equal(level_of_cluster(f->m.view), SW_LEVEL_FIRST);
     for (unsigned i = 1; i <= 5; i++)
-        says(f, with_guests(description(0, 880), i));
+        says(f, with_standalone_endpoints(description(0, 880), i));
     assert_int_equal(level_of_cluster(f->m.view), SW_LEVEL_NAMES);
 }
 

@@ -98,10 +98,10 @@ static int managers(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out)
     return 0;
 }
 
-static Swarm__V1__Roster *roster(void *arg)
+static Swarm__V1__NodeList *node_list(void *arg)
 {
     (void)arg;
-    return pb_new(&swarm__v1__roster__descriptor);
+    return pb_new(&swarm__v1__node_list__descriptor);
 }
 
 static int data_key(void *arg, Swarm__V1__RaftJoinReply *reply)
@@ -131,7 +131,7 @@ static int begin(void **state)
     struct roles_options o = { .loop = &t.w.loop,
                                .identity = identity,
                                .managers = managers,
-                               .roster = roster,
+                               .node_list = node_list,
                                .data_key = data_key };
 
     memset(&t, 0, sizeof(t));

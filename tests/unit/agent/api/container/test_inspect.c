@@ -24,10 +24,10 @@ static const struct agent_api_node node = { .hostname = "node1",
 static struct net_result *on_networks; /* NULL: it is on none */
 
 static struct {
-    struct node_box box;
-    Swarm__V1__BoxSpec spec;
+    struct container_view ctr;
+    Swarm__V1__ContainerConfig spec;
     Swarm__V1__ContainerSpec container;
-    Swarm__V1__BoxOptions options;
+    Swarm__V1__StandaloneOptions options;
 } t;
 
 /* ---- in place of the node's modules ---------------------------------------------------------- */
@@ -54,15 +54,15 @@ void image_config_free(struct image_config *c)
     (void)c;
 }
 
-void node_each(const struct agent_api_node *n, void (*visit)(void *arg, const struct node_box *b),
-               void *arg)
+void node_each(const struct agent_api_node *n,
+               void (*visit)(void *arg, const struct container_view *b), void *arg)
 {
     assert_ptr_equal(n, &node);
-    visit(arg, &t.box);
+    visit(arg, &t.ctr);
 }
 
-bool node_plain(const struct agent_api_node *n, const char *id,
-                void (*visit)(void *arg, const struct node_box *b), void *arg)
+bool node_standalone(const struct agent_api_node *n, const char *id,
+                     void (*visit)(void *arg, const struct container_view *b), void *arg)
 {
     (void)n;
     (void)id;
@@ -101,21 +101,21 @@ static int setup(void **state)
     (void)state;
     test_clock_reset();
     memset(&t, 0, sizeof(t));
-    swarm__v1__box_spec__init(&t.spec);
+    swarm__v1__container_config__init(&t.spec);
     swarm__v1__container_spec__init(&t.container);
-    swarm__v1__box_options__init(&t.options);
+    swarm__v1__standalone_options__init(&t.options);
     t.spec.container = &t.container;
     t.spec.options = &t.options;
     t.container.image = name;
-    t.box = (struct node_box){ .spec = &t.spec,
-                               .plain = true,
-                               .name = "web",
-                               .container_id = "c0ffee",
-                               .image_id = "sha256:1",
-                               .bundle = "/b/c0ffee",
-                               .state = "created",
-                               .error = "",
-                               .created_ns = NOW - 7200 * S };
+    t.ctr = (struct container_view){ .spec = &t.spec,
+                                     .standalone = true,
+                                     .name = "web",
+                                     .container_id = "c0ffee",
+                                     .image_id = "sha256:1",
+                                     .bundle = "/b/c0ffee",
+                                     .state = "created",
+                                     .error = "",
+                                     .created_ns = NOW - 7200 * S };
     on_networks = NULL;
     return 0;
 }
@@ -148,13 +148,13 @@ static void its_status_says_since_when(void **state)
     for (size_t i = 0; i < SW_ARRAY_LEN(rows); i++) {
         json_t *list;
 
-        t.box.started_ns = rows[i].started ? NOW - 7200 * S : 0;
-        t.box.finished_ns = rows[i].started && !rows[i].running ? NOW - 300 * S : 0;
-        t.box.running = rows[i].running;
-        t.box.paused = rows[i].paused;
-        t.box.restarting = rows[i].restarting;
-        t.box.exit_code = rows[i].code;
-        t.box.health = rows[i].health;
+        t.ctr.started_ns = rows[i].started ? NOW - 7200 * S : 0;
+        t.ctr.finished_ns = rows[i].started && !rows[i].running ? NOW - 300 * S : 0;
+        t.ctr.running = rows[i].running;
+        t.ctr.paused = rows[i].paused;
+        t.ctr.restarting = rows[i].restarting;
+        t.ctr.exit_code = rows[i].code;
+        t.ctr.health = rows[i].health;
         list = node_containers(true, (void *)(uintptr_t)&node);
         assert_string_equal(text(json_array_get(list, 0), "Status"), rows[i].want);
         json_decref(list);
@@ -179,12 +179,12 @@ static void inspect_tells_its_times_and_its_end(void **state)
     json_t *o;
 
     (void)state;
-    t.box.state = "exited";
-    t.box.started_ns = NOW - 60 * S;
-    t.box.finished_ns = NOW;
-    t.box.exit_code = 137;
-    t.box.oom_killed = true;
-    t.box.restarts = 2;
+    t.ctr.state = "exited";
+    t.ctr.started_ns = NOW - 60 * S;
+    t.ctr.finished_ns = NOW;
+    t.ctr.exit_code = 137;
+    t.ctr.oom_killed = true;
+    t.ctr.restarts = 2;
     o = inspect();
     s = json_object_get(o, "State");
     assert_string_equal(text(o, "Created"), "2023-11-14T20:13:20Z");
@@ -222,10 +222,10 @@ static void inspect_tells_its_addresses_and_ports(void **state)
     tcp.target = 80;
     tcp.published = 8080;
     tcp.host_addr = 0x7f000001;
-    t.box.running = true;
-    t.box.state = "running";
-    t.box.ports = t.box.asked = (Swarm__V1__PortConfig *[]){ &udp, &tcp };
-    t.box.n_ports = t.box.n_asked = 2;
+    t.ctr.running = true;
+    t.ctr.state = "running";
+    t.ctr.ports = t.ctr.asked = (Swarm__V1__PortConfig *[]){ &udp, &tcp };
+    t.ctr.n_ports = t.ctr.n_asked = 2;
     on_networks = &r;
     o = inspect();
     n = json_object_get(o, "NetworkSettings");

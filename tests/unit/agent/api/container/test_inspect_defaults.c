@@ -13,7 +13,7 @@ static void becomes(const char *host, const char *member, const char *want)
     json_t *have = json_loads(host, 0, NULL);
     json_t *value = json_loads(want, JSON_DECODE_ANY, NULL);
 
-    host_defaults_add(have);
+    inspect_defaults_add(have);
     assert_non_null(json_object_get(have, member));
     assert_true(json_equal(json_object_get(have, member), value));
     json_decref(have);

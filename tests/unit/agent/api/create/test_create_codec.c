@@ -27,7 +27,7 @@ static const struct image_config image = { .id = "sha256:1",
                                            .n_ports = 1 };
 
 static struct {
-    Swarm__V1__BoxSpec *box;
+    Swarm__V1__ContainerConfig *ctr;
     struct spec *spec;
     const struct container_spec *c;
     struct sw_err err;
@@ -36,7 +36,7 @@ static struct {
 static void forget(void)
 {
     spec_free(t.spec);
-    pb_free(t.box);
+    pb_free(t.ctr);
     memset(&t, 0, sizeof(t));
 }
 
@@ -51,7 +51,7 @@ static int decode(const char *config, const char *host)
 
     forget();
     assert_non_null(body);
-    r = create_decode(&t.box, body, &image, &t.err);
+    r = create_decode(&t.ctr, body, &image, &t.err);
     json_decref(body);
     return r;
 }
@@ -66,7 +66,7 @@ static const struct container_spec *made(const char *config, const char *host)
 
     if (decode(config, host) < 0)
         fail_msg("%s %s: %s", config, host, t.err.msg);
-    in.box = t.box;
+    in.ctr = t.ctr;
     if (spec_build(&t.spec, &in, &t.err) < 0)
         fail_msg("%s %s: %s", config, host, t.err.msg);
     t.c = spec_container(t.spec);
@@ -189,39 +189,39 @@ static void where_it_is_on_the_network(void **state)
     (void)made("\"ExposedPorts\":{\"99/tcp\":{}}",
                "\"NetworkMode\":\"default\",\"PublishAllPorts\":true,\"PortBindings\":{\"53/udp\":"
                "[{\"HostIp\":\"127.0.0.1\",\"HostPort\":\"9053\"}]}");
-    assert_int_equal(t.box->n_networks, 0);
-    assert_int_equal(t.box->n_ports, 3);
-    assert_int_equal(t.box->ports[0]->target, 53);
-    assert_int_equal(t.box->ports[0]->published, 9053);
-    assert_int_equal(t.box->ports[0]->protocol, SWARM__V1__PORT_CONFIG__PROTOCOL__UDP);
-    assert_int_equal(t.box->ports[0]->host_addr, 0x7f000001);
-    assert_int_equal(t.box->ports[1]->target, 99);
-    assert_int_equal(t.box->ports[2]->target, 80);
+    assert_int_equal(t.ctr->n_networks, 0);
+    assert_int_equal(t.ctr->n_ports, 3);
+    assert_int_equal(t.ctr->ports[0]->target, 53);
+    assert_int_equal(t.ctr->ports[0]->published, 9053);
+    assert_int_equal(t.ctr->ports[0]->protocol, SWARM__V1__PORT_CONFIG__PROTOCOL__UDP);
+    assert_int_equal(t.ctr->ports[0]->host_addr, 0x7f000001);
+    assert_int_equal(t.ctr->ports[1]->target, 99);
+    assert_int_equal(t.ctr->ports[2]->target, 80);
     /* a name server's image exposes 53 for both */
     (void)made("\"ExposedPorts\":{\"53/tcp\":{},\"53/udp\":{}}",
                "\"PublishAllPorts\":true,\"PortBindings\":{\"53/udp\":[{\"HostPort\":\"53\"}]}");
-    assert_int_equal(t.box->n_ports, 3);
-    assert_int_equal(t.box->ports[1]->target, 53);
-    assert_int_equal(t.box->ports[1]->protocol, SWARM__V1__PORT_CONFIG__PROTOCOL__TCP);
-    assert_int_equal(t.box->ports[1]->published, 0);
+    assert_int_equal(t.ctr->n_ports, 3);
+    assert_int_equal(t.ctr->ports[1]->target, 53);
+    assert_int_equal(t.ctr->ports[1]->protocol, SWARM__V1__PORT_CONFIG__PROTOCOL__TCP);
+    assert_int_equal(t.ctr->ports[1]->published, 0);
     assert_int_equal(made("", "\"NetworkMode\":\"host\"")->net_ns, CONTAINER_NS_HOST);
     (void)made("",
                "\"PortBindings\":{\"80/tcp\":[{\"HostPort\":\"8000-8010\",\"HostIp\":\"::1\"}]}");
-    assert_int_equal(t.box->ports[0]->published, 8000);
-    assert_int_equal(t.box->ports[0]->published_last, 8010);
-    assert_string_equal(t.box->ports[0]->host_ip, "::1");
+    assert_int_equal(t.ctr->ports[0]->published, 8000);
+    assert_int_equal(t.ctr->ports[0]->published_last, 8010);
+    assert_string_equal(t.ctr->ports[0]->host_ip, "::1");
     (void)made("", "\"NetworkMode\":\"container:5\",\"IpcMode\":\"container:6\"");
-    assert_string_equal(t.box->options->network_of, "5");
-    assert_string_equal(t.box->options->ipc_of, "6");
+    assert_string_equal(t.ctr->options->network_of, "5");
+    assert_string_equal(t.ctr->options->ipc_of, "6");
     (void)made("", "\"NetworkMode\":\"none\"");
-    assert_int_equal(t.box->networks[0]->kind, SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE);
+    assert_int_equal(t.ctr->networks[0]->kind, SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE);
     (void)made("", "\"NetworkMode\":\"lan\"");
-    assert_int_equal(t.box->n_networks, 1);
-    assert_string_equal(t.box->networks[0]->name, "lan");
+    assert_int_equal(t.ctr->n_networks, 1);
+    assert_string_equal(t.ctr->networks[0]->name, "lan");
     (void)made("", "\"Dns\":[\"8.8.8.8\"],\"DnsSearch\":[\"x\"],\"ExtraHosts\":[\"h9:10.0.0.9\"]");
-    assert_string_equal(t.box->container->dns->nameservers[0], "8.8.8.8");
-    assert_string_equal(t.box->container->dns->search[0], "x");
-    assert_string_equal(t.box->container->hosts[0], "10.0.0.9 h9");
+    assert_string_equal(t.ctr->container->dns->nameservers[0], "8.8.8.8");
+    assert_string_equal(t.ctr->container->dns->search[0], "x");
+    assert_string_equal(t.ctr->container->hosts[0], "10.0.0.9 h9");
 }
 
 static void how_long_it_lives(void **state)
@@ -229,11 +229,11 @@ static void how_long_it_lives(void **state)
     (void)state;
     (void)made("\"Healthcheck\":{\"Test\":[\"CMD-SHELL\",\"true\"],\"Interval\":2000000000}",
                "\"RestartPolicy\":{\"Name\":\"on-failure\",\"MaximumRetryCount\":2}");
-    assert_int_equal(t.box->restart->when, SWARM__V1__BOX_RESTART__WHEN__ON_FAILURE);
-    assert_int_equal(t.box->restart->max_attempts, 2);
-    assert_int_equal(t.box->container->health->interval_ns, 2000000000);
+    assert_int_equal(t.ctr->restart->when, SWARM__V1__CONTAINER_RESTART__WHEN__ON_FAILURE);
+    assert_int_equal(t.ctr->restart->max_attempts, 2);
+    assert_int_equal(t.ctr->container->health->interval_ns, 2000000000);
     (void)made("", "\"AutoRemove\":true,\"RestartPolicy\":{\"Name\":\"no\"}");
-    assert_true(t.box->options->auto_remove);
+    assert_true(t.ctr->options->auto_remove);
 }
 
 /* "docker run --annotation a=b": for runtimes that know it; ours keeps it to be shown. */
@@ -243,8 +243,8 @@ static void annotations_are_kept(void **state)
 
     (void)state;
     (void)made("", "\"Annotations\":{\"a\":\"b\"}");
-    shown = json_loadb((const char *)t.box->options->host_config.data,
-                       t.box->options->host_config.len, 0, NULL);
+    shown = json_loadb((const char *)t.ctr->options->host_config.data,
+                       t.ctr->options->host_config.len, 0, NULL);
     assert_string_equal(
         json_string_value(json_object_get(json_object_get(shown, "Annotations"), "a")), "b");
     json_decref(shown);
@@ -358,12 +358,12 @@ static void an_update_changes_what_it_names(void **state)
 
     (void)state;
     (void)made("", "\"Memory\":67108864,\"PidsLimit\":5");
-    assert_int_equal(update_decode(t.box, body, &t.err), 0);
-    assert_int_equal(t.box->resources->limits->memory_bytes, 67108864);
-    assert_int_equal(t.box->resources->limits->pids, 9);
-    assert_int_equal(t.box->restart->when, SWARM__V1__BOX_RESTART__WHEN__ALWAYS);
-    shown = json_loadb((const char *)t.box->options->host_config.data,
-                       t.box->options->host_config.len, 0, NULL);
+    assert_int_equal(update_decode(t.ctr, body, &t.err), 0);
+    assert_int_equal(t.ctr->resources->limits->memory_bytes, 67108864);
+    assert_int_equal(t.ctr->resources->limits->pids, 9);
+    assert_int_equal(t.ctr->restart->when, SWARM__V1__CONTAINER_RESTART__WHEN__ALWAYS);
+    shown = json_loadb((const char *)t.ctr->options->host_config.data,
+                       t.ctr->options->host_config.len, 0, NULL);
     assert_int_equal(json_integer_value(json_object_get(shown, "PidsLimit")), 9);
     json_decref(shown);
     json_decref(body);
@@ -376,10 +376,10 @@ static void an_update_of_the_memory_leaves_the_sum_with_swap(void **state)
 
     (void)state;
     (void)made("", "\"Memory\":67108864,\"MemorySwap\":134217728");
-    assert_int_equal(update_decode(t.box, more, &t.err), 0);
-    assert_int_equal(t.box->resources->limits->memory_bytes, 83886080);
-    assert_int_equal(t.box->resources->swap_bytes->value, 134217728 - 83886080);
-    assert_int_equal(update_decode(t.box, too_much, &t.err), SW_E_INVALID);
+    assert_int_equal(update_decode(t.ctr, more, &t.err), 0);
+    assert_int_equal(t.ctr->resources->limits->memory_bytes, 83886080);
+    assert_int_equal(t.ctr->resources->swap_bytes->value, 134217728 - 83886080);
+    assert_int_equal(update_decode(t.ctr, too_much, &t.err), SW_E_INVALID);
     json_decref(more);
     json_decref(too_much);
 }

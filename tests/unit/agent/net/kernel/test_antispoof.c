@@ -51,7 +51,7 @@ static void ports_that_are_gone_are_forgotten_when_the_table_is_full(void **stat
     assert_int_equal(lab_nft_lines(k->overlay, "10.0.1.12"), 1);
     kern_detach(lab_in(&f->lab, 0), &(const char *){ "c2" }, 1);
     lab_out(&f->lab);
-    k->sender.room = 0;
+    k->antispoof.room = 0;
     attach(f, 3, 0, ADDR(3), 0);
     assert_int_equal(lab_nft_lines(k->overlay, "10.0.1.12"), 0);
     assert_true(first_is_heard_as(f, ADDR(0)));
@@ -67,7 +67,7 @@ static void a_container_of_an_earlier_version_keeps_its_further_address(void **s
     struct kern_cont *c = NULL;
     struct kern *k;
 
-    network(f)->sender.unsupported = true; /* makes ports as that version did */
+    network(f)->antispoof.unsupported = true; /* makes ports as that version did */
     two_containers(f);
     lab_kern_stop(&f->lab, 0);
     lab_kern_start(&f->lab, 0);
@@ -93,7 +93,7 @@ static void containers_run_on_a_kernel_that_refuses_the_table(void **state)
     sw_buf_puts(&b, "add table bridge swarm_ports { flags owner ; }\n");
     assert_int_equal(nft_run(owner, &b, &f->err), 0);
     two_containers(f);
-    assert_true(k->sender.unsupported);
+    assert_true(k->antispoof.unsupported);
     assert_true(first_is_heard_as(f, ADDR(0)));
     nft_close(owner);
 }

@@ -164,7 +164,7 @@ static void a_node_tells_what_its_routes_lead_to(void **state)
     Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
 
     (void)state;
-    assert_int_equal(site_parse(routes, d), 0);
+    assert_int_equal(host_routes_parse(routes, d), 0);
     assert_int_equal(d->n_site_subnets, 2);
     assert_int_equal(d->site_subnets[0]->subnet, IP(10, 0, 0, 0));
     assert_int_equal(d->site_subnets[0]->subnet_len, 24);

@@ -106,17 +106,17 @@ static void rules_that_somebody_flushed_are_missed_and_built_again(void **state)
 
     mesh_network(f);
     l = lab_listen(f->c[1], 0, 80);
-    assert_false(kern_lost(lab_in(&f->lab, 0)));
+    assert_false(kern_ruleset_check(lab_in(&f->lab, 0)));
     lab_out(&f->lab);
     assert_int_equal(lab_run(ns, "nft flush ruleset"), 0);
     assert_int_equal(lab_connect(f->lab.client, NODE1, 8080), -ECONNREFUSED);
     k = lab_in(&f->lab, 0);
-    assert_true(kern_lost(k));
+    assert_true(kern_ruleset_check(k));
     lab_out(&f->lab);
     assert_int_equal(lab_run(ns, "grep -q 0 /proc/sys/net/ipv4/conf/swgw/route_localnet"), 0);
     if (kern_repair(lab_in(&f->lab, 0), &f->err) < 0)
         fail_msg("%s", f->err.msg);
-    assert_false(kern_lost(k));
+    assert_false(kern_ruleset_check(k));
     lab_out(&f->lab);
     assert_true(lab_reaches(f->lab.client, NODE1, 8080, l, NULL));
     assert_true(lab_reaches(ns, IP(127, 0, 0, 1), 8080, l, NULL));
@@ -131,7 +131,7 @@ static void the_nodes_of_a_removed_network_are_believed_no_more(void **state)
     mesh_network(f);
     assert_int_equal(lab_run(ns, "nft list ruleset | grep -q 198.51.100.2"), 0);
     assert_int_equal(kern_remove(lab_in(&f->lab, 0), MESH, &f->err), 0);
-    assert_false(kern_lost(f->lab.nodes[0].k));
+    assert_false(kern_ruleset_check(f->lab.nodes[0].k));
     lab_out(&f->lab);
     assert_int_equal(lab_run(ns, "! nft list ruleset | grep -q 198.51.100.2"), 0);
 }
@@ -167,10 +167,10 @@ static void rules_of_long_ago_are_not_taken_for_ours(void **state)
     assert_true(lab_reaches(f->lab.client, NODE1, 8082, l, NULL));
     assert_int_equal(lab_run(ns, "nft -f %s; rm %s", saved, saved), 0);
     assert_int_equal(lab_connect(f->lab.client, NODE1, 8082), -ECONNREFUSED);
-    assert_true(kern_lost(lab_in(&f->lab, 0)));
+    assert_true(kern_ruleset_check(lab_in(&f->lab, 0)));
     if (kern_repair(f->lab.nodes[0].k, &f->err) < 0)
         fail_msg("%s", f->err.msg);
-    assert_false(kern_lost(f->lab.nodes[0].k));
+    assert_false(kern_ruleset_check(f->lab.nodes[0].k));
     lab_out(&f->lab);
     assert_true(lab_reaches(f->lab.client, NODE1, 8082, l, NULL));
     close(l);

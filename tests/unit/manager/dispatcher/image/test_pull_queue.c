@@ -30,14 +30,14 @@ struct node {
 struct fixture {
     uv_loop_t loop;
     struct model m;
-    struct turns *turns;
+    struct pull_queue *pull_queue;
     struct sw_rpc_method method;
     struct node n[NODES];
 };
 
 static void on_open(struct sw_rpc_stream *s, void *arg)
 {
-    turns_on_open(s, ((struct fixture *)arg)->turns);
+    pull_queue_on_open(s, ((struct fixture *)arg)->pull_queue);
 }
 
 static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
@@ -99,7 +99,7 @@ static int setup(void **state)
     memset(&f, 0, sizeof(f));
     assert_int_equal(uv_loop_init(&f.loop), 0);
     model_init(&f.m, 3);
-    assert_int_equal(turns_new(&f.turns, &f.loop, f.m.view, NULL, &err), 0);
+    assert_int_equal(pull_queue_new(&f.pull_queue, &f.loop, f.m.view, NULL, &err), 0);
     f.method = (struct sw_rpc_method){
         .method = METHOD, .name = "turn", .allow = SW_RPC_WORKER, .on_open = on_open, .arg = &f
     };
@@ -123,7 +123,7 @@ static int teardown(void **state)
         sw_rpc_conn_close(f->n[i].ends[0]);
         sw_rpc_conn_close(f->n[i].ends[1]);
     }
-    turns_free(f->turns);
+    pull_queue_free(f->pull_queue);
     model_fini(&f->m);
     for (unsigned i = 0; i < 20; i++)
         (void)uv_run(&f->loop, UV_RUN_NOWAIT);
