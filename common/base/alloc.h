@@ -54,7 +54,7 @@ void sw_allocator_set(const struct sw_allocator *a);
 /** sw_heap_frugal() - for daemons, once at the start: what a burst of work takes is given back to
  * the system after it. */
 void sw_heap_frugal(void);
-/** sw_heap_trim() - give back what a burst of work has left in the heap; 0.1 ms a megabyte. */
+/** sw_heap_trim() - return free heap memory to the kernel. Takes about 0.1 ms per megabyte. */
 void sw_heap_trim(void);
 
 void sw_free_ptr(void *pp); /* SW_CLEANUP(sw_free_ptr) char *s = NULL; */

@@ -7,7 +7,7 @@
 
 #include "common/base/text.h"
 
-#ifdef __clang_analyzer__ /* err.h */
+#ifdef __clang_analyzer__ /* see err.h */
 #undef sw_err_set
 #undef sw_err_errno
 #undef sw_err_wrap

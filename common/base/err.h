@@ -51,7 +51,8 @@ int sw_err_errno(struct sw_err *err, int errnum, const char *fmt, ...)
 /** sw_err_wrap() - put "<text>: " before the message. Return: err->code. */
 int sw_err_wrap(struct sw_err *err, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
-#ifdef __clang_analyzer__ /* it reads one file at a time: this is what they return */
+/* The analyzer sees one file at a time, so tell it that these functions return a negative value. */
+#ifdef __clang_analyzer__
 static inline int sw_err_negative(int r)
 {
     return r < 0 ? r : -1;

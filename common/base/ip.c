@@ -52,7 +52,7 @@ struct sw_ip_text sw_ip4_text(uint32_t number)
     return sw_ip_text(sw_ip4(number));
 }
 
-/* Digits to the end. Return: false when there are none, or more than @max. */
+/* Parses all of @s as a decimal number. Return: false if it is not one or exceeds @max. */
 static bool parse_bits(const char *s, unsigned max, uint8_t *out)
 {
     unsigned n = 0;
@@ -99,8 +99,8 @@ struct sw_prefix sw_prefix4(uint32_t number, uint32_t bits)
     return (struct sw_prefix){ sw_ip4(number), (uint8_t)SW_MIN(bits, 32u) };
 }
 
-/* Are the first @bits the same? */
-static bool share(const struct sw_ip *a, const struct sw_ip *b, unsigned bits)
+/* Return: true if the addresses are of one family and their first @bits bits are equal. */
+static bool same_leading_bits(const struct sw_ip *a, const struct sw_ip *b, unsigned bits)
 {
     unsigned whole = bits / 8;
 
@@ -119,10 +119,10 @@ bool sw_prefix_is_subnet(struct sw_prefix p)
 
 bool sw_prefix_has(struct sw_prefix p, struct sw_ip ip)
 {
-    return share(&p.ip, &ip, p.bits);
+    return same_leading_bits(&p.ip, &ip, p.bits);
 }
 
 bool sw_prefix_overlap(struct sw_prefix a, struct sw_prefix b)
 {
-    return share(&a.ip, &b.ip, SW_MIN(a.bits, b.bits));
+    return same_leading_bits(&a.ip, &b.ip, SW_MIN(a.bits, b.bits));
 }

@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
- * level.h - feature levels: what a build knows that earlier ones would misread.
+ * level.h - feature levels, which keep a cluster of mixed versions safe during an upgrade.
  *
- * A field that an earlier build may carry along unread needs no level. */
+ * A new level is needed when a build stores or sends something that earlier builds would misread. A
+ * field that an earlier build can safely pass on without reading it needs no new level. */
 #ifndef SWARM_COMMON_BASE_LEVEL_H
 #define SWARM_COMMON_BASE_LEVEL_H
 
 enum sw_level {
-    SW_LEVEL_FIRST = 0,    /* builds that name no level */
-    SW_LEVEL_ROTATION = 1, /* autolock; new keys, roots, versions of secrets and configs */
-    SW_LEVEL_NAMES = 2,    /* names of images in the store; nodes as patches in the log */
+    SW_LEVEL_FIRST = 0, /* builds that do not report a level */
+    /* autolock; rotation of keys and the root CA; versioned secrets and configs */
+    SW_LEVEL_ROTATION = 1,
+    SW_LEVEL_NAMES = 2, /* image names in the store; node updates as patches in the Raft log */
     SW_LEVEL_OWN = SW_LEVEL_NAMES,
 };
 

@@ -7,7 +7,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-/* Then the loader has written into pages that are read-only now: the file can't bring them back. */
+/* With text relocations the loader has modified pages that are now read-only. They cannot be
+ * restored from the file, so they must not be dropped. */
 static bool has_text_relocations(const struct dl_phdr_info *lib)
 {
     for (const ElfW(Phdr) *p = lib->dlpi_phdr; p < lib->dlpi_phdr + lib->dlpi_phnum; p++) {
@@ -27,10 +28,11 @@ static int release(struct dl_phdr_info *lib, size_t size, void *arg)
 
     (void)size;
     (void)arg;
-    if (lib->dlpi_name[0] != '/' || has_text_relocations(lib)) /* no path: the program, the vDSO */
+    /* The main program and the vDSO have no path. */
+    if (lib->dlpi_name[0] != '/' || has_text_relocations(lib))
         return 0;
     for (const ElfW(Phdr) *p = lib->dlpi_phdr; p < lib->dlpi_phdr + lib->dlpi_phnum; p++) {
-        /* Whole pages only: one at its edge may be a writable segment's, too. */
+        /* Drop whole pages only: a page at either end may be shared with a writable segment. */
         const uintptr_t from = (lib->dlpi_addr + p->p_vaddr + page - 1) / page * page;
         const uintptr_t to = (lib->dlpi_addr + p->p_vaddr + p->p_filesz) / page * page;
 

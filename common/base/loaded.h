@@ -1,14 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
- * loaded.h - pages that only the start of a program has needed.
+ * loaded.h - release the library pages that were only needed at program startup.
  *
- * Before main() the loader reads symbols and relocations of every library and runs its constructors,
- * also of those that nobody will call: libmicrohttpd alone brings eight for TLS. These pages stay
- * mapped for the life of a daemon. Unmapped they are plain page cache, which the kernel takes first. */
+ * Before main(), the dynamic loader reads the symbols and relocations of every library and runs its
+ * constructors, even if the library is never called (libmicrohttpd alone pulls in eight TLS
+ * libraries). Those pages would stay resident for the life of the daemon. Once unmapped they are
+ * ordinary page cache, which the kernel reclaims first. */
 #ifndef SWARM_COMMON_BASE_LOADED_H
 #define SWARM_COMMON_BASE_LOADED_H
 
-/** sw_loaded_release() - unmap the libraries' read-only pages; those in use come back by themselves.
- * For daemons, once at the start. A debugger's breakpoints in libraries must be set after it.
+/** sw_loaded_release() - drop the read-only pages of all shared libraries. Pages that are still
+ * used are faulted in again. Daemons call this once at startup. It discards a debugger's
+ * breakpoints in libraries, so set those afterwards.
  * syscalls: madvise */
 void sw_loaded_release(void);
 

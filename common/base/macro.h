@@ -17,8 +17,8 @@
         (type *)((uintptr_t)sw_member_p_ - offsetof(type, member));                                \
     })
 
-/* Is this a build with the address or the thread sanitizer? Their runtimes make system calls that
- * no filter of ours foresees and take terabytes of addresses. */
+/* SW_SANITIZED is 1 in builds with AddressSanitizer or ThreadSanitizer. Their runtimes make system
+ * calls that our seccomp filters do not allow, and reserve terabytes of address space. */
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 #define SW_SANITIZED 1
 #elif defined(__has_feature)

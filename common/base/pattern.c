@@ -4,16 +4,17 @@
 #include <stddef.h>
 #include <string.h>
 
-/* The C library doubles what is before each "+", and goes all ways past each anchor. */
-#define PLUS_MAX   3 /* within each other */
+/* regcomp() duplicates the operand of each "+", and explores every path past each anchor. */
+#define PLUS_MAX   3 /* nesting depth of "+" */
 #define ANCHOR_MAX 8
 
 struct part {
-    unsigned plus; /* how many are within each other */
-    bool anchor;   /* it has "^", or another that stands for no character */
+    unsigned plus; /* nesting depth of "+" in this subexpression */
+    bool anchor;   /* contains "^" or another zero-width assertion */
 };
 
-/* Return: the last character of "[...]", which begins at @p; the end of the text: it has none. */
+/* Return: the closing "]" of the bracket expression at @p, or the end of the string if there is
+ * none. */
 static const char *bracket_end(const char *p)
 {
     p += p[1] == '^' ? 2 : 1;
@@ -40,8 +41,8 @@ static void add(struct part *to, const struct part *p)
 
 static bool is_costly(const char *expr)
 {
-    struct part open[SW_PATTERN_MAX + 1] = { 0 }; /* the groups around this place */
-    struct part last = { 0 };                     /* what a repetition here repeats */
+    struct part open[SW_PATTERN_MAX + 1] = { 0 }; /* the groups that are open at this position */
+    struct part last = { 0 }; /* the operand of a repetition operator at this position */
     size_t depth = 0;
     unsigned anchors = 0;
 

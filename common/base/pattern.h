@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * pattern.h - regular expressions that somebody else wrote and that run on the loop. Pure. */
+ * pattern.h - compile untrusted regular expressions that will run on the event loop. Pure. */
 #ifndef SWARM_COMMON_BASE_PATTERN_H
 #define SWARM_COMMON_BASE_PATTERN_H
 
@@ -9,14 +9,14 @@
 #define SW_PATTERN_MAX 256 /* bytes */
 
 /**
- * sw_pattern_compile() - an extended expression whose cost is bounded
- * @out: regfree(); filled on success only
+ * sw_pattern_compile() - compile a POSIX extended regular expression if its cost is bounded
+ * @out: filled on success only; release with regfree()
  *
- * Back references (which Go does not know either) take exponential time, counted repetitions
- * unbounded memory: neither is taken. Nor is what makes the C library take as much of either:
- * "+" again and again around each other, and many anchors or repeated ones.
+ * Back references (which Go does not support either) can take exponential time and counted
+ * repetitions unbounded memory, so both are rejected. So are the constructs that are similarly
+ * expensive in the C library: deeply nested "+", many anchors, and repeated anchors.
  *
- * Return: false when it is none, longer than SW_PATTERN_MAX or may be costly.
+ * Return: false if @expr is invalid, longer than SW_PATTERN_MAX or potentially expensive.
  */
 bool sw_pattern_compile(regex_t *out, const char *expr);
 

@@ -16,7 +16,7 @@ void sw_private_memory(void)
 {
     struct rlimit limit;
 
-    if (SW_SANITIZED) /* the search for leaks is a debugger */
+    if (SW_SANITIZED) /* LeakSanitizer needs ptrace. */
         return;
     (void)prctl(PR_SET_DUMPABLE, 0, 0, 0, 0);
     locked = getrlimit(RLIMIT_MEMLOCK, &limit) == 0 && limit.rlim_cur == RLIM_INFINITY &&

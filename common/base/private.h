@@ -1,20 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0
- * private.h - a process whose memory reaches neither a disk nor another process.
+ * private.h - keep a process's memory out of swap, core dumps and other processes.
  *
- * Keys and secrets pass through stacks, messages and SQLite's pages, so all memory is treated alike. */
+ * Keys and secrets pass through stacks, messages and SQLite pages, so all memory is protected
+ * alike. */
 #ifndef SWARM_COMMON_BASE_PRIVATE_H
 #define SWARM_COMMON_BASE_PRIVATE_H
 
 /**
- * sw_private_memory() - no core file, no debugger but root's, no swap; once, at the start
+ * sw_private_memory() - disable core dumps, ptrace by non-root users and swapping
  *
- * Pages are locked as they are first used, and only where RLIMIT_MEMLOCK is unlimited, as in our
- * systemd unit: under a limit allocations would begin to fail. Programs that it starts inherit
- * nothing of this. syscalls: prctl, prlimit64, mlockall
+ * Call it once at startup. Pages are locked when first touched, and only if RLIMIT_MEMLOCK is
+ * unlimited, as it is in our systemd unit; with a limit, allocations would start to fail. Programs
+ * that the process executes inherit none of this.
+ * syscalls: prctl, prlimit64, mlockall
  */
 void sw_private_memory(void);
 
-/** sw_private_unlocked() - call @release while no page is locked, as madvise(2) frees none that is.
+/** sw_private_unlocked() - call @release with all pages temporarily unlocked, because madvise(2)
+ * does not free locked pages.
  * syscalls: munlockall, mlockall */
 void sw_private_unlocked(void (*release)(void));
 

@@ -15,7 +15,7 @@ void sw_roff_text(struct sw_buf *out, const char *text)
         if (*p == '\\')
             sw_buf_puts(out, "\\e");
         else if (*p == '-')
-            sw_buf_puts(out, "\\-"); /* one to copy, no hyphen */
+            sw_buf_puts(out, "\\-"); /* an ASCII minus that can be copied, not a hyphen */
         else if (*p == '\'')
             sw_buf_puts(out, "\\(aq");
         else

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * strs.h - a growing list of strings.
+ * strs.h - a growable list of strings.
  *
- * Errors stick as in buf.h: after an allocation failed, every later append does nothing and
- * sw_strs_failed() says so. */
+ * Errors are sticky, as in buf.h: after a failed allocation, further appends do nothing and
+ * sw_strs_failed() returns true. */
 #ifndef SWARM_COMMON_BASE_STRS_H
 #define SWARM_COMMON_BASE_STRS_H
 
@@ -10,7 +10,7 @@
 #include <stddef.h>
 
 struct sw_strs { /* {0} is the empty list */
-    char **v;    /* each from sw_malloc(); NULL behind the last once there is one */
+    char **v;    /* each from sw_malloc(); NULL-terminated unless the list is empty */
     size_t n;
     size_t cap;
     bool failed;
@@ -20,11 +20,11 @@ struct sw_strs { /* {0} is the empty list */
 void sw_strs_add(struct sw_strs *l, const char *s);
 /** sw_strs_add_n() - append a copy of @n bytes of @s. */
 void sw_strs_add_n(struct sw_strs *l, const char *s, size_t n);
-/** sw_strs_take() - append @s: owned, also on failure. NULL is a failure. */
+/** sw_strs_take() - append @s, which is owned even on failure. NULL marks the list as failed. */
 void sw_strs_take(struct sw_strs *l, char *s);
-/** sw_strs_fini() - frees strings and list; {0} afterwards. SW_CLEANUP(sw_strs_fini) works. */
+/** sw_strs_fini() - free the strings and reset the list to {0}. Usable with SW_CLEANUP(). */
 void sw_strs_fini(struct sw_strs *l);
-/** sw_strs_failed() - an append found no memory. */
+/** sw_strs_failed() - true if an append ran out of memory. */
 bool sw_strs_failed(const struct sw_strs *l);
 
 #endif

@@ -8,7 +8,7 @@
 #include "common/base/macro.h"
 
 #define LABELS    ".Service.Labels"
-#define NAMED_MAX 200 /* characters of what is unknown */
+#define NAMED_MAX 200 /* longest placeholder that an error message quotes */
 
 /* index .Service.Labels "a.b": for keys that are no Go name. */
 static const char *indexed_label(const char *s, size_t n, const struct sw_template *t)
@@ -48,8 +48,9 @@ static const char *field(const char *s, size_t n, const struct sw_template *t)
     return indexed_label(s, n, t);
 }
 
-/* secret "name": the functions that only contents have. */
-static struct sw_template_data called(const char *s, size_t n, const struct sw_template *t)
+/* Evaluates a call such as: secret "name". Only the contents of secrets and configs may use
+ * these. */
+static struct sw_template_data call_function(const char *s, size_t n, const struct sw_template *t)
 {
     static const char *const functions[] = { "secret", "config", "env" };
 
@@ -70,11 +71,12 @@ static struct sw_template_data value_of(const char *s, size_t n, const struct sw
 {
     const char *value = field(s, n, t);
 
-    return value != NULL ? (struct sw_template_data){ value, strlen(value) } : called(s, n, t);
+    return value != NULL ? (struct sw_template_data){ value, strlen(value) }
+                         : call_function(s, n, t);
 }
 
 struct sink {
-    char *out; /* NULL: count */
+    char *out; /* NULL: only compute the length */
     size_t len;
 };
 

@@ -15,7 +15,7 @@
 #include "common/base/err.h"
 
 struct sw_template_data {
-    const void *p; /* NULL: there is none */
+    const void *p; /* NULL if there is no value */
     size_t len;
 };
 
@@ -26,7 +26,8 @@ struct sw_template { /* all borrowed */
     /** label() - the service's label @key (@n bytes). Return: NULL when it has none. */
     const char *(*label)(const void *arg, const char *key, size_t n);
     const void *arg;
-    /** call() - @function "secret", "config" or "env" of @name (@n bytes); NULL: not in here. */
+    /** call() - evaluate @function ("secret", "config" or "env") for @name (@n bytes). NULL where
+     * these functions are not available. */
     struct sw_template_data (*call)(const void *arg, const char *function, const char *name,
                                     size_t n);
     const void *call_arg;
@@ -38,11 +39,12 @@ int sw_template_expand(const char *text, const struct sw_template *t, char **out
                        struct sw_err *err);
 
 /**
- * sw_template_fill() - the same for any bytes, into memory of the caller's choice
- * @out:     room for *@out_len bytes, or NULL: they are only counted
- * @out_len: filled with the length
+ * sw_template_fill() - like sw_template_expand(), for arbitrary bytes and a caller's buffer
+ * @out:     has room for *@out_len bytes; NULL to compute the length only
+ * @out_len: set to the length of the result
  *
- * Return: 0; SW_E_INVALID naming what is unknown, without the text around it.
+ * Return: 0; SW_E_INVALID. The message names the unknown placeholder but does not quote the text
+ * around it.
  */
 int sw_template_fill(const void *text, size_t len, const struct sw_template *t, char *out,
                      size_t *out_len, struct sw_err *err);

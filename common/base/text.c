@@ -53,7 +53,7 @@ void sw_text_repair(char *s)
         }
         *to++ = '?';
         while ((*++s & 0xc0) == 0x80)
-            ; /* the rest of the same one */
+            ; /* skip the continuation bytes */
     }
     *to = '\0';
 }
@@ -123,15 +123,16 @@ static uint32_t unit_at(const uint8_t *p, bool big)
     return big ? (uint32_t)p[0] << 8 | p[1] : (uint32_t)p[1] << 8 | p[0];
 }
 
-/* UTF-16 to UTF-8: @n bytes behind the mark. */
-static int from_wide(const uint8_t *p, size_t n, bool big, struct sw_buf *out, struct sw_err *err)
+/* Converts the @n bytes of UTF-16 that follow the byte order mark to UTF-8. */
+static int utf16_to_utf8(const uint8_t *p, size_t n, bool big, struct sw_buf *out,
+                         struct sw_err *err)
 {
     unsigned line = 1;
 
     for (size_t i = 0; i < n; i += 2) {
         uint32_t c = i + 1 < n ? unit_at(p + i, big) : 0xdc00;
 
-        if (c >= 0xd800 && c < 0xdc00 && i + 3 < n) { /* the first half of a letter */
+        if (c >= 0xd800 && c < 0xdc00 && i + 3 < n) { /* high surrogate */
             uint32_t low = unit_at(p + i + 2, big);
 
             if (low >= 0xdc00 && low < 0xe000) {
@@ -140,15 +141,15 @@ static int from_wide(const uint8_t *p, size_t n, bool big, struct sw_buf *out, s
             }
         }
         if (c >= 0xd800 && c < 0xe000)
-            return sw_err_set(err, SW_E_INVALID, "line %u: half a letter of UTF-16", line);
+            return sw_err_set(err, SW_E_INVALID, "line %u: incomplete UTF-16 character", line);
         put_letter(out, c);
         line += c == '\n';
     }
     return 0;
 }
 
-/* One way to end a line. */
-static void end_lines(struct sw_buf *b)
+/* Converts CR LF to LF, and a lone CR too if the text has no LF. */
+static void normalize_newlines(struct sw_buf *b)
 {
     bool has_lf = b->len > 0 && memchr(b->data, '\n', b->len) != NULL;
     size_t to = 0;
@@ -165,7 +166,7 @@ static void end_lines(struct sw_buf *b)
     b->len = to;
 }
 
-static int no_zero(const struct sw_buf *b, struct sw_err *err)
+static int reject_nul(const struct sw_buf *b, struct sw_err *err)
 {
     const uint8_t *zero = b->len > 0 ? memchr(b->data, '\0', b->len) : NULL;
     unsigned line = 1;
@@ -174,8 +175,8 @@ static int no_zero(const struct sw_buf *b, struct sw_err *err)
         return 0;
     for (const uint8_t *p = b->data; p < zero; p++)
         line += *p == '\n';
-    return sw_err_set(err, SW_E_INVALID, "line %u: a zero byte: is a part of the file UTF-16?",
-                      line);
+    return sw_err_set(err, SW_E_INVALID,
+                      "line %u: unexpected zero byte (is part of the file UTF-16?)", line);
 }
 
 int sw_text_clean(struct sw_buf *text, struct sw_err *err)
@@ -187,12 +188,12 @@ int sw_text_clean(struct sw_buf *text, struct sw_err *err)
     bool big = n >= 2 && (memcmp(p, "\xfe\xff", 2) == 0 || (p[0] == 0 && p[1] != 0));
 
     if (n >= 4 && (memcmp(p, "\xff\xfe\0\0", 4) == 0 || memcmp(p, "\0\0\xfe\xff", 4) == 0))
-        return sw_err_set(err, SW_E_INVALID, "line 1: UTF-32 is not read: save it as UTF-8");
+        return sw_err_set(err, SW_E_INVALID, "line 1: UTF-32 is not supported: save it as UTF-8");
     if (little || big) {
         size_t mark = p[0] >= 0xfe && p[1] >= 0xfe ? 2 : 0;
         struct sw_buf old = *text;
 
-        if (from_wide(p + mark, n - mark, big, &wide, err) < 0)
+        if (utf16_to_utf8(p + mark, n - mark, big, &wide, err) < 0)
             return err->code;
         if (sw_buf_failed(&wide))
             return sw_err_set(err, -ENOMEM, "out of memory");
@@ -201,9 +202,9 @@ int sw_text_clean(struct sw_buf *text, struct sw_err *err)
     } else if (n >= 3 && memcmp(p, "\xef\xbb\xbf", 3) == 0) {
         sw_buf_consume(text, 3);
     }
-    sw_buf_add(text, "", 0); /* an empty text is one, too */
+    sw_buf_add(text, "", 0); /* allocates the terminating NUL for an empty text */
     if (sw_buf_failed(text))
         return sw_err_set(err, -ENOMEM, "out of memory");
-    end_lines(text);
-    return no_zero(text, err);
+    normalize_newlines(text);
+    return reject_nul(text, err);
 }

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * text.h - text files as people save them.
+ * text.h - normalize the encoding and line endings of text files that users edit. Pure.
  *
- * Editors and shells put byte order marks before a text, write UTF-16 (PowerShell's ">", Notepad's
- * "Unicode") and end lines in CR LF. Every text file that a person may have saved goes through
- * sw_text_clean() before it is looked at; what must stay byte for byte (secrets, configs) does not.
- * Pure. */
+ * Editors and shells add byte order marks, write UTF-16 (PowerShell's ">", Notepad's "Unicode") and
+ * end lines with CR LF. Every text file that a user may have saved goes through sw_text_clean()
+ * before it is parsed. Data that must be preserved byte for byte (secrets, configs) does not. */
 #ifndef SWARM_COMMON_BASE_TEXT_H
 #define SWARM_COMMON_BASE_TEXT_H
 
@@ -14,31 +13,32 @@
 #include "common/base/err.h"
 
 /**
- * sw_text_clean() - a whole file as UTF-8 with lines that end in LF, in place
+ * sw_text_clean() - convert a whole file, in place, to UTF-8 with LF line endings
  *
- * Known by their mark: UTF-8, UTF-16 in both orders; UTF-16 also without one. Bytes that are
- * no UTF-8 pass: see sw_text_is_utf8(). A CR alone ends a line where the file has no LF. @text->data
- * is a string afterwards, also when nothing is left.
+ * UTF-8 and UTF-16 in either byte order are recognized by their byte order mark, UTF-16 also
+ * without one. Invalid UTF-8 is passed through; see sw_text_is_utf8(). A lone CR ends a line only
+ * if the file contains no LF. Afterwards @text->data is a NUL-terminated string, even if empty.
  *
- * Return: 0; SW_E_INVALID "line 3: ...", without the file's name: UTF-32, half a letter, a zero
- * byte; -ENOMEM.
+ * Return: 0; SW_E_INVALID for UTF-32, an unpaired surrogate or a NUL byte (the message starts with
+ * "line 3: " and does not name the file); -ENOMEM.
  */
 int sw_text_clean(struct sw_buf *text, struct sw_err *err);
 
-/** sw_text_letter() - length in bytes of the UTF-8 letter at @s (terminated), 0 when it is none. */
+/** sw_text_letter() - length in bytes of the UTF-8 character at the start of the string @s, or 0 if
+ * it is invalid. */
 size_t sw_text_letter(const char *s);
-/** sw_text_is_utf8() - all of @s. */
+/** sw_text_is_utf8() - true if all of @s is valid UTF-8. */
 bool sw_text_is_utf8(const char *s);
-/** sw_text_repair() - in place: what is no letter becomes a '?'. For what goes into JSON or protobuf, which
- * take no other bytes, when it may have been cut to a length or comes from elsewhere. */
+/** sw_text_repair() - replace each invalid UTF-8 sequence with '?', in place. JSON and protobuf
+ * accept only valid UTF-8, so use this on text that was truncated or comes from outside. */
 void sw_text_repair(char *s);
 
-/** sw_text_blank() - length in bytes of a blank at @s, 0 when it is none: space, tab, and what
- * looks like one or like nothing in text copied from a page (no-break and zero-width spaces). */
+/** sw_text_blank() - length in bytes of the blank at @s, or 0 if there is none. Blanks are space,
+ * tab, and the no-break and zero-width spaces found in text copied from web pages. */
 size_t sw_text_blank(const char *s);
-/** sw_text_trim() - cuts blanks off both ends, in place. Return: where the text begins. */
+/** sw_text_trim() - strip blanks from both ends, in place. Return: the start of the text. */
 char *sw_text_trim(char *s);
-/** sw_text_hides() - has @s a blank that nobody can tell from a space? */
+/** sw_text_hides() - true if @s contains a no-break or zero-width space. */
 bool sw_text_hides(const char *s);
 
 #define SW_TEXT_NOT_UTF8 "not UTF-8 (an older code page?): save the file as UTF-8"

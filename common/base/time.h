@@ -19,7 +19,8 @@ int64_t sw_mono_ns(void); /* CLOCK_MONOTONIC, nanoseconds */
 /** sw_rfc3339() - "2026-11-24T17:04:44.123456789Z", trailing zeros of the fraction dropped.
  * @ns == 0 is "never": "0001-01-01T00:00:00Z", as the Engine API has it. */
 void sw_rfc3339(int64_t ns, char out[SW_RFC3339_MAX]);
-/** sw_rfc3339_fixed() - the same, always with nine digits: for lines of logs, which people sort. */
+/** sw_rfc3339_fixed() - like sw_rfc3339(), but always with nine fractional digits, so that log
+ * lines sort correctly. */
 void sw_rfc3339_fixed(int64_t ns, char out[SW_RFC3339_MAX]);
 /** sw_rfc3339_parse() - any zone offset. Return: false when @s is no RFC 3339 time. */
 bool sw_rfc3339_parse(const char *s, int64_t *ns);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * version.h - which build this is. The text is made from the commit at each build (.cmake/version),
- * in an object of its own: nothing else is compiled again when it changes. */
+ * version.h - the version string of this build. It is derived from the commit at each build
+ * (.cmake/version) and has its own object file, so that nothing else is recompiled when it
+ * changes. */
 #ifndef SWARM_COMMON_BASE_VERSION_H
 #define SWARM_COMMON_BASE_VERSION_H
 

@@ -69,21 +69,24 @@ struct sw_conf {
     size_t n_rows;
     bool stop_at_first;     /* options end at the first word that is none (for subcommands) */
     const char *env_prefix; /* "SWARMD_": SWARMD_LOG_LEVEL sets --log-level; NULL: no environment */
-    size_t said_at; /* offset of a uint64_t for sw_conf_said(), with at most 64 rows; 0: none */
+    /* Offset of a uint64_t in the program's struct that records which options were set (see
+     * sw_conf_said(); at most 64 rows), or 0 if there is none. */
+    size_t said_at;
 };
 
 /* Where values come from besides the command line; all borrowed. */
 struct sw_conf_sources {
-    char *file_text;       /* clean (sw_text_clean); cut up in place, so good for one call. NULL: no
-                              file */
+    /* Normalized by sw_text_clean(), or NULL if there is no file. It is modified in place, so it
+     * can be used for one call only. */
+    char *file_text;
     const char *file_name; /* for errors */
     char *const *env;      /* as environ(7), NULL: none */
 };
 
 #define SW_CONF_HELP     1
 #define SW_CONF_VERSION  2
-#define SW_CONF_MAN      3 /* --help=man: the manual page (man.h) */
-#define SW_CONF_MAN_FILE 4 /* --help=conf: that of the file */
+#define SW_CONF_MAN      3 /* --help=man: print the program's manual page (man.h) */
+#define SW_CONF_MAN_FILE 4 /* --help=conf: print the configuration file's manual page */
 
 /**
  * sw_conf_parse() - defaults, then the command line
@@ -99,11 +102,11 @@ int sw_conf_parse(const struct sw_conf *conf, int argc, char **argv, void *out, 
 /**
  * sw_conf_load() - defaults, file, environment, then the command line
  *
- * A file has lines "name = value" with the names of the options; "#" at the line's begin or behind
- * a blank begins a comment, a value may stand in quotes of either kind. Letter case counts in free
- * text alone. Lists add up over all sources. Otherwise like sw_conf_parse(); errors
- * name the line or the variable: "/etc/swarm/swarmd.conf:3: port: 70000 is not between 1 and
- * 65535", "SWARMD_PORT: ...".
+ * The file has lines of the form "name = value", with the names of the options. A "#" at the start
+ * of a line or after a blank starts a comment. A value may be in single or double quotes. Case
+ * matters only in free text. Lists accumulate over all sources. Otherwise like sw_conf_parse();
+ * errors name the line or the variable: "/etc/swarm/swarmd.conf:3: port: 70000 is not between 1
+ * and 65535", "SWARMD_PORT: ...".
  */
 int sw_conf_load(const struct sw_conf *conf, const struct sw_conf_sources *from, int argc,
                  char **argv, void *out, int *rest, struct sw_err *err);
@@ -118,7 +121,8 @@ const struct sw_opt *sw_conf_find(const struct sw_conf *conf, const char *name);
  */
 int sw_conf_set(const struct sw_opt *row, const char *value, const char *from, void *out,
                 struct sw_err *err);
-/** sw_conf_said() - did a source name @row when @out was filled, be it with its default? */
+/** sw_conf_said() - true if a source set @row explicitly when @out was filled, even if it gave the
+ * default value. */
 bool sw_conf_said(const struct sw_conf *conf, const struct sw_opt *row, const void *out);
 /** sw_conf_help() - the text of --help, appended; a failure sticks to @out. */
 void sw_conf_help(const struct sw_conf *conf, struct sw_buf *out);

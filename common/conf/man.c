@@ -65,12 +65,12 @@ void sw_conf_man(const struct sw_conf *conf, const char *version, struct sw_buf 
     }
     if (conf->env_prefix != NULL)
         sw_buf_printf(out,
-                      ".SH ENVIRONMENT\nEach option can also be set by a variable:\n"
+                      ".SH ENVIRONMENT\nEach option can also be set by an environment variable:\n"
                       ".B %sLOG_LEVEL\nfor\n.BR \\-\\-log\\-level .\n"
-                      "The command line goes before the environment, that before the file.\n",
+                      "The command line overrides the environment, which overrides the file.\n",
                       conf->env_prefix);
     if (path != NULL)
-        sw_buf_printf(out, ".SH FILES\n.TP\n.I %s\nOptions, one a line: name = value.\n", path);
+        sw_buf_printf(out, ".SH FILES\n.TP\n.I %s\nOptions, one per line: name = value.\n", path);
     put_see_also(out);
 }
 
@@ -85,9 +85,9 @@ void sw_conf_man_file(const struct sw_conf *conf, const char *version, struct sw
     sw_roff_head(out, base_name(path), "5", sw_buf_str(&brief), version);
     sw_buf_printf(out,
                   ".SH SYNOPSIS\n.I %s\n.SH DESCRIPTION\nLines of the form\n.PP\n.RS\n"
-                  "name = value\n.RE\n.PP\nA value may stand in quotes. What follows a # at the "
-                  "begin of a line or behind a blank is a comment. The environment and the command "
-                  "line go before this file. Changes count when\n.B %s\nis started again.\n"
+                  "name = value\n.RE\n.PP\nA value may be quoted. A # at the start of a line or "
+                  "after a blank starts a comment. The environment and the command line override "
+                  "this file. Changes take effect when\n.B %s\nis restarted.\n"
                   ".SH OPTIONS\n",
                   path, conf->program);
     for (size_t i = 0; i < conf->n_rows; i++) {

@@ -9,23 +9,24 @@
 #define BLANKS    " \t"
 #define NAME_ROOM 80 /* of an option or variable; ours are far shorter */
 
-/* Nothing, or a comment, which begins with '#' behind a blank. */
-static bool is_rest(const char *s)
+/* Return: true if @s holds only blanks, optionally followed by a comment. */
+static bool is_end_of_line(const char *s)
 {
     size_t n = strspn(s, BLANKS);
 
     return s[n] == '\0' || (n > 0 && s[n] == '#');
 }
 
-/* What stands behind "=": 'text', "text" or text, each with or without a comment, cut in place.
- * Return: NULL when a quote is never closed. */
+/* Extracts, in place, the value after "=": 'text', "text" or text, optionally followed by a
+ * comment.
+ * Return: NULL if a quote is not closed. */
 static char *value_of(char *s)
 {
     char quote = s[0];
 
     if (quote == '"' || quote == '\'') {
         for (char *end = strchr(s + 1, quote); end != NULL; end = strchr(end + 1, quote)) {
-            if (is_rest(end + 1)) {
+            if (is_end_of_line(end + 1)) {
                 *end = '\0';
                 return s + 1;
             }
@@ -41,7 +42,7 @@ static char *value_of(char *s)
     return sw_text_trim(s);
 }
 
-/* "log-level", also as variables have it: "LOG_LEVEL". */
+/* Finds an option by its name ("log-level") or in the spelling of variables ("LOG_LEVEL"). */
 static const struct sw_opt *find(const struct sw_conf *conf, const char *name)
 {
     char plain[NAME_ROOM];

@@ -6,9 +6,9 @@
 #include "common/base/err.h"
 #include "common/conf/conf.h"
 
-/** conf_put_extra() - what a row's help doesn't say: choices, unit, default. */
+/** conf_put_extra() - append the choices, unit and default of @row, which follow its help text. */
 void conf_put_extra(struct sw_buf *text, const struct sw_opt *row);
-/** conf_say() - sw_conf_set(), noted for sw_conf_said(). */
+/** conf_say() - like sw_conf_set(), and record for sw_conf_said() that the option was set. */
 int conf_say(const struct sw_conf *conf, const struct sw_opt *row, const char *value,
              const char *from, void *out, struct sw_err *err);
 /** conf_apply_file() - @text is cut up in place and borrowed by strings in @out.

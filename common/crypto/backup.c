@@ -18,7 +18,7 @@ void sw_backup_fini(struct sw_backup *b)
     sw_secret_buf_fini(&b->state);
 }
 
-/* Of no cluster: whoever opens a backup does not know yet whose it is. */
+/* The key ring has no cluster id, because the cluster is not known until the backup is open. */
 static struct sw_seal_ring *ring_of(const uint8_t key[SW_UNLOCK_KEY_BYTES])
 {
     struct sw_seal_ring *ring = sw_secret_alloc(sizeof(*ring));
@@ -48,7 +48,7 @@ int sw_backup_seal(const struct sw_backup *b, const uint8_t key[SW_UNLOCK_KEY_BY
     sw_sha256(file->data, file->len, digest);
     sw_buf_add(file, digest, sizeof(digest));
     if (file->len > SW_BACKUP_MAX_BYTES)
-        return sw_err_set(err, -EFBIG, "the backup would be larger than 1 GiB, which is the limit");
+        return sw_err_set(err, -EFBIG, "the backup would exceed the limit of 1 GiB");
     return sw_buf_failed(file) ? sw_err_set(err, -ENOMEM, "seal the backup") : 0;
 }
 
@@ -58,7 +58,7 @@ int sw_backup_check(const void *file, size_t len, struct sw_err *err)
     uint8_t digest[SW_SHA256_BYTES];
 
     if (len < MAGIC_BYTES || memcmp(file, KIND, strlen(KIND)) != 0)
-        return sw_err_set(err, SW_E_INVALID, "this is no file that \"swarm backup\" wrote");
+        return sw_err_set(err, SW_E_INVALID, "this file was not written by \"swarm backup\"");
     if (len >= MAGIC_BYTES + sizeof(digest))
         sw_sha256(file, len - sizeof(digest), digest);
     if (len < MAGIC_BYTES + sizeof(digest) ||
@@ -67,17 +67,17 @@ int sw_backup_check(const void *file, size_t len, struct sw_err *err)
                           "the backup is damaged: it was cut short, altered, or copied as text");
     if (memcmp(file, MAGIC, MAGIC_BYTES) != 0)
         return sw_err_set(err, SW_E_INVALID,
-                          "the backup is of a later version of swarm: upgrade this one");
+                          "the backup was made by a later version of swarm: upgrade this node");
     return 0;
 }
 
-/* All is in b->state. */
+/* Moves the head out of b->state, which holds the whole plaintext at this point. */
 static int split(struct sw_backup *b, struct sw_err *err)
 {
     struct sw_buf *all = &b->state;
 
     if (all->len < 4 || seal_get_u32(all->data) > all->len - 4)
-        return sw_err_set(err, SW_E_INVALID, "the backup is damaged: it has no head");
+        return sw_err_set(err, SW_E_INVALID, "the backup is damaged: its header is missing");
     sw_buf_add(&b->head, all->data + 4, seal_get_u32(all->data));
     if (sw_buf_failed(&b->head))
         return sw_err_set(err, -ENOMEM, "open the backup");
@@ -105,7 +105,7 @@ int sw_backup_open(const void *file, size_t len, const uint8_t key[SW_UNLOCK_KEY
     if (r < 0 && r != -ENOMEM)
         return sw_err_set(
             err, SW_E_UNAUTHORIZED,
-            "this key does not open the backup: it takes the one that \"swarm backup\" "
-            "printed or was given, or else the unlock key of that time");
+            "this key does not open the backup: use the key that \"swarm backup\" printed or was "
+            "given, or else the unlock key that was valid when the backup was made");
     return r < 0 ? r : split(out, err);
 }

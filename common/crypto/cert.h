@@ -61,7 +61,7 @@ struct sw_cert {
 /** sw_root_key_make() - a new root for @cluster_id. Return: 0, -ENOMEM. */
 int sw_root_key_make(struct sw_root_key *out, const struct sw_id *cluster_id, int64_t now_ns,
                      struct sw_err *err);
-/** sw_root_key_from_seed() - the same from random bytes of the caller's. */
+/** sw_root_key_from_seed() - like sw_root_key_make(), with a random seed from the caller. */
 int sw_root_key_from_seed(struct sw_root_key *out, const uint8_t seed[SW_KEY_BYTES],
                           const struct sw_id *cluster_id, int64_t now_ns, struct sw_err *err);
 /** sw_root_key_load() - from what the store keeps: record and the 64-byte secret.
@@ -119,12 +119,12 @@ int sw_cert_decode(struct sw_cert *out, const void *bytes, size_t len, struct sw
 int sw_cert_verify(const struct sw_cert *cert, const struct sw_root *roots, size_t n,
                    int64_t now_ns, struct sw_err *err);
 
-/** sw_cert_verify_issuer() - the same without the last two: was it good at any time? */
+/** sw_cert_verify_issuer() - like sw_cert_verify(), but ignore the validity period. */
 int sw_cert_verify_issuer(const struct sw_cert *cert, const struct sw_root *roots, size_t n,
                           struct sw_err *err);
-/** sw_cert_check_time() - the last two alone. */
+/** sw_cert_check_time() - check only the validity period, with the errors of sw_cert_verify(). */
 int sw_cert_check_time(const struct sw_cert *cert, int64_t now_ns, struct sw_err *err);
-/** sw_cert_is_current() - neither expired nor not valid yet. */
+/** sw_cert_is_current() - true if @now_ns is within the validity period. */
 bool sw_cert_is_current(const struct sw_cert *cert, int64_t now_ns);
 
 /** sw_cert_renew_at() - when to ask for the next one: at @random in [0,1) of the stretch between

@@ -52,8 +52,9 @@ int sw_identity_renew(struct sw_identity **out, const struct sw_identity *old,
                       const struct sw_cert *cert, const struct sw_root *roots, size_t n,
                       struct sw_err *err);
 
-/** sw_identity_certify() - sw_identity_renew() with all that @trust has, one of whose roots must
- * have issued @cert. Return: as that, and as sw_cert_verify_issuer(). */
+/** sw_identity_certify() - like sw_identity_renew(), with the roots and the succession chain of
+ * @trust. One of those roots must have issued @cert.
+ * Return: 0; the errors of sw_identity_renew() and sw_cert_verify_issuer(). */
 int sw_identity_certify(struct sw_identity **out, const struct sw_identity *keys,
                         const struct sw_cert *cert, const struct sw_trust *trust,
                         struct sw_err *err);

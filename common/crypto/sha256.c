@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * sha256.c - digests of images, which are large: nettle uses the processor's instructions for it, where
- * libsodium takes six times as long. */
+ * sha256.c - SHA-256 through nettle. Image layers are large, and nettle uses the processor's SHA
+ * instructions; libsodium takes six times as long. */
 #include <assert.h>
 
 #include <nettle/sha2.h>
@@ -8,7 +8,7 @@
 #include "common/crypto/secret.h"
 
 static_assert(sizeof(struct sha256_ctx) <= sizeof(struct sw_sha256), "state must fit");
-static_assert(SHA256_DIGEST_SIZE == SW_SHA256_BYTES, "and the digest");
+static_assert(SHA256_DIGEST_SIZE == SW_SHA256_BYTES, "digest sizes must match");
 
 static struct sha256_ctx *ctx(struct sw_sha256 *s)
 {

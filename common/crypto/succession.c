@@ -14,7 +14,8 @@ struct links {
     size_t n;
     struct link {
         struct sw_root root;
-        uint8_t signature[SW_SIGNATURE_BYTES]; /* by the one before; not read of the first */
+        /* made by the previous root; unused in the first link */
+        uint8_t signature[SW_SIGNATURE_BYTES];
     } at[SW_SUCCESSION_ROOTS];
 };
 
@@ -95,21 +96,21 @@ int sw_succession_extend(struct sw_succession *s, const struct sw_root_key *last
     return encode(s, &l, err);
 }
 
-static bool is(const struct sw_root *root, const uint8_t *digest)
+static bool has_digest(const struct sw_root *root, const uint8_t *digest)
 {
     return memcmp(root->digest, digest, SW_SHA256_BYTES) == 0;
 }
 
-static const struct sw_root *among(const struct sw_root *roots, size_t n, const uint8_t *digest)
+static const struct sw_root *find_root(const struct sw_root *roots, size_t n, const uint8_t *digest)
 {
     for (size_t i = 0; i < n; i++) {
-        if (is(&roots[i], digest))
+        if (has_digest(&roots[i], digest))
             return &roots[i];
     }
     return NULL;
 }
 
-static bool follows(const struct link *l, const struct sw_root *before)
+static bool is_signed_by(const struct link *l, const struct sw_root *before)
 {
     return sw_id_equal(&l->root.cluster_id, &before->cluster_id) &&
            sw_sign_verify(before->public_key, NEXT_ROOT_DOMAIN, l->root.record, l->root.record_len,
@@ -119,7 +120,7 @@ static bool follows(const struct link *l, const struct sw_root *before)
 bool sw_succession_reach(ProtobufCBinaryData chain, const struct sw_root *trusted, size_t n,
                          const uint8_t digest[SW_SHA256_BYTES], struct sw_root *out)
 {
-    const struct sw_root *good = among(trusted, n, digest);
+    const struct sw_root *good = find_root(trusted, n, digest);
     struct links l;
 
     if (good != NULL) {
@@ -129,10 +130,10 @@ bool sw_succession_reach(ProtobufCBinaryData chain, const struct sw_root *truste
     if (!decode(&l, chain))
         return false;
     for (size_t i = 0; i < l.n; i++) {
-        if (good != NULL && !follows(&l.at[i], good))
+        if (good != NULL && !is_signed_by(&l.at[i], good))
             return false;
-        good = good != NULL ? &l.at[i].root : among(trusted, n, l.at[i].root.digest);
-        if (good != NULL && is(good, digest)) {
+        good = good != NULL ? &l.at[i].root : find_root(trusted, n, l.at[i].root.digest);
+        if (good != NULL && has_digest(good, digest)) {
             *out = *good;
             return true;
         }
@@ -147,8 +148,8 @@ bool sw_succession_retired(ProtobufCBinaryData chain, const uint8_t current[SW_S
 
     if (memcmp(current, digest, SW_SHA256_BYTES) == 0 || !decode(&l, chain))
         return false;
-    for (size_t i = 0; i < l.n && !is(&l.at[i].root, current); i++) {
-        if (is(&l.at[i].root, digest)) {
+    for (size_t i = 0; i < l.n && !has_digest(&l.at[i].root, current); i++) {
+        if (has_digest(&l.at[i].root, digest)) {
             *out = l.at[i].root;
             return true;
         }
@@ -172,7 +173,8 @@ int sw_trust_follow(struct sw_trust *out, const struct sw_root *trusted, size_t 
             t.n_roots++;
     }
     if (t.n_roots == 0)
-        return sw_err_set(err, SW_E_CRYPTO, "the manager names no root that this node can trust");
+        return sw_err_set(err, SW_E_CRYPTO,
+                          "the manager offered no root CA that this node can trust");
     *out = t;
     return 0;
 }

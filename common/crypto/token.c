@@ -120,13 +120,13 @@ int sw_token_find(struct sw_buf *text, const char **out, struct sw_err *err)
         if (token == NULL)
             continue;
         if (found != NULL || strstr(token + 1, "SWMTKN-") != NULL)
-            return sw_err_set(err, SW_E_INVALID, "line %u: a second join token", number);
+            return sw_err_set(err, SW_E_INVALID, "line %u: found a second join token", number);
         token[strspn(token, "-0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ")] =
             '\0';
         found = token;
     }
     if (found == NULL)
-        return sw_err_set(err, SW_E_INVALID, "no join token found: one begins with SWMTKN-");
+        return sw_err_set(err, SW_E_INVALID, "no join token found: a token begins with SWMTKN-");
     *out = found;
     return 0;
 }

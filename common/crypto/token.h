@@ -18,7 +18,7 @@
 #define SW_UNLOCK_KEY_BYTES   32
 #define SW_UNLOCK_KEY_CHARS   52
 
-/* What a locked manager answers, in Docker's words. */
+/* The error that a locked manager returns. The text is Docker's. */
 #define SW_LOCKED_TEXT                                                                             \
     "Swarm is encrypted and needs to be unlocked before it can be used. Please use \"docker "      \
     "swarm unlock\" to unlock it."
@@ -39,12 +39,14 @@ void sw_token_format(const struct sw_token *token, char out[SW_TOKEN_CHARS + 1])
  */
 int sw_token_parse(const char *text, struct sw_token *out, struct sw_err *err);
 /**
- * sw_token_find() - the one token in a file, whatever stands around it: quotes, TOKEN=, the output
- * of join-token. Lines that begin with # don't count
- * @text: as it was read; cut up
- * @out:  borrowed from @text, not yet checked by sw_token_parse()
+ * sw_token_find() - find the single join token in a file
+ * @text: the file as read; modified in place
+ * @out:  borrowed from @text; not yet checked by sw_token_parse()
  *
- * Return: 0; SW_E_INVALID, with the line if there is one to name; -ENOMEM.
+ * The token may be surrounded by quotes, "TOKEN=" or the output of join-token. Lines that start
+ * with # are ignored.
+ *
+ * Return: 0; SW_E_INVALID, with the line number where there is one; -ENOMEM.
  */
 int sw_token_find(struct sw_buf *text, const char **out, struct sw_err *err);
 /** sw_token_is_for() - does the token name this root? */

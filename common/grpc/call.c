@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * call.c - a call as its user sees it: what is told, in which order, and when it ends. */
+ * call.c - the life cycle of a gRPC call: which events its user receives, in which order, and when
+ * it ends. */
 #include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -54,12 +55,12 @@ void call_over(struct grpc_call *c, int status, const char *text)
     c->ended = true;
     c->status = status;
     sw_free(c->text);
-    c->text = sw_strdup(text); /* without memory there is only the status */
+    c->text = sw_strdup(text); /* if this fails, the user gets only the status */
     if (c->user)
         call_ready(c);
 }
 
-/* ---- what comes in --------------------------------------------------------------------------- */
+/* ---- input ----------------------------------------------------------------------------------- */
 
 static void drop_input(struct grpc_call *c, size_t len)
 {
@@ -67,8 +68,9 @@ static void drop_input(struct grpc_call *c, size_t len)
     c->in_pos += len;
 }
 
-/* Seldom, as a user may pause behind each of many messages that have come in. */
-static void pack_input(struct grpc_call *c)
+/* Compacts the input buffer only when half of it is consumed. A user may pause after each of many
+ * buffered messages, and moving the rest each time would take quadratic time. */
+static void compact_input(struct grpc_call *c)
 {
     if (c->in_pos == 0 || c->in_pos < c->in.len / 2)
         return;
@@ -78,12 +80,13 @@ static void pack_input(struct grpc_call *c)
         sw_buf_fini(&c->in);
 }
 
-/* The peer broke a rule: both sides hear it. */
+/* Ends the call because the peer violated the protocol or a limit. Both the peer and the user are
+ * notified. */
 static void refuse(struct grpc_call *c, int status, const char *text)
 {
     bool busy = c->busy;
 
-    c->busy = true; /* the connection may break here */
+    c->busy = true; /* keep @c alive: sending may break the connection */
     if (c->g->server)
         send_status(c, status, text, NULL, 0);
     else
@@ -91,7 +94,7 @@ static void refuse(struct grpc_call *c, int status, const char *text)
     c->busy = busy;
     c->fresh = false;
     c->lost = true;
-    c->ended = false; /* whatever the peer has said */
+    c->ended = false; /* override any status that the peer has sent */
     call_over(c, status, text);
 }
 
@@ -107,7 +110,7 @@ void call_data(struct grpc_call *c, const uint8_t *p, size_t len)
     }
     c->g->held += len;
     if (c->g->held > GRPC_HELD_MAX)
-        refuse(c, GRPC_RESOURCE_EXHAUSTED, "too many messages wait");
+        refuse(c, GRPC_RESOURCE_EXHAUSTED, "too many messages are queued");
     call_ready(c);
 }
 
@@ -116,25 +119,25 @@ void call_answered(struct grpc_call *c)
     const char *status = meta_get(&c->meta, "grpc-status", 0, NULL);
     const char *text = meta_get(&c->meta, "grpc-message", 0, NULL);
     const char *http = meta_get(&c->meta, ":status", 0, NULL);
-    SW_CLEANUP(sw_free_ptr) char *plain = meta_unescape(text != NULL ? text : "");
+    SW_CLEANUP(sw_free_ptr) char *unescaped = meta_unescape(text != NULL ? text : "");
     char *end = NULL;
     long n = status != NULL ? strtol(status, &end, 10) : -1;
 
     if (n >= 0 && n < 100 && end != status && *end == '\0')
-        call_over(c, (int)n, plain != NULL ? plain : "");
+        call_over(c, (int)n, unescaped != NULL ? unescaped : "");
     else if (http != NULL && strcmp(http, "200") != 0)
         call_over(c, strcmp(http, "404") == 0 ? GRPC_UNIMPLEMENTED : GRPC_UNKNOWN,
-                  "refused with a status of HTTP");
+                  "the call was refused with an HTTP error status");
     else
-        call_over(c, GRPC_UNKNOWN, "answered without a status");
+        call_over(c, GRPC_UNKNOWN, "the response has no gRPC status");
     if (!c->out_sent)
         send_reset(c, NGHTTP2_CANCEL);
 }
 
-/* ---- what the user hears --------------------------------------------------------------------- */
+/* ---- events for the user --------------------------------------------------------------------- */
 
-/* A new call of the client. */
-static void greet(struct grpc_call *c)
+/* Server: validates the headers of a new call and passes it to ops->call(). */
+static void accept_call(struct grpc_call *c)
 {
     const char *method = meta_get(&c->meta, ":method", 0, NULL);
     const char *type = meta_get(&c->meta, "content-type", 0, NULL);
@@ -143,14 +146,15 @@ static void greet(struct grpc_call *c)
     c->user = true;
     if (method == NULL || strcmp(method, "POST") != 0 || type == NULL ||
         strncmp(type, "application/grpc", 16) != 0 || *grpc_path(c) != '/')
-        grpc_end(c, GRPC_INTERNAL, "this is no call of gRPC", NULL, 0);
+        grpc_end(c, GRPC_INTERNAL, "not a gRPC request", NULL, 0);
     else
         c->g->ops->call(c->g->arg, c);
     if (c->user && c->events == NULL)
         grpc_end(c, GRPC_UNIMPLEMENTED, "unknown method", NULL, 0);
 }
 
-/* Return: bytes of the next message with its frame; 0: it isn't there, or was refused. */
+/* Return: the size of the next message including its prefix; 0 if it is incomplete or was
+ * refused. */
 static size_t next_message(struct grpc_call *c)
 {
     size_t left = c->in.len - c->in_pos;
@@ -170,7 +174,7 @@ static size_t next_message(struct grpc_call *c)
     return 0;
 }
 
-static void tell_messages(struct grpc_call *c)
+static void deliver_messages(struct grpc_call *c)
 {
     while (c->user && !c->paused && !c->lost) {
         size_t len = next_message(c);
@@ -184,19 +188,19 @@ static void tell_messages(struct grpc_call *c)
     }
 }
 
-/* All messages were told. */
-static void tell_half(struct grpc_call *c)
+/* Handles the end of the peer's stream, after all complete messages have been delivered. */
+static void deliver_half_close(struct grpc_call *c)
 {
     c->half_told = true;
     if (c->in.len > c->in_pos) {
         if (c->g->server || c->status == GRPC_OK)
-            refuse(c, GRPC_INTERNAL, "the last message is cut off");
+            refuse(c, GRPC_INTERNAL, "the last message is truncated");
     } else if (c->events->half != NULL && c->g->server) {
         c->events->half(c->arg);
     }
 }
 
-static void tell_end(struct grpc_call *c)
+static void deliver_end(struct grpc_call *c)
 {
     const struct grpc_events *events = c->events;
 
@@ -204,9 +208,9 @@ static void tell_end(struct grpc_call *c)
     events->end(c->arg, c->status, c->text != NULL ? c->text : "");
 }
 
-/* As many bytes as were told may be sent again; while the user takes all, those of the next message,
- * too, which may be larger than the window. */
-static void give_window(struct grpc_call *c)
+/* Reopens the stream's flow control window by the bytes that were delivered. Unless the call is
+ * paused, this includes the bytes of an incomplete message, which may be larger than the window. */
+static void update_window(struct grpc_call *c)
 {
     size_t kept = c->paused ? c->in.len - c->in_pos : 0;
 
@@ -222,28 +226,28 @@ void call_tell(struct grpc_call *c)
 
     c->busy = true;
     if (c->fresh)
-        greet(c);
-    tell_messages(c);
+        accept_call(c);
+    deliver_messages(c);
     if (c->user && !c->lost && !c->paused && c->half && !c->half_told)
-        tell_half(c);
+        deliver_half_close(c);
     if (c->user && !c->lost && c->high && c->out.len == 0) {
         c->high = false;
         if (c->events->drained != NULL)
             c->events->drained(c->arg);
     }
     if (c->user && c->ended && (c->lost || (!c->paused && c->half_told)))
-        tell_end(c);
+        deliver_end(c);
     if (!g->freed) {
         if (!c->user)
             drop_input(c, c->in.len - c->in_pos);
-        pack_input(c);
-        give_window(c);
+        compact_input(c);
+        update_window(c);
         c->busy = false;
         call_release(c);
     }
 }
 
-/* ---- what the user says ---------------------------------------------------------------------- */
+/* ---- functions that the user calls ----------------------------------------------------------- */
 
 void grpc_serve(struct grpc_call *c, const struct grpc_events *events, void *arg)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * conn.c - a connection: libnghttp2's session, and when users hear of what it found. See priv.h. */
+ * conn.c - a gRPC connection: the libnghttp2 session, and the delivery of its events. See
+ * priv.h. */
 #include <assert.h>
 #include <errno.h>
 #include <string.h>
@@ -9,10 +10,10 @@
 #include "common/grpc/priv.h"
 #include "common/log/log.h"
 
-#define BLOCK  65536 /* frames that go to write() together */
-#define ROUNDS 16    /* of telling and sending, before others of the loop have their turn */
+#define BLOCK  65536 /* frames are batched into writes of up to this many bytes */
+#define ROUNDS 16    /* rounds of delivering and sending before yielding to the event loop */
 
-/* ---- the connection's end -------------------------------------------------------------------- */
+/* ---- ending the connection ------------------------------------------------------------------- */
 
 void conn_ask(struct grpc *g)
 {
@@ -33,10 +34,11 @@ void conn_break(struct grpc *g, int code, const char *text)
         c->open = false;
         c->fresh = false;
         c->lost = true;
-        c->ended = c->ended && c->in.len == c->in_pos; /* else messages of a paused call are lost */
+        /* A call with undelivered messages loses them, so it must not report the peer's status. */
+        c->ended = c->ended && c->in.len == c->in_pos;
         call_over(c, g->server ? GRPC_CANCELLED : GRPC_UNAVAILABLE, text);
         if (c->user)
-            call_ready(c); /* also one that had ended, and was paused */
+            call_ready(c); /* including a paused call that had already ended */
         call_release(c);
     }
     conn_ask(g);
@@ -65,7 +67,7 @@ static void put_out(struct grpc *g, const uint8_t *p, size_t len)
     size_t waiting = g->broken ? 0 : g->ops->write(g->arg, p, len);
 
     if (waiting == SIZE_MAX)
-        conn_break(g, SW_E_UNAVAILABLE, "the peer takes nothing more");
+        conn_break(g, SW_E_UNAVAILABLE, "cannot write to the peer");
     else if (waiting > GRPC_WRITE_HIGH)
         g->congested = true;
 }
@@ -98,15 +100,16 @@ static void flush(struct grpc *g)
         put_out(g, block, len);
     if (!g->broken && nghttp2_session_want_read(g->http2) == 0 &&
         nghttp2_session_want_write(g->http2) == 0) {
-        const struct sw_err said = g->why; /* by on_error() */
+        const struct sw_err said = g->why; /* set by on_error() */
 
-        conn_break(g, SW_E_PROTOCOL, said.msg[0] != '\0' ? said.msg : "the peer has finished");
+        conn_break(g, SW_E_PROTOCOL,
+                   said.msg[0] != '\0' ? said.msg : "the peer closed the session");
     }
 }
 
-/* ---- telling --------------------------------------------------------------------------------- */
+/* ---- delivering events ----------------------------------------------------------------------- */
 
-static void tell(struct grpc *g)
+static void deliver_events(struct grpc *g)
 {
     struct sw_list *l;
 
@@ -114,13 +117,13 @@ static void tell(struct grpc *g)
         call_tell(sw_list_entry(l, struct grpc_call, ready));
 }
 
-/* Everything from outside ends here. May free @g. */
+/* Delivers pending events and sends pending output. Every entry point ends here. May free @g. */
 static void conn_settle(struct grpc *g)
 {
     assert(!g->settling);
     g->settling = true;
     for (int i = 0; i < ROUNDS && !g->freed && (i == 0 || !sw_list_empty(&g->ready)); i++) {
-        tell(g);
+        deliver_events(g);
         if (!g->freed && !g->broken)
             flush(g);
     }
@@ -142,7 +145,7 @@ static void on_turn(void *arg)
 
 /* ---- libnghttp2's callbacks ------------------------------------------------------------------ */
 
-/* Behind conn_break() there are no calls any more. */
+/* After conn_break() the calls may have been freed, so none is returned. */
 static struct grpc_call *call_of(const struct grpc *g, int32_t id)
 {
     return g->broken ? NULL : nghttp2_session_get_stream_user_data(g->http2, id);
@@ -181,9 +184,9 @@ static int on_header(nghttp2_session *http2, const nghttp2_frame *frame, const u
     if (c == NULL || frame->hd.type != NGHTTP2_HEADERS)
         return 0;
     if (c->g->server && frame->headers.cat != NGHTTP2_HCAT_REQUEST)
-        return 0; /* gRPC has no trailers of clients */
+        return 0; /* gRPC clients send no trailers */
     if (c->meta.len + key_len + len > GRPC_META_MAX) {
-        c->fresh = false; /* its user hears of the end alone, if there is one */
+        c->fresh = false; /* a call that already has a user gets only end() */
         c->lost = true;
         call_over(c, GRPC_RESOURCE_EXHAUSTED, "too much metadata");
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
@@ -221,7 +224,7 @@ static int on_data(nghttp2_session *http2, uint8_t flags, int32_t id, const uint
     struct grpc_call *c = call_of(g, id);
 
     (void)flags;
-    /* at once: a paused call holds up no other */
+    /* Reopen the connection window at once, so that a paused call does not block the others. */
     if (nghttp2_is_fatal(nghttp2_session_consume_connection(http2, len)))
         return no_memory(g);
     if (c != NULL)
@@ -251,12 +254,13 @@ static int on_stream_close(nghttp2_session *http2, int32_t id, uint32_t code, vo
     c->open = false;
     if (!c->ended)
         c->lost = true;
-    call_over(c, c->g->server ? GRPC_CANCELLED : status, "the peer has broken off the call");
+    call_over(c, c->g->server ? GRPC_CANCELLED : status, "the peer aborted the call");
     call_release(c);
     return 0;
 }
 
-/* A server that has said all does not wait for the rest of the question. */
+/* Once a server has sent its complete response, it resets the stream rather than wait for the rest
+ * of the request. */
 static int on_sent(nghttp2_session *http2, const nghttp2_frame *frame, void *arg)
 {
     struct grpc *g = arg;
@@ -271,7 +275,8 @@ static int on_sent(nghttp2_session *http2, const nghttp2_frame *frame, void *arg
     return 0;
 }
 
-/* Of a request libnghttp2 then closes the stream by itself. */
+/* If request headers cannot be sent, libnghttp2 closes the stream itself. For a response we must
+ * reset it. */
 static int on_not_sent(nghttp2_session *http2, const nghttp2_frame *frame, int code, void *arg)
 {
     struct grpc *g = arg;
@@ -297,7 +302,7 @@ static int on_error(nghttp2_session *http2, int code, const char *msg, size_t le
     return 0;
 }
 
-/* ---- life ------------------------------------------------------------------------------------ */
+/* ---- creation and destruction ---------------------------------------------------------------- */
 
 static void *mem_malloc(size_t n, void *arg)
 {
@@ -338,7 +343,7 @@ static int start(struct grpc *g)
         { NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, GRPC_CALLS_MAX },
         { NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, GRPC_WINDOW },
         { NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, GRPC_META_MAX },
-        { NGHTTP2_SETTINGS_ENABLE_PUSH, 0 }, /* of a client only */
+        { NGHTTP2_SETTINGS_ENABLE_PUSH, 0 }, /* clients only; must stay last */
     };
     nghttp2_session_callbacks *cb = NULL;
     nghttp2_option *opt = NULL;
@@ -355,7 +360,7 @@ static int start(struct grpc *g)
         nghttp2_session_callbacks_set_error_callback2(cb, on_error);
         nghttp2_option_set_no_auto_window_update(opt, 1);
         nghttp2_option_set_no_closed_streams(opt, 1);
-        nghttp2_option_set_no_http_messaging(opt, 1); /* call.c looks at what counts */
+        nghttp2_option_set_no_http_messaging(opt, 1); /* call.c checks the headers that matter */
         nghttp2_option_set_max_send_header_block_length(opt, 2 * GRPC_META_MAX);
         r = new_session(g, cb, opt);
     }

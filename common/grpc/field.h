@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * field.h - protobuf messages, read where they lie and written into a buffer.
+ * field.h - read protobuf fields in place and append them to a buffer. Pure.
  *
- * For the few messages that carry files: a generated decoder would copy each piece of a context once
- * more, and allocate for each of its files. Pure.
+ * This is for the few messages that carry files. A generated decoder would copy every chunk of a
+ * build context once more and allocate memory for each file.
  *
  * Source: protobuf.dev/programming-guides/encoding. */
 #ifndef SWARM_COMMON_GRPC_FIELD_H
@@ -15,21 +15,23 @@
 
 struct field {
     unsigned no;
-    uint64_t num;     /* of a number */
-    const uint8_t *p; /* of bytes, a text or a message; borrowed. NULL: it is a number */
+    uint64_t num;     /* the value of a varint field */
+    const uint8_t *p; /* the bytes of any other field, borrowed; NULL for a varint */
     size_t len;
 };
 
 #define FIELD_BROKEN (-1)
-/** field_next() - @at: moved behind it. Return: 1; 0: that was all; FIELD_BROKEN. */
+/** field_next() - read the field at *@at and advance past it.
+ * Return: 1; 0 at the end of the message; FIELD_BROKEN. */
 int field_next(const uint8_t **at, const uint8_t *end, struct field *out);
 
-/** field_find() - the last field @no of a message, which counts. Return: as field_next(). */
+/** field_find() - find the last field with number @no, since in protobuf the last one wins.
+ * Return: 1; 0 if there is none; FIELD_BROKEN. */
 int field_find(const void *message, size_t len, unsigned no, struct field *out);
 
-/** field_put_num() - nothing for 0, as others do it. */
+/** field_put_num() - append a varint field. As in proto3, the value 0 is omitted. */
 void field_put_num(struct sw_buf *out, unsigned no, uint64_t value);
-/** field_put() - bytes, a text, a message; nothing when empty. */
+/** field_put() - append a bytes, string or message field. An empty one is omitted. */
 void field_put(struct sw_buf *out, unsigned no, const void *p, size_t len);
 
 #endif

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * meta.c - metadata: headers of gRPC, and how values are written in them.
+ * meta.c - store gRPC metadata (headers), and encode and decode their values.
  *
- * They are kept one behind the other: two lengths, key, zero, value, zero.
+ * The entries are stored back to back in one buffer: struct record, key, NUL, value, NUL.
  *
  * Source: grpc/doc/PROTOCOL-HTTP2.md, "Custom-Metadata" and "Status-Message". */
 #include <string.h>
@@ -32,7 +32,8 @@ static void put(struct sw_buf *b, const uint8_t *key, size_t key_len, const void
     sw_buf_putc(b, '\0');
 }
 
-/* Several values may stand in one, with commas between them. What is no base64 is left out. */
+/* One header may hold several comma-separated values. Those that are not valid base64 are
+ * skipped. */
 static void put_binary(struct sw_buf *b, const uint8_t *key, size_t key_len, const uint8_t *value,
                        size_t len)
 {

@@ -8,17 +8,17 @@
 #include "common/base/macro.h"
 #include "common/grpc/field.h"
 
-/* Go's bits of a mode (io/fs.FileMode); the lower nine are permissions. */
-#define GO_DIR     (1u << 31)
-#define GO_LINK    (1u << 27)
-#define GO_DEVICE  (1u << 26)
-#define GO_FIFO    (1u << 25)
-#define GO_SOCKET  (1u << 24)
-#define GO_SETUID  (1u << 23)
-#define GO_SETGID  (1u << 22)
-#define GO_CHAR    (1u << 21)
-#define GO_STICKY  (1u << 20)
-#define GO_STRANGE (1u << 19)
+/* The bits of Go's io/fs.FileMode. The lowest nine are the permissions. */
+#define GO_DIR       (1u << 31)
+#define GO_LINK      (1u << 27)
+#define GO_DEVICE    (1u << 26)
+#define GO_FIFO      (1u << 25)
+#define GO_SOCKET    (1u << 24)
+#define GO_SETUID    (1u << 23)
+#define GO_SETGID    (1u << 22)
+#define GO_CHAR      (1u << 21)
+#define GO_STICKY    (1u << 20)
+#define GO_IRREGULAR (1u << 19)
 
 static const struct {
     uint32_t go;
@@ -27,11 +27,11 @@ static const struct {
               { GO_DEVICE, S_IFBLK }, { GO_FIFO, S_IFIFO }, { 0, S_IFREG } },
   bits[] = { { GO_SETUID, S_ISUID }, { GO_SETGID, S_ISGID }, { GO_STICKY, S_ISVTX } };
 
-/* Return: 0: a kind of file that nobody sends. */
+/* Return: the stat(2) mode, or 0 for an unsupported file type. */
 static mode_t mode_of(uint32_t go)
 {
     const uint32_t kind =
-        go & (GO_DIR | GO_LINK | GO_DEVICE | GO_CHAR | GO_FIFO | GO_SOCKET | GO_STRANGE);
+        go & (GO_DIR | GO_LINK | GO_DEVICE | GO_CHAR | GO_FIFO | GO_SOCKET | GO_IRREGULAR);
     mode_t mode = go & 0777;
 
     for (size_t i = 0; i < SW_ARRAY_LEN(bits); i++)
@@ -85,7 +85,8 @@ static bool xattr_is(const struct packet_xattr *x, const char *name)
     return x->name_len == strlen(name) && memcmp(x->name, name, x->name_len) == 0;
 }
 
-/* As with layers. What overlayfs keeps in "trusted." is not for a client to say. */
+/* The same attributes are kept as in image layers. A client must not set "trusted.*", which
+ * overlayfs interprets. */
 static bool xattr_is_kept(const struct packet_xattr *x)
 {
     return (x->name_len > 5 && x->name_len < 256 && memcmp(x->name, "user.", 5) == 0 &&
@@ -101,7 +102,7 @@ static int xattr_order(const struct packet_xattr *a, const struct packet_xattr *
     return r != 0 ? r : (a->name_len > b->name_len) - (a->name_len < b->name_len);
 }
 
-/* Go's maps come in any order. */
+/* Inserts in sorted order, because Go serializes a map in arbitrary order. */
 static const char *add_xattr(struct packet_stat *s, const struct field *f)
 {
     struct packet_xattr x = { .name = "", .value = "" };
@@ -151,7 +152,7 @@ static const char *add_number(struct packet_stat *s, const struct field *f)
     switch (f->no) {
     case 2:
         s->mode = mode_of((uint32_t)f->num);
-        return s->mode == 0 ? "a kind of file that is not known" : NULL;
+        return s->mode == 0 ? "unknown file type" : NULL;
     case 3:
         s->uid = (uint32_t)f->num;
         return NULL;
@@ -160,7 +161,7 @@ static const char *add_number(struct packet_stat *s, const struct field *f)
         return NULL;
     case 5:
         s->size = f->num;
-        return f->num > INT64_MAX ? "a size below zero" : NULL;
+        return f->num > INT64_MAX ? "negative size" : NULL;
     case 6:
         s->mtime_ns = (int64_t)f->num;
         return NULL;
@@ -189,7 +190,7 @@ const char *packet_stat(const void *p, size_t len, struct packet_stat *out)
     out->mode = S_IFREG;
     while (wrong == NULL && (r = field_next(&at, end, &f)) > 0)
         wrong = f.p != NULL ? add_text(out, &f) : add_number(out, &f);
-    return r < 0 ? "it can't be read" : wrong;
+    return r < 0 ? "malformed message" : wrong;
 }
 
 /* ---- writing --------------------------------------------------------------------------------- */
@@ -223,7 +224,7 @@ void packet_put_stat(struct sw_buf *out, const struct packet_stat *s)
     }
 }
 
-/* ---- many in one buffer ---------------------------------------------------------------------- */
+/* ---- batches --------------------------------------------------------------------------------- */
 
 size_t packet_begin(struct sw_buf *out)
 {

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
- * priv.h - inside of a connection and its calls (private to common/grpc).
+ * priv.h - the state of a connection and its calls (private to common/grpc).
  *
- * How it works. libnghttp2's callbacks only note what came in and put its call on the list "ready".
- * conn_settle() then tells the users, outside of libnghttp2, and sends what is to be sent; it ends
- * each entry from outside (input, drained, a turn of the loop). What users do in between only
- * changes state and asks for such a turn, hence no event ever runs inside a user's call.
+ * How it works. The libnghttp2 callbacks only record what arrived and put the call on the "ready"
+ * list. conn_settle() then delivers the events, outside libnghttp2, and sends pending output. It
+ * runs at the end of each entry point: input, drained, or a loop iteration. The other public
+ * functions only change state and schedule such an iteration, so no event is ever delivered from
+ * inside them.
  *
- * A call is there for three: its user (from call() or grpc_call_new() until the end), libnghttp2
- * (until the stream has closed) and conn_settle(). Whoever lets go last frees it. */
+ * A call has three holders: its user (from call() or grpc_call_new() until the end), libnghttp2
+ * (until the stream closes) and conn_settle(). The last one to release it frees it. */
 #ifndef SWARM_COMMON_GRPC_PRIV_H
 #define SWARM_COMMON_GRPC_PRIV_H
 
@@ -20,12 +21,12 @@
 #include "common/grpc/grpc.h"
 #include "common/io/turn.h"
 
-#define GRPC_CALLS_MAX 250                /* of the peer at a time */
-#define GRPC_WINDOW    (1 << 20)          /* bytes a call may have under way to us */
-#define GRPC_WINDOWS   (8 << 20)          /* all calls together */
-#define GRPC_HELD_MAX  ((size_t)64 << 20) /* received for all calls and not told yet */
-#define GRPC_KEEP      ((size_t)64 << 10) /* an empty buffer above this is given back */
-#define GRPC_FRAME     5                  /* bytes before each message */
+#define GRPC_CALLS_MAX 250                /* concurrent calls that the peer may make */
+#define GRPC_WINDOW    (1 << 20)          /* receive window of one call, in bytes */
+#define GRPC_WINDOWS   (8 << 20)          /* receive window of the connection */
+#define GRPC_HELD_MAX  ((size_t)64 << 20) /* undelivered input of all calls together */
+#define GRPC_KEEP      ((size_t)64 << 10) /* an empty buffer larger than this is freed */
+#define GRPC_FRAME     5                  /* size of a message's length prefix */
 
 struct grpc {
     nghttp2_session *http2;
@@ -34,13 +35,13 @@ struct grpc {
     bool server;
     struct sw_turn turn;
     struct sw_list calls;
-    struct sw_list ready; /* calls whose users are to hear something */
+    struct sw_list ready; /* calls that have events to deliver */
     size_t held;
     bool settling;  /* conn_settle() is on the stack */
-    bool congested; /* write() has taken a lot: wait for grpc_drained() */
-    bool broken;    /* nothing more is read or sent; why says what happened */
+    bool congested; /* write() has queued too much: wait for grpc_drained() */
+    bool broken;    /* nothing more is read or sent; @why has the reason */
     bool closed;    /* closed() was called */
-    bool freed;     /* grpc_free() came inside an event */
+    bool freed;     /* grpc_free() was called from an event */
     struct sw_err why;
 };
 
@@ -48,89 +49,92 @@ struct grpc_call {
     struct grpc *g;
     struct sw_list link;  /* in grpc.calls */
     struct sw_list ready; /* in grpc.ready */
-    int32_t id;           /* of the stream */
-    bool open;            /* libnghttp2 knows it */
-    bool user;            /* somebody has the pointer */
-    bool busy;            /* conn_settle() is at it */
-    bool fresh;           /* server: call() is due */
+    int32_t id;           /* HTTP/2 stream id */
+    bool open;            /* held by libnghttp2 */
+    bool user;            /* held by the user */
+    bool busy;            /* held by conn_settle() */
+    bool fresh;           /* server: call() has not been delivered yet */
     const struct grpc_events *events;
     void *arg;
 
-    struct sw_buf meta; /* of the peer, see meta.c */
-    struct sw_buf in;   /* messages with their frames, the last one perhaps in part */
-    size_t in_pos;      /* what lies before was told */
-    size_t owed;        /* bytes that the peer may not send again yet */
+    struct sw_buf meta; /* the peer's metadata, see meta.c */
+    struct sw_buf in;   /* length-prefixed messages; the last may be incomplete */
+    size_t in_pos;      /* input before this offset has been delivered */
+    size_t owed;        /* received bytes not yet returned to the flow control window */
     bool paused;
-    bool half; /* the peer has sent all */
+    bool half; /* the peer has half-closed the stream */
     bool half_told;
 
     struct sw_buf out;
     size_t out_pos;
-    bool out_end;  /* nothing follows what is in out */
-    bool out_sent; /* all of it, and that it was all */
-    bool begun;    /* server: the answer's head is on its way */
-    bool deferred; /* libnghttp2 waits for more */
-    bool high;     /* drained() is due when out is empty */
+    bool out_end;  /* no more messages will be added to @out */
+    bool out_sent; /* all output and the end of the stream were sent */
+    bool begun;    /* server: the response headers were submitted */
+    bool deferred; /* libnghttp2 is waiting for more output */
+    bool high;     /* deliver drained() when @out is empty */
 
-    bool ended; /* end() is due: status and text */
-    bool lost;  /* at once, whatever else was to be told */
+    bool ended; /* end() is pending, with @status and @text */
+    bool lost;  /* deliver end() at once and drop other pending events */
     int status;
     char *text;
 
-    int answer; /* server: the same for the client, escaped */
+    int answer; /* server: the status for the client; text and details are encoded */
     char *answer_text;
     char *details;
 };
 
 /* ---- conn.c ---- */
 
-/** conn_ask() - something is to be told or sent: settle soon. */
+/** conn_ask() - schedule conn_settle(), because there are events to deliver or output to send. */
 void conn_ask(struct grpc *g);
-/** conn_break() - the connection is at its end; the first reason counts. */
+/** conn_break() - end the connection and all its calls. Only the first reason is kept. */
 void conn_break(struct grpc *g, int code, const char *text);
-/** conn_check() - of a call to libnghttp2. Return: false: it failed for good, and broke @g. */
+/** conn_check() - check the result @r of a libnghttp2 function. Return: false if the error was
+ * fatal; the connection has then been ended. */
 bool conn_check(struct grpc *g, int r);
 
 /* ---- call.c ---- */
 
 struct grpc_call *call_new(struct grpc *g);
 void call_free(struct grpc_call *c);
-/** call_release() - frees @c if nobody needs it. */
+/** call_release() - free @c if none of its three holders is left. */
 void call_release(struct grpc_call *c);
-/** call_ready() - its user is to hear something. */
+/** call_ready() - mark @c as having events to deliver. */
 void call_ready(struct grpc_call *c);
-/** call_over() - @status is what its user will hear. @text: copied; the first one counts. */
+/** call_over() - end the call with @status and a copy of @text, unless it has ended already. */
 void call_over(struct grpc_call *c, int status, const char *text);
-/** call_data() - bytes of messages have come in. */
+/** call_data() - buffer message bytes from the peer. */
 void call_data(struct grpc_call *c, const uint8_t *p, size_t len);
-/** call_answered() - client: the answer is complete, its status is in the metadata. */
+/** call_answered() - client: the response is complete; take its status from the metadata. */
 void call_answered(struct grpc_call *c);
-/** call_tell() - tells the user all that there is to tell. May free @c, or note that @c->g is to be
- * freed. */
+/** call_tell() - deliver all pending events of @c. This may free @c or set @c->g->freed. */
 void call_tell(struct grpc_call *c);
 
 /* ---- send.c ---- */
 
-/** send_read() - nghttp2_data_source_read_callback: more of the stream's messages. */
+/** send_read() - the nghttp2_data_source_read_callback that supplies a stream's output. */
 ssize_t send_read(nghttp2_session *http2, int32_t id, uint8_t *buf, size_t len, uint32_t *flags,
                   nghttp2_data_source *source, void *arg);
-/** send_status() - server: the answer is complete. As grpc_end(), but @c stays. */
+/** send_status() - server: complete the response like grpc_end(), without releasing @c. */
 void send_status(struct grpc_call *c, int status, const char *text, const void *details, size_t n);
-/** send_reset() - tells the peer that the call is off. */
+/** send_reset() - abort the call with RST_STREAM. */
 void send_reset(struct grpc_call *c, uint32_t code);
 
 /* ---- meta.c (pure) ---- */
 
-/** meta_add() - copies a header; the values of "...-bin" come decoded. A failure sticks to @b. */
+/** meta_add() - store a copy of a header, decoding the values of "-bin" keys. Allocation errors are
+ * recorded in @b. */
 void meta_add(struct sw_buf *b, const uint8_t *key, size_t key_len, const uint8_t *value,
               size_t len);
-/** meta_get() - the @nth value; NULL: none. Terminated by a zero, borrowed from @b. */
+/** meta_get() - the @nth value of @key, or NULL. It is NUL-terminated and borrowed from @b. */
 const char *meta_get(const struct sw_buf *b, const char *key, size_t nth, size_t *len);
 /** meta_is_binary() - does the key end in "-bin"? */
 bool meta_is_binary(const char *key);
-/** meta_escape() - as grpc-message is written. Return: sw_free(); NULL: memory is gone. */
+/** meta_escape() - percent-encode @text for grpc-message. Return: a string to release with
+ * sw_free(); NULL if out of memory. */
 char *meta_escape(const char *text);
-/** meta_unescape() - what is not escaped properly stays as it is. Return: as meta_escape(). */
+/** meta_unescape() - the inverse of meta_escape(), with the same result. Invalid escapes are kept
+ * unchanged. */
 char *meta_unescape(const char *text);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * send.c - what goes to the peer: calls, messages, answers. libnghttp2 fetches the bytes of a
- * stream when its windows allow. */
+ * send.c - output to the peer: requests, messages and responses. libnghttp2 pulls the bytes of a
+ * stream when its flow control windows allow. */
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
@@ -13,7 +13,7 @@
 
 static nghttp2_nv header(const char *key, const char *value, size_t len)
 {
-    /* libnghttp2 copies both, but wants pointers to what isn't constant */
+    /* libnghttp2 copies both strings, but its struct has non-const pointers. */
     return (nghttp2_nv){ (uint8_t *)(uintptr_t)key, (uint8_t *)(uintptr_t)value, strlen(key), len,
                          NGHTTP2_NV_FLAG_NONE };
 }
@@ -33,7 +33,7 @@ void send_reset(struct grpc_call *c, uint32_t code)
 
 /* ---- messages -------------------------------------------------------------------------------- */
 
-/* What stands behind the last message of an answer. Return: how many. */
+/* Fills in the trailers of a response. Return: their number. */
 static size_t trailers(const struct grpc_call *c, char status[static 12], nghttp2_nv nv[static 3])
 {
     size_t n = 0;
@@ -98,7 +98,7 @@ static void resume(struct grpc_call *c)
     conn_ask(c->g);
 }
 
-/* The head of an answer that has messages. */
+/* Server: submits the response headers before the first message. */
 static void begin(struct grpc_call *c)
 {
     const nghttp2_nv nv[] = { text_header(":status", "200"),
@@ -148,14 +148,15 @@ void grpc_send_end(struct grpc_call *c)
     resume(c);
 }
 
-/* ---- the end of an answer -------------------------------------------------------------------- */
+/* ---- ending a response ----------------------------------------------------------------------- */
 
 void send_status(struct grpc_call *c, int status, const char *text, const void *details, size_t n)
 {
     if (!c->open || c->out_end || c->g->broken)
         return;
     c->answer = status;
-    c->answer_text = meta_escape(text != NULL ? text : ""); /* if not, there is only the status */
+    /* if this fails, only the status is sent */
+    c->answer_text = meta_escape(text != NULL ? text : "");
     c->details = details != NULL ? sw_base64_encode(details, n) : NULL;
     c->out_end = true;
     if (c->begun) {
@@ -172,7 +173,7 @@ void send_status(struct grpc_call *c, int status, const char *text, const void *
     }
 }
 
-/* ---- a call of ours -------------------------------------------------------------------------- */
+/* ---- outgoing calls -------------------------------------------------------------------------- */
 
 static bool can_be_sent(const struct grpc_meta *m)
 {
@@ -192,7 +193,7 @@ static int check(const char *path, const struct grpc_meta *meta, size_t n, struc
         bool binary = meta_is_binary(meta[i].key);
 
         if (!binary && !can_be_sent(&meta[i]))
-            return sw_err_set(err, SW_E_INVALID, "%s: a control character in '%.*s'", meta[i].key,
+            return sw_err_set(err, SW_E_INVALID, "%s: control character in '%.*s'", meta[i].key,
                               (int)SW_MIN(meta[i].len, (size_t)200), (const char *)meta[i].value);
         size += strlen(meta[i].key) + meta[i].len * (binary ? 4 : 3) / 3 + 32;
         if (size > GRPC_META_MAX)
@@ -202,7 +203,8 @@ static int check(const char *path, const struct grpc_meta *meta, size_t n, struc
     return 0;
 }
 
-/* @base64: one for each, to free. Return: false: memory is gone. */
+/* Converts @meta to headers. @base64 receives the encoded binary values, which the caller frees.
+ * Return: false if out of memory. */
 static bool fill(nghttp2_nv *nv, char **base64, const struct grpc_meta *meta, size_t n)
 {
     for (size_t i = 0; i < n; i++) {

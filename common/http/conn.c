@@ -189,8 +189,9 @@ static void raw_closed(void *arg)
 
 static const struct raw_ops raw_ops = { raw_data, raw_drained, raw_error, raw_closed };
 
-/* docker-py reads the stream below the buffer through which it read the head. */
-static bool reads_below_buffer(const struct conn *c)
+/* docker-py reads the response headers through a buffer and then reads the stream directly from the
+ * socket. See raw_hold(). */
+static bool client_needs_hold(const struct conn *c)
 {
     const char *agent =
         c->mhd == NULL ? NULL : MHD_lookup_connection_value(c->mhd, MHD_HEADER_KIND, "User-Agent");
@@ -210,7 +211,7 @@ static void raw_begin(struct conn *c, int fd, const void *early, size_t early_le
     c->refs++;
     if (c->raw_head != NULL)
         raw_write(c->raw, c->raw_head, strlen(c->raw_head));
-    if (reads_below_buffer(c))
+    if (client_needs_hold(c))
         raw_hold(c->raw);
     if (c->out.len > 0)
         raw_write(c->raw, c->out.data, c->out.len);
@@ -231,7 +232,8 @@ static void on_upgraded(void *cls, struct MHD_Connection *mhd, void *con_cls, co
     (void)mhd;
     (void)con_cls;
     c->upgrade = urh;
-    /* Jenkins ends the line of its body, and counts that in no length: it is none of the stream's. */
+    /* Jenkins sends a newline after the body without counting it in Content-Length. It is not part
+     * of the stream. */
     if (extra_len > 0 && extra[0] == '\n') {
         extra++;
         extra_len--;
@@ -360,7 +362,7 @@ void *conn_on_uri(void *cls, const char *uri, struct MHD_Connection *mhd)
     struct listener *l = cls;
     struct conn *c;
 
-    if (l->server->closing) /* what would answer may be gone already */
+    if (l->server->closing) /* the handlers' state may have been freed already */
         return NULL;
     c = sw_calloc(1, sizeof(*c));
     if (c == NULL)

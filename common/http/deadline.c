@@ -1,20 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0
- * deadline.c - how long a connection may keep its place while it is the client's turn.
+ * deadline.c - time limits for a client to send its request and to read the response.
  *
- * libmicrohttpd's own limit is on silence: one byte now and then defeats it. */
+ * libmicrohttpd has only an idle timeout, which a slow client (slowloris) defeats by sending a byte
+ * now and then. */
 #include <sys/socket.h>
 
 #include "common/base/alloc.h"
 #include "common/http/listener.h"
 #include "common/io/timer.h"
 
-static void cut(void *mhd)
+static void shutdown_connection(void *mhd)
 {
     const union MHD_ConnectionInfo *i =
         MHD_get_connection_info(mhd, MHD_CONNECTION_INFO_CONNECTION_FD);
 
     if (i != NULL)
-        (void)shutdown(i->connect_fd, SHUT_RDWR); /* libmicrohttpd or conn.c's watch sees it */
+        /* libmicrohttpd or the watcher in conn.c notices this and cleans up. */
+        (void)shutdown(i->connect_fd, SHUT_RDWR);
 }
 
 void deadline_on_connection(void *cls, struct MHD_Connection *mhd, void **context,
@@ -33,9 +35,9 @@ void deadline_on_connection(void *cls, struct MHD_Connection *mhd, void **contex
         return;
     }
     t = sw_calloc(1, sizeof(*t));
-    if (t == NULL || sw_timer_init(t, s->loop, cut, mhd, &err) < 0) {
+    if (t == NULL || sw_timer_init(t, s->loop, shutdown_connection, mhd, &err) < 0) {
         sw_free(t);
-        cut(mhd);
+        shutdown_connection(mhd);
         return;
     }
     sw_timer_start(t, s->opt.request_ms);

@@ -15,7 +15,7 @@
 /* From swarmd to its manager, beside a service's specification: what its image's name stands for.
  */
 #define DOCKER_IMAGE_DIGEST_HEADER "X-Swarm-Image-Digest"
-/* Who somebody is to a registry: base64 of JSON. */
+/* Registry credentials, as base64-encoded JSON. */
 #define DOCKER_AUTH_HEADER "X-Registry-Auth"
 #define DOCKER_API_MIN     124u
 
@@ -57,7 +57,7 @@ const char *const *docker_filters_get(const struct docker_filters *f, const char
 bool docker_filters_match(const struct docker_filters *f, const char *key, const char *value);
 /** docker_filters_prefix() - the same, a value of the key may be a prefix of @value. */
 bool docker_filters_prefix(const struct docker_filters *f, const char *key, const char *value);
-/** docker_filters_part() - the same, a value of the key may be any part of @value. */
+/** docker_filters_part() - like docker_filters_match(), but match any substring of @value. */
 bool docker_filters_part(const struct docker_filters *f, const char *key, const char *value);
 /**
  * docker_filters_labels() - every "k" or "k=v" under @key must hold; lookup() returns a label's
@@ -73,8 +73,10 @@ bool docker_filters_labels(const struct docker_filters *f, const char *key,
 int docker_filters_bool(const struct docker_filters *f, const char *key, bool absent, bool *out,
                         struct sw_err *err);
 
-/** docker_filters_until() - "until": a duration before now, RFC 3339 or Unix seconds
- * Return: 0, @out is INT64_MAX when not given, else ns; SW_E_INVALID "invalid filter 'until=x'". */
+/** docker_filters_until() - parse the "until" filter: a duration before now, an RFC 3339 time or
+ * Unix seconds. @out is set to nanoseconds since the epoch, or to INT64_MAX if the filter is
+ * absent.
+ * Return: 0; SW_E_INVALID "invalid filter 'until=x'". */
 int docker_filters_until(const struct docker_filters *f, int64_t *out, struct sw_err *err);
 
 #endif

@@ -40,7 +40,7 @@ static void reply_message(struct http_request *req, int status, char *msg)
         http_reply_empty(req, status);
         return;
     }
-    sw_text_repair(msg); /* it may quote what a client sent */
+    sw_text_repair(msg); /* the message may quote invalid UTF-8 from the client */
     body = json_pack("{s:s}", "message", msg);
     text = body == NULL ? NULL : json_dumps(body, JSON_COMPACT);
     json_decref(body);

@@ -148,8 +148,8 @@ void http_stream_end(struct http_request *req);
 /**
  * http_hijack() - take the connection over: 101 when the client asked for an upgrade, else a bare
  *                 200, headers at once
- * @content_type: "application/vnd.docker.raw-stream" or ".multiplexed-stream"; NULL: it is another
- *                protocol than docker's, whose name and headers are set
+ * @content_type: "application/vnd.docker.raw-stream" or ".multiplexed-stream"; NULL for a protocol
+ *                other than Docker's, for which the caller has already set the headers
  *
  * Afterwards http_stream_write() sends raw bytes and http_on_body() receives them; a half-closed
  * client (len == 0) goes on receiving. http_stream_end() closes. The request's own body must have

@@ -67,11 +67,11 @@ struct conn {
     bool reading;   /* the request takes body bytes */
     bool paused;    /* it said that it does not */
     bool body_end;
-    bool arrived; /* the whole request */
+    bool arrived; /* the whole request has been received */
     bool started; /* answer head known */
     bool ended;   /* end() was called */
     bool queued;  /* the answer was given to libmicrohttpd */
-    bool cut;     /* given up: it takes nothing more */
+    bool cut;     /* aborted; further output is discarded */
 
     int status;
     enum http_answer kind;
@@ -100,8 +100,8 @@ void conn_unref(struct conn *c);
 /* deadline.c */
 void deadline_on_connection(void *cls, struct MHD_Connection *mhd, void **context,
                             enum MHD_ConnectionNotificationCode what);
-/** deadline_set() - cut the connection in @ms; 0: never. Does nothing for NULL, or where the server
- * has no request_ms. */
+/** deadline_set() - close the connection in @ms milliseconds; 0 cancels the deadline. Does nothing
+ * if @mhd is NULL or the server has no request_ms. */
 void deadline_set(struct MHD_Connection *mhd, unsigned ms);
 
 /* raw.c */
@@ -117,10 +117,10 @@ struct raw *raw_new(uv_loop_t *loop, int fd, const struct raw_ops *ops, void *ar
 void raw_early(struct raw *r, const void *data, size_t len);
 size_t raw_write(struct raw *r, const void *data, size_t len); /* bytes waiting */
 /**
- * raw_hold() - what is written from now on waits until the client has read what was sent before
+ * raw_hold() - delay further output until the client has read everything sent so far
  *
- * For clients that read the head through a buffer and the stream below it: what comes in together
- * with the head is lost to them.
+ * Some clients read the response headers through a buffer and the stream directly from the socket.
+ * They would lose stream data that arrives together with the headers.
  */
 void raw_hold(struct raw *r);
 void raw_read(struct raw *r, bool on);

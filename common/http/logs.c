@@ -23,7 +23,8 @@ static int query_time(const struct http_request *req, const char *name, int64_t 
         return sw_err_set(err, SW_E_INVALID, "invalid value for \"%s\": %s", name, text);
     *out = (int64_t)(s * 1e9);
     if (text[strspn(text, "0123456789.")] == '\0') {
-        /* To the nanosecond, which a double does not hold: clients go on behind their last line. */
+        /* A double cannot hold nanosecond precision, which clients need to resume after their last
+         * line. */
         *out = strtoll(text, &end, 10) * 1000000000;
         if (*end == '.')
             *out += (int64_t)(strtod(end, NULL) * 1e9 + 0.5);

@@ -16,8 +16,8 @@
 #include "common/http/listener.h"
 
 #define FLUSH_MS 10000 /* a client that reads nothing may not keep a finished stream */
-#define HOLD_MS  1000  /* a client that does not take its head gets the rest all the same */
-#define HOLD_TCP 50    /* ms: there the kernel does not tell when the client has read */
+#define HOLD_MS  1000  /* longest hold, if the client never reads the headers */
+#define HOLD_TCP 50    /* hold time in ms for TCP, where we cannot see when the client has read */
 
 struct raw {
     union {
@@ -27,11 +27,11 @@ struct raw {
     } h;
     uv_timer_t timer; /* FLUSH: its limit; OPEN: delivers early bytes outside the caller */
     struct sw_buf early;
-    uv_timer_t hold; /* every ms until what is held may go, see raw_hold() */
+    uv_timer_t hold; /* polls every millisecond while output is held, see raw_hold() */
     struct sw_buf held;
     unsigned held_ms;
     bool holding;
-    bool close_held; /* raw_close() came meanwhile */
+    bool close_held; /* raw_close() was called while output was held */
     const struct raw_ops *ops;
     void *arg;
     bool want_read;
@@ -265,7 +265,7 @@ void raw_close(struct raw *r, bool flush)
     uv_timer_start(&r->timer, on_flush_timeout, FLUSH_MS, 0);
 }
 
-/* Return: the client has read all that was sent to it, as far as can be told. */
+/* Return: true if the client has read everything sent to it, as far as we can tell. */
 static bool all_read(struct raw *r)
 {
     int unread = 0;
@@ -293,7 +293,7 @@ static void on_hold(uv_timer_t *t)
     if (r->close_held)
         raw_close(r, true);
     else if (!r->failed)
-        r->ops->on_drain(r->arg); /* a producer may have stopped for what was held */
+        r->ops->on_drain(r->arg); /* a producer may have paused because of the held output */
 }
 
 void raw_hold(struct raw *r)

@@ -167,7 +167,7 @@ static bool find(struct http_request *req)
     return false;
 }
 
-/* "/networks/" is "/networks": Docker's daemon has both, and clients that put paths together send
+/* Treats "/networks/" as "/networks". dockerd accepts both, and clients that concatenate paths send
  * either. */
 static void strip_slash(struct http_request *req)
 {

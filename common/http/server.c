@@ -302,13 +302,13 @@ int http_server_adopt(struct http_server *s, int fd, struct sw_err *err)
         if (!l->is_unix || l->daemon == NULL || s->closing)
             continue;
         if (MHD_add_connection(l->daemon, fd, (const struct sockaddr *)&from,
-                               sizeof(from.sun_family)) != MHD_YES) /* which closes @fd then */
+                               sizeof(from.sun_family)) != MHD_YES) /* closes @fd on failure */
             return sw_err_set(err, SW_E_UNAVAILABLE, "too many connections");
         listener_kick(l);
         return 0;
     }
     (void)close(fd);
-    return sw_err_set(err, SW_E_UNAVAILABLE, "no server for a connection");
+    return sw_err_set(err, SW_E_UNAVAILABLE, "no listener can take the connection");
 }
 
 /* ---- closing -----------------------------------------------------------------------------------

@@ -14,10 +14,12 @@ struct uv_loop_s;
 struct http_server_options {
     unsigned max_connections; /* per listener, 0: 1024 */
     unsigned idle_timeout_s;  /* between requests and while a head is read, 0: 300 */
-    /* For a port that strangers reach; 0: no limit. A connection is closed when a request, head and
-     * body, is not there so long after its opening or the last answer, */
+    /* For ports that untrusted clients can reach. A connection is closed if a complete request
+     * (headers and body) has not arrived this long after it was opened or after the last response.
+     * 0: no limit. */
     unsigned request_ms;
-    unsigned answer_ms; /* or a finished answer is not taken. Only with request_ms */
+    /* Time for the client to read a finished response. Used only with @request_ms. */
+    unsigned answer_ms;
 };
 
 /**
@@ -50,11 +52,11 @@ int http_server_listen_tcp(struct http_server *s, const char *addr, uint16_t *po
 /** http_server_listen_fd() - take over a listening socket (socket activation, inherited). Owned. */
 int http_server_listen_fd(struct http_server *s, int fd, struct sw_err *err);
 /**
- * http_server_adopt() - a client that somebody else has let in
- * @fd: owned, also on failure; a connected Unix stream socket. Counts as one of the first Unix
- *      listener's connections.
+ * http_server_adopt() - serve a connection that was accepted elsewhere
+ * @fd: a connected Unix stream socket; owned, even on failure. It is counted against the connection
+ *      limit of the first Unix listener.
  *
- * Return: 0; SW_E_UNAVAILABLE: there is no such listener, or it has too many.
+ * Return: 0; SW_E_UNAVAILABLE if there is no Unix listener or it has too many connections.
  */
 int http_server_adopt(struct http_server *s, int fd, struct sw_err *err);
 /**

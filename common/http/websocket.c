@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Source: RFC 6455, 4.2.2 and 5.2; SHA-1: RFC 3174. The hash proves nothing here but that the server
- * knows the protocol. */
+ * Source: RFC 6455 sections 4.2.2 and 5.2; RFC 3174 for SHA-1. The hash has no security role here;
+ * it only shows that the server speaks WebSocket. */
 #include "common/http/websocket.h"
 
 #include <stdio.h>
@@ -51,7 +51,7 @@ static void sha1_block(uint32_t h[5], const uint8_t *p)
     h[4] += e;
 }
 
-/* @len: at most 119, two blocks with what belongs behind. */
+/* @len must be at most 119, so that the text and its padding fit in two blocks. */
 static void sha1(const char *text, size_t len, uint8_t out[20])
 {
     uint32_t h[5] = { 0x67452301, 0xefcdab89, 0x98badcfe, 0x10325476, 0xc3d2e1f0 };
@@ -80,7 +80,7 @@ static void base64(const uint8_t digest[21], char out[WEBSOCKET_ACCEPT_MAX])
         out[4 * i + 2] = digits[(p[1] & 15) << 2 | p[2] >> 6];
         out[4 * i + 3] = digits[p[2] & 63];
     }
-    out[27] = '='; /* 20 bytes */
+    out[27] = '='; /* a 20-byte digest needs one padding character */
     out[28] = '\0';
 }
 
@@ -89,7 +89,7 @@ bool websocket_accept(const char *key, char out[WEBSOCKET_ACCEPT_MAX])
     uint8_t digest[21] = { 0 };
     char text[64];
 
-    if (key == NULL || strlen(key) != 24) /* 16 bytes */
+    if (key == NULL || strlen(key) != 24) /* base64 of 16 bytes */
         return false;
     (void)snprintf(text, sizeof(text), "%s258EAFA5-E914-47DA-95CA-C5AB0DC85B11", key);
     sha1(text, strlen(text), digest);
@@ -110,7 +110,7 @@ size_t websocket_head(uint8_t out[WEBSOCKET_HEAD_MAX], enum websocket_kind kind,
     return 2 + more;
 }
 
-/* Of the head, as far as it is known. */
+/* Return: the length of the frame header, as far as the bytes received so far determine it. */
 static size_t head_len(const struct websocket_reader *r)
 {
     unsigned len = r->have < 2 ? 0 : r->head[1] & 127;
@@ -123,7 +123,8 @@ static int begin(struct websocket_reader *r)
     size_t end = head_len(r) - 4;
     unsigned kind = r->head[0] & 15;
 
-    /* No extension was agreed on, a client's frames are masked, and control frames are short. */
+    /* No extension was negotiated, client frames must be masked, and control frames are limited to
+     * 125 bytes. */
     if ((r->head[0] & 0x70) != 0 || (r->head[1] & 0x80) == 0 ||
         (kind > WEBSOCKET_DATA && kind < WEBSOCKET_CLOSE) || kind > WEBSOCKET_PONG ||
         (kind >= WEBSOCKET_CLOSE && (r->head[1] & 127) > 125))

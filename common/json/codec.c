@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * codec.c - reading; codec_write.c writes. */
+ * codec.c - read JSON into protobuf messages. codec_write.c does the reverse. */
 #include "common/json/codec.h"
 
 #include <errno.h>
@@ -44,7 +44,7 @@ static void enter(const char *type, const char *member)
     at_member.depth++;
 }
 
-/* "TaskTemplate.ContainerSpec.Image" */
+/* Builds the path of the member being read, such as "TaskTemplate.ContainerSpec.Image". */
 static void path_to(const char *member, char path[PATH_CHARS])
 {
     size_t n = SW_MIN(at_member.depth, (size_t)PATH_MAX_DEPTH);
@@ -87,12 +87,15 @@ int codec_refuse(const char *member, const char *value, struct sw_err *err)
                          : sw_err_set(err, SW_E_UNSUPPORTED, "%s is not supported by swarmd", path);
 }
 
-/* ---- what was taken once --------------------------------------------------------------------- */
+/* ---- values that an earlier version accepted ------------------------------------------------- */
 
-static _Thread_local const json_t *taken; /* by an older version, perhaps; NULL: nothing */
+/* The message being replaced, as JSON; NULL outside codec_decode_again(). */
+static _Thread_local const json_t *previous;
 
-/* Of a list, any element: they have no names. */
-static bool is_in(const json_t *at, size_t depth, const char *member, const json_t *value)
+/* Return: true if @at has @value at the path being read. In an array any element may match, since
+ * elements have no names. */
+static bool has_value_at_path(const json_t *at, size_t depth, const char *member,
+                              const json_t *value)
 {
     size_t n = SW_MIN(at_member.depth, (size_t)PATH_MAX_DEPTH);
     const json_t *e;
@@ -101,23 +104,24 @@ static bool is_in(const json_t *at, size_t depth, const char *member, const json
     if (json_is_array(at) && !(depth == n && member == NULL && json_is_array(value))) {
         json_array_foreach((json_t *)(uintptr_t)at, i, e)
         {
-            if (is_in(e, depth, member, value))
+            if (has_value_at_path(e, depth, member, value))
                 return true;
         }
         return false;
     }
     if (depth == n)
-        return member != NULL ? is_in(docker_json_get(at, member), depth, NULL, value)
+        return member != NULL ? has_value_at_path(docker_json_get(at, member), depth, NULL, value)
                               : at != NULL && json_equal(at, value);
     if (depth > 0 && strcmp(at_member.member[depth], at_member.member[depth - 1]) == 0)
-        return is_in(at, depth + 1, member, value); /* read into an embedded message of its own */
-    return at != NULL &&
-           is_in(docker_json_get(at, at_member.member[depth]), depth + 1, member, value);
+        return has_value_at_path(at, depth + 1, member,
+                                 value); /* read into an embedded message of its own */
+    return at != NULL && has_value_at_path(docker_json_get(at, at_member.member[depth]), depth + 1,
+                                           member, value);
 }
 
 bool codec_was_taken(const char *member, const json_t *value)
 {
-    return taken != NULL && is_in(taken, 0, member, value);
+    return previous != NULL && has_value_at_path(previous, 0, member, value);
 }
 
 int codec_decode_again(const struct codec *c, const json_t *object, const void *was, void *out,
@@ -128,9 +132,9 @@ int codec_decode_again(const struct codec *c, const json_t *object, const void *
 
     if (shown == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    taken = shown;
+    previous = shown;
     r = codec_decode(c, object, out, err);
-    taken = NULL;
+    previous = NULL;
     json_decref(shown);
     return r;
 }
@@ -149,7 +153,7 @@ int codec_index_of(const struct codec_field *f, const char *s)
     return -1;
 }
 
-/* What is given replaces the whole list. */
+/* Empties a list, because a list in the input replaces the old one as a whole. */
 static void empty_list(const struct codec_field *f, void *msg)
 {
     size_t *n = AT(msg, f->n_offset, size_t);
@@ -361,8 +365,8 @@ static int read_part(const struct codec_field *f, void *msg, const json_t *v, st
     return codec_read(f->sub, msg, v, err);
 }
 
-/* Clients write out members that nobody has set. */
-static bool says_nothing(const json_t *v)
+/* Return: true if @v holds only zero values. Clients send members that the user has not set. */
+static bool is_zero_value(const json_t *v)
 {
     const json_t *e;
     const char *key;
@@ -370,12 +374,12 @@ static bool says_nothing(const json_t *v)
 
     json_array_foreach((json_t *)(uintptr_t)v, i, e)
     {
-        if (!says_nothing(e))
+        if (!is_zero_value(e))
             return false;
     }
     json_object_foreach((json_t *)(uintptr_t)v, key, e)
     {
-        if (!says_nothing(e))
+        if (!is_zero_value(e))
             return false;
     }
     if (json_is_string(v))
@@ -383,12 +387,12 @@ static bool says_nothing(const json_t *v)
     return !json_is_true(v) && (!json_is_number(v) || json_number_value(v) == 0);
 }
 
-static bool is_the_same(const struct codec_field *f, const json_t *v)
+static bool is_accepted_value(const struct codec_field *f, const json_t *v)
 {
     return f->names != NULL && json_is_string(v) && codec_index_of(f, json_string_value(v)) >= 0;
 }
 
-/* In words, where the row has some, and by name. */
+/* The error has the row's description, if there is one, and the member's path. */
 static int refuse(const struct codec_field *f, struct sw_err *err)
 {
     char name[PATH_CHARS];
@@ -403,7 +407,7 @@ static int refuse(const struct codec_field *f, struct sw_err *err)
 static int read_field(const struct codec_field *f, void *msg, json_t *v, struct sw_err *err)
 {
     if ((f->flags & CODEC_FORMER) && !codec_was_taken(NULL, v))
-        return says_nothing(v) ? 0 : refuse(f, err);
+        return is_zero_value(v) ? 0 : refuse(f, err);
     switch (f->kind) {
     case CODEC_STRING:
         return read_string(f, msg, v, err);
@@ -440,7 +444,7 @@ static int read_field(const struct codec_field *f, void *msg, json_t *v, struct 
     case CODEC_PART:
         return read_part(f, msg, v, err);
     case CODEC_REFUSED:
-        return says_nothing(v) || is_the_same(f, v) ? 0 : refuse(f, err);
+        return is_zero_value(v) || is_accepted_value(f, v) ? 0 : refuse(f, err);
     case CODEC_CUSTOM:
         return f->read(msg, v, err);
     }

@@ -6,12 +6,12 @@
  * wrong type is an error that names the member); writing leaves zero values out, as "omitempty"
  * does, unless the row says CODEC_ALWAYS.
  *
- * What the API documents and we do not do has a row as well: it is refused by name, with the path
- * to it. Nothing is taken, shown again and then forgotten. Older versions took more: that is shown,
- * and taken again from whoever sends it back as it was.
+ * A member that the API documents but we do not implement also has a row, so that it is refused
+ * with its full path rather than accepted and ignored. Earlier versions accepted some of these. A
+ * value that they stored is still shown, and is accepted if a client sends it back unchanged.
  *
- * An update is read into a copy of what there is: a member that is not given keeps its value, one
- * that is given replaces it (lists and maps as a whole, objects member by member). */
+ * An update is read into a copy of the current message. An absent member keeps its value, and a
+ * present one replaces it: lists and maps as a whole, objects member by member. */
 #ifndef SWARM_COMMON_JSON_CODEC_H
 #define SWARM_COMMON_JSON_CODEC_H
 
@@ -39,8 +39,8 @@ enum codec_kind {
     CODEC_OPT_BOOL,
     CODEC_MSG,
     CODEC_MSGS,
-    CODEC_PART,    /* an object whose members are in the same message */
-    CODEC_REFUSED, /* 501 that names it, unless it says nothing: null, false, 0, "", [], {} */
+    CODEC_PART,    /* a nested JSON object whose members are stored in the enclosing message */
+    CODEC_REFUSED, /* refused with 501 unless the value is empty: null, false, 0, "", [], {} */
     CODEC_CUSTOM,  /* codec_field.read and .write do it */
 };
 
@@ -48,10 +48,11 @@ enum {
     CODEC_ALWAYS = 1,
     CODEC_READ_ONLY = 2,
     CODEC_WRITE_ONLY = 4,
-    CODEC_NO_ZERO = 8, /* 0 and "" count as not given */
-    CODEC_FIXED = 16,  /* an integer that is shown; another value is refused by name */
-    CODEC_CHOSEN = 32, /* ENUM: "" is no choice and refused */
-    CODEC_FORMER = 64, /* as REFUSED, but older versions took it: codec_decode_again() */
+    CODEC_NO_ZERO = 8, /* 0 and "" are treated as absent */
+    CODEC_FIXED = 16, /* an integer that is shown but cannot be changed; other values are refused */
+    CODEC_CHOSEN = 32, /* ENUM: "" is refused instead of selecting the default */
+    /* like CODEC_REFUSED, but earlier versions accepted it; see codec_decode_again() */
+    CODEC_FORMER = 64,
 };
 
 struct codec;
@@ -60,12 +61,16 @@ struct codec_field {
     const char *json;
     enum codec_kind kind;
     unsigned flags;
-    size_t offset;            /* of the value, or of the array's pointer */
-    size_t n_offset;          /* of the array's length; PART: of a bool that says it was given */
-    const struct codec *sub;  /* MSG, MSGS, PART */
-    const char *const *names; /* ENUM: index is the value, NULL-terminated; STRING,
-                               * LABELS: only these texts or keys; REFUSED: but these */
-    const char *bad_name; /* ENUM, STRING: "invalid MountType"; REFUSED: in words, NULL: by name */
+    size_t offset; /* of the value, or of the array's pointer */
+    /* offset of the array's length; PART: of a bool that is set if it was present */
+    size_t n_offset;
+    const struct codec *sub; /* MSG, MSGS, PART */
+    /* NULL-terminated. ENUM: the names, indexed by value. STRING, LABELS: the only allowed values
+     * or keys. REFUSED: values that are accepted anyway. */
+    const char *const *names;
+    /* ENUM, STRING: the start of the error, as in "invalid MountType". REFUSED: a description of
+     * the feature, or NULL to give only the member's path. */
+    const char *bad_name;
     /** read() - @value is never null or absent. write() - add to @object, or not. */
     int (*read)(void *msg, const json_t *value, struct sw_err *err);
     int (*write)(const void *msg, json_t *object, const char *name);
@@ -78,13 +83,13 @@ struct codec {
     size_t n_fields;
 };
 
-/** codec_read() - fill or change @msg from @object. Return: 0; SW_E_INVALID, SW_E_UNSUPPORTED
- * naming the member; -ENOMEM. */
+/** codec_read() - fill or update @msg from @object.
+ * Return: 0; SW_E_INVALID or SW_E_UNSUPPORTED, naming the member; -ENOMEM. */
 int codec_read(const struct codec *c, void *msg, const json_t *object, struct sw_err *err);
 /** codec_decode() - a new message. @out: pb_free(). */
 int codec_decode(const struct codec *c, const json_t *object, void *out, struct sw_err *err);
-/** codec_decode_again() - codec_decode() of what is to replace @was: what would be refused by name
- * is taken where @was has the same. */
+/** codec_decode_again() - like codec_decode(), for a message that will replace @was. An unsupported
+ * member is accepted if @was has the same value there. */
 int codec_decode_again(const struct codec *c, const json_t *object, const void *was, void *out,
                        struct sw_err *err);
 /** codec_write() - the message as an object; NULL message or memory gone: NULL. */
@@ -99,11 +104,16 @@ json_t *codec_labels(size_t n, void *const *labels);
  * NULL or its own name: itself. */
 int codec_type_error(const json_t *value, const char *member, const char *wanted,
                      struct sw_err *err);
-/** codec_was_taken() - does what is to be replaced have @value there? @member: below the one that
- * is read, NULL: itself. */
+/** codec_was_taken() - in codec_decode_again(), check whether the old message has @value at this
+ * place. @member is a child of the member being read, or NULL for that member itself. */
 bool codec_was_taken(const char *member, const json_t *value);
-/** codec_refuse() - "TaskTemplate.LogDriver.Options.x is not supported by swarmd"; @member: below
- * the one that is read, NULL: itself; @value: shown behind it, may be NULL. */
+/**
+ * codec_refuse() - set the error "TaskTemplate.LogDriver.Options.x is not supported by swarmd"
+ * @member: a child of the member being read, or NULL for that member itself
+ * @value:  quoted after the path; may be NULL
+ *
+ * Return: SW_E_UNSUPPORTED.
+ */
 int codec_refuse(const char *member, const char *value, struct sw_err *err);
 
 #endif

@@ -11,8 +11,8 @@
 /** codec_integer_at() - the value of an I64, U64, I32 or U32 row. */
 json_int_t codec_integer_at(const struct codec_field *f, const void *msg);
 
-/** codec_index_of() - which of the row's names it is, keys of LABELS as they are, others in any
- * case; -1: none. */
+/** codec_index_of() - the index of @s among the row's names, or -1. Case is ignored, except for the
+ * keys of CODEC_LABELS. */
 int codec_index_of(const struct codec_field *f, const char *s);
 
 #endif

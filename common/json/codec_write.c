@@ -83,7 +83,7 @@ static json_t *write_string(const struct codec_field *f, const void *msg, bool a
     return s[0] != '\0' || always ? json_string(s) : NULL;
 }
 
-/* One that nobody can have given is left out when it is empty. */
+/* A part without a "present" flag is omitted when it is empty, unless it has CODEC_ALWAYS. */
 static json_t *write_part(const struct codec_field *f, const void *msg)
 {
     json_t *o;
@@ -144,7 +144,7 @@ static json_t *write_field(const struct codec_field *f, const void *msg)
         return n != 0 || always ? write_msgs(f, msg) : NULL;
     case CODEC_PART:
         return write_part(f, msg);
-    case CODEC_REFUSED: /* some clients look for the member */
+    case CODEC_REFUSED: /* some clients expect the member to exist */
         return always ? json_null() : NULL;
     case CODEC_CUSTOM:
         break;

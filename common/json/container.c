@@ -13,7 +13,7 @@ static const char *const propagations[] = { "private", "rprivate", "shared", "rs
                                             "slave",   "rslave",   NULL };
 static const char *const consistencies[] = { "default", "consistent", "cached", "delegated", NULL };
 static const char *const drivers[] = { "local", NULL };
-static const char *const volume_options[] = { "type", "o", "device", NULL }; /* as of mount(8) */
+static const char *const volume_options[] = { "type", "o", "device", NULL }; /* as in mount(8) */
 
 typedef Swarm__V1__Mount M;
 static const struct codec_field bind_fields[] = {
@@ -21,7 +21,8 @@ static const struct codec_field bind_fields[] = {
     F(M, non_recursive, "NonRecursive", CODEC_BOOL),
     F(M, create_mountpoint, "CreateMountpoint", CODEC_BOOL),
     F(M, read_only_top, "ReadOnlyNonRecursive", CODEC_BOOL),
-    F(M, read_only_all, "ReadOnlyForceRecursive", CODEC_BOOL), /* they always are, or it fails */
+    /* Read-only bind mounts are always recursive, or else the mount fails. */
+    F(M, read_only_all, "ReadOnlyForceRecursive", CODEC_BOOL),
 };
 static const struct codec codec_bind =
     CODEC("BindOptions", swarm__v1__mount__descriptor, bind_fields);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * container.h - parts of a container's specification that services and plain containers share. */
+ * container.h - codecs for the parts of a container specification that services and standalone
+ * containers share. */
 #ifndef SWARM_COMMON_JSON_CONTAINER_H
 #define SWARM_COMMON_JSON_CONTAINER_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * member.h - members of a JSON object, read with the leniency docker's clients rely on. */
+ * member.h - read members of a JSON object as leniently as Docker's clients expect. */
 #ifndef SWARM_COMMON_JSON_MEMBER_H
 #define SWARM_COMMON_JSON_MEMBER_H
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * table.h - short words for the rows of a codec's table; for the files that hold tables, alone. */
+ * table.h - macros for the rows of a codec table. Include it only in files that define tables. */
 #ifndef SWARM_COMMON_JSON_TABLE_H
 #define SWARM_COMMON_JSON_TABLE_H
 
@@ -34,7 +34,7 @@
         .json = js, .kind = CODEC_ENUM, .offset = offsetof(T, m), .names = nm, .bad_name = bad,    \
         .flags = CODEC_ALWAYS                                                                      \
     }
-/* An object in JSON whose members are in the same message. */
+/* A nested JSON object whose members are stored in the enclosing message. */
 #define F_PART(js, c)                                                                              \
     {                                                                                              \
         .json = js, .kind = CODEC_PART, .sub = &(c), .flags = CODEC_ALWAYS                         \
@@ -47,7 +47,7 @@
     {                                                                                              \
         .json = js, .kind = CODEC_REFUSED                                                          \
     }
-/* Older versions took it: they may have stored some. */
+/* An unsupported member that earlier versions accepted and may have stored. */
 #define F_FORMER(T, m, js, k)                                                                      \
     {                                                                                              \
         .json = js, .kind = k, .flags = CODEC_FORMER, .offset = offsetof(T, m)                     \
@@ -57,15 +57,15 @@
         .json = js, .kind = CODEC_LABELS, .flags = CODEC_FORMER, .offset = offsetof(T, m),         \
         .n_offset = offsetof(T, n_##m)                                                             \
     }
-#define F_REFUSED_AS(js, words)                                                                    \
+#define F_REFUSED_AS(js, description)                                                              \
     {                                                                                              \
-        .json = js, .kind = CODEC_REFUSED, .bad_name = words                                       \
+        .json = js, .kind = CODEC_REFUSED, .bad_name = description                                 \
     }
 #define F_ONE_OF(T, m, js, nm, bad)                                                                \
     {                                                                                              \
         .json = js, .kind = CODEC_STRING, .offset = offsetof(T, m), .names = nm, .bad_name = bad   \
     }
-/* A map with these keys and no others. */
+/* A map that allows only the keys in @nm. */
 #define F_KEYS(T, m, js, nm)                                                                       \
     {                                                                                              \
         .json = js, .kind = CODEC_LABELS, .offset = offsetof(T, m),                                \

@@ -18,7 +18,7 @@ static const char *program = "swarm";
 static enum sw_log_level threshold = SW_LOG_INFO;
 static bool journal;
 
-/* Source: systemd.exec(5), $JOURNAL_STREAM: device and inode of what the journal reads. */
+/* $JOURNAL_STREAM holds the device and inode of the journal's stream. Source: systemd.exec(5). */
 static bool is_journal(int fd)
 {
     const char *stream = getenv("JOURNAL_STREAM");
@@ -51,7 +51,8 @@ static void scrub(char *line, size_t len)
     }
 }
 
-/* The journal keeps the time itself, and the priority by sd-daemon(3)'s prefix. Return: length. */
+/* Writes the start of a line. The journal records the time itself and takes the priority from the
+ * prefix of sd-daemon(3). Return: the length. */
 static int head(enum sw_log_level level, char *out, size_t room)
 {
     static const char priorities[] = { '7', '6', '4', '3' };

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * log.h - one line an event: "<time> <level> <program>: event key=value ...". Where descriptor 2 is
- * the journal's, that knows the time and gets the level as its priority: "<4>program: event ...".
+ * log.h - logging, one line per event: "<time> <level> <program>: event key=value ...".
+ *
+ * If standard error is connected to the systemd journal, the time is omitted and the level becomes
+ * the priority: "<4>program: event ...".
  *
  * Lower case, event first, then key=value pairs; never secrets. Thread-safe: a line is one
  * write(2). */

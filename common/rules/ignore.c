@@ -8,11 +8,11 @@
 #include "common/base/alloc.h"
 #include "common/base/text.h"
 
-#define DEPTH_MAX 512 /* names in a path; longer ones are cut there */
+#define DEPTH_MAX 512 /* path components; deeper paths are truncated */
 
 struct pattern {
-    struct sw_strs parts; /* between its slashes */
-    bool back;            /* "!" */
+    struct sw_strs parts; /* the path components */
+    bool negated;         /* starts with "!" */
 };
 
 struct sw_ignore {
@@ -26,7 +26,7 @@ struct path {
     size_t n;
 };
 
-/* "/a/./b/../c/" to "a", "c" */
+/* Splits and normalizes a path in place: "/a/./b/../c/" becomes "a", "c". */
 static void split(char *s, struct path *out)
 {
     out->n = 0;
@@ -48,7 +48,7 @@ static int add(struct sw_ignore *g, char *line)
     if (v == NULL)
         return -ENOMEM;
     g->v = v;
-    v[g->n] = (struct pattern){ .back = *line == '!' };
+    v[g->n] = (struct pattern){ .negated = *line == '!' };
     split(sw_text_trim(line + (*line == '!')), &p);
     for (size_t i = 0; i < p.n; i++)
         sw_strs_add(&v[g->n].parts, p.parts[i]);
@@ -87,13 +87,13 @@ void sw_ignore_free(struct sw_ignore *g)
     sw_free(g);
 }
 
-/* Do the first @n names of @path fit all of @p? After a "**", one more name is given to it each
- * time that the rest does not fit. */
-static bool fits(const struct sw_strs *p, const struct path *path, size_t n)
+/* Return: true if the pattern @p matches the first @n components of @path. On a mismatch it
+ * backtracks and lets the last "**" consume one more component. */
+static bool matches(const struct sw_strs *p, const struct path *path, size_t n)
 {
     size_t i = 0;
     size_t at = 0;
-    size_t deep = SIZE_MAX; /* behind the last "**" */
+    size_t deep = SIZE_MAX; /* the index after the last "**" */
     size_t deep_at = 0;
 
     while (at < n || i < p->n) {
@@ -125,10 +125,10 @@ bool sw_ignore_has(const struct sw_ignore *g, const char *path)
     for (size_t i = 0; i < g->n; i++) {
         bool hit = false;
 
-        if (g->v[i].back != out)
-            continue;                            /* it could say nothing new */
-        for (size_t n = p.n; n > 0 && !hit; n--) /* itself, then the folders that it lies in */
-            hit = fits(&g->v[i].parts, &p, n);
+        if (g->v[i].negated != out)
+            continue;                            /* a match would not change the result */
+        for (size_t n = p.n; n > 0 && !hit; n--) /* the path itself, then its parents */
+            hit = matches(&g->v[i].parts, &p, n);
         if (hit)
             out = !out;
     }
@@ -147,10 +147,10 @@ bool sw_ignore_enters(const struct sw_ignore *g, const char *path)
         const struct sw_strs *parts = &g->v[i].parts;
         size_t k = 0;
 
-        while (g->v[i].back && k < p.n && k < parts->n && strcmp(parts->v[k], "**") != 0 &&
+        while (g->v[i].negated && k < p.n && k < parts->n && strcmp(parts->v[k], "**") != 0 &&
                fnmatch(parts->v[k], p.parts[k], 0) == 0)
             k++;
-        if (g->v[i].back && (k == p.n || (k < parts->n && strcmp(parts->v[k], "**") == 0)))
+        if (g->v[i].negated && (k == p.n || (k < parts->n && strcmp(parts->v[k], "**") == 0)))
             return true;
     }
     return false;
@@ -163,7 +163,7 @@ int sw_ignore_lines(const struct sw_ignore *g, struct sw_strs *out)
         const struct pattern *p = &g->v[i];
 
         for (size_t k = 0; k < p->parts.n; k++)
-            sw_buf_printf(&line, "%s%s", k > 0 ? "/" : p->back ? "!" : "", p->parts.v[k]);
+            sw_buf_printf(&line, "%s%s", k > 0 ? "/" : p->negated ? "!" : "", p->parts.v[k]);
         if (line.len > 0)
             sw_strs_take(out, sw_buf_steal(&line));
     }

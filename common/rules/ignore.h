@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * ignore.h - .dockerignore: what of a folder is no part of a build's context. Pure.
+ * ignore.h - .dockerignore: which files are excluded from a build context. Pure.
  *
- * One pattern a line, as people save files. "#" begins a comment, "!" takes back what lines before
- * it said; the last line that fits counts. "*" and "?" stay within one name, "**" stands for any
- * number of folders. What fits a folder fits all below it.
+ * The file has one pattern per line and is normalized by sw_text_clean(). "#" starts a comment and
+ * "!" an exception; the last matching line wins. "*" and "?" match within one path component, "**"
+ * matches any number of directories. A pattern that matches a directory also matches everything in
+ * it.
  *
  * Source: Docker's documentation of .dockerignore; moby/patternmatcher. */
 #ifndef SWARM_COMMON_RULES_IGNORE_H
@@ -17,17 +18,24 @@
 
 struct sw_ignore; /* opaque */
 
-/** sw_ignore_parse() - @text: a whole file, changed. @out: returned, sw_ignore_free(). Return: 0;
- * SW_E_INVALID "line 3: ...", without the file's name; -ENOMEM. */
+/**
+ * sw_ignore_parse() - parse a .dockerignore file
+ * @out:  returned; release with sw_ignore_free()
+ * @text: the whole file; modified in place
+ *
+ * Return: 0; SW_E_INVALID "line 3: ...", without the file's name; -ENOMEM.
+ */
 int sw_ignore_parse(struct sw_ignore **out, struct sw_buf *text, struct sw_err *err);
 void sw_ignore_free(struct sw_ignore *g); /* NULL is fine */
 
-/** sw_ignore_has() - is @path ("a/b", below the folder) left out? @g NULL: never. */
+/** sw_ignore_has() - true if @path ("a/b", relative to the context) is excluded. Always false if @g
+ * is NULL. */
 bool sw_ignore_has(const struct sw_ignore *g, const char *path);
-/** sw_ignore_enters() - may something below the folder @path, which is left out, be taken back? */
+/** sw_ignore_enters() - true if an exception may match something below the excluded directory
+ * @path, so that it must be walked anyway. */
 bool sw_ignore_enters(const struct sw_ignore *g, const char *path);
-/** sw_ignore_lines() - its patterns as whoever does the matching reads them, appended: "a/b", "!a/b/c".
- * Return: 0; -ENOMEM. */
+/** sw_ignore_lines() - append the normalized patterns ("a/b", "!a/b/c"), for a peer that does the
+ * matching itself. Return: 0; -ENOMEM. */
 int sw_ignore_lines(const struct sw_ignore *g, struct sw_strs *out);
 
 #endif

@@ -54,7 +54,8 @@ int sw_limit_health(int64_t ns, const char *name, struct sw_err *err)
 int sw_limit_replicas(uint64_t n, struct sw_err *err)
 {
     if (n > REPLICAS_MAX)
-        return sw_err_set(err, SW_E_INVALID, "Replicas: %llu is more than a service can have (%u)",
+        return sw_err_set(err, SW_E_INVALID,
+                          "Replicas: %llu exceeds the maximum for a service (%u)",
                           (unsigned long long)n, REPLICAS_MAX);
     return 0;
 }
@@ -62,7 +63,8 @@ int sw_limit_replicas(uint64_t n, struct sw_err *err)
 int sw_limit_concurrent(uint64_t n, struct sw_err *err)
 {
     if (n > REPLICAS_MAX)
-        return sw_err_set(err, SW_E_INVALID, "MaxConcurrent: %llu is more than a job can have (%u)",
+        return sw_err_set(err, SW_E_INVALID,
+                          "MaxConcurrent: %llu exceeds the maximum for a job (%u)",
                           (unsigned long long)n, REPLICAS_MAX);
     return 0;
 }

@@ -9,7 +9,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
-#define LEVEL_MAX 9 /* of zlib */
+#define LEVEL_MAX 9 /* highest zlib compression level */
 #define RETRY_MIN (100 * SW_NS_PER_MS)
 #define RETRY_MAX (10 * SW_NS_PER_S)
 
@@ -107,7 +107,8 @@ static bool is_port(const char *s, size_t n)
     return n > 0 && n < 6 && v < 65536;
 }
 
-/* "name", "name:514", "[fd00::1]:514", ":514". Return: false when it is none of them. */
+/* Parses "name", "name:514", "[fd00::1]:514" or ":514", with @host and @port as defaults.
+ * Return: false if @s has none of these forms. */
 static bool read_host(const char *s, const char *host, const char *port, struct sw_log_address *out)
 {
     const char *end = s[0] == '[' ? strchr(s, ']') : s + strcspn(s, ":");
@@ -132,10 +133,12 @@ static bool read_host(const char *s, const char *host, const char *port, struct 
 static bool read_path(const char *s, struct sw_log_address *out)
 {
     return s[strspn(s, "/")] != '\0' &&
-           (size_t)snprintf(out->host, sizeof(out->host), "%s", s) < 108; /* unix(7) */
+           /* size of sun_path, see unix(7) */
+           (size_t)snprintf(out->host, sizeof(out->host), "%s", s) < 108;
 }
 
-/* Cuts "udp://" off. Return: what is behind. */
+/* Stores the scheme of "udp://..." in @out. Return: the text after "://", or all of @text if there
+ * is no scheme. */
 static const char *read_scheme(const char *text, struct sw_log_address *out)
 {
     const char *colon = strstr(text, "://");
@@ -264,8 +267,8 @@ static int check_gelf(const struct sw_log_option *o, size_t n, const char *schem
 
 static int check_fluentd(const struct sw_log_option *o, size_t n, struct sw_err *err)
 {
-    static const char *const truths[] = { "fluentd-async", "fluentd-request-ack",
-                                          "fluentd-sub-second-precision", NULL };
+    static const char *const booleans[] = { "fluentd-async", "fluentd-request-ack",
+                                            "fluentd-sub-second-precision", NULL };
     static const char *const times[] = { "fluentd-retry-wait", "fluentd-write-timeout",
                                          "fluentd-read-timeout", "fluentd-async-reconnect-interval",
                                          NULL };
@@ -278,7 +281,7 @@ static int check_fluentd(const struct sw_log_option *o, size_t n, struct sw_err 
 
         if (value[0] == '\0')
             continue;
-        if (is_in(truths, key) && !sw_log_true(value, &yes))
+        if (is_in(booleans, key) && !sw_log_true(value, &yes))
             return sw_err_set(err, SW_E_INVALID,
                               "strconv.ParseBool: parsing \"%s\": invalid syntax", value);
         if (strcmp(key, "fluentd-max-retries") == 0 && !is_number(value))

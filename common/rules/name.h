@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * name.h - which names are allowed. Pure. Source: SwarmKit controlapi/common.go. */
+ * name.h - validate the names of services, nodes, networks, secrets, configs and images. Pure.
+ * Source: SwarmKit controlapi/common.go. */
 #ifndef SWARM_COMMON_RULES_NAME_H
 #define SWARM_COMMON_RULES_NAME_H
 
@@ -7,18 +8,20 @@
 
 #include "common/base/err.h"
 
-/** sw_name_is_dns() - services, nodes: letters and digits, inside also - and _; 1..63. */
+/** sw_name_is_dns() - for services and nodes: 1 to 63 letters and digits, with "-" and "_" allowed
+ * inside. */
 bool sw_name_is_dns(const char *s);
-/** sw_name_is_data() - secrets, configs, networks: also dots inside; 1..64. */
+/** sw_name_is_data() - for secrets, configs and networks: 1 to 64 characters, with "." also allowed
+ * inside. */
 bool sw_name_is_data(const char *s);
 /** sw_name_is_image() - a reference "[host[:port]/]path[:tag][@digest]", or an image id. */
 bool sw_name_is_image(const char *s);
 
-/** sw_name_service() - Return: 0; SW_E_INVALID in words. */
+/** sw_name_service() - check a service name. Return: 0; SW_E_INVALID. */
 int sw_name_service(const char *s, struct sw_err *err);
-/** sw_name_data() - of a secret or config. Return: 0; SW_E_INVALID in words. */
+/** sw_name_data() - check the name of a secret or config. Return: 0; SW_E_INVALID. */
 int sw_name_data(const char *s, struct sw_err *err);
-/** sw_name_network() - Return: 0; SW_E_INVALID in words. */
+/** sw_name_network() - check a network name. Return: 0; SW_E_INVALID. */
 int sw_name_network(const char *s, struct sw_err *err);
 
 #endif

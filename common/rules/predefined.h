@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * predefined.h - the networks that every node has of its own: bridge, host, none. Pure.
+ * predefined.h - the predefined networks that exist on every node: bridge, host and none. Pure.
  *
- * The managers keep an object for each of them, by which services name them. */
+ * The managers store an object for each of them, so that services can refer to them. */
 #ifndef SWARM_COMMON_RULES_PREDEFINED_H
 #define SWARM_COMMON_RULES_PREDEFINED_H
 
@@ -12,13 +12,14 @@
 struct sw_predefined {
     const char *name;
     const char *driver;
-    const char *id; /* on the nodes: SHA-256 of "swarm network <name>", the same on each */
+    const char *id; /* node-local id: SHA-256 of "swarm network <name>", equal on all nodes */
 };
 extern const struct sw_predefined sw_predefined[SW_PREDEFINED_MAX];
 
-/** sw_predefined_find() - by name, id, or at least 12 digits of that. NULL: it is none of them. */
+/** sw_predefined_find() - look up by name, id, or an id prefix of at least 12 digits. Return: NULL
+ * if there is no match. */
 const struct sw_predefined *sw_predefined_find(const char *what);
-/** sw_predefined_drives() - is @driver that of a predefined network? */
+/** sw_predefined_drives() - true if @driver is the driver of a predefined network. */
 bool sw_predefined_drives(const char *driver);
 
 #endif

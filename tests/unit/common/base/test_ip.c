@@ -11,7 +11,7 @@
 
 #define ROUNDS 20000
 
-static uint64_t seed; /* the same numbers in every run */
+static uint64_t seed; /* fixed, so that every run uses the same numbers */
 
 static uint32_t number(void)
 {
@@ -19,7 +19,7 @@ static uint32_t number(void)
     return (uint32_t)(seed >> 33);
 }
 
-/* Of either family, with runs of zeros and ones as real ones have. */
+/* A random IPv4 or IPv6 address, with runs of zeros and ones as in real addresses. */
 static struct sw_ip any_ip(void)
 {
     struct sw_ip ip = { .len = number() % 2 == 0 ? 4 : 16 };
@@ -49,7 +49,7 @@ static int start(void **state)
     return 0;
 }
 
-static void what_is_printed_reads_the_same(void **state)
+static void formatted_addresses_parse_back(void **state)
 {
     (void)state;
     for (size_t i = 0; i < ROUNDS; i++) {
@@ -68,8 +68,9 @@ static void what_is_printed_reads_the_same(void **state)
     }
 }
 
-/* One letter changed at random: refused, or taken for something that prints and reads the same. */
-static void what_is_taken_is_understood(void **state)
+/* After one character is changed at random, a prefix is either rejected or survives a round
+ * trip. */
+static void mutated_prefix_is_rejected_or_round_trips(void **state)
 {
     static const char letters[] = "0123456789abcf.:/ +-%";
     size_t taken = 0;
@@ -90,7 +91,7 @@ static void what_is_taken_is_understood(void **state)
     assert_in_range(taken, ROUNDS / 10, ROUNDS - 1);
 }
 
-static void numbers_are_ipv4_addresses(void **state)
+static void integers_convert_to_ipv4_addresses(void **state)
 {
     (void)state;
     assert_string_equal(sw_ip4_text(0x0a000001).s, "10.0.0.1");
@@ -148,16 +149,16 @@ static void prefixes_are_read_strictly(void **state)
     assert_int_equal(p.bits, 8);
 }
 
-static void what_a_prefix_has_is_told_by_its_bits(void **state)
+static void prefix_operations_match_a_bitwise_model(void **state)
 {
     (void)state;
     for (size_t i = 0; i < ROUNDS; i++) {
         struct sw_prefix a = any_prefix();
         struct sw_prefix b = any_prefix();
-        unsigned same = 0; /* leading bits that both have */
-        unsigned set = 0;  /* the last bit set of a, from 1 */
+        unsigned same = 0; /* number of equal leading bits */
+        unsigned set = 0;  /* position of the last set bit of a, counted from 1 */
 
-        if (number() % 2 == 0) { /* close by */
+        if (number() % 2 == 0) { /* make b differ from a in one bit */
             b.ip = a.ip;
             b.bits = (uint8_t)SW_MIN(b.bits, 8u * a.ip.len);
             b.ip.b[number() % a.ip.len] ^= (uint8_t)(1u << number() % 8);
@@ -179,12 +180,12 @@ static void what_a_prefix_has_is_told_by_its_bits(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(what_is_printed_reads_the_same, start),
-        cmocka_unit_test_setup(what_is_taken_is_understood, start),
-        cmocka_unit_test_setup(numbers_are_ipv4_addresses, start),
+        cmocka_unit_test_setup(formatted_addresses_parse_back, start),
+        cmocka_unit_test_setup(mutated_prefix_is_rejected_or_round_trips, start),
+        cmocka_unit_test_setup(integers_convert_to_ipv4_addresses, start),
         cmocka_unit_test(addresses_are_read_strictly),
         cmocka_unit_test(prefixes_are_read_strictly),
-        cmocka_unit_test_setup(what_a_prefix_has_is_told_by_its_bits, start),
+        cmocka_unit_test_setup(prefix_operations_match_a_bitwise_model, start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-/* proc(5): 8 bytes a page, bit 63 is "present". */
+/* /proc/self/pagemap has 8 bytes per page, and bit 63 means "present". See proc(5). */
 static bool is_mapped(int pagemap, off_t page)
 {
     uint64_t entry = 0;
@@ -23,11 +23,12 @@ static bool is_mapped(int pagemap, off_t page)
 static int find_cmocka(struct dl_phdr_info *lib, size_t size, void *out)
 {
     (void)size;
-    *(const char **)out = (const char *)lib->dlpi_addr + lib->dlpi_phdr[1].p_vaddr; /* its code */
+    /* text segment */
+    *(const char **)out = (const char *)lib->dlpi_addr + lib->dlpi_phdr[1].p_vaddr;
     return strstr(lib->dlpi_name, "libcmocka") != NULL;
 }
 
-static void a_page_of_a_library_goes_and_comes_back(void **state)
+static void library_page_is_released_and_faulted_back_in(void **state)
 {
     const int pagemap = open("/proc/self/pagemap", O_RDONLY | O_CLOEXEC);
     const char *code = NULL;
@@ -47,7 +48,8 @@ static void a_page_of_a_library_goes_and_comes_back(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = { cmocka_unit_test(a_page_of_a_library_goes_and_comes_back) };
+    const struct CMUnitTest tests[] = { cmocka_unit_test(
+        library_page_is_released_and_faulted_back_in) };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Expressions of others: which are run, and which would keep the loop busy. */
+ * Which untrusted regular expressions are accepted, and which are rejected as too expensive. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -21,7 +21,7 @@ static bool matches(const char *expr, const char *text)
     return found;
 }
 
-static void what_people_write_is_run(void **state)
+static void typical_patterns_are_accepted(void **state)
 {
     (void)state;
     assert_true(matches("^/web(-[0-9]+)?$", "/web-12"));
@@ -32,7 +32,7 @@ static void what_people_write_is_run(void **state)
     assert_true(matches("\\+\\+\\+\\+\\+", "+++++"));
 }
 
-static void what_is_costly_is_not(void **state)
+static void expensive_and_malformed_patterns_are_rejected(void **state)
 {
     static const char *const costly[] = {
         "(a)\\1",
@@ -56,8 +56,8 @@ static void what_is_costly_is_not(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_people_write_is_run),
-        cmocka_unit_test(what_is_costly_is_not),
+        cmocka_unit_test(typical_patterns_are_accepted),
+        cmocka_unit_test(expensive_and_malformed_patterns_are_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

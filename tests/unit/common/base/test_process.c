@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Signals by numbers that others have told. */
+ * Signalling a PID that another process reported. */
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -11,7 +11,7 @@
 
 #include "common/base/process.h"
 
-static void a_told_number_reaches_only_an_own_child(void **state)
+static void signal_child_refuses_other_processes(void **state)
 {
     const pid_t others[] = { -1, 0, getpid(), -getpgrp() };
     pid_t child = fork();
@@ -26,13 +26,13 @@ static void a_told_number_reaches_only_an_own_child(void **state)
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_int_equal(WTERMSIG(status), SIGKILL);
     for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)
-        assert_true(sw_process_signal_child(others[i], 0) < 0); /* 0 only asks */
+        assert_true(sw_process_signal_child(others[i], 0) < 0); /* signal 0 only probes */
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_told_number_reaches_only_an_own_child),
+        cmocka_unit_test(signal_child_refuses_other_processes),
     };
 
     return cmocka_run_group_tests_name("process", tests, NULL, NULL);

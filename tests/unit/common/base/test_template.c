@@ -77,7 +77,7 @@ static void contents_may_have_any_bytes_and_call_functions(void **state)
     assert_memory_equal(out, "\0a\0b-3", 6);
 }
 
-static void an_error_in_contents_does_not_show_them(void **state)
+static void error_does_not_reveal_the_contents(void **state)
 {
     static const char text[] = "hidden {{ env \"k\" }}";
     const struct sw_template t = { VALUES, call, "secret" };
@@ -87,7 +87,7 @@ static void an_error_in_contents_does_not_show_them(void **state)
     (void)state;
     assert_int_equal(sw_template_fill(text, sizeof(text) - 1, &t, NULL, &n, &err), SW_E_INVALID);
     assert_string_equal(err.msg, "no value for \"env \"k\"\"");
-    /* elsewhere there are no such functions */
+    /* Outside the contents of secrets and configs, these functions do not exist. */
     assert_int_equal(sw_template_fill("{{secret \"k\"}}", 14, &values, NULL, &n, &err),
                      SW_E_INVALID);
 }
@@ -98,7 +98,7 @@ int main(void)
         cmocka_unit_test(placeholders_become_values),
         cmocka_unit_test(what_has_no_value_is_named),
         cmocka_unit_test(contents_may_have_any_bytes_and_call_functions),
-        cmocka_unit_test(an_error_in_contents_does_not_show_them),
+        cmocka_unit_test(error_does_not_reveal_the_contents),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -26,7 +26,7 @@ static void expect(const void *bytes, size_t n, int r, const char *want)
 #define READS(bytes, want)   expect(bytes, sizeof(bytes) - 1, 0, want)
 #define REFUSES(bytes, want) expect(bytes, sizeof(bytes) - 1, SW_E_INVALID, want)
 
-static void marks_are_dropped(void **state)
+static void byte_order_marks_are_dropped(void **state)
 {
     (void)state;
     READS("", "");
@@ -38,7 +38,7 @@ static void marks_are_dropped(void **state)
     READS("\xef\xbb\xbf", "");
 }
 
-/* Ü is U+00DC, the euro U+20AC, the last letter U+1F600, which takes two units. */
+/* The characters are U+00DC, U+20AC and U+1F600, which needs a surrogate pair. */
 static void utf16_is_read(void **state)
 {
     (void)state;
@@ -48,7 +48,7 @@ static void utf16_is_read(void **state)
     READS("\xfe\xff"
           "\0a\0\r\0\n\0\xdc\x20\xac\xd8\x3d\xde\x00",
           "a\n\xc3\x9c\xe2\x82\xac\xf0\x9f\x98\x80");
-    READS("a\0=\0", "a="); /* without a mark */
+    READS("a\0=\0", "a="); /* without a byte order mark */
     READS("\0a\0=", "a=");
     READS("\xff\xfe", "");
 }
@@ -63,20 +63,20 @@ static void lines_end_in_lf(void **state)
     READS("a\r", "a\n");
 }
 
-static void what_is_no_text_names_its_line(void **state)
+static void encoding_errors_name_their_line(void **state)
 {
     (void)state;
-    REFUSES("abc\nd\0e", "line 2: a zero byte: is a part of the file UTF-16?");
+    REFUSES("abc\nd\0e", "line 2: unexpected zero byte (is part of the file UTF-16?)");
     REFUSES("\xff\xfe"
             "a\0\n\0b",
-            "line 2: half a letter of UTF-16");
+            "line 2: incomplete UTF-16 character");
     REFUSES("\xff\xfe\x3d\xd8"
             "a\0",
-            "line 1: half a letter of UTF-16");
-    REFUSES("\xff\xfe\0\0a\0\0\0", "line 1: UTF-32 is not read: save it as UTF-8");
+            "line 1: incomplete UTF-16 character");
+    REFUSES("\xff\xfe\0\0a\0\0\0", "line 1: UTF-32 is not supported: save it as UTF-8");
 }
 
-static void a_text_that_is_only_a_mark_is_empty(void **state)
+static void file_with_only_a_byte_order_mark_is_empty(void **state)
 {
     static const char *const marks[] = { "", "\xff\xfe", "\xfe\xff", "\xef\xbb\xbf" };
 
@@ -93,7 +93,7 @@ static void a_text_that_is_only_a_mark_is_empty(void **state)
     }
 }
 
-static void letters(void **state)
+static void utf8_characters_are_validated(void **state)
 {
     (void)state;
     assert_int_equal(sw_text_letter("a"), 1);
@@ -101,13 +101,13 @@ static void letters(void **state)
     assert_int_equal(sw_text_letter("\xe2\x82\xac"), 3);
     assert_int_equal(sw_text_letter("\xf0\x9f\x98\x80"), 4);
     assert_int_equal(sw_text_letter("\xdc"), 0);         /* Latin-1 */
-    assert_int_equal(sw_text_letter("\xc0\xaf"), 0);     /* too long a form */
-    assert_int_equal(sw_text_letter("\xed\xa0\x80"), 0); /* half of a pair */
+    assert_int_equal(sw_text_letter("\xc0\xaf"), 0);     /* overlong encoding */
+    assert_int_equal(sw_text_letter("\xed\xa0\x80"), 0); /* surrogate */
     assert_true(sw_text_is_utf8("M\xc3\xbcnchen"));
     assert_false(sw_text_is_utf8("M\xfcnchen"));
 }
 
-static void other_bytes_become_question_marks(void **state)
+static void invalid_utf8_becomes_question_marks(void **state)
 {
     static const char *const texts[][2] = { { "M\xc3\xbcnchen", "M\xc3\xbcnchen" },
                                             { "M\xfcnchen", "M?nchen" },
@@ -123,14 +123,14 @@ static void other_bytes_become_question_marks(void **state)
         sw_text_repair(text);
         assert_string_equal(text, texts[i][1]);
     }
-    /* errors go into JSON, which would lose them whole */
+    /* Error messages are repaired too: the JSON encoder would drop one with invalid UTF-8. */
     (void)sw_err_set(&err, SW_E_INVALID, "\"%.2s\"", "a\xc3\xbc");
     assert_string_equal(err.msg, "\"a?\"");
     (void)sw_err_wrap(&err, "%.1s", "\xc3\xbc");
     assert_string_equal(err.msg, "?: \"a?\"");
 }
 
-static void blanks_of_all_kinds_are_cut_off(void **state)
+static void unicode_blanks_are_trimmed(void **state)
 {
     char text[] = "\t\xc2\xa0 a\xc2\xa0 b \xe2\x80\x8b ";
     char none[] = " \xc2\xa0";
@@ -145,14 +145,14 @@ static void blanks_of_all_kinds_are_cut_off(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(marks_are_dropped),
+        cmocka_unit_test(byte_order_marks_are_dropped),
         cmocka_unit_test(utf16_is_read),
         cmocka_unit_test(lines_end_in_lf),
-        cmocka_unit_test(what_is_no_text_names_its_line),
-        cmocka_unit_test(a_text_that_is_only_a_mark_is_empty),
-        cmocka_unit_test(letters),
-        cmocka_unit_test(other_bytes_become_question_marks),
-        cmocka_unit_test(blanks_of_all_kinds_are_cut_off),
+        cmocka_unit_test(encoding_errors_name_their_line),
+        cmocka_unit_test(file_with_only_a_byte_order_mark_is_empty),
+        cmocka_unit_test(utf8_characters_are_validated),
+        cmocka_unit_test(invalid_utf8_becomes_question_marks),
+        cmocka_unit_test(unicode_blanks_are_trimmed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -186,7 +186,7 @@ static void clocks_run_forward(void **state)
     assert_true(sw_now_ns() > 1700000000000000000ll);
 }
 
-static void times_of_logs_keep_their_zeros(void **state)
+static void fixed_timestamps_keep_trailing_zeros(void **state)
 {
     char text[SW_RFC3339_MAX];
 
@@ -201,7 +201,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(times_have_rfc3339s_form),
-        cmocka_unit_test(times_of_logs_keep_their_zeros),
+        cmocka_unit_test(fixed_timestamps_keep_trailing_zeros),
         cmocka_unit_test(zones_and_fractions_are_read),
         cmocka_unit_test(what_is_no_time_is_refused),
         cmocka_unit_test(durations_have_gos_form),

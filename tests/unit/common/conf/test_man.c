@@ -44,7 +44,7 @@ static const struct sw_conf conf = { .program = "x-d",
                                      .rows = rows,
                                      .n_rows = SW_ARRAY_LEN(rows) };
 
-static void a_page_has_every_option_and_no_command_in_its_words(void **state)
+static void man_page_lists_visible_options_with_escaped_text(void **state)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
 
@@ -58,12 +58,12 @@ static void a_page_has_every_option_and_no_command_in_its_words(void **state)
         "\\&.hidden too, \\(aqa\\eb\\(aq (default \"/var/x\")\n"
         ".TP\n\\fB\\-\\-all\\fR\nEverything\n"
         ".TP\n\\fB\\-\\-config\\fR \\fIFILE\\fR\nThe file (default \"/etc/x/x.conf\")\n"
-        ".SH FILES\n.TP\n.I /etc/x/x.conf\nOptions, one a line: name = value.\n"
+        ".SH FILES\n.TP\n.I /etc/x/x.conf\nOptions, one per line: name = value.\n"
         ".SH SEE ALSO\n.BR swarm (1),\n.BR swarmd (8),\n.BR swarmd.conf (5),\n"
         ".BR swarm\\-manager (8),\n.BR swarm\\-netd (8)\n");
 }
 
-static void the_files_page_writes_options_as_the_file_does(void **state)
+static void conf_page_shows_options_in_file_syntax(void **state)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
 
@@ -75,7 +75,7 @@ static void the_files_page_writes_options_as_the_file_does(void **state)
     assert_null(strstr(sw_buf_str(&out), "The file"));
 }
 
-static void programs_are_asked_by_help(void **state)
+static void help_option_selects_the_man_page(void **state)
 {
     char *man[] = { (char[]){ "x" }, (char[]){ "--help=man" }, NULL };
     char *file[] = { (char[]){ "x" }, (char[]){ "--help=conf" }, NULL };
@@ -90,9 +90,9 @@ static void programs_are_asked_by_help(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_page_has_every_option_and_no_command_in_its_words),
-        cmocka_unit_test(the_files_page_writes_options_as_the_file_does),
-        cmocka_unit_test(programs_are_asked_by_help),
+        cmocka_unit_test(man_page_lists_visible_options_with_escaped_text),
+        cmocka_unit_test(conf_page_shows_options_in_file_syntax),
+        cmocka_unit_test(help_option_selects_the_man_page),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

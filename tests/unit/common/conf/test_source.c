@@ -83,7 +83,7 @@ static void a_file_is_lines_of_names_and_values(void **state)
     assert_int_equal(o.level, 0);
 }
 
-static void values_are_read_as_people_write_them(void **state)
+static void values_may_have_quotes_and_comments(void **state)
 {
     static const struct {
         const char *file, *dir;
@@ -92,12 +92,12 @@ static void values_are_read_as_people_write_them(void **state)
         { "state-dir = \"\" # nowhere", "" },
         { "state-dir = '/a b' # mine", "/a b" },
         { "state-dir\t=\t/a\t# mine", "/a" },
-        { "state-dir=/a#b", "/a#b" }, /* no blank before it */
+        { "state-dir=/a#b", "/a#b" }, /* "#" without a blank before it */
         { "state-dir = '/a # b'", "/a # b" },
         { "state-dir = # nothing", "" },
         { "state-dir = \"say \"a\"\"", "say \"a\"" },
         { "STATE_DIR = /A", "/A" },
-        { "state-dir\xc2\xa0=\xc2\xa0/a", "/a" }, /* copied from a page */
+        { "state-dir\xc2\xa0=\xc2\xa0/a", "/a" }, /* no-break spaces */
     };
 
     (void)state;
@@ -201,7 +201,7 @@ static void write_file(const char *path, const void *bytes, size_t n)
     assert_int_equal(fclose(f), 0);
 }
 
-static void a_file_may_have_a_mark_and_wide_letters(void **state)
+static void file_may_have_a_bom_or_be_utf16(void **state)
 {
     static const char marked[] = "\xef\xbb\xbfport = 98\r\n";
     static const char wide[] = "\xff\xfep\0o\0r\0t\0=\0\x39\0\x37\0\r\0\n\0";
@@ -240,11 +240,11 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_file_is_lines_of_names_and_values),
-        cmocka_unit_test(values_are_read_as_people_write_them),
+        cmocka_unit_test(values_may_have_quotes_and_comments),
         cmocka_unit_test(later_sources_win),
         cmocka_unit_test(mistakes_name_line_or_variable_and_value),
         cmocka_unit_test(the_file_that_was_named_must_be_there),
-        cmocka_unit_test(a_file_may_have_a_mark_and_wide_letters),
+        cmocka_unit_test(file_may_have_a_bom_or_be_utf16),
         cmocka_unit_test(help_version_and_plain_words_end_it),
     };
 

@@ -52,7 +52,7 @@ static void parsing_is_the_inverse_and_forgives_white_space(void **state)
     }
 }
 
-static void a_file_may_have_a_mark_crlf_and_comments(void **state)
+static void token_file_may_have_a_bom_crlf_and_comments(void **state)
 {
     struct sw_buf text = SW_BUF_INIT;
     const char *found = NULL;
@@ -169,7 +169,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_token_has_the_known_form),
         cmocka_unit_test(parsing_is_the_inverse_and_forgives_white_space),
-        cmocka_unit_test(a_file_may_have_a_mark_crlf_and_comments),
+        cmocka_unit_test(token_file_may_have_a_bom_crlf_and_comments),
         cmocka_unit_test(what_is_wrong_is_said_without_the_token),
         cmocka_unit_test(a_token_names_its_root_and_no_other),
         cmocka_unit_test(secrets_compare_whole),

@@ -29,7 +29,7 @@ static void on_closed(void *arg, const struct sw_err *err)
 
 static void on_message(void *arg, const void *p, size_t len)
 {
-    struct told *t = arg;
+    struct call_log *t = arg;
 
     t->messages++;
     t->bytes += len;
@@ -49,7 +49,7 @@ static void on_message(void *arg, const void *p, size_t len)
 
 static void on_half(void *arg)
 {
-    struct told *t = arg;
+    struct call_log *t = arg;
 
     t->halves++;
     if (t->echo) {
@@ -60,12 +60,12 @@ static void on_half(void *arg)
 
 static void on_drained(void *arg)
 {
-    ((struct told *)arg)->drained++;
+    ((struct call_log *)arg)->drained++;
 }
 
 static void on_end(void *arg, int status, const char *text)
 {
-    struct told *t = arg;
+    struct call_log *t = arg;
 
     t->ends++;
     t->c = NULL;
@@ -73,12 +73,12 @@ static void on_end(void *arg, int status, const char *text)
     snprintf(t->text, sizeof(t->text), "%s", text);
 }
 
-const struct grpc_events told_events = { on_message, on_half, on_drained, on_end };
+const struct grpc_events call_log_events = { on_message, on_half, on_drained, on_end };
 
 static void on_call(void *arg, struct grpc_call *c)
 {
     struct ends *e = ((struct end *)arg)->all;
-    struct told *t = &e->served[e->n_served++ % SW_ARRAY_LEN(e->served)];
+    struct call_log *t = &e->served[e->n_served++ % SW_ARRAY_LEN(e->served)];
 
     snprintf(e->path, sizeof(e->path), "%s", grpc_path(c));
     if (t->refuses) {
@@ -88,7 +88,7 @@ static void on_call(void *arg, struct grpc_call *c)
     if (t->ignores)
         return;
     t->c = c;
-    grpc_serve(c, &told_events, t);
+    grpc_serve(c, &call_log_events, t);
 }
 
 static const struct grpc_ops client_ops = { on_write, NULL, on_closed };
@@ -116,7 +116,7 @@ void ends_init(struct ends *e, size_t step)
     assert_int_equal(ends_start(e, &err), 0);
 }
 
-/* Return: something went from one to the other. */
+/* Return: true if any bytes were transferred. */
 static bool move(struct end *from, struct end *to, size_t step)
 {
     struct sw_buf out = from->out;
@@ -124,7 +124,7 @@ static bool move(struct end *from, struct end *to, size_t step)
     if ((out.len == 0 && !out.failed) || to->stuck)
         return false;
     sw_buf_init(&from->out);
-    if (sw_buf_failed(&out)) { /* memory was gone: a pipe would be cut */
+    if (sw_buf_failed(&out)) { /* Output was lost to an allocation failure, so the pipe breaks. */
         sw_buf_fini(&out);
         grpc_input(to->g, NULL, 0);
         grpc_input(from->g, NULL, 0);
@@ -167,10 +167,10 @@ void ends_fini(struct ends *e)
     test_heap_fini(&e->heap);
 }
 
-int ends_call(struct ends *e, struct told *t, const char *path, const struct grpc_meta *meta,
+int ends_call(struct ends *e, struct call_log *t, const char *path, const struct grpc_meta *meta,
               size_t n)
 {
     struct sw_err err;
 
-    return grpc_call_new(&t->c, e->client.g, path, meta, n, &told_events, t, &err);
+    return grpc_call_new(&t->c, e->client.g, path, meta, n, &call_log_events, t, &err);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * ends.h - a client and a server back to back, with a pipe of bytes between them. */
+ * ends.h - test fixture: a gRPC client and server connected by an in-memory pipe. */
 #ifndef SWARM_TESTS_UNIT_COMMON_GRPC_ENDS_H
 #define SWARM_TESTS_UNIT_COMMON_GRPC_ENDS_H
 
@@ -14,50 +14,51 @@ struct ends;
 struct end {
     struct ends *all;
     struct grpc *g;
-    struct sw_buf out; /* for the other one */
-    bool stuck;        /* the other one reads nothing */
+    struct sw_buf out; /* output waiting for the peer */
+    bool stuck;        /* this end does not read its input */
     unsigned closed;
     struct sw_err why;
 };
 
-/* A call as either side sees it. */
-struct told {
-    struct grpc_call *c; /* NULL: ended */
-    struct sw_buf said;  /* messages, a '|' behind each */
-    size_t bytes;        /* of messages */
-    struct end *frees;   /* in its first message */
+/* Records the events of one call, on the client or the server. */
+struct call_log {
+    struct grpc_call *c; /* NULL once the call has ended */
+    struct sw_buf said;  /* the received messages, each followed by '|' */
+    size_t bytes;        /* total size of the received messages */
+    struct end *frees;   /* if set, this connection is freed in the first message event */
     unsigned messages, halves, drained, ends;
     int status;
     char text[256];
-    bool echo;    /* server: answers each message with itself, and ends behind the last */
-    bool refuses; /* server: NOT_FOUND "no „x“\n" with details at once */
-    bool ignores; /* server: neither serves nor ends it */
-    bool pauses;  /* behind each message */
-    bool counts;  /* keeps the number of bytes only */
+    bool echo;    /* server: echo each message and end the call after the last */
+    bool refuses; /* server: fail at once with NOT_FOUND, a non-ASCII message and details */
+    bool ignores; /* server: neither serve nor end the call */
+    bool pauses;  /* pause after each message */
+    bool counts;  /* only count the bytes, do not store the messages */
 };
 
 struct ends {
     struct test_heap heap;
     uv_loop_t loop;
     struct end client, server;
-    size_t step; /* bytes that are fed at a time; 0: all there are */
-    struct told served[4];
+    size_t step; /* bytes per grpc_input() call; 0: everything at once */
+    struct call_log served[4];
     unsigned n_served;
     char path[64]; /* of the last call */
 };
 
-/** ends_init() - both connections up, nothing exchanged. */
+/** ends_init() - create both connections without exchanging any bytes. */
 void ends_init(struct ends *e, size_t step);
-/** ends_start() - the same, but memory may be gone. Return: 0; -ENOMEM. */
+/** ends_start() - only create the connections, for tests of allocation failures. Return: 0;
+ * -ENOMEM. */
 int ends_start(struct ends *e, struct sw_err *err);
-/** ends_run() - until nothing moves any more. */
+/** ends_run() - exchange bytes until both sides are idle. */
 void ends_run(struct ends *e);
-/** ends_fini() - frees both; all memory must be free then. */
+/** ends_fini() - free both connections and check for leaks. */
 void ends_fini(struct ends *e);
 
-extern const struct grpc_events told_events;
-/** ends_call() - a call of the client's. */
-int ends_call(struct ends *e, struct told *t, const char *path, const struct grpc_meta *meta,
+extern const struct grpc_events call_log_events;
+/** ends_call() - start a call from the client and record its events in @t. */
+int ends_call(struct ends *e, struct call_log *t, const char *path, const struct grpc_meta *meta,
               size_t n);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Peers that break rules, stall or vanish, and memory that is gone. */
+ * Peers that violate the protocol, stall or disconnect, and allocation failures. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -28,20 +28,21 @@ static int teardown(void **state)
     return 0;
 }
 
-/* Raw bytes where a message should be. */
-static void says_raw(struct grpc_call *c, const void *p, size_t len)
+/* Sends one valid message, followed by raw bytes in place of the next. */
+static void send_raw(struct grpc_call *c, const void *p, size_t len)
 {
     (void)grpc_send(c, "first", 5);
     sw_buf_add(&c->out, p, len);
 }
 
-static void both_hear_of(void **state, const void *p, size_t len, int status, const char *text)
+static void assert_both_sides_fail(void **state, const void *p, size_t len, int status,
+                                   const char *text)
 {
     struct ends *e = *state;
-    struct told t = { 0 };
+    struct call_log t = { 0 };
 
     assert_int_equal(ends_call(e, &t, "/a/b", NULL, 0), 0);
-    says_raw(t.c, p, len);
+    send_raw(t.c, p, len);
     grpc_send_end(t.c);
     ends_run(e);
     assert_string_equal(sw_buf_str(&e->served[0].said), "first|");
@@ -54,7 +55,7 @@ static void both_hear_of(void **state, const void *p, size_t len, int status, co
     /* the other way round */
     assert_int_equal(ends_call(e, &t, "/a/b", NULL, 0), 0);
     ends_run(e);
-    says_raw(e->served[1].c, p, len);
+    send_raw(e->served[1].c, p, len);
     grpc_end(e->served[1].c, GRPC_OK, NULL, NULL, 0);
     ends_run(e);
     assert_int_equal(t.ends, 2);
@@ -66,25 +67,25 @@ static void both_hear_of(void **state, const void *p, size_t len, int status, co
 
 static void compressed_messages_are_refused(void **state)
 {
-    both_hear_of(state, "\1\0\0\0\1x", 6, GRPC_UNIMPLEMENTED,
-                 "compressed messages are not supported");
+    assert_both_sides_fail(state, "\1\0\0\0\1x", 6, GRPC_UNIMPLEMENTED,
+                           "compressed messages are not supported");
 }
 
 static void too_large_messages_are_refused_by_their_length(void **state)
 {
-    both_hear_of(state, "\0\1\0\0\1x", 6, GRPC_RESOURCE_EXHAUSTED,
-                 "a message is larger than 16 MiB");
+    assert_both_sides_fail(state, "\0\1\0\0\1x", 6, GRPC_RESOURCE_EXHAUSTED,
+                           "a message is larger than 16 MiB");
 }
 
-static void half_a_message_is_none(void **state)
+static void truncated_message_fails_the_call(void **state)
 {
-    both_hear_of(state, "\0\0\0\0\2x", 6, GRPC_INTERNAL, "the last message is cut off");
+    assert_both_sides_fail(state, "\0\0\0\0\2x", 6, GRPC_INTERNAL, "the last message is truncated");
 }
 
-static void what_is_no_http2_ends_the_connection(void **state)
+static void non_http2_input_ends_the_connection(void **state)
 {
     struct ends *e = *state;
-    struct told t = { 0 };
+    struct call_log t = { 0 };
 
     grpc_input(e->server.g, "GET / HTTP/1.1\r\nHost: x\r\n\r\n", 27);
     assert_int_equal(e->server.closed, 1);
@@ -97,28 +98,28 @@ static void what_is_no_http2_ends_the_connection(void **state)
     assert_int_equal(t.status, GRPC_UNAVAILABLE);
 }
 
-static void the_end_has_a_reason(void **state)
+static void protocol_error_is_reported_with_its_reason(void **state)
 {
     static const char ping[] = "\0\0\x08\x06\0\0\0\0\0"
                                "12345678";
     struct ends *e = *state;
-    struct told t = { 0 };
+    struct call_log t = { 0 };
 
     assert_int_equal(ends_call(e, &t, "/a/b", NULL, 0), 0);
     grpc_input(e->client.g, ping, sizeof(ping) - 1);
     ends_run(e);
     assert_int_equal(t.ends, 1);
     assert_int_equal(e->client.closed, 1);
-    assert_non_null(strstr(e->client.why.msg, "SETTINGS")); /* what it should have begun with */
+    assert_non_null(strstr(e->client.why.msg, "SETTINGS")); /* the frame that must come first */
 }
 
-/* What is said again costs a byte on the way, and all of it here. */
+/* HPACK sends a repeated header as one byte, but the receiver stores it in full. */
 static void too_much_metadata_ends_the_call(void **state)
 {
     static uint8_t key[] = "k", value[3000];
     nghttp2_nv nv[400];
     struct ends *e = *state;
-    struct told t = { 0 };
+    struct call_log t = { 0 };
 
     memset(value, 'x', sizeof(value));
     for (size_t i = 0; i < SW_ARRAY_LEN(nv); i++)
@@ -141,11 +142,11 @@ static void too_much_metadata_ends_the_call(void **state)
     assert_int_equal(e->client.closed + e->server.closed, 0);
 }
 
-/* The end waits for somebody who has paused, but not longer than the connection is there. */
+/* end() is held back while a call is paused, but only until the connection closes. */
 static void a_paused_call_ends_with_its_connection(void **state)
 {
     struct ends *e = *state;
-    struct told t = { .pauses = true };
+    struct call_log t = { .pauses = true };
 
     assert_int_equal(ends_call(e, &t, "/a/b", NULL, 0), 0);
     ends_run(e);
@@ -162,11 +163,11 @@ static void a_paused_call_ends_with_its_connection(void **state)
     sw_buf_fini(&t.said);
 }
 
-static void a_server_that_stalls_costs_no_more_than_what_was_said(void **state)
+static void stalled_server_causes_backpressure(void **state)
 {
     static char piece[10000];
     struct ends *e = *state;
-    struct told t = { 0 };
+    struct call_log t = { 0 };
     size_t most = 0;
 
     assert_int_equal(ends_call(e, &t, "/a/b", NULL, 0), 0);
@@ -184,11 +185,11 @@ static void a_server_that_stalls_costs_no_more_than_what_was_said(void **state)
     assert_int_equal(e->served[0].bytes % sizeof(piece), 0);
 }
 
-static void all_messages_that_wait_have_a_limit(void **state)
+static void undelivered_input_is_limited_per_connection(void **state)
 {
     static char piece[1000000];
     struct ends *e = *state;
-    static struct told t[80];
+    static struct call_log t[80];
     unsigned refused = 0;
 
     memset(t, 0, sizeof(t));
@@ -204,8 +205,8 @@ static void all_messages_that_wait_have_a_limit(void **state)
     assert_in_range(refused, 10, 20);
 }
 
-/* Fail the 1st, 2nd, ... allocation: whoever is told of a call hears of its end, nothing leaks. */
-static void memory_may_be_gone_at_any_time(void **state)
+/* Fail each allocation in turn: every call that was started gets end(), and nothing leaks. */
+static void any_allocation_may_fail(void **state)
 {
     struct ends e;
     unsigned nth = 1;
@@ -214,7 +215,7 @@ static void memory_may_be_gone_at_any_time(void **state)
     (void)state;
     for (; !whole; nth++) {
         const struct grpc_meta meta[] = { { "a-bin", "\1", 1 }, { "b", "c", 1 } };
-        struct told t = { .counts = true };
+        struct call_log t = { .counts = true };
         struct sw_err err;
         int r;
 
@@ -231,7 +232,7 @@ static void memory_may_be_gone_at_any_time(void **state)
             grpc_send_end(t.c);
             ends_run(&e);
             whole = e.heap.failures == 0;
-            if (t.ends == 0) { /* the server's end broke, and with it the pipe */
+            if (t.ends == 0) { /* the server's connection broke, and the pipe with it */
                 assert_int_equal(e.server.closed, 1);
                 grpc_input(e.client.g, NULL, 0);
             }
@@ -250,15 +251,16 @@ int main(void)
         cmocka_unit_test_setup_teardown(compressed_messages_are_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(too_large_messages_are_refused_by_their_length, setup,
                                         teardown),
-        cmocka_unit_test_setup_teardown(half_a_message_is_none, setup, teardown),
-        cmocka_unit_test_setup_teardown(what_is_no_http2_ends_the_connection, setup, teardown),
-        cmocka_unit_test_setup_teardown(the_end_has_a_reason, setup, teardown),
+        cmocka_unit_test_setup_teardown(truncated_message_fails_the_call, setup, teardown),
+        cmocka_unit_test_setup_teardown(non_http2_input_ends_the_connection, setup, teardown),
+        cmocka_unit_test_setup_teardown(protocol_error_is_reported_with_its_reason, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(too_much_metadata_ends_the_call, setup, teardown),
         cmocka_unit_test_setup_teardown(a_paused_call_ends_with_its_connection, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_server_that_stalls_costs_no_more_than_what_was_said,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(all_messages_that_wait_have_a_limit, setup, teardown),
-        cmocka_unit_test(memory_may_be_gone_at_any_time),
+        cmocka_unit_test_setup_teardown(stalled_server_causes_backpressure, setup, teardown),
+        cmocka_unit_test_setup_teardown(undelivered_input_is_limited_per_connection, setup,
+                                        teardown),
+        cmocka_unit_test(any_allocation_may_fail),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -36,7 +36,7 @@ static int teardown(void **state)
     return 0;
 }
 
-static void says(const struct told *t, const char *what)
+static void assert_received(const struct call_log *t, const char *what)
 {
     assert_string_equal(sw_buf_str(&t->said), what);
 }
@@ -48,7 +48,7 @@ static void an_answer_comes_back_with_its_status(void **state)
                                       { "followpaths", "x", 1 },
                                       { "followpaths", "", 0 },
                                       { "raw-bin", "\0\1\n\xff", 4 } };
-    struct told t = { 0 };
+    struct call_log t = { 0 };
     struct grpc_call *c;
     size_t len;
 
@@ -57,7 +57,7 @@ static void an_answer_comes_back_with_its_status(void **state)
     (void)grpc_send(t.c, "one", 3);
     (void)grpc_send(t.c, "", 0);
     ends_run(e);
-    says(&e->served[0], "one||");
+    assert_received(&e->served[0], "one||");
     assert_int_equal(e->served[0].halves, 0);
     c = e->served[0].c;
     assert_string_equal(e->path, "/p.Service/Method");
@@ -70,7 +70,7 @@ static void an_answer_comes_back_with_its_status(void **state)
     (void)grpc_send(t.c, "two", 3);
     grpc_send_end(t.c);
     ends_run(e);
-    says(&t, "one||two|");
+    assert_received(&t, "one||two|");
     assert_int_equal(t.ends, 1);
     assert_int_equal(t.status, GRPC_OK);
     assert_string_equal(t.text, "");
@@ -79,10 +79,10 @@ static void an_answer_comes_back_with_its_status(void **state)
     sw_buf_fini(&t.said);
 }
 
-static void a_refusal_has_a_text_of_any_letters(void **state)
+static void error_message_may_have_any_characters(void **state)
 {
     struct ends *e = *state;
-    struct told t = { 0 };
+    struct call_log t = { 0 };
 
     e->served[0].refuses = true;
     assert_int_equal(ends_call(e, &t, "/a/b", NULL, 0), 0);
@@ -94,10 +94,10 @@ static void a_refusal_has_a_text_of_any_letters(void **state)
     assert_int_equal(e->client.closed + e->server.closed, 0);
 }
 
-static void large_messages_pass_the_windows(void **state)
+static void messages_larger_than_the_window_arrive(void **state)
 {
     struct ends *e = *state;
-    struct told t = { .counts = true };
+    struct call_log t = { .counts = true };
     size_t len = e->step == 1 ? 70000 : GRPC_MESSAGE_MAX;
     char *big = test_calloc(1, len);
 
@@ -114,12 +114,12 @@ static void large_messages_pass_the_windows(void **state)
     test_free(big);
 }
 
-static void a_paused_call_holds_its_peer_back_and_no_other(void **state)
+static void paused_call_does_not_block_other_calls(void **state)
 {
     static char piece[100000];
     struct ends *e = *state;
-    struct told slow = { 0 };
-    struct told quick = { .counts = true };
+    struct call_log slow = { 0 };
+    struct call_log quick = { .counts = true };
     size_t waiting = 0;
 
     e->served[0].counts = e->served[1].counts = e->served[1].echo = true;
@@ -146,22 +146,22 @@ static void a_paused_call_holds_its_peer_back_and_no_other(void **state)
     assert_int_equal(slow.drained, 1);
 }
 
-/* As one who writes each piece to a disk before the next. */
-static void who_pauses_behind_each_message_gets_the_next_in_time(void **state)
+/* This is how a user behaves that writes each message to disk before taking the next. */
+static void input_stays_buffered_when_pausing_after_each_message(void **state)
 {
     static char piece[100000];
     struct ends *e = *state;
-    struct told t = { 0 };
+    struct call_log t = { 0 };
 
     e->served[0].counts = e->served[0].pauses = true;
     assert_int_equal(ends_call(e, &t, "/a/b", NULL, 0), 0);
     for (int i = 0; i < 40; i++)
         (void)grpc_send(t.c, piece, sizeof(piece));
     ends_run(e);
-    for (unsigned told = 1; told < 40; told++) {
+    for (unsigned n = 1; n < 40; n++) {
         const struct grpc_call *c = e->served[0].c;
 
-        assert_int_equal(e->served[0].messages, told);
+        assert_int_equal(e->served[0].messages, n);
         assert_true(t.drained > 0 || c->in.len - c->in_pos > 2 * sizeof(piece));
         grpc_pause(e->served[0].c, false);
         ends_run(e);
@@ -172,7 +172,7 @@ static void who_pauses_behind_each_message_gets_the_next_in_time(void **state)
 static void the_end_waits_for_a_paused_user(void **state)
 {
     struct ends *e = *state;
-    struct told t = { 0 };
+    struct call_log t = { 0 };
 
     assert_int_equal(ends_call(e, &t, "/a/b", NULL, 0), 0);
     ends_run(e);
@@ -183,7 +183,7 @@ static void the_end_waits_for_a_paused_user(void **state)
     assert_int_equal(t.messages + t.ends, 0);
     grpc_pause(t.c, false);
     ends_run(e);
-    says(&t, "last|");
+    assert_received(&t, "last|");
     assert_int_equal(t.ends, 1);
     assert_int_equal(t.status, GRPC_OK);
     sw_buf_fini(&t.said);
@@ -192,11 +192,11 @@ static void the_end_waits_for_a_paused_user(void **state)
 static void either_side_may_cancel(void **state)
 {
     struct ends *e = *state;
-    struct told t = { 0 };
+    struct call_log t = { 0 };
 
     assert_int_equal(ends_call(e, &t, "/a/b", NULL, 0), 0);
     ends_run(e);
-    grpc_pause(e->served[0].c, true); /* hears it all the same */
+    grpc_pause(e->served[0].c, true); /* a paused call still gets end() */
     grpc_cancel(t.c);
     ends_run(e);
     assert_int_equal(e->served[0].ends, 1);
@@ -215,13 +215,13 @@ static void either_side_may_cancel(void **state)
     assert_int_equal(e->client.closed + e->server.closed, 0);
 }
 
-static void more_calls_than_a_server_takes_wait_for_their_turn(void **state)
+static void calls_above_the_concurrency_limit_are_queued(void **state)
 {
     struct ends *e = *state;
-    static struct told t[300];
+    static struct call_log t[300];
 
     memset(t, 0, sizeof(t));
-    ends_run(e); /* the client knows the limit */
+    ends_run(e); /* let the client learn the limit */
     for (int i = 0; i < 300; i++)
         assert_int_equal(ends_call(e, &t[i], "/a/b", NULL, 0), 0);
     ends_run(e);
@@ -235,7 +235,7 @@ static void more_calls_than_a_server_takes_wait_for_their_turn(void **state)
 static void a_call_that_nobody_serves_is_unimplemented(void **state)
 {
     struct ends *e = *state;
-    struct told t = { 0 };
+    struct call_log t = { 0 };
 
     e->served[0].ignores = true;
     assert_int_equal(ends_call(e, &t, "/a/b", NULL, 0), 0);
@@ -247,8 +247,8 @@ static void a_call_that_nobody_serves_is_unimplemented(void **state)
 static void calls_end_with_their_connection(void **state)
 {
     struct ends *e = *state;
-    struct told t = { 0 };
-    struct told paused = { 0 };
+    struct call_log t = { 0 };
+    struct call_log paused = { 0 };
 
     assert_int_equal(ends_call(e, &t, "/a/b", NULL, 0), 0);
     assert_int_equal(ends_call(e, &paused, "/a/b", NULL, 0), 0);
@@ -259,7 +259,7 @@ static void calls_end_with_their_connection(void **state)
     ends_run(e);
     grpc_input(e->client.g, NULL, 0);
     assert_int_equal(t.status, GRPC_UNAVAILABLE);
-    assert_int_equal(paused.status, GRPC_UNAVAILABLE); /* one message was not told */
+    assert_int_equal(paused.status, GRPC_UNAVAILABLE); /* one message was not delivered */
     assert_int_equal(t.ends + paused.ends, 2);
     assert_int_equal(e->client.closed, 1);
     assert_int_equal(ends_call(e, &t, "/a/b", NULL, 0), SW_E_UNAVAILABLE);
@@ -274,7 +274,7 @@ static void calls_end_with_their_connection(void **state)
 static void a_connection_may_be_freed_in_an_event(void **state)
 {
     struct ends *e = *state;
-    struct told t = { 0 };
+    struct call_log t = { 0 };
 
     e->served[0].frees = &e->server;
     assert_int_equal(ends_call(e, &t, "/a/b", NULL, 0), 0);
@@ -283,7 +283,7 @@ static void a_connection_may_be_freed_in_an_event(void **state)
     ends_run(e);
     assert_null(e->server.g);
     assert_int_equal(e->served[0].messages, 1);
-    assert_int_equal(e->client.closed, 0); /* a call is under way */
+    assert_int_equal(e->client.closed, 0); /* a call is still in progress */
     grpc_input(e->client.g, NULL, 0);
     assert_int_equal(t.ends, 1);
     assert_int_equal(t.status, GRPC_UNAVAILABLE);
@@ -294,7 +294,7 @@ static void long_lists_travel_as_metadata(void **state)
     static struct grpc_meta meta[3000];
     static char names[3000][40];
     struct ends *e = *state;
-    struct told t = { 0 };
+    struct call_log t = { 0 };
 
     for (unsigned i = 0; i < 3000; i++) {
         int len = snprintf(names[i], sizeof(names[i]), "some/%u/folder/with/a-name/*.o", i);
@@ -313,7 +313,7 @@ static void metadata_that_would_break_the_connection_is_refused(void **state)
     struct ends *e = *state;
     char *big = test_calloc(1, GRPC_META_MAX);
     struct grpc_meta meta = { "followpaths", "a\nb", 3 };
-    struct told t = { 0 };
+    struct call_log t = { 0 };
 
     assert_int_equal(ends_call(e, &t, "/a/b", &meta, 1), SW_E_INVALID);
     memset(big, 'x', GRPC_META_MAX);
@@ -330,15 +330,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         EACH_WAY(an_answer_comes_back_with_its_status),
-        EACH_WAY(a_refusal_has_a_text_of_any_letters),
-        EACH_WAY(large_messages_pass_the_windows),
-        cmocka_unit_test_setup_teardown(a_paused_call_holds_its_peer_back_and_no_other, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(who_pauses_behind_each_message_gets_the_next_in_time, setup,
+        EACH_WAY(error_message_may_have_any_characters),
+        EACH_WAY(messages_larger_than_the_window_arrive),
+        cmocka_unit_test_setup_teardown(paused_call_does_not_block_other_calls, setup, teardown),
+        cmocka_unit_test_setup_teardown(input_stays_buffered_when_pausing_after_each_message, setup,
                                         teardown),
         EACH_WAY(the_end_waits_for_a_paused_user),
         EACH_WAY(either_side_may_cancel),
-        EACH_WAY(more_calls_than_a_server_takes_wait_for_their_turn),
+        EACH_WAY(calls_above_the_concurrency_limit_are_queued),
         EACH_WAY(a_call_that_nobody_serves_is_unimplemented),
         EACH_WAY(calls_end_with_their_connection),
         EACH_WAY(a_connection_may_be_freed_in_an_event),

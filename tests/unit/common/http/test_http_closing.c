@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A server that closes, and a client that has not heard of it. */
+ * Closing a server while clients are still connected. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -20,8 +20,8 @@ static void count(struct http_request *req, void *arg)
     http_reply(req, 200, "text/plain", "OK", 2);
 }
 
-/* On a connection that was kept alive. */
-static void what_comes_after_the_end_is_not_served(void **state)
+/* The request arrives on a keep-alive connection. */
+static void request_after_close_is_not_served(void **state)
 {
     static const struct http_route route = { "GET", "/", count, HTTP_BODY_WHOLE, 0 };
     static const char ask[] = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
@@ -76,8 +76,8 @@ static void on_turn(uv_timer_t *t)
     uv_close((uv_handle_t *)t, NULL);
 }
 
-/* Who closes it releases then what they use (agent.c). */
-static void requests_hear_of_the_end_before_a_timer_that_is_started_after_it(void **state)
+/* The owner of a server relies on this order to free what the requests use (see agent.c). */
+static void requests_are_closed_before_a_later_timer_fires(void **state)
 {
     static const struct http_route route = { "GET", "/", stay, HTTP_BODY_WHOLE, 0 };
     static const char ask[] = "GET / HTTP/1.1\r\nHost: x\r\n\r\n";
@@ -119,8 +119,8 @@ static void requests_hear_of_the_end_before_a_timer_that_is_started_after_it(voi
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_comes_after_the_end_is_not_served),
-        cmocka_unit_test(requests_hear_of_the_end_before_a_timer_that_is_started_after_it),
+        cmocka_unit_test(request_after_close_is_not_served),
+        cmocka_unit_test(requests_are_closed_before_a_later_timer_fires),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

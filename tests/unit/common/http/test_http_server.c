@@ -549,8 +549,8 @@ static void a_live_socket_is_not_taken_over(void **state)
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
-/* "docker stats" opens a connection for each container, and does not try again. */
-static void many_clients_may_come_at_once(void **state)
+/* "docker stats" opens one connection per container and does not retry. */
+static void many_clients_can_connect_at_once(void **state)
 {
     struct http_router_options opt = { .engine = false };
     struct sockaddr_un a = { .sun_family = AF_UNIX,
@@ -568,7 +568,8 @@ static void many_clients_may_come_at_once(void **state)
     assert_int_equal(http_router_new(&router, &opt, &err), 0);
     assert_int_equal(http_server_new(&s, &loop, router, NULL, &err), 0);
     assert_int_equal(http_server_listen_unix(s, a.sun_path, 0600, (gid_t)-1, &err), 0);
-    for (size_t i = 0; i < SW_ARRAY_LEN(fds); i++) { /* while the loop has no time for them */
+    /* the loop is not running, so these fill the backlog */
+    for (size_t i = 0; i < SW_ARRAY_LEN(fds); i++) {
         fds[i] = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0);
         assert_int_equal(connect(fds[i], (struct sockaddr *)&a, sizeof(a)), 0);
     }
@@ -592,7 +593,7 @@ int main(void)
         cmocka_unit_test(a_server_closes_with_requests_open),
         cmocka_unit_test(waiting_for_a_daemon_ends_with_the_client),
         cmocka_unit_test(a_live_socket_is_not_taken_over),
-        cmocka_unit_test(many_clients_may_come_at_once),
+        cmocka_unit_test(many_clients_can_connect_at_once),
     };
 
     signal(SIGPIPE, SIG_IGN);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A client that takes all that has come in with the head loses none of the stream. */
+ * raw_hold(): a client that buffers the response headers must not lose stream data. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -31,14 +31,14 @@ static void on_closed(void *arg)
 
 static const struct raw_ops ops = { on_data, ignore, ignore, on_closed };
 
-/* Each turn waits for the timer of what is held. */
+/* Each iteration waits for the hold timer. */
 static void turn(uv_loop_t *loop, unsigned times)
 {
     for (unsigned i = 0; i < times; i++)
         uv_run(loop, UV_RUN_ONCE);
 }
 
-static void the_stream_waits_until_the_head_is_read(void **state)
+static void stream_is_held_until_the_headers_are_read(void **state)
 {
     uv_loop_t loop;
     bool closed = false;
@@ -74,7 +74,7 @@ static void the_stream_waits_until_the_head_is_read(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_stream_waits_until_the_head_is_read),
+        cmocka_unit_test(stream_is_held_until_the_headers_are_read),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Examples of RFC 6455, 1.3 and 5.7, and frames that come in pieces. */
+ * The examples of RFC 6455 sections 1.3 and 5.7, and frames that arrive in pieces. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -10,7 +10,7 @@
 
 #include "common/http/websocket.h"
 
-static void the_handshake_is_that_of_the_specification(void **state)
+static void handshake_matches_the_rfc_example(void **state)
 {
     char out[WEBSOCKET_ACCEPT_MAX];
 
@@ -21,7 +21,7 @@ static void the_handshake_is_that_of_the_specification(void **state)
     assert_false(websocket_accept(NULL, out));
 }
 
-static void the_length_takes_the_room_it_needs(void **state)
+static void length_uses_the_shortest_encoding(void **state)
 {
     uint8_t head[WEBSOCKET_HEAD_MAX];
 
@@ -36,7 +36,8 @@ static void the_length_takes_the_room_it_needs(void **state)
     assert_memory_equal(head, "\x88\x00", 2);
 }
 
-/* "Hello" as text, a ping in between, "!" as what goes on, and the end; @step bytes at a time. */
+/* Reads a text frame "Hello", a ping, a continuation frame "!" and a close frame, @step bytes at a
+ * time. */
 static void read_in_steps(size_t step)
 {
     uint8_t bytes[] = "\x01\x85\x37\xfa\x21\x3d\x7f\x9f\x4d\x51\x58"
@@ -68,20 +69,20 @@ static void read_in_steps(size_t step)
     assert_int_equal(closed, 1);
 }
 
-static void frames_are_put_together_however_they_come(void **state)
+static void frames_are_reassembled_at_any_split(void **state)
 {
     (void)state;
     for (size_t step = 1; step < 40; step++)
         read_in_steps(step);
 }
 
-static void what_no_client_may_send_is_refused(void **state)
+static void invalid_frames_are_refused(void **state)
 {
     static const char *const bad[] = {
         "\x82\x01zzzzz",             /* without a mask */
-        "\xc2\x81zzzzz",             /* an extension */
-        "\x83\x81zzzzz",             /* a kind that nobody knows */
-        "\x89\xfe\x01\x01zzzzzzzzz", /* a long ping */
+        "\xc2\x81zzzzz",             /* a reserved bit is set */
+        "\x83\x81zzzzz",             /* unknown opcode */
+        "\x89\xfe\x01\x01zzzzzzzzz", /* oversized ping */
     };
 
     (void)state;
@@ -100,10 +101,10 @@ static void what_no_client_may_send_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_handshake_is_that_of_the_specification),
-        cmocka_unit_test(the_length_takes_the_room_it_needs),
-        cmocka_unit_test(frames_are_put_together_however_they_come),
-        cmocka_unit_test(what_no_client_may_send_is_refused),
+        cmocka_unit_test(handshake_matches_the_rfc_example),
+        cmocka_unit_test(length_uses_the_shortest_encoding),
+        cmocka_unit_test(frames_are_reassembled_at_any_split),
+        cmocka_unit_test(invalid_frames_are_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,7 +11,7 @@
 #include "common/json/base64.h"
 
 /* RFC 4648, section 10. */
-static void the_examples_of_the_standard_hold(void **state)
+static void encoding_matches_the_rfc_examples(void **state)
 {
     static const char *const rows[][2] = {
         { "", "" },
@@ -32,7 +32,7 @@ static void the_examples_of_the_standard_hold(void **state)
     }
 }
 
-static void bytes_of_any_length_come_back(void **state)
+static void any_length_round_trips(void **state)
 {
     uint8_t bytes[256];
 
@@ -56,7 +56,7 @@ static void bytes_of_any_length_come_back(void **state)
     }
 }
 
-static void the_alphabet_of_urls_and_no_padding_are_fine(void **state)
+static void url_alphabet_without_padding_is_accepted(void **state)
 {
     uint8_t *p = NULL;
     struct sw_err err;
@@ -69,7 +69,7 @@ static void the_alphabet_of_urls_and_no_padding_are_fine(void **state)
     sw_free(p);
 }
 
-static void what_is_none_is_refused_at_its_byte(void **state)
+static void invalid_input_is_refused_with_its_offset(void **state)
 {
     static const struct {
         const char *text;
@@ -96,10 +96,10 @@ static void what_is_none_is_refused_at_its_byte(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_examples_of_the_standard_hold),
-        cmocka_unit_test(bytes_of_any_length_come_back),
-        cmocka_unit_test(the_alphabet_of_urls_and_no_padding_are_fine),
-        cmocka_unit_test(what_is_none_is_refused_at_its_byte),
+        cmocka_unit_test(encoding_matches_the_rfc_examples),
+        cmocka_unit_test(any_length_round_trips),
+        cmocka_unit_test(url_alphabet_without_padding_is_accepted),
+        cmocka_unit_test(invalid_input_is_refused_with_its_offset),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

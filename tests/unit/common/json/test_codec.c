@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The codec by small tables of its own; those of the API are held in unit/manager/api. */
+ * Tests the codec with small tables of its own. The API's tables are tested in
+ * tests/unit/manager/api. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,7 +14,7 @@
 #include "swarm/v1/objects.pb-c.h"
 #include "tests/lib/test_heap.h"
 
-typedef Swarm__V1__ContainerSpec Box;
+typedef Swarm__V1__ContainerSpec Spec;
 typedef Swarm__V1__Ulimit Limit;
 
 static const struct codec_field limit_fields[] = {
@@ -23,19 +24,19 @@ static const struct codec_field limit_fields[] = {
 static const struct codec limit = CODEC("Limit", swarm__v1__ulimit__descriptor, limit_fields);
 
 static const char *const colours[] = { "red", "green", NULL };
-static const struct codec_field ctr_fields[] = {
-    F_ALWAYS(Box, image, "Image", CODEC_STRING),
-    F_LIST(Box, env, "Env", CODEC_STRINGS),
-    F_LIST(Box, labels, "Labels", CODEC_LABELS),
-    F(Box, tty, "Tty", CODEC_BOOL),
-    F(Box, stop_grace_ns, "Grace", CODEC_OPT_I64),
-    F(Box, init, "Init", CODEC_OPT_BOOL),
-    F_MSGS(Box, ulimits, "Limits", limit),
-    F_ONE_OF(Box, isolation, "Colour", colours, "invalid Colour"),
-    F_FORMER(Box, user, "User", CODEC_STRING),
+static const struct codec_field spec_fields[] = {
+    F_ALWAYS(Spec, image, "Image", CODEC_STRING),
+    F_LIST(Spec, env, "Env", CODEC_STRINGS),
+    F_LIST(Spec, labels, "Labels", CODEC_LABELS),
+    F(Spec, tty, "Tty", CODEC_BOOL),
+    F(Spec, stop_grace_ns, "Grace", CODEC_OPT_I64),
+    F(Spec, init, "Init", CODEC_OPT_BOOL),
+    F_MSGS(Spec, ulimits, "Limits", limit),
+    F_ONE_OF(Spec, isolation, "Colour", colours, "invalid Colour"),
+    F_FORMER(Spec, user, "User", CODEC_STRING),
     F_REFUSED("Wings"),
 };
-static const struct codec ctr = CODEC("Box", swarm__v1__container_spec__descriptor, ctr_fields);
+static const struct codec spec = CODEC("Spec", swarm__v1__container_spec__descriptor, spec_fields);
 
 static json_t *parse(const char *text)
 {
@@ -45,11 +46,11 @@ static json_t *parse(const char *text)
     return v;
 }
 
-static int decode(const char *text, const Box *was, Box **out, struct sw_err *err)
+static int decode(const char *text, const Spec *was, Spec **out, struct sw_err *err)
 {
     json_t *v = parse(text);
-    int r =
-        was != NULL ? codec_decode_again(&ctr, v, was, out, err) : codec_decode(&ctr, v, out, err);
+    int r = was != NULL ? codec_decode_again(&spec, v, was, out, err)
+                        : codec_decode(&spec, v, out, err);
 
     json_decref(v);
     return r;
@@ -59,7 +60,7 @@ static const char all[] = "{\"Image\":\"web\",\"Env\":[\"A=1\",\"B\"],\"Labels\"
                           "\"Tty\":true,\"Grace\":0,\"Init\":false,"
                           "\"Limits\":[{\"Name\":\"nofile\",\"Soft\":5},{}],\"Colour\":\"green\"}";
 
-static void each_kind_comes_back_as_it_was_sent(void **state)
+static void each_kind_of_field_round_trips(void **state)
 {
     static const char *const rows[][2] = {
         { all, all },
@@ -72,11 +73,11 @@ static void each_kind_comes_back_as_it_was_sent(void **state)
     for (size_t i = 0; i < SW_ARRAY_LEN(rows); i++) {
         json_t *want = parse(rows[i][1]);
         json_t *got;
-        Box *b = NULL;
+        Spec *b = NULL;
         struct sw_err err;
 
         assert_int_equal(decode(rows[i][0], NULL, &b, &err), 0);
-        got = codec_write(&ctr, b);
+        got = codec_write(&spec, b);
         assert_true(json_equal(got, want));
         json_decref(got);
         json_decref(want);
@@ -91,9 +92,9 @@ static void refusals_name_the_member(void **state)
         int code;
         const char *said;
     } rows[] = {
-        { "[]", SW_E_INVALID, "json: cannot unmarshal array into Go value of type Box" },
+        { "[]", SW_E_INVALID, "json: cannot unmarshal array into Go value of type Spec" },
         { "{\"Image\":1}", SW_E_INVALID,
-          "json: cannot unmarshal number into Go struct field Box.Image of type string" },
+          "json: cannot unmarshal number into Go struct field Spec.Image of type string" },
         { "{\"Limits\":[{\"Soft\":\"x\"}]}", SW_E_INVALID,
           "json: cannot unmarshal string into Go struct field Limit.Limits.Soft of type int64" },
         { "{\"Colour\":\"blue\"}", SW_E_INVALID, "invalid Colour: \"blue\"" },
@@ -102,7 +103,7 @@ static void refusals_name_the_member(void **state)
 
     (void)state;
     for (size_t i = 0; i < SW_ARRAY_LEN(rows); i++) {
-        Box *b = NULL;
+        Spec *b = NULL;
         struct sw_err err;
 
         assert_int_equal(decode(rows[i].text, NULL, &b, &err), rows[i].code);
@@ -111,10 +112,10 @@ static void refusals_name_the_member(void **state)
     }
 }
 
-static void what_was_taken_once_is_taken_again_and_nothing_else(void **state)
+static void former_member_is_accepted_only_if_unchanged(void **state)
 {
-    Box *was = pb_new(&swarm__v1__container_spec__descriptor);
-    Box *b = NULL;
+    Spec *was = pb_new(&swarm__v1__container_spec__descriptor);
+    Spec *b = NULL;
     struct sw_err err;
 
     (void)state;
@@ -127,15 +128,15 @@ static void what_was_taken_once_is_taken_again_and_nothing_else(void **state)
     pb_free(was);
 }
 
-static void a_change_keeps_what_is_not_given(void **state)
+static void update_keeps_absent_members(void **state)
 {
     json_t *change = parse("{\"Env\":[\"C\"],\"Tty\":false}");
-    Box *b = NULL;
+    Spec *b = NULL;
     struct sw_err err;
 
     (void)state;
     assert_int_equal(decode(all, NULL, &b, &err), 0);
-    assert_int_equal(codec_read(&ctr, b, change, &err), 0);
+    assert_int_equal(codec_read(&spec, b, change, &err), 0);
     assert_int_equal(b->n_env, 1);
     assert_string_equal(b->env[0], "C");
     assert_false(b->tty);
@@ -145,18 +146,18 @@ static void a_change_keeps_what_is_not_given(void **state)
     json_decref(change);
 }
 
-static void what_is_given_again_takes_the_place_of_the_first(void **state)
+static void update_replaces_present_members(void **state)
 {
     json_t *again = parse("{\"Image\":\"db\",\"Env\":[\"X\"],\"Labels\":{\"c\":\"d\"},\"Grace\":7,"
                           "\"Init\":true,\"Limits\":[{\"Name\":\"core\"}],\"Colour\":\"red\"}");
     struct test_heap heap;
-    Box *b = NULL;
+    Spec *b = NULL;
     struct sw_err err;
 
     (void)state;
     test_heap_init(&heap);
     assert_int_equal(decode(all, NULL, &b, &err), 0);
-    assert_int_equal(codec_read(&ctr, b, again, &err), 0);
+    assert_int_equal(codec_read(&spec, b, again, &err), 0);
     assert_string_equal(b->image, "db");
     assert_string_equal(b->labels[0]->key, "c");
     assert_int_equal(b->stop_grace_ns->value, 7);
@@ -169,14 +170,14 @@ static void what_is_given_again_takes_the_place_of_the_first(void **state)
     json_decref(again);
 }
 
-static void nothing_is_left_when_memory_runs_out(void **state)
+static void nothing_leaks_when_memory_runs_out(void **state)
 {
     struct test_heap heap;
     int r = -1;
 
     (void)state;
     for (size_t nth = 1; r < 0; nth++) {
-        Box *b = NULL;
+        Spec *b = NULL;
         struct sw_err err;
 
         test_heap_init(&heap);
@@ -194,12 +195,12 @@ static void nothing_is_left_when_memory_runs_out(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_kind_comes_back_as_it_was_sent),
+        cmocka_unit_test(each_kind_of_field_round_trips),
         cmocka_unit_test(refusals_name_the_member),
-        cmocka_unit_test(what_was_taken_once_is_taken_again_and_nothing_else),
-        cmocka_unit_test(a_change_keeps_what_is_not_given),
-        cmocka_unit_test(what_is_given_again_takes_the_place_of_the_first),
-        cmocka_unit_test(nothing_is_left_when_memory_runs_out),
+        cmocka_unit_test(former_member_is_accepted_only_if_unchanged),
+        cmocka_unit_test(update_keeps_absent_members),
+        cmocka_unit_test(update_replaces_present_members),
+        cmocka_unit_test(nothing_leaks_when_memory_runs_out),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,7 +13,7 @@
 
 #include "common/log/log.h"
 
-/* What a warning looks like on descriptor 2, with JOURNAL_STREAM naming it or another. */
+/* Captures a warning from standard error, with JOURNAL_STREAM naming that stream or another one. */
 static void print_warning(bool journal, char *out, size_t room)
 {
     char stream[64];
@@ -39,7 +39,7 @@ static void print_warning(bool journal, char *out, size_t room)
     (void)close(pipes[1]);
 }
 
-static void the_journal_gets_priorities_and_no_second_time(void **state)
+static void journal_lines_have_a_priority_and_no_timestamp(void **state)
 {
     char line[256];
 
@@ -48,7 +48,7 @@ static void the_journal_gets_priorities_and_no_second_time(void **state)
     assert_string_equal(line, "<4>prog: disk is full path=/x\n");
 }
 
-static void others_get_time_and_level(void **state)
+static void other_lines_have_a_timestamp_and_a_level(void **state)
 {
     char line[256];
 
@@ -61,8 +61,8 @@ static void others_get_time_and_level(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_journal_gets_priorities_and_no_second_time),
-        cmocka_unit_test(others_get_time_and_level),
+        cmocka_unit_test(journal_lines_have_a_priority_and_no_timestamp),
+        cmocka_unit_test(other_lines_have_a_timestamp_and_a_level),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -11,7 +11,7 @@
 #include "common/base/buf.h"
 #include "common/rules/ignore.h"
 
-/* @out, @in: paths that are left out and that are not, each ended by a newline. */
+/* @out lists the paths that must be excluded and @in those that must not, one per line. */
 static void check(const char *patterns, const char *out, const char *in)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -33,7 +33,7 @@ static void check(const char *patterns, const char *out, const char *in)
     sw_ignore_free(g);
 }
 
-static void names_and_folders(void **state)
+static void patterns_match_files_and_directories(void **state)
 {
     (void)state;
     check("node_modules\n/dist/\n./a/../b\n", "node_modules\nnode_modules/x/y\ndist/a\nb\n",
@@ -44,7 +44,7 @@ static void names_and_folders(void **state)
     check(".\n\n!\n", "", "a\nb/c\n");
 }
 
-static void any_number_of_folders(void **state)
+static void double_star_matches_any_depth(void **state)
 {
     (void)state;
     check("**/*.go\n", "a.go\nx/y/b.go\n", "a.goo\n");
@@ -53,7 +53,7 @@ static void any_number_of_folders(void **state)
     check("**\n!keep/**/x\n", "a\nkeep/y\n", "keep/x\nkeep/a/x\n");
 }
 
-static void the_last_line_that_fits_counts(void **state)
+static void last_matching_line_wins(void **state)
 {
     (void)state;
     check("*.md\n!README*.md\nREADME-secret.md\n", "x.md\nREADME-secret.md\n",
@@ -62,13 +62,13 @@ static void the_last_line_that_fits_counts(void **state)
     check("logs\n! logs/keep\n", "logs\nlogs/a\n", "logs/keep\nlogs/keep/b\n");
 }
 
-static void as_people_save_it(void **state)
+static void file_may_have_a_bom_crlf_and_blanks(void **state)
 {
     (void)state;
     check("\xef\xbb\xbf# comment\r\n  a \r\n#b\r\n\r\nc\t\r\n", "a\nc\n", "b\n#b\n");
 }
 
-static void a_folder_is_entered_for_exceptions_only(void **state)
+static void excluded_directory_is_entered_only_for_exceptions(void **state)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     struct sw_ignore *g = NULL;
@@ -85,7 +85,7 @@ static void a_folder_is_entered_for_exceptions_only(void **state)
     sw_ignore_free(g);
 }
 
-static void lines_for_whoever_does_the_matching(void **state)
+static void patterns_are_exported_in_normal_form(void **state)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs lines = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -106,12 +106,12 @@ static void lines_for_whoever_does_the_matching(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(names_and_folders),
-        cmocka_unit_test(any_number_of_folders),
-        cmocka_unit_test(the_last_line_that_fits_counts),
-        cmocka_unit_test(as_people_save_it),
-        cmocka_unit_test(a_folder_is_entered_for_exceptions_only),
-        cmocka_unit_test(lines_for_whoever_does_the_matching),
+        cmocka_unit_test(patterns_match_files_and_directories),
+        cmocka_unit_test(double_star_matches_any_depth),
+        cmocka_unit_test(last_matching_line_wins),
+        cmocka_unit_test(file_may_have_a_bom_crlf_and_blanks),
+        cmocka_unit_test(excluded_directory_is_entered_only_for_exceptions),
+        cmocka_unit_test(patterns_are_exported_in_normal_form),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What names, amounts and constraints are allowed. */
+ * Validation of names, limits, constraints, predefined networks and log drivers. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -68,7 +68,7 @@ static void names_of_secrets_may_have_dots(void **state)
 
 #define DIGEST "sha256:04e9c6fec62057d42cd64139ef885c79a103bc52cfae047e92616d09b3a0ec8c"
 
-static void images_are_references(void **state)
+static void image_names_must_be_valid_references(void **state)
 {
     static const struct row rows[] = {
         { "web", true },
@@ -94,7 +94,7 @@ static void images_are_references(void **state)
     check(sw_name_is_image, rows, SW_ARRAY_LEN(rows));
 }
 
-static void amounts_have_bounds(void **state)
+static void limits_are_enforced_at_their_bounds(void **state)
 {
     struct sw_err err;
 
@@ -138,7 +138,7 @@ static void a_constraint_is_key_operator_value(void **state)
     assert_string_equal(err.msg, "value '' is invalid");
 }
 
-static void each_nodes_own_networks_are_known_by_name_and_id(void **state)
+static void predefined_networks_are_found_by_name_and_id(void **state)
 {
     (void)state;
     assert_string_equal(sw_predefined_find("none")->driver, "null");
@@ -198,7 +198,7 @@ static void log_drivers_refuse_what_dockerd_refuses(void **state)
     }
 }
 
-static void a_log_server_has_a_default_port_or_a_path(void **state)
+static void log_addresses_are_parsed_with_defaults(void **state)
 {
     static const struct {
         const char *driver, *text, *scheme, *host, *port;
@@ -232,12 +232,12 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(names_of_services_are_dns_labels),
         cmocka_unit_test(names_of_secrets_may_have_dots),
-        cmocka_unit_test(images_are_references),
-        cmocka_unit_test(amounts_have_bounds),
+        cmocka_unit_test(image_names_must_be_valid_references),
+        cmocka_unit_test(limits_are_enforced_at_their_bounds),
         cmocka_unit_test(a_constraint_is_key_operator_value),
         cmocka_unit_test(log_drivers_refuse_what_dockerd_refuses),
-        cmocka_unit_test(a_log_server_has_a_default_port_or_a_path),
-        cmocka_unit_test(each_nodes_own_networks_are_known_by_name_and_id),
+        cmocka_unit_test(log_addresses_are_parsed_with_defaults),
+        cmocka_unit_test(predefined_networks_are_found_by_name_and_id),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -152,9 +152,9 @@ static void updates(void **state)
         { REST("\"RollbackConfig\":{\"FailureAction\":\"rollback\"}"), 0, NULL }, /* pauses */
         { REST("\"Mode\":{\"Replicated\":{\"Replicas\":100000}}"), 0, NULL },
         { REST("\"Mode\":{\"Replicated\":{\"Replicas\":1000000000}}"), SW_E_INVALID,
-          ARG "Replicas: 1000000000 is more than a service can have (100000)" },
+          ARG "Replicas: 1000000000 exceeds the maximum for a service (100000)" },
         { REST("\"Mode\":{\"ReplicatedJob\":{\"MaxConcurrent\":100001}}"), SW_E_INVALID,
-          ARG "MaxConcurrent: 100001 is more than a job can have (100000)" },
+          ARG "MaxConcurrent: 100001 exceeds the maximum for a job (100000)" },
         { REST("\"Mode\":{\"ReplicatedJob\":{}},\"UpdateConfig\":{}"), SW_E_INVALID,
           ARG "Jobs may not have an update config" },
     };
