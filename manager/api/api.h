@@ -20,8 +20,8 @@ struct api; /* opaque */
 
 enum api_lock {
     API_UNLOCKED,
-    API_LOCKED,     /* this manager waits for the unlock key */
-    API_KEY_UNSEEN, /* there is a new unlock key that no user has fetched */
+    API_LOCKED,     /* this manager is waiting for the unlock key */
+    API_KEY_UNSEEN, /* there is a new unlock key that no user has fetched yet */
 };
 
 struct api_options {
@@ -36,22 +36,24 @@ struct api_options {
     /** reachability() - of a Raft member, as the API says it: "reachable": in touch with the
      * leader, and its vote counts; "unknown": it does not vote yet; "unreachable". */
     const char *(*reachability)(void *arg, uint64_t raft_id);
-    /** trouble() - what keeps a manager from its work, in few words; NULL: nothing. May be NULL. */
+    /** trouble() - a short description of what impairs that manager, or NULL if nothing does. The
+     * callback itself may be NULL. */
     const char *(*trouble)(void *arg, uint64_t raft_id);
     uint64_t (*leader)(void *arg);   /* raft id, 0: unknown */
     struct sw_id (*self)(void *arg); /* this node */
     /** node_conn() - the connection of a node's session, NULL: it has none now. */
     struct sw_rpc_conn *(*node_conn)(void *arg, uint64_t node);
     enum api_lock (*lock)(void *arg); /* may be NULL */
-    /** unlock_key() - the latest, for a user, who has it from now on; "" without autolock.
-     * @in_force: rather the one that a user has got before */
+    /** unlock_key() - get the latest unlock key for a user, and record that a user now has it. The
+     * result is "" without autolock. With @in_force, get the key that a user fetched earlier
+     * instead. */
     int (*unlock_key)(void *arg, bool in_force, char out[SW_UNLOCK_KEY_CHARS + 1],
                       struct sw_err *err);
     void *arg;
 };
 
-/** api_read_swarm() - change @spec by the "Spec" of POST /swarm/init. Return: 0; SW_E_INVALID,
- * SW_E_UNSUPPORTED naming the member; -ENOMEM. */
+/** api_read_swarm() - apply the "Spec" of POST /swarm/init to @spec.
+ * Return: 0; SW_E_INVALID or SW_E_UNSUPPORTED, naming the member; -ENOMEM. */
 int api_read_swarm(Swarm__V1__ClusterSpec *spec, const char *json, struct sw_err *err);
 
 int api_new(struct api **out, const struct api_options *o, struct sw_err *err);

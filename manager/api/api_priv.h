@@ -48,8 +48,8 @@ enum api_lock api_lock_state(const struct api *a);
 /** api_enter() - first line of every handler. Return: false: the request was forwarded or refused.
  */
 bool api_enter(struct api *a, struct http_request *req);
-/** api_enter_reading() - the same for what nodes show of themselves: without a leader this manager
- * answers at once, as it knew things last. */
+/** api_enter_reading() - like api_enter(), for reads that must work without a leader. This manager
+ * then answers at once from its own state, which may be stale. */
 bool api_enter_reading(struct api *a, struct http_request *req);
 /** api_find() - view_find() of the request's {id}; answers 404 itself. NULL: answered. */
 struct view_object *api_find(struct api *a, struct http_request *req, enum view_kind kind);
@@ -67,9 +67,10 @@ json_t *api_task_json(const struct view *v, const struct view_task *t);
 json_t *api_node_json(const struct api *a, const struct view_node *n);
 /** api_node_name() - what people call a node by: its given name, else its hostname; borrowed. */
 const char *api_node_name(const struct view_node *n);
-/** api_node_host() - its hostname, by which it is found as well; "" when unknown; borrowed. */
+/** api_node_host() - the node's hostname, which also identifies it in requests; "" if unknown.
+ * Borrowed. */
 const char *api_node_host(const struct view_node *n);
-/** api_tls_json() - "TLSInfo". @n: a node; NULL: the swarm's own. */
+/** api_tls_json() - the "TLSInfo" of node @n, or of the swarm if @n is NULL. */
 json_t *api_tls_json(const struct view *v, const Swarm__V1__Node *n);
 json_t *api_network_json(const struct view *v, const struct view_object *o);
 const char *api_task_state(int state);
@@ -87,9 +88,9 @@ void api_logs_fini(struct api *a);
 /* ---- events (events.c) ----------------------------------------------------------------------- */
 
 struct api_events; /* opaque */
-/** api_events_new() - observes @v until api_events_free(). */
+/** api_events_new() - start recording the changes of @v as events, until api_events_free(). */
 int api_events_new(struct api_events **out, struct view *v, struct sw_err *err);
-void api_events_stop(struct api_events *e); /* nobody hears any more */
+void api_events_stop(struct api_events *e); /* disconnects all subscribers */
 void api_events_free(struct api_events *e); /* NULL is legal */
 http_handler api_on_events;                 /* GET /events; its arg is the struct api */
 

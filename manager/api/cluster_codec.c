@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * cluster_codec.c - specifications of nodes, networks, secrets, configs and the swarm. */
+ * cluster_codec.c - JSON codecs for the specifications of nodes, networks, secrets, configs and the
+ * swarm. */
 #include <errno.h>
 #include <string.h>
 
@@ -32,7 +33,7 @@ static const struct codec_field node_fields[] = {
 const struct codec codec_node_spec =
     CODEC("NodeSpec", swarm__v1__node_spec__descriptor, node_fields);
 
-/* {"Name": "golang"}: the one driver that fills in placeholders. */
+/* Reads "Templating". The only supported driver is {"Name": "golang"}. */
 static int read_templating(char **out, const json_t *v, struct sw_err *err)
 {
     const json_t *name = docker_json_get(v, "Name"); /* docker-py writes "name" */
@@ -82,7 +83,7 @@ static const struct codec_field secret_fields[] = {
       .kind = CODEC_BASE64,
       .offset = offsetof(Swarm__V1__SecretSpec, data),
       .flags = CODEC_READ_ONLY },
-    F_REFUSED_AS("Driver", "a driver of secrets"),
+    F_REFUSED_AS("Driver", "a secret driver"),
     F_CUSTOM("Templating", read_secret_templating, write_secret_templating),
 };
 const struct codec codec_secret_spec =
@@ -145,7 +146,7 @@ const struct codec codec_network_spec =
 
 typedef Swarm__V1__ClusterSpec S;
 
-/* As with Docker, 0 stands for "as it is" everywhere but in the number of old tasks. */
+/* As in Docker, 0 means "keep the current value" for every field but TaskHistoryRetentionLimit. */
 #define F_SWARM(m, js, k) F_FLAGS(S, m, js, k, CODEC_ALWAYS | CODEC_NO_ZERO)
 #define F_SHOWN(m, js, k) F_FLAGS(S, m, js, k, CODEC_ALWAYS | CODEC_NO_ZERO | CODEC_FIXED)
 
@@ -184,7 +185,7 @@ static const struct codec codec_ca =
 
 static const struct codec_field encryption_fields[] = {
     F_ALWAYS(S, autolock, "AutoLockManagers", CODEC_BOOL),
-    /* ours: docker's clients neither send nor read it */
+    /* An extension: Docker's clients neither send nor read it. */
     F_FLAGS(S, data_key_period_ns, "DataKeyRotationPeriod", CODEC_I64, CODEC_NO_ZERO),
 };
 static const struct codec codec_encryption =

@@ -15,7 +15,8 @@ static void set(json_t *attributes, const char *name, const char *value)
     (void)json_object_set_new(attributes, name, json_string(value));
 }
 
-/* "<what>.old" and "<what>.new". @was: NULL: there was none. */
+/* Sets "<what>.old" and "<what>.new" if the value changed. @was is NULL if there was no old
+ * value. */
 static void set_change(json_t *attributes, const char *what, const char *was, const char *is)
 {
     char name[32];
@@ -29,7 +30,7 @@ static void set_change(json_t *attributes, const char *what, const char *was, co
     set(attributes, name, is);
 }
 
-/* NODE_READY -> "ready", ROLLBACK_STARTED -> "rollback_started". @skip: what its names begin with. */
+/* NODE_READY -> "ready", ROLLBACK_STARTED -> "rollback_started". @skip is the prefix to remove. */
 static const char *enum_text(const ProtobufCEnumDescriptor *d, int value, const char *skip,
                              char out[32])
 {
@@ -55,7 +56,7 @@ static void set_enum(json_t *attributes, const char *what, const ProtobufCEnumDe
                enum_text(d, values[1], skip, is));
 }
 
-/* ---- updates: Return: false: nobody would see it --------------------------------------------- */
+/* ---- updates: each function returns false if the change is invisible to users ---------------- */
 
 static int state_of(const Swarm__V1__Node *n)
 {
@@ -143,7 +144,7 @@ static bool update(json_t *a, const struct view_change *c)
     case VIEW_SECRET:
     case VIEW_CONFIG:
         return true;
-    case VIEW_NETWORK: /* nobody can change one: what moves are the addresses given out */
+    case VIEW_NETWORK: /* users cannot update a network; only its allocations change */
     case VIEW_CLUSTER:
     case VIEW_TASK:
     case VIEW_VOLUME:
@@ -154,9 +155,9 @@ static bool update(json_t *a, const struct view_change *c)
     return false;
 }
 
-/* ---- all ------------------------------------------------------------------------------------- */
+/* ---- building the event ---------------------------------------------------------------------- */
 
-static bool is_told(enum view_kind kind)
+static bool has_events(enum view_kind kind)
 {
     return kind == VIEW_NODE || kind == VIEW_SERVICE || kind == VIEW_NETWORK ||
            kind == VIEW_SECRET || kind == VIEW_CONFIG;
@@ -179,7 +180,7 @@ json_t *event_of(const struct view *v, const struct view_change *c)
     struct sw_id raw;
     json_t *attributes;
 
-    if (!is_told(c->kind) || revision_owner(c->kind, msg) != 0)
+    if (!has_events(c->kind) || revision_owner(c->kind, msg) != 0)
         return NULL;
     attributes = json_object();
     set(attributes, "name", name_of(c->kind, msg));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * event_codec.h - a change of the swarm's state as an event, or as nothing that people would see.
- * Pure. Source: moby daemon/events.go (ProcessClusterNotifications). */
+ * event_codec.h - convert a change of the cluster state to a Docker event. Pure.
+ * Source: moby daemon/events.go (ProcessClusterNotifications). */
 #ifndef SWARM_MANAGER_API_EVENT_CODEC_H
 #define SWARM_MANAGER_API_EVENT_CODEC_H
 
@@ -8,9 +8,15 @@
 
 #include "manager/view/view.h"
 
-/** event_of() - {"type","action","id","time","attributes"}: nodes, services, networks, secrets and
- * configs. An update that only moves what the system keeps for itself is none.
- * @v: has the change already. Return: json_decref(); NULL: nothing to tell, or memory is gone. */
+/**
+ * event_of() - the event for a change of a node, service, network, secret or config
+ * @v: the view, to which the change has already been applied
+ *
+ * An update that changes only internal fields produces no event.
+ *
+ * Return: {"type","action","id","time","attributes"}, to release with json_decref(); NULL if there
+ * is no event or no memory.
+ */
 json_t *event_of(const struct view *v, const struct view_change *c);
 
 #endif

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * events.c - what happens in the swarm, for the node agent beside this manager.
+ * events.c - stream the cluster's events (GET /events) to the node agent on this manager's node.
  *
- * Every manager applies the same transactions in the same order, so each tells the same events with
- * the same numbers, whoever leads. The form is agent/event/swarm.h's. One line a transaction; the
- * last API_EVENTS_KEPT are kept for an agent that was away. */
+ * Every manager applies the same transactions in the same order, so all managers produce the same
+ * events with the same indexes, whichever of them is the leader. The format is described in
+ * agent/event/swarm.h. There is one line per transaction. The last API_EVENTS_KEPT lines are kept
+ * for an agent that reconnects. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -19,10 +20,10 @@
 
 struct line {
     uint64_t index;
-    char *text; /* jansson's */
+    char *text; /* allocated by jansson; release with free() */
 };
 
-struct follower {
+struct subscriber {
     struct sw_list link;
     struct http_request *req;
 };
@@ -30,17 +31,17 @@ struct follower {
 struct api_events {
     struct view *view;
     struct view_observer observer;
-    json_t *now; /* events of the transaction that is being applied; NULL: none yet */
+    json_t *now; /* events of the transaction being applied; NULL if none so far */
     struct line lines[API_EVENTS_KEPT];
     size_t n;
-    uint64_t gone;  /* index of the newest that is not kept any more; 0: none */
-    uint64_t index; /* of the last transaction */
-    struct sw_list followers;
+    uint64_t gone;  /* index of the newest line that was discarded; 0 if none */
+    uint64_t index; /* index of the last transaction */
+    struct sw_list subscribers;
 };
 
-/* ---- followers ------------------------------------------------------------------------------- */
+/* ---- subscribers ----------------------------------------------------------------------------- */
 
-static void follower_free(struct follower *f)
+static void subscriber_free(struct subscriber *f)
 {
     sw_list_del(&f->link);
     sw_free(f);
@@ -48,7 +49,7 @@ static void follower_free(struct follower *f)
 
 static void on_gone(struct http_request *req, void *arg)
 {
-    follower_free(arg);
+    subscriber_free(arg);
     http_abort(req);
 }
 
@@ -58,16 +59,16 @@ static size_t put_line(struct http_request *req, const char *text)
     return http_stream_write(req, "\n", 1);
 }
 
-/* One that does not read comes back and asks for the rest. */
-static void write_line(struct follower *f, const char *text)
+/* A subscriber that does not read is disconnected. It reconnects and asks for what it missed. */
+static void write_line(struct subscriber *f, const char *text)
 {
     struct http_request *req = f->req;
 
     if (put_line(req, text) <= 16 * HTTP_STREAM_HIGH)
         return;
-    log_warn("the node agent does not read the swarm's events");
+    log_warn("event stream closed because the node agent is not reading it");
     http_on_close(req, NULL, NULL);
-    follower_free(f);
+    subscriber_free(f);
     http_abort(req);
 }
 
@@ -80,18 +81,18 @@ static const char *lost_line(uint64_t index, char out[64])
 void api_on_events(struct http_request *req, void *arg)
 {
     struct api_events *e = ((struct api *)arg)->events;
-    struct follower *f = sw_calloc(1, sizeof(*f));
+    struct subscriber *f = sw_calloc(1, sizeof(*f));
     struct sw_err err;
     char lost[64];
     int64_t after;
 
     if (f == NULL || http_query_int(req, "after", 0, &after, &err) < 0) {
         sw_free(f);
-        http_reply_error(req, 400, "which events?");
+        http_reply_error(req, 400, "invalid value for \"after\"");
         return;
     }
     f->req = req;
-    sw_list_push_back(&e->followers, &f->link);
+    sw_list_push_back(&e->subscribers, &f->link);
     http_stream_start(req, 200, "application/json");
     http_on_close(req, on_gone, f);
     if (after > 0 && (uint64_t)after < e->gone)
@@ -103,9 +104,10 @@ void api_on_events(struct http_request *req, void *arg)
     (void)put_line(req, "{\"live\":true}");
 }
 
-/* ---- what happens ---------------------------------------------------------------------------- */
+/* ---- recording events ------------------------------------------------------------------------ */
 
-/* Takes the reference. Without memory for it, those who follow hear that something is missing. */
+/* Stores and sends one line; @o is owned. If memory runs out, subscribers get a "lost" line
+ * instead. */
 static void add(struct api_events *e, uint64_t index, json_t *o)
 {
     char *text = o != NULL ? json_dumps(o, JSON_COMPACT) : NULL;
@@ -114,8 +116,8 @@ static void add(struct api_events *e, uint64_t index, json_t *o)
     json_decref(o);
     if (text == NULL) {
         e->gone = index;
-        sw_list_each_safe(l, &e->followers)
-            write_line(sw_list_entry(l, struct follower, link), lost_line(index, lost));
+        sw_list_each_safe(l, &e->subscribers)
+            write_line(sw_list_entry(l, struct subscriber, link), lost_line(index, lost));
         return;
     }
     if (e->n == API_EVENTS_KEPT) {
@@ -124,7 +126,8 @@ static void add(struct api_events *e, uint64_t index, json_t *o)
         memmove(&e->lines[0], &e->lines[1], --e->n * sizeof(e->lines[0]));
     }
     e->lines[e->n++] = (struct line){ index, text };
-    sw_list_each_safe(l, &e->followers) write_line(sw_list_entry(l, struct follower, link), text);
+    sw_list_each_safe(l, &e->subscribers)
+        write_line(sw_list_entry(l, struct subscriber, link), text);
 }
 
 static void on_change(void *arg, const struct view *v, const struct view_change *c)
@@ -150,8 +153,8 @@ static void on_commit(void *arg, const struct view *v)
         json_pack("{s:I, s:o}", "index", (json_int_t)e->index, "events", sw_steal(e->now)));
 }
 
-/* Instead of single transactions it was given what they came to: what it holds when it starts, or
- * what it has missed while it was away. */
+/* The view was loaded from a snapshot, either at startup or after this manager fell behind. In the
+ * second case the events in between are lost. */
 static void on_reset(void *arg, const struct view *v)
 {
     struct api_events *e = arg;
@@ -162,7 +165,7 @@ static void on_reset(void *arg, const struct view *v)
         add(e, e->index, json_pack("{s:I, s:b}", "index", (json_int_t)e->index, "lost", 1));
 }
 
-/* ---- life ------------------------------------------------------------------------------------ */
+/* ---- creation and destruction ---------------------------------------------------------------- */
 
 int api_events_new(struct api_events **out, struct view *v, struct sw_err *err)
 {
@@ -171,7 +174,7 @@ int api_events_new(struct api_events **out, struct view *v, struct sw_err *err)
     if (e == NULL)
         return sw_err_set(err, -ENOMEM, "create the API");
     e->view = v;
-    sw_list_init(&e->followers);
+    sw_list_init(&e->subscribers);
     e->observer = (struct view_observer){
         .on_change = on_change, .on_commit = on_commit, .on_reset = on_reset, .arg = e
     };
@@ -182,13 +185,13 @@ int api_events_new(struct api_events **out, struct view *v, struct sw_err *err)
 
 void api_events_stop(struct api_events *e)
 {
-    sw_list_each_safe(l, &e->followers)
+    sw_list_each_safe(l, &e->subscribers)
     {
-        struct follower *f = sw_list_entry(l, struct follower, link);
+        struct subscriber *f = sw_list_entry(l, struct subscriber, link);
         struct http_request *req = f->req;
 
         http_on_close(req, NULL, NULL);
-        follower_free(f);
+        subscriber_free(f);
         http_abort(req);
     }
 }

@@ -119,7 +119,8 @@ static void on_client_gone(struct http_request *req, void *arg)
 
 static const struct sw_rpc_stream_cb forward_cb = { on_message, on_end, NULL, on_close };
 
-/* Those that say more than the body does. */
+/* Copies one request header, if present. This is used for headers that carry data beyond the
+ * body. */
 static int add_header(struct forward *f, Swarm__V1__ApiRequest *m, const char *name)
 {
     const char *value = http_header(f->req, name);

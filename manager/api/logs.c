@@ -35,7 +35,7 @@ struct merge {
     struct sw_list sources;
     struct docker_log_query r;
     bool starting;
-    bool paused; /* until the client has taken what was written: all sources wait */
+    bool paused; /* all sources are paused until the client has read the queued output */
 };
 
 static void merge_end(struct merge *m)
@@ -66,7 +66,7 @@ static void source_end(struct source *s, const struct sw_err *err)
     merge_end(m);
 }
 
-/* @details: "" when they were not asked for. Return: bytes that the client has not taken yet. */
+/* @details is "" if the client did not ask for them. Return: the bytes queued for the client. */
 static size_t write_line(struct source *s, const Swarm__V1__LogMessage *l, const char *details)
 {
     SW_CLEANUP(sw_free_ptr) char *prefix = NULL;
@@ -80,8 +80,9 @@ static size_t write_line(struct source *s, const Swarm__V1__LogMessage *l, const
                             l->data.data, l->data.len);
 }
 
-/* What a node has sent already may become many times as long by its details: one source too many
- * and a slow client would be cut off. */
+/* Pauses every source, not only the current one. Adding the details can multiply the size of what a
+ * node has already sent, so one more source could overflow the queue and disconnect a slow
+ * client. */
 static void pause_all(struct merge *m)
 {
     m->paused = true;
@@ -101,7 +102,7 @@ static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_
         source_end(s, &err);
         return;
     }
-    /* Ours come last: clients keep the last one of a name. */
+    /* Our attributes come last, because clients keep the last value of a name. */
     if (s->m->r.details)
         details =
             sw_asprintf("%s%s%s", c->attributes, c->attributes[0] != '\0' ? "," : "", s->details);

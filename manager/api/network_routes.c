@@ -7,7 +7,8 @@
 #include "manager/api/api_priv.h"
 #include "proto/pb.h"
 
-/* By a service, or by tasks that one left behind. The mesh is always in use. */
+/* A network is in use if a service or a leftover task is attached to it. The ingress network is
+ * always in use. */
 static bool is_used(const struct view *v, const struct view_object *o)
 {
     if (((const Swarm__V1__Network *)o->msg)->spec->ingress)
@@ -33,7 +34,7 @@ static bool is_used(const struct view *v, const struct view_object *o)
     return false;
 }
 
-/* @dangling: 1 or 0 as asked for, -1: both. */
+/* @dangling is the value of the filter: 1, 0, or -1 if it is absent. */
 static bool matches(const struct view *v, const struct docker_filters *f, int dangling,
                     const struct view_object *o)
 {
@@ -48,7 +49,7 @@ static bool matches(const struct view *v, const struct docker_filters *f, int da
            docker_filters_labels(f, "label", api_label, n->spec->annotations);
 }
 
-/* The nodes list them as theirs. */
+/* Predefined networks are not listed here, because each node lists its own. */
 static bool is_predefined(const struct view_object *o)
 {
     return sw_predefined_drives(((const Swarm__V1__Network *)o->msg)->spec->driver);

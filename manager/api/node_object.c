@@ -71,7 +71,7 @@ json_t *api_node_json(const struct api *a, const struct view_node *n)
             json_string(leader ? "reachable"
                                : a->o.reachability(a->o.arg, node->manager->raft_id)));
         (void)json_object_set_new(m, "Addr", json_string(node->manager->addr));
-        if (trouble != NULL) /* no client of Docker's looks for it, ours does */
+        if (trouble != NULL) /* an extension, shown by our client only */
             (void)json_object_set_new(m, "Message", json_string(trouble));
         (void)json_object_set_new(o, "ManagerStatus", m);
     }

@@ -118,7 +118,7 @@ static void inspect(struct http_request *req, void *arg)
         http_reply_json(req, 200, api_node_json(a, view_as_node(o)));
 }
 
-/* @spec: what is not given stays as it is. */
+/* @spec is set to the current specification, updated with the members that the request has. */
 static int read_update(struct api *a, struct http_request *req, struct view_object **o,
                        uint64_t *version, Swarm__V1__NodeSpec **spec, struct sw_err *err)
 {

@@ -259,7 +259,7 @@ static json_t *attachments_json(const struct view *v, const Swarm__V1__Task *t)
 
         if (n == NULL)
             continue;
-        if (t->networks[i]->addr == 0) /* a node's own network */
+        if (t->networks[i]->addr == 0) /* a node-local network */
             (void)json_array_append_new(list, json_pack("{s:o}", "Network", attached_json(o)));
         else
             (void)json_array_append_new(
@@ -269,7 +269,8 @@ static json_t *attachments_json(const struct view *v, const Swarm__V1__Task *t)
     return list;
 }
 
-/* Ours. That data stayed behind is also the task's error, which every client shows. */
+/* "VolumeNote" is an extension. If the task's data was left on another node, the note also becomes
+ * the task's error, which every client shows. */
 static void add_volume_note(json_t *task, const Swarm__V1__TaskVolume *volume)
 {
     json_t *status = json_object_get(task, "Status");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * part_codec.c - parts that several specifications share. */
+ * part_codec.c - JSON codecs for the parts that several specifications share. */
 #include "manager/api/part_codec.h"
 
 #include <errno.h>
@@ -169,7 +169,7 @@ static const struct codec_field file_fields[] = {
 static const struct codec codec_file =
     CODEC("FileTarget", swarm__v1__file_target__descriptor, file_fields);
 
-/* Ours; shown, never read. */
+/* The revision is an extension. It is written to responses but never read from requests. */
 static int write_revision(const Swarm__V1__Revision *r, json_t *o, const char *name)
 {
     return r != NULL ? json_object_set_new(o, name, json_integer((json_int_t)r->number)) : 0;

@@ -16,7 +16,8 @@ static enum view_kind kind_of(const struct http_request *req)
     return strncmp(http_path(req), "/secrets", 8) == 0 ? VIEW_SECRET : VIEW_CONFIG;
 }
 
-/* Ours, and only once its content was replaced. */
+/* Adds the extensions "Revision" and "KeptRevisions". They appear only after the content has been
+ * replaced. */
 static void add_revisions(json_t *j, const struct view *v, const struct view_object *o)
 {
     json_t *kept = json_array();
@@ -133,7 +134,8 @@ static void create(struct http_request *req, void *arg)
         api_refuse(w, &err);
 }
 
-/* Ours: users=all|others (outside its stack, the default), signal=HUP. */
+/* Reads the version and two extensions: users=all or users=others (the default: services outside
+ * the object's stack), and signal=HUP. */
 static int read_query(struct http_request *req, struct control_data_update *u, struct sw_err *err)
 {
     const char *users = http_query(req, "users");
@@ -148,8 +150,9 @@ static int read_query(struct http_request *req, struct control_data_update *u, s
     return api_version_of(req, view_kind_name(u->kind), &u->version, err);
 }
 
-/* What is not given keeps its value, but content and template driver come together. Docker's clients
- * mean no content by an empty one. @copy: of the object; @u borrows from it. */
+/* Absent members keep their values, except that the content and the template driver are always set
+ * together. Docker's clients send empty content to mean "unchanged". @copy is a copy of the object,
+ * from which @u borrows. */
 static int read_update(struct http_request *req, void *copy, struct control_data_update *u,
                        struct sw_err *err)
 {

@@ -108,12 +108,12 @@ static int take_auth(const struct http_request *req, Swarm__V1__ServiceSpec *s, 
     if (auth == NULL || strcmp(auth, "e30=") == 0) /* "{}" */
         return 0;
     if (strlen(auth) > AUTH_MAX)
-        return sw_err_set(err, SW_E_INVALID, "the credentials for the registry are too long");
+        return sw_err_set(err, SW_E_INVALID, "the registry credentials are too long");
     return pb_set_string(&s->registry_auth, auth) < 0 ? sw_err_set(err, -ENOMEM, "out of memory")
                                                       : 0;
 }
 
-/* @was: what it is to replace, NULL: nothing. */
+/* @was is the specification being replaced, or NULL for a new service. */
 static int read_spec(struct http_request *req, const Swarm__V1__ServiceSpec *was,
                      Swarm__V1__ServiceSpec **out, struct sw_err *err)
 {

@@ -21,8 +21,8 @@ static const struct codec_field requirement_fields[] = {
     F_MSG(Req, limits, "Limits", codec_resources),
     F_MSG(Req, reservations, "Reservations", codec_resources),
     F(Req, swap_bytes, "SwapBytes", CODEC_OPT_I64),
-    F_FORMER(Req, swappiness, "MemorySwappiness",
-             CODEC_OPT_I64), /* control groups of version 2 have none */
+    /* cgroup v2 has no swappiness setting. */
+    F_FORMER(Req, swappiness, "MemorySwappiness", CODEC_OPT_I64),
 };
 static const struct codec codec_requirements =
     CODEC("ResourceRequirements", swarm__v1__resource_requirements__descriptor, requirement_fields);
@@ -296,7 +296,7 @@ static const struct codec_field job_fields[] = {
 static const struct codec codec_job =
     CODEC("ReplicatedJob", swarm__v1__replicated_job_mode__descriptor, job_fields);
 
-/* They say nothing but their name. */
+/* The global modes have no members. */
 static const struct codec codec_global = { "GlobalService", &swarm__v1__global_mode__descriptor,
                                            NULL, 0 };
 static const struct codec codec_global_job = { "GlobalJob", &swarm__v1__global_job_mode__descriptor,
@@ -346,7 +346,7 @@ static int read_mode(void *msg, const json_t *v, struct sw_err *err)
         if (codec_decode(modes[i].codec, m, &mode, err) < 0)
             return err->code;
         s->mode_case = modes[i].which;
-        s->replicated = mode; /* whichever member of the union it is */
+        s->replicated = mode; /* all members of the union are message pointers */
         fill_mode(s, m);
     }
     return 0;

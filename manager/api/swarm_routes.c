@@ -62,13 +62,13 @@ int api_read_swarm(Swarm__V1__ClusterSpec *spec, const char *json, struct sw_err
 {
     json_t *o = json_loads(json, 0, NULL);
     int r = o != NULL ? codec_read(&codec_cluster_spec, spec, o, err)
-                      : sw_err_set(err, SW_E_INVALID, "invalid specification of the swarm");
+                      : sw_err_set(err, SW_E_INVALID, "invalid swarm specification");
 
     json_decref(o);
     return r;
 }
 
-/* What is not given stays as it is. */
+/* Members that are absent from the request keep their values. */
 static int read_update(const struct api *a, struct http_request *req,
                        struct control_cluster_update *u, struct sw_err *err)
 {
@@ -164,8 +164,8 @@ static json_t *info_json(const struct api *a)
     if (api_lock_state(a) == API_KEY_UNSEEN)
         (void)json_object_set_new(
             o, "Warnings",
-            json_pack("[s]", "WARNING: the new unlock key is not in force, as nobody has seen it. "
-                             "Run \"swarm unlock-key\" and store the key."));
+            json_pack("[s]", "WARNING: the new unlock key is not in force until it has been "
+                             "displayed. Run \"swarm unlock-key\" and store the key."));
     return o;
 }
 

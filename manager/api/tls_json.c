@@ -5,7 +5,8 @@
  * compare it between the swarm and a node, so it comes in the armour they know (RFC 7468), with a
  * label of its own: what takes it for an X.509 certificate fails at once. The issuer is named by
  * the digest of its root, as in certificates and join tokens. During a rotation the swarm shows
- * the old root and the new issuer, as Docker does: clients count the nodes that agree. */
+ * the old root and the new issuer, as Docker does. Clients measure the rotation's progress by
+ * counting the nodes whose values match. */
 #include <string.h>
 
 #include "common/base/alloc.h"

@@ -73,14 +73,15 @@ static void prepare_connections(struct consensus *c)
     }
 }
 
-static void look_at_disk(struct consensus *c)
+static void check_disk_space(struct consensus *c)
 {
     bool low = cons_dir_is_low(&c->dir);
 
     if (low && !c->disk_low)
-        log_error("the disk of this manager is nearly full: it can't lead dir=%s", c->dir.path);
+        log_error("the disk of this manager is nearly full, so it cannot be the leader dir=%s",
+                  c->dir.path);
     if (!low && c->disk_low)
-        log_info("the disk of this manager has room again dir=%s", c->dir.path);
+        log_info("the disk of this manager has enough free space again dir=%s", c->dir.path);
     c->disk_low = low;
 }
 
@@ -90,7 +91,7 @@ void cons_tick(struct consensus *c)
         return;
     cons_compat_mirror(&c->io, c->disk);
     if (c->has_dir && c->ticks++ % DISK_CHECK_TICKS == 0)
-        look_at_disk(c);
+        check_disk_space(c);
     prepare_connections(c);
     if (cons_guard_may_tick(c))
         c->tick(&c->io);
@@ -419,7 +420,7 @@ int cons_open(struct consensus **out, const struct consensus_options *o, struct 
         goto fail;
     }
 #ifdef __GLIBC__
-    sw_heap_trim(); /* of the segments that were loaded, 8 MB each */
+    sw_heap_trim(); /* release the log segments that were loaded, 8 MB each */
 #endif
     c->started = true;
     c->members_changed = true;

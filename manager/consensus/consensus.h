@@ -221,9 +221,10 @@ int consensus_bootstrap(const char *dir, uint64_t member, const char *address, s
 int consensus_recover(const char *dir, uint64_t member, const char *address, struct sw_err *err);
 
 /**
- * consensus_seed() - consensus_bootstrap() for a cluster that begins with a state. Blocking.
- * @o:     dir, member, address, seal and fsm.snapshot(), which gives the state, are used
- * @index: the log goes on behind it; above 0
+ * consensus_seed() - like consensus_bootstrap(), for a cluster that starts with existing state, as
+ * after a restore from a backup. Blocking.
+ * @o:     only dir, member, address, seal and fsm.snapshot(), which supplies the state, are used
+ * @index: the index of that snapshot, above 0; the log continues after it
  */
 int consensus_seed(const struct consensus_options *o, uint64_t index, struct sw_err *err);
 
@@ -383,8 +384,8 @@ struct consensus_member {
     bool voter;
     bool self;
     bool leader;
-    bool reachable;       /* known on the leader only: heard of within an election timeout */
-    bool disk_low;        /* the same, and of this member itself: too little room to lead */
+    bool reachable; /* known on the leader only: heard of within an election timeout */
+    bool disk_low;  /* too little disk space to lead; known on the leader, and for this member */
     uint64_t match_index; /* known on the leader only: known to be stored there */
 };
 

@@ -141,7 +141,7 @@ struct consensus {
     bool lead_barrier_ok; /* committed and applied */
     uint64_t known_leader;
     bool members_changed;
-    bool disk_low;        /* too little room to lead: see cons_member_yield() */
+    bool disk_low;        /* too little disk space to lead; see cons_member_yield() */
     uint64_t yield_after; /* loop time in ms */
     bool was_member;      /* of the committed configuration */
     bool removed;
@@ -197,8 +197,8 @@ int cons_seal(const struct consensus *c, const uint64_t ad[3], const void *in, s
               uint8_t *out, size_t *out_len, struct sw_err *err);
 void cons_fsm_init(struct consensus *c);
 void cons_fsm_snapshot_stored(struct consensus *c, uint64_t index);
-/** cons_fsm_seal_now() - the user's state as the snapshot at @index, without libraft.
- * @out: returned, raft_free() its base. */
+/** cons_fsm_seal_now() - encode and encrypt the state machine as a snapshot at @index, without
+ * going through libraft. Release @out->base with raft_free(). */
 int cons_fsm_seal_now(struct consensus *c, uint64_t index, struct raft_buffer *out,
                       struct sw_err *err);
 void cons_fsm_cancel(struct consensus *c);
@@ -216,7 +216,8 @@ void cons_member_flush(struct consensus *c);    /* the change into libraft */
 void cons_member_transfer(struct consensus *c); /* go on with a transfer, behind proposals */
 /** cons_member_look() - the leader: is there a non-voter that can be promoted now? */
 void cons_member_look(struct consensus *c);
-/** cons_member_yield() - a leader that can't write stops the whole cluster: another one leads. */
+/** cons_member_yield() - if this leader's disk is nearly full, transfer the leadership. A leader
+ * that cannot write would block the whole cluster. */
 void cons_member_yield(struct consensus *c);
 void cons_member_fail(struct consensus *c, int status);
 void cons_member_committed(struct consensus *c);

@@ -87,7 +87,9 @@ bool cons_guard_is_cutting(struct consensus *c)
     return true;
 }
 
-/* A log that ends with an entry of the sender's term is all the sender's: nothing of it is cut. */
+/* Return: true if @a could truncate the log while a snapshot or another truncation is in progress.
+ * If our last entry is from the sender's term, our log is a prefix of the sender's and is not
+ * truncated. */
 static bool g12_drops(struct consensus *c, const struct raft_append_entries *a)
 {
     if (a->n_entries == 0 || a->prev_log_index + 1 >= c->log.next_index ||
@@ -105,7 +107,7 @@ bool cons_guard_hold(struct consensus *c, struct raft_message *m)
     case RAFT_IO_APPEND_ENTRIES:
         if (!g12_drops(c, &m->append_entries))
             return false;
-        cons_message_fini(m); /* the leader repeats it */
+        cons_message_fini(m); /* the leader will send it again */
         return true;
     case RAFT_IO_APPEND_ENTRIES_RESULT:
         if (m->append_entries_result.rejected != 0 || !g1_waits(c))

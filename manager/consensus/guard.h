@@ -30,10 +30,13 @@
  *     not the first. One that has not heard its leader for that long lets go when it is asked.
  *     And followers draw their patience once: the quick ones get to lead, and die, the slow ones
  *     are left. They draw anew for each leader.
- * G12 Its disk half has room for one barrier, which cutting the log and storing a snapshot both
- *     need. A second one is lost or runs twice, and closing frees a cut that a thread still works
- *     on. So each waits for the other, and closing for a cut. A cut reports no end: it is over when
- *     the append behind it is. */
+ * G12 libraft's disk layer supports one I/O barrier at a time, and both truncating the log and
+ *     storing a snapshot need it. A second barrier is lost or runs twice, and closing frees a
+ *     truncation that a worker thread is still using. So truncation and snapshots exclude each
+ *     other, and closing waits for a truncation. A truncation has no completion callback; it has
+ *     finished when the append that follows it has.
+ *
+ * README.md explains each guard. */
 #ifndef SWARM_MANAGER_CONSENSUS_GUARD_H
 #define SWARM_MANAGER_CONSENSUS_GUARD_H
 
@@ -71,7 +74,7 @@ struct cons_guard {
     bool taking;         /* own snapshot under way: a received one waits */
     struct sw_list held; /* G4: cons_held */
 
-    bool cut; /* G12: no append has been stored since the log was cut */
+    bool cut; /* G12: no append has completed since the log was truncated */
 };
 
 void cons_guard_init(struct consensus *c);
@@ -95,7 +98,7 @@ bool cons_guard_may_tick(struct consensus *c);
 void cons_guard_forget_leader(struct consensus *c);
 /** cons_guard_draw() - G11: there is a new leader. */
 void cons_guard_draw(struct consensus *c);
-/** cons_guard_is_cutting() - G12: a cut of the log may be under way. */
+/** cons_guard_is_cutting() - G12: true if a truncation of the log may be in progress. */
 bool cons_guard_is_cutting(struct consensus *c);
 /** cons_guard_refuse_vote() - G4: would this be a second vote in its term? */
 bool cons_guard_refuse_vote(struct consensus *c, const struct raft_message *m);

@@ -227,9 +227,10 @@ static int refuse_removed(struct consensus *c, uint64_t from, struct sw_err *err
     return sw_err_set(err, SW_E_PERMISSION, "raft member %" PRIu64 " was removed", from);
 }
 
-/* Only by its leader, or when it has none: another may be right for a cluster of its own, which it
- * was made into (consensus_recover()) while this one lives on. */
-static void told_removed(struct consensus *c, uint64_t from, uint64_t member)
+/* Accepts a notice of removal only from our leader, or if we have none. Another manager may have
+ * formed a new cluster with consensus_recover() while ours still works, and its notice is true only
+ * for that cluster. */
+static void on_removal_notice(struct consensus *c, uint64_t from, uint64_t member)
 {
     if (member != c->o.member || c->removed || (c->known_leader != 0 && c->known_leader != from))
         return;
@@ -259,7 +260,7 @@ int consensus_deliver(struct consensus *c, uint64_t from, const uint8_t *data, s
     if (peer != NULL && f.kind == CONS_FRAME_MESSAGE && f.msg.type == RAFT_IO_APPEND_ENTRIES_RESULT)
         peer->disk_low = f.disk_low;
     if (f.kind == CONS_FRAME_REMOVED) {
-        told_removed(c, from, f.removed);
+        on_removal_notice(c, from, f.removed);
     } else if (cons_history_is_removed(&c->history, from)) {
         r = refuse_removed(c, from, err);
     } else if (f.kind == CONS_FRAME_LEADER) {

@@ -374,7 +374,7 @@ void cons_member_look(struct consensus *c)
     }
 }
 
-/* ---- no room ------------------------------------------------------------------------------- */
+/* ---- giving up leadership when the disk is nearly full ------------------------------------- */
 
 static void yielded(void *arg, int status, uint64_t index, int result)
 {
@@ -382,10 +382,11 @@ static void yielded(void *arg, int status, uint64_t index, int result)
     (void)index;
     (void)result;
     if (status != 0)
-        log_warn("leadership not handed over: %s", sw_err_name(status));
+        log_warn("leadership transfer failed: %s", sw_err_name(status));
 }
 
-/* The voter that has most of the log; 0: none has room and answers. */
+/* Return: the reachable voter with enough disk space that has the longest log; 0 if there is
+ * none. */
 static uint64_t successor(struct consensus *c)
 {
     uint64_t best = 0;
@@ -416,8 +417,7 @@ void cons_member_yield(struct consensus *c)
     next = successor(c);
     if (next == 0)
         return;
-    log_warn("without room for the log this manager hands leadership over to=%s",
-             cons_out_address(c, next));
+    log_warn("disk nearly full, transferring leadership to=%s", cons_out_address(c, next));
     if (consensus_transfer(c, next, yielded, NULL, &err) < 0)
-        log_warn("leadership not handed over: %s", err.msg);
+        log_warn("leadership transfer failed: %s", err.msg);
 }

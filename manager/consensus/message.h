@@ -49,7 +49,7 @@ enum cons_frame_kind {
 struct cons_frame {
     enum cons_frame_kind kind;
     char address[CONSENSUS_ADDRESS_MAX];
-    bool disk_low;           /* the sender's */
+    bool disk_low;           /* the sender's disk is nearly full */
     struct raft_message msg; /* MESSAGE; entries from raft_malloc, given to libraft's recv */
     struct cons_chunk chunk; /* pointers into the frame */
     struct cons_ack ack;
@@ -77,7 +77,7 @@ void cons_message_fini(struct raft_message *m);
  */
 int cons_encode_message(const struct raft_message *m, unsigned first, unsigned n,
                         const char *address, uint8_t **out, size_t *len);
-/** cons_encode_ill() - an answer of a member whose disk is nearly full, which it tells. */
+/** cons_encode_ill() - encode a reply with the flag that this member's disk is nearly full. */
 int cons_encode_ill(const struct raft_message *m, const char *address, uint8_t **out, size_t *len);
 int cons_encode_chunk(const struct cons_chunk *c, const char *address, uint8_t **out, size_t *len);
 int cons_encode_ack(const struct cons_ack *a, uint8_t **out, size_t *len);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * offline.c - what is done to a directory while no member runs on it: bootstrap, recovery. */
+ * offline.c - operations on a Raft directory while no member is running: bootstrap, seeding from a
+ * backup, and recovery from lost quorum. */
 #include <string.h>
 
 #include "common/log/log.h"
@@ -14,7 +15,7 @@ static int null_apply(void *arg, uint64_t index, const uint8_t *data, size_t len
     return 0;
 }
 
-/* @first: its configuration has this member alone. */
+/* The configuration in @first contains only this member. */
 typedef int offline_step(struct consensus *c, struct raft_snapshot *first, struct sw_err *err);
 
 static int explain(struct consensus *c, int code, struct sw_err *err)
@@ -39,7 +40,7 @@ static void on_put(struct raft_io_snapshot_put *req, int status)
     *(int *)req->data = status;
 }
 
-/* The directory is then as that of a member which a leader has sent a snapshot. */
+/* Leaves the directory in the state of a member that has just received a snapshot from a leader. */
 static int seed(struct consensus *c, struct raft_snapshot *first, struct sw_err *err)
 {
     int written = -1;
@@ -61,7 +62,7 @@ static int seed(struct consensus *c, struct raft_snapshot *first, struct sw_err 
     return explain(c, code != 0 ? code : written, err);
 }
 
-/* On a loop of its own, with nothing started. */
+/* Runs @step on a private event loop, without starting Raft. */
 static int offline(const struct consensus_options *given, offline_step *step, uint64_t index,
                    struct sw_err *err)
 {

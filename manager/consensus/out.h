@@ -36,7 +36,7 @@ struct cons_peer {
     size_t window;                       /* bytes with the transport */
     struct cons_snap_out *snapshot;
     uint64_t heard_ms; /* loop time of its last message; 0: never */
-    bool disk_low;     /* as its last answer said */
+    bool disk_low;     /* as reported in its last reply */
 };
 
 struct cons_out {

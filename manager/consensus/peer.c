@@ -64,7 +64,7 @@ struct channel { /* one stream */
     struct sw_rpc_stream *stream;
     struct link *to;        /* NULL: the peer has not said hello yet */
     struct sw_list waiting; /* struct sent: until there is credit again */
-    uint64_t told;          /* edition of the preface */
+    uint64_t told;          /* edition of the last preface sent */
 };
 
 struct raft_peers {
@@ -426,7 +426,7 @@ static void dial(struct link *k)
         .purpose = SW_RPC_RAFT,
         .identity = p->o.identity(p->o.arg),
         .expect = SW_RPC_MANAGER,
-        .allow_outdated = true, /* on_up() asks whether it is a member */
+        .allow_outdated = true, /* on_up() checks the membership instead */
         .timeout_ms = DIAL_MS,
         .methods = &p->method,
         .n_methods = 1,

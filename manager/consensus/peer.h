@@ -34,11 +34,13 @@ struct raft_peers_options {
      * @claimed: which one it says it is, or is expected to be; for who can't know better */
     uint64_t (*member_of_peer)(void *arg, const struct sw_rpc_peer *peer, uint64_t claimed);
     void *arg;
-    /** preface() - what @member must have before the next message: the keys that open it.
-     * @edition: the one that it got on this stream, at first 0; set it to the one returned
-     * Return: borrowed; NULL: nothing new. May be NULL, as the next. */
+    /** preface() - get the message that @member must receive before the next Raft message: the keys
+     * to decrypt it. *@edition is the edition last sent on this stream (initially 0); set it to
+     * the edition that is returned. This callback and on_preface() may be NULL.
+     * Return: the message, borrowed; NULL if there is nothing new. */
     const ProtobufCMessage *(*preface)(void *arg, uint64_t member, uint64_t *edition);
-    /** on_preface() - that of another member. Return: 0; < 0: nothing behind it is delivered. */
+    /** on_preface() - handle a preface from another member. Return: 0; on failure, no later message
+     * of that stream is delivered. */
     int (*on_preface)(void *arg, const uint8_t *bytes, size_t len, struct sw_err *err);
 };
 
@@ -52,7 +54,7 @@ struct consensus_transport raft_peers_transport(struct raft_peers *p);
 void raft_peers_attach(struct raft_peers *p, struct consensus *c);
 /** raft_peers_on_open() - for the server's method METHOD_RAFT: purpose raft, managers only. */
 void raft_peers_on_open(struct sw_rpc_stream *s, struct raft_peers *p);
-/** raft_peers_redial() - replace all connections at once, with the identity as of now. */
+/** raft_peers_redial() - reconnect to all members at once, using the current identity. */
 void raft_peers_redial(struct raft_peers *p);
 /** raft_peers_is_up() - is there a connection with @member? */
 bool raft_peers_is_up(const struct raft_peers *p, uint64_t member);

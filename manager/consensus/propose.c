@@ -65,7 +65,7 @@ int consensus_propose(struct consensus *c, const void *data, size_t len, consens
     if (c->disk_low)
         return sw_err_set(err, SW_E_EXHAUSTED,
                           "the disk of manager %s is nearly full, and no other manager can "
-                          "lead: nothing can be changed until there is room for %s",
+                          "lead: nothing can be changed until space is freed for %s",
                           c->o.address, c->has_dir ? c->dir.path : "its log");
     if (c->prop.queue_bytes > 0 && c->prop.queue_bytes + len > c->o.queue_bytes)
         return sw_err_set(err, SW_E_UNAVAILABLE, "too many changes are waiting");

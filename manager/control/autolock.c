@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * autolock.c - the cluster's unlock key; manager/keys/keyring.h says what managers make of it. */
+ * autolock.c - turn autolock on or off and rotate the unlock key. manager/keys/keyring.h describes
+ * how the managers use that key. */
 #include <errno.h>
 
 #include "common/crypto/secret.h"

@@ -17,8 +17,9 @@
 struct control {
     struct view *view;         /* borrowed */
     struct proposer *proposer; /* borrowed */
-    /** prepare_lock() - the unlock key is about to change: seal from now on with a data key that no
-     * copy of a disk has. @generation: returned, for the new unlock key. */
+    /** prepare_lock() - called before the unlock key changes. It switches to a new data key, so
+     * that an old copy of a disk cannot decrypt the log entry with the new unlock key. @generation
+     * is set to the generation for that unlock key. */
     int (*prepare_lock)(void *arg, uint64_t *generation, struct sw_err *err);
     void *arg;
 };
@@ -42,9 +43,12 @@ int control_service_update(struct control *c, const struct control_service_updat
 int control_service_remove(struct control *c, const char *what, control_done *done, void *arg,
                            struct sw_err *err);
 
-/** control_validate_service() - the whole specification. Pure; part of create and update.
- * @was: what it is to replace, or NULL. What is wrong with both was taken once, by an older version
- * perhaps, and is no reason to refuse the rest. */
+/**
+ * control_validate_service() - validate a whole service specification. Pure; create and update call
+ * it.
+ * @was is the specification being replaced, or NULL. An error that both have is ignored: it was
+ * accepted before, perhaps by an earlier version, and must not block other changes.
+ */
 int control_validate_service(const Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
                              struct sw_err *err);
 
@@ -55,7 +59,8 @@ int control_node_update(struct control *c, const char *what, uint64_t version,
                         struct sw_err *err);
 int control_node_remove(struct control *c, const char *what, bool force, control_done *done,
                         void *arg, struct sw_err *err);
-/** control_node_drop() - even a manager, which must be no Raft member any more. */
+/** control_node_drop() - remove a node unconditionally, even a manager. It must have left the Raft
+ * configuration already. */
 int control_node_drop(struct control *c, const char *what, control_done *done, void *arg,
                       struct sw_err *err);
 
@@ -68,8 +73,9 @@ int control_network_remove(struct control *c, const char *what, control_done *do
 
 /* ---- the swarm ------------------------------------------------------------------------------- */
 
-/** control_validate_cluster() - the whole specification. Pure; part of updates, and for the first
- * one. @was: what it is to replace, or NULL: older versions took any name, which may stay. */
+/** control_validate_cluster() - validate a whole swarm specification. Pure; used for updates and
+ * for a new swarm. @was is the specification being replaced, or NULL. Earlier versions accepted
+ * any name, so an unchanged name is allowed. */
 int control_validate_cluster(const Swarm__V1__ClusterSpec *spec, const Swarm__V1__ClusterSpec *was,
                              struct sw_err *err);
 
@@ -95,13 +101,16 @@ struct control_data_update { /* all copied */
     enum view_kind kind;     /* VIEW_SECRET or VIEW_CONFIG */
     uint64_t version;        /* expected */
     Swarm__V1__Annotations *annotations;
-    bool has_data; /* false: the next two stay as they are */
+    bool has_data; /* if false, @data and @templating are left unchanged */
     ProtobufCBinaryData data;
     char *templating;
-    bool all_users;  /* also the services of its own stack, and any that stayed behind */
-    uint32_t signal; /* for their tasks, which get the content in place; 0: they are replaced */
+    bool all_users; /* also update services in its own stack and those still on an older revision */
+    /* if not 0, replace the files in running tasks and send this signal instead of replacing the
+     * tasks */
+    uint32_t signal;
 };
-/** control_data_update() - new labels; other content makes a new revision, and its users follow. */
+/** control_data_update() - update the labels of a secret or config. New content creates a new
+ * revision, and the services that use the object are updated to it. */
 int control_data_update(struct control *c, const char *what, const struct control_data_update *u,
                         control_done *done, void *arg, struct sw_err *err);
 int control_data_remove(struct control *c, enum view_kind kind, const char *what,

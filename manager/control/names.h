@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * names.h - names made up by us. Pure. */
+ * names.h - generate names for services that were created without one. Pure. */
 #ifndef SWARM_MANAGER_CONTROL_NAMES_H
 #define SWARM_MANAGER_CONTROL_NAMES_H
 

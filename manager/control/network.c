@@ -33,7 +33,7 @@ static bool overlaps(const Swarm__V1__Network *n, struct sw_prefix subnet)
     return false;
 }
 
-/* An address of @subnet, and not the subnet's own. */
+/* Return: true if @s is an address in @subnet other than the network address. */
 static bool is_gateway(const char *s, struct sw_prefix subnet)
 {
     struct sw_ip ip;

@@ -22,8 +22,9 @@ static int no_memory(struct sw_err *err)
     return sw_err_set(err, -ENOMEM, "out of memory");
 }
 
-/* Every reference of @t to @key. The first revision is written as older versions do: not at all. */
-static int refer(Swarm__V1__TaskSpec *t, uint64_t key, const Swarm__V1__Revision *to)
+/* Points every reference of @t to @key at revision @to. Revision 1 is left implicit, as earlier
+ * versions store it. */
+static int set_revision(Swarm__V1__TaskSpec *t, uint64_t key, const Swarm__V1__Revision *to)
 {
     for (size_t i = 0; i < revision_refs(t); i++) {
         struct revision_ref ref = revision_ref_at(t, i);
@@ -41,10 +42,11 @@ static int refer(Swarm__V1__TaskSpec *t, uint64_t key, const Swarm__V1__Revision
     return 0;
 }
 
-/* ---- a service is posted --------------------------------------------------------------------- */
+/* ---- creating or updating a service ---------------------------------------------------------- */
 
-/* Clients know nothing of revisions. A service that was rolled back must not get the content that
- * broke it by being scaled: it stays behind until the secret is posted again, or by force. */
+/* Clients do not know about revisions. A service that was rolled back must not get the content that
+ * broke it merely because it is scaled. It keeps its revision until the secret is updated again or
+ * the service is updated with --force. Jobs always get the newest revision. */
 static bool wants_newest(const Swarm__V1__Service *was, const Swarm__V1__TaskSpec *next,
                          const struct view_object *o)
 {
@@ -64,17 +66,18 @@ int rotate_settle(const struct view *v, const Swarm__V1__Service *was, Swarm__V1
         newest.number = revision_held(o);
         stays = was != NULL && had.number != 0 &&
                 (had.number == newest.number || !wants_newest(was, next, o));
-        if (refer(next, o->key, stays ? *had.revision : &newest) < 0)
+        if (set_revision(next, o->key, stays ? *had.revision : &newest) < 0)
             return no_memory(err);
     }
     return 0;
 }
 
-/* ---- the users of new content ---------------------------------------------------------------- */
+/* ---- updating the services that use new content ---------------------------------------------- */
 
-/* A stack's services are posted right after its secrets, and get new content and new image in one
- * update that can be rolled back as a whole. A job is not run again for new content. */
-static bool is_spared(const Swarm__V1__Service *s, const struct control_data_update *u)
+/* Services in the object's own stack are skipped: stack deploy updates them right after their
+ * secrets, so they get the new content and the new image in one update that can be rolled back as a
+ * whole. Jobs are skipped because new content should not run them again. */
+static bool is_skipped(const Swarm__V1__Service *s, const struct control_data_update *u)
 {
     const char *stack = view_label(u->annotations, STACK_LABEL);
     const char *its = view_label(s->spec->annotations, STACK_LABEL);
@@ -99,21 +102,21 @@ static int check_nodes(const struct view_service *s, struct sw_err *err)
     return 0;
 }
 
-/* With a signal the specifications of its tasks change along with the service's: the orchestrator
- * finds nothing to replace, and the nodes find that their tasks have new files. */
-static int move_user(const struct view_service *s, uint64_t key, const Swarm__V1__Revision *to,
-                     struct txn *x)
+/* With a signal, the specifications of the existing tasks are changed along with the service's. The
+ * orchestrator then has nothing to replace, and the nodes see that their tasks have new files. */
+static int update_service(const struct view_service *s, uint64_t key, const Swarm__V1__Revision *to,
+                          struct txn *x)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ServiceSpec *next = pb_clone(s->s->spec);
     Swarm__V1__Service *edit;
 
-    if (next == NULL || refer(next->task, key, to) < 0)
+    if (next == NULL || set_revision(next->task, key, to) < 0)
         return -ENOMEM;
     edit = control_respecify(x, s, sw_steal(next));
     if (edit == NULL)
         return -ENOMEM;
     for (size_t i = 0; to->signal != 0 && i < edit->n_history; i++) {
-        if (refer(edit->history[i]->task, key, to) < 0)
+        if (set_revision(edit->history[i]->task, key, to) < 0)
             return -ENOMEM;
     }
     return 0;
@@ -130,7 +133,7 @@ static bool is_new(const struct view_object *o, const struct control_data_update
             (u->data.len > 0 && !sw_secret_equal(u->data.data, has.data->data, u->data.len)));
 }
 
-/* Empty: see revision_expand(). */
+/* Creates the object that keeps the old content. It is proposed empty; see revision_expand(). */
 static int keep_earlier(const struct view_object *o, struct txn *x)
 {
     Swarm__V1__Lineage lineage = SWARM__V1__LINEAGE__INIT;
@@ -188,11 +191,11 @@ int rotate_content(const struct view *v, const struct view_object *o,
         const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
         uint64_t has = revision_ref_to(s->s->spec->task, o->key).number;
 
-        if (has == 0 || has == to.number || is_spared(s->s, u))
+        if (has == 0 || has == to.number || is_skipped(s->s, u))
             continue;
         if (to.signal != 0 && check_nodes(s, err) < 0)
             return err->code;
-        if (move_user(s, o->key, &to, x) < 0)
+        if (update_service(s, o->key, &to, x) < 0)
             return no_memory(err);
     }
     return 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * secret.c - secrets and configs are made, changed and removed. */
+ * secret.c - create, update and remove secrets and configs. */
 #include <errno.h>
 #include <string.h>
 

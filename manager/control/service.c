@@ -43,9 +43,10 @@ static int resolve_networks(struct control *c, Swarm__V1__TaskSpec *t, struct sw
     return 0;
 }
 
-/* With the node's interfaces, or with none, a container can have no others: Docker takes such a
- * service, and its nodes then reject every task in these words. */
-static int check_apart(const struct control *c, const Swarm__V1__ServiceSpec *s, struct sw_err *err)
+/* A container on the "host" or "none" network can have no other network. Docker accepts such a
+ * service and then rejects each of its tasks; we refuse the service, with the same messages. */
+static int check_exclusive_network(const struct control *c, const Swarm__V1__ServiceSpec *s,
+                                   struct sw_err *err)
 {
     const Swarm__V1__TaskSpec *t = s->task;
     const char *with = control_needs_ingress(s) ? "a port published in ingress mode" : NULL;
@@ -135,13 +136,14 @@ static uint32_t port_of(const char *address)
     return colon != NULL ? (uint32_t)strtoul(colon + 1, NULL, 10) : 0;
 }
 
-/* The second is that of unencrypted networks. */
+/* Unencrypted overlay networks use the port after the data path port. */
 static bool is_data_port(const Swarm__V1__Cluster *cluster, uint32_t port)
 {
     return port == cluster->data_path_port || port == cluster->data_path_port + 1;
 }
 
-/* A service that has such a port from an earlier version can still be changed. */
+/* Return: true if @service already publishes @p. A service that got a reserved port under an
+ * earlier version can then still be updated. */
 static bool has_port(const struct view_object *service, const Swarm__V1__PortConfig *p)
 {
     const Swarm__V1__Service *s = service != NULL ? service->msg : NULL;
@@ -221,7 +223,7 @@ static bool waits_for_volume(const Swarm__V1__ServiceSpec *s)
     return s != NULL && local_volume_policy(s->annotations, &policy, &err) == 0 && policy.wait;
 }
 
-/* @was: service @self as it was taken before, NULL: a new one. */
+/* @was is the current specification of service @self, or NULL for a new service. */
 static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V1__ServiceSpec *was,
                  uint64_t self, struct sw_err *err)
 {
@@ -230,11 +232,11 @@ static int check(struct control *c, Swarm__V1__ServiceSpec *spec, const Swarm__V
     int r = control_validate_service(spec, was, err);
 
     if (r == 0 && waits_for_volume(spec) && !waits_for_volume(was))
-        r = level_check(c->view, &waiting, err); /* an older leader would not wait */
+        r = level_check(c->view, &waiting, err); /* an older leader would ignore the label */
     if (r == 0)
         r = resolve_networks(c, spec->task, err);
     if (r == 0)
-        r = check_apart(c, spec, err);
+        r = check_exclusive_network(c, spec, err);
     if (r == 0 && control_needs_ingress(spec) && control_ingress(c->view) == NULL)
         r = sw_err_set(err, SW_E_PRECONDITION,
                        "rpc error: code = FailedPrecondition desc = service needs ingress network, "
@@ -399,7 +401,7 @@ static int keep_digest(const Swarm__V1__TaskSpec *old, Swarm__V1__TaskSpec *next
                : 0;
 }
 
-/* Who posts it without credentials means those of before. */
+/* An update without registry credentials keeps the stored ones. */
 static int keep_auth(const Swarm__V1__ServiceSpec *old, Swarm__V1__ServiceSpec *next,
                      struct sw_err *err)
 {
@@ -423,13 +425,14 @@ static int check_update(const Swarm__V1__Service *s, const Swarm__V1__ServiceSpe
     return 0;
 }
 
-/* An update that says nothing of the mode keeps it, with the number of replicas. */
+/* An update without a mode keeps the current mode and number of replicas. */
 static int keep_mode(const Swarm__V1__ServiceSpec *old, Swarm__V1__ServiceSpec *next)
 {
     if (next->mode_case != SWARM__V1__SERVICE_SPEC__MODE__NOT_SET ||
         old->mode_case == SWARM__V1__SERVICE_SPEC__MODE__NOT_SET)
         return 0;
-    next->replicated = pb_clone(old->replicated); /* whichever member of the union it is */
+    /* all members of the union are message pointers */
+    next->replicated = pb_clone(old->replicated);
     if (next->replicated == NULL)
         return -ENOMEM;
     next->mode_case = old->mode_case;

@@ -37,19 +37,21 @@ int control_spec_version(const struct view_object *o, uint64_t version, uint64_t
 /** control_version() - Return: 0 or SW_E_SEQUENCE with the text clients match. */
 int control_version(const struct view_object *o, uint64_t version, struct sw_err *err);
 
-/** control_respecify() - @next (owned) becomes the specification of @s, and that the previous one.
- * Return: the copy in @x, borrowed; NULL: memory is gone. */
+/** control_respecify() - make @next (owned) the specification of @s, and keep the current one as
+ * the previous specification.
+ * Return: the edited copy in @x, borrowed; NULL if out of memory. */
 Swarm__V1__Service *control_respecify(struct txn *x, const struct view_service *s,
                                       Swarm__V1__ServiceSpec *next);
 
-/** control_autolock() - add to @x what @u means for the unlock key: a first, a new one or none.
- * Return: 0; as level_use() and control.prepare_lock(). */
+/** control_autolock() - add to @x the change of the unlock key that @u implies: create, rotate or
+ * remove it.
+ * Return: 0; the errors of level_use() and control.prepare_lock(). */
 int control_autolock(struct control *c, const struct control_cluster_update *u, struct txn *x,
                      struct sw_err *err);
 
-/** control_ingress() - the network that carries published ports, NULL: there is none. */
+/** control_ingress() - the ingress network, or NULL if there is none. */
 const struct view_object *control_ingress(const struct view *v);
-/** control_needs_ingress() - does it publish a port on all nodes? */
+/** control_needs_ingress() - true if the service publishes a port in ingress mode. */
 bool control_needs_ingress(const Swarm__V1__ServiceSpec *s);
 
 #endif

@@ -17,8 +17,8 @@
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
 
-/* What common/rules says, as gRPC carries it. */
-static int told(int r, struct sw_err *err)
+/* Adds the gRPC prefix that Docker's clients expect to an error from common/rules. */
+static int with_grpc_prefix(int r, struct sw_err *err)
 {
     struct sw_err why = *err;
 
@@ -27,7 +27,7 @@ static int told(int r, struct sw_err *err)
 
 static int check_duration(int64_t ns, const char *what, struct sw_err *err)
 {
-    return told(sw_limit_duration(ns, what, err), err);
+    return with_grpc_prefix(sw_limit_duration(ns, what, err), err);
 }
 
 static int check_resources(const Swarm__V1__Resources *r, bool limits, struct sw_err *err)
@@ -36,7 +36,7 @@ static int check_resources(const Swarm__V1__Resources *r, bool limits, struct sw
         return 0;
     if (sw_limit_cpus(r->nano_cpus, err) < 0 || sw_limit_memory(r->memory_bytes, err) < 0 ||
         (limits && sw_limit_pids(r->pids, err) < 0))
-        return told(err->code, err);
+        return with_grpc_prefix(err->code, err);
     return 0;
 }
 
@@ -139,7 +139,7 @@ static int check_health(const Swarm__V1__HealthConfig *h, struct sw_err *err)
 
     for (size_t i = 0; i < SW_ARRAY_LEN(times); i++) {
         if (sw_limit_health(times[i].ns, times[i].name, err) < 0)
-            return told(err->code, err);
+            return with_grpc_prefix(err->code, err);
     }
     if (h->retries < 0)
         return sw_err_set(err, SW_E_INVALID,
@@ -157,7 +157,7 @@ static int check_target(const char *kind, const char *a, const Swarm__V1__FileTa
                       a, b, at_a->name);
 }
 
-/* Two files can't be in one place. */
+/* Two secrets, or two configs, cannot have the same target path. */
 static int check_targets(const Swarm__V1__ContainerSpec *c, struct sw_err *err)
 {
     int r = 0;
@@ -175,7 +175,7 @@ static int check_targets(const Swarm__V1__ContainerSpec *c, struct sw_err *err)
     return r;
 }
 
-/* ---- placeholders: filled in with something, so that a slip shows now and not in every task -- */
+/* ---- templates: expanded with dummy values, so that an error shows now, not in every task ---- */
 
 static int check_template(const struct sw_template *t, const char *text, const char *what,
                           struct sw_err *err)
@@ -207,7 +207,7 @@ static int check_templates(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
     return r;
 }
 
-/* ---- the parts of a specification, each for itself ------------------------------------------- */
+/* ---- the checks of the individual parts ------------------------------------------------------ */
 
 static int check_limits(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
 {
@@ -231,7 +231,7 @@ static int check_swap(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
         (r->limits != NULL && r->limits->memory_bytes != 0 && r->swap_bytes->value >= -1))
         return 0;
     return sw_err_set(err, SW_E_INVALID,
-                      INVALID "SwapBytes must be -1 or more, beside a memory limit: %lld",
+                      INVALID "SwapBytes must be -1 or more and requires a memory limit: %lld",
                       (long long)r->swap_bytes->value);
 }
 
@@ -279,7 +279,7 @@ static int check_update_config(const Swarm__V1__UpdateConfig *u, struct sw_err *
     if (r < 0)
         return r;
     if (sw_limit_ratio(u->max_failure_ratio, err) < 0)
-        return told(err->code, err);
+        return with_grpc_prefix(err->code, err);
     return 0;
 }
 
@@ -303,7 +303,7 @@ static int check_endpoint(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
         const Swarm__V1__PortConfig *p = e->ports[i];
 
         if (sw_limit_port(p->published, p->target, err) < 0)
-            return told(err->code, err);
+            return with_grpc_prefix(err->code, err);
         if (e->mode == SWARM__V1__ENDPOINT_SPEC__MODE__DNSRR &&
             p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS)
             return sw_err_set(err, SW_E_INVALID,
@@ -326,9 +326,9 @@ static int check_mode(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
     if (job && s->update != NULL)
         return sw_err_set(err, SW_E_INVALID, INVALID "Jobs may not have an update config");
     if (s->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
-        return told(sw_limit_replicas(s->replicated->replicas, err), err);
+        return with_grpc_prefix(sw_limit_replicas(s->replicated->replicas, err), err);
     if (s->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
-        return told(sw_limit_concurrent(s->replicated_job->max_concurrent, err), err);
+        return with_grpc_prefix(sw_limit_concurrent(s->replicated_job->max_concurrent, err), err);
     return 0;
 }
 
@@ -344,17 +344,17 @@ static int check_log(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
         return sw_err_set(err, -ENOMEM, "check a log driver");
     for (size_t i = 0; i < d->n_options; i++)
         o[i] = (struct sw_log_option){ d->options[i]->key, d->options[i]->value };
-    return told(sw_log_driver_check(d->name, o, d->n_options, err), err);
+    return with_grpc_prefix(sw_log_driver_check(d->name, o, d->n_options, err), err);
 }
 
 static int check_volume_labels(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
 {
     struct local_volume_policy policy;
 
-    return told(local_volume_policy(s->annotations, &policy, err), err);
+    return with_grpc_prefix(local_volume_policy(s->annotations, &policy, err), err);
 }
 
-/* In the order in which clients expect to hear of them. */
+/* The order matters: clients expect a particular error when several parts are invalid. */
 static int (*const parts[])(const Swarm__V1__ServiceSpec *s, struct sw_err *err) = {
     check_endpoint, check_mode,  check_limits,        check_reservations, check_swap,
     check_task,     check_image, check_mounts,        check_container,    check_templates,
@@ -369,7 +369,7 @@ int control_validate_service(const Swarm__V1__ServiceSpec *spec, const Swarm__V1
     if (spec->task == NULL || spec->task->container == NULL)
         return sw_err_set(err, SW_E_INVALID, INVALID "TaskSpec: missing runtime");
     if (sw_name_service(spec->annotations->name, err) < 0)
-        return told(err->code, err);
+        return with_grpc_prefix(err->code, err);
     for (size_t i = 0; i < SW_ARRAY_LEN(parts); i++) {
         struct sw_err before = { 0 };
 

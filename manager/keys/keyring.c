@@ -13,7 +13,7 @@
 
 static int no_memory(struct sw_err *err)
 {
-    return sw_err_set(err, -ENOMEM, "change the keys of the swarm");
+    return sw_err_set(err, -ENOMEM, "update the keyring");
 }
 
 static void wipe(ProtobufCBinaryData *key)
@@ -48,7 +48,7 @@ static int insert(Swarm__V1__Keyring *ring, size_t at, const Swarm__V1__SealKey 
     return 0;
 }
 
-/* @bytes: NULL for fresh ones. */
+/* If @bytes is NULL, a random key is generated. */
 static int append(Swarm__V1__Keyring *ring, uint32_t id, const ProtobufCBinaryData *bytes,
                   struct sw_err *err)
 {
@@ -76,8 +76,8 @@ int keyring_rotate(Swarm__V1__Keyring *ring, struct sw_err *err)
 
     if (ring->n_keys >= KEYRING_KEYS_MAX)
         return sw_err_set(err, SW_E_EXHAUSTED,
-                          "this swarm has had %d data keys, which is the limit. One that is "
-                          "restored from a backup starts again with one",
+                          "this swarm has reached the limit of %d data keys. A swarm that is "
+                          "restored from a backup starts again with one key",
                           KEYRING_KEYS_MAX);
     while (id == 0)
         sw_random(&id, sizeof(id));
@@ -140,11 +140,11 @@ int keyring_commit(Swarm__V1__Keyring *ring, const Swarm__V1__UnlockKey *key, st
 {
     int r = take_newer(&ring->latest, key, err);
 
-    /* When autolock goes off there is nothing to show. */
+    /* Turning autolock off takes effect at once, since there is no key to show. */
     return r < 0 || keyring_locks(key) ? r : take_newer(&ring->shown, key, err);
 }
 
-/* ---- the whole ---- */
+/* ---- whole keyrings ---- */
 
 int keyring_first(Swarm__V1__Keyring **out, const ProtobufCBinaryData *key, struct sw_err *err)
 {
@@ -182,10 +182,11 @@ int keyring_check(const Swarm__V1__Keyring *ring, struct sw_err *err)
                  is_unlock_key(ring->shown);
 
     if (ring != NULL && ring->feature_level > SW_LEVEL_OWN)
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "this swarm uses feature level %u, and this version of swarm knows level "
-                          "%d: upgrade it",
-                          ring->feature_level, SW_LEVEL_OWN);
+        return sw_err_set(
+            err, SW_E_UNSUPPORTED,
+            "this swarm uses feature level %u, and this version of swarm supports level "
+            "%d: upgrade it",
+            ring->feature_level, SW_LEVEL_OWN);
     for (size_t i = 0; sound && i < ring->n_keys; i++)
         sound = ring->keys[i]->id != 0 && ring->keys[i]->key.len == SW_KEY_BYTES &&
                 (i == 0 || compare(ring->keys[i - 1], ring->keys[i]) < 0);

@@ -18,7 +18,7 @@ struct key {
 
 struct sealer {
     struct sw_id cluster;
-    _Atomic(struct key *) keys; /* the one learnt last comes first */
+    _Atomic(struct key *) keys; /* most recently added first */
     _Atomic(struct key *) sealing;
 };
 
@@ -30,7 +30,7 @@ static void place_digest(const uint8_t *ad, size_t len, uint8_t out[PLACE_BYTES]
     memcpy(out, full, PLACE_BYTES);
 }
 
-/* Threads: any, as open_sealed(): both only read. */
+/* Like open_sealed(), this only reads the sealer and may run on any thread. */
 static int seal(void *arg, const uint8_t *ad, size_t ad_len, const uint8_t *in, size_t len,
                 uint8_t *out, size_t *out_len, struct sw_err *err)
 {
@@ -48,7 +48,7 @@ static int seal(void *arg, const uint8_t *ad, size_t ad_len, const uint8_t *in, 
     return 0;
 }
 
-/* Ids are random: two keys may have the same. */
+/* Tries every key, because key ids are random and two keys may share one. */
 static int unseal(const struct sealer *s, const uint8_t *in, size_t len, uint8_t *out,
                   size_t *out_len, struct sw_err *err)
 {
@@ -95,7 +95,7 @@ int sealer_new(struct sealer **out, const struct sw_id *cluster, struct sw_err *
     struct sealer *s = sw_calloc(1, sizeof(*s));
 
     if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "keep the data keys");
+        return sw_err_set(err, -ENOMEM, "load the data keys");
     s->cluster = *cluster;
     *out = s;
     return 0;
@@ -141,7 +141,7 @@ int sealer_learn(struct sealer *s, const Swarm__V1__Keyring *ring, struct sw_err
     for (size_t i = 0; i < ring->n_keys; i++) {
         k = find_or_add(s, ring->keys[i]);
         if (k == NULL)
-            return sw_err_set(err, -ENOMEM, "keep the data keys");
+            return sw_err_set(err, -ENOMEM, "load the data keys");
     }
     atomic_store(&s->sealing, k);
     return 0;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * sealer.h - the cluster's data keys as consensus' encryption at rest.
+ * sealer.h - encrypt Raft log entries and snapshots with the cluster's data keys.
  *
- * Consensus seals snapshots on a worker thread while the loop may add a key: a key that is here
- * never changes or goes. What is sealed is bound to its cluster and to its place in the log. */
+ * Snapshots are encrypted on a worker thread while the loop may be adding a key. This is safe
+ * without locks because a key is never changed or removed once it is added. Ciphertext is bound to
+ * its cluster and to its position in the log. */
 #ifndef SWARM_MANAGER_KEYS_SEALER_H
 #define SWARM_MANAGER_KEYS_SEALER_H
 
@@ -10,16 +11,17 @@
 #include "manager/consensus/consensus.h"
 #include "manager/keys/keyring.h"
 
-struct sealer; /* opaque, secret */
+struct sealer; /* opaque; holds secrets */
 
-/** sealer_new() - one without keys. @out: returned, release with sealer_free() after consensus was
- * closed. Return: 0, -ENOMEM. */
+/** sealer_new() - create a sealer without keys. Release @out with sealer_free(), after consensus
+ * has been closed. Return: 0; -ENOMEM. */
 int sealer_new(struct sealer **out, const struct sw_id *cluster, struct sw_err *err);
-void sealer_free(struct sealer *s); /* wipes */
-/** sealer_learn() - all keys of @ring (copied) open from now on, and its last one seals.
- * Return: 0; -ENOMEM: it seals as before. */
+void sealer_free(struct sealer *s); /* also wipes the keys */
+/** sealer_learn() - add copies of all keys of @ring for decryption, and encrypt with its last key
+ * from now on.
+ * Return: 0; -ENOMEM, in which case the encryption key is unchanged. */
 int sealer_learn(struct sealer *s, const Swarm__V1__Keyring *ring, struct sw_err *err);
-/** sealer_hooks() - for consensus_options; they borrow @s, which must have a key. */
+/** sealer_hooks() - the callbacks for consensus_options. They borrow @s, which must have a key. */
 struct consensus_seal sealer_hooks(struct sealer *s);
 
 #endif

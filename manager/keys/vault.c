@@ -12,7 +12,7 @@
 
 static int no_memory(struct sw_err *err)
 {
-    return sw_err_set(err, -ENOMEM, "keep the manager's keys");
+    return sw_err_set(err, -ENOMEM, "store the manager's keys");
 }
 
 int vault_new(Swarm__V1__ManagerSecrets **out, const Swarm__V1__Keyring *ring, struct sw_err *err)

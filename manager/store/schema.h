@@ -22,7 +22,7 @@ struct statements {
 
 int schema_create(sqlite3 *db, struct sw_err *err);
 int schema_check(sqlite3 *db, struct sw_err *err); /* is this a database of ours? */
-/** schema_complete() - make the tables that a snapshot of an earlier build lacks. */
+/** schema_complete() - create the tables that a snapshot from an earlier build lacks. */
 int schema_complete(sqlite3 *db, struct sw_err *err);
 int schema_prepare(sqlite3 *db, struct statements *st, struct sw_err *err);
 void schema_finalize(struct statements *st);

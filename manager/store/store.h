@@ -45,8 +45,8 @@ int store_snapshot(struct store *s, struct sw_buf *out, struct sw_err *err);
  */
 int store_restore(struct store *s, const void *data, size_t len, struct sw_err *err);
 
-/** store_leap() - leave the next @gap indexes and keys unused. Only for a store that a new log is to
- * begin with. Return: 0; SW_E_INTERNAL. */
+/** store_leap() - skip the next @gap indexes and object keys. Only for a store that will seed a new
+ * Raft log. Return: 0; SW_E_INTERNAL. */
 int store_leap(struct store *s, uint64_t gap, struct sw_err *err);
 
 /** store_verify() - does SQLite hold exactly what the view holds? Return: 0; SW_E_CORRUPT naming

@@ -7,7 +7,7 @@
 #include "common/base/level.h"
 #include "proto/pb.h"
 
-#define IMAGE_BYTES_MAX 512 /* of one reference */
+#define IMAGE_BYTES_MAX 512 /* longest image reference */
 
 static size_t size_of(const Swarm__V1__NodeDescription *d)
 {
@@ -19,19 +19,21 @@ int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err)
     size_t size = size_of(d);
 
     if (d != NULL && d->n_standalone_endpoints > DESCRIPTION_STANDALONE_ENDPOINTS_MAX)
-        return sw_err_set(err, SW_E_INVALID,
-                          "the node wants %zu addresses for containers of no service, more than %d",
-                          d->n_standalone_endpoints, DESCRIPTION_STANDALONE_ENDPOINTS_MAX);
+        return sw_err_set(
+            err, SW_E_INVALID,
+            "the node requests %zu addresses for standalone containers; the limit is %d",
+            d->n_standalone_endpoints, DESCRIPTION_STANDALONE_ENDPOINTS_MAX);
     while (size > DESCRIPTION_BYTES_MAX && d->n_images > 0) {
         char *image = d->images[--d->n_images];
         size_t len = strlen(image);
 
-        size -= len + (len < 128 ? 2 : 3); /* with its tag and length */
+        size -= len + (len < 128 ? 2 : 3); /* including its protobuf tag and length */
         sw_free(image);
     }
     if (size > DESCRIPTION_BYTES_MAX)
-        return sw_err_set(err, SW_E_INVALID, "the node's description has %zu bytes, more than %d",
-                          size, DESCRIPTION_BYTES_MAX);
+        return sw_err_set(err, SW_E_INVALID,
+                          "the node's description has %zu bytes; the limit is %d", size,
+                          DESCRIPTION_BYTES_MAX);
     return 0;
 }
 
@@ -54,8 +56,9 @@ static bool is_name(const Swarm__V1__NodeDescription *d, size_t i)
     return strchr(d->images[i], '/') != NULL;
 }
 
-/* An image's names follow its digest. Builds without ports_at_start put them before it, and some
- * after those: of these only the ends of the list tell. */
+/* Current builds list an image's digest first, then its names. Builds without ports_at_start list
+ * the names first, and so do some later builds at feature level 0. For those, the order can only be
+ * inferred from the first and last entries. */
 const char *description_digest_of(const Swarm__V1__NodeDescription *d, size_t i)
 {
     bool names_first = !d->ports_at_start || is_name(d, 0);
@@ -82,7 +85,7 @@ bool description_same_images(const Swarm__V1__NodeDescription *a,
     return true;
 }
 
-/* A shallow copy. */
+/* A shallow copy of the fields that description_is_awaited() compares. */
 static Swarm__V1__NodeDescription awaited_part(const Swarm__V1__NodeDescription *d)
 {
     Swarm__V1__NodeDescription part = SWARM__V1__NODE_DESCRIPTION__INIT;

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * description.h - how much a node may say of itself: all of it goes through the log. Pure. */
+ * description.h - size limits and queries for the description that a node reports. Pure.
+ *
+ * The whole description is replicated through the Raft log, so its size must be bounded. */
 #ifndef SWARM_MANAGER_VIEW_DESCRIPTION_H
 #define SWARM_MANAGER_VIEW_DESCRIPTION_H
 
@@ -9,23 +11,29 @@
 #include "swarm/v1/objects.pb-c.h"
 
 #define DESCRIPTION_BYTES_MAX                (64 * 1024)
-#define DESCRIPTION_STANDALONE_ENDPOINTS_MAX 1024 /* the allocator writes an answer for each */
+#define DESCRIPTION_STANDALONE_ENDPOINTS_MAX 1024 /* the allocator stores an address for each */
 
-/** description_fit() - leave out its oldest images until @d is small enough; NULL is.
- * Return: 0; SW_E_INVALID: it is too large without any, or has too many guests. */
+/** description_fit() - drop the oldest images from @d until it is within the size limit. @d may be
+ * NULL.
+ * Return: 0; SW_E_INVALID if it is too large even without images, or has too many standalone
+ * endpoints. */
 int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err);
-/** description_is_full() - its node may have more images than it lists. @d may be NULL. */
+/** description_is_full() - true if the image list may have been truncated. @d may be NULL. */
 bool description_is_full(const Swarm__V1__NodeDescription *d);
-/** description_has_image() - @reference: a full name, or a digest. @d may be NULL. */
+/** description_has_image() - true if @d lists @reference, a full name or a digest. @d may be
+ * NULL. */
 bool description_has_image(const Swarm__V1__NodeDescription *d, const char *reference);
-/** description_digest_of() - of the name d->images[@i]. Return: borrowed; NULL: that is no name, or
- * it can't be told. */
+/** description_digest_of() - the digest that belongs to the name d->images[@i].
+ * Return: the digest, borrowed; NULL if that entry is not a name or the list's order is
+ * ambiguous. */
 const char *description_digest_of(const Swarm__V1__NodeDescription *d, size_t i);
-/** description_same_images() - either may be NULL. */
+/** description_same_images() - true if both list the same images in the same order. Either may be
+ * NULL. */
 bool description_same_images(const Swarm__V1__NodeDescription *a,
                              const Swarm__V1__NodeDescription *b);
-/** description_is_awaited() - somebody waits for what @now has and @was has not: a container for
- * its address, a task for its volume, other nodes for the way here, a new root for this node. */
+/** description_is_awaited() - true if something is waiting for the change from @was to @now: a
+ * standalone container for its address, a task for its volume, other nodes for this node's
+ * address, or a root rotation for this node. */
 bool description_is_awaited(const Swarm__V1__NodeDescription *was,
                             const Swarm__V1__NodeDescription *now);
 

@@ -93,7 +93,7 @@ const Swarm__V1__Annotations *view_annotations(enum view_kind kind, const void *
     }
     case VIEW_VOLUME:
         return ((const Swarm__V1__Volume *)msg)->annotations;
-    case VIEW_IMAGE_NAME: /* tags differ by case, annotations' names do not */
+    case VIEW_IMAGE_NAME: /* no annotations: their names ignore case, but image tags do not */
     case VIEW_TASK:
     case VIEW_KINDS:
         break;

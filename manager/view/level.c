@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 
-#define NAMED_MAX  4 /* nodes in one message */
+#define NAMED_MAX  4 /* nodes named in one message */
 #define NAME_CHARS 64
 
 uint32_t level_of_node(const Swarm__V1__Node *n)
@@ -19,7 +19,7 @@ uint32_t level_of_cluster(const struct view *v)
     return c != NULL ? c->feature_level : SW_LEVEL_FIRST;
 }
 
-/* Also one that is about to be, or has not yet ceased to be. */
+/* This includes nodes that are being promoted or demoted. */
 static bool is_manager(const Swarm__V1__Node *n)
 {
     return n->manager != NULL || n->role == SWARM__V1__NODE_ROLE__MANAGER ||
@@ -85,6 +85,6 @@ int level_admit_manager(const struct view *v, const Swarm__V1__NodeDescription *
         return 0;
     return sw_err_set(err, SW_E_PRECONDITION,
                       "%.*s can't be a manager: this swarm uses feature level %u, and the version "
-                      "of swarm there knows level %u. Upgrade it first",
+                      "of swarm there supports level %u. Upgrade it first",
                       NAME_CHARS, d != NULL ? d->hostname : "the node", level_of_cluster(v), known);
 }

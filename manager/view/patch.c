@@ -10,21 +10,21 @@
 #include "manager/view/txn.h"
 #include "proto/pb.h"
 
-#define PIECE_BYTES 8 /* a shorter value is cheaper said than pointed at */
+#define PIECE_BYTES 8 /* a shorter value is cheaper to repeat than to refer to */
 
-/* ---- a message as a row of values -------------------------------------------------------------
+/* ---- a message as a sequence of values -------------------------------------------------------
  * Source: protobuf.dev/programming-guides/encoding, "Message Structure". */
 
 struct value {
-    const uint8_t *at; /* its tag */
+    const uint8_t *at; /* points at its tag */
     size_t len;
     uint32_t field;
-    uint32_t nth; /* of its field */
+    uint32_t nth; /* position among the values of its field */
 };
 
 struct row {
     struct sw_buf bytes;
-    struct value *values; /* by field, then as they were encoded */
+    struct value *values; /* sorted by field, then in encoding order */
     size_t n;
 };
 
@@ -113,9 +113,10 @@ static bool is_same(const struct value *a, const struct value *b)
     return a != NULL && a->len == b->len && memcmp(a->at, b->at, a->len) == 0;
 }
 
-/* The next piece of @now, from its value *@i on. @known: hash -> a value of @was. */
-static int cut_piece(const struct row *was, const struct sw_map *known, const struct row *now,
-                     size_t *i, Swarm__V1__Piece *p)
+/* Builds the next piece of @now, starting at value *@i. @known maps hashes to the values of
+ * @was. */
+static int next_piece(const struct row *was, const struct sw_map *known, const struct row *now,
+                      size_t *i, Swarm__V1__Piece *p)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf fresh = SW_BUF_INIT;
     const struct value *run = NULL;
@@ -139,7 +140,7 @@ static int cut_piece(const struct row *was, const struct sw_map *known, const st
     return sw_buf_failed(&fresh) ? -ENOMEM : pb_set_bytes(&p->fresh, fresh.data, fresh.len);
 }
 
-static int cut(const void *before, const void *after, size_t *n, Swarm__V1__Piece ***pieces)
+static int make_pieces(const void *before, const void *after, size_t *n, Swarm__V1__Piece ***pieces)
 {
     SW_CLEANUP(row_fini) struct row was = { 0 };
     SW_CLEANUP(row_fini) struct row now = { 0 };
@@ -156,7 +157,7 @@ static int cut(const void *before, const void *after, size_t *n, Swarm__V1__Piec
     for (size_t i = 0; i < now.n;) {
         Swarm__V1__Piece *p = pb_new(&swarm__v1__piece__descriptor);
 
-        if (p == NULL || cut_piece(&was, &known, &now, &i, p) < 0 || pb_add(n, pieces, p) < 0) {
+        if (p == NULL || next_piece(&was, &known, &now, &i, p) < 0 || pb_add(n, pieces, p) < 0) {
             pb_free(p);
             return -ENOMEM;
         }
@@ -169,7 +170,7 @@ static size_t size_of(const void *msg)
     return protobuf_c_message_get_packed_size(msg);
 }
 
-/* Return: NULL: @n goes whole. */
+/* Return: the patch, or NULL if @n should be written whole. */
 static Swarm__V1__NodePatch *patch_of(const struct view *v, const Swarm__V1__Node *n)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__NodePatch *p = NULL;
@@ -182,8 +183,8 @@ static Swarm__V1__NodePatch *patch_of(const struct view *v, const Swarm__V1__Nod
         return NULL;
     before = without_description(stored->n);
     p = pb_new(&swarm__v1__node_patch__descriptor);
-    if (p == NULL || cut(&before, &after, &p->n_node, &p->node) < 0 ||
-        cut(stored->n->description, n->description, &p->n_description, &p->description) < 0)
+    if (p == NULL || make_pieces(&before, &after, &p->n_node, &p->node) < 0 ||
+        make_pieces(stored->n->description, n->description, &p->n_description, &p->description) < 0)
         return NULL;
     p->key = n->meta->key;
     return size_of(p) < size_of(n) ? sw_steal(p) : NULL;
@@ -217,7 +218,7 @@ size_t patch_bytes(const struct view *v, const Swarm__V1__Node *n)
 
 /* ---- restoring ------------------------------------------------------------------------------- */
 
-/* What is not there is left out: a build that knows a field does not encode its default. */
+/* Missing values are skipped: a build that knows a field does not encode its default value. */
 static void add_run(const struct row *was, const Swarm__V1__Piece *p, struct sw_buf *out)
 {
     size_t low = 0;
@@ -235,8 +236,8 @@ static void add_run(const struct row *was, const Swarm__V1__Piece *p, struct sw_
         sw_buf_add(out, was->values[i].at, was->values[i].len);
 }
 
-static int join(const ProtobufCMessage *before, size_t n, Swarm__V1__Piece *const *pieces,
-                void *out, struct sw_err *err)
+static int apply_pieces(const ProtobufCMessage *before, size_t n, Swarm__V1__Piece *const *pieces,
+                        void *out, struct sw_err *err)
 {
     SW_CLEANUP(row_fini) struct row was = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
@@ -247,7 +248,7 @@ static int join(const ProtobufCMessage *before, size_t n, Swarm__V1__Piece *cons
         sw_buf_add(&bytes, pieces[i]->fresh.data, pieces[i]->fresh.len);
         add_run(&was, pieces[i], &bytes);
         if (bytes.len > 2 * TXN_MAX_BYTES)
-            return sw_err_set(err, SW_E_PROTOCOL, "a patch makes a node of more than 2 MiB");
+            return sw_err_set(err, SW_E_PROTOCOL, "the patched node would exceed 2 MiB");
     }
     if (sw_buf_failed(&bytes))
         return sw_err_set(err, -ENOMEM, "restore a node");
@@ -267,8 +268,8 @@ static int restore(const struct view *v, Swarm__V1__Change *c, struct sw_err *er
     if (stored->n->meta->version != c->expect_version || stored->n->description == NULL)
         return sw_err_set(err, SW_E_SEQUENCE, "update out of sequence");
     before = without_description(stored->n);
-    if (join(&before.base, p->n_node, p->node, &n, err) < 0 ||
-        join(&stored->n->description->base, p->n_description, p->description, &d, err) < 0)
+    if (apply_pieces(&before.base, p->n_node, p->node, &n, err) < 0 ||
+        apply_pieces(&stored->n->description->base, p->n_description, p->description, &d, err) < 0)
         return err->code;
     pb_free(n->description);
     n->description = sw_steal(d);

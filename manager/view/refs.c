@@ -46,7 +46,8 @@ static int check_one(const struct view *v, const Swarm__V1__Service *old, enum v
     return sw_err_set(err, SW_E_NOT_FOUND, "%s %s not found", view_kind_name(kind), name);
 }
 
-/* A service that comes to a revision just as the next one is made would stay behind unnoticed. */
+/* Refuses a new reference to a revision that has just been superseded. Otherwise a service update
+ * that races with a rotation would silently stay on the old content. */
 static int check_revision(const struct view *v, const Swarm__V1__Service *old,
                           struct revision_ref ref, struct sw_err *err)
 {

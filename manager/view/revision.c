@@ -87,9 +87,9 @@ struct revision_ref revision_ref_to(const Swarm__V1__TaskSpec *t, uint64_t key)
     return (struct revision_ref){ 0 };
 }
 
-/* ---- earlier contents ------------------------------------------------------------------------ */
+/* ---- earlier revisions ----------------------------------------------------------------------- */
 
-static bool names(const Swarm__V1__TaskSpec *t, const struct view_object *kept)
+static bool spec_uses(const Swarm__V1__TaskSpec *t, const struct view_object *kept)
 {
     return revision_ref_to(t, revision_owner(kept->kind, kept->msg)).number == revision_held(kept);
 }
@@ -106,25 +106,26 @@ static bool has_wanted_task(const struct view_service *s, uint64_t spec_version)
     return false;
 }
 
-static bool service_names(const struct view_service *vs, const struct view_object *kept)
+static bool service_uses(const struct view_service *vs, const struct view_object *kept)
 {
     const Swarm__V1__Service *s = vs->s;
 
     for (size_t i = 0; i < s->n_history; i++) {
-        if (names(s->history[i]->task, kept) && has_wanted_task(vs, s->history[i]->spec_version))
+        if (spec_uses(s->history[i]->task, kept) &&
+            has_wanted_task(vs, s->history[i]->spec_version))
             return true;
     }
-    return names(s->spec->task, kept) ||
-           (s->previous_spec != NULL && names(s->previous_spec->task, kept));
+    return spec_uses(s->spec->task, kept) ||
+           (s->previous_spec != NULL && spec_uses(s->previous_spec->task, kept));
 }
 
-static bool is_named(const struct view *v, const struct view_object *kept)
+static bool is_used(const struct view *v, const struct view_object *kept)
 {
     if (view_object(v, revision_owner(kept->kind, kept->msg)) == NULL)
         return false;
     sw_list_each(l, view_list(v, VIEW_SERVICE))
     {
-        if (service_names(view_as_service(sw_list_entry(l, struct view_object, link)), kept))
+        if (service_uses(view_as_service(sw_list_entry(l, struct view_object, link)), kept))
             return true;
     }
     return false;
@@ -136,7 +137,7 @@ static void sweep(const struct view *v, enum view_kind kind, struct txn *x)
     {
         const struct view_object *o = sw_list_entry(l, struct view_object, link);
 
-        if (revision_owner(kind, o->msg) != 0 && !is_named(v, o)) {
+        if (revision_owner(kind, o->msg) != 0 && !is_used(v, o)) {
             txn_delete(x, kind, o->msg);
             txn_mark(x);
         }

@@ -377,8 +377,8 @@ static void orphan_tasks(struct view_object *o)
     }
 }
 
-/* What a structure takes that ends in a view_object: short names fit into the padding at its end,
- * which a million of tasks (they have none) would else pay for. */
+/* The size of a struct that ends in a view_object with its name. Short names go into the trailing
+ * padding, which would otherwise be wasted on each of a million tasks, whose names are empty. */
 static size_t size_with_name(size_t object_at, size_t name_len)
 {
     size_t used = offsetof(struct view_object, name) + name_len + 1;

@@ -129,7 +129,8 @@ int64_t view_time(const struct view *v);
 const Swarm__V1__TaskSpec *view_task_spec(const struct view_task *t,
                                           const Swarm__V1__EndpointSpec **endpoint);
 
-/** view_task_is_away() - its node is down: it may run there, but nobody reaches it. */
+/** view_task_is_away() - true if the task's node is down. The task may still be running there, but
+ * it is unreachable. */
 bool view_task_is_away(const struct view_task *t);
 
 /** view_task_service() - name and labels of its service, also when that was removed. Or NULL. */
@@ -143,9 +144,10 @@ const char *view_kind_name(enum view_kind kind); /* "node", "service", ... */
 const ProtobufCMessageDescriptor *view_descriptor(enum view_kind kind);
 Swarm__V1__Meta *view_meta(const void *msg); /* never NULL in a stored object */
 const Swarm__V1__Annotations *view_annotations(enum view_kind kind, const void *msg); /* or NULL */
-/** view_label() - the value of a label of @a, which may be NULL. Return: borrowed; NULL: none. */
+/** view_label() - the value of label @key, borrowed, or NULL if it is absent. @a may be NULL. */
 const char *view_label(const Swarm__V1__Annotations *a, const char *key);
-/** view_label_n() - the same for a key of @n bytes, as struct sw_template asks. */
+/** view_label_n() - like view_label(), for a key of @n bytes. It fits the label callback of struct
+ * sw_template. */
 const char *view_label_n(const void *annotations, const char *key, size_t n);
 /** view_change_object() - what a change carries. Return: false for TASK_STATUS and DELETE. */
 bool view_change_object(const Swarm__V1__Change *c, enum view_kind *kind, void **msg);

@@ -8,7 +8,7 @@
 #include "common/crypto/secret.h"
 #include "common/json/base64.h"
 
-/* "name", "name:80", "[::1]:80" -> name without brackets. Return: false when malformed. */
+/* Extracts the host from "name", "name:80" or "[::1]:80". Return: false if it is malformed. */
 static bool host_name(const char *host, char *out, size_t size)
 {
     bool bracket = host[0] == '[';
@@ -22,7 +22,7 @@ static bool host_name(const char *host, char *out, size_t size)
         rest += 1 + strspn(rest + 1, "0123456789");
     if (*rest != '\0' || len == 0 || len >= size)
         return false;
-    if (len > 1 && start[len - 1] == '.') /* the root of the DNS */
+    if (len > 1 && start[len - 1] == '.') /* a fully qualified name */
         len--;
     memcpy(out, start, len);
     out[len] = '\0';
@@ -37,7 +37,8 @@ static bool is_localhost(const char *name)
            (len > 10 && strcasecmp(name + len - 10, ".localhost") == 0); /* RFC 6761, 6.3 */
 }
 
-/* A node "one.example.com" is "one" as well. Not the other way round: anybody has a domain. */
+/* A node named "one.example.com" also matches "one". The reverse is not allowed, because anybody
+ * can register a domain that starts with "one.". */
 static bool is_node(const char *name, const struct view *v)
 {
     size_t len = strlen(name);
@@ -70,7 +71,7 @@ bool admit_host(const char *host, const struct view *v, char *const *names, size
     return named && (sw_ip_parse(name, &ip) || is_localhost(name) || is_node(name, v));
 }
 
-/* By their digests: the time that it takes tells neither letters nor length. */
+/* Compares digests, so that the timing reveals neither the password's characters nor its length. */
 static bool is_password(const void *given, size_t len, const char *password)
 {
     uint8_t a[SW_SHA256_BYTES];
@@ -81,7 +82,7 @@ static bool is_password(const void *given, size_t len, const char *password)
     return sw_secret_equal(a, b, sizeof(a));
 }
 
-/* Return: what follows the scheme; NULL: it is another. */
+/* Return: the text after @scheme; NULL if the header uses another scheme. */
 static const char *credentials(const char *header, const char *scheme)
 {
     size_t len = strlen(scheme);

@@ -125,7 +125,8 @@ void failures_sweep(struct failures *f, const struct view *v)
         r = sw_map_get(&f->replicas, failures_replica(t->t));
         if (r == NULL || t->service == NULL || t->t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE)
             continue;
-        /* One that was started beside another may have failed while the older one runs on. */
+        /* In a start-first update the new task may have failed while the older one keeps
+         * running. */
         if (r->newest == 0 || status_wanted(t->t) || !status_wanted(view_task(v, r->newest)->t))
             r->newest = t->o->key;
     }

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * failures.h - how often each replica has failed. Pure.
+ * failures.h - count the failures of each replica and detect crash loops. Pure.
  *
- * A replica is a slot of a service, or a node of a global one; its tasks are its attempts. The
- * store keeps only the last few, so failures are counted here as they happen. After a start or a
- * snapshot the count begins with what the store still has.
+ * A replica is a slot of a replicated service or a node of a global one; its tasks are its
+ * attempts. The store keeps only the last few tasks, so failures are counted here as they happen.
+ * After a restart or a snapshot, counting starts from the tasks that the store still has.
  *
- * FAILURES_LOOP failures within FAILURES_WINDOW_MS begin a crash loop. It ends when none follows
- * for that long, or when the service is given something else to run. */
+ * FAILURES_LOOP failures within FAILURES_WINDOW_MS start a crash loop. It ends when there is no
+ * failure for that long, or when the service's task specification changes. */
 #ifndef SWARM_MANAGER_VISUALIZER_FAILURES_H
 #define SWARM_MANAGER_VISUALIZER_FAILURES_H
 
@@ -20,13 +20,15 @@ struct failed_replica {
     uint64_t id; /* failures_replica() */
     uint64_t service;
     uint32_t count;
-    int64_t at_ms[FAILURES_LOOP]; /* of the last failures, newest first; 0: none */
-    uint32_t in_loop;             /* failures of its latest loop; 0: the last one was in none */
-    int64_t loop_ms;              /* the first of those */
-    uint64_t task;                /* that failed last, */
-    int exit_code;                /* and how */
-    char *error;                  /* may be NULL */
-    uint64_t newest;              /* of its wanted tasks, else of all; as of failures_sweep() */
+    int64_t at_ms[FAILURES_LOOP]; /* times of the last failures, newest first; 0 if none */
+    /* failures in its latest crash loop; 0 if the last failure was not part of one */
+    uint32_t in_loop;
+    int64_t loop_ms; /* time of the first failure in that loop */
+    uint64_t task;   /* key of the task that failed last */
+    int exit_code;   /* of that task */
+    char *error;     /* of that task; may be NULL */
+    /* its newest task, preferring those that should run; set by failures_sweep() */
+    uint64_t newest;
 };
 
 struct failures {           /* {0} is empty */
@@ -34,19 +36,22 @@ struct failures {           /* {0} is empty */
 };
 
 void failures_fini(struct failures *f);
-/** failures_reset() - count anew from the tasks of @v. Without memory some go uncounted. */
+/** failures_reset() - recount from the tasks in @v. If memory runs out, some failures are
+ * missed. */
 void failures_reset(struct failures *f, const struct view *v);
-/** failures_add() - look at one applied change. */
+/** failures_add() - update the counts for one applied change. */
 void failures_add(struct failures *f, const struct view_change *c);
-/** failures_sweep() - forget replicas that are no more; one pass over all tasks. */
+/** failures_sweep() - forget the replicas that no longer exist. It makes one pass over all
+ * tasks. */
 void failures_sweep(struct failures *f, const struct view *v);
 
-/** failures_replica() - a number that the tasks of one replica have in common. */
+/** failures_replica() - an id that all tasks of one replica share. */
 uint64_t failures_replica(const Swarm__V1__Task *t);
-/** failures_of() - of the task's replica, borrowed until the next change; NULL: it never failed. */
+/** failures_of() - the record of the task's replica, borrowed until the next change; NULL if it has
+ * never failed. */
 const struct failed_replica *failures_of(const struct failures *f, const Swarm__V1__Task *t);
-/** failures_before() - how often its replica had failed before @t; 0 for attempts older than the
- * one that failed last. */
+/** failures_before() - how often the replica had failed before task @t. It is 0 for tasks older
+ * than the last failed one. */
 uint32_t failures_before(const struct failures *f, const Swarm__V1__Task *t);
 
 #endif

@@ -13,8 +13,8 @@
 #include "manager/visualizer/spans.h"
 #include "manager/visualizer/state.h"
 
-#define PRESENT  INT64_MAX /* as a moment */
-#define RETRY_MS 1000      /* when memory was gone */
+#define PRESENT  INT64_MAX /* the time that selects the current state */
+#define RETRY_MS 1000      /* delay after an allocation failure */
 
 struct feed {
     struct feed_options o;
@@ -27,8 +27,8 @@ struct feed {
     struct sw_map usage; /* node key -> struct state_usage, owned */
     uint64_t self;
     uint64_t leader;
-    int64_t leader_ms; /* since when that is so */
-    bool was_led;      /* at any time since the start */
+    int64_t leader_ms; /* when @leader last changed */
+    bool was_led;      /* there has been a leader at some time since startup */
     bool roles_moved;  /* self or leader, since they were told */
     uint64_t told_change;
     uint64_t dirty[FEED_DIRTY_MAX]; /* keys, each once */
@@ -45,7 +45,7 @@ static const char *const fields[VIEW_KINDS] = {
     [VIEW_TASK] = "tasks",
 };
 
-/* What nodes use is known of the present alone. */
+/* Resource usage is not recorded in the history, so it is only included if @present is set. */
 static json_t *object_json(const struct feed *f, enum view_kind kind, const void *msg, bool present)
 {
     json_t *j;
@@ -72,28 +72,29 @@ static int64_t written_ms(const void *msg)
     return state_ms(view_meta(msg)->updated_ns);
 }
 
-/* ---- the past, and what is wrong ------------------------------------------------------------- */
+/* ---- history and problems -------------------------------------------------------------------- */
 
-/* By the times in the objects, so that what a manager catches up with falls where it happened.
- * A deletion carries none. */
+/* Records the old version of a changed object. It uses the objects' own timestamps, so that changes
+ * that a manager catches up on appear at the time when they happened. A deletion has no
+ * timestamp. */
 static void remember(struct feed *f, const struct view_change *c, int64_t now_ms)
 {
     int64_t to_ms = c->after != NULL ? written_ms(c->after) : now_ms;
-    json_t *look;
+    json_t *version;
 
     if (c->before == NULL || !past_wants(&f->past, written_ms(c->before), to_ms))
         return;
-    look = object_json(f, c->kind, c->before, false);
-    past_keep(&f->past, fields[c->kind], look, written_ms(c->before), to_ms);
-    json_decref(look);
+    version = object_json(f, c->kind, c->before, false);
+    past_keep(&f->past, fields[c->kind], version, written_ms(c->before), to_ms);
+    json_decref(version);
 }
 
 static void remember_leader(struct feed *f, int64_t now_ms)
 {
-    json_t *look = raft_json(f->leader);
+    json_t *version = raft_json(f->leader);
 
-    past_keep(&f->past, "leader", look, f->leader_ms, now_ms);
-    json_decref(look);
+    past_keep(&f->past, "leader", version, f->leader_ms, now_ms);
+    json_decref(version);
     f->leader_ms = now_ms;
 }
 
@@ -103,8 +104,8 @@ static void forget_past(struct feed *f)
     past_init(&f->past, f->o.now_ms());
 }
 
-/* Since when nothing new can have come; 0: there is a leader. One that was started without knows
- * no more than its disk has. */
+/* Return: since when this manager has received no updates; 0 if it has a leader. If it has not seen
+ * a leader since startup, that is the time of its stored state. */
 static int64_t cut_ms(const struct feed *f)
 {
     int64_t stored_ms = state_ms((uint64_t)view_time(f->o.view));
@@ -140,7 +141,7 @@ void feed_set_output(struct feed *f, bool output)
     if (f->output == output)
         return;
     if (!output)
-        forget_past(f); /* it has what is no longer to be shown */
+        forget_past(f); /* the history contains output that must no longer be shown */
     f->output = output;
     f->overflow = true;
     f->o.changed(f->o.arg);
@@ -202,7 +203,7 @@ static void on_reset(void *arg, const struct view *v)
 
     changes_reset(f->changes, v);
     failures_reset(&f->failures, v);
-    forget_past(f); /* what the snapshot passed over is not known */
+    forget_past(f); /* the changes that the snapshot skipped are unknown */
     f->overflow = true;
     f->o.changed(f->o.arg);
 }
@@ -270,7 +271,7 @@ static char *event(const char *name, json_t *data)
     return text;
 }
 
-/* With the latest changes behind number @after, and no objects yet. */
+/* Builds the common part of an event: the changes after number @after, and empty object lists. */
 static json_t *head(const struct feed *f, int64_t now_ms, uint64_t after)
 {
     return json_pack("{s:I,s:o,s:o,s:I,s:I,s:[],s:[],s:[],s:o}", "now", (json_int_t)now_ms, "self",
@@ -279,7 +280,8 @@ static json_t *head(const struct feed *f, int64_t now_ms, uint64_t after)
                      "services", "tasks", "changes", changes_json(f->changes, after));
 }
 
-/* Those that have not changed after @at_ms; of tasks, those that have @ended or the others. */
+/* Adds the objects that have not changed since @at_ms. For tasks, @ended selects those that have
+ * ended or those that have not. */
 static void add_objects(const struct feed *f, json_t *state, enum view_kind kind, int64_t at_ms,
                         bool ended)
 {

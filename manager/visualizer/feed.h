@@ -12,9 +12,15 @@
  *   event: change  {now, self, leader, cut, kept, nodes, services, tasks, changes, gone}: the new
  *                  changes only; all problems, or all spans, when one of them is different
  *   event: beat    {now}
- * now: this manager's clock, ms; self, leader: Raft ids as text, "": unknown; cut: since when it
- * knows nothing, 0: it has a leader; kept: where its past begins; output: tasks come with theirs;
- * hidden: tasks left out; gone: keys. See state.h, changes.h, problems.h and spans.h. */
+ *
+ * now:          this manager's clock, in ms
+ * self, leader: Raft ids as text; "" if unknown
+ * cut:          since when this manager has had no leader; 0 if it has one
+ * kept:         the time at which the recorded history begins
+ * output:       true if tasks include their last lines of output
+ * hidden:       the number of tasks that were left out
+ * gone:         the keys of deleted objects
+ * See also state.h, changes.h, problems.h and spans.h. */
 #ifndef SWARM_MANAGER_VISUALIZER_FEED_H
 #define SWARM_MANAGER_VISUALIZER_FEED_H
 
@@ -47,17 +53,21 @@ void feed_free(struct feed *f);
 void feed_set_raft(struct feed *f, uint64_t self, uint64_t leader);
 /** feed_set_usage() - what a node uses now; told when it moved by a hundredth of what it has. */
 void feed_set_usage(struct feed *f, uint64_t node, int64_t nano_cpus, int64_t memory_bytes);
-/** feed_set_output() - whether tasks come with what they printed; at first they do not. */
+/** feed_set_output() - choose whether tasks include their last lines of output. The default is
+ * no. */
 void feed_set_output(struct feed *f, bool output);
 
-/** feed_judge() - find the problems; due after changed(), also while nobody listens. It goes over
- * all tasks. Return: in how many ms it is due without a change; 0: never. */
+/** feed_judge() - recompute the problems, in one pass over all tasks. Call it after changed(), even
+ * if there are no viewers.
+ * Return: the time in ms after which it must be called again even without a change; 0 for
+ * never. */
 int64_t feed_judge(struct feed *f);
-/** feed_expire() - let go of what is older than an hour; now and then. */
+/** feed_expire() - discard history older than an hour. Call it periodically. */
 void feed_expire(struct feed *f);
 
-/** feed_past_json() - the state at the moment known for @at_ms (past.h), which is its "now";
- * without changes, spans, cut and usage. json_decref(); NULL: memory. */
+/** feed_past_json() - the state at the recorded moment for @at_ms (see past.h), with that moment as
+ * "now". It has no changes, spans, cut or usage.
+ * Return: a value to release with json_decref(); NULL if out of memory. */
 json_t *feed_past_json(const struct feed *f, int64_t at_ms);
 /** feed_state_json() - everything, as in the state event. json_decref(); NULL: memory. */
 json_t *feed_state_json(const struct feed *f);

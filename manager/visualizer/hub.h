@@ -27,7 +27,7 @@ struct hub; /* opaque */
 struct hub *hub_new(struct feed *feed, void (*wake)(void *arg), void *arg);
 /** hub_free() - cuts every viewer off. */
 void hub_free(struct hub *h);
-/** hub_clear() - cuts every viewer off, and takes new ones. */
+/** hub_clear() - disconnect all viewers. New ones are still accepted. */
 void hub_clear(struct hub *h);
 /** hub_join() - the request becomes a viewer, or is answered 503 when there are too many. Its
  * headers must be set already. */

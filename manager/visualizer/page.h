@@ -6,7 +6,7 @@
 #include <stddef.h>
 
 struct page_file {
-    const char *path; /* "/", "/app.js"; NULL behind the last */
+    const char *path; /* "/", "/app.js"; NULL ends the table */
     const char *type;
     const unsigned char *bytes;
     size_t len;

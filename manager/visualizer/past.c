@@ -7,10 +7,11 @@
 
 #include "common/base/alloc.h"
 
-#define BYTES_LOW   (PAST_BYTES_MAX / 4 * 3) /* room is made for many looks at once */
+/* thinning frees memory down to this, so that it runs rarely */
+#define BYTES_LOW   (PAST_BYTES_MAX / 4 * 3)
 #define HEAP_HEADER 16
 
-struct look {
+struct version {
     struct sw_list link;
     const char *field;
     int64_t from_ms;
@@ -18,12 +19,12 @@ struct look {
     char json[];
 };
 
-static size_t cost(const struct look *k)
+static size_t cost(const struct version *k)
 {
     return HEAP_HEADER + sizeof(*k) + strlen(k->json) + 1;
 }
 
-static void drop(struct past *p, struct look *k)
+static void drop(struct past *p, struct version *k)
 {
     p->bytes -= cost(k);
     sw_list_del(&k->link);
@@ -33,15 +34,15 @@ static void drop(struct past *p, struct look *k)
 void past_init(struct past *p, int64_t now_ms)
 {
     *p = (struct past){ .begin_ms = now_ms };
-    sw_list_init(&p->looks);
+    sw_list_init(&p->versions);
 }
 
 void past_fini(struct past *p)
 {
-    sw_list_each_safe(l, &p->looks) drop(p, sw_list_entry(l, struct look, link));
+    sw_list_each_safe(l, &p->versions) drop(p, sw_list_entry(l, struct version, link));
 }
 
-/* From one moment to the next, around @at_ms. */
+/* Return: the distance between recorded moments around @at_ms. */
 static int64_t step_ms(const struct past *p, int64_t at_ms)
 {
     unsigned level = PAST_LEVELS - 1;
@@ -70,9 +71,9 @@ bool past_wants(const struct past *p, int64_t from_ms, int64_t to_ms)
 
 static void drop_unwanted(struct past *p)
 {
-    sw_list_each_safe(l, &p->looks)
+    sw_list_each_safe(l, &p->versions)
     {
-        struct look *k = sw_list_entry(l, struct look, link);
+        struct version *k = sw_list_entry(l, struct version, link);
 
         if (!past_wants(p, k->from_ms, k->to_ms))
             drop(p, k);
@@ -87,9 +88,9 @@ static void make_room(struct past *p, int64_t now_ms)
         p->thinned_ms[level] = SW_MAX(p->thinned_ms[level], until_ms);
         drop_unwanted(p);
     }
-    sw_list_each_safe(l, &p->looks)
+    sw_list_each_safe(l, &p->versions)
     {
-        struct look *k = sw_list_entry(l, struct look, link);
+        struct version *k = sw_list_entry(l, struct version, link);
 
         if (p->bytes <= BYTES_LOW)
             return;
@@ -98,20 +99,20 @@ static void make_room(struct past *p, int64_t now_ms)
     }
 }
 
-void past_keep(struct past *p, const char *field, const json_t *look, int64_t from_ms,
+void past_keep(struct past *p, const char *field, const json_t *version, int64_t from_ms,
                int64_t to_ms)
 {
-    struct look *k;
+    struct version *k;
     char *json;
 
     if (!past_wants(p, from_ms, to_ms))
         return;
-    json = json_dumps(look, JSON_COMPACT | JSON_ENCODE_ANY);
+    json = json_dumps(version, JSON_COMPACT | JSON_ENCODE_ANY);
     k = json != NULL ? sw_malloc(sizeof(*k) + strlen(json) + 1) : NULL;
     if (k != NULL) {
-        *k = (struct look){ .field = field, .from_ms = from_ms, .to_ms = to_ms };
+        *k = (struct version){ .field = field, .from_ms = from_ms, .to_ms = to_ms };
         memcpy(k->json, json, strlen(json) + 1);
-        sw_list_push_back(&p->looks, &k->link);
+        sw_list_push_back(&p->versions, &k->link);
         p->bytes += cost(k);
     } else {
         p->begin_ms = to_ms;
@@ -133,18 +134,18 @@ void past_expire(struct past *p, int64_t now_ms)
 
 int past_fill(const struct past *p, int64_t moment_ms, json_t *state)
 {
-    sw_list_each(l, &p->looks)
+    sw_list_each(l, &p->versions)
     {
-        const struct look *k = sw_list_entry(l, struct look, link);
+        const struct version *k = sw_list_entry(l, struct version, link);
         json_t *list;
-        json_t *look;
+        json_t *version;
 
         if (moment_ms < k->from_ms || moment_ms >= k->to_ms)
             continue;
         list = json_object_get(state, k->field);
-        look = json_loads(k->json, JSON_DECODE_ANY, NULL);
-        if ((json_is_array(list) ? json_array_append_new(list, look)
-                                 : json_object_set_new(state, k->field, look)) < 0)
+        version = json_loads(k->json, JSON_DECODE_ANY, NULL);
+        if ((json_is_array(list) ? json_array_append_new(list, version)
+                                 : json_object_set_new(state, k->field, version)) < 0)
             return -ENOMEM;
     }
     return 0;

@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
- * past.h - what things looked like in the last hour, in bounded memory. Pure.
+ * past.h - the history of the last hour, in bounded memory. Pure.
  *
- * How it works: when something changes, its former look is kept with the time from which and until
- * which it held. A moment is made of the looks that held then and of what has not changed since,
- * so a calm cluster costs nothing, however large it is.
+ * How it works. When an object changes, its old version is stored as JSON with the interval in
+ * which it was valid. The state at a past moment consists of the versions that were valid then,
+ * plus the objects that have not changed since. An idle cluster therefore needs no memory, however
+ * large it is.
  *
- * Only whole seconds can be asked for, and a look that held at none is not kept. When
- * PAST_BYTES_MAX is reached, what is there is thinned to every 2nd second, then every 4th, and so
- * on to every 256th: the hour gets coarser, and each moment that is left stays exact. Only when
- * that does not help does it get shorter. Times are milliseconds since 1970. */
+ * Moments are whole seconds, and a version that was not valid at any moment is not stored. When
+ * PAST_BYTES_MAX is reached, the history is thinned to every 2nd second, then every 4th, and so on
+ * up to every 256th. The resolution drops, but each remaining moment stays exact. Only if that is
+ * not enough is the history shortened. Times are milliseconds since the epoch. */
 #ifndef SWARM_MANAGER_VISUALIZER_PAST_H
 #define SWARM_MANAGER_VISUALIZER_PAST_H
 
@@ -24,29 +25,32 @@
 #define PAST_LEVELS    9
 
 struct past {
-    struct sw_list looks; /* in the order of their ends */
+    struct sw_list versions; /* struct version, ordered by end time */
     size_t bytes;
-    int64_t begin_ms;                /* nothing is known of before */
-    int64_t thinned_ms[PAST_LEVELS]; /* before [n], moments are 2^n seconds apart at least */
+    int64_t begin_ms;                /* start of the history */
+    int64_t thinned_ms[PAST_LEVELS]; /* before [n], moments are at least 2^n seconds apart */
 };
 
 void past_init(struct past *p, int64_t now_ms);
 void past_fini(struct past *p);
-/** past_wants() - would a look that held from @from_ms until before @to_ms be kept? */
+/** past_wants() - true if a version valid from @from_ms up to (not including) @to_ms would be
+ * stored. */
 bool past_wants(const struct past *p, int64_t from_ms, int64_t to_ms);
 /**
- * past_keep() - something looks different from @to_ms on
- * @field: of the state, where it belongs; borrowed for ever
- * @look:  copied. When it is NULL or memory is gone, the past begins anew: it is never wrong
+ * past_keep() - store a version that was valid from @from_ms up to @to_ms
+ * @field:   the member of the state that it belongs to; a static string
+ * @version: copied. If it is NULL or memory runs out, the history restarts at @to_ms, so that it
+ *           never shows a wrong state.
  */
-void past_keep(struct past *p, const char *field, const json_t *look, int64_t from_ms,
+void past_keep(struct past *p, const char *field, const json_t *version, int64_t from_ms,
                int64_t to_ms);
-/** past_expire() - let go of what is older than PAST_MS. */
+/** past_expire() - discard versions older than PAST_MS. */
 void past_expire(struct past *p, int64_t now_ms);
-/** past_moment() - the last moment up to @at_ms that is known; else the first that is. */
+/** past_moment() - the last recorded moment at or before @at_ms, or else the first recorded one. */
 int64_t past_moment(const struct past *p, int64_t at_ms);
-/** past_fill() - put the looks of a past_moment() into @state: appended where their field is an
- * array, else in its place. Return: 0 or -ENOMEM. */
+/** past_fill() - add the versions valid at @moment_ms, a result of past_moment(), to @state. A
+ * version is appended if its field is an array, and replaces the field otherwise.
+ * Return: 0; -ENOMEM. */
 int past_fill(const struct past *p, int64_t moment_ms, json_t *state);
 
 #endif

@@ -21,11 +21,11 @@ struct group {
     int64_t failures;
     int64_t since_ms;
     int64_t last_ms;
-    const char *error; /* of the latest */
+    const char *error; /* from the latest failure */
     int exit_code;
 };
 
-/* Has that time come? If not, the search is due again then. */
+/* Return: true if @at_ms has been reached. Otherwise it is noted as a time to search again. */
 static bool has_come(struct search *s, int64_t at_ms)
 {
     if (at_ms <= s->in->now_ms)
@@ -35,7 +35,8 @@ static bool has_come(struct search *s, int64_t at_ms)
     return false;
 }
 
-/* Return: borrowed from the list; NULL, which jansson's setters bear, when there is no room. */
+/* Return: the new problem, borrowed from the list; NULL if the list is full. jansson's setters
+ * accept NULL. */
 static json_t *add(struct search *s, const char *kind, uint64_t key, const char *name,
                    int64_t since_ms)
 {
@@ -56,7 +57,7 @@ static void increment(json_t *p, const char *field)
     state_put_int(p, field, json_integer_value(json_object_get(p, field)) + 1);
 }
 
-/* @stranded: gets the node's problem for each replica that was on it. */
+/* Adds the problem, and maps each replica that was on the node to it in @stranded. */
 static void node_down(struct search *s, const struct view_node *n, struct sw_map *stranded)
 {
     const char *name = n->n->description != NULL ? n->n->description->hostname : n->o->id;
@@ -70,7 +71,8 @@ static void node_down(struct search *s, const struct view_node *n, struct sw_map
         const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_node)->t;
 
         if (t->slot != 0 && !status_ended(t) && t->desired < STATE(REMOVE))
-            (void)sw_map_put(stranded, failures_replica(t), p); /* else one fewer is counted */
+            /* on failure the replica is not counted */
+            (void)sw_map_put(stranded, failures_replica(t), p);
     }
 }
 
@@ -86,7 +88,7 @@ static void find_in_nodes(struct search *s)
         if (n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
             node_down(s, n, &stranded);
     }
-    /* From the end: the newest task of a replica tells. */
+    /* Iterate backwards, because only the newest task of each replica matters. */
     for (struct sw_list *l = tasks->prev; l != tasks && stranded.len > 0; l = l->prev) {
         const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
         json_t *p = sw_map_del(&stranded, failures_replica(t->t));
@@ -101,9 +103,9 @@ static void find_in_nodes(struct search *s)
 
 /* ---- services -------------------------------------------------------------------------------- */
 
-/* @r: tells why; NULL: the task itself does. */
-static void join(struct group *g, const Swarm__V1__Task *t, const struct failed_replica *r,
-                 int64_t since_ms, int64_t last_ms)
+/* Adds a replica to the group. The error is taken from @r, or from the task if @r is NULL. */
+static void group_add(struct group *g, const Swarm__V1__Task *t, const struct failed_replica *r,
+                      int64_t since_ms, int64_t last_ms)
 {
     if (g->count++ == 0) {
         g->replicas = json_array();
@@ -136,7 +138,8 @@ static void add_group(struct search *s, const char *kind, const struct view_serv
     text_put(p, "error", g->error, STATE_ERROR_MAX);
 }
 
-/* The update's own message only names a task, which is soon gone: @latest says what went wrong. */
+/* The update's own message only names a task, which is soon deleted, so the error is taken from
+ * @latest. */
 static void add_paused(struct search *s, const struct view_service *v,
                        const struct failed_replica *latest)
 {
@@ -147,13 +150,13 @@ static void add_paused(struct search *s, const struct view_service *v,
                       u->state != SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_PAUSED))
         return;
     if (latest != NULL && latest->at_ms[0] == 0)
-        latest = NULL; /* of before this update */
+        latest = NULL; /* that failure predates this update */
     p = add(s, "paused", v->o->key, state_service_name(v->s), state_ms(v->s->meta->updated_ns));
     text_put(p, "error", latest != NULL ? latest->error : u->message, STATE_ERROR_MAX);
     state_put_int(p, "exit", latest != NULL ? latest->exit_code : 0);
 }
 
-static bool is_held_up(const Swarm__V1__Task *t)
+static bool is_stuck(const Swarm__V1__Task *t)
 {
     return status_wanted(t) && status_state(t) < STATE(RUNNING) && state_task_error(t)[0] != '\0';
 }
@@ -171,20 +174,21 @@ static void find_in_service(struct search *s, const struct view_service *v)
         const struct failed_replica *r = failures_of(s->in->failures, t);
         int64_t created_ms = state_ms(t->meta->created_ns);
 
-        /* In a loop each attempt may be held up on its node anew: that is no second problem. */
-        if (is_held_up(t) && (t->node == 0 || r == NULL || r->in_loop == 0) &&
+        /* In a crash loop each new attempt may wait on its node. Do not report that as a second
+         * problem. */
+        if (is_stuck(t) && (t->node == 0 || r == NULL || r->in_loop == 0) &&
             has_come(s, created_ms + PROBLEMS_GRACE_MS))
-            join(&waiting, t, NULL, created_ms, created_ms);
+            group_add(&waiting, t, NULL, created_ms, created_ms);
         if (r == NULL || r->newest != t->meta->key)
             continue;
         if (latest == NULL || r->at_ms[0] > latest->at_ms[0])
             latest = r;
         if (r->task == r->newest && has_come(s, state_task_ms(t) + PROBLEMS_GRACE_MS) &&
             !status_wanted(t)) {
-            join(&failed, t, r, state_task_ms(t), state_task_ms(t));
+            group_add(&failed, t, r, state_task_ms(t), state_task_ms(t));
         } else if (r->in_loop > 0 && status_state(t) != STATE(COMPLETE) &&
                    !has_come(s, r->at_ms[0] + FAILURES_WINDOW_MS)) {
-            join(&loop, t, r, r->loop_ms, r->at_ms[0]);
+            group_add(&loop, t, r, r->loop_ms, r->at_ms[0]);
             loop.failures += r->in_loop;
         }
     }

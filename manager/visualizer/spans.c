@@ -10,11 +10,11 @@
 
 struct span {
     struct sw_list link;
-    json_t *problem; /* NULL: it has ended */
-    bool found;      /* in this update */
+    json_t *problem; /* NULL once the span has ended */
+    bool found;      /* seen in the current spans_update() */
     json_int_t key;
     int64_t from_ms;
-    int64_t changed_ms; /* of its problem; or its end */
+    int64_t changed_ms; /* when its problem last changed or ended */
     char kind[12];
     char name[STATE_NAME_MAX + 1];
 };
@@ -45,7 +45,7 @@ void spans_fini(struct spans *s)
     sw_list_each_safe(l, &s->list) drop(s, sw_list_entry(l, struct span, link));
 }
 
-/* The one that lasts, or a new one. */
+/* Return: the open span of @problem, which is created if necessary; NULL if out of memory. */
 static struct span *span_of(struct spans *s, const json_t *problem, int64_t now_ms)
 {
     json_int_t key = json_integer_value(json_object_get(problem, "key"));
@@ -70,7 +70,7 @@ static struct span *span_of(struct spans *s, const json_t *problem, int64_t now_
     return span;
 }
 
-/* @problem: NULL ends it. */
+/* Sets the span's problem. NULL ends the span. */
 static void change(struct spans *s, struct span *span, json_t *problem, int64_t now_ms)
 {
     s->problems_moved = true;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * spans.h - from when to when each problem of the last hour lasted. Pure.
+ * spans.h - when each problem of the last hour began and ended. Pure.
  *
- * A span as JSON: kind, key and name of its problem (problems.h), from, and to unless it lasts;
- * milliseconds since 1970. Beyond SPANS_MAX the oldest that has ended is forgotten. */
+ * As JSON, a span has the kind, key and name of its problem (problems.h), "from", and "to" once it
+ * has ended, both in milliseconds since the epoch. Above SPANS_MAX, the oldest ended span is
+ * discarded. */
 #ifndef SWARM_MANAGER_VISUALIZER_SPANS_H
 #define SWARM_MANAGER_VISUALIZER_SPANS_H
 
@@ -11,22 +12,24 @@
 #define SPANS_MAX 400
 
 struct spans {
-    struct sw_list list; /* in the order of their beginnings */
+    struct sw_list list; /* ordered by start time */
     size_t n;
     struct past *past;
-    bool problems_moved; /* one began, ended or reads differently; the owner clears it */
-    bool spans_moved;    /* one began or ended; the same */
+    bool problems_moved; /* a problem began, ended or changed; the owner clears this */
+    bool spans_moved;    /* a span began or ended; the owner clears this */
 };
 
-/** spans_init() - @past: borrowed; gets what problems said before they changed. */
+/** spans_init() - @past is borrowed and receives the old versions of problems that change. */
 void spans_init(struct spans *s, struct past *past);
 void spans_fini(struct spans *s);
-/** spans_update() - these are the @problems now; references to them are taken. Without memory a
- * span begins with a later call. */
+/** spans_update() - set the current @problems, taking a reference to each. If memory runs out, a
+ * span starts at a later call instead. */
 void spans_update(struct spans *s, const json_t *problems, int64_t now_ms);
-/** spans_json() - all of them. Return: json_decref(); NULL when memory is gone. */
+/** spans_json() - all spans. Return: an array to release with json_decref(); NULL if out of
+ * memory. */
 json_t *spans_json(const struct spans *s);
-/** spans_problems() - those that last and have not changed after @at_ms. Return: the same. */
+/** spans_problems() - the current problems that have not changed since @at_ms. Return: as
+ * spans_json(). */
 json_t *spans_problems(const struct spans *s, int64_t at_ms);
 
 #endif

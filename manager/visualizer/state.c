@@ -176,7 +176,8 @@ static json_t *ports_json(const Swarm__V1__Endpoint *e)
     return ports;
 }
 
-static bool is_as_now(const Swarm__V1__Service *s, const Swarm__V1__ServiceSpecVersion *old)
+static bool matches_current_spec(const Swarm__V1__Service *s,
+                                 const Swarm__V1__ServiceSpecVersion *old)
 {
     static const Swarm__V1__EndpointSpec none = SWARM__V1__ENDPOINT_SPEC__INIT;
 
@@ -189,7 +190,7 @@ bool state_is_current(const Swarm__V1__Service *s, uint64_t version)
 {
     for (size_t i = 0; i < s->n_history; i++) {
         if (s->history[i]->spec_version == version)
-            return is_as_now(s, s->history[i]);
+            return matches_current_spec(s, s->history[i]);
     }
     return version == s->spec_version;
 }
@@ -199,7 +200,7 @@ static json_t *specs_json(const Swarm__V1__Service *s)
     json_t *specs = json_pack("[I]", (json_int_t)s->spec_version);
 
     for (size_t i = 0; i < s->n_history; i++) {
-        if (is_as_now(s, s->history[i]))
+        if (matches_current_spec(s, s->history[i]))
             (void)json_array_append_new(specs,
                                         json_integer((json_int_t)s->history[i]->spec_version));
     }

@@ -9,10 +9,10 @@
  *            usedCpus usedMemory
  *   service  key id name mode("replicated"|"global"|"replicated-job"|"global-job") replicas image
  *            ports["80→8080/tcp"] update("updating"|"paused"|...) updateMessage
- *            specs (with an update: the versions that tasks need not be updated from)
+ *            specs (during an update: the spec versions that are up to date)
  *   task     key id service slot node state desired image since created error message exit
- *            cpus memory (reserved) spec (version) output halted (1: its node went down under it)
- *            restarts (the feed adds it) */
+ *            cpus memory (reserved) spec (version) output halted (1: its node lost power or restarted)
+ *            restarts (added by feed.c) */
 #ifndef SWARM_MANAGER_VISUALIZER_STATE_H
 #define SWARM_MANAGER_VISUALIZER_STATE_H
 
@@ -34,9 +34,9 @@ struct state_usage {
 /* All return: json_decref(); NULL when memory is gone. */
 json_t *state_node(const Swarm__V1__Node *n, const struct state_usage *used);
 json_t *state_service(const Swarm__V1__Service *s);
-/* @t need not be in @v any more. @output: with what it printed. */
+/* @t may already have been deleted from @v. With @output, its last lines of output are included. */
 json_t *state_task(const struct view *v, const Swarm__V1__Task *t, bool output);
-/** state_put_int() - set @key of @o; not at all when @n is 0. */
+/** state_put_int() - set @key of @o to @n, unless @n is 0. */
 void state_put_int(json_t *o, const char *key, int64_t n);
 
 const char *state_task_word(int state); /* "running", ... */
@@ -50,12 +50,13 @@ void state_raft(uint64_t raft_id, char out[STATE_RAFT_MAX]);
 /** state_task_ms() - when the task got its state: the leader's clock if it is known. */
 int64_t state_task_ms(const Swarm__V1__Task *t);
 int64_t state_ms(uint64_t ns);
-/** state_task_error(), state_task_exit() - "" and 0 when there is none; borrowed. What ended with
- * its node has no exit code of its own, and says so. */
+/** state_task_error(), state_task_exit() - the task's error (borrowed) and exit code; "" and 0 if
+ * there is none. A task that was interrupted by a restart of its node has no exit code, and its
+ * error says what happened. */
 const char *state_task_error(const Swarm__V1__Task *t);
 int state_task_exit(const Swarm__V1__Task *t);
 const char *state_service_name(const Swarm__V1__Service *s); /* borrowed */
-/** state_is_current() - does a task of that version of the spec run what the service wants now? */
+/** state_is_current() - true if a task with this spec version is up to date with the service. */
 bool state_is_current(const Swarm__V1__Service *s, uint64_t version);
 
 #endif

@@ -25,8 +25,8 @@
 #define CONNECTIONS_MAX 128
 #define REQUEST_MS      10000
 #define ANSWER_MS       60000
-#define JUDGE_MS        200 /* from a change until problems are looked for, */
-#define JUDGED_PER_MS   50  /* and one more for so many tasks: it goes over all */
+#define JUDGE_MS        200 /* delay between a change and the search for problems */
+#define JUDGED_PER_MS   50  /* plus 1 ms per this many tasks, since the search visits them all */
 
 struct visualizer {
     const struct view *view;
@@ -42,7 +42,7 @@ struct visualizer {
     void (*on_poll)(void *arg);
     void *poll_arg;
     int64_t pushed_ms;
-    bool unjudged; /* there was a change, and the timer runs for it */
+    bool unjudged; /* a change is waiting for the judge timer */
     uint16_t port;
 };
 
@@ -84,7 +84,7 @@ static bool admit(const struct visualizer *v, struct http_request *req)
     security(req);
     if (!admit_host(http_header(req, "Host"), v->view, v->setup->hosts, v->setup->n_hosts)) {
         refuse(req, 421,
-               "this page is served under an address, localhost, the name of a node, "
+               "unknown host name: use an IP address, localhost, the name of a node, "
                "or a name given to swarmd with --visualizer-host\n");
         return false;
     }
@@ -94,7 +94,7 @@ static bool admit(const struct visualizer *v, struct http_request *req)
     }
     if (!admit_login(http_header(req, "Authorization"), v->setup->password)) {
         http_set_header(req, "WWW-Authenticate", "Basic realm=\"swarm\", charset=\"UTF-8\"");
-        refuse(req, 401, "this page needs its password; any user name will do\n");
+        refuse(req, 401, "a password is required; any user name is accepted\n");
         return false;
     }
     return true;
@@ -117,7 +117,7 @@ static void past(struct http_request *req, void *arg)
     if (!admit(v, req))
         return;
     if (http_query_int(req, "at", -1, &at_ms, &err) < 0 || at_ms < 0)
-        refuse(req, 400, "at: give a time in milliseconds since 1970\n");
+        refuse(req, 400, "at: expected a time in milliseconds since 1970\n");
     else
         http_reply_json(req, 200, feed_past_json(v->feed, at_ms));
 }

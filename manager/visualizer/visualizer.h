@@ -22,7 +22,7 @@ struct visualizer_options {
     struct uv_loop_s *loop;                  /* borrowed */
     struct view *view;                       /* borrowed, observed */
     const char *address;                     /* "127.0.0.1:8080"; port 0: any */
-    const Swarm__V1__VisualizerSetup *setup; /* as of visualizer_configure() */
+    const Swarm__V1__VisualizerSetup *setup; /* as for visualizer_configure() */
     /** poll() - every VISUALIZER_POLL_MS while somebody watches, and when one begins to: time for
      * visualizer_set_usage(). May be NULL. */
     void (*poll)(void *arg);
@@ -36,10 +36,12 @@ struct visualizer_options {
  */
 int visualizer_new(struct visualizer **out, const struct visualizer_options *o, struct sw_err *err);
 /**
- * visualizer_configure() - names, password and output from now on; NULL for @v is fine
- * @setup: copied; NULL: none of them. When it differs, viewers are cut off and have to ask again
+ * visualizer_configure() - set the allowed host names, the password and whether output is shown
+ * @v:     may be NULL
+ * @setup: copied; NULL for the defaults. If it differs from the current one, all viewers are
+ *         disconnected and must authenticate again.
  *
- * Return: 0; -ENOMEM: all stays as it was.
+ * Return: 0; -ENOMEM, in which case nothing changes.
  */
 int visualizer_configure(struct visualizer *v, const Swarm__V1__VisualizerSetup *setup,
                          struct sw_err *err);

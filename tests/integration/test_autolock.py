@@ -120,7 +120,7 @@ def test_a_key_that_nobody_has_seen_locks_nobody_out(lab):
     update_unseen(lab, "&rotateManagerUnlockKey=true")
     restart(lab, 1)
     unlock(lab, 1, old)
-    assert "nobody has seen it" in wait_for("a warning", lambda: swarm(lab).get("Warnings"))[0]
+    assert "is not in force" in wait_for("a warning", lambda: swarm(lab).get("Warnings"))[0]
     new_key(lab, "unlock-key")
     assert lab.key != old and "Warnings" not in swarm(lab)
     lab.docker("swarm", "update", "--autolock=false")

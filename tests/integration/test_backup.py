@@ -81,7 +81,8 @@ def test_a_damaged_or_foreign_file_changes_nothing(lab):
     state = f"/var/lib/swarm-lab/{lab.name}/4"
     before = sorted(os.listdir(state))
     for data, why in ((good[:-1], "damaged"), (good[:900] + bytes([good[900] ^ 1]) + good[901:], "damaged"),
-                      (good.replace(b"\n", b"\r\n"), "damaged"), (b"", "not written by"), (b"x" * 999, "not written by")):
+                      (good.replace(b"\n", b"\r\n"), "damaged"), (b"", "not written by"),
+                      (b"x" * 999, "not written by")):
         (lab.folder / "bad").write_bytes(data)
         assert why in swarm(lab, 4, "restore", "--key-file", "key", "bad", ok=False)
         daemon = subprocess.run(["curl", "-s", "--unix-socket", lab.sock(4), "-H", "X-Backup-Key: " + key,

@@ -160,7 +160,7 @@ def test_a_manager_is_cut_off(lab, chrome):
     show(chrome, 1)
     lab.run("partition", 1, 2)
     lab.run("partition", 1, 3)
-    chrome.sees(".problem", "it knows nothing since", 60)
+    chrome.sees(".problem", "no updates since", 60)
     assert chrome.texts("#link-text") == ["no leader"] and not chrome.texts("#board .running")
     lab.run("heal")
     chrome.sees("#link-text", "live", 60)

@@ -240,6 +240,6 @@ def test_a_problem_is_announced_when_it_begins_and_when_it_ends(chrome, page):
 
 def test_a_manager_that_is_cut_off_says_since_when_it_knows_nothing(chrome, page):
     page.server.send(leader="", cut=ps.now() - 7300000, problems=[ps.problem("cut", 0, "")])
-    chrome.sees(".problem", r"This manager sees no leader · it knows nothing since [\d:]+, 2 h ago")
+    chrome.sees(".problem", r"This manager sees no leader · no updates since [\d:]+, 2 h ago")
     assert chrome.texts("#link-text") == ["no leader"] and "running" not in chrome.texts("#summary")[0]
     assert set(chrome.texts(".word")) == {"was ready", "was down"} and not chrome.texts("#board .running")

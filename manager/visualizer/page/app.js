@@ -1,5 +1,5 @@
-// Start here. Messages of the link change the model; a scene is made of it, or of a moment of the past;
-// each part of the page draws the scene. A hidden tab keeps its model and its title, and draws nothing.
+// Entry point. Messages from link.js update the model. A scene is derived from the live model or from a past state,
+// and each part of the page draws that scene. A hidden tab updates its model and title but draws nothing.
 import * as board from './board.js';
 import * as choice from './choice.js';
 import { $ } from './dom.js';
@@ -15,16 +15,16 @@ import * as services from './services.js';
 import * as timeline from './timeline.js';
 import * as tip from './tip.js';
 
-const AGES_MS = 1000; // from one drawing to the next at most,
-const PAUSE_MS = 500; // and at least, unless the reader does something
+const AGES_MS = 1000; // longest time between two redraws
+const PAUSE_MS = 500; // shortest time between two redraws, except after user input
 
 /** @type {Model | undefined} */ let live;
 /** @type {Model | undefined} */ let past;
-/** @type {Scene | undefined} none: it is outdated */ let scene;
+/** @type {Scene | undefined} undefined when outdated */ let scene;
 let timer = 0;
 let drawnAt = -Infinity;
 
-/** @param {number} ms after the last drawing */
+/** @param {number} ms time since the last redraw */
 function drawAfter(ms) {
   clearTimeout(timer);
   timer = setTimeout(draw, Math.max(0, drawnAt + ms - performance.now()));
@@ -50,7 +50,7 @@ function draw() {
 function take({ name, data, at }) {
   if (name !== 'lost') {
     const news = JSON.parse(data);
-    news.now += Date.now() - at; // it may have waited in the worker
+    news.now += Date.now() - at; // the message may have been queued in the worker
     if (name === 'state') live = new Model(news);
     else if (name === 'change') live?.change(news);
     else live?.setClock(news.now);
@@ -67,7 +67,8 @@ document.addEventListener('visibilitychange', () => {
 });
 document.addEventListener('keydown', e => {
   if (e.key !== 'Escape' || tip.hide()) return;
-  const byChip = panel.shown.startsWith('service') && choice.services.size > 0; // one click did both
+  // one click opened the panel and set the filter
+  const byChip = panel.shown.startsWith('service') && choice.services.size > 0;
   if (!(panel.close() || timeline.goTo(Infinity)) || byChip) choice.clear();
 });
 new ResizeObserver(() => document.documentElement.style.setProperty('--top', `${$('top').offsetHeight}px`)).observe($('top'));

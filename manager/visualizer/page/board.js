@@ -1,4 +1,5 @@
-// The nodes and their tasks: as cards, as squares when they are many, folded on a phone.
+// Draws the nodes and their tasks: as cards, as squares when there are many, or collapsed on a
+// phone.
 import * as choice from './choice.js';
 import { $, cuttable, glyph, h, onClick, patch } from './dom.js';
 import { colour } from './model.js';
@@ -8,9 +9,9 @@ import { cause, cpus, dotted, duration, memory, order, shortImage } from './word
 /** @typedef {import('./scene.js').Scene} Scene */
 /** @typedef {import('./scene.js').Card} Card */
 /** @typedef {import('./model.js').Node} Node */
-/** @typedef {{scene: Scene, overview: boolean, shown: string}} View shown: what the panel has */
+/** @typedef {{scene: Scene, overview: boolean, shown: string}} View shown: the item in the details panel */
 
-/** @type {Map<number, boolean>} nodes that the reader has unfolded, or folded */
+/** @type {Map<number, boolean>} nodes that the user has expanded (true) or collapsed (false) */
 export const unfolded = new Map();
 
 /** @param {View} view @param {Card} c */
@@ -29,13 +30,14 @@ function task({ scene, overview, shown }, c) {
 
 /**
  * @param {string} label
- * @param {number[]} amounts used, reserved, all
+ * @param {number[]} amounts used, reserved, total
  * @param {{show: (n: number) => string, unit: string}} words
  */
 function meter(label, [used, reserved, all], { show, unit }) {
   /** @param {number} n */
   const width = n => `width: ${all && n ? Math.min(100, Math.max(1, n / all * 100)).toFixed(1) : 0}%`;
-  const over = all && (reserved > all || (unit && used > all * 0.95)); // busy CPUs are no fault
+  // high CPU usage is not a problem
+  const over = all && (reserved > all || (unit && used > all * 0.95));
   return h('div', over ? 'meter over' : 'meter', h('span', 'label', label),
     h('span', 'value', `${used ? `${show(used)} used, ` : ''}${reserved ? show(reserved) : 'none'} reserved of ${show(all)}${unit}`),
     h('span', { class: 'bar', 'aria-hidden': true },
@@ -66,7 +68,7 @@ function badges({ model }, n) {
     n.raft && n.raft === model.self && h('span', 'badge own', 'this page'));
 }
 
-/** A replica that the reader follows unfolds the node that it moves to.
+/** A node is expanded when the focused or selected replica moves to it.
  * @param {View} view @param {number} node @param {Card[]} cards */
 function isUnfolded({ shown }, node, cards) {
   const focused = document.activeElement?.getAttribute('data-stop');
@@ -74,7 +76,7 @@ function isUnfolded({ shown }, node, cards) {
   return unfolded.get(node) ?? cards.some(c => choice.isNarrowed() || shown === `replica ${c.id}`);
 }
 
-/** @param {View} view @param {Node | undefined} n none: the column of tasks that wait for one */
+/** @param {View} view @param {Node | undefined} n undefined for the column of unscheduled tasks */
 function column(view, n) {
   const { scene, overview } = view, key = n?.key || 0, all = scene.byNode.get(key) || [];
   const name = n ? scene.model.nodeName(key) : 'Waiting for a node';
@@ -102,7 +104,7 @@ function column(view, n) {
       : h('p', 'none', all.length ? 'None of the chosen tasks' : 'No tasks')));
 }
 
-/** @param {Scene} scene @param {string} shown what the panel has */
+/** @param {Scene} scene @param {string} shown the item in the details panel */
 export function draw(scene, shown) {
   const view = { scene, shown, overview: choice.isOverview(scene) }, { model } = scene;
   const nodes = [...model.nodes.values()]

@@ -1,15 +1,16 @@
-// What the reader has chosen to see. It is kept in the address: ?q=words&service=name&view=cards
+// The user's search, service filter and view mode. They are kept in the URL:
+// ?q=words&service=name&view=cards
 import { $, onClick, within } from './dom.js';
 import { serviceName } from './model.js';
 import { cause } from './words.js';
 
 /** @typedef {import('./scene.js').Scene} Scene */
 
-const OVERVIEW_ABOVE = 100; // cards
+const OVERVIEW_ABOVE = 100; // number of cards
 const search = /** @type {HTMLInputElement} */ ($('search'));
 const address = new URLSearchParams(location.search);
 export const phone = matchMedia('(max-width: 40rem)');
-export const services = new Set(address.getAll('service')); // names; none: all
+export const services = new Set(address.getAll('service')); // service names; empty means all
 let view = address.get('view') || '';
 /** @type {string[]} */
 let words = [];
@@ -22,11 +23,11 @@ export const isChosen = service => !services.size || services.has(serviceName(se
 /** @param {Scene} scene */
 export const isOverview = scene => !phone.matches && (view ? view === 'overview' : scene.cards.length > OVERVIEW_ABOVE);
 
-/** Is each word of the search in one of these?
+/** Returns true if every search term occurs in one of the texts.
  * @param {(string | undefined)[]} texts */
 export function finds(...texts) {
   const all = texts.join(' ').toLowerCase();
-  // A number is meant whole: node1 is not node10.
+  // A trailing number must match completely: node1 does not match node10.
   return words.every(word => /\d$/.test(word) ? all.split(word).slice(1).some(rest => !/^\d/.test(rest)) : all.includes(word));
 }
 
@@ -59,7 +60,7 @@ export function clear() {
   changed();
 }
 
-/** @param {string} name @returns {boolean} it is chosen now */
+/** @param {string} name @returns {boolean} whether the service is now selected */
 export function toggle(name) {
   if (!services.delete(name)) services.add(name);
   changed();

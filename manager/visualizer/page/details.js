@@ -1,4 +1,4 @@
-// All there is to say of one replica, node or service.
+// The contents of the details panel for a replica, a node or a service.
 import { meters, nodeState } from './board.js';
 import { cuttable, glyph, h } from './dom.js';
 import { colour, serviceName, taskName } from './model.js';
@@ -10,7 +10,7 @@ import { cause, cpus, dotted, duration, plain, quoted, size, time } from './word
 /** @typedef {import('./model.js').Task} Task */
 /** @typedef {import('./scene.js').Card} Card */
 /** @typedef {import('./scene.js').Scene} Scene */
-/** @typedef {{name: string, colour: string, body: Child[]} | undefined} Details none: it is not there */
+/** @typedef {{name: string, colour: string, body: Child[]} | undefined} Details undefined if the item does not exist */
 
 const LISTED_MAX = 100;
 
@@ -33,7 +33,7 @@ export function taskFacts({ model }, t, state, links) {
   return facts({
     State: state,
     Since: `${duration(model.clock() - t.since)} ago, ${time(t.since)}`,
-    Error: !links && t.error, // the panel has them with the attempts
+    Error: !links && t.error, // the panel shows these in the list of attempts
     'Exit code': !links && t.exit && String(t.exit),
     Note: t.halted && isLive(t) && 'started again after its node lost power or was restarted',
     Node: links ? link(`node ${t.node}`, node) : node,
@@ -53,7 +53,7 @@ function attempt(scene, t) {
     h('span', 'age', time(t.since)), why && h('span', phaseOf(t) === 'failed' ? 'more bad' : 'more', why));
 }
 
-/** What the last of these that failed has printed, or how to get at it.
+/** Shows the output of the task that failed last, or how to obtain it.
  * @param {Scene} scene @param {Task[]} tasks @param {number} service */
 function output({ model }, tasks, service) {
   const failed = tasks.filter(t => t.state === 'failed' && !t.halted).sort((a, b) => b.since - a.since)[0];

@@ -1,9 +1,10 @@
-// Parts of the page describe what they want to see with h(); patch() writes what differs. Elements
-// stay, and with them focus, selection and scrolling. A string is always text, never markup.
+// A minimal virtual DOM. Modules describe their content with h(), and patch() applies the
+// differences. Elements are reused, which preserves focus, selection and scrolling. A string is
+// always text, never markup.
 
 /** @typedef {Record<string, string | number | boolean | undefined>} Attributes */
 /** @typedef {{tag: string, attributes: Attributes, children: Child[]}} Shape */
-/** @typedef {Shape | string | false | 0 | null | undefined} Child what is falsy is left out */
+/** @typedef {Shape | string | false | 0 | null | undefined} Child falsy values are omitted */
 
 /** @type {WeakMap<Node, {key: string, attributes: Attributes}>} */
 const written = new WeakMap();
@@ -13,7 +14,7 @@ export const $ = id => /** @type {HTMLElement} */ (document.getElementById(id));
 
 /**
  * @param {string} tag
- * @param {Attributes | string} attributes or just the class; `key` tells siblings apart
+ * @param {Attributes | string} attributes or just the class; `key` distinguishes siblings
  * @param {Child[]} children
  * @returns {Shape}
  */
@@ -34,7 +35,8 @@ function setAttributes(e, was, is) {
   for (const name in was) if (is[name] === undefined && was[name] !== undefined) e.removeAttribute(name);
   for (const name in is) {
     if (name === 'key' || is[name] === was[name] || is[name] === undefined) continue;
-    if (name === 'style') e.style.cssText = String(is[name]); // our policy forbids the attribute
+    // the Content-Security-Policy forbids the style attribute
+    if (name === 'style') e.style.cssText = String(is[name]);
     else e.setAttribute(name, String(is[name]));
   }
 }
@@ -73,14 +75,14 @@ export function patch(parent, children) {
   });
 }
 
-/** The same by id; it is hidden while it has nothing.
+/** Like patch(), for the element with this id. The element is hidden while it is empty.
  * @param {string} id @param {Child[]} children */
 export function fill(id, ...children) {
   patch($(id), children);
   $(id).toggleAttribute('hidden', !children.some(Boolean));
 }
 
-/** What an event happened in.
+/** Returns the closest ancestor of the event's target that matches the selector.
  * @param {Event} e @param {string} selector @returns {HTMLElement | null} */
 export const within = (e, selector) => e.target instanceof Element ? e.target.closest(selector) : null;
 
@@ -95,7 +97,7 @@ export function onClick(name, act) {
 /** @param {string} name of a symbol in index.html */
 export const glyph = name => h('svg', { class: `glyph ${name}`, 'aria-hidden': true }, h('use', { href: `#g-${name}` }));
 
-/** A name that loses its middle where room is short: names differ at their ends.
+/** Renders a name that is shortened in the middle if it does not fit, since names usually differ at the end.
  * @param {string} text */
 export function cuttable(text) {
   const letters = [...text];

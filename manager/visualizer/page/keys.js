@@ -1,10 +1,11 @@
-// The keyboard on the board: one stop for Tab, arrows inside, and a focus that stays with its replica.
+// Keyboard navigation on the board: one Tab stop, arrow keys within it, and a focus that follows
+// its replica.
 import { $, within } from './dom.js';
 
 const board = $('board');
 /** @type {Record<string, number[]>} */
 const ARROWS = { ArrowLeft: [-1, 0], ArrowRight: [1, 0], ArrowUp: [0, -1], ArrowDown: [0, 1] };
-/** @type {HTMLElement | undefined} what Tab reaches */
+/** @type {HTMLElement | undefined} the board's Tab stop */
 let current;
 
 /** @param {Element} root */
@@ -17,7 +18,7 @@ function makeCurrent(stop) {
   if (current) current.tabIndex = 0;
 }
 
-/** The nearest stop that way, by where they are on the screen.
+/** Returns the nearest focusable item in the given direction, by screen position.
  * @param {Element} stop @param {number[]} way */
 function toward(stop, [dx, dy]) {
   const from = stop.getBoundingClientRect(), section = stop.closest('section');
@@ -32,15 +33,15 @@ function toward(stop, [dx, dy]) {
   return best;
 }
 
-/** Whatever draw() moves or removes, the focus is on the same thing afterwards, or on its neighbour.
+/** Calls draw() and then restores the focus to the same item, or to a neighbour if the item is gone.
  * @param {() => void} draw */
 export function keepFocus(draw) {
   const had = document.activeElement, before = had === current ? stops(board) : [];
   draw();
   if (current && had === current && document.activeElement !== had) {
     const at = before.indexOf(current), id = current.dataset.stop;
-    const heirs = [...stops(board).filter(s => s.dataset.stop === id), ...before.slice(at), ...before.slice(0, at).reverse()];
-    heirs.find(s => s.isConnected)?.focus({ preventScroll: true });
+    const candidates = [...stops(board).filter(s => s.dataset.stop === id), ...before.slice(at), ...before.slice(0, at).reverse()];
+    candidates.find(s => s.isConnected)?.focus({ preventScroll: true });
   }
   if (!current?.isConnected) makeCurrent(stops(board)[0]);
 }

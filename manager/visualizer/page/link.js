@@ -1,13 +1,14 @@
-// This tab's share of the stream: from worker.js, or by an EventSource of its own where the browser has
-// no shared workers. And what the page says of the connection.
+// This tab's connection to the event stream, and the display of its status. Events come from
+// worker.js, or from the tab's own EventSource if the browser has no shared workers.
 import { $, fill, h, onClick } from './dom.js';
 import { Stream, beside } from './stream.js';
 import { duration, time } from './words.js';
 
 /** @typedef {import('./stream.js').Message} Message */
 
-const HIDDEN_MS = 60000; // so long a hidden tab keeps a stream of its own
-const WORKER_MS = 40000; // of silence: the worker is dead, as it tells even of a silent manager
+const HIDDEN_MS = 60000; // how long a hidden tab keeps its own stream open
+// silence after which the worker is presumed dead; it reports even a lost stream
+const WORKER_MS = 40000;
 /** @type {{open: () => void, close: () => void}} */
 let source;
 let heardAt = 0;
@@ -31,7 +32,7 @@ function shared(tell, failed) {
 }
 
 /** @param {(m: Message) => void} tell */
-function goAlone(tell) {
+function useOwnStream(tell) {
   let timer = 0;
   source?.close();
   source = new Stream(tell);
@@ -52,10 +53,10 @@ export function start(take) {
   };
   const retry = () => { if (isLost() && !document.hidden) source.open(); };
   try {
-    source = shared(tell, () => goAlone(tell));
+    source = shared(tell, () => useOwnStream(tell));
     source.open();
   } catch {
-    goAlone(tell);
+    useOwnStream(tell);
   }
   onClick('retry', retry);
   addEventListener('online', retry);
@@ -66,7 +67,7 @@ export function start(take) {
   document.addEventListener('resume', () => source.open());
 }
 
-/** @param {import('./model.js').Model | undefined} live @param {boolean} past is what is shown */
+/** @param {import('./model.js').Model | undefined} live @param {boolean} past whether a past state is displayed */
 export function draw(live, past) {
   const [state, word] = isLost() ? ['lost', 'connection lost'] : !live ? ['connecting', 'connecting']
     : past ? ['past', 'the past'] : live.leader ? ['live', 'live'] : ['cut', 'no leader'];

@@ -1,4 +1,4 @@
-// The latest changes.
+// The list of latest changes.
 import * as choice from './choice.js';
 import { cuttable, fill, h } from './dom.js';
 import { LOG_MAX, colour, taskName } from './model.js';
@@ -8,7 +8,7 @@ import { cause, duration } from './words.js';
 /** @typedef {import('./model.js').Model} Model */
 /** @typedef {import('./model.js').Change} Change */
 
-/** The past has no log, but its tasks say when they got their states.
+/** A past state has no list of changes, so one is derived from the timestamps of its tasks.
  * @param {Model} model @returns {Change[]} */
 function fromTasks(model) {
   return [...model.tasks.values()].sort((a, b) => b.since - a.since).slice(0, LOG_MAX)

@@ -1,5 +1,5 @@
-// The cluster as the stream tells it. No DOM here. The fields are explained in feed.h, state.h,
-// changes.h, problems.h and spans.h; one that is absent is empty or zero.
+// The cluster state as received from the stream. No DOM here. The fields are explained in feed.h,
+// state.h, changes.h, problems.h and spans.h; an absent field is empty or zero.
 
 /**
  * @typedef {{key: number, id: string, name?: string, role: string, raft?: string, availability: string,
@@ -20,13 +20,13 @@
  *   spans?: Span[], output?: boolean, hidden?: number}} News
  */
 
-const TASKS_MAX = 5000; // the server sends 4000 at most; more come only as changes
+const TASKS_MAX = 5000; // a full state has at most 4000 tasks; changes may add more
 const SERVICES_MAX = 2000;
 const COLOURS = 12;
 export const LOG_MAX = 64;
 
 /**
- * Services, also those that are gone while tasks are left; the same in the past as now.
+ * Names and colours of services, including removed ones that still have tasks. Shared by live and past models.
  * @type {Map<number, {name: string, colour: number}>}
  */
 const known = new Map();
@@ -51,7 +51,7 @@ export class Model {
   cut = 0;
   kept = 0;
 
-  /** @param {News} state @param {boolean} past then its clock stands still */
+  /** @param {News} state @param {boolean} past whether this is a past state, whose clock is frozen */
   constructor(state, past = false) {
     this.moment = past ? state.now : 0;
     this.hidden = state.hidden || 0;
@@ -96,7 +96,7 @@ export class Model {
     for (const key of known.keys()) if (key < s.key && !this.services.has(key)) known.delete(key);
   }
 
-  /** The least used one, from a place that depends on the name: services keep theirs.
+  /** Picks the least used colour. The search starts at a hash of the name, so a service tends to keep its colour.
    * @param {string} name */
   #freeColour(name) {
     const used = new Array(COLOURS).fill(0);
@@ -104,7 +104,7 @@ export class Model {
     const start = [...name].reduce((sum, letter) => (sum * 31 + letter.charCodeAt(0)) % COLOURS, 0);
     let best = start;
     for (let i = 1; i < COLOURS; i++) {
-      const c = (start + i * 5) % COLOURS; // 5 and 12 have no common divisor: all are visited
+      const c = (start + i * 5) % COLOURS; // 5 and 12 are coprime, so all colours are visited
       if (used[c] < used[best]) best = c;
     }
     return best;

@@ -1,4 +1,5 @@
-// For whoever does not look: title and icon, the screen reader, and what happened while the tab was hidden.
+// Notifications for users who are not looking at the page: the tab's title and icon, screen reader
+// announcements, and a summary of what happened while the tab was hidden.
 import { $, fill, h, onClick } from './dom.js';
 import { KINDS, idOf, predicate, spanText, subject, tone } from './problems.js';
 import { FAILED } from './scene.js';
@@ -6,7 +7,7 @@ import { cause, dotted, duration, plural } from './words.js';
 
 /** @typedef {import('./model.js').Model} Model */
 
-const SPEAK_MS = 2000; // what comes meanwhile is said together
+const SPEAK_MS = 2000; // announcements within this interval are combined
 const SPOKEN_MAX = 4;
 const MISSED_MAX = 6;
 
@@ -16,7 +17,7 @@ let announced = new Map();
 let unsaid = [];
 let speaking = false;
 let wasLost = false;
-let leftAt = 0; // by the manager's clock; 0: the tab is in sight
+let leftAt = 0; // when the tab was hidden, by the manager's clock; 0 while it is visible
 /** @type {Map<number, string>} the last change or failure of each node and service since then */
 const missed = new Map();
 
@@ -35,7 +36,7 @@ export function say(...sentences) {
   if (!speaking) speak();
 }
 
-/** @param {string} mark digits or "?"; '': all is well */
+/** @param {string} mark the number of problems, "?" if disconnected, or '' if there are none */
 function setTab(mark) {
   const title = mark ? `(${mark}) swarm` : 'swarm';
   if (document.title === title) return;
@@ -48,7 +49,7 @@ function setTab(mark) {
 }
 
 /** @param {Model} model */
-function welcomeBack(model) {
+function showMissed(model) {
   const spans = model.spans.filter(s => (s.to || s.from) >= leftAt).reverse();
   const items = [
     ...spans.map(s => h('button', { class: `link ${tone(s)}`, 'data-moment': (s.from + (s.to || model.clock())) / 2 },
@@ -62,7 +63,7 @@ function welcomeBack(model) {
     h('button', { class: 'small', 'data-dismiss': '' }, 'Dismiss'));
 }
 
-/** After each message, and when the tab is hidden or shown.
+/** Called after each message, and when the tab is hidden or shown.
  * @param {Model} model @param {boolean} lost */
 export function update(model, lost) {
   const now = new Map(model.problems.map(p => [idOf(p), p]));
@@ -79,10 +80,10 @@ export function update(model, lost) {
     if (c.at < leftAt || (c.kind === 'task' && !FAILED.has(c.to))) continue;
     missed.set(c.service || c.key, dotted(`${c.name || c.kind} ${c.to}`, cause(c)));
   }
-  if (!document.hidden) welcomeBack(model);
+  if (!document.hidden) showMissed(model);
 }
 
-/** A message has come in sight: a tab that slept, too, has heard all by now. */
+/** Called when a message arrives while the tab is visible. By then even a suspended tab has caught up. */
 export function caughtUp() {
   leftAt = 0;
   missed.clear();

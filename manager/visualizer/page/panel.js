@@ -1,4 +1,5 @@
-// The side panel. It stays with what it was opened for until it is closed, and takes nobody's focus.
+// The details panel. It shows one item until it is closed, and does not take the focus when it
+// opens.
 import { unfolded } from './board.js';
 import * as choice from './choice.js';
 import { details } from './details.js';
@@ -6,7 +7,7 @@ import { $, fill, h, onClick } from './dom.js';
 import { say } from './notice.js';
 
 const COPIED_MS = 1500;
-/** "replica 7/1", "node 3", "service 7"; '': it is closed */
+/** "replica 7/1", "node 3", "service 7"; '' if the panel is closed */
 export let shown = '';
 let name = '';
 /** @type {HTMLElement | undefined} */
@@ -24,10 +25,10 @@ export function show(what, by) {
   name = what.split(' ')[0];
   redraw();
   $('panel').scrollTop = 0;
-  if (inside) $('panel').focus(); // the link that was followed is gone
+  if (inside) $('panel').focus(); // the link that had the focus has been removed
 }
 
-/** @returns {boolean} it was open */
+/** @returns {boolean} whether the panel was open */
 export function close() {
   if (!shown) return false;
   if ($('panel').contains(document.activeElement)) (opener?.isConnected ? opener : onBoard())?.focus();
@@ -36,17 +37,17 @@ export function close() {
   return true;
 }
 
-/** By the selection: navigator.clipboard needs HTTPS.
+/** Copies through the selection, because navigator.clipboard needs HTTPS.
  * @param {HTMLElement} button */
 function copy(button) {
   getSelection()?.selectAllChildren(button.previousSibling || button);
-  if (!document.execCommand('copy')) return; // it stays selected
+  if (!document.execCommand('copy')) return; // the text stays selected for manual copying
   say('Copied');
   button.classList.add('done');
   setTimeout(() => button.classList.remove('done'), COPIED_MS);
 }
 
-/** Brings what is shown into sight on the board.
+/** Scrolls the board to the item that the panel shows.
  * @param {import('./scene.js').Scene | undefined} scene */
 function reveal(scene) {
   const card = scene?.cards.find(c => `replica ${c.id}` === shown);
@@ -76,5 +77,5 @@ export function draw(scene) {
     shown && h('div', 'title', h('span', `swatch ${found?.colour || 'c-none'}`), h('h2', { id: 'panel-title' }, name),
       h('button', { class: 'small', 'data-close': '' }, 'Close')),
     shown && h('div', { key: shown }, ...found?.body ||
-      [h('p', 'hint', scene.model.moment ? 'It was not there at that time.' : 'It is not there any more.')]));
+      [h('p', 'hint', scene.model.moment ? 'It did not exist at that time.' : 'It is not there any more.')]));
 }

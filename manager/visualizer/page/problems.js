@@ -1,4 +1,4 @@
-// Problems in words, and the strip that has a line for each.
+// Descriptions of problems, and the bar that lists them.
 import { cuttable, fill, glyph, h } from './dom.js';
 import { cause, dotted, duration, plural, time } from './words.js';
 
@@ -6,7 +6,7 @@ import { cause, dotted, duration, plural, time } from './words.js';
 /** @typedef {import('./model.js').Model} Model */
 /** @typedef {{kind: string, key: number, name?: string}} Named a problem, or its span */
 
-/** @type {Record<string, {is: string, over: string, glyph: string, mild?: boolean}>} the worst first */
+/** @type {Record<string, {is: string, over: string, glyph: string, mild?: boolean}>} most severe first */
 export const KINDS = {
   cut: { is: 'sees no leader', over: 'sees a leader again', glyph: 'unknown' },
   down: { is: 'down', over: 'is no longer down', glyph: 'failed' },
@@ -25,14 +25,14 @@ export const isOfNode = p => p.kind === 'cut' || p.kind === 'down';
 /** @param {Named} p */
 export const tone = p => KINDS[p.kind].mild ? 'mild' : 'bad';
 
-/** What follows its subject.
+/** Returns the part of a problem's description that follows subject().
  * @param {Model} model @param {Problem} p */
 export function predicate(model, p) {
   const { is } = KINDS[p.kind], tasks = plural(p.count || 0, 'task');
   const since = (p.kind === 'cut' && model.cut) || p.since, lasts = duration(model.clock() - since);
   switch (p.kind) {
     case 'cut':
-      return dotted(is, `it knows nothing since ${time(since)}, ${lasts} ago`);
+      return dotted(is, `no updates since ${time(since)}, ${lasts} ago`);
     case 'down':
       return dotted(`${is} ${lasts}`,
         p.moved ? `${plural(p.moved, 'task')} moved, ${p.running || 0} running` : p.error);
@@ -53,7 +53,7 @@ export function predicate(model, p) {
 export const spanText = s =>
   `${subject(s)} ${KINDS[s.kind].is} ${s.to ? `${time(s.from)} to ${time(s.to)}` : `since ${time(s.from)}`}`;
 
-/** What the panel is to show for it.
+/** Returns the item that the details panel opens for this problem.
  * @param {Model} model @param {Problem} p */
 function target(model, p) {
   if (p.kind === 'cut') return `node ${[...model.nodes.values()].find(n => n.raft === model.self)?.key}`;
@@ -65,7 +65,8 @@ function target(model, p) {
 export function draw(model) {
   const sorted = Object.keys(KINDS).flatMap(kind => model.problems.filter(p => p.kind === kind));
   fill('problems', ...sorted.map(p => h('li', { key: idOf(p) },
-    // The name stands still: a screen reader says it again whenever it changes under the focus.
+    // The label has no durations, because a screen reader repeats a focused label whenever it
+    // changes.
     h('button', {
       class: `problem ${tone(p)}`, 'data-show': target(model, p), 'data-reveal': '',
       'aria-label': dotted(`${subject(p)} ${KINDS[p.kind].is}`, cause(p)),

@@ -1,4 +1,5 @@
-// What of a model is to be seen: replicas, their cards, and sums. Made anew after changes. No DOM here.
+// Derives what is displayed from a model: replicas, their cards, and totals. It is rebuilt after
+// every change. No DOM here.
 import { serviceName, taskName } from './model.js';
 import { dotted, order, plural } from './words.js';
 
@@ -6,13 +7,13 @@ import { dotted, order, plural } from './words.js';
 /** @typedef {import('./model.js').Service} Service */
 /**
  * @typedef {object} Card
- * @property {string} id      that of its replica for the newest attempt: the card outlives its tasks
+ * @property {string} id      the replica's id for the newest attempt, so that the card survives restarts
  * @property {string} replica
  * @property {Task} task
  * @property {string} name
- * @property {number} node    where it is drawn; 0: it waits for one
+ * @property {number} node    the node under which it is drawn; 0 if it is not scheduled
  * @property {string} phase   one of PHASES
- * @property {string} state   in words
+ * @property {string} state   the text to display
  * @property {string} error
  */
 
@@ -23,7 +24,7 @@ const WAITING = new Set(['new', 'pending', 'assigned', 'accepted']);
 const PHASES = ['restarting', 'failed', 'lost', 'pending', 'starting', 'running', 'stopping', 'complete', 'unknown'];
 const UPDATES = ['updating', 'paused', 'rolling back', 'rollback paused'];
 
-/** By the task alone; '': it is over.
+/** Returns the phase judging by the task alone; '' if it was shut down.
  * @param {Task} t */
 export function phaseOf(t) {
   if (FAILED.has(t.state)) return t.halted ? 'lost' : 'failed';
@@ -70,7 +71,7 @@ export class Scene {
     /** Replica -> its problem. */
     this.loops = new Map(model.problems.filter(p => p.kind === 'loop')
       .flatMap(p => (p.replicas || []).map(place => [`${p.key}/${place}`, p])));
-    /** Replica -> its attempts, newest first; but one that lives may have outlasted a newer one. */
+    /** Replica -> its attempts, newest first, except that a live one goes before newer ones that have ended. */
     this.replicas = groups([...model.tasks.values()].sort((a, b) => b.key - a.key),
       t => `${t.service}/${t.slot || t.node || 0}`);
     for (const attempts of this.replicas.values()) {
@@ -87,7 +88,7 @@ export class Scene {
     this.byService = groups(this.cards, c => c.task.service);
   }
 
-  /** What has ended is shown until it is replaced.
+  /** A task that has ended is shown until it is replaced.
    * @param {string} replica @param {Task[]} attempts */
   #cards(replica, attempts) {
     return attempts.filter((t, i) => !ENDED.has(t.state) ||
@@ -98,7 +99,7 @@ export class Scene {
   /** @param {string} replica @param {Task} task @param {Task[]} attempts @returns {Card} */
   #card(replica, task, attempts) {
     const newest = task === attempts[0], loop = newest && this.loops.get(replica);
-    // For the moment until it is placed, a next attempt stays where the last one was.
+    // Until a new attempt is scheduled, it is drawn under the node of the previous one.
     const node = task.node || (!task.error && attempts[1]?.node) || 0;
     let phase = phaseOf(task), state = phase === 'stopping' ? phase : stateOf(task), error = task.error;
     if (!ENDED.has(task.state) && (this.blind || this.isAway(task))) {
@@ -116,7 +117,7 @@ export class Scene {
     };
   }
 
-  /** It has not ended, and its node is down.
+  /** Returns true if the task has not ended and its node is down.
    * @param {Task} t */
   isAway(t) { return !ENDED.has(t.state) && this.model.nodes.get(t.node || 0)?.state === 'down'; }
 
@@ -126,7 +127,7 @@ export class Scene {
     return (this.byService.get(s.key) || []).filter(c => c.phase !== 'stopping' && c.phase !== 'lost').length;
   }
 
-  /** "12 of 25 new"; '' without an update under way.
+  /** Returns "12 of 25 new", or '' if no update is in progress.
    * @param {Service} s */
   progress(s) {
     if (!UPDATES.includes(s.update || '')) return '';

@@ -1,4 +1,4 @@
-// The headline, and a chip for each service.
+// The summary line, and a filter button for each service.
 import * as choice from './choice.js';
 import { cuttable, fill, h, onClick } from './dom.js';
 import { colour, serviceName } from './model.js';

@@ -1,12 +1,13 @@
-// The stream of events: opened, watched, opened again with growing pauses. No DOM here.
+// The event stream: connects, detects silence, and reconnects with exponential backoff. No DOM
+// here.
 
-/** @typedef {{name: string, data: string, at: number}} Message an event and when it came; or "lost" and the next try */
+/** @typedef {{name: string, data: string, at: number}} Message an event and its time, or "lost" and the retry time */
 
 const FIRST_MS = 500;
 const LAST_MS = 15000;
-const SILENCE_MS = 25000; // the manager beats every 10 s
+const SILENCE_MS = 25000; // the manager sends a heartbeat every 10 s
 
-/** Beside the page, without a password that its address may have.
+/** Resolves a path relative to the page, dropping any credentials in the page's URL.
  * @param {string} path */
 export const beside = path => new URL(path, location.origin + location.pathname).href;
 
@@ -22,7 +23,7 @@ export class Stream {
     this.silence = silence;
   }
 
-  /** Now, in place of the one that is open. The whole state comes first. */
+  /** Connects now, replacing any open connection. The first event is the full state. */
   open() {
     this.close();
     this.#source = new EventSource(beside('events'));

@@ -1,5 +1,5 @@
-// The last hour: a lane for nodes, one for services, and a slider over both that asks the manager for
-// the state of that moment.
+// The timeline of the last hour: one lane for nodes, one for services, and a slider that fetches
+// the state at the selected time from the manager.
 import { $, fill, h, onClick, patch } from './dom.js';
 import { Model } from './model.js';
 import { idOf, isOfNode, spanText, subject, tone } from './problems.js';
@@ -9,14 +9,14 @@ import { dotted, time } from './words.js';
 const HOUR_MS = 3600000;
 const MINUTE_MS = 60000;
 const STEP_MS = 10000;
-const ASK_MS = 100; // between two questions while it is dragged
-const PATIENCE_MS = 10000;
+const ASK_MS = 100; // pause between requests while the slider is dragged
+const TIMEOUT_MS = 10000;
 const NEAR_PX = 4;
 
 const slider = $('slider');
 /** @type {{live: () => Model | undefined, show: (past: Model | undefined) => void, draw: () => void}} */
 let page;
-let wanted = 0; // the moment; 0: now
+let wanted = 0; // the selected time; 0 for now
 let asked = 0;
 let asking = false;
 let unanswered = false;
@@ -26,7 +26,7 @@ const middle = (s, now) => Math.round((Math.max(s.from, now - HOUR_MS) + (s.to |
 /** @param {Model} live @param {number} at */
 const spansAt = (live, at, margin = 0) => live.spans.filter(s => s.from - margin <= at && at < (s.to || Infinity) + margin);
 
-/** How much time the line shows, and how far its ticks are apart: a young manager's minutes get all of it.
+/** Returns the timeline's length and tick interval. A recently started manager gets a shorter timeline.
  * @param {Model} live */
 function scale(live) {
   const known = live.clock() - Math.min(live.kept, ...live.spans.map(s => s.from));
@@ -36,17 +36,17 @@ function scale(live) {
 
 /** @param {number} at @returns {Promise<Model | undefined>} */
 async function fetchMoment(at) {
-  const patience = new AbortController();
-  setTimeout(() => patience.abort(), PATIENCE_MS);
+  const controller = new AbortController();
+  setTimeout(() => controller.abort(), TIMEOUT_MS);
   try {
-    const answer = await fetch(beside(`past.json?at=${at}`), { signal: patience.signal });
+    const answer = await fetch(beside(`past.json?at=${at}`), { signal: controller.signal });
     return new Model(await answer.json(), true);
   } catch {
     return undefined;
   }
 }
 
-/** One question at a time, until the answer is to the last wish. */
+/** Sends one request at a time, until the displayed state matches the selected time. */
 async function ask() {
   asking = true;
   while (wanted && asked !== wanted) {
@@ -59,7 +59,7 @@ async function ask() {
   asking = false;
 }
 
-/** @param {number} at ms; from now on: the present @returns {boolean} that is another moment */
+/** @param {number} at time in ms; now or later selects the live state @returns {boolean} whether it changed */
 export function goTo(at) {
   const live = page.live(), was = wanted;
   if (!live) return false;
@@ -71,7 +71,7 @@ export function goTo(at) {
   return wanted !== was;
 }
 
-/** Trouble shorter than a few pixels draws the pointer in.
+/** The pointer snaps to problems that are only a few pixels wide.
  * @param {PointerEvent} e */
 function onPointer(e) {
   const live = page.live(), box = slider.getBoundingClientRect();

@@ -1,4 +1,4 @@
-// What a card or square is, while the pointer or the keyboard is on it.
+// The tooltip of a task's card or square, shown on hover or keyboard focus.
 import { taskFacts } from './details.js';
 import { $, fill, h, within } from './dom.js';
 import { colour } from './model.js';
@@ -44,7 +44,7 @@ function showSoon(task, ms) {
   timer = setTimeout(() => show(task), ms);
 }
 
-/** @returns {boolean} it was shown */
+/** @returns {boolean} whether the tooltip was visible */
 export function hide() {
   const was = !tip.hidden;
   show(null);

@@ -1,4 +1,4 @@
-// Times, amounts and names as people say them.
+// Formatting of times, amounts and names.
 
 export const order = new Intl.Collator('en', { numeric: true, sensitivity: 'base' });
 const TIME = new Intl.DateTimeFormat('en', { timeStyle: 'medium', hourCycle: 'h23' });
@@ -8,14 +8,14 @@ const TIME = new Intl.DateTimeFormat('en', { timeStyle: 'medium', hourCycle: 'h2
 export const time = ms => TIME.format(ms);
 /** @param {number} n @param {string} one */
 export const plural = (n, one) => `${n} ${one}${n === 1 ? '' : 's'}`;
-/** Those that are not falsy, in a row.
+/** Joins the parts that are not falsy.
  * @param {unknown[]} parts */
 export const dotted = (...parts) => parts.filter(Boolean).join(' · ');
-/** @param {number} n billionths */
+/** @param {number} n billionths of a CPU */
 export const cpus = n => `${+(n / 1e9).toFixed(n < 1e8 ? 2 : 1)}`;
-/** What tells images apart: the last part of the name, no digest. */
+/** Returns the last path component of an image name, without the digest. */
 export const shortImage = (name = 'no image') => name.replace(/@sha256:.*/, '').replace(/.*\//, '');
-/** As one word of a shell's command.
+/** Quotes a string as one shell argument.
  * @param {string} s */
 export const quoted = s => /^[\w.-]+$/.test(s) ? s : `'${s.replaceAll("'", "'\\''")}'`;
 
@@ -28,7 +28,7 @@ export function duration(ms) {
   return `${Math.floor(s / 86400)} d`;
 }
 
-/** Several amounts in the unit of the largest.
+/** Returns a unit that suits the total, and a function that formats amounts in it.
  * @param {number} all bytes */
 export function memory(all) {
   const [unit, by] = all >= 2 ** 40 ? ['TiB', 2 ** 40] : all >= 2 ** 30 ? ['GiB', 2 ** 30] : ['MiB', 2 ** 20];
@@ -45,6 +45,6 @@ export const size = bytes => memory(bytes).show(bytes) + memory(bytes).unit;
 export const cause = ({ error = '' }) =>
   error.replace(/^task: non-zero exit \((\d+)\)/, 'exit $1').replace(/^task: /, '');
 
-/** A program's output without what only a terminal understands (ECMA-48, 5.4).
+/** Strips terminal control sequences (ECMA-48 section 5.4) from a program's output.
  * @param {string} s */
 export const plain = s => s.replace(/\x1b\[[0-?]*[ -/]*[@-~]/g, '').replace(/\r\n?/g, '\n').trimEnd();

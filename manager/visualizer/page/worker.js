@@ -1,11 +1,12 @@
-// One stream for all tabs of a browser, which allows six connections to a server. A shared worker is
-// not slowed down in the background as tabs are, and needs no HTTPS as Web Locks do.
+// One event stream for all tabs, because a browser allows only six connections per server. A shared
+// worker is not throttled in the background as tabs are, and unlike Web Locks it does not need
+// HTTPS.
 import { Stream } from './stream.js';
 
 const REPLAY_MAX = 100;
 /** @type {Set<MessagePort>} */
 const tabs = new Set();
-/** @type {import('./stream.js').Message[] | null} all that a new tab needs; null: it needs a new stream */
+/** @type {import('./stream.js').Message[] | null} messages to replay to a new tab; null: reconnect instead */
 let replay = null;
 
 const stream = new Stream(message => {

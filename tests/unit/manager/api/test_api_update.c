@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Updates that say only what is to change, as docker-py sends them: the rest stays as it was. */
+ * Partial updates, as docker-py sends them: members that are absent keep their values. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -53,7 +53,7 @@ static int teardown(void **state)
     return fake_teardown(state);
 }
 
-/* @path: what comes before "?version=". */
+/* Posts to @path with the current version of the object @key. */
 static void post(const char *path, uint64_t key, const char *body, int status, const char *text)
 {
     struct answer a;
@@ -83,7 +83,7 @@ static const Swarm__V1__NodeSpec *node(uint64_t key)
     return ((const Swarm__V1__Node *)view_object(f.m.view, key)->msg)->spec;
 }
 
-static void a_drained_manager_stays_one(void **state)
+static void draining_a_manager_keeps_its_role(void **state)
 {
     uint64_t key = a_manager();
     char path[64];
@@ -108,8 +108,9 @@ static const Swarm__V1__ClusterSpec *swarm(void)
     return view_cluster(f.m.view)->spec;
 }
 
-/* swarm.update(snapshot_interval=6000), and a rotated token: the client adds the expiry itself. */
-static void one_setting_of_the_swarm_leaves_the_others(void **state)
+/* What docker-py sends for swarm.update(snapshot_interval=6000) or a token rotation. It adds the
+ * certificate expiry by itself. */
+static void updating_one_swarm_setting_keeps_the_others(void **state)
 {
     uint64_t key = view_cluster(f.m.view)->meta->key;
 
@@ -134,8 +135,8 @@ static void one_setting_of_the_swarm_leaves_the_others(void **state)
     post("/swarm/update", key, "{\"Name\":\"other\"}", 400, "swarm spec must be named");
 }
 
-/* Older versions took any name, and docker's client sends it back with each change. */
-static void a_swarm_that_was_named_can_be_updated(void **state)
+/* Earlier versions accepted any name, and the Docker client sends it back with every update. */
+static void swarm_with_a_custom_name_can_be_updated(void **state)
 {
     uint64_t key = view_cluster(f.m.view)->meta->key;
     struct txn *x = model_begin(&f.m);
@@ -151,7 +152,7 @@ static void a_swarm_that_was_named_can_be_updated(void **state)
     post("/swarm/update", key, "{\"Name\":\"default\"}", 200, "");
 }
 
-static void what_cannot_be_set_is_refused_by_name(void **state)
+static void unsupported_swarm_settings_are_refused_by_name(void **state)
 {
     uint64_t key = view_cluster(f.m.view)->meta->key;
 
@@ -164,7 +165,7 @@ static void what_cannot_be_set_is_refused_by_name(void **state)
          "TaskDefaults.LogDriver is not supported by swarmd");
 }
 
-/* service.update(image=...): whoever says nothing of the mode does not scale to 1. */
+/* docker-py's service.update(image=...) omits the mode. That must not scale the service to 1. */
 static void a_service_keeps_its_mode(void **state)
 {
     uint64_t key = model_create(&f.m, VIEW_SERVICE, build_service("web", 3));
@@ -180,7 +181,7 @@ static void a_service_keeps_its_mode(void **state)
     assert_int_equal(s->spec->replicated->replicas, 3);
 }
 
-/* ---- what older versions took ---------------------------------------------------------------- */
+/* ---- specifications stored by earlier versions ----------------------------------------------- */
 
 static void label(size_t *n, Swarm__V1__Label ***list, const char *key, const char *value)
 {
@@ -201,7 +202,7 @@ static uint64_t an_old_service(void)
     assert_int_equal(pb_set_string(&task->runtime, "container"), 0);
     task->resources = pb_new(&swarm__v1__resource_requirements__descriptor);
     task->resources->swap_bytes = pb_new(&swarm__v1__optional_int64__descriptor);
-    task->resources->swap_bytes->value = 1000; /* without a limit of memory */
+    task->resources->swap_bytes->value = 1000; /* without a memory limit */
     task->resources->swappiness = pb_new(&swarm__v1__optional_int64__descriptor);
     task->log_driver = pb_new(&swarm__v1__log_driver__descriptor);
     assert_int_equal(pb_set_string(&task->log_driver->name, "awslogs"), 0);
@@ -218,7 +219,8 @@ static uint64_t an_old_service(void)
     return model_create(&f.m, VIEW_SERVICE, s);
 }
 
-/* As clients scale: what they read, with another number. @from, @to: what else they change. */
+/* Scales as clients do: posts the current specification with a new replica count. The text @from is
+ * also replaced by @to. */
 static void send_back(uint64_t key, const char *from, const char *to, int status, const char *text)
 {
     const Swarm__V1__Service *s = view_object(f.m.view, key)->msg;
@@ -240,7 +242,7 @@ static void send_back(uint64_t key, const char *from, const char *to, int status
     json_decref(shown);
 }
 
-static void what_was_taken_once_can_be_scaled(void **state)
+static void service_with_stored_unsupported_fields_can_be_scaled(void **state)
 {
     uint64_t key = an_old_service();
     const Swarm__V1__Service *s;
@@ -249,11 +251,11 @@ static void what_was_taken_once_can_be_scaled(void **state)
     send_back(key, "", "", 200, "");
     s = view_object(f.m.view, key)->msg;
     assert_int_equal(s->spec->replicated->replicas, 5);
-    /* else all tasks would be replaced */
+    /* Otherwise all tasks would be replaced. */
     assert_true(pb_equal(s->spec->task, s->previous_spec->task));
 }
 
-static void what_is_new_in_it_is_refused(void **state)
+static void changing_a_stored_unsupported_field_is_refused(void **state)
 {
     static const struct {
         const char *from, *to;
@@ -273,8 +275,8 @@ static void what_is_new_in_it_is_refused(void **state)
         { "\"process\"", "\"hyperv\"", 501,
           "TaskTemplate.ContainerSpec.Isolation \\\"hyperv\\\" is not supported by swarmd" },
         { "\"SwapBytes\":1000", "\"SwapBytes\":2000", 400,
-          "rpc error: code = InvalidArgument desc = SwapBytes must be -1 or more, beside a memory "
-          "limit: 2000" },
+          "rpc error: code = InvalidArgument desc = SwapBytes must be -1 or more and requires a "
+          "memory limit: 2000" },
     };
     uint64_t key = an_old_service();
 
@@ -287,13 +289,13 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define T(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
-        T(a_drained_manager_stays_one),
-        T(one_setting_of_the_swarm_leaves_the_others),
+        T(draining_a_manager_keeps_its_role),
+        T(updating_one_swarm_setting_keeps_the_others),
         T(a_service_keeps_its_mode),
-        T(what_cannot_be_set_is_refused_by_name),
-        T(a_swarm_that_was_named_can_be_updated),
-        T(what_was_taken_once_can_be_scaled),
-        T(what_is_new_in_it_is_refused),
+        T(unsupported_swarm_settings_are_refused_by_name),
+        T(swarm_with_a_custom_name_can_be_updated),
+        T(service_with_stored_unsupported_fields_can_be_scaled),
+        T(changing_a_stored_unsupported_field_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

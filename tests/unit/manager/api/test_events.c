@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The swarm's events as a manager tells them to its node: what is one, and none lost or double. */
+ * The event stream from a manager to its node agent: which changes are events, and that none is
+ * lost or repeated. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -45,7 +46,7 @@ static int setup(void **state)
 
 static int teardown(void **state)
 {
-    api_free(t.api); /* cuts off who listens */
+    api_free(t.api); /* disconnects the subscribers */
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&t.loop), 0);
     http_router_free(t.router);
@@ -61,9 +62,10 @@ static void follow(struct answer *a, uint64_t after)
     assert_non_null(a->req);
 }
 
-/* Answers are static: who still listens is cut off by the teardown.
- * What came since the last call: "service create web; node update n1 state.new=down ...; live; " */
-static void heard(struct answer *a, const char *want)
+/* Checks the events received since the last call, written as "service create web; node update n1
+ * state.new=down ...; live; ". The tests' answers are static because subscribers stay connected
+ * until the teardown. */
+static void assert_events(struct answer *a, const char *want)
 {
     struct sw_buf text = SW_BUF_INIT;
     const char *line = sw_buf_str(&a->body);
@@ -105,7 +107,7 @@ static void heard(struct answer *a, const char *want)
     sw_buf_clear(&a->body);
 }
 
-static void services_tell_what_changed(void **state)
+static void service_events_name_what_changed(void **state)
 {
     Swarm__V1__Service *s;
     static struct answer a;
@@ -113,26 +115,26 @@ static void services_tell_what_changed(void **state)
 
     (void)state;
     follow(&a, view_index(f.m.view));
-    heard(&a, "live; ");
+    assert_events(&a, "live; ");
     s = build_service("web", 2);
     build_image(s, "web:1");
     web = model_create(&f.m, VIEW_SERVICE, s);
-    heard(&a, "service create web; ");
+    assert_events(&a, "service create web; ");
     model_scale(&f.m, web, 3);
-    heard(&a, "service update web replicas.old=2 replicas.new=3; ");
+    assert_events(&a, "service update web replicas.old=2 replicas.new=3; ");
     s = model_edit(&f.m, web);
     build_image(s, "web:2");
     assert_int_equal(pb_set_string(&s->spec->task->container->image_digest, "sha256:1"), 0);
     model_update(&f.m, s);
-    heard(&a, "service update web image.old=web:1 image.new=web:2@sha256:1; ");
+    assert_events(&a, "service update web image.old=web:1 image.new=web:2@sha256:1; ");
     touch(web);
-    heard(&a, ""); /* nobody would see it */
+    assert_events(&a, ""); /* an internal change is not an event */
     model_delete(&f.m, web);
-    heard(&a, "service remove web; ");
+    assert_events(&a, "service remove web; ");
     sw_buf_fini(&a.body);
 }
 
-static void nodes_tell_their_state_and_tasks_nothing(void **state)
+static void nodes_produce_events_and_tasks_do_not(void **state)
 {
     static struct answer a;
     uint64_t n1;
@@ -143,23 +145,23 @@ static void nodes_tell_their_state_and_tasks_nothing(void **state)
     n1 = model_node(&f.m, "n1", 1000000000ll, 1ll << 30);
     sw_buf_clear(&a.body);
     model_node_state(&f.m, n1, NODE_STATE(DOWN));
-    heard(&a, "node update n1 state.old=ready state.new=down; ");
+    assert_events(&a, "node update n1 state.old=ready state.new=down; ");
     model_node_state(&f.m, n1, NODE_STATE(READY));
     sw_buf_clear(&a.body);
     model_node_availability(&f.m, n1, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
-    heard(&a, "node update n1 availability.old=active availability.new=drain; ");
+    assert_events(&a, "node update n1 availability.old=active availability.new=drain; ");
     model_node_label(&f.m, n1, "a", "b");
-    heard(&a, "node update n1; ");
+    assert_events(&a, "node update n1; ");
     model_node_availability(&f.m, n1, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
     (void)model_create(&f.m, VIEW_SERVICE, build_service("web", 2));
     sw_buf_clear(&a.body);
     model_run(&f.m);
     assert_true(view_count(f.m.view, VIEW_TASK) == 2);
-    heard(&a, "");
+    assert_events(&a, "");
     sw_buf_fini(&a.body);
 }
 
-static void who_was_away_gets_the_rest_once(void **state)
+static void reconnecting_subscriber_gets_each_missed_event_once(void **state)
 {
     static struct answer a, b;
     uint64_t seen;
@@ -169,16 +171,16 @@ static void who_was_away_gets_the_rest_once(void **state)
     seen = view_index(f.m.view);
     (void)model_create(&f.m, VIEW_SERVICE, build_service("b", 1));
     follow(&a, seen);
-    heard(&a, "service create b; live; ");
-    http_exchange_gone(a.req); /* its client left */
+    assert_events(&a, "service create b; live; ");
+    http_exchange_gone(a.req); /* the client disconnects */
     (void)model_create(&f.m, VIEW_SERVICE, build_service("c", 1));
     follow(&b, view_index(f.m.view) - 1);
-    heard(&b, "service create c; live; ");
+    assert_events(&b, "service create c; live; ");
     sw_buf_fini(&a.body);
     sw_buf_fini(&b.body);
 }
 
-static void what_can_not_be_told_is_said_to_be_lost(void **state)
+static void events_skipped_by_a_snapshot_are_reported_as_lost(void **state)
 {
     static struct answer a, b;
     uint64_t seen;
@@ -187,17 +189,17 @@ static void what_can_not_be_told_is_said_to_be_lost(void **state)
     (void)model_create(&f.m, VIEW_SERVICE, build_service("a", 1));
     seen = view_index(f.m.view);
     follow(&a, seen);
-    heard(&a, "live; ");
-    view_set_position(f.m.view, seen + 100, 1); /* a snapshot of the leader's */
+    assert_events(&a, "live; ");
+    view_set_position(f.m.view, seen + 100, 1); /* as if a snapshot had been installed */
     view_told_reset(f.m.view);
-    heard(&a, "lost; ");
+    assert_events(&a, "lost; ");
     follow(&b, seen);
-    heard(&b, "lost; live; ");
+    assert_events(&b, "lost; live; ");
     sw_buf_fini(&a.body);
     sw_buf_fini(&b.body);
 }
 
-static void too_long_away_is_said_to_be_lost(void **state)
+static void discarded_events_are_reported_as_lost(void **state)
 {
     static struct answer a;
     uint64_t web = model_create(&f.m, VIEW_SERVICE, build_service("web", 1));
@@ -217,9 +219,11 @@ static void too_long_away_is_said_to_be_lost(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(services_tell_what_changed),       T(nodes_tell_their_state_and_tasks_nothing),
-        T(who_was_away_gets_the_rest_once),  T(what_can_not_be_told_is_said_to_be_lost),
-        T(too_long_away_is_said_to_be_lost),
+        T(service_events_name_what_changed),
+        T(nodes_produce_events_and_tasks_do_not),
+        T(reconnecting_subscriber_gets_each_missed_event_once),
+        T(events_skipped_by_a_snapshot_are_reported_as_lost),
+        T(discarded_events_are_reported_as_lost),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

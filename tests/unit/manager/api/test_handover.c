@@ -105,8 +105,8 @@ static void one_of_unknown_fate_is_answered(void **state)
     assert_int_equal(f.n, 0);
 }
 
-/* What a node shows of itself waits for nobody; what could be decided does. */
-static void networks_are_told_without_a_leader(void **state)
+/* Listing networks does not wait for a leader; listing services does. */
+static void networks_are_listed_without_a_leader(void **state)
 {
     struct answer networks;
     struct answer services;
@@ -139,7 +139,7 @@ int main(void)
         T(one_that_was_refused_is_made_when_somebody_leads),
         T(it_needs_no_news),
         T(one_of_unknown_fate_is_answered),
-        T(networks_are_told_without_a_leader),
+        T(networks_are_listed_without_a_leader),
         T(a_leader_without_a_cluster_yet_says_so),
     };
 

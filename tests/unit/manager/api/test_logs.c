@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Logs of a service for a client that reads slowly, or not at all for a while. */
+ * Service logs with a client that reads slowly or stalls. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -23,13 +23,13 @@ static struct {
     uv_loop_t loop;
     struct http_router *router;
     struct api *api;
-    struct sw_rpc_conn *conn[2]; /* the manager's, the node's */
+    struct sw_rpc_conn *conn[2]; /* the manager's end, the node's end */
     struct sw_rpc_method method;
-    struct sw_rpc_stream *log; /* as the node has it */
+    struct sw_rpc_stream *log; /* the node's end of the log stream */
     unsigned sent;             /* lines */
     struct http_request *req;
     size_t got;     /* bytes of the answer */
-    size_t untaken; /* of them */
+    size_t untaken; /* bytes that the client has not read yet */
     size_t most;
 } t;
 
@@ -204,7 +204,7 @@ static void a_slow_reader_gets_every_line(void **state)
     model_run(&f.m);
     assert_int_equal(http_exchange_new(&t.req, t.router, &head, &ops, &t, &err), 0);
     turns();
-    assert_true(t.sent < LINES); /* the node waits, too */
+    assert_true(t.sent < LINES); /* back-pressure reaches the node */
     for (int i = 0; i < 1000 && t.req != NULL; i++) {
         t.untaken = 0;
         http_exchange_drained(t.req);

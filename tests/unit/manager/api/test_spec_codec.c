@@ -194,7 +194,7 @@ static void refusals_are_in_dockers_words(void **state)
 }
 
 /* docker-py documents templating={"name": ...}. */
-static void a_template_driver_is_found_in_any_case(void **state)
+static void template_driver_member_is_case_insensitive(void **state)
 {
     json_t *body = parse("{\"Name\":\"a\",\"Data\":\"\",\"Templating\":{\"name\":\"golang\"}}");
     Swarm__V1__ConfigSpec *spec = NULL;
@@ -215,7 +215,7 @@ int main(void)
         cmocka_unit_test(the_mode_of_an_endpoint_is_vip_unless_said),
         cmocka_unit_test(a_wrong_type_names_the_path_to_the_member),
         cmocka_unit_test(refusals_are_in_dockers_words),
-        cmocka_unit_test(a_template_driver_is_found_in_any_case),
+        cmocka_unit_test(template_driver_member_is_case_insensitive),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * test_election.c - G11: how long a dead leader is waited for; one that can't write gives way. */
+ * test_election.c - G11: how quickly a dead leader is replaced. Also the transfer of leadership
+ * when the leader's disk is nearly full. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -91,8 +92,8 @@ static void a_leader_that_others_hear_stays(void **state)
     sim_fini(&s);
 }
 
-/* Not to member 1, which is no better off; and nowhere when nobody is. */
-static void a_full_disk_does_not_lead(void **state)
+/* Leadership skips member 1, whose disk is nearly full too, and stays put if all disks are. */
+static void leader_with_a_full_disk_transfers_leadership(void **state)
 {
     struct sim s;
     int status;
@@ -111,7 +112,7 @@ static void a_full_disk_does_not_lead(void **state)
     sim_pass(&s, 100 * SIM_TICK);
     assert_true(consensus_is_ready(s.node[2].c));
     assert_int_equal(sim_propose(&s, 2, "no room", &status), SW_E_EXHAUSTED);
-    s.node[1].c->disk_low = false; /* there is room again */
+    s.node[1].c->disk_low = false; /* space has been freed */
     sim_pass(&s, 100 * SIM_TICK);
     assert_true(consensus_is_ready(s.node[1].c));
     sim_fini(&s);
@@ -123,7 +124,7 @@ int main(void)
         cmocka_unit_test(the_first_to_miss_the_leader_is_elected),
         cmocka_unit_test(patience_is_drawn_anew_for_each_leader),
         cmocka_unit_test(a_leader_that_others_hear_stays),
-        cmocka_unit_test(a_full_disk_does_not_lead),
+        cmocka_unit_test(leader_with_a_full_disk_transfers_leadership),
     };
 
     sw_log_init("test_election", getenv("V") != NULL ? SW_LOG_DEBUG : SW_LOG_ERROR);

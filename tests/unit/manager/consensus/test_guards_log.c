@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * test_guards_log.c - the guards of the real log on a real disk: G7, G8 and G12 of guard.h. */
+ * test_guards_log.c - the guards that need a real log on a real disk: G7, G8 and G12. */
 #include <sched.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -146,7 +146,7 @@ static void stall(uv_work_t *work)
     uv_sem_wait(&disk_goes_on);
 }
 
-static void unheeded(void *arg, int status, uint64_t index, int result)
+static void ignore_result(void *arg, int status, uint64_t index, int result)
 {
     (void)arg;
     (void)status;
@@ -162,7 +162,7 @@ static bool another_leads(struct cluster *cl, void *arg)
            (cl->n[0].is_leader || cl->n[1].is_leader || cl->n[2].is_leader);
 }
 
-static bool was_cut(struct cluster *cl, void *arg)
+static bool was_truncated(struct cluster *cl, void *arg)
 {
     (void)cl;
     return ((struct node *)arg)->c->guard.cut;
@@ -173,8 +173,8 @@ static void on_closed(void *arg)
     ((struct node *)arg)->c = NULL;
 }
 
-/* A former leader is closed while its last entry is being cut off. Return: it opens again. */
-static bool survives_closing_in_a_cut(unsigned off)
+/* Closes a former leader while its last entry is being truncated. Return: true if it reopens. */
+static bool survives_closing_during_truncation(unsigned off)
 {
     uv_work_t stalls[POOL_THREADS];
     struct cluster cl;
@@ -189,7 +189,7 @@ static bool survives_closing_in_a_cut(unsigned off)
     assert_true(i >= 0);
     old = &cl.n[i];
     cluster_isolate(&cl, i, true);
-    assert_int_equal(consensus_propose(old->c, "lost", 4, unheeded, NULL, &err), 0);
+    assert_int_equal(consensus_propose(old->c, "lost", 4, ignore_result, NULL, &err), 0);
     assert_true(cluster_until(&cl, another_leads, old, 20000));
     cluster_close(&cl, i);
     assert_int_equal(cluster_open(&cl, i, false, &err), 0);
@@ -199,7 +199,7 @@ static bool survives_closing_in_a_cut(unsigned off)
     for (unsigned k = 0; k < POOL_THREADS; k++)
         assert_int_equal(uv_queue_work(&cl.loop, &stalls[k], stall, NULL), 0);
     cluster_isolate(&cl, i, false);
-    (void)cluster_until(&cl, was_cut, old, 5000); /* an election would wait for the disk */
+    (void)cluster_until(&cl, was_truncated, old, 5000); /* an election would wait for the disk */
     consensus_close(old->c, on_closed, old);
     for (unsigned k = 0; k < 8; k++)
         (void)uv_run(&cl.loop, UV_RUN_NOWAIT);
@@ -213,11 +213,11 @@ static bool survives_closing_in_a_cut(unsigned off)
     return good;
 }
 
-/* Without the guard a thread of libuv uses freed memory: SWARM_NO_G12=1 shows it. */
-static void closing_waits_for_a_cut(void **state)
+/* Without the guard, a libuv worker thread uses freed memory. Run with SWARM_NO_G12=1 to see it. */
+static void closing_waits_for_a_truncation(void **state)
 {
     (void)state;
-    assert_true(survives_closing_in_a_cut(getenv("SWARM_NO_G12") != NULL ? OFF(12) : 0));
+    assert_true(survives_closing_during_truncation(getenv("SWARM_NO_G12") != NULL ? OFF(12) : 0));
 }
 
 int main(void)
@@ -227,7 +227,7 @@ int main(void)
         cmocka_unit_test(an_unfit_file_system_is_not_written_to),
         cmocka_unit_test(entries_of_odd_length_survive_a_restart),
         cmocka_unit_test(a_lost_tail_is_noticed_at_start),
-        cmocka_unit_test(closing_waits_for_a_cut),
+        cmocka_unit_test(closing_waits_for_a_truncation),
     };
 
     sw_log_init("test_guards_log", getenv("V") != NULL ? SW_LOG_DEBUG : SW_LOG_ERROR);

@@ -125,8 +125,9 @@ static void one_survivor_becomes_a_cluster_of_its_own(void **state)
     assert_true(consensus_is_removed(f->cl.n[1].c, 1)); /* the others are out for good */
 }
 
-/* Somebody thought that the others were lost. They are not, and go on without it. */
-static void who_left_for_a_cluster_of_its_own_ends_no_other(void **state)
+/* One manager is recovered as a new cluster although the others are alive. They must keep
+ * working. */
+static void forced_new_cluster_does_not_remove_live_members(void **state)
 {
     struct fixture *f = *state;
     int64_t until;
@@ -290,7 +291,7 @@ int main(void)
         T(a_member_removed_while_it_was_down_is_told_later),
         T(a_removal_that_would_lose_the_quorum_is_refused),
         T(one_survivor_becomes_a_cluster_of_its_own),
-        T(who_left_for_a_cluster_of_its_own_ends_no_other),
+        T(forced_new_cluster_does_not_remove_live_members),
         T(members_are_listed),
         T(a_member_that_moved_while_it_was_down_is_found),
         T(a_leader_that_moved_is_found_through_another),

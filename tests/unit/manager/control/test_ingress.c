@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The network that carries published ports may be another one than the first. */
+ * Replacing the ingress network, and subnet conflicts when a node joins. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -102,7 +102,7 @@ static int join_from(uint32_t subnet, uint32_t len, struct sw_err *err)
     return subnet_check(f.m.view, &d, err);
 }
 
-static void a_node_whose_neighbours_would_be_hidden_is_told_so(void **state)
+static void node_whose_subnet_collides_with_a_network_is_refused(void **state)
 {
     struct sw_err err = { 0 };
 
@@ -124,7 +124,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(ingress_can_be_replaced_when_no_service_needs_it),
-        T(a_node_whose_neighbours_would_be_hidden_is_told_so),
+        T(node_whose_subnet_collides_with_a_network_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Names made up for services that have none. */
+ * Generated names for services that were created without one. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

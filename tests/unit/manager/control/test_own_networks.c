@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Services on a network of each node's own: bridge, host, none. */
+ * Services on the predefined node-local networks: bridge, host and none. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -41,7 +41,7 @@ static void on(Swarm__V1__Service *s, const char *target)
     assert_int_equal(pb_add(&s->spec->task->n_networks, &s->spec->task->networks, a), 0);
 }
 
-static void they_are_made_once(void **state)
+static void predefined_networks_are_created_once(void **state)
 {
     struct txn *x = model_begin(&f.m);
 
@@ -54,7 +54,7 @@ static void they_are_made_once(void **state)
                         "com.docker.swarm.predefined");
 }
 
-static void a_service_names_them_as_a_node_does(void **state)
+static void service_finds_them_by_name_or_node_local_id(void **state)
 {
     static const char *const names[] = { "host", "HOST", NULL, "none", "bridge" };
 
@@ -65,7 +65,7 @@ static void a_service_names_them_as_a_node_does(void **state)
         struct sw_err err = { 0 };
 
         on(s, names[i] != NULL ? names[i] : sw_predefined_find("host")->id);
-        build_publish(s, 9100, 9100, true); /* a node's own port: the scheduler's business */
+        build_publish(s, 9100, 9100, true); /* host mode, so conflicts are left to the scheduler */
         assert_int_equal(control_service_create(&f.c, spec_of(s), on_done, &o, &err), 0);
         decide();
         assert_int_equal(o.err.code, 0);
@@ -73,11 +73,11 @@ static void a_service_names_them_as_a_node_does(void **state)
     }
 }
 
-static void host_and_none_stand_alone(void **state)
+static void host_and_none_exclude_other_networks(void **state)
 {
     static const struct {
-        const char *first, *second; /* NULL: a published port */
-        const char *text;           /* NULL: is taken */
+        const char *first, *second; /* NULL: publish a port instead */
+        const char *text;           /* the expected error; NULL if accepted */
     } rows[] = {
         { "host", "front", HOST "the service has another network, too" },
         { "front", "host", HOST "the service has another network, too" },
@@ -113,7 +113,7 @@ static void host_and_none_stand_alone(void **state)
     }
 }
 
-static void they_cannot_be_removed(void **state)
+static void predefined_networks_cannot_be_removed(void **state)
 {
     struct outcome o = { 0 };
     struct sw_err err = { 0 };
@@ -132,10 +132,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define T(x) cmocka_unit_test_setup_teardown(x, setup, fake_teardown)
-        T(they_are_made_once),
-        T(a_service_names_them_as_a_node_does),
-        T(host_and_none_stand_alone),
-        T(they_cannot_be_removed),
+        T(predefined_networks_are_created_once),
+        T(service_finds_them_by_name_or_node_local_id),
+        T(host_and_none_exclude_other_networks),
+        T(predefined_networks_cannot_be_removed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,7 +9,7 @@
 #include "tests/lib/test_clock.h"
 #include "tests/unit/manager/control/fake.h"
 
-static void a_rollback_is_an_update_to_what_was(void **state)
+static void rollback_is_an_update_to_the_previous_spec(void **state)
 {
     uint64_t web = model_create(&f.m, VIEW_SERVICE, build_service("web", 1));
     struct control_service_update u = { .what = "web", .version = version_of(web) };
@@ -36,7 +36,7 @@ static void a_rollback_is_an_update_to_what_was(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_rollback_is_an_update_to_what_was, fake_setup,
+        cmocka_unit_test_setup_teardown(rollback_is_an_update_to_the_previous_spec, fake_setup,
                                         fake_teardown),
     };
 

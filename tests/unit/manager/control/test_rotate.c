@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * New content of a secret: races, older nodes, what is kept. */
+ * Rotating a secret's content: races, nodes with earlier versions, and which revisions are kept. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -80,7 +80,7 @@ static int rotate(uint8_t content, uint32_t signal)
     return control_data_update(&f.c, "key", &u, on_done, &outcome, &err);
 }
 
-/* 0: that revision is gone. */
+/* Return: the first byte of that revision; 0 if it was deleted. */
 static int content_of(uint64_t revision)
 {
     const struct view_object *o = revision_find(f.m.view, secret, revision);
@@ -88,7 +88,7 @@ static int content_of(uint64_t revision)
     return o != NULL ? revision_fields(o->kind, o->msg).data->data[0] : 0;
 }
 
-static void content_is_kept_for_specifications_and_live_tasks_alone(void **state)
+static void revisions_are_kept_only_for_specs_and_live_tasks(void **state)
 {
     (void)state;
     run_user(build_service("user", 1));
@@ -110,7 +110,7 @@ static void content_is_kept_for_specifications_and_live_tasks_alone(void **state
     assert_int_equal(view_count(f.m.view, VIEW_SECRET), 0);
 }
 
-static void a_user_that_changes_meanwhile_is_taken_along(void **state)
+static void concurrently_updated_service_gets_the_new_revision(void **state)
 {
     (void)state;
     run_user(build_service("user", 1));
@@ -121,7 +121,7 @@ static void a_user_that_changes_meanwhile_is_taken_along(void **state)
     assert_int_equal(revision_ref_to(user()->spec->task, secret).number, 2);
 }
 
-static void no_service_is_made_with_content_that_was_just_replaced(void **state)
+static void service_is_not_created_with_a_superseded_revision(void **state)
 {
     (void)state;
     assert_int_equal(rotate('b', 0), 0);
@@ -140,7 +140,7 @@ static void a_job_is_not_run_again(void **state)
     assert_int_equal(content_of(1), 'a');
 }
 
-static void older_nodes_are_named(void **state)
+static void error_names_the_nodes_that_are_too_old(void **state)
 {
     struct txn *x;
     Swarm__V1__Node *n;
@@ -155,7 +155,7 @@ static void older_nodes_are_named(void **state)
     model_commit(&f.m, x);
     assert_int_equal(rotate('b', 0), SW_E_PRECONDITION);
     assert_non_null(strstr(err.msg, "n1"));
-    assert_int_equal(rotate('a', 0), 0); /* the same content, as each stack deploy sends it */
+    assert_int_equal(rotate('a', 0), 0); /* unchanged content, as every stack deploy sends it */
     decide_all();
     assert_int_equal(level_of_cluster(f.m.view), SW_LEVEL_FIRST);
 }
@@ -165,11 +165,11 @@ static void older_nodes_are_named(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(content_is_kept_for_specifications_and_live_tasks_alone),
-        T(a_user_that_changes_meanwhile_is_taken_along),
-        T(no_service_is_made_with_content_that_was_just_replaced),
+        T(revisions_are_kept_only_for_specs_and_live_tasks),
+        T(concurrently_updated_service_gets_the_new_revision),
+        T(service_is_not_created_with_a_superseded_revision),
         T(a_job_is_not_run_again),
-        T(older_nodes_are_named),
+        T(error_names_the_nodes_that_are_too_old),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Keyrings merge, and which unlock keys open the file at each step of a change. */
+ * Merging keyrings, and which unlock keys open manager.pb at each step of a rotation. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -35,7 +35,7 @@ static int teardown(void **state)
     return 0;
 }
 
-/* The key of that letter; 0: off. */
+/* Commits an unlock key that starts with @letter; 0 turns autolock off. */
 static void commit(uint64_t generation, char letter)
 {
     Swarm__V1__UnlockKey k = SWARM__V1__UNLOCK_KEY__INIT;
@@ -66,7 +66,7 @@ static const char *opens(const Swarm__V1__Keyring *ring)
     return found;
 }
 
-static void a_key_locks_once_it_was_shown(void **state)
+static void unlock_key_takes_effect_once_it_is_shown(void **state)
 {
     (void)state;
     commit(1, 'A');
@@ -83,7 +83,7 @@ static void a_key_locks_once_it_was_shown(void **state)
     assert_string_equal(opens(a), "-ABC");
 }
 
-static void neither_a_replay_nor_a_manager_that_is_behind_brings_a_key_back(void **state)
+static void replay_or_merge_does_not_restore_an_old_unlock_key(void **state)
 {
     (void)state;
     commit(3, 'C');
@@ -110,7 +110,7 @@ static void a_locked_file_has_no_key_in_the_clear(void **state)
     assert_null(memmem(bytes.data, bytes.len, a->shown->key.data, 32));
 }
 
-static void two_that_rotated_at_once_come_to_the_same(void **state)
+static void concurrent_rotations_converge(void **state)
 {
     (void)state;
     assert_int_equal(keyring_rotate(a, &err), 0);
@@ -134,7 +134,7 @@ static void earlier_builds_find_their_key_until_there_is_a_second(void **state)
     (void)state;
     (void)opens(a);
     assert_int_equal(file->data_key_id, 1);
-    vault_free(sw_steal(file->secrets)); /* as they write it */
+    vault_free(sw_steal(file->secrets)); /* as earlier builds write the file */
     assert_int_equal(vault_get(file, NULL, &s, &err), 0);
     assert_true(pb_equal(s->keyring, a));
     assert_int_equal(keyring_rotate(a, &err), 0);
@@ -142,7 +142,7 @@ static void earlier_builds_find_their_key_until_there_is_a_second(void **state)
     assert_int_equal(file->data_key.len, 0);
 }
 
-static void a_later_level_a_short_key_and_too_many_are_refused(void **state)
+static void later_level_short_key_and_too_many_keys_are_refused(void **state)
 {
     (void)state;
     b->keys[0]->key.len--;
@@ -152,21 +152,21 @@ static void a_later_level_a_short_key_and_too_many_are_refused(void **state)
     for (int i = 1; i < KEYRING_KEYS_MAX; i++)
         assert_int_equal(keyring_rotate(a, &err), 0);
     assert_int_equal(keyring_rotate(a, &err), SW_E_EXHAUSTED);
-    /* It lies twice in a manager.pb of 1 MiB at most. */
+    /* The keyring may be stored twice in manager.pb, which is limited to 1 MiB. */
     assert_true(protobuf_c_message_get_packed_size(&a->base) < 400000);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_key_locks_once_it_was_shown, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            neither_a_replay_nor_a_manager_that_is_behind_brings_a_key_back, setup, teardown),
+        cmocka_unit_test_setup_teardown(unlock_key_takes_effect_once_it_is_shown, setup, teardown),
+        cmocka_unit_test_setup_teardown(replay_or_merge_does_not_restore_an_old_unlock_key, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(a_locked_file_has_no_key_in_the_clear, setup, teardown),
-        cmocka_unit_test_setup_teardown(two_that_rotated_at_once_come_to_the_same, setup, teardown),
+        cmocka_unit_test_setup_teardown(concurrent_rotations_converge, setup, teardown),
         cmocka_unit_test_setup_teardown(earlier_builds_find_their_key_until_there_is_a_second,
                                         setup, teardown),
-        cmocka_unit_test_setup_teardown(a_later_level_a_short_key_and_too_many_are_refused, setup,
+        cmocka_unit_test_setup_teardown(later_level_short_key_and_too_many_keys_are_refused, setup,
                                         teardown),
     };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What the log's encryption keeps, also when keys change. */
+ * Encryption of the Raft log, including across key rotations. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -77,7 +77,7 @@ static void an_altered_byte_is_noticed(void **state)
     assert_int_equal(open_at(f, here, sizeof(here)), SW_E_CRYPTO);
 }
 
-static void it_opens_after_many_new_keys_one_with_the_same_id(void **state)
+static void old_entry_opens_after_rotations_with_a_colliding_id(void **state)
 {
     struct fixture *f = *state;
 
@@ -113,7 +113,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(at_another_place_of_the_log_it_does_not_open, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(an_altered_byte_is_noticed, setup, teardown),
-        cmocka_unit_test_setup_teardown(it_opens_after_many_new_keys_one_with_the_same_id, setup,
+        cmocka_unit_test_setup_teardown(old_entry_opens_after_rotations_with_a_colliding_id, setup,
                                         teardown),
         cmocka_unit_test_setup_teardown(the_old_key_does_not_open_what_a_new_one_sealed, setup,
                                         teardown),

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A node on its way from the proposer through the log into the store. */
+ * Node updates as patches, from the proposer through the log into the store. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -20,7 +20,7 @@ static struct fixture {
     struct proposer *proposer;
     uint64_t index;
     uint64_t node;
-    struct sw_buf entry; /* the last one */
+    struct sw_buf entry; /* the last proposed entry */
     consensus_done_cb *done;
     void *arg;
 } f;
@@ -116,7 +116,7 @@ static Swarm__V1__Node *copy(void)
     return pb_clone(view_node(f.view, f.node)->n);
 }
 
-/* Return: bytes of the entry. */
+/* Return: the size of the log entry. */
 static size_t write_node(Swarm__V1__Node *n)
 {
     struct txn *x = begin();
@@ -149,7 +149,7 @@ static void only_what_changed_is_in_the_log(void **state)
     assert_in_range(write_node(n), 1, 100);
 }
 
-static void fields_of_later_builds_go_along(void **state)
+static void unknown_fields_are_preserved(void **state)
 {
     static const uint8_t later[] = "\xa2\x06\x08"
                                    "abcdefgh"
@@ -198,8 +198,8 @@ static void a_patch_of_another_version_is_refused(void **state)
     assert_true(pb_equal(n, view_node(f.view, f.node)->n));
 }
 
-/* The other managers apply the entry: one that skipped it would differ from them for ever. */
-static void without_memory_a_manager_stops_and_skips_nothing(void **state)
+/* The other managers apply the entry, so a manager that skipped it would diverge permanently. */
+static void out_of_memory_fails_the_apply_instead_of_skipping_it(void **state)
 {
     static struct test_heap heap;
     bool starved = true;
@@ -224,7 +224,7 @@ static void without_memory_a_manager_stops_and_skips_nothing(void **state)
         teardown(state);
         test_heap_check(&heap);
         test_heap_fini(&heap);
-        nth += nth > 60 && nth < 800 ? 100 : 0; /* one image is as the other */
+        nth += nth > 60 && nth < 800 ? 100 : 0; /* the allocations for images are all alike */
     }
 }
 
@@ -244,9 +244,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
 #define T(x) cmocka_unit_test_teardown(x, teardown)
         T(only_what_changed_is_in_the_log),
-        T(fields_of_later_builds_go_along),
+        T(unknown_fields_are_preserved),
         T(a_patch_of_another_version_is_refused),
-        cmocka_unit_test(without_memory_a_manager_stops_and_skips_nothing),
+        cmocka_unit_test(out_of_memory_fails_the_apply_instead_of_skipping_it),
         T(earlier_builds_get_whole_nodes),
     };
 

@@ -196,7 +196,7 @@ static void a_snapshot_restores_objects_links_and_position(void **state)
     view_free(other);
 }
 
-static void names_of_images_are_in_a_snapshot_and_an_earlier_one_gets_their_table(void **state)
+static void image_names_are_restored_and_old_snapshots_get_the_table(void **state)
 {
     struct fixture *f = *state;
     SW_CLEANUP(sw_buf_fini) struct sw_buf snap = SW_BUF_INIT;
@@ -288,7 +288,7 @@ int main(void)
         T(two_live_tasks_never_share_an_address),
         T(a_refused_transaction_leaves_nothing_of_itself),
         T(a_snapshot_restores_objects_links_and_position),
-        T(names_of_images_are_in_a_snapshot_and_an_earlier_one_gets_their_table),
+        T(image_names_are_restored_and_old_snapshots_get_the_table),
         T(bytes_that_are_no_snapshot_are_refused),
         T(a_malformed_entry_is_refused_and_the_log_goes_on),
         T(tasks_outlive_their_service),

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Who holds a feature up, and who is kept out once it is used. */
+ * Feature levels: which nodes block a feature, and which cannot become managers once it is used. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Names that the page answers to, sites that may ask, and the password. */
+ * Access control of the visualizer: host names, cross-site requests and the password. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -43,7 +43,7 @@ static void loopback_names_are_served(void **state)
     assert_true(served("[::1]"));
 }
 
-static void other_names_are_not(void **state)
+static void other_names_are_refused(void **state)
 {
     (void)state;
     assert_false(served(NULL));
@@ -74,7 +74,7 @@ static void addresses_nodes_and_given_names_are_served(void **state)
     assert_true(admit_host("any.example", m.view, (char *[]){ (char[]){ "*" } }, 1));
 }
 
-static void the_password_comes_as_login_or_as_token(void **state)
+static void password_is_accepted_as_basic_or_bearer(void **state)
 {
     (void)state;
     assert_true(admit_login(NULL, ""));
@@ -91,10 +91,10 @@ static void the_password_comes_as_login_or_as_token(void **state)
     assert_false(admit_login("Beareropen", "open"));
 }
 
-static void other_sites_may_only_link(void **state)
+static void only_navigation_is_allowed_cross_site(void **state)
 {
     (void)state;
-    assert_true(admit_site(NULL, NULL)); /* no browser, or an old one */
+    assert_true(admit_site(NULL, NULL)); /* not a browser, or an old one */
     assert_true(admit_site("same-origin", "cors"));
     assert_true(admit_site("none", "navigate"));
     assert_true(admit_site("cross-site", "navigate"));
@@ -108,10 +108,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(loopback_names_are_served),
-        cmocka_unit_test(other_names_are_not),
+        cmocka_unit_test(other_names_are_refused),
         cmocka_unit_test(addresses_nodes_and_given_names_are_served),
-        cmocka_unit_test(the_password_comes_as_login_or_as_token),
-        cmocka_unit_test(other_sites_may_only_link),
+        cmocka_unit_test(password_is_accepted_as_basic_or_bearer),
+        cmocka_unit_test(only_navigation_is_allowed_cross_site),
     };
 
     return cmocka_run_group_tests(tests, setup, teardown);

@@ -193,7 +193,7 @@ static void a_password_guards_every_route(void **state)
     }
 }
 
-static void the_past_needs_a_time(void **state)
+static void past_json_requires_a_valid_time(void **state)
 {
     assert_non_null(strstr(ask(*state, "GET /past.json HTTP/1.1\r\n" END, NULL), "1.1 400"));
     assert_non_null(strstr(ask(*state, "GET /past.json?at=x HTTP/1.1\r\n" END, NULL), "1.1 400"));
@@ -210,7 +210,7 @@ int main(void)
         cmocka_unit_test_setup_teardown(other_names_and_sites_are_refused, setup, teardown),
         cmocka_unit_test_setup_teardown(a_viewer_gets_the_state_at_once, setup, teardown),
         cmocka_unit_test_setup_teardown(a_password_guards_every_route, setup, teardown),
-        cmocka_unit_test_setup_teardown(the_past_needs_a_time, setup, teardown),
+        cmocka_unit_test_setup_teardown(past_json_requires_a_valid_time, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The last hour: exact moments in bounded memory. */
+ * The history of the last hour: exact states in bounded memory. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,21 +11,22 @@
 
 #define START 1700000000123ll
 
-/* @things change every @every_ms for @ms; each look has 300 bytes and says when it began. */
+/* Changes @things objects every @every_ms for @ms. Each version has 300 bytes and holds its start
+ * time. */
 static void churn(struct past *p, int things, int64_t every_ms, int64_t ms)
 {
     past_init(p, START);
     for (int64_t t = START; t < START + ms; t += every_ms) {
-        json_t *look = json_sprintf("%-300lld", (long long)t);
+        json_t *version = json_sprintf("%-300lld", (long long)t);
 
         for (int i = 0; i < things; i++)
-            past_keep(p, "things", look, t, t + every_ms);
+            past_keep(p, "things", version, t, t + every_ms);
         assert_true(p->bytes <= PAST_BYTES_MAX);
-        json_decref(look);
+        json_decref(version);
     }
 }
 
-/* Return: how far before @at_ms the moment is. */
+/* Checks the state at @at_ms. Return: how long before @at_ms the recorded moment is. */
 static int64_t check(const struct past *p, int64_t at_ms, size_t things, int64_t every_ms)
 {
     json_t *state = json_pack("{s:[]}", "things");
@@ -40,7 +41,7 @@ static int64_t check(const struct past *p, int64_t at_ms, size_t things, int64_t
     return at_ms - moment;
 }
 
-static void a_calm_hour_is_known_to_the_second(void **state)
+static void quiet_hour_has_one_second_resolution(void **state)
 {
     struct past p;
 
@@ -52,7 +53,7 @@ static void a_calm_hour_is_known_to_the_second(void **state)
     assert_int_equal(p.bytes, 0);
 }
 
-static void a_busy_hour_gets_coarser_and_stays_whole(void **state)
+static void busy_hour_loses_resolution_but_not_length(void **state)
 {
     struct past p;
 
@@ -64,7 +65,7 @@ static void a_busy_hour_gets_coarser_and_stays_whole(void **state)
     past_fini(&p);
 }
 
-static void what_no_thinning_can_hold_gets_shorter_not_wrong(void **state)
+static void overloaded_history_is_shortened_but_stays_correct(void **state)
 {
     struct past p;
 
@@ -79,9 +80,9 @@ static void what_no_thinning_can_hold_gets_shorter_not_wrong(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_calm_hour_is_known_to_the_second),
-        cmocka_unit_test(a_busy_hour_gets_coarser_and_stays_whole),
-        cmocka_unit_test(what_no_thinning_can_hold_gets_shorter_not_wrong),
+        cmocka_unit_test(quiet_hour_has_one_second_resolution),
+        cmocka_unit_test(busy_hour_loses_resolution_but_not_length),
+        cmocka_unit_test(overloaded_history_is_shortened_but_stays_correct),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What the feed calls a problem, for how long, and what it knows of it afterwards. */
+ * What the feed reports as a problem, for how long, and how it appears in the history. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,7 +11,7 @@
 
 static struct model m;
 static struct feed *feed;
-static json_t *seen; /* the last state asked for */
+static json_t *seen; /* the last state that was fetched */
 static uint64_t nodes[2];
 
 static int64_t now_ms(void)
@@ -101,7 +101,7 @@ static void only_problem(const char *kind)
     assert_string_equal(json_string_value(of_last("problems", "kind")), kind);
 }
 
-static void three_failures_in_five_minutes_are_a_loop_until_five_are_calm(void **state)
+static void crash_loop_starts_at_three_failures_and_ends_after_five_minutes(void **state)
 {
     uint64_t web = start(build_service("web", 2));
 
@@ -112,7 +112,7 @@ static void three_failures_in_five_minutes_are_a_loop_until_five_are_calm(void *
     only_problem("loop");
     crash(web, 9, 10); /* more than the store keeps */
     assert_int_equal(number("problems", "failures"), 12);
-    assert_int_equal(number("tasks", "restarts"), 11); /* before the one that failed last */
+    assert_int_equal(number("tasks", "restarts"), 11); /* failures before the last failed task */
     assert_int_equal(feed_judge(feed), 290000);
     pass(290);
     assert_int_equal(count("problems"), 0);
@@ -130,7 +130,7 @@ static void rarer_failures_are_only_counted(void **state)
     assert_int_equal(number("tasks", "restarts"), 3);
 }
 
-static void a_loop_outlasts_scaling_and_a_snapshot_but_not_a_new_image(void **state)
+static void crash_loop_survives_scaling_and_snapshots_but_not_a_new_image(void **state)
 {
     uint64_t web = start(build_service("web", 1));
     Swarm__V1__Service *s;
@@ -148,7 +148,7 @@ static void a_loop_outlasts_scaling_and_a_snapshot_but_not_a_new_image(void **st
     assert_int_equal(count("problems"), 0);
 }
 
-static void what_is_given_up_is_a_problem_until_it_is_removed(void **state)
+static void unrestarted_failure_is_a_problem_until_the_service_is_removed(void **state)
 {
     Swarm__V1__Service *s = build_service("once", 1);
     uint64_t once;
@@ -163,7 +163,7 @@ static void what_is_given_up_is_a_problem_until_it_is_removed(void **state)
     assert_int_equal(count("problems"), 0);
 }
 
-static void what_finds_no_node_is_one_problem(void **state)
+static void unschedulable_replicas_are_one_problem(void **state)
 {
     Swarm__V1__Service *s = build_service("big", 3);
 
@@ -174,7 +174,7 @@ static void what_finds_no_node_is_one_problem(void **state)
     assert_int_equal(number("problems", "count"), 3);
 }
 
-static void an_election_is_no_problem_but_a_long_one_is(void **state)
+static void only_a_long_election_is_a_problem(void **state)
 {
     (void)state;
     feed_set_raft(feed, 1, 0);
@@ -185,7 +185,7 @@ static void an_election_is_no_problem_but_a_long_one_is(void **state)
     assert_int_equal(json_integer_value(json_object_get(seen, "cut")), now_ms() - 4000);
 }
 
-static void a_lost_node_and_its_tasks_are_seen_later_as_they_were(void **state)
+static void history_shows_a_down_node_and_its_tasks(void **state)
 {
     uint64_t web = start(build_service("web", 6));
     int64_t then_ms;
@@ -212,7 +212,7 @@ static void a_lost_node_and_its_tasks_are_seen_later_as_they_were(void **state)
     assert_string_equal(json_string_value(json_object_get(seen, "leader")), "1");
 }
 
-static void what_has_moved_counts_before_it_runs(void **state)
+static void replica_counts_as_moved_before_it_runs(void **state)
 {
     (void)state;
     (void)start(build_service("web", 6));
@@ -223,7 +223,7 @@ static void what_has_moved_counts_before_it_runs(void **state)
     assert_int_equal(number("problems", "running"), 0);
 }
 
-static void a_failure_beside_a_task_that_runs_on_ends_with_the_rollback(void **state)
+static void start_first_failure_is_cleared_by_the_rollback(void **state)
 {
     uint64_t web = start(build_service("web", 1));
     Swarm__V1__Service *s = model_edit(&m, web);
@@ -246,20 +246,18 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
-            three_failures_in_five_minutes_are_a_loop_until_five_are_calm, setup, teardown),
+            crash_loop_starts_at_three_failures_and_ends_after_five_minutes, setup, teardown),
         cmocka_unit_test_setup_teardown(rarer_failures_are_only_counted, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_loop_outlasts_scaling_and_a_snapshot_but_not_a_new_image,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(what_is_given_up_is_a_problem_until_it_is_removed, setup,
+        cmocka_unit_test_setup_teardown(
+            crash_loop_survives_scaling_and_snapshots_but_not_a_new_image, setup, teardown),
+        cmocka_unit_test_setup_teardown(
+            unrestarted_failure_is_a_problem_until_the_service_is_removed, setup, teardown),
+        cmocka_unit_test_setup_teardown(unschedulable_replicas_are_one_problem, setup, teardown),
+        cmocka_unit_test_setup_teardown(only_a_long_election_is_a_problem, setup, teardown),
+        cmocka_unit_test_setup_teardown(history_shows_a_down_node_and_its_tasks, setup, teardown),
+        cmocka_unit_test_setup_teardown(replica_counts_as_moved_before_it_runs, setup, teardown),
+        cmocka_unit_test_setup_teardown(start_first_failure_is_cleared_by_the_rollback, setup,
                                         teardown),
-        cmocka_unit_test_setup_teardown(what_finds_no_node_is_one_problem, setup, teardown),
-        cmocka_unit_test_setup_teardown(an_election_is_no_problem_but_a_long_one_is, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_lost_node_and_its_tasks_are_seen_later_as_they_were,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(what_has_moved_counts_before_it_runs, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_failure_beside_a_task_that_runs_on_ends_with_the_rollback,
-                                        setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
