@@ -195,7 +195,7 @@ static void on_worker_started(void *arg)
 {
     struct agent *a = arg;
 
-    standalone_table_found(a->standalone_table);
+    standalone_table_ready(a->standalone_table);
     member_go_on(a->member);
     sw_timer_start(&a->tidy, TIDY_MS);
 }

@@ -109,7 +109,7 @@ static void container_privileged(const char *id, void *arg)
 {
     const struct agent_api_node *n = arg;
 
-    ctr_let_route(ctr_table_find(n->ctr_table, id));
+    ctr_allow_routing(ctr_table_find(n->ctr_table, id));
 }
 
 const struct agent_api_ops agent_api_node_ops = {

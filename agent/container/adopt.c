@@ -48,9 +48,9 @@ void adoption_free(struct ctr_table *all)
         sw_free(a);
 }
 
-static bool is_living(const struct ctr *b)
+static bool is_living(const struct ctr *ctr)
 {
-    return b->stage == CTR_RUNNING || b->stage == CTR_PREPARED;
+    return ctr->stage == CTR_RUNNING || ctr->stage == CTR_PREPARED;
 }
 
 /* ---- what nobody knows ----------------------------------------------------------------------- */
@@ -123,24 +123,24 @@ static void finish(void *arg)
     }
     sw_list_each(l, &all->list)
     {
-        struct ctr *b = sw_list_entry(l, struct ctr, link);
+        struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
-        if (!b->finding)
+        if (!ctr->finding)
             continue; /* made meanwhile */
-        b->finding = false;
-        b->pid = b->container != NULL ? (int)container_pid(b->container) : 0;
-        if (b->net_lost && is_living(b))
-            ctr_rejoin_start(b);
-        if (b->net_kept && b->stage == CTR_DEAD) { /* it ended meanwhile */
-            b->detached = true;
-            net_detach(all->o.net, b->id, NULL, NULL);
+        ctr->finding = false;
+        ctr->pid = ctr->container != NULL ? (int)container_pid(ctr->container) : 0;
+        if (ctr->net_lost && is_living(ctr))
+            ctr_rejoin_start(ctr);
+        if (ctr->net_kept && ctr->stage == CTR_DEAD) { /* it ended meanwhile */
+            ctr->detached = true;
+            net_detach(all->o.net, ctr->id, NULL, NULL);
         }
-        if (b->stage == CTR_RUNNING || b->stage == CTR_DEAD)
-            ctr_log_forward_found(b);
-        if (b->stage == CTR_RUNNING)
-            ctr_health_start(b);
-        else if (b->stage == CTR_DEAD || b->stage == CTR_PREPARED) /* it was about to start */
-            ctr_restart_ended(b, true);
+        if (ctr->stage == CTR_RUNNING || ctr->stage == CTR_DEAD)
+            ctr_log_forward_found(ctr);
+        if (ctr->stage == CTR_RUNNING)
+            ctr_health_start(ctr);
+        else if (ctr->stage == CTR_DEAD || ctr->stage == CTR_PREPARED) /* it was about to start */
+            ctr_restart_ended(ctr, true);
     }
     sweep(all);
     adoption_free(all);
@@ -153,11 +153,12 @@ static void on_each(void *arg, const char *container_id, const struct net_result
                     const struct sw_err *err)
 {
     struct adoption *a = arg;
-    struct ctr *b = a->all != NULL && err->code != 0 ? ctr_table_find(a->all, container_id) : NULL;
+    struct ctr *ctr =
+        a->all != NULL && err->code != 0 ? ctr_table_find(a->all, container_id) : NULL;
 
     (void)r;
-    if (b != NULL)
-        b->net_lost = true;
+    if (ctr != NULL)
+        ctr->net_lost = true;
 }
 
 /* What net_attach() was told, with the ports that were chosen then. */
@@ -166,23 +167,23 @@ static int living(struct ctr_table *all, struct ctr_attach *out, struct net_atta
     *n = 0;
     sw_list_each(l, &all->list)
     {
-        struct ctr *b = sw_list_entry(l, struct ctr, link);
+        struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
-        if (!b->finding || !is_living(b))
+        if (!ctr->finding || !is_living(ctr))
             continue;
         /* What was attached has its ports in the row; one that is started again and again has had
          * them there before, and is attached anew. */
-        b->unattached = b->stage == CTR_PREPARED && ctr_spec(b)->ports_at_start &&
-                        (b->record->n_ports == 0 || ctr_spec(b)->restart != NULL);
-        if (b->unattached)
-            publish_end(b->container); /* it may have got them just before that agent ended */
-        if (b->unattached || ctr_is_apart(b))
+        ctr->unattached = ctr->stage == CTR_PREPARED && ctr_spec(ctr)->ports_at_start &&
+                          (ctr->record->n_ports == 0 || ctr_spec(ctr)->restart != NULL);
+        if (ctr->unattached)
+            publish_end(ctr->container); /* it may have got them just before that agent ended */
+        if (ctr->unattached || ctr_has_no_interfaces(ctr))
             continue;
-        if (ctr_attach_living(b, &out[*n]) < 0)
+        if (ctr_attach_current(ctr, &out[*n]) < 0)
             return -ENOMEM;
         list[*n] = out[*n].a;
         (*n)++;
-        b->net_kept = true;
+        ctr->net_kept = true;
     }
     return 0;
 }
@@ -209,30 +210,30 @@ static void readopt_network(struct adoption *a)
 
 /* ---- containers ------------------------------------------------------------------------------ */
 
-static void judge(struct ctr *b)
+static void judge(struct ctr *ctr)
 {
     struct sw_err err;
 
-    if (!b->finding || b->container == NULL || b->stage == CTR_DEAD)
+    if (!ctr->finding || ctr->container == NULL || ctr->stage == CTR_DEAD)
         return;
-    switch (container_state(b->container)) {
+    switch (container_state(ctr->container)) {
     case CONTAINER_CREATED:
-        b->stage = CTR_PREPARED;
+        ctr->stage = CTR_PREPARED;
         return;
     case CONTAINER_RUNNING:
-        b->stage = CTR_RUNNING;
+        ctr->stage = CTR_RUNNING;
         return;
     case CONTAINER_CREATING:
     case CONTAINER_STARTING:
         /* no answer: what may still run must not run beside its replacement */
-        (void)container_stop(b->container, SIGKILL, 0, &err);
+        (void)container_stop(ctr->container, SIGKILL, 0, &err);
         break;
     case CONTAINER_DEAD:
     case CONTAINER_STATES:
         break;
     }
-    b->stage = CTR_DEAD;
-    b->exit.code = CONTAINER_EXIT_LOST;
+    ctr->stage = CTR_DEAD;
+    ctr->exit.code = CONTAINER_EXIT_LOST;
 }
 
 static void look(struct adoption *a, bool give_up)
@@ -241,9 +242,9 @@ static void look(struct adoption *a, bool give_up)
         return;
     sw_list_each(l, &a->all->list)
     {
-        const struct ctr *b = sw_list_entry(l, struct ctr, link);
+        const struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
-        if (!give_up && b->finding && !b->settled)
+        if (!give_up && ctr->finding && !ctr->settled)
             return;
     }
     a->over = true;
@@ -252,10 +253,10 @@ static void look(struct adoption *a, bool give_up)
     readopt_network(a);
 }
 
-void ctr_settled(struct ctr *b)
+void ctr_settled(struct ctr *ctr)
 {
-    b->settled = true;
-    look(b->all->adoption, false);
+    ctr->settled = true;
+    look(ctr->all->adoption, false);
 }
 
 static void on_settle(void *arg)
@@ -266,15 +267,15 @@ static void on_settle(void *arg)
 
     sw_list_each(l, &a->all->list)
     {
-        struct ctr *b = sw_list_entry(l, struct ctr, link);
+        struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
         if (a->late)
             break;
-        if (b->finding && b->container != NULL &&
-            container_state(b->container) == CONTAINER_CREATING)
+        if (ctr->finding && ctr->container != NULL &&
+            container_state(ctr->container) == CONTAINER_CREATING)
             silent++;
         else
-            b->settled = true;
+            ctr->settled = true;
     }
     if (silent > 0 && left_ms > 0 && !a->late) {
         sw_timer_start(&a->settle, (uint64_t)left_ms);
@@ -291,49 +292,49 @@ static void on_settle(void *arg)
 
 static void settled_created(struct container *c, pid_t pid, void *data)
 {
-    struct ctr *b = data;
-    struct adoption *a = b->all->adoption;
+    struct ctr *ctr = data;
+    struct adoption *a = ctr->all->adoption;
 
     ctr_container_events.created(c, pid, data);
-    if (b->finding && !b->settled && a != NULL && !a->over)
+    if (ctr->finding && !ctr->settled && a != NULL && !a->over)
         sw_timer_start(&a->settle, QUIET_MS);
 }
 
 static void settled_started(struct container *c, pid_t pid, int64_t started_ns, void *data)
 {
-    struct ctr *b = data;
+    struct ctr *ctr = data;
 
-    if (b->stage == CTR_DEAD)
+    if (ctr->stage == CTR_DEAD)
         return; /* too late: it is being killed */
     ctr_container_events.started(c, pid, started_ns, data);
-    if (!b->finding || b->settled)
+    if (!ctr->finding || ctr->settled)
         return;
-    b->stage = CTR_RUNNING;
-    ctr_settled(b);
+    ctr->stage = CTR_RUNNING;
+    ctr_settled(ctr);
 }
 
-static void adopt_one(struct ctr *b)
+static void adopt_one(struct ctr *ctr)
 {
-    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(b);
+    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(ctr);
     struct container_events e = ctr_container_events;
     struct sw_err err;
 
     if (bundle == NULL) {
-        b->settled = true;
+        ctr->settled = true;
         return;
     }
-    b->created_ns = ctr_created_at(bundle);
-    e.data = b;
+    ctr->created_ns = ctr_created_at(bundle);
+    e.data = ctr;
     e.created = settled_created;
     e.started = settled_started;
-    if (container_adopt(&b->container, b->all->o.host, b->id, bundle, &e, &err) == 0)
+    if (container_adopt(&ctr->container, ctr->all->o.host, ctr->id, bundle, &e, &err) == 0)
         return;
     if (err.code != SW_E_NOT_FOUND)
-        log_warn("container=%.12s not found again: %s", b->id, err.msg);
-    b->container = NULL;
-    b->stage = CTR_DEAD;
-    b->exit.code = CONTAINER_EXIT_LOST;
-    b->settled = true;
+        log_warn("container=%.12s not found again: %s", ctr->id, err.msg);
+    ctr->container = NULL;
+    ctr->stage = CTR_DEAD;
+    ctr->exit.code = CONTAINER_EXIT_LOST;
+    ctr->settled = true;
 }
 
 /* Its owner does not know it: an older version ran meanwhile, and removed or replaced it. */
@@ -341,13 +342,13 @@ static void drop_unclaimed(struct ctr_table *all)
 {
     sw_list_each_safe(l, &all->list)
     {
-        struct ctr *b = sw_list_entry(l, struct ctr, link);
+        struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
-        if (b->claimed || ctr_spec(b)->owner[0] == '\0')
+        if (ctr->claimed || ctr_spec(ctr)->owner[0] == '\0')
             continue;
         if (!all->incomplete)
-            (void)records_erase(&all->records, b->id);
-        ctr_free(b);
+            (void)records_erase(&all->records, ctr->id);
+        ctr_free(ctr);
     }
 }
 
@@ -371,11 +372,11 @@ void ctr_table_start(struct ctr_table *all, bool complete, void (*done)(void *ar
     drop_unclaimed(all);
     sw_list_each(l, &all->list)
     {
-        struct ctr *b = sw_list_entry(l, struct ctr, link);
+        struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
-        ctr_find_volumes(b);
-        adopt_one(b);
-        asked |= !b->settled;
+        ctr_find_volumes(ctr);
+        adopt_one(ctr);
+        asked |= !ctr->settled;
         a->n++;
     }
     if (a->n > 0)

@@ -96,7 +96,7 @@ static void add_ports(const Swarm__V1__ContainerConfig *s, uint32_t host_addr,
     out->a.n_ports = s->n_ports;
 }
 
-static int attach_of(const struct ctr *b, const Swarm__V1__ContainerConfig *s,
+static int attach_of(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
                      struct ctr_attach *out)
 {
     const Swarm__V1__ContainerSpec *c = s->container;
@@ -108,14 +108,14 @@ static int attach_of(const struct ctr *b, const Swarm__V1__ContainerConfig *s,
         ctr_attach_fini(out);
         return -ENOMEM;
     }
-    out->a.container_id = b->id;
+    out->a.container_id = ctr->id;
     out->a.container_name = s->name;
     out->a.netns_fd = -1;
-    out->a.pid = b->pid;
+    out->a.pid = ctr->pid;
     out->a.task = s->key;
     out->a.router = ctr_is_router(s);
     add_networks(s, out);
-    add_ports(s, out->a.bridge ? b->all->o.defaults.host_addr : 0, out);
+    add_ports(s, out->a.bridge ? ctr->all->o.defaults.host_addr : 0, out);
     /* The name the container sees: what it looks up to find its own address. */
     if (c->hostname[0] != '\0')
         out->a.hostname = c->hostname;
@@ -129,31 +129,31 @@ static int attach_of(const struct ctr *b, const Swarm__V1__ContainerConfig *s,
                               (const char *const *)c->dns->search,      c->dns->n_search,
                               (const char *const *)c->dns->options,     c->dns->n_options };
     }
-    ctr_defaults_dns(&b->all->o.defaults, &out->a.dns);
+    ctr_defaults_dns(&ctr->all->o.defaults, &out->a.dns);
     out->a.hosts = (const char *const *)c->hosts;
     out->a.n_hosts = c->n_hosts;
-    if (s->owner[0] != '\0' || ctr_links_add(b, s, out) == 0)
+    if (s->owner[0] != '\0' || ctr_links_add(ctr, s, out) == 0)
         return 0;
     ctr_attach_fini(out);
     return -ENOMEM;
 }
 
-int ctr_attach_spec(const struct ctr *b, struct ctr_attach *out)
+int ctr_attach_spec(const struct ctr *ctr, struct ctr_attach *out)
 {
-    return attach_of(b, ctr_spec(b), out);
+    return attach_of(ctr, ctr_spec(ctr), out);
 }
 
-int ctr_attach_living(struct ctr *b, struct ctr_attach *out)
+int ctr_attach_current(struct ctr *ctr, struct ctr_attach *out)
 {
-    return ctr_attach_as(b, ctr_spec(b), out);
+    return ctr_attach_as(ctr, ctr_spec(ctr), out);
 }
 
-int ctr_attach_as(struct ctr *b, const Swarm__V1__ContainerConfig *s, struct ctr_attach *out)
+int ctr_attach_as(struct ctr *ctr, const Swarm__V1__ContainerConfig *s, struct ctr_attach *out)
 {
-    const Swarm__V1__ContainerRecord *r = b->record;
+    const Swarm__V1__ContainerRecord *r = ctr->record;
 
-    b->pid = (int)container_pid(b->container);
-    if (attach_of(b, s, out) < 0)
+    ctr->pid = (int)container_pid(ctr->container);
+    if (attach_of(ctr, s, out) < 0)
         return -ENOMEM;
     for (size_t i = 0; i < r->n_ports && i < out->a.n_ports; i++) {
         out->ports[i].moves = out->ports[i].published == 0;
@@ -189,7 +189,7 @@ static int add_port(Swarm__V1__ContainerRecord *r, const struct net_port *from)
     p->published = from->published;
     p->host_addr = from->host_addr;
     p->mode = SWARM__V1__PORT_CONFIG__MODE__HOST;
-    p->ip6 = publish_is_both(from);
+    p->ip6 = publish_is_dual_stack(from);
     if (from->family != NET_IP6)
         return 0;
     ip.len = 16;
@@ -197,9 +197,9 @@ static int add_port(Swarm__V1__ContainerRecord *r, const struct net_port *from)
     return pb_set_string(&p->host_ip, sw_ip_text(ip).s);
 }
 
-void ctr_keep_ports(struct ctr *b, const struct net_result *n)
+void ctr_save_ports(struct ctr *ctr, const struct net_result *n)
 {
-    Swarm__V1__ContainerRecord *r = b->record;
+    Swarm__V1__ContainerRecord *r = ctr->record;
     bool changed = r->n_ports + n->n_ports > 0;
 
     while (r->n_ports > 0)
@@ -209,77 +209,79 @@ void ctr_keep_ports(struct ctr *b, const struct net_result *n)
             break;
     }
     if (changed)
-        (void)ctr_save(b);
-    if (b->ops->ports != NULL)
-        b->ops->ports(b->arg, r->ports, r->n_ports);
+        (void)ctr_save(ctr);
+    if (ctr->ops->ports != NULL)
+        ctr->ops->ports(ctr->arg, r->ports, r->n_ports);
 }
 
-static int set_files(const struct ctr *b, const char *hosts, const char *resolv_conf,
+static int set_files(const struct ctr *ctr, const char *hosts, const char *resolv_conf,
                      struct sw_err *err)
 {
-    int r = container_set_hosts(b->container, hosts, err);
+    int r = container_set_hosts(ctr->container, hosts, err);
 
-    return r == 0 ? container_set_resolv_conf(b->container, resolv_conf, err) : r;
+    return r == 0 ? container_set_resolv_conf(ctr->container, resolv_conf, err) : r;
 }
 
-static void attached(struct ctr *b, const struct sw_err *err)
+static void attached(struct ctr *ctr, const struct sw_err *err)
 {
-    if (err->code != 0 || b->stopping) {
-        ctr_give_up(b, err);
+    if (err->code != 0 || ctr->stopping) {
+        ctr_fail(ctr, err);
         return;
     }
-    b->stage = CTR_PREPARED;
-    ctr_joined(b, true);
-    if (b->starting)
-        ctr_launch(b);
+    ctr->stage = CTR_PREPARED;
+    ctr_emit_network_events(ctr, true);
+    if (ctr->starting)
+        ctr_launch(ctr);
     else
-        ctr_answer(b, CTR_PREPARE, NULL);
+        ctr_answer(ctr, CTR_PREPARE, NULL);
 }
 
 static void on_attached(void *arg, const struct net_result *r, const struct sw_err *err)
 {
-    struct ctr *b = arg;
+    struct ctr *ctr = arg;
     struct sw_err local = *err;
     struct sw_err why;
 
-    b->attach_open = false;
-    if (b->freed) {
-        ctr_free(b);
+    ctr->attach_open = false;
+    if (ctr->freed) {
+        ctr_free(ctr);
         return;
     }
-    if (b->stage != CTR_ATTACHING)
+    if (ctr->stage != CTR_ATTACHING)
         return; /* the container ended meanwhile: that was answered */
     /* The ports last: its shim keeps them, and they could not be given to it again. */
-    if (err->code == 0 && set_files(b, r->hosts, r->resolv_conf, &local) == 0 &&
-        publish_ip6(b->container, r, &local) == 0)
-        ctr_keep_ports(b, r);
+    if (err->code == 0 && set_files(ctr, r->hosts, r->resolv_conf, &local) == 0 &&
+        publish_ip6(ctr->container, r, &local) == 0)
+        ctr_save_ports(ctr, r);
     else if (err->code == 0)
-        net_detach(b->all->o.net, b->id, NULL, NULL);
-    if (ctr_spec(b)->owner[0] == '\0' &&
+        net_detach(ctr->all->o.net, ctr->id, NULL, NULL);
+    if (ctr_spec(ctr)->owner[0] == '\0' &&
         (local.code == SW_E_CONFLICT || local.code == SW_E_UNSUPPORTED)) {
         why = local;
         (void)sw_err_set(&local, SW_E_INTERNAL,
                          "driver failed programming external connectivity on endpoint %.50s (%s): "
                          "%.300s",
-                         ctr_spec(b)->name, b->id, why.msg);
+                         ctr_spec(ctr)->name, ctr->id, why.msg);
     }
-    attached(b, &local);
+    attached(ctr, &local);
 }
 
-bool ctr_shares_network(const struct ctr *b)
+bool ctr_shares_network(const struct ctr *ctr)
 {
-    const Swarm__V1__StandaloneOptions *o = ctr_spec(b)->options;
+    const Swarm__V1__StandaloneOptions *o = ctr_spec(ctr)->options;
 
     return o != NULL && o->network_of[0] != '\0';
 }
 
 /* In the node's network, another container's or none: nothing is made, and published ports are the
  * program's own. */
-static void attach_apart(struct ctr *b, const struct net_attach *a)
+static void attach_apart(struct ctr *ctr, const struct net_attach *a)
 {
-    bool host = spec_network(ctr_spec(b)) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST;
-    SW_CLEANUP(sw_free_ptr) char *hosts = ctr_shares_network(b) ? ctr_other_file(b, "hosts") : NULL;
-    SW_CLEANUP(sw_free_ptr) char *resolv = hosts != NULL ? ctr_other_file(b, "resolv.conf") : NULL;
+    bool host = spec_network(ctr_spec(ctr)) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST;
+    SW_CLEANUP(sw_free_ptr)
+    char *hosts = ctr_shares_network(ctr) ? ctr_read_shared_file(ctr, "hosts") : NULL;
+    SW_CLEANUP(sw_free_ptr)
+    char *resolv = hosts != NULL ? ctr_read_shared_file(ctr, "resolv.conf") : NULL;
     struct sw_err err = { 0 };
 
     if (hosts == NULL)
@@ -290,39 +292,39 @@ static void attach_apart(struct ctr *b, const struct net_attach *a)
     if (hosts == NULL || resolv == NULL)
         (void)sw_err_set(&err, -ENOMEM, "resolver configuration");
     else
-        (void)set_files(b, hosts, resolv, &err);
-    attached(b, &err);
+        (void)set_files(ctr, hosts, resolv, &err);
+    attached(ctr, &err);
 }
 
-bool ctr_is_apart(const struct ctr *b)
+bool ctr_has_no_interfaces(const struct ctr *ctr)
 {
-    return spec_network(ctr_spec(b)) != SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY ||
-           ctr_shares_network(b);
+    return spec_network(ctr_spec(ctr)) != SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY ||
+           ctr_shares_network(ctr);
 }
 
-void ctr_attach(struct ctr *b)
+void ctr_attach(struct ctr *ctr)
 {
     struct ctr_attach a;
     struct sw_err err;
 
-    if (ctr_spec(b)->owner[0] == '\0' && ctr_links_check(b, &err) < 0) {
-        ctr_give_up(b, &err);
+    if (ctr_spec(ctr)->owner[0] == '\0' && ctr_links_check(ctr, &err) < 0) {
+        ctr_fail(ctr, &err);
         return;
     }
     (void)sw_err_set(&err, -ENOMEM, "attach networks");
-    if ((b->again ? ctr_attach_living(b, &a) : ctr_attach_spec(b, &a)) < 0) {
-        ctr_give_up(b, &err);
+    if ((ctr->again ? ctr_attach_current(ctr, &a) : ctr_attach_spec(ctr, &a)) < 0) {
+        ctr_fail(ctr, &err);
         return;
     }
-    b->stage = CTR_ATTACHING;
-    b->detached = false;
-    if (a.a.router && ctr_shares_network(b))
-        ctr_let_route(b);
-    if (ctr_is_apart(b))
-        attach_apart(b, &a.a);
-    else if (net_attach(b->all->o.net, &a.a, on_attached, b, &err) < 0)
-        ctr_give_up(b, &err);
+    ctr->stage = CTR_ATTACHING;
+    ctr->detached = false;
+    if (a.a.router && ctr_shares_network(ctr))
+        ctr_allow_routing(ctr);
+    if (ctr_has_no_interfaces(ctr))
+        attach_apart(ctr, &a.a);
+    else if (net_attach(ctr->all->o.net, &a.a, on_attached, ctr, &err) < 0)
+        ctr_fail(ctr, &err);
     else
-        b->attach_open = true;
+        ctr->attach_open = true;
     ctr_attach_fini(&a);
 }

@@ -2,9 +2,9 @@
  * client.c - who wants to be connected to a process before there is one: docker run, start -a. */
 #include "agent/container/ctr_priv.h"
 
-void ctr_client_wait(struct ctr *b, struct ctr_client *w)
+void ctr_client_wait(struct ctr *ctr, struct ctr_client *w)
 {
-    sw_list_push_back(&b->clients, &w->link);
+    sw_list_push_back(&ctr->clients, &w->link);
 }
 
 void ctr_client_end(struct ctr_client *w)
@@ -12,11 +12,11 @@ void ctr_client_end(struct ctr_client *w)
     sw_list_del(&w->link);
 }
 
-void ctr_clients_join(struct ctr *b, struct container *c)
+void ctr_clients_notify(struct ctr *ctr, struct container *c)
 {
     struct sw_list *l;
 
-    while ((l = sw_list_pop_front(&b->clients)) != NULL) {
+    while ((l = sw_list_pop_front(&ctr->clients)) != NULL) {
         struct ctr_client *w = sw_list_entry(l, struct ctr_client, link);
 
         w->joined(w, c);

@@ -21,87 +21,87 @@ static const struct ctr_ops nobody = { 0 };
 
 static void on_answer(void *arg)
 {
-    struct ctr *b = arg;
-    enum ctr_op order = b->order;
-    const struct ctr_ops *ops = b->ops;
-    void *owner = b->arg;
-    struct sw_err err = b->err;
-    bool failed = b->result < 0;
-    bool untold = b->untold;
+    struct ctr *ctr = arg;
+    enum ctr_op op = ctr->op;
+    const struct ctr_ops *ops = ctr->ops;
+    void *owner = ctr->arg;
+    struct sw_err err = ctr->err;
+    bool failed = ctr->result < 0;
+    bool untold = ctr->untold;
 
-    b->pending = false;
-    if (b->stopping && (order == CTR_PREPARE || order == CTR_START))
-        ctr_stop_now(b);
+    ctr->pending = false;
+    if (ctr->stopping && (op == CTR_PREPARE || op == CTR_START))
+        ctr_stop_now(ctr);
     if (untold) {
-        ctr_restart_answered(b, order, failed ? &err : NULL);
+        ctr_restart_answered(ctr, op, failed ? &err : NULL);
         return;
     }
-    if (order == CTR_REMOVE) {
-        ctr_wake(b, true, b->exit.code);
-        if (b->id[0] != '\0')
-            (void)records_erase(&b->all->records, b->id);
-        ctr_free(b);
+    if (op == CTR_REMOVE) {
+        ctr_wake(ctr, true, ctr->exit.code);
+        if (ctr->id[0] != '\0')
+            (void)records_erase(&ctr->all->records, ctr->id);
+        ctr_free(ctr);
     }
     if (ops->done != NULL)
-        ops->done(owner, order, failed ? &err : NULL);
+        ops->done(owner, op, failed ? &err : NULL);
 }
 
-void ctr_answer(struct ctr *b, enum ctr_op order, const struct sw_err *err)
+void ctr_answer(struct ctr *ctr, enum ctr_op op, const struct sw_err *err)
 {
-    b->pending = true;
-    b->order = order;
-    b->untold = (order == CTR_PREPARE || order == CTR_START) && ctr_restart_is_under_way(b);
-    b->result = err != NULL ? err->code : 0;
+    ctr->pending = true;
+    ctr->op = op;
+    ctr->untold = (op == CTR_PREPARE || op == CTR_START) && ctr_restart_in_progress(ctr);
+    ctr->result = err != NULL ? err->code : 0;
     if (err != NULL)
-        b->err = *err;
-    sw_timer_start(&b->answer, 0);
+        ctr->err = *err;
+    sw_timer_start(&ctr->answer, 0);
 }
 
 static void on_drained(void *arg)
 {
-    struct ctr *b = arg;
+    struct ctr *ctr = arg;
     struct sw_err err;
 
-    if (b->container == NULL)
+    if (ctr->container == NULL)
         return;
-    if (container_stop(b->container, 0, b->grace_ms, &err) == 0)
-        ctr_signaled(b);
+    if (container_stop(ctr->container, 0, ctr->grace_ms, &err) == 0)
+        ctr_emit_stop_signal(ctr);
     else if (err.code != SW_E_NOT_MODIFIED)
-        log_warn("can't stop container=%.12s: %s", b->id, err.msg);
+        log_warn("can't stop container=%.12s: %s", ctr->id, err.msg);
 }
 
 /* ---- life ------------------------------------------------------------------------------------ */
 
 static struct ctr *make(struct ctr_table *all, Swarm__V1__ContainerRecord *record)
 {
-    struct ctr *b = record != NULL ? sw_calloc(1, sizeof(*b)) : NULL;
+    struct ctr *ctr = record != NULL ? sw_calloc(1, sizeof(*ctr)) : NULL;
     struct sw_err err;
 
-    if (b == NULL) {
+    if (ctr == NULL) {
         pb_free(record);
         return NULL;
     }
-    b->all = all;
-    b->record = record;
-    b->ops = &nobody;
-    sw_list_init(&b->link);
-    sw_list_init(&b->clients);
-    sw_list_init(&b->waiting);
-    sw_list_init(&b->joins);
-    if (sw_timer_init(&b->answer, all->o.loop, on_answer, b, &err) < 0 ||
-        sw_timer_init(&b->drain, all->o.loop, on_drained, b, &err) < 0) {
-        ctr_free(b);
+    ctr->all = all;
+    ctr->record = record;
+    ctr->ops = &nobody;
+    sw_list_init(&ctr->link);
+    sw_list_init(&ctr->clients);
+    sw_list_init(&ctr->waiting);
+    sw_list_init(&ctr->joins);
+    if (sw_timer_init(&ctr->answer, all->o.loop, on_answer, ctr, &err) < 0 ||
+        sw_timer_init(&ctr->drain, all->o.loop, on_drained, ctr, &err) < 0) {
+        ctr_free(ctr);
         return NULL;
     }
-    sw_list_push_back(&all->list, &b->link);
-    return b;
+    sw_list_push_back(&all->list, &ctr->link);
+    return ctr;
 }
 
 struct ctr *ctr_new(struct ctr_table *all, Swarm__V1__ContainerConfig *spec,
                     const struct ctr_ops *ops, void *arg)
 {
     Swarm__V1__ContainerRecord *record = pb_new(&swarm__v1__container_record__descriptor);
-    struct ctr *b;
+    struct ctr *ctr;
 
     if (record != NULL)
         record->spec = spec;
@@ -111,109 +111,109 @@ struct ctr *ctr_new(struct ctr_table *all, Swarm__V1__ContainerConfig *spec,
         pb_free(record);
         return NULL;
     }
-    b = make(all, record);
-    if (b != NULL)
-        ctr_claim(b, ops, arg);
-    return b;
+    ctr = make(all, record);
+    if (ctr != NULL)
+        ctr_claim(ctr, ops, arg);
+    return ctr;
 }
 
-int ctr_identify(struct ctr *b, const char *id)
+int ctr_set_id(struct ctr *ctr, const char *id)
 {
-    (void)snprintf(b->id, sizeof(b->id), "%s", id);
-    if (sw_strmap_put(&b->all->by_id, b->id, b) == 0)
+    (void)snprintf(ctr->id, sizeof(ctr->id), "%s", id);
+    if (sw_strmap_put(&ctr->all->by_id, ctr->id, ctr) == 0)
         return 0;
-    b->id[0] = '\0';
+    ctr->id[0] = '\0';
     return -ENOMEM;
 }
 
-struct ctr *ctr_known(struct ctr_table *all, const char *id, Swarm__V1__ContainerRecord *r)
+struct ctr *ctr_from_record(struct ctr_table *all, const char *id, Swarm__V1__ContainerRecord *r)
 {
-    struct ctr *b = make(all, r);
+    struct ctr *ctr = make(all, r);
 
-    if (b == NULL)
+    if (ctr == NULL)
         return NULL;
-    if (ctr_identify(b, id) < 0) {
-        ctr_free(b);
+    if (ctr_set_id(ctr, id) < 0) {
+        ctr_free(ctr);
         return NULL;
     }
-    b->finding = true;
-    return b;
+    ctr->finding = true;
+    return ctr;
 }
 
 struct ctr *ctr_import(struct ctr_table *all, const char *id, Swarm__V1__ContainerRecord *r)
 {
-    struct ctr *b = ctr_known(all, id, r);
+    struct ctr *ctr = ctr_from_record(all, id, r);
 
-    if (b != NULL)
-        (void)ctr_save(b); /* else it is imported again next time */
-    return b;
+    if (ctr != NULL)
+        (void)ctr_save(ctr); /* else it is imported again next time */
+    return ctr;
 }
 
-void ctr_claim(struct ctr *b, const struct ctr_ops *ops, void *arg)
+void ctr_claim(struct ctr *ctr, const struct ctr_ops *ops, void *arg)
 {
-    ctr_drop_files(b); /* they are the former owner's */
-    b->ops = ops != NULL ? ops : &nobody;
-    b->arg = arg;
-    b->claimed = ops != NULL;
+    ctr_drop_files(ctr); /* they are the former owner's */
+    ctr->ops = ops != NULL ? ops : &nobody;
+    ctr->arg = arg;
+    ctr->claimed = ops != NULL;
 }
 
-void ctr_free(struct ctr *b)
+void ctr_free(struct ctr *ctr)
 {
-    if (!b->freed) {
-        b->freed = true;
-        ctr_clients_join(b, NULL);
-        ctr_wake(b, true, -1);
-        ctr_joins_end(b);
-        ctr_health_free(b);
-        ctr_drop_files(b);
-        ctr_drop_fetch(b);
-        ctr_rejoin_stop(b);
-        ctr_restart_free(b);
-        ctr_log_forward_free(b);
-        sw_timer_fini(&b->answer);
-        sw_timer_fini(&b->drain);
-        if (b->container != NULL)
-            container_free(b->container);
-        b->container = NULL;
-        sw_list_del(&b->link);
-        if (sw_strmap_get(&b->all->by_id, b->id) == b)
-            (void)sw_strmap_del(&b->all->by_id, b->id);
-        volume_servers_free(b->servers);
-        b->servers = NULL;
-        pb_free(b->record);
-        b->record = NULL;
+    if (!ctr->freed) {
+        ctr->freed = true;
+        ctr_clients_notify(ctr, NULL);
+        ctr_wake(ctr, true, -1);
+        ctr_connects_cancel(ctr);
+        ctr_health_free(ctr);
+        ctr_drop_files(ctr);
+        ctr_drop_fetch(ctr);
+        ctr_rejoin_stop(ctr);
+        ctr_restart_free(ctr);
+        ctr_log_forward_free(ctr);
+        sw_timer_fini(&ctr->answer);
+        sw_timer_fini(&ctr->drain);
+        if (ctr->container != NULL)
+            container_free(ctr->container);
+        ctr->container = NULL;
+        sw_list_del(&ctr->link);
+        if (sw_strmap_get(&ctr->all->by_id, ctr->id) == ctr)
+            (void)sw_strmap_del(&ctr->all->by_id, ctr->id);
+        volume_servers_free(ctr->servers);
+        ctr->servers = NULL;
+        pb_free(ctr->record);
+        ctr->record = NULL;
     }
-    if (b->attach_open || b->remove_open || b->joining)
+    if (ctr->attach_open || ctr->remove_open || ctr->joining)
         return; /* the callback frees the rest */
-    sw_free(b);
+    sw_free(ctr);
 }
 
-int ctr_save(struct ctr *b)
+int ctr_save(struct ctr *ctr)
 {
-    return records_put(&b->all->records, b->id, b->record);
+    return records_put(&ctr->all->records, ctr->id, ctr->record);
 }
 
-int ctr_change(struct ctr *b, Swarm__V1__ContainerConfig *spec)
+int ctr_update_config(struct ctr *ctr, Swarm__V1__ContainerConfig *spec)
 {
-    Swarm__V1__ContainerConfig *was = b->record->spec;
+    Swarm__V1__ContainerConfig *was = ctr->record->spec;
 
-    b->record->spec = spec;
-    if (b->id[0] != '\0' && ctr_save(b) < 0) {
-        b->record->spec = was;
+    ctr->record->spec = spec;
+    if (ctr->id[0] != '\0' && ctr_save(ctr) < 0) {
+        ctr->record->spec = was;
         pb_free(spec);
         return -1;
     }
     if (strcmp(was->name, spec->name) != 0)
-        net_rename(b->all->o.net, b->id, spec->name);
+        net_rename(ctr->all->o.net, ctr->id, spec->name);
     pb_free(was);
     return 0;
 }
 
 /* ---- what there is to know ------------------------------------------------------------------- */
 
-char *ctr_bundle(const struct ctr *b)
+char *ctr_bundle(const struct ctr *ctr)
 {
-    return sw_asprintf("%s/containers/%s", b->all->data_dir, b->id);
+    return sw_asprintf("%s/containers/%s", ctr->all->data_dir, ctr->id);
 }
 
 int64_t ctr_created_at(const char *bundle)
@@ -226,24 +226,24 @@ int64_t ctr_created_at(const char *bundle)
     return (int64_t)st.st_mtim.tv_sec * SW_NS_PER_S + st.st_mtim.tv_nsec;
 }
 
-void ctr_get_info(const struct ctr *b, struct ctr_info *out)
+void ctr_get_info(const struct ctr *ctr, struct ctr_info *out)
 {
     *out = (struct ctr_info){
-        .spec = ctr_spec(b),
-        .id = b->id,
-        .image_id = b->record->image,
-        .stage = b->stage,
-        .container = b->container,
-        .pid = b->pid,
-        .created_ns = b->created_ns,
-        .started_ns = b->started_ns,
-        .finished_ns = b->finished_ns,
-        .exit = &b->exit,
-        .ports = b->record->ports,
-        .n_ports = b->record->n_ports,
+        .spec = ctr_spec(ctr),
+        .id = ctr->id,
+        .image_id = ctr->record->image,
+        .stage = ctr->stage,
+        .container = ctr->container,
+        .pid = ctr->pid,
+        .created_ns = ctr->created_ns,
+        .started_ns = ctr->started_ns,
+        .finished_ns = ctr->finished_ns,
+        .exit = &ctr->exit,
+        .ports = ctr->record->ports,
+        .n_ports = ctr->record->n_ports,
     };
-    ctr_health_get_info(b, out);
-    ctr_restart_get_info(b, out);
+    ctr_health_get_info(ctr, out);
+    ctr_restart_get_info(ctr, out);
 }
 
 const char *ctr_exit_reason(const struct container_exit *exit)
@@ -253,41 +253,41 @@ const char *ctr_exit_reason(const struct container_exit *exit)
     return exit->oom_killed ? "out of memory" : NULL;
 }
 
-int ctr_log_open(const struct ctr *b, struct container_log **out,
+int ctr_log_open(const struct ctr *ctr, struct container_log **out,
                  const struct container_log_options *o, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(b);
+    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(ctr);
 
     if (bundle == NULL)
         return sw_err_set(err, -ENOMEM, "open a log");
-    return container_log_open(out, b->all->o.host, bundle, o, err);
+    return container_log_open(out, ctr->all->o.host, bundle, o, err);
 }
 
-int ctr_log_readable(const struct ctr *b, struct sw_err *err)
+int ctr_log_readable(const struct ctr *ctr, struct sw_err *err)
 {
-    return log_driver_readable(ctr_spec(b)->log_driver, err);
+    return log_driver_readable(ctr_spec(ctr)->log_driver, err);
 }
 
 /* Its environment is that which it was started with. */
-char *ctr_log_attributes(const struct ctr *b)
+char *ctr_log_attributes(const struct ctr *ctr)
 {
-    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(b);
-    const Swarm__V1__LogDriver *log = ctr_spec(b)->log_driver;
-    struct log_source source = { .ctr = ctr_spec(b), .container_id = b->id };
+    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(ctr);
+    const Swarm__V1__LogDriver *log = ctr_spec(ctr)->log_driver;
+    struct log_source source = { .ctr = ctr_spec(ctr), .container_id = ctr->id };
     struct image_config *image = NULL;
     struct spec *spec = NULL;
     struct sw_err ignored;
     char *text;
 
     if (log != NULL && log->n_options > 0 && bundle != NULL &&
-        image_resolve(b->all->o.images, b->record->image, &image, &ignored) == 0) {
-        struct spec_input in = { .ctr = ctr_spec(b),
+        image_resolve(ctr->all->o.images, ctr->record->image, &image, &ignored) == 0) {
+        struct spec_input in = { .ctr = ctr_spec(ctr),
                                  .image = image,
-                                 .node_hostname = b->all->hostname,
-                                 .container_id = b->id,
+                                 .node_hostname = ctr->all->hostname,
+                                 .container_id = ctr->id,
                                  .bundle = bundle,
-                                 .volumes_dir = b->all->data_dir,
-                                 .images = b->all->o.images };
+                                 .volumes_dir = ctr->all->data_dir,
+                                 .images = ctr->all->o.images };
 
         source.image = image;
         if (spec_build(&spec, &in, &ignored) == 0)

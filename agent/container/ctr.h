@@ -35,9 +35,9 @@ struct ctr_table; /* all of a node; opaque */
 struct ctr;       /* one; opaque */
 
 enum ctr_stage {
-    CTR_NOTHING,
-    CTR_SERVERS,   /* those of its volumes are being looked up */
-    CTR_IMAGE,     /* the image is being fetched, or the owner's files */
+    CTR_IDLE,
+    CTR_RESOLVING, /* those of its volumes are being looked up */
+    CTR_FETCHING,  /* the image is being fetched, or the owner's files */
     CTR_CREATING,  /* container_create() is under way */
     CTR_ATTACHING, /* net_attach() is under way */
     CTR_BROKEN,    /* there is a container, but preparing it failed */
@@ -97,11 +97,11 @@ int ctr_table_check_log(const struct ctr_table *all, Swarm__V1__ContainerConfig 
 /** ctr_table_find() - by its whole id; NULL: there is none. */
 struct ctr *ctr_table_find(const struct ctr_table *all, const char *id);
 
-/** ctr_table_named() - whoever wants it, also one that is only being made. NULL: there is none. */
-struct ctr *ctr_table_named(const struct ctr_table *all, const char *name);
+/** ctr_table_find_by_name() - whoever wants it, also one that is only being made. NULL: there is none. */
+struct ctr *ctr_table_find_by_name(const struct ctr_table *all, const char *name);
 /** ctr_table_each() - those of an owner, as of ContainerConfig.owner. @visit gives no orders. */
 void ctr_table_each(const struct ctr_table *all, const char *owner,
-                    void (*visit)(void *arg, struct ctr *b), void *arg);
+                    void (*visit)(void *arg, struct ctr *ctr), void *arg);
 
 /** ctr_table_image_user() - a container that uses the image @id, NULL: none has it. Knows those of
  * before a restart at once. @running: filled, whether one of them runs. Borrowed until the next
@@ -123,7 +123,7 @@ enum ctr_op { CTR_PREPARE, CTR_START, CTR_STOP, CTR_REMOVE };
  * be NULL. */
 struct ctr_ops {
     /** done() - answers an order. @err: NULL: it is done. After CTR_REMOVE there is no container. */
-    void (*done)(void *arg, enum ctr_op order, const struct sw_err *err);
+    void (*done)(void *arg, enum ctr_op op, const struct sw_err *err);
     /** ended() - its process has, by itself or by ctr_stop(). Borrowed. */
     void (*ended)(void *arg, const struct container_exit *exit);
     /** health() - the first success of its health check, or that it is unhealthy. */
@@ -154,55 +154,56 @@ struct ctr_ops {
 struct ctr *ctr_new(struct ctr_table *all, Swarm__V1__ContainerConfig *spec,
                     const struct ctr_ops *ops, void *arg);
 /** ctr_claim() - @ops, borrowed, hears of it from now on; NULL: nobody does. */
-void ctr_claim(struct ctr *b, const struct ctr_ops *ops, void *arg);
+void ctr_claim(struct ctr *ctr, const struct ctr_ops *ops, void *arg);
 /** ctr_import() - before ctr_table_start(): a container whose row an earlier version kept elsewhere.
  * @r: owned, also on failure. Return: NULL when memory is gone. */
 struct ctr *ctr_import(struct ctr_table *all, const char *id, Swarm__V1__ContainerRecord *r);
 
 /** ctr_prepare() - image, files, container, network; idempotent. */
-void ctr_prepare(struct ctr *b);
+void ctr_prepare(struct ctr *ctr);
 /** ctr_start() - PREPARED only. */
-void ctr_start(struct ctr *b);
+void ctr_start(struct ctr *ctr);
 /** ctr_stop() - take it out of discovery, send the stop signal, kill after @grace_ms. */
-void ctr_stop(struct ctr *b, int64_t grace_ms);
+void ctr_stop(struct ctr *ctr, int64_t grace_ms);
 /** ctr_remove() - and everything that was made for it. While an order is under way, or one that its
  * node gave to start it again, ctr_stop() comes first. */
-void ctr_remove(struct ctr *b);
+void ctr_remove(struct ctr *ctr);
 /** ctr_keep_volumes() - just before ctr_remove(): its volumes without a name shall outlive it. No
  * order: done at once. @own: false: only those that other containers have left to it.
  * Return: 0; -errno: one would be lost with it. */
-int ctr_keep_volumes(const struct ctr *b, bool own, struct sw_err *err);
-/** ctr_keep_off() - whatever ends it now: its node does not start it again. */
-void ctr_keep_off(struct ctr *b);
-/** ctr_change() - its name, limits and restart policy, or what else counts from the next start on.
+int ctr_keep_volumes(const struct ctr *ctr, bool own, struct sw_err *err);
+/** ctr_disable_restart() - whatever ends it now: its node does not start it again. */
+void ctr_disable_restart(struct ctr *ctr);
+/** ctr_update_config() - its name, limits and restart policy, or what else counts from the next start on.
  * @spec: owned, also on failure. Return: 0; < 0: it can't be kept, and stays as it was. */
-int ctr_change(struct ctr *b, Swarm__V1__ContainerConfig *spec);
+int ctr_update_config(struct ctr *ctr, Swarm__V1__ContainerConfig *spec);
 struct ctr_network { /* borrowed */
     const char *name, *id, *driver;
 };
-/** ctr_is_on() - "bridge" or one by its name or id. Of one that belongs to no service. */
-bool ctr_is_on(const Swarm__V1__ContainerConfig *s, const struct ctr_network *n);
+/** ctr_is_connected() - "bridge" or one by its name or id. Of one that belongs to no service. */
+bool ctr_is_connected(const Swarm__V1__ContainerConfig *s, const struct ctr_network *n);
 /**
- * ctr_join() - be on one more network from now on, and after each start
+ * ctr_connect() - be on one more network from now on, and after each start
  * @at:   owned, also on failure; one that it had for that network is replaced
  * @done: once, perhaps inside the call; @err: NULL: it is so
  * Return: 0; -ENOMEM: @done is not called.
  */
-int ctr_join(struct ctr *b, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
-             void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err);
-/** ctr_part() - leave one. */
-int ctr_part(struct ctr *b, const struct ctr_network *n,
-             void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err);
+int ctr_connect(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
+                void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err);
+/** ctr_disconnect() - leave one. */
+int ctr_disconnect(struct ctr *ctr, const struct ctr_network *n,
+                   void (*done)(void *arg, const struct sw_err *err), void *arg,
+                   struct sw_err *err);
 
-/** ctr_revive() - a dead one: ctr_prepare() makes it again, from what it has written. */
-void ctr_revive(struct ctr *b);
+/** ctr_reset() - a dead one: ctr_prepare() makes it again, from what it has written. */
+void ctr_reset(struct ctr *ctr);
 
-/** ctr_joins_others() - does it want namespaces or addresses of other containers? It is made for
+/** ctr_depends_on_others() - does it want namespaces or addresses of other containers? It is made for
  * each start anew then: they have to run. */
-bool ctr_joins_others(const Swarm__V1__ContainerConfig *s);
+bool ctr_depends_on_others(const Swarm__V1__ContainerConfig *s);
 
 /** ctr_files_ready() - after ask_files(), from a later turn. @err: a code of 0, or why not. */
-void ctr_files_ready(struct ctr *b, const struct sw_err *err);
+void ctr_files_ready(struct ctr *ctr, const struct sw_err *err);
 
 /* What a health check found. */
 struct ctr_probe {
@@ -230,7 +231,7 @@ struct ctr_info { /* borrowed until the next turn of the loop */
     const struct ctr_probe *probes; /* the last ones, oldest first */
     size_t n_probes;
 };
-void ctr_get_info(const struct ctr *b, struct ctr_info *out);
+void ctr_get_info(const struct ctr *ctr, struct ctr_info *out);
 
 struct ctr_client { /* of its stdio; the caller's until joined() or ctr_client_end() */
     struct sw_list link;
@@ -238,7 +239,7 @@ struct ctr_client { /* of its stdio; the caller's until joined() or ctr_client_e
      * orders. @c: NULL: the container is being forgotten. */
     void (*joined)(struct ctr_client *w, struct container *c);
 };
-void ctr_client_wait(struct ctr *b, struct ctr_client *w);
+void ctr_client_wait(struct ctr *ctr, struct ctr_client *w);
 void ctr_client_end(struct ctr_client *w);
 
 enum ctr_until { CTR_NOT_RUNNING, CTR_NEXT_EXIT, CTR_REMOVED };
@@ -250,7 +251,7 @@ struct ctr_wait { /* the caller's, until done() or ctr_wait_end() */
     void (*done)(struct ctr_wait *w, int code);
 };
 /** ctr_wait() - Return: false: it is so already, and done() is not called. */
-bool ctr_wait(struct ctr *b, struct ctr_wait *w);
+bool ctr_wait(struct ctr *ctr, struct ctr_wait *w);
 void ctr_wait_end(struct ctr_wait *w);
 
 struct ctr_root {
@@ -263,7 +264,7 @@ struct ctr_root {
 /* Its files, whether it runs or not. One that rests must not be started while they are open. */
 struct ctr_files;
 /** ctr_files_new() - Return: 0; SW_E_NOT_FOUND: its image is gone; -errno. */
-int ctr_files_new(struct ctr_files **out, const struct ctr *b, struct sw_err *err);
+int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, struct sw_err *err);
 /** ctr_files_open() - once, on any thread but the loop's: what is mounted there may not answer.
  * Return: 0; -errno. */
 int ctr_files_open(struct ctr_files *f, struct ctr_root *out, struct sw_err *err);
@@ -272,32 +273,32 @@ void ctr_files_free(struct ctr_files *f); /* on any thread */
 struct changes;
 /** ctr_changes() - what it has changed of its image: changes.h. @done: once, later; @c: borrowed, NULL
  * with @err. Return: 0; < 0: @done is not called. */
-int ctr_changes(const struct ctr *b,
+int ctr_changes(const struct ctr *ctr,
                 void (*done)(void *arg, const struct changes *c, const struct sw_err *err),
                 void *arg, struct sw_err *err);
 
 struct event_attribute;
 /** ctr_emit_event() - what a client does with it: "attach", "exec_die". @more: borrowed. */
-void ctr_emit_event(const struct ctr *b, const char *action, const struct event_attribute *more,
+void ctr_emit_event(const struct ctr *ctr, const char *action, const struct event_attribute *more,
                     size_t n);
-/** ctr_sent() - tell that it was sent a signal; 0: its stop signal. */
-void ctr_sent(const struct ctr *b, int signo);
+/** ctr_emit_kill() - tell that it was sent a signal; 0: its stop signal. */
+void ctr_emit_kill(const struct ctr *ctr, int signo);
 
-/** ctr_let_route() - net_let_route() for the network that it has or shares. NULL is fine. */
-void ctr_let_route(const struct ctr *b);
+/** ctr_allow_routing() - net_let_route() for the network that it has or shares. NULL is fine. */
+void ctr_allow_routing(const struct ctr *ctr);
 
 /** ctr_exit_reason() - what an exit status does not say, or NULL. */
 const char *ctr_exit_reason(const struct container_exit *exit);
 
 /** ctr_bundle() - its directory. Return: sw_free(); NULL: memory is gone. */
-char *ctr_bundle(const struct ctr *b);
+char *ctr_bundle(const struct ctr *ctr);
 /** ctr_log_open() - as container_log_open(). */
-int ctr_log_open(const struct ctr *b, struct container_log **out,
+int ctr_log_open(const struct ctr *ctr, struct container_log **out,
                  const struct container_log_options *o, struct sw_err *err);
 /** ctr_log_readable() - log_driver_readable(). */
-int ctr_log_readable(const struct ctr *b, struct sw_err *err);
+int ctr_log_readable(const struct ctr *ctr, struct sw_err *err);
 /** ctr_log_attributes() - what its log options show with each line: log_attributes(). Return:
  * sw_free(); NULL: memory is gone. */
-char *ctr_log_attributes(const struct ctr *b);
+char *ctr_log_attributes(const struct ctr *ctr);
 
 #endif

@@ -28,7 +28,7 @@ static void remember(void *arg, const char *id, Swarm__V1__ContainerRecord *reco
 {
     struct ctr_table *all = arg;
 
-    if (ctr_known(all, id, record) == NULL)
+    if (ctr_from_record(all, id, record) == NULL)
         all->incomplete = true;
 }
 
@@ -117,34 +117,34 @@ struct ctr *ctr_table_find(const struct ctr_table *all, const char *id)
     return sw_strmap_get(&all->by_id, id);
 }
 
-struct ctr *ctr_table_named(const struct ctr_table *all, const char *name)
+struct ctr *ctr_table_find_by_name(const struct ctr_table *all, const char *name)
 {
     sw_list_each(l, &all->list)
     {
-        struct ctr *b = sw_list_entry(l, struct ctr, link);
+        struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
-        if (strcmp(ctr_spec(b)->name, name) == 0)
-            return b;
+        if (strcmp(ctr_spec(ctr)->name, name) == 0)
+            return ctr;
     }
     return NULL;
 }
 
 void ctr_table_each(const struct ctr_table *all, const char *owner,
-                    void (*visit)(void *arg, struct ctr *b), void *arg)
+                    void (*visit)(void *arg, struct ctr *ctr), void *arg)
 {
     sw_list_each(l, &all->list)
     {
-        struct ctr *b = sw_list_entry(l, struct ctr, link);
+        struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
-        if (strcmp(ctr_spec(b)->owner, owner) == 0)
-            visit(arg, b);
+        if (strcmp(ctr_spec(ctr)->owner, owner) == 0)
+            visit(arg, ctr);
     }
 }
 
 /* Or will: it may be found again, or is about to be made again. */
-static bool runs(const struct ctr *b)
+static bool runs(const struct ctr *ctr)
 {
-    return b->finding || b->stage == CTR_RUNNING || (b->again && b->stage < CTR_RUNNING);
+    return ctr->finding || ctr->stage == CTR_RUNNING || (ctr->again && ctr->stage < CTR_RUNNING);
 }
 
 const char *ctr_table_image_user(const struct ctr_table *all, const char *id, bool *running)
@@ -154,12 +154,12 @@ const char *ctr_table_image_user(const struct ctr_table *all, const char *id, bo
     *running = false;
     sw_list_each(l, &all->list)
     {
-        const struct ctr *b = sw_list_entry(l, struct ctr, link);
+        const struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
-        if (b->id[0] == '\0' || strcmp(b->record->image, id) != 0)
+        if (ctr->id[0] == '\0' || strcmp(ctr->record->image, id) != 0)
             continue;
-        user = b->id;
-        *running |= runs(b);
+        user = ctr->id;
+        *running |= runs(ctr);
     }
     return user;
 }
@@ -178,10 +178,10 @@ bool ctr_table_volume_users(const struct ctr_table *all, const char *name,
 {
     sw_list_each(l, &all->list)
     {
-        const struct ctr *b = sw_list_entry(l, struct ctr, link);
+        const struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
-        if (b->id[0] != '\0' && has_volume(ctr_spec(b)->container, name))
-            seen(seen_arg, b->id);
+        if (ctr->id[0] != '\0' && has_volume(ctr_spec(ctr)->container, name))
+            seen(seen_arg, ctr->id);
     }
     return !all->incomplete;
 }

@@ -24,7 +24,7 @@
 #define OUTPUT_MAX          4096 /* bytes */
 
 struct ctr_health {
-    struct ctr *b;
+    struct ctr *ctr;
     struct sw_timer next;    /* the next probe */
     struct sw_timer timeout; /* of the one that runs */
     struct container_exec *exec;
@@ -47,9 +47,9 @@ static const char *status(const struct ctr_health *h)
     return h->failures >= h->retries ? "unhealthy" : (h->succeeded ? "healthy" : "starting");
 }
 
-void ctr_health_get_info(const struct ctr *b, struct ctr_info *out)
+void ctr_health_get_info(const struct ctr *ctr, struct ctr_info *out)
 {
-    const struct ctr_health *h = b->health;
+    const struct ctr_health *h = ctr->health;
 
     if (h == NULL)
         return;
@@ -62,9 +62,9 @@ void ctr_health_get_info(const struct ctr *b, struct ctr_info *out)
 /* ---- what it found --------------------------------------------------------------------------- */
 
 /* Whatever a program prints is shown as JSON, which has no other letters. */
-static char *readable(const struct sw_buf *b)
+static char *readable(const struct sw_buf *buf)
 {
-    char *text = sw_strndup(b->len > 0 ? (const char *)b->data : "", b->len);
+    char *text = sw_strndup(buf->len > 0 ? (const char *)buf->data : "", buf->len);
     size_t n;
 
     for (char *p = text; p != NULL && *p != '\0'; p += SW_MAX(n, (size_t)1)) {
@@ -111,7 +111,7 @@ static void schedule(struct ctr_health *h)
 
 static void verdict(struct ctr_health *h, bool ok)
 {
-    const struct ctr_ops *ops = h->b->ops;
+    const struct ctr_ops *ops = h->ctr->ops;
     const char *was = status(h);
     bool first = ok && !h->succeeded;
     char action[32];
@@ -125,9 +125,9 @@ static void verdict(struct ctr_health *h, bool ok)
     schedule(h);
     (void)snprintf(action, sizeof(action), "health_status: %s", status(h));
     if (strcmp(was, status(h)) != 0)
-        ctr_happened(h->b, action);
+        ctr_emit_action(h->ctr, action);
     if (ops->health != NULL && (first || h->failures >= h->retries))
-        ops->health(h->b->arg, ok); /* may end the probe loop */
+        ops->health(h->ctr->arg, ok); /* may end the probe loop */
 }
 
 static void probe_over(struct ctr_health *h, bool ok)
@@ -135,7 +135,7 @@ static void probe_over(struct ctr_health *h, bool ok)
     sw_timer_stop(&h->timeout);
     container_exec_free(h->exec);
     h->exec = NULL;
-    if (h->b->container == NULL || container_state(h->b->container) == CONTAINER_DEAD)
+    if (h->ctr->container == NULL || container_state(h->ctr->container) == CONTAINER_DEAD)
         return; /* ended with its container, which tells that itself in a moment */
     verdict(h, ok && !h->timed_out);
 }
@@ -178,12 +178,12 @@ static void on_next(void *arg)
     };
     struct sw_err err;
 
-    if (h->b->container == NULL || h->b->stage != CTR_RUNNING)
+    if (h->ctr->container == NULL || h->ctr->stage != CTR_RUNNING)
         return;
     h->timed_out = false;
     h->probed_ns = sw_now_ns();
     sw_buf_clear(&h->output);
-    if (container_exec(&h->exec, h->b->container, &o, &e, &err) < 0) {
+    if (container_exec(&h->exec, h->ctr->container, &o, &e, &err) < 0) {
         h->exec = NULL;
         note(h, -1, err.msg);
         verdict(h, false);
@@ -222,14 +222,14 @@ static void configure(struct ctr_health *h, const struct probe_config *c)
 }
 
 /* Its own check, or its image's. @image: NULL when it is gone since. */
-static void begin(struct ctr *b, const struct image_config *image)
+static void begin(struct ctr *ctr, const struct image_config *image)
 {
     struct probe_config c;
     struct ctr_health *h;
     struct sw_err err;
     char **argv;
 
-    probe_merge(&c, ctr_spec(b)->container->health, image);
+    probe_merge(&c, ctr_spec(ctr)->container->health, image);
     if (probe_argv(&c, image, &argv) < 0 || argv == NULL)
         return;
     h = sw_calloc(1, sizeof(*h));
@@ -238,34 +238,34 @@ static void begin(struct ctr *b, const struct image_config *image)
         return;
     }
     h->argv = argv;
-    if (sw_timer_init(&h->next, b->all->o.loop, on_next, h, &err) < 0 ||
-        sw_timer_init(&h->timeout, b->all->o.loop, on_timeout, h, &err) < 0) {
+    if (sw_timer_init(&h->next, ctr->all->o.loop, on_next, h, &err) < 0 ||
+        sw_timer_init(&h->timeout, ctr->all->o.loop, on_timeout, h, &err) < 0) {
         health_free(h);
         return;
     }
-    h->b = b;
+    h->ctr = ctr;
     configure(h, &c);
     h->began_ns = sw_mono_ns();
-    b->health = h;
+    ctr->health = h;
     schedule(h);
 }
 
-void ctr_health_start(struct ctr *b)
+void ctr_health_start(struct ctr *ctr)
 {
     struct image_config *image = NULL;
     struct sw_err ignored;
 
-    if (b->health != NULL)
+    if (ctr->health != NULL)
         return;
-    if (image_resolve(b->all->o.images, b->record->image, &image, &ignored) < 0)
+    if (image_resolve(ctr->all->o.images, ctr->record->image, &image, &ignored) < 0)
         image = NULL;
-    begin(b, image);
+    begin(ctr, image);
     image_config_free(image);
 }
 
-void ctr_health_stop(struct ctr *b)
+void ctr_health_stop(struct ctr *ctr)
 {
-    struct ctr_health *h = b->health;
+    struct ctr_health *h = ctr->health;
 
     if (h == NULL || h->stopped)
         return;
@@ -277,9 +277,9 @@ void ctr_health_stop(struct ctr *b)
     h->exec = NULL;
 }
 
-void ctr_health_free(struct ctr *b)
+void ctr_health_free(struct ctr *ctr)
 {
-    if (b->health != NULL)
-        health_free(b->health);
-    b->health = NULL;
+    if (ctr->health != NULL)
+        health_free(ctr->health);
+    ctr->health = NULL;
 }

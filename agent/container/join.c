@@ -11,9 +11,9 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-struct ctr_join {
+struct ctr_connect {
     struct sw_list link; /* box.joins; the first one is under way */
-    struct ctr *b;
+    struct ctr *ctr;
     struct ctr_network net;           /* texts are owned */
     Swarm__V1__NetworkAttachment *at; /* NULL: it leaves */
     Swarm__V1__ContainerConfig *spec; /* as it shall be */
@@ -21,9 +21,9 @@ struct ctr_join {
     void *arg;
 };
 
-static void next(struct ctr *b);
+static void next(struct ctr *ctr);
 
-static void join_free(struct ctr_join *j)
+static void join_free(struct ctr_connect *j)
 {
     sw_free((void *)(uintptr_t)j->net.name);
     sw_free((void *)(uintptr_t)j->net.id);
@@ -48,7 +48,7 @@ static bool is_it(const Swarm__V1__NetworkAttachment *a, const struct ctr_networ
            (strcmp(a->name, n->name) == 0 || strncmp(a->name, n->id, strlen(a->name)) == 0);
 }
 
-bool ctr_is_on(const Swarm__V1__ContainerConfig *s, const struct ctr_network *n)
+bool ctr_is_connected(const Swarm__V1__ContainerConfig *s, const struct ctr_network *n)
 {
     if (s->n_networks == 0)
         return is_bridge(n) && !s->options->parted;
@@ -84,7 +84,7 @@ static void drop(Swarm__V1__ContainerConfig *s, const struct ctr_network *n)
 }
 
 /* None means the node's bridge, unless it left that. */
-static int change(Swarm__V1__ContainerConfig *s, struct ctr_join *j)
+static int change(Swarm__V1__ContainerConfig *s, struct ctr_connect *j)
 {
     if (s->n_networks == 0 && !s->options->parted && add_bridge(s) < 0)
         return -ENOMEM;
@@ -98,88 +98,88 @@ static int change(Swarm__V1__ContainerConfig *s, struct ctr_join *j)
 
 /* ---- doing it -------------------------------------------------------------------------------- */
 
-static void finish(struct ctr_join *j, const struct sw_err *err)
+static void finish(struct ctr_connect *j, const struct sw_err *err)
 {
-    struct ctr *b = j->b;
+    struct ctr *ctr = j->ctr;
 
     sw_list_del(&j->link);
     j->done(j->arg, err != NULL && err->code != 0 ? err : NULL);
     join_free(j);
-    if (b->freed)
-        ctr_free(b);
+    if (ctr->freed)
+        ctr_free(ctr);
     else
-        next(b);
+        next(ctr);
 }
 
-static void keep(struct ctr_join *j, const struct net_result *r, bool joined)
+static void keep(struct ctr_connect *j, const struct net_result *r, bool joined)
 {
-    struct ctr *b = j->b;
+    struct ctr *ctr = j->ctr;
     struct sw_err err = { 0 };
 
-    if (r != NULL && b->container != NULL &&
-        (container_set_hosts(b->container, r->hosts, &err) < 0 ||
-         container_set_resolv_conf(b->container, r->resolv_conf, &err) < 0))
-        log_warn("hosts and resolver of container=%.12s: %s", b->id, err.msg);
+    if (r != NULL && ctr->container != NULL &&
+        (container_set_hosts(ctr->container, r->hosts, &err) < 0 ||
+         container_set_resolv_conf(ctr->container, r->resolv_conf, &err) < 0))
+        log_warn("hosts and resolver of container=%.12s: %s", ctr->id, err.msg);
     err.code = 0;
-    if (ctr_change(b, sw_steal(j->spec)) < 0)
+    if (ctr_update_config(ctr, sw_steal(j->spec)) < 0)
         (void)sw_err_set(&err, SW_E_INTERNAL, "the worker's database can't be written");
     else if (r != NULL)
-        ctr_emit_network_event(b, joined, &j->net);
+        ctr_emit_network_event(ctr, joined, &j->net);
     finish(j, &err);
 }
 
 static void on_changed(void *arg, const struct net_result *r, const struct sw_err *err)
 {
-    struct ctr_join *j = arg;
+    struct ctr_connect *j = arg;
     struct sw_err local = *err;
 
-    j->b->joining = false;
-    if (j->b->freed && err->code == 0)
+    j->ctr->joining = false;
+    if (j->ctr->freed && err->code == 0)
         (void)sw_err_set(&local, SW_E_CANCELED, "the container is gone");
     if (local.code != 0)
         finish(j, &local);
     else
-        keep(j, r, ctr_is_on(j->spec, &j->net));
+        keep(j, r, ctr_is_connected(j->spec, &j->net));
 }
 
-static void begin(struct ctr_join *j)
+static void begin(struct ctr_connect *j)
 {
-    struct ctr *b = j->b;
+    struct ctr *ctr = j->ctr;
     struct ctr_attach a;
     struct sw_err err;
     int r;
 
     (void)sw_err_set(&err, -ENOMEM, "out of memory");
-    j->spec = pb_clone(ctr_spec(b));
+    j->spec = pb_clone(ctr_spec(ctr));
     if (j->spec == NULL || change(j->spec, j) < 0) {
         finish(j, &err);
         return;
     }
-    if (net_result_of(b->all->o.net, b->id) == NULL) {
+    if (net_result_of(ctr->all->o.net, ctr->id) == NULL) {
         keep(j, NULL, false);
         return;
     }
-    r = ctr_attach_as(b, j->spec, &a);
+    r = ctr_attach_as(ctr, j->spec, &a);
     if (r == 0) {
-        r = net_change(b->all->o.net, &a.a, on_changed, j, &err);
+        r = net_change(ctr->all->o.net, &a.a, on_changed, j, &err);
         ctr_attach_fini(&a);
     }
     if (r < 0)
         finish(j, &err);
     else
-        b->joining = true;
+        ctr->joining = true;
 }
 
-static void next(struct ctr *b)
+static void next(struct ctr *ctr)
 {
-    if (!b->joining && !sw_list_empty(&b->joins))
-        begin(sw_list_entry(b->joins.next, struct ctr_join, link));
+    if (!ctr->joining && !sw_list_empty(&ctr->joins))
+        begin(sw_list_entry(ctr->joins.next, struct ctr_connect, link));
 }
 
-static int add(struct ctr *b, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
+static int add(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
                void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err)
 {
-    struct ctr_join *j = sw_calloc(1, sizeof(*j));
+    struct ctr_connect *j = sw_calloc(1, sizeof(*j));
 
     if (j != NULL) {
         j->net = (struct ctr_network){ sw_strdup(n->name), sw_strdup(n->id), sw_strdup(n->driver) };
@@ -192,34 +192,34 @@ static int add(struct ctr *b, const struct ctr_network *n, Swarm__V1__NetworkAtt
             pb_free(at);
         return sw_err_set(err, -ENOMEM, "out of memory");
     }
-    j->b = b;
+    j->ctr = ctr;
     j->done = done;
     j->arg = arg;
-    sw_list_push_back(&b->joins, &j->link);
-    next(b);
+    sw_list_push_back(&ctr->joins, &j->link);
+    next(ctr);
     return 0;
 }
 
-int ctr_join(struct ctr *b, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
-             void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err)
+int ctr_connect(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
+                void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err)
 {
-    return add(b, n, at, done, arg, err);
+    return add(ctr, n, at, done, arg, err);
 }
 
-int ctr_part(struct ctr *b, const struct ctr_network *n,
-             void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err)
+int ctr_disconnect(struct ctr *ctr, const struct ctr_network *n,
+                   void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err)
 {
-    return add(b, n, NULL, done, arg, err);
+    return add(ctr, n, NULL, done, arg, err);
 }
 
-void ctr_joins_end(struct ctr *b)
+void ctr_connects_cancel(struct ctr *ctr)
 {
     struct sw_err err;
-    struct sw_list *l = b->joining ? b->joins.next->next : b->joins.next;
+    struct sw_list *l = ctr->joining ? ctr->joins.next->next : ctr->joins.next;
 
     (void)sw_err_set(&err, SW_E_CANCELED, "the container is gone");
-    while (l != &b->joins) {
-        struct ctr_join *j = sw_list_entry(l, struct ctr_join, link);
+    while (l != &ctr->joins) {
+        struct ctr_connect *j = sw_list_entry(l, struct ctr_connect, link);
 
         l = l->next;
         sw_list_del(&j->link);

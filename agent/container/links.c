@@ -21,7 +21,7 @@ static const Swarm__V1__NetworkAttachment *on_bridge(const Swarm__V1__ContainerC
 }
 
 /* "db:database", "/db" */
-static const struct ctr *target(const struct ctr *b, const char *link, const char **alias)
+static const struct ctr *target(const struct ctr *ctr, const char *link, const char **alias)
 {
     char name[256];
     const struct ctr *found;
@@ -29,13 +29,13 @@ static const struct ctr *target(const struct ctr *b, const char *link, const cha
     link += link[0] == '/';
     (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(link, ":"), link);
     *alias = strchr(link, ':') != NULL ? strchr(link, ':') + 1 : link;
-    found = ctr_table_named(b->all, name);
-    return found != NULL ? found : ctr_table_find(b->all, name);
+    found = ctr_table_find_by_name(ctr->all, name);
+    return found != NULL ? found : ctr_table_find(ctr->all, name);
 }
 
-static uint32_t address(const struct ctr *b)
+static uint32_t address(const struct ctr *ctr)
 {
-    const struct net_result *r = b != NULL ? net_result_of(b->all->o.net, b->id) : NULL;
+    const struct net_result *r = ctr != NULL ? net_result_of(ctr->all->o.net, ctr->id) : NULL;
 
     for (size_t i = 0; r != NULL && i < r->n_ifaces; i++)
         if (r->ifaces[i].network == 0)
@@ -43,20 +43,20 @@ static uint32_t address(const struct ctr *b)
     return 0;
 }
 
-int ctr_links_check(const struct ctr *b, struct sw_err *err)
+int ctr_links_check(const struct ctr *ctr, struct sw_err *err)
 {
-    const Swarm__V1__NetworkAttachment *at = on_bridge(ctr_spec(b));
+    const Swarm__V1__NetworkAttachment *at = on_bridge(ctr_spec(ctr));
 
     for (size_t i = 0; at != NULL && i < at->n_links; i++) {
         const char *alias;
-        const struct ctr *to = target(b, at->links[i], &alias);
+        const struct ctr *to = target(ctr, at->links[i], &alias);
 
         if (to == NULL)
             return sw_err_set(err, SW_E_NOT_FOUND, "could not get container for %s", at->links[i]);
         if (address(to) == 0)
             return sw_err_set(err, SW_E_INTERNAL,
                               "Cannot link to a non running container: /%s AS /%s/%s",
-                              ctr_spec(to)->name, ctr_spec(b)->name, alias);
+                              ctr_spec(to)->name, ctr_spec(ctr)->name, alias);
     }
     return 0;
 }
@@ -68,18 +68,19 @@ bool ctr_has_links(const Swarm__V1__ContainerConfig *s)
     return at != NULL && at->n_links > 0;
 }
 
-void ctr_links_env(const struct ctr *b, struct sw_strs *out)
+void ctr_links_env(const struct ctr *ctr, struct sw_strs *out)
 {
-    const Swarm__V1__NetworkAttachment *at = on_bridge(ctr_spec(b));
+    const Swarm__V1__NetworkAttachment *at = on_bridge(ctr_spec(ctr));
 
     for (size_t i = 0; at != NULL && i < at->n_links; i++) {
-        struct link_env l = { .from = ctr_spec(b)->name };
-        const struct ctr *to = target(b, at->links[i], &l.alias);
+        struct link_env l = { .from = ctr_spec(ctr)->name };
+        const struct ctr *to = target(ctr, at->links[i], &l.alias);
         struct image_config *image = NULL;
         struct sw_err ignored;
 
         l.addr = address(to);
-        if (l.addr == 0 || image_resolve(b->all->o.images, to->record->image, &image, &ignored) < 0)
+        if (l.addr == 0 ||
+            image_resolve(ctr->all->o.images, to->record->image, &image, &ignored) < 0)
             continue;
         l.to = ctr_spec(to);
         l.image = image;
@@ -99,7 +100,8 @@ static char *hosts_line(const struct ctr *to, const char *alias, uint32_t addr)
                        host[0] == '\0' ? to->id : "", other ? " " : "", other ? s->name : "");
 }
 
-int ctr_links_add(const struct ctr *b, const Swarm__V1__ContainerConfig *s, struct ctr_attach *out)
+int ctr_links_add(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
+                  struct ctr_attach *out)
 {
     const Swarm__V1__NetworkAttachment *at = on_bridge(s);
     size_t n = 0;
@@ -112,7 +114,7 @@ int ctr_links_add(const struct ctr *b, const Swarm__V1__ContainerConfig *s, stru
         return -ENOMEM;
     for (size_t i = 0; i < at->n_links; i++) {
         const char *alias;
-        const struct ctr *to = target(b, at->links[i], &alias);
+        const struct ctr *to = target(ctr, at->links[i], &alias);
         uint32_t addr = address(to);
 
         if (addr == 0)

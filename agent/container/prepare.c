@@ -13,174 +13,175 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-void ctr_give_up(struct ctr *b, const struct sw_err *err)
+void ctr_fail(struct ctr *ctr, const struct sw_err *err)
 {
     struct sw_err canceled;
-    enum ctr_op order = b->starting ? CTR_START : CTR_PREPARE;
+    enum ctr_op op = ctr->starting ? CTR_START : CTR_PREPARE;
 
-    if (b->stage == CTR_CREATING || b->stage == CTR_ATTACHING)
-        b->stage = b->container != NULL ? CTR_BROKEN : CTR_NOTHING;
-    if (b->starting && b->container != NULL) { /* may be tried again */
-        b->stage = CTR_PREPARED;
-        b->unattached = true;
+    if (ctr->stage == CTR_CREATING || ctr->stage == CTR_ATTACHING)
+        ctr->stage = ctr->container != NULL ? CTR_BROKEN : CTR_IDLE;
+    if (ctr->starting && ctr->container != NULL) { /* may be tried again */
+        ctr->stage = CTR_PREPARED;
+        ctr->unattached = true;
     }
-    b->starting = false;
-    ctr_not_started(b);
+    ctr->starting = false;
+    ctr_set_start_failure_code(ctr);
     (void)sw_err_set(&canceled, SW_E_CANCELED, "stopped before it was prepared");
-    ctr_answer(b, order, b->stopping ? &canceled : err);
+    ctr_answer(ctr, op, ctr->stopping ? &canceled : err);
 }
 
 /* ---- container ------------------------------------------------------------------------------- */
 
 static void on_created(struct container *c, pid_t pid, void *data)
 {
-    struct ctr *b = data;
+    struct ctr *ctr = data;
 
     (void)c;
-    b->pid = pid;
-    if (b->finding || b->stage != CTR_CREATING)
+    ctr->pid = pid;
+    if (ctr->finding || ctr->stage != CTR_CREATING)
         return; /* adoption looks at it when it has settled */
-    if (!b->again)
-        ctr_happened(b, "create");
-    if (b->stopping) {
-        ctr_give_up(b, NULL);
-    } else if (ctr_spec(b)->ports_at_start) {
-        b->unattached = true;
-        b->stage = CTR_PREPARED;
-        ctr_answer(b, CTR_PREPARE, NULL);
+    if (!ctr->again)
+        ctr_emit_action(ctr, "create");
+    if (ctr->stopping) {
+        ctr_fail(ctr, NULL);
+    } else if (ctr_spec(ctr)->ports_at_start) {
+        ctr->unattached = true;
+        ctr->stage = CTR_PREPARED;
+        ctr_answer(ctr, CTR_PREPARE, NULL);
     } else {
-        ctr_attach(b);
+        ctr_attach(ctr);
     }
 }
 
 static void on_started(struct container *c, pid_t pid, int64_t started_ns, void *data)
 {
-    struct ctr *b = data;
+    struct ctr *ctr = data;
 
     (void)c;
-    b->pid = pid;
-    b->started_ns = started_ns;
-    if (b->finding || b->stage != CTR_STARTING)
+    ctr->pid = pid;
+    ctr->started_ns = started_ns;
+    if (ctr->finding || ctr->stage != CTR_STARTING)
         return;
-    b->stage = CTR_RUNNING;
-    if (!b->stopping)
-        ctr_keep_on(b);
-    ctr_happened(b, "start");
-    ctr_health_start(b);
-    ctr_log_forward_start(b);
-    ctr_answer(b, CTR_START, NULL);
+    ctr->stage = CTR_RUNNING;
+    if (!ctr->stopping)
+        ctr_enable_restart(ctr);
+    ctr_emit_action(ctr, "start");
+    ctr_health_start(ctr);
+    ctr_log_forward_start(ctr);
+    ctr_answer(ctr, CTR_START, NULL);
 }
 
 static void on_failed(struct container *c, int exit_code, const struct sw_err *err, void *data)
 {
-    struct ctr *b = data;
-    enum ctr_stage was = b->stage;
+    struct ctr *ctr = data;
+    enum ctr_stage was = ctr->stage;
     struct sw_err local = *err;
 
     (void)c;
-    b->stage = CTR_DEAD; /* nothing of it runs; its files are still there */
-    b->exit.code = exit_code;
-    if (b->finding)
-        ctr_settled(b);
+    ctr->stage = CTR_DEAD; /* nothing of it runs; its files are still there */
+    ctr->exit.code = exit_code;
+    if (ctr->finding)
+        ctr_settled(ctr);
     else if (was == CTR_CREATING)
-        ctr_give_up(b, &local);
+        ctr_fail(ctr, &local);
     else if (was == CTR_STARTING)
-        ctr_launch_failed(b, &local);
+        ctr_launch_failed(ctr, &local);
     else
-        ctr_ended(b, &b->exit);
+        ctr_ended(ctr, &ctr->exit);
 }
 
 static void on_exited(struct container *c, const struct container_exit *exit, void *data)
 {
-    struct ctr *b = data;
+    struct ctr *ctr = data;
 
     (void)c;
-    if (!b->finding) {
-        ctr_ended(b, exit);
+    if (!ctr->finding) {
+        ctr_ended(ctr, exit);
         return;
     }
-    b->stage = CTR_DEAD;
-    b->exit = *exit;
-    b->started_ns = exit->started_ns;
-    b->finished_ns = exit->finished_ns;
-    ctr_settled(b);
+    ctr->stage = CTR_DEAD;
+    ctr->exit = *exit;
+    ctr->started_ns = exit->started_ns;
+    ctr->finished_ns = exit->finished_ns;
+    ctr_settled(ctr);
 }
 
 const struct container_events ctr_container_events = { on_created, on_started, on_failed, on_exited,
                                                        NULL };
 
 /* Those without a name are in the bundle. */
-int ctr_make_volumes(const struct ctr *b, const struct spec *s, struct sw_err *err)
+int ctr_make_volumes(const struct ctr *ctr, const struct spec *s, struct sw_err *err)
 {
     const char *const *dirs;
     size_t n = spec_volumes(s, &dirs);
     int r = 0;
 
-    if (b->all->o.volumes != NULL)
-        r = volumes_provide(b->all->o.volumes, ctr_spec(b)->container, err);
+    if (ctr->all->o.volumes != NULL)
+        r = volumes_provide(ctr->all->o.volumes, ctr_spec(ctr)->container, err);
     for (size_t i = 0; r == 0 && i < n; i++)
         r = sw_dir_make(dirs[i], 0755, err);
     return r;
 }
 
 /* What is not kept would be swept at the next start of the node agent. */
-static int keep(struct ctr *b, const char *image_id, struct sw_err *err)
+static int keep(struct ctr *ctr, const char *image_id, struct sw_err *err)
 {
-    if (b->again)
+    if (ctr->again)
         return 0;
-    if (pb_set_string(&b->record->image, image_id) < 0)
+    if (pb_set_string(&ctr->record->image, image_id) < 0)
         return sw_err_set(err, -ENOMEM, "create a container");
-    if (ctr_save(b) < 0)
+    if (ctr_save(ctr) < 0)
         return sw_err_set(err, SW_E_INTERNAL, "the worker's database can't be written");
-    return b->ops->named != NULL ? b->ops->named(b->arg, b->id, image_id, err) : 0;
+    return ctr->ops->named != NULL ? ctr->ops->named(ctr->arg, ctr->id, image_id, err) : 0;
 }
 
-static int hand_over(struct ctr *b, const struct spec *spec, const char *bundle, struct sw_err *err)
+static int hand_over(struct ctr *ctr, const struct spec *spec, const char *bundle,
+                     struct sw_err *err)
 {
     struct container_events events = ctr_container_events;
     struct container_spec c = *spec_container(spec);
     int r;
 
-    events.data = b;
-    if (ctr_join_others(b, &c, err) < 0)
+    events.data = ctr;
+    if (ctr_join_namespaces(ctr, &c, err) < 0)
         return err->code;
-    if (b->has_files)
-        c.files = b->ops->files(b->arg, &c.files_len);
-    b->stage = CTR_CREATING;
-    r = container_create(&b->container, b->all->o.host, &c, &events, err);
+    if (ctr->has_files)
+        c.files = ctr->ops->files(ctr->arg, &c.files_len);
+    ctr->stage = CTR_CREATING;
+    r = container_create(&ctr->container, ctr->all->o.host, &c, &events, err);
     if (r < 0)
-        b->stage = CTR_DEAD;
+        ctr->stage = CTR_DEAD;
     else
-        b->created_ns = ctr_created_at(bundle);
+        ctr->created_ns = ctr_created_at(bundle);
     return r;
 }
 
-static int create(struct ctr *b, const struct image_config *image, struct sw_err *err)
+static int create(struct ctr *ctr, const struct image_config *image, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *bundle = NULL;
-    SW_CLEANUP(sw_free_ptr) char *volumes = sw_asprintf("%s/volumes", b->all->data_dir);
+    SW_CLEANUP(sw_free_ptr) char *volumes = sw_asprintf("%s/volumes", ctr->all->data_dir);
     SW_CLEANUP(sw_strs_fini) struct sw_strs link_env = { 0 };
-    struct spec_input in = { .ctr = ctr_spec(b),
+    struct spec_input in = { .ctr = ctr_spec(ctr),
                              .image = image,
-                             .node_hostname = b->all->hostname,
-                             .container_id = b->id,
+                             .node_hostname = ctr->all->hostname,
+                             .container_id = ctr->id,
                              .volumes_dir = volumes,
-                             .servers = b->servers,
-                             .images = b->all->o.images,
-                             .defaults = &b->all->o.defaults };
+                             .servers = ctr->servers,
+                             .images = ctr->all->o.images,
+                             .defaults = &ctr->all->o.defaults };
     struct spec *spec = NULL;
     char id[CONTAINER_ID_CHARS + 1];
     uint8_t dice[CONTAINER_ID_CHARS / 2];
     int r;
 
-    if (b->id[0] == '\0') {
+    if (ctr->id[0] == '\0') {
         sw_random(dice, sizeof(dice));
         sw_hex(dice, sizeof(dice), id);
-        if (ctr_identify(b, id) < 0)
+        if (ctr_set_id(ctr, id) < 0)
             return sw_err_set(err, -ENOMEM, "create a container");
     }
-    bundle = ctr_bundle(b);
-    ctr_links_env(b, &link_env);
+    bundle = ctr_bundle(ctr);
+    ctr_links_env(ctr, &link_env);
     if (bundle == NULL || volumes == NULL || sw_strs_failed(&link_env))
         return sw_err_set(err, -ENOMEM, "create a container");
     in.bundle = bundle;
@@ -189,51 +190,51 @@ static int create(struct ctr *b, const struct image_config *image, struct sw_err
     if (r == 0)
         r = sw_dir_make(bundle, 0700, err);
     if (r == 0)
-        r = ctr_make_volumes(b, spec, err);
+        r = ctr_make_volumes(ctr, spec, err);
     if (r == 0)
-        r = keep(b, image->id, err);
+        r = keep(ctr, image->id, err);
     if (r == 0)
-        r = ctr_log_forward_prepare(b, spec, image, err);
+        r = ctr_log_forward_prepare(ctr, spec, image, err);
     if (r == 0)
-        r = hand_over(b, spec, bundle, err);
+        r = hand_over(ctr, spec, bundle, err);
     spec_free(spec);
     return r;
 }
 
 /* ---- files of the owner ---------------------------------------------------------------------- */
 
-static void with_image(struct ctr *b);
+static void with_image(struct ctr *ctr);
 
-void ctr_drop_files(struct ctr *b)
+void ctr_drop_files(struct ctr *ctr)
 {
-    if (b->has_files)
-        b->ops->drop_files(b->arg);
-    b->has_files = false;
+    if (ctr->has_files)
+        ctr->ops->drop_files(ctr->arg);
+    ctr->has_files = false;
 }
 
-void ctr_files_ready(struct ctr *b, const struct sw_err *err)
+void ctr_files_ready(struct ctr *ctr, const struct sw_err *err)
 {
     struct sw_err local = *err;
 
-    b->stage = CTR_NOTHING;
+    ctr->stage = CTR_IDLE;
     if (err->code == 0) {
-        with_image(b);
+        with_image(ctr);
         return;
     }
-    ctr_drop_files(b);
-    ctr_give_up(b, &local);
+    ctr_drop_files(ctr);
+    ctr_fail(ctr, &local);
 }
 
 /* Return: 0, ctr_files_ready() goes on; CTR_NO_FILES; < 0. */
-static int ask_files(struct ctr *b, struct sw_err *err)
+static int ask_files(struct ctr *ctr, struct sw_err *err)
 {
     int r = CTR_NO_FILES;
 
-    if (!b->has_files && b->ops->ask_files != NULL)
-        r = b->ops->ask_files(b->arg, err);
+    if (!ctr->has_files && ctr->ops->ask_files != NULL)
+        r = ctr->ops->ask_files(ctr->arg, err);
     if (r == 0) {
-        b->has_files = true;
-        b->stage = CTR_IMAGE;
+        ctr->has_files = true;
+        ctr->stage = CTR_FETCHING;
     }
     return r;
 }
@@ -241,137 +242,138 @@ static int ask_files(struct ctr *b, struct sw_err *err)
 /* ---- image ----------------------------------------------------------------------------------- */
 
 struct ctr_fetch {
-    struct ctr *b; /* NULL: nobody waits any more */
+    struct ctr *ctr; /* NULL: nobody waits any more */
 };
 
-void ctr_drop_fetch(struct ctr *b)
+void ctr_drop_fetch(struct ctr *ctr)
 {
-    if (b->fetch != NULL)
-        b->fetch->b = NULL;
-    b->fetch = NULL;
+    if (ctr->fetch != NULL)
+        ctr->fetch->ctr = NULL;
+    ctr->fetch = NULL;
 }
 
 static void on_fetched(void *arg, const struct sw_err *err)
 {
     struct ctr_fetch *f = arg;
-    struct ctr *b = f->b;
+    struct ctr *ctr = f->ctr;
     struct sw_err local = *err;
 
     sw_free(f);
-    if (b == NULL)
+    if (ctr == NULL)
         return;
-    b->fetch = NULL;
-    b->stage = CTR_NOTHING;
+    ctr->fetch = NULL;
+    ctr->stage = CTR_IDLE;
     if (err->code != 0)
-        ctr_give_up(b, &local);
+        ctr_fail(ctr, &local);
     else
-        with_image(b);
+        with_image(ctr);
 }
 
-static void fetch(struct ctr *b, const char *image, const struct sw_err *why)
+static void fetch(struct ctr *ctr, const char *image, const struct sw_err *why)
 {
     struct ctr_fetch *f = sw_calloc(1, sizeof(*f));
 
-    if (f == NULL || b->fetched) {
+    if (f == NULL || ctr->fetched) {
         sw_free(f);
-        ctr_give_up(b, why);
+        ctr_fail(ctr, why);
         return;
     }
-    f->b = b;
-    b->fetch = f;
-    b->fetched = true;
-    b->stage = CTR_IMAGE;
-    if (b->ops->pulls_for != NULL && b->all->o.pull_image != NULL)
-        b->all->o.pull_image(b->all->o.arg, image, b->ops->pulls_for(b->arg), on_fetched, f);
+    f->ctr = ctr;
+    ctr->fetch = f;
+    ctr->fetched = true;
+    ctr->stage = CTR_FETCHING;
+    if (ctr->ops->pulls_for != NULL && ctr->all->o.pull_image != NULL)
+        ctr->all->o.pull_image(ctr->all->o.arg, image, ctr->ops->pulls_for(ctr->arg), on_fetched,
+                               f);
     else
-        b->all->o.fetch_image(b->all->o.arg, image, on_fetched, f);
+        ctr->all->o.fetch_image(ctr->all->o.arg, image, on_fetched, f);
 }
 
 /* What to run: the image by its digest where that is known, its name otherwise. What the container
  * has changed belongs to the image it was made of, whatever its name is now. */
-static char *image_wanted(const struct ctr *b)
+static char *image_wanted(const struct ctr *ctr)
 {
-    const Swarm__V1__ContainerSpec *c = ctr_spec(b)->container;
+    const Swarm__V1__ContainerSpec *c = ctr_spec(ctr)->container;
 
-    if (b->again)
-        return sw_strdup(b->record->image);
+    if (ctr->again)
+        return sw_strdup(ctr->record->image);
     return c->image_digest[0] != '\0' ? sw_asprintf("%s@%s", c->image, c->image_digest)
                                       : sw_strdup(c->image);
 }
 
-static void with_image(struct ctr *b)
+static void with_image(struct ctr *ctr)
 {
-    SW_CLEANUP(sw_free_ptr) char *image = image_wanted(b);
+    SW_CLEANUP(sw_free_ptr) char *image = image_wanted(ctr);
     struct image_config *config = NULL;
     struct sw_err err;
-    int r = image != NULL ? image_resolve(b->all->o.images, image, &config, &err)
+    int r = image != NULL ? image_resolve(ctr->all->o.images, image, &config, &err)
                           : sw_err_set(&err, -ENOMEM, "out of memory");
 
-    if (r == SW_E_NOT_FOUND && !b->again) {
-        fetch(b, image, &err);
+    if (r == SW_E_NOT_FOUND && !ctr->again) {
+        fetch(ctr, image, &err);
         return;
     }
     if (r == 0)
-        r = ask_files(b, &err);
+        r = ask_files(ctr, &err);
     if (r != 0) { /* nothing is waited for */
         if (r == CTR_NO_FILES)
-            r = create(b, config, &err);
-        ctr_drop_files(b);
+            r = create(ctr, config, &err);
+        ctr_drop_files(ctr);
     }
     image_config_free(config);
     if (r < 0)
-        ctr_give_up(b, &err);
+        ctr_fail(ctr, &err);
 }
 
 /* ---- file servers ---------------------------------------------------------------------------- */
 
 static void on_servers(void *arg, const struct sw_err *err)
 {
-    struct ctr *b = arg;
+    struct ctr *ctr = arg;
     struct sw_err local = *err;
 
-    if (b->stage != CTR_SERVERS)
+    if (ctr->stage != CTR_RESOLVING)
         return;
-    b->stage = CTR_NOTHING;
+    ctr->stage = CTR_IDLE;
     if (err->code != 0)
-        ctr_give_up(b, &local);
+        ctr_fail(ctr, &local);
     else
-        with_image(b);
+        with_image(ctr);
 }
 
-static void with_servers(struct ctr *b)
+static void with_servers(struct ctr *ctr)
 {
-    struct volumes *volumes = b->all->o.volumes;
+    struct volumes *volumes = ctr->all->o.volumes;
     struct sw_err err;
 
-    volume_servers_free(b->servers);
-    b->servers = NULL;
-    if ((volumes != NULL && volumes_settle(volumes, b->record->spec->container, &err) < 0) ||
-        volume_servers_find(&b->servers, b->all->o.loop, ctr_spec(b)->container, on_servers, b,
-                            &err) < 0)
-        ctr_give_up(b, &err);
-    else if (b->servers != NULL)
-        b->stage = CTR_SERVERS;
+    volume_servers_free(ctr->servers);
+    ctr->servers = NULL;
+    if ((volumes != NULL && volumes_settle(volumes, ctr->record->spec->container, &err) < 0) ||
+        volume_servers_find(&ctr->servers, ctr->all->o.loop, ctr_spec(ctr)->container, on_servers,
+                            ctr, &err) < 0)
+        ctr_fail(ctr, &err);
+    else if (ctr->servers != NULL)
+        ctr->stage = CTR_RESOLVING;
     else
-        with_image(b);
+        with_image(ctr);
 }
 
-void ctr_prepare(struct ctr *b)
+void ctr_prepare(struct ctr *ctr)
 {
     struct sw_err err;
 
-    if (b->stage == CTR_PREPARED) { /* idempotent */
-        ctr_answer(b, CTR_PREPARE, NULL);
+    if (ctr->stage == CTR_PREPARED) { /* idempotent */
+        ctr_answer(ctr, CTR_PREPARE, NULL);
         return;
     }
-    if (b->stage == CTR_BROKEN || b->stage == CTR_DEAD) {
-        err = b->err; /* a half-made container is not tried again: its owner makes another */
+    if (ctr->stage == CTR_BROKEN || ctr->stage == CTR_DEAD) {
+        err = ctr->err; /* a half-made container is not tried again: its owner makes another */
         if (err.code == 0)
             (void)sw_err_set(&err, SW_E_INTERNAL, "the container could not be prepared");
         err.code = SW_E_INTERNAL;
-        ctr_answer(b, CTR_PREPARE, &err);
+        ctr_answer(ctr, CTR_PREPARE, &err);
         return;
     }
-    b->fetched = false;
-    with_servers(b);
+    ctr->fetched = false;
+    with_servers(ctr);
 }

@@ -107,7 +107,7 @@ void publish_end(struct container *c)
     (void)container_proxy(c, -1, &nowhere, &ignored);
 }
 
-bool publish_is_both(const struct net_port *p)
+bool publish_is_dual_stack(const struct net_port *p)
 {
     static const struct net_port anywhere = { .proto = NET_UDP };
     SW_CLEANUP(sw_close_ptr) int fd = -1;

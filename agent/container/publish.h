@@ -13,7 +13,7 @@ int publish_ip6(struct container *c, const struct net_result *r, struct sw_err *
 void publish_moved(struct container *c, const struct net_result *r);
 /** publish_end() - a container that has not started gives its ports back. */
 void publish_end(struct container *c);
-/** publish_is_both() - one that names no address: does the node have IPv6, too? */
-bool publish_is_both(const struct net_port *p);
+/** publish_is_dual_stack() - one that names no address: does the node have IPv6, too? */
+bool publish_is_dual_stack(const struct net_port *p);
 
 #endif

@@ -23,88 +23,88 @@ struct ctr_rejoin {
     unsigned tries;
 };
 
-void ctr_rejoin_stop(struct ctr *b)
+void ctr_rejoin_stop(struct ctr *ctr)
 {
-    if (b->rejoin == NULL)
+    if (ctr->rejoin == NULL)
         return;
-    sw_timer_fini(&b->rejoin->next);
-    sw_free(b->rejoin);
-    b->rejoin = NULL;
+    sw_timer_fini(&ctr->rejoin->next);
+    sw_free(ctr->rejoin);
+    ctr->rejoin = NULL;
 }
 
-static void failed(struct ctr *b, const struct sw_err *err)
+static void failed(struct ctr *ctr, const struct sw_err *err)
 {
     char why[SW_ERR_MSG_MAX];
 
-    log_warn("network of container=%.12s not taken over: %s", b->id, err->msg);
-    if (++b->rejoin->tries < TRIES) {
-        sw_timer_start(&b->rejoin->next, PAUSE_MS);
+    log_warn("network of container=%.12s not taken over: %s", ctr->id, err->msg);
+    if (++ctr->rejoin->tries < TRIES) {
+        sw_timer_start(&ctr->rejoin->next, PAUSE_MS);
         return;
     }
-    ctr_rejoin_stop(b);
+    ctr_rejoin_stop(ctr);
     (void)snprintf(why, sizeof(why), "network lost when the node agent restarted: %.200s",
                    err->msg);
-    if (b->ops->broken != NULL)
-        b->ops->broken(b->arg, why);
+    if (ctr->ops->broken != NULL)
+        ctr->ops->broken(ctr->arg, why);
 }
 
 static void on_attached(void *arg, const struct net_result *r, const struct sw_err *err)
 {
-    struct ctr *b = arg;
+    struct ctr *ctr = arg;
     struct sw_err local = *err;
 
-    b->attach_open = false;
-    if (b->freed) {
-        ctr_free(b);
+    ctr->attach_open = false;
+    if (ctr->freed) {
+        ctr_free(ctr);
         return;
     }
-    if (b->rejoin == NULL)
+    if (ctr->rejoin == NULL)
         return; /* it ended, or was told to */
     if (err->code != 0) {
-        failed(b, &local);
+        failed(ctr, &local);
         return;
     }
     /* The address behind published ports may be another one. */
-    if (container_set_hosts(b->container, r->hosts, &local) < 0)
-        log_warn("hosts of container=%.12s: %s", b->id, local.msg);
-    publish_moved(b->container, r);
-    ctr_keep_ports(b, r); /* another program may have taken one that was chosen at random */
-    log_info("network made anew container=%.12s", b->id);
-    ctr_rejoin_stop(b);
+    if (container_set_hosts(ctr->container, r->hosts, &local) < 0)
+        log_warn("hosts of container=%.12s: %s", ctr->id, local.msg);
+    publish_moved(ctr->container, r);
+    ctr_save_ports(ctr, r); /* another program may have taken one that was chosen at random */
+    log_info("network made anew container=%.12s", ctr->id);
+    ctr_rejoin_stop(ctr);
 }
 
 static void on_next(void *arg)
 {
-    struct ctr *b = arg;
+    struct ctr *ctr = arg;
     struct ctr_attach a;
     struct sw_err err;
 
     (void)sw_err_set(&err, -ENOMEM, "attach networks");
-    if (ctr_attach_living(b, &a) < 0) {
-        failed(b, &err);
+    if (ctr_attach_current(ctr, &a) < 0) {
+        failed(ctr, &err);
         return;
     }
     a.a.again = true;
     for (size_t i = 0; i < a.a.n_ports; i++)
         a.ports[i].held = true; /* by its shim, which lives */
-    if (net_attach(b->all->o.net, &a.a, on_attached, b, &err) == 0)
-        b->attach_open = true;
+    if (net_attach(ctr->all->o.net, &a.a, on_attached, ctr, &err) == 0)
+        ctr->attach_open = true;
     ctr_attach_fini(&a);
-    if (!b->attach_open)
-        failed(b, &err);
+    if (!ctr->attach_open)
+        failed(ctr, &err);
 }
 
-void ctr_rejoin_start(struct ctr *b)
+void ctr_rejoin_start(struct ctr *ctr)
 {
     struct ctr_rejoin *j = sw_calloc(1, sizeof(*j));
     struct sw_err err;
 
-    if (j == NULL || sw_timer_init(&j->next, b->all->o.loop, on_next, b, &err) < 0) {
+    if (j == NULL || sw_timer_init(&j->next, ctr->all->o.loop, on_next, ctr, &err) < 0) {
         sw_free(j);
-        log_error("no memory for the network of container=%.12s: it is stopped", b->id);
-        (void)container_stop(b->container, 0, -1, &err); /* its owner makes another */
+        log_error("no memory for the network of container=%.12s: it is stopped", ctr->id);
+        (void)container_stop(ctr->container, 0, -1, &err); /* its owner makes another */
         return;
     }
-    b->rejoin = j;
+    ctr->rejoin = j;
     sw_timer_start(&j->next, 0);
 }

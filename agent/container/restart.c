@@ -24,20 +24,20 @@ struct ctr_restart {
 };
 
 /* @found: it is looked at after a restart of the node agent. */
-static bool is_wanted(const struct ctr *b, bool found)
+static bool is_wanted(const struct ctr *ctr, bool found)
 {
-    const Swarm__V1__ContainerRestart *r = ctr_spec(b)->restart;
+    const Swarm__V1__ContainerRestart *r = ctr_spec(ctr)->restart;
 
-    if (r == NULL || !b->record->started)
+    if (r == NULL || !ctr->record->started)
         return false;
     switch (r->when) {
     case SWARM__V1__CONTAINER_RESTART__WHEN__ALWAYS:
-        return found || !b->record->stopped;
+        return found || !ctr->record->stopped;
     case SWARM__V1__CONTAINER_RESTART__WHEN__UNLESS_STOPPED:
-        return !b->record->stopped;
+        return !ctr->record->stopped;
     case SWARM__V1__CONTAINER_RESTART__WHEN__ON_FAILURE:
-        return !b->record->stopped && (b->exit.code != 0 || b->stage == CTR_PREPARED) &&
-               (r->max_attempts == 0 || b->record->restarts < r->max_attempts);
+        return !ctr->record->stopped && (ctr->exit.code != 0 || ctr->stage == CTR_PREPARED) &&
+               (r->max_attempts == 0 || ctr->record->restarts < r->max_attempts);
     case SWARM__V1__CONTAINER_RESTART__WHEN__NEVER:
     case _SWARM__V1__CONTAINER_RESTART__WHEN_IS_INT_SIZE:
         break;
@@ -54,23 +54,23 @@ static void pause_first(struct ctr_restart *r)
 
 static void on_pause(void *arg)
 {
-    struct ctr *b = arg;
+    struct ctr *ctr = arg;
 
-    b->record->restarts++;
-    (void)ctr_save(b);
-    b->restart->under_way = true;
-    if (b->stage != CTR_PREPARED) /* else it only found no network, and still waits for one */
-        ctr_revive(b);
-    ctr_prepare(b);
+    ctr->record->restarts++;
+    (void)ctr_save(ctr);
+    ctr->restart->under_way = true;
+    if (ctr->stage != CTR_PREPARED) /* else it only found no network, and still waits for one */
+        ctr_reset(ctr);
+    ctr_prepare(ctr);
 }
 
-static struct ctr_restart *restart_new(struct ctr *b)
+static struct ctr_restart *restart_new(struct ctr *ctr)
 {
     struct ctr_restart *r = sw_calloc(1, sizeof(*r));
     struct sw_err err;
 
-    if (r == NULL || sw_timer_init(&r->pause, b->all->o.loop, on_pause, b, &err) < 0) {
-        log_error("no memory to start container=%.12s again", b->id);
+    if (r == NULL || sw_timer_init(&r->pause, ctr->all->o.loop, on_pause, ctr, &err) < 0) {
+        log_error("no memory to start container=%.12s again", ctr->id);
         sw_free(r);
         return NULL;
     }
@@ -78,75 +78,75 @@ static struct ctr_restart *restart_new(struct ctr *b)
     return r;
 }
 
-void ctr_restart_ended(struct ctr *b, bool found)
+void ctr_restart_ended(struct ctr *ctr, bool found)
 {
-    if (!is_wanted(b, found))
+    if (!is_wanted(ctr, found))
         return;
-    if (b->restart == NULL)
-        b->restart = restart_new(b);
-    if (b->restart == NULL)
+    if (ctr->restart == NULL)
+        ctr->restart = restart_new(ctr);
+    if (ctr->restart == NULL)
         return;
-    if (b->finished_ns - b->started_ns >= STEADY_NS)
-        b->restart->pause_ms = FIRST_MS;
-    pause_first(b->restart);
+    if (ctr->finished_ns - ctr->started_ns >= STEADY_NS)
+        ctr->restart->pause_ms = FIRST_MS;
+    pause_first(ctr->restart);
 }
 
-bool ctr_restart_is_under_way(const struct ctr *b)
+bool ctr_restart_in_progress(const struct ctr *ctr)
 {
-    return b->restart != NULL && b->restart->under_way;
+    return ctr->restart != NULL && ctr->restart->under_way;
 }
 
-void ctr_restart_answered(struct ctr *b, enum ctr_op order, const struct sw_err *err)
+void ctr_restart_answered(struct ctr *ctr, enum ctr_op op, const struct sw_err *err)
 {
-    struct ctr_restart *r = b->restart;
+    struct ctr_restart *r = ctr->restart;
 
     if (!r->under_way)
         return; /* it has ended since */
-    if (b->stopping) {
+    if (ctr->stopping) {
         r->under_way = false;
     } else if (err != NULL) {
-        log_warn("container=%.12s not started again: %s", b->id, err->msg);
+        log_warn("container=%.12s not started again: %s", ctr->id, err->msg);
         r->under_way = false;
-        if (is_wanted(b, false))
+        if (is_wanted(ctr, false))
             pause_first(r);
-    } else if (order == CTR_PREPARE) {
-        ctr_start(b);
+    } else if (op == CTR_PREPARE) {
+        ctr_start(ctr);
     } else {
         r->under_way = false;
     }
 }
 
-void ctr_restart_get_info(const struct ctr *b, struct ctr_info *out)
+void ctr_restart_get_info(const struct ctr *ctr, struct ctr_info *out)
 {
-    const struct ctr_restart *r = b->restart;
+    const struct ctr_restart *r = ctr->restart;
 
     out->restarting = r != NULL && (r->under_way || sw_timer_is_running(&r->pause));
-    out->restarts = b->record->restarts;
+    out->restarts = ctr->record->restarts;
 }
 
-void ctr_restart_anew(struct ctr *b)
+void ctr_restart_reset(struct ctr *ctr)
 {
-    if (ctr_restart_is_under_way(b))
+    if (ctr_restart_in_progress(ctr))
         return;
-    if (b->record->restarts != 0) {
-        b->record->restarts = 0;
-        (void)ctr_save(b);
+    if (ctr->record->restarts != 0) {
+        ctr->record->restarts = 0;
+        (void)ctr_save(ctr);
     }
-    if (b->restart != NULL)
-        b->restart->pause_ms = FIRST_MS;
+    if (ctr->restart != NULL)
+        ctr->restart->pause_ms = FIRST_MS;
 }
 
-void ctr_restart_stop(struct ctr *b)
+void ctr_restart_stop(struct ctr *ctr)
 {
-    if (b->restart != NULL)
-        sw_timer_stop(&b->restart->pause);
+    if (ctr->restart != NULL)
+        sw_timer_stop(&ctr->restart->pause);
 }
 
-void ctr_restart_free(struct ctr *b)
+void ctr_restart_free(struct ctr *ctr)
 {
-    if (b->restart == NULL)
+    if (ctr->restart == NULL)
         return;
-    sw_timer_fini(&b->restart->pause);
-    sw_free(b->restart);
-    b->restart = NULL;
+    sw_timer_fini(&ctr->restart->pause);
+    sw_free(ctr->restart);
+    ctr->restart = NULL;
 }

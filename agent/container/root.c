@@ -29,21 +29,21 @@ static void made_fini(struct made *m)
     sw_free(m->volumes);
 }
 
-static int make(const struct ctr *b, struct made *m, struct sw_err *err)
+static int make(const struct ctr *ctr, struct made *m, struct sw_err *err)
 {
-    struct spec_input in = { .node_hostname = b->all->hostname,
-                             .container_id = b->id,
-                             .images = b->all->o.images };
-    const char *image = b->record->image;
+    struct spec_input in = { .node_hostname = ctr->all->hostname,
+                             .container_id = ctr->id,
+                             .images = ctr->all->o.images };
+    const char *image = ctr->record->image;
     int r;
 
-    *m = (struct made){ .bundle = ctr_bundle(b),
-                        .volumes = sw_asprintf("%s/volumes", b->all->data_dir),
-                        .ctr = pb_clone(ctr_spec(b)) };
+    *m = (struct made){ .bundle = ctr_bundle(ctr),
+                        .volumes = sw_asprintf("%s/volumes", ctr->all->data_dir),
+                        .ctr = pb_clone(ctr_spec(ctr)) };
     if (m->bundle == NULL || m->volumes == NULL || m->ctr == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
     in.ctr = m->ctr;
-    r = image_resolve(b->all->o.images,
+    r = image_resolve(ctr->all->o.images,
                       image != NULL && *image != '\0' ? image : in.ctr->container->image, &m->image,
                       err);
     in.image = m->image;
@@ -69,26 +69,26 @@ void ctr_files_free(struct ctr_files *f)
     sw_free(f);
 }
 
-int ctr_files_new(struct ctr_files **out, const struct ctr *b, struct sw_err *err)
+int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, struct sw_err *err)
 {
     struct ctr_files *f = sw_calloc(1, sizeof(*f));
-    bool rests = b->container == NULL || container_pid(b->container) == 0;
+    bool rests = ctr->container == NULL || container_pid(ctr->container) == 0;
     int r;
 
     if (f == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
     f->root = -1;
-    r = make(b, &f->made, err);
+    r = make(ctr, &f->made, err);
     if (r == 0 && rests) /* it may never have been started */
         r = sw_dir_make(f->made.bundle, 0700, err);
     if (r == 0 && rests)
-        r = ctr_make_volumes(b, f->made.spec, err);
+        r = ctr_make_volumes(ctr, f->made.spec, err);
     if (r == 0 && rests)
-        r = container_ids(b->all->o.host, spec_container(f->made.spec), &f->isolation.ids, err);
+        r = container_ids(ctr->all->o.host, spec_container(f->made.spec), &f->isolation.ids, err);
     if (r == 0 && !rests)
         r = container_isolation_of(f->made.bundle, &f->isolation, err);
     if (r == 0 && !rests)
-        r = f->root = container_root_open(b->container, err);
+        r = f->root = container_root_open(ctr->container, err);
     if (r < 0) {
         ctr_files_free(f);
         return r;
@@ -149,12 +149,12 @@ static void on_compared(uv_work_t *work, int status)
     sw_free(c);
 }
 
-int ctr_changes(const struct ctr *b,
+int ctr_changes(const struct ctr *ctr,
                 void (*done)(void *arg, const struct changes *c, const struct sw_err *err),
                 void *arg, struct sw_err *err)
 {
     struct comparison *c = sw_calloc(1, sizeof(*c));
-    int r = c == NULL ? sw_err_set(err, -ENOMEM, "out of memory") : make(b, &c->made, err);
+    int r = c == NULL ? sw_err_set(err, -ENOMEM, "out of memory") : make(ctr, &c->made, err);
 
     if (r < 0) {
         if (c != NULL)
@@ -164,5 +164,5 @@ int ctr_changes(const struct ctr *b,
     }
     c->done = done;
     c->arg = arg;
-    return uv_queue_work(b->all->o.loop, &c->work, compare, on_compared);
+    return uv_queue_work(ctr->all->o.loop, &c->work, compare, on_compared);
 }

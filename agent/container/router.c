@@ -30,10 +30,10 @@ bool ctr_is_router(const Swarm__V1__ContainerConfig *s)
     return s->options != NULL && s->options->privileged;
 }
 
-void ctr_let_route(const struct ctr *b)
+void ctr_allow_routing(const struct ctr *ctr)
 {
-    for (int i = 0; b != NULL && ctr_shares_network(b) && i < SHARE_DEPTH_MAX; i++)
-        b = ctr_network_of(b);
-    if (b != NULL)
-        net_let_route(b->all->o.net, b->id);
+    for (int i = 0; ctr != NULL && ctr_shares_network(ctr) && i < SHARE_DEPTH_MAX; i++)
+        ctr = ctr_network_owner(ctr);
+    if (ctr != NULL)
+        net_let_route(ctr->all->o.net, ctr->id);
 }

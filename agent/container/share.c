@@ -18,7 +18,7 @@
 
 /* ---- namespaces ------------------------------------------------------------------------------ */
 
-bool ctr_joins_others(const Swarm__V1__ContainerConfig *s)
+bool ctr_depends_on_others(const Swarm__V1__ContainerConfig *s)
 {
     const Swarm__V1__StandaloneOptions *o = s->options;
 
@@ -26,14 +26,14 @@ bool ctr_joins_others(const Swarm__V1__ContainerConfig *s)
                                               o->ipc_of[0] != '\0'));
 }
 
-static struct ctr *other(const struct ctr *b, const char *id)
+static struct ctr *other(const struct ctr *ctr, const char *id)
 {
-    struct ctr *found = ctr_table_find(b->all, id);
+    struct ctr *found = ctr_table_find(ctr->all, id);
 
-    return found != NULL ? found : ctr_table_named(b->all, id);
+    return found != NULL ? found : ctr_table_find_by_name(ctr->all, id);
 }
 
-/* Whose network is the node's, perhaps by way of others, has none to give: @b is on the node's then, and
+/* Whose network is the node's, perhaps by way of others, has none to give: @ctr is on the node's then, and
  * may not change its parameters. */
 static bool has_nodes_network(const struct ctr *of)
 {
@@ -50,10 +50,10 @@ static bool has_nodes_network(const struct ctr *of)
 typedef const char *const refusal[2];
 
 /* Return: the container @id, whose namespace it is; NULL: @err says why not. */
-static const struct ctr *join(const struct ctr *b, const char *id, refusal words,
+static const struct ctr *join(const struct ctr *ctr, const char *id, refusal words,
                               enum container_ns *ns, pid_t *pid, struct sw_err *err)
 {
-    const struct ctr *of = other(b, id);
+    const struct ctr *of = other(ctr, id);
 
     if (of == NULL) {
         (void)sw_err_set(err, SW_E_NOT_FOUND, "No such container: %s", id);
@@ -68,11 +68,11 @@ static const struct ctr *join(const struct ctr *b, const char *id, refusal words
     return of;
 }
 
-static int join_network(const struct ctr *b, const char *id, struct container_spec *c,
+static int join_network(const struct ctr *ctr, const char *id, struct container_spec *c,
                         struct sw_err *err)
 {
     static refusal words = { "cannot join network of a non running container: ", "" };
-    const struct ctr *of = join(b, id, words, &c->net_ns, &c->net_pid, err);
+    const struct ctr *of = join(ctr, id, words, &c->net_ns, &c->net_pid, err);
 
     if (of == NULL)
         return err->code;
@@ -81,11 +81,11 @@ static int join_network(const struct ctr *b, const char *id, struct container_sp
     return 0;
 }
 
-static int join_ipc(const struct ctr *b, const char *id, struct container_spec *c,
+static int join_ipc(const struct ctr *ctr, const char *id, struct container_spec *c,
                     struct sw_err *err)
 {
     static refusal words = { "container ", " is not running" };
-    const struct ctr *of = join(b, id, words, &c->ipc_ns, &c->ipc_pid, err);
+    const struct ctr *of = join(ctr, id, words, &c->ipc_ns, &c->ipc_pid, err);
     const Swarm__V1__StandaloneOptions *theirs = of != NULL ? ctr_spec(of)->options : NULL;
 
     if (theirs != NULL && theirs->ipc_shareable)
@@ -96,29 +96,29 @@ static int join_ipc(const struct ctr *b, const char *id, struct container_spec *
     return sw_err_wrap(err, "can't join IPC of container %s", id);
 }
 
-int ctr_join_others(const struct ctr *b, struct container_spec *c, struct sw_err *err)
+int ctr_join_namespaces(const struct ctr *ctr, struct container_spec *c, struct sw_err *err)
 {
     static refusal words = { "cannot join PID of a non running container: container ",
                              " is not running" };
-    const Swarm__V1__StandaloneOptions *o = ctr_spec(b)->options;
+    const Swarm__V1__StandaloneOptions *o = ctr_spec(ctr)->options;
 
-    if (!b->again || o == NULL)
+    if (!ctr->again || o == NULL)
         return 0; /* it is made once more before it starts: standalone.c */
-    if (o->network_of[0] != '\0' && join_network(b, o->network_of, c, err) < 0)
+    if (o->network_of[0] != '\0' && join_network(ctr, o->network_of, c, err) < 0)
         return err->code;
-    if (o->pid_of[0] != '\0' && join(b, o->pid_of, words, &c->pid_ns, &c->pid_pid, err) == NULL)
+    if (o->pid_of[0] != '\0' && join(ctr, o->pid_of, words, &c->pid_ns, &c->pid_pid, err) == NULL)
         return err->code;
-    return o->ipc_of[0] != '\0' ? join_ipc(b, o->ipc_of, c, err) : 0;
+    return o->ipc_of[0] != '\0' ? join_ipc(ctr, o->ipc_of, c, err) : 0;
 }
 
-const struct ctr *ctr_network_of(const struct ctr *b)
+const struct ctr *ctr_network_owner(const struct ctr *ctr)
 {
-    return other(b, ctr_spec(b)->options->network_of);
+    return other(ctr, ctr_spec(ctr)->options->network_of);
 }
 
-char *ctr_other_file(const struct ctr *b, const char *name)
+char *ctr_read_shared_file(const struct ctr *ctr, const char *name)
 {
-    const struct ctr *of = ctr_network_of(b);
+    const struct ctr *of = ctr_network_owner(ctr);
     SW_CLEANUP(sw_free_ptr) char *bundle = of != NULL ? ctr_bundle(of) : NULL;
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -132,9 +132,9 @@ char *ctr_other_file(const struct ctr *b, const char *name)
 
 /* ---- volumes --------------------------------------------------------------------------------- */
 
-static bool has(const struct ctr *b, const char *owner, const char *volume)
+static bool has(const struct ctr *ctr, const char *owner, const char *volume)
 {
-    const Swarm__V1__ContainerSpec *c = ctr_spec(b)->container;
+    const Swarm__V1__ContainerSpec *c = ctr_spec(ctr)->container;
 
     for (size_t i = 0; i < c->n_mounts; i++)
         if (strcmp(c->mounts[i]->volume_of, owner) == 0 &&
@@ -143,93 +143,93 @@ static bool has(const struct ctr *b, const char *owner, const char *volume)
     return false;
 }
 
-static void tell_owner(struct ctr *b, const char *was, const char *volume, const char *owner)
+static void tell_owner(struct ctr *ctr, const char *was, const char *volume, const char *owner)
 {
-    const Swarm__V1__ContainerSpec *c = ctr_spec(b)->container;
+    const Swarm__V1__ContainerSpec *c = ctr_spec(ctr)->container;
 
     for (size_t i = 0; i < c->n_mounts; i++)
         if (strcmp(c->mounts[i]->volume_of, was) == 0 && strcmp(c->mounts[i]->source, volume) == 0)
             (void)pb_set_string(&c->mounts[i]->volume_of, owner);
-    (void)ctr_save(b);
+    (void)ctr_save(ctr);
 }
 
 /* Its next owner is the first who has it, too; who has it mounted notices nothing.
  * Return: false: it is where it was. */
-static bool leave(const struct ctr *b, const char *volume)
+static bool leave(const struct ctr *ctr, const char *volume)
 {
-    const char *dir = b->all->data_dir;
+    const char *dir = ctr->all->data_dir;
     SW_CLEANUP(sw_free_ptr) char *from = NULL;
     SW_CLEANUP(sw_free_ptr) char *folder = NULL;
     SW_CLEANUP(sw_free_ptr) char *to = NULL;
     const char *heir = NULL;
     struct sw_err err;
 
-    sw_list_each(l, &b->all->list)
+    sw_list_each(l, &ctr->all->list)
     {
         const struct ctr *h = sw_list_entry(l, struct ctr, link);
 
-        if (heir == NULL && h != b && h->id[0] != '\0' && !h->leaving && has(h, b->id, volume))
+        if (heir == NULL && h != ctr && h->id[0] != '\0' && !h->leaving && has(h, ctr->id, volume))
             heir = h->id;
     }
     if (heir == NULL)
         return false;
-    from = sw_asprintf("%s/containers/%s/volumes/%s", dir, b->id, volume);
+    from = sw_asprintf("%s/containers/%s/volumes/%s", dir, ctr->id, volume);
     folder = sw_asprintf("%s/containers/%s/volumes", dir, heir);
     to = sw_asprintf("%s/containers/%s/volumes/%s", dir, heir, volume);
     if (from == NULL || folder == NULL || to == NULL || sw_dir_make(folder, 0755, &err) < 0 ||
         rename(from, to) < 0) {
-        log_warn("volume=%.12s of container=%.12s not kept for container=%.12s: %s", volume, b->id,
-                 heir, strerror(errno));
+        log_warn("volume=%.12s of container=%.12s not kept for container=%.12s: %s", volume,
+                 ctr->id, heir, strerror(errno));
         return false;
     }
-    sw_list_each(l, &b->all->list)
+    sw_list_each(l, &ctr->all->list)
     {
         struct ctr *h = sw_list_entry(l, struct ctr, link);
 
-        if (h != b && has(h, b->id, volume))
-            tell_owner(h, b->id, volume, heir);
+        if (h != ctr && has(h, ctr->id, volume))
+            tell_owner(h, ctr->id, volume, heir);
     }
     return true;
 }
 
-static bool is_there(const struct ctr *b, const char *owner, const char *volume)
+static bool is_there(const struct ctr *ctr, const char *owner, const char *volume)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *path = sw_asprintf("%s/containers/%s/volumes/%s", b->all->data_dir, owner, volume);
+    char *path = sw_asprintf("%s/containers/%s/volumes/%s", ctr->all->data_dir, owner, volume);
 
     return path == NULL || access(path, F_OK) == 0;
 }
 
-void ctr_find_volumes(struct ctr *b)
+void ctr_find_volumes(struct ctr *ctr)
 {
-    const Swarm__V1__ContainerSpec *c = ctr_spec(b)->container;
+    const Swarm__V1__ContainerSpec *c = ctr_spec(ctr)->container;
     bool found = false;
 
     for (size_t i = 0; i < c->n_mounts; i++) {
         Swarm__V1__Mount *m = c->mounts[i];
 
-        if (m->volume_of[0] == '\0' || is_there(b, m->volume_of, m->source))
+        if (m->volume_of[0] == '\0' || is_there(ctr, m->volume_of, m->source))
             continue;
-        sw_list_each(l, &b->all->list)
+        sw_list_each(l, &ctr->all->list)
         {
             const struct ctr *h = sw_list_entry(l, struct ctr, link);
 
-            if (h->id[0] == '\0' || !is_there(b, h->id, m->source))
+            if (h->id[0] == '\0' || !is_there(ctr, h->id, m->source))
                 continue;
             found |= pb_set_string(&m->volume_of, h->id) == 0;
             break;
         }
     }
     if (found)
-        (void)ctr_save(b);
+        (void)ctr_save(ctr);
 }
 
 /* @node: takes those that no other container has; NULL: they stay in the bundle.
  * @own: as of ctr_keep_volumes(). */
-static int leave_all(const struct ctr *b, struct volumes *node, bool own, struct sw_err *err)
+static int leave_all(const struct ctr *ctr, struct volumes *node, bool own, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *path = sw_asprintf("%s/containers/%s/volumes", b->all->data_dir, b->id);
+    char *path = sw_asprintf("%s/containers/%s/volumes", ctr->all->data_dir, ctr->id);
     const struct dirent *e;
     DIR *d;
     int r = 0;
@@ -242,8 +242,8 @@ static int leave_all(const struct ctr *b, struct volumes *node, bool own, struct
     while (r == 0 && (e = readdir(d)) != NULL) {
         SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", path, e->d_name);
 
-        if (e->d_name[0] == '.' || leave(b, e->d_name) || node == NULL ||
-            (!own && !has(b, b->id, e->d_name)))
+        if (e->d_name[0] == '.' || leave(ctr, e->d_name) || node == NULL ||
+            (!own && !has(ctr, ctr->id, e->d_name)))
             continue;
         r = dir != NULL ? volume_take(node, e->d_name, dir, err)
                         : sw_err_set(err, -ENOMEM, "out of memory");
@@ -252,18 +252,18 @@ static int leave_all(const struct ctr *b, struct volumes *node, bool own, struct
     return r;
 }
 
-void ctr_leave_volumes(const struct ctr *b)
+void ctr_transfer_volumes(const struct ctr *ctr)
 {
     struct sw_err err;
 
-    if (b->id[0] != '\0' && leave_all(b, NULL, false, &err) < 0)
-        log_warn("volumes not left to others: container=%.12s error=\"%s\"", b->id, err.msg);
+    if (ctr->id[0] != '\0' && leave_all(ctr, NULL, false, &err) < 0)
+        log_warn("volumes not left to others: container=%.12s error=\"%s\"", ctr->id, err.msg);
 }
 
-int ctr_keep_volumes(const struct ctr *b, bool own, struct sw_err *err)
+int ctr_keep_volumes(const struct ctr *ctr, bool own, struct sw_err *err)
 {
-    if (b->id[0] != '\0' && leave_all(b, b->all->o.volumes, own, err) < 0)
+    if (ctr->id[0] != '\0' && leave_all(ctr, ctr->all->o.volumes, own, err) < 0)
         return sw_err_wrap(err, "cannot keep an anonymous volume of %s (\"rm -v\" removes both)",
-                           ctr_spec(b)->name);
+                           ctr_spec(ctr)->name);
     return 0;
 }

@@ -77,7 +77,7 @@ const char *standalone_error(const struct standalone *p)
     return p->why.msg;
 }
 
-int standalone_code(const struct standalone *p)
+int standalone_exit_code(const struct standalone *p)
 {
     return p->code;
 }
@@ -202,12 +202,12 @@ static void begin_start(struct standalone *p)
     const struct ctr_info i = tell(p);
 
     p->why = (struct sw_err){ 0 };
-    if (i.stage == CTR_PREPARED && !ctr_joins_others(i.spec)) {
+    if (i.stage == CTR_PREPARED && !ctr_depends_on_others(i.spec)) {
         ctr_start(p->ctr);
     } else if (i.stage == CTR_PREPARED || i.stage == CTR_BROKEN) { /* its container goes first */
         stop_ctr(p, 0);
     } else {
-        ctr_revive(p->ctr);
+        ctr_reset(p->ctr);
         ctr_prepare(p->ctr);
     }
 }
@@ -222,10 +222,10 @@ static void begin_stop(struct standalone *p, struct job *j)
         return;
     }
     set_limit(p, j->o.grace_ms);
-    ctr_keep_off(p->ctr);
+    ctr_disable_restart(p->ctr);
     j->by_signal = container_stop(i.container, j->o.signo, j->o.grace_ms, &err) == 0;
     if (j->by_signal)
-        ctr_sent(p->ctr, j->o.signo);
+        ctr_emit_kill(p->ctr, j->o.signo);
     else
         stop_ctr(p, 0); /* it is dead already */
 }
@@ -386,18 +386,18 @@ static void on_prepared(struct standalone *p, const struct job *j, const struct 
     }
 }
 
-static void on_done(void *arg, enum ctr_op order, const struct sw_err *err)
+static void on_done(void *arg, enum ctr_op op, const struct sw_err *err)
 {
     struct standalone *p = arg;
     const struct job *j = present(p);
 
-    if (order == CTR_STOP)
+    if (op == CTR_STOP)
         p->stopping = false;
     if (j == NULL) {
         sw_timer_start(&p->turn, 0);
         return;
     }
-    switch (order) {
+    switch (op) {
     case CTR_PREPARE:
         on_prepared(p, j, err);
         return;
@@ -452,7 +452,7 @@ static struct standalone *make(struct standalone_table *all)
     return p;
 }
 
-static void claim(void *arg, struct ctr *b)
+static void claim(void *arg, struct ctr *ctr)
 {
     struct standalone *p = make(arg);
 
@@ -460,8 +460,8 @@ static void claim(void *arg, struct ctr *b)
         log_error("no memory to know a container again");
         return;
     }
-    p->ctr = b;
-    ctr_claim(b, &ops, p);
+    p->ctr = ctr;
+    ctr_claim(ctr, &ops, p);
 }
 
 int standalone_table_new(struct standalone_table **out, struct uv_loop_s *loop,
@@ -479,7 +479,7 @@ int standalone_table_new(struct standalone_table **out, struct uv_loop_s *loop,
     return 0;
 }
 
-void standalone_table_found(struct standalone_table *all)
+void standalone_table_ready(struct standalone_table *all)
 {
     all->ready = true;
     sw_list_each(l, &all->list)
@@ -519,13 +519,13 @@ void standalone_table_each(const struct standalone_table *all,
 
 struct standalone *standalone_find(const struct standalone_table *all, const char *id)
 {
-    const struct ctr *b = ctr_table_find(all->ctr_table, id);
+    const struct ctr *ctr = ctr_table_find(all->ctr_table, id);
 
     sw_list_each(l, &all->list)
     {
         struct standalone *p = sw_list_entry(l, struct standalone, link);
 
-        if (b != NULL && p->ctr == b)
+        if (ctr != NULL && p->ctr == ctr)
             return p;
     }
     return NULL;
@@ -590,7 +590,7 @@ int standalone_change(struct standalone *p, Swarm__V1__ContainerConfig *spec, st
         pb_free(spec);
         return r;
     }
-    return ctr_change(p->ctr, spec) < 0
+    return ctr_update_config(p->ctr, spec) < 0
                ? sw_err_set(err, SW_E_INTERNAL, "the worker's database can't be written")
                : 0;
 }

@@ -16,8 +16,8 @@ struct standalone;       /* one; opaque */
  * -ENOMEM. */
 int standalone_table_new(struct standalone_table **out, struct uv_loop_s *loop,
                          struct ctr_table *ctr_table, struct sw_err *err);
-/** standalone_table_found() - ctr_table_start() is done: orders that came meanwhile are carried out. */
-void standalone_table_found(struct standalone_table *all);
+/** standalone_table_ready() - ctr_table_start() is done: orders that came meanwhile are carried out. */
+void standalone_table_ready(struct standalone_table *all);
 /** standalone_table_free() - forget; containers live on. Who waits for an answer gets SW_E_UNAVAILABLE. */
 void standalone_table_free(struct standalone_table *all);
 
@@ -27,8 +27,8 @@ struct ctr *standalone_ctr(const struct standalone *p);
 /** standalone_table_each() - @visit gives no orders. */
 void standalone_table_each(const struct standalone_table *all,
                            void (*visit)(void *arg, const struct standalone *p), void *arg);
-/** standalone_code() - with which it ended last, or was not started. */
-int standalone_code(const struct standalone *p);
+/** standalone_exit_code() - with which it ended last, or was not started. */
+int standalone_exit_code(const struct standalone *p);
 /** standalone_error() - why it could not be started, "": it could. */
 const char *standalone_error(const struct standalone *p);
 bool standalone_is_running(
@@ -43,7 +43,7 @@ bool standalone_is_running(
 int standalone_create(struct standalone_table *all, Swarm__V1__ContainerConfig *spec,
                       void (*done)(void *arg, const char *id, const struct sw_err *err), void *arg,
                       struct sw_err *err);
-/** standalone_change() - another name, other limits or wishes; as ctr_change(). Return: as standalone_create().
+/** standalone_change() - another name, other limits or wishes; as ctr_update_config(). Return: as standalone_create().
  */
 int standalone_change(struct standalone *p, Swarm__V1__ContainerConfig *spec, struct sw_err *err);
 

@@ -24,17 +24,17 @@ static bool is_good(const char *name)
 
 int standalone_name_check(const struct ctr_table *all, const char *name, struct sw_err *err)
 {
-    const struct ctr *b;
+    const struct ctr *ctr;
     struct ctr_info i;
 
     if (!is_good(name))
         return sw_err_set(err, SW_E_INVALID,
                           "Invalid container name (%s), only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed",
                           name);
-    b = ctr_table_named(all, name);
-    if (b == NULL)
+    ctr = ctr_table_find_by_name(all, name);
+    if (ctr == NULL)
         return 0;
-    ctr_get_info(b, &i);
+    ctr_get_info(ctr, &i);
     return sw_err_set(
         err, SW_E_CONFLICT,
         "Conflict. The container name \"/%s\" is already in use by container \"%s\". "
@@ -64,8 +64,8 @@ void standalone_name_make(const struct ctr_table *all, char out[STANDALONE_NAME_
         sw_random(dice, sizeof(dice));
         n = snprintf(out, STANDALONE_NAME_MAX, "%s_%s", kinds[dice[0] % SW_ARRAY_LEN(kinds)],
                      things[dice[1] % SW_ARRAY_LEN(things)]);
-        if (ctr_table_named(all, out) != NULL) /* there are a thousand of them */
+        if (ctr_table_find_by_name(all, out) != NULL) /* there are a thousand of them */
             (void)snprintf(out + n, (size_t)(STANDALONE_NAME_MAX - n), "_%u",
                            dice[2] * 256u + dice[3]);
-    } while (ctr_table_named(all, out) != NULL);
+    } while (ctr_table_find_by_name(all, out) != NULL);
 }

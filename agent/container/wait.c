@@ -2,15 +2,15 @@
  * wait.c - who waits for its end: docker wait. */
 #include "agent/container/ctr_priv.h"
 
-bool ctr_wait(struct ctr *b, struct ctr_wait *w)
+bool ctr_wait(struct ctr *ctr, struct ctr_wait *w)
 {
     struct ctr_info i;
 
-    ctr_get_info(b, &i);
+    ctr_get_info(ctr, &i);
     sw_list_init(&w->link);
     if (w->until == CTR_NOT_RUNNING && i.stage != CTR_RUNNING && !i.restarting)
         return false;
-    sw_list_push_back(&b->waiting, &w->link);
+    sw_list_push_back(&ctr->waiting, &w->link);
     return true;
 }
 
@@ -19,12 +19,12 @@ void ctr_wait_end(struct ctr_wait *w)
     sw_list_del(&w->link);
 }
 
-void ctr_wake(struct ctr *b, bool removed, int code)
+void ctr_wake(struct ctr *ctr, bool removed, int code)
 {
     struct sw_list now;
 
     sw_list_init(&now);
-    sw_list_each_safe(l, &b->waiting)
+    sw_list_each_safe(l, &ctr->waiting)
     {
         if (!removed && sw_list_entry(l, struct ctr_wait, link)->until == CTR_REMOVED)
             continue;

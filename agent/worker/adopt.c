@@ -95,7 +95,7 @@ static void look_at_ctr(struct unit *u, const struct ctr_info *i, struct task_ad
         out->healthy = i->health == NULL;
     } else if (i->stage == CTR_DEAD && i->exit->interrupted && !has_ended(u)) {
         out->found = TASK_FOUND_INTERRUPTED;
-        ctr_revive(u->ctr);
+        ctr_reset(u->ctr);
     } else if (i->stage == CTR_DEAD) {
         out->found = TASK_FOUND_EXITED;
         out->exit_code = i->exit->code;

@@ -80,7 +80,7 @@ static int deliver(struct unit *u, struct container *c, struct sw_err *err)
             continue;
         if (container_signal(c, (int)signo, err) < 0)
             return err->code;
-        ctr_sent(u->ctr, (int)signo);
+        ctr_emit_kill(u->ctr, (int)signo);
     }
     return 0;
 }

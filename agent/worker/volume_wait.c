@@ -158,7 +158,7 @@ void volume_wait_remove(struct unit *u)
 
 static struct ctr_info container_of_unit(const struct unit *u)
 {
-    struct ctr_info info = { .stage = CTR_NOTHING };
+    struct ctr_info info = { .stage = CTR_IDLE };
 
     if (u->ctr != NULL)
         ctr_get_info(u->ctr, &info);

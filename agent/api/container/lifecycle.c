@@ -289,11 +289,11 @@ static void on_kill(struct http_request *req, void *arg)
             return;
     }
     if (r == 0 && c.standalone && signo == SIGTERM)
-        ctr_keep_off(standalone_ctr(standalone_find(n->standalone_table, c.id)));
+        ctr_disable_restart(standalone_ctr(standalone_find(n->standalone_table, c.id)));
     if (r == 0)
         r = container_signal(c.container, signo, &err);
     if (r == 0)
-        ctr_sent(ctr_table_find(n->ctr_table, c.id), signo);
+        ctr_emit_kill(ctr_table_find(n->ctr_table, c.id), signo);
     reply(req, r < 0 ? &err : NULL);
 }
 
@@ -336,7 +336,7 @@ static int code_of(const struct agent_api_node *n, const struct node_found *c)
     struct ctr_info i;
 
     if (c->standalone)
-        return standalone_code(standalone_find(n->standalone_table, c->id));
+        return standalone_exit_code(standalone_find(n->standalone_table, c->id));
     ctr_get_info(ctr_table_find(n->ctr_table, c->id), &i);
     return i.exit->code;
 }

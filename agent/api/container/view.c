@@ -83,7 +83,7 @@ static void standalone_one(void *arg, const struct standalone *p)
         .running = i.stage == CTR_RUNNING,
         .restarting = i.restarting,
         .restarts = i.restarts,
-        .exit_code = i.stage == CTR_RUNNING ? 0 : standalone_code(p),
+        .exit_code = i.stage == CTR_RUNNING ? 0 : standalone_exit_code(p),
         .error = standalone_error(p),
         .oom_killed = i.stage != CTR_RUNNING && i.exit->oom_killed,
         .health = i.health,

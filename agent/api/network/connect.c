@@ -94,12 +94,12 @@ static int connect_it(struct http_request *req, const struct agent_api_node *n, 
         return r;
     ctr_get_info(b, &i);
     r = check_apart(&i, &net, err);
-    if (r == 0 && i.stage == CTR_RUNNING && ctr_is_on(i.spec, &net))
+    if (r == 0 && i.stage == CTR_RUNNING && ctr_is_connected(i.spec, &net))
         r = sw_err_set(err, SW_E_FORBIDDEN, "endpoint with name %s already exists in network %s",
                        i.spec->name, net.name);
     if (r == 0)
         r = create_endpoint(&at, net.name, docker_json_get(body, "EndpointConfig"), err);
-    return r == 0 ? ctr_join(b, &net, at, on_done, req, err) : r;
+    return r == 0 ? ctr_connect(b, &net, at, on_done, req, err) : r;
 }
 
 static int disconnect_it(struct http_request *req, const struct agent_api_node *n,
@@ -118,10 +118,10 @@ static int disconnect_it(struct http_request *req, const struct agent_api_node *
     ctr_get_info(b, &i);
     if (spec_network(i.spec) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST)
         return check_apart(&i, &net, err);
-    if (!ctr_is_on(i.spec, &net))
+    if (!ctr_is_connected(i.spec, &net))
         return sw_err_set(err, SW_E_INTERNAL, "container %s is not connected to %snetwork %s", i.id,
                           i.stage == CTR_RUNNING ? "" : "the ", net.name);
-    return ctr_part(b, &net, on_done, req, err);
+    return ctr_disconnect(b, &net, on_done, req, err);
 }
 
 static void serve(struct http_request *req, const struct agent_api_node *n,

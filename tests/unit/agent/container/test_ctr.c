@@ -171,7 +171,7 @@ static void given_up_while_its_image_comes_it_is_never_made(void **state)
     w->no_image = true;
     ctr_prepare(own.ctr);
     world_ordered(w, "fetch web:1, ");
-    assert_int_equal(stage(), CTR_IMAGE);
+    assert_int_equal(stage(), CTR_FETCHING);
     ctr_stop(own.ctr, 0);
     test_clock_pass(0);
     heard("not, prepared, stopped before it was prepared, stopped, ");
@@ -251,7 +251,7 @@ static void a_dead_one_is_made_again_from_its_files(void **state)
     world_exit(&w->body[0], 3);
     heard("port 32768, prepared, started, exit 3, ");
     w->orders[0] = '\0';
-    ctr_revive(own.ctr);
+    ctr_reset(own.ctr);
     ctr_prepare(own.ctr);
     world_settle(w);
     ctr_start(own.ctr);

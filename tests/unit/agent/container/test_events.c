@@ -142,7 +142,7 @@ static void one_that_ends_by_itself_and_is_made_again(void **state)
     run(w);
     world_exit(&w->body[0], 3);
     heard("die exitCode=3, ");
-    ctr_revive(t.ctr);
+    ctr_reset(t.ctr);
     ctr_prepare(t.ctr);
     world_settle(w);
     ctr_start(t.ctr);

@@ -15,20 +15,20 @@ static const struct ctr_ops deaf = { 0 };
 static struct ctr *make(struct world *w, const char *owner, bool start)
 {
     Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
-    struct ctr *b;
+    struct ctr *ctr;
 
     assert_non_null(s);
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
     assert_non_null(s->container);
     assert_int_equal(pb_set_string(&s->owner, owner), 0);
-    b = ctr_new(w->ctr_table, s, &deaf, NULL);
-    assert_non_null(b);
-    ctr_prepare(b);
+    ctr = ctr_new(w->ctr_table, s, &deaf, NULL);
+    assert_non_null(ctr);
+    ctr_prepare(ctr);
     world_settle(w);
     if (start)
-        ctr_start(b);
+        ctr_start(ctr);
     world_settle(w);
-    return b;
+    return ctr;
 }
 
 static void publish(struct world *w)
@@ -74,11 +74,11 @@ static void restart(struct world *w, const char *text)
 
 static void look(const struct world *w, size_t i, enum ctr_stage stage, int exit_code)
 {
-    const struct ctr *b = ctr_table_find(w->ctr_table, w->body[i].id);
+    const struct ctr *ctr = ctr_table_find(w->ctr_table, w->body[i].id);
     struct ctr_info info;
 
-    assert_non_null(b);
-    ctr_get_info(b, &info);
+    assert_non_null(ctr);
+    ctr_get_info(ctr, &info);
     assert_int_equal(info.stage, stage);
     assert_int_equal(info.exit->code, exit_code);
     assert_string_equal(info.image_id, "sha256:1");
@@ -215,10 +215,10 @@ static void a_file_without_containers_has_them_in_its_tasks(void **state)
 static void what_ended_before_the_newer_version_came_is_told(void **state)
 {
     struct world *w = *state;
-    struct world_body *b = world_run(w);
+    struct world_body *body = world_run(w);
 
     world_end(w);
-    world_exit(b, 3);
+    world_exit(body, 3);
     sql(w, "DROP TABLE containers", NULL);
     world_begin(w);
     world_settle(w);
@@ -241,12 +241,12 @@ static void an_older_version_finds_the_container_of_each_task(void **state)
 static void what_an_older_version_replaced_is_gone(void **state)
 {
     struct world *w = *state;
-    struct world_body *b = &w->body[1];
+    struct world_body *body = &w->body[1];
 
     (void)world_run(w);
-    *b = w->body[0];
-    b->handle = NULL;
-    memset(b->id, 'f', CONTAINER_ID_CHARS);
+    *body = w->body[0];
+    body->handle = NULL;
+    memset(body->id, 'f', CONTAINER_ID_CHARS);
     w->n_bodies++;
     restart(w, "UPDATE tasks SET container = replace(hex(zeroblob(32)), '0', 'f')");
     world_ordered(w, "readopt, sweep, remove, ");

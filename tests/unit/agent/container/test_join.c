@@ -37,48 +37,48 @@ static struct ctr *resting(struct world *w)
 }
 
 /* "bridge lan" */
-static void expect(const struct ctr *b, const char *want)
+static void expect(const struct ctr *ctr, const char *want)
 {
     struct ctr_info i;
     char have[64] = "";
 
-    ctr_get_info(b, &i);
-    if (ctr_is_on(i.spec, &bridge))
+    ctr_get_info(ctr, &i);
+    if (ctr_is_connected(i.spec, &bridge))
         strcat(have, "bridge ");
-    if (ctr_is_on(i.spec, &lan))
+    if (ctr_is_connected(i.spec, &lan))
         strcat(have, "lan ");
     assert_string_equal(have, want);
 }
 
 static void without_a_word_it_is_on_the_nodes_bridge_until_it_leaves(void **state)
 {
-    struct ctr *b = resting(*state);
+    struct ctr *ctr = resting(*state);
     struct sw_err err;
     unsigned done = 0;
 
-    expect(b, "bridge ");
-    assert_int_equal(ctr_join(b, &lan, named("lan"), on_done, &done, &err), 0);
-    expect(b, "bridge lan ");
-    assert_int_equal(ctr_part(b, &bridge, on_done, &done, &err), 0);
-    expect(b, "lan ");
-    assert_int_equal(ctr_part(b, &lan, on_done, &done, &err), 0);
-    expect(b, "");
-    assert_int_equal(ctr_join(b, &lan, named("lan"), on_done, &done, &err), 0);
-    expect(b, "lan ");
+    expect(ctr, "bridge ");
+    assert_int_equal(ctr_connect(ctr, &lan, named("lan"), on_done, &done, &err), 0);
+    expect(ctr, "bridge lan ");
+    assert_int_equal(ctr_disconnect(ctr, &bridge, on_done, &done, &err), 0);
+    expect(ctr, "lan ");
+    assert_int_equal(ctr_disconnect(ctr, &lan, on_done, &done, &err), 0);
+    expect(ctr, "");
+    assert_int_equal(ctr_connect(ctr, &lan, named("lan"), on_done, &done, &err), 0);
+    expect(ctr, "lan ");
     assert_int_equal(done, 4);
 }
 
 static void one_that_is_named_by_its_id_is_the_same(void **state)
 {
-    struct ctr *b = resting(*state);
+    struct ctr *ctr = resting(*state);
     struct ctr_info i;
     struct sw_err err;
     unsigned done = 0;
 
-    assert_int_equal(ctr_join(b, &lan, named("01234567"), on_done, &done, &err), 0);
-    expect(b, "bridge lan ");
-    assert_int_equal(ctr_join(b, &lan, named("lan"), on_done, &done, &err), 0);
-    ctr_get_info(b, &i);
+    assert_int_equal(ctr_connect(ctr, &lan, named("01234567"), on_done, &done, &err), 0);
+    expect(ctr, "bridge lan ");
+    assert_int_equal(ctr_connect(ctr, &lan, named("lan"), on_done, &done, &err), 0);
+    ctr_get_info(ctr, &i);
     assert_int_equal(i.spec->n_networks, 2);
     assert_int_equal(done, 2);
 }

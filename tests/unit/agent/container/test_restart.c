@@ -12,10 +12,10 @@
 static const char again[] = "detach, create again, attach, start, ";
 static unsigned answers;
 
-static void on_done(void *arg, enum ctr_op order, const struct sw_err *err)
+static void on_done(void *arg, enum ctr_op op, const struct sw_err *err)
 {
     (void)arg;
-    (void)order;
+    (void)op;
     assert_null(err);
     answers++;
 }
@@ -27,7 +27,7 @@ static struct ctr *begin(struct world *w, Swarm__V1__ContainerRestart__When when
                          uint32_t max_attempts)
 {
     Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
-    struct ctr *b;
+    struct ctr *ctr;
 
     assert_non_null(s);
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
@@ -36,15 +36,15 @@ static struct ctr *begin(struct world *w, Swarm__V1__ContainerRestart__When when
     s->restart->when = when;
     s->restart->max_attempts = max_attempts;
     s->ports_at_start = true; /* as of all that people run by hand */
-    b = ctr_new(w->ctr_table, s, &ops, NULL);
-    assert_non_null(b);
-    ctr_prepare(b);
+    ctr = ctr_new(w->ctr_table, s, &ops, NULL);
+    assert_non_null(ctr);
+    ctr_prepare(ctr);
     world_settle(w);
-    ctr_start(b);
+    ctr_start(ctr);
     world_settle(w);
     w->orders[0] = '\0';
     answers = 0;
-    return b;
+    return ctr;
 }
 
 static void ends(struct world *w, int code)
@@ -121,13 +121,13 @@ static void it_is_tried_as_often_as_asked_for(void **state)
 static void how_often_it_was_started_again_is_known_to_the_next_agent(void **state)
 {
     struct world *w = *state;
-    struct ctr *b = begin(w, WHEN(ON_FAILURE), 2);
+    struct ctr *ctr = begin(w, WHEN(ON_FAILURE), 2);
     char id[CONTAINER_ID_CHARS + 1];
     struct ctr_info i;
 
     ends(w, 3);
     follows(w, 100, again);
-    ctr_get_info(b, &i);
+    ctr_get_info(ctr, &i);
     assert_int_equal(i.restarts, 1);
     (void)snprintf(id, sizeof(id), "%s", i.id);
     restart_agent(w);
@@ -144,9 +144,9 @@ static void how_often_it_was_started_again_is_known_to_the_next_agent(void **sta
 static void who_stops_it_means_it(void **state)
 {
     struct world *w = *state;
-    struct ctr *b = begin(w, WHEN(ALWAYS), 0);
+    struct ctr *ctr = begin(w, WHEN(ALWAYS), 0);
 
-    ctr_stop(b, 0);
+    ctr_stop(ctr, 0);
     world_settle(w);
     assert_int_equal(answers, 1);
     test_clock_pass(60000);
@@ -156,10 +156,10 @@ static void who_stops_it_means_it(void **state)
 static void a_stop_between_two_starts_ends_it(void **state)
 {
     struct world *w = *state;
-    struct ctr *b = begin(w, WHEN(ALWAYS), 0);
+    struct ctr *ctr = begin(w, WHEN(ALWAYS), 0);
 
     ends(w, 1);
-    ctr_stop(b, 0);
+    ctr_stop(ctr, 0);
     test_clock_pass(60000);
     assert_int_equal(answers, 1);
     world_ordered(w, "detach, ");
@@ -168,10 +168,10 @@ static void a_stop_between_two_starts_ends_it(void **state)
 static void one_that_is_removed_between_two_starts_is_gone(void **state)
 {
     struct world *w = *state;
-    struct ctr *b = begin(w, WHEN(ALWAYS), 0);
+    struct ctr *ctr = begin(w, WHEN(ALWAYS), 0);
 
     ends(w, 1);
-    ctr_remove(b);
+    ctr_remove(ctr);
     world_settle(w);
     test_clock_pass(60000);
     assert_int_equal(answers, 1);
@@ -181,12 +181,12 @@ static void one_that_is_removed_between_two_starts_is_gone(void **state)
 static void a_stop_while_it_is_made_again_ends_it(void **state)
 {
     struct world *w = *state;
-    struct ctr *b = begin(w, WHEN(ALWAYS), 0);
+    struct ctr *ctr = begin(w, WHEN(ALWAYS), 0);
 
     ends(w, 1);
     test_clock_pass(100);
     world_ordered(w, "detach, create again, ");
-    ctr_stop(b, 0);
+    ctr_stop(ctr, 0);
     world_settle(w);
     test_clock_pass(60000);
     assert_int_equal(answers, 1);
@@ -320,7 +320,7 @@ static void nor_is_one_that_could_not_be_started(void **state)
 {
     struct world *w = *state;
     Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
-    struct ctr *b;
+    struct ctr *ctr;
 
     assert_non_null(s);
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
@@ -328,11 +328,11 @@ static void nor_is_one_that_could_not_be_started(void **state)
     assert_true(s->container != NULL && s->restart != NULL);
     s->restart->when = WHEN(ALWAYS);
     s->ports_at_start = true;
-    b = ctr_new(w->ctr_table, s, NULL, NULL);
-    assert_non_null(b);
-    ctr_prepare(b);
+    ctr = ctr_new(w->ctr_table, s, NULL, NULL);
+    assert_non_null(ctr);
+    ctr_prepare(ctr);
     world_settle(w);
-    ctr_start(b);
+    ctr_start(ctr);
     world_fail(w, SW_E_CONFLICT, "the port is taken");
     world_end(w);
     ends(w, 137); /* a halt */

@@ -67,7 +67,7 @@ static void create(struct world *w, Swarm__V1__ContainerConfig *s)
 
     if (t.standalone_table == NULL) {
         assert_int_equal(standalone_table_new(&t.standalone_table, NULL, w->ctr_table, &err), 0);
-        standalone_table_found(t.standalone_table);
+        standalone_table_ready(t.standalone_table);
     }
     assert_int_equal(standalone_create(t.standalone_table, s, on_created, NULL, &err), 0);
     world_settle(w);
@@ -332,8 +332,8 @@ static void they_are_known_again(void **state)
     order(STANDALONE_START, false); /* before it is known what became of it */
     world_settle(w);
     heard("");
-    standalone_table_found(t.standalone_table);
-    assert_int_equal(standalone_code(standalone_find(t.standalone_table, t.id)), 4);
+    standalone_table_ready(t.standalone_table);
+    assert_int_equal(standalone_exit_code(standalone_find(t.standalone_table, t.id)), 4);
     world_settle(w);
     heard("done, ");
     world_ordered(w, "create again, attach, start, ");

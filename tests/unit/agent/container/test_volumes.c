@@ -54,7 +54,7 @@ static struct ctr *run(struct world *w, const char *name)
 {
     Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
     Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
-    struct ctr *b;
+    struct ctr *ctr;
 
     assert_true(s != NULL && m != NULL);
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
@@ -64,11 +64,11 @@ static struct ctr *run(struct world *w, const char *name)
     assert_int_equal(pb_set_string(&m->source, name), 0);
     assert_int_equal(pb_set_string(&m->target, "/data"), 0);
     assert_int_equal(pb_add(&s->container->n_mounts, &s->container->mounts, m), 0);
-    b = ctr_new(w->ctr_table, s, &nobody, NULL);
-    assert_non_null(b);
-    ctr_prepare(b);
+    ctr = ctr_new(w->ctr_table, s, &nobody, NULL);
+    assert_non_null(ctr);
+    ctr_prepare(ctr);
     world_settle(w);
-    return b;
+    return ctr;
 }
 
 static void one_is_made_with_its_first_container_and_held_by_each(void **state)
@@ -125,7 +125,7 @@ static struct ctr *share(struct world *w, const char *owner)
 {
     Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
     Swarm__V1__Mount *m = pb_new(&swarm__v1__mount__descriptor);
-    struct ctr *b;
+    struct ctr *ctr;
 
     assert_true(s != NULL && m != NULL);
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
@@ -136,11 +136,11 @@ static struct ctr *share(struct world *w, const char *owner)
         assert_true(pb_set_string(&m->source, UNNAMED) == 0 &&
                     pb_set_string(&m->volume_of, owner) == 0);
     assert_int_equal(pb_add(&s->container->n_mounts, &s->container->mounts, m), 0);
-    b = ctr_new(w->ctr_table, s, &nobody, NULL);
-    assert_non_null(b);
-    ctr_prepare(b);
+    ctr = ctr_new(w->ctr_table, s, &nobody, NULL);
+    assert_non_null(ctr);
+    ctr_prepare(ctr);
     world_settle(w);
-    return b;
+    return ctr;
 }
 
 static const char *in_bundle(const struct world *w, unsigned i, const char *name)
