@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
- * apply.c - a plan is shown, and carried out. */
+ * apply.c - print a migration plan and carry it out. */
 #include <string.h>
 
 #include "cli/adopt/item.h"
 #include "cli/render/tabs.h"
 
-static const char *words_of(const struct item *it)
+/* Returns the text for the PLAN column. */
+static const char *plan_text(const struct item *it)
 {
     if (it->step == STEP_FAILED)
         return "can't be adopted: ";
     if (it->step == STEP_NONE)
-        return "keep the one that is here";
+        return "keep the existing one";
     if (it->kind == &kind_volume && it->draft != NULL)
         return it->step == STEP_DRAFT ? "replace the earlier copy; Docker still writes to it"
                                       : "replace the earlier copy";
@@ -18,10 +19,10 @@ static const char *words_of(const struct item *it)
         return it->runs ? "copy and start" : "copy";
     if (it->kind == &kind_volume)
         return "copy; Docker still writes to it";
-    return it->at_work ? "prepare; it still runs in Docker" : "prepare";
+    return it->active ? "prepare; it still runs in Docker" : "prepare";
 }
 
-/* One without a name has an id for it. */
+/* Anonymous volumes and untagged images are named by their ID, which is shown truncated. */
 static int name_width(const struct item *it)
 {
     return translate_is_id(it->name) ? 12 : (int)strlen(it->name);
@@ -37,7 +38,7 @@ void adopt_show(const struct adopt *a)
         const struct item *it = a->order[i];
 
         sw_buf_printf(&rows, "%s\t%.*s\t%s%s\n", it->kind->name, name_width(it), it->name,
-                      words_of(it), it->why != NULL ? it->why : "");
+                      plan_text(it), it->why != NULL ? it->why : "");
     }
     tabs_align(&table, sw_buf_str(&rows), TABS_MIN, TABS_PAD);
     printf("%s\n", sw_buf_str(&table));
@@ -45,9 +46,9 @@ void adopt_show(const struct adopt *a)
         printf("%s\n%s", a->notes.v[i], i + 1 == a->notes.n ? "\n" : "");
 }
 
-static bool is_to_stop(const struct item *it)
+static bool needs_stop(const struct item *it)
 {
-    return it->step == STEP_DRAFT && it->at_work && it->kind->stop != NULL;
+    return it->step == STEP_DRAFT && it->active && it->kind->stop != NULL;
 }
 
 struct adopt_count adopt_count(const struct adopt *a)
@@ -58,12 +59,12 @@ struct adopt_count adopt_count(const struct adopt *a)
         n.final += a->order[i]->step == STEP_FINAL;
         n.drafts += a->order[i]->step == STEP_DRAFT;
         n.failed += a->order[i]->step == STEP_FAILED;
-        n.at_work += is_to_stop(a->order[i]);
+        n.active += needs_stop(a->order[i]);
     }
     return n;
 }
 
-static void say(const char *doing, const struct item *it)
+static void print_step(const char *doing, const struct item *it)
 {
     printf("%s %s %.*s\n", doing, it->kind->name, name_width(it), it->name);
     (void)fflush(stdout);
@@ -75,8 +76,8 @@ void adopt_apply(struct adopt *a)
         struct item *it = a->order[i];
         struct sw_err err;
 
-        if ((it->step == STEP_FINAL || it->step == STEP_DRAFT) && item_has_needs(it)) {
-            say(it->step == STEP_DRAFT ? "Preparing" : "Adopting", it);
+        if ((it->step == STEP_FINAL || it->step == STEP_DRAFT) && item_check_needs(it)) {
+            print_step(it->step == STEP_DRAFT ? "Preparing" : "Adopting", it);
             if (it->kind->make(a, it, &err) < 0)
                 item_fail(it, cli_strdup(err.msg));
         }
@@ -87,12 +88,13 @@ void adopt_apply(struct adopt *a)
 
 int adopt_stop(struct adopt *a, struct sw_err *err)
 {
+    /* Reverse dependency order: an object is stopped before those that it depends on. */
     for (size_t i = a->n_order; i-- > 0;) {
         struct item *it = a->order[i];
 
-        if (!is_to_stop(it))
+        if (!needs_stop(it))
             continue;
-        say("Stopping Docker's", it);
+        print_step("Stopping Docker's", it);
         if (it->kind->stop(a, it, err) < 0)
             return sw_err_wrap(err, "stop %s %s", it->kind->name, it->name);
     }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * containers.c - containers that belong to no service.
+ * containers.c - adopt standalone containers (those that are not service tasks).
  *
- * One is made under another name and gets its own when its files are in it. */
+ * A container is created under a temporary name and renamed once its files have been copied, so an
+ * interrupted run never leaves an incomplete container under the real name. */
 #include <string.h>
 
 #include "cli/adopt/item.h"
@@ -9,56 +10,59 @@
 #include "common/base/ip.h"
 #include "common/base/macro.h"
 
-#define OTHER "container:"
+#define CONTAINER_MODE "container:"
 
+/* The namespaces that a container can share with another one ("container:NAME"). */
 static const char *const shared[] = { "HostConfig.NetworkMode", "HostConfig.PidMode",
                                       "HostConfig.IpcMode" };
 
-/* The oldest first: compose has made them in the order in which they need each other. */
-static int list_of(struct adopt *a, const struct side *s, struct sw_err *err)
+/* Adds the containers of @s, oldest first, because compose creates them in dependency order. On the
+ * swarmd side, only drafts whose original has been removed from dockerd are added. */
+static int list_side(struct adopt *a, const struct side *s, struct sw_err *err)
 {
     for (size_t i = json_array_size(s->containers); i-- > 0;) {
         const json_t *c = json_array_get(s->containers, i);
         const json_t *labels = js_get(c, "Labels");
         const char *name = listed_name(c);
-        json_auto_t *whole = NULL;
+        json_auto_t *inspected = NULL;
 
-        if (json_object_get(labels, LABEL_SERVICE) != NULL || text_suffix(name, HALF_MADE))
+        if (json_object_get(labels, LABEL_SERVICE) != NULL || text_suffix(name, TEMP_SUFFIX))
             continue;
         if (s == &a->here &&
             (!adopt_is_draft(a, labels) || item_find(a, &kind_container, name) != NULL))
             continue;
-        if (side_get(s, "/containers/*/json", js_str(c, "Id"), &whole, err) < 0)
+        if (side_get(s, "/containers/*/json", js_str(c, "Id"), &inspected, err) < 0)
             return err->code;
-        if (whole != NULL)
-            item_add(a, &kind_container, name, whole, labels)->gone = s == &a->here;
+        if (inspected != NULL)
+            item_add(a, &kind_container, name, inspected, labels)->gone = s == &a->here;
     }
     return 0;
 }
 
 static int list(struct adopt *a, struct sw_err *err)
 {
-    return list_of(a, &a->there, err) < 0 ? err->code : list_of(a, &a->here, err);
+    return list_side(a, &a->there, err) < 0 ? err->code : list_side(a, &a->here, err);
 }
 
-/* Return: the name of the container whose namespace it has by @mode; "": none. */
+/* Returns the name of the container whose namespace @it joins according to @mode, or "". */
 static const char *shares_with(const struct adopt *a, const struct item *it, const char *mode)
 {
     const char *text = js_str(it->object, mode);
     const json_t *other;
 
-    if (!text_prefix(text, OTHER))
+    if (!text_prefix(text, CONTAINER_MODE))
         return "";
     other = translate_find(it->gone ? a->here.containers : a->there.containers, "Id",
-                           text + strlen(OTHER));
-    return other != NULL ? listed_name(other) : text + strlen(OTHER);
+                           text + strlen(CONTAINER_MODE));
+    return other != NULL ? listed_name(other) : text + strlen(CONTAINER_MODE);
 }
 
-/* Return: the fixed address of @endpoint where @network won't have it here; else NULL. */
+/* Returns the static IP address of @endpoint if it cannot be kept, because the subnets of @network
+ * in swarmd will not contain it. Otherwise returns NULL. */
 static const char *lost_address(const struct adopt *a, const char *network, const json_t *endpoint)
 {
-    const char *four = js_str(endpoint, "IPAMConfig.IPv4Address");
-    const char *text = four[0] != '\0' ? four : js_str(endpoint, "IPAMConfig.IPv6Address");
+    const char *ipv4 = js_str(endpoint, "IPAMConfig.IPv4Address");
+    const char *text = ipv4[0] != '\0' ? ipv4 : js_str(endpoint, "IPAMConfig.IPv6Address");
     const json_t *here = translate_find(a->here.networks, "Name", network);
     const json_t *range;
     struct sw_prefix subnet;
@@ -95,7 +99,9 @@ static void find_needs(struct adopt *a, struct item *it)
 
         item_need(a, it, &kind_network, network);
         if (lost != NULL)
-            item_note(a, it, cli_printf("it can't keep the address %s on %s", lost, network));
+            item_note(
+                a, it,
+                cli_printf("it cannot keep the IP address %s on the network %s", lost, network));
     }
     json_array_foreach(js_get(it->object, "HostConfig.Links"), i, o)
     {
@@ -108,13 +114,13 @@ static void find_needs(struct adopt *a, struct item *it)
         item_need(a, it, &kind_container, shares_with(a, it, shared[i]));
 }
 
-static int look(struct adopt *a, struct item *it, struct sw_err *err)
+static int examine(struct adopt *a, struct item *it, struct sw_err *err)
 {
     json_auto_t *here = NULL;
 
     if (side_get(&a->here, "/containers/*/json", it->name, &here, err) < 0)
         return err->code;
-    /* A name like "db" may also be how another one's id begins. */
+    /* The API also matches ID prefixes, so a name like "db" may have found another container. */
     if (js_str(here, "Name")[0] == '/' && strcmp(js_str(here, "Name") + 1, it->name) == 0) {
         if (!adopt_is_draft(a, js_get(here, "Config.Labels")) ||
             strcmp(js_str(here, "State.Status"), "created") != 0) {
@@ -123,26 +129,26 @@ static int look(struct adopt *a, struct item *it, struct sw_err *err)
         }
         it->draft = sw_steal(here);
     }
-    it->at_work = !it->gone && js_bool(it->object, "State.Running");
-    it->runs =
-        it->at_work || json_object_get(js_get(it->draft, "Config.Labels"), LABEL_RAN) != NULL;
+    it->active = !it->gone && js_bool(it->object, "State.Running");
+    it->runs = it->active || json_object_get(js_get(it->draft, "Config.Labels"), LABEL_RAN) != NULL;
     find_needs(a, it);
     item_note_socket(a, it, js_get(it->object, "Mounts"));
-    if (it->at_work && js_bool(it->object, "HostConfig.AutoRemove"))
+    if (it->active && js_bool(it->object, "HostConfig.AutoRemove"))
         item_note(a, it,
-                  cli_strdup("Docker removes it when it stops (--rm), and what it has written "
-                             "outside of volumes"));
+                  cli_strdup("it was started with --rm: when it stops, Docker removes it together "
+                             "with everything that it has written outside of volumes"));
     if (it->runs && !it->gone &&
         strcmp(js_str(it->object, "HostConfig.RestartPolicy.Name"), "always") == 0)
-        item_note(a, it,
-                  cli_printf("after the move, keep Docker from starting it at the next boot:\n    "
-                             "docker update --restart no %s",
-                             it->name));
-    return it->gone ? 0 : layer_look(a, it, err);
+        item_note(
+            a, it,
+            cli_printf("after the migration, keep Docker from starting it at the next boot:\n    "
+                       "docker update --restart no %s",
+                       it->name));
+    return it->gone ? 0 : layer_examine(a, it, err);
 }
 
-/* Return: new reference. */
-static json_t *request_of(const struct adopt *a, const struct item *it, const char *image)
+/* Returns the body for POST /containers/create as a new reference. */
+static json_t *create_request(const struct adopt *a, const struct item *it, const char *image)
 {
     json_t *body = translate_container(it->object);
     json_t *labels = js_obj(body, "Labels");
@@ -163,15 +169,16 @@ static json_t *request_of(const struct adopt *a, const struct item *it, const ch
         const char *other = shares_with(a, it, shared[i]);
 
         if (other[0] != '\0')
-            js_set(body, shared[i], json_sprintf(OTHER "%s", other));
+            js_set(body, shared[i], json_sprintf(CONTAINER_MODE "%s", other));
     }
     return body;
 }
 
 static int make(struct adopt *a, struct item *it, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *half = cli_printf("%s" HALF_MADE, it->name);
-    SW_CLEANUP(sw_free_ptr) char *naming = cli_printf("/containers/*/rename?name=%s", it->name);
+    SW_CLEANUP(sw_free_ptr) char *temp_name = cli_printf("%s" TEMP_SUFFIX, it->name);
+    SW_CLEANUP(sw_free_ptr)
+    char *rename_path = cli_printf("/containers/*/rename?name=%s", it->name);
     SW_CLEANUP(sw_free_ptr) char *image = NULL;
     json_auto_t *body = NULL;
     json_auto_t *base = NULL;
@@ -180,19 +187,19 @@ static int make(struct adopt *a, struct item *it, struct sw_err *err)
                          err) < 0 ||
         side_get(&a->here, "/images/*/json", image, &base, err) < 0)
         return err->code;
-    body = request_of(a, it, image);
+    body = create_request(a, it, image);
     if (js_len(body, "Entrypoint") == 0 && js_len(base, "Config.Entrypoint") > 0)
-        js_set(body, "Entrypoint", json_pack("[s]", "")); /* as --entrypoint "" had said */
-    if (side_delete(&a->here, "/containers/*", half, err) < 0 ||
-        side_post(&a->here, "/containers/create?name=*", half, body, err) < 0 ||
-        (!it->gone && layer_copy(a, it, half, err) < 0) ||
+        js_set(body, "Entrypoint", json_pack("[s]", "")); /* same as --entrypoint "" */
+    if (side_delete(&a->here, "/containers/*", temp_name, err) < 0 ||
+        side_post(&a->here, "/containers/create?name=*", temp_name, body, err) < 0 ||
+        (!it->gone && layer_copy(a, it, temp_name, err) < 0) ||
         (it->draft != NULL &&
          side_delete(&a->here, "/containers/*", js_str(it->draft, "Id"), err) < 0) ||
-        side_post(&a->here, naming, half, NULL, err) < 0)
+        side_post(&a->here, rename_path, temp_name, NULL, err) < 0)
         return err->code;
     if (it->step == STEP_FINAL && it->runs &&
         side_post(&a->here, "/containers/*/start", it->name, NULL, err) < 0)
-        return sw_err_wrap(err, "it is copied, but 'swarm start' failed");
+        return sw_err_wrap(err, "the container was copied, but 'swarm start' failed");
     return 0;
 }
 
@@ -206,4 +213,4 @@ static int stop(struct adopt *a, struct item *it, struct sw_err *err)
     return r == SW_E_NOT_FOUND ? 0 : r;
 }
 
-const struct kind kind_container = { "container", list, look, make, stop };
+const struct kind kind_container = { "container", list, examine, make, stop };

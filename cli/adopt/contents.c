@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * contents.c - configs, which the API hands out, and secrets, which it does not. */
+ * contents.c - adopt configs and secrets.
+ *
+ * The API returns the data of a config but never that of a secret. For a secret, the plan prints a
+ * command with which the user can copy it. */
 #include <string.h>
 
 #include "cli/adopt/item.h"
@@ -29,7 +32,7 @@ static int list_secrets(struct adopt *a, struct sw_err *err)
     return list(a, &kind_secret, err);
 }
 
-static int look(struct adopt *a, struct item *it, struct sw_err *err)
+static int examine(struct adopt *a, struct item *it, struct sw_err *err)
 {
     json_auto_t *here = NULL;
 
@@ -47,8 +50,8 @@ static int make_config(struct adopt *a, struct item *it, struct sw_err *err)
     return side_post(&a->here, "/configs/create", NULL, js_get(it->object, "Spec"), err);
 }
 
-/* One word for a shell, with a blank before it. @word: owned. */
-static void put_word(struct sw_buf *line, char *word)
+/* Appends a space and @word, quoted for a shell if necessary. @word: owned. */
+static void put_shell_arg(struct sw_buf *line, char *word)
 {
     static const char plain[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-./=";
@@ -64,8 +67,9 @@ static void put_word(struct sw_buf *line, char *word)
     sw_free(word);
 }
 
-/* Return: false when no task on this machine has the secret. */
-static bool put_reader(const struct adopt *a, const char *secret, struct sw_buf *line)
+/* Appends a "docker exec ... cat FILE |" that reads the secret from a running task. Returns false
+ * if no task on this machine has the secret. */
+static bool put_read_command(const struct adopt *a, const char *secret, struct sw_buf *line)
 {
     const json_t *c;
     size_t i;
@@ -81,37 +85,37 @@ static bool put_reader(const struct adopt *a, const char *secret, struct sw_buf 
         if (!listed_is_running(c) || file[0] == '\0')
             continue;
         sw_buf_printf(line, " docker exec -u 0 %.12s cat", js_str(c, "Id"));
-        put_word(line, cli_printf("%s%s", file[0] == '/' ? "" : "/run/secrets/", file));
+        put_shell_arg(line, cli_printf("%s%s", file[0] == '/' ? "" : "/run/secrets/", file));
         sw_buf_puts(line, " |");
         return true;
     }
     return false;
 }
 
-static int look_secret(struct adopt *a, struct item *it, struct sw_err *err)
+static int examine_secret(struct adopt *a, struct item *it, struct sw_err *err)
 {
     struct sw_buf line = SW_BUF_INIT;
     bool is_template = js_get(it->object, "Spec.Templating") != NULL;
     const char *key;
     json_t *value;
     bool piped;
-    int r = look(a, it, err);
+    int r = examine(a, it, err);
 
     if (r < 0 || it->step == STEP_NONE)
         return r;
-    sw_buf_puts(&line, "make it yourself, then adopt again:\n   ");
-    piped = !is_template && put_reader(a, it->name, &line);
+    sw_buf_puts(&line, "create it manually, then run 'swarm adopt' again:\n   ");
+    piped = !is_template && put_read_command(a, it->name, &line);
     sw_buf_printf(&line, " swarm secret create%s", is_template ? " --template-driver golang" : "");
     json_object_foreach(js_get(it->object, "Spec.Labels"), key, value)
     {
-        put_word(&line, cli_printf("--label=%s=%s", key,
-                                   json_is_string(value) ? json_string_value(value) : ""));
+        put_shell_arg(&line, cli_printf("--label=%s=%s", key,
+                                        json_is_string(value) ? json_string_value(value) : ""));
     }
-    put_word(&line, cli_strdup(it->name));
+    put_shell_arg(&line, cli_strdup(it->name));
     sw_buf_puts(&line, piped ? " -" : " FILE");
     item_note(a, it, cli_take(&line));
-    return sw_err_set(err, SW_E_FORBIDDEN, "Docker's API does not give its content away");
+    return sw_err_set(err, SW_E_FORBIDDEN, "Docker's API does not return the data of secrets");
 }
 
-const struct kind kind_config = { "config", list_configs, look, make_config, NULL };
-const struct kind kind_secret = { "secret", list_secrets, look_secret, NULL, NULL };
+const struct kind kind_config = { "config", list_configs, examine, make_config, NULL };
+const struct kind kind_secret = { "secret", list_secrets, examine_secret, NULL, NULL };

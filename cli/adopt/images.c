@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * images.c - saved there by id and loaded here; a name that means another image here keeps that. */
+ * images.c - adopt images: save them from dockerd by ID, load them into swarmd and tag them.
+ *
+ * A tag that already refers to a different image in swarmd is left unchanged. */
 #include <string.h>
 
 #include "cli/adopt/item.h"
@@ -39,7 +41,8 @@ static int list(struct adopt *a, struct sw_err *err)
     return 0;
 }
 
-/* With containerd's store an id is the digest of something else than here. */
+/* With the containerd image store, dockerd's image ID is not the digest of the config, as it is in
+ * swarmd. Images with different IDs are therefore also compared by layers and creation time. */
 static bool is_same(const json_t *there, const json_t *here)
 {
     return strcmp(js_str(there, "Id"), js_str(here, "Id")) == 0 ||
@@ -47,7 +50,7 @@ static bool is_same(const json_t *there, const json_t *here)
             json_equal(js_get(there, "Created"), js_get(here, "Created")));
 }
 
-static int look(struct adopt *a, struct item *it, struct sw_err *err)
+static int examine(struct adopt *a, struct item *it, struct sw_err *err)
 {
     const char *id = js_str(it->object, "Id");
     json_auto_t *there = NULL;
@@ -68,8 +71,9 @@ static int look(struct adopt *a, struct item *it, struct sw_err *err)
         if (other == NULL)
             named = false;
         else if (!is_same(there, other))
-            item_note(a, it,
-                      cli_printf("another image is called %s here, and keeps that name", tag));
+            item_note(
+                a, it,
+                cli_printf("the tag %s refers to a different image here and is not changed", tag));
         else if (it->id_here == NULL)
             it->id_here = cli_strdup(js_str(other, "Id"));
     }
@@ -107,8 +111,9 @@ static int load(struct adopt *a, struct item *it, struct sw_err *err)
 
 #define NAME_TAKEN 1
 
-/* Return: 0, @name means that image now; NAME_TAKEN; < 0. */
-static int give_name(struct adopt *a, const struct item *it, const char *name, struct sw_err *err)
+/* Tags the image as @name unless that tag is in use. Return: 0 if @name now refers to the image;
+ * NAME_TAKEN if it refers to another one; < 0 on errors. */
+static int add_tag(struct adopt *a, const struct item *it, const char *name, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     json_auto_t *other = NULL;
@@ -131,12 +136,13 @@ static int make(struct adopt *a, struct item *it, struct sw_err *err)
     if (it->id_here == NULL)
         return sw_err_set(err, SW_E_PROTOCOL, "no image was loaded");
     for (size_t i = 0; (tag = tag_at(it->object, i)) != NULL; i++)
-        if (give_name(a, it, tag, err) < 0)
+        if (add_tag(a, it, tag, err) < 0)
             return err->code;
     return 0;
 }
 
-/* A registry's digest does not come along in an archive, and what a swarm has pulled has no tag. */
+/* The digest is removed from the reference, because a saved archive does not preserve the
+ * registry's digest. The tag is added because images that a swarm pulled by digest have none. */
 int images_name_here(struct adopt *a, const char *reference, const char *id, char **out,
                      struct sw_err *err)
 {
@@ -148,11 +154,11 @@ int images_name_here(struct adopt *a, const char *reference, const char *id, cha
         *out = cli_strdup(reference);
         return 0;
     }
-    r = text_prefix(name, "sha256:") ? NAME_TAKEN : give_name(a, it, name, err);
+    r = text_prefix(name, "sha256:") ? NAME_TAKEN : add_tag(a, it, name, err);
     if (r < 0)
         return r;
     *out = cli_strdup(r == NAME_TAKEN ? it->id_here : name);
     return 0;
 }
 
-const struct kind kind_image = { "image", list, look, make, NULL };
+const struct kind kind_image = { "image", list, examine, make, NULL };

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * item.c - bookkeeping of the objects to adopt, and the API requests that all kinds share. */
 #include "cli/adopt/item.h"
 
 #include <string.h>
@@ -61,7 +62,7 @@ void item_fail(struct item *it, char *why)
     it->step = STEP_FAILED;
 }
 
-bool item_has_needs(struct item *it)
+bool item_check_needs(struct item *it)
 {
     for (size_t i = 0; i < it->n_needs; i++) {
         const struct item *need = it->needs[i];
@@ -85,8 +86,8 @@ void item_note_socket(struct adopt *a, const struct item *it, const json_t *moun
     if (translate_find(mounts, "Source", "/var/run/docker.sock") != NULL ||
         translate_find(mounts, "Source", "/run/docker.sock") != NULL)
         item_note(a, it,
-                  cli_strdup("it mounts docker.sock, and sees Docker until you remove that and "
-                             "restart the machine"));
+                  cli_strdup("it mounts docker.sock, so it will talk to Docker until you remove "
+                             "Docker and restart the machine"));
 }
 
 bool adopt_is_draft(const struct adopt *a, const json_t *labels)
@@ -99,14 +100,14 @@ bool adopt_is_draft(const struct adopt *a, const json_t *labels)
 int adopt_needs_swarm(struct adopt *a, struct sw_err *err)
 {
     static const char note[] =
-        "Docker's swarm has the usual ports. Make one beside it, then adopt again:\n"
+        "Docker's swarm uses the default ports. Create a second swarm, then adopt again:\n"
         "    swarm init --listen-addr 0.0.0.0:2378";
 
     if (a->here.services != NULL)
         return 0;
     if (js_str(a->here.info, "Swarm.NodeID")[0] == '\0' && !strv_has(&a->notes, note))
         strv_add(&a->notes, note);
-    return sw_err_set(err, SW_E_UNAVAILABLE, "this node is no swarm manager");
+    return sw_err_set(err, SW_E_UNAVAILABLE, "this node is not a swarm manager");
 }
 
 bool listed_is_running(const json_t *container)
@@ -117,7 +118,7 @@ bool listed_is_running(const json_t *container)
            strcmp(state, "restarting") == 0;
 }
 
-/* Its links are among its names: "/web/db". */
+/* "Names" also lists the container's link aliases, such as "/web/db"; they are skipped. */
 const char *listed_name(const json_t *container)
 {
     const json_t *name;

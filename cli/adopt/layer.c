@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * layer.c - what a container has changed of its image: those entries of its export. */
+ * layer.c - copy the writable layer of a container.
+ *
+ * The API cannot export that layer alone. The container's full export is therefore filtered down to
+ * the paths that GET /containers/ID/changes reports. */
 #include <string.h>
 
 #include "cli/adopt/item.h"
@@ -7,9 +10,9 @@
 #include "cli/base/text.h"
 #include "cli/client/url.h"
 
-#define DELETED 2 /* Kind of a change */
+#define DELETED 2 /* "Kind" of a deleted path in the list of changes */
 
-int layer_look(struct adopt *a, const struct item *it, struct sw_err *err)
+int layer_examine(struct adopt *a, const struct item *it, struct sw_err *err)
 {
     json_auto_t *changes = NULL;
     const char *first = NULL;
@@ -26,13 +29,14 @@ int layer_look(struct adopt *a, const struct item *it, struct sw_err *err)
     if (n > 0)
         item_note(
             a, it,
-            cli_printf("what it deleted of its image will be back: %s (%zu in all)", first, n));
+            cli_printf("image files that it deleted will reappear: %s (%zu in total)", first, n));
     return 0;
 }
 
-/* A mount at /var/run/x is at /run/x in most images. */
-static int add_place(struct adopt *a, const char *container, const char *path, struct strv *out,
-                     struct sw_err *err)
+/* Adds the mount point @path to @out with its symbolic links resolved. In most images, for example,
+ * a mount at /var/run/x really is at /run/x. */
+static int add_mount_point(struct adopt *a, const char *container, const char *path,
+                           struct strv *out, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv parts = { 0 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf real = SW_BUF_INIT;
@@ -50,7 +54,7 @@ static int add_place(struct adopt *a, const char *container, const char *path, s
         url_query(&url, "path", sw_buf_str(&real));
         r = client_call(a->here.client, "HEAD", sw_buf_str(&url), NULL, NULL, err);
         if (r < 0 && r != SW_E_NOT_FOUND)
-            return sw_err_wrap(err, "find its mount %s", path);
+            return sw_err_wrap(err, "resolve the mount point %s", path);
         stat = client_path_stat(a->here.client);
         if (js_str(stat, "linkTarget")[0] == '/') {
             sw_buf_clear(&real);
@@ -61,9 +65,10 @@ static int add_place(struct adopt *a, const char *container, const char *path, s
     return 0;
 }
 
-/* Mount points are among the changes. Written here, they would land on what is mounted. */
-static int find_places(struct adopt *a, const struct item *it, const char *name, struct strv *out,
-                       struct sw_err *err)
+/* Collects the container's mount points. They appear in the list of changes but must be skipped,
+ * because extracting them would modify whatever is mounted there. */
+static int find_mount_points(struct adopt *a, const struct item *it, const char *name,
+                             struct strv *out, struct sw_err *err)
 {
     const char *path;
     json_t *m;
@@ -71,23 +76,23 @@ static int find_places(struct adopt *a, const struct item *it, const char *name,
 
     json_array_foreach(js_get(it->object, "Mounts"), i, m)
     {
-        if (add_place(a, name, js_str(m, "Destination"), out, err) < 0)
+        if (add_mount_point(a, name, js_str(m, "Destination"), out, err) < 0)
             return err->code;
     }
     json_object_foreach(js_get(it->object, "HostConfig.Tmpfs"), path, m)
     {
-        if (add_place(a, name, path, out, err) < 0)
+        if (add_mount_point(a, name, path, out, err) < 0)
             return err->code;
     }
     return 0;
 }
 
-static bool is_within(const struct strv *places, const char *path)
+static bool is_within(const struct strv *mount_points, const char *path)
 {
-    for (size_t i = 0; i < places->n; i++) {
-        size_t n = strlen(places->v[i]);
+    for (size_t i = 0; i < mount_points->n; i++) {
+        size_t n = strlen(mount_points->v[i]);
 
-        if (strncmp(path, places->v[i], n) == 0 && (path[n] == '\0' || path[n] == '/'))
+        if (strncmp(path, mount_points->v[i], n) == 0 && (path[n] == '\0' || path[n] == '/'))
             return true;
     }
     return false;
@@ -97,7 +102,7 @@ int layer_copy(struct adopt *a, const struct item *it, const char *name, struct 
 {
     SW_CLEANUP(sw_free_ptr) char *get = side_path("/containers/*/export", it->name);
     SW_CLEANUP(sw_free_ptr) char *put = side_path("/containers/*/archive?path=/", name);
-    SW_CLEANUP(strv_fini) struct strv places = { 0 };
+    SW_CLEANUP(strv_fini) struct strv mount_points = { 0 };
     json_auto_t *changes = NULL;
     json_auto_t *only = json_object();
     const struct relay r = { .from = a->there.client,
@@ -106,18 +111,18 @@ int layer_copy(struct adopt *a, const struct item *it, const char *name, struct 
                              .method = "PUT",
                              .path = put,
                              .only = only,
-                             .may_tear = it->at_work };
+                             .allow_truncated = it->active };
     const json_t *c;
     size_t i;
 
     if (js_bool(it->object, "HostConfig.ReadonlyRootfs"))
         return 0;
     if (side_get(&a->there, "/containers/*/changes", it->name, &changes, err) < 0 ||
-        find_places(a, it, name, &places, err) < 0)
+        find_mount_points(a, it, name, &mount_points, err) < 0)
         return err->code;
     json_array_foreach(changes, i, c)
     {
-        if (js_int(c, "Kind") != DELETED && !is_within(&places, js_str(c, "Path")))
+        if (js_int(c, "Kind") != DELETED && !is_within(&mount_points, js_str(c, "Path")))
             (void)json_object_set_new(only, js_str(c, "Path"), json_true());
     }
     return json_object_size(only) > 0 ? relay_run(&r, err) : 0;

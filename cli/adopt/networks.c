@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * networks.c - networks that people or stacks have made. */
+ * networks.c - adopt user-defined networks, including those of stacks. */
 #include <string.h>
 
 #include "cli/adopt/item.h"
 
-static bool is_dockers_own(const json_t *network)
+static bool is_predefined(const json_t *network)
 {
     const char *name = js_str(network, "Name");
 
@@ -13,7 +13,7 @@ static bool is_dockers_own(const json_t *network)
            strcmp(name, "docker_gwbridge") == 0;
 }
 
-static bool is_of_swarm(const json_t *network)
+static bool is_swarm_scoped(const json_t *network)
 {
     return strcmp(js_str(network, "Scope"), "swarm") == 0;
 }
@@ -26,23 +26,23 @@ static int list(struct adopt *a, struct sw_err *err)
     (void)err;
     json_array_foreach(a->there.networks, i, n)
     {
-        if (!is_dockers_own(n) && (!is_of_swarm(n) || a->there.services != NULL))
+        if (!is_predefined(n) && (!is_swarm_scoped(n) || a->there.services != NULL))
             (void)item_add(a, &kind_network, js_str(n, "Name"), n, js_get(n, "Labels"));
     }
     return 0;
 }
 
-static int look(struct adopt *a, struct item *it, struct sw_err *err)
+static int examine(struct adopt *a, struct item *it, struct sw_err *err)
 {
     const json_t *first = json_array_get(js_get(it->object, "IPAM.Config"), 0);
 
     if (translate_find(a->here.networks, "Name", it->name) != NULL)
         it->step = STEP_NONE;
-    else if (is_of_swarm(it->object))
+    else if (is_swarm_scoped(it->object))
         return adopt_needs_swarm(a, err);
     else if (translate_is_bridge(it->object))
         item_note(a, it,
-                  cli_printf("it gets another subnet, since Docker's bridge has %s",
+                  cli_printf("it gets another subnet, because Docker's bridge uses %s",
                              js_str(first, "Subnet")));
     return 0;
 }
@@ -53,13 +53,15 @@ static int make(struct adopt *a, struct item *it, struct sw_err *err)
     int r = side_post(&a->here, "/networks/create", NULL, body, err);
     struct sw_err again;
 
-    if (r == 0 || !is_of_swarm(it->object))
+    if (r == 0 || !is_swarm_scoped(it->object))
         return r;
-    js_del(body, "IPAM.Config"); /* both swarms count their subnets from 10.0.1.0 */
+    /* The subnet may be taken, since both swarms allocate from 10.0.1.0 upwards. Try again without
+     * it. */
+    js_del(body, "IPAM.Config");
     if (side_post(&a->here, "/networks/create", NULL, body, &again) < 0)
         return r;
-    printf("It has another subnet here. %s\n", err->msg);
+    printf("The network was given a different subnet. %s\n", err->msg);
     return 0;
 }
 
-const struct kind kind_network = { "network", list, look, make, NULL };
+const struct kind kind_network = { "network", list, examine, make, NULL };

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
- * plan.c - which things are meant, and what becomes of each. */
+ * plan.c - select the objects to adopt, decide the step for each, and put them in order. */
 #include <string.h>
 
 #include "cli/adopt/item.h"
 #include "common/base/macro.h"
 
+/* In the order of creation: a kind depends only on itself and on those before it. */
 static const struct kind *const kinds[] = { &kind_image,  &kind_network, &kind_volume,
                                             &kind_config, &kind_secret,  &kind_container,
                                             &kind_service };
 
-/* A swarm has ids of its own for "host" and "bridge", which no list shows. */
+/* A swarm has its own IDs for the "host" and "bridge" networks, and GET /networks does not list
+ * them. Fetch those that @service refers to. */
 static int add_unlisted_networks(struct side *s, const json_t *service, struct sw_err *err)
 {
     const json_t *on;
@@ -69,13 +71,14 @@ void adopt_free(struct adopt *a)
 
 static void decide(const struct adopt *a, struct item *it)
 {
-    it->step = it->at_work || (it->runs && a->o.no_start) ? STEP_DRAFT : STEP_FINAL;
+    it->step = it->active || (it->runs && a->o.no_start) ? STEP_DRAFT : STEP_FINAL;
     for (size_t i = 0; i < it->n_needs; i++)
         if (it->needs[i]->step == STEP_DRAFT)
             it->step = STEP_DRAFT;
-    (void)item_has_needs(it);
+    (void)item_check_needs(it);
 }
 
+/* Adds @it to the plan, after everything that it depends on. */
 static void choose(struct adopt *a, struct item *it)
 {
     struct sw_err err;
@@ -83,16 +86,16 @@ static void choose(struct adopt *a, struct item *it)
     if (it->chosen)
         return;
     it->chosen = true;
-    if (it->kind->look(a, it, &err) < 0)
+    if (it->kind->examine(a, it, &err) < 0)
         item_fail(it, cli_strdup(err.msg));
     for (size_t i = 0; i < it->n_needs; i++)
         choose(a, it->needs[i]);
-    if (it->step == STEP_OPEN)
+    if (it->step == STEP_UNDECIDED)
         decide(a, it);
     a->order[a->n_order++] = it;
 }
 
-static bool is_called(const struct item *it, const char *name)
+static bool has_name(const struct item *it, const char *name)
 {
     return name[0] != '\0' && (strcmp(it->name, name) == 0 || strv_has(&it->other_names, name));
 }
@@ -102,7 +105,7 @@ static int choose_named(struct adopt *a, const char *name, struct sw_err *err)
     bool found = false;
 
     for (size_t i = 0; i < a->n_items; i++) {
-        if (!is_called(a->items[i], name))
+        if (!has_name(a->items[i], name))
             continue;
         choose(a, a->items[i]);
         found = true;
@@ -110,7 +113,8 @@ static int choose_named(struct adopt *a, const char *name, struct sw_err *err)
     return found ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "Docker has nothing named \"%s\"", name);
 }
 
-/* Kind by kind: a volume that is copied anew takes the drafts with it that have it mounted. */
+/* Groups the plan by kind. All volumes must come before the containers, because copying a volume
+ * again removes the draft containers that mount it. */
 static void sort(struct adopt *a)
 {
     struct item **sorted = cli_alloc((a->n_order + 1) * sizeof(struct item *));
@@ -134,8 +138,9 @@ static void choose_each(struct adopt *a, const struct kind *kind, const struct s
     }
 }
 
-/* Those drafts have to be made again, be they named or not. And all who write to a volume move
- * together: it is not final before the last one has stopped. */
+/* Adds the users of the selected volumes, even if the user did not name them. Draft containers are
+ * removed with the old copy of the volume and must be recreated. All writers of a volume have to
+ * migrate together, since the volume is not final until the last of them has stopped. */
 static void choose_users(struct adopt *a)
 {
     for (size_t i = 0; i < a->n_order; i++) {
@@ -158,8 +163,8 @@ int adopt_plan(struct adopt **out, const struct adopt_options *o, struct sw_err 
         return err->code;
     if (strcmp(js_str(a->here.info, "ID"), js_str(a->there.info, "ID")) == 0)
         return sw_err_set(err, SW_E_INVALID,
-                          "both addresses lead to one daemon: name Docker's with --from, and "
-                          "swarmd's with --host");
+                          "both addresses refer to the same daemon: specify Docker's with --from "
+                          "and swarmd's with --host");
     for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++)
         if (kinds[i]->list(a, err) < 0)
             return sw_err_wrap(err, "list each %s", kinds[i]->name);

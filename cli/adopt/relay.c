@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * relay.c - a thread downloads the archive into a socket pair, and the caller uploads from it. */
 #include "cli/adopt/relay.h"
 
 #include <errno.h>
@@ -15,17 +16,17 @@ enum { DOWN, UP };
 struct flow {
     const struct relay *r;
     int ends[2];
-    atomic_int result; /* of the download, known before its end is shut */
-    /* the thread's */
+    atomic_int result; /* result of the download; set before ends[DOWN] is shut down */
+    /* Used only by the download thread until it is joined. */
     struct sw_err err;
     struct tar_reader tar;
-    bool passing; /* the present entry */
+    bool forwarding; /* the current entry is forwarded */
     size_t padding;
 };
 
 static const char zeros[2 * TAR_BLOCK];
 
-static int pass(struct flow *f, const char *data, size_t n, struct sw_err *err)
+static int forward(struct flow *f, const char *data, size_t n, struct sw_err *err)
 {
     while (n > 0) {
         ssize_t sent = send(f->ends[DOWN], data, n, MSG_NOSIGNAL);
@@ -47,18 +48,18 @@ static int on_entry(void *arg, const struct tar_entry *e, struct sw_err *err)
     struct flow *f = arg;
     size_t n = strlen(path);
 
-    f->passing = json_object_getn(f->r->only, path, n - (path[n - 1] == '/')) != NULL;
+    f->forwarding = json_object_getn(f->r->only, path, n - (path[n - 1] == '/')) != NULL;
     f->padding = tar_padding(e->size);
-    if (f->passing)
+    if (f->forwarding)
         tar_put(&head, e);
-    return pass(f, sw_buf_str(&head), head.len, err);
+    return forward(f, sw_buf_str(&head), head.len, err);
 }
 
 static int on_entry_data(void *arg, const char *data, size_t n, struct sw_err *err)
 {
     struct flow *f = arg;
 
-    return f->passing ? pass(f, data, n, err) : 0;
+    return f->forwarding ? forward(f, data, n, err) : 0;
 }
 
 static int on_entry_end(void *arg, struct sw_err *err)
@@ -66,14 +67,15 @@ static int on_entry_end(void *arg, struct sw_err *err)
     return on_entry_data(arg, zeros, ((struct flow *)arg)->padding, err);
 }
 
-/* Read as a tar even when all passes: dockerd ends an answer in good order when it gives up. */
+/* The stream is parsed even if nothing is filtered: when dockerd fails halfway, it still ends the
+ * HTTP response normally, and only the missing tar trailer reveals the error. */
 static int on_download(void *arg, const char *data, size_t n, struct sw_err *err)
 {
     struct flow *f = arg;
 
     if (tar_push(&f->tar, data, n, err) < 0)
         return err->code;
-    return f->r->only == NULL ? pass(f, data, n, err) : 0;
+    return f->r->only == NULL ? forward(f, data, n, err) : 0;
 }
 
 static void *download(void *arg)
@@ -85,9 +87,9 @@ static void *download(void *arg)
     int r = client_stream(f->r->from, &s, &f->err);
 
     if (r == 0 && !f->tar.ended)
-        r = sw_err_set(&f->err, SW_E_PROTOCOL, "the archive is cut off");
+        r = sw_err_set(&f->err, SW_E_PROTOCOL, "the archive is truncated");
     if (r == 0 && f->r->only != NULL)
-        r = pass(f, zeros, sizeof(zeros), &f->err);
+        r = forward(f, zeros, sizeof(zeros), &f->err);
     f->result = r;
     (void)shutdown(f->ends[DOWN], SHUT_WR);
     return NULL;
@@ -142,8 +144,8 @@ int relay_run(const struct relay *r, struct sw_err *err)
     tar_fini(&f.tar);
     if (f.result == 0 || f.result == SW_E_CANCELED)
         return result;
-    if (f.result == SW_E_PROTOCOL && r->may_tear) {
-        printf("This first copy is not whole: files changed while they were read.\n");
+    if (f.result == SW_E_PROTOCOL && r->allow_truncated) {
+        printf("This preliminary copy is incomplete: files changed while they were read.\n");
         return 0;
     }
     *err = f.err;

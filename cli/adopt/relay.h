@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * relay.h - an archive from one daemon into another, as it comes.
+ * relay.h - stream a tar archive from one daemon to another without a temporary file.
  *
- * A download that fails breaks the upload off, so that half an archive never passes for a whole. */
+ * If the download fails, the upload is aborted, so the receiver never takes a truncated archive for
+ * a complete one. */
 #ifndef SWARM_CLI_ADOPT_RELAY_H
 #define SWARM_CLI_ADOPT_RELAY_H
 
@@ -9,16 +10,18 @@
 
 struct relay { /* all borrowed */
     struct client *from;
-    const char *get;
+    const char *get; /* path of the download */
     struct client *to;
-    const char *method, *path;
-    const json_t *only;    /* its keys are the entries to pass on, as "/etc/motd"; NULL: all */
-    bool may_tear;         /* files change meanwhile, and a later copy is the one that counts */
-    struct sw_buf *answer; /* appended; may be NULL */
+    const char *method, *path; /* the upload request */
+    const json_t *only; /* object whose keys are the paths to keep ("/etc/motd"); NULL: all */
+    bool
+        allow_truncated; /* tolerate a truncated archive: the files are in use and will be copied again */
+    struct sw_buf *answer; /* the upload's response is appended; may be NULL */
 };
 
-/** relay_run() - blocks; a thread of its own uses @r->from meanwhile.
- * Return: 0; -errno; SW_E_PROTOCOL; as client_call(). */
+/** relay_run() - copy the archive. Blocks; a second thread uses @r->from until it returns.
+ * Return: 0; -errno; SW_E_PROTOCOL for a damaged or truncated archive; otherwise as
+ * client_call(). */
 int relay_run(const struct relay *r, struct sw_err *err);
 
 #endif

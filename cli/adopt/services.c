@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * services.c - services; a stack is nothing but their labels.
+ * services.c - adopt services. Stacks need no code of their own, since a stack is only a label.
  *
- * A draft here and a service that was stopped there are held in the same way (translate_hold). */
+ * translate_hold() is used both to create a draft in swarmd and to stop a service in dockerd. */
 #include <errno.h>
 #include <inttypes.h>
 #include <string.h>
@@ -12,8 +12,8 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
-#define POLL_MS      100
-#define STOP_MORE_NS (120 * SW_NS_PER_S) /* beyond a service's own grace period */
+#define POLL_MS       100
+#define STOP_EXTRA_NS (120 * SW_NS_PER_S) /* added to the service's stop grace period */
 
 static const struct {
     const struct kind *kind;
@@ -36,14 +36,13 @@ static int list(struct adopt *a, struct sw_err *err)
 
         it->on_demand = translate_is_job(js_get(s, "Spec"));
         if (it->on_demand && !strv_has(a->o.names, it->name))
-            item_note(
-                a, it,
-                cli_strdup("a job would run once more, so it is adopted only when you name it"));
+            item_note(a, it,
+                      cli_strdup("a job would run again, so it is adopted only if you name it"));
         if (it->on_demand)
             strv_fini(&it->other_names);
     }
     if (a->there.services == NULL && js_str(a->there.info, "Swarm.NodeID")[0] != '\0')
-        return 0; /* a worker can't tell what has become of a service */
+        return 0; /* a worker cannot tell whether a service was removed */
     json_array_foreach(a->here.services, i, s)
     {
         const char *name = js_str(s, "Spec.Name");
@@ -55,8 +54,8 @@ static int list(struct adopt *a, struct sw_err *err)
     return 0;
 }
 
-/* As it is to run. Who has scaled it to 0 there meant to stop it, not to have it so here.
- * Return: new reference. */
+/* Returns the spec with which the service is to run, as a new reference. If the user has scaled the
+ * original to 0 since the draft was made, that was done to stop it, so the draft's spec is used. */
 static json_t *spec_of(const struct adopt *a, const struct item *it)
 {
     const json_t *there = js_get(it->object, "Spec");
@@ -69,11 +68,12 @@ static json_t *spec_of(const struct adopt *a, const struct item *it)
 }
 
 struct tasks {
-    bool running;   /* anywhere */
-    bool elsewhere; /* on another machine */
+    bool running;   /* a task runs on some node */
+    bool elsewhere; /* a task runs on another node */
 };
 
-/* Of a service that was removed only its containers tell. */
+/* Containers are checked as well as tasks, because a removed service has no tasks in the API while
+ * its containers are still shutting down. */
 static int find_tasks(struct adopt *a, const struct item *it, struct tasks *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
@@ -140,14 +140,15 @@ static void add_notes(struct adopt *a, const struct item *it, const json_t *spec
 
     item_note_socket(a, it, mounts);
     if (t->elsewhere && translate_find(mounts, "Type", "volume") != NULL)
-        item_note(a, it,
-                  cli_strdup("it has volumes on other nodes: adopt on those before it starts here "
-                             "(see --no-start)"));
+        item_note(
+            a, it,
+            cli_strdup("it has volumes on other nodes: run 'swarm adopt' on those nodes before "
+                       "it starts here (see --no-start)"));
     json_object_foreach(js_get(image, "Config.Volumes"), path, o)
     {
         if (js_str(translate_find(mounts, "Target", path), "Source")[0] == '\0')
             item_note(a, it,
-                      cli_printf("%s is in no named volume and starts empty, as with each new task",
+                      cli_printf("%s is not in a named volume and starts empty, as in any new task",
                                  path));
     }
     json_array_foreach(js_get(spec, "TaskTemplate.Placement.Constraints"), i, o)
@@ -156,13 +157,13 @@ static void add_notes(struct adopt *a, const struct item *it, const json_t *spec
 
         if (text != NULL &&
             (strstr(text, "node.labels.") != NULL || strstr(text, "node.id") != NULL))
-            item_note(
-                a, it,
-                cli_printf("ids and labels of nodes do not come along, and it asks for %s", text));
+            item_note(a, it,
+                      cli_printf("it has the constraint %s, but node IDs and labels are not copied",
+                                 text));
     }
 }
 
-static int look(struct adopt *a, struct item *it, struct sw_err *err)
+static int examine(struct adopt *a, struct item *it, struct sw_err *err)
 {
     json_t *here = translate_find(a->here.services, "Spec.Name", it->name);
     const json_t *there = it->gone ? NULL : js_get(it->object, "Spec");
@@ -180,19 +181,19 @@ static int look(struct adopt *a, struct item *it, struct sw_err *err)
     if (side_get(&a->there, "/images/*/json", js_str(spec, CONTAINER "Image"), &image, err) < 0 ||
         find_tasks(a, it, &t, err) < 0)
         return err->code;
-    it->at_work =
+    it->active =
         t.running || translate_wants_tasks(there) || js_len(there, "EndpointSpec.Ports") > 0;
     it->runs = translate_wants_tasks(spec) || translate_is_job(spec);
     item_need(a, it, &kind_image, js_str(image, "Id"));
     find_needs(a, it, spec);
     add_notes(a, it, spec, image, &t);
-    if (it->at_work && translate_is_job(spec))
-        return sw_err_set(err, SW_E_CONFLICT, "this job has not ended in Docker");
+    if (it->active && translate_is_job(spec))
+        return sw_err_set(err, SW_E_CONFLICT, "this job is still running in Docker");
     return adopt_needs_swarm(a, err);
 }
 
-/* Image, configs and secrets as they are known here. */
-static int bind_names(struct adopt *a, json_t *spec, struct sw_err *err)
+/* Changes the references to the image, configs and secrets in @spec to those valid in swarmd. */
+static int resolve_references(struct adopt *a, json_t *spec, struct sw_err *err)
 {
     const char *reference = js_str(spec, CONTAINER "Image");
     SW_CLEANUP(sw_free_ptr) char *name = NULL;
@@ -217,7 +218,7 @@ static int bind_names(struct adopt *a, json_t *spec, struct sw_err *err)
     return 0;
 }
 
-/* The version is read anew: copies may have taken hours since the plan. */
+/* The version is read again, because copying may have taken hours since the plan was made. */
 static int update(const struct side *s, const char *id, const json_t *spec, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
@@ -233,7 +234,7 @@ static int make(struct adopt *a, struct item *it, struct sw_err *err)
 {
     json_auto_t *spec = spec_of(a, it);
 
-    if (bind_names(a, spec, err) < 0)
+    if (resolve_references(a, spec, err) < 0)
         return err->code;
     if (it->step == STEP_DRAFT) {
         translate_hold(spec);
@@ -247,7 +248,7 @@ static int make(struct adopt *a, struct item *it, struct sw_err *err)
 static int stop(struct adopt *a, struct item *it, struct sw_err *err)
 {
     json_auto_t *spec = json_deep_copy(js_get(it->object, "Spec"));
-    int64_t end_ns = sw_mono_ns() + js_int(spec, CONTAINER "StopGracePeriod") + STOP_MORE_NS;
+    int64_t end_ns = sw_mono_ns() + js_int(spec, CONTAINER "StopGracePeriod") + STOP_EXTRA_NS;
     struct tasks t;
 
     translate_hold(spec);
@@ -258,10 +259,10 @@ static int stop(struct adopt *a, struct item *it, struct sw_err *err)
         if (!t.running)
             return 0;
         if (sw_mono_ns() > end_ns)
-            return sw_err_set(err, -ETIMEDOUT, "its tasks do not end");
+            return sw_err_set(err, -ETIMEDOUT, "timed out waiting for its tasks to stop");
         (void)usleep(POLL_MS * 1000);
     }
     return err->code;
 }
 
-const struct kind kind_service = { "service", list, look, make, stop };
+const struct kind kind_service = { "service", list, examine, make, stop };

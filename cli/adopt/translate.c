@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * translate.c - convert inspect results into create requests. */
 #include "cli/adopt/translate.h"
 
 #include <string.h>
@@ -34,12 +35,12 @@ bool translate_is_id(const char *name)
     return strspn(name, "0123456789abcdef") == 64 && name[64] == '\0';
 }
 
-static json_t *object_like(const json_t *o)
+static json_t *copy_object(const json_t *o)
 {
     return json_is_object(o) ? json_deep_copy(o) : json_object();
 }
 
-static void carry(json_t *to, const json_t *from, const char *path)
+static void copy_field(json_t *to, const json_t *from, const char *path)
 {
     if (js_get(from, path) != NULL)
         js_set(to, path, json_deep_copy(js_get(from, path)));
@@ -61,7 +62,7 @@ json_t *translate_network(const json_t *network)
     json_t *body = json_object();
 
     for (size_t i = 0; i < SW_ARRAY_LEN(asked); i++)
-        carry(body, network, asked[i]);
+        copy_field(body, network, asked[i]);
     (void)json_object_del(js_get(body, "Options"),
                           "com.docker.network.driver.overlay.vxlanid_list");
     (void)json_object_del(js_get(body, "Options"), "com.docker.network.bridge.name");
@@ -81,8 +82,9 @@ char *translate_link(const json_t *link)
                          : cli_strdup(name);
 }
 
-/* @asked may end in a slash, and in ":ro". */
-static bool is_place(const char *asked, const char *place)
+/* Whether the requested target @asked is @place. It may have trailing slashes and a mode
+ * (":ro"). */
+static bool is_mount_target(const char *asked, const char *place)
 {
     const char *rest = text_prefix(asked, place) ? asked + strlen(place) : "no";
 
@@ -90,8 +92,9 @@ static bool is_place(const char *asked, const char *place)
     return *rest == '\0' || *rest == ':';
 }
 
-/* @has: one of the mounts that it has, whoever asked for it. */
-static void ask_for_mount(json_t *host, const json_t *has)
+/* Makes sure that HostConfig @host requests the mount @has, an entry of the container's "Mounts"
+ * that may have come from its image or from --volumes-from. */
+static void request_mount(json_t *host, const json_t *has)
 {
     const char *place = js_str(has, "Destination");
     bool is_volume = strcmp(js_str(has, "Type"), "volume") == 0;
@@ -101,7 +104,7 @@ static void ask_for_mount(json_t *host, const json_t *has)
 
     json_array_foreach(js_get(host, "Mounts"), i, o)
     {
-        if (!is_place(js_str(o, "Target"), place))
+        if (!is_mount_target(js_str(o, "Target"), place))
             continue;
         if (is_volume)
             js_set_str(o, "Source", source);
@@ -111,7 +114,7 @@ static void ask_for_mount(json_t *host, const json_t *has)
     {
         const char *colon = strchr(text_of(o), ':');
 
-        if (colon != NULL && is_place(colon + 1, place))
+        if (colon != NULL && is_mount_target(colon + 1, place))
             return;
     }
     if (source[0] != '\0')
@@ -125,8 +128,9 @@ static bool is_short_id(const json_t *container, const char *text)
     return strlen(text) == 12 && text_prefix(js_str(container, "Id"), text);
 }
 
-/* NetworkMode may be an id, or a network that it has left since. */
-static void ask_for_networks(json_t *body, const json_t *container)
+/* NetworkMode may be a network ID, or a network from which the container has since been
+ * disconnected. In both cases it is replaced by the name of a connected network. */
+static void request_networks(json_t *body, const json_t *container)
 {
     json_t *all = js_get(container, "NetworkSettings.Networks");
     const char *name;
@@ -138,8 +142,8 @@ static void ask_for_networks(json_t *body, const json_t *container)
         const json_t *alias;
         size_t i;
 
-        carry(endpoint, has, "IPAMConfig");
-        carry(endpoint, has, "Links");
+        copy_field(endpoint, has, "IPAMConfig");
+        copy_field(endpoint, has, "Links");
         json_array_foreach(js_get(has, "Aliases"), i, alias)
         {
             if (!is_short_id(container, text_of(alias)))
@@ -152,27 +156,29 @@ static void ask_for_networks(json_t *body, const json_t *container)
     }
 }
 
-/* Its host name stays even where that is its old id: RabbitMQ, for one, finds its data by it. */
+/* The host name is kept even if it is the old container ID, because some programs, such as
+ * RabbitMQ, locate their data by host name. */
 json_t *translate_container(const json_t *container)
 {
-    static const char *const not_asked[] = { "ArgsEscaped",
-                                             "OnBuild",
-                                             "Shell",
-                                             "HostConfig.ContainerIDFile",
-                                             "HostConfig.VolumesFrom",
-                                             "HostConfig.Links" };
+    static const char *const dropped[] = { "ArgsEscaped",
+                                           "OnBuild",
+                                           "Shell",
+                                           "HostConfig.ContainerIDFile",
+                                           "HostConfig.VolumesFrom",
+                                           "HostConfig.Links" };
     const char *mode = js_str(container, "HostConfig.NetworkMode");
-    json_t *body = object_like(js_get(container, "Config"));
-    json_t *host = object_like(js_get(container, "HostConfig"));
+    json_t *body = copy_object(js_get(container, "Config"));
+    json_t *host = copy_object(js_get(container, "HostConfig"));
     const json_t *o;
     size_t i;
 
     js_set(body, "HostConfig", host);
-    for (i = 0; i < SW_ARRAY_LEN(not_asked); i++)
-        js_del(body, not_asked[i]);
+    for (i = 0; i < SW_ARRAY_LEN(dropped); i++)
+        js_del(body, dropped[i]);
     (void)json_object_del(js_get(body, "Labels"), LABEL_DRAFT);
     (void)json_object_del(js_get(body, "Labels"), LABEL_RAN);
-    if (js_len(host, "MaskedPaths") > 0) { /* dockerd's own lists; empty ones were asked for */
+    /* dockerd's defaults; empty lists were set by the user */
+    if (js_len(host, "MaskedPaths") > 0) {
         js_del(host, "MaskedPaths");
         js_del(host, "ReadonlyPaths");
     }
@@ -188,9 +194,9 @@ json_t *translate_container(const json_t *container)
     }
     json_array_foreach(js_get(container, "Mounts"), i, o)
     {
-        ask_for_mount(host, o);
+        request_mount(host, o);
     }
-    ask_for_networks(body, container);
+    request_networks(body, container);
     return body;
 }
 
@@ -207,17 +213,17 @@ bool translate_wants_tasks(const json_t *spec)
                                           !js_array_has(js_get(spec, CONSTRAINTS), NO_NODE));
 }
 
-/* What somebody has set since it was held stays. */
-static void release(json_t *spec)
+/* Undoes translate_hold(). Replicas and ports that the user has set since then are kept. */
+static void unhold(json_t *spec)
 {
     json_t *labels = js_get(spec, "Labels");
     json_t *constraints = js_get(spec, CONSTRAINTS);
     json_auto_t *had = json_loads(translate_label(labels, LABEL_HELD), 0, NULL);
 
     if (js_int(spec, REPLICAS) == 0)
-        carry(spec, had, REPLICAS);
+        copy_field(spec, had, REPLICAS);
     if (js_len(spec, PORTS) == 0)
-        carry(spec, had, PORTS);
+        copy_field(spec, had, PORTS);
     for (size_t i = json_array_size(constraints); i-- > 0;)
         if (strcmp(text_of(json_array_get(constraints, i)), NO_NODE) == 0)
             (void)json_array_remove(constraints, i);
@@ -230,9 +236,9 @@ void translate_hold(json_t *spec)
     json_auto_t *had = json_object();
     SW_CLEANUP(sw_free_ptr) char *text = NULL;
 
-    release(spec);
-    carry(had, spec, REPLICAS);
-    carry(had, spec, PORTS);
+    unhold(spec);
+    copy_field(had, spec, REPLICAS);
+    copy_field(had, spec, PORTS);
     text = json_dumps(had, JSON_COMPACT | JSON_SORT_KEYS);
     (void)json_object_set_new(js_obj(spec, "Labels"), LABEL_HELD, json_string(text));
     js_del(spec, PORTS);
@@ -244,12 +250,12 @@ void translate_hold(json_t *spec)
 
 json_t *translate_service(const json_t *spec, const json_t *networks)
 {
-    json_t *s = object_like(spec);
+    json_t *s = copy_object(spec);
     json_t *on;
     size_t i;
 
-    release(s);
-    if (js_len(s, "TaskTemplate.Networks") == 0 && js_len(s, "Networks") > 0) /* of old clients */
+    unhold(s);
+    if (js_len(s, "TaskTemplate.Networks") == 0 && js_len(s, "Networks") > 0) /* deprecated field */
         js_set(s, "TaskTemplate.Networks", json_incref(js_get(s, "Networks")));
     js_del(s, "Networks");
     json_array_foreach(js_get(s, "TaskTemplate.Networks"), i, on)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * translate.h - what a daemon shows of a thing, as a request that makes it again. Pure.
+ * translate.h - convert the result of an inspect request into the request that creates the same
+ * object. Pure.
  *
  * All arguments are borrowed and may be NULL. Source: Engine API 1.41 to 1.44. */
 #ifndef SWARM_CLI_ADOPT_TRANSLATE_H
@@ -7,38 +8,43 @@
 
 #include "cli/base/js.h"
 
-#define LABEL_DRAFT   "swarm.adopt.draft"   /* the id of the dockerd that has the original */
-#define LABEL_RAN     "swarm.adopt.ran"     /* of a draft container: start it when it is final */
-#define LABEL_HELD    "swarm.adopt.held"    /* JSON of what translate_hold() took from a service */
-#define LABEL_CARRIER "swarm.adopt.carrier" /* volumes.c */
+#define LABEL_DRAFT   "swarm.adopt.draft"   /* marks a draft; value: ID of the source dockerd */
+#define LABEL_RAN     "swarm.adopt.ran"     /* on a draft container: start it once it is final */
+#define LABEL_HELD    "swarm.adopt.held"    /* JSON of the fields that translate_hold() removed */
+#define LABEL_CARRIER "swarm.adopt.carrier" /* marks a helper container of volumes.c */
 #define LABEL_SERVICE "com.docker.swarm.service.name"
 
-#define CONTAINER "TaskTemplate.ContainerSpec." /* in a service's specification */
+#define CONTAINER "TaskTemplate.ContainerSpec." /* path prefix in a service spec */
 
-/** translate_label() - Return: borrowed; "": none. */
+/** translate_label() - the value of a label. Return: borrowed; "" if it is not set. */
 const char *translate_label(const json_t *labels, const char *name);
-/** translate_find() - the first of @array with @text at @path. Return: borrowed; NULL: none. */
+/** translate_find() - the first element of @array whose string at @path equals @text.
+ * Return: borrowed, or NULL. */
 json_t *translate_find(const json_t *array, const char *path, const char *text);
-/** translate_is_id() - 64 hexadecimal digits, as a volume has that nobody named. */
+/** translate_is_id() - whether @name is 64 hexadecimal digits, like that of an anonymous volume. */
 bool translate_is_id(const char *name);
 
-/** translate_network() - a bridge is left without subnet and interface name: on one machine only
- * one can have them. Return: release with json_decref(). */
+/** translate_network() - the body for POST /networks/create. A bridge network loses its subnet and
+ * interface name, because dockerd's bridge on the same machine still has them.
+ * Return: release with json_decref(). */
 json_t *translate_network(const json_t *network);
 bool translate_is_bridge(const json_t *network);
 
-/** translate_container() - each volume is asked for by name, also one that it had from its image
- * or from another container. Return: release with json_decref(). */
+/** translate_container() - the body for POST /containers/create. Every volume is requested by name,
+ * including anonymous ones from the image and those from --volumes-from.
+ * Return: release with json_decref(). */
 json_t *translate_container(const json_t *container);
-/** translate_link() - "/db:/web/store" as "db:store". Return: release with sw_free(). */
+/** translate_link() - convert "/db:/web/store" to "db:store". Return: release with sw_free(). */
 char *translate_link(const json_t *link);
 
-/** translate_service() - @spec, not held, with the names that @networks has in place of their ids.
- * Return: release with json_decref(). */
+/** translate_service() - a copy of @spec with translate_hold() undone and network IDs replaced by
+ * their names from @networks. Return: release with json_decref(). */
 json_t *translate_service(const json_t *spec, const json_t *networks);
-/** translate_hold() - change @spec to have no tasks and no ports; a label keeps what it had. */
+/** translate_hold() - change @spec so that the service has no tasks and no published ports. The
+ * previous values are saved in LABEL_HELD. A global service gets a constraint that no node
+ * matches. */
 void translate_hold(json_t *spec);
-/** translate_wants_tasks() - for good: a job does not. */
+/** translate_wants_tasks() - whether the service keeps tasks running. False for jobs. */
 bool translate_wants_tasks(const json_t *spec);
 bool translate_is_job(const json_t *spec);
 

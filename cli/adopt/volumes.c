@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volumes.c - volumes and their files.
+ * volumes.c - adopt volumes and copy their contents.
  *
- * The API reaches files only through a container, so each daemon gets a carrier for the time of
- * the copy: a container that has the volume mounted and is never started. The one here is made
- * together with the volume and removed last: while it exists, the copy is not whole. */
+ * The API can read and write a volume only through a container. For the duration of the copy, each
+ * daemon therefore gets a carrier: a helper container that mounts the volume and is never started.
+ * The carrier in swarmd is created together with the volume and removed last, so a leftover carrier
+ * identifies an incomplete copy. */
 #include <string.h>
 
 #include "cli/adopt/item.h"
@@ -11,7 +12,7 @@
 #include "cli/base/tar.h"
 #include "cli/base/text.h"
 
-#define PLACE "/swarm-adopt"
+#define MOUNT_POINT "/swarm-adopt"
 
 static int list(struct adopt *a, struct sw_err *err)
 {
@@ -30,13 +31,14 @@ static int list(struct adopt *a, struct sw_err *err)
     return 0;
 }
 
-/* One with options stands for files elsewhere: on a server, in a folder, in memory. */
+/* A volume with a "device" option mounts data that lives elsewhere (a file server, a host
+ * directory, a tmpfs). Only its definition is copied. */
 static bool has_files(const struct item *it)
 {
     return js_get(it->object, "Options.device") == NULL;
 }
 
-/* A service counts between two of its tasks, too. */
+/* Services are checked as well as containers, because a service may be between two tasks. */
 static void find_writers(const struct side *s, const char *name, struct strv *out)
 {
     const json_t *o;
@@ -57,7 +59,8 @@ static void find_writers(const struct side *s, const char *name, struct strv *ou
     }
 }
 
-/* Only a draft or half a copy is replaced, and only while no container of somebody else's has it. */
+/* A volume in swarmd may be replaced only if it is a draft or an incomplete copy, and only if all
+ * the containers that mount it are our own drafts or helpers. These are collected in @it->users. */
 static bool may_replace(struct adopt *a, struct item *it, const json_t *here)
 {
     bool ours = adopt_is_draft(a, js_get(here, "Labels"));
@@ -71,19 +74,18 @@ static bool may_replace(struct adopt *a, struct item *it, const json_t *here)
             continue;
         ours |= json_object_get(js_get(c, "Labels"), LABEL_CARRIER) != NULL;
         if (strcmp(js_str(c, "State"), "created") == 0 &&
-            (adopt_is_draft(a, js_get(c, "Labels")) || text_suffix(listed_name(c), HALF_MADE)))
+            (adopt_is_draft(a, js_get(c, "Labels")) || text_suffix(listed_name(c), TEMP_SUFFIX)))
             strv_add(&it->users, listed_name(c));
         else
             used = true;
     }
     if (ours && used)
-        item_note(
-            a, it,
-            cli_strdup("its earlier copy is in use here, and lacks what Docker has written since"));
+        item_note(a, it,
+                  cli_strdup("the earlier copy is in use here and lacks Docker's later changes"));
     return ours && !used;
 }
 
-static int look(struct adopt *a, struct item *it, struct sw_err *err)
+static int examine(struct adopt *a, struct item *it, struct sw_err *err)
 {
     const char *driver = js_str(it->object, "Driver");
     json_auto_t *here = NULL;
@@ -99,7 +101,7 @@ static int look(struct adopt *a, struct item *it, struct sw_err *err)
     it->draft = sw_steal(here);
     if (has_files(it))
         find_writers(&a->there, it->name, &it->writers);
-    it->at_work = it->writers.n > 0;
+    it->active = it->writers.n > 0;
     return 0;
 }
 
@@ -115,7 +117,8 @@ static ssize_t empty_archive(void *arg, char *out, size_t room)
     return (ssize_t)n;
 }
 
-/* @mount: borrowed; gets its target. */
+/* Creates a carrier, importing an empty image first if necessary. @mount: borrowed; its "Target" is
+ * set here. */
 static int carrier_make(const struct side *s, const char *name, json_t *mount, struct sw_err *err)
 {
     size_t left = (size_t)2 * TAR_BLOCK;
@@ -130,7 +133,7 @@ static int carrier_make(const struct side *s, const char *name, json_t *mount, s
                                   "NetworkMode", "none", "Mounts", mount);
     json_auto_t *image = NULL;
 
-    js_set_str(mount, "Target", PLACE);
+    js_set_str(mount, "Target", MOUNT_POINT);
     if (side_delete(s, "/containers/*", name, err) < 0 ||
         side_get(s, "/images/*/json", EMPTY_IMAGE, &image, err) < 0 ||
         (image == NULL && client_stream(s->client, &import, err) < 0))
@@ -140,7 +143,7 @@ static int carrier_make(const struct side *s, const char *name, json_t *mount, s
 
 static int carrier_remove(const struct side *s, const char *name, struct sw_err *err)
 {
-    struct sw_err ignored; /* the carrier of another volume may be left, and have the image */
+    struct sw_err ignored; /* another volume's leftover carrier may still use the image */
     int r = side_delete(s, "/containers/*", name, err);
 
     (void)side_delete(s, "/images/*", EMPTY_IMAGE, &ignored);
@@ -149,7 +152,8 @@ static int carrier_remove(const struct side *s, const char *name, struct sw_err 
 
 static int copy(struct adopt *a, const struct item *it, const char *carrier, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *get = side_path("/containers/*/archive?path=" PLACE, carrier);
+    SW_CLEANUP(sw_free_ptr)
+    char *get = side_path("/containers/*/archive?path=" MOUNT_POINT, carrier);
     SW_CLEANUP(sw_free_ptr) char *put = side_path("/containers/*/archive?path=/", carrier);
     json_auto_t *mount = json_pack("{s:s, s:s}", "Type", "volume", "Source", it->name);
     json_t *labels = js_obj(mount, "VolumeOptions.Labels");
@@ -158,7 +162,7 @@ static int copy(struct adopt *a, const struct item *it, const char *carrier, str
                              .to = a->here.client,
                              .method = "PUT",
                              .path = put,
-                             .may_tear = it->at_work };
+                             .allow_truncated = it->active };
 
     (void)json_object_update(labels, js_get(it->object, "Labels"));
     if (it->step == STEP_DRAFT)
@@ -174,7 +178,7 @@ static int copy(struct adopt *a, const struct item *it, const char *carrier, str
 
 static int make(struct adopt *a, struct item *it, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *carrier = cli_printf("%s.volume" HALF_MADE, it->name);
+    SW_CLEANUP(sw_free_ptr) char *carrier = cli_printf("%s.volume" TEMP_SUFFIX, it->name);
     json_auto_t *body = NULL;
     struct sw_err later;
     int r;
@@ -190,8 +194,9 @@ static int make(struct adopt *a, struct item *it, struct sw_err *err)
     if (r == 0)
         r = copy(a, it, carrier, err);
     if (carrier_remove(&a->there, carrier, &later) < 0)
-        (void)fprintf(stderr, "The container %s is left in Docker: %s\n", carrier, later.msg);
+        (void)fprintf(stderr, "The helper container %s could not be removed from Docker: %s\n",
+                      carrier, later.msg);
     return r;
 }
 
-const struct kind kind_volume = { "volume", list, look, make, NULL };
+const struct kind kind_volume = { "volume", list, examine, make, NULL };

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * display.c - turn BuildKit's status messages into progress output. */
 #include "cli/buildkit/display.h"
 
 #include <stdio.h>
@@ -12,13 +13,13 @@
 #include "proto/pb.h"
 #include "swarm/v1/buildkit.pb-c.h"
 
-#define KEPT_MAX 4096 /* bytes of a step's output */
+#define KEPT_MAX 4096 /* bytes of output kept per step */
 
 struct step {
     char *digest, *name;
     double started_s;
-    struct sw_buf output; /* plain: a line that has not ended; else its last bytes */
-    bool over, failed;
+    struct sw_buf output; /* plain mode: an incomplete line; otherwise the last output */
+    bool finished, failed;
 };
 
 struct display {
@@ -27,7 +28,7 @@ struct display {
     struct progress lines;
     struct step *steps;
     size_t n;
-    size_t current; /* number of the step that spoke last, from 1 */
+    size_t current; /* number of the step that printed last, starting at 1 */
     struct sw_buf warnings;
 };
 
@@ -55,7 +56,9 @@ static struct step *find(const struct display *d, const char *digest)
     return NULL;
 }
 
-/* It must not be broken by the terminal: lines are found again by counting them. */
+/* Updates the step's line on the terminal. The line is truncated and control characters are
+ * replaced, because the cursor is moved by counting lines and a wrapped line would break the
+ * count. */
 static void rewrite(struct display *d, size_t number, const char *name, const char *text)
 {
     int room = (int)SW_MAX(d->lines.width, (size_t)30) - 9;
@@ -71,8 +74,8 @@ static void rewrite(struct display *d, size_t number, const char *name, const ch
     progress_put(&d->lines, id, line, 0, 0);
 }
 
-/* @text: owned. */
-static void say(struct display *d, const struct step *s, char *text)
+/* Prints a status line for step @s. @text: owned. */
+static void print_status(struct display *d, const struct step *s, char *text)
 {
     size_t number = (size_t)(s - d->steps) + 1;
 
@@ -96,11 +99,11 @@ static void begin(struct display *d, const Buildkit__Vertex *v)
                        .name = cli_strdup(v->name),
                        .started_s = seconds(v->started != NULL ? v->started : v->completed) };
     if (v->completed == NULL)
-        say(d, &d->steps[d->n - 1], cli_strdup(""));
+        print_status(d, &d->steps[d->n - 1], cli_strdup(""));
 }
 
-/* @all: also what lacks its line's end. */
-static void say_lines(struct display *d, struct step *s, double now_s, bool all)
+/* Prints the complete lines of the step's output and, if @all is set, an incomplete last line. */
+static void print_output_lines(struct display *d, struct step *s, double now_s, bool all)
 {
     size_t at = 0;
 
@@ -110,7 +113,7 @@ static void say_lines(struct display *d, struct step *s, double now_s, bool all)
 
         if (at + len == s->output.len && len < KEPT_MAX && !all)
             break;
-        say(d, s, cli_printf("%.3f %.*s", now_s - s->started_s, (int)len, line));
+        print_status(d, s, cli_printf("%.3f %.*s", now_s - s->started_s, (int)len, line));
         at += len + 1;
     }
     if (at > 0)
@@ -125,10 +128,10 @@ static void put_output(struct display *d, const Buildkit__VertexLog *l)
         return;
     sw_buf_add(&s->output, l->msg.data, l->msg.len);
     if (d->mode == SOLVE_PLAIN) {
-        say_lines(d, s, seconds(l->timestamp), false);
+        print_output_lines(d, s, seconds(l->timestamp), false);
         return;
     }
-    say(d, s, cli_strndup((const char *)l->msg.data, l->msg.len));
+    print_status(d, s, cli_strndup((const char *)l->msg.data, l->msg.len));
     if (s->output.len > KEPT_MAX)
         sw_buf_consume(&s->output, s->output.len - KEPT_MAX);
 }
@@ -138,31 +141,32 @@ static void put_bar(struct display *d, const Buildkit__VertexStatus *b)
     const struct step *s = find(d, b->vertex);
     SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
 
-    if (s == NULL || s->over || (d->mode == SOLVE_PLAIN && b->completed == NULL))
+    if (s == NULL || s->finished || (d->mode == SOLVE_PLAIN && b->completed == NULL))
         return;
     if (b->current > 0) {
         sw_buf_putc(&size, ' ');
         human_size(&size, (double)b->current, 3);
     }
-    say(d, s, cli_printf("%s%s%s", b->id, sw_buf_str(&size), b->completed != NULL ? " done" : ""));
+    print_status(
+        d, s, cli_printf("%s%s%s", b->id, sw_buf_str(&size), b->completed != NULL ? " done" : ""));
 }
 
 static void end(struct display *d, const Buildkit__Vertex *v)
 {
     struct step *s = find(d, v->digest);
 
-    if (s == NULL || s->over || v->completed == NULL)
+    if (s == NULL || s->finished || v->completed == NULL)
         return;
-    s->over = true;
+    s->finished = true;
     s->failed = *v->error != '\0' && !text_suffix(v->error, "context canceled");
     if (d->mode == SOLVE_PLAIN)
-        say_lines(d, s, seconds(v->completed), true);
+        print_output_lines(d, s, seconds(v->completed), true);
     if (s->failed)
-        say(d, s, cli_printf("ERROR: %s", v->error));
+        print_status(d, s, cli_printf("ERROR: %s", v->error));
     else if (*v->error != '\0' || v->cached)
-        say(d, s, cli_strdup(v->cached ? "CACHED" : "CANCELED"));
+        print_status(d, s, cli_strdup(v->cached ? "CACHED" : "CANCELED"));
     else
-        say(d, s, cli_printf("DONE %.1fs", seconds(v->completed) - s->started_s));
+        print_status(d, s, cli_printf("DONE %.1fs", seconds(v->completed) - s->started_s));
 }
 
 void display_put(struct display *d, const void *message, size_t len)

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * display.h - the steps of a build for people: as buildx's plain lines ("#5 DONE 0.2s"), or on a terminal one
- * line a step. Where output is not shown as it comes, that of a step that failed is shown at the end. */
+ * display.h - show the progress of a build.
+ *
+ * The plain mode prints lines as buildx does ("#5 DONE 0.2s"); the terminal mode updates one line
+ * per step. In the modes that do not print a step's output as it arrives, the last output of a
+ * failed step is printed at the end. */
 #ifndef SWARM_CLI_BUILDKIT_DISPLAY_H
 #define SWARM_CLI_BUILDKIT_DISPLAY_H
 
@@ -12,9 +15,9 @@ struct display; /* opaque */
 
 /** display_new() - @out: borrowed. Returned, release with display_end(). */
 struct display *display_new(FILE *out, enum solve_progress mode);
-/** display_put() - one StatusResponse as it came; what is none is passed over. */
+/** display_put() - process one serialized StatusResponse. Invalid messages are ignored. */
 void display_put(struct display *d, const void *message, size_t len);
-/** display_end() - says what is left to say. */
+/** display_end() - print the output of failed steps and the warnings, and free @d. */
 void display_end(struct display *d);
 
 #endif

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * listing.c - walk a build context, applying include patterns and .dockerignore rules. */
 #include "cli/buildkit/listing.h"
 
 #include <errno.h>
@@ -12,12 +13,12 @@
 #include "cli/spec/mounts.h"
 #include "common/io/file.h"
 
-#define LINKS_MAX 40 /* one behind the other, as in the kernel */
+#define LINKS_MAX 40 /* longest chain of symbolic links, as in the kernel */
 
 struct walk {
     const char *root;
     const struct sw_ignore *ignore;
-    struct strv wanted; /* clean, without a first slash; "": all */
+    struct strv wanted; /* normalized patterns without a leading slash; "" matches all */
     struct strv *out;
 };
 
@@ -30,8 +31,9 @@ static void want(struct walk *w, const char *path)
         strv_add(&w->wanted, clean + 1);
 }
 
-/* Name by name, as far as both go. Return: what is left of @pattern; NULL: they part. */
-static const char *along(const char *pattern, const char *path)
+/* Matches @path against @pattern component by component until one of them ends. Returns the rest of
+ * @pattern, or NULL on a mismatch. */
+static const char *match_prefix(const char *pattern, const char *path)
 {
     while (*pattern != '\0' && *path != '\0') {
         size_t a = strcspn(pattern, "/"), b = strcspn(path, "/");
@@ -51,7 +53,7 @@ static const char *along(const char *pattern, const char *path)
 static bool is_wanted(const struct walk *w, const char *path)
 {
     for (size_t i = 0; i < w->wanted.n; i++) {
-        if (along(w->wanted.v[i], path) != NULL)
+        if (match_prefix(w->wanted.v[i], path) != NULL)
             return true;
     }
     return false;
@@ -66,7 +68,8 @@ static size_t depth(const char *path)
     return n;
 }
 
-/* A link that lies somewhere within a wanted folder is only a link. */
+/* Adds the target of the symbolic link @path to the wanted paths if a pattern names the link or
+ * passes through it. A link that is merely inside a wanted directory is not followed. */
 static void follow(struct walk *w, int dir, const char *name, const char *path)
 {
     char target[PATH_MAX] = "";
@@ -74,7 +77,7 @@ static void follow(struct walk *w, int dir, const char *name, const char *path)
     if (readlinkat(dir, name, target, sizeof(target) - 1) < 0)
         return;
     for (size_t i = w->wanted.n; i-- > 0;) {
-        const char *rest = along(w->wanted.v[i], path);
+        const char *rest = match_prefix(w->wanted.v[i], path);
         SW_CLEANUP(sw_free_ptr) char *there = NULL;
 
         if (rest == NULL || depth(w->wanted.v[i]) < depth(path))
@@ -111,7 +114,7 @@ static int walk(struct walk *w, const char *folder, struct sw_err *err)
             follow(w, dir, names.v[i], path);
         if (S_ISDIR(st.st_mode) && walk(w, path, err) < 0)
             return err->code;
-        if (ignored && w->out->n == at + 1) /* nothing in it was taken back */
+        if (ignored && w->out->n == at + 1) /* no "!" rule re-included anything under it */
             strv_remove(w->out, at);
     }
     return 0;
@@ -128,6 +131,7 @@ int listing_make(const char *root, const struct strv *wanted, const struct sw_ig
         want(&w, wanted->v[i]);
     if (wanted->n == 0)
         want(&w, "");
+    /* Following a link adds patterns, so repeat the walk until there are no new ones. */
     for (unsigned round = 0; r == 0 && known < w.wanted.n && round < LINKS_MAX; round++) {
         known = w.wanted.n;
         strv_fini(out);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * listing.h - what of a folder a build wants to see. */
+ * listing.h - list the files of a build context that the daemon has asked for. */
 #ifndef SWARM_CLI_BUILDKIT_LISTING_H
 #define SWARM_CLI_BUILDKIT_LISTING_H
 
@@ -8,10 +8,10 @@
 #include "common/rules/ignore.h"
 
 /**
- * listing_make() - paths below @root: a folder before what it holds, neighbours by bytes
- * @wanted: paths with wildcards; empty: all. What a link among them leads to is wanted, too, with
- *          @root in the place of "/"
- * @ignore: left out; may be NULL
+ * listing_make() - list the paths under @root depth first, with siblings sorted bytewise
+ * @wanted: path patterns; empty means everything. If a pattern names a symbolic link, its target is
+ *          listed too, resolved as if @root were "/".
+ * @ignore: paths to exclude; may be NULL
  * @out:    must be empty
  *
  * Return: 0; -errno.

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * offer.c - dispatch the session's calls; serve credentials, secrets, standard input and output. */
 #include "cli/buildkit/offer.h"
 
 #include <errno.h>
@@ -14,8 +15,8 @@
 
 #define SESSION "X-Docker-Expose-Session-"
 
-/* A question has one text, and one answer. Return: a gRPC status. */
-typedef int answer_fn(const struct solve_order *o, const char *asked, struct sw_buf *reply);
+/* Handles a unary call whose request is a single string. Returns a gRPC status. */
+typedef int answer_fn(const struct solve_request *o, const char *request, struct sw_buf *reply);
 
 struct served {
     struct offer *offer;
@@ -41,7 +42,7 @@ static void finish(struct served *s, int status)
     sw_free(s);
 }
 
-static void on_given_up(void *arg, int status, const char *text)
+static void on_aborted(void *arg, int status, const char *text)
 {
     (void)status;
     (void)text;
@@ -56,9 +57,9 @@ size_t offer_bytes(struct grpc_call *call, const void *p, size_t n)
     return grpc_send(call, m.data, m.len);
 }
 
-/* ---- questions ------------------------------------------------------------------------------- */
+/* ---- unary calls ----------------------------------------------------------------------------- */
 
-static int answer_login(const struct solve_order *o, const char *host, struct sw_buf *reply)
+static int answer_login(const struct solve_request *o, const char *host, struct sw_buf *reply)
 {
     SW_CLEANUP(sw_free_ptr) char *server = logins_server(host);
     json_auto_t *login = logins_get(server);
@@ -72,7 +73,7 @@ static int answer_login(const struct solve_order *o, const char *host, struct sw
     return GRPC_OK;
 }
 
-static int answer_secret(const struct solve_order *o, const char *id, struct sw_buf *reply)
+static int answer_secret(const struct solve_request *o, const char *id, struct sw_buf *reply)
 {
     const json_t *coded = json_object_get(o->secrets, id);
     SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
@@ -83,15 +84,15 @@ static int answer_secret(const struct solve_order *o, const char *id, struct sw_
     return GRPC_OK;
 }
 
-static int answer_agent(const struct solve_order *o, const char *id, struct sw_buf *reply)
+static int answer_agent(const struct solve_request *o, const char *id, struct sw_buf *reply)
 {
     (void)reply;
     return json_object_get(o->agents, *id != '\0' ? id : "default") != NULL ? GRPC_OK
                                                                             : GRPC_NOT_FOUND;
 }
 
-/* dockerd ends a session that does not say "serving". */
-static int answer_health(const struct solve_order *o, const char *service, struct sw_buf *reply)
+/* dockerd closes a session whose health check does not return SERVING. */
+static int answer_health(const struct solve_request *o, const char *service, struct sw_buf *reply)
 {
     (void)o;
     (void)service;
@@ -99,16 +100,16 @@ static int answer_health(const struct solve_order *o, const char *service, struc
     return GRPC_OK;
 }
 
-static void on_question(void *arg, const void *p, size_t len)
+static void on_unary_request(void *arg, const void *p, size_t len)
 {
     struct served *s = arg;
     struct field f = { 0 };
     SW_CLEANUP(sw_free_ptr)
-    char *asked = field_find(p, len, 1, &f) > 0 && f.p != NULL
-                      ? cli_strndup((const char *)f.p, f.len)
-                      : cli_strdup("");
+    char *request = field_find(p, len, 1, &f) > 0 && f.p != NULL
+                        ? cli_strndup((const char *)f.p, f.len)
+                        : cli_strdup("");
     SW_CLEANUP(sw_buf_fini) struct sw_buf reply = SW_BUF_INIT;
-    int status = s->answer(s->offer->order, asked, &reply);
+    int status = s->answer(s->offer->request, request, &reply);
 
     if (status == GRPC_OK)
         (void)grpc_send(s->call, sw_buf_str(&reply), reply.len);
@@ -141,8 +142,8 @@ static void send_stdin(void *arg)
 
 static void serve_stdin(struct offer *o, struct grpc_call *call)
 {
-    static const struct grpc_events events = { on_ignored, NULL, send_stdin, on_given_up };
-    const struct sw_buf *head = &o->order->stdin_head;
+    static const struct grpc_events events = { on_ignored, NULL, send_stdin, on_aborted };
+    const struct sw_buf *head = &o->request->stdin_head;
     struct served *s = serve(o, call, &events);
 
     if (head->len == 0)
@@ -156,7 +157,7 @@ static void serve_stdin(struct offer *o, struct grpc_call *call)
 static void on_output(void *arg, const void *p, size_t len)
 {
     struct served *s = arg;
-    const struct solve_order *o = s->offer->order;
+    const struct solve_request *o = s->offer->request;
     struct sw_err why;
     struct field f;
 
@@ -174,14 +175,14 @@ static void on_output_end(void *arg)
 
 static void serve_output(struct offer *o, struct grpc_call *call)
 {
-    static const struct grpc_events events = { on_output, on_output_end, NULL, on_given_up };
+    static const struct grpc_events events = { on_output, on_output_end, NULL, on_aborted };
     struct served *s = serve(o, call, &events);
 
-    if (o->order->on_output == NULL)
+    if (o->request->on_output == NULL)
         finish(s, GRPC_NOT_FOUND);
 }
 
-/* ---- all of them ----------------------------------------------------------------------------- */
+/* ---- dispatch -------------------------------------------------------------------------------- */
 
 static const struct {
     const char *path;
@@ -200,7 +201,7 @@ static const struct {
 
 void offer_call(void *offer, struct grpc_call *call)
 {
-    static const struct grpc_events question = { on_question, NULL, NULL, on_given_up };
+    static const struct grpc_events unary = { on_unary_request, NULL, NULL, on_aborted };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(methods); i++) {
         if (strcmp(methods[i].path, grpc_path(call)) != 0)
@@ -208,13 +209,14 @@ void offer_call(void *offer, struct grpc_call *call)
         if (methods[i].stream != NULL)
             methods[i].stream(offer, call);
         else
-            serve(offer, call, &question)->answer = methods[i].answer;
+            serve(offer, call, &unary)->answer = methods[i].answer;
         return;
     }
     grpc_end(call, GRPC_UNIMPLEMENTED, "unknown method", NULL, 0);
 }
 
-/* By the shared key the daemon finds what it has kept of these folders of this machine. */
+/* The shared key is a hash of the host name and the context directories. The daemon uses it to find
+ * the files that it cached from an earlier build, so that only changes are transferred. */
 char *offer_headers(const struct offer *o, const char *session)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -223,7 +225,7 @@ char *offer_headers(const struct offer *o, const char *session)
 
     (void)gethostname(host, sizeof(host) - 1);
     sw_buf_puts(&text, host);
-    gojson_compact(&text, o->order->folders, true);
+    gojson_compact(&text, o->request->folders, true);
     key = digest_hex(sw_buf_str(&text));
     sw_buf_clear(&text);
     sw_buf_printf(&text, SESSION "Uuid: %s\r\n" SESSION "Sharedkey: %s\r\n", session, key);

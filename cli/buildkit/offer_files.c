@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * offer_files.c - a folder for the daemon: we list it, it asks for entries by their position, we send
- * their bytes; it says FIN and so do we. The folder "dockerfile" is made of the order's texts.
+ * offer_files.c - send a directory to the daemon (FileSync/DiffCopy).
+ *
+ * The client sends the metadata of every entry, the daemon requests the entries it lacks by index,
+ * and the client sends their contents. Both sides finish with FIN. The directory "dockerfile" is
+ * virtual: it holds the Dockerfile and its ignore file from memory.
  * Source: tonistiigi/fsutil send.go. */
 #include <errno.h>
 #include <fcntl.h>
@@ -22,20 +25,20 @@
 struct sending {
     struct offer *offer;
     struct grpc_call *call;
-    const char *root; /* NULL: the texts */
+    const char *root; /* NULL for the virtual "dockerfile" directory */
     struct strv paths;
-    size_t listed;   /* paths.n + 1 when the list's end is sent, too */
-    uint32_t *asked; /* room for each entry once */
-    size_t n_asked, n_sent;
-    int file;  /* of asked[n_sent]; -1: not open yet */
-    bool full; /* the call takes no more for the moment */
+    size_t listed;       /* entries sent; paths.n + 1 once the end marker is sent too */
+    uint32_t *requested; /* queue of requested indexes, with capacity paths.n */
+    size_t n_requested, n_sent;
+    int file;  /* open file of asked[n_sent], or -1 */
+    bool full; /* the send buffer is full; wait for on_drained() */
 };
 
 static void sending_free(struct sending *s)
 {
     sw_close_ptr(&s->file);
     strv_fini(&s->paths);
-    sw_free(s->asked);
+    sw_free(s->requested);
     sw_free(s);
 }
 
@@ -56,17 +59,17 @@ static void send_packet(struct sending *s, enum packet_type type, uint32_t id, c
 
 static const struct sw_buf *text_of(const struct sending *s, size_t id)
 {
-    return id == 0 ? &s->offer->order->dockerfile : &s->offer->order->ignore;
+    return id == 0 ? &s->offer->request->dockerfile : &s->offer->request->ignore;
 }
 
-/* ---- the list -------------------------------------------------------------------------------- */
+/* ---- metadata -------------------------------------------------------------------------------- */
 
-/* What a packet_stat borrows. */
-struct stat_room {
+/* Storage for the strings that a packet_stat points to. */
+struct stat_storage {
     char link[PATH_MAX], names[4096], values[65536];
 };
 
-static void read_xattrs(const char *path, struct packet_stat *p, struct stat_room *room)
+static void read_xattrs(const char *path, struct packet_stat *p, struct stat_storage *room)
 {
     ssize_t len = llistxattr(path, room->names, sizeof(room->names));
     size_t used = 0;
@@ -82,8 +85,8 @@ static void read_xattrs(const char *path, struct packet_stat *p, struct stat_roo
     }
 }
 
-/* Owners stay behind: in an image all belongs to root. */
-static int read_stat(const char *root, struct packet_stat *p, struct stat_room *room,
+/* The owner is not sent, because files from a build context belong to root in the image. */
+static int read_stat(const char *root, struct packet_stat *p, struct stat_storage *room,
                      struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s/%s", root, p->path);
@@ -108,7 +111,7 @@ static int read_stat(const char *root, struct packet_stat *p, struct stat_room *
 static int list_next(struct sending *s, struct sw_err *err)
 {
     struct packet_stat p = { .mode = S_IFREG | 0644, .mtime_ns = sw_now_ns() };
-    struct stat_room room;
+    struct stat_storage room;
     size_t id = s->listed++;
     SW_CLEANUP(sw_buf_fini) struct sw_buf entry = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf m = SW_BUF_INIT;
@@ -129,11 +132,11 @@ static int list_next(struct sending *s, struct sw_err *err)
     return 0;
 }
 
-/* ---- the bytes ------------------------------------------------------------------------------- */
+/* ---- contents -------------------------------------------------------------------------------- */
 
 static void send_text(struct sending *s)
 {
-    uint32_t id = s->asked[s->n_sent++];
+    uint32_t id = s->requested[s->n_sent++];
     const struct sw_buf *text = text_of(s, id);
 
     for (size_t at = 0; at < text->len; at += OFFER_PIECE)
@@ -144,7 +147,7 @@ static void send_text(struct sending *s)
 
 static int send_piece(struct sending *s, struct sw_err *err)
 {
-    uint32_t id = s->asked[s->n_sent];
+    uint32_t id = s->requested[s->n_sent];
     SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s/%s", s->root, s->paths.v[id]);
     char block[OFFER_PIECE];
     ssize_t n;
@@ -163,14 +166,15 @@ static int send_piece(struct sending *s, struct sw_err *err)
     return 0;
 }
 
-static void go_on(struct sending *s)
+/* Sends metadata, then requested contents, until the buffer is full. Frees @s on errors. */
+static void send_more(struct sending *s)
 {
     int r = 0;
 
     while (r == 0 && !s->full) {
         if (s->listed <= s->paths.n)
             r = list_next(s, &s->offer->failed);
-        else if (s->n_sent == s->n_asked)
+        else if (s->n_sent == s->n_requested)
             break;
         else if (s->root == NULL)
             send_text(s);
@@ -189,9 +193,9 @@ static void on_message(void *arg, const void *bytes, size_t len)
     struct packet p;
     bool known = packet_read(bytes, len, &p);
 
-    if (known && p.type == PACKET_REQ && p.id < s->paths.n && s->n_asked < s->paths.n) {
-        s->asked[s->n_asked++] = p.id;
-        go_on(s);
+    if (known && p.type == PACKET_REQ && p.id < s->paths.n && s->n_requested < s->paths.n) {
+        s->requested[s->n_requested++] = p.id;
+        send_more(s);
     } else if (known && p.type == PACKET_FIN) {
         send_packet(s, PACKET_FIN, 0, NULL, 0);
         finish(s, GRPC_OK);
@@ -205,10 +209,10 @@ static void on_drained(void *arg)
     struct sending *s = arg;
 
     s->full = false;
-    go_on(s);
+    send_more(s);
 }
 
-static void on_given_up(void *arg, int status, const char *text)
+static void on_aborted(void *arg, int status, const char *text)
 {
     (void)status;
     (void)text;
@@ -249,22 +253,22 @@ static int list_folder(struct sending *s, struct sw_err *err)
 
 void offer_files(struct offer *o, struct grpc_call *call)
 {
-    static const struct grpc_events events = { on_message, NULL, on_drained, on_given_up };
+    static const struct grpc_events events = { on_message, NULL, on_drained, on_aborted };
     const char *name = grpc_meta(call, "dir-name", 0, NULL);
-    const char *file = js_str(o->order->attrs, "filename");
+    const char *file = js_str(o->request->attrs, "filename");
     struct sending *s = cli_alloc(sizeof(*s));
 
     *s = (struct sending){ .offer = o, .call = call, .file = -1 };
-    s->root = json_string_value(json_object_get(o->order->folders, name));
+    s->root = json_string_value(json_object_get(o->request->folders, name));
     grpc_serve(call, &events, s);
     if (name != NULL && strcmp(name, "dockerfile") == 0) {
         strv_add(&s->paths, file);
-        if (o->order->has_ignore)
+        if (o->request->has_ignore)
             strv_take(&s->paths, cli_printf("%s.dockerignore", file));
-    } else if (s->root != NULL && list_folder(s, &o->failed) < 0) { /* any other is empty */
+    } else if (s->root != NULL && list_folder(s, &o->failed) < 0) { /* an unknown name is empty */
         finish(s, GRPC_UNKNOWN);
         return;
     }
-    s->asked = cli_alloc((s->paths.n + 1) * sizeof(*s->asked));
-    go_on(s);
+    s->requested = cli_alloc((s->paths.n + 1) * sizeof(*s->requested));
+    send_more(s);
 }

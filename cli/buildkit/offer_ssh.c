@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * offer_ssh.c - a connection of a build's step to the user's SSH agent: bytes both ways. */
+ * offer_ssh.c - SSH agent forwarding: relay one connection from a build step to the user's
+ * agent. */
 #include <string.h>
 
 #include <uv.h>
@@ -11,7 +12,7 @@ struct forward {
     uv_pipe_t pipe;
     uv_connect_t connect;
     uv_shutdown_t shutdown;
-    struct grpc_call *call; /* NULL: it has ended, and the pipe closes */
+    struct grpc_call *call; /* NULL once the call has ended and the pipe is closing */
     char block[OFFER_PIECE];
 };
 
@@ -25,7 +26,7 @@ static void on_closed(uv_handle_t *handle)
     sw_free(handle->data);
 }
 
-static void on_given_up(void *arg, int status, const char *text)
+static void on_aborted(void *arg, int status, const char *text)
 {
     struct forward *f = arg;
 
@@ -40,10 +41,10 @@ static void finish(struct forward *f, int error)
     if (f->call == NULL)
         return;
     grpc_end(f->call, error == UV_EOF ? GRPC_OK : GRPC_UNAVAILABLE, uv_strerror(error), NULL, 0);
-    on_given_up(f, GRPC_OK, "");
+    on_aborted(f, GRPC_OK, "");
 }
 
-static void on_room(uv_handle_t *handle, size_t wanted, uv_buf_t *buf)
+static void on_alloc(uv_handle_t *handle, size_t wanted, uv_buf_t *buf)
 {
     struct forward *f = handle->data;
 
@@ -61,8 +62,9 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
         finish(f, (int)n);
 }
 
-/* The step is held back while we connect and while the agent has not taken its last words. */
-static void go_on(struct forward *f, int status)
+/* Resumes the call. For flow control it is paused while connecting and while a write to the agent
+ * is pending. */
+static void resume(struct forward *f, int status)
 {
     if (status < 0)
         finish(f, status);
@@ -72,7 +74,7 @@ static void go_on(struct forward *f, int status)
 
 static void on_written(uv_write_t *req, int status)
 {
-    go_on(req->data, status);
+    resume(req->data, status);
     sw_free(req);
 }
 
@@ -95,7 +97,7 @@ static void on_message(void *arg, const void *p, size_t len)
         on_written(&piece->req, r);
 }
 
-static void on_half(void *arg)
+static void on_half_close(void *arg)
 {
     struct forward *f = arg;
 
@@ -105,15 +107,15 @@ static void on_half(void *arg)
 
 static void on_connect(uv_connect_t *req, int status)
 {
-    go_on(req->handle->data, status < 0 ? status : uv_read_start(req->handle, on_room, on_read));
+    resume(req->handle->data, status < 0 ? status : uv_read_start(req->handle, on_alloc, on_read));
 }
 
 void offer_ssh(struct offer *o, struct grpc_call *call)
 {
-    static const struct grpc_events events = { on_message, on_half, NULL, on_given_up };
+    static const struct grpc_events events = { on_message, on_half_close, NULL, on_aborted };
     const char *id = grpc_meta(call, "buildkit.ssh.id", 0, NULL);
     const json_t *path =
-        json_object_get(o->order->agents, id != NULL && *id != '\0' ? id : "default");
+        json_object_get(o->request->agents, id != NULL && *id != '\0' ? id : "default");
     struct forward *f;
 
     if (path == NULL) {

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * solve.c - call Solve and Status, and run an event loop until both have ended. */
 #include "cli/buildkit/solve.h"
 
 #include <errno.h>
@@ -16,32 +17,32 @@
 #include "proto/pb.h"
 #include "swarm/v1/buildkit.pb-c.h"
 
-#define CONTROL       "/moby.buildkit.v1.Control/"
-#define LAST_STEPS_MS 3000 /* for Status, once Solve is answered */
+#define CONTROL         "/moby.buildkit.v1.Control/"
+#define STATUS_GRACE_MS 3000 /* how long to wait for Status to end after Solve has */
 
 struct solving {
     uv_loop_t loop;
     uv_signal_t interrupt;
-    struct sw_timer late;
+    struct sw_timer status_timer;
     struct wire *control, *session;
     struct offer offer;
     struct display *display;
-    char id[SW_ID_CHARS + 1]; /* of the build and of its session */
+    char id[SW_ID_CHARS + 1]; /* used for both the build and its session */
     json_t *result;
-    struct sw_err verdict;
-    bool solved, told;
+    struct sw_err error;
+    bool solved, status_ended;
 };
 
-void solve_order_init(struct solve_order *o)
+void solve_request_init(struct solve_request *o)
 {
-    *o = (struct solve_order){ .attrs = json_object(),
-                               .folders = json_object(),
-                               .secrets = json_object(),
-                               .agents = json_object(),
-                               .exporter = "moby" };
+    *o = (struct solve_request){ .attrs = json_object(),
+                                 .folders = json_object(),
+                                 .secrets = json_object(),
+                                 .agents = json_object(),
+                                 .exporter = "moby" };
 }
 
-void solve_order_fini(struct solve_order *o)
+void solve_request_fini(struct solve_request *o)
 {
     json_decref(o->attrs);
     json_decref(o->folders);
@@ -53,14 +54,14 @@ void solve_order_fini(struct solve_order *o)
     strv_fini(&o->tags);
 }
 
-/* ---- what the daemon says -------------------------------------------------------------------- */
+/* ---- responses ------------------------------------------------------------------------------- */
 
 static void on_result(void *arg, const void *p, size_t len)
 {
     SW_CLEANUP(pb_free_ptr) Buildkit__SolveResponse *m = NULL;
     struct solving *s = arg;
 
-    if (pb_unpack(&buildkit__solve_response__descriptor, p, len, &m, &s->verdict) < 0)
+    if (pb_unpack(&buildkit__solve_response__descriptor, p, len, &m, &s->error) < 0)
         return;
     for (size_t i = 0; i < m->n_exporter_response; i++)
         js_put(s->result, m->exporter_response[i]->key, m->exporter_response[i]->value);
@@ -71,29 +72,29 @@ static void on_solved(void *arg, int status, const char *text)
     struct solving *s = arg;
 
     if (status != GRPC_OK && !s->solved)
-        (void)sw_err_set(&s->verdict, SW_E_INTERNAL, "%s",
-                         *text != '\0' ? text : "the daemon is gone");
+        (void)sw_err_set(&s->error, SW_E_INTERNAL, "%s",
+                         *text != '\0' ? text : "the connection to the daemon was lost");
     s->solved = true;
-    sw_timer_start(&s->late, LAST_STEPS_MS);
+    sw_timer_start(&s->status_timer, STATUS_GRACE_MS);
 }
 
-static void on_steps(void *arg, const void *p, size_t len)
+static void on_status(void *arg, const void *p, size_t len)
 {
     display_put(((struct solving *)arg)->display, p, len);
 }
 
-static void on_told(void *arg, int status, const char *text)
+static void on_status_end(void *arg, int status, const char *text)
 {
-    (void)status; /* the verdict is Solve's */
+    (void)status; /* only Solve decides the result */
     (void)text;
-    ((struct solving *)arg)->told = true;
+    ((struct solving *)arg)->status_ended = true;
 }
 
-static void on_late(void *arg)
+static void on_status_timeout(void *arg)
 {
     struct solving *s = arg;
 
-    s->told = true;
+    s->status_ended = true;
     uv_stop(&s->loop);
 }
 
@@ -102,11 +103,11 @@ static void on_interrupt(uv_signal_t *handle, int number)
     struct solving *s = handle->data;
 
     (void)number;
-    (void)sw_err_set(&s->verdict, SW_E_CANCELED, "context canceled");
-    s->solved = s->told = true;
+    (void)sw_err_set(&s->error, SW_E_CANCELED, "context canceled");
+    s->solved = s->status_ended = true;
 }
 
-/* ---- what we say ----------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
 static int add_pair(size_t *n, Buildkit__Pair ***pairs, const char *key, const char *value)
 {
@@ -119,7 +120,7 @@ static int add_pair(size_t *n, Buildkit__Pair ***pairs, const char *key, const c
     return -ENOMEM;
 }
 
-static int write_order(const struct solve_order *o, const char *id, struct sw_buf *out)
+static int encode_request(const struct solve_request *o, const char *id, struct sw_buf *out)
 {
     SW_CLEANUP(pb_free_ptr)
     Buildkit__SolveRequest *m = pb_new(&buildkit__solve_request__descriptor);
@@ -142,8 +143,8 @@ static int write_order(const struct solve_order *o, const char *id, struct sw_bu
     return pb_pack(m, out);
 }
 
-static int ask(struct solving *s, const char *method, const struct sw_buf *m,
-               const struct grpc_events *events, struct sw_err *err)
+static int call_control(struct solving *s, const char *method, const struct sw_buf *m,
+                        const struct grpc_events *events, struct sw_err *err)
 {
     struct grpc_call *call = NULL;
 
@@ -157,22 +158,22 @@ static int ask(struct solving *s, const char *method, const struct sw_buf *m,
 static int start(struct solving *s, struct client *c, struct sw_err *err)
 {
     static const struct grpc_events solve = { .message = on_result, .end = on_solved };
-    static const struct grpc_events status = { .message = on_steps, .end = on_told };
+    static const struct grpc_events status = { .message = on_status, .end = on_status_end };
     SW_CLEANUP(sw_free_ptr) char *headers = offer_headers(&s->offer, s->id);
     const struct wire_options session = { "/session", headers, offer_call, &s->offer };
     const struct wire_options control = { "/grpc", "", NULL, NULL };
-    SW_CLEANUP(sw_buf_fini) struct sw_buf order = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf request = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf which = SW_BUF_INIT;
 
-    if (write_order(s->offer.order, s->id, &order) < 0)
-        return sw_err_set(err, -ENOMEM, "order the build");
+    if (encode_request(s->offer.request, s->id, &request) < 0)
+        return sw_err_set(err, -ENOMEM, "encode the build request");
     field_put(&which, 1, s->id, strlen(s->id));
-    if (sw_timer_init(&s->late, &s->loop, on_late, s, err) < 0 ||
+    if (sw_timer_init(&s->status_timer, &s->loop, on_status_timeout, s, err) < 0 ||
         wire_open(&s->session, &s->loop, c, &session, err) < 0 ||
         wire_open(&s->control, &s->loop, c, &control, err) < 0 ||
-        ask(s, CONTROL "Solve", &order, &solve, err) < 0)
+        call_control(s, CONTROL "Solve", &request, &solve, err) < 0)
         return err->code;
-    return ask(s, CONTROL "Status", &which, &status, err);
+    return call_control(s, CONTROL "Status", &which, &status, err);
 }
 
 static int run(struct solving *s, struct sw_err *err)
@@ -180,17 +181,17 @@ static int run(struct solving *s, struct sw_err *err)
     (void)uv_signal_init(&s->loop, &s->interrupt);
     s->interrupt.data = s;
     (void)uv_signal_start_oneshot(&s->interrupt, on_interrupt, SIGINT);
-    while (!s->solved || !s->told)
+    while (!s->solved || !s->status_ended)
         (void)uv_run(&s->loop, UV_RUN_ONCE);
     uv_close((uv_handle_t *)&s->interrupt, NULL);
-    *err = s->offer.failed.code != 0 ? s->offer.failed : s->verdict;
+    *err = s->offer.failed.code != 0 ? s->offer.failed : s->error;
     return err->code;
 }
 
-int solve_run(struct client *c, const struct solve_order *o, json_t **result, struct sw_err *err)
+int solve_run(struct client *c, const struct solve_request *o, json_t **result, struct sw_err *err)
 {
     json_auto_t *answer = json_object();
-    struct solving s = { .offer = { .loop = &s.loop, .order = o }, .result = answer };
+    struct solving s = { .offer = { .loop = &s.loop, .request = o }, .result = answer };
     sighandler_t before;
     struct sw_id id;
     int r = uv_loop_init(&s.loop);
@@ -206,7 +207,7 @@ int solve_run(struct client *c, const struct solve_order *o, json_t **result, st
         r = run(&s, err);
     wire_close(s.control);
     wire_close(s.session);
-    sw_timer_fini(&s.late);
+    sw_timer_fini(&s.status_timer);
     (void)uv_run(&s.loop, UV_RUN_DEFAULT);
     (void)uv_loop_close(&s.loop);
     display_end(s.display);

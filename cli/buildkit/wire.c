@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * wire.c - move bytes between a hijacked connection and common/grpc on a libuv loop. */
 #include "cli/buildkit/wire.h"
 
 #include <uv.h>
@@ -9,10 +10,11 @@ struct wire {
     uv_poll_t poll;
     struct hijack *h;
     struct grpc *grpc;
-    struct sw_buf
-        going; /* does not move until it has left: TLS wants the same bytes at the same place again */
-    size_t gone;       /* of them */
-    struct sw_buf out; /* waits behind it */
+    /* The data being sent. It is not appended to, and so never reallocated, because TLS requires
+     * a retried write to pass the same bytes at the same address. */
+    struct sw_buf sending;
+    size_t sent;       /* bytes of @sending already sent */
+    struct sw_buf out; /* data queued after @sending */
     struct wire_options o;
     bool lost;
 };
@@ -27,7 +29,7 @@ static void watch(struct wire *w, bool writable)
 
 static size_t waiting(const struct wire *w)
 {
-    return w->going.len - w->gone + w->out.len;
+    return w->sending.len - w->sent + w->out.len;
 }
 
 static bool flush(struct wire *w)
@@ -35,25 +37,25 @@ static bool flush(struct wire *w)
     ssize_t n = 0;
 
     while (waiting(w) > 0) {
-        if (w->gone == w->going.len) {
-            const struct sw_buf spent = w->going;
+        if (w->sent == w->sending.len) {
+            const struct sw_buf spent = w->sending;
 
-            w->going = w->out;
-            w->gone = 0;
+            w->sending = w->out;
+            w->sent = 0;
             w->out = spent;
             sw_buf_clear(&w->out);
         }
-        n = hijack_send(w->h, w->going.data + w->gone, w->going.len - w->gone);
+        n = hijack_send(w->h, w->sending.data + w->sent, w->sending.len - w->sent);
         if (n <= 0)
             break;
-        w->gone += (size_t)n;
+        w->sent += (size_t)n;
     }
     if (n > 0)
         grpc_drained(w->grpc);
     return n >= 0;
 }
 
-/* Reads until nothing is left: TLS may hold bytes of which the socket does not tell. */
+/* Reads until EAGAIN, because the TLS library may have buffered data that poll(2) does not see. */
 static void on_ready(uv_poll_t *handle, int status, int events)
 {
     struct wire *w = handle->data;
@@ -88,7 +90,7 @@ static void on_lost(void *arg, const struct sw_err *err)
 {
     struct wire *w = arg;
 
-    (void)err; /* its calls have been told */
+    (void)err; /* the open calls have already received the error */
     w->lost = true;
     (void)uv_poll_stop(&w->poll);
 }
@@ -98,7 +100,7 @@ static void on_closed(uv_handle_t *handle)
     struct wire *w = handle->data;
 
     hijack_close(w->h);
-    sw_buf_fini(&w->going);
+    sw_buf_fini(&w->sending);
     sw_buf_fini(&w->out);
     sw_free(w);
 }
@@ -136,7 +138,7 @@ int wire_open(struct wire **out, struct uv_loop_s *loop, struct client *c,
         wire_close(w);
         return err->code;
     }
-    watch(w, true); /* bytes may have come with the answer's head */
+    watch(w, true); /* data may have arrived with the response headers */
     *out = w;
     return 0;
 }

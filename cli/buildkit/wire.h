@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * wire.h - gRPC on a connection of the Engine API that was upgraded to HTTP/2. */
+ * wire.h - gRPC over an Engine API connection that has been upgraded to HTTP/2 (h2c). */
 #ifndef SWARM_CLI_BUILDKIT_WIRE_H
 #define SWARM_CLI_BUILDKIT_WIRE_H
 
@@ -10,17 +10,24 @@ struct wire; /* opaque */
 
 struct wire_options {
     const char *path;
-    const char *headers;                                /* lines that end in CR LF */
-    void (*on_call)(void *arg, struct grpc_call *call); /* NULL: it is we who call */
+    const char *headers; /* additional header lines, each ending in CR LF */
+    void (*on_call)(void *arg, struct grpc_call *call); /* NULL: act as the gRPC client */
     void *arg;
 };
 
-/** wire_open() - @loop: borrowed, must run once more after wire_close(). Return: as client_call(). */
+/**
+ * wire_open() - connect and upgrade
+ * @out:  returned; release with wire_close()
+ * @loop: borrowed; must run once more after wire_close()
+ *
+ * Return: as client_call().
+ */
 int wire_open(struct wire **out, struct uv_loop_s *loop, struct client *c,
               const struct wire_options *o, struct sw_err *err);
-/** wire_grpc() - borrowed. When the connection is lost, its calls end. */
+/** wire_grpc() - the gRPC endpoint, borrowed. Its calls end when the connection is lost. */
 struct grpc *wire_grpc(struct wire *w);
-/** wire_close() - calls that are open hear of their end. Not inside an event. NULL is fine. */
+/** wire_close() - close the connection; open calls get their end callback. Must not be called from
+ * a gRPC callback. @w may be NULL. */
 void wire_close(struct wire *w);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * auth.h - logins (logins.h) as requests carry them. */
+ * auth.h - encode registry credentials (see logins.h) as request headers. */
 #ifndef SWARM_CLI_CLIENT_AUTH_H
 #define SWARM_CLI_CLIENT_AUTH_H
 
@@ -9,7 +9,8 @@
  * {"username","password","serveraddress"}; returned. NULL: there is no login for it. */
 char *auth_header(const char *image);
 
-/** auth_headers() - X-Registry-Config: all of them, by registry. Returned; NULL: none. */
+/** auth_headers() - X-Registry-Config: the credentials for all registries.
+ * Return: release with sw_free(); NULL if there are none. */
 char *auth_headers(void);
 
 /** client_call_auth() - client_call() with all fields of @s but on_data. */

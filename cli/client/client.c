@@ -29,7 +29,7 @@ int client_new(struct client **out, const struct client_options *opt, struct sw_
     c->tls.ca = opt->tls.ca != NULL ? cli_strdup(opt->tls.ca) : NULL;
     c->tls.cert = opt->tls.cert != NULL ? cli_strdup(opt->tls.cert) : NULL;
     c->tls.key = opt->tls.key != NULL ? cli_strdup(opt->tls.key) : NULL;
-    if (client_find(c, err) < 0)
+    if (client_parse_host(c, err) < 0)
         return err->code;
     c->curl = curl_easy_init();
     if (c->curl == NULL)
@@ -89,9 +89,9 @@ static int fail(struct client *c, struct sw_err *err, int code, char *text)
     return sw_err_set(err, code, "%s", text);
 }
 
-/* Who may use the socket, as the end of "run the command as root". Returned, release with
- * sw_free(). */
-static char *socket_members(const char *path)
+/* Returns the text that follows "run the command as root": a hint about the group that may use the
+ * socket, or "" if there is none. Release with sw_free(). */
+static char *socket_group_hint(const char *path)
 {
     struct stat st;
     const struct group *g = NULL;
@@ -113,7 +113,7 @@ int client_fail_transport(struct client *c, CURLcode rc, struct sw_err *err)
     curl_easy_getinfo(c->curl, CURLINFO_OS_ERRNO, &os_errno);
     if (c->socket != NULL && access(c->socket, F_OK) == 0 && access(c->socket, W_OK) < 0 &&
         errno == EACCES) {
-        SW_CLEANUP(sw_free_ptr) char *members = socket_members(c->socket);
+        SW_CLEANUP(sw_free_ptr) char *members = socket_group_hint(c->socket);
 
         return fail(
             c, err, SW_E_PERMISSION,
@@ -122,7 +122,7 @@ int client_fail_transport(struct client *c, CURLcode rc, struct sw_err *err)
                        c->host, members));
     }
     if (c->ssh.n > 0)
-        return fail(c, err, SW_E_UNAVAILABLE, client_ssh_words(c));
+        return fail(c, err, SW_E_UNAVAILABLE, client_ssh_error(c));
     if (rc != CURLE_COULDNT_CONNECT && rc != CURLE_COULDNT_RESOLVE_HOST)
         return fail(c, err, SW_E_UNAVAILABLE,
                     cli_printf("error during connect to %s: %s", c->host, why));
@@ -247,7 +247,7 @@ json_t *client_path_stat(const struct client *c)
 
 static void set_common(struct client *c, struct transfer *t, const char *url)
 {
-    client_reach(c, url);
+    client_set_transport(c, url);
     curl_easy_setopt(c->curl, CURLOPT_WRITEFUNCTION, on_write);
     curl_easy_setopt(c->curl, CURLOPT_WRITEDATA, t);
     curl_easy_setopt(c->curl, CURLOPT_HEADERFUNCTION, on_header);
@@ -356,7 +356,7 @@ int client_negotiate(struct client *c, struct sw_err *err)
     prepare(c, &t, &ping, "", err);
     r = client_outcome(&t, curl_easy_perform(c->curl), err);
     transfer_fini(&t);
-    if (r < 0 && r != SW_E_UNAVAILABLE) { /* it says why, but not to HEAD */
+    if (r < 0 && r != SW_E_UNAVAILABLE) { /* a response to HEAD has no error message */
         ping.method = "GET";
         prepare(c, &t, &ping, "", err);
         r = client_outcome(&t, curl_easy_perform(c->curl), err);

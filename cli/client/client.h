@@ -17,15 +17,15 @@
 struct client;
 
 struct client_tls {
-    bool on;          /* for tcp:// */
-    bool verify;      /* the daemon's certificate */
-    const char *ca;   /* PEM files; NULL: none, or the system's authorities */
-    const char *cert; /* ours */
+    bool on;          /* use TLS for tcp:// hosts */
+    bool verify;      /* verify the daemon's certificate */
+    const char *ca;   /* PEM file; NULL: the system's trusted CAs */
+    const char *cert; /* PEM file of the client certificate, or NULL */
     const char *key;
 };
 
 struct client_options {
-    const char *host;    /* unix:///path, tcp://host:port, ssh://user@host:port; all is copied */
+    const char *host;    /* unix:///path, tcp://host:port or ssh://user@host:port; copied */
     const char *product; /* "swarm" or "docker": whose words to use when nobody answers */
     const char *version; /* overrides the negotiation (DOCKER_API_VERSION), or NULL */
     struct client_tls tls;
@@ -47,9 +47,9 @@ const char *client_server_version(const struct client *c);
 /** client_message() - the last error in full: sw_err holds its first SW_ERR_MSG_MAX bytes. */
 const char *client_message(const struct client *c);
 
-/** client_path_stat() - what the last answer's head said of a path in a container, known from the
- * first byte of its body on: {name, size, mode, mtime, linkTarget}; NULL: nothing. Returned, release
- * with json_decref(). */
+/** client_path_stat() - decode the X-Docker-Container-Path-Stat header of the last response: {name,
+ * size, mode, mtime, linkTarget}. It is available as soon as the body starts to arrive.
+ * Return: release with json_decref(); NULL if there was no such header. */
 json_t *client_path_stat(const struct client *c);
 
 /** client_call() - one request with JSON in and out.
@@ -68,35 +68,46 @@ struct client_stream {
     const char *method;
     const char *path;
     int upload_fd; /* body, -1 for none */
-    /* The body piece by piece, instead of upload_fd. Return: bytes; 0: the end; -1: break off. */
+    /* Supplies the body in pieces, instead of upload_fd. Return: the number of bytes; 0 at the end;
+     * -1 to abort the request. */
     ssize_t (*on_upload)(void *arg, char *out, size_t room);
     const char *content_type;
     const char *registry_auth;   /* X-Registry-Auth, NULL for none */
     const char *registry_config; /* X-Registry-Config, NULL for none */
-    const char *header, *value;  /* one more; NULL for none */
+    const char *header, *value;  /* one additional header; NULL for none */
     const json_t *json;          /* body, instead of upload_fd */
     /* Called for each piece of a successful answer. Return: 0, or < 0 with @err filled to stop. */
     int (*on_data)(void *arg, const char *data, size_t n, struct sw_err *err);
-    void *arg; /* of both */
+    void *arg; /* passed to both callbacks */
 };
 
 /** client_stream() - Return: 0 when the answer ended; else as client_call(). */
 int client_stream(struct client *c, const struct client_stream *s, struct sw_err *err);
 
-/** client_together() - a request without a body for each of @paths, all at the same time.
- * @errs:    one each; code 0: it was done
- * @answers: one each, NULL where there is none, release with json_decref(); may be NULL */
+/**
+ * client_together() - send one request without a body for each of @paths, concurrently
+ * @errs:    one entry per path; code 0 means success
+ * @answers: one entry per path, NULL if the response is not JSON; release with json_decref(). The
+ *           array may be NULL.
+ *
+ * Return: 0 once all requests have finished, whatever their results; < 0 if they could not be sent.
+ */
 int client_together(struct client *c, const char *method, const struct strv *paths,
                     struct sw_err *errs, json_t **answers, struct sw_err *err);
 
 struct later; /* opaque */
 
-/** client_later() - a request whose answer comes when something has happened: the daemon has taken
- * it when this returns. @c: says which daemon; free for other requests meanwhile.
- * @out: returned, release with later_free() */
+/**
+ * client_later() - start a long-polling request, such as a wait for a container
+ * @out: returned; release with later_free()
+ * @c:   selects the daemon; remains usable, because the request has its own connection
+ *
+ * Returns when the response headers have arrived, that is, once the daemon has registered the
+ * request.
+ */
 int client_later(struct later **out, struct client *c, const char *method, const char *path,
                  struct sw_err *err);
-/** later_get() - wait for the answer. @out: returned, release with json_decref() */
+/** later_get() - wait for the response body. @out: returned, release with json_decref(). */
 int later_get(struct later *l, json_t **out, struct sw_err *err);
 void later_free(struct later *l);
 SW_DEFINE_CLEANUP(later_free, struct later *);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * client_priv.h - shared by the files of this folder that speak to a daemon. */
+ * client_priv.h - internals of the HTTP client, shared by the files that send requests. */
 #ifndef SWARM_CLI_CLIENT_CLIENT_PRIV_H
 #define SWARM_CLI_CLIENT_CLIENT_PRIV_H
 
@@ -15,43 +15,46 @@ struct client {
     char *host;            /* as given, for messages */
     char *socket;          /* path of the unix socket, NULL for TCP */
     char *base;            /* "http://localhost" or "http://host:port" */
-    struct client_tls tls; /* our copies */
-    struct strv ssh;       /* the command that leads there; empty: none */
-    pid_t ssh_pid;         /* of its last run */
+    struct client_tls tls; /* the paths are owned copies */
+    struct strv ssh;       /* ssh command line; empty for other transports */
+    pid_t ssh_pid;         /* the most recently started ssh process */
     char *product;
     char *version; /* negotiated, NULL before */
     char *server_version;
-    char *path_stat; /* of the last answer, NULL: it had none */
+    char *path_stat; /* path stat header of the last response, or NULL */
     char *message;
     char curl_error[CURL_ERROR_SIZE];
 };
 
-/* One transfer. */
+/* The state of one HTTP request. */
 struct transfer {
     struct client *c;
-    const struct client_stream *s; /* without on_data: collect */
-    struct sw_buf body;            /* of an error, or the whole answer when collecting */
+    const struct client_stream *s; /* if on_data is NULL, the response is collected in @body */
+    struct sw_buf body;            /* the body of an error, or the collected response */
     struct sw_err *err;
     bool sink_failed;
-    struct sw_buf sent; /* the request's JSON */
+    struct sw_buf sent; /* the JSON body of the request */
     struct curl_slist *headers;
 };
 
-/** client_prepare() - make the client's handle ready for @s. @t and @s must outlive the transfer. */
+/** client_prepare() - set up the curl handle for @s. @t and @s must outlive the transfer. */
 int client_prepare(struct client *c, struct transfer *t, const struct client_stream *s,
                    struct sw_err *err);
-/** client_outcome() - what @rc and the answer mean. */
+/** client_outcome() - convert @rc and the HTTP status of a finished transfer into 0 or an error. */
 int client_outcome(struct transfer *t, CURLcode rc, struct sw_err *err);
 void transfer_fini(struct transfer *t);
 
-/** client_find() - what @c->host stands for. Return: 0; SW_E_INVALID. */
-int client_find(struct client *c, struct sw_err *err);
-/** client_ssh_words() - why the way by SSH failed; returned. */
-char *client_ssh_words(struct client *c);
-/** client_reach() - a fresh curl handle's options: where the daemon is, and how. */
-void client_reach(struct client *c, const char *url);
+/** client_parse_host() - parse @c->host into @c->base and @c->socket or @c->ssh.
+ * Return: 0; SW_E_INVALID. */
+int client_parse_host(struct client *c, struct sw_err *err);
+/** client_ssh_error() - describe why the SSH connection failed. Waits briefly for ssh to exit.
+ * Return: release with sw_free(). */
+char *client_ssh_error(struct client *c);
+/** client_set_transport() - reset the curl handle and set @url and the transport options on it. */
+void client_set_transport(struct client *c, const char *url);
 int client_fail_transport(struct client *c, CURLcode rc, struct sw_err *err);
-/** client_fail_status() - an answer of 400 or more, in docker's words. */
+/** client_fail_status() - turn an HTTP status of 400 or above into an error with Docker's
+ * wording. */
 int client_fail_status(struct client *c, long status, const struct sw_buf *body,
                        struct sw_err *err);
 

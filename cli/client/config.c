@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * config.c - the client's configuration file, ~/.docker/config.json. */
 #include "cli/client/config.h"
 
 #include <limits.h>
@@ -14,7 +15,7 @@
 
 #define CONFIG_MAX (4u << 20)
 
-/* Return: NULL when there is no such file. */
+/* Returns NULL if the file cannot be opened or parsed. */
 static json_t *load_file(const char *path)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -72,7 +73,7 @@ json_t *config_edit(struct sw_err *err)
     if (r < 0 || sw_text_clean(&text, err) < 0)
         return NULL;
     config = json_loadb(sw_buf_str(&text), text.len, 0, &why);
-    explicit_bzero(text.data, text.len); /* passwords */
+    explicit_bzero(text.data, text.len); /* the file may contain passwords */
     if (config == NULL)
         (void)sw_err_set(err, SW_E_INVALID, "%s:%d: %s", path, SW_MAX(why.line, 1), why.text);
     if (json_is_array(config)) {
@@ -112,7 +113,7 @@ int config_save(const json_t *config, struct sw_err *err)
     SW_CLEANUP(sw_free_ptr) char *path = config_path("config.json");
     SW_CLEANUP(sw_buf_fini) struct sw_buf raw = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    char real[PATH_MAX]; /* it may be a link */
+    char real[PATH_MAX]; /* if config.json is a symbolic link, replace its target */
     int r;
 
     gojson_compact(&raw, config, false);

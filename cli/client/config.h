@@ -1,30 +1,32 @@
 /* SPDX-License-Identifier: Apache-2.0
- * config.h - config.json, which the stock client and its users write. */
+ * config.h - read and write config.json, which is shared with Docker's client. */
 #ifndef SWARM_CLI_CLIENT_CONFIG_H
 #define SWARM_CLI_CLIENT_CONFIG_H
 
 #include "cli/base/js.h"
 #include "common/base/err.h"
 
-/** config_path() - a file or folder in $DOCKER_CONFIG or ~/.docker; returned. */
+/** config_path() - the path of @name in $DOCKER_CONFIG or ~/.docker. Release with sw_free(). */
 char *config_path(const char *name);
-/** config_load() - the file in $DOCKER_CONFIG or ~/.docker. Returned, release with json_decref();
- * NULL: there is none, or a warning was printed. */
+/** config_load() - read config.json. Return: release with json_decref(); NULL if the file is
+ * missing or invalid. An invalid file also causes a warning. */
 json_t *config_load(void);
 
-/** config_edit() - the same for config_save(): an empty object where there is no file. Return: NULL
- * with @err filled: it is damaged, and must not be written over. */
+/** config_edit() - read config.json in order to change it and call config_save(). A missing file
+ * yields an empty object. Return: NULL with @err filled if the file is unreadable or invalid; it
+ * must not be overwritten then. */
 json_t *config_edit(struct sw_err *err);
-/** config_save() - all or nothing, for its owner alone to read. Return: 0; -errno. */
+/** config_save() - replace config.json atomically, with mode 0600. Return: 0; -errno. */
 int config_save(const json_t *config, struct sw_err *err);
-/** config_proxies() - what "proxies" of @config has for the daemon at @host as HTTP_PROXY=... and the
- * like, but for names that @env has already. @env: appended. */
+/** config_proxies() - append HTTP_PROXY=... and related variables to @env, in upper and lower case.
+ * The values come from the "proxies" entry for @host, or else from the default entry. Variables
+ * that are already in @env are not overridden. */
 void config_proxies(const json_t *config, const char *host, struct strv *env);
 
-/** config_context() - the context that "context use" chose; returned, "" for none. */
+/** config_context() - the context selected by "context use", or "". Release with sw_free(). */
 char *config_context(void);
-/** config_set_context() - choose it; "" for none. All else in the file stays.
- * Return: 0; SW_E_INVALID: the file is damaged; -errno. */
+/** config_set_context() - set "currentContext", or remove it if @name is "". The rest of the file
+ * is preserved. Return: 0; SW_E_INVALID if the file is invalid; -errno. */
 int config_set_context(const char *name, struct sw_err *err);
 
 #endif

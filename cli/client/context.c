@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * context.c - read and write the files under ~/.docker/contexts. */
 #include "cli/client/context.h"
 
 #include <ctype.h>

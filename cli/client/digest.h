@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * digest.h - names that are made of a text's hash. */
+ * digest.h - SHA-256 of a string, for names and keys that are derived from a hash. */
 #ifndef SWARM_CLI_CLIENT_DIGEST_H
 #define SWARM_CLI_CLIENT_DIGEST_H
 
-/** digest_hex() - SHA-256 of @text as 64 digits. Returned, release with sw_free(). */
+/** digest_hex() - SHA-256 of @text as 64 hexadecimal digits. Release with sw_free(). */
 char *digest_hex(const char *text);
 
 #endif

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * hijack.c - raw streams to the daemon. libcurl only connects; the request is written by hand. */
 #include "cli/client/hijack.h"
 
 #include <errno.h>
@@ -17,7 +18,7 @@
 struct hijack {
     struct client *c;
     curl_socket_t socket;
-    struct sw_buf early; /* came with the answer's head */
+    struct sw_buf early; /* stream data that arrived with the response headers */
 };
 
 void hijack_close(struct hijack *h)
@@ -49,7 +50,7 @@ static void wait_for(const struct hijack *h, short events)
     (void)poll(&p, 1, -1);
 }
 
-/* libcurl knows no end of one direction. TLS has a message for it. */
+/* libcurl has no half-close, so use shutdown(2) directly, or send close_notify on TLS. */
 void hijack_send_end(struct hijack *h)
 {
     const struct curl_tlssessioninfo *tls = NULL;
@@ -94,7 +95,8 @@ static bool send_all(struct hijack *h, const struct sw_buf *text)
     return true;
 }
 
-/* Return: where the head ends in @in, 0: the daemon went away. */
+/* Returns the length of the response headers in @in, or 0 if the connection was closed first or the
+ * headers exceed HEAD_MAX. */
 static size_t read_head(struct hijack *h, struct sw_buf *in)
 {
     for (;;) {
@@ -114,7 +116,7 @@ static size_t read_head(struct hijack *h, struct sw_buf *in)
     }
 }
 
-/* An error ends with its text: the daemon says how long that is. */
+/* Reads the body of an error response according to Content-Length and leaves only it in @in. */
 static void read_body(struct hijack *h, struct sw_buf *in, size_t head)
 {
     const char *length = strcasestr(sw_buf_str(in), "\r\nContent-Length:");
@@ -134,8 +136,8 @@ static void read_body(struct hijack *h, struct sw_buf *in, size_t head)
     sw_buf_consume(in, head);
 }
 
-static int ask(struct hijack *h, const char *path, const char *headers, const json_t *body,
-               struct sw_err *err)
+static int send_request(struct hijack *h, const char *path, const char *headers, const json_t *body,
+                        struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf in = SW_BUF_INIT;
@@ -170,7 +172,7 @@ int hijack_dial(struct hijack **out, struct client *c, struct sw_err *err)
     int r = client_clone(&h->c, c, err);
 
     if (r == 0) {
-        client_reach(h->c, h->c->base);
+        client_set_transport(h->c, h->c->base);
         curl_easy_setopt(h->c->curl, CURLOPT_CONNECT_ONLY, 1L);
         rc = curl_easy_perform(h->c->curl);
         if (rc == CURLE_OK)
@@ -198,7 +200,7 @@ int hijack_upgrade(struct hijack **out, struct client *c, const char *path, cons
 
     if (client_negotiate(c, err) < 0 || hijack_dial(&h, c, err) < 0)
         return err->code;
-    if (ask(h, path, headers, body, err) < 0) {
+    if (send_request(h, path, headers, body, err) < 0) {
         hijack_close(h);
         return err->code;
     }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * hijack.h - a connection that the daemon hands to a process: exec, attach. Either direction ends by
- * itself, whichever way it takes. */
+ * hijack.h - hijacked connections: an HTTP request that turns into a raw bidirectional stream, as
+ * for exec and attach.
+ *
+ * The sending side can be closed while the receiving side stays open, on every transport. */
 #ifndef SWARM_CLI_CLIENT_HIJACK_H
 #define SWARM_CLI_CLIENT_HIJACK_H
 
@@ -8,22 +10,32 @@
 
 struct hijack; /* opaque */
 
-/** hijack_dial() - a connection with nothing sent on it yet. */
+/**
+ * hijack_dial() - connect to the daemon without sending a request.
+ * @out: returned, release with hijack_close().
+ */
 int hijack_dial(struct hijack **out, struct client *c, struct sw_err *err);
-/** hijack_open() - POST @path with @body (NULL: none) over a connection of its own
- * @c: says which daemon; free for other requests meanwhile. Return: as client_call(). */
+/**
+ * hijack_open() - POST to @path on a new connection and upgrade it to a raw stream
+ * @out:  returned; release with hijack_close()
+ * @c:    selects the daemon; remains usable for other requests
+ * @body: may be NULL
+ *
+ * Return: as client_call().
+ */
 int hijack_open(struct hijack **out, struct client *c, const char *path, const json_t *body,
                 struct sw_err *err);
-/** hijack_upgrade() - the same for another protocol. @headers: lines that end in CR LF, "Upgrade"
- * among them. */
+/** hijack_upgrade() - like hijack_open(), for another protocol. @headers: header lines, each ending
+ * in CR LF, including "Upgrade". */
 int hijack_upgrade(struct hijack **out, struct client *c, const char *path, const char *headers,
                    const json_t *body, struct sw_err *err);
 void hijack_close(struct hijack *h);
 int hijack_fd(const struct hijack *h); /* for poll(2) */
-/** hijack_send() - Return: bytes taken, 0: none at the moment; < 0: the daemon went away. */
+/** hijack_send() - Return: the number of bytes sent; 0 if it would block; -EPIPE on errors. */
 ssize_t hijack_send(struct hijack *h, const void *p, size_t n);
-void hijack_send_end(struct hijack *h); /* end of input; it goes on receiving */
-/** hijack_receive() - Return: bytes; 0: the end; -EAGAIN: none at the moment. */
+void hijack_send_end(struct hijack *h); /* half-close: signal EOF but keep receiving */
+/** hijack_receive() - Return: the number of bytes; 0 at EOF or on errors; -EAGAIN if it would
+ * block. */
 ssize_t hijack_receive(struct hijack *h, void *p, size_t n);
 
 #endif

@@ -1,8 +1,9 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * later.c - long-polling requests and batches of concurrent requests, using libcurl's multi API. */
 #include "cli/client/client_priv.h"
 
 struct later {
-    struct client *c; /* a connection of its own */
+    struct client *c; /* a clone with its own connection */
     CURLM *multi;
     struct client_stream s;
     struct transfer t;
@@ -37,8 +38,8 @@ static int outcome(struct later *l, struct sw_err *err)
     return client_outcome(&l->t, rc, err);
 }
 
-/* @head: until the status is there; else until the end. */
-static int go_on(struct later *l, bool head, struct sw_err *err)
+/* Runs the transfer until it ends or, if @head is set, until a successful status has arrived. */
+static int run_transfer(struct later *l, bool head, struct sw_err *err)
 {
     long status = 0;
 
@@ -71,7 +72,7 @@ int client_later(struct later **out, struct client *c, const char *method, const
     l->multi = curl_multi_init();
     if (l->multi == NULL || curl_multi_add_handle(l->multi, l->c->curl) != CURLM_OK)
         return sw_err_set(err, SW_E_INTERNAL, "cannot set up the HTTP client");
-    if (go_on(l, true, err) < 0)
+    if (run_transfer(l, true, err) < 0)
         return err->code;
     *out = sw_steal(l);
     return 0;
@@ -79,13 +80,14 @@ int client_later(struct later **out, struct client *c, const char *method, const
 
 int later_get(struct later *l, json_t **out, struct sw_err *err)
 {
-    if (l->running > 0 && go_on(l, false, err) < 0)
+    if (l->running > 0 && run_transfer(l, false, err) < 0)
         return err->code;
     *out = json_loadb(sw_buf_str(&l->t.body), l->t.body.len, 0, NULL);
-    return *out != NULL ? 0 : sw_err_set(err, SW_E_PROTOCOL, "the daemon's answer is not JSON");
+    return *out != NULL ? 0
+                        : sw_err_set(err, SW_E_PROTOCOL, "the daemon's response is not valid JSON");
 }
 
-/* ---- many at a time -------------------------------------------------------------------------- */
+/* ---- concurrent requests --------------------------------------------------------------------- */
 
 struct part {
     struct client *c;

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * logins.c - registry credentials in config.json and in credential helpers. */
 #include "cli/client/logins.h"
 
 #include <stdio.h>
@@ -11,8 +12,8 @@
 #include "cli/render/gojson.h"
 #include "common/base/macro.h"
 
-#define TOKEN_USER "<token>" /* a helper's name for whoever has an identity token */
-#define NOT_KEPT   "credentials not found in native keychain"
+#define TOKEN_USER        "<token>" /* user name that marks a helper's secret as an identity token */
+#define NOT_FOUND_MESSAGE "credentials not found in native keychain"
 
 char *logins_server(const char *address)
 {
@@ -28,7 +29,8 @@ char *logins_server(const char *address)
     return sw_steal(host);
 }
 
-/* Older clients wrote scheme and path. Return: the key of @server in @map, borrowed; NULL: none. */
+/* Returns the key for @server in @map (borrowed), or NULL. Keys are normalized for the comparison,
+ * because older clients included the scheme and path. */
 static const char *key_of(json_t *map, const char *server)
 {
     const char *key;
@@ -38,10 +40,10 @@ static const char *key_of(json_t *map, const char *server)
         return server;
     json_object_foreach(map, key, each)
     {
-        SW_CLEANUP(sw_free_ptr) char *meant = logins_server(key);
+        SW_CLEANUP(sw_free_ptr) char *normalized = logins_server(key);
 
-        if (strcmp(meant, server) == 0 &&
-            !text_prefix(key, LOGINS_HUB)) /* below it: tokens of its website */
+        if (strcmp(normalized, server) == 0 &&
+            !text_prefix(key, LOGINS_HUB)) /* keys under it hold Docker Hub's web tokens */
             return key;
     }
     return NULL;
@@ -62,7 +64,7 @@ static json_t *login_new(const char *server, const char *user, const char *passw
 
 /* ---- helpers --------------------------------------------------------------------------------- */
 
-/* Return: "": config.json itself keeps it. */
+/* Returns the name of the credential helper for @server, or "" if config.json holds the login. */
 static const char *helper_of(const json_t *config, const char *server)
 {
     json_t *helpers = js_get(config, "credHelpers");
@@ -71,22 +73,23 @@ static const char *helper_of(const json_t *config, const char *server)
     return own != NULL ? own : js_str(config, "credsStore");
 }
 
-/* @answer: returned, NULL when it has nothing; may be NULL. */
-static int helper_ask(const char *helper, const char *verb, const char *input, json_t **answer,
+/* Runs "docker-credential-HELPER VERB". @answer may be NULL; otherwise it receives the parsed
+ * output, and is left unchanged if the helper has no credentials. */
+static int helper_run(const char *helper, const char *verb, const char *input, json_t **answer,
                       struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *program = cli_printf("docker-credential-%s", helper);
     const char *argv[] = { program, verb, NULL };
-    SW_CLEANUP(sw_buf_fini) struct sw_buf said = SW_BUF_INIT;
-    int r = program_ask(argv, NULL, input, &said, err);
-    const char *text = sw_buf_str(&said);
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
+    int r = program_ask(argv, NULL, input, &output, err);
+    const char *text = sw_buf_str(&output);
 
     if (r < 0)
         return r;
     if (r == PROGRAM_ABSENT)
-        return sw_err_set(err, SW_E_INVALID, "%s, which config.json names, is not in $PATH",
-                          program);
-    if (r > 0 && text_prefix(text, NOT_KEPT) && strcmp(verb, "store") != 0)
+        return sw_err_set(err, SW_E_INVALID,
+                          "%s is configured in config.json but not found in $PATH", program);
+    if (r > 0 && text_prefix(text, NOT_FOUND_MESSAGE) && strcmp(verb, "store") != 0)
         return 0;
     if (r > 0)
         return sw_err_set(err, SW_E_INVALID, "%s %s: exit status %d: %.*s", program, verb, r,
@@ -94,9 +97,9 @@ static int helper_ask(const char *helper, const char *verb, const char *input, j
     if (answer == NULL)
         return 0;
     *answer = json_loads(text, 0, NULL);
-    return *answer != NULL
-               ? 0
-               : sw_err_set(err, SW_E_INVALID, "%s %s: its answer is not JSON", program, verb);
+    return *answer != NULL ? 0
+                           : sw_err_set(err, SW_E_INVALID, "%s %s: the output is not valid JSON",
+                                        program, verb);
 }
 
 static json_t *helper_read(const char *helper, const char *verb, const char *input)
@@ -104,7 +107,7 @@ static json_t *helper_read(const char *helper, const char *verb, const char *inp
     json_t *answer = NULL;
     struct sw_err why;
 
-    if (helper_ask(helper, verb, input, &answer, &why) < 0)
+    if (helper_run(helper, verb, input, &answer, &why) < 0)
         fprintf(stderr, "WARNING: error getting credentials: %s\n", why.msg);
     return answer;
 }
@@ -131,7 +134,7 @@ static int helper_store(const char *helper, const json_t *login, struct sw_err *
     js_set_str(o, "Username", *token != '\0' ? TOKEN_USER : js_str(login, "username"));
     js_set_str(o, "Secret", *token != '\0' ? token : js_str(login, "password"));
     gojson_compact(&text, o, false);
-    return helper_ask(helper, "store", sw_buf_str(&text), NULL, err);
+    return helper_run(helper, "store", sw_buf_str(&text), NULL, err);
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
@@ -144,7 +147,7 @@ static json_t *file_get(json_t *auths, const char *server)
     SW_CLEANUP(sw_free_ptr) char *user = NULL;
     const char *password;
 
-    if (*js_str(entry, "auth") == '\0') /* written by hand */
+    if (*js_str(entry, "auth") == '\0') /* a manually edited entry */
         sw_buf_printf(&pair, "%s:%s", js_str(entry, "username"), js_str(entry, "password"));
     else if (!base64_decode(js_str(entry, "auth"), &pair))
         return NULL;
@@ -224,7 +227,7 @@ int logins_erase(const char *server, struct sw_err *err)
     const char *helper = helper_of(config, server);
     const char *key = key_of(auths, server);
 
-    if (config == NULL || (*helper != '\0' && helper_ask(helper, "erase", server, NULL, err) < 0))
+    if (config == NULL || (*helper != '\0' && helper_run(helper, "erase", server, NULL, err) < 0))
         return err->code;
     if (key == NULL)
         return 0;

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * logins.h - where logins for registries are kept, shared with the stock client.
+ * logins.h - the store of registry credentials, shared with Docker's client.
  *
- * In config.json ("auths"), or by the program docker-credential-NAME that it names for one registry
- * ("credHelpers") or for all ("credsStore"). A login is the API's object: {"username", "password",
- * "serveraddress", "identitytoken"}.
+ * Credentials are kept in config.json ("auths") or by a credential helper, docker-credential-NAME,
+ * which config.json selects for one registry ("credHelpers") or for all ("credsStore"). A login is
+ * the API's AuthConfig object: {"username", "password", "serveraddress", "identitytoken"}.
  * Source: docker/docker-credential-helpers, README. */
 #ifndef SWARM_CLI_CLIENT_LOGINS_H
 #define SWARM_CLI_CLIENT_LOGINS_H
@@ -13,19 +13,22 @@
 
 #define LOGINS_HUB "https://index.docker.io/v1/"
 
-/** logins_server() - the name that a login is kept under: "https://r.example/v2/" -> "r.example";
- * "" and Docker Hub's names -> LOGINS_HUB. Returned. */
+/** logins_server() - the key under which credentials for @address are stored.
+ * "https://r.example/v2/" becomes "r.example"; "" and Docker Hub's host names become LOGINS_HUB.
+ * Return: release with sw_free(). */
 char *logins_server(const char *address);
-/** logins_get() - Returned, release with json_decref(); NULL: there is none. A helper that fails is
- * warned of: public images can be had without it. */
+/** logins_get() - look up the login for @server. A failing credential helper only causes a warning,
+ * because public images can be pulled without credentials.
+ * Return: release with json_decref(); NULL if there is none. */
 json_t *logins_get(const char *server);
-/** logins_all() - an object of them, by server. Returned. */
+/** logins_all() - all logins, as an object keyed by server. Release with json_decref(). */
 json_t *logins_all(void);
 
 #define LOGINS_PLAIN 1
-/** logins_store() - Return: 0; LOGINS_PLAIN: it stands in config.json; SW_E_INVALID; -errno. */
+/** logins_store() - save @login. Return: 0 if a helper stored it; LOGINS_PLAIN if it was written
+ * unencrypted to config.json; SW_E_INVALID; -errno. */
 int logins_store(const json_t *login, struct sw_err *err);
-/** logins_erase() - fine when there is none. Return: 0; SW_E_INVALID; -errno. */
+/** logins_erase() - remove the login for @server, if any. Return: 0; SW_E_INVALID; -errno. */
 int logins_erase(const char *server, struct sw_err *err);
 
 #endif

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * program.c - start helper programs and collect their output. */
 #include "cli/client/program.h"
 
 #include <errno.h>
@@ -15,10 +16,11 @@
 #include "common/base/fd.h"
 #include "common/base/time.h"
 
-#define PATIENCE_S 300
+#define TIMEOUT_S  300
 #define OUTPUT_MAX (1u << 20)
 
-/* @tied: a set-group-id bit, as ssh-agent has it, would make the kernel forget the signal at our end. */
+/* @tied sets no_new_privs in the child. Without it, executing a set-group-ID program such as
+ * ssh-agent would clear the parent-death signal (prctl(2)). */
 static pid_t spawn(const char *const *argv, const char *variable, bool tied, int *in, int *out,
                    struct sw_err *err)
 {
@@ -59,10 +61,10 @@ void program_stop(pid_t pid)
     (void)waitpid(pid, NULL, 0);
 }
 
-/* Return: false: it does not come to an end. */
+/* Reads until EOF. Returns false if the time limit or the size limit is reached first. */
 static bool collect(int fd, struct sw_buf *output)
 {
-    int64_t deadline_ns = sw_mono_ns() + PATIENCE_S * SW_NS_PER_S;
+    int64_t deadline_ns = sw_mono_ns() + TIMEOUT_S * SW_NS_PER_S;
 
     while (output->len < OUTPUT_MAX && sw_mono_ns() < deadline_ns) {
         struct pollfd p = { .fd = fd, .events = POLLIN };
@@ -89,13 +91,13 @@ int program_ask(const char *const *argv, const char *variable, const char *input
 
     if (pid < 0)
         return pid;
-    before = signal(SIGPIPE, SIG_IGN); /* it need not read */
+    before = signal(SIGPIPE, SIG_IGN); /* the child may exit without reading */
     (void)sw_write_all(in, input, strlen(input));
     (void)signal(SIGPIPE, before);
     (void)close(in);
     if (!collect(out, output)) {
         program_stop(pid);
-        return sw_err_set(err, SW_E_DEADLINE, "%s does not come to an end", argv[0]);
+        return sw_err_set(err, SW_E_DEADLINE, "%s timed out or produced too much output", argv[0]);
     }
     if (waitpid(pid, &status, 0) < 0)
         return sw_err_errno(err, errno, "wait for %s", argv[0]);

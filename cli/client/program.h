@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * program.h - other programs of this machine that the command line asks for something. */
+ * program.h - run local helper programs, such as credential helpers and ssh-agent. */
 #ifndef SWARM_CLI_CLIENT_PROGRAM_H
 #define SWARM_CLI_CLIENT_PROGRAM_H
 
@@ -8,17 +8,28 @@
 #include "common/base/buf.h"
 #include "common/base/err.h"
 
-#define PROGRAM_ABSENT 127 /* exit status: it is not in $PATH */
+#define PROGRAM_ABSENT 127 /* exit status if the program could not be executed */
 
-/** program_start() - @argv runs beside us and ends with us at the latest. Its messages are ours.
- * @in, @out: returned, the other ends of its standard input and output; close(2)
- * Return: its process id; -errno. */
+/**
+ * program_start() - run @argv in the background
+ * @in, @out: returned; pipes to its standard input and from its standard output; close(2) both
+ *
+ * The child shares our standard error and receives SIGTERM when this process exits.
+ *
+ * Return: its process ID; -errno.
+ */
 pid_t program_start(const char *const *argv, int *in, int *out, struct sw_err *err);
-/** program_stop() - end it and wait for that. */
+/** program_stop() - kill the child and reap it. */
 void program_stop(pid_t pid);
-/** program_ask() - run @argv to its end, with @input to read. It may ask the user for a passphrase.
- * @variable: "NAME=value" that it gets, too; NULL: none
- * @output: appended. Return: its exit status; SW_E_DEADLINE after five minutes; -errno. */
+/**
+ * program_ask() - run @argv to completion, with @input as its standard input
+ * @variable: an additional environment variable, "NAME=value"; may be NULL
+ * @output:   its standard output is appended
+ *
+ * The timeout is long because the program may prompt the user for a passphrase.
+ *
+ * Return: its exit status; SW_E_DEADLINE after five minutes or 1 MiB of output; -errno.
+ */
 int program_ask(const char *const *argv, const char *variable, const char *input,
                 struct sw_buf *output, struct sw_err *err);
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * reach.c - where a daemon is, and how to get there.
+ * reach.c - parse a daemon's address and configure the transport: unix socket, TCP, TLS or SSH.
  *
- * By SSH, each connection is a run of ssh, which starts "docker system dial-stdio" there. libcurl
- * connects to a socket of ours, whose other end is ssh's standard input and output. */
+ * With SSH, every connection starts an ssh process that runs "docker system dial-stdio" on the
+ * remote host. libcurl connects to a local unix socket whose other end is ssh's standard input and
+ * output. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -18,7 +19,7 @@
 #include "common/base/macro.h"
 
 #define CONNECT_TIMEOUT_MS 15000
-#define ENDING_MS          2000 /* for an ssh whose connection has closed */
+#define SSH_EXIT_WAIT_MS   2000 /* how long to wait for ssh to exit after its connection closed */
 
 /* ---- addresses ------------------------------------------------------------------------------- */
 
@@ -28,7 +29,7 @@ static void find_socket(struct client *c, const char *path)
     c->base = cli_strdup("http://localhost");
 }
 
-/* For the shell there. */
+/* Quotes @s for the remote shell. */
 static char *quoted(const char *s)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
@@ -44,7 +45,7 @@ static char *quoted(const char *s)
     return cli_take(&b);
 }
 
-/* "user@host:port/path", where the path is that of the socket there.
+/* Builds the ssh command line from "user@host:port/path", where the path is the remote socket.
  * Source: docker/cli cli/connhelper. */
 static int find_ssh(struct client *c, const char *at, struct sw_err *err)
 {
@@ -89,12 +90,12 @@ static int find_ssh(struct client *c, const char *at, struct sw_err *err)
     } else {
         strv_add(&c->ssh, "docker system dial-stdio");
     }
-    strv_take(&c->ssh, NULL);                 /* as an argument list ends */
-    c->base = cli_strdup("http://127.0.0.1"); /* never looked up */
+    strv_take(&c->ssh, NULL);                 /* argv terminator */
+    c->base = cli_strdup("http://127.0.0.1"); /* a placeholder that needs no DNS lookup */
     return 0;
 }
 
-int client_find(struct client *c, struct sw_err *err)
+int client_parse_host(struct client *c, struct sw_err *err)
 {
     const char *host = c->host;
 
@@ -133,8 +134,9 @@ int client_find(struct client *c, struct sw_err *err)
 
 /* ---- SSH ------------------------------------------------------------------------------------- */
 
-/* The child: waits for our connection, others' do not count. It has our terminal, for questions about
- * keys and passwords; Ctrl-C is for us. */
+/* Runs in the child: accepts the parent's connection and executes ssh on it. Any local process can
+ * connect to an abstract socket, so connections from other PIDs are dropped. ssh keeps the terminal
+ * for host key and password prompts, but ignores SIGINT, which the parent handles. */
 static _Noreturn void run_ssh(const struct client *c, int listener, pid_t parent)
 {
     struct ucred who = { 0 };
@@ -158,8 +160,8 @@ static _Noreturn void run_ssh(const struct client *c, int listener, pid_t parent
     _exit(126);
 }
 
-/* libcurl connects to the address that this leaves in @address. (It may also be given a connected
- * socket, but version 7.88 connects that once more.) */
+/* CURLOPT_OPENSOCKETFUNCTION: starts ssh and redirects libcurl to its socket by rewriting @address.
+ * Returning a connected socket is not an option, because libcurl 7.88 connects it again. */
 static curl_socket_t open_ssh(void *arg, curlsocktype purpose, struct curl_sockaddr *address)
 {
     struct client *c = arg;
@@ -169,7 +171,7 @@ static curl_socket_t open_ssh(void *arg, curlsocktype purpose, struct curl_socka
     pid_t parent = getpid();
 
     (void)purpose;
-    /* Without a name it gets one of six bytes that nobody has. */
+    /* Binding without a name autobinds to a unique abstract address of six bytes (unix(7)). */
     if (fd < 0 || bind(fd, (const struct sockaddr *)&a, sizeof(a.sun_family)) < 0 ||
         listen(fd, 8) < 0 || getsockname(fd, (struct sockaddr *)&a, &len) < 0 ||
         len > sizeof(address->addr))
@@ -185,25 +187,25 @@ static curl_socket_t open_ssh(void *arg, curlsocktype purpose, struct curl_socka
     return socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 }
 
-char *client_ssh_words(struct client *c)
+char *client_ssh_error(struct client *c)
 {
     int status = 0;
     pid_t ended = 0;
 
-    for (int ms = 0; c->ssh_pid > 0 && ended == 0 && ms < ENDING_MS; ms += 20) {
+    for (int ms = 0; c->ssh_pid > 0 && ended == 0 && ms < SSH_EXIT_WAIT_MS; ms += 20) {
         ended = waitpid(c->ssh_pid, &status, WNOHANG);
         if (ended == 0)
             (void)usleep(20000);
     }
     if (ended == c->ssh_pid && ended > 0 && WIFEXITED(status) && WEXITSTATUS(status) == 127)
         return cli_printf(
-            "error during connect to %s: there is no command \"docker\" there: install "
+            "error during connect to %s: \"docker\" was not found on the remote host: install "
             "the package swarm-docker, or Docker",
             c->host);
     if (ended == c->ssh_pid && ended > 0 && WIFEXITED(status))
-        return cli_printf("error during connect to %s: ssh ended with status %d", c->host,
+        return cli_printf("error during connect to %s: ssh exited with status %d", c->host,
                           WEXITSTATUS(status));
-    return cli_printf("error during connect to %s: the connection by ssh broke off", c->host);
+    return cli_printf("error during connect to %s: the SSH connection was lost", c->host);
 }
 
 /* ---- libcurl --------------------------------------------------------------------------------- */
@@ -222,7 +224,7 @@ static void set_tls(const struct client *c)
     }
 }
 
-void client_reach(struct client *c, const char *url)
+void client_set_transport(struct client *c, const char *url)
 {
     curl_easy_reset(c->curl);
     c->curl_error[0] = '\0';

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * streams.h - requests that run side by side, and come and go while the caller does other things. */
+ * streams.h - a set of concurrent streaming requests that the caller polls and can add to at any
+ * time. */
 #ifndef SWARM_CLI_CLIENT_STREAMS_H
 #define SWARM_CLI_CLIENT_STREAMS_H
 
@@ -7,19 +8,21 @@
 
 struct streams; /* opaque */
 
-/** streams_new() - Returned; streams_free() drops what is under way, without an event. */
+/** streams_new() - Return: release with streams_free(), which aborts the open requests without
+ * reporting their results. */
 struct streams *streams_new(void);
 void streams_free(struct streams *all);
 /**
- * streams_add() - start a request on a connection of its own
- * @c:       says which daemon
- * @s:       copied; its on_data is called inside streams_turn()
- * @outcome: borrowed until the end. Its code is STREAMS_OPEN until then, and then as of client_stream()
+ * streams_add() - start a request on a new connection
+ * @c:       selects the daemon
+ * @s:       copied; its on_data is called from streams_turn()
+ * @outcome: borrowed until the request ends. Its code is STREAMS_OPEN until then, and afterwards
+ *           the result that client_stream() would have returned.
  */
 int streams_add(struct streams *all, struct client *c, const struct client_stream *s,
                 struct sw_err *outcome, struct sw_err *err);
 #define STREAMS_OPEN 1
-/** streams_turn() - wait up to @ms milliseconds for bytes or a signal, and pass on what has come. */
+/** streams_turn() - wait up to @ms milliseconds for data or a signal, then run the callbacks. */
 void streams_turn(struct streams *all, int ms);
 
 #endif

@@ -10,7 +10,7 @@
 void url_path(struct sw_buf *b, const char *before, const char *name, const char *after);
 /** url_query() - append "?key=value" or "&key=value", escaped. */
 void url_query(struct sw_buf *b, const char *key, const char *value);
-/** url_unescape() - "%2C" and "+" as what they stand for, in place; a bad escape stays. */
+/** url_unescape() - decode "%2C" and "+" in place. Invalid escapes are left unchanged. */
 void url_unescape(char *s);
 
 /* The filters= parameter: {"label":{"a=b":true}}. */

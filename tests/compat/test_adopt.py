@@ -111,20 +111,20 @@ def all_of(engine):
 def test_it_shows_first_what_it_will_do(lab, old):
     before = all_of(lab)
     plan = adopt(lab, old, ends=1, answer="n\n")
-    for line in ("volume unused copy\n", "container site prepare; it still runs in Docker", "will be back: /bin/vi",
-                 "can't keep the address 10.77.0.9", "swarm init --listen-addr 0.0.0.0:2378", "nothing was done"):
+    for line in ("volume unused copy\n", "container site prepare; it still runs in Docker", "will reappear: /bin/vi",
+                 "cannot keep the IP address 10.77.0.9", "swarm init --listen-addr 0.0.0.0:2378", "nothing was done"):
         assert line in plan
     assert "hello_" not in adopt(lab, old, "--dry-run", "site")
     assert "container site prepare" in adopt(lab, old, "--dry-run", "idle")  # it writes to a volume of that one
     assert 'nothing named "sight"' in adopt(lab, old, "-y", "site", "sight", ends=1)
-    assert "one daemon" in adopt(lab, lab, "-y", ends=1)
+    assert "the same daemon" in adopt(lab, lab, "-y", ends=1)
     assert all_of(lab) == before
 
 
 def test_a_volume_comes_whole_even_after_half_a_copy(lab, old):
     adopt(lab, old, "friendlyhello", answer="y\n")
     lab.docker("run", "--rm", "-v", "unused:/v", "friendlyhello", "touch", "/v/half")
-    assert "volume unused keep the one that is here" in adopt(lab, old, "-y", "unused")
+    assert "volume unused keep the existing one" in adopt(lab, old, "-y", "unused")
     for engine in (lab, old):  # as a run leaves them that is killed
         engine.docker("create", "--name", "unused.volume.swarm-adopt", "-l", "swarm.adopt.carrier", "-v", "unused:/v",
                       "friendlyhello")

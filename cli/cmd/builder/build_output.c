@@ -31,8 +31,8 @@ static int on_archive(void *arg, const char *data, size_t n, struct sw_err *err)
     return 0;
 }
 
-static int to_files(struct build_output *out, struct solve_order *o, bool folder, const char *dest,
-                    struct sw_err *err)
+static int to_files(struct build_output *out, struct solve_request *o, bool folder,
+                    const char *dest, struct sw_err *err)
 {
     bool piped = *dest == '\0' || strcmp(dest, "-") == 0;
 
@@ -46,7 +46,7 @@ static int to_files(struct build_output *out, struct solve_order *o, bool folder
     return 0;
 }
 
-static int read_output(struct build_output *out, struct solve_order *o, const char *text,
+static int read_output(struct build_output *out, struct solve_request *o, const char *text,
                        struct sw_err *err)
 {
     static const char *const known[] = { "type", "dest", "name", "push", NULL };
@@ -73,7 +73,7 @@ static int read_output(struct build_output *out, struct solve_order *o, const ch
     return js_get(f, "push") != NULL ? text_bool(js_str(f, "push"), &out->push, err) : 0;
 }
 
-int build_output_open(struct build_output *out, struct solve_order *o, const struct args *args,
+int build_output_open(struct build_output *out, struct solve_request *o, const struct args *args,
                       struct sw_err *err)
 {
     const struct strv *given = args_list(args, "output");

@@ -17,7 +17,7 @@
 #define SECRET_MAX (500u << 10) /* as BuildKit's */
 
 /* An id alone is a variable of that name, else a file. */
-static int add_secret(struct solve_order *o, const char *text, struct sw_err *err)
+static int add_secret(struct solve_request *o, const char *text, struct sw_err *err)
 {
     static const char *const known[] = { "id", "type", "src", "source", "env", NULL };
     json_auto_t *f = json_object();
@@ -116,7 +116,7 @@ static int load_keys(struct build_agents *agents, const char *files, char **path
     return 0;
 }
 
-static int add_agent(struct solve_order *o, const char *text, struct build_agents *agents,
+static int add_agent(struct solve_request *o, const char *text, struct build_agents *agents,
                      struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *id = NULL;
@@ -135,7 +135,7 @@ static int add_agent(struct solve_order *o, const char *text, struct build_agent
     return 0;
 }
 
-int build_secrets(struct solve_order *o, const struct args *args, struct build_agents *agents,
+int build_secrets(struct solve_request *o, const struct args *args, struct build_agents *agents,
                   struct sw_err *err)
 {
     const struct strv *secrets = args_list(args, "secret");

@@ -133,13 +133,13 @@ static int tell_result(const struct args *args, const json_t *result, struct sw_
 int build_session(struct cli *cli, const struct args *args, const char *dockerfile,
                   struct sw_err *err)
 {
-    SW_CLEANUP(solve_order_fini) struct solve_order o = { 0 };
+    SW_CLEANUP(solve_request_fini) struct solve_request o = { 0 };
     SW_CLEANUP(build_agents_fini) struct build_agents agents = { 0 };
     SW_CLEANUP(build_output_fini) struct build_output output = { 0 };
     json_auto_t *result = NULL;
     struct client *c = NULL;
 
-    solve_order_init(&o);
+    solve_request_init(&o);
     if (build_refuse(args, true, err) < 0 || cli_client(cli, &c, err) < 0 ||
         read_progress(args, &o.progress, err) < 0 || put_attrs(cli, args, o.attrs, err) < 0 ||
         build_output_open(&output, &o, args, err) < 0 ||

@@ -11,7 +11,7 @@
  * @out: added to. Return: 0; SW_E_INVALID. */
 int build_fields(const char *text, const char *const *known, json_t *out, struct sw_err *err);
 /** build_sources() - context, Dockerfile and --build-context. @dockerfile: as for build_session(). */
-int build_sources(struct solve_order *o, const struct args *args, const char *dockerfile,
+int build_sources(struct solve_request *o, const struct args *args, const char *dockerfile,
                   struct sw_err *err);
 
 /* SSH agents that were started for keys in files; {0}: none. */
@@ -21,7 +21,7 @@ struct build_agents {
     size_t n;
 };
 /** build_secrets() - --secret and --ssh. @agents: build_agents_fini(), also after a failure. */
-int build_secrets(struct solve_order *o, const struct args *args, struct build_agents *agents,
+int build_secrets(struct solve_request *o, const struct args *args, struct build_agents *agents,
                   struct sw_err *err);
 void build_agents_fini(struct build_agents *agents);
 
@@ -33,7 +33,7 @@ struct build_output {
     FILE *file;
 };
 /** build_output_open() - --output, --tag and --push. @out: build_output_fini(), also after a failure. */
-int build_output_open(struct build_output *out, struct solve_order *o, const struct args *args,
+int build_output_open(struct build_output *out, struct solve_request *o, const struct args *args,
                       struct sw_err *err);
 /** build_output_end() - all has come. Return: 0; -errno; SW_E_PROTOCOL. */
 int build_output_end(struct build_output *out, struct sw_err *err);

@@ -13,7 +13,8 @@
 
 #define FILE_MAX (1u << 20)
 
-static int add_folder(struct solve_order *o, const char *name, const char *path, struct sw_err *err)
+static int add_folder(struct solve_request *o, const char *name, const char *path,
+                      struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *full = cmd_absolute(path);
     struct stat st;
@@ -25,7 +26,7 @@ static int add_folder(struct solve_order *o, const char *name, const char *path,
     return 0;
 }
 
-static int add_named(struct solve_order *o, const char *pair, struct sw_err *err)
+static int add_named(struct solve_request *o, const char *pair, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = NULL;
     const char *where = text_cut(pair, '=', &name);
@@ -42,7 +43,7 @@ static int add_named(struct solve_order *o, const char *pair, struct sw_err *err
     return text_is_remote(where) ? 0 : add_folder(o, local + strlen("local:"), where, err);
 }
 
-static int read_dockerfile(struct solve_order *o, const char *path, struct sw_err *err)
+static int read_dockerfile(struct solve_request *o, const char *path, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *ignore = cli_printf("%s.dockerignore", path);
     const char *slash = strrchr(path, '/');
@@ -57,7 +58,7 @@ static int read_dockerfile(struct solve_order *o, const char *path, struct sw_er
     return o->has_ignore ? cmd_read(ignore, FILE_MAX, &o->ignore, err) : 0;
 }
 
-static int find_dockerfile(struct solve_order *o, const char *folder, struct sw_err *err)
+static int find_dockerfile(struct solve_request *o, const char *folder, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *usual = cli_printf("%s/Dockerfile", folder);
     SW_CLEANUP(sw_free_ptr) char *small = cli_printf("%s/dockerfile", folder);
@@ -67,7 +68,7 @@ static int find_dockerfile(struct solve_order *o, const char *folder, struct sw_
 }
 
 /* An archive, or else a Dockerfile that has no files beside it. */
-static int from_stdin(struct solve_order *o, const char *file, struct sw_err *err)
+static int from_stdin(struct solve_request *o, const char *file, struct sw_err *err)
 {
     int r = context_read_some(STDIN_FILENO, TAR_BLOCK, &o->stdin_head);
 
@@ -86,7 +87,7 @@ static int from_stdin(struct solve_order *o, const char *file, struct sw_err *er
     return r < 0 ? sw_err_errno(err, -r, "read standard input") : 0;
 }
 
-int build_sources(struct solve_order *o, const struct args *args, const char *dockerfile,
+int build_sources(struct solve_request *o, const struct args *args, const char *dockerfile,
                   struct sw_err *err)
 {
     const struct strv *named = args_list(args, "build-context");

@@ -26,10 +26,10 @@ const char adopt_more[] =
 static int conclude(struct adopt_count n, bool stop)
 {
     printf("\n%zu adopted, %zu prepared, %zu failed.\n", n.final, n.drafts, n.failed);
-    if (n.at_work > 0 && n.failed > 0)
+    if (n.active > 0 && n.failed > 0)
         printf("%sRun this again when the failures are dealt with, or name what to adopt.\n",
                stop ? "Nothing is stopped in Docker while something fails.\n" : "");
-    else if (n.at_work > 0)
+    else if (n.active > 0)
         printf("What runs in Docker does not run here yet. To switch over, run this again with "
                "--stop.\n");
     else if (n.drafts > 0)
@@ -68,7 +68,7 @@ int adopt_run(struct cli *cli, const struct args *args, struct sw_err *err)
         return err->code;
     adopt_show(a);
     n = adopt_count(a);
-    if (stop && n.at_work > 0 && n.failed == 0)
+    if (stop && n.active > 0 && n.failed == 0)
         printf("Then what still runs in Docker is stopped there and copied once more%s.\n"
                "The way back is 'docker start' and 'docker service rollback'.\n\n",
                o.no_start ? "" : ", and starts here");
@@ -80,5 +80,5 @@ int adopt_run(struct cli *cli, const struct args *args, struct sw_err *err)
         return sw_err_set(err, SW_E_CANCELED, "nothing was done; --yes goes ahead without asking");
     adopt_apply(a);
     n = adopt_count(a);
-    return stop && n.at_work > 0 && n.failed == 0 ? switch_over(a, &o, err) : conclude(n, stop);
+    return stop && n.active > 0 && n.failed == 0 ? switch_over(a, &o, err) : conclude(n, stop);
 }

@@ -24,7 +24,7 @@ static void names_are_escaped(void **state)
     sw_buf_fini(&b);
 }
 
-static void escapes_are_undone(void **state)
+static void unescape_decodes_valid_escapes_and_keeps_invalid_ones(void **state)
 {
     char text[] = "tag=web%3A1%7Ca+b%2c100%";
 
@@ -55,7 +55,8 @@ static void filters(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = { cmocka_unit_test(names_are_escaped),
-                                        cmocka_unit_test(escapes_are_undone),
+                                        cmocka_unit_test(
+                                            unescape_decodes_valid_escapes_and_keeps_invalid_ones),
                                         cmocka_unit_test(filters) };
 
     js_setup();
