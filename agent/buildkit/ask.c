@@ -17,14 +17,14 @@
 #include "common/json/base64.h"
 
 #define HUB          "docker.io"
-#define HUB_REGISTRY "registry-1.docker.io" /* by which clients know a login for it */
+#define HUB_REGISTRY "registry-1.docker.io" /* the host under which clients keep Hub credentials */
 
 struct ask {
     struct grpc_call *call;
     struct sw_buf answer;
-    char *host; /* of a login */
+    char *host; /* the registry, for a credentials request; otherwise NULL */
     bool policy;
-    bool there; /* what is asked for is there when the answer is no error, whatever it says */
+    bool presence_check; /* CheckAgent: any error except a disconnect means "no such agent" */
     ask_done *done;
     void *arg;
 };
@@ -52,7 +52,7 @@ static void on_message(void *arg, const void *p, size_t len)
     sw_buf_add(&a->answer, p, len);
 }
 
-/* ---- a login --------------------------------------------------------------------------------- */
+/* ---- registry credentials -------------------------------------------------------------------- */
 
 static json_t *text(const struct sw_buf *answer, unsigned no)
 {
@@ -63,7 +63,7 @@ static json_t *text(const struct sw_buf *answer, unsigned no)
     return json_stringn((const char *)f.p, f.len);
 }
 
-/* A secret without a name is a token that stands for the login. */
+/* Encodes the response as X-Registry-Auth. A secret without a user name is an identity token. */
 static char *login_of(const struct ask *a)
 {
     json_t *user = text(&a->answer, 1);
@@ -101,7 +101,7 @@ static void answer_login(const struct ask *a)
     sw_free(login);
 }
 
-/* ---- the answer ------------------------------------------------------------------------------ */
+/* ---- responses ------------------------------------------------------------------------------- */
 
 static void answer_bytes(const struct ask *a)
 {
@@ -113,8 +113,9 @@ static void answer_bytes(const struct ask *a)
         a->done(a->arg, "", 0, NULL);
 }
 
-/* Without rules the client allows whatever it is asked for, also nothing at all; each rule wants to know
- * of a source. Only the bare "allowed" counts: field 1, without a word in it. */
+/* The request names no source. A client without a policy allows it anyway, whereas one with rules
+ * needs a source to evaluate them. So only a bare "allow" (field 1, empty) shows that there is no
+ * policy. */
 static void answer_policy(const struct ask *a, int status)
 {
     struct field f = { 0 };
@@ -145,7 +146,7 @@ static void on_end(void *arg, int status, const char *why)
     } else if (status == GRPC_OK) {
         answer_bytes(a);
     } else if (status == GRPC_NOT_FOUND || status == GRPC_UNIMPLEMENTED ||
-               (a->there && status != GRPC_UNAVAILABLE)) {
+               (a->presence_check && status != GRPC_UNAVAILABLE)) {
         a->done(a->arg, NULL, 0, NULL);
     } else {
         (void)grpc_failure(status, why, "the client does not answer", &err);
@@ -154,7 +155,7 @@ static void on_end(void *arg, int status, const char *why)
     ask_free(a);
 }
 
-/* ---- the question ---------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
 static struct ask *ask_new(ask_done *done, void *arg)
 {
@@ -167,7 +168,8 @@ static struct ask *ask_new(ask_done *done, void *arg)
     return a;
 }
 
-/* All questions have one text. @a: owned; NULL: no memory. */
+/* Every request consists of one string, @what. @a is owned; NULL means that its allocation
+ * failed. */
 static int start(struct ask **out, struct ask *a, struct session *s, const char *method,
                  const char *what, struct sw_err *err)
 {
@@ -227,7 +229,7 @@ int ask_agent(struct ask **out, struct session *s, const char *id, ask_done *don
     struct ask *a = ask_new(done, arg);
 
     if (a != NULL)
-        a->there = true;
+        a->presence_check = true;
     return start(out, a, s, "/moby.sshforward.v1.SSH/CheckAgent", id, err);
 }
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * ask.h - one question to a client that builds: a login, a secret, is there an SSH agent?
+ * ask.h - unary calls to the client's session: registry credentials, build secrets, the presence of
+ * an SSH agent, and the source policy.
  *
- * A client may ask a person or a program before it answers, so there is no deadline: the question ends
- * with the client. */
+ * These calls have no deadline, because the client may prompt the user or run a credential helper
+ * before it answers. A call ends at the latest when the client disconnects. */
 #ifndef SWARM_AGENT_BUILDKIT_ASK_H
 #define SWARM_AGENT_BUILDKIT_ASK_H
 
@@ -13,24 +14,31 @@
 struct ask; /* opaque */
 struct session;
 
-/** Once, on the loop, never inside the start; the ask is gone. @p: borrowed; NULL with an @err of NULL:
- * the client has none. */
+/** Completion callback. It runs once, on the loop, and never from within the function that started
+ * the call; the struct ask is then freed. @p is borrowed. If both @p and @err are NULL, the client
+ * does not have the requested item. */
 typedef void ask_done(void *arg, const void *p, size_t len, const struct sw_err *err);
 
-/** ask_login() - for the registry of the image @reference; answered as X-Registry-Auth has it, a string.
- * Return: 0; SW_E_INVALID: it is none; SW_E_UNAVAILABLE: the client is gone; -ENOMEM. */
+/** ask_login() - request credentials for the registry of the image @reference. The result is a
+ * string in the format of the X-Registry-Auth header.
+ * Return: 0; SW_E_INVALID if @reference is malformed; SW_E_UNAVAILABLE if the client has
+ * disconnected; -ENOMEM. */
 int ask_login(struct ask **out, struct session *s, const char *reference, ask_done *done, void *arg,
               struct sw_err *err);
-/** ask_secret() - the bytes that "--secret id=ID" gave. */
+/** ask_secret() - request the content of the secret given with "--secret id=ID".
+ * Return: 0; SW_E_UNAVAILABLE; -ENOMEM. */
 int ask_secret(struct ask **out, struct session *s, const char *id, ask_done *done, void *arg,
                struct sw_err *err);
-/** ask_agent() - is there an SSH agent of the name @id? Answered with "". */
+/** ask_agent() - check that the client forwards an SSH agent named @id. If it does, the result is
+ * "".
+ * Return: as ask_secret(). */
 int ask_agent(struct ask **out, struct session *s, const char *id, ask_done *done, void *arg,
               struct sw_err *err);
-/** ask_no_policy() - buildx may have rules about the sources of a build, which are not checked here.
- * Answered with "": there are none; else @err. */
+/** ask_no_policy() - check that buildx has no source policy, which swarmd could not enforce. The
+ * result is "" if there is none, otherwise an error.
+ * Return: as ask_secret(). */
 int ask_no_policy(struct ask **out, struct session *s, ask_done *done, void *arg,
                   struct sw_err *err);
-void ask_end(struct ask *a); /* no event follows. NULL is fine */
+void ask_end(struct ask *a); /* Cancels the call; the callback does not run. Accepts NULL. */
 
 #endif

@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
- * bridge.c - builds that clients start by several calls: struct job.
+ * bridge.c - builds that a client drives through the Control and LLBBridge gRPC services.
  *
- * How it works: whichever call comes first makes the job. The build begins when the client has said
- * what it wants (LLBBridge.Solve), that it wants no more (Return), and where the result shall go
- * (Control.Solve), in any order. Without a wish it is the client's first, empty build, by which it
- * learns what is offered.
+ * How it works: a struct job collects the calls that carry the same build ID, and the first of them
+ * creates it. A Control.Solve that names a frontend starts the build at once. Otherwise the build
+ * starts when three calls have arrived, in any order: LLBBridge.Solve (the frontend and its
+ * options), LLBBridge.Return (the result that the client selects) and Control.Solve (the exporter).
+ * If Return selects no result, the job succeeds without building; clients send such an empty build
+ * first to query the capabilities.
  *
- *   calls come in ... -> [all there] BUILDING -> ENDED --10 s, for a Status that comes late--> gone
+ *   collecting calls --complete--> BUILDING -> ENDED --10 s, for a late Status call--> freed
  *
  * Source: moby/buildkit client/{solve,build}.go, frontend/gateway/grpcclient/client.go. */
 #include <errno.h>
@@ -23,9 +25,9 @@
 #include "common/json/base64.h"
 #include "proto/pb.h"
 
-#define KEEP_MS    10000             /* a job that nothing happens to */
-#define EARLY_MAX  ((size_t)4 << 20) /* bytes of progress kept for a client that does not ask yet */
-#define WISHES_MAX 16
+#define KEEP_MS      10000             /* an idle job is freed after this time */
+#define EARLY_MAX    ((size_t)4 << 20) /* limit on progress buffered before the first Status call */
+#define REQUESTS_MAX 16
 
 struct job {
     struct sw_list link;
@@ -35,22 +37,24 @@ struct job {
 
     struct control_call *solve; /* Control.Solve, until it is answered */
     Buildkit__SolveRequest *req;
-    Buildkit__FrontendRequest *wishes[WISHES_MAX]; /* their ids: ref and "0", "1", ... */
-    size_t n_wishes;
+    /* LLBBridge.Solve requests; the result ID of each is @ref followed by its index */
+    Buildkit__FrontendRequest *requests[REQUESTS_MAX];
+    size_t n_requests;
     bool returned;
-    size_t wish;              /* the one that was returned; WISHES_MAX: none */
-    Buildkit__Status *failed; /* in the client */
+    size_t selected;          /* index of the request that Return selected; REQUESTS_MAX if none */
+    Buildkit__Status *failed; /* the error that the client reported in Return, or NULL */
 
     struct solve *build;
     struct sw_list watchers; /* Control.Status */
-    struct sw_buf early;     /* progress nobody asked for yet: length (4 bytes), message */
+    /* progress from before the first Status call: 4-byte length, message, ... */
+    struct sw_buf early;
     bool watched;
     bool ended;
 };
 
 /* ---- jobs ------------------------------------------------------------------------------------ */
 
-static void hang_up(struct control_call *c)
+static void abort_call(struct control_call *c)
 {
     sw_list_del(&c->link);
     grpc_cancel(c->grpc);
@@ -63,10 +67,10 @@ static void job_free(struct job *j)
     if (j->build != NULL)
         solve_cancel(j->build);
     if (j->solve != NULL)
-        hang_up(j->solve);
-    sw_list_each_safe(l, &j->watchers) hang_up(sw_list_entry(l, struct control_call, link));
-    for (size_t i = 0; i < j->n_wishes; i++)
-        pb_free(j->wishes[i]);
+        abort_call(j->solve);
+    sw_list_each_safe(l, &j->watchers) abort_call(sw_list_entry(l, struct control_call, link));
+    for (size_t i = 0; i < j->n_requests; i++)
+        pb_free(j->requests[i]);
     sw_timer_fini(&j->idle);
     sw_buf_fini(&j->early);
     pb_free(j->failed);
@@ -85,8 +89,8 @@ static void on_idle(void *arg)
     job_free(arg);
 }
 
-/* Nothing keeps it but a call that may still come. */
-static void rest(struct job *j)
+/* Runs the idle timer while the job has neither a pending Control.Solve nor a running build. */
+static void update_idle_timer(struct job *j)
 {
     if (j->solve == NULL && j->build == NULL)
         sw_timer_start(&j->idle, KEEP_MS);
@@ -94,6 +98,7 @@ static void rest(struct job *j)
         sw_timer_stop(&j->idle);
 }
 
+/* Returns the job for @ref, which is created if necessary, or NULL if out of memory. */
 static struct job *job_find(struct control *all, const char *ref)
 {
     struct job *j;
@@ -109,7 +114,7 @@ static struct job *job_find(struct control *all, const char *ref)
     if (j == NULL)
         return NULL;
     j->all = all;
-    j->wish = WISHES_MAX;
+    j->selected = REQUESTS_MAX;
     sw_list_init(&j->watchers);
     sw_list_push_back(&all->jobs, &j->link);
     j->ref = sw_strdup(ref);
@@ -117,18 +122,18 @@ static struct job *job_find(struct control *all, const char *ref)
         job_free(j);
         return NULL;
     }
-    rest(j);
+    update_idle_timer(j);
     return j;
 }
 
-/* Of a call to LLBBridge. Return: NULL: the call was refused. */
+/* Returns the job that an LLBBridge call belongs to. On NULL the call has been failed and freed. */
 static struct job *job_of(struct control_call *c)
 {
     const char *ref = grpc_meta(c->grpc, "buildkit-controlapi-buildid", 0, NULL);
     struct job *j = ref != NULL ? job_find(c->all, ref) : NULL;
 
     if (ref == NULL)
-        control_refuse(c, GRPC_INVALID_ARGUMENT, "the call names no build");
+        control_refuse(c, GRPC_INVALID_ARGUMENT, "the call has no build ID");
     else if (j == NULL)
         control_refuse(c, GRPC_RESOURCE_EXHAUSTED, "out of memory");
     return j;
@@ -164,11 +169,12 @@ static void on_progress(void *arg, const Buildkit__StatusResponse *status)
         high = grpc_send(c->grpc, m.data, m.len) > GRPC_HIGH || high;
     }
     if (high && j->build != NULL)
-        solve_pause(j->build, true); /* the client is slower than the command */
+        solve_pause(j->build, true); /* backpressure: the client reads too slowly */
 }
 
-/* It has taken all, or will never: who else is slow says so with the next message. */
-static void hold_up_no_more(struct control_call *c)
+/* A Status call has drained or ended. If another one is still slow, the next progress message
+ * pauses the build again. */
+static void resume_build(struct control_call *c)
 {
     if (c->job != NULL && c->job->build != NULL)
         solve_pause(c->job->build, false);
@@ -205,10 +211,11 @@ static void on_status(struct control_call *c, const void *p, size_t len)
         end_watchers(j);
 }
 
-/* ---- the end --------------------------------------------------------------------------------- */
+/* ---- completion ------------------------------------------------------------------------------ */
 
-/* google.rpc.Status with the Dockerfile and the lines to blame; clients print them. */
-static void describe(const struct solve_failure *f, struct sw_buf *out)
+/* Encodes a google.rpc.Status that carries the Dockerfile and the failing line range, which clients
+ * print as an excerpt. @out stays empty if the failure has no line. */
+static void encode_error_source(const struct solve_failure *f, struct sw_buf *out)
 {
     SW_CLEANUP(sw_free_ptr) char *text = sw_base64_encode(f->source.text, f->source.len);
     Buildkit__Status status = BUILDKIT__STATUS__INIT;
@@ -235,7 +242,7 @@ static void describe(const struct solve_failure *f, struct sw_buf *out)
     status.details = details;
     status.n_details = 1;
     (void)pb_pack(&status, out);
-    free(json); /* jansson's */
+    free(json); /* allocated by jansson */
 }
 
 static void answer_failure(struct job *j, const struct solve_failure *f)
@@ -246,7 +253,7 @@ static void answer_failure(struct job *j, const struct solve_failure *f)
     j->solve = NULL;
     if (c == NULL)
         return;
-    describe(f, &details);
+    encode_error_source(f, &details);
     control_end(c, GRPC_UNKNOWN, f->err.msg, details.len > 0 ? &details : NULL);
 }
 
@@ -277,7 +284,7 @@ static void end(struct job *j)
 {
     j->ended = true;
     end_watchers(j);
-    rest(j);
+    update_idle_timer(j);
 }
 
 static void on_done(void *arg, const char *image, const char *names,
@@ -293,23 +300,23 @@ static void on_done(void *arg, const char *image, const char *names,
     end(j);
 }
 
-/* ---- the beginning --------------------------------------------------------------------------- */
+/* ---- starting a build ------------------------------------------------------------------------ */
 
 static void begin(struct job *j)
 {
     static const struct solve_events events = { on_progress, NULL, on_done };
     struct solve_failure f = { .line = 0 };
 
-    if (j->wish < j->n_wishes) { /* what LLBBridge.Solve said counts */
-        Buildkit__FrontendRequest *wish = j->wishes[j->wish];
+    if (j->selected < j->n_requests) { /* use the frontend and options of LLBBridge.Solve */
+        Buildkit__FrontendRequest *selected = j->requests[j->selected];
         const Buildkit__SolveRequest old = *j->req;
 
-        j->req->frontend = wish->frontend;
-        j->req->frontend_attrs = wish->frontend_opt;
-        j->req->n_frontend_attrs = wish->n_frontend_opt;
-        wish->frontend = old.frontend;
-        wish->frontend_opt = old.frontend_attrs;
-        wish->n_frontend_opt = old.n_frontend_attrs;
+        j->req->frontend = selected->frontend;
+        j->req->frontend_attrs = selected->frontend_opt;
+        j->req->n_frontend_attrs = selected->n_frontend_opt;
+        selected->frontend = old.frontend;
+        selected->frontend_opt = old.frontend_attrs;
+        selected->n_frontend_opt = old.n_frontend_attrs;
     }
     if (solve_start(&j->build, j->all->host, j->req, &events, j, &f.err) == 0) {
         j->req = NULL;
@@ -336,7 +343,7 @@ static void begin_if_complete(struct job *j)
         control_refuse(c, j->failed->code != 0 ? j->failed->code : GRPC_UNKNOWN,
                        j->failed->message);
         end(j);
-    } else if (j->wish < j->n_wishes) {
+    } else if (j->selected < j->n_requests) {
         begin(j);
     } else {
         answer_success(j, "", "");
@@ -353,17 +360,17 @@ static void on_solve(struct control_call *c, const void *p, size_t len)
         return;
     if (j == NULL || j->solve != NULL || j->build != NULL || j->ended) {
         pb_free(req);
-        control_refuse(c, GRPC_INVALID_ARGUMENT, "this build has begun before");
+        control_refuse(c, GRPC_INVALID_ARGUMENT, "a build with this ID has already been started");
         return;
     }
     c->job = j;
     j->solve = c;
     j->req = req;
-    rest(j);
+    update_idle_timer(j);
     begin_if_complete(j);
 }
 
-/* Ctrl-C, or the client is gone. */
+/* The client canceled Control.Solve (Ctrl-C) or disconnected. */
 static void on_solve_left(struct control_call *c)
 {
     struct job *j = c->job;
@@ -373,15 +380,15 @@ static void on_solve_left(struct control_call *c)
         return;
     j->solve = NULL;
     if (build != NULL)
-        solve_cancel(build); /* its steps end for whoever watches */
+        solve_cancel(build); /* also reports the running steps as ended to Status calls */
     j->build = NULL;
     end(j);
 }
 
 /* ---- LLBBridge ------------------------------------------------------------------------------- */
 
-/* "return" must be there, or the client never says that it wants no more. What is left out makes it
- * refuse by itself what is not done here. */
+/* Announces the frontend capabilities. Without "return" the client never calls Return. For the
+ * capabilities that are omitted, the client itself rejects the features that depend on them. */
 static void on_ping(struct control_call *c, const void *p, size_t len)
 {
     static char names[][32] = { "solve.base",
@@ -424,8 +431,9 @@ static int check(const Buildkit__FrontendRequest *w, struct sw_err *err)
     return r;
 }
 
-/* Answered at once: what goes wrong in the build is an error of Control.Solve. */
-static void on_wish(struct control_call *c, const void *p, size_t len)
+/* LLBBridge.Solve only records the request and returns a result ID. A failure of the build is
+ * reported later, by Control.Solve. */
+static void on_frontend_solve(struct control_call *c, const void *p, size_t len)
 {
     Buildkit__FrontendResponse m = BUILDKIT__FRONTEND_RESPONSE__INIT;
     Buildkit__Result result = BUILDKIT__RESULT__INIT;
@@ -438,38 +446,38 @@ static void on_wish(struct control_call *c, const void *p, size_t len)
 
     if (w == NULL)
         return;
-    if (check(w, &err) < 0 || j->n_wishes == WISHES_MAX) {
+    if (check(w, &err) < 0 || j->n_requests == REQUESTS_MAX) {
         pb_free(w);
         control_refuse(c, GRPC_UNKNOWN,
-                       j->n_wishes == WISHES_MAX ? "too many results in one build" : err.msg);
+                       j->n_requests == REQUESTS_MAX ? "too many results in one build" : err.msg);
         return;
     }
-    id = sw_asprintf("%s%zu", j->ref, j->n_wishes);
+    id = sw_asprintf("%s%zu", j->ref, j->n_requests);
     if (id == NULL) {
         pb_free(w);
         control_refuse(c, GRPC_RESOURCE_EXHAUSTED, "out of memory");
         return;
     }
-    j->wishes[j->n_wishes++] = w;
+    j->requests[j->n_requests++] = w;
     ref.id = id;
     result.ref = &ref;
     m.result = &result;
     control_reply(c, &m);
 }
 
-static size_t wish_of(const struct job *j, const Buildkit__Result *r)
+static size_t selected_index(const struct job *j, const Buildkit__Result *r)
 {
     const char *id = r == NULL ? "" : r->ref != NULL ? r->ref->id : r->old_ref;
     size_t n = strlen(j->ref);
     char *end_of = NULL;
-    unsigned long i = strncmp(id, j->ref, n) == 0 ? strtoul(id + n, &end_of, 10) : WISHES_MAX;
+    unsigned long i = strncmp(id, j->ref, n) == 0 ? strtoul(id + n, &end_of, 10) : REQUESTS_MAX;
 
-    return end_of != NULL && end_of != id + n && i < j->n_wishes ? i : WISHES_MAX;
+    return end_of != NULL && end_of != id + n && i < j->n_requests ? i : REQUESTS_MAX;
 }
 
 static void on_return(struct control_call *c, const void *p, size_t len)
 {
-    Buildkit__Ref empty = BUILDKIT__REF__INIT; /* any message without fields that are set */
+    Buildkit__Ref empty = BUILDKIT__REF__INIT; /* encodes as an empty message */
     struct job *j = job_of(c);
     Buildkit__ReturnRequest *req =
         j != NULL ? control_read(c, &buildkit__return_request__descriptor, p, len) : NULL;
@@ -479,7 +487,7 @@ static void on_return(struct control_call *c, const void *p, size_t len)
     control_reply(c, &empty);
     if (!j->returned) {
         j->returned = true;
-        j->wish = wish_of(j, req->result);
+        j->selected = selected_index(j, req->result);
         j->failed = req->error;
         req->error = NULL;
     }
@@ -489,9 +497,9 @@ static void on_return(struct control_call *c, const void *p, size_t len)
 
 static const struct control_method methods[] = {
     { "/moby.buildkit.v1.Control/Solve", on_solve, on_solve_left, NULL },
-    { "/moby.buildkit.v1.Control/Status", on_status, hold_up_no_more, hold_up_no_more },
+    { "/moby.buildkit.v1.Control/Status", on_status, resume_build, resume_build },
     { "/moby.buildkit.v1.frontend.LLBBridge/Ping", on_ping, NULL, NULL },
-    { "/moby.buildkit.v1.frontend.LLBBridge/Solve", on_wish, NULL, NULL },
+    { "/moby.buildkit.v1.frontend.LLBBridge/Solve", on_frontend_solve, NULL, NULL },
     { "/moby.buildkit.v1.frontend.LLBBridge/Return", on_return, NULL, NULL },
 };
 const struct control_methods bridge_methods = { methods, SW_ARRAY_LEN(methods) };

@@ -23,7 +23,7 @@ int buildkit_new(struct buildkit **out, const struct buildkit_options *o, struct
     int r;
 
     if (b == NULL)
-        return sw_err_set(err, -ENOMEM, "listen to builders' clients");
+        return sw_err_set(err, -ENOMEM, "start the BuildKit server");
     b->host = (struct solve_host){ .loop = o->loop, .builds = o->builds, .images = o->images };
     r = sessions_new(&b->host.sessions, o->loop, err);
     if (r == 0)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * control.c - the service Control: who builds here, and which call belongs to which build.
+ * control.c - connections of the Control service, method dispatch, and worker information.
  *
  * Source: moby/buildkit api/services/control/control.proto; docker/buildx driver/docker. */
 #include "agent/buildkit/control.h"
@@ -66,9 +66,9 @@ void *control_read(struct control_call *c, const void *desc, const void *p, size
     return NULL;
 }
 
-/* ---- what needs no build --------------------------------------------------------------------- */
+/* ---- calls that involve no build ------------------------------------------------------------- */
 
-/* protobuf-c has no const; nothing is written to. */
+/* protobuf-c declares strings without const, but does not modify them. */
 static char *text_of(const char *s)
 {
     return (char *)(uintptr_t)s;
@@ -137,7 +137,7 @@ static void on_info(struct control_call *c, const void *p, size_t len)
     control_reply(c, &m);
 }
 
-/* Traces that nobody collects: taken, or the client tries again and again. */
+/* OpenTelemetry traces are accepted and discarded, because the client retries after an error. */
 static void on_traces(struct control_call *c, const void *p, size_t len)
 {
     (void)p;
@@ -159,7 +159,7 @@ static void on_message(void *arg, const void *p, size_t len)
     struct control_call *c = arg;
 
     if (c->asked)
-        return; /* no method takes more than one */
+        return; /* no method takes more than one request message */
     c->asked = true;
     c->method->run(c, p, len);
 }
@@ -256,7 +256,7 @@ int control_new(struct control **out, const struct solve_host *host, struct sw_e
     struct control *c = sw_calloc(1, sizeof(*c));
 
     if (c == NULL)
-        return sw_err_set(err, -ENOMEM, "listen to builders' clients");
+        return sw_err_set(err, -ENOMEM, "start the BuildKit server");
     c->host = host;
     sw_list_init(&c->conns);
     sw_list_init(&c->jobs);

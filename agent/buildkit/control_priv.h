@@ -18,22 +18,22 @@ struct control {
     struct sw_list jobs;
 };
 
-/* A call with one message from the client. */
+/* A call that receives a single request message. */
 struct control_call {
-    struct sw_list link; /* bridge.c: those that hear of a job */
+    struct sw_list link; /* bridge.c: entry in the job's list of Status calls */
     struct control *all;
     struct grpc_call *grpc;
     const struct control_method *method;
-    bool asked;            /* the message has come */
+    bool asked;            /* the request message has arrived */
     struct job *job;       /* bridge.c */
     struct asking *asking; /* usage.c */
 };
 
 struct control_method {
     const char *path;
-    /** run() - with that message; ends the call now or later. */
+    /** run() - handle the request message. The handler ends the call, now or later. */
     void (*run)(struct control_call *c, const void *p, size_t len);
-    /** left() - the client gave up; the call is freed behind it. NULL: nothing to do. */
+    /** left() - the client canceled the call, which is freed when this returns. May be NULL. */
     void (*left)(struct control_call *c);
     void (*drained)(struct control_call *c); /* may be NULL */
 };
@@ -43,16 +43,19 @@ struct control_methods {
 };
 extern const struct control_methods bridge_methods, usage_methods;
 
-/** control_reply() - the one message of the answer, and its end. Frees the call. */
+/** control_reply() - send @message as the only response and end the call. Frees the call. */
 void control_reply(struct control_call *c, const void *message);
-/** control_refuse() - Frees the call. */
+/** control_refuse() - end the call with the gRPC error @status. Frees the call. */
 void control_refuse(struct control_call *c, int status, const char *text);
-/** control_end() - the same with details, or well; @details: may be NULL. */
+/** control_end() - end the call with any @status, including GRPC_OK. @details may be NULL. Frees
+ * the call. */
 void control_end(struct control_call *c, int status, const char *text,
                  const struct sw_buf *details);
-/** control_read() - @p as a message; else the call is refused. Return: pb_free(); NULL. */
+/** control_read() - decode @p as a message of type @desc.
+ * Return: the message, to be released with pb_free(); NULL if it is malformed, in which case the
+ * call has been failed and freed. */
 void *control_read(struct control_call *c, const void *desc, const void *p, size_t len);
-/** control_worker() - this node; borrowed, static. */
+/** control_worker() - describe this node as a Buildkit__Worker, in static storage. */
 void *control_worker(void);
 
 /* bridge.c */

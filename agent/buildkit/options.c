@@ -15,7 +15,7 @@
 
 static int no_memory(struct sw_err *err)
 {
-    return sw_err_set(err, -ENOMEM, "read what to build");
+    return sw_err_set(err, -ENOMEM, "parse the build options");
 }
 
 static int refuse(const char *what, struct sw_err *err)
@@ -23,8 +23,8 @@ static int refuse(const char *what, struct sw_err *err)
     return sw_err_set(err, SW_E_UNSUPPORTED, "%s of a build is not supported by swarmd", what);
 }
 
-/* Return: what follows @prefix; NULL: @s begins otherwise. */
-static const char *behind(const char *s, const char *prefix)
+/* Returns the rest of @s after @prefix, or NULL if @s does not start with it. */
+static const char *after_prefix(const char *s, const char *prefix)
 {
     size_t n = strlen(prefix);
 
@@ -39,7 +39,7 @@ const char *options_attr(Buildkit__Pair *const *attrs, size_t n, const char *key
     return NULL;
 }
 
-/* @next: what follows the comma. Return: false: that was all. */
+/* Yields the next item of the comma-separated list at @next. Returns false at the end. */
 static bool next_of(const char **next, const char **part, size_t *len)
 {
     if (*next == NULL || **next == '\0')
@@ -50,7 +50,7 @@ static bool next_of(const char **next, const char **part, size_t *len)
     return true;
 }
 
-/* ---- one function for each attribute that has a form of its own ------------------------------ */
+/* ---- attributes with a fixed name ------------------------------------------------------------ */
 
 typedef int read_fn(struct options *o, const char *value, struct sw_err *err);
 
@@ -126,8 +126,8 @@ static int read_bytes(const char *name, const char *value, int64_t *out, struct 
     *out = strtoll(value, &end, 10);
     return errno == 0 && *end == '\0' && *out >= 0
                ? 0
-               : sw_err_set(err, SW_E_INVALID, "%s of a build: %s is no number of bytes", name,
-                            value);
+               : sw_err_set(err, SW_E_INVALID, "%s of a build: %s is not a valid number of bytes",
+                            name, value);
 }
 
 static int read_memory(struct options *o, const char *value, struct sw_err *err)
@@ -147,7 +147,7 @@ static int read_multi_platform(struct options *o, const char *value, struct sw_e
                                                                  : 0;
 }
 
-/* docker build --check and --call; clients look for these words. */
+/* docker build --check and --call. Clients match the text "unsupported request". */
 static int read_request(struct options *o, const char *value, struct sw_err *err)
 {
     (void)o;
@@ -163,7 +163,7 @@ static int read_context(struct options *o, const char *value, struct sw_err *err
 {
     (void)err;
     o->streamed = strcmp(value, "upload-request") == 0;
-    if (behind(value, "http://buildkit-session/") != NULL)
+    if (after_prefix(value, "http://buildkit-session/") != NULL)
         o->archive = value;
     else if (!o->streamed)
         o->build.remote = *value != '\0' ? value : NULL;
@@ -199,7 +199,7 @@ static int read_target(struct options *o, const char *value, struct sw_err *err)
     return 0;
 }
 
-/* Hints for a cache elsewhere; without them the result is the same. */
+/* For attributes that do not affect the result, such as hints for a remote cache. */
 static int read_nothing(struct options *o, const char *value, struct sw_err *err)
 {
     (void)o;
@@ -210,7 +210,7 @@ static int read_nothing(struct options *o, const char *value, struct sw_err *err
 
 static const struct {
     const char *name;
-    read_fn *read; /* NULL: refused */
+    read_fn *read; /* NULL: rejected as unsupported */
 } known[] = {
     { "filename", read_filename },
     { "target", read_target },
@@ -243,13 +243,13 @@ static const struct {
     { "contextsubdir", NULL },
 };
 
-/* ---- families: "build-arg:NAME" -------------------------------------------------------------- */
+/* ---- attributes with a prefix, such as "build-arg:NAME" -------------------------------------- */
 
 static int read_named_context(struct options *o, const char *name, const char *value,
                               struct sw_err *err)
 {
-    const char *image = behind(value, "docker-image://");
-    const char *folder = behind(value, "local:");
+    const char *image = after_prefix(value, "docker-image://");
+    const char *folder = after_prefix(value, "local:");
 
     if (image == NULL && folder == NULL)
         return sw_err_set(err, SW_E_UNSUPPORTED,
@@ -261,42 +261,42 @@ static int read_named_context(struct options *o, const char *name, const char *v
     return 0;
 }
 
-/* Return: 0; SW_E_*; 1: it is of no family. */
-static int read_family(struct options *o, const char *key, const char *value, struct sw_err *err)
+/* Return: 0; SW_E_*; 1 if @key has no known prefix. */
+static int read_prefixed(struct options *o, const char *key, const char *value, struct sw_err *err)
 {
-    static const char *const said_only[] = { "vcs:", "sharedkey:", "input-metadata:" };
-    const char *name = behind(key, "build-arg:");
+    static const char *const informational[] = { "vcs:", "sharedkey:", "input-metadata:" };
+    const char *name = after_prefix(key, "build-arg:");
 
     if (name != NULL) {
         sw_strs_take(&o->build.args, sw_asprintf("%s=%s", name, value));
         return 0;
     }
-    name = behind(key, "label:");
+    name = after_prefix(key, "label:");
     if (name != NULL) {
         sw_strs_take(&o->build.labels, sw_asprintf("%s=%s", name, value));
         return 0;
     }
-    name = behind(key, "context:");
+    name = after_prefix(key, "context:");
     if (name != NULL)
         return read_named_context(o, name, value, err);
-    name = behind(key, "local-sessionid:");
+    name = after_prefix(key, "local-sessionid:");
     if (name != NULL) {
         sw_strs_take(&o->sessions, sw_asprintf("%s=%s", name, value));
         return 0;
     }
-    name = behind(key, "attest:");
+    name = after_prefix(key, "attest:");
     if (name != NULL)
         return sw_err_set(err, SW_E_UNSUPPORTED,
                           "attestations (%s) of a build are not supported by swarmd", name);
-    for (size_t i = 0; i < SW_ARRAY_LEN(said_only); i++)
-        if (behind(key, said_only[i]) != NULL)
+    for (size_t i = 0; i < SW_ARRAY_LEN(informational); i++)
+        if (after_prefix(key, informational[i]) != NULL)
             return 0;
     return 1;
 }
 
 static int read_one(struct options *o, const Buildkit__Pair *attr, struct sw_err *err)
 {
-    int r = read_family(o, attr->key, attr->value, err);
+    int r = read_prefixed(o, attr->key, attr->value, err);
 
     for (size_t i = 0; r == 1 && i < SW_ARRAY_LEN(known); i++)
         if (strcmp(known[i].name, attr->key) == 0)
@@ -306,8 +306,8 @@ static int read_one(struct options *o, const Buildkit__Pair *attr, struct sw_err
     return r == 1 ? 0 : r;
 }
 
-/* "# syntax=docker/dockerfile:1" and BUILDKIT_SYNTAX of that name mean what is built in. */
-static bool is_ours(const char *frontend, const char *source)
+/* "# syntax=docker/dockerfile:1", or the same in BUILDKIT_SYNTAX, selects the built-in frontend. */
+static bool is_builtin_frontend(const char *frontend, const char *source)
 {
     struct image_ref ref;
     struct sw_err ignored;
@@ -329,7 +329,7 @@ int options_read(struct options *out, const char *frontend, Buildkit__Pair *cons
     out->filename = "Dockerfile";
     out->dockerfile = "dockerfile";
     out->context = "context";
-    if (!is_ours(frontend, source))
+    if (!is_builtin_frontend(frontend, source))
         return sw_err_set(err, SW_E_UNSUPPORTED,
                           "building with the frontend %s is not supported by swarmd",
                           source != NULL ? source : frontend);
@@ -342,7 +342,7 @@ int options_read(struct options *out, const char *frontend, Buildkit__Pair *cons
     return r;
 }
 
-/* ---- the result ------------------------------------------------------------------------------ */
+/* ---- exporters ------------------------------------------------------------------------------- */
 
 static int read_names(struct options *o, const char *names, struct sw_err *err)
 {
@@ -367,7 +367,7 @@ static int read_names(struct options *o, const char *names, struct sw_err *err)
     return 0;
 }
 
-/* push: the client does it afterwards, by POST /images/{name}/push. */
+/* "push" needs no action here: the client pushes afterwards with POST /images/{name}/push. */
 static int read_image(struct options *o, Buildkit__Pair *const *attrs, size_t n, struct sw_err *err)
 {
     static const char *const fine[] = {
@@ -417,7 +417,7 @@ int options_read_output(struct options *out, const Buildkit__SolveRequest *req, 
     return 0;
 }
 
-/* The value of "NAME=value". */
+/* Returns the value of the item "NAME=value" in @pairs, or NULL. */
 static const char *value_of(const struct sw_strs *pairs, const char *name)
 {
     size_t n = strlen(name);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * output.c - FileSend/DiffCopy, where we are the sender.
+ * output.c - the sending side of FileSend/DiffCopy.
  *
- *   OPENING the image's files, on a thread -> a tar: swarm-unpack writes it, the loop passes it on
- *                                          -> a folder: FILLING a buffer with packets, on the thread,
- *                                             as long as there are some and the client takes them
- *   -> the client ends the call: only then has it written them all */
+ * A worker thread first mounts the image's layers. For a tar, swarm-unpack then writes the archive
+ * and the loop forwards it. For a directory, the worker fills one buffer of packets after another,
+ * as long as there is more to send and the client keeps up. The export is complete only when the
+ * client ends the call, because only then has it written all files. */
 #include "agent/buildkit/output.h"
 
 #include <errno.h>
@@ -33,19 +33,19 @@ struct output {
     struct unpackers *unpackers; /* image_unpackers() */
     bool tar;
     char *dir;
-    struct grpc_call *call; /* NULL: it has ended */
-    bool full;              /* the client takes nothing just now */
-    bool more;              /* packets may be there to send */
-    bool sent;              /* all of it */
-    bool canceled;          /* or told */
+    struct grpc_call *call; /* NULL once the call has ended */
+    bool full;              /* flow control: the send buffer is full */
+    bool more;              /* the worker may have more packets */
+    bool sent;              /* everything has been sent */
+    bool canceled;          /* also set when done() is reported */
     uint64_t bytes;
     struct copy *copy;
-    struct sw_buf asked; /* ids of files */
+    struct sw_buf asked; /* IDs of the files that the client has requested */
 
     uv_work_t work;
-    bool working; /* what follows is the thread's */
+    bool working; /* while set, the following fields belong to the worker */
     struct image_config *image;
-    int root; /* the image's files, merged; -1: not open */
+    int root; /* overlay mount of the image's layers, or -1 */
     struct output_tree *tree;
     struct sw_buf out, wanted;
     bool tree_more;
@@ -53,7 +53,7 @@ struct output {
     struct sw_err err;
 };
 
-static void go_on(struct output *o);
+static void advance(struct output *o);
 
 /* ---- on the thread --------------------------------------------------------------------------- */
 
@@ -105,13 +105,13 @@ static void on_work(uv_work_t *work)
     o->result = fill(o, &o->err);
 }
 
-/* ---- the end --------------------------------------------------------------------------------- */
+/* ---- completion ------------------------------------------------------------------------------ */
 
 static void output_free(struct output *o)
 {
     output_tree_free(o->tree);
     sw_close_ptr(&o->root); /* unmounts */
-    files_kept_leave(o->kept, o->dir);
+    files_kept_remove_tmpdir(o->kept, o->dir);
     image_config_free(o->image);
     sw_buf_fini(&o->asked);
     sw_buf_fini(&o->wanted);
@@ -144,13 +144,13 @@ static void finish(struct output *o, const struct sw_err *err)
     events->done(arg, err != NULL ? &copy : NULL);
 }
 
-static void tell(const struct output *o)
+static void report_progress(const struct output *o)
 {
     if (o->events->progress != NULL)
         o->events->progress(o->arg, o->bytes);
 }
 
-/* ---- a folder -------------------------------------------------------------------------------- */
+/* ---- exporting a directory ------------------------------------------------------------------- */
 
 static void send_packets(struct output *o)
 {
@@ -163,7 +163,7 @@ static void send_packets(struct output *o)
         o->bytes += len;
     }
     sw_buf_clear(&o->out);
-    tell(o);
+    report_progress(o);
 }
 
 static void send_fin(struct output *o)
@@ -182,7 +182,7 @@ static void on_packet(struct output *o, const void *bytes, size_t len)
     struct sw_err err;
 
     if (!packet_read(bytes, len, &p)) {
-        (void)sw_err_set(&err, SW_E_PROTOCOL, "the client asks for files in a way not known");
+        (void)sw_err_set(&err, SW_E_PROTOCOL, "the client sent a malformed file transfer packet");
         finish(o, &err);
     } else if (p.type == PACKET_ERR) {
         (void)sw_err_set(&err, SW_E_INVALID, "%.*s", (int)SW_MIN(p.len, (size_t)400),
@@ -192,11 +192,11 @@ static void on_packet(struct output *o, const void *bytes, size_t len)
         send_fin(o);
     } else if (p.type == PACKET_REQ) {
         sw_buf_add(&o->asked, &p.id, sizeof(p.id));
-        go_on(o);
+        advance(o);
     }
 }
 
-/* ---- a tar ----------------------------------------------------------------------------------- */
+/* ---- exporting a tar ------------------------------------------------------------------------- */
 
 static void on_data(void *arg, const void *p, size_t len)
 {
@@ -214,7 +214,7 @@ static void on_data(void *arg, const void *p, size_t len)
         o->full = true;
         copy_pause(o->copy, true);
     }
-    tell(o);
+    report_progress(o);
 }
 
 static void on_packed(void *arg, const struct sw_err *err)
@@ -262,11 +262,11 @@ static void on_worked(uv_work_t *work, int status)
     } else if (!o->tar) {
         o->more = o->tree_more;
         send_packets(o);
-        go_on(o);
+        advance(o);
     }
 }
 
-static void go_on(struct output *o)
+static void advance(struct output *o)
 {
     const struct sw_buf before = o->wanted;
 
@@ -296,7 +296,7 @@ static void on_drained(void *arg)
     if (o->copy != NULL)
         copy_pause(o->copy, false);
     if (!o->tar)
-        go_on(o);
+        advance(o);
 }
 
 static void on_end(void *arg, int status, const char *text)
@@ -309,13 +309,13 @@ static void on_end(void *arg, int status, const char *text)
         finish(o, NULL);
         return;
     }
-    (void)grpc_failure(status, text, "the client has not taken all files", &err);
+    (void)grpc_failure(status, text, "the client did not receive all files", &err);
     finish(o, &err);
 }
 
-/* ---- the beginning --------------------------------------------------------------------------- */
+/* ---- starting an export ---------------------------------------------------------------------- */
 
-/* The first exporter: clients that can have several know them by number. */
+/* Clients that support several exporters address them by index; there is only exporter 0. */
 static int start_call(struct output *o, struct session *s, struct sw_err *err)
 {
     static const struct grpc_events events = { on_message, NULL, on_drained, on_end };
@@ -341,7 +341,7 @@ int output_start(struct output **out, struct session *s, const struct output_opt
     o->tar = options->tar;
     o->events = events;
     o->arg = arg;
-    o->dir = files_kept_room(o->kept, "output");
+    o->dir = files_kept_tmpdir(o->kept, "output");
     r = o->dir != NULL ? image_resolve(options->images, options->image, &o->image, err)
                        : sw_err_set(err, -ENOMEM, "send an image's files");
     if (r == 0)
@@ -351,7 +351,7 @@ int output_start(struct output **out, struct session *s, const struct output_opt
         return r;
     }
     o->more = true;
-    go_on(o);
+    advance(o);
     *out = o;
     return 0;
 }

@@ -21,22 +21,23 @@
 
 #define DEPTH_MAX  1000
 #define FILL_BYTES ((size_t)1 << 20)
-#define PIECE      ((size_t)32 << 10) /* as other daemons send them */
+#define PIECE      ((size_t)32 << 10) /* the chunk size that other daemons use */
 
 struct output_tree {
     int root;
     struct files_list list;
-    struct sw_map links; /* file with several names -> its entry + 1 */
-    size_t sent;         /* entries; one more: the list's end */
-    struct sw_buf asked; /* ids */
+    struct sw_map links; /* inode with hard links -> index of its first entry + 1 */
+    size_t sent;         /* entries sent; the end marker counts as one more */
+    struct sw_buf asked; /* queue of requested IDs */
     size_t asked_at;
-    int fd; /* of the file that is being sent; -1: none */
+    int fd; /* the file being sent, or -1 */
     uint8_t piece[PIECE];
 };
 
 /* ---- the list -------------------------------------------------------------------------------- */
 
-/* One file may have several names: all but the first are links to that. */
+/* Every name of an inode after the first is sent as a hard link. @out receives the first name, or
+ * "" if this is the first. */
 static int find_link(struct output_tree *t, const struct stat *st, char out[FILES_PATH_MAX])
 {
     const uint64_t key = sw_hash_u64(st->st_dev) ^ st->st_ino;
@@ -107,7 +108,7 @@ static int walk(struct output_tree *t, int dir, const char *path, unsigned depth
     int r = depth < DEPTH_MAX ? sw_dir_names(dir, &names) : -ELOOP;
 
     if (r < 0)
-        return sw_err_errno(err, -r, "read the folder %.300s", path);
+        return sw_err_errno(err, -r, "read the directory %.300s", path);
     for (size_t i = 0; r == 0 && i < names.n; i++) {
         SW_CLEANUP(sw_free_ptr)
         char *inner =
@@ -172,16 +173,17 @@ static int open_file(struct output_tree *t, uint32_t id, struct sw_err *err)
     struct packet_stat s;
 
     if (id >= t->list.n)
-        return sw_err_set(err, SW_E_INVALID, "the client asks for a file that is not there");
+        return sw_err_set(err, SW_E_INVALID, "the client requested a file that is not in the list");
     files_list_stat(&t->list, id, &s);
     files_list_path(&t->list, id, path);
     if (!S_ISREG(s.mode))
-        return sw_err_set(err, SW_E_INVALID, "the client asks for the bytes of %.300s", path);
+        return sw_err_set(err, SW_E_INVALID,
+                          "the client requested %.300s, which is not a regular file", path);
     t->fd = inroot_open_plain(t->root, path, O_RDONLY | O_NONBLOCK, false);
     return t->fd < 0 ? sw_err_errno(err, -t->fd, "open %.300s", path) : 0;
 }
 
-/* A piece of the file whose turn it is; an empty one is its end. */
+/* Appends one chunk of the file at the head of the queue. An empty chunk ends the file. */
 static int put_data(struct output_tree *t, struct sw_buf *out, struct sw_err *err)
 {
     size_t begun;

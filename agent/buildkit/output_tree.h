@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * output_tree.h - a folder of ours as DiffCopy sends it: its list, then the files that are asked for.
+ * output_tree.h - encode a directory as DiffCopy packets: first the file list, then the content of
+ * the files that the client requests.
  *
- * All of it blocks: for a thread, one at a time. */
+ * All functions block. Call them on a worker thread, one at a time. */
 #ifndef SWARM_AGENT_BUILDKIT_OUTPUT_TREE_H
 #define SWARM_AGENT_BUILDKIT_OUTPUT_TREE_H
 
@@ -13,14 +14,17 @@
 
 struct output_tree; /* opaque */
 
-/** output_tree_open() - reads the list. @root: descriptor, borrowed. */
+/** output_tree_open() - scan the tree below the borrowed descriptor @root. Release the result with
+ * output_tree_free().
+ * Return: 0; SW_E_INVALID as for files_list_add(); -errno. */
 int output_tree_open(struct output_tree **out, int root, struct sw_err *err);
-void output_tree_free(struct output_tree *t); /* NULL is fine */
+void output_tree_free(struct output_tree *t); /* accepts NULL */
 
-/** output_tree_ask() - the client wants the bytes of entry @id. */
+/** output_tree_ask() - queue the client's request for the content of entry @id. */
 void output_tree_ask(struct output_tree *t, uint32_t id);
-/** output_tree_fill() - the next packets (packet_next()), about a megabyte. @more: there are others.
- * Return: 0; SW_E_INVALID: there is no such file; -errno. */
+/** output_tree_fill() - append about 1 MiB of packets to @out, framed for packet_next(). @more is
+ * set if packets remain.
+ * Return: 0; SW_E_INVALID if a requested entry is not a regular file of the list; -errno. */
 int output_tree_fill(struct output_tree *t, struct sw_buf *out, bool *more, struct sw_err *err);
 
 #endif

@@ -16,8 +16,8 @@ struct merging {
     void *arg;
 };
 
-/* Folders of all clients as one record: which is whose says nothing to a person. */
-static struct build_record of_clients(uint64_t bytes, bool in_use)
+/* All cached contexts appear as one record, because their cache keys mean nothing to a user. */
+static struct build_record contexts_record(uint64_t bytes, bool in_use)
 {
     int64_t now = sw_now_ns();
 
@@ -31,9 +31,9 @@ static struct build_record of_clients(uint64_t bytes, bool in_use)
                                   .in_use = in_use };
 }
 
-/* @more: of clients; of 0 bytes: there is none. */
-static void tell(const struct merging *m, const struct build_record *v, size_t n,
-                 const struct build_record *more)
+/* Reports @v followed by @more, the record for the contexts, which is omitted if its size is 0. */
+static void report_records(const struct merging *m, const struct build_record *v, size_t n,
+                           const struct build_record *more)
 {
     struct build_record *all =
         more->bytes > 0 && m->done != NULL ? sw_calloc(n + 1, sizeof(*all)) : NULL;
@@ -55,9 +55,10 @@ static void on_usage(void *arg, const struct build_record *v, size_t n)
 {
     struct merging *m = arg;
     uint64_t bytes = files_kept_bytes(m->host->kept, false);
-    const struct build_record r = of_clients(bytes, files_kept_bytes(m->host->kept, true) == 0);
+    const struct build_record r =
+        contexts_record(bytes, files_kept_bytes(m->host->kept, true) == 0);
 
-    tell(m, v, n, &r);
+    report_records(m, v, n, &r);
     sw_free(m);
 }
 
@@ -67,7 +68,7 @@ int records_usage(const struct solve_host *host, build_records *done, void *arg,
     int r;
 
     if (m == NULL)
-        return sw_err_set(err, -ENOMEM, "what builds have kept");
+        return sw_err_set(err, -ENOMEM, "list the build cache");
     *m = (struct merging){ .host = host, .done = done, .arg = arg };
     r = builds_usage(host->builds, on_usage, m, err);
     if (r < 0)
@@ -85,14 +86,14 @@ static bool on_spare(void *arg, const struct build_record *r)
 static void on_pruned(void *arg, const struct build_record *v, size_t n)
 {
     struct merging *m = arg;
-    struct build_record r = of_clients(files_kept_bytes(m->host->kept, true), false);
+    struct build_record r = contexts_record(files_kept_bytes(m->host->kept, true), false);
 
     if (r.bytes == 0 || m->what.keep_bytes > 0 ||
         (m->what.spare != NULL && m->what.spare(m->arg, &r)))
         r.bytes = 0;
     else
         r.bytes = files_kept_prune(m->host->kept);
-    tell(m, v, n, &r);
+    report_records(m, v, n, &r);
     sw_free(m);
 }
 
@@ -103,7 +104,7 @@ int records_prune(const struct solve_host *host, const struct build_prune *what,
     int r;
 
     if (m == NULL)
-        return sw_err_set(err, -ENOMEM, "prune what builds have kept");
+        return sw_err_set(err, -ENOMEM, "prune the build cache");
     *m = (struct merging){ .host = host, .what = *what, .done = what->done, .arg = what->arg };
     inner.done = on_pruned;
     inner.arg = m;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * records.h - all that is kept for later builds: what the engine has, and the files of clients. */
+ * records.h - build cache records: those of agent/build plus the cached build contexts. */
 #ifndef SWARM_AGENT_BUILDKIT_RECORDS_H
 #define SWARM_AGENT_BUILDKIT_RECORDS_H
 
@@ -7,7 +7,8 @@
 
 struct solve_host;
 
-/** records_usage(), records_prune() - as builds_usage() and builds_prune(). */
+/** records_usage(), records_prune() - like builds_usage() and builds_prune(), with one additional
+ * record for the contexts. */
 int records_usage(const struct solve_host *host, build_records *done, void *arg,
                   struct sw_err *err);
 int records_prune(const struct solve_host *host, const struct build_prune *what,

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * session.c - the table of connected sessions, and the builds that wait for one.
  *
  * Source: moby/buildkit session/manager.go. */
 #include "agent/buildkit/session.h"
@@ -19,24 +20,24 @@
 
 #define WAIT_MS 5000
 
-/* Headers of a request, keys of a call's metadata. */
+/* HTTP headers of POST /session, and metadata keys of Control.Session. */
 #define KEY_ID     "x-docker-expose-session-uuid"
 #define KEY_SHARED "x-docker-expose-session-sharedkey"
 #define KEY_METHOD "x-docker-expose-session-grpc-method"
 
 struct sessions {
     struct uv_loop_s *loop;
-    struct sw_list all; /* whose clients are there */
+    struct sw_list all; /* connected sessions */
     struct sw_list waits;
 };
 
 struct session {
     struct sw_list link;
-    unsigned refs; /* one for the connection */
+    unsigned refs; /* the open connection holds one */
     char *id;
     char *shared_key;
     struct sw_strs methods;
-    struct upgrade *upgrade; /* one of the two; both NULL: the client is gone */
+    struct upgrade *upgrade; /* at most one of the two is set; neither after a disconnect */
     struct tunnel *tunnel;
 };
 
@@ -91,7 +92,7 @@ static void on_closed(void *arg)
     session_unref(s);
 }
 
-/* ---- finding one ----------------------------------------------------------------------------- */
+/* ---- lookup ---------------------------------------------------------------------------------- */
 
 static struct session *find(const struct sessions *all, const char *id)
 {
@@ -115,7 +116,7 @@ void sessions_unwait(struct session_wait *w)
     sw_free(w);
 }
 
-/* @s: NULL: it did not come. */
+/* Completes a wait. If @s is NULL, the wait fails with @code. */
 static void answer(struct session_wait *w, struct session *s, int code)
 {
     void (*done)(void *, struct session *, const struct sw_err *) = w->done;
@@ -167,7 +168,7 @@ sessions_wait(struct sessions *all, const char *id,
     return w;
 }
 
-/* ---- clients that offer one ------------------------------------------------------------------ */
+/* ---- accepting sessions ---------------------------------------------------------------------- */
 
 static struct session *session_new(const char *id, const char *shared_key)
 {
@@ -186,8 +187,9 @@ static struct session *session_new(const char *id, const char *shared_key)
     return s;
 }
 
-/* Builds may have been waiting for it. What they do may end it, or their neighbours' waiting. */
-static void enter(struct sessions *all, struct session *s)
+/* Registers @s and wakes the builds that wait for it. A callback may close the session or cancel
+ * other waits, so the scan restarts after each one. */
+static void register_session(struct sessions *all, struct session *s)
 {
     bool found = true;
 
@@ -237,7 +239,7 @@ void sessions_http(struct sessions *all, struct http_request *req)
     }
     s->upgrade = upgrade_start(all->loop, req, &events, s);
     if (s->upgrade != NULL)
-        enter(all, s);
+        register_session(all, s);
     else
         session_unref(s);
 }
@@ -263,10 +265,10 @@ void sessions_tunnel(struct sessions *all, struct grpc_call *call)
         grpc_end(call, GRPC_RESOURCE_EXHAUSTED, "out of memory", NULL, 0);
         return;
     }
-    enter(all, s);
+    register_session(all, s);
 }
 
-/* ---- all of them ----------------------------------------------------------------------------- */
+/* ---- the session table ----------------------------------------------------------------------- */
 
 int sessions_new(struct sessions **out, struct uv_loop_s *loop, struct sw_err *err)
 {

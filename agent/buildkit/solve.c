@@ -39,7 +39,8 @@ static void solve_free(struct solve *s)
     sw_free(s);
 }
 
-/* No step failed: the fault may be one that reading the Dockerfile finds. */
+/* If no step failed, the cause may be a syntax error. Parse the Dockerfile again to get its
+ * line. */
 static void find_line(struct solve *s)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -63,7 +64,7 @@ void solve_fail(struct solve *s, const struct sw_err *err)
     why.source = (struct status_source){ s->o.filename, s->text.data, s->text.len };
     why.line = s->line;
     why.end_line = s->end_line;
-    /* the reason belongs to the step that failed, if one did; its neighbours were only ended */
+    /* If a step failed, it already carries the error, and the others were merely canceled. */
     status_end_all(s->status, s->why.code != 0 ? "context canceled" : err->msg);
     s->events->done(s->arg, NULL, NULL, &why);
     solve_free(s);
@@ -169,7 +170,7 @@ static void on_done(void *arg, const char *image, const struct sw_err *err, int 
         succeed(s);
 }
 
-/* ---- what the engine tells ------------------------------------------------------------------- */
+/* ---- events from agent/build ----------------------------------------------------------------- */
 
 /* "[2/5] RUN make", "[build 2/5] RUN make" */
 static void name_step(const struct build_step *step, char *out, size_t size)
@@ -181,8 +182,8 @@ static void name_step(const struct build_step *step, char *out, size_t size)
                        step->number, step->steps, step->text);
 }
 
-/* What dockerd says below "exporting to image". */
-static void tell_names(const struct solve *s, const struct build_step *step)
+/* Reports the lines that dockerd prints below "exporting to image". */
+static void report_image_names(const struct solve *s, const struct build_step *step)
 {
     char name[IMAGE_REF_MAX + 32];
     char text[sizeof(name) + 32];
@@ -214,7 +215,7 @@ static void on_step(void *arg, const struct build_step *step, enum build_step_st
     char name[1024];
 
     if (step->number == 0 && step->at != 0 && state != STEP_FAILED)
-        return; /* ENV and the like: nobody waits for them */
+        return; /* metadata-only instructions such as ENV are not shown */
     name_step(step, name, sizeof(name));
     status_begin(s->status, step->id, name);
     switch (state) {
@@ -224,7 +225,7 @@ static void on_step(void *arg, const struct build_step *step, enum build_step_st
     case STEP_CACHED:
     case STEP_DONE:
         if (step->number == 0 && step->image != NULL)
-            tell_names(s, step);
+            report_image_names(s, step);
         status_end(s->status, step->id, state == STEP_CACHED, NULL);
         break;
     case STEP_FAILED:
@@ -275,14 +276,15 @@ static void begin_build(struct solve *s)
     char text[256];
 
     for (size_t i = 0; i < s->o.unknown.n; i++) {
-        (void)snprintf(text, sizeof(text), "%s of a build is not known to swarmd: without effect",
+        (void)snprintf(text, sizeof(text), "build option %s is not known to swarmd and is ignored",
                        s->o.unknown.v[i]);
         on_warning(s, text, 0);
     }
     o->dockerfile = s->o.filename;
     o->no_image = s->o.output != OPTIONS_IMAGE;
     o->ask_for_files = !s->o.streamed;
-    if (!s->o.streamed && (o->remote == NULL || s->o.has_dockerfile)) { /* else it is in there */
+    /* Otherwise agent/build reads the Dockerfile from the streamed or remote context. */
+    if (!s->o.streamed && (o->remote == NULL || s->o.has_dockerfile)) {
         o->text = sw_buf_str(&s->text);
         o->text_len = s->text.len;
     }
@@ -309,12 +311,12 @@ static void on_ignore(void *arg, const char *dir, const struct sw_err *err)
 static void load_ignore(struct solve *s)
 {
     struct sw_strs only = { 0 };
-    const struct folder_wish w = { .name = s->o.context,
-                                   .follow = &only,
-                                   .title = "[internal] load .dockerignore",
-                                   .bar = "transferring context:",
-                                   .done = on_ignore,
-                                   .arg = s };
+    const struct folder_request w = { .name = s->o.context,
+                                      .follow = &only,
+                                      .title = "[internal] load .dockerignore",
+                                      .bar = "transferring context:",
+                                      .done = on_ignore,
+                                      .arg = s };
     struct sw_err err;
 
     sw_strs_add(&only, ".dockerignore");
@@ -323,8 +325,8 @@ static void load_ignore(struct solve *s)
     sw_strs_fini(&only);
 }
 
-/* "dir/Dockerfile" -> "dir/dockerfile"; NULL: it has another name, or memory is gone. */
-static char *in_small_letters(const char *name)
+/* "dir/Dockerfile" -> "dir/dockerfile". Returns NULL for any other name, or if out of memory. */
+static char *lowercase_name(const char *name)
 {
     const char *base = strrchr(name, '/');
 
@@ -335,12 +337,12 @@ static char *in_small_letters(const char *name)
 
 static int read_dockerfile(struct solve *s, const char *dir, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *small = in_small_letters(s->o.filename);
+    SW_CLEANUP(sw_free_ptr) char *lower = lowercase_name(s->o.filename);
     SW_CLEANUP(sw_free_ptr) char *ignore = sw_asprintf("%s.dockerignore", s->o.filename);
     int r = folder_read(dir, s->o.filename, &s->text, err);
 
-    if (r == -ENOENT && small != NULL)
-        r = folder_read(dir, small, &s->text, err);
+    if (r == -ENOENT && lower != NULL)
+        r = folder_read(dir, lower, &s->text, err);
     if (r < 0)
         return sw_err_wrap(err, "failed to read dockerfile");
     return ignore != NULL ? folder_read_ignore(dir, ignore, &s->ignore, &s->has_ignore, err)
@@ -365,12 +367,12 @@ static void on_dockerfile(void *arg, const char *dir, const struct sw_err *err)
 static void load_dockerfile(struct solve *s)
 {
     struct sw_strs names = { 0 };
-    struct folder_wish w = { .name = s->o.dockerfile,
-                             .follow = &names,
-                             .bar = "transferring dockerfile:",
-                             .done = on_dockerfile,
-                             .arg = s };
-    char *small = in_small_letters(s->o.filename);
+    struct folder_request w = { .name = s->o.dockerfile,
+                                .follow = &names,
+                                .bar = "transferring dockerfile:",
+                                .done = on_dockerfile,
+                                .arg = s };
+    char *lower = lowercase_name(s->o.filename);
     char title[512];
     struct sw_err err;
 
@@ -378,15 +380,15 @@ static void load_dockerfile(struct solve *s)
     w.title = title;
     sw_strs_add(&names, s->o.filename);
     sw_strs_take(&names, sw_asprintf("%s.dockerignore", s->o.filename));
-    if (small != NULL)
-        sw_strs_take(&names, small);
+    if (lower != NULL)
+        sw_strs_take(&names, lower);
     s->definition = OWN_STEPS + s->steps;
     if (folder_start(s, &w, &err) < 0)
         solve_fail(s, &err);
     sw_strs_fini(&names);
 }
 
-/* ---- the beginning --------------------------------------------------------------------------- */
+/* ---- starting a build ------------------------------------------------------------------------ */
 
 static void on_upload(void *arg, uint64_t bytes)
 {
@@ -433,7 +435,7 @@ static void load(struct solve *s)
     } else if (s->o.archive != NULL) {
         load_archive(s);
     } else if (s->o.build.remote != NULL && !s->o.has_dockerfile) {
-        begin_build(s); /* which finds it there */
+        begin_build(s); /* the Dockerfile is in the remote context */
     } else {
         load_dockerfile(s);
     }
@@ -472,7 +474,7 @@ static void begin(void *arg)
     struct solve *s = arg;
     struct session_wait *waiting = sessions_wait(s->host->sessions, s->req->session, on_session, s);
 
-    if (waiting != NULL) /* else on_session() was called, and the solve may be gone */
+    if (waiting != NULL) /* otherwise on_session() has run and may have freed the solve */
         s->waiting = waiting;
 }
 
@@ -493,7 +495,7 @@ int solve_start(struct solve **out, const struct solve_host *host, Buildkit__Sol
             ? sw_err_set(err, SW_E_UNSUPPORTED, "building from LLB is not supported by swarmd")
             : options_read(&s->o, req->frontend, req->frontend_attrs, req->n_frontend_attrs, err);
     if (r == 0 && s->o.streamed && events->context == NULL)
-        r = sw_err_set(err, SW_E_INVALID, "nobody sends the context of this build");
+        r = sw_err_set(err, SW_E_INVALID, "an uploaded build context requires POST /build");
     if (r == 0)
         r = options_read_output(&s->o, req, err);
     if (r == 0)

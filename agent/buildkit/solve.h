@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * solve.h - one build of a client whose files, secrets and logins come from its session.
+ * solve.h - one BuildKit build, whose files, secrets and credentials come from the client's
+ * session.
  *
- * All doors of today's clients lead here; they differ in how they say what they want and in how they
- * hear of it. */
+ * Both front ends (bridge.c and version2.c) use this. They differ only in how the request is
+ * encoded and how progress is returned. */
 #ifndef SWARM_AGENT_BUILDKIT_SOLVE_H
 #define SWARM_AGENT_BUILDKIT_SOLVE_H
 
@@ -19,7 +20,7 @@ struct image_store;
 struct sessions;
 struct uv_loop_s;
 
-struct solve_host { /* what a node has for it; all borrowed */
+struct solve_host { /* the node's shared resources; all borrowed */
     struct uv_loop_s *loop;
     struct builds *builds;
     struct image_store *images;
@@ -29,36 +30,41 @@ struct solve_host { /* what a node has for it; all borrowed */
 
 struct solve_failure {
     struct sw_err err;
-    struct status_source source; /* the Dockerfile, when a line of it is to blame; borrowed */
-    unsigned line, end_line;     /* from 1; 0: none is */
+    struct status_source source; /* the Dockerfile, if @line is set; borrowed */
+    unsigned line, end_line;     /* 1-based range of the failing instruction; 0 if unknown */
 };
 
 struct solve_events {
-    /** progress() - see status.h. */
+    /** progress() - one progress message; see status.h. */
     void (*progress)(void *arg, const Buildkit__StatusResponse *status);
-    /** context() - the client sends it by itself: solve_context() may begin, or go on. NULL: it
-     * can't. */
+    /** context() - the build is ready for (more of) a streamed context; see solve_context(). NULL
+     * if the front end cannot stream a context. */
     void (*context)(void *arg);
-    /** done() - once, the last, never inside solve_start(). @names: what the image is called, whole
-     * names. @image: its id; "": none was wanted. Both NULL with @failure. */
+    /** done() - the last event. It runs once, never from within solve_start(). @image is the image
+     * ID, or "" if no image was requested. @names is the comma-separated list of its fully
+     * qualified tags. Both are NULL if @failure is set. */
     void (*done)(void *arg, const char *image, const char *names,
                  const struct solve_failure *failure);
 };
 
 /**
- * solve_start() - @out: valid until done() or solve_cancel()
+ * solve_start() - start a build
+ * @out:    valid until done() or solve_cancel()
  * @host:   borrowed
- * @req:    from pb_unpack() or pb_new(), with frontend and frontend_attrs; owned when it succeeds
- * @events: borrowed, static
+ * @req:    from pb_unpack() or pb_new(), with frontend and frontend_attrs; owned on success
+ * @events: must be static
  *
- * Return: 0; SW_E_UNSUPPORTED and the like: @req asks for what is not there; -ENOMEM.
+ * Return: 0; SW_E_UNSUPPORTED or SW_E_INVALID if the options in @req are rejected; -ENOMEM.
  */
 int solve_start(struct solve **out, const struct solve_host *host, Buildkit__SolveRequest *req,
                 const struct solve_events *events, void *arg, struct sw_err *err);
-void solve_pause(struct solve *s, bool pause); /* what commands print */
-/** solve_context() - more of the tar, copied; @len 0: that was all. Return: false: wait for context(). */
+void solve_pause(struct solve *s, bool pause); /* pauses the output of RUN commands */
+/** solve_context() - supply the next part of a streamed context tarball (copied). A @len of 0 marks
+ * its end.
+ * Return: false if the caller must wait for context() before sending more. */
 bool solve_context(struct solve *s, const void *p, size_t len);
-/** solve_cancel() - progress() still hears how its steps end; no other event follows. */
+/** solve_cancel() - cancel and free the build. progress() still reports the running steps as
+ * canceled; no other event follows. */
 void solve_cancel(struct solve *s);
 
 #endif

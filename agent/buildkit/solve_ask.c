@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * solve_ask.c - what the engine asks for, out of the client's session. */
+ * solve_ask.c - answer the requests of agent/build (files, credentials, secrets, SSH agent) from
+ * the client's session. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,8 +18,8 @@ struct question {
     char *folder; /* BUILD_ASK_FILES */
     struct sw_strs follow;
     struct sw_strs ignore;
-    struct ask *client; /* until it has answered */
-    struct ssh *ssh;    /* until the end of the solve */
+    struct ask *client; /* pending call to the client, or NULL */
+    struct ssh *ssh;    /* stays open until the solve ends */
 };
 
 static void question_free(struct question *q)
@@ -37,7 +38,7 @@ void questions_end(struct solve *s)
     sw_list_each_safe(l, &s->questions) question_free(sw_list_entry(l, struct question, link));
 }
 
-/* The engine goes on inside: it may end the solve, and the question with it. */
+/* The build continues within this call and may end the solve, which frees @q. */
 static void answer(struct question *q, const void *p, size_t len, const struct sw_err *err)
 {
     struct build_ask *ask = q->ask;
@@ -61,7 +62,8 @@ static void on_files(void *arg, const char *dir, const struct sw_err *err)
     answer(arg, dir, dir != NULL ? strlen(dir) : 0, err);
 }
 
-/* "./a/", "/a" -> "a". All that is copied is asked for when one of them is the whole folder. */
+/* Normalizes the COPY sources into the "followpaths" filter: "./a/" and "/a" become "a". If any
+ * source is the context root, the filter stays empty so that everything is transferred. */
 static int follow(struct question *q, struct sw_err *err)
 {
     const struct sw_strs *paths = &q->ask->paths;
@@ -86,13 +88,13 @@ static int follow(struct question *q, struct sw_err *err)
 
 static int ask_files(struct question *q, const struct sw_strs *ignore, struct sw_err *err)
 {
-    struct folder_wish w = { .name = q->folder,
-                             .follow = &q->follow,
-                             .exclude = ignore,
-                             .title = "[internal] load build context",
-                             .bar = "transferring context:",
-                             .done = on_files,
-                             .arg = q };
+    struct folder_request w = { .name = q->folder,
+                                .follow = &q->follow,
+                                .exclude = ignore,
+                                .title = "[internal] load build context",
+                                .bar = "transferring context:",
+                                .done = on_files,
+                                .arg = q };
     char title[256];
 
     if (strcmp(q->ask->name, "context") != 0) {
@@ -117,7 +119,7 @@ static void on_ignore(void *arg, const char *dir, const struct sw_err *err)
         answer(q, NULL, 0, &why);
 }
 
-/* A context of its own name, by --build-context; it may have a .dockerignore, too. */
+/* Fetches a named context (--build-context), starting with its own .dockerignore. */
 static int ask_named(struct question *q, struct sw_err *err)
 {
     static char ignore[] = ".dockerignore";
@@ -125,7 +127,7 @@ static int ask_named(struct question *q, struct sw_err *err)
     const struct sw_strs only = { .v = names, .n = 1 };
     const char *name = strchr(q->ask->name, ':');
     const char *folder = name != NULL ? options_folder(&q->s->o, ++name) : NULL;
-    struct folder_wish w = {
+    struct folder_request w = {
         .follow = &only, .bar = "transferring files:", .done = on_ignore, .arg = q
     };
     char title[256];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * solve_folder.c - folders of the client, as far as a build needs them. */
+ * solve_folder.c - fetch the needed files of a client's directory, reported as a build step. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -53,7 +53,7 @@ void folders_end(struct solve *s)
 static void failed(struct folder *f, const struct sw_err *err)
 {
     status_end(f->s->status, f->step, false, err->msg);
-    f->done(f->arg, NULL, err); /* may end the solve, and this with it */
+    f->done(f->arg, NULL, err); /* may end the solve, which frees f */
 }
 
 static void on_progress(void *arg, uint64_t bytes)
@@ -98,7 +98,7 @@ static void copy_list(struct sw_strs *to, const struct sw_strs *from)
     to->failed = to->failed || (from != NULL && sw_strs_failed(from));
 }
 
-int folder_start(struct solve *s, const struct folder_wish *w, struct sw_err *err)
+int folder_start(struct solve *s, const struct folder_request *w, struct sw_err *err)
 {
     const char *id = options_session(&s->o, w->name);
     struct folder *f = sw_calloc(1, sizeof(*f));
@@ -121,7 +121,7 @@ int folder_start(struct solve *s, const struct folder_wish *w, struct sw_err *er
     }
     f->step = solve_begin_step(s, w->title);
     waiting = sessions_wait(s->host->sessions, id != NULL ? id : s->req->session, on_session, f);
-    if (waiting != NULL) /* else on_session() was called, and f may be gone */
+    if (waiting != NULL) /* otherwise on_session() has run and may have freed f */
         f->waiting = waiting;
     return 0;
 }
@@ -138,8 +138,8 @@ int folder_read(const char *dir, const char *name, struct sw_buf *out, struct sw
     if (fd < 0)
         return sw_err_errno(err, -fd, "open %s", name);
     r = sw_fd_read(fd, DOCKERFILE_MAX, out);
-    return r < 0 && r != -EFBIG ? sw_err_errno(err, -r, "read %s", name)
-                                : 0; /* its reader refuses that */
+    /* An oversized file is rejected by the caller's parser, with a better message. */
+    return r < 0 && r != -EFBIG ? sw_err_errno(err, -r, "read %s", name) : 0;
 }
 
 int folder_read_ignore(const char *dir, const char *name, struct sw_strs *out, bool *found,

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * solve_priv.h - a build for a client from the inside.
+ * solve_priv.h - internals of a solve, shared by solve.c, solve_ask.c and solve_folder.c.
  *
- * How it works: solve.c reads the Dockerfile from the client's session and starts the engine, which
- * then asks for whatever it needs (agent/build/build.h). solve_ask.c answers out of the session,
- * solve_folder.c brings folders. The engine's own steps are numbered from 1, ours from OWN_STEPS.
+ * How it works: solve.c reads the Dockerfile from the client's session and starts the build engine
+ * (agent/build/build.h), which then requests whatever else it needs. solve_ask.c answers these
+ * requests from the session, and solve_folder.c transfers directories. The engine numbers its steps
+ * from 1; the steps added here are numbered from OWN_STEPS.
  *
- * Any callback may be the last: solve_fail() and solve_finish() free it all, nothing follows them. */
+ * Any callback may end the solve. Both solve_fail() and a successful completion free it, so nothing
+ * may use it afterwards. */
 #ifndef SWARM_AGENT_BUILDKIT_SOLVE_PRIV_H
 #define SWARM_AGENT_BUILDKIT_SOLVE_PRIV_H
 
@@ -30,56 +32,62 @@ struct solve {
     const struct solve_events *events;
     void *arg;
     Buildkit__SolveRequest *req;
-    struct options o; /* its texts are @req's */
+    struct options o; /* its strings point into @req */
     struct status *status;
     struct sw_turn begin;
-    unsigned steps; /* of ours so far */
+    unsigned steps; /* number of steps added here so far */
 
     struct session_wait *waiting;
     struct session *session;
-    struct ask *policy;    /* whether the client has one */
-    struct upload *upload; /* the context, when it is a tar */
-    const char *uploaded;  /* its folder */
+    struct ask *policy;    /* pending check for a source policy */
+    struct upload *upload; /* transfer of a context tarball */
+    const char *uploaded;  /* directory into which that tarball was extracted */
     struct sw_buf text;    /* the Dockerfile */
-    bool has_ignore;       /* beside the Dockerfile, for it alone */
-    struct sw_strs ignore; /* of the context */
+    bool has_ignore;       /* DOCKERFILE.dockerignore exists and replaces .dockerignore */
+    struct sw_strs ignore; /* exclude patterns for the context */
     unsigned definition;   /* the step that read the Dockerfile */
 
     struct build *build;
     struct sw_list folders;
     struct sw_list questions;
-    struct sw_err why;       /* of the step that failed; a code of 0: none did */
-    unsigned line, end_line; /* of it */
+    struct sw_err why;       /* error of the failed step; code 0 if no step failed */
+    unsigned line, end_line; /* that step's lines in the Dockerfile */
 
     char image[IMAGE_DIGEST_LEN + 1];
-    struct build_hold hold; /* of it, while its files are sent */
+    struct build_hold hold; /* protects @image from pruning during an export */
     struct output *output;
     unsigned exporting; /* the step that sends files to the client */
-    uint64_t sent;      /* bytes of them */
+    uint64_t sent;      /* bytes exported so far */
 };
 
 /* solve.c */
+/** solve_fail() - report @err through done() and free the solve. */
 void solve_fail(struct solve *s, const struct sw_err *err);
-/** solve_begin_step() - of ours. Return: its number. */
+/** solve_begin_step() - report the start of a step that the engine does not know about.
+ * Return: its number. */
 unsigned solve_begin_step(struct solve *s, const char *name);
 
 /* solve_folder.c */
-struct folder_wish {
-    const char *name;             /* as the client calls it */
-    const struct sw_strs *follow; /* only these; NULL: all */
+struct folder_request {
+    const char *name;             /* the client's name for the directory */
+    const struct sw_strs *follow; /* transfer only these paths; NULL: everything */
     const struct sw_strs *exclude;
-    const char *title; /* of the step */
-    const char *bar;
-    /** done() - once; @err: there is none. @dir stays until the solve ends. */
+    const char *title; /* name of the step */
+    const char *bar;   /* label of its progress bar */
+    /** done() - runs once. @dir is NULL if @err is set; otherwise it exists until the solve
+     * ends. */
     void (*done)(void *arg, const char *dir, const struct sw_err *err);
     void *arg;
 };
-/** folder_start() - @w: copied. Return: 0; < 0: done() is not called. */
-int folder_start(struct solve *s, const struct folder_wish *w, struct sw_err *err);
+/** folder_start() - fetch a directory; @w is copied. done() may run before this function returns.
+ * Return: 0; -ENOMEM, in which case done() is not called. */
+int folder_start(struct solve *s, const struct folder_request *w, struct sw_err *err);
 void folders_end(struct solve *s);
-/** folder_read() - a small file in a folder of the client. Return: 0; -ENOENT; < 0. */
+/** folder_read() - read a small file from a fetched directory. Return: 0; -ENOENT; -errno. */
 int folder_read(const char *dir, const char *name, struct sw_buf *out, struct sw_err *err);
-/** folder_read_ignore() - the patterns of a .dockerignore, if it is there. Return: 0; < 0. */
+/** folder_read_ignore() - append the patterns of a .dockerignore file to @out. A missing file is
+ * not an error; see @found.
+ * Return: 0; SW_E_INVALID; -errno. */
 int folder_read_ignore(const char *dir, const char *name, struct sw_strs *out, bool *found,
                        struct sw_err *err);
 

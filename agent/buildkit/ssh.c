@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * ssh.c - each connection to the socket is a call to the client, whose messages are what is said there.
+ * ssh.c - each connection to the socket becomes a ForwardAgent call that carries its bytes.
  *
- * A struct link is freed when its handle has closed; its call has ended before. */
+ * A struct link is freed when its handle has closed. Its call has ended by then. */
 #include "agent/buildkit/ssh.h"
 
 #include <errno.h>
@@ -40,9 +40,9 @@ struct ssh {
 
 struct link {
     struct sw_list all;
-    struct ssh *ssh; /* NULL: it is gone */
+    struct ssh *ssh; /* NULL after ssh_end() */
     uv_pipe_t pipe;
-    struct grpc_call *call; /* NULL: it has ended */
+    struct grpc_call *call; /* NULL once the call has ended */
     bool closing;
 };
 
@@ -211,14 +211,14 @@ void ssh_end(struct ssh *s)
         link_close(link);
         link->ssh = NULL;
     }
-    files_kept_leave(s->kept, sw_steal(s->dir));
+    files_kept_remove_tmpdir(s->kept, sw_steal(s->dir));
     if (s->listens)
         uv_close((uv_handle_t *)&s->listener, on_listener_closed);
     else
         ssh_free(s);
 }
 
-/* By its folder's descriptor: a socket's path has 107 bytes at most. */
+/* Binds through /proc/self/fd, because a socket path is limited to 107 bytes. */
 static int make_socket(const struct ssh *s, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int dir = -1;
@@ -243,13 +243,13 @@ static int listen_there(struct ssh *s, struct sw_err *err)
         return fd;
     (void)uv_pipe_init(files_kept_loop(s->kept), &s->listener, 0);
     s->listener.data = s;
-    s->listens = true; /* from now on it is to be closed */
+    s->listens = true; /* from here on the handle needs uv_close() */
     r = uv_pipe_open(&s->listener, fd);
     if (r < 0)
         (void)close(fd);
     if (r == 0)
         r = uv_listen((uv_stream_t *)&s->listener, LINKS_MAX, on_connection);
-    return r < 0 ? sw_err_set(err, r, "a socket for an SSH agent: %s", uv_strerror(r)) : 0;
+    return r < 0 ? sw_err_set(err, r, "listen on the SSH agent socket: %s", uv_strerror(r)) : 0;
 }
 
 static void on_checked(void *arg, const void *p, size_t len, const struct sw_err *err)
@@ -274,17 +274,17 @@ int ssh_start(struct ssh **out, struct files_kept *kept, struct session *session
     int r;
 
     if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "an SSH agent");
+        return sw_err_set(err, -ENOMEM, "forward the SSH agent");
     sw_list_init(&s->links);
     s->kept = kept;
     s->session = session;
     s->done = done;
     s->arg = arg;
     s->id = sw_strdup(id);
-    s->dir = files_kept_room(kept, "ssh");
+    s->dir = files_kept_tmpdir(kept, "ssh");
     s->path = s->dir != NULL ? sw_asprintf("%s/agent", s->dir) : NULL;
     r = s->id != NULL && s->path != NULL ? ask_agent(&s->ask, session, id, on_checked, s, err)
-                                         : sw_err_set(err, -ENOMEM, "an SSH agent");
+                                         : sw_err_set(err, -ENOMEM, "forward the SSH agent");
     if (r < 0) {
         ssh_end(s);
         return r;

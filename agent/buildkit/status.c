@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * status.c - the steps of one build and their progress messages.
  *
  * Source: moby/buildkit api/services/control/control.proto, util/progress/progressui. */
 #include "agent/buildkit/status.h"
@@ -12,10 +13,10 @@
 #include "common/base/text.h"
 #include "common/base/time.h"
 
-#define SEED_BYTES   28 /* of the 32 in a digest; the rest is the step's number */
+#define SEED_BYTES   28 /* random part of a step's 32-byte digest; the rest is its number */
 #define DIGEST_CHARS (7 + 64)
 
-/* Clients draw no faster, and read each message at the cost of the files that they are sending. */
+/* Clients do not redraw more often, and each message slows down the files that they are sending. */
 #define BAR_NS (100 * SW_NS_PER_MS)
 
 struct step {
@@ -23,20 +24,20 @@ struct step {
     char digest[DIGEST_CHARS + 1];
     char *name;
     int64_t begun_ns;
-    int64_t bar_ns;   /* when its bar began */
-    int64_t moved_ns; /* and when it was last told; by the monotonic clock */
+    int64_t bar_ns;   /* wall-clock start of the current progress bar; 0 if none */
+    int64_t moved_ns; /* monotonic time of the bar's last update */
     bool ended;
 };
 
 struct status {
     void (*send)(void *arg, const Buildkit__StatusResponse *status);
     void *arg;
-    char seed[2 * SEED_BYTES + 1]; /* steps of builds side by side are not the same */
+    char seed[2 * SEED_BYTES + 1]; /* keeps the digests of concurrent builds distinct */
     struct step *steps;
     size_t n;
 };
 
-/* protobuf-c has no const; nothing is written to. */
+/* protobuf-c declares strings without const, but does not modify them. */
 static char *text_of(const char *s)
 {
     return (char *)(uintptr_t)s;
@@ -58,7 +59,7 @@ int status_new(struct status **out, void (*send)(void *arg, const Buildkit__Stat
     uint8_t seed[SEED_BYTES];
 
     if (p == NULL)
-        return sw_err_set(err, -ENOMEM, "tell of a build");
+        return sw_err_set(err, -ENOMEM, "track the progress of a build");
     sw_random(seed, sizeof(seed));
     sw_hex(seed, sizeof(seed), p->seed);
     p->send = send;
@@ -97,13 +98,14 @@ static struct step *add(struct status *p, unsigned number, const char *name)
     *s = (struct step){ .number = number, .name = sw_strdup(name), .begun_ns = sw_now_ns() };
     if (s->name == NULL)
         return NULL;
-    sw_text_repair(s->name); /* it may be cut */
+    sw_text_repair(s->name); /* truncation may have split a UTF-8 sequence */
     (void)snprintf(s->digest, sizeof(s->digest), "sha256:%s%08x", p->seed, number);
     p->n++;
     return s;
 }
 
-static void tell(const struct status *p, const struct step *s, bool cached, const char *error)
+static void send_vertex(const struct status *p, const struct step *s, bool cached,
+                        const char *error)
 {
     Buildkit__StatusResponse m = BUILDKIT__STATUS_RESPONSE__INIT;
     Buildkit__Vertex v = BUILDKIT__VERTEX__INIT;
@@ -129,7 +131,7 @@ void status_begin(struct status *p, unsigned step, const char *name)
     struct step *s = find(p, step) == NULL ? add(p, step, name) : NULL;
 
     if (s != NULL)
-        tell(p, s, false, NULL);
+        send_vertex(p, s, false, NULL);
 }
 
 void status_end(struct status *p, unsigned step, bool cached, const char *error)
@@ -139,7 +141,7 @@ void status_end(struct status *p, unsigned step, bool cached, const char *error)
     if (s == NULL || s->ended)
         return;
     s->ended = true;
-    tell(p, s, cached, error);
+    send_vertex(p, s, cached, error);
 }
 
 void status_end_all(struct status *p, const char *error)
@@ -173,7 +175,7 @@ void status_bar(struct status *p, unsigned step, const char *what, uint64_t curr
     v.started = &begun;
     if (done) {
         v.completed = &at;
-        s->bar_ns = 0; /* the next one below this step is another */
+        s->bar_ns = 0; /* the next update starts a new bar */
     }
     m.statuses = all;
     m.n_statuses = 1;

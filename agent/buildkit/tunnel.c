@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * tunnel.c - moves bytes between the outer call and the inner connection.
  *
  * Source: moby/buildkit session/grpchijack. */
 #include "agent/buildkit/tunnel.h"
@@ -13,13 +14,13 @@
 #define DATA 1 /* the one field of a BytesMessage */
 
 struct tunnel {
-    struct grpc_call *call; /* outside; NULL: it has ended */
-    struct grpc *grpc;      /* inside */
+    struct grpc_call *call; /* the outer call; NULL once it has ended */
+    struct grpc *grpc;      /* the inner connection */
     void (*closed)(void *arg);
     void *arg;
 };
 
-/* ---- from inside ----------------------------------------------------------------------------- */
+/* ---- events of the inner connection ---------------------------------------------------------- */
 
 static size_t on_write(void *arg, const void *p, size_t len)
 {
@@ -33,7 +34,7 @@ static size_t on_write(void *arg, const void *p, size_t len)
     if (sw_buf_failed(&message))
         return SIZE_MAX;
     waiting = grpc_send(t->call, message.data, message.len);
-    return waiting > GRPC_HIGH ? waiting : 0; /* below that no drained() follows */
+    return waiting > GRPC_HIGH ? waiting : 0; /* drained() fires only above GRPC_HIGH */
 }
 
 void tunnel_end(struct tunnel *t)
@@ -50,14 +51,14 @@ static void on_closed(void *arg, const struct sw_err *err)
     void (*closed)(void *) = t->closed;
     void *closed_arg = t->arg;
 
-    (void)err; /* also of a client that just hangs up */
+    (void)err; /* an ordinary disconnect is reported as an error too */
     tunnel_end(t);
     closed(closed_arg);
 }
 
 static const struct grpc_ops inside = { on_write, NULL, on_closed };
 
-/* ---- from outside; each may free the tunnel -------------------------------------------------- */
+/* ---- events of the outer call; each may free the tunnel -------------------------------------- */
 
 static void on_message(void *arg, const void *p, size_t len)
 {

@@ -11,13 +11,14 @@
 #include "common/http/http.h"
 #include "common/io/timer.h"
 
-/* A client lists its files with one write each, and pays for waking us each time: a fifth of what a
- * long list costs it. So a flood of small reads is left to gather for a moment, unless the bytes of
- * files are coming too, which would fill the socket meanwhile. */
+/* A client sends its file list with one write per entry. Waking the daemon for each write accounts
+ * for a fifth of the client's time on a long list. So during a flood of small reads, reading pauses
+ * briefly to let them accumulate. Large reads (file content) reset the count, because they would
+ * fill the socket buffer during a pause. */
 #define SMALL_BYTES 512
 #define LARGE_BYTES 16384
-#define FLOOD_READS 100 /* small ones since the last large one, before any pause */
-#define PAUSE_READS 3   /* in one millisecond */
+#define FLOOD_READS 100 /* small reads since the last large one before pauses begin */
+#define PAUSE_READS 3   /* small reads within one millisecond that trigger a pause */
 #define PAUSE_MS    2
 
 struct upgrade {
@@ -27,13 +28,13 @@ struct upgrade {
     void *arg;
     uv_loop_t *loop;
     struct sw_timer pause;
-    uint64_t small;        /* reads */
-    uint64_t small_before; /* those before @now_ms */
+    uint64_t small;        /* count of small reads */
+    uint64_t small_before; /* that count at the start of millisecond @now_ms */
     uint64_t now_ms;
 };
 
-/* Or the request would not say when it has sent what gRPC waits for. */
-static_assert(GRPC_WRITE_HIGH + 1 > HTTP_STREAM_HIGH, "a pause ends");
+/* Otherwise gRPC could wait for a drain event that the HTTP layer never sends. */
+static_assert(GRPC_WRITE_HIGH + 1 > HTTP_STREAM_HIGH, "every gRPC write pause gets a drain event");
 
 static size_t on_write(void *arg, const void *p, size_t len)
 {
@@ -66,7 +67,7 @@ static void on_closed(void *arg, const struct sw_err *err)
     const struct upgrade_events *events = u->events;
     void *events_arg = u->arg;
 
-    (void)err; /* also of a peer that just hangs up */
+    (void)err; /* an ordinary disconnect is reported as an error too */
     upgrade_end(u);
     events->closed(events_arg);
 }
@@ -128,7 +129,7 @@ struct upgrade *upgrade_start(struct uv_loop_s *loop, struct http_request *req,
     struct sw_err ignored;
 
     if (!http_wants_upgrade(req) || strcasecmp(http_header(req, "Upgrade"), "h2c") != 0) {
-        http_reply_error(req, 400, "no upgrade to h2c was asked for");
+        http_reply_error(req, 400, "this request requires an upgrade to h2c");
         return NULL;
     }
     u = sw_calloc(1, sizeof(*u));

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * upgrade.h - gRPC on the connection of an HTTP request: POST /grpc, where we are the server, and
- * POST /session, where the client is. */
+ * upgrade.h - upgrade an HTTP request to gRPC over h2c. The daemon is the gRPC server for POST
+ * /grpc and the gRPC client for POST /session. */
 #ifndef SWARM_AGENT_BUILDKIT_UPGRADE_H
 #define SWARM_AGENT_BUILDKIT_UPGRADE_H
 
@@ -11,24 +11,24 @@ struct http_request;
 struct uv_loop_s;
 
 struct upgrade_events {
-    /** call() - as grpc_ops.call; NULL: we are the client. */
+    /** call() - as grpc_ops.call. NULL makes this side the gRPC client. */
     void (*call)(void *arg, struct grpc_call *call);
-    /** closed() - once, the last: the peer has gone. Its calls have ended before. */
+    /** closed() - the last event: the peer has disconnected, and all calls have ended. */
     void (*closed)(void *arg);
 };
 
 /**
- * upgrade_start() - answer 101 and speak gRPC from now on
+ * upgrade_start() - reply with status 101 and switch the connection to gRPC
  * @loop:   borrowed
- * @req:    of a HTTP_BODY_WHOLE route; owned
- * @events: borrowed, static
+ * @req:    owned; its route must be HTTP_BODY_WHOLE
+ * @events: must be static
  *
- * Return: valid until closed() or upgrade_end(); NULL: the request was refused: the client did not ask
- * for "Upgrade: h2c", or memory is gone.
+ * Return: the connection, valid until closed() or upgrade_end(); NULL if the request was rejected
+ * because it lacks "Upgrade: h2c" or memory ran out.
  */
 struct upgrade *upgrade_start(struct uv_loop_s *loop, struct http_request *req,
                               const struct upgrade_events *events, void *arg);
-struct grpc *upgrade_grpc(struct upgrade *u); /* to make calls on */
-void upgrade_end(struct upgrade *u);          /* hangs up; no event follows */
+struct grpc *upgrade_grpc(struct upgrade *u); /* for making calls */
+void upgrade_end(struct upgrade *u);          /* closes and frees it; no further events */
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * upload.c - pieces of a tar from the client go to swarm-unpack, which alone reads it. */
+ * upload.c - pipes the client's tarball to swarm-unpack; swarmd itself never parses it. */
 #include "agent/buildkit/upload.h"
 
 #include <errno.h>
@@ -21,8 +21,8 @@ struct upload {
     const struct upload_events *events;
     void *arg;
     struct files_kept *kept;
-    struct grpc_call *call; /* NULL: it has ended */
-    struct copy *copy;      /* NULL: likewise */
+    struct grpc_call *call; /* NULL once the call has ended */
+    struct copy *copy;      /* NULL once the extraction has ended */
     char *dir;
     uint64_t bytes;
 };
@@ -47,7 +47,7 @@ void upload_end(struct upload *u)
     if (u == NULL)
         return;
     stop(u);
-    files_kept_leave(u->kept, u->dir);
+    files_kept_remove_tmpdir(u->kept, u->dir);
     sw_free(u);
 }
 
@@ -78,7 +78,7 @@ static void on_end(void *arg, int status, const char *text)
         return;
     }
     stop(u);
-    (void)grpc_failure(status, text, "the client has sent only some of the context", &err);
+    (void)grpc_failure(status, text, "the client did not send the whole build context", &err);
     u->events->done(u->arg, NULL, &err);
 }
 
@@ -90,7 +90,7 @@ static void on_drained(void *arg)
         grpc_pause(u->call, false);
 }
 
-/* An archive may end before its file does: the rest of the call is not waited for. */
+/* The stream may continue after the end of the archive, so the call is canceled, not awaited. */
 static void on_copied(void *arg, const struct sw_err *err)
 {
     struct upload *u = arg;
@@ -143,7 +143,7 @@ int upload_start(struct upload **out, struct session *s, const struct upload_opt
     u->kept = o->kept;
     u->events = events;
     u->arg = arg;
-    u->dir = files_kept_room(o->kept, "upload");
+    u->dir = files_kept_tmpdir(o->kept, "upload");
     r = u->dir != NULL ? start_copy(u, o, err) : sw_err_set(err, -ENOMEM, "read the build context");
     if (r == 0)
         r = start_call(u, s, o, err);

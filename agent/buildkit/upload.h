@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * upload.h - a context that a client reads from its standard input: "tar c . | docker build -". */
+ * upload.h - receive a build context tarball that the client reads from its standard input, as in
+ * "tar c . | docker build -". */
 #ifndef SWARM_AGENT_BUILDKIT_UPLOAD_H
 #define SWARM_AGENT_BUILDKIT_UPLOAD_H
 
@@ -12,25 +13,25 @@ struct upload; /* opaque */
 struct files_kept;
 struct session;
 
-/** upload_is() - is the context @url one that the session brings? */
+/** upload_is() - whether the context @url refers to an upload through the session. */
 bool upload_is(const char *url);
 
 struct upload_options {
-    struct files_kept *kept;     /* where its folder lies; borrowed */
+    struct files_kept *kept;     /* provides the temporary directory; borrowed */
     struct unpackers *unpackers; /* image_unpackers() */
     const char *url;             /* "http://buildkit-session/ID" */
 };
 struct upload_events {
-    void (*progress)(void *arg, uint64_t bytes); /* that have come so far; may be NULL */
-    /** done() - once, never inside the start. @dir: stays until upload_end(), which is to follow in any
-     * case and may be called inside. */
+    void (*progress)(void *arg, uint64_t bytes); /* bytes received so far; may be NULL */
+    /** done() - runs once, never from within upload_start(). @dir exists until upload_end(), which
+     * is required even after an error and may be called from the callback. */
     void (*done)(void *arg, const char *dir, const struct sw_err *err);
 };
 
-/** upload_start() - @s: borrowed for the call. @events: borrowed, static. Return: 0; SW_E_UNAVAILABLE:
- * the client is gone; -errno. */
+/** upload_start() - @s is borrowed for this call only; @events must be static.
+ * Return: 0; SW_E_UNAVAILABLE if the client has disconnected; -errno. */
 int upload_start(struct upload **out, struct session *s, const struct upload_options *o,
                  const struct upload_events *events, void *arg, struct sw_err *err);
-void upload_end(struct upload *u); /* the folder goes. NULL is fine */
+void upload_end(struct upload *u); /* removes the directory; accepts NULL */
 
 #endif

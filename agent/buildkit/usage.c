@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * usage.c - `buildx du` and `prune`: what is kept for later builds.
+ * usage.c - Control.DiskUsage and Control.Prune, behind `buildx du` and `buildx prune`.
  *
  * Source: moby/buildkit cache/manager.go (DiskUsage, prune); containerd pkg/filters. */
 #include <errno.h>
@@ -14,15 +14,15 @@
 #include "proto/pb.h"
 
 struct asking {
-    struct control_call *c; /* NULL: the client has left */
-    char **filters;         /* the message's that follows */
+    struct control_call *c; /* NULL after the client has canceled */
+    char **filters;         /* point into @message */
     size_t n_filters;
     void *message;
-    int64_t until_ns; /* of those used since then none goes */
-    bool all;         /* also what images with names have */
+    int64_t until_ns; /* records used at or after this time are kept */
+    bool all;         /* also prune records shared with tagged images */
 };
 
-/* ---- filters: "type==regular,description~=make"; one of several must fit ------------------------ */
+/* ---- filters, such as "type==regular,description~=make" -------------------------------------- */
 
 static const char *value_of(const struct build_record *r, const char *key, size_t len)
 {
@@ -39,7 +39,7 @@ static const char *value_of(const struct build_record *r, const char *key, size_
     return NULL;
 }
 
-static bool is_so(const struct build_record *r, const char *word, size_t len)
+static bool has_flag(const struct build_record *r, const char *word, size_t len)
 {
     if (len == 5 && strncmp(word, "inuse", len) == 0)
         return r->in_use;
@@ -48,37 +48,38 @@ static bool is_so(const struct build_record *r, const char *word, size_t len)
     return len == 7 && strncmp(word, "private", len) == 0 && !r->shared;
 }
 
-static bool fits_pattern(const char *value, const char *pattern)
+static bool matches_pattern(const char *value, const char *pattern)
 {
     regex_t re;
-    bool fits;
+    bool matches;
 
     if (!sw_pattern_compile(&re, pattern))
         return false;
-    fits = regexec(&re, value, 0, NULL, 0) == 0;
+    matches = regexec(&re, value, 0, NULL, 0) == 0;
     regfree(&re);
-    return fits;
+    return matches;
 }
 
-/* "key==value", "key!=value", "key~=pattern", "key" */
-static bool fits_one(const struct build_record *r, const char *s, size_t len)
+/* Evaluates one term: "key==value", "key!=value", "key~=pattern" or a boolean "key". */
+static bool matches_term(const struct build_record *r, const char *s, size_t len)
 {
     size_t n = strcspn(s, "=!~");
     SW_CLEANUP(sw_free_ptr) char *wanted = NULL;
     const char *value;
 
     if (n >= len)
-        return is_so(r, s, len);
+        return has_flag(r, s, len);
     value = value_of(r, s, n);
     wanted = n + 2 <= len ? sw_asprintf("%.*s", (int)(len - n - 2), s + n + 2) : NULL;
     if (value == NULL || wanted == NULL)
         return false;
     if (s[n] == '~')
-        return fits_pattern(value, wanted);
+        return matches_pattern(value, wanted);
     return (strcmp(value, wanted) == 0) == (s[n] == '=');
 }
 
-static bool fits(const struct asking *a, const struct build_record *r)
+/* A record matches if all comma-separated terms of at least one filter match. */
+static bool matches(const struct asking *a, const struct build_record *r)
 {
     bool any = a->n_filters == 0;
 
@@ -88,7 +89,7 @@ static bool fits(const struct asking *a, const struct build_record *r)
         any = true;
         for (size_t len; *s != '\0'; s += len + (s[len] == ',')) {
             len = strcspn(s, ",");
-            any = any && fits_one(r, s, len);
+            any = any && matches_term(r, s, len);
         }
     }
     return any;
@@ -128,14 +129,14 @@ static void on_usage(void *arg, const struct build_record *v, size_t n)
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
     struct asking *a = arg;
 
-    for (size_t i = 0; a->c != NULL && i < n;
-         i++) { /* messages of one record each, behind each other */
+    /* Concatenated protobuf messages decode as one, with their repeated fields merged. */
+    for (size_t i = 0; a->c != NULL && i < n; i++) {
         Buildkit__DiskUsageResponse m = BUILDKIT__DISK_USAGE_RESPONSE__INIT;
         Buildkit__UsageRecord record;
         Buildkit__UsageRecord *all[] = { &record };
         Buildkit__Time times[2];
 
-        if (!fits(a, &v[i]))
+        if (!matches(a, &v[i]))
             continue;
         fill(&record, &v[i], times);
         m.record = all;
@@ -167,17 +168,19 @@ static void on_pruned(void *arg, const struct build_record *v, size_t n)
     asking_free(a);
 }
 
-/* As dockerd: what an image with a name has, too, goes only when all is to go. */
+/* As in dockerd, a record that is shared with a tagged image is pruned only with --all. */
 static bool spare(void *arg, const struct build_record *r)
 {
     const struct asking *a = arg;
 
-    return (r->shared && !a->all) || (a->until_ns != 0 && r->used_ns >= a->until_ns) || !fits(a, r);
+    return (r->shared && !a->all) || (a->until_ns != 0 && r->used_ns >= a->until_ns) ||
+           !matches(a, r);
 }
 
 /* ---- calls ----------------------------------------------------------------------------------- */
 
-/* @message: owned; NULL: the call was refused. Return: NULL: likewise. */
+/* @message is owned; NULL means that control_read() has already failed the call. Returns NULL if
+ * the call has been failed. */
 static struct asking *ask(struct control_call *c, void *message, char **filters, size_t n)
 {
     struct asking *a = message != NULL ? sw_calloc(1, sizeof(*a)) : NULL;

@@ -22,16 +22,17 @@ struct version2 {
     struct sw_list list;
     struct sw_list uploads;
     struct sw_list refusals; /* version2_refuse.h */
-    char *refused;           /* the last build that was: its upload may still come */
+    char *refused;           /* ID of the last rejected build, whose upload may still arrive */
 };
 
-/* A context on the client's standard input comes by a request of its own, before the build's or after. */
+/* A context from the client's standard input is sent in a separate POST /build request, which may
+ * arrive before or after the request that starts the build. */
 struct upload_request {
     struct sw_list link;
     struct http_request *req;
-    struct building *to; /* NULL: it has not asked yet */
+    struct building *to; /* NULL until the build asks for its context */
     struct sw_timer late;
-    const char *id; /* of the build; the request's */
+    const char *id; /* build ID; points into @req */
 };
 
 struct building {
@@ -41,11 +42,11 @@ struct building {
     struct upload_request *upload;
     struct http_request *req;
     struct solve *solve;
-    char *id; /* by which its client ends it */
+    char *id; /* build ID, for POST /build/cancel and uploads */
     bool quiet;
 };
 
-/* ---- what the client hears ------------------------------------------------------------------- */
+/* ---- the response stream --------------------------------------------------------------------- */
 
 static void upload_free(struct upload_request *u)
 {
@@ -85,16 +86,16 @@ static void on_progress(void *arg, const Buildkit__StatusResponse *status)
     if (text != NULL &&
         http_stream_json(b->req, json_pack("{s:s, s:s}", "id", "moby.buildkit.trace", "aux",
                                            text)) > HTTP_STREAM_HIGH)
-        solve_pause(b->solve, true); /* the client is slower than the command */
+        solve_pause(b->solve, true); /* backpressure: the client reads too slowly */
 }
 
-static void on_taken(struct http_request *req, void *arg)
+static void on_drained(struct http_request *req, void *arg)
 {
     (void)req;
     solve_pause(((struct building *)arg)->solve, false);
 }
 
-static void tell_error(struct http_request *req, const char *text)
+static void send_error(struct http_request *req, const char *text)
 {
     (void)http_stream_json(
         req, json_pack("{s:{s:s}, s:s}", "errorDetail", "message", text, "error", text));
@@ -106,11 +107,11 @@ static void on_done(void *arg, const char *image, const char *names,
     struct building *b = arg;
 
     if (failure != NULL)
-        tell_error(b->req, failure->err.msg);
+        send_error(b->req, failure->err.msg);
     else if (*image != '\0')
         (void)http_stream_json(
             b->req, json_pack("{s:s, s:{s:s}}", "id", "moby.image.id", "aux", "ID", image));
-    if (failure == NULL && b->quiet) /* the client prints what is plain text, and nothing else */
+    if (failure == NULL && b->quiet) /* with --quiet the client prints only "stream" messages */
         (void)http_stream_json(b->req, json_pack("{s:s+}", "stream", image, "\n"));
     while (failure == NULL && !b->quiet && *names != '\0') {
         size_t n = strcspn(names, ",");
@@ -158,13 +159,13 @@ static void on_upload_gone(struct http_request *req, void *arg)
     http_abort(req);
     if (b == NULL)
         return;
-    solve_cancel(b->solve); /* half a context is none */
-    tell_error(b->req, "the client has not sent all of the context");
+    solve_cancel(b->solve); /* a partial context is unusable */
+    send_error(b->req, "the client did not send the whole build context");
     http_stream_end(b->req);
     building_free(b);
 }
 
-/* Where the build has asked and the upload is there. */
+/* Pairs each build that is waiting for its context with the upload that has the same ID. */
 static void connect_uploads(struct version2 *all)
 {
     sw_list_each(l, &all->uploads)
@@ -197,8 +198,9 @@ static void on_context(void *arg)
         connect_uploads(b->all);
 }
 
-/* Its build was refused, or has failed before it asked. The client waits for both answers. */
-static void on_late(void *arg)
+/* No build claimed the upload in time, because it was rejected or failed early. The upload still
+ * needs a response, since the client waits for both requests. */
+static void on_upload_timeout(void *arg)
 {
     upload_answer(arg);
 }
@@ -232,7 +234,7 @@ static void take_upload(struct version2 *all, struct http_request *req, const ch
     }
     *u = (struct upload_request){ .req = req, .id = id };
     sw_list_push_back(&all->uploads, &u->link);
-    if (sw_timer_init(&u->late, all->host->loop, on_late, u, &err) < 0) {
+    if (sw_timer_init(&u->late, all->host->loop, on_upload_timeout, u, &err) < 0) {
         upload_free(u);
         http_reply_err(req, &err);
         return;
@@ -251,7 +253,7 @@ static void start_build(struct version2 *all, struct http_request *req)
     const char *id = http_query(req, "buildid");
     struct sw_err err;
     int r = m != NULL && b != NULL ? version2_query(m, req, &err)
-                                   : sw_err_set(&err, -ENOMEM, "read what to build");
+                                   : sw_err_set(&err, -ENOMEM, "parse the build options");
 
     if (b != NULL)
         sw_list_push_back(&all->list, &b->link);
@@ -271,7 +273,7 @@ static void start_build(struct version2 *all, struct http_request *req)
     }
     m = NULL;
     http_on_close(req, on_gone, b);
-    http_on_drain(req, on_taken, b);
+    http_on_drain(req, on_drained, b);
     http_stream_start(req, 200, "application/json");
 }
 
@@ -285,7 +287,7 @@ void version2_build(struct version2 *all, struct http_request *req)
         start_build(all, req);
 }
 
-/* ---- all of them ----------------------------------------------------------------------------- */
+/* ---- cancellation and lifecycle -------------------------------------------------------------- */
 
 void version2_cancel(struct version2 *all, struct http_request *req)
 {
@@ -298,7 +300,7 @@ void version2_cancel(struct version2 *all, struct http_request *req)
         if (id == NULL || *id == '\0' || b->id == NULL || strcmp(b->id, id) != 0)
             continue;
         solve_cancel(b->solve);
-        tell_error(b->req, "context canceled");
+        send_error(b->req, "context canceled");
         http_stream_end(b->req);
         building_free(b);
         break;
@@ -311,7 +313,7 @@ int version2_new(struct version2 **out, const struct solve_host *host, struct sw
     struct version2 *all = sw_calloc(1, sizeof(*all));
 
     if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "builds of older clients");
+        return sw_err_set(err, -ENOMEM, "start the BuildKit server");
     all->host = host;
     sw_list_init(&all->list);
     sw_list_init(&all->uploads);

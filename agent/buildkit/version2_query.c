@@ -23,7 +23,7 @@ static int add(Buildkit__SolveRequest *m, const char *prefix, const char *key, c
     return 0;
 }
 
-/* {"NAME":"value"}; null: the client has no value for it. */
+/* Adds the members of {"NAME":"value"}. A null member has no value on the client and is skipped. */
 static int add_pairs(Buildkit__SolveRequest *m, const char *prefix, const char *text,
                      struct sw_err *err)
 {
@@ -32,23 +32,24 @@ static int add_pairs(Buildkit__SolveRequest *m, const char *prefix, const char *
     json_t *value;
     int r = json_is_object(o) || (text != NULL && strcmp(text, "null") == 0)
                 ? 0
-                : sw_err_set(err, SW_E_INVALID, "not a JSON object of texts: %.100s", text);
+                : sw_err_set(err, SW_E_INVALID, "not a JSON object of strings: %.100s", text);
 
     json_object_foreach(o, key, value)
     {
         if (r == 0 && json_is_string(value) && add(m, prefix, key, json_string_value(value)) < 0)
-            r = sw_err_set(err, -ENOMEM, "read what to build");
+            r = sw_err_set(err, -ENOMEM, "parse the build options");
     }
     json_decref(o);
     return r;
 }
 
-/* One parameter is one attribute. @idle: values that ask for nothing, with blanks between. */
+/* Parameters that map directly to one attribute. @unset is the value that clients send when the
+ * option was not given. */
 static const struct {
     const char *parameter;
     const char *attribute;
-    const char *idle;
-} plain[] = {
+    const char *unset;
+} direct[] = {
     { "dockerfile", "filename", "" },
     { "target", "target", "" },
     { "platform", "platform", "" },
@@ -67,13 +68,13 @@ static const struct {
     { "remote", "context", "client-session" },
 };
 
-static int add_plain(Buildkit__SolveRequest *m, const struct http_request *req)
+static int add_direct(Buildkit__SolveRequest *m, const struct http_request *req)
 {
-    for (size_t i = 0; i < SW_ARRAY_LEN(plain); i++) {
-        const char *value = http_query(req, plain[i].parameter);
+    for (size_t i = 0; i < SW_ARRAY_LEN(direct); i++) {
+        const char *value = http_query(req, direct[i].parameter);
 
-        if (value != NULL && *value != '\0' && strcmp(value, plain[i].idle) != 0 &&
-            add(m, "", plain[i].attribute, value) < 0)
+        if (value != NULL && *value != '\0' && strcmp(value, direct[i].unset) != 0 &&
+            add(m, "", direct[i].attribute, value) < 0)
             return -ENOMEM;
     }
     if (http_query_bool(req, "nocache", false) && add(m, "", "no-cache", "") < 0)
@@ -110,7 +111,7 @@ static int set_output(Buildkit__SolveRequest *m, const struct http_request *req,
         r = sw_err_set(err, SW_E_UNSUPPORTED,
                        "more than one output of a build is not supported by swarmd");
     else if (pb_set_string(&m->exporter, type != NULL ? type : "moby") < 0)
-        r = sw_err_set(err, -ENOMEM, "read what to build");
+        r = sw_err_set(err, -ENOMEM, "parse the build options");
     json_decref(list);
     for (size_t i = 0; (name = http_query_nth(req, "t", i)) != NULL; i++)
         sw_buf_printf(&names, "%s%s", names.len > 0 ? "," : "", name);
@@ -122,7 +123,7 @@ static int set_output(Buildkit__SolveRequest *m, const struct http_request *req,
         pb_add(&m->n_exporter_attrs, &m->exporter_attrs, pair) == 0)
         return 0;
     pb_free(pair);
-    return sw_err_set(err, -ENOMEM, "read what to build");
+    return sw_err_set(err, -ENOMEM, "parse the build options");
 }
 
 int version2_query(Buildkit__SolveRequest *m, const struct http_request *req, struct sw_err *err)
@@ -134,9 +135,9 @@ int version2_query(Buildkit__SolveRequest *m, const struct http_request *req, st
         r = add_pairs(m, "label:", http_query(req, "labels"), err);
     if (r == 0)
         r = set_output(m, req, err);
-    if (r == 0 && (add_plain(m, req) < 0 || add_hosts(m, req) < 0 ||
+    if (r == 0 && (add_direct(m, req) < 0 || add_hosts(m, req) < 0 ||
                    pb_set_string(&m->frontend, "dockerfile.v0") < 0 ||
                    pb_set_string(&m->session, session != NULL ? session : "") < 0))
-        r = sw_err_set(err, -ENOMEM, "read what to build");
+        r = sw_err_set(err, -ENOMEM, "parse the build options");
     return r;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * version2_query.h - the query of POST /build in the words of BuildKit's frontend.
+ * version2_query.h - translate the query parameters of POST /build into BuildKit frontend and
+ * exporter attributes.
  *
  * Source: moby/moby builder/builder-next/builder.go, Build(). */
 #ifndef SWARM_AGENT_BUILDKIT_VERSION2_QUERY_H
@@ -10,7 +11,8 @@
 
 struct http_request;
 
-/** version2_query() - into @m, from pb_new(). Return: 0; SW_E_INVALID, SW_E_UNSUPPORTED; -ENOMEM. */
+/** version2_query() - fill @m, which must come from pb_new().
+ * Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED; -ENOMEM. */
 int version2_query(Buildkit__SolveRequest *m, const struct http_request *req, struct sw_err *err);
 
 #endif

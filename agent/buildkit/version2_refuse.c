@@ -76,7 +76,7 @@ void version2_refuse(struct sw_list *all, struct sessions *sessions, struct http
     sw_list_push_back(all, &f->link);
     http_on_close(req, on_refused_gone, f);
     waiting = sessions_wait(sessions, session, on_refused_session, f);
-    if (waiting != NULL) /* else on_refused_session() was called, and it may be over */
+    if (waiting != NULL) /* otherwise on_refused_session() has run and may have freed f */
         f->waiting = waiting;
 }
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * version2_refuse.h - errors before a build has begun, for clients of POST /build?version=2.
+ * version2_refuse.h - report an error to a POST /build?version=2 client before its build has begun.
  *
- * These clients wait for ever for a session that they close before it serves. Hence they hear an error
- * only after they have answered something on it, whatever that is. */
+ * These clients hang forever if they close their session before it has started serving. The error
+ * is therefore delayed until the client has answered one call on the session, with any result. */
 #ifndef SWARM_AGENT_BUILDKIT_VERSION2_REFUSE_H
 #define SWARM_AGENT_BUILDKIT_VERSION2_REFUSE_H
 
@@ -12,10 +12,10 @@ struct http_request;
 struct sessions;
 struct sw_list;
 
-/** version2_refuse() - @all: those that wait for it; @sessions: both borrowed until it is answered. @req:
- * owned. @err: copied. */
+/** version2_refuse() - reply to @req (owned) with @err (copied). @all is the list of pending
+ * replies; it and @sessions are borrowed until the reply has been sent. */
 void version2_refuse(struct sw_list *all, struct sessions *sessions, struct http_request *req,
                      const struct sw_err *err);
-void version2_refuse_end(struct sw_list *all); /* hangs up on those that still wait */
+void version2_refuse_end(struct sw_list *all); /* aborts all pending replies */
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What a client sends for its files: a list, then their bytes, in pieces of length (2) and packet. */
+ * What a client sends for its files: a list, then their bytes, in pieces of length (2) and
+ * packet. */
 // uses: agent_buildkit
 #include <assert.h>
 #include <stddef.h>
@@ -22,7 +23,7 @@ static void check(const struct files_list *l)
         assert(strncmp(path, "../", 3) != 0 && strcmp(path, "..") != 0 &&
                strstr(path, "/../") == NULL);
         assert(files_list_find(l, path, strlen(path)) == i);
-        assert(files_list_behind(l, i) > i);
+        assert(files_list_skip_subtree(l, i) > i);
     }
 }
 

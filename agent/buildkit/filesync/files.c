@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * files.c - one DiffCopy: packets come on the loop, files are written on a thread.
+ * files.c - one DiffCopy transfer: packets arrive on the loop, and a worker thread writes the
+ * files.
  *
- * What comes while the thread works is its next batch; its answer is what shall be asked for. So neither
- * waits for the other, many small files are few batches, and no lock is needed: @tree and @batch are the
- * thread's while @working.
+ * Packets that arrive while the worker is busy form its next batch. A batch yields the file
+ * requests to send to the client. Thus neither side waits for the other, and many small files need
+ * few batches. There is no lock: @tree and @batch belong to the worker while @working is set.
  *
- *   COMING --all is there--> RESTING --files_end()--> gone
- *      \--error or files_end()--> GIVING UP: what is complete is kept --> gone */
+ *   RECEIVING --all files written--> COMPLETE --files_end()--> freed
+ *        \--error or files_end()--> ABORTING (complete files stay cached) --> freed */
 #include "agent/buildkit/filesync/files.h"
 
 #include <errno.h>
@@ -32,15 +33,15 @@ struct files {
     const struct files_events *events;
     void *arg;
     uv_loop_t *loop;
-    struct grpc_call *call; /* NULL: it has ended */
-    struct sw_err lost;     /* why it has */
+    struct grpc_call *call; /* NULL once the call has ended */
+    struct sw_err call_err; /* why the call ended early */
     struct kept *kept;
     uint64_t max_bytes, got_bytes;
     struct sw_buf in; /* packets */
     bool paused;
-    bool told;  /* done() was called */
-    bool ended; /* files_end() was */
-    bool there; /* all is */
+    bool reported;     /* done() was called */
+    bool ended;        /* files_end() was called */
+    bool received_all; /* all files have been written */
 
     uv_work_t work;
     bool working;
@@ -54,7 +55,7 @@ struct files {
     } batch;
 };
 
-static void go_on(struct files *f);
+static void advance(struct files *f);
 
 /* ---- on the thread --------------------------------------------------------------------------- */
 
@@ -87,7 +88,7 @@ static int take_packet(struct files *f, const void *bytes, size_t len, struct sw
     struct packet p;
 
     if (!packet_read(bytes, len, &p))
-        return sw_err_set(err, SW_E_PROTOCOL, "the client sends files in a way not known");
+        return sw_err_set(err, SW_E_PROTOCOL, "the client sent a malformed file transfer packet");
     switch (p.type) {
     case PACKET_STAT:
         return take_stat(f, &p, err);
@@ -131,7 +132,7 @@ static void on_work(uv_work_t *work)
                                        : take_batch(f, &f->batch.err);
 }
 
-/* ---- the end --------------------------------------------------------------------------------- */
+/* ---- cleanup --------------------------------------------------------------------------------- */
 
 static void files_free(struct files *f)
 {
@@ -142,7 +143,7 @@ static void files_free(struct files *f)
     sw_free(f);
 }
 
-static void hang_up(struct files *f)
+static void cancel_call(struct files *f)
 {
     if (f->call != NULL)
         grpc_cancel(f->call);
@@ -153,24 +154,26 @@ static void fail(struct files *f, const struct sw_err *err)
 {
     const struct sw_err copy = *err;
 
-    hang_up(f);
-    f->told = true;
+    cancel_call(f);
+    f->reported = true;
     f->events->done(f->arg, NULL, &copy);
 }
 
 static void start_work(struct files *f);
 
-/* Nothing works any more. */
-static void leave(struct files *f)
+/* Releases the transfer; the worker must be idle. An incomplete directory first needs one more run
+ * of the worker to write its list, unless a disk error (a negative errno) has left its state
+ * unknown. */
+static void release(struct files *f)
 {
     const bool disk_failed = f->batch.result < 0 && f->batch.result > SW_E_INVALID;
 
-    if (!f->there && !f->batch.give_up && f->tree != NULL && !disk_failed) {
+    if (!f->received_all && !f->batch.give_up && f->tree != NULL && !disk_failed) {
         f->batch.give_up = true;
         start_work(f);
         return;
     }
-    files_kept_back(f->kept, f->there || f->batch.result == 0);
+    files_kept_release(f->kept, f->received_all || f->batch.result == 0);
     files_free(f);
 }
 
@@ -179,9 +182,9 @@ void files_end(struct files *f)
     if (f == NULL)
         return;
     f->ended = true;
-    hang_up(f);
+    cancel_call(f);
     if (!f->working)
-        leave(f);
+        release(f);
 }
 
 /* ---- on the loop ----------------------------------------------------------------------------- */
@@ -204,7 +207,7 @@ static void complete(struct files *f)
     struct sw_err err;
 
     if (dir == NULL) {
-        (void)sw_err_set(&err, -ENOMEM, "a folder for files");
+        (void)sw_err_set(&err, -ENOMEM, "store the build context");
         fail(f, &err);
         return;
     }
@@ -215,9 +218,9 @@ static void complete(struct files *f)
     f->tree = NULL;
     sw_buf_fini(&f->in);
     sw_buf_fini(&f->batch.in);
-    files_kept_full(f->kept);
-    f->there = true;
-    f->told = true;
+    files_kept_mark_complete(f->kept);
+    f->received_all = true;
+    f->reported = true;
     f->events->done(f->arg, dir, NULL);
 }
 
@@ -228,7 +231,7 @@ static void on_worked(uv_work_t *work, int status)
     (void)status;
     f->working = false;
     if (f->ended) {
-        leave(f);
+        release(f);
         return;
     }
     if (f->batch.result < 0) {
@@ -241,7 +244,7 @@ static void on_worked(uv_work_t *work, int status)
     if (f->batch.complete)
         complete(f);
     else
-        go_on(f);
+        advance(f);
 }
 
 static void start_work(struct files *f)
@@ -264,14 +267,14 @@ static void next_batch(struct files *f)
     f->paused = false;
 }
 
-static void go_on(struct files *f)
+static void advance(struct files *f)
 {
     if (sw_buf_failed(&f->in))
-        (void)sw_err_set(&f->lost, -ENOMEM, "a client's files");
+        (void)sw_err_set(&f->call_err, -ENOMEM, "receive the build context");
     else if (f->in.len > 0)
         next_batch(f);
-    if (!f->working && f->lost.code < 0)
-        fail(f, &f->lost);
+    if (!f->working && f->call_err.code < 0)
+        fail(f, &f->call_err);
 }
 
 static void on_message(void *arg, const void *p, size_t n)
@@ -279,7 +282,7 @@ static void on_message(void *arg, const void *p, size_t n)
     struct files *f = arg;
     size_t begun;
 
-    if (f->told)
+    if (f->reported)
         return;
     f->got_bytes += n;
     begun = packet_begin(&f->in);
@@ -290,7 +293,7 @@ static void on_message(void *arg, const void *p, size_t n)
         grpc_pause(f->call, true);
     }
     if (!f->working)
-        go_on(f);
+        advance(f);
 }
 
 static void on_end(void *arg, int status, const char *text)
@@ -298,16 +301,16 @@ static void on_end(void *arg, int status, const char *text)
     struct files *f = arg;
 
     f->call = NULL;
-    if (f->told)
+    if (f->reported)
         return;
-    (void)grpc_failure(status, text, "the client has sent only some of its files", &f->lost);
+    (void)grpc_failure(status, text, "the client did not send all of its files", &f->call_err);
     if (!f->working)
-        go_on(f);
+        advance(f);
 }
 
-/* ---- the beginning --------------------------------------------------------------------------- */
+/* ---- starting a transfer --------------------------------------------------------------------- */
 
-static void digits(const struct sw_buf *b, char out[FILES_KEY_CHARS + 1])
+static void hash_hex(const struct sw_buf *b, char out[FILES_KEY_CHARS + 1])
 {
     uint8_t sum[SW_SHA256_BYTES];
 
@@ -315,7 +318,7 @@ static void digits(const struct sw_buf *b, char out[FILES_KEY_CHARS + 1])
     sw_hex(sum, FILES_KEY_CHARS / 2, out);
 }
 
-/* The folder, then the filters. */
+/* The first half of the cache key identifies the directory, the second half the filters. */
 static int make_key(const struct session *s, const struct files_options *o,
                     char key[2 * FILES_KEY_CHARS + 1])
 {
@@ -326,7 +329,7 @@ static int make_key(const struct session *s, const struct files_options *o,
     sw_buf_add(&b, o->name, strlen(o->name) + 1);
     if (sw_buf_failed(&b))
         return -ENOMEM;
-    digits(&b, key);
+    hash_hex(&b, key);
     for (size_t i = 0; i < o->follow.n; i++)
         sw_buf_add(&b, o->follow.v[i], strlen(o->follow.v[i]) + 1);
     sw_buf_putc(&b, '\0');
@@ -334,7 +337,7 @@ static int make_key(const struct session *s, const struct files_options *o,
         sw_buf_add(&b, o->exclude.v[i], strlen(o->exclude.v[i]) + 1);
     if (sw_buf_failed(&b))
         return -ENOMEM;
-    digits(&b, key + FILES_KEY_CHARS);
+    hash_hex(&b, key + FILES_KEY_CHARS);
     return 0;
 }
 
@@ -384,7 +387,7 @@ int files_start(struct files **out, struct files_kept *kept, struct session *s,
         return sw_err_set(err, -ENOMEM, "ask a client for files");
     }
     if (start_call(f, s, o, err) < 0) {
-        files_kept_back(f->kept, true);
+        files_kept_release(f->kept, true);
         sw_free(f);
         return err->code;
     }

@@ -29,8 +29,8 @@ struct files_kept {
     char *dir;
     struct files_trash *trash;
     uint64_t max_bytes;
-    unsigned users;      /* its owner, and those who work in it */
-    unsigned next;       /* number of the next folder */
+    unsigned users;      /* reference count: the owner, acquired entries, temporary directories */
+    unsigned next;       /* suffix for the name of the next entry */
     struct sw_list list; /* the least recently used first */
 };
 
@@ -41,10 +41,10 @@ struct folder {
     char *dir;
     char key[2 * FILES_KEY_CHARS + 1];
     uint64_t bytes;
-    int64_t used_s;   /* the last time, as found at the start */
-    unsigned readers; /* that link its files */
+    int64_t used_s;   /* time of last use, read from the directory at startup */
+    unsigned readers; /* transfers that are hard-linking files from this entry */
     bool taken;
-    bool full; /* it rests, and may be read */
+    bool full; /* complete and unchanging, so it may be linked from */
 };
 
 static void folder_free(struct folder *f)
@@ -81,7 +81,7 @@ static void folder_drop(struct folder *f)
     folder_free(f);
 }
 
-/* What files_tree.h has moved out of the way. */
+/* Removes the files that files_tree.c has moved to DIR/gone. */
 static void drop_gone(const struct folder *f)
 {
     SW_CLEANUP(sw_free_ptr) char *gone = sw_asprintf("%s/gone", f->dir);
@@ -141,7 +141,8 @@ uint64_t files_kept_prune(struct files_kept *all)
 
 /* ---- builds ---------------------------------------------------------------------------------- */
 
-/* Its own one, else the newest of the same folder that can be read. */
+/* With @own, finds an idle entry with exactly this key. Otherwise finds the most recent complete
+ * entry for the same client directory, with any filters. */
 static struct folder *find(const struct files_kept *all, const char *key, bool own)
 {
     struct folder *found = NULL;
@@ -179,23 +180,23 @@ struct kept *files_kept_take(struct files_kept *all, const char key[2 * FILES_KE
     return &f->kept;
 }
 
-static void let_go(struct folder *f)
+static void drop_link_source(struct folder *f)
 {
     if (f->kept.like != NULL)
         sw_container_of(f->kept.like, struct folder, kept)->readers--;
     f->kept.like = NULL;
 }
 
-void files_kept_full(struct kept *k)
+void files_kept_mark_complete(struct kept *k)
 {
     struct folder *f = sw_container_of(k, struct folder, kept);
 
     f->full = files_tree_size(f->dir, &f->bytes);
     drop_gone(f);
-    let_go(f);
+    drop_link_source(f);
 }
 
-/* They never take more than half of what is free without them. */
+/* The cache never takes more than half of the space that would be free without it. */
 static uint64_t limit(const struct files_kept *all)
 {
     struct statvfs fs;
@@ -207,7 +208,7 @@ static uint64_t limit(const struct files_kept *all)
     return SW_MIN(all->max_bytes, room / 2);
 }
 
-/* One of each kind is enough: builds at the same time may have made more. */
+/* Concurrent builds may have created several entries with the same key; one is enough. */
 static void drop_others(const struct folder *f)
 {
     sw_list_each_safe(l, &f->all->list)
@@ -223,7 +224,7 @@ static void put_back(struct folder *f, bool good)
 {
     struct files_kept *all = f->all;
 
-    let_go(f);
+    drop_link_source(f);
     f->taken = false;
     f->full = good && files_tree_size(f->dir, &f->bytes);
     if (!f->full) {
@@ -231,7 +232,7 @@ static void put_back(struct folder *f, bool good)
         return;
     }
     drop_gone(f);
-    (void)utimensat(AT_FDCWD, f->dir, NULL, 0); /* the order after the next start */
+    (void)utimensat(AT_FDCWD, f->dir, NULL, 0); /* preserves the LRU order across restarts */
     sw_list_del(&f->link);
     sw_list_push_back(&all->list, &f->link);
     drop_others(f);
@@ -248,7 +249,7 @@ static void unref(struct files_kept *all)
     sw_free(all);
 }
 
-void files_kept_back(struct kept *k, bool good)
+void files_kept_release(struct kept *k, bool good)
 {
     struct folder *f = sw_container_of(k, struct folder, kept);
     struct files_kept *all = f->all;
@@ -257,9 +258,9 @@ void files_kept_back(struct kept *k, bool good)
     unref(all);
 }
 
-/* ---- others ---------------------------------------------------------------------------------- */
+/* ---- temporary directories ------------------------------------------------------------------- */
 
-char *files_kept_room(struct files_kept *all, const char *kind)
+char *files_kept_tmpdir(struct files_kept *all, const char *kind)
 {
     char name[SW_ID_CHARS + 1];
     struct sw_id id;
@@ -272,7 +273,7 @@ char *files_kept_room(struct files_kept *all, const char *kind)
     return path;
 }
 
-void files_kept_leave(struct files_kept *all, char *path)
+void files_kept_remove_tmpdir(struct files_kept *all, char *path)
 {
     if (path == NULL)
         return;
@@ -283,7 +284,8 @@ void files_kept_leave(struct files_kept *all, char *path)
 
 /* ---- start ----------------------------------------------------------------------------------- */
 
-/* After a crash of the machine files may be empty that were complete: they are not flushed. */
+/* Cached files are not synced, so after a crash of the machine they may be empty although the list
+ * has them as complete. The cache is therefore valid only within one boot. */
 static bool same_boot(const char *dir)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/boot", dir);
@@ -297,11 +299,11 @@ static bool same_boot(const char *dir)
     same = sw_file_read(path, 64, &before, &err) == 0 && before.len == now.len &&
            memcmp(before.data, now.data, now.len) == 0;
     if (!same && sw_file_write(path, now.data, now.len, 0600, &err) < 0)
-        log_warn("files are not kept over a restart: error=\"%s\"", err.msg);
+        log_warn("cached build contexts will not survive a restart: error=\"%s\"", err.msg);
     return same;
 }
 
-/* Behind those that were used before it. */
+/* Moves @f to its place in the list, which is sorted by time of last use. */
 static void put_in_order(struct folder *f)
 {
     struct sw_list *at;
@@ -313,7 +315,7 @@ static void put_in_order(struct folder *f)
     sw_list_insert_after(at, &f->link);
 }
 
-static void find_one(struct files_kept *all, const char *name, bool good)
+static void load_entry(struct files_kept *all, const char *name, bool good)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", all->dir, name);
     const char *number = name + SW_MIN(strlen(name), (size_t)2 * FILES_KEY_CHARS);
@@ -337,7 +339,7 @@ static void find_one(struct files_kept *all, const char *name, bool good)
     all->next = SW_MAX(all->next, (unsigned)strtoul(number + 1, NULL, 10) + 1);
 }
 
-static int find_all(struct files_kept *all, struct sw_err *err)
+static int load_entries(struct files_kept *all, struct sw_err *err)
 {
     const bool good = same_boot(all->dir);
     DIR *d = opendir(all->dir);
@@ -347,7 +349,7 @@ static int find_all(struct files_kept *all, struct sw_err *err)
         return sw_err_errno(err, errno, "read %s", all->dir);
     while ((e = readdir(d)) != NULL) {
         if (e->d_name[0] != '.' && strcmp(e->d_name, TRASH) != 0)
-            find_one(all, e->d_name, good);
+            load_entry(all, e->d_name, good);
     }
     (void)closedir(d);
     return 0;
@@ -369,16 +371,16 @@ int files_kept_new(struct files_kept **out, struct uv_loop_s *loop, const char *
 
     if (all == NULL || trash == NULL) {
         sw_free(all);
-        return sw_err_set(err, -ENOMEM, "clients' folders");
+        return sw_err_set(err, -ENOMEM, "open the build context cache");
     }
     sw_list_init(&all->list);
     all->users = 1;
     all->loop = loop;
     all->dir = sw_strdup(dir);
     r = all->dir != NULL ? files_trash_new(&all->trash, loop, trash, err)
-                         : sw_err_set(err, -ENOMEM, "clients' folders");
+                         : sw_err_set(err, -ENOMEM, "open the build context cache");
     if (r == 0)
-        r = find_all(all, err);
+        r = load_entries(all, err);
     if (r < 0) {
         files_kept_free(all);
         return r;

@@ -19,11 +19,11 @@ static struct path path_of(const struct files_list *l, size_t i)
     const uint8_t *at = l->bytes.data + l->v[i].at;
     struct field f = { 0 };
 
-    (void)field_next(&at, at + l->v[i].len, &f); /* the first one: see packet_put_stat() */
+    (void)field_next(&at, at + l->v[i].len, &f); /* packet_put_stat() writes the path first */
     return f.p != NULL ? (struct path){ (const char *)f.p, f.len } : (struct path){ "", 0 };
 }
 
-/* By bytes, but "/" comes before all others: "a", "a/b", "a-b". */
+/* Bytewise order, except that "/" sorts first: "a", "a/b", "a-b". */
 static int order(struct path a, struct path b)
 {
     for (size_t i = 0; i < a.len && i < b.len; i++) {
@@ -46,23 +46,23 @@ bool files_is_link(const struct packet_stat *s)
     return s->link_len > 0 && !S_ISLNK(s->mode) && !S_ISDIR(s->mode);
 }
 
-/* ---- what a client may say ------------------------------------------------------------------- */
+/* ---- validation: each check returns the reason for rejecting an entry, or NULL --------------- */
 
-static const char *wrong_path(struct path p)
+static const char *check_path(struct path p)
 {
     size_t begin = 0;
 
     if (p.len == 0 || memchr(p.p, '\0', p.len) != NULL)
-        return "not a name";
+        return "invalid file name";
     if (p.len >= FILES_PATH_MAX)
         return "the name is too long";
     if (p.p[0] == '/')
-        return "it does not lie in the folder";
+        return "the path is absolute";
     for (size_t i = 0; i <= p.len; i++) {
         if (i < p.len && p.p[i] != '/')
             continue;
         if (i - begin == 2 && memcmp(p.p + begin, "..", 2) == 0)
-            return "it leads out of the folder";
+            return "the path escapes the directory";
         if (i == begin || (i - begin == 1 && p.p[begin] == '.'))
             return "not a clean path";
         begin = i + 1;
@@ -70,8 +70,8 @@ static const char *wrong_path(struct path p)
     return NULL;
 }
 
-/* All folders above the entry before are there: it was checked, too. */
-static const char *wrong_place(const struct files_list *l, struct path p)
+/* The previous entry passed the same check, so all of its ancestors are known to be in the list. */
+static const char *check_position(const struct files_list *l, struct path p)
 {
     const char *slash = memrchr(p.p, '/', p.len);
     const struct path folder = { p.p, slash != NULL ? (size_t)(slash - p.p) : 0 };
@@ -79,40 +79,40 @@ static const char *wrong_place(const struct files_list *l, struct path p)
     struct path last;
 
     if (l->n == 0)
-        return slash != NULL ? "its folder is not in the list" : NULL;
+        return slash != NULL ? "its parent directory is not in the list" : NULL;
     files_list_stat(l, l->n - 1, &before);
     last = (struct path){ before.path, before.path_len };
     if (order(last, p) >= 0)
-        return "it comes in the wrong order";
+        return "the entry is out of order";
     if (slash == NULL || is_inside(last, folder))
         return NULL;
     if (order(last, folder) == 0 && S_ISDIR(before.mode))
         return NULL;
-    return "its folder is not in the list";
+    return "its parent directory is not in the list";
 }
 
-static const char *wrong_link(const struct files_list *l, const struct packet_stat *s)
+static const char *check_link(const struct files_list *l, const struct packet_stat *s)
 {
     struct packet_stat to;
     size_t i;
 
     if (S_ISLNK(s->mode) && (s->link_len == 0 || s->link_len >= FILES_PATH_MAX ||
                              memchr(s->link, '\0', s->link_len) != NULL))
-        return "a link to nowhere";
+        return "invalid symbolic link target";
     if (!files_is_link(s))
         return NULL;
     i = files_list_find(l, s->link, s->link_len);
     if (i == SIZE_MAX)
-        return "it is linked to a file that is not in the list before it";
+        return "the hard link target is not an earlier entry";
     files_list_stat(l, i, &to);
     return (to.mode & S_IFMT) != (s->mode & S_IFMT) || files_is_link(&to)
-               ? "it is linked to something else than a file"
+               ? "the hard link target has another type or is itself a link"
                : NULL;
 }
 
 /* ---- entries --------------------------------------------------------------------------------- */
 
-static int make_room(struct files_list *l, struct sw_err *err)
+static int reserve_entry(struct files_list *l, struct sw_err *err)
 {
     size_t cap = l->cap == 0 ? 256 : 2 * l->cap;
     struct files_entry *v;
@@ -132,7 +132,7 @@ static int append(struct files_list *l, const struct packet_stat *s, struct sw_e
     const size_t before = l->bytes.len;
     uint32_t len = 0;
 
-    if (make_room(l, err) < 0)
+    if (reserve_entry(l, err) < 0)
         return err->code;
     sw_buf_add(&l->bytes, &len, sizeof(len));
     packet_put_stat(&l->bytes, s);
@@ -147,12 +147,12 @@ static int append(struct files_list *l, const struct packet_stat *s, struct sw_e
 int files_list_add(struct files_list *l, const struct packet_stat *s, struct sw_err *err)
 {
     const struct path p = { s->path, s->path_len };
-    const char *wrong = wrong_path(p);
+    const char *wrong = check_path(p);
 
     if (wrong == NULL)
-        wrong = wrong_place(l, p);
+        wrong = check_position(l, p);
     if (wrong == NULL)
-        wrong = wrong_link(l, s);
+        wrong = check_link(l, s);
     if (wrong != NULL)
         return sw_err_set(err, SW_E_INVALID, "\"%.*s\": %s", (int)SW_MIN(p.len, (size_t)300), p.p,
                           wrong);
@@ -171,12 +171,12 @@ int files_list_load(struct files_list *l, const void *bytes, size_t len, struct 
         return sw_err_set(err, -ENOMEM, "a list of files");
     for (size_t at = 0; at < len; at += n) {
         if (len - at < sizeof(n))
-            return sw_err_set(err, SW_E_CORRUPT, "a list of files is cut");
+            return sw_err_set(err, SW_E_CORRUPT, "a cached file list is truncated");
         memcpy(&n, l->bytes.data + at, sizeof(n));
         at += sizeof(n);
         if (n == 0 || n > len - at || len > UINT32_MAX)
-            return sw_err_set(err, SW_E_CORRUPT, "a list of files is cut");
-        if (make_room(l, err) < 0)
+            return sw_err_set(err, SW_E_CORRUPT, "a cached file list is truncated");
+        if (reserve_entry(l, err) < 0)
             return err->code;
         l->v[l->n++] = (struct files_entry){ .at = (uint32_t)at, .len = n };
     }
@@ -190,11 +190,11 @@ void files_list_fini(struct files_list *l)
     *l = (struct files_list){ 0 };
 }
 
-/* ---- questions ------------------------------------------------------------------------------- */
+/* ---- queries --------------------------------------------------------------------------------- */
 
 void files_list_stat(const struct files_list *l, size_t i, struct packet_stat *out)
 {
-    (void)packet_stat(l->bytes.data + l->v[i].at, l->v[i].len, out); /* of our own making */
+    (void)packet_stat(l->bytes.data + l->v[i].at, l->v[i].len, out); /* encoded by append() */
 }
 
 void files_list_path(const struct files_list *l, size_t i, char out[FILES_PATH_MAX])
@@ -236,7 +236,7 @@ bool files_list_same(const struct files_list *a, size_t i, const struct files_li
            memcmp(a->bytes.data + a->v[i].at, b->bytes.data + b->v[k].at, a->v[i].len) == 0;
 }
 
-size_t files_list_behind(const struct files_list *l, size_t i)
+size_t files_list_skip_subtree(const struct files_list *l, size_t i)
 {
     const struct path folder = path_of(l, i);
     size_t at = i + 1;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * files_list.h - what a client says that a folder of its has, checked entry by entry. Pure.
+ * files_list.h - the file list of a DiffCopy transfer, validated entry by entry. No I/O.
  *
- * The order is that of a walk: folders before what is in them, names by their bytes. Hence the entry
- * before tells whether the next one's folder was there, and two lists are compared side by side. */
+ * Entries are in depth-first order: a directory precedes its content, and names are sorted
+ * bytewise. The previous entry is therefore enough to check that a new entry's parent was listed,
+ * and two lists can be compared in a single pass. */
 #ifndef SWARM_AGENT_BUILDKIT_FILESYNC_FILES_LIST_H
 #define SWARM_AGENT_BUILDKIT_FILESYNC_FILES_LIST_H
 
@@ -10,41 +11,44 @@
 #include "common/grpc/packet.h"
 
 #define FILES_LIST_MAX   2000000u            /* entries */
-#define FILES_LIST_BYTES ((size_t)512 << 20) /* of their names and the like */
-#define FILES_PATH_MAX   4096u               /* with a zero behind it */
+#define FILES_LIST_BYTES ((size_t)512 << 20) /* total size of the encoded entries */
+#define FILES_PATH_MAX   4096u               /* including the terminating NUL */
 
 struct files_entry {
-    uint32_t at, len; /* its stat in the list's bytes */
-    uint32_t state;   /* whoever has the list: what was done about it */
+    uint32_t at, len; /* position of the encoded stat in the list's @bytes */
+    uint32_t state;   /* for use by the owner of the list */
 };
 
 struct files_list {      /* {0}: empty */
-    struct sw_buf bytes; /* of each: length (4), then as packet_put_stat() makes it */
+    struct sw_buf bytes; /* per entry: 4-byte length, then the output of packet_put_stat() */
     struct files_entry *v;
     size_t n, cap;
 };
 
-/** files_list_add() - Return: 0; SW_E_INVALID: it leads out of the folder, comes in a wrong order, or
- * there is no end; -ENOMEM. */
+/** files_list_add() - append an entry.
+ * Return: 0; SW_E_INVALID if the path escapes the directory, the entry is out of order, its link
+ * is invalid or the list is too long; -ENOMEM. */
 int files_list_add(struct files_list *l, const struct packet_stat *s, struct sw_err *err);
-/** files_list_load() - @bytes of a list of before. Return: 0; SW_E_CORRUPT; -ENOMEM. */
+/** files_list_load() - restore a list from its saved @bytes. Return: 0; SW_E_CORRUPT; -ENOMEM. */
 int files_list_load(struct files_list *l, const void *bytes, size_t len, struct sw_err *err);
 void files_list_fini(struct files_list *l);
 
-/** files_list_stat() - what it was made from; borrowed until the next add. */
+/** files_list_stat() - decode entry @i. The pointers in @out are valid until the next add. */
 void files_list_stat(const struct files_list *l, size_t i, struct packet_stat *out);
-/** files_list_path() - with a zero behind it. */
+/** files_list_path() - copy the path of entry @i as a NUL-terminated string. */
 void files_list_path(const struct files_list *l, size_t i, char out[FILES_PATH_MAX]);
-/** files_list_find() - by its path. Return: its position; SIZE_MAX: there is none. */
+/** files_list_find() - look up an entry by path. Return: its index, or SIZE_MAX. */
 size_t files_list_find(const struct files_list *l, const char *path, size_t len);
-/** files_list_order() - does entry @i of @a come before (< 0), behind (> 0) or at the place of @k of @b? */
+/** files_list_order() - compare the paths of entry @i of @a and entry @k of @b in list order.
+ * Return: < 0, 0 or > 0, like strcmp(). */
 int files_list_order(const struct files_list *a, size_t i, const struct files_list *b, size_t k);
-/** files_list_same() - in all that is known of them? */
+/** files_list_same() - whether two entries have the same path and identical metadata. */
 bool files_list_same(const struct files_list *a, size_t i, const struct files_list *b, size_t k);
-/** files_list_behind() - the first entry behind @i that is not inside of it. */
-size_t files_list_behind(const struct files_list *l, size_t i);
+/** files_list_skip_subtree() - index of the first entry after @i that is not below it in the
+ * tree. */
+size_t files_list_skip_subtree(const struct files_list *l, size_t i);
 
-/** files_is_link() - one more name of a file that came before */
+/** files_is_link() - whether the entry is a hard link to an earlier entry. */
 bool files_is_link(const struct packet_stat *s);
 
 #endif

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * files_tree.c - the old list and the new one are read side by side.
+ * files_tree.c - merge the old file list with the new one in a single pass.
  *
- * Without a folder to be like, the old list is the folder's own: what is the same stays untouched, what
- * is not in the new one goes. Else the old list is the other folder's, nothing is there yet, and what is
- * the same is linked. Links among the files are made last, when their bytes are there. */
+ * Without the @like option, the old list describes this directory: unchanged entries are left
+ * alone, and entries missing from the new list are removed. With it, the old list describes the
+ * other directory, this one starts empty, and unchanged files are hard-linked. Hard links within
+ * the list are created last, when their targets are complete. */
 #include "agent/buildkit/filesync/files_tree.h"
 
 #include <errno.h>
@@ -23,16 +24,18 @@
 #include "common/io/file.h"
 
 #define OPEN_MAX_FILES 64 /* clients send four at a time */
-#define LOOK_AT_ROOM   ((uint64_t)32 << 20)
-#define BLOCK          4096u
+/* Free disk space is checked each time this many bytes have been received. */
+#define SPACE_CHECK_BYTES ((uint64_t)32 << 20)
+#define BLOCK             4096u
 
-/* Tools that make archives repeatable write such a time on everything: it says nothing about the bytes.
- * 1981: zip can't go below 1980. */
+/* Tools for reproducible archives give all files a fixed early mtime, which then says nothing about
+ * the content. Files dated before 1981 are always transferred; zip cannot go below 1980. */
 #define REAL_TIME_NS ((int64_t)347155200 * 1000000000)
 
+/* State of an entry of the new list: unprocessed, on disk, requested, or a pending hard link. */
 enum { NOTHING, HERE, ASKED, LINKED };
 
-struct coming {
+struct incoming {
     int fd;
     uint32_t id;
     uint64_t got;
@@ -42,20 +45,20 @@ struct coming {
 struct files_tree {
     char *dir;
     int root; /* DIR/files */
-    int like; /* root of the other one; -1: there is none */
+    int like; /* root of the directory to link from, or -1 */
     struct files_walk at, other;
     struct files_list old, now;
     size_t old_at;
-    unsigned number, gone; /* what was moved away: names that nobody else gives */
+    unsigned number, gone; /* random prefix and counter for unique names in DIR/gone */
     bool changed;
     bool listed;
-    size_t asked; /* files that are not complete */
-    struct coming coming[OPEN_MAX_FILES];
-    size_t n_coming;
-    uint64_t max_bytes, listed_bytes, got_bytes, room_at;
+    size_t asked; /* requested files that are not yet complete */
+    struct incoming incoming[OPEN_MAX_FILES];
+    size_t n_incoming;
+    uint64_t max_bytes, listed_bytes, got_bytes, next_space_check;
 };
 
-/* ---- beginning and end ----------------------------------------------------------------------- */
+/* ---- opening and closing --------------------------------------------------------------------- */
 
 static int open_files(const char *dir, bool make, struct sw_err *err)
 {
@@ -63,7 +66,7 @@ static int open_files(const char *dir, bool make, struct sw_err *err)
     int fd;
 
     if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "a folder for files");
+        return sw_err_set(err, -ENOMEM, "store the build context");
     if (make && sw_dir_make(path, 0755, err) < 0)
         return err->code;
     fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -92,13 +95,13 @@ int files_tree_open(struct files_tree **out, const struct files_tree_options *o,
     int r = 0;
 
     if (t == NULL)
-        return sw_err_set(err, -ENOMEM, "a folder for files");
+        return sw_err_set(err, -ENOMEM, "store the build context");
     sw_random(&t->number, sizeof(t->number));
     t->max_bytes = o->max_bytes;
     t->like = -1;
     t->dir = sw_strdup(o->dir);
     t->root = t->dir != NULL ? open_files(o->dir, true, err)
-                             : sw_err_set(err, -ENOMEM, "a folder for files");
+                             : sw_err_set(err, -ENOMEM, "store the build context");
     if (t->root >= 0 && o->like != NULL)
         t->like = open_files(o->like, false, err);
     files_walk_init(&t->at, t->root);
@@ -116,8 +119,8 @@ void files_tree_free(struct files_tree *t)
 {
     if (t == NULL)
         return;
-    while (t->n_coming > 0)
-        (void)close(t->coming[--t->n_coming].fd);
+    while (t->n_incoming > 0)
+        (void)close(t->incoming[--t->n_incoming].fd);
     files_walk_forget(&t->at);
     files_walk_forget(&t->other);
     sw_close_ptr(&t->root);
@@ -138,8 +141,8 @@ static int fail(const char *path, int r, struct sw_err *err)
     return sw_err_errno(err, -r, "write the client's file %.300s", path);
 }
 
-/* Before the first change: the list on the disk no longer tells what is there. */
-static int change(struct files_tree *t, struct sw_err *err)
+/* Call before any modification. Removes DIR/list, which is about to become inaccurate. */
+static int invalidate_list(struct files_tree *t, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
 
@@ -147,16 +150,16 @@ static int change(struct files_tree *t, struct sw_err *err)
         return 0;
     path = sw_asprintf("%s/list", t->dir);
     if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "a folder for files");
+        return sw_err_set(err, -ENOMEM, "store the build context");
     if (unlink(path) < 0 && errno != ENOENT)
         return sw_err_errno(err, errno, "remove %s", path);
     t->changed = true;
     return 0;
 }
 
-/* ---- what is no longer there ----------------------------------------------------------------- */
+/* ---- removed entries ------------------------------------------------------------------------- */
 
-/* Out of the way at once, whatever is in it. */
+/* A rename takes constant time even for a large directory; the deletion happens later. */
 static int move_away(struct files_tree *t, int dir, const char *name, bool folder,
                      struct sw_err *err)
 {
@@ -171,7 +174,7 @@ static int move_away(struct files_tree *t, int dir, const char *name, bool folde
         return err->code;
     r = renameat(dir, name, AT_FDCWD, to) < 0 && errno != ENOENT ? fail(name, -errno, err) : 0;
     if (folder)
-        files_walk_forget(&t->at); /* it may know one in there */
+        files_walk_forget(&t->at); /* the cached descriptor may point into the moved directory */
     return r;
 }
 
@@ -184,10 +187,10 @@ static int drop_old(struct files_tree *t, struct sw_err *err)
     int dir;
 
     files_list_stat(&t->old, i, &s);
-    t->old_at = S_ISDIR(s.mode) ? files_list_behind(&t->old, i) : i + 1;
+    t->old_at = S_ISDIR(s.mode) ? files_list_skip_subtree(&t->old, i) : i + 1;
     if (t->like >= 0)
-        return 0; /* it is the other folder's */
-    if (change(t, err) < 0)
+        return 0; /* the entry belongs to the other directory */
+    if (invalidate_list(t, err) < 0)
         return err->code;
     files_list_path(&t->old, i, path);
     dir = files_walk_to(&t->at, path, &name);
@@ -196,7 +199,7 @@ static int drop_old(struct files_tree *t, struct sw_err *err)
     return move_away(t, dir, name, S_ISDIR(s.mode), err);
 }
 
-/* ---- what is there --------------------------------------------------------------------------- */
+/* ---- new and changed entries ----------------------------------------------------------------- */
 
 static int create(struct files_tree *t, const char *path)
 {
@@ -218,7 +221,7 @@ static bool link_other(struct files_tree *t, const char *path)
     return to >= 0 && from >= 0 && linkat(from, name, to, name, 0) == 0;
 }
 
-/* A regular file with bytes of its own. */
+/* Adds a regular file that is not a hard link to another entry. */
 static int add_file(struct files_tree *t, size_t i, const char *path, const struct packet_stat *s,
                     bool same, struct sw_err *err)
 {
@@ -244,7 +247,7 @@ static int add_new(struct files_tree *t, size_t i, const struct packet_stat *s, 
     const char *name;
     int r;
 
-    if (change(t, err) < 0)
+    if (invalidate_list(t, err) < 0)
         return err->code;
     if (files_is_link(s)) {
         t->now.v[i].state = LINKED;
@@ -275,7 +278,8 @@ static int clear_xattrs(struct files_tree *t, size_t i, const struct packet_stat
     return r < 0 ? fail(path, r, err) : 0;
 }
 
-static int take(struct files_tree *t, size_t i, const struct packet_stat *s, struct sw_err *err)
+static int merge_entry(struct files_tree *t, size_t i, const struct packet_stat *s,
+                       struct sw_err *err)
 {
     struct packet_stat old;
     int where = 1;
@@ -291,7 +295,7 @@ static int take(struct files_tree *t, size_t i, const struct packet_stat *s, str
            (!S_ISREG(s->mode) || s->mtime_ns >= REAL_TIME_NS);
     files_list_stat(&t->old, t->old_at, &old);
     if (t->like >= 0 || (!same && S_ISDIR(s->mode) && S_ISDIR(old.mode))) {
-        t->old_at++; /* of a folder only what is about itself changes */
+        t->old_at++; /* a directory keeps its content; only its metadata is updated */
         return clear_xattrs(t, i, &old, err) < 0 ? err->code : add_new(t, i, s, same, err);
     }
     if (!same)
@@ -307,15 +311,17 @@ int files_tree_add(struct files_tree *t, const struct packet_stat *s, bool *ask,
 
     *ask = false;
     if (t->listed)
-        return sw_err_set(err, SW_E_INVALID, "the client's list of files goes on behind its end");
+        return sw_err_set(err, SW_E_INVALID,
+                          "the client's list of files continues after its end marker");
     if (S_ISREG(s->mode) && !files_is_link(s))
         t->listed_bytes += SW_MIN(s->size, UINT64_MAX - t->listed_bytes);
-    if (t->listed_bytes > t->max_bytes) /* it is not in the list: what is at its place stays */
+    /* checked first, so that the old entry at this path is kept */
+    if (t->listed_bytes > t->max_bytes)
         return sw_err_set(err, SW_E_INVALID, "the client's files have more than %llu bytes",
                           (unsigned long long)t->max_bytes);
     if (files_list_add(&t->now, s, err) < 0)
         return sw_err_wrap(err, "the client's list of files");
-    if (take(t, i, s, err) < 0)
+    if (merge_entry(t, i, s, err) < 0)
         return err->code;
     if (t->now.v[i].state == NOTHING)
         t->now.v[i].state = HERE;
@@ -333,34 +339,34 @@ int files_tree_end(struct files_tree *t, struct sw_err *err)
     return 0;
 }
 
-/* ---- their bytes ----------------------------------------------------------------------------- */
+/* ---- file content ---------------------------------------------------------------------------- */
 
-static int begin_file(struct files_tree *t, uint32_t id, struct coming **out, struct sw_err *err)
+static int begin_file(struct files_tree *t, uint32_t id, struct incoming **out, struct sw_err *err)
 {
     char path[FILES_PATH_MAX];
     int fd;
 
     if (id >= t->now.n || t->now.v[id].state != ASKED)
-        return sw_err_set(err, SW_E_INVALID, "the client sends a file that nobody asked for");
-    if (t->n_coming == OPEN_MAX_FILES)
+        return sw_err_set(err, SW_E_INVALID, "the client sent a file that was not requested");
+    if (t->n_incoming == OPEN_MAX_FILES)
         return sw_err_set(err, SW_E_INVALID, "the client sends too many files at a time");
     files_list_path(&t->now, id, path);
     fd = create(t, path);
     if (fd < 0)
         return fail(path, fd, err);
-    *out = &t->coming[t->n_coming++];
-    **out = (struct coming){ .fd = fd, .id = id };
+    *out = &t->incoming[t->n_incoming++];
+    **out = (struct incoming){ .fd = fd, .id = id };
     sw_sha256_init(&(*out)->sum);
     return 0;
 }
 
-static int end_file(struct files_tree *t, struct coming *c, struct sw_err *err)
+static int end_file(struct files_tree *t, struct incoming *c, struct sw_err *err)
 {
-    struct coming file = *c;
+    struct incoming file = *c;
     struct packet_stat s;
     int r;
 
-    *c = t->coming[--t->n_coming];
+    *c = t->incoming[--t->n_incoming];
     files_list_stat(&t->now, file.id, &s);
     tree_digest_keep(file.fd, &file.sum);
     r = files_set_meta(file.fd, &s);
@@ -368,8 +374,8 @@ static int end_file(struct files_tree *t, struct coming *c, struct sw_err *err)
     if (file.got < s.size)
         return sw_err_set(
             err, SW_E_INVALID,
-            "%.*s: the client has sent %llu of %llu bytes: it may not read the file, or "
-            "the file has changed meanwhile",
+            "%.*s: the client has sent %llu of %llu bytes: it cannot read the file, or "
+            "the file changed during the transfer",
             (int)SW_MIN(s.path_len, (size_t)300), s.path, (unsigned long long)file.got,
             (unsigned long long)s.size);
     if (r < 0)
@@ -380,14 +386,14 @@ static int end_file(struct files_tree *t, struct coming *c, struct sw_err *err)
     return 0;
 }
 
-static int look_at_room(struct files_tree *t, struct sw_err *err)
+static int check_space(struct files_tree *t, struct sw_err *err)
 {
     if (t->got_bytes > t->max_bytes)
         return sw_err_set(err, SW_E_INVALID, "the client's files have more than %llu bytes",
                           (unsigned long long)t->max_bytes);
-    if (t->got_bytes < t->room_at)
+    if (t->got_bytes < t->next_space_check)
         return 0;
-    t->room_at = t->got_bytes + LOOK_AT_ROOM;
+    t->next_space_check = t->got_bytes + SPACE_CHECK_BYTES;
     return room_is_left(t->root)
                ? 0
                : sw_err_set(err, -ENOSPC, "the disk is too full for the build's files");
@@ -396,11 +402,11 @@ static int look_at_room(struct files_tree *t, struct sw_err *err)
 int files_tree_data(struct files_tree *t, uint32_t id, const void *p, size_t len,
                     struct sw_err *err)
 {
-    struct coming *c = NULL;
+    struct incoming *c = NULL;
     int r;
 
-    for (size_t i = 0; i < t->n_coming && c == NULL; i++)
-        c = t->coming[i].id == id ? &t->coming[i] : NULL;
+    for (size_t i = 0; i < t->n_incoming && c == NULL; i++)
+        c = t->incoming[i].id == id ? &t->incoming[i] : NULL;
     if (c == NULL && begin_file(t, id, &c, err) < 0)
         return err->code;
     if (len == 0)
@@ -408,15 +414,15 @@ int files_tree_data(struct files_tree *t, uint32_t id, const void *p, size_t len
     c->got += len;
     sw_sha256_add(&c->sum, p, len);
     t->got_bytes += len;
-    if (look_at_room(t, err) < 0)
+    if (check_space(t, err) < 0)
         return err->code;
     r = sw_write_all(c->fd, p, len);
     return r < 0 ? sw_err_errno(err, -r, "write the client's files") : 0;
 }
 
-/* ---- at last --------------------------------------------------------------------------------- */
+/* ---- finishing ------------------------------------------------------------------------------- */
 
-/* One more name of a file; it may have it already. */
+/* Creates the hard link for entry @i, unless it already points to the right inode. */
 static int link_file(struct files_tree *t, size_t i, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *target = NULL;
@@ -444,7 +450,7 @@ static int link_file(struct files_tree *t, size_t i, struct sw_err *err)
     return linkat(from, old, to, name, 0) < 0 ? fail(path, -errno, err) : 0;
 }
 
-/* What was made or removed in a folder has changed its time. */
+/* Restores a directory's mtime, which changed when entries were created or removed in it. */
 static int set_time(struct files_tree *t, size_t i, const struct packet_stat *s, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int fd = -1;
@@ -466,7 +472,7 @@ static int set_time(struct files_tree *t, size_t i, const struct packet_stat *s,
     return r < 0 ? fail(path, r, err) : 0;
 }
 
-static uint64_t room_of(const struct packet_stat *s)
+static uint64_t disk_usage(const struct packet_stat *s)
 {
     const bool file = S_ISREG(s->mode) && !files_is_link(s);
 
@@ -510,7 +516,7 @@ int files_tree_finish(struct files_tree *t, struct sw_err *err)
         files_list_stat(&t->now, i, &s);
         if (S_ISDIR(s.mode) && set_time(t, i, &s, err) < 0)
             return err->code;
-        bytes += room_of(&s);
+        bytes += disk_usage(&s);
     }
     return write_list(t, &t->now.bytes, bytes, err);
 }
@@ -522,7 +528,7 @@ static void add_record(struct sw_buf *out, const struct files_list *l, size_t i)
     sw_buf_add(out, l->bytes.data + l->v[i].at - head, l->v[i].len + head);
 }
 
-static int remove_half(struct files_tree *t, size_t i, struct sw_err *err)
+static int remove_partial(struct files_tree *t, size_t i, struct sw_err *err)
 {
     char path[FILES_PATH_MAX];
     const char *name;
@@ -546,19 +552,19 @@ int files_tree_give_up(struct files_tree *t, struct sw_err *err)
     for (size_t i = 0; i < t->now.n; i++) {
         files_list_stat(&t->now, i, &s);
         if (t->now.v[i].state != HERE) {
-            if (remove_half(t, i, err) < 0)
+            if (remove_partial(t, i, err) < 0)
                 return err->code;
             continue;
         }
         if (S_ISDIR(s.mode) && set_time(t, i, &s, err) < 0)
             return err->code;
         add_record(&list, &t->now, i);
-        bytes += room_of(&s);
+        bytes += disk_usage(&s);
     }
     for (size_t i = t->old_at; t->like < 0 && i < t->old.n; i++) {
         files_list_stat(&t->old, i, &s);
         add_record(&list, &t->old, i);
-        bytes += room_of(&s);
+        bytes += disk_usage(&s);
     }
     return write_list(t, &list, bytes, err);
 }

@@ -74,7 +74,7 @@ int files_clear_xattrs(int dir, const char *name, const struct packet_stat *s)
     return 0;
 }
 
-/* Where a file system has no such attributes, files go without. */
+/* Attributes that the file system does not support or permit are skipped. */
 static int set_xattrs(int fd, const struct packet_stat *s)
 {
     char name[256];
@@ -96,7 +96,7 @@ int files_set_meta(int fd, const struct packet_stat *s)
 
     if ((s->uid != 0 || s->gid != 0) && fchown(fd, s->uid, s->gid) < 0)
         return -errno;
-    r = set_xattrs(fd, s); /* a change of owner takes capabilities away */
+    r = set_xattrs(fd, s); /* after fchown(), which clears file capabilities */
     if (r == 0 && (fchmod(fd, s->mode & 07777) < 0 || futimens(fd, times) < 0))
         r = -errno;
     return r;

@@ -10,7 +10,7 @@
 
 static struct fake_client *the_client;
 
-/* ---- in the place of session.c --------------------------------------------------------------- */
+/* ---- replacements for session.c -------------------------------------------------------------- */
 
 struct grpc *session_grpc(struct session *s)
 {
@@ -30,7 +30,7 @@ bool session_offers(const struct session *s, const char *method)
     return method != NULL;
 }
 
-/* ---- two connections ------------------------------------------------------------------------- */
+/* ---- the two ends of the connection ---------------------------------------------------------- */
 
 static size_t write_to_client(void *arg, const void *p, size_t len)
 {

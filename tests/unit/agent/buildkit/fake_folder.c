@@ -21,7 +21,7 @@ unsigned fake_random(struct fake_folder *f, unsigned below)
     return (f->random >> 8) % below;
 }
 
-/* "/" before all others. */
+/* File list order: "/" sorts first. */
 static int by_path(const void *a, const void *b)
 {
     const char *x = ((const struct fake_file *)a)->path;
@@ -43,8 +43,8 @@ static struct fake_file *find(struct fake_folder *f, const char *path)
     return NULL;
 }
 
-/* Whatever is linked to a file that is no longer there is a file of its own. */
-static void mend_links(struct fake_folder *f)
+/* A hard link whose target is gone becomes an independent file. */
+static void fix_links(struct fake_folder *f)
 {
     for (size_t i = 0; i < f->n; i++) {
         struct fake_file *to = S_ISREG(f->v[i].mode) ? find(f, f->v[i].link) : NULL;
@@ -76,7 +76,7 @@ void fake_remove(struct fake_folder *f, const char *path)
             f->v[kept++] = f->v[i];
     }
     f->n = kept;
-    mend_links(f);
+    fix_links(f);
 }
 
 struct fake_file *fake_add(struct fake_folder *f, const char *path, mode_t mode, size_t size)
@@ -92,11 +92,11 @@ struct fake_file *fake_add(struct fake_folder *f, const char *path, mode_t mode,
     if (S_ISLNK(mode))
         (void)snprintf(file->link, sizeof(file->link), "to/%u", f->version);
     qsort(f->v, f->n, sizeof(*f->v), by_path);
-    mend_links(f);
+    fix_links(f);
     return find(f, path);
 }
 
-/* ---- at random ------------------------------------------------------------------------------- */
+/* ---- random changes -------------------------------------------------------------------------- */
 
 static mode_t random_mode(struct fake_folder *f)
 {
@@ -125,7 +125,7 @@ static void add_one(struct fake_folder *f)
         in = &f->v[fake_random(f, (unsigned)f->n)];
         if (in < file && S_ISREG(in->mode) && in->link[0] == '\0')
             (void)snprintf(file->link, sizeof(file->link), "%s", in->path);
-        mend_links(f);
+        fix_links(f);
     }
 }
 
@@ -143,12 +143,12 @@ void fake_change(struct fake_folder *f)
         } else if (file != NULL && !S_ISLNK(file->mode)) { /* chmod and touch */
             file->mode ^= 0020;
             file->mtime_ns += SECOND;
-            mend_links(f);
+            fix_links(f);
         }
     }
 }
 
-/* ---- for the list, and to compare ------------------------------------------------------------ */
+/* ---- listing and comparing ------------------------------------------------------------------- */
 
 void fake_stat(const struct fake_folder *f, size_t i, struct packet_stat *out)
 {

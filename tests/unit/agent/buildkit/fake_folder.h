@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * fake_folder.h - a folder as a client has it, in memory only, that changes at random. */
+ * fake_folder.h - an in-memory model of a client's directory, with random modifications. */
 #ifndef SWARM_TESTS_UNIT_AGENT_BUILDKIT_FAKE_FOLDER_H
 #define SWARM_TESTS_UNIT_AGENT_BUILDKIT_FAKE_FOLDER_H
 
@@ -12,28 +12,30 @@ struct fake_file {
     char link[80];
     mode_t mode;
     size_t size;
-    unsigned version; /* of its bytes */
+    unsigned version; /* determines the content */
     int64_t mtime_ns;
 };
 
 struct fake_folder {
-    struct fake_file v[FAKE_FILES]; /* in the order of the list */
+    struct fake_file v[FAKE_FILES]; /* in file list order */
     size_t n;
     unsigned version;
     unsigned random;
 };
 
 unsigned fake_random(struct fake_folder *f, unsigned below);
-/** fake_add() - or replace, with all that is in it. Return: for changes until the next add. */
+/** fake_add() - add an entry, replacing any tree at @path.
+ * Return: the entry, valid until the next add. */
 struct fake_file *fake_add(struct fake_folder *f, const char *path, mode_t mode, size_t size);
 void fake_remove(struct fake_folder *f, const char *path);
-/** fake_change() - a few things somewhere. */
+/** fake_change() - apply a few random changes. */
 void fake_change(struct fake_folder *f);
 
 void fake_stat(const struct fake_folder *f, size_t i, struct packet_stat *out);
-/** fake_bytes() - of a file; free(). */
+/** fake_bytes() - the content of file @i; release it with free(). */
 char *fake_bytes(const struct fake_folder *f, size_t i);
-/** fake_check() - the folder @dir is the same in all that images keep, else the test fails. */
+/** fake_check() - fail the test unless @dir matches the model in content, modes, times and
+ * links. */
 void fake_check(const struct fake_folder *f, const char *dir);
 
 #endif

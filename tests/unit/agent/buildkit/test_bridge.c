@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Calls of buildx in the orders in which they may come. What is around bridge.c is played here: the
- * connection, and the build itself. */
+ * Tests bridge.c with buildx's calls in every possible order. The connection and the build itself
+ * are faked. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -31,7 +31,7 @@ static struct control control = { .host = &node };
 static struct grpc_call calls[16];
 static size_t n_calls;
 
-/* The one build that may run. */
+/* The only build that can run at a time. */
 static struct solve {
     const struct solve_events *events;
     void *arg;
@@ -39,7 +39,7 @@ static struct solve {
 } build;
 static unsigned begun, canceled;
 static bool paused;
-static size_t waiting; /* bytes in each call */
+static size_t waiting; /* unsent bytes that grpc_send() reports */
 
 /* ---- the build ------------------------------------------------------------------------------- */
 
@@ -61,7 +61,7 @@ void solve_pause(struct solve *s, bool pause)
     paused = pause;
 }
 
-static void tell(const char *step)
+static void send_progress(const char *step)
 {
     Buildkit__StatusResponse m = BUILDKIT__STATUS_RESPONSE__INIT;
     Buildkit__Vertex v = BUILDKIT__VERTEX__INIT;
@@ -78,7 +78,7 @@ static void tell(const char *step)
 void solve_cancel(struct solve *s)
 {
     canceled++;
-    tell("context canceled");
+    send_progress("context canceled");
     pb_free(s->req);
     s->req = NULL;
 }
@@ -176,7 +176,7 @@ static struct grpc_call *call(const char *method, const char *ref, const void *m
     return g;
 }
 
-/* As control.c does it. */
+/* Cancels a call the way control.c does. */
 static void leave(struct grpc_call *g)
 {
     struct control_call *c = g->c;
@@ -187,7 +187,7 @@ static void leave(struct grpc_call *g)
     g->c = NULL;
 }
 
-/* ---- what a client says ---------------------------------------------------------------------- */
+/* ---- client calls ---------------------------------------------------------------------------- */
 
 static struct grpc_call *solve(char *ref, char *session)
 {
@@ -206,7 +206,7 @@ static struct grpc_call *status(char *ref)
     return call("Control/Status", ref, &m);
 }
 
-static struct grpc_call *wish(char *ref, char *key, char *value)
+static struct grpc_call *frontend_solve(char *ref, char *key, char *value)
 {
     Buildkit__FrontendRequest m = BUILDKIT__FRONTEND_REQUEST__INIT;
     Buildkit__Pair pair = BUILDKIT__PAIR__INIT;
@@ -221,8 +221,8 @@ static struct grpc_call *wish(char *ref, char *key, char *value)
     return call("LLBBridge/Solve", ref, &m);
 }
 
-/* @answer: of LLBBridge.Solve, whose reference comes back; NULL: none was called. */
-static struct grpc_call *give_back(char *ref, const struct grpc_call *answer)
+/* @answer is the LLBBridge.Solve call whose result is returned, or NULL for an empty build. */
+static struct grpc_call *return_result(char *ref, const struct grpc_call *answer)
 {
     Buildkit__ReturnRequest m = BUILDKIT__RETURN_REQUEST__INIT;
     Buildkit__Result nothing = BUILDKIT__RESULT__INIT;
@@ -278,87 +278,87 @@ static void is_done(const struct grpc_call *s)
     assert_non_null(memmem(s->message.data, s->message.len, "containerimage.digest", 21));
 }
 
-static void calls_come_in_any_order(void **state)
+static void build_starts_whatever_the_order_of_calls(void **state)
 {
     const struct grpc_call *s;
     struct grpc_call *w;
 
     s = solve(a, session);
-    w = wish(a, target, last);
-    (void)give_back(a, w);
+    w = frontend_solve(a, target, last);
+    (void)return_result(a, w);
     is_done(s);
     teardown(state);
 
-    w = wish(a, target, last);
+    w = frontend_solve(a, target, last);
     s = solve(a, session);
     assert_int_equal(begun, 0);
-    (void)give_back(a, w);
+    (void)return_result(a, w);
     is_done(s);
     teardown(state);
 
-    w = wish(a, target, last);
-    (void)give_back(a, w);
+    w = frontend_solve(a, target, last);
+    (void)return_result(a, w);
     assert_int_equal(begun, 0);
     s = solve(a, session);
     is_done(s);
 }
 
-static void the_first_build_of_a_client_is_empty(void **state)
+static void empty_capability_build_succeeds_without_building(void **state)
 {
     struct grpc_call *st = status(a);
     struct grpc_call *s = solve(a, session);
 
     (void)state;
-    (void)give_back(a, NULL);
+    (void)return_result(a, NULL);
     assert_int_equal(begun, 0);
     assert_int_equal(s->status, GRPC_OK);
     assert_int_equal(st->status, GRPC_OK);
     assert_int_equal(st->sent, 0);
 }
 
-static void who_watches_late_hears_all(void **state)
+static void late_status_call_receives_earlier_progress(void **state)
 {
-    struct grpc_call *w = wish(a, target, last);
+    struct grpc_call *w = frontend_solve(a, target, last);
     struct grpc_call *st;
 
     (void)state;
     (void)solve(a, session);
-    (void)give_back(a, w);
-    tell("one");
-    tell("two");
+    (void)return_result(a, w);
+    send_progress("one");
+    send_progress("two");
     st = status(a);
     assert_int_equal(st->sent, 2);
-    tell("three");
+    send_progress("three");
     assert_int_equal(st->sent, 3);
     succeed();
     assert_int_equal(st->status, GRPC_OK);
     assert_int_equal(status(a)->status, GRPC_OK);
 }
 
-static void a_client_that_gives_up_still_hears_how_steps_end(void **state)
+static void canceled_build_still_reports_its_steps(void **state)
 {
-    struct grpc_call *w = wish(a, target, last);
+    struct grpc_call *w = frontend_solve(a, target, last);
     struct grpc_call *st = status(a);
     struct grpc_call *s = solve(a, session);
 
     (void)state;
-    (void)give_back(a, w);
+    (void)return_result(a, w);
     leave(s);
     assert_int_equal(canceled, 1);
     assert_non_null(memmem(st->message.data, st->message.len, "context canceled", 16));
     assert_int_equal(st->status, GRPC_OK);
 }
 
-static void who_watches_no_more_holds_up_nothing(void **state)
+static void canceled_slow_status_call_resumes_the_build(void **state)
 {
-    struct grpc_call *w = wish(a, target, last);
+    struct grpc_call *w = frontend_solve(a, target, last);
     struct grpc_call *st = status(a);
     struct grpc_call *s = solve(a, session);
 
     (void)state;
-    (void)give_back(a, w);
+    (void)return_result(a, w);
     waiting = GRPC_HIGH + 1;
-    tell("more than the client reads");
+    send_progress("more than the client reads");
     assert_true(paused);
     leave(st);
     assert_false(paused);
@@ -366,7 +366,7 @@ static void who_watches_no_more_holds_up_nothing(void **state)
     assert_int_equal(s->status, GRPC_OK);
 }
 
-static void failures_come_where_the_client_waits(void **state)
+static void errors_are_returned_by_control_solve(void **state)
 {
     static const struct solve_failure why = { .err = { SW_E_INVALID, "exit code: 3" },
                                               .source = { "Dockerfile", "FROM x\nRUN y\n", 13 },
@@ -376,10 +376,10 @@ static void failures_come_where_the_client_waits(void **state)
     Buildkit__ReturnRequest m = BUILDKIT__RETURN_REQUEST__INIT;
     Buildkit__Status broken = BUILDKIT__STATUS__INIT;
     static char text[] = "the client's own";
-    struct grpc_call *w = wish(a, target, last);
+    struct grpc_call *w = frontend_solve(a, target, last);
     struct grpc_call *s = solve(a, session);
 
-    (void)give_back(a, w);
+    (void)return_result(a, w);
     pb_free(build.req);
     build.events->done(build.arg, NULL, NULL, &why);
     assert_int_equal(s->status, GRPC_UNKNOWN);
@@ -387,7 +387,7 @@ static void failures_come_where_the_client_waits(void **state)
     assert_true(s->details > 0);
     teardown(state);
 
-    w = wish(a, request, lint);
+    w = frontend_solve(a, request, lint);
     assert_int_equal(w->status, GRPC_UNKNOWN);
     assert_non_null(strstr(w->text, "unsupported request frontend.lint"));
     s = solve(a, session);
@@ -399,19 +399,19 @@ static void failures_come_where_the_client_waits(void **state)
     assert_string_equal(s->text, "the client's own");
     teardown(state);
 
-    w = wish(a, target, last);
-    (void)give_back(a, w);
+    w = frontend_solve(a, target, last);
+    (void)return_result(a, w);
     assert_string_equal(solve(a, refused)->text, "not here");
 }
 
-static void a_build_that_is_over_is_forgotten(void **state)
+static void finished_job_is_freed_after_ten_seconds(void **state)
 {
-    struct grpc_call *w = wish(a, target, last);
+    struct grpc_call *w = frontend_solve(a, target, last);
 
     (void)state;
     (void)solve(a, session);
-    test_clock_pass(60000); /* the client may take its time while it waits */
-    (void)give_back(a, w);
+    test_clock_pass(60000); /* a job with a pending Control.Solve does not expire */
+    (void)return_result(a, w);
     test_clock_pass(60000);
     succeed();
     assert_int_equal(solve(a, none)->status, GRPC_INVALID_ARGUMENT);
@@ -425,13 +425,13 @@ int main(void)
 {
 #define T(t) cmocka_unit_test_setup_teardown(t, setup, teardown)
     const struct CMUnitTest tests[] = {
-        T(calls_come_in_any_order),
-        T(the_first_build_of_a_client_is_empty),
-        T(who_watches_late_hears_all),
-        T(a_client_that_gives_up_still_hears_how_steps_end),
-        T(who_watches_no_more_holds_up_nothing),
-        T(failures_come_where_the_client_waits),
-        T(a_build_that_is_over_is_forgotten),
+        T(build_starts_whatever_the_order_of_calls),
+        T(empty_capability_build_succeeds_without_building),
+        T(late_status_call_receives_earlier_progress),
+        T(canceled_build_still_reports_its_steps),
+        T(canceled_slow_status_call_resumes_the_build),
+        T(errors_are_returned_by_control_solve),
+        T(finished_job_is_freed_after_ten_seconds),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -26,14 +26,14 @@ struct fixture {
     struct files_kept *kept;
     struct grpc_call *call;
     char path[80];
-    char asked[80]; /* field 1 of the question */
-    int status;     /* of the answer */
+    char asked[80]; /* field 1 of the request */
+    int status;     /* gRPC status of the response */
     const char *one, *two;
-    const char *raw; /* the answer, in the place of these */
+    const char *raw; /* if set, sent instead of @one and @two */
     size_t raw_len;
 
     bool done;
-    char *answer; /* NULL: there is none */
+    char *answer; /* NULL if the client does not have the item */
     struct sw_err err;
 };
 
@@ -65,7 +65,7 @@ static void on_half(void *arg)
     grpc_end(f->call, f->status, "it says no", NULL, 0);
 }
 
-/* The agent: says all twice. */
+/* The fake SSH agent echoes every message twice. */
 static void on_said(void *arg, const void *p, size_t len)
 {
     struct fixture *f = arg;
@@ -163,7 +163,7 @@ static void assert_login(const struct fixture *f, const char *json)
     sw_free(text);
 }
 
-static void a_login_is_asked_for_by_registry(void **state)
+static void credentials_are_requested_by_registry_host(void **state)
 {
     struct fixture *f = *state;
 
@@ -215,7 +215,7 @@ static void a_secret_may_be_empty_or_missing(void **state)
     }
 }
 
-static void a_question_can_be_taken_back(void **state)
+static void canceled_request_does_not_call_back(void **state)
 {
     struct fixture *f = *state;
     struct ask *a = NULL;
@@ -238,7 +238,7 @@ static int dial(const char *path)
     return fd;
 }
 
-static void hear(struct fixture *f, int fd, const char *expected)
+static void expect_reply(struct fixture *f, int fd, const char *expected)
 {
     char said[64] = "";
     size_t n = 0;
@@ -253,7 +253,7 @@ static void hear(struct fixture *f, int fd, const char *expected)
     assert_string_equal(said, expected);
 }
 
-static void an_agent_is_reached_by_a_socket(void **state)
+static void ssh_agent_is_forwarded_to_a_socket(void **state)
 {
     struct fixture *f = *state;
     struct ssh *s = NULL;
@@ -265,14 +265,14 @@ static void an_agent_is_reached_by_a_socket(void **state)
     assert_non_null(f->answer);
     fd = dial(f->answer);
     assert_int_equal(write(fd, "a?", 2), 2);
-    hear(f, fd, "a?a?");
+    expect_reply(f, fd, "a?a?");
     assert_int_equal(shutdown(fd, SHUT_WR), 0);
     while (read(fd, &end, 1) < 0)
         assert_true(fake_client_step(&f->client));
     (void)close(fd);
     fd = dial(f->answer);
     assert_int_equal(write(fd, "b", 1), 1);
-    hear(f, fd, "bb");
+    expect_reply(f, fd, "bb");
     ssh_end(s);
     fake_client_settle(&f->client);
     assert_int_equal(read(fd, &end, 1), 0);
@@ -280,7 +280,7 @@ static void an_agent_is_reached_by_a_socket(void **state)
     (void)close(fd);
 }
 
-static void there_may_be_no_agent(void **state)
+static void missing_ssh_agent_is_not_an_error(void **state)
 {
     struct fixture *f = *state;
     struct ssh *s = NULL;
@@ -294,8 +294,8 @@ static void there_may_be_no_agent(void **state)
     ssh_end(s);
 }
 
-/* Only the bare word "allowed": whoever has rules says more, or wants to know more. */
-static void rules_about_sources_are_found_out(void **state)
+/* Only a bare "allow" means that there is no policy. */
+static void source_policy_is_detected_and_rejected(void **state)
 {
     static const struct {
         const char *answer;
@@ -305,7 +305,7 @@ static void rules_about_sources_are_found_out(void **state)
     } cases[] = {
         { "\x0a\x00", 2, GRPC_OK, true },          /* allowed */
         { "\x0a\x02\x08\x01", 4, GRPC_OK, false }, /* denied */
-        { "\x12\x00", 2, GRPC_OK, false },         /* more about the source, please */
+        { "\x12\x00", 2, GRPC_OK, false },         /* asks for source metadata */
         { "", 0, GRPC_OK, false },                 /* neither */
         { "", 0, GRPC_UNKNOWN, false },            /* "no source info in request" */
         { "", 0, GRPC_UNIMPLEMENTED, false },
@@ -332,12 +332,9 @@ static void rules_about_sources_are_found_out(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(a_login_is_asked_for_by_registry),
-        T(a_secret_may_be_empty_or_missing),
-        T(a_question_can_be_taken_back),
-        T(an_agent_is_reached_by_a_socket),
-        T(there_may_be_no_agent),
-        T(rules_about_sources_are_found_out),
+        T(credentials_are_requested_by_registry_host), T(a_secret_may_be_empty_or_missing),
+        T(canceled_request_does_not_call_back),        T(ssh_agent_is_forwarded_to_a_socket),
+        T(missing_ssh_agent_is_not_an_error),          T(source_policy_is_detected_and_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

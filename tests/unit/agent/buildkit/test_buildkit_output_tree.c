@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A client's folder comes here, is sent back, and is the same there. */
+ * Round trip: a directory that is received and then exported again must be unchanged. */
 #include "agent/buildkit/output_tree.h"
 
 #include <fcntl.h>
@@ -54,7 +54,7 @@ static struct files_tree *open_tree(struct fixture *f, const char *dir)
     return t;
 }
 
-/* From the client to us. */
+/* Transfers the model from the client to the daemon. */
 static void bring(struct fixture *f)
 {
     struct files_tree *t = open_tree(f, f->here);
@@ -96,7 +96,7 @@ static void take(struct fixture *f, struct files_tree *to, struct output_tree *f
     }
 }
 
-/* And back. */
+/* Exports it from the daemon back to the client. */
 static void send_back(struct fixture *f)
 {
     char path[96];
@@ -107,7 +107,8 @@ static void send_back(struct fixture *f)
     int root;
 
     (void)snprintf(path, sizeof(path), "%s/files", f->here);
-    root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC); /* as of a mount */
+    /* O_PATH, like the descriptor of a mount */
+    root = open(path, O_PATH | O_DIRECTORY | O_CLOEXEC);
     assert_int_equal(output_tree_open(&from, root, &f->err), 0);
     while (files_tree_waits(to)) {
         const void *p = NULL;
@@ -132,7 +133,7 @@ static void send_back(struct fixture *f)
     (void)close(root);
 }
 
-static void what_is_sent_back_is_the_same(void **state)
+static void exported_tree_matches_the_original(void **state)
 {
     struct fixture *f = *state;
     char path[96];
@@ -147,7 +148,7 @@ static void what_is_sent_back_is_the_same(void **state)
     }
 }
 
-static void large_files_come_in_pieces(void **state)
+static void large_files_are_sent_in_chunks(void **state)
 {
     struct fixture *f = *state;
     char path[96];
@@ -160,7 +161,7 @@ static void large_files_come_in_pieces(void **state)
     fake_check(&f->folder, path);
 }
 
-static void only_files_have_bytes(void **state)
+static void only_regular_files_can_be_requested(void **state)
 {
     struct fixture *f = *state;
     struct sw_buf b = SW_BUF_INIT;
@@ -189,9 +190,9 @@ static void only_files_have_bytes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(what_is_sent_back_is_the_same),
-        T(large_files_come_in_pieces),
-        T(only_files_have_bytes),
+        T(exported_tree_matches_the_original),
+        T(large_files_are_sent_in_chunks),
+        T(only_regular_files_can_be_requested),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -25,7 +25,7 @@ struct fixture {
     struct files_kept *kept;
     struct unpackers *unpackers;
     struct bytes tar;
-    int status; /* the client's */
+    int status; /* gRPC status with which the client ends the call */
 
     struct upload *upload;
     bool done;
@@ -89,7 +89,7 @@ static int teardown(void **state)
     struct sw_err err;
 
     upload_end(f->upload);
-    unpackers_free(f->unpackers); /* it would wait for more work */
+    unpackers_free(f->unpackers); /* an idle swarm-unpack would keep the loop running */
     fake_client_settle(&f->client);
     assert_int_equal(access(f->folder, F_OK), -1);
     files_kept_free(f->kept);
@@ -112,7 +112,7 @@ static void run(struct fixture *f)
     fake_client_run(&f->client, &f->done);
 }
 
-static void a_tar_becomes_a_folder(void **state)
+static void tarball_is_extracted_into_a_directory(void **state)
 {
     struct fixture *f = *state;
     char path[300];
@@ -126,7 +126,7 @@ static void a_tar_becomes_a_folder(void **state)
     assert_int_equal(st.st_size, 9);
 }
 
-static void what_is_no_tar_is_refused(void **state)
+static void invalid_tarball_is_rejected(void **state)
 {
     struct fixture *f = *state;
 
@@ -135,7 +135,7 @@ static void what_is_no_tar_is_refused(void **state)
     assert_int_equal(f->err.code, SW_E_INVALID);
 }
 
-static void an_error_of_the_client_is_told(void **state)
+static void client_error_is_reported(void **state)
 {
     struct fixture *f = *state;
 
@@ -149,9 +149,9 @@ static void an_error_of_the_client_is_told(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(a_tar_becomes_a_folder),
-        T(what_is_no_tar_is_refused),
-        T(an_error_of_the_client_is_told),
+        T(tarball_is_extracted_into_a_directory),
+        T(invalid_tarball_is_rejected),
+        T(client_error_is_reported),
     };
 
     if (geteuid() != 0) {

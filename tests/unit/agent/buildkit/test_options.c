@@ -71,7 +71,7 @@ static void refuses(const char *text, const char *why)
     assert_string_equal(err.msg, why);
 }
 
-static void nothing_said_is_the_usual(void **state)
+static void empty_attributes_give_the_defaults(void **state)
 {
     (void)state;
     assert_int_equal(read_attrs(""), 0);
@@ -85,7 +85,7 @@ static void nothing_said_is_the_usual(void **state)
     assert_int_equal(o.output, OPTIONS_IMAGE);
 }
 
-static void what_buildx_sends_is_read(void **state)
+static void buildx_attributes_are_parsed(void **state)
 {
     (void)state;
     assert_int_equal(
@@ -111,7 +111,7 @@ static void what_buildx_sends_is_read(void **state)
     assert_true(o.build.no_cache && o.build.pull);
 }
 
-static void no_cache_may_be_for_some_stages(void **state)
+static void no_cache_can_name_stages(void **state)
 {
     (void)state;
     assert_int_equal(read_attrs("no-cache=make,test"), 0);
@@ -120,7 +120,7 @@ static void no_cache_may_be_for_some_stages(void **state)
     assert_string_equal(o.build.no_cache_stages.v[1], "test");
 }
 
-static void folders_may_have_other_names_and_sessions(void **state)
+static void contexts_can_have_other_names_and_sessions(void **state)
 {
     (void)state;
     assert_int_equal(read_attrs("contextkey=c2;dockerfilekey=d2;local-sessionid:c2=abc;"
@@ -142,7 +142,7 @@ static void folders_may_have_other_names_and_sessions(void **state)
     assert_string_equal(o.build.remote, "https://example.com/x.git#v1");
 }
 
-static void what_is_not_done_is_refused_by_name(void **state)
+static void unsupported_options_are_rejected_by_name(void **state)
 {
     (void)state;
     refuses("ulimit=nofile=1:2", "ulimit of a build is not supported by swarmd");
@@ -156,7 +156,7 @@ static void what_is_not_done_is_refused_by_name(void **state)
             "supported by swarmd");
 }
 
-static void what_is_unknown_is_kept_for_a_warning(void **state)
+static void unknown_attributes_are_kept_for_a_warning(void **state)
 {
     (void)state;
     assert_int_equal(read_attrs("vcs:revision=1;sharedkey:localdir:x=y;newest-idea=1"), 0);
@@ -174,7 +174,7 @@ static void the_official_frontend_is_built_in(void **state)
     assert_int_equal(read_frontend("", ""), SW_E_UNSUPPORTED);
 }
 
-static void names_are_completed(void **state)
+static void image_names_are_normalized(void **state)
 {
     (void)state;
     assert_int_equal(read_output("moby", "name=x,reg.example/y:2;push=true"), 0);
@@ -188,7 +188,7 @@ static void names_are_completed(void **state)
                         "annotation.a for the image of a build is not supported by swarmd");
 }
 
-static void results_go_where_they_are_wanted(void **state)
+static void exporter_type_selects_the_output(void **state)
 {
     (void)state;
     assert_int_equal(read_output("", ""), 0);
@@ -212,15 +212,15 @@ static int end(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nothing_said_is_the_usual),
-        cmocka_unit_test(what_buildx_sends_is_read),
-        cmocka_unit_test(no_cache_may_be_for_some_stages),
-        cmocka_unit_test(folders_may_have_other_names_and_sessions),
-        cmocka_unit_test(what_is_not_done_is_refused_by_name),
-        cmocka_unit_test(what_is_unknown_is_kept_for_a_warning),
+        cmocka_unit_test(empty_attributes_give_the_defaults),
+        cmocka_unit_test(buildx_attributes_are_parsed),
+        cmocka_unit_test(no_cache_can_name_stages),
+        cmocka_unit_test(contexts_can_have_other_names_and_sessions),
+        cmocka_unit_test(unsupported_options_are_rejected_by_name),
+        cmocka_unit_test(unknown_attributes_are_kept_for_a_warning),
         cmocka_unit_test(the_official_frontend_is_built_in),
-        cmocka_unit_test(names_are_completed),
-        cmocka_unit_test(results_go_where_they_are_wanted),
+        cmocka_unit_test(image_names_are_normalized),
+        cmocka_unit_test(exporter_type_selects_the_output),
     };
 
     return cmocka_run_group_tests(tests, NULL, end);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Sessions by POST /session and by Control.Session, with a client that answers calls in them. */
+ * Tests sessions opened with POST /session and with Control.Session, using a client that serves
+ * calls on them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdint.h>
@@ -21,7 +22,7 @@
 
 #define METHOD "/moby.filesync.v1.Auth/Credentials"
 
-struct client { /* what docker has: it serves calls on its session */
+struct client { /* plays the Docker client, which serves calls on its session */
     struct grpc *g;
     struct sw_buf out;
     unsigned calls, closed;
@@ -34,7 +35,7 @@ struct fixture {
     struct sessions *all;
     struct http_router *router;
     struct client client;
-    int64_t waited_ms; /* what a timer was started with */
+    int64_t waited_ms; /* the timeout last passed to sw_timer_start() */
 
     /* POST /session */
     struct http_request *req;
@@ -50,7 +51,7 @@ struct fixture {
     int tunnel_status;
 };
 
-static struct fixture *now; /* for what the linker puts in place of the timer */
+static struct fixture *now; /* for the sw_timer_start() wrapper */
 
 void __real_sw_timer_start(struct sw_timer *t, uint64_t ms);
 void __wrap_sw_timer_start(struct sw_timer *t, uint64_t ms);
@@ -241,7 +242,7 @@ static void open_tunnel(struct fixture *f, const char *id)
                      0);
 }
 
-/* ---- bytes between them ---- */
+/* ---- moving bytes between the two ends ------------------------------------------------------- */
 
 static bool pass(struct sw_buf *from, struct grpc *to)
 {
@@ -285,7 +286,7 @@ static void run(struct fixture *f)
     }
 }
 
-/* ---- */
+/* ---- tests ----------------------------------------------------------------------------------- */
 
 static int setup(void **state)
 {
@@ -372,7 +373,7 @@ static void call(struct session *s, struct answered *a)
     (void)grpc_send(c, "hello", 5);
 }
 
-static void a_session_by_post_answers_calls(void **state)
+static void http_session_serves_calls(void **state)
 {
     struct fixture *f = *state;
     struct waiter early = { 0 };
@@ -399,7 +400,7 @@ static void a_session_by_post_answers_calls(void **state)
     session_unref(early.s);
 }
 
-static void a_client_that_vanishes_ends_its_calls(void **state)
+static void client_disconnect_ends_its_calls(void **state)
 {
     struct fixture *f = *state;
     struct waiter w = { 0 };
@@ -416,16 +417,16 @@ static void a_client_that_vanishes_ends_its_calls(void **state)
     assert_null(session_grpc(w.s));
     session_unref(w.s);
     assert_non_null(sessions_wait(f->all, "abc", on_done, &again));
-    run(f); /* its 5 s pass */
+    run(f); /* the wrapped 5 s timer fires at once */
     assert_int_equal(again.done, 1);
     assert_null(again.s);
     assert_string_equal(again.err.msg, "no active session for abc");
-    /* may come back under its name */
+    /* the ID can be used again */
     post(f, "abc");
     assert_int_equal(f->status, 101);
 }
 
-static void one_who_stops_waiting_hears_nothing(void **state)
+static void canceled_wait_does_not_call_back(void **state)
 {
     struct fixture *f = *state;
     struct waiter w = { 0 };
@@ -441,7 +442,7 @@ static void one_who_stops_waiting_hears_nothing(void **state)
     assert_int_equal(stays.err.code, SW_E_CANCELED);
 }
 
-static void a_name_is_taken_once(void **state)
+static void duplicate_or_empty_session_id_is_rejected(void **state)
 {
     struct fixture *f = *state;
     struct http_request *first;
@@ -459,7 +460,7 @@ static void a_name_is_taken_once(void **state)
     f->req = first;
 }
 
-static void a_session_inside_a_call_answers_calls(void **state)
+static void tunneled_session_serves_calls(void **state)
 {
     struct fixture *f = *state;
     struct waiter w = { 0 };
@@ -485,7 +486,7 @@ static void a_session_inside_a_call_answers_calls(void **state)
     session_unref(w.s);
 }
 
-static void a_session_inside_a_call_ends_with_its_connection(void **state)
+static void tunneled_session_ends_with_its_connection(void **state)
 {
     struct fixture *f = *state;
     struct waiter w = { 0 };
@@ -505,13 +506,12 @@ static void a_session_inside_a_call_ends_with_its_connection(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_session_by_post_answers_calls, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_client_that_vanishes_ends_its_calls, setup, teardown),
-        cmocka_unit_test_setup_teardown(one_who_stops_waiting_hears_nothing, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_name_is_taken_once, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_session_inside_a_call_answers_calls, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_session_inside_a_call_ends_with_its_connection, setup,
-                                        teardown),
+        cmocka_unit_test_setup_teardown(http_session_serves_calls, setup, teardown),
+        cmocka_unit_test_setup_teardown(client_disconnect_ends_its_calls, setup, teardown),
+        cmocka_unit_test_setup_teardown(canceled_wait_does_not_call_back, setup, teardown),
+        cmocka_unit_test_setup_teardown(duplicate_or_empty_session_id_is_rejected, setup, teardown),
+        cmocka_unit_test_setup_teardown(tunneled_session_serves_calls, setup, teardown),
+        cmocka_unit_test_setup_teardown(tunneled_session_ends_with_its_connection, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,7 +12,7 @@
 #include "common/base/buf.h"
 #include "common/base/time.h"
 
-static struct sw_buf heard;
+static struct sw_buf received;
 static char digest[80];
 static struct sw_err err;
 
@@ -24,31 +24,31 @@ static void on_status(void *arg, const Buildkit__StatusResponse *m)
 
         assert_int_equal(strlen(v->digest), 71);
         (void)snprintf(digest, sizeof(digest), "%s", v->digest);
-        sw_buf_printf(&heard, "%s%s%s%s%s;", v->name, v->started != NULL ? " begun" : "",
+        sw_buf_printf(&received, "%s%s%s%s%s;", v->name, v->started != NULL ? " begun" : "",
                       v->completed != NULL ? " ended" : "", v->cached ? " cached" : "", v->error);
     }
     for (size_t i = 0; i < m->n_statuses; i++)
-        sw_buf_printf(&heard, "%s %ld/%ld%s;", m->statuses[i]->id, (long)m->statuses[i]->current,
+        sw_buf_printf(&received, "%s %ld/%ld%s;", m->statuses[i]->id, (long)m->statuses[i]->current,
                       (long)m->statuses[i]->total,
                       m->statuses[i]->completed != NULL ? " done" : "");
     for (size_t i = 0; i < m->n_logs; i++) {
         assert_string_equal(m->logs[i]->vertex, digest);
-        sw_buf_printf(&heard, "%ld:%.*s;", (long)m->logs[i]->stream, (int)m->logs[i]->msg.len,
+        sw_buf_printf(&received, "%ld:%.*s;", (long)m->logs[i]->stream, (int)m->logs[i]->msg.len,
                       (const char *)m->logs[i]->msg.data);
     }
     for (size_t i = 0; i < m->n_warnings; i++)
-        sw_buf_printf(&heard, "%.*s at %s:%d;", (int)m->warnings[i]->short_.len,
+        sw_buf_printf(&received, "%.*s at %s:%d;", (int)m->warnings[i]->short_.len,
                       (const char *)m->warnings[i]->short_.data, m->warnings[i]->info->filename,
                       m->warnings[i]->ranges[0]->start->line);
 }
 
-static void hears(const char *expected)
+static void assert_received(const char *expected)
 {
-    assert_string_equal(sw_buf_str(&heard), expected);
-    sw_buf_clear(&heard);
+    assert_string_equal(sw_buf_str(&received), expected);
+    sw_buf_clear(&received);
 }
 
-static void a_step_is_told_whole_each_time(void **state)
+static void step_is_sent_in_full_each_time(void **state)
 {
     struct status *p = NULL;
 
@@ -56,45 +56,45 @@ static void a_step_is_told_whole_each_time(void **state)
     assert_int_equal(status_new(&p, on_status, NULL, &err), 0);
     status_begin(p, 1, "[1/2] FROM x");
     status_begin(p, 1, "[1/2] FROM x");
-    hears("[1/2] FROM x begun;");
+    assert_received("[1/2] FROM x begun;");
     status_end(p, 1, true, NULL);
     status_end(p, 1, false, "too late");
-    hears("[1/2] FROM x begun ended cached;");
+    assert_received("[1/2] FROM x begun ended cached;");
     status_begin(p, 2, "[2/2] RUN y");
     status_output(p, 2, 2, "abc", 2);
     status_output(p, 3, 1, "of a step that nobody has heard of", 3);
     status_bar(p, 2, "pulling", 5, 10, false);
     status_bar(p, 2, "pulling", 10, 10, true);
-    hears("[2/2] RUN y begun;2:ab;pulling 5/10;pulling 10/10 done;");
+    assert_received("[2/2] RUN y begun;2:ab;pulling 5/10;pulling 10/10 done;");
     status_end_all(p, ": context canceled");
-    hears("[2/2] RUN y begun ended: context canceled;");
-    status_begin(p, 4, "cut within a letter: \xc3"); /* clients refuse the whole message */
-    hears("cut within a letter: ? begun;");
+    assert_received("[2/2] RUN y begun ended: context canceled;");
+    status_begin(p, 4, "cut within a letter: \xc3"); /* clients reject invalid UTF-8 */
+    assert_received("cut within a letter: ? begun;");
     status_free(p);
 }
 
-static void a_bar_is_not_told_for_each_file(void **state)
+static void progress_bar_updates_are_rate_limited(void **state)
 {
     const int64_t begun = sw_mono_ns();
     struct status *p = NULL;
-    int64_t told = 0;
+    int64_t sent = 0;
 
     (void)state;
     assert_int_equal(status_new(&p, on_status, NULL, &err), 0);
     status_begin(p, 1, "load");
-    hears("load begun;");
+    assert_received("load begun;");
     for (uint64_t i = 0; i < 10000; i++) {
         status_bar(p, 1, "files", i, 0, false);
-        told += heard.len > 0;
-        sw_buf_clear(&heard);
+        sent += received.len > 0;
+        sw_buf_clear(&received);
     }
-    assert_in_range(told, 1, 1 + (sw_mono_ns() - begun) / (100 * SW_NS_PER_MS));
+    assert_in_range(sent, 1, 1 + (sw_mono_ns() - begun) / (100 * SW_NS_PER_MS));
     status_bar(p, 1, "files", 10000, 0, true);
-    hears("files 10000/0 done;");
+    assert_received("files 10000/0 done;");
     status_free(p);
 }
 
-static void a_warning_has_its_line(void **state)
+static void warning_carries_its_line(void **state)
 {
     const struct status_source source = { "Dockerfile", "from x", 6 };
     struct status *p = NULL;
@@ -103,7 +103,7 @@ static void a_warning_has_its_line(void **state)
     assert_int_equal(status_new(&p, on_status, NULL, &err), 0);
     status_begin(p, 7, "load");
     status_warning(p, 7, "FROM in small letters", &source, 1);
-    hears("load begun;FROM in small letters at Dockerfile:1;");
+    assert_received("load begun;FROM in small letters at Dockerfile:1;");
     status_free(p);
 }
 
@@ -118,7 +118,7 @@ static void two_builds_have_no_step_in_common(void **state)
         assert_int_equal(status_new(&p, on_status, NULL, &err), 0);
         status_begin(p, 1, "the same");
         status_free(p);
-        sw_buf_clear(&heard);
+        sw_buf_clear(&received);
     }
     assert_string_not_equal(first, digest);
 }
@@ -126,13 +126,13 @@ static void two_builds_have_no_step_in_common(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_step_is_told_whole_each_time),
-        cmocka_unit_test(a_bar_is_not_told_for_each_file),
-        cmocka_unit_test(a_warning_has_its_line),
+        cmocka_unit_test(step_is_sent_in_full_each_time),
+        cmocka_unit_test(progress_bar_updates_are_rate_limited),
+        cmocka_unit_test(warning_carries_its_line),
         cmocka_unit_test(two_builds_have_no_step_in_common),
     };
     int r = cmocka_run_group_tests(tests, NULL, NULL);
 
-    sw_buf_fini(&heard);
+    sw_buf_fini(&received);
     return r;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Queries as docker 20.10.24 sends them. */
+ * Tests query strings as Docker 20.10.24 sends them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -72,7 +72,7 @@ static int ask(const char *query)
     "memory=0&memswap=0&networkmode=default&remote=client-session&rm=1&shmsize=0&target=&"         \
     "ulimits=null&version=2&"
 
-static void what_is_not_asked_for_is_no_attribute(void **state)
+static void default_parameters_produce_no_attributes(void **state)
 {
     (void)state;
     assert_int_equal(ask(IDLE "buildargs=%7B%7D&labels=%7B%7D&dockerfile=&session=abc"), 0);
@@ -91,7 +91,7 @@ static void options_become_attributes(void **state)
                         "add-hosts=h=10.0.0.1,g=::1;moby name=x:5,y");
 }
 
-static void limits_are_passed_on_to_be_refused(void **state)
+static void unsupported_limits_are_passed_on_for_rejection(void **state)
 {
     (void)state;
     assert_int_equal(ask("ulimits=%5B%7B%7D%5D&memswap=9&networkmode=none&remote=upload-request"),
@@ -101,7 +101,7 @@ static void limits_are_passed_on_to_be_refused(void **state)
         "force-network-mode=none;memswap=9;ulimit=[{}];context=upload-request;moby");
 }
 
-static void results_may_go_elsewhere(void **state)
+static void outputs_select_the_exporter_and_bad_json_is_rejected(void **state)
 {
     (void)state;
     assert_int_equal(ask("outputs=%5B%7B%22Type%22%3A%22local%22%2C%22Attrs%22%3A%7B%7D%7D%5D"), 0);
@@ -114,10 +114,10 @@ static void results_may_go_elsewhere(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_not_asked_for_is_no_attribute),
+        cmocka_unit_test(default_parameters_produce_no_attributes),
         cmocka_unit_test(options_become_attributes),
-        cmocka_unit_test(limits_are_passed_on_to_be_refused),
-        cmocka_unit_test(results_may_go_elsewhere),
+        cmocka_unit_test(unsupported_limits_are_passed_on_for_rejection),
+        cmocka_unit_test(outputs_select_the_exporter_and_bad_json_is_rejected),
     };
     int r = cmocka_run_group_tests(tests, NULL, NULL);
 

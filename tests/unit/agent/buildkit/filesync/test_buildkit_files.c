@@ -36,8 +36,8 @@ struct fixture {
     struct fake_folder folder;
     struct sending sending[4];
     unsigned calls, asked;
-    int unreadable; /* entry; -1: none */
-    bool fails;     /* in the middle of its list */
+    int unreadable; /* index of an entry that cannot be read, or -1 */
+    bool fails;     /* fail in the middle of the file list */
     bool silent;    /* does not answer requests */
     char asked_for[256];
 };
@@ -218,7 +218,7 @@ static int teardown(void **state)
 
 /* ---- tests ----------------------------------------------------------------------------------- */
 
-static void a_place_that_can_not_be_made_is_an_error(void **state)
+static void cache_directory_that_cannot_be_created_is_an_error(void **state)
 {
     struct fixture *f = *state;
     struct files_kept *kept = NULL;
@@ -230,7 +230,7 @@ static void a_place_that_can_not_be_made_is_an_error(void **state)
     assert_null(kept);
 }
 
-static void a_folder_comes_and_is_kept(void **state)
+static void context_is_transferred_and_cached(void **state)
 {
     struct fixture *f = *state;
 
@@ -246,7 +246,7 @@ static void a_folder_comes_and_is_kept(void **state)
     }
 }
 
-static void filters_are_the_clients_work(void **state)
+static void filters_are_passed_to_the_client(void **state)
 {
     struct fixture *f = *state;
     struct files_options o = { .name = "context" };
@@ -260,11 +260,11 @@ static void filters_are_the_clients_work(void **state)
     files_end(t.files);
     sw_strs_fini(&o.follow);
     sw_strs_fini(&o.exclude);
-    take_all(f); /* other filters: another folder, with the same files */
+    take_all(f); /* different filters get a new entry with hard links to the old one */
     assert_int_equal(f->asked, 0);
 }
 
-static void builds_at_the_same_time_do_not_meet(void **state)
+static void concurrent_builds_get_separate_directories(void **state)
 {
     struct fixture *f = *state;
     struct taken one, two;
@@ -281,7 +281,7 @@ static void builds_at_the_same_time_do_not_meet(void **state)
     take_all(f);
 }
 
-static void a_file_that_the_client_can_not_read_is_named(void **state)
+static void unreadable_file_is_named_in_the_error(void **state)
 {
     struct fixture *f = *state;
     struct taken t;
@@ -294,7 +294,7 @@ static void a_file_that_the_client_can_not_read_is_named(void **state)
     take_all(f);
 }
 
-static void an_error_of_the_client_is_told(void **state)
+static void client_error_is_reported(void **state)
 {
     struct fixture *f = *state;
     struct taken t;
@@ -307,7 +307,7 @@ static void an_error_of_the_client_is_told(void **state)
     take_all(f);
 }
 
-static void a_client_that_vanishes_ends_it(void **state)
+static void client_disconnect_fails_the_transfer(void **state)
 {
     struct fixture *f = *state;
     struct taken t;
@@ -322,7 +322,7 @@ static void a_client_that_vanishes_ends_it(void **state)
     files_end(t.files);
 }
 
-static void it_can_be_ended_at_any_time(void **state)
+static void transfer_can_be_canceled_at_any_point(void **state)
 {
     struct fixture *f = *state;
     struct taken t;
@@ -339,7 +339,7 @@ static void it_can_be_ended_at_any_time(void **state)
     take_all(f);
 }
 
-static void the_daemon_may_end_in_the_middle(void **state)
+static void cache_can_be_freed_during_a_transfer(void **state)
 {
     struct fixture *f = *state;
     const size_t before = f->client.moved;
@@ -349,12 +349,12 @@ static void the_daemon_may_end_in_the_middle(void **state)
     while (f->client.moved - before < 1000000)
         assert_true(fake_client_step(&f->client));
     files_end(t.files);
-    files_kept_free(f->kept); /* a thread still writes */
+    files_kept_free(f->kept); /* the worker thread is still writing */
     f->kept = NULL;
 }
 
-/* As after a restart of the daemon. */
-static void folders_outlive_the_daemon(void **state)
+/* Simulates a restart of the daemon, then a reboot. */
+static void cache_survives_a_restart_but_not_a_reboot(void **state)
 {
     struct fixture *f = *state;
     struct sw_err err;
@@ -366,7 +366,7 @@ static void folders_outlive_the_daemon(void **state)
     take_all(f);
     assert_int_equal(f->asked, 0);
     files_kept_free(f->kept);
-    (void)snprintf(path, sizeof(path), "%s/boot", f->kept_dir); /* of the machine */
+    (void)snprintf(path, sizeof(path), "%s/boot", f->kept_dir); /* the saved boot ID */
     assert_int_equal(unlink(path), 0);
     assert_int_equal(files_kept_new(&f->kept, &f->client.loop, f->kept_dir, 0, &err), 0);
     assert_int_equal(files_kept_bytes(f->kept, false), 0);
@@ -374,7 +374,7 @@ static void folders_outlive_the_daemon(void **state)
     assert_int_equal(f->asked, 3);
 }
 
-static void the_least_recently_used_goes_first(void **state)
+static void least_recently_used_entry_is_evicted_first(void **state)
 {
     struct fixture *f = *state;
     struct sw_err err;
@@ -406,12 +406,17 @@ static void the_least_recently_used_goes_first(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(a_folder_comes_and_is_kept),          T(filters_are_the_clients_work),
-        T(builds_at_the_same_time_do_not_meet), T(a_file_that_the_client_can_not_read_is_named),
-        T(an_error_of_the_client_is_told),      T(a_client_that_vanishes_ends_it),
-        T(it_can_be_ended_at_any_time),         T(the_daemon_may_end_in_the_middle),
-        T(folders_outlive_the_daemon),          T(a_place_that_can_not_be_made_is_an_error),
-        T(the_least_recently_used_goes_first),
+        T(context_is_transferred_and_cached),
+        T(filters_are_passed_to_the_client),
+        T(concurrent_builds_get_separate_directories),
+        T(unreadable_file_is_named_in_the_error),
+        T(client_error_is_reported),
+        T(client_disconnect_fails_the_transfer),
+        T(transfer_can_be_canceled_at_any_point),
+        T(cache_can_be_freed_during_a_transfer),
+        T(cache_survives_a_restart_but_not_a_reboot),
+        T(cache_directory_that_cannot_be_created_is_an_error),
+        T(least_recently_used_entry_is_evicted_first),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -20,7 +20,7 @@ struct fixture {
     char a[80], b[80];
     char a_files[96], b_files[96];
     struct fake_folder folder;
-    size_t asked; /* in the last sync */
+    size_t asked; /* files requested in the last sync */
     struct sw_err err;
 };
 
@@ -56,7 +56,7 @@ static struct files_tree *open_tree(struct fixture *f, const char *dir, const ch
     return t;
 }
 
-/* In pieces; files of the same list come mixed. */
+/* Sends the files in chunks, interleaving two at a time. */
 static void send(struct fixture *f, struct files_tree *t, const size_t *asked, size_t n)
 {
     for (size_t i = 0; i < n; i += 2) {
@@ -105,7 +105,7 @@ static void sync_to(struct fixture *f, const char *dir, const char *like)
     files_tree_free(t);
 }
 
-static void a_folder_follows_the_clients(void **state)
+static void directory_tracks_random_changes(void **state)
 {
     struct fixture *f = *state;
 
@@ -117,7 +117,7 @@ static void a_folder_follows_the_clients(void **state)
     }
 }
 
-static void another_folder_lends_its_files(void **state)
+static void unchanged_files_are_linked_from_another_entry(void **state)
 {
     struct fixture *f = *state;
     struct fake_folder before;
@@ -137,7 +137,7 @@ static void another_folder_lends_its_files(void **state)
     }
 }
 
-static void only_what_has_changed_is_asked_for(void **state)
+static void only_changed_files_are_requested(void **state)
 {
     struct fixture *f = *state;
 
@@ -157,8 +157,8 @@ static void only_what_has_changed_is_asked_for(void **state)
     fake_check(&f->folder, f->a_files);
 }
 
-/* SOURCE_DATE_EPOCH and its like: the same time and size, other bytes. */
-static void a_time_that_is_none_proves_nothing(void **state)
+/* With SOURCE_DATE_EPOCH and the like, the content can change while mtime and size do not. */
+static void file_with_epoch_mtime_is_always_requested(void **state)
 {
     struct fixture *f = *state;
 
@@ -170,7 +170,7 @@ static void a_time_that_is_none_proves_nothing(void **state)
     fake_check(&f->folder, f->a_files);
 }
 
-static void what_came_before_a_failure_is_kept(void **state)
+static void complete_files_are_kept_after_an_abort(void **state)
 {
     struct fixture *f = *state;
     struct files_tree *t;
@@ -202,7 +202,7 @@ static void what_came_before_a_failure_is_kept(void **state)
     fake_check(&f->folder, f->a_files);
 }
 
-static void what_is_too_large_takes_nothing_away(void **state)
+static void exceeding_the_size_limit_leaves_a_valid_cache(void **state)
 {
     struct fixture *f = *state;
     struct packet_stat s;
@@ -225,10 +225,10 @@ static void what_is_too_large_takes_nothing_away(void **state)
     fake_check(&f->folder, f->a_files);
 }
 
-/* ---- strangers' lists ------------------------------------------------------------------------ */
+/* ---- invalid lists --------------------------------------------------------------------------- */
 
-/* "d a", "f a/b", "l a>target" (symbolic link), "f b>a" (hard link). Return: the error's text for the
- * last one. */
+/* Entries are written "d a", "f a/b", "l a>target" (symbolic link) or "f b>a" (hard link). Returns
+ * the error message for the last entry. */
 static const char *refused(struct fixture *f, const char *const *v, size_t n)
 {
     struct files_tree *t = open_tree(f, f->a, NULL);
@@ -262,7 +262,7 @@ static const char *refused(struct fixture *f, const char *const *v, size_t n)
         assert_non_null(strstr(refused(f, list, SW_ARRAY_LEN(list)), text));                       \
     } while (0)
 
-static void a_list_that_leads_elsewhere_is_refused(void **state)
+static void invalid_file_lists_are_rejected(void **state)
 {
     struct fixture *f = *state;
     static char longest[5000];
@@ -270,29 +270,29 @@ static void a_list_that_leads_elsewhere_is_refused(void **state)
     memset(longest, 'a', sizeof(longest) - 1);
     longest[0] = 'f';
     longest[1] = ' ';
-    REFUSED("\"/etc/passwd\": it does not lie in the folder", "f /etc/passwd");
-    REFUSED("leads out", "d ..");
-    REFUSED("leads out", "f ../x");
-    REFUSED("leads out", "d a", "f a/../../x");
+    REFUSED("\"/etc/passwd\": the path is absolute", "f /etc/passwd");
+    REFUSED("escapes", "d ..");
+    REFUSED("escapes", "f ../x");
+    REFUSED("escapes", "d a", "f a/../../x");
     REFUSED("not a clean path", "d a", "f a//x");
     REFUSED("not a clean path", "f ./x");
     REFUSED("not a clean path", "d a/");
-    REFUSED("not a name", "f ");
+    REFUSED("invalid file name", "f ");
     REFUSED("too long", longest);
-    REFUSED("its folder is not in the list", "f a/b");
-    REFUSED("its folder is not in the list", "f a", "f a/b");
-    REFUSED("its folder is not in the list", "l a>/", "f a/b");
-    REFUSED("wrong order", "f b", "f a");
-    REFUSED("wrong order", "f b", "f b");
-    REFUSED("wrong order", "d a", "f a-b", "f a/c");
-    REFUSED("nowhere", "l a");
-    REFUSED("not in the list before it", "f a>b");
-    REFUSED("not in the list before it", "f a>../../a");
-    REFUSED("something else than a file", "l a>/etc", "f b>a");
+    REFUSED("its parent directory is not in the list", "f a/b");
+    REFUSED("its parent directory is not in the list", "f a", "f a/b");
+    REFUSED("its parent directory is not in the list", "l a>/", "f a/b");
+    REFUSED("out of order", "f b", "f a");
+    REFUSED("out of order", "f b", "f b");
+    REFUSED("out of order", "d a", "f a-b", "f a/c");
+    REFUSED("invalid symbolic link target", "l a");
+    REFUSED("not an earlier entry", "f a>b");
+    REFUSED("not an earlier entry", "f a>../../a");
+    REFUSED("has another type", "l a>/etc", "f b>a");
 }
 
-/* What lies in the folder from before is not followed, either. */
-static void a_link_in_the_folder_leads_nowhere(void **state)
+/* A symbolic link that is already on disk must not be followed either. */
+static void existing_symlink_is_not_followed(void **state)
 {
     struct fixture *f = *state;
     const struct packet_stat dir = {
@@ -313,7 +313,7 @@ static void a_link_in_the_folder_leads_nowhere(void **state)
     files_tree_free(t);
 }
 
-static void a_file_that_comes_short_is_named(void **state)
+static void truncated_file_is_named_in_the_error(void **state)
 {
     struct fixture *f = *state;
     struct files_tree *t = open_tree(f, f->a, NULL);
@@ -329,7 +329,7 @@ static void a_file_that_comes_short_is_named(void **state)
     files_tree_free(t);
 }
 
-static void only_what_was_asked_for_is_taken(void **state)
+static void unrequested_data_is_rejected(void **state)
 {
     struct fixture *f = *state;
     struct files_tree *t = open_tree(f, f->a, NULL);
@@ -354,11 +354,11 @@ static void only_what_was_asked_for_is_taken(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(a_folder_follows_the_clients),           T(another_folder_lends_its_files),
-        T(only_what_has_changed_is_asked_for),     T(a_time_that_is_none_proves_nothing),
-        T(what_came_before_a_failure_is_kept),     T(what_is_too_large_takes_nothing_away),
-        T(a_list_that_leads_elsewhere_is_refused), T(a_link_in_the_folder_leads_nowhere),
-        T(a_file_that_comes_short_is_named),       T(only_what_was_asked_for_is_taken),
+        T(directory_tracks_random_changes),        T(unchanged_files_are_linked_from_another_entry),
+        T(only_changed_files_are_requested),       T(file_with_epoch_mtime_is_always_requested),
+        T(complete_files_are_kept_after_an_abort), T(exceeding_the_size_limit_leaves_a_valid_cache),
+        T(invalid_file_lists_are_rejected),        T(existing_symlink_is_not_followed),
+        T(truncated_file_is_named_in_the_error),   T(unrequested_data_is_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
