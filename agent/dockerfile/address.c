@@ -9,7 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 
-#define UNNAMED "__unnamed__" /* as BuildKit calls it */
+#define UNNAMED "__unnamed__" /* the name that BuildKit uses */
 
 static bool begins(const char *s, const char *with)
 {
@@ -30,7 +30,7 @@ enum address_kind address_kind(const char *word)
     return n > 4 && strncmp(word + n - 4, ".git", 4) == 0 ? ADDRESS_REPOSITORY : ADDRESS_FILE;
 }
 
-/* What stands behind the last slash of its path. */
+/* Returns the last component of the URL's path, or UNNAMED if it is not usable as a file name. */
 static char *name_of(const char *url)
 {
     const char *path = strstr(url, "://") + 3;
@@ -61,7 +61,7 @@ int address_parse(const char *word, struct address *out, struct sw_err *err)
     if (out->url != NULL && (out->name != NULL || (out->ref != NULL && out->folder != NULL)))
         return 0;
     address_fini(out);
-    return sw_err_set(err, -ENOMEM, "read an address");
+    return sw_err_set(err, -ENOMEM, "parse a URL");
 }
 
 void address_fini(struct address *a)

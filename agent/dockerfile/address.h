@@ -1,26 +1,28 @@
 /* SPDX-License-Identifier: Apache-2.0
- * address.h - sources of ADD, and contexts, that are not on this machine. Pure. */
+ * address.h - remote sources of ADD and remote build contexts: URLs and git repositories. No
+ * I/O. */
 #ifndef SWARM_AGENT_DOCKERFILE_ADDRESS_H
 #define SWARM_AGENT_DOCKERFILE_ADDRESS_H
 
 #include "common/base/err.h"
 
 enum address_kind {
-    ADDRESS_NONE,       /* a path */
-    ADDRESS_FILE,       /* of a web server */
-    ADDRESS_REPOSITORY, /* of git */
+    ADDRESS_NONE,       /* a local path */
+    ADDRESS_FILE,       /* a file on a web server */
+    ADDRESS_REPOSITORY, /* a git repository */
 };
 
-/** address_kind() - "https://host/a.git", "git@host:a", "ssh://..", "git://.." are repositories. */
+/** address_kind() - classify a source. "https://host/a.git", "git@host:a", "ssh://..." and
+ * "git://..." are repositories; other http(s) URLs are files. */
 enum address_kind address_kind(const char *word);
 
 struct address {
     enum address_kind kind;
     char *url;
-    char *name;         /* a file's */
-    char *ref, *folder; /* a repository's, of "#ref:folder"; "" when there is none */
+    char *name;         /* file name, for ADDRESS_FILE */
+    char *ref, *folder; /* for a repository, from "#ref:folder"; "" if absent */
 };
-/** address_parse() - @out: address_fini(). Return: 0; -ENOMEM. */
+/** address_parse() - release @out with address_fini(). Return: 0; -ENOMEM. */
 int address_parse(const char *word, struct address *out, struct sw_err *err);
 void address_fini(struct address *a);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * age.c - for which builder a Dockerfile was written. */
+ * age.c - determine the oldest Docker builder that supports a Dockerfile; see enum
+ * dockerfile_age. */
 #include <string.h>
 
 #include "agent/dockerfile/dockerfile.h"
@@ -14,7 +15,7 @@ static bool has_any(const struct instruction *in, const char *const *flags, size
     return false;
 }
 
-/* "FROM base-$TARGETARCH" */
+/* Whether a FROM uses platform arguments, as in "FROM base-$TARGETARCH", or --platform. */
 static bool knows_platform(const struct instruction *in)
 {
     static const char *const names[] = { "$TARGET", "${TARGET", "$BUILD", "${BUILD" };
@@ -42,7 +43,7 @@ static enum dockerfile_age age_of(const struct instruction *in)
     case INSTRUCTION_COPY:
         for (size_t i = 0; i + 1 < in->args.n; i++) {
             if (strncmp(in->args.v[i], "../", 3) == 0)
-                return DOCKERFILE_2020; /* the root of the context has no parent */
+                return DOCKERFILE_2020; /* only BuildKit accepts "../" in a source */
         }
         return instruction_flag(in, "chmod") != NULL ? DOCKERFILE_2020 : DOCKERFILE_CLASSIC;
     case INSTRUCTION_UNKNOWN:

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * check.c - the rules of each instruction that need no more than its own words. */
+ * check.c - validate each instruction on its own: flags, number of arguments and their syntax. */
 #include <ctype.h>
 #include <string.h>
 #include <strings.h>
@@ -9,14 +9,14 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
-/* "=" behind those that have a value. */
+/* The flags that each instruction accepts. A trailing "=" marks those that take a value. */
 static const char *const known_flags[] = {
     [INSTRUCTION_ADD] = "chown= chmod= link exclude= checksum= keep-git-dir unpack ",
     [INSTRUCTION_COPY] = "chown= chmod= link exclude= from= parents ",
     [INSTRUCTION_FROM] = "platform= ",
     [INSTRUCTION_HEALTHCHECK] = "interval= timeout= start-period= start-interval= retries= ",
     [INSTRUCTION_RUN] = "mount= network= security= device= ",
-    [INSTRUCTION_WORKDIR] = NULL, /* the last one */
+    [INSTRUCTION_WORKDIR] = NULL, /* the last kind; sets the array's size */
 };
 
 static int check_flag(const struct instruction *in, const char *flag, struct sw_err *err)
@@ -192,7 +192,7 @@ static int check_volume(const struct instruction *in, struct sw_err *err)
     return r;
 }
 
-/* What has variables is looked at when they are known. */
+/* A mount with variables is checked after expansion, except that "from=$..." is never allowed. */
 static int check_mounts(const struct instruction *in, struct sw_err *err)
 {
     int r = 0;

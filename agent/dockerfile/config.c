@@ -10,7 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 
-/* Both own @v, which may be NULL: no memory. */
+/* put() and push() take ownership of @v. A NULL @v stands for a failed allocation. */
 static int put(json_t *o, const char *key, json_t *v)
 {
     return json_object_set_new(o, key, v) == 0 ? 0 : -ENOMEM;
@@ -21,7 +21,7 @@ static int push(json_t *a, json_t *v)
     return json_array_append_new(a, v) == 0 ? 0 : -ENOMEM;
 }
 
-/* The member @key of @o, made when it is not there. Borrowed; NULL when memory is gone. */
+/* Returns the member @key of @o (borrowed), creating it if necessary; NULL if out of memory. */
 static json_t *member(json_t *o, const char *key, json_t *(*make)(void))
 {
     json_t *v = json_object_get(o, key);
@@ -62,9 +62,9 @@ json_t *config_command(const json_t *image, const struct instruction *in)
     return a;
 }
 
-/* ---- one function for each kind: 0, -ENOMEM without a text, or what sw_err_set() returned ----- */
+/* ---- one function per instruction; -ENOMEM is returned without filling @err ------------------ */
 
-static size_t place_of(const json_t *env, const char *name)
+static size_t env_index(const json_t *env, const char *name)
 {
     size_t n = strlen(name);
     size_t at = 0;
@@ -84,7 +84,7 @@ static int set_env(json_t *config, const struct instruction *in)
     int r = env != NULL ? 0 : -ENOMEM;
 
     for (size_t i = 0; r == 0 && i + 1 < in->args.n; i += 2) {
-        size_t at = place_of(env, in->args.v[i]);
+        size_t at = env_index(env, in->args.v[i]);
         json_t *pair = json_sprintf("%s=%s", in->args.v[i], in->args.v[i + 1]);
 
         if (at == json_array_size(env))
@@ -134,7 +134,8 @@ static int set_ports(json_t *config, const struct instruction *in, struct sw_err
     return r;
 }
 
-/* One from the root on stays as it is written; "../b/./c" is resolved, from the old one on. */
+/* An absolute path is stored as written. A relative one, such as "../b/./c", is resolved against
+ * the previous working directory. */
 static int set_workdir(json_t *config, const struct instruction *in)
 {
     const char *old = json_string_value(json_object_get(config, "WorkingDir"));
@@ -277,7 +278,7 @@ static int apply(json_t *image, const struct instruction *in, bool *cmd_set, str
 
 int config_change(json_t *image, const struct instruction *in, bool *cmd_set, struct sw_err *err)
 {
-    json_t *changed = json_copy(image); /* the history may be long */
+    json_t *changed = json_copy(image); /* shallow, because the history may be long */
     json_t *config = json_deep_copy(json_object_get(image, "config"));
     bool set = *cmd_set;
     int r = config != NULL ? put(changed, "config", config) : 0;

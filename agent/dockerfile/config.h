@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * config.h - what an instruction changes in an image's configuration. Pure.
+ * config.h - apply a metadata instruction to an image configuration. No I/O.
  *
- * For a build, and for `docker commit --change`. The configuration is a JSON object as images have
- * it: {"config": {"Env": [...]}, "author": ...}. Whether a STOPSIGNAL exists is the caller's to ask. */
+ * Used by builds and by `docker commit --change`. The configuration is the image's JSON object:
+ * {"config": {"Env": [...]}, "author": ...}. The caller must check that a STOPSIGNAL is valid. */
 #ifndef SWARM_AGENT_DOCKERFILE_CONFIG_H
 #define SWARM_AGENT_DOCKERFILE_CONFIG_H
 
@@ -11,18 +11,20 @@
 #include "agent/dockerfile/dockerfile.h"
 
 /**
- * config_change() - carry out an instruction that runs and copies nothing
- * @image:   changed; an instruction that fails changes nothing
- * @in:      checked; its words mean what they say (instruction_expand())
- * @cmd_set: does the stage have a CMD of its own? An ENTRYPOINT drops the base's. Kept by the caller
- *           from one instruction to the next, false at first
+ * config_change() - apply an instruction that neither runs a command nor copies files
+ * @image:   modified on success, unchanged on failure
+ * @in:      already checked, and expanded by instruction_expand()
+ * @cmd_set: whether this stage has set CMD; if not, ENTRYPOINT clears the base image's CMD. The
+ *           caller initializes it to false and keeps it between instructions.
  *
- * Return: 0; SW_E_INVALID in Docker's words; SW_E_UNSUPPORTED: ADD, COPY, FROM, RUN; -ENOMEM.
+ * Return: 0; SW_E_INVALID with Docker's message; SW_E_UNSUPPORTED for ADD, COPY, FROM and RUN;
+ * -ENOMEM.
  */
 int config_change(json_t *image, const struct instruction *in, bool *cmd_set, struct sw_err *err);
 
-/** config_command() - the arguments of @in, a CMD, ENTRYPOINT or RUN, with the image's shell before
- * a plain command line. Return: a new array; NULL when memory is gone. */
+/** config_command() - the argument vector of a CMD, ENTRYPOINT or RUN. The shell form is prefixed
+ * with the image's shell.
+ * Return: a new array; NULL if out of memory. */
 json_t *config_command(const json_t *image, const struct instruction *in);
 
 #endif

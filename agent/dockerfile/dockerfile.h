@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * dockerfile.h - a Dockerfile as a list of instructions. Pure.
+ * dockerfile.h - parse a Dockerfile into a list of instructions. No I/O.
  *
- * Reading has two passes, as Docker's messages do. dockerfile_read() cuts the text: comments,
- * continued lines, here-documents, words, quotes. dockerfile_check() holds each instruction against
- * its own rules: names, flags, how many words. Variables stay as they are written: what they stand
- * for is known only when an instruction is carried out (expand.h).
+ * There are two passes, so that errors match Docker's. dockerfile_read() handles comments, line
+ * continuations, here-documents, word splitting and quotes. dockerfile_check() validates each
+ * instruction: its name, its flags and the number of arguments. Variables are left unexpanded,
+ * because their values are known only when the instruction is executed (expand.h).
  *
- * "# syntax=docker/dockerfile", of any version, means this. Other languages are refused. */
+ * "# syntax=docker/dockerfile" selects this parser, whatever its version. Other frontends are
+ * rejected. */
 #ifndef SWARM_AGENT_DOCKERFILE_DOCKERFILE_H
 #define SWARM_AGENT_DOCKERFILE_DOCKERFILE_H
 
@@ -17,7 +18,7 @@
 #include "common/base/err.h"
 #include "common/base/strs.h"
 
-#define DOCKERFILE_MAX (1u << 20) /* bytes; the largest that people wrote have some 60 KB */
+#define DOCKERFILE_MAX (1u << 20) /* bytes; the largest real ones are about 60 KB */
 
 enum instruction_kind {
     INSTRUCTION_UNKNOWN,
@@ -44,23 +45,25 @@ enum instruction_kind {
 struct here_document {
     char *name;
     char *text;
-    bool literal; /* its name was quoted: variables stay as they are */
-    bool chomp;   /* "<<-": tabs before each line are none of it */
+    bool literal; /* the delimiter was quoted, so variables are not expanded */
+    bool chomp;   /* "<<-": leading tabs are stripped from each line */
 };
 
 struct instruction {
     enum instruction_kind kind;
-    unsigned line;        /* where it begins, from 1 */
-    unsigned end_line;    /* its last one, here-documents included */
-    char *text;           /* all of it on one line, as it was written */
-    char *word;           /* its first word in capital letters */
+    unsigned line;        /* first line, counted from 1 */
+    unsigned end_line;    /* last line, including here-documents */
+    char *text;           /* the source text, with continuation lines joined */
+    char *word;           /* the keyword, in upper case */
     struct sw_strs flags; /* "--chown=1:1" */
-    /* ENV, LABEL: name, value, name, value... CMD, ENTRYPOINT, RUN, SHELL: the JSON array or the
-     * one command line. HEALTHCHECK: CMD or NONE, then likewise. ONBUILD: the trigger's text. */
+    /* ENV, LABEL: name, value, name, value, ...
+     * CMD, ENTRYPOINT, RUN, SHELL: the elements of the JSON array, or a single command line.
+     * HEALTHCHECK: CMD or NONE, followed by the command as above.
+     * ONBUILD: the text of the trigger. */
     struct sw_strs args;
-    bool json;       /* written as a JSON array: no shell */
-    bool legacy;     /* ENV, LABEL: "name value" */
-    bool empty_line; /* between those that it goes on in */
+    bool json;       /* exec form (a JSON array): no shell is used */
+    bool legacy;     /* ENV, LABEL: written as "name value" */
+    bool empty_line; /* has an empty continuation line */
     struct here_document *docs;
     size_t n_docs;
 };
@@ -70,43 +73,46 @@ struct dockerfile {
     size_t n;
     size_t cap;
     char escape;             /* "\\" or "`" */
-    char *check;             /* of "# check=", for lint.h; NULL: there is none */
+    char *check;             /* value of the "# check=" directive (lint.h), or NULL */
     struct sw_strs warnings; /* as Docker prints them */
 };
 
 /**
- * dockerfile_read() - cut a Dockerfile into instructions
- * @text: as it was saved; changed
- * @out:  {0}; dockerfile_fini(), also after a failure
- * @line: where a failure lies, 0: nowhere
+ * dockerfile_read() - split a Dockerfile into instructions
+ * @text: the file's raw bytes; modified in place
+ * @out:  must be zeroed; needs dockerfile_fini() even after a failure
+ * @line: set to the line of an error, or 0 if it has none
  *
- * Return: 0; SW_E_INVALID in Docker's words; SW_E_UNSUPPORTED: another language; -ENOMEM.
+ * Return: 0; SW_E_INVALID with Docker's message; SW_E_UNSUPPORTED for another frontend; -ENOMEM.
  */
 int dockerfile_read(struct sw_buf *text, struct dockerfile *out, unsigned *line,
                     struct sw_err *err);
-/** dockerfile_check() - every instruction by its own rules; likewise. */
+/** dockerfile_check() - validate every instruction. @line and errors as for dockerfile_read(). */
 int dockerfile_check(const struct dockerfile *file, unsigned *line, struct sw_err *err);
 void dockerfile_fini(struct dockerfile *file);
 
-/* The oldest builder that can read it. Where Docker's builders make something else of the same words,
- * a file is built as that one does: its author has seen no other. */
+/* The oldest Docker builder that supports a file. Where the builders give different results for the
+ * same instruction, the file is built as that builder would build it. */
 enum dockerfile_age {
-    DOCKERFILE_CLASSIC, /* stages know no platform; a command finds the folders of volumes */
-    DOCKERFILE_2020,    /* BuildKit of Docker 20.10: places of mounts stay in the image */
-    DOCKERFILE_TODAY,   /* they go with the command */
+    /* the classic builder: no platform arguments; RUN sees VOLUME directories */
+    DOCKERFILE_CLASSIC,
+    DOCKERFILE_2020,  /* BuildKit in Docker 20.10: mount points of RUN remain in the image */
+    DOCKERFILE_TODAY, /* current BuildKit: mount points are removed after the command */
 };
-/** dockerfile_age() - @file: checked. */
+/** dockerfile_age() - @file must have passed dockerfile_check(). */
 enum dockerfile_age dockerfile_age(const struct dockerfile *file);
 
-/** instruction_read() - one instruction alone, as ONBUILD keeps it and `docker commit --change` has
- * it; @out: {0}, instruction_fini() also after a failure. Not checked yet. */
+/** instruction_read() - parse a single instruction, such as an ONBUILD trigger or an argument of
+ * `docker commit --change`, without validating it. @out must be zeroed, and needs
+ * instruction_fini() even after a failure.
+ * Return: 0; SW_E_INVALID; -ENOMEM. */
 int instruction_read(const char *text, char escape, struct instruction *out, struct sw_err *err);
-/** instruction_check() - Return: 0; SW_E_INVALID. */
+/** instruction_check() - validate one instruction. Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED. */
 int instruction_check(const struct instruction *in, struct sw_err *err);
 void instruction_fini(struct instruction *in);
 
-/** instruction_flag() - value of a flag: "true" for one without a value, NULL when it is not
- * there. Borrowed. */
+/** instruction_flag() - the value of the flag --@name (borrowed): "true" if it has no value, NULL
+ * if it is absent. */
 const char *instruction_flag(const struct instruction *in, const char *name);
 
 #endif

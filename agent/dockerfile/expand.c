@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * How it works: scan() reads up to a character that ends it, the string's end at the top. What it
- * meets on its way (a quote, a variable) is read by a function of its own, which may call scan()
- * again for the word in ${x:-word}. The result grows in one buffer for each scan(); the words are
- * cut while the outermost one goes along, since only there it is known what was quoted. */
+ * expand.c - a recursive scanner for variables and quotes.
+ *
+ * scan() reads up to a stop character, or to the end of the string at the top level. Quotes and
+ * variables have their own functions, which call scan() again for the word in ${x:-word}. Each
+ * scan() appends to its own buffer. Word splitting happens during the outermost scan(), because
+ * only there is it known which text was quoted. */
 #include "agent/dockerfile/expand.h"
 
 #include <ctype.h>
@@ -13,9 +15,9 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 
-#define DEPTH_MAX 32 /* of ${a:-${b:-...}} */
+#define DEPTH_MAX 32 /* nesting limit for ${a:-${b:-...}} */
 
-struct cut { /* words of the outermost scan() */
+struct cut { /* word-splitting state of the outermost scan() */
     struct sw_strs *out;
     struct sw_buf word;
     bool inside;
@@ -48,8 +50,8 @@ static void cut_end(struct cut *cut)
     cut->inside = false;
 }
 
-/* Text outside of quotes: a blank ends a word. */
-static void cut_open(struct cut *cut, const char *s, size_t n)
+/* Adds unquoted text, in which whitespace ends a word. */
+static void cut_unquoted(struct cut *cut, const char *s, size_t n)
 {
     for (size_t i = 0; cut != NULL && i < n; i++) {
         if (!isspace((unsigned char)s[i]))
@@ -93,7 +95,7 @@ static int missing_brace(struct sw_err *err)
     return sw_err_set(err, SW_E_INVALID, "syntax error: missing '}'");
 }
 
-/* The word behind an operator, up to @stop. */
+/* Reads the word that follows an operator, up to @stop. */
 static int operand(struct scan *c, char stop, bool raw, struct sw_buf *out, struct sw_err *err)
 {
     bool before = c->raw_escapes;
@@ -110,7 +112,7 @@ static int operand(struct scan *c, char stop, bool raw, struct sw_buf *out, stru
     return r;
 }
 
-/* What stands between an operator and the closing brace. */
+/* Reads everything between an operator and the closing brace. */
 static int operands(struct scan *c, struct substitute *s, struct sw_buf *pattern,
                     struct sw_buf *word, struct sw_err *err)
 {
@@ -140,7 +142,7 @@ static int read_operator(struct scan *c, struct substitute *s, struct sw_err *er
                       s->colon + 1, c->at - 1 - s->colon);
 }
 
-/* "${" is read. */
+/* Expands a reference in braces. The opening "${" has been consumed. */
 static int braces(struct scan *c, struct sw_buf *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf pattern = SW_BUF_INIT;
@@ -175,7 +177,7 @@ static int replace(struct scan *c, struct sw_buf *out, struct sw_err *err)
     const char *value;
     size_t n;
 
-    c->at++; /* the dollar */
+    c->at++; /* skip the "$" */
     if (*c->at == '{') {
         c->at++;
         return braces(c, out, err);
@@ -192,20 +194,20 @@ static int replace(struct scan *c, struct sw_buf *out, struct sw_err *err)
     return 0;
 }
 
-/* "ENV A=$A$A" some thirty times would take all memory. */
+/* The result is limited, because about thirty lines of "ENV A=$A$A" would exhaust memory. */
 static int variable(struct scan *c, struct sw_buf *out, struct sw_err *err)
 {
     int r = replace(c, out, err);
 
     if (r == 0 && out->len > EXPANDED_MAX)
-        r = sw_err_set(err, SW_E_INVALID, "its variables stand for more than %zu KB",
+        r = sw_err_set(err, SW_E_INVALID, "its variables expand to more than %zu KB",
                        EXPANDED_MAX / 1024);
     return r;
 }
 
 /* ---- quotes --------------------------------------------------------------------------------- */
 
-static int no_end(char quote, struct sw_err *err)
+static int unterminated_quote(char quote, struct sw_err *err)
 {
     return sw_err_set(err, SW_E_INVALID,
                       "unexpected end of statement while looking for matching %s-quote",
@@ -222,7 +224,7 @@ static int quoted(struct scan *c, struct sw_buf *out, struct sw_err *err)
         sw_buf_putc(out, quote);
     while (*c->at != quote && r == 0) {
         if (*c->at == '\0')
-            return no_end(quote, err);
+            return unterminated_quote(quote, err);
         if (quote == '"' && *c->at == '$') {
             r = variable(c, out, err);
             continue;
@@ -231,7 +233,7 @@ static int quoted(struct scan *c, struct sw_buf *out, struct sw_err *err)
             char next = c->at[1];
 
             if (next == '\0')
-                return no_end(quote, err);
+                return unterminated_quote(quote, err);
             if (next == '"' || next == '$' || next == c->x->escape) {
                 if (c->raw_escapes)
                     sw_buf_putc(out, *c->at);
@@ -248,12 +250,12 @@ static int quoted(struct scan *c, struct sw_buf *out, struct sw_err *err)
     return 0;
 }
 
-/* ---- all together --------------------------------------------------------------------------- */
+/* ---- the scanner ----------------------------------------------------------------------------- */
 
-static void plain(struct scan *c, struct sw_buf *out, struct cut *cut)
+static void literal_char(struct scan *c, struct sw_buf *out, struct cut *cut)
 {
     if (*c->at != c->x->escape) {
-        cut_open(cut, c->at, 1);
+        cut_unquoted(cut, c->at, 1);
         sw_buf_putc(out, *c->at++);
         return;
     }
@@ -283,13 +285,13 @@ static int scan(struct scan *c, char stop, struct sw_buf *out, struct cut *cut, 
         if (*c->at == '$') {
             r = variable(c, out, err);
             if (r == 0)
-                cut_open(cut, sw_buf_str(out) + before, out->len - before);
+                cut_unquoted(cut, sw_buf_str(out) + before, out->len - before);
         } else if (quotes && (*c->at == '"' || *c->at == '\'')) {
             r = quoted(c, out, err);
             if (r == 0)
                 cut_raw(cut, sw_buf_str(out) + before, out->len - before);
         } else {
-            plain(c, out, cut);
+            literal_char(c, out, cut);
         }
         if (r < 0)
             return r;

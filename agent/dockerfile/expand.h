@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * expand.h - variables, quotes and escapes in the words of an instruction. Pure.
+ * expand.h - expand variables and process quotes and escapes in an instruction. No I/O.
  *
- * As a shell does it, with the forms $x, ${x}, ${x:-word}, ${x:+word}, ${x:?word} (each also without
- * its colon), ${x#pattern}, ${x##pattern}, ${x%pattern}, ${x%%pattern}, ${x/pattern/word} and
- * ${x//pattern/word}; patterns know "*" and "?". */
+ * The rules are those of the shell. The supported forms are $x, ${x}, ${x:-word}, ${x:+word},
+ * ${x:?word} (the last three also without the colon), ${x#pattern}, ${x##pattern}, ${x%pattern},
+ * ${x%%pattern}, ${x/pattern/word} and ${x//pattern/word}. Patterns support "*" and "?". */
 #ifndef SWARM_AGENT_DOCKERFILE_EXPAND_H
 #define SWARM_AGENT_DOCKERFILE_EXPAND_H
 
@@ -13,34 +13,37 @@
 
 enum expand_flags {
     EXPAND_KEEP_QUOTES = 1,  /* quotes and escapes stay in the result */
-    EXPAND_KEEP_UNSET = 2,   /* so do variables that are not set */
-    EXPAND_IGNORE_QUOTES = 4 /* a quote is a character like others: a file's text */
+    EXPAND_KEEP_UNSET = 2,   /* references to unset variables stay in the result */
+    EXPAND_IGNORE_QUOTES = 4 /* quotes are ordinary characters, as in a here-document */
 };
 
 struct expand {
-    const struct sw_strs *env; /* "NAME=value"; the last one of a name counts. Borrowed */
-    char escape;               /* of the Dockerfile */
+    const struct sw_strs *env; /* "NAME=value"; the last entry for a name wins; borrowed */
+    char escape;               /* the Dockerfile's escape character */
     unsigned flags;
 };
 
-/** expand_word() - @s as one word. @out: returned, sw_free(). Return: 0; SW_E_INVALID; -ENOMEM. */
+/** expand_word() - expand @s into a single word. Release @out with sw_free().
+ * Return: 0; SW_E_INVALID; -ENOMEM. */
 int expand_word(const struct expand *x, const char *s, char **out, struct sw_err *err);
-/** expand_words() - @s cut at the blanks that it has outside of quotes afterwards; appended to
- * @out. Return: likewise. */
+/** expand_words() - expand @s, split the result at unquoted whitespace, and append the words to
+ * @out.
+ * Return: as expand_word(). */
 int expand_words(const struct expand *x, const char *s, struct sw_strs *out, struct sw_err *err);
 
 /**
- * instruction_expand() - an instruction with what its words stand for
- * @in:  checked
- * @x:   flags 0
- * @out: {0}; instruction_fini(), also after a failure
+ * instruction_expand() - copy an instruction with its variables expanded
+ * @in:  already checked
+ * @x:   its flags must be 0
+ * @out: must be zeroed; needs instruction_fini() even after a failure
  *
- * Variables count where Docker says so: not in a command line, which a shell reads. Return: 0;
- * SW_E_INVALID; -ENOMEM.
+ * Variables are expanded only where Docker expands them. Command lines are left to the shell.
+ *
+ * Return: 0; SW_E_INVALID; -ENOMEM.
  */
 int instruction_expand(const struct instruction *in, const struct expand *x,
                        struct instruction *out, struct sw_err *err);
-/** instruction_copy() - the same with its words as they are. Return: 0; -ENOMEM. */
+/** instruction_copy() - like instruction_expand(), but without expansion. Return: 0; -ENOMEM. */
 int instruction_copy(const struct instruction *in, struct instruction *out, struct sw_err *err);
 
 #endif

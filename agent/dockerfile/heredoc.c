@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * heredoc.c - "<<EOF" in RUN, COPY and ADD. */
+ * heredoc.c - recognize here-document markers ("<<EOF") in RUN, COPY and ADD. */
 #include <ctype.h>
 #include <errno.h>
 #include <string.h>
@@ -10,8 +10,9 @@
 
 static const struct sw_strs no_variables = { 0 };
 
-/* Is @word "<<NAME", maybe with a descriptor before it? Return: the name as it is written. */
-static const char *announced(const char *word, bool *chomp)
+/* If @word is "<<NAME", optionally preceded by a descriptor number, returns NAME with any quotes.
+ * Otherwise returns NULL. */
+static const char *delimiter_of(const char *word, bool *chomp)
 {
     while (isdigit((unsigned char)*word))
         word++;
@@ -30,7 +31,7 @@ static int append(struct instruction *in, const char *written, bool chomp, struc
     char *name = NULL;
 
     if (expand_word(&bare, written, &name, err) < 0)
-        return err->code == -ENOMEM ? err->code : 0; /* no name: the shell's business */
+        return err->code == -ENOMEM ? err->code : 0; /* not a delimiter; leave it to the shell */
     if (*name == '\0' || strpbrk(name, " \t") != NULL) {
         sw_free(name);
         return 0;
@@ -57,11 +58,12 @@ int here_documents(struct instruction *in, struct sw_err *err)
     for (size_t i = 0; i < in->args.n; i++) {
         if (strstr(in->args.v[i], "<<") != NULL &&
             expand_words(&as_written, in->args.v[i], &words, err) < 0)
-            return err->code == -ENOMEM ? err->code : 0; /* quotes that do not end: likewise */
+            /* unbalanced quotes; leave them to the shell */
+            return err->code == -ENOMEM ? err->code : 0;
     }
     for (size_t i = 0; r == 0 && i < words.n; i++) {
         bool chomp = false;
-        const char *written = announced(words.v[i], &chomp);
+        const char *written = delimiter_of(words.v[i], &chomp);
 
         if (written != NULL)
             r = append(in, written, chomp, err);

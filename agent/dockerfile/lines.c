@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * lines.c - from a file's text to instructions of one line each. */
+ * lines.c - split a Dockerfile into logical lines: parser directives, comments, continuation lines
+ * and the bodies of here-documents. */
 #include <errno.h>
 #include <stdint.h>
 #include <string.h>
@@ -11,16 +12,16 @@
 #include "common/base/text.h"
 
 struct reader {
-    char *at;      /* what is not read yet */
-    unsigned line; /* number of the last one that was read */
+    char *at;      /* start of the unread text */
+    unsigned line; /* number of the line read last */
 };
 
-/* "# escape=`" and the like count only before anything else. */
+/* Parser directives, such as "# escape=`", are recognized only at the top of the file. */
 struct directives {
     bool done;
-    unsigned seen; /* SW_BIT() of each known one */
+    unsigned seen; /* SW_BIT() of each directive found so far */
     char escape;
-    char *check; /* owned by the file */
+    char *check; /* owned by the struct dockerfile */
 };
 
 static char *next_line(struct reader *r)
@@ -52,8 +53,8 @@ static int set_escape(struct directives *d, const char *value, struct sw_err *er
     return 0;
 }
 
-/* "docker/dockerfile:1.7-labs", "docker.io/docker/dockerfile-upstream@sha256:...", and what may follow
- * a blank. */
+/* Accepts "docker/dockerfile:1.7-labs", "docker.io/docker/dockerfile-upstream@sha256:..." and the
+ * like. Text after a blank is ignored. */
 static int check_syntax(const char *value, struct sw_err *err)
 {
     static const char ours[] = "docker/dockerfile";
@@ -63,8 +64,8 @@ static int check_syntax(const char *value, struct sw_err *err)
         strchr(":@- \t", name[sizeof(ours) - 1]) != NULL)
         return 0;
     return sw_err_set(err, SW_E_UNSUPPORTED,
-                      "the frontend %.*s is not supported by swarmd: it reads what "
-                      "docker/dockerfile does",
+                      "the frontend %.*s is not supported by swarmd: only "
+                      "docker/dockerfile is built in",
                       (int)strcspn(value, " \t"), value);
 }
 
@@ -114,7 +115,7 @@ static int read_directive(struct directives *d, const char *line, struct sw_err 
     return 0;
 }
 
-/* Takes the escape character off the end of a line that goes on in the next one. */
+/* If @line ends with the escape character, removes it and returns true. */
 static bool cut_continuation(char *line, char escape)
 {
     size_t n = strlen(line);
@@ -127,8 +128,7 @@ static bool cut_continuation(char *line, char escape)
     return true;
 }
 
-/* The lines that @first goes on in, behind it. Comments and empty lines between them are none of
- * it. */
+/* Appends @first and its continuation lines to @out, skipping comments and empty lines. */
 static void join_lines(struct reader *r, char *first, char escape, struct sw_buf *out, bool *empty)
 {
     bool more = cut_continuation(first, escape);
@@ -258,7 +258,7 @@ int dockerfile_read(struct sw_buf *text, struct dockerfile *out, unsigned *line,
     ret = sw_text_clean(text, err);
     if (ret < 0)
         return ret;
-    if (text->len == 0) /* or only a mark of its encoding */
+    if (text->len == 0) /* also true for a file with only a byte order mark */
         return sw_err_set(err, SW_E_INVALID, "the Dockerfile cannot be empty");
     r.at = (char *)text->data;
     return read_all(out, &r, line, err);

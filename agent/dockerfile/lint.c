@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Source: names and words as BuildKit 0.19 has them. */
+ * Source: the check names and messages are those of BuildKit 0.19. */
 #include "agent/dockerfile/lint.h"
 
 #include <ctype.h>
@@ -16,18 +16,18 @@ struct lint {
     const struct dockerfile *file;
     lint_note *note;
     void *arg;
-    struct sw_buf found; /* names of the checks that had something to say */
+    struct sw_buf found; /* names of the checks that reported a warning */
 
-    /* of the stage */
+    /* state of the current stage */
     size_t from;
-    const struct instruction *once[INSTRUCTION_WORKDIR + 1]; /* the last of each kind */
-    bool absolute;                                           /* a WORKDIR was */
-    bool shell;                                              /* it has one of its own, or may */
+    const struct instruction *once[INSTRUCTION_WORKDIR + 1]; /* the last instruction of each kind */
+    bool absolute;                                           /* an absolute WORKDIR has been seen */
+    bool shell; /* a SHELL was set here or may be inherited */
 };
 
-/* ---- what the file says about it -------------------------------------------------------------- */
+/* ---- the "# check=" directive ---------------------------------------------------------------- */
 
-/* The value of "skip" or "error" in "skip=A,B;error=true". Return: its @n bytes, NULL: not there. */
+/* Returns the value of "skip" or "error" in "skip=A,B;error=true" and its length @n, or NULL. */
 static const char *setting(const char *check, const char *name, size_t *n)
 {
     size_t len = strlen(name);
@@ -61,10 +61,10 @@ static bool skipped(const struct lint *l, const char *name)
     return false;
 }
 
-static void say(struct lint *l, const char *name, unsigned line, const char *fmt, ...)
+static void warn(struct lint *l, const char *name, unsigned line, const char *fmt, ...)
     __attribute__((format(printf, 4, 5)));
 
-static void say(struct lint *l, const char *name, unsigned line, const char *fmt, ...)
+static void warn(struct lint *l, const char *name, unsigned line, const char *fmt, ...)
 {
     char words[512];
     char text[640];
@@ -81,7 +81,7 @@ static void say(struct lint *l, const char *name, unsigned line, const char *fmt
     l->note(l->arg, text, line);
 }
 
-/* ---- words ------------------------------------------------------------------------------------ */
+/* ---- casing and names ------------------------------------------------------------------------ */
 
 static bool has(const char *s, size_t n, int (*is)(int))
 {
@@ -97,7 +97,7 @@ static size_t length(const struct instruction *in)
     return strlen(in->word);
 }
 
-/* Most of the file's instructions decide. */
+/* The case that most instructions use is the expected one. */
 static void check_casing(struct lint *l)
 {
     size_t lower = 0;
@@ -113,13 +113,13 @@ static void check_casing(struct lint *l)
         const struct instruction *in = &l->file->v[i];
 
         if (has(in->text, length(in), lower > upper ? isupper : islower))
-            say(l, "ConsistentInstructionCasing", in->line,
-                "Command '%.*s' should match the case of the command majority (%s)",
-                (int)length(in), in->text, lower > upper ? "lowercase" : "uppercase");
+            warn(l, "ConsistentInstructionCasing", in->line,
+                 "Command '%.*s' should match the case of the command majority (%s)",
+                 (int)length(in), in->text, lower > upper ? "lowercase" : "uppercase");
     }
 }
 
-/* Does "_token_" stand in "MY_TOKEN"? */
+/* Whether @part is one of the underscore-separated parts of @name, as "token" is in "MY_TOKEN". */
 static bool has_part(const char *name, const char *part)
 {
     size_t n = strlen(part);
@@ -141,9 +141,9 @@ static void check_secret(struct lint *l, const struct instruction *in, const cha
 
     for (size_t i = 0; copy != NULL && i < SW_ARRAY_LEN(words); i++) {
         if (has_part(copy, words[i]) && !has_part(copy, "public")) {
-            say(l, "SecretsUsedInArgOrEnv", in->line,
-                "Do not use ARG or ENV instructions for sensitive data (%s \"%s\")", in->word,
-                copy);
+            warn(l, "SecretsUsedInArgOrEnv", in->line,
+                 "Do not use ARG or ENV instructions for sensitive data (%s \"%s\")", in->word,
+                 copy);
             return;
         }
     }
@@ -180,12 +180,12 @@ static void check_variables(struct lint *l, const struct instruction *in, const 
         while (isalnum((unsigned char)s[n]) || s[n] == '_')
             n++;
         if (n > 0 && strchr(":-+?", s[n] != '\0' ? s[n] : 'x') == NULL && !is_declared(l, s, n))
-            say(l, "UndefinedArgInFrom", in->line, "FROM argument '%.*s' is not declared", (int)n,
-                s);
+            warn(l, "UndefinedArgInFrom", in->line, "FROM argument '%.*s' is not declared", (int)n,
+                 s);
     }
 }
 
-/* "--platform=linux/arm64" is fine in a stage that says so by its name. */
+/* A constant such as "--platform=linux/arm64" is allowed if the stage name has the architecture. */
 static void check_platform(struct lint *l, const struct instruction *in)
 {
     const char *platform = instruction_flag(in, "platform");
@@ -195,14 +195,14 @@ static void check_platform(struct lint *l, const struct instruction *in)
         return;
     arch = arch != NULL ? arch + 1 : platform;
     if (strcmp(platform, "$TARGETPLATFORM") == 0 || strcmp(platform, "${TARGETPLATFORM}") == 0)
-        say(l, "RedundantTargetPlatform", in->line,
-            "Setting platform to predefined %s in FROM is redundant as this is the default "
-            "behavior",
-            platform);
+        warn(l, "RedundantTargetPlatform", in->line,
+             "Setting platform to predefined %s in FROM is redundant as this is the default "
+             "behavior",
+             platform);
     else if (strchr(platform, '$') == NULL &&
              (in->args.n < 3 || strcasestr(in->args.v[2], arch) == NULL))
-        say(l, "FromPlatformFlagConstDisallowed", in->line,
-            "FROM --platform flag should not use constant value \"%s\"", platform);
+        warn(l, "FromPlatformFlagConstDisallowed", in->line,
+             "FROM --platform flag should not use constant value \"%s\"", platform);
     check_variables(l, in, platform);
 }
 
@@ -214,20 +214,20 @@ static void check_stage_name(struct lint *l, size_t at)
 
     if (has(as, 2, isupper) != has(in->text, 4, isupper) ||
         has(as, 2, islower) != has(in->text, 4, islower))
-        say(l, "FromAsCasing", in->line, "'%s' and '%.4s' keywords' casing do not match", as,
-            in->text);
+        warn(l, "FromAsCasing", in->line, "'%s' and '%.4s' keywords' casing do not match", as,
+             in->text);
     if (has(name, strlen(name), isupper))
-        say(l, "StageNameCasing", in->line, "Stage name '%s' should be lowercase", name);
+        warn(l, "StageNameCasing", in->line, "Stage name '%s' should be lowercase", name);
     if (strcasecmp(name, "scratch") == 0 || strcasecmp(name, "context") == 0)
-        say(l, "ReservedStageName", in->line,
-            "Stage name should not use the same name as reserved stage \"%s\"", name);
+        warn(l, "ReservedStageName", in->line,
+             "Stage name should not use the same name as reserved stage \"%s\"", name);
     for (size_t i = 0; i < at; i++) {
         const struct instruction *other = &l->file->v[i];
 
         if (other->kind == INSTRUCTION_FROM && other->args.n == 3 &&
             strcasecmp(other->args.v[2], name) == 0) {
-            say(l, "DuplicateStageName", in->line,
-                "Duplicate stage name \"%s\", stage names should be unique", name);
+            warn(l, "DuplicateStageName", in->line,
+                 "Duplicate stage name \"%s\", stage names should be unique", name);
             return;
         }
     }
@@ -237,7 +237,7 @@ static void check_from(struct lint *l, size_t at)
 {
     const struct instruction *in = &l->file->v[at];
 
-    for (size_t i = 0; i < at; i++) { /* one that has a shell may be its base */
+    for (size_t i = 0; i < at; i++) { /* any earlier stage may be the base */
         if (l->file->v[i].kind == INSTRUCTION_SHELL)
             l->shell = true;
     }
@@ -249,17 +249,17 @@ static void check_from(struct lint *l, size_t at)
         check_stage_name(l, at);
 }
 
-/* ---- all the others --------------------------------------------------------------------------- */
+/* ---- other instructions ---------------------------------------------------------------------- */
 
 static void check_once(struct lint *l, const struct instruction *in)
 {
     const struct instruction *before = l->once[in->kind];
 
-    if (before != NULL) /* that one says nothing any more */
-        say(l, "MultipleInstructionsDisallowed", before->line,
-            "Multiple %s instructions should not be used in the same stage because only the last "
-            "one will be used",
-            in->word);
+    if (before != NULL) /* the warning is for the overridden instruction */
+        warn(l, "MultipleInstructionsDisallowed", before->line,
+             "Multiple %s instructions should not be used in the same stage because only the last "
+             "one will be used",
+             in->word);
     l->once[in->kind] = in;
 }
 
@@ -267,18 +267,18 @@ static void check_command(struct lint *l, const struct instruction *in)
 {
     check_once(l, in);
     if (!in->json && !l->shell && in->args.n > 0)
-        say(l, "JSONArgsRecommended", in->line,
-            "JSON arguments recommended for %s to prevent unintended behavior related to OS "
-            "signals",
-            in->word);
+        warn(l, "JSONArgsRecommended", in->line,
+             "JSON arguments recommended for %s to prevent unintended behavior related to OS "
+             "signals",
+             in->word);
 }
 
 static void check_pairs(struct lint *l, const struct instruction *in)
 {
     if (in->legacy)
-        say(l, "LegacyKeyValueFormat", in->line,
-            "\"%s key=value\" should be used instead of legacy \"%s key value\" format", in->word,
-            in->word);
+        warn(l, "LegacyKeyValueFormat", in->line,
+             "\"%s key=value\" should be used instead of legacy \"%s key value\" format", in->word,
+             in->word);
     for (size_t i = 0; in->kind == INSTRUCTION_ENV && i < in->args.n; i += 2)
         check_secret(l, in, in->args.v[i]);
 }
@@ -292,13 +292,13 @@ static void check_ports(struct lint *l, const struct instruction *in)
         if (strchr(port, '$') != NULL)
             continue;
         if (protocol != NULL && has(protocol, strlen(protocol), isupper))
-            say(l, "ExposeProtoCasing", in->line,
-                "Defined protocol '%s' in EXPOSE instruction should be lowercase", port);
+            warn(l, "ExposeProtoCasing", in->line,
+                 "Defined protocol '%s' in EXPOSE instruction should be lowercase", port);
         if (strchr(port, ':') != NULL)
-            say(l, "ExposeInvalidFormat", in->line,
-                "EXPOSE instruction should not define an IP address or host-port mapping, found "
-                "'%s'",
-                port);
+            warn(l, "ExposeInvalidFormat", in->line,
+                 "EXPOSE instruction should not define an IP address or host-port mapping, found "
+                 "'%s'",
+                 port);
     }
 }
 
@@ -309,9 +309,9 @@ static void check_workdir(struct lint *l, const struct instruction *in)
     if (*path == '/' || *path == '$')
         l->absolute = true;
     else if (!l->absolute)
-        say(l, "WorkdirRelativePath", in->line,
-            "Relative workdir \"%s\" can have unexpected results if the base image changes",
-            in->args.v[0]);
+        warn(l, "WorkdirRelativePath", in->line,
+             "Relative workdir \"%s\" can have unexpected results if the base image changes",
+             in->args.v[0]);
 }
 
 static void check_one(struct lint *l, size_t at)
@@ -319,7 +319,7 @@ static void check_one(struct lint *l, size_t at)
     const struct instruction *in = &l->file->v[at];
 
     if (in->empty_line)
-        say(l, "NoEmptyContinuation", in->line, "Empty continuation line");
+        warn(l, "NoEmptyContinuation", in->line, "Empty continuation line");
     switch (in->kind) {
     case INSTRUCTION_FROM:
         check_from(l, at);
@@ -335,8 +335,8 @@ static void check_one(struct lint *l, size_t at)
         l->shell = true;
         return;
     case INSTRUCTION_MAINTAINER:
-        say(l, "MaintainerDeprecated", in->line,
-            "Maintainer instruction is deprecated in favor of using label");
+        warn(l, "MaintainerDeprecated", in->line,
+             "Maintainer instruction is deprecated in favor of using label");
         return;
     case INSTRUCTION_ARG:
         for (size_t i = 0; i < in->args.n; i++)

@@ -1,18 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0
- * lint.h - what is better written otherwise. Pure.
+ * lint.h - build checks: warnings about valid but questionable Dockerfiles. No I/O.
  *
- * BuildKit's build checks, by their names: those that a Dockerfile alone can tell, and only where
- * they are surely right. "# check=skip=NAME,NAME;error=true" counts. */
+ * These are BuildKit's checks, under the same names. Only those that need nothing but the
+ * Dockerfile are implemented, and they report only certain violations. The directive "#
+ * check=skip=NAME,NAME;error=true" is honored. */
 #ifndef SWARM_AGENT_DOCKERFILE_LINT_H
 #define SWARM_AGENT_DOCKERFILE_LINT_H
 
 #include "agent/dockerfile/dockerfile.h"
 
-/** lint_note() - "FromAsCasing: 'as' and 'FROM' keywords' casing do not match (line 1)"; borrowed. */
+/** lint_note() - receives one warning (borrowed), such as "FromAsCasing: 'as' and 'FROM' keywords'
+ * casing do not match (line 1)". */
 typedef void lint_note(void *arg, const char *text, unsigned line);
 
-/** dockerfile_lint() - @file: checked. Return: 0; SW_E_INVALID when the file wants them to be errors;
- * -ENOMEM. */
+/** dockerfile_lint() - @file must have passed dockerfile_check().
+ * Return: 0; SW_E_INVALID if there are warnings and the file has "error=true"; -ENOMEM. */
 int dockerfile_lint(const struct dockerfile *file, lint_note *note, void *arg, struct sw_err *err);
 
 #endif

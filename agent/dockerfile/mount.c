@@ -12,7 +12,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 
-struct words { /* NULL: not said */
+struct words { /* values that still need conversion; NULL if absent */
     char *type, *sharing, *size, *uid, *gid, *mode, *read_only, *writable, *required;
 };
 
@@ -39,7 +39,7 @@ void run_mount_fini(struct run_mount *m)
     *m = (struct run_mount){ 0 };
 }
 
-/* ---- cut into words --------------------------------------------------------------------------- */
+/* ---- splitting into key=value fields --------------------------------------------------------- */
 
 #define OF_MOUNT(field) offsetof(struct run_mount, field), true
 #define OF_WORDS(field) offsetof(struct words, field), false
@@ -47,8 +47,8 @@ void run_mount_fini(struct run_mount *m)
 static const struct {
     const char *name;
     size_t at;
-    bool kept;
-    bool alone; /* stands for "=true" then */
+    bool kept;  /* stored in struct run_mount, not in struct words */
+    bool alone; /* may appear without a value, meaning "=true" */
 } options[] = {
     { "type", OF_WORDS(type), false },         { "source", OF_MOUNT(source), false },
     { "src", OF_MOUNT(source), false },        { "target", OF_MOUNT(target), false },
@@ -98,7 +98,7 @@ static int read_words(const char *s, struct run_mount *m, struct words *w, struc
     return r;
 }
 
-/* ---- what they mean ---------------------------------------------------------------------------- */
+/* ---- converting values ----------------------------------------------------------------------- */
 
 static int pick(const char *text, const char *const *names, size_t n, unsigned *out,
                 const char *what, struct sw_err *err)
@@ -142,7 +142,7 @@ static int read_number(const char *text, int base, uint32_t max, const char *key
     return 0;
 }
 
-/* "64m": powers of 1024 */
+/* A size such as "64m". Units are powers of 1024. */
 static int read_size(const char *text, int64_t *out, struct sw_err *err)
 {
     static const char units[] = "bkmgt";
@@ -183,7 +183,7 @@ static int read_access(const struct words *w, struct run_mount *m, struct sw_err
     return r == 0 ? read_bool(w->required, "required", &m->required, err) : r;
 }
 
-/* ---- what goes together ------------------------------------------------------------------------ */
+/* ---- valid combinations ---------------------------------------------------------------------- */
 
 static int check_secret(const struct run_mount *m, struct sw_err *err)
 {

@@ -8,7 +8,7 @@
 
 #include "common/base/macro.h"
 
-/* Return: what stands behind the number; NULL when there is none below 65536. */
+/* Parses a port number. Returns the rest of the string, or NULL if there is no valid port. */
 static const char *number(const char *s, unsigned *out)
 {
     size_t n = strspn(s, "0123456789");

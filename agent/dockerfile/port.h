@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * port.h - "80", "8000-8010/udp" in EXPOSE. Pure. Private to this folder. */
+ * port.h - the arguments of EXPOSE, such as "80" or "8000-8010/udp". Private to this module. */
 #ifndef SWARM_AGENT_DOCKERFILE_PORT_H
 #define SWARM_AGENT_DOCKERFILE_PORT_H
 
@@ -13,10 +13,10 @@ struct exposed_ports {
     const char *protocol; /* "tcp", "udp", "sctp" */
 };
 
-/** exposed_ports_parse() - one word; a published port before a colon is left out, as Docker does.
+/** exposed_ports_parse() - parse one argument. As in Docker, a host port before a colon is ignored.
  * Return: 0; SW_E_INVALID. */
 int exposed_ports_parse(const char *word, struct exposed_ports *out, struct sw_err *err);
-/** exposed_port_format() - "80/tcp". */
+/** exposed_port_format() - format a port as "80/tcp". */
 void exposed_port_format(unsigned port, const char *protocol, char out[EXPOSED_PORT_MAX]);
 
 #endif

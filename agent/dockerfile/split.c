@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * split.c - the words of one instruction, each kind in its own way. */
+ * split.c - split one instruction into its keyword, flags and arguments. */
 #include <errno.h>
 #include <jansson.h>
 #include <string.h>
@@ -11,12 +11,12 @@
 #include "common/base/text.h"
 
 enum form {
-    FORM_TEXT,    /* one word that is all there is */
-    FORM_WORDS,   /* words between blanks */
-    FORM_LIST,    /* a JSON array, else words */
-    FORM_COMMAND, /* a JSON array, else one command line */
+    FORM_TEXT,    /* the rest of the line is one argument */
+    FORM_WORDS,   /* whitespace-separated words */
+    FORM_LIST,    /* a JSON array, or words */
+    FORM_COMMAND, /* a JSON array, or one command line */
     FORM_NAMES,   /* words that may be quoted */
-    FORM_PAIRS,   /* name=value..., or of old: name value */
+    FORM_PAIRS,   /* name=value ..., or the legacy "name value" */
     FORM_HEALTH,
 };
 
@@ -71,7 +71,7 @@ static size_t word_length(const char *s)
     return n;
 }
 
-/* One flag, without its quotes. Return: what stands behind it. */
+/* Reads one flag and removes its quotes. Returns the rest of the line. */
 static const char *take_flag(const char *s, struct sw_strs *flags)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf word = SW_BUF_INIT;
@@ -102,7 +102,7 @@ static const char *skip_space(const char *s)
     return s;
 }
 
-/* Flags come first, and end at "--". Return: what follows them. */
+/* Flags precede the arguments and end at "--". Returns the rest of the line. */
 static const char *take_flags(const char *s, struct sw_strs *flags)
 {
     size_t before;
@@ -130,7 +130,7 @@ void split_words(const char *s, char escape, struct sw_strs *out)
         for (; *s != '\0' && (quote != '\0' || space_at(s) == 0); s++) {
             if (*s == escape && quote != '\'') {
                 if (s[1] == '\0')
-                    break; /* nothing to escape: it is dropped */
+                    break; /* a trailing escape character is dropped */
                 s++;
             } else if (*s == quote) {
                 quote = '\0';
@@ -155,7 +155,7 @@ static void words_between_gaps(const char *s, struct sw_strs *out)
     }
 }
 
-/* Return: 1 when @s is no array: it may be anything else; 0; SW_E_INVALID. */
+/* Return: 0; 1 if @s is not a JSON array; SW_E_INVALID. */
 static int take_array(const char *s, struct instruction *in, struct sw_err *err)
 {
     json_error_t why;
@@ -263,7 +263,7 @@ static int split_arguments(const char *s, char escape, enum form form, struct in
     return 0;
 }
 
-/* A trigger is kept as text. What is wrong with its words is known now. */
+/* An ONBUILD trigger is stored as text, but is parsed now to report syntax errors early. */
 static int split_trigger(const char *s, char escape, struct sw_err *err)
 {
     struct instruction trigger = { 0 };

@@ -16,7 +16,7 @@ static int no_memory(struct sw_err *err)
     return sw_err_set(err, -ENOMEM, "read a Dockerfile");
 }
 
-/* The last "NAME=value" of that name. */
+/* Returns the last "NAME=value" in @list with this name, or NULL. */
 static const char *pair_of(const struct sw_strs *list, const char *name, size_t n)
 {
     for (size_t i = list != NULL ? list->n : 0; i > 0; i--) {
@@ -71,7 +71,7 @@ static int take_args(const struct instruction *in, char escape, const struct sw_
     return sw_strs_failed(&s->args) || sw_strs_failed(&env) ? no_memory(err) : 0;
 }
 
-/* "docker.io/library/alpine:latest" and "alpine" are one image. Return: where it begins. */
+/* Shortens "docker.io/library/alpine:latest" to "alpine". Returns the start and updates @n. */
 static const char *familiar(const char *name, size_t *n)
 {
     static const char *const usual[] = { "docker.io/", "library/" };
@@ -115,7 +115,7 @@ static size_t by_name(const struct stages *s, size_t before, const char *name)
     return STAGE_NONE;
 }
 
-/* What every FROM knows without an ARG, and a stage with one. */
+/* Whether @pair is a platform argument, which FROM can use without an ARG. */
 static bool is_platform(const char *pair)
 {
     static const char *const ends[] = { "PLATFORM=", "OS=", "ARCH=", "VARIANT=" };
@@ -156,9 +156,9 @@ static int begin_stage(const struct dockerfile *file, size_t at, struct stages *
     return r;
 }
 
-/* ---- what a stage takes from others --------------------------------------------------------- */
+/* ---- dependencies between stages ------------------------------------------------------------- */
 
-/* A whole number below @limit, else STAGE_NONE. */
+/* Parses @name as a stage index below @limit. Returns STAGE_NONE if it is not one. */
 static size_t number(const char *name, size_t limit)
 {
     size_t n = strspn(name, "0123456789");
@@ -203,7 +203,7 @@ static int need(struct stages *s, size_t by, const char *name, struct sw_err *er
     return 0;
 }
 
-/* Only earlier stages can be needed: from the last to the first, each is looked at once. */
+/* A stage can depend only on earlier ones, so a single backward pass finds all dependencies. */
 int stages_need(const struct dockerfile *file, struct stages *s, size_t stage, struct sw_err *err)
 {
     s->v[stage].needed = true;

@@ -3,13 +3,14 @@
 
 #include <string.h>
 
-/* Bytes. Each place in a value is tried with the pattern, and with a "*" to replace, each end too. */
+/* Limits in bytes on values that are matched against a pattern. Matching tries every position, and
+ * a replacement with "*" also tries every length, hence its lower limit. */
 #define PATTERN_VALUE_MAX 16384
 #define STAR_VALUE_MAX    1024
 
-/* Does all of @s (@n bytes) fit @p? "\" takes the next character as it is. After a "*", one more
- * byte is given to it each time that the rest does not fit. */
-static bool fits(const char *p, const char *s, size_t n)
+/* Whether the glob @p matches all @n bytes of @s. "\" escapes the next character. On a mismatch,
+ * the last "*" consumes one more byte and matching resumes. */
+static bool glob_matches(const char *p, const char *s, size_t n)
 {
     const char *star = NULL;
     size_t at = 0;
@@ -37,13 +38,13 @@ static bool fits(const char *p, const char *s, size_t n)
     }
 }
 
-/* The length of what @p fits at the start of @s; @n + 1: it does not. */
+/* Returns the length of the prefix of @s that @p matches, or @n + 1 if there is none. */
 static size_t prefix(const char *p, const char *s, size_t n, bool longest)
 {
     for (size_t i = 0; i <= n; i++) {
         size_t len = longest ? n - i : i;
 
-        if (fits(p, s, len))
+        if (glob_matches(p, s, len))
             return len;
     }
     return n + 1;
@@ -65,7 +66,7 @@ static void without_end(const struct substitute *s, bool longest, const char *p)
     for (size_t i = 0; i <= n; i++) {
         size_t from = longest ? i : n - i;
 
-        if (fits(p, s->value + from, n - from)) {
+        if (glob_matches(p, s->value + from, n - from)) {
             keep = from;
             break;
         }

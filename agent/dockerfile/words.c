@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * words.c - which words of an instruction have variables. */
+ * words.c - apply variable expansion to the parts of each instruction that support it. */
 #include <errno.h>
 #include <string.h>
 
@@ -7,9 +7,9 @@
 #include "common/base/alloc.h"
 
 enum where {
-    NOWHERE,  /* a shell reads it, or nobody */
-    IN_WORDS, /* each word stays one */
-    BETWEEN,  /* a variable may stand for several words */
+    NOWHERE,  /* not expanded, or left to the shell */
+    IN_WORDS, /* each argument remains one word */
+    BETWEEN,  /* a variable may expand to several words */
 };
 
 static enum where variables_of(enum instruction_kind kind)
@@ -30,7 +30,7 @@ static enum where variables_of(enum instruction_kind kind)
     case INSTRUCTION_UNKNOWN:
     case INSTRUCTION_CMD:
     case INSTRUCTION_ENTRYPOINT:
-    case INSTRUCTION_FROM: /* has variables of its own: see stage.h */
+    case INSTRUCTION_FROM: /* expanded with the global ARGs: see stage.h */
     case INSTRUCTION_HEALTHCHECK:
     case INSTRUCTION_MAINTAINER:
     case INSTRUCTION_ONBUILD:
@@ -98,7 +98,7 @@ static int expand_documents(const struct instruction *in, const struct expand *x
     return 0;
 }
 
-/* @x: NULL: every word as it is */
+/* With a NULL @x, copies the instruction without expansion. */
 static int rewrite(const struct instruction *in, const struct expand *x, struct instruction *out,
                    struct sw_err *err)
 {

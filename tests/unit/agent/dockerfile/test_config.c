@@ -36,7 +36,8 @@ static int change(const char *text)
     return r;
 }
 
-/* After @text, the member @key of the configuration is @expected. */
+/* Applies the instruction @text and checks that the member @key of the configuration is
+ * @expected. */
 static void sets(const char *text, const char *key, const char *expected)
 {
     const json_t *config;
@@ -66,7 +67,7 @@ static int teardown(void **state)
     return 0;
 }
 
-static void each_kind_has_its_member(void **state)
+static void each_instruction_sets_its_config_field(void **state)
 {
     (void)state;
     sets("ENV A=$V B=\"x y\"", "Env", "[\"PATH=/bin\",\"A=1 2\",\"B=x y\"]");
@@ -101,7 +102,7 @@ static void an_entrypoint_drops_the_cmd_of_the_base(void **state)
     sets("ENTRYPOINT []", "Entrypoint", "null");
 }
 
-static void what_fails_changes_nothing(void **state)
+static void failed_instruction_leaves_the_config_unchanged(void **state)
 {
     (void)state;
     assert_int_equal(change("EXPOSE 80 x"), SW_E_INVALID);
@@ -117,9 +118,10 @@ static void what_fails_changes_nothing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(each_kind_has_its_member, setup, teardown),
+        cmocka_unit_test_setup_teardown(each_instruction_sets_its_config_field, setup, teardown),
         cmocka_unit_test_setup_teardown(an_entrypoint_drops_the_cmd_of_the_base, setup, teardown),
-        cmocka_unit_test_setup_teardown(what_fails_changes_nothing, setup, teardown),
+        cmocka_unit_test_setup_teardown(failed_instruction_leaves_the_config_unchanged, setup,
+                                        teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

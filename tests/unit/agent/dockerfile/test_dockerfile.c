@@ -43,7 +43,7 @@ static void refuses(const char *text, unsigned at, const char *why)
     assert_int_equal(line, at);
 }
 
-/* "WORD{flag}<argument>" of one instruction. */
+/* Compares instruction @i with @expected, which is written as "WORD{flag}<argument>". */
 static void is(size_t i, const char *expected)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
@@ -64,7 +64,7 @@ static int teardown(void **state)
     return 0;
 }
 
-static void each_kind_has_words_of_its_own(void **state)
+static void each_instruction_is_split_by_its_own_rules(void **state)
 {
     (void)state;
     reads("ARG V=1\n"
@@ -115,7 +115,7 @@ static void each_kind_has_words_of_its_own(void **state)
     assert_int_equal(file.v[20].line, 21);
 }
 
-static void lines_go_on_over_comments_and_gaps(void **state)
+static void continuation_skips_comments_and_empty_lines(void **state)
 {
     (void)state;
     reads("\n# a comment\n  FROM a\n"
@@ -139,7 +139,7 @@ static void lines_go_on_over_comments_and_gaps(void **state)
     refuses("# escape=`\n# Escape=`\nFROM a\n", 2, "only one escape parser directive can be used");
 }
 
-static void files_are_read_as_people_save_them(void **state)
+static void bom_crlf_and_utf16_are_accepted(void **state)
 {
     static const char utf16[] = "\xff\xfe"
                                 "F\0R\0O\0M\0 \0a\0\r\0\n\0R\0U\0N\0 \0b\0";
@@ -156,7 +156,7 @@ static void files_are_read_as_people_save_them(void **state)
     reads("FROM a\n# \xe4 in a comment\nRUN b\n");
 }
 
-static void here_documents_are_text(void **state)
+static void here_documents_are_read_verbatim(void **state)
 {
     (void)state;
     reads("FROM a\n"
@@ -186,7 +186,7 @@ static void here_documents_are_text(void **state)
     refuses("FROM a\nRUN <<EOF\necho\n", 2, "unterminated heredoc: no line is \"EOF\"");
 }
 
-static void what_is_wrong_is_said_in_dockers_words(void **state)
+static void errors_match_dockers_messages(void **state)
 {
     (void)state;
     refuses("", 0, "the Dockerfile cannot be empty");
@@ -226,7 +226,7 @@ static void what_is_wrong_is_said_in_dockers_words(void **state)
             "dockerfile parse error line 2: FROM isn't allowed as an ONBUILD trigger");
 }
 
-static void other_languages_are_refused(void **state)
+static void other_frontends_are_rejected(void **state)
 {
     (void)state;
     reads("# syntax=docker/dockerfile:1.7-labs\n# check=skip=all\nFROM a\n");
@@ -238,7 +238,7 @@ static void other_languages_are_refused(void **state)
     reads("FROM a\n# syntax=only/the:first\n");
 }
 
-static void the_end_of_an_instruction_is_known(void **state)
+static void last_line_of_an_instruction_is_recorded(void **state)
 {
     (void)state;
     reads("FROM a\nRUN a \\\n  b\nCOPY <<A <<B /\nA\nx\nB\nCMD c\n");
@@ -248,7 +248,7 @@ static void the_end_of_an_instruction_is_known(void **state)
     assert_int_equal(file.v[3].line, 8);
 }
 
-static void a_file_is_as_old_as_what_it_needs(void **state)
+static void features_determine_the_oldest_builder(void **state)
 {
     static const struct {
         const char *text;
@@ -270,7 +270,7 @@ static void a_file_is_as_old_as_what_it_needs(void **state)
     }
 }
 
-static void mounts_may_be_several(void **state)
+static void run_accepts_several_mounts(void **state)
 {
     (void)state;
     reads("FROM a\nRUN --mount=type=cache,target=/a --mount=type=bind,target=/b make\n");
@@ -280,15 +280,15 @@ static void mounts_may_be_several(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_kind_has_words_of_its_own),
-        cmocka_unit_test(lines_go_on_over_comments_and_gaps),
-        cmocka_unit_test(files_are_read_as_people_save_them),
-        cmocka_unit_test(here_documents_are_text),
-        cmocka_unit_test(what_is_wrong_is_said_in_dockers_words),
-        cmocka_unit_test(other_languages_are_refused),
-        cmocka_unit_test(the_end_of_an_instruction_is_known),
-        cmocka_unit_test(a_file_is_as_old_as_what_it_needs),
-        cmocka_unit_test(mounts_may_be_several),
+        cmocka_unit_test(each_instruction_is_split_by_its_own_rules),
+        cmocka_unit_test(continuation_skips_comments_and_empty_lines),
+        cmocka_unit_test(bom_crlf_and_utf16_are_accepted),
+        cmocka_unit_test(here_documents_are_read_verbatim),
+        cmocka_unit_test(errors_match_dockers_messages),
+        cmocka_unit_test(other_frontends_are_rejected),
+        cmocka_unit_test(last_line_of_an_instruction_is_recorded),
+        cmocka_unit_test(features_determine_the_oldest_builder),
+        cmocka_unit_test(run_accepts_several_mounts),
     };
 
     return cmocka_run_group_tests(tests, NULL, teardown);

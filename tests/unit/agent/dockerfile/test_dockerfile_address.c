@@ -8,7 +8,7 @@
 
 #include "agent/dockerfile/address.h"
 
-static void repositories_are_told_from_files(void **state)
+static void git_repositories_are_distinguished_from_files(void **state)
 {
     (void)state;
     assert_int_equal(address_kind("src/a.git"), ADDRESS_NONE);
@@ -18,7 +18,7 @@ static void repositories_are_told_from_files(void **state)
     assert_int_equal(address_kind("git://host/a"), ADDRESS_REPOSITORY);
 }
 
-static void the_parts_of_an_address_are_known(void **state)
+static void url_is_split_into_its_parts(void **state)
 {
     static const struct {
         const char *word, *url, *name, *ref, *folder;
@@ -52,8 +52,8 @@ static void the_parts_of_an_address_are_known(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(repositories_are_told_from_files),
-        cmocka_unit_test(the_parts_of_an_address_are_known),
+        cmocka_unit_test(git_repositories_are_distinguished_from_files),
+        cmocka_unit_test(url_is_split_into_its_parts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -38,7 +38,7 @@ static void refuses(const char *word, const char *why)
     assert_null(out);
 }
 
-static void variables_are_found(void **state)
+static void variables_are_expanded(void **state)
 {
     (void)state;
     becomes("$a", "one");
@@ -49,7 +49,7 @@ static void variables_are_found(void **state)
     becomes("$ a", "$ a");
 }
 
-static void quotes_and_escapes(void **state)
+static void quotes_and_escapes_follow_shell_rules(void **state)
 {
     (void)state;
     becomes("'$a'\"$a\"\\$a", "$aone$a");
@@ -63,7 +63,7 @@ static void quotes_and_escapes(void **state)
     refuses("\"a", "matching double-quote");
 }
 
-static void forms_with_a_word(void **state)
+static void default_alternative_and_error_forms_are_expanded(void **state)
 {
     (void)state;
     becomes("${a:-x}${b:-x y}${empty:-z}${empty-z}", "onex yz");
@@ -81,7 +81,7 @@ static void forms_with_a_word(void **state)
     refuses("${a^}", "unsupported modifier (^) in substitution");
 }
 
-static void forms_with_a_pattern(void **state)
+static void patterns_remove_and_replace_text(void **state)
 {
     (void)state;
     becomes("${path#*/}", "x/y.tar.gz");
@@ -95,7 +95,7 @@ static void forms_with_a_pattern(void **state)
     becomes("${nothing%x}", "");
 }
 
-static void words_are_cut_at_open_blanks(void **state)
+static void words_are_split_at_unquoted_whitespace(void **state)
 {
     const struct expand x = { &env, '\\', 0 };
     SW_CLEANUP(sw_strs_fini) struct sw_strs out = { 0 };
@@ -109,7 +109,7 @@ static void words_are_cut_at_open_blanks(void **state)
     assert_string_equal(out.v[3], "d e");
 }
 
-static void nesting_has_an_end(void **state)
+static void nesting_depth_is_limited(void **state)
 {
     char deep[4 * 200 + 1];
 
@@ -119,7 +119,7 @@ static void nesting_has_an_end(void **state)
     refuses(deep, "nested more than 32 deep");
 }
 
-static void a_word_does_not_grow_without_end(void **state)
+static void expanded_size_is_limited(void **state)
 {
     const size_t n = 600 * 1024;
     char *big = sw_malloc(n + 1);
@@ -158,13 +158,13 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(variables_are_found),
-        cmocka_unit_test(quotes_and_escapes),
-        cmocka_unit_test(forms_with_a_word),
-        cmocka_unit_test(forms_with_a_pattern),
-        cmocka_unit_test(words_are_cut_at_open_blanks),
-        cmocka_unit_test(nesting_has_an_end),
-        cmocka_unit_test(a_word_does_not_grow_without_end),
+        cmocka_unit_test(variables_are_expanded),
+        cmocka_unit_test(quotes_and_escapes_follow_shell_rules),
+        cmocka_unit_test(default_alternative_and_error_forms_are_expanded),
+        cmocka_unit_test(patterns_remove_and_replace_text),
+        cmocka_unit_test(words_are_split_at_unquoted_whitespace),
+        cmocka_unit_test(nesting_depth_is_limited),
+        cmocka_unit_test(expanded_size_is_limited),
     };
 
     return cmocka_run_group_tests(tests, setup, teardown);

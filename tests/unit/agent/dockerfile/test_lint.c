@@ -44,7 +44,7 @@ static void says(const char *text, const char *expected)
     assert_string_equal(sw_buf_str(&notes), expected);
 }
 
-static void a_file_as_it_should_be_is_fine(void **state)
+static void clean_dockerfile_has_no_warnings(void **state)
 {
     (void)state;
     says("ARG V=1\nFROM --platform=$BUILDPLATFORM a:${V} AS one\nARG PUBLIC_KEY MONKEY\n"
@@ -55,7 +55,7 @@ static void a_file_as_it_should_be_is_fine(void **state)
     says("FROM a\nSHELL [\"/bin/bash\", \"-c\"]\nCMD x\nFROM ${X:-b}\nCMD y\n", "");
 }
 
-static void names_and_words_are_checked(void **state)
+static void casing_stage_names_and_from_are_checked(void **state)
 {
     (void)state;
     says(
@@ -108,7 +108,7 @@ static void instructions_are_checked(void **state)
         "NoEmptyContinuation: Empty continuation line (line 4)\n");
 }
 
-static void a_file_may_say_what_it_wants_to_hear(void **state)
+static void check_directive_skips_rules_or_makes_them_errors(void **state)
 {
     (void)state;
     says("# check=skip=LegacyKeyValueFormat, jsonargsrecommended\nFROM a\nENV A b\nCMD x\n", "");
@@ -130,10 +130,10 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_file_as_it_should_be_is_fine),
-        cmocka_unit_test(names_and_words_are_checked),
+        cmocka_unit_test(clean_dockerfile_has_no_warnings),
+        cmocka_unit_test(casing_stage_names_and_from_are_checked),
         cmocka_unit_test(instructions_are_checked),
-        cmocka_unit_test(a_file_may_say_what_it_wants_to_hear),
+        cmocka_unit_test(check_directive_skips_rules_or_makes_them_errors),
     };
 
     return cmocka_run_group_tests(tests, NULL, teardown);

@@ -52,7 +52,7 @@ static void each_type_has_its_own_defaults(void **state)
     assert_false(m.required);
 }
 
-static void what_does_not_go_together_is_refused(void **state)
+static void invalid_options_and_combinations_are_rejected(void **state)
 {
     (void)state;
     refuses("type=volume,target=/x", "unsupported mount type \"volume\"");
@@ -82,7 +82,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_type_has_its_own_defaults),
-        cmocka_unit_test(what_does_not_go_together_is_refused),
+        cmocka_unit_test(invalid_options_and_combinations_are_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, teardown);

@@ -54,7 +54,7 @@ static void needs(const char *text, const char *target, const char *expected)
     assert_string_equal(found, expected);
 }
 
-static void bases_know_the_arguments_before_them(void **state)
+static void from_expands_global_args(void **state)
 {
     (void)state;
     assert_int_equal(plan("ARG V=1\nARG W=a-$V X\nFROM --platform=$BUILDPLATFORM base:$W AS One\n"
@@ -72,7 +72,7 @@ static void bases_know_the_arguments_before_them(void **state)
     refuses("ARG N\nFROM ${N}\n", NULL, "base name (${N}) should not be blank");
 }
 
-static void only_what_the_target_takes_from_is_built(void **state)
+static void only_dependencies_of_the_target_are_needed(void **state)
 {
     static const char text[] = "FROM a AS one\nFROM a AS two\nFROM one\nCOPY --from=TWO x y\n"
                                "FROM a\nRUN --mount=type=bind,from=2,target=/x b\n"
@@ -89,7 +89,7 @@ static void only_what_the_target_takes_from_is_built(void **state)
             "invalid from flag value 0: refers to current build stage");
 }
 
-static void one_more_brings_what_it_needs(void **state)
+static void stage_needed_later_brings_its_dependencies(void **state)
 {
     static const char text[] =
         "FROM a\nFROM a AS one\nFROM a AS two\nCOPY --from=one x y\nFROM a\n";
@@ -100,7 +100,7 @@ static void one_more_brings_what_it_needs(void **state)
     assert_true(!stages.v[0].needed && stages.v[1].needed && stages.v[2].needed);
 }
 
-static void there_may_be_many_but_not_any_number(void **state)
+static void number_of_stages_is_limited(void **state)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
@@ -112,7 +112,7 @@ static void there_may_be_many_but_not_any_number(void **state)
     refuses(sw_buf_str(&text), NULL, "more than 2000 build stages");
 }
 
-static void other_files_come_before_stages_and_images(void **state)
+static void named_contexts_override_stages_and_images(void **state)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs contexts = { 0 };
 
@@ -141,11 +141,11 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(bases_know_the_arguments_before_them),
-        cmocka_unit_test(only_what_the_target_takes_from_is_built),
-        cmocka_unit_test(one_more_brings_what_it_needs),
-        cmocka_unit_test(there_may_be_many_but_not_any_number),
-        cmocka_unit_test(other_files_come_before_stages_and_images),
+        cmocka_unit_test(from_expands_global_args),
+        cmocka_unit_test(only_dependencies_of_the_target_are_needed),
+        cmocka_unit_test(stage_needed_later_brings_its_dependencies),
+        cmocka_unit_test(number_of_stages_is_limited),
+        cmocka_unit_test(named_contexts_override_stages_and_images),
     };
 
     return cmocka_run_group_tests(tests, NULL, teardown);
