@@ -9,7 +9,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 
-/* ---- forms of values: each appends the values of an option, or returns false ------------------ */
+/* ---- value converters: each appends option values, or returns false for a wrong JSON type ---- */
 
 static bool one(json_t *v, struct sw_strs *out)
 {
@@ -47,7 +47,7 @@ static bool pairs(json_t *v, struct sw_strs *out)
     return json_is_object(v);
 }
 
-/* As Go reads members: "Hard" or "hard". */
+/* Looks up a member regardless of case, as Go's JSON decoder does: "Hard" or "hard". */
 static json_t *member(json_t *object, const char *wanted)
 {
     const char *name;
@@ -79,7 +79,7 @@ static bool ulimits(json_t *v, struct sw_strs *out)
     return json_is_object(v);
 }
 
-/* Those of IPv6 are passed over: such a network gets a unique local prefix. */
+/* IPv6 pools are skipped, because IPv6 networks get a unique local prefix. */
 static bool pools(json_t *v, struct sw_strs *out)
 {
     for (size_t i = 0; i < json_array_size(v); i++) {
@@ -94,7 +94,8 @@ static bool pools(json_t *v, struct sw_strs *out)
     return json_is_array(v);
 }
 
-/* Docker's usual socket leads to ours when no dockerd has it: the unit sees to that. */
+/* Docker's default socket is skipped: the systemd unit links it to swarmd's socket when no dockerd
+ * is using it. */
 static bool hosts(json_t *v, struct sw_strs *out)
 {
     for (size_t i = 0; i < json_array_size(v); i++) {
@@ -128,7 +129,7 @@ static const struct key {
     const char *name;
     const char *option;
     bool (*form)(json_t *v, struct sw_strs *out);
-    bool with_next; /* one setting with the row below */
+    bool with_next; /* forms one setting together with the next row */
 } keys[] = {
     { "bip", "bip", one, false },
     { "builder", "build-cache", builder, false },
@@ -157,35 +158,37 @@ static const struct key {
     { "userns-remap", "userns-remap", one, false },
 };
 
-/* Keys without an option. */
+/* Keys that have no corresponding option. */
 static const struct {
     const char *name;
-    const char *anyway; /* JSON of the value that swarmd acts by; "*": any; NULL: none */
-    const char *why;    /* when the file has another */
+    const char
+        *builtin;    /* JSON of the value that matches swarmd's behavior; "*": any; NULL: none */
+    const char *why; /* explanation for any other value */
 } others[] = {
-    { "registry-mirrors", "*", NULL }, /* swarm-registry reads these three at each pull */
+    { "registry-mirrors", "*", NULL }, /* swarm-registry reads these three on each pull */
     { "insecure-registries", "*", NULL },
     { "proxies", "*", NULL },
-    { "cgroup-parent", NULL, "two daemons can't share cgroups; swarmd has an option of that name" },
+    { "cgroup-parent", NULL,
+      "two daemons can't share cgroups; set swarmd's own option of that name" },
     { "data-root", NULL,
-      "that folder stays Docker's; swarmd's is its state-dir, and 'swarm adopt' fills it" },
-    { "default-runtime", "\"runc\"", "swarmd runs containers by itself" },
+      "that directory remains Docker's; swarmd uses its state-dir, which 'swarm adopt' fills" },
+    { "default-runtime", "\"runc\"", "swarmd has its own container runtime" },
     { "experimental", "false", "swarmd has no experimental features" },
-    { "features", "{\"buildkit\":true}", "BuildKit is always on, and there are no others" },
-    { "icc", "true", "containers on the node's bridge reach each other" },
-    { "ip-forward", "true", "swarmd turns forwarding on" },
-    { "ip-masq", "true", "containers on the node's bridge go out with the node's address" },
-    { "iptables", "true", "swarmd always keeps its own tables of nftables" },
-    { "ipv6", "false", "the node's bridge has no IPv6; networks made with --ipv6 have" },
-    { "live-restore", "true", "containers always go on while swarmd restarts" },
-    { "runtimes", NULL, "swarmd runs containers by itself" },
+    { "features", "{\"buildkit\":true}", "BuildKit is always on, and there are no other features" },
+    { "icc", "true", "containers on the node's bridge can always reach each other" },
+    { "ip-forward", "true", "swarmd always enables IP forwarding" },
+    { "ip-masq", "true", "traffic from the node's bridge is always masqueraded" },
+    { "iptables", "true", "swarmd always manages its own nftables tables" },
+    { "ipv6", "false", "the node's bridge has no IPv6; create a network with --ipv6 instead" },
+    { "live-restore", "true", "containers always keep running while swarmd restarts" },
+    { "runtimes", NULL, "swarmd has its own container runtime" },
     { "selinux-enabled", "false", "containers get no SELinux labels" },
     { "storage-driver", "\"overlay2\"", "images are always on overlayfs" },
-    { "tls", "false", "TLS is for clients with a certificate: tlsverify" },
+    { "tls", "false", "TLS requires client certificates: use tlsverify" },
     { "userland-proxy", "false", "ports are published by nftables" },
 };
 
-/* Docker's documented example has every key, most of them like this. */
+/* The example in Docker's documentation lists every key, most of them with an empty value. */
 static bool is_empty(const json_t *v)
 {
     return v == NULL || json_is_null(v) || (json_is_string(v) && json_string_length(v) == 0) ||
@@ -200,7 +203,7 @@ static bool is_json(const json_t *v, const char *text)
     return text != NULL && (strcmp(text, "*") == 0 || json_equal(v, other));
 }
 
-/* Return: NULL when swarmd does as @name says. */
+/* Returns why swarmd cannot honor the key @name, or NULL if it can. */
 static const char *why_not(const json_t *file, const char *name, const json_t *v)
 {
     if (is_empty(v) ||
@@ -211,7 +214,7 @@ static const char *why_not(const json_t *file, const char *name, const json_t *v
             return NULL;
     for (size_t i = 0; i < SW_ARRAY_LEN(others); i++)
         if (strcmp(others[i].name, name) == 0)
-            return is_json(v, others[i].anyway) ? NULL : others[i].why;
+            return is_json(v, others[i].builtin) ? NULL : others[i].why;
     return "swarmd has no such setting";
 }
 
@@ -234,7 +237,7 @@ static bool add_key(struct dockerd_setting *s, const struct key *k, json_t *v)
     return true;
 }
 
-/* @at: the setting's first row of keys[], moved behind its last. */
+/* @at is the index of the setting's first row in keys[], and is advanced past its last row. */
 static int read_setting(const json_t *file, size_t *at, const struct dockerd_reader *to)
 {
     struct dockerd_setting s = { 0 };
@@ -250,7 +253,7 @@ static int read_setting(const json_t *file, size_t *at, const struct dockerd_rea
     if (sw_strs_failed(&s.touches) || sw_strs_failed(&s.words))
         r = -ENOMEM;
     else if (unread != NULL)
-        to->leave(to->arg, unread, "swarmd does not know a value of this form");
+        to->leave(to->arg, unread, "the value has an unexpected format");
     else if (s.words.n > 0)
         to->take(to->arg, &s);
     sw_strs_fini(&s.touches);

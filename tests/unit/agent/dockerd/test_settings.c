@@ -22,20 +22,20 @@ static void leave(void *arg, const char *key, const char *why)
     sw_buf_printf(arg, "not %s;", key);
 }
 
-/* @file: with ' for " */
+/* In @file, ' stands for ". */
 static void reads_as(const char *file, const char *expected)
 {
-    struct sw_buf text = SW_BUF_INIT, told = SW_BUF_INIT;
-    const struct dockerd_reader reader = { take, leave, &told };
+    struct sw_buf text = SW_BUF_INIT, result = SW_BUF_INIT;
+    const struct dockerd_reader reader = { take, leave, &result };
     struct sw_err err;
 
     for (const char *c = file; *c != '\0'; c++)
         sw_buf_putc(&text, *c == '\'' ? '"' : *c);
     if (dockerd_settings_read(sw_buf_str(&text), &reader, &err) < 0)
-        sw_buf_puts(&told, err.msg);
-    assert_string_equal(sw_buf_str(&told), expected);
+        sw_buf_puts(&result, err.msg);
+    assert_string_equal(sw_buf_str(&result), expected);
     sw_buf_fini(&text);
-    sw_buf_fini(&told);
+    sw_buf_fini(&result);
 }
 
 static void keys_become_options(void **state)
@@ -47,7 +47,7 @@ static void keys_become_options(void **state)
     reads_as("{'builder': {'gc': {'defaultKeepStorage': '2GB'}}}", "--build-cache 2GB;");
 }
 
-static void what_belongs_together_comes_whole_or_not_at_all(void **state)
+static void related_keys_are_applied_together_or_not_at_all(void **state)
 {
     (void)state;
     reads_as("{'log-opts': {'max-file': 3}, 'log-driver': 'local'}",
@@ -57,14 +57,14 @@ static void what_belongs_together_comes_whole_or_not_at_all(void **state)
     reads_as("{'hosts': ['tcp://:1'], 'tlsverify': [true]}", "not tlsverify;");
 }
 
-static void only_what_would_differ_is_named(void **state)
+static void only_keys_that_cannot_be_honored_are_reported(void **state)
 {
     (void)state;
     reads_as("{'icc': true, 'data-root': '', 'runtimes': {}, 'debug': false}", "");
     reads_as("{'icc': false, 'new': 1, 'dns': 'a'}", "not dns;not icc;not new;");
 }
 
-static void a_broken_file_tells_its_line(void **state)
+static void syntax_error_reports_its_line(void **state)
 {
     (void)state;
     reads_as(" \n", "");
@@ -76,9 +76,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(keys_become_options),
-        cmocka_unit_test(what_belongs_together_comes_whole_or_not_at_all),
-        cmocka_unit_test(only_what_would_differ_is_named),
-        cmocka_unit_test(a_broken_file_tells_its_line),
+        cmocka_unit_test(related_keys_are_applied_together_or_not_at_all),
+        cmocka_unit_test(only_keys_that_cannot_be_honored_are_reported),
+        cmocka_unit_test(syntax_error_reports_its_line),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
