@@ -9,7 +9,7 @@
 #include "common/base/macro.h"
 #include "common/log/log.h"
 
-/* One event, in one piece of memory: the attributes and all texts are behind it. */
+/* One event in a single allocation: the attributes and all strings follow the struct. */
 struct kept {
     unsigned refs;
     size_t bytes;
@@ -26,7 +26,7 @@ struct event_reader {
     struct sw_list link; /* event_log.readers */
     struct event_log *log;
     struct event_reader_options o;
-    int64_t from_ns; /* what happened before is none of its business */
+    int64_t from_ns; /* late events from before this time are skipped */
     bool busy;       /* until event_reader_go_on() */
     struct sw_list unread;
     size_t n_unread, unread_bytes;
@@ -34,7 +34,7 @@ struct event_reader {
 
 struct event_log {
     int64_t (*now_ns)(void);
-    struct kept *kept[EVENT_KEPT]; /* by time */
+    struct kept *kept[EVENT_KEPT]; /* sorted by time */
     size_t n, bytes;
     struct sw_list readers;
     size_t n_readers;
@@ -61,7 +61,7 @@ static const char *put(char **at, const char *s)
     return memcpy(to, s, size_of(s));
 }
 
-/* @e: without NULL texts. Return: NULL when memory is gone. */
+/* Copies @e, whose strings must not be NULL. Returns NULL if out of memory. */
 static struct kept *keep(const struct event *e)
 {
     size_t size = sizeof(struct kept) + e->n_attributes * sizeof(struct event_attribute);
@@ -126,8 +126,8 @@ static void end(struct event_reader *r)
     ended(arg);
 }
 
-/* Return: -ENOMEM: it can't wait. */
-static int set_aside(struct event_reader *r, struct kept *k)
+/* Queues @k for a busy reader. Return: 0; -ENOMEM. */
+static int enqueue(struct event_reader *r, struct kept *k)
 {
     struct unread *u = sw_malloc(sizeof(*u));
 
@@ -152,14 +152,14 @@ static void offer(struct event_reader *r, struct kept *k)
 {
     if (!concerns(r, &k->e))
         return;
-    if (!r->busy) { /* nothing waits then */
+    if (!r->busy) { /* the queue is empty in this case */
         r->busy = !r->o.take(&k->e, r->o.arg);
         return;
     }
     if (r->n_unread < EVENT_UNREAD_MAX && r->unread_bytes < EVENT_UNREAD_BYTES &&
-        set_aside(r, k) == 0)
+        enqueue(r, k) == 0)
         return;
-    log_warn("a client that does not read its events is cut off unread=%zu", r->n_unread);
+    log_warn("disconnecting an event client that is not reading unread=%zu", r->n_unread);
     end(r);
 }
 
@@ -197,7 +197,7 @@ int event_reader_new(struct event_reader **out, struct event_log *l,
     for (size_t i = 0; past && i < l->n; i++) {
         struct kept *k = l->kept[i];
 
-        if (k->e.time_ns >= r->from_ns && concerns(r, &k->e) && set_aside(r, k) < 0) {
+        if (k->e.time_ns >= r->from_ns && concerns(r, &k->e) && enqueue(r, k) < 0) {
             event_reader_free(r);
             return sw_err_set(err, -ENOMEM, "read events");
         }
@@ -221,7 +221,7 @@ size_t event_readers(const struct event_log *l)
     return l != NULL ? l->n_readers : 0;
 }
 
-/* ---- all of them ----------------------------------------------------------------------------- */
+/* ---- the log --------------------------------------------------------------------------------- */
 
 static void drop_oldest(struct event_log *l)
 {
@@ -233,7 +233,7 @@ static void drop_oldest(struct event_log *l)
     unref(k);
 }
 
-/* The oldest make room. */
+/* Inserts @k into the history, dropping the oldest events to stay within the limits. */
 static void add(struct event_log *l, struct kept *k)
 {
     size_t at;
@@ -242,7 +242,7 @@ static void add(struct event_log *l, struct kept *k)
         return;
     while (l->n > 0 && (l->n == EVENT_KEPT || l->bytes + k->bytes > EVENT_KEPT_BYTES)) {
         if (l->kept[0]->e.time_ns > k->e.time_ns)
-            return; /* it is the oldest itself */
+            return; /* @k itself is the oldest */
         drop_oldest(l);
     }
     at = l->n;
@@ -281,8 +281,7 @@ void event_emit(struct event_log *l, const struct event *e)
 void event_lost(struct event_log *l, const char *why)
 {
     if (l->n_readers > 0)
-        log_warn("events are lost, clients that read them are cut off count=%zu: %s", l->n_readers,
-                 why);
+        log_warn("events were lost, disconnecting event clients count=%zu: %s", l->n_readers, why);
     sw_list_each_safe(r, &l->readers) end(sw_list_entry(r, struct event_reader, link));
 }
 

@@ -6,9 +6,10 @@
 
 #include "common/base/macro.h"
 
-#define NAME_MAX_BYTES 512 /* of an image, without its tag */
+#define NAME_MAX_BYTES 512 /* limit for an image name without its tag */
 
-/* "health_status: healthy", "exec_start: sh": people ask for what stands before the colon. */
+/* Actions such as "health_status: healthy" and "exec_start: sh" are matched by the part before the
+ * colon. */
 static bool action_matches(const struct event *e, const struct docker_filters *f)
 {
     static const char *const long_ones[] = { "health_status", "exec_create", "exec_start" };

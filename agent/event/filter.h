@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * filter.h - which events a client asked for. Pure.
+ * filter.h - the filters of `docker events --filter`. No I/O.
  *
- * As dockerd has it, which clients count on: names and ids may be beginnings of them, and a filter
- * by an object's kind looks at every event's id and name, whatever the event is about.
+ * Clients depend on two quirks of dockerd: names and IDs match by prefix, and a filter such as
+ * "container=x" is compared with the ID and name of every event, whatever its type.
  * Source: moby daemon/events/filter.go. */
 #ifndef SWARM_AGENT_EVENT_FILTER_H
 #define SWARM_AGENT_EVENT_FILTER_H
@@ -10,7 +10,8 @@
 #include "agent/event/event.h"
 #include "common/http/docker.h"
 
-/** event_matches() - does it pass all of @f? Filters that dockerd does not know don't count. */
+/** event_matches() - whether @e passes all filters in @f. Filters unknown to dockerd are
+ * ignored. */
 bool event_matches(const struct event *e, const struct docker_filters *f);
 
 #endif

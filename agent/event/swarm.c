@@ -15,30 +15,30 @@
 #include "common/io/timer.h"
 #include "common/log/log.h"
 
-#define AGAIN_MS       100 /* it is starting */
-#define AGAIN_MAX_MS   2000
+#define RETRY_MS       100 /* first retry delay; the manager may still be starting */
+#define RETRY_MAX_MS   2000
 #define LINE_MAX_BYTES ((size_t)16 << 20)
 #define ATTRIBUTES_MAX 32
-#define CLOCKS_NS      (60 * SW_NS_PER_S) /* so much those of nodes may differ */
+#define CLOCK_SKEW_NS  (60 * SW_NS_PER_S) /* tolerated clock skew between nodes */
 
 struct event_swarm {
     struct uv_loop_s *loop;
     struct event_log *log;
     char *socket_path;
     bool wanted;
-    struct http_call *call; /* NULL: none is under way */
-    struct sw_timer again;
-    uint64_t again_ms;
+    struct http_call *call; /* NULL between attempts */
+    struct sw_timer retry;
+    uint64_t retry_ms;
     int status;
-    struct sw_buf pending; /* a line that has not ended */
-    uint64_t seen;         /* index of the last that was told; 0: none */
+    struct sw_buf pending; /* an incomplete line */
+    uint64_t seen;         /* index of the last transaction received; 0 if none */
     bool live;
-    int64_t begun_ns; /* a manager that starts calls live what it reads of its own log */
-    int64_t last_ns;  /* time of the newest that was told */
-    int64_t told_ns;  /* a manager before this one has told all up to then; 0: none */
+    int64_t begun_ns;   /* much older "live" events are a manager's log replay */
+    int64_t last_ns;    /* time of the newest emitted event */
+    int64_t emitted_ns; /* events up to this time came from an earlier manager; 0 if none */
 };
 
-/* ---- what it says ---------------------------------------------------------------------------- */
+/* ---- parsing the stream ---------------------------------------------------------------------- */
 
 static const char *text(const json_t *o, const char *name)
 {
@@ -47,7 +47,7 @@ static const char *text(const json_t *o, const char *name)
     return s != NULL ? s : "";
 }
 
-static void tell(struct event_swarm *s, const json_t *o)
+static void emit_json(struct event_swarm *s, const json_t *o)
 {
     struct event_attribute attributes[ATTRIBUTES_MAX];
     struct event e = {
@@ -61,9 +61,9 @@ static void tell(struct event_swarm *s, const json_t *o)
     const char *name;
     json_t *value;
 
-    if (s->told_ns != 0 && e.time_ns <= s->told_ns)
+    if (s->emitted_ns != 0 && e.time_ns <= s->emitted_ns)
         return;
-    e.late = !s->live || e.time_ns < s->begun_ns - CLOCKS_NS;
+    e.late = !s->live || e.time_ns < s->begun_ns - CLOCK_SKEW_NS;
     s->last_ns = SW_MAX(s->last_ns, e.time_ns);
     json_object_foreach(json_object_get(o, "attributes"), name, value)
     {
@@ -83,16 +83,16 @@ static void on_line(struct event_swarm *s, const char *line, size_t len)
 
     if (json_is_true(json_object_get(o, "live")))
         s->live = true;
-    if (index > s->seen) { /* a manager that has just started repeats its log */
+    if (index > s->seen) { /* a manager that has just started replays its log */
         if (json_is_true(json_object_get(o, "lost")) && s->seen != 0)
-            event_lost(s->log, "this node's manager was out of touch with the swarm");
-        json_array_foreach(json_object_get(o, "events"), i, e) tell(s, e);
+            event_lost(s->log, "this node's manager was disconnected from the swarm");
+        json_array_foreach(json_object_get(o, "events"), i, e) emit_json(s, e);
         s->seen = index;
     }
     json_decref(o);
 }
 
-/* ---- the call -------------------------------------------------------------------------------- */
+/* ---- the HTTP request ------------------------------------------------------------------------ */
 
 static void on_head(struct http_call *c, const struct http_call_head *head, void *arg)
 {
@@ -101,7 +101,7 @@ static void on_head(struct http_call *c, const struct http_call_head *head, void
     (void)c;
     s->status = head->status;
     if (head->status == 200)
-        s->again_ms = AGAIN_MS;
+        s->retry_ms = RETRY_MS;
 }
 
 static void on_body(struct http_call *c, const void *data, size_t len, void *arg)
@@ -123,7 +123,7 @@ static void on_body(struct http_call *c, const void *data, size_t len, void *arg
         return;
     http_call_cancel(s->call);
     s->call = NULL;
-    sw_timer_start(&s->again, AGAIN_MAX_MS);
+    sw_timer_start(&s->retry, RETRY_MAX_MS);
 }
 
 static void on_end(struct http_call *c, const struct sw_err *err, void *arg)
@@ -131,13 +131,13 @@ static void on_end(struct http_call *c, const struct sw_err *err, void *arg)
     struct event_swarm *s = arg;
 
     (void)c;
-    (void)err; /* who needs the manager hears of its absence elsewhere */
+    (void)err; /* an unreachable manager is reported elsewhere */
     s->call = NULL;
-    sw_timer_start(&s->again, s->again_ms);
-    s->again_ms = SW_MIN(s->again_ms * 2, (uint64_t)AGAIN_MAX_MS);
+    sw_timer_start(&s->retry, s->retry_ms);
+    s->retry_ms = SW_MIN(s->retry_ms * 2, (uint64_t)RETRY_MAX_MS);
 }
 
-static void on_again(void *arg)
+static void on_retry(void *arg)
 {
     static const struct http_call_ops ops = { on_head, on_body, NULL, on_end };
     struct event_swarm *s = arg;
@@ -148,16 +148,16 @@ static void on_again(void *arg)
     (void)snprintf(target, sizeof(target), "/events?after=%" PRIu64, s->seen);
     o.target = target;
     s->status = 0;
-    s->live = s->seen != 0; /* whatever follows that is news */
+    s->live = s->seen != 0; /* after a reconnect, every later event is new */
     sw_buf_clear(&s->pending);
     if (http_call_start(&s->call, s->loop, &o, &ops, s, &err) == 0)
         return;
     s->call = NULL;
-    log_warn("the swarm's events are not read: %s", err.msg);
-    sw_timer_start(&s->again, AGAIN_MAX_MS);
+    log_warn("cannot read the swarm's events: %s", err.msg);
+    sw_timer_start(&s->retry, RETRY_MAX_MS);
 }
 
-/* ---- life ------------------------------------------------------------------------------------ */
+/* ---- lifecycle ------------------------------------------------------------------------------- */
 
 void event_swarm_begin(struct event_swarm *s)
 {
@@ -165,8 +165,8 @@ void event_swarm_begin(struct event_swarm *s)
         return;
     s->wanted = true;
     s->begun_ns = event_now(s->log);
-    s->again_ms = AGAIN_MS;
-    sw_timer_start(&s->again, 0);
+    s->retry_ms = RETRY_MS;
+    sw_timer_start(&s->retry, 0);
 }
 
 void event_swarm_end(struct event_swarm *s)
@@ -178,8 +178,8 @@ void event_swarm_end(struct event_swarm *s)
     s->call = NULL;
     s->wanted = false;
     s->seen = 0;
-    s->told_ns = s->last_ns;
-    sw_timer_stop(&s->again);
+    s->emitted_ns = s->last_ns;
+    sw_timer_stop(&s->retry);
 }
 
 int event_swarm_new(struct event_swarm **out, struct uv_loop_s *loop, struct event_log *log,
@@ -192,7 +192,7 @@ int event_swarm_new(struct event_swarm **out, struct uv_loop_s *loop, struct eve
     s->loop = loop;
     s->log = log;
     s->socket_path = sw_strdup(socket_path);
-    if (s->socket_path == NULL || sw_timer_init(&s->again, loop, on_again, s, err) < 0) {
+    if (s->socket_path == NULL || sw_timer_init(&s->retry, loop, on_retry, s, err) < 0) {
         sw_free(s->socket_path);
         sw_free(s);
         return sw_err_set(err, -ENOMEM, "read the swarm's events");
@@ -206,7 +206,7 @@ void event_swarm_free(struct event_swarm *s)
     if (s == NULL)
         return;
     event_swarm_end(s);
-    sw_timer_fini(&s->again);
+    sw_timer_fini(&s->retry);
     sw_buf_fini(&s->pending);
     sw_free(s->socket_path);
     sw_free(s);

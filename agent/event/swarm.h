@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
- * swarm.h - what happens in the swarm, from the manager process of this node.
+ * swarm.h - feed cluster events (scope "swarm") from this node's manager process into the event
+ * log.
  *
- * Every manager tells the same, from the state that it has of the swarm, and numbers it alike: who
- * leads does not matter, and after a break, or another manager process, this goes on where it was.
+ * Every manager derives the same events from the replicated state and numbers them by Raft index.
+ * It therefore does not matter which manager is the leader, and the stream resumes at the same
+ * place after a disconnect or a restart of the manager process.
  *
- * The answer to GET /events?after=N of a manager's socket, one JSON object a line:
- *   {"index":7,"events":[{"type","action","id","time","attributes":{}}]}  one transaction's
- *   {"index":9,"lost":true}  those up to here that were not told are not known
- *   {"live":true}            what was there is told, what follows happens now; or long ago, when the
- *                            manager has just started and still reads its log
- * index: of the swarm's log, larger than N. time: nanoseconds since 1970. */
+ * GET /events?after=N on the manager's socket returns one JSON object per line:
+ *   {"index":7,"events":[{"type","action","id","time","attributes":{}}]}   one transaction's events
+ *   {"index":9,"lost":true}    events up to this index that were not sent are no longer available
+ *   {"live":true}              the backlog is complete and new events follow; they may still be old
+ *                              if the manager has just started and is replaying its log
+ * "index" is the Raft log index, greater than N. "time" is in nanoseconds since 1970. */
 #ifndef SWARM_AGENT_EVENT_SWARM_H
 #define SWARM_AGENT_EVENT_SWARM_H
 
@@ -18,13 +20,17 @@
 struct uv_loop_s;
 struct event_swarm; /* opaque */
 
-/** event_swarm_new() - @socket_path: the manager's, copied; @loop, @log: borrowed. */
+/** event_swarm_new() - @socket_path is the manager's socket and is copied; @loop and @log are
+ * borrowed.
+ * Return: 0; -ENOMEM. */
 int event_swarm_new(struct event_swarm **out, struct uv_loop_s *loop, struct event_log *log,
                     const char *socket_path, struct sw_err *err);
-void event_swarm_free(struct event_swarm *s); /* NULL is legal */
-/** event_swarm_begin() - this node has a manager, or will soon; idempotent. NULL is legal. */
+void event_swarm_free(struct event_swarm *s); /* accepts NULL */
+/** event_swarm_begin() - start reading, because this node has or is about to have a manager.
+ * Idempotent; accepts NULL. */
 void event_swarm_begin(struct event_swarm *s);
-/** event_swarm_end() - it has none any more; the next one may be of another swarm. NULL is legal. */
+/** event_swarm_end() - stop reading and forget the index, since the next manager may belong to
+ * another swarm. Accepts NULL. */
 void event_swarm_end(struct event_swarm *s);
 
 #endif

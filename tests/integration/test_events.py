@@ -191,10 +191,10 @@ def test_a_client_that_does_not_read_is_cut_off_and_the_others_miss_nothing(lab)
         lazy.sendall(b"GET /v1.44/events HTTP/1.1\r\nHost: x\r\n\r\n")
         listeners(lab, 1, 2)
         rounds = 0
-        while "does not read its events" not in lab.log(1) and rounds < 4000:
+        while "client that is not reading" not in lab.log(1) and rounds < 4000:
             tag(lab, 100)
             rounds += 100
-        assert "does not read its events" in lab.log(1)
+        assert "client that is not reading" in lab.log(1)
         listeners(lab, 1, 1)
         wait_for("the other", lambda: len(other.seen) >= 2 * rounds)
         assert other.lines() == ["image tag", "image untag"] * rounds

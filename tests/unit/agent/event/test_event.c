@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Who hears which events, and in which order. */
+ * Tests which readers receive which events, and in what order. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -14,7 +14,7 @@
 struct client {
     struct event_reader *reader;
     char got[16384]; /* "a b c " */
-    bool lazy;       /* takes one at a time */
+    bool lazy;       /* becomes busy after each event */
     bool ended;
 };
 
@@ -73,48 +73,48 @@ static void join(struct client *c, int64_t since_ns, int64_t until_ns)
     event_reader_go_on(c->reader);
 }
 
-static void tell(const char *id, int64_t time_ns, bool late)
+static void emit(const char *id, int64_t time_ns, bool late)
 {
     event_emit(t.log,
                &(struct event){
                    .type = "image", .action = "tag", .id = id, .time_ns = time_ns, .late = late });
 }
 
-static void heard(struct client *c, const char *want)
+static void assert_received(struct client *c, const char *want)
 {
     assert_string_equal(c->got, want);
     c->got[0] = '\0';
 }
 
-static void a_reader_gets_what_was_since_then_and_what_comes(void **state)
+static void reader_receives_history_and_new_events(void **state)
 {
     static struct client all, later, fresh, past;
 
     (void)state;
-    tell("a", 0, false);
+    emit("a", 0, false);
     t.now_ns = 2000;
-    tell("b", 0, false);
+    emit("b", 0, false);
     join(&all, 1, 0);
     join(&later, 2000, 0);
     join(&fresh, 0, 0);
     join(&past, 0, 1999);
-    heard(&all, "a b ");
-    heard(&later, "b ");
-    heard(&fresh, "");
-    heard(&past, "a ");
+    assert_received(&all, "a b ");
+    assert_received(&later, "b ");
+    assert_received(&fresh, "");
+    assert_received(&past, "a ");
     assert_int_equal(event_readers(t.log), 4);
-    tell("c", 0, false);
-    heard(&all, "c ");
-    heard(&later, "c ");
-    heard(&fresh, "c ");
-    heard(&past, "");
+    emit("c", 0, false);
+    assert_received(&all, "c ");
+    assert_received(&later, "c ");
+    assert_received(&fresh, "c ");
+    assert_received(&past, "");
     event_reader_free(all.reader);
-    tell("d", 0, false);
-    heard(&all, "");
-    heard(&fresh, "d ");
+    emit("d", 0, false);
+    assert_received(&all, "");
+    assert_received(&fresh, "d ");
 }
 
-static void only_the_last_ones_are_kept(void **state)
+static void history_keeps_only_the_last_events(void **state)
 {
     static struct client c;
     char want[16384] = "";
@@ -124,16 +124,16 @@ static void only_the_last_ones_are_kept(void **state)
         char id[8];
 
         (void)snprintf(id, sizeof(id), "%d", i);
-        tell(id, 1000 + i, false);
+        emit(id, 1000 + i, false);
         if (i >= 300 - 256)
             strcat(strcat(want, id), " ");
     }
     join(&c, 1, 0);
-    heard(&c, want);
+    assert_received(&c, want);
 }
 
-/* A container's labels may be long, and each of its events has them all. */
-static void large_ones_take_the_place_of_many(void **state)
+/* A container's labels may be large, and each of its events carries all of them. */
+static void history_and_queues_are_limited_in_bytes(void **state)
 {
     static char text[300 << 10];
     static struct client c;
@@ -152,7 +152,7 @@ static void large_ones_take_the_place_of_many(void **state)
                                            .attributes = a,
                                            .n_attributes = 1 });
     join(&c, 1, 0);
-    heard(&c, "2 3 4 "); /* 1 MiB */
+    assert_received(&c, "2 3 4 "); /* 1 MiB */
     for (int i = 5; i < 29; i++)
         event_emit(t.log,
                    &(struct event){
@@ -164,49 +164,49 @@ static void large_ones_take_the_place_of_many(void **state)
     assert_true(lazy.ended); /* 8 MiB */
 }
 
-/* The swarm's come from a manager that was away for a while. */
-static void a_late_one_is_for_those_who_listened_then(void **state)
+/* Cluster events arrive late when the manager was disconnected for a while. */
+static void late_event_reaches_only_readers_that_started_earlier(void **state)
 {
     static struct client before, after, since, next;
 
     (void)state;
     join(&before, 0, 0);
-    tell("a", 1500, false);
+    emit("a", 1500, false);
     t.now_ns = 2000;
     join(&after, 0, 0);
     join(&since, 1100, 0);
-    heard(&since, "a ");
-    tell("late", 1200, true);
-    heard(&before, "a late ");
-    heard(&after, "");
-    heard(&since, "late ");
+    assert_received(&since, "a ");
+    emit("late", 1200, true);
+    assert_received(&before, "a late ");
+    assert_received(&after, "");
+    assert_received(&since, "late ");
     join(&next, 1, 0);
-    heard(&next, "late a ");     /* by their time */
-    tell("skewed", 1300, false); /* another machine's clock: it happens now */
-    heard(&after, "skewed ");
+    assert_received(&next, "late a "); /* sorted by time */
+    emit("skewed", 1300, false);       /* a live event, dated by another node's clock */
+    assert_received(&after, "skewed ");
 }
 
-static void what_a_busy_reader_misses_waits_for_it(void **state)
+static void events_are_queued_for_a_busy_reader(void **state)
 {
     static struct client c = { .lazy = true };
 
     (void)state;
-    tell("a", 0, false);
-    tell("b", 0, false);
+    emit("a", 0, false);
+    emit("b", 0, false);
     join(&c, 1, 0);
-    heard(&c, "a ");
-    tell("c", 0, false);
-    heard(&c, "");
+    assert_received(&c, "a ");
+    emit("c", 0, false);
+    assert_received(&c, "");
     assert_int_equal(event_reader_unread(c.reader), 2);
     event_reader_go_on(c.reader);
-    heard(&c, "b ");
+    assert_received(&c, "b ");
     c.lazy = false;
     event_reader_go_on(c.reader);
-    tell("d", 0, false);
-    heard(&c, "c d ");
+    emit("d", 0, false);
+    assert_received(&c, "c d ");
 }
 
-static void one_that_never_reads_is_ended_and_the_others_are_not(void **state)
+static void stalled_reader_is_ended_and_others_continue(void **state)
 {
     static struct client c = { .lazy = true };
     static struct client other;
@@ -215,17 +215,17 @@ static void one_that_never_reads_is_ended_and_the_others_are_not(void **state)
     join(&c, 0, 0);
     join(&other, 0, 0);
     for (int i = 0; i < 1 + 1024; i++)
-        tell("x", 0, false);
+        emit("x", 0, false);
     assert_false(c.ended);
     assert_int_equal(event_reader_unread(c.reader), 1024);
-    tell("x", 0, false);
+    emit("x", 0, false);
     assert_true(c.ended);
-    heard(&c, "x ");
+    assert_received(&c, "x ");
     assert_int_equal(event_readers(t.log), 1);
     assert_int_equal(strlen(other.got), 2 * (1 + 1024 + 1));
 }
 
-static void who_would_miss_some_is_ended(void **state)
+static void readers_are_ended_when_events_are_lost(void **state)
 {
     static struct client c;
 
@@ -236,7 +236,7 @@ static void who_would_miss_some_is_ended(void **state)
     c.ended = false;
     join(&c, 0, 0);
     test_heap_fail_nth(&t.heap, 1);
-    tell("a", 0, false);
+    emit("a", 0, false);
     assert_true(c.ended);
 }
 
@@ -247,14 +247,15 @@ static bool check(const struct event *e, void *arg)
     assert_string_equal(e->id, "");
     assert_string_equal(e->scope, "local");
     assert_int_equal(e->time_ns, 1000);
-    assert_string_equal(event_value(e, "image"), "web:1"); /* its own, not the label */
+    /* the later attribute wins over the label */
+    assert_string_equal(event_value(e, "image"), "web:1");
     assert_string_equal(event_value(e, "exitCode"), "3");
     assert_null(event_value(e, "name"));
     ((struct client *)arg)->ended = true;
     return true;
 }
 
-static void it_keeps_texts_of_its_own(void **state)
+static void log_copies_the_strings_of_an_event(void **state)
 {
     static struct client c;
     char code[] = "3";
@@ -272,7 +273,7 @@ static void it_keeps_texts_of_its_own(void **state)
     assert_int_equal(event_reader_new(&c.reader, t.log, &o, &t.err), 0);
     event_reader_go_on(c.reader);
     assert_true(c.ended);
-    event_emit(NULL, &(struct event){ .type = "x", .action = "y" }); /* nobody listens */
+    event_emit(NULL, &(struct event){ .type = "x", .action = "y" }); /* a NULL log is ignored */
 }
 
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -280,14 +281,14 @@ static void it_keeps_texts_of_its_own(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(a_reader_gets_what_was_since_then_and_what_comes),
-        T(only_the_last_ones_are_kept),
-        T(large_ones_take_the_place_of_many),
-        T(a_late_one_is_for_those_who_listened_then),
-        T(what_a_busy_reader_misses_waits_for_it),
-        T(one_that_never_reads_is_ended_and_the_others_are_not),
-        T(who_would_miss_some_is_ended),
-        T(it_keeps_texts_of_its_own),
+        T(reader_receives_history_and_new_events),
+        T(history_keeps_only_the_last_events),
+        T(history_and_queues_are_limited_in_bytes),
+        T(late_event_reaches_only_readers_that_started_earlier),
+        T(events_are_queued_for_a_busy_reader),
+        T(stalled_reader_is_ended_and_others_continue),
+        T(readers_are_ended_when_events_are_lost),
+        T(log_copies_the_strings_of_an_event),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

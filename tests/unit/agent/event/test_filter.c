@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Filters, each with an event that it lets through and one that it does not. */
+ * Tests each filter with an event that matches and one that does not. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -66,7 +66,7 @@ static const struct {
     { "{\"volume\":[\"data\"]}", &volume, &start },
 };
 
-static void each_lets_its_own_through(void **state)
+static void each_filter_selects_the_right_events(void **state)
 {
     (void)state;
     for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
@@ -75,11 +75,10 @@ static void each_lets_its_own_through(void **state)
 
         assert_int_equal(docker_filters_parse(&f, cases[i].filters, NULL, &err), 0);
         if (cases[i].yes != NULL && !event_matches(cases[i].yes, f))
-            fail_msg("%s holds back %s %s", cases[i].filters, cases[i].yes->type,
+            fail_msg("%s rejects %s %s", cases[i].filters, cases[i].yes->type,
                      cases[i].yes->action);
         if (cases[i].no != NULL && event_matches(cases[i].no, f))
-            fail_msg("%s lets %s %s through", cases[i].filters, cases[i].no->type,
-                     cases[i].no->action);
+            fail_msg("%s accepts %s %s", cases[i].filters, cases[i].no->type, cases[i].no->action);
         docker_filters_free(f);
     }
 }
@@ -109,7 +108,7 @@ static void an_image_is_found_by_any_of_its_names(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_lets_its_own_through),
+        cmocka_unit_test(each_filter_selects_the_right_events),
         cmocka_unit_test(an_image_is_found_by_any_of_its_names),
     };
 

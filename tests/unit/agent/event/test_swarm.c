@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The swarm's events from a stand-in for the manager: in full, once, whatever becomes of it. */
+ * Tests that cluster events from a fake manager arrive completely and exactly once, across
+ * disconnects and restarts. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -21,8 +22,8 @@ static struct {
     struct event_log *log;
     struct event_swarm *swarm;
     struct event_reader *reader;
-    struct http_request *req; /* of the agent; NULL: it does not ask */
-    char after[24];           /* what it asked for last */
+    struct http_request *req; /* the agent's open request, or NULL */
+    char after[24];           /* the "after" parameter of its last request */
     char got[256];
     bool ended;
     struct sw_err err;
@@ -49,14 +50,14 @@ static void say(const char *text)
     (void)http_stream_write(t.req, text, strlen(text));
 }
 
-/* Until @text was heard, or 10 s are over. */
+/* Fails the test when a wait exceeds 10 s. */
 static void on_late(uv_timer_t *timer)
 {
     (void)timer;
-    fail_msg("nothing comes; heard: %s", t.got);
+    fail_msg("timed out; received: %s", t.got);
 }
 
-static void turn_until(bool (*done)(const void *arg), const void *arg)
+static void run_until(bool (*done)(const void *arg), const void *arg)
 {
     uv_timer_t late;
 
@@ -73,7 +74,7 @@ static bool is_asked(const void *after)
     return t.req != NULL && strcmp(t.after, after) == 0;
 }
 
-static bool is_heard(const void *want)
+static bool is_received(const void *want)
 {
     return strcmp(t.got, want) == 0;
 }
@@ -84,9 +85,9 @@ static bool is_ended(const void *arg)
     return t.ended;
 }
 
-static void heard(const char *want)
+static void wait_received(const char *want)
 {
-    turn_until(is_heard, want);
+    run_until(is_received, want);
     t.got[0] = '\0';
 }
 
@@ -139,7 +140,7 @@ static int setup(void **state)
     assert_int_equal(event_swarm_new(&t.swarm, &t.loop, t.log, t.path, &t.err), 0);
     event_swarm_begin(t.swarm);
     join();
-    turn_until(is_asked, "0");
+    run_until(is_asked, "0");
     return 0;
 }
 
@@ -160,66 +161,68 @@ static int teardown(void **state)
     "{\"index\":" #index ",\"events\":[{\"type\":\"service\",\"action\":\"create\",\"id\":\"" #id  \
     "\",\"time\":" #time ",\"attributes\":{\"name\":\"web\"}}]}\n"
 
-static void they_come_once_across_managers(void **state)
+static void events_arrive_once_across_manager_restarts(void **state)
 {
     (void)state;
     say(EVENT(3, old, 999));
-    say(EVENT(4, begun, 1001) "{\"live\":true}\n"); /* since somebody listens */
-    heard("service create begun web 1001, ");
+    say(EVENT(4, begun, 1001) "{\"live\":true}\n"); /* after the reader started */
+    wait_received("service create begun web 1001, ");
     say("{\"index\":7,\"events\":[{\"type\":\"node\",\"action\":\"upda");
     say("te\",\"id\":\"n\",\"time\":900,\"attributes\":{\"name\":\"n1\"}}]}\n");
-    heard("node update n n1 900, "); /* its clock is late: it happens now all the same */
+    /* a live event is delivered even if its node's clock is behind */
+    wait_received("node update n n1 900, ");
     http_abort(t.req);
     t.req = NULL;
-    turn_until(is_asked, "7");
-    say(EVENT(6, again, 1002) EVENT(7, again, 1002)); /* it repeats its log */
+    run_until(is_asked, "7");
+    say(EVENT(6, again, 1002) EVENT(7, again, 1002)); /* the manager replays its log */
     say(EVENT(8, next, 1003) "{\"live\":true}\n");
-    heard("service create next web 1003, ");
+    wait_received("service create next web 1003, ");
 }
 
-static void who_misses_some_is_told_by_the_end(void **state)
+static void gap_in_the_stream_ends_the_readers(void **state)
 {
     (void)state;
-    say("{\"index\":3,\"lost\":true}\n" EVENT(4, a, 1001)); /* before it listened at all */
-    heard("service create a web 1001, ");
+    /* a loss before the first event is harmless */
+    say("{\"index\":3,\"lost\":true}\n" EVENT(4, a, 1001));
+    wait_received("service create a web 1001, ");
     assert_false(t.ended);
     say("{\"index\":9,\"lost\":true}\n");
-    turn_until(is_ended, NULL);
+    run_until(is_ended, NULL);
 }
 
-static void another_swarm_begins_anew(void **state)
+static void index_is_reset_for_another_swarm(void **state)
 {
     (void)state;
     say("{\"live\":true}\n" EVENT(90, a, 1001));
-    heard("service create a web 1001, ");
+    wait_received("service create a web 1001, ");
     event_swarm_end(t.swarm);
     t.after[0] = '\0';
     event_swarm_begin(t.swarm);
-    turn_until(is_asked, "0");
+    run_until(is_asked, "0");
     say("{\"live\":true}\n" EVENT(2, b, 1002));
-    heard("service create b web 1002, ");
+    wait_received("service create b web 1002, ");
 }
 
-/* It has just started, and says that it is live before it has read its log. */
-static void what_is_long_over_is_no_news(void **state)
+/* A manager that has just started reports "live" before it has replayed its log. */
+static void replayed_old_events_are_not_delivered_as_live(void **state)
 {
     (void)state;
     say("{\"live\":true}\n" EVENT(3, old, -70000000000) EVENT(4, new, 990));
-    heard("service create new web 990, ");
+    wait_received("service create new web 990, ");
 }
 
-/* This node was a worker for a while. */
-static void the_next_manager_of_a_swarm_repeats_nothing(void **state)
+/* The node was demoted to a worker and then promoted again. */
+static void events_are_not_repeated_after_a_second_promotion(void **state)
 {
     (void)state;
     say("{\"live\":true}\n" EVENT(3, a, 1001));
-    heard("service create a web 1001, ");
+    wait_received("service create a web 1001, ");
     event_swarm_end(t.swarm);
     t.after[0] = '\0';
     event_swarm_begin(t.swarm);
-    turn_until(is_asked, "0");
+    run_until(is_asked, "0");
     say("{\"live\":true}\n" EVENT(3, a, 1001) EVENT(4, b, 1002));
-    heard("service create b web 1002, ");
+    wait_received("service create b web 1002, ");
 }
 
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -227,11 +230,11 @@ static void the_next_manager_of_a_swarm_repeats_nothing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(they_come_once_across_managers),
-        T(who_misses_some_is_told_by_the_end),
-        T(another_swarm_begins_anew),
-        T(what_is_long_over_is_no_news),
-        T(the_next_manager_of_a_swarm_repeats_nothing),
+        T(events_arrive_once_across_manager_restarts),
+        T(gap_in_the_stream_ends_the_readers),
+        T(index_is_reset_for_another_swarm),
+        T(replayed_old_events_are_not_delivered_as_live),
+        T(events_are_not_repeated_after_a_second_promotion),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
