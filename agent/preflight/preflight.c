@@ -99,10 +99,11 @@ static void judge_folders(const struct preflight_facts *f, struct preflight_repo
     };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(folders); i++)
-        if (is_full(folders[i].error)) /* what runs goes on, and room can be made */
+        if (is_full(folders[i].error)) /* not fatal: the daemon is needed to free space */
             add(r, false,
-                "no room is left in %s (%s): containers go on, but nothing new can be kept; remove "
-                "what is not needed (docker image prune) or choose another disk by %s",
+                "no space is left in %s (%s): containers keep running, but nothing can be saved; "
+                "remove "
+                "what is not needed (docker image prune) or choose another disk with %s",
                 folders[i].path, strerror(folders[i].error), folders[i].option);
         else if (folders[i].error != 0)
             add(r, true, "can't write to %s: %s; make it writable or choose another by %s",
@@ -229,8 +230,8 @@ static void judge_ports(const struct preflight_facts *f, struct preflight_report
         const char *help;
     } ports[PREFLIGHT_PORTS] = {
         [PORT_MANAGERS] = { "2377/tcp", "managers", "or choose another by \"init --listen-addr\"" },
-        [PORT_NODES] = { "7946/tcp", "nodes among each other",
-                         "and end it, or make way by \"init --listen-addr\"" },
+        [PORT_NODES] = { "7946/tcp", "traffic between nodes",
+                         "and stop it, or choose another address with \"init --listen-addr\"" },
         [PORT_OVERLAY] = { "4789/udp", "overlay networks",
                            "or choose another by \"init --data-path-port\"" },
     };
@@ -281,7 +282,7 @@ void preflight_judge(const struct preflight_facts *f, struct preflight_report *o
     }
     if (f->kernel_old)
         add(out, true,
-            "Linux %s is too old: containers need 5.12 or later (on Debian 11, the one from "
+            "Linux %s is too old: containers need 5.12 or later (on Debian 11, use the kernel from "
             "bullseye-backports)",
             f->kernel);
     judge_rights(f, out);

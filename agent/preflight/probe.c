@@ -165,7 +165,8 @@ static int link_error(const char *kind)
             .inner = { (unsigned short)(sizeof(m.inner) + strlen(kind) + 1), IFLA_INFO_KIND } };
     int error;
 
-    /* Nothing after the last attribute: the kernel logs what is left over. */
+    /* The message must end with the last attribute, or the kernel logs a warning about leftover
+     * bytes. */
     m.outer.rta_len = (unsigned short)(sizeof(m.outer) + RTA_ALIGN(m.inner.rta_len));
     m.h.nlmsg_len = (uint32_t)(offsetof(typeof(m), outer) + m.outer.rta_len);
     (void)snprintf(m.kind, sizeof(m.kind), "%s", kind);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * run.h - ask a program that swarmd needs for its version. */
+ * run.h - run the programs that swarmd needs and check their versions. */
 #ifndef SWARM_AGENT_PREFLIGHT_RUN_H
 #define SWARM_AGENT_PREFLIGHT_RUN_H
 

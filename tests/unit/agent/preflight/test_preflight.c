@@ -69,23 +69,23 @@ static void without_root_nothing_else_is_told(void **state)
                      "or the systemd unit");
 }
 
-static void an_old_kernel_is_named(void **state)
+static void old_kernel_is_reported_with_its_version(void **state)
 {
     (void)state;
     facts.kernel_old = true;
     (void)snprintf(facts.kernel, sizeof(facts.kernel), "5.10.0-28-amd64");
     expect_one(true, "Linux 5.10.0-28-amd64 is too old: containers need 5.12 or later (on Debian "
-                     "11, the one from bullseye-backports)");
+                     "11, use the kernel from bullseye-backports)");
 }
 
-/* overlayfs can't be tried then either, and is not to blame. */
-static void a_full_disk_keeps_nobody_from_starting(void **state)
+/* The overlayfs probe fails too on a full disk, and must not be reported as the cause. */
+static void full_disk_is_only_a_warning(void **state)
 {
     (void)state;
     facts.state_error = facts.overlay_error = ENOSPC;
-    expect_one(false, "no room is left in /s (No space left on device): containers go on, but "
-                      "nothing new can be kept; remove what is not needed (docker image prune) or "
-                      "choose another disk by --state-dir");
+    expect_one(false, "no space is left in /s (No space left on device): containers keep running, "
+                      "but nothing can be saved; remove what is not needed (docker image prune) or "
+                      "choose another disk with --state-dir");
 }
 
 static void a_capability_of_our_own_is_fatal(void **state)
@@ -271,8 +271,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(a_complete_machine_gets_no_word, setup),
         cmocka_unit_test_setup(without_root_nothing_else_is_told, setup),
-        cmocka_unit_test_setup(an_old_kernel_is_named, setup),
-        cmocka_unit_test_setup(a_full_disk_keeps_nobody_from_starting, setup),
+        cmocka_unit_test_setup(old_kernel_is_reported_with_its_version, setup),
+        cmocka_unit_test_setup(full_disk_is_only_a_warning, setup),
         cmocka_unit_test_setup(a_capability_of_our_own_is_fatal, setup),
         cmocka_unit_test_setup(a_capability_of_containers_is_a_warning, setup),
         cmocka_unit_test_setup(folders_are_named_with_their_option, setup),
