@@ -4,9 +4,9 @@
 #include <stddef.h>
 #include <string.h>
 
-#define BOTH 06000u /* set-user-id and set-group-id */
+#define SET_ID_BITS 06000u /* set-user-id and set-group-id */
 
-/* "ugo": bits of those that are named. Return: what follows. */
+/* Parses the "ugoa" part into a mask of the affected bits. Returns the rest of the string. */
 static const char *read_who(const char *s, uint32_t *who)
 {
     *who = 0;
@@ -17,7 +17,7 @@ static const char *read_who(const char *s, uint32_t *who)
     return s;
 }
 
-/* The same for everybody, before @who is asked. */
+/* The bits that permission letter @c stands for, for all classes; the caller masks them. */
 static uint32_t bits_of(char c, uint32_t mode, bool folder)
 {
     switch (c) {
@@ -30,7 +30,7 @@ static uint32_t bits_of(char c, uint32_t mode, bool folder)
     case 'X':
         return folder || (mode & 0111) != 0 ? 0111 : 0;
     case 's':
-        return BOTH;
+        return SET_ID_BITS;
     case 't':
         return 01000;
     case 'u':
@@ -42,7 +42,8 @@ static uint32_t bits_of(char c, uint32_t mode, bool folder)
     }
 }
 
-/* One "u+r-w=x". Return: what follows it; NULL: it is none. */
+/* Applies one clause, such as "u+r-w=x". Returns the rest of the string, or NULL if it is
+ * invalid. */
 static const char *apply(const char *s, uint32_t *mode, bool folder)
 {
     uint32_t who;
@@ -57,8 +58,8 @@ static const char *apply(const char *s, uint32_t *mode, bool folder)
         for (; *s != '\0' && strchr("rwxXstugo", *s) != NULL; s++)
             bits |= bits_of(*s, *mode, folder);
         bits &= who;
-        if (how == '=') /* a folder keeps what "=" did not name */
-            *mode &= ~(who & (folder ? ~BOTH : 07777u));
+        if (how == '=') /* as in chmod(1), a directory keeps its set-ID bits */
+            *mode &= ~(who & (folder ? ~SET_ID_BITS : 07777u));
         *mode = how == '-' ? *mode & ~bits : *mode | bits;
     }
     return s;

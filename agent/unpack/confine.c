@@ -61,8 +61,8 @@ static int fail_errno(const char *what)
     return job_fail("prepare the archive reader: %s: %s", what, strerror(errno));
 }
 
-/* A folder of a container, whose mounts are not in our namespace. Nothing but it stays open, and the
- * right to change the root goes next. */
+/* Enters a container's directory by descriptor, because its mounts are not in this mount namespace.
+ * No other directory stays open, and the right to chroot is dropped next. */
 static int enter_root(const struct confine_options *opt)
 {
     SW_CLEANUP(userns_close) struct userns users = USERNS_INIT;

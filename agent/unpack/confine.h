@@ -16,14 +16,15 @@
 #include "agent/sandbox/core/userns.h"
 
 struct confine_options {
-    const char *dir;     /* all it sees; exists */
-    bool make_files;     /* in the folder, which is read-only otherwise */
-    bool read_files;     /* of any owner */
-    int root, cwd;       /* descriptors of folders, closed afterwards, that take the place of @dir;
-                          * root -1: not given */
-    uint64_t file_bytes; /* of one */
-    int parent;          /* process it ends with */
-    struct userns_map ids; /* with @root: owners and rights are those of such a user namespace */
+    const char *dir; /* all it sees; exists */
+    bool make_files; /* in the folder, which is read-only otherwise */
+    bool read_files; /* allow reading files regardless of their owner */
+    /* Directory descriptors that are used instead of @dir and then closed. @root is -1 if they are
+     * not given. */
+    int root, cwd;
+    uint64_t file_bytes;   /* of one */
+    int parent;            /* process it ends with */
+    struct userns_map ids; /* with @root: run in a user namespace with these ID mappings */
 };
 
 /** confine() - Return: 0; 1: reported by job_fail(). */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * copy_out.c - files of a container as a tar: docker cp, docker export and docker commit.
+ * copy_out.c - write a container's files as a tar, for docker cp, docker export and docker commit.
  *
- * The folder is our root and nothing follows a symbolic link, so what the container does to its
- * files meanwhile can't lead anywhere else. A file that grows is cut, one that shrinks is filled up
- * with zeros: the size is written before. */
+ * The process is chrooted into the directory and never follows symbolic links, so a container that
+ * changes its files concurrently cannot redirect it elsewhere. The size of a file is written before
+ * its data, so a file that grows is truncated and one that shrinks is padded with zeros. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -32,13 +32,13 @@ struct packing {
     struct archive *tar;
     struct archive_entry_linkresolver *links;
     bool one_mount;
-    struct frame_totals totals; /* without their digest */
-    char *text;                 /* of the list: "a/b\0c\0"; NULL: there is none */
+    struct frame_totals totals; /* the digest is not filled in */
+    char *text;                 /* storage for @listed: "a/b\0c\0"; NULL without a list */
     const char **listed;
     size_t n_listed;
 };
 
-/* Never fails for libarchive: see pack.c. */
+/* Exits instead of returning an error to libarchive; see pack.c. */
 static la_ssize_t write_out(struct archive *a, void *arg, const void *block, size_t n)
 {
     (void)a;
@@ -56,7 +56,7 @@ static bool is_mount(int dir, const char *name)
            (x.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
-/* What the kernel makes up, and what is in memory only: secrets, /dev. */
+/* False for pseudo file systems and those held in memory, such as secrets and /dev. */
 static bool is_on_disk(int fd)
 {
     static const unsigned long others[] = { PROC_SUPER_MAGIC,    SYSFS_MAGIC,
@@ -111,7 +111,7 @@ static void add_capability(struct archive_entry *e, int fd)
         archive_entry_xattr_add_entry(e, name, value, (size_t)n);
 }
 
-/* @fd: of a regular file, else -1. */
+/* @fd is the open file if the entry is a regular file, otherwise -1. */
 static int write_entry(struct packing *p, int dir, const char *name, const char *path, int fd,
                        const struct stat *st)
 {
@@ -125,7 +125,7 @@ static int write_entry(struct packing *p, int dir, const char *name, const char 
     archive_entry_copy_stat(e, st);
     if (p->how->no_times) {
         archive_entry_set_mtime(e, 0, 0);
-        archive_entry_unset_atime(e); /* a long name brings them along */
+        archive_entry_unset_atime(e); /* the pax header of a long name would include them */
         archive_entry_unset_ctime(e);
         archive_entry_unset_birthtime(e);
     }
@@ -152,7 +152,7 @@ static int write_entry(struct packing *p, int dir, const char *name, const char 
     return r;
 }
 
-/* A new time of access is one more write to the disk for each file. Only its owner may do without. */
+/* O_NOATIME saves one disk write per file, but only the file's owner may use it. */
 static int open_file(int dir, const char *name, uid_t owner)
 {
     const int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC;
@@ -171,13 +171,13 @@ static int pack_file(struct packing *p, int dir, const char *name, const char *p
     if (fd < 0 || fstat(fd, &st) < 0)
         return job_fail("%.300s: open: %s", path, strerror(errno));
     if (!S_ISREG(st.st_mode))
-        return 0; /* it was exchanged just now */
+        return 0; /* it was replaced after the stat */
     if (p->one_mount && is_mount(dir, name))
-        st.st_size = 0; /* /etc/hosts: what lies below is empty */
+        st.st_size = 0; /* a bind mount such as /etc/hosts covers an empty file */
     return write_entry(p, dir, name, path, fd, &st);
 }
 
-/* ---- a layer --------------------------------------------------------------------------------- */
+/* ---- whiteouts of a layer -------------------------------------------------------------------- */
 
 /* Source: OCI image specification, layer.md (whiteouts); the kernel's overlayfs.rst. */
 static int write_mark(struct packing *p, const char *folder, const char *prefix, const char *name)
@@ -215,13 +215,13 @@ static int read_text(struct packing *p, size_t size)
         ssize_t n = pread(JOB_ROOT, p->text + len, size - len, (off_t)len);
 
         if (n <= 0)
-            return job_fail("read the list: %s", n < 0 ? strerror(errno) : "it is cut off");
+            return job_fail("read the list: %s", n < 0 ? strerror(errno) : "it is truncated");
         len += (size_t)n;
     }
     return 0;
 }
 
-/* Folders that hide what layers below have, or what is to be left out. */
+/* Reads the list of opaque directories (UNPACK_DIFF) or of excluded entries (UNPACK_WITHOUT). */
 static int read_list(struct packing *p)
 {
     struct stat st;
@@ -245,7 +245,7 @@ static int read_list(struct packing *p)
     return 0;
 }
 
-/* ---- folders --------------------------------------------------------------------------------- */
+/* ---- directories ----------------------------------------------------------------------------- */
 
 static void names_free(char **names, size_t n)
 {
@@ -254,7 +254,7 @@ static void names_free(char **names, size_t n)
     sw_free(names);
 }
 
-/* Sorted, as docker's are. Return: how many, < 0: memory is gone. @dir: owned. */
+/* Reads the names in @dir (owned), sorted as Docker sorts them. Returns their number, or -1. */
 static ssize_t read_names(int dir, char ***out)
 {
     DIR *list = fdopendir(dir);
@@ -300,7 +300,7 @@ static int pack_inside(struct packing *p, int fd, const char *path, unsigned dep
     const char *slash = path[0] != '\0' && path[strlen(path) - 1] != '/' ? "/" : "";
     char **names = NULL;
     ssize_t n = read_names(fcntl(fd, F_DUPFD_CLOEXEC, 3), &names);
-    int r = n < 0 ? job_fail("%.300s: read the folder: %s", path, strerror(errno)) : 0;
+    int r = n < 0 ? job_fail("%.300s: read the directory: %s", path, strerror(errno)) : 0;
 
     for (ssize_t i = 0; i < n && r == 0; i++) {
         SW_CLEANUP(sw_free_ptr) char *inner = sw_asprintf("%s%s%s", path, slash, names[i]);
@@ -321,11 +321,11 @@ static int pack_folder(struct packing *p, int dir, const char *name, const char 
     int r;
 
     if (fd < 0 && (errno == ENOENT || errno == ENOTDIR || errno == ELOOP))
-        return 0; /* it was exchanged just now */
+        return 0; /* it was replaced after the stat */
     if (fd < 0)
         return job_fail("%.300s: open: %s", path, strerror(errno));
     if (shown == NULL || depth == DEPTH_MAX)
-        return job_fail(shown == NULL ? "out of memory" : "folders are nested too deeply");
+        return job_fail(shown == NULL ? "out of memory" : "directories are nested too deeply");
     r = write_entry(p, dir, name, shown, -1, st);
     if (r == 0 && p->how->diff && is_listed(p, path))
         r = write_mark(p, shown, ".wh..wh..opq", "");
@@ -356,7 +356,7 @@ static int pack(struct packing *p, const struct job_copy *c)
     SW_CLEANUP(sw_close_ptr) int root = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
     if (root < 0)
-        return job_fail("open the folder: %s", strerror(errno));
+        return job_fail("open the directory: %s", strerror(errno));
     return c->name[0] == '\0' ? pack_inside(p, root, "", 0) : pack_any(p, root, c->name, c->as, 0);
 }
 

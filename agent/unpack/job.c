@@ -14,8 +14,9 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
-/* Deflate ends at 1032 to 1, so no gzip is refused. Others get further on zeros, and images do have
- * empty databases in them: a share of the size limit is free of the ratio. */
+/* Protection against decompression bombs. Deflate cannot exceed 1032:1, so gzip is never rejected.
+ * Other formats compress zeros much further, and real images contain empty database files, so a
+ * share of the size limit is exempt from the ratio. */
 #define RATIO_MAX      1100
 #define FREE_SHARE     16
 #define FREE_BYTES_MAX (UINT64_C(4) << 30)
@@ -32,7 +33,7 @@ int job_check_size(const struct job_limits *limits, struct archive *a, uint64_t 
     if (bytes > free_bytes && (bytes - free_bytes) / RATIO_MAX > packed)
         return sw_err_set(err, SW_E_INVALID,
                           "the archive unpacks to more than %d times its size (%llu bytes from "
-                          "%llu); if that is meant, pack it with gzip",
+                          "%llu); if that is intended, compress it with gzip",
                           RATIO_MAX, (unsigned long long)bytes, (unsigned long long)packed);
     return 0;
 }

@@ -11,11 +11,11 @@
 
 #include "common/base/err.h"
 
-#define JOB_OUT  3 /* where the tar goes; of COPY_IN: its folder */
-#define JOB_ROOT 4 /* of COPY_IN; of COPY_OUT: the list of UNPACK_DIFF or UNPACK_WITHOUT */
+#define JOB_OUT  3 /* output tar; for COPY_IN, the destination directory */
+#define JOB_ROOT 4 /* COPY_IN: the root; COPY_OUT: the list for UNPACK_DIFF or UNPACK_WITHOUT */
 
 struct job_limits {
-    uint64_t bytes; /* of all that comes out of the compression */
+    uint64_t bytes; /* limit on the decompressed size */
     uint64_t files;
     int alive_ms; /* a frame at least this often, while there is progress */
 };
@@ -32,7 +32,7 @@ struct job_copy {
     const char *name, *as;
 };
 int job_copy_out(const struct job_copy *c);
-/** job_copy_in() - as job_layer(), but a name is a name: there are no whiteouts. */
+/** job_copy_in() - like job_layer(), but ".wh." names are ordinary files, not whiteouts. */
 int job_copy_in(const struct job_limits *limits, const struct job_copy *c);
 
 /** job_fail() - report the last frame of a failure. Return: 1. */
@@ -46,8 +46,9 @@ struct archive;
 struct archive *job_reader(const struct job_limits *limits, bool raw);
 /** job_open() - read descriptor 0 by @a, whose formats are set. Return: 0; 1: reported. */
 int job_open(struct archive *a, const struct job_limits *limits);
-/** job_check_size() - may @bytes have come out of what @a has read so far?
- * Return: 0; SW_E_INVALID, not reported yet. */
+/** job_check_size() - check @bytes of output against the size limit, and against the compression
+ * ratio given what @a has read so far.
+ * Return: 0; SW_E_INVALID, which the caller must report. */
 int job_check_size(const struct job_limits *limits, struct archive *a, uint64_t bytes,
                    struct sw_err *err);
 

@@ -43,19 +43,19 @@ struct folder { /* its times are set when nothing is created in it any more */
 
 struct unpack {
     const struct job_limits *limits;
-    const struct job_copy *copy; /* NULL: a layer */
+    const struct job_copy *copy; /* NULL when extracting a layer */
     struct archive *outer;       /* NULL: a plain tar, not hashed */
     struct archive *tar;
     struct sw_sha256 hash;
-    uint64_t inflated;      /* bytes out of @outer: headers and padding, too */
-    struct sw_err too_much; /* of them; a code of 0: not yet */
+    uint64_t inflated;      /* bytes read from @outer, including headers and padding */
+    struct sw_err too_much; /* set when @inflated exceeds a limit; otherwise code 0 */
     uint8_t block[65536];
     struct folder *folders;
     size_t n_folders, cap_folders;
     struct frame_totals totals;
 };
 
-/* The reader of tar calls every failure of its input a truncation. */
+/* libarchive's tar reader reports every input error as a truncation, so prefer the real cause. */
 static const char *why_unread(const struct unpack *u)
 {
     return u->too_much.code != 0 ? u->too_much.msg : archive_error_string(u->tar);
@@ -109,7 +109,8 @@ static int clear_way(const char *path, bool folder)
     return remove_tree(AT_FDCWD, path, 40); /* descriptors are limited to 64 */
 }
 
-/* Return: 1: reported. */
+/* Returns 1, after reporting it, if the entry would replace a directory with a file or vice
+ * versa. */
 static int changes_kind(const char *path, bool folder)
 {
     struct stat st;
@@ -145,7 +146,7 @@ static int make_parents(const char *path)
 
 /* ---- one entry ------------------------------------------------------------------------------- */
 
-/* @size: of the file. A hole at its end is no data. */
+/* @size is the size of the file, which is needed because a trailing hole yields no data block. */
 static int write_data(struct unpack *u, int fd, const char *path, uint64_t size)
 {
     const void *block;

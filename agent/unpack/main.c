@@ -83,8 +83,8 @@ static int do_job(const struct unpack_order *o, int parent)
     return job_fail("no such job");
 }
 
-/* Descriptors 0, 1 and, if there are more, JOB_OUT and JOB_ROOT. @fds: in order and above 2, as 0
- * to 2 are in use. */
+/* Moves @fds to descriptors 0, 1 and, if there are more, JOB_OUT and JOB_ROOT. @fds are ascending
+ * and above 2, since 0 to 2 are in use, so no dup2() overwrites one that is still needed. */
 static int take_descriptors(const int *fds, size_t n)
 {
     static const int places[] = { 0, 1, JOB_OUT, JOB_ROOT };

@@ -14,7 +14,8 @@
 
 #define PATH_LEN 4096
 
-/* Headers count, and so do the holes of sparse files in @bytes. Return: 1: reported. */
+/* Checks the larger of the decompressed size, which includes headers, and @bytes, which includes
+ * the holes of sparse files. Returns 1 after reporting a failure. */
 static int check_size(struct archive *a, uint64_t bytes, const struct job_limits *limits)
 {
     uint64_t inflated = (uint64_t)archive_filter_bytes(a, 0);
@@ -87,7 +88,8 @@ static int send_entry(struct archive *a, struct archive_entry *e, uint64_t *byte
         return job_fail("%.200s: the path is outside of the archive", name == NULL ? "?" : name);
     if (archive_entry_hardlink(e) == NULL && archive_entry_filetype(e) == AE_IFREG)
         return send_file(a, path, bytes, limits);
-    if (read_data(a, false, bytes, limits) != 0) /* what libarchive skips, nobody counts */
+    /* data that libarchive skips would escape the size check */
+    if (read_data(a, false, bytes, limits) != 0)
         return 1;
     if (archive_entry_hardlink(e) != NULL)
         return send_link(path, archive_entry_hardlink(e), false);

@@ -17,25 +17,24 @@ enum unpack_job {
     UNPACK_LAYER,       /* a layer's tar into the folder */
     UNPACK_PLAIN_LAYER, /* the same, without compression and its digest known: not hashed again */
     UNPACK_PACK,        /* the other way: frames in, a tar into a third descriptor; ditto */
-    UNPACK_COPY_OUT,    /* files of a container: a folder in, a tar into a third descriptor */
-    UNPACK_COPY_IN,     /* a tar into a container: the third is the folder, the fourth its root */
+    UNPACK_COPY_OUT,    /* a container's files: a directory in, a tar out on the third descriptor */
+    UNPACK_COPY_IN,     /* a tar into a container: descriptor three is the target, four the root */
     UNPACK_JOBS
 };
 
 enum unpack_flags {
-    UNPACK_ONE_MOUNT = 1, /* COPY_OUT: nothing that is mounted inside */
-    UNPACK_KEEP_KIND = 2, /* COPY_IN: a folder does not replace a file, nor a file a folder */
-    UNPACK_CHOWN = 4,     /* COPY_IN: all files belong to uid and gid */
-    UNPACK_DIFF = 8,      /* COPY_OUT: the folder is a layer of overlayfs, the tar becomes one of an
-                             image. The fourth descriptor names folders ("a/b", zero-terminated) that
-                             hide those of the layers below */
-    UNPACK_NO_TIMES = 16, /* COPY_OUT: so that the same files make the same tar */
-    UNPACK_NO_OWNERS = 32, /* COPY_OUT: likewise */
-    UNPACK_CHMOD =
-        64, /* COPY_IN: all files and folders have this mode, or what @as makes of theirs */
-    UNPACK_LOOK = 128,    /* COPY_IN: only find out whether it is a tar */
-    UNPACK_WITHOUT = 256, /* COPY_OUT: the fourth descriptor names entries ("a/b", zero-terminated)
-                              that are left out */
+    UNPACK_ONE_MOUNT = 1, /* COPY_OUT: do not descend into other mounts */
+    UNPACK_KEEP_KIND = 2, /* COPY_IN: never replace a directory with a file or vice versa */
+    UNPACK_CHOWN = 4,     /* COPY_IN: all files are owned by @uid and @gid */
+    /* COPY_OUT: convert an overlayfs upper directory into an image layer. The fourth descriptor
+     * lists the opaque directories ("a/b", NUL-terminated). */
+    UNPACK_DIFF = 8,
+    UNPACK_NO_TIMES = 16,  /* COPY_OUT: omit timestamps, for a reproducible tar */
+    UNPACK_NO_OWNERS = 32, /* COPY_OUT: set all owners to root, for the same reason */
+    UNPACK_CHMOD = 64,     /* COPY_IN: set every mode to @mode, or apply the symbolic mode @as */
+    UNPACK_LOOK = 128,     /* COPY_IN: only check whether the input is a tar */
+    /* COPY_OUT: the fourth descriptor lists entries to exclude ("a/b", NUL-terminated) */
+    UNPACK_WITHOUT = 256,
 };
 
 struct unpack_order {
@@ -43,12 +42,14 @@ struct unpack_order {
     uint32_t alive_ms; /* a frame at least this often, while there is progress */
     uint64_t bytes;    /* of all files together */
     uint64_t files;
-    char dir[4096]; /* all it sees; exists. Not of COPY_*, which get descriptors */
+    char dir[4096]; /* the job's root; must exist. COPY_* jobs use descriptors instead */
     uint32_t flags; /* enum unpack_flags */
     uint32_t uid, gid, mode;
-    struct userns_map ids; /* COPY_*: it works as the root of such a user namespace */
-    char name[256];        /* COPY_OUT: entry of the folder, "." itself, "" all that is in it */
-    char as[256];          /* what the tar calls that. COPY_IN: "u=rwX" (chmod.h), "": @mode */
+    struct userns_map ids; /* COPY_*: run as root of a user namespace with these mappings */
+    char name[256]; /* COPY_OUT: an entry of the directory; "." for itself; "" for its content */
+    /* COPY_OUT: the entry's name in the tar. COPY_IN: a symbolic mode (chmod.h), or "" to use
+     * @mode */
+    char as[256];
 };
 
 #endif

@@ -8,7 +8,7 @@
 
 #include "agent/unpack/chmod.h"
 
-static void words_mean_what_chmod_makes_of_them(void **state)
+static void symbolic_modes_match_chmod(void **state)
 {
     static const struct {
         const char *words;
@@ -29,7 +29,7 @@ static void words_mean_what_chmod_makes_of_them(void **state)
     }
 }
 
-static void what_is_none_is_refused(void **state)
+static void invalid_symbolic_modes_are_rejected(void **state)
 {
     static const char *const bad[] = { "", "u", "rw", "u=rwz", "u=r,", ",u=r", "0755x", "u+r g+w" };
 
@@ -41,8 +41,8 @@ static void what_is_none_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(words_mean_what_chmod_makes_of_them),
-        cmocka_unit_test(what_is_none_is_refused),
+        cmocka_unit_test(symbolic_modes_match_chmod),
+        cmocka_unit_test(invalid_symbolic_modes_are_rejected),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
