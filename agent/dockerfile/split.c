@@ -267,8 +267,14 @@ static int split_arguments(const char *s, char escape, enum form form, struct in
 static int split_trigger(const char *s, char escape, struct sw_err *err)
 {
     struct instruction trigger = { 0 };
-    int r = *s != '\0' ? instruction_split(s, escape, &trigger, err) : 0;
+    size_t n = word_length(s);
+    int r;
 
+    /* instruction_check() rejects "ONBUILD ONBUILD". Parsing it would recurse once for each
+     * repetition, with several copies of the line at every level. */
+    if (n == 0 || (n == strlen("ONBUILD") && strncasecmp(s, "ONBUILD", n) == 0))
+        return 0;
+    r = instruction_split(s, escape, &trigger, err);
     instruction_fini(&trigger);
     return r;
 }

@@ -226,6 +226,15 @@ static void errors_match_dockers_messages(void **state)
             "dockerfile parse error line 2: FROM isn't allowed as an ONBUILD trigger");
 }
 
+/* The innermost instruction has a syntax error, which would be reported if it were parsed. */
+static void chained_onbuild_is_rejected_without_recursion(void **state)
+{
+    (void)state;
+    refuses("FROM a\nONBUILD onbuild ENV A\n", 2,
+            "dockerfile parse error line 2: Chaining ONBUILD via `ONBUILD ONBUILD` isn't allowed");
+    refuses("FROM a\nONBUILD ENV A\n", 2, "ENV must have two arguments");
+}
+
 static void other_frontends_are_rejected(void **state)
 {
     (void)state;
@@ -285,6 +294,7 @@ int main(void)
         cmocka_unit_test(bom_crlf_and_utf16_are_accepted),
         cmocka_unit_test(here_documents_are_read_verbatim),
         cmocka_unit_test(errors_match_dockers_messages),
+        cmocka_unit_test(chained_onbuild_is_rejected_without_recursion),
         cmocka_unit_test(other_frontends_are_rejected),
         cmocka_unit_test(last_line_of_an_instruction_is_recorded),
         cmocka_unit_test(features_determine_the_oldest_builder),
