@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * ask.c - what a build needs from its client: each question once, for all stages. */
+ * ask.c - requests to the front end for files, credentials, secrets and SSH agents. Each distinct
+ * request is made once per build, and its answer is shared by all stages. */
 #include <errno.h>
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * base.c - FROM: what a stage goes on from. */
+ * base.c - FROM: find or pull the base of a stage, and read its ONBUILD triggers. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,7 +29,7 @@ void stage_work_fini(struct stage_work *w)
         instruction_fini(&w->triggers[i]);
     sw_free(w->triggers);
     sw_free(w->owed);
-    *w = (struct stage_work){ .b = w->b }; /* what it waits for asks: build_waited() */
+    *w = (struct stage_work){ .b = w->b }; /* pending callbacks pass w->b to build_waited() */
 }
 
 static int no_memory(struct sw_err *err)
@@ -79,8 +79,8 @@ static json_t *from_scratch(void)
 
 int build_document(const struct builds *all, const char *id, json_t **out, struct sw_err *err)
 {
-    static const char *const its_own[] = { "container", "container_config", "id", "parent",
-                                           "docker_version" };
+    static const char *const not_inherited[] = { "container", "container_config", "id", "parent",
+                                                 "docker_version" };
     SW_CLEANUP(sw_free_ptr) char *text = NULL;
     const struct image *img = NULL;
     json_t *o;
@@ -96,8 +96,8 @@ int build_document(const struct builds *all, const char *id, json_t **out, struc
         json_decref(o);
         return sw_err_set(err, SW_E_CORRUPT, "the configuration of %s is damaged", id);
     }
-    for (size_t i = 0; i < sizeof(its_own) / sizeof(*its_own); i++)
-        (void)json_object_del(o, its_own[i]);
+    for (size_t i = 0; i < sizeof(not_inherited) / sizeof(*not_inherited); i++)
+        (void)json_object_del(o, not_inherited[i]);
     if (!json_is_array(json_object_get(o, "history")))
         (void)json_object_set_new(o, "history", json_array());
     if (!json_is_object(json_object_get(o, "config")))
@@ -106,7 +106,7 @@ int build_document(const struct builds *all, const char *id, json_t **out, struc
     return 0;
 }
 
-/* ---- an image that may have to be fetched --------------------------------------------------- */
+/* ---- pulling a base image -------------------------------------------------------------------- */
 
 static void on_fetched(void *arg, const struct sw_err *err)
 {
@@ -122,8 +122,8 @@ static void on_fetched(void *arg, const struct sw_err *err)
         build_go_on(w);
 }
 
-/* Two stages FROM the same image: one fetches it. */
-static bool is_fetched(const struct build *b, const char *name)
+/* Whether a stage is already pulling @name. The other stages wait for it. */
+static bool is_being_fetched(const struct build *b, const char *name)
 {
     for (size_t i = 0; i < b->stages.n; i++) {
         if (b->works[i].fetching != NULL && strcmp(b->works[i].fetching, name) == 0)
@@ -136,8 +136,9 @@ static int fetch(struct stage_work *w, const char *name, bool newest, struct sw_
 {
     const struct builds_options *o = &w->b->all->o;
     const struct question *login = NULL;
-    int r = is_fetched(w->b, name) ? BUILD_WAIT
-                                   : build_need(w->b, BUILD_ASK_LOGIN, name, NULL, &login, err);
+    int r = is_being_fetched(w->b, name)
+                ? BUILD_WAIT
+                : build_need(w->b, BUILD_ASK_LOGIN, name, NULL, &login, err);
 
     if (r != 0)
         return r;
@@ -145,7 +146,7 @@ static int fetch(struct stage_work *w, const char *name, bool newest, struct sw_
     if (w->fetching == NULL)
         return no_memory(err);
     w->b->waiting++;
-    w->fetched = true; /* what is still not there then is nowhere */
+    w->fetched = true; /* do not pull again if the image is still missing afterwards */
     r = o->fetch_image(o->arg, name, login->answer, newest, on_fetched, w, err);
     if (r == 0)
         return BUILD_LATER;
@@ -189,7 +190,7 @@ static int check_platform(const struct stage_work *w, const char *platform, cons
         name, platform, img->os, img->architecture);
 }
 
-/* ---- triggers ------------------------------------------------------------------------------- */
+/* ---- ONBUILD triggers ------------------------------------------------------------------------ */
 
 static int take_triggers(struct stage_work *w, struct sw_err *err)
 {
@@ -220,7 +221,7 @@ static int take_triggers(struct stage_work *w, struct sw_err *err)
     return 0;
 }
 
-/* ---- all together --------------------------------------------------------------------------- */
+/* ---- the three kinds of base: a stage, scratch, an image ------------------------------------- */
 
 static int from_stage(struct stage_work *w, const struct stage_work *parent, struct sw_err *err)
 {
@@ -231,14 +232,14 @@ static int from_stage(struct stage_work *w, const struct stage_work *parent, str
         return no_memory(err);
     memcpy(w->base, parent->base, sizeof(w->base));
     memcpy(w->key, parent->key, sizeof(w->key));
-    cache_key_add(w->key, "FROM"); /* an ENTRYPOINT now takes the CMD of before away */
+    cache_key_add(w->key, "FROM"); /* after FROM, ENTRYPOINT clears the inherited CMD */
     w->changed = parent->changed;
     w->said = parent->said;
     w->b->said += parent->said;
     return 0;
 }
 
-/* @files: name of a context whose files it has; NULL: none. */
+/* If @files names a context, a synthetic trigger copies its files into the empty image. */
 static int from_nothing(struct stage_work *w, const char *files, struct sw_err *err)
 {
     json_t *config;

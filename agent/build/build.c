@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * build.c - a build's beginning and end: the context comes in, its folder goes. */
+ * build.c - the lifecycle of a build: creation, receiving the context, and cleanup. */
 #include "agent/build/build.h"
 
 #include <dirent.h>
@@ -22,9 +22,9 @@
 #include "common/io/remove.h"
 #include "common/log/log.h"
 
-/* ---- what is no longer needed ---------------------------------------------------------------- */
+/* ---- removing work directories --------------------------------------------------------------- */
 
-#define REMOVE_TRIES 10 /* a command that was ended may write for a moment */
+#define REMOVE_TRIES 10 /* a killed command may still write for a moment */
 
 struct removal {
     uv_work_t work;
@@ -43,7 +43,7 @@ static void remove_dir(uv_work_t *work)
         failed = sw_remove_tree(r->dir, &err);
     }
     if (failed < 0)
-        log_warn("what a build left is not removed: %s", err.msg);
+        log_warn("cannot remove a build directory: %s", err.msg);
 }
 
 static void on_removed(uv_work_t *work, int status)
@@ -55,8 +55,8 @@ static void on_removed(uv_work_t *work, int status)
     sw_free(r);
 }
 
-/* What is still working in it finds its own end; the next start removes what that leaves. @dir:
- * owned, may be NULL. */
+/* Canceled workers may still be writing in @dir. Whatever they leave is removed at the next
+ * start. */
 void builds_remove_dir(const struct builds *all, char *dir)
 {
     struct removal *r = dir != NULL ? sw_calloc(1, sizeof(*r)) : NULL;
@@ -71,10 +71,10 @@ void builds_remove_dir(const struct builds *all, char *dir)
         on_removed(&r->work, 0);
 }
 
-/* ---- all of them ----------------------------------------------------------------------------- */
+/* ---- the node's builds ----------------------------------------------------------------------- */
 
-/* A command that a swarmd before this one began may still write there, and its files can't go yet: those that
- * stay wait for the next start. */
+/* Removes the work directories of the previous swarmd. One of its commands may still be writing
+ * there; what cannot be removed now is removed at the next start. */
 static void remove_old(struct builds *all)
 {
     DIR *d = opendir(all->dir);
@@ -84,7 +84,7 @@ static void remove_old(struct builds *all)
         const char *number = strpbrk(e->d_name, "0123456789");
         unsigned n = number != NULL ? (unsigned)strtoul(number, NULL, 10) : 0;
 
-        all->next = SW_MAX(all->next, n); /* nobody else gets it */
+        all->next = SW_MAX(all->next, n); /* never reuse its number */
         if (e->d_name[0] != '.')
             builds_remove_dir(all, sw_asprintf("%s/%s", all->dir, e->d_name));
     }
@@ -136,7 +136,7 @@ void builds_free(struct builds *all)
     sw_free(all);
 }
 
-/* ---- the end --------------------------------------------------------------------------------- */
+/* ---- ending a build -------------------------------------------------------------------------- */
 
 static void build_forget(struct build *b)
 {
@@ -176,7 +176,7 @@ static void build_free(struct build *b)
     builds_remove_dir(b->all, b->dir);
     sw_free(b->context_dir);
     usage_limit(b->all->usage, false);
-    sw_turn_ask(&b->all->turn); /* others may wait for what it had */
+    sw_turn_ask(&b->all->turn); /* other builds may be waiting for its resources */
     b->ended = true;
     if (b->waiting == 0)
         build_forget(b);

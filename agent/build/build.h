@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * build.h - images from Dockerfiles.
+ * build.h - the build engine: builds images from Dockerfiles.
  *
- * The engine knows no protocol: whoever starts a build brings files and answers, hears of each step,
- * and tells its client in the client's words. All on the loop. */
+ * The engine is independent of any protocol. The front end that starts a build supplies the
+ * context, answers the engine's requests, and translates its events for the client. Everything runs
+ * on the loop thread. */
 #ifndef SWARM_AGENT_BUILD_BUILD_H
 #define SWARM_AGENT_BUILD_BUILD_H
 
@@ -15,177 +16,188 @@
 #include "common/base/strs.h"
 
 struct ctr_table;
-struct builds; /* all of a node; opaque */
-struct build;  /* one; opaque */
+struct builds; /* opaque; one per node */
+struct build;  /* opaque; one build */
 struct image_ref;
 struct image_store;
 struct registry_settings;
 struct uv_loop_s;
 
 struct builds_options {
-    struct uv_loop_s *loop; /* all borrowed */
+    struct uv_loop_s *loop; /* pointers are borrowed, except @dir */
     struct image_store *images;
     struct ctr_table *ctr_table;
-    const char *dir; /* for work in progress, and what commands keep for the next time; copied */
-    uint64_t keep_bytes; /* of what builds leave for the next ones; 0: a tenth of the disk */
-    /** fetch_image() - get an image that is not here. @auth: X-Registry-Auth, may be NULL. @newest:
-     * what its registry has now, not what another node may have. @done: once, never inside the call;
-     * @err has a code of 0 when the image is here. Return: 0; < 0: @done is not called. */
+    const char *dir;     /* for work directories and cache mounts; copied */
+    uint64_t keep_bytes; /* size limit of the build cache; 0: a tenth of the file system */
+    /** fetch_image() - pull an image. @auth is an X-Registry-Auth value or NULL. With @newest the
+     * image must come from its registry, not from another node. @done runs once, never from within
+     * the call; its @err has code 0 on success.
+     * Return: 0; < 0, in which case @done does not run. */
     int (*fetch_image)(void *arg, const char *reference, const char *auth, bool newest,
                        void (*done)(void *done_arg, const struct sw_err *err), void *done_arg,
                        struct sw_err *err);
-    /** named() - a build's image has @name (in full), perhaps since an earlier one. May be NULL. */
+    /** named() - a build has finished and its image has the fully qualified tag @name, possibly
+     * since an earlier build. May be NULL. */
     void (*named)(void *arg, const char *name);
     void *arg;
-    const struct registry_settings *registry; /* for what ADD names by its address; borrowed */
+    const struct registry_settings *registry; /* for ADD from a URL; borrowed */
 };
-/** builds_new() - Return: 0, -errno. */
+/** builds_new() - also removes the work directories of earlier runs. Return: 0; -errno. */
 int builds_new(struct builds **out, const struct builds_options *o, struct sw_err *err);
-void builds_free(struct builds *all); /* ends those under way; nobody hears of it */
+void builds_free(struct builds *all); /* cancels running builds without events */
 
-/* What builds leave for the next ones: the files of a step, or a folder of RUN --mount=type=cache. */
+/* A build cache entry: the result of a step, or the directory of a RUN --mount=type=cache. */
 struct build_record {
-    const char *id;          /* no two have the same; hexadecimal at first */
+    const char *id;          /* unique; starts with hex digits */
     const char *type;        /* "regular", "exec.cachemount" */
-    const char *description; /* the step */
+    const char *description; /* the instruction */
     uint64_t bytes;
     int64_t created_ns, used_ns;
     uint64_t uses;
-    bool in_use; /* by a build, or a container */
-    bool shared; /* an image with a name has the same files: they take no room of their own */
+    bool in_use; /* by a build or a container */
+    bool shared; /* a tagged image has the same layers, so the entry uses no extra space */
 };
-/** build_records() - told by @v, borrowed for the call: for builds_usage() all, for builds_prune() those
- * that have gone. Once, on the loop, never inside the call that asked for it, and not after
- * builds_free(). */
+/** build_records() - receives all entries for builds_usage(), or the removed ones for
+ * builds_prune(). @v is valid only during the callback. It runs once, on the loop, never from
+ * within the requesting call, and not after builds_free(). */
 typedef void build_records(void *arg, const struct build_record *v, size_t n);
 
-/** builds_usage() - Return: 0: @done follows; -ENOMEM. */
+/** builds_usage() - list the build cache. Return: 0, and @done runs later; -ENOMEM. */
 int builds_usage(struct builds *all, build_records *done, void *arg, struct sw_err *err);
 
 struct build_prune {
-    /** spare() - of those that are not in use, the longest unused first; NULL: none is spared. */
+    /** spare() - return true to keep an entry. It is called for unused entries, least recently used
+     * first. NULL keeps none. */
     bool (*spare)(void *arg, const struct build_record *r);
-    uint64_t keep_bytes; /* enough is gone when no more is left */
+    uint64_t keep_bytes; /* stop when no more than this remains; 0: remove everything */
     build_records *done; /* may be NULL */
     void *arg;
 };
-/** builds_prune() - @what: copied. Return: 0: done() follows; -ENOMEM. */
+/** builds_prune() - remove cache entries. @what is copied.
+ * Return: 0, and done() runs later; -ENOMEM. */
 int builds_prune(struct builds *all, const struct build_prune *what, struct sw_err *err);
 
-/** builds_use() - does one read the files of the image @id? */
+/** builds_use() - whether a build or a hold is using the files of the image @id. */
 bool builds_use(const struct builds *all, const char *id);
 
-/* Who reads the files of a result after its build: the cache keeps them so long. */
+/* Protects a build's result from pruning while its files are read after the build has ended. */
 struct build_hold {
     struct sw_list link;
-    struct builds *all; /* NULL: nothing is held */
+    struct builds *all; /* NULL if nothing is held */
     const char *image;
 };
-/** build_hold_begin() - @image: its id, borrowed. To be ended before builds_free(). */
+/** build_hold_begin() - @image is a borrowed image ID. End the hold before builds_free(). */
 void build_hold_begin(struct build_hold *h, struct builds *all, const char *image);
-void build_hold_end(struct build_hold *h); /* all zero is fine */
+void build_hold_end(struct build_hold *h); /* accepts a zeroed hold */
 
-/** build_platform() - of this node, "linux/amd64". */
+/** build_platform() - this node's platform, such as "linux/amd64". */
 const char *build_platform(void);
-/** build_is_here() - is it this node's? "linux/amd64", "amd64", "linux/arm64/v8" */
+/** build_is_here() - whether @platform ("linux/amd64", "amd64", "linux/arm64/v8") is this
+ * node's. */
 bool build_is_here(const char *platform);
 
 struct build_options {      /* all copied */
-    const char *dockerfile; /* its place in the context; NULL: "Dockerfile" */
-    const char
-        *text; /* the Dockerfile itself, when it was read already; NULL: it is in the context */
+    const char *dockerfile; /* path within the context; NULL: "Dockerfile" */
+    const char *text;       /* the Dockerfile's content; NULL: read it from the context */
     size_t text_len;
-    const char *remote;    /* address of the context: a repository, a tar, a Dockerfile; NULL: it is
-                              sent */
+    /* URL of the context (a git repository, tarball or Dockerfile); NULL if the client supplies
+     * it */
+    const char *remote;
     const char *target;    /* NULL: the last stage */
     struct sw_strs args;   /* "NAME=value" */
-    struct sw_strs labels; /* "name=value", on the image */
+    struct sw_strs labels; /* "name=value", added to the image */
     struct sw_strs hosts;  /* "name:address" */
-    /** contexts - what else has files, by names that come before those of stages and images:
-     * "name=image"; "name=": BUILD_ASK_FILES */
+    /** contexts - named contexts, which override stages and images of the same name: "name=image",
+     * or "name=" for a directory that is requested with BUILD_ASK_FILES. */
     struct sw_strs contexts;
     const struct image_ref *tags;
     size_t n_tags;
     bool no_cache;
-    struct sw_strs no_cache_stages; /* the same for these alone, by name */
-    bool ask_for_files;             /* by BUILD_ASK_FILES; else build_context() brings all */
-    bool serial;                    /* one stage after the other, in their order */
-    bool squash;                    /* one layer of all that the last stage makes */
-    bool no_image;       /* the result is wanted for its files at most, and stays as a step does */
-    bool pull;           /* FROM: what the registry has now, not what is here */
-    const char *network; /* of RUN: "none", "host", else the default */
-    int64_t memory_bytes, shm_bytes; /* of RUN; 0: no limit, the default */
+    struct sw_strs no_cache_stages; /* no_cache for the stages with these names only */
+    bool ask_for_files;  /* use BUILD_ASK_FILES instead of a tarball from build_context() */
+    bool serial;         /* build the stages one at a time, in file order */
+    bool squash;         /* merge the layers of the last stage into one */
+    bool no_image;       /* no image is exported; the result is kept only as a cache entry */
+    bool pull;           /* pull base images even if they exist locally */
+    const char *network; /* for RUN: "none", "host", or anything else for the default */
+    int64_t memory_bytes, shm_bytes; /* for RUN; 0: no memory limit, default shm size */
 };
 
 enum build_step_state {
     STEP_STARTED,
-    STEP_RUNNING, /* RUN: its container is there */
-    STEP_CACHED,  /* the end, as STEP_DONE: nothing had to be done */
+    STEP_RUNNING, /* RUN: its container has been created */
+    STEP_CACHED,  /* like STEP_DONE, but the result came from the cache */
     STEP_DONE,
     STEP_FAILED,
 };
 
-struct build_step {          /* all borrowed */
-    unsigned id;             /* from 1, in the order in which they are first told of */
-    const char *stage;       /* "build"; "stage-0" when it has no name; "" when there is one only */
-    unsigned number, steps;  /* of the stage's that make files; FROM is 1. 0: it is none of them */
-    unsigned at, all;        /* of the build's instructions. 0: it is none ("exporting to image") */
-    const char *text;        /* the instruction on one line, or what else is done */
-    unsigned line, end_line; /* in the Dockerfile; 0: nowhere */
-    const char *image;       /* at the end: the image so far, "sha256:..."; NULL: it is as before */
-    size_t triggers;         /* at the end of a FROM: so many ONBUILD follow */
-    const char *container;   /* STEP_RUNNING: its id */
+struct build_step {    /* all borrowed */
+    unsigned id;       /* from 1, in the order in which steps are first reported */
+    const char *stage; /* its name; "stage-0" if unnamed; "" in a single-stage build */
+    /* position among the stage's steps that create files, with FROM as 1; 0 for other steps */
+    unsigned number, steps;
+    unsigned at, all;        /* position among all instructions; 0 for "exporting to image" */
+    const char *text;        /* the instruction on one line, or a description */
+    unsigned line, end_line; /* lines in the Dockerfile; 0 if none */
+    const char *image;       /* on completion: the resulting image ID; NULL if unchanged */
+    size_t triggers;         /* on completion of FROM: the number of ONBUILD triggers that follow */
+    const char *container;   /* STEP_RUNNING: the container's ID */
     const struct sw_err *err; /* STEP_FAILED */
-    const char *command;      /* STEP_FAILED: what ended with @code, "/bin/sh -c make"; else NULL */
+    const char *command;      /* STEP_FAILED: the command that exited with @code, or NULL */
     int code;
 };
 
-/* What a build needs from whoever started it. */
+/* Requests from the engine to the front end. */
 enum build_ask_kind {
-    BUILD_ASK_LOGIN,  /* @name: an image. Answer: X-Registry-Auth; none: nobody in particular */
-    BUILD_ASK_FILES,  /* @name: "context", or "context:NAME" of build_options.contexts. Answer: path
-                         of a folder that stays as it is until the build has ended */
-    BUILD_ASK_SECRET, /* @name: its id. Answer: its bytes; none: the client has none of this id */
-    BUILD_ASK_SSH,    /* @name: its id, "default". Answer: path of a Unix socket; none: there is no
-                         agent */
+    BUILD_ASK_LOGIN, /* @name is an image. Answer: X-Registry-Auth, or none for anonymous access. */
+    /* @name is "context", or "context:NAME" for one of build_options.contexts. Answer: the path of
+     * a directory that stays unchanged until the build ends. */
+    BUILD_ASK_FILES,
+    /* @name is the secret's ID. Answer: its content, or none if the client does not have it. */
+    BUILD_ASK_SECRET,
+    /* @name is the agent's ID, such as "default". Answer: the path of a Unix socket, or none. */
+    BUILD_ASK_SSH,
 };
-struct build_ask { /* valid until it is answered, or the build has ended */
+struct build_ask { /* valid until it is answered or the build ends */
     enum build_ask_kind kind;
     const char *name;
-    struct sw_strs paths; /* of files: only these, written as in COPY; empty: all */
+    struct sw_strs paths; /* BUILD_ASK_FILES: the COPY sources that are needed; empty: all */
 };
 
 struct build_events {
     void (*step)(void *arg, const struct build_step *s, enum build_step_state state);
-    /** output() - what a command prints; @step: its id; @stream: 1 or 2. Borrowed. */
+    /** output() - output of the command of the step with ID @step. @stream is 1 or 2; @p is
+     * borrowed. */
     void (*output)(void *arg, unsigned step, int stream, const void *p, size_t len);
-    /** warning() - @line: of a build check; 0: in the classic builder's words, which has none. */
+    /** warning() - @line is set for a build check, and is 0 for a warning of the classic
+     * builder. */
     void (*warning)(void *arg, const char *text, unsigned line);
-    void (*drained)(void *arg); /* build_context() may go on; NULL: it is never called */
-    /** ask() - build_answer() inside of it or later. NULL: there is never an answer. */
+    void (*drained)(void *arg); /* build_context() may continue; NULL if it is never used */
+    /** ask() - call build_answer(), now or later. If NULL, every request is answered with
+     * "none". */
     void (*ask)(void *arg, struct build_ask *ask);
-    /** done() - once, the last; never inside a call. @image: its id, NULL with @err. @code: of the
-     * command that failed, 0: it was none. */
+    /** done() - the last event. It runs once, never from within a call into this module. @image is
+     * the image ID, or NULL if @err is set. @code is the exit code of the failed command, or 0. */
     void (*done)(void *arg, const char *image, const struct sw_err *err, int code);
 };
 
-/** build_start() - @out: valid until done() or build_cancel(). @events: borrowed, static. Return: 0,
- * -errno. */
+/** build_start() - @out is valid until done() or build_cancel(). @events must be static.
+ * Return: 0; -errno. */
 int build_start(struct build **out, struct builds *all, const struct build_options *o,
                 const struct build_events *events, void *arg, struct sw_err *err);
 
 #define BUILD_CONTEXT_HIGH ((size_t)512 << 10)
-/** build_context() - more of the context's tar, copied. Return: bytes waiting; pause above
- * BUILD_CONTEXT_HIGH until drained(). */
+/** build_context() - supply the next part of the context tarball (copied).
+ * Return: the bytes queued. Above BUILD_CONTEXT_HIGH, wait for drained(). */
 size_t build_context(struct build *b, const void *p, size_t len);
 void build_context_end(struct build *b);
-/** build_answer() - @p: copied. NULL, and @err NULL: there is none. @err: it can't be had, and what
- * needs it fails. */
+/** build_answer() - answer a request; @p is copied. If both @p and @err are NULL, the item does not
+ * exist. With @err, the step that needs the item fails. */
 void build_answer(struct build *b, struct build_ask *ask, const void *p, size_t len,
                   const struct sw_err *err);
-/** build_pause() - hold back what commands print. */
+/** build_pause() - pause or resume the output of running commands. */
 void build_pause(struct build *b, bool pause);
-/** build_cancel() - what runs is ended; no event follows. */
+/** build_cancel() - stop all running steps and free the build. No further event is delivered. */
 void build_cancel(struct build *b);
 
 #endif

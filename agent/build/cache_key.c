@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * cache_key.c - what a step depends on, as one digest: of the step before, and of its own words. */
+ * cache_key.c - the cache key of a step: a SHA-256 chain over the previous key and the step's
+ * inputs. */
 #include <string.h>
 
 #include "agent/build/priv.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * caches.c - folders of RUN --mount=type=cache: who has which. */
+ * caches.c - allocate and lock the directories of RUN --mount=type=cache. */
 #include <errno.h>
 #include <string.h>
 
@@ -15,9 +15,9 @@ void caches_release(struct stage_work *w)
     w->n_taken = 0;
 }
 
-enum { FREE, TAKEN, TAKEN_ALONE };
+enum { FREE, TAKEN, TAKEN_EXCLUSIVE };
 
-/* By others than @except. */
+/* How stages other than @except are using the cache directory @path. */
 static int state_of(const struct builds *all, const char *path, const struct stage_work *except)
 {
     int state = FREE;
@@ -33,7 +33,7 @@ static int state_of(const struct builds *all, const char *path, const struct sta
                 if (strcmp(w->taken[i].path, path) != 0)
                     continue;
                 if (w->taken[i].alone)
-                    return TAKEN_ALONE;
+                    return TAKEN_EXCLUSIVE;
                 state = TAKEN;
             }
         }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * copy_pick.c - COPY --exclude and --parents: what of a folder is left out, as a list for
- * swarm-unpack. On a thread. */
+ * copy_pick.c - COPY --exclude and --parents: list the entries of a source directory that must be
+ * skipped. Runs on a worker thread. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -22,22 +22,22 @@ struct pick {
     struct sw_buf out; /* "a/b\0c\0" */
 };
 
-/* "./" keeps a "#" from being a comment. */
+/* The "./" prefix keeps a pattern that starts with "#" from being read as a comment. */
 static void add_rule(struct sw_buf *text, const char *pattern)
 {
-    bool back = *pattern == '!';
+    bool negated = *pattern == '!';
 
-    sw_buf_printf(text, "%s./%s\n", back ? "!" : "", pattern + back);
+    sw_buf_printf(text, "%s./%s\n", negated ? "!" : "", pattern + negated);
 }
 
 static int read_rules(const struct copy_step *p, const char *only, struct sw_ignore **out,
                       struct sw_err *err)
 {
     const struct instruction *in = &p->in_words;
-    const char *commit = instruction_flag(in, "keep-git-dir");
+    const char *keep_git = instruction_flag(in, "keep-git-dir");
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
-    if (p->repository && (commit == NULL || strcasecmp(commit, "false") == 0))
+    if (p->repository && (keep_git == NULL || strcasecmp(keep_git, "false") == 0))
         sw_buf_puts(&text, ".git\n");
 
     if (only != NULL)
@@ -53,7 +53,7 @@ static int read_rules(const struct copy_step *p, const char *only, struct sw_ign
 
 static int walk(struct pick *k, int dir, const char *path, unsigned depth, bool *any);
 
-/* @any: set when there is something that is not left out. Return: 0; -errno. */
+/* Sets @any if at least one entry is not excluded. Return: 0; -errno. */
 static int look_at(struct pick *k, int dir, const char *name, const char *path, unsigned depth,
                    bool *any)
 {
@@ -100,7 +100,7 @@ static int walk(struct pick *k, int dir, const char *path, unsigned depth, bool 
     return r;
 }
 
-/* Return: descriptor of a file in memory. */
+/* Writes the list to a memfd and returns its descriptor. */
 static int keep_list(const struct sw_buf *b, struct sw_err *err)
 {
     int fd = memfd_create("left-out", MFD_CLOEXEC);

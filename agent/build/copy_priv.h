@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * copy_priv.h - shared by copy_step.c, on the loop, and copy_work.c, on a thread. */
+ * copy_priv.h - shared by copy_step.c, which runs on the loop, and the files that do its work on a
+ * worker thread. */
 #ifndef SWARM_AGENT_BUILD_COPY_PRIV_H
 #define SWARM_AGENT_BUILD_COPY_PRIV_H
 
@@ -17,11 +18,11 @@ struct copy;
 
 struct copy_step_item {
     struct source from;
-    char *name;   /* that it was found by: of a link, the link's */
-    bool archive; /* ADD: unpacked; at first: it looks like one */
-    int without;  /* of a folder: the list of what is left out; -1: nothing */
-    int to;       /* folder that it goes into */
-    char *as;     /* its name there; "" for a folder, whose files go */
+    char *name;   /* the name that matched; for a symbolic link, the link's own */
+    bool archive; /* ADD: to be extracted. At first only a guess from the magic number */
+    int without;  /* directory: memfd with the list of excluded paths, or -1 */
+    int to;       /* destination directory */
+    char *as;     /* name at the destination; "" for a directory, whose content is copied */
 };
 
 struct copy_step {
@@ -33,49 +34,51 @@ struct copy_step {
     char *dir, *context, *workdir, *owed;
     struct sw_strs lower, from, remotes;
 
-    /* the thread's while @working */
+    /* owned by the worker while @working is set */
     uv_work_t work;
     bool working;
     int result;
     struct sw_err err;
-    int source; /* root of what is copied from */
-    int root;   /* of the image */
+    int source; /* root of the source tree */
+    int root;   /* root of the image's merged layers */
     struct copy_step_item *items;
     size_t n_items;
     uint32_t uid, gid, mode;
-    const char *chmod; /* in letters; "": @mode; NULL: as they are. Borrowed from in_words */
+    const char *chmod; /* symbolic mode, borrowed from in_words; "": use @mode; NULL: keep modes */
     bool keep_owner;
     bool changed;
-    bool dropped;    /* all of a source was left out */
-    bool repository; /* the source at hand is one */
+    bool dropped;    /* a source was excluded entirely */
+    bool repository; /* the current source is a git repository */
 
     atomic_bool canceled;
-    size_t at; /* in items */
+    size_t at; /* index of the current item */
     struct sw_sha256 sum;
     struct copy *in;
     struct file_stream *file_stream;
 };
 
-/* copy_work.c, on a thread: set result and err */
-void copy_step_look(uv_work_t *work);  /* sources, and their sum */
-void copy_step_open(uv_work_t *work);  /* targets */
-void copy_step_write(uv_work_t *work); /* items from @at on, until there is an archive */
+/* copy_work.c: run on a worker thread, and set @result and @err */
+void copy_step_look(uv_work_t *work);  /* finds the sources and computes their digest */
+void copy_step_open(uv_work_t *work);  /* opens and creates the destinations */
+void copy_step_write(uv_work_t *work); /* copies the items from @at up to the next archive */
 
-/** copy_step_leave_image() - the items' targets are in the new layer itself, unless there is an archive.
- * copy_upper.c, on a thread. */
+/** copy_step_leave_image() - reopen the destinations directly in the upper directory and unmount
+ * the overlay, unless an item is an archive. Runs on a worker thread; see copy_upper.c. */
 int copy_step_leave_image(struct copy_step *p, struct sw_err *err);
 
 #define COPY_STEP_LEFT_OUT 1
-/** copy_step_pick() - what of @item is left out: --exclude, and all but the pattern @only (NULL: all is
- * wanted). On a thread. Return: 0; COPY_STEP_LEFT_OUT: nothing is left; < 0. */
+/** copy_step_pick() - determine which entries of @item are skipped: those matching --exclude and,
+ * unless @only is NULL, those that do not match the pattern @only. Runs on a worker thread.
+ * Return: 0; COPY_STEP_LEFT_OUT if nothing remains; < 0. */
 int copy_step_pick(const struct copy_step *p, struct copy_step_item *item, const char *only,
                    struct sw_err *err);
-/** copy_step_open_layers() - the files of an image, writable in the folder @name of @dir. On a thread. Return:
- * descriptor, whose end unmounts them; < 0. */
+/** copy_step_open_layers() - mount @layers as an overlay with the upper directory @dir/@name. Runs
+ * on a worker thread.
+ * Return: a descriptor of the mount, which is unmounted when it is closed; < 0. */
 int copy_step_open_layers(const char *dir, const struct sw_strs *layers, const char *name,
                           struct sw_err *err);
-/** copy_step_is_packed() - does the file begin as a tar does, or as what may hold one? On a thread, or for
- * one file. */
+/** copy_step_is_packed() - whether the file has the magic number of a tar or of a compression
+ * format. Blocks for one short read. */
 bool copy_step_is_packed(const struct source *s);
 
 #endif

@@ -19,9 +19,9 @@
 #define QUEUE_HIGH ((size_t)1 << 20)
 
 static void test_next(struct copy_step *p);
-static void move_next(struct copy_step *p);
+static void copy_next(struct copy_step *p);
 
-/* ---- the end -------------------------------------------------------------------------------- */
+/* ---- completion ------------------------------------------------------------------------------ */
 
 static void copy_step_free(struct copy_step *p)
 {
@@ -53,7 +53,7 @@ static void finish(struct copy_step *p, const struct sw_err *err)
     bool changed = p->changed;
     struct sw_err copy = err != NULL ? *err : (struct sw_err){ 0 };
 
-    copy_step_free(p); /* unmounts the files: the layer can be read now */
+    copy_step_free(p); /* unmounts the overlay, so that the layer can be read */
     events->done(arg, changed, err != NULL ? &copy : NULL);
 }
 
@@ -81,7 +81,7 @@ void copy_step_cancel(struct copy_step *p)
         copy_step_free(p);
 }
 
-/* ---- bytes from one place to the other ------------------------------------------------------- */
+/* ---- streaming an archive to swarm-unpack ---------------------------------------------------- */
 
 static void on_drained(void *arg)
 {
@@ -111,7 +111,7 @@ static void on_all_read(void *arg, const struct sw_err *err)
     fail(p, err);
 }
 
-/* ---- what is to be copied ------------------------------------------------------------------- */
+/* ---- opening the destinations ---------------------------------------------------------------- */
 
 static void on_opened(uv_work_t *work, int status)
 {
@@ -125,7 +125,7 @@ static void on_opened(uv_work_t *work, int status)
         finish(p, &p->err);
     } else {
         p->at = 0;
-        move_next(p);
+        copy_next(p);
     }
 }
 
@@ -135,7 +135,7 @@ static void open_target(struct copy_step *p)
     (void)uv_queue_work(p->loop, &p->work, copy_step_open, on_opened);
 }
 
-/* ---- is it an archive, or does it only look like one? ---------------------------------------- */
+/* ---- ADD: ask swarm-unpack whether a file with a known magic number is really a tar ---------- */
 
 static void on_tested(void *arg, const struct sw_err *err)
 {
@@ -149,7 +149,7 @@ static void on_tested(void *arg, const struct sw_err *err)
     test_next(p);
 }
 
-static void summed_up(struct copy_step *p)
+static void report_digest(struct copy_step *p)
 {
     uint8_t digest[SW_SHA256_BYTES];
     char hex[2 * SW_SHA256_BYTES + 1];
@@ -173,7 +173,7 @@ static void test_next(struct copy_step *p)
     while (p->at < p->n_items && !p->items[p->at].archive)
         p->at++;
     if (p->at == p->n_items) {
-        summed_up(p);
+        report_digest(p);
         return;
     }
     item = &p->items[p->at];
@@ -199,9 +199,9 @@ static void on_looked(uv_work_t *work, int status)
         test_next(p);
 }
 
-/* ---- into the new layer --------------------------------------------------------------------- */
+/* ---- writing the new layer ------------------------------------------------------------------- */
 
-static void on_moved_in(void *arg, const struct sw_err *err)
+static void on_extracted(void *arg, const struct sw_err *err)
 {
     struct copy_step *p = arg;
 
@@ -210,14 +210,14 @@ static void on_moved_in(void *arg, const struct sw_err *err)
         fail(p, err);
         return;
     }
-    stop_copies(p); /* an archive may end before its file does */
+    stop_copies(p); /* the file may continue after the end of the archive */
     p->at++;
-    move_next(p);
+    copy_next(p);
 }
 
 static int unpack_in(struct copy_step *p, const struct copy_step_item *item, struct sw_err *err)
 {
-    const struct copy_events ev = { .drained = on_drained, .done = on_moved_in, .arg = p };
+    const struct copy_events ev = { .drained = on_drained, .done = on_extracted, .arg = p };
     struct copy_options o = { .loop = p->loop,
                               .unpackers = p->unpackers,
                               .in = true,
@@ -234,7 +234,7 @@ static int unpack_in(struct copy_step *p, const struct copy_step_item *item, str
     return sw_err_errno(err, errno, "copy files");
 }
 
-static void on_laid(uv_work_t *work, int status)
+static void on_written(uv_work_t *work, int status)
 {
     struct copy_step *p = work->data;
 
@@ -245,10 +245,10 @@ static void on_laid(uv_work_t *work, int status)
     else if (p->result < 0)
         finish(p, &p->err);
     else
-        move_next(p);
+        copy_next(p);
 }
 
-static void move_next(struct copy_step *p)
+static void copy_next(struct copy_step *p)
 {
     const struct copy_events ev = { .data = on_data, .done = on_all_read, .arg = p };
     const struct copy_step_item *item = &p->items[p->at];
@@ -261,7 +261,7 @@ static void move_next(struct copy_step *p)
     p->changed = true;
     if (!item->archive) {
         p->working = true;
-        (void)uv_queue_work(p->loop, &p->work, copy_step_write, on_laid);
+        (void)uv_queue_work(p->loop, &p->work, copy_step_write, on_written);
     } else if (unpack_in(p, item, &err) < 0 ||
                file_stream_start(&p->file_stream, p->loop, item->from.dir, item->from.name, &ev,
                                  &err) < 0) {
@@ -269,7 +269,7 @@ static void move_next(struct copy_step *p)
     }
 }
 
-/* ---- the beginning -------------------------------------------------------------------------- */
+/* ---- starting a step ------------------------------------------------------------------------- */
 
 static void add_all(struct sw_strs *out, const char *const *v, size_t n)
 {

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * copy_step.h - ADD, COPY and WORKDIR: files into a new layer on top of an image's.
+ * copy_step.h - ADD, COPY and WORKDIR: write files into a new layer on top of an image.
  *
- *   LOOKING for the sources -> SUMMING them up -> [found() says no: the end] -> OPENING the image's
- *   files -> MOVING one source after the other -> done
+ *   find the sources -> compute their digest -> found() -> mount the image -> copy each -> done()
+ *                                                  \--returns false (cache hit)--> freed
  *
- * The new layer is dir/upper then. */
+ * On success the new layer is in dir/upper. */
 #ifndef SWARM_AGENT_BUILD_COPY_STEP_H
 #define SWARM_AGENT_BUILD_COPY_STEP_H
 
@@ -21,32 +21,34 @@ struct uv_loop_s;
 struct copy_step_options {
     struct uv_loop_s *loop;      /* borrowed */
     struct unpackers *unpackers; /* image_unpackers() */
-    const char *dir;             /* an empty folder to work in; copied */
-    const char *const *lower;    /* layers that the files come on, lowest first; copied */
+    const char *dir;             /* an empty work directory; copied */
+    const char *const *lower;    /* the image's layers, lowest first; copied */
     size_t n_lower;
-    const char *context;     /* where they come from, NULL: from these layers; copied */
+    const char *context;     /* source directory; NULL: copy from the layers in @from; copied */
     const char *const *from; /* copied */
     size_t n_from;
-    /** remotes - of each source that has an address, copied: it, the folder where its files are
-     * (fetch_url.h), and the name of the file or the folder wanted in it */
+    /** remotes - three strings for each remote source, copied: its URL, the directory that it was
+     * downloaded to (fetch_url.h), and the file name or the subdirectory of the repository. */
     const struct sw_strs *remotes;
-    const struct instruction *in; /* checked, its variables filled in; copied */
-    const char *workdir;          /* of the image; copied */
-    const char *owed;             /* another folder that shall be there; NULL: none. Copied */
+    const struct instruction *in; /* checked and expanded; copied */
+    const char *workdir;          /* the image's working directory; copied */
+    const char *owed;             /* an additional directory to create, or NULL; copied */
 };
 
 struct copy_step_events {
-    /** found() - the sum of all that is to be copied, in hex. Return: false: it is known already;
-     * @arg hears no more, and the place is gone. Not called for WORKDIR. */
+    /** found() - reports the hex digest of all sources. Return false if the result is already
+     * cached; the step is then freed without further events. Not called for WORKDIR. */
     bool (*found)(void *arg, const char *sum);
-    /** done() - once, the last. @changed: there is something in the new layer. */
+    /** done() - the last event; runs once. @changed is false if the new layer is empty. */
     void (*done)(void *arg, bool changed, const struct sw_err *err);
 };
 
-/** copy_step_start() - Return: 0; -ENOMEM. */
+/** copy_step_start() - @out is valid until the last event or copy_step_cancel().
+ * Return: 0; -ENOMEM. */
 int copy_step_start(struct copy_step **out, const struct copy_step_options *o,
                     const struct copy_step_events *events, void *arg, struct sw_err *err);
-/** copy_step_cancel() - no event follows. What it works on must stay for a moment: it is freed later. */
+/** copy_step_cancel() - no further event is delivered. A running worker stops shortly afterwards
+ * and may use its directories until then. */
 void copy_step_cancel(struct copy_step *p);
 
 #endif

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * copy_upper.c - from the image's files to the layer below them.
+ * copy_upper.c - switch the destinations of a COPY from the overlay to its upper directory.
  *
- * Where a path leads only the merged files tell. Once that is known, new files are written into the layer
- * itself, which is a plain folder: that is quicker, and a disk that can share blocks does so. The merged
- * files must not be there meanwhile. */
+ * Destination paths must be resolved in the merged view, where symbolic links of all layers are
+ * visible. After that, files are written directly into the upper directory. This is faster, and
+ * lets a file system with reflinks share blocks. The overlay must not be mounted meanwhile. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -15,7 +15,8 @@
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 
-/* A change that is none brings a folder of the image into the layer. Return: sw_free(); NULL: errno */
+/* Forces a copy-up of @folder with a no-op fchmod() and returns its resolved path, to be released
+ * with sw_free(). Returns NULL and sets errno on failure. */
 static char *path_in_layer(int folder)
 {
     char link[32];
@@ -37,8 +38,8 @@ int copy_step_leave_image(struct copy_step *p, struct sw_err *err)
     SW_CLEANUP(sw_close_ptr) int layer = -1;
 
     for (size_t i = 0; i < p->n_items; i++) {
-        if (p->items[i]
-                .archive) /* it is unpacked by links that it brings along, as the image has them */
+        /* Extraction must resolve each path through the image's links, so it needs the overlay. */
+        if (p->items[i].archive)
             return 0;
     }
     for (size_t i = 0; i < p->n_items; i++)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * copy_work.c - paths of a COPY: where its words lead in the context, and in the image. */
+ * copy_work.c - the blocking parts of ADD and COPY: resolve sources in the context and destinations
+ * in the image, and copy the files. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -106,7 +107,7 @@ static void drop_last(struct copy_step *p)
     p->dropped = true;
 }
 
-/* @only: as of copy_step_pick() */
+/* @only is passed to copy_step_pick(). */
 static int add_source(struct copy_step *p, int root, const char *path, const char *only,
                       struct sw_err *err)
 {
@@ -129,7 +130,7 @@ static int add_source(struct copy_step *p, int root, const char *path, const cha
     return r < 0 ? r : 0;
 }
 
-/* "<<EOF": a file that stands in the Dockerfile itself. */
+/* A here-document source ("<<EOF") is written to a file and then copied like any other. */
 static int add_document(struct copy_step *p, const char *word, struct sw_err *err)
 {
     const char *name = word + 2 + (word[2] == '-');
@@ -161,7 +162,8 @@ static bool has_wildcard(const char *s)
     return strpbrk(s, "*?[") != NULL;
 }
 
-/* COPY --parents: "a/./b/c.txt" is "b/c.txt" of "a", and of all without a "/./". */
+/* COPY --parents: "a/./b/c.txt" copies "b/c.txt" from "a". Without "/./", the path is relative to
+ * the source root. */
 static int look_with_parents(struct copy_step *p, const char *word, struct sw_err *err)
 {
     const char *pivot = strstr(word, "/./");
@@ -171,7 +173,7 @@ static int look_with_parents(struct copy_step *p, const char *word, struct sw_er
     SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
     int r = from == NULL ? sw_err_set(err, -ENOMEM, "copy files") : 0;
 
-    if (r == 0 && !has_wildcard(word)) { /* it must be there */
+    if (r == 0 && !has_wildcard(word)) { /* a literal path must exist */
         r = sources_find(p->source, word, &found, err);
         sw_strs_fini(&found);
     }
@@ -182,7 +184,7 @@ static int look_with_parents(struct copy_step *p, const char *word, struct sw_er
     return r;
 }
 
-/* Archives from elsewhere stay as they are, unless that is said. */
+/* A downloaded archive is extracted only with --unpack=true. */
 static int add_remote(struct copy_step *p, const char *word, struct sw_err *err)
 {
     const struct sw_strs *all = &p->remotes;
@@ -230,7 +232,7 @@ static int look_for(struct copy_step *p, const char *word, struct sw_err *err)
     return r;
 }
 
-/* "/a/", "/a/.": is it a folder by its name? "" is the working directory. */
+/* Whether the spelling alone makes @path a directory, as in "/a/", "/a/." or "". */
 static bool names_folder(const char *path)
 {
     const char *slash = strrchr(path, '/');
@@ -265,7 +267,7 @@ static int look(struct copy_step *p, struct sw_err *err)
     return 0;
 }
 
-static int sum_up(struct copy_step *p, struct sw_err *err)
+static int digest_sources(struct copy_step *p, struct sw_err *err)
 {
     int r = 0;
 
@@ -288,12 +290,13 @@ void copy_step_look(uv_work_t *work)
 
     p->result = look(p, &p->err);
     if (p->result == 0)
-        p->result = sum_up(p, &p->err);
+        p->result = digest_sources(p, &p->err);
 }
 
-/* ---- targets -------------------------------------------------------------------------------- */
+/* ---- destinations ---------------------------------------------------------------------------- */
 
-/* Return: descriptor of the folder, whose new parts belong to whom the files do. */
+/* Creates @path like mkdir -p, with the new directories owned like the copied files. Returns its
+ * descriptor. */
 static int make_folders(struct copy_step *p, const char *path, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *at = sw_strdup(path);
@@ -314,16 +317,16 @@ static int make_folders(struct copy_step *p, const char *path, struct sw_err *er
             p->changed = true;
             if (fd >= 0 && !p->keep_owner && fchownat(fd, "", p->uid, p->gid, AT_EMPTY_PATH) < 0) {
                 (void)close(fd);
-                return sw_err_errno(err, errno, "make the folder %.200s", path);
+                return sw_err_errno(err, errno, "create the directory %.200s", path);
             }
         }
         if (fd < 0)
-            return sw_err_errno(err, -fd, "make the folder %.200s", path);
+            return sw_err_errno(err, -fd, "create the directory %.200s", path);
         (void)close(fd);
         *end = before;
     }
     fd = inroot_open(p->root, path, O_RDONLY | O_DIRECTORY, 0);
-    return fd < 0 ? sw_err_errno(err, -fd, "open the folder %.200s", path) : fd;
+    return fd < 0 ? sw_err_errno(err, -fd, "open the directory %.200s", path) : fd;
 }
 
 static int make_folder(struct copy_step *p, const char *path, struct sw_err *err)
@@ -366,7 +369,8 @@ static int set_target(struct copy_step *p, struct copy_step_item *item, const ch
     return item->to < 0 ? item->to : 0;
 }
 
-/* "node", "1000", "node:staff": who has no group named has the one of the same name or number. */
+/* Resolves --chown: "node", "1000" or "node:staff". The group defaults to the user's name or
+ * number. */
 static int set_owner(struct copy_step *p, const char *chown, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *who = NULL;
@@ -385,15 +389,15 @@ static int set_owner(struct copy_step *p, const char *chown, struct sw_err *err)
     return r;
 }
 
-/* "0755", "u=rwX,go=rX" */
+/* Parses --chmod: "0755" or "u=rwX,go=rX". */
 static int set_mode(struct copy_step *p, const char *chmod, struct sw_err *err)
 {
     char *end = NULL;
     unsigned long mode = chmod != NULL ? strtoul(chmod, &end, 8) : 0;
-    bool letters = chmod != NULL && chmod_is_good(chmod);
+    bool symbolic = chmod != NULL && chmod_is_good(chmod);
 
-    p->chmod = letters || chmod == NULL ? chmod : "";
-    if (chmod != NULL && !letters && (end == chmod || *end != '\0' || mode > 07777))
+    p->chmod = symbolic || chmod == NULL ? chmod : "";
+    if (chmod != NULL && !symbolic && (end == chmod || *end != '\0' || mode > 07777))
         return sw_err_set(err, SW_E_INVALID,
                           "invalid chmod parameter: '%s'. it should be octal "
                           "string and between 0 and 07777",
@@ -433,7 +437,7 @@ void copy_step_open(uv_work_t *work)
     p->result = open_all(p, &p->err);
 }
 
-/* ---- from the ones to the others ------------------------------------------------------------- */
+/* ---- copying --------------------------------------------------------------------------------- */
 
 void copy_step_write(uv_work_t *work)
 {

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * files.c - the steps that make files: RUN, ADD, COPY, WORKDIR.
+ * files.c - the steps that create files: RUN, ADD, COPY and WORKDIR.
  *
- * Their result is kept under the key of the step, and taken from there the next time. */
+ * The result of each is stored under the step's cache key, where later builds find it. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +17,7 @@ void files_cancel(struct stage_work *w)
 {
     if (w->copy_step != NULL)
         copy_step_cancel(w->copy_step);
-    if (w->commit != NULL) /* before its files go */
+    if (w->commit != NULL) /* first, since it reads the container's files */
         commit_cancel(w->commit);
     if (w->run != NULL)
         run_end(w->run);
@@ -26,7 +26,8 @@ void files_cancel(struct stage_work *w)
     w->commit = NULL;
 }
 
-static bool counts(const struct stage_work *w)
+/* Whether this stage may use the build cache. */
+static bool uses_cache(const struct stage_work *w)
 {
     const struct build_options *o = &w->b->o;
 
@@ -39,20 +40,22 @@ static bool counts(const struct stage_work *w)
 
 const struct image *build_known(const struct stage_work *w)
 {
-    return counts(w) ? image_by_step(w->b->all->o.images, w->key) : NULL;
+    return uses_cache(w) ? image_by_step(w->b->all->o.images, w->key) : NULL;
 }
 
-/* Return: 0: the step is done; BUILD_WAIT: somebody else is at it; BUILD_LATER: it is to be made. */
-static int take_known(struct stage_work *w, struct sw_err *err)
+/* 
+ * Return: 0 on a cache hit; BUILD_WAIT if another stage is building the same step; BUILD_LATER if
+ * the step must be executed. */
+static int try_cache(struct stage_work *w, struct sw_err *err)
 {
     const struct image *img = build_known(w);
 
     if (img != NULL)
         return build_take(w, img->id, STEP_CACHED, err);
-    return counts(w) && build_is_made(w) ? BUILD_WAIT : BUILD_LATER;
+    return uses_cache(w) && build_is_made(w) ? BUILD_WAIT : BUILD_LATER;
 }
 
-/* ---- keeping it ------------------------------------------------------------------------------ */
+/* ---- committing the result ------------------------------------------------------------------- */
 
 static void on_kept(void *arg, const char *image, const struct sw_err *err)
 {
@@ -70,14 +73,14 @@ static void on_kept(void *arg, const char *image, const struct sw_err *err)
         build_have(w, image, STEP_DONE);
 }
 
-/* @upper: owned, NULL when memory is gone */
+/* @upper is owned; NULL means that its allocation failed. */
 static void keep_files(struct stage_work *w, char *upper, const char *created_by)
 {
     struct sw_err err;
     const json_t *history = json_object_get(w->image, "history");
     int r = upper == NULL ? sw_err_set(&err, -ENOMEM, "keep a layer") : 0;
 
-    if (r == 0 && w->in.kind == INSTRUCTION_WORKDIR) /* it is there, as one without files */
+    if (r == 0 && w->in.kind == INSTRUCTION_WORKDIR) /* configure() recorded it as an empty layer */
         (void)json_object_del(json_array_get(history, json_array_size(history) - 1), "empty_layer");
     else if (r == 0)
         r = build_add_history(w, created_by, true, &err);
@@ -139,7 +142,7 @@ static int begin_run(struct stage_work *w, struct sw_err *err)
 
 static int take_or_run(struct stage_work *w, struct sw_err *err)
 {
-    int r = take_known(w, err);
+    int r = try_cache(w, err);
 
     if (r == BUILD_LATER && !build_may_run(w->b->all))
         r = BUILD_WAIT;
@@ -147,7 +150,7 @@ static int take_or_run(struct stage_work *w, struct sw_err *err)
     if (r != BUILD_LATER)
         return r;
     r = begin_run(w, err);
-    if (r == BUILD_WAIT) { /* for a cache or an answer: nothing is held meanwhile */
+    if (r == BUILD_WAIT) { /* release locks while waiting for a cache mount or the client */
         caches_release(w);
         w->next = take_or_run;
     }
@@ -157,18 +160,18 @@ static int take_or_run(struct stage_work *w, struct sw_err *err)
 
 /* ---- ADD, COPY, WORKDIR ---------------------------------------------------------------------- */
 
-static int begin_place(struct stage_work *w, struct sw_err *err);
+static int begin_copy(struct stage_work *w, struct sw_err *err);
 
-/* The same files are copied elsewhere: what comes of it is taken. */
-static int take_or_place(struct stage_work *w, struct sw_err *err)
+/* Uses the cached result, waits for an identical step elsewhere, or else starts the copy. */
+static int take_or_copy(struct stage_work *w, struct sw_err *err)
 {
-    int r = take_known(w, err);
+    int r = try_cache(w, err);
 
-    w->next = r == BUILD_WAIT ? take_or_place : step_next;
+    w->next = r == BUILD_WAIT ? take_or_copy : step_next;
     if (r != BUILD_LATER)
         return r;
     memcpy(w->key, w->before, sizeof(w->key));
-    return begin_place(w, err);
+    return begin_copy(w, err);
 }
 
 static bool on_found(void *arg, const char *sum)
@@ -177,17 +180,17 @@ static bool on_found(void *arg, const char *sum)
 
     memcpy(w->before, w->key, sizeof(w->key));
     cache_key_add(w->key, sum);
-    if (build_known(w) == NULL && !(counts(w) && build_is_made(w))) {
+    if (build_known(w) == NULL && !(uses_cache(w) && build_is_made(w))) {
         w->making = true;
         return true;
     }
     w->copy_step = NULL;
-    w->next = take_or_place;
+    w->next = take_or_copy;
     build_go_on(w);
     return false;
 }
 
-static void on_placed(void *arg, bool changed, const struct sw_err *err)
+static void on_copied(void *arg, bool changed, const struct sw_err *err)
 {
     struct stage_work *w = arg;
 
@@ -203,24 +206,24 @@ static void on_placed(void *arg, bool changed, const struct sw_err *err)
     }
 }
 
-static int sum_mounts(struct stage_work *w, struct sw_err *err);
+static int digest_mounts(struct stage_work *w, struct sw_err *err);
 
-/* What a RUN has mounted of the context: its step depends on that as a COPY's does. */
+/* The digest of the context files that a RUN bind-mounts is part of its cache key, as for COPY. */
 static bool on_mounts_found(void *arg, const char *sum)
 {
     struct stage_work *w = arg;
 
     w->copy_step = NULL;
     cache_key_add(w->key, sum);
-    w->next = sum_mounts;
+    w->next = digest_mounts;
     build_go_on(w);
     return false; /* nothing is to be copied */
 }
 
-static int sum_folder(struct stage_work *w, const struct origin *from, struct instruction *in,
-                      struct sw_err *err)
+static int digest_folder(struct stage_work *w, const struct origin *from, struct instruction *in,
+                         struct sw_err *err)
 {
-    static const struct copy_step_events events = { on_mounts_found, on_placed };
+    static const struct copy_step_events events = { on_mounts_found, on_copied };
     const struct copy_step_options o = { .loop = w->b->all->o.loop,
                                          .unpackers = image_unpackers(w->b->all->o.images),
                                          .dir = w->b->dir,
@@ -236,8 +239,8 @@ static int sum_folder(struct stage_work *w, const struct origin *from, struct in
     return r < 0 ? r : BUILD_LATER;
 }
 
-/* One folder of the client's after the other, then it is run. */
-static int sum_mounts(struct stage_work *w, struct sw_err *err)
+/* Adds the digest of each mounted client directory to the cache key, then runs the command. */
+static int digest_mounts(struct stage_work *w, struct sw_err *err)
 {
     while (w->summed < w->n_origins) {
         const struct origin *from = &w->origins[w->summed++];
@@ -250,12 +253,12 @@ static int sum_mounts(struct stage_work *w, struct sw_err *err)
         if (r < 0)
             return r;
         if (in.args.n > 0)
-            return sum_folder(w, from, &in, err);
+            return digest_folder(w, from, &in, err);
     }
     return take_or_run(w, err);
 }
 
-/* Where the files come from. */
+/* Sets the source of the copy: a directory, or the layers of an image or stage. */
 static int find_origin(struct stage_work *w, struct copy_step_options *o,
                        struct image_config **from, struct sw_err *err)
 {
@@ -274,9 +277,9 @@ static int find_origin(struct stage_work *w, struct copy_step_options *o,
     return r;
 }
 
-static int begin_place(struct stage_work *w, struct sw_err *err)
+static int begin_copy(struct stage_work *w, struct sw_err *err)
 {
-    static const struct copy_step_events events = { on_found, on_placed };
+    static const struct copy_step_events events = { on_found, on_copied };
     const json_t *config = json_object_get(w->image, "config");
     const char *workdir = json_string_value(json_object_get(config, "WorkingDir"));
     SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%u", w->b->dir, w->told.id);
@@ -304,7 +307,7 @@ static int begin_place(struct stage_work *w, struct sw_err *err)
         r = copy_step_start(&w->copy_step, &o, &events, w, err);
     image_config_free(base);
     image_config_free(from);
-    w->making = w->in.kind == INSTRUCTION_WORKDIR; /* of a COPY only on_found() knows the key */
+    w->making = w->in.kind == INSTRUCTION_WORKDIR; /* a COPY's key is known only in on_found() */
     return r < 0 ? r : BUILD_LATER;
 }
 
@@ -317,10 +320,10 @@ int files_begin(struct stage_work *w, struct sw_err *err)
         for (size_t i = 0; r == 0 && i < w->n_origins; i++)
             cache_key_add(w->key, w->origins[i].image);
         w->summed = 0;
-        return r == 0 ? sum_mounts(w, err) : r;
+        return r == 0 ? digest_mounts(w, err) : r;
     }
     if (w->in.kind != INSTRUCTION_WORKDIR)
-        return begin_place(w, err); /* what it depends on is not known yet: on_found() */
+        return begin_copy(w, err); /* its cache key is completed in on_found() */
     memcpy(w->before, w->key, sizeof(w->key));
-    return take_or_place(w, err);
+    return take_or_copy(w, err);
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * finish.c - the image of a stage into the store, and the names of the last one. */
+ * finish.c - commit a stage's image to the store, and label, squash and tag the final image. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,7 +9,7 @@
 #include "agent/container/commit.h"
 #include "common/base/alloc.h"
 
-/* ---- names ----------------------------------------------------------------------------------- */
+/* ---- tags ------------------------------------------------------------------------------------ */
 
 static void on_named(const struct sw_err *err, void *arg)
 {
@@ -26,7 +26,7 @@ static void on_named(const struct sw_err *err, void *arg)
     build_go_on(w);
 }
 
-static void tell_names(const struct build *b)
+static void notify_tags(const struct build *b)
 {
     const struct builds_options *o = &b->all->o;
     char full[IMAGE_REF_MAX + 32];
@@ -37,7 +37,7 @@ static void tell_names(const struct build *b)
     }
 }
 
-/* All names, then whatever is not on the disk yet. */
+/* Applies the next tag. After the last one, waits until the store has synced everything to disk. */
 static int name_next(struct stage_work *w, struct sw_err *err)
 {
     struct build *b = w->b;
@@ -58,13 +58,13 @@ static int name_next(struct stage_work *w, struct sw_err *err)
     b->waiting--;
     if (r < 0)
         return r;
-    tell_names(b);
+    notify_tags(b);
     build_report_export(b, w->base);
     w->state = WORK_DONE;
     return 0;
 }
 
-/* ---- the image ------------------------------------------------------------------------------- */
+/* ---- the final image ------------------------------------------------------------------------- */
 
 static void on_kept(void *arg, const char *image, const struct sw_err *err)
 {
@@ -101,7 +101,7 @@ int build_keep(struct stage_work *w, const char *upper,
     r = text != NULL
             ? commit_start(&w->commit, b->all->o.loop, b->all->o.images, &what, &events, err)
             : sw_err_set(err, -ENOMEM, "keep an image");
-    free(text); /* jansson's */
+    free(text); /* allocated by jansson */
     return r;
 }
 
@@ -145,7 +145,8 @@ static int take_or_keep(struct stage_work *w, struct sw_err *err)
     return build_keep(w, NULL, on_kept, err) < 0 ? err->code : BUILD_LATER;
 }
 
-/* Its history as before, without files, and one line for all of them. */
+/* For --squash: resets the layers to those of the base, marks the later history entries as empty,
+ * and adds one entry for the merged layer. */
 static int forget_layers(struct stage_work *w, struct sw_err *err)
 {
     json_t *history = json_object_get(w->image, "history");

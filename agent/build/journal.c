@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * journal.c - who was used when: lines "KEY USES FIRST LAST BYTES TEXT", the newest last.
+ * journal.c - the usage journal of the build cache. Each line is "KEY USES FIRST LAST BYTES TEXT";
+ * the newest is last, and all lines with the same key are merged on reading.
  *
- * A build appends, without waiting for the disk: what a power failure takes is an order of removal.
- * All lines of a key count together. */
+ * Builds append without fsync. A power failure can affect only the order of eviction. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -45,7 +45,7 @@ int uses_add(struct uses *u, const struct use *one)
     v[u->n].key = sw_strdup(one->key);
     v[u->n].text = sw_strndup(one->text, TEXT_MAX);
     if (v[u->n].key != NULL && v[u->n].text != NULL) {
-        sw_text_repair(v[u->n].text); /* it may be cut */
+        sw_text_repair(v[u->n].text); /* truncation may have split a UTF-8 sequence */
         u->n++;
         return 0;
     }
@@ -76,12 +76,12 @@ int journal_add(const char *path, const struct uses *v, struct sw_err *err)
 
     write_lines(v, &text);
     if (sw_buf_failed(&text))
-        return sw_err_set(err, -ENOMEM, "note what a build has used");
+        return sw_err_set(err, -ENOMEM, "write the build cache journal");
     n = fd >= 0 ? write(fd, text.data, text.len) : -1;
-    return n < 0 ? sw_err_errno(err, errno, "note what a build has used") : 0;
+    return n < 0 ? sw_err_errno(err, errno, "write the build cache journal") : 0;
 }
 
-/* Return: false: it is none, as after a full disk. */
+/* Returns false for a malformed line, such as one cut short by a full disk. */
 static bool read_line(char *line, struct use *out)
 {
     char *at = strchr(line, ' ');
@@ -122,7 +122,7 @@ int journal_read(const char *path, struct uses *out, size_t *len, struct sw_err 
     int r = sw_file_read(path, JOURNAL_MAX, &text, err);
     char *rest;
 
-    if (r == -EFBIG) /* nothing that counts is lost */
+    if (r == -EFBIG) /* discard it; only usage statistics are lost */
         r = sw_file_remove(path, err);
     *len = text.len;
     if (r != 0)
@@ -137,7 +137,7 @@ int journal_read(const char *path, struct uses *out, size_t *len, struct sw_err 
             r = take_line(out, &index, &one);
     }
     sw_map_fini(&index);
-    return r < 0 ? sw_err_set(err, r, "read what builds have used") : 0;
+    return r < 0 ? sw_err_set(err, r, "read the build cache journal") : 0;
 }
 
 int journal_write(const char *path, const struct uses *v, struct sw_err *err)
@@ -145,6 +145,6 @@ int journal_write(const char *path, const struct uses *v, struct sw_err *err)
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
     write_lines(v, &text);
-    return sw_buf_failed(&text) ? sw_err_set(err, -ENOMEM, "note what a build has used")
+    return sw_buf_failed(&text) ? sw_err_set(err, -ENOMEM, "write the build cache journal")
                                 : sw_file_write(path, text.data, text.len, 0600, err);
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * origin.c - where files lie that a step reads beside those of its own image: the context, a named
- * one, another stage, an image. All are there before the step begins. */
+ * origin.c - the inputs of a step besides its own image: the build context, a named context,
+ * another stage, or an image. All of them are made available before the step starts. */
 #include <errno.h>
 #include <string.h>
 
@@ -27,7 +27,7 @@ const struct origin *origin_of(const struct stage_work *w, const char *name)
     return NULL;
 }
 
-/* ---- which ----------------------------------------------------------------------------------- */
+/* ---- listing the inputs of a step ------------------------------------------------------------ */
 
 static int add(struct stage_work *w, const char *name)
 {
@@ -56,7 +56,7 @@ static int add_of_mount(struct stage_work *w, const char *flag)
     return r;
 }
 
-/* "COPY <<EOF /x" needs no context, for which a client might be asked. */
+/* "COPY <<EOF /x" needs no context, so it should not cause a transfer from the client. */
 static bool reads_context(const struct stage_work *w)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs paths = { 0 };
@@ -83,9 +83,10 @@ int origins_begin(struct stage_work *w, struct sw_err *err)
     return r < 0 ? sw_err_set(err, r, "build an image") : 0;
 }
 
-/* ---- where ----------------------------------------------------------------------------------- */
+/* ---- locating the inputs --------------------------------------------------------------------- */
 
-/* What the whole Dockerfile needs is asked for at once; only a trigger of a base is not in it. */
+/* Requests the paths that the whole Dockerfile needs in one transfer. An ONBUILD trigger is not
+ * part of the Dockerfile, so it requests its own paths. */
 static int ask_for(struct stage_work *w, const char *name, struct origin *o, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *what = sw_asprintf("context%s%s", *name != '\0' ? ":" : "", name);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * plan.c - the Dockerfile is read, and what it needs of the context is known. */
+ * plan.c - parse the Dockerfile, set up the stages, and determine which context paths they need. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -20,7 +20,7 @@ static int no_memory(struct sw_err *err)
     return sw_err_set(err, -ENOMEM, "build an image");
 }
 
-/* ---- its text -------------------------------------------------------------------------------- */
+/* ---- reading the Dockerfile ------------------------------------------------------------------ */
 
 static int read_file(const struct build *b, struct sw_buf *out, struct sw_err *err)
 {
@@ -38,8 +38,8 @@ static int read_file(const struct build *b, struct sw_buf *out, struct sw_err *e
     if (fd < 0)
         return sw_err_set(err, SW_E_INVALID, "Cannot locate specified Dockerfile: %s", name);
     r = sw_fd_read(fd, DOCKERFILE_MAX, out);
-    return r < 0 && r != -EFBIG ? sw_err_errno(err, -r, "read %s", name)
-                                : 0; /* its reader refuses that */
+    /* dockerfile_read() rejects an oversized file, with a better message. */
+    return r < 0 && r != -EFBIG ? sw_err_errno(err, -r, "read %s", name) : 0;
 }
 
 static int read_text(const struct build *b, struct sw_buf *out, struct sw_err *err)
@@ -52,7 +52,7 @@ static int read_text(const struct build *b, struct sw_buf *out, struct sw_err *e
 
 /* ---- stages ---------------------------------------------------------------------------------- */
 
-/* What each FROM may use without an ARG, and a stage with one. */
+/* The platform arguments, which FROM can use directly and a stage after an ARG. */
 static void add_platform(struct sw_strs *args)
 {
     static const char *const names[] = { "TARGET", "BUILD" };
@@ -64,7 +64,7 @@ static void add_platform(struct sw_strs *args)
     }
 }
 
-/* Instructions of all stages that are needed. */
+/* Counts the instructions of all needed stages. */
 static unsigned count_steps(const struct build *b)
 {
     unsigned n = 0;
@@ -142,10 +142,10 @@ int build_plan(struct build *b, struct sw_err *err)
     return r == 0 ? dockerfile_lint(&b->file, b->events->warning, b->arg, err) : r;
 }
 
-/* ---- what they need of a folder -------------------------------------------------------------- */
+/* ---- the context paths that are needed ------------------------------------------------------- */
 
-/* A variable, two stars and a backslash may stand for anything in the folder before them; "", "." and
- * "/" are all. */
+/* A variable, "**" or a backslash may match anything, so the path is cut back to the directory
+ * before it. "", ".", "/" and any path with ".." need the whole context. */
 static void add_path(const char *word, struct sw_strs *out, bool *all)
 {
     size_t n;
@@ -165,7 +165,7 @@ static void add_path(const char *word, struct sw_strs *out, bool *all)
         sw_strs_add_n(out, word, n);
 }
 
-static bool is_here(const char *word)
+static bool is_local(const char *word)
 {
     return strncmp(word, "<<", 2) != 0 && address_kind(word) == ADDRESS_NONE;
 }
@@ -191,7 +191,7 @@ static void word_paths(const char *word, const struct expand *x, struct sw_strs 
 
     if (x != NULL && expand_word(x, word, &plain, &ignored) < 0)
         *all = true;
-    else if (is_here(x != NULL ? plain : word))
+    else if (is_local(x != NULL ? plain : word))
         add_path(x != NULL ? plain : word, out, all);
 }
 

@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
- * priv.h - a build from the inside.
+ * priv.h - internals of the build engine.
  *
- * How it works: each stage goes from one instruction to the next by itself, and waits for another
- * stage only when it needs its files. What only changes the configuration (ENV, CMD, ...) is done at
- * once, in the document that becomes the image's. What makes files gets an image of its own in the
- * store, without a name and with the key of its step, by which a later build finds it again.
+ * How it works: each stage executes its instructions independently, and waits for another stage
+ * only when it needs its files. Metadata instructions (ENV, CMD, ...) only modify the configuration
+ * document in memory. A step that creates files commits an untagged image to the store under its
+ * cache key, where later builds find it.
  *
- * Every operation that takes time is a module of its own with one last callback, after which
- * build_go_on() is called. All that waits for something else (a stage, an answer, a processor, the same
- * step in another build) is tried again in each turn: builds_schedule(), asked for whenever something has
- * happened. */
+ * Every slow operation ends with one final callback, which calls build_go_on(). A stage that waits
+ * for anything else (another stage, an answer from the client, a free processor, the same step in
+ * another build) is simply retried on every pass of builds_schedule(). A pass is requested whenever
+ * something changes. */
 #ifndef SWARM_AGENT_BUILD_PRIV_H
 #define SWARM_AGENT_BUILD_PRIV_H
 
@@ -30,284 +30,299 @@ struct expand;
 struct builds {
     struct builds_options o;
     char *dir;
-    char *caches;  /* folders of RUN --mount=type=cache */
-    unsigned next; /* number of the next build's folder */
+    char *caches;  /* parent of the directories of RUN --mount=type=cache */
+    unsigned next; /* last number used for a work directory */
     struct sw_list list;
-    struct sw_list runs;  /* those that are ending, too */
+    struct sw_list runs;  /* includes containers that are being removed */
     struct sw_list holds; /* struct build_hold */
     struct sw_turn turn;
     unsigned processors;
-    struct usage *usage; /* of what is kept; usage.c */
+    struct usage *usage; /* build cache accounting; see usage.c */
 };
 
-/* A folder of RUN --mount=type=cache, while a command has it. */
+/* A directory of RUN --mount=type=cache that a command is using. */
 struct taken {
     char *path;
+    /* exclusive use (sharing=locked or private) */
     bool alone;
 };
 
-/* Files that a step reads beside those of its own image. */
+/* An input of a step besides its own image. */
 struct origin {
-    char *name; /* of --from; "": the build's context */
+    char *name; /* value of --from; "" for the build context */
     bool found;
-    char *folder;                     /* NULL: they are an image's */
-    char image[IMAGE_DIGEST_LEN + 1]; /* "": it has none */
+    char *folder;                     /* NULL if the files are in an image */
+    char image[IMAGE_DIGEST_LEN + 1]; /* "" if there are no layers */
 };
 
 enum work_state {
-    WORK_WAITING, /* its next() is called in the next turn */
-    WORK_BUSY,    /* build_go_on() is to come */
+    WORK_WAITING, /* next() is called in the next scheduler pass */
+    WORK_BUSY,    /* an operation is running and will call build_go_on() */
     WORK_DONE
 };
 
-/* One stage: what its image is by now, and what is done for it. */
+/* The state of one stage: its image so far and its current step. */
 struct stage_work {
     struct build *b;
-    size_t stage; /* in b->stages */
+    size_t stage; /* index in b->stages */
     enum work_state state;
-    /** next() - Return: 0; BUILD_WAIT, BUILD_LATER: it is called again; < 0. */
+    /** next() - advance the stage. It is called again after BUILD_WAIT and BUILD_LATER.
+     * Return: 0; BUILD_WAIT; BUILD_LATER; < 0. */
     int (*next)(struct stage_work *w, struct sw_err *err);
 
-    json_t *image;                    /* its configuration document; NULL: not begun */
-    char base[IMAGE_DIGEST_LEN + 1];  /* the image that has its files; "": there are none */
-    char from[IMAGE_DIGEST_LEN + 1];  /* the image that it began with; likewise */
-    char key[BUILD_KEY_CHARS + 1];    /* of all that led here */
-    char before[BUILD_KEY_CHARS + 1]; /* likewise, without the sum of the step's files */
-    bool changed;                     /* it says more than its base does */
+    json_t *image;                    /* the configuration document; NULL before FROM */
+    char base[IMAGE_DIGEST_LEN + 1];  /* image with the current layers; "" if none */
+    char from[IMAGE_DIGEST_LEN + 1];  /* image that FROM resolved to; "" if none */
+    char key[BUILD_KEY_CHARS + 1];    /* cache key of all steps so far */
+    char before[BUILD_KEY_CHARS + 1]; /* the key without the digest of this step's sources */
+    bool changed;                     /* @image has changes that are not in @base */
     bool cmd_set;
-    struct sw_strs args;          /* "NAME=value", of ARG */
-    struct instruction *triggers; /* ONBUILD of its base, carried out first */
+    struct sw_strs args;          /* "NAME=value" of each ARG */
+    struct instruction *triggers; /* ONBUILD triggers of the base; they run first */
     size_t n_triggers;
-    size_t at;   /* the next instruction, triggers first */
-    size_t said; /* bytes of instructions that change words, with those of @b->stages' parents */
-    char *owed;  /* working directory that must exist after the next step that makes files */
+    size_t at;   /* index of the next instruction, counting triggers */
+    size_t said; /* bytes of metadata instructions, including those of parent stages */
+    char *owed;  /* working directory that the next COPY or ADD must create */
 
-    /* The step at hand. */
-    struct build_step told; /* id 0: there is none */
-    char *name;             /* of the stage, as it is told */
-    unsigned numbered;      /* steps told that make files */
+    /* The current step. */
+    struct build_step told; /* as reported to the front end; id 0 if there is none */
+    char *name;             /* the stage's name in reports */
+    unsigned numbered;      /* file-creating steps reported so far */
     const struct instruction *written;
-    struct instruction in; /* the same, its variables filled in */
+    struct instruction in; /* @written with its variables expanded */
     struct origin *origins;
     size_t n_origins;
-    size_t summed;          /* of a RUN: so many of them were looked at */
-    json_t *command;        /* of a RUN: its arguments */
-    struct run_files files; /* likewise, in memory only */
-    struct sw_strs stubs;   /* places of mounts that are not to stay */
+    size_t summed;          /* RUN: origins whose digest has been computed */
+    json_t *command;        /* RUN: the argument vector */
+    struct run_files files; /* RUN: its in-memory files */
+    struct sw_strs stubs;   /* mount points to remove from the layer afterwards */
     struct taken *taken;
     size_t n_taken;
-    char *fetching; /* an image */
-    bool fetched;   /* it was fetched just now */
-    bool making;    /* files, which are kept by the key */
+    char *fetching; /* name of the image being pulled */
+    bool fetched;   /* a pull has just been attempted */
+    bool making;    /* producing the result for @key */
 
-    /* What is under way; all others are NULL. */
+    /* The running operations, or NULL. */
     struct copy_step *copy_step;
     struct run *run;
     struct commit *commit;
 };
 
-/* Something that the door was asked for. */
+/* A request to the front end. */
 struct question {
-    struct build_ask ask; /* first: the door answers by its address */
+    struct build_ask ask; /* build_answer() finds the question by this address */
     struct sw_list link;
     bool answered;
-    char *answer; /* zero-terminated; NULL: there is none */
+    char *answer; /* NUL-terminated; NULL if the item does not exist */
     size_t len;
-    struct sw_err err; /* code 0: none */
+    struct sw_err err; /* code 0 if there was no error */
 };
 
 struct build {
     struct sw_list link;
     struct builds *all;
-    unsigned number; /* of its folder */
+    unsigned number; /* also the name of its work directory */
     struct build_options o;
     struct image_ref *tags;
     const struct build_events *events;
     void *arg;
-    char *dir;         /* of its own */
-    char *context_dir; /* in it; NULL: the door is asked */
+    char *dir;         /* the work directory */
+    char *context_dir; /* NULL if the context is requested from the front end */
     struct sw_list questions;
     struct sw_list remotes;
 
     struct dockerfile file;
     enum dockerfile_age age;
     struct stages stages;
-    struct stage_work *works; /* one for each stage; NULL: the Dockerfile is not read yet */
-    size_t named;             /* so many of the tags are given; one more: all is on the disk */
-    unsigned ids;             /* of steps */
-    unsigned told, steps;     /* instructions */
-    size_t said;              /* of all stages: stage_work.said */
+    struct stage_work *works; /* one per stage; NULL until the Dockerfile is parsed */
+    size_t named;             /* tags applied so far; n_tags + 1 once the store is synced */
+    unsigned ids;             /* last step ID assigned */
+    unsigned told, steps;     /* instructions started, and their total */
+    size_t said;              /* the sum of stage_work.said */
     struct build_step export;
 
-    struct copy *context;            /* while it comes in */
-    struct file_stream *file_stream; /* from a file that was fetched */
-    unsigned waiting;                /* for images and names: neither can be canceled */
-    bool ended;                      /* only what it is waiting for keeps it in memory */
+    struct copy *context;            /* extraction of the context, while it runs */
+    struct file_stream *file_stream; /* feeds a downloaded tarball to @context */
+    unsigned waiting; /* pending pulls, tags and squashes, which cannot be canceled */
+    bool ended;       /* freed as soon as @waiting is 0 */
 };
 
-#define BUILD_LATER 1 /* something is under way: build_go_on() follows */
-#define BUILD_WAIT  2 /* for something else: tried again in the next turn */
+#define BUILD_LATER 1 /* an operation was started and will call build_go_on() */
+#define BUILD_WAIT  2 /* blocked; retry in the next scheduler pass */
 
 /* build.c */
-/** build_begin_context() - a tar comes: build_context(). */
+/** build_begin_context() - start extracting the tarball that build_context() supplies. */
 int build_begin_context(struct build *b, struct sw_err *err);
-/** builds_remove_dir() - later. @dir: owned, may be NULL. */
+/** builds_remove_dir() - remove @dir in the background. @dir is owned and may be NULL. */
 void builds_remove_dir(const struct builds *all, char *dir);
-/** build_fail() - tell and free it. @code: of the command that failed, else 0. */
+/** build_fail() - free the build and report @err. @code is the failed command's exit code, or 0. */
 void build_fail(struct build *b, const struct sw_err *err, int code);
-/** build_done() - free it and tell the result. */
+/** build_done() - free the build and report the resulting image. */
 void build_done(struct build *b, const char *image);
-/** build_waited() - one of those that are waited for is there. Return: false: the build has ended. */
+/** build_waited() - an operation counted in @b->waiting has completed.
+ * Return: false if the build has ended, in which case @b must not be used. */
 bool build_waited(struct build *b);
 
 /* plan.c */
-/** build_plan() - read the Dockerfile. Return: 0; BUILD_WAIT; < 0. */
+/** build_plan() - parse the Dockerfile and set up the stages. Return: 0; BUILD_WAIT; < 0. */
 int build_plan(struct build *b, struct sw_err *err);
-/** build_add_stage() - one that the plan did not know to be needed. Return: BUILD_WAIT; < 0. */
+/** build_add_stage() - schedule a stage that turned out to be needed. Return: BUILD_WAIT; < 0. */
 int build_add_stage(struct build *b, size_t stage, struct sw_err *err);
-/** build_paths() - what the stages' instructions name of a folder, written as in COPY; none: all.
- * @from: as in --from, "": the context. Return: 0; -ENOMEM. */
+/** build_paths() - the paths that the needed stages read from a context, written as in COPY. An
+ * empty @out means everything. @from is the value of --from, or "" for the build context.
+ * Return: 0; -ENOMEM. */
 int build_paths(const struct build *b, const char *from, struct sw_strs *out);
-/** step_paths() - the same of one instruction. @x: for its words; NULL: they are as they should be.
- * @all: set when it may be any. */
+/** step_paths() - like build_paths(), for one instruction. @x expands its arguments; NULL if they
+ * are already expanded. @all is set if the instruction may read any path. */
 void step_paths(const struct instruction *in, const struct expand *x, const char *from,
                 struct sw_strs *out, bool *all);
 
 /* finish.c */
-/** build_keep() - the stage's image so far into the store. @upper: its new layer, NULL: none.
- * Return: 0: @done follows, with the stage as @arg; < 0. */
+/** build_keep() - commit the stage's current image to the store. @upper is its new layer, or NULL.
+ * Return: 0, and @done runs later with the stage as @arg; < 0. */
 int build_keep(struct stage_work *w, const char *upper,
                void (*done)(void *arg, const char *image, const struct sw_err *err),
                struct sw_err *err);
-/** build_finish() - the target is done: its image gets its names. Return: BUILD_LATER; < 0. */
+/** build_finish() - the target stage is complete: schedule the commit and tagging of its image.
+ * Return: 0; -ENOMEM. */
 int build_finish(struct stage_work *w, struct sw_err *err);
 
 /* squash.c */
-/** squash_done() - @upper: the one layer; borrowed. */
+/** squash_done() - @upper is the merged layer; borrowed. */
 typedef void squash_done(struct stage_work *w, const char *upper, const struct sw_err *err);
-/** squash_start() - Return: BUILD_LATER; < 0. */
+/** squash_start() - merge the stage's own layers. Return: BUILD_LATER; < 0. */
 int squash_start(struct stage_work *w, squash_done *done, struct sw_err *err);
 
-/* report.c: the events of steps */
-/** build_report_begin() - @in: as it was written. */
+/* report.c: step events */
+/** build_report_begin() - @in is the instruction as written, before expansion. */
 void build_report_begin(struct stage_work *w, const struct instruction *in);
 void build_report_running(struct stage_work *w, const char *container);
-/** build_report_end() - @image: the stage's so far; NULL: as before. */
+/** build_report_end() - @image is the stage's image so far, or NULL if unchanged. */
 void build_report_end(struct stage_work *w, enum build_step_state state, const char *image);
-/** build_report_export() - "exporting to image" begins and ends: @image. */
+/** build_report_export() - start the step "exporting to image" if @image is NULL, otherwise end
+ * it. */
 void build_report_export(struct build *b, const char *image);
-/** stage_fail() - the step has failed, and with it the build, which is gone. @code: of its command,
- * else 0. */
+/** stage_fail() - fail the current step and the build, which is freed. @code is the exit code of
+ * the step's command, or 0. */
 void stage_fail(struct stage_work *w, const struct sw_err *err, int code);
 
 /* schedule.c */
 void builds_schedule(void *all);
-/** build_go_on() - what the stage waited for is done. */
+/** build_go_on() - the stage's operation has completed; schedule its next(). */
 void build_go_on(struct stage_work *w);
-/** build_is_made() - another stage, of whatever build, is making what has the same key: two images
- * would come of it, and what follows would find only one of them in the cache. */
+/** build_is_made() - whether another stage, in any build, is producing the same cache key. Doing it
+ * twice would create two images, and later steps would find only one of them in the cache. */
 bool build_is_made(const struct stage_work *w);
-/** build_may_run() - there is a processor for one more command. */
+/** build_may_run() - whether fewer commands are running than there are processors. */
 bool build_may_run(const struct builds *all);
 
 /* ask.c */
 /**
- * build_need() - an answer from the door, asked for once
- * @paths: of files; copied; NULL: none
- * @out:   borrowed until the build ends; its answer may be NULL
+ * build_need() - request an item from the front end, unless it has been requested before
+ * @paths: for BUILD_ASK_FILES; copied; may be NULL
+ * @out:   valid until the build ends; its answer may be NULL
  *
- * Return: 0; BUILD_WAIT; < 0: it can't be had.
+ * Return: 0; BUILD_WAIT; < 0 if the front end reported an error.
  */
 int build_need(struct build *b, enum build_ask_kind kind, const char *name,
                const struct sw_strs *paths, const struct question **out, struct sw_err *err);
 void questions_fini(struct build *b);
 
 /* origin.c */
-/** origins_begin() - note what the step at hand reads. Return: 0; -ENOMEM. */
+/** origins_begin() - list the inputs of the current step. Return: 0; -ENOMEM. */
 int origins_begin(struct stage_work *w, struct sw_err *err);
-/** origins_find() - have all of that. Return: 0; BUILD_WAIT, BUILD_LATER; < 0. */
+/** origins_find() - make those inputs available. Return: 0; BUILD_WAIT; BUILD_LATER; < 0. */
 int origins_find(struct stage_work *w, struct sw_err *err);
-/** origin_of() - one of those. @name: as in --from; NULL: the context. */
+/** origin_of() - look up an input by its --from value; NULL means the build context. */
 const struct origin *origin_of(const struct stage_work *w, const char *name);
 void origins_fini(struct stage_work *w);
 
-/* remote.c: sources of ADD that have an address */
-/** remotes_find() - have those of the step at hand. Return: 0; BUILD_WAIT; < 0. */
+/* remote.c: ADD from a URL, and remote contexts */
+/** remotes_find() - download the current step's remote sources. Return: 0; BUILD_WAIT; < 0. */
 int remotes_find(struct stage_work *w, struct sw_err *err);
-/** remotes_add() - copy_step_options.remotes. Return: 0; -ENOMEM. */
+/** remotes_add() - fill @out for copy_step_options.remotes. Return: 0; -ENOMEM. */
 int remotes_add(const struct stage_work *w, struct sw_strs *out, struct sw_err *err);
 void remotes_fini(struct build *b);
-/** remote_context() - have the context, when it has an address. Return: 0; BUILD_WAIT; < 0. */
+/** remote_context() - download the context if it is remote. Return: 0; BUILD_WAIT; < 0. */
 int remote_context(struct build *b, struct sw_err *err);
 
 /* steps.c */
 int step_begin_stage(struct stage_work *w, struct sw_err *err); /* the first next() */
 int step_next(struct stage_work *w, struct sw_err *err);        /* the next instruction */
-/** build_take() - the step is done: @image has its files and says what it says. @state: how */
+/** build_take() - complete the current step with @state, and continue the stage from @image. */
 int build_take(struct stage_work *w, const char *image, enum build_step_state state,
                struct sw_err *err);
-/** build_have() - the same from a callback; then build_go_on(). */
+/** build_have() - build_take() followed by build_go_on(), for use in a callback. */
 void build_have(struct stage_work *w, const char *image, enum build_step_state state);
-/** build_add_history() - @files: the step makes a layer. */
+/** build_add_history() - append a history entry. @files: the step creates a layer. */
 int build_add_history(struct stage_work *w, const char *created_by, bool files, struct sw_err *err);
-/** build_variables() - "NAME=value" that the stage has by now; the last of a name counts. */
+/** build_variables() - append the stage's variables as "NAME=value". A later entry overrides an
+ * earlier one. */
 int build_variables(const struct stage_work *w, struct sw_strs *out);
 
 /* base.c: FROM */
-/** base_begin() - Return: 0; BUILD_WAIT, BUILD_LATER; < 0. */
+/** base_begin() - execute FROM. Return: 0; BUILD_WAIT; BUILD_LATER; < 0. */
 int base_begin(struct stage_work *w, struct sw_err *err);
-/** build_find_image() - fetched, if it is not here or @newest. Return: likewise. */
+/** build_find_image() - resolve @name to an image ID, pulling the image if it is missing or if
+ * @newest is set.
+ * Return: as base_begin(). */
 int build_find_image(struct stage_work *w, const char *name, bool newest,
                      char id[IMAGE_DIGEST_LEN + 1], struct sw_err *err);
-/** build_document() - the configuration of an image, to go on from. @out: json_decref(). */
+/** build_document() - load an image's configuration as the start of a new one. Release @out with
+ * json_decref(). */
 int build_document(const struct builds *all, const char *id, json_t **out, struct sw_err *err);
-const char *build_architecture(void); /* of this node, as images call it */
+const char *build_architecture(void); /* this node's, in OCI spelling */
 void stage_work_fini(struct stage_work *w);
 
-/** build_known() - the image that an earlier build has of this step; NULL: none, or it does not
- * count. */
+/** build_known() - the cached image for the current key; NULL if there is none or caching is
+ * off. */
 const struct image *build_known(const struct stage_work *w);
 
-/* files.c: ADD, COPY, RUN, WORKDIR. Return: 0: it is done; BUILD_WAIT, BUILD_LATER; < 0 */
+/* files.c: ADD, COPY, RUN, WORKDIR.
+ * Return: 0 if the step is done; BUILD_WAIT; BUILD_LATER; < 0. */
 int files_begin(struct stage_work *w, struct sw_err *err);
 void files_cancel(struct stage_work *w);
 
 /* run_spec.c: RUN */
-/** run_command() - what is to be run, into w->command and the step's key. Return: 0; < 0. */
+/** run_command() - set w->command and add it to the cache key. Return: 0; < 0. */
 int run_command(struct stage_work *w, struct sw_err *err);
-/** run_command_text() - its words with blanks between. Return: sw_free(); NULL: no memory. */
+/** run_command_text() - the command's arguments joined by spaces.
+ * Return: a string for sw_free(); NULL if out of memory. */
 char *run_command_text(const struct stage_work *w);
-/** run_spec() - the container for it, and w->files. @out: returned, pb_free(). Return: 0; BUILD_WAIT;
- * < 0. */
+/** run_spec() - build the container configuration and fill w->files. Release @out with pb_free().
+ * Return: 0; BUILD_WAIT; < 0. */
 int run_spec(struct stage_work *w, Swarm__V1__ContainerConfig **out, struct sw_err *err);
 
 /* caches.c */
 enum cache_sharing { CACHE_SHARED, CACHE_PRIVATE, CACHE_LOCKED };
 /**
- * cache_take() - the folder of a RUN --mount=type=cache, until the command has ended
- * @id:   of the cache: all builds that name it have the same files
- * @how:  as in "sharing=": one that is in use by a private mount is passed over for another
- * @path: returned, sw_free(); it may not be there yet
+ * cache_take() - acquire the directory of a RUN --mount=type=cache until the command ends
+ * @id:   the cache's ID; all builds that use it see the same files
+ * @how:  the "sharing=" mode. If the directory cannot be shared, CACHE_LOCKED waits and the other
+ *        modes get another directory.
+ * @path: returned, sw_free(); the directory may not exist yet
  *
- * Return: 0; BUILD_WAIT: it is locked: caches_release(), and all is tried again; -ENOMEM.
+ * Return: 0; BUILD_WAIT if it is locked, after which the caller must call caches_release() and
+ * retry; -ENOMEM.
  */
 int cache_take(struct stage_work *w, const char *id, enum cache_sharing how, char **path,
                struct sw_err *err);
 void caches_release(struct stage_work *w);
-/** cache_is_taken() - @name: of its folder in builds.caches. */
+/** cache_is_taken() - whether a command is using the directory @name in builds.caches. */
 bool cache_is_taken(const struct builds *all, const char *name);
 
-/* usage.c: what is kept, since when, and for whom */
+/* usage.c: accounting and eviction of the build cache */
 int usage_new(struct usage **out, struct builds *all, struct sw_err *err);
 void usage_free(struct usage *u);
-/** usage_note() - used just now. @key: of a step; "/NAME": folder of a cache. @text: the step */
+/** usage_note() - record a use. @key is a step's cache key, or "/NAME" for a cache mount. @text is
+ * the instruction. */
 void usage_note(struct usage *u, const char *key, const char *text);
-/** usage_limit() - drop what has not been used for longest, when there is too much. @freed: look
- * even if nothing was used since the last time. */
+/** usage_limit() - evict the least recently used entries if the cache is too large. With @freed,
+ * check even if nothing has been used since the last check. */
 void usage_limit(struct usage *u, bool freed);
 
-/* journal.c: a file of uses. On a thread */
-struct use { /* all of one key */
+/* journal.c: the usage journal. These functions block. */
+struct use { /* the merged uses of one key */
     char *key;
     char *text;
     uint64_t uses, bytes;
@@ -319,28 +334,30 @@ struct uses {
 };
 /** journal_add() - append @v. Return: 0; -errno. */
 int journal_add(const char *path, const struct uses *v, struct sw_err *err);
-/** journal_read() - each key once. @out: {0}; uses_fini(), also after a failure. @len: of the file.
+/** journal_read() - read the journal, with one entry per key. @out must be zeroed, and needs
+ * uses_fini() even after a failure. @len is set to the file's size.
  * Return: 0; -errno. */
 int journal_read(const char *path, struct uses *out, size_t *len, struct sw_err *err);
-/** journal_write() - @v in place of all that it says. Return: 0; -errno. */
+/** journal_write() - replace the journal with @v. Return: 0; -errno. */
 int journal_write(const char *path, const struct uses *v, struct sw_err *err);
-/** uses_add() - all copied. Return: 0; -ENOMEM. */
+/** uses_add() - append a deep copy of @one. Return: 0; -ENOMEM. */
 int uses_add(struct uses *u, const struct use *one);
 void uses_fini(struct uses *u);
 
-/* cache_key.c, pure: what a step depends on */
+/* cache_key.c */
 void cache_key_begin(char key[BUILD_KEY_CHARS + 1], const char *what);
 void cache_key_add(char key[BUILD_KEY_CHARS + 1], const char *what);
 
 /* run_mounts.c */
-/** run_mounts_sources() - what the command sees of a folder, appended to @out. @from: as in --from, "":
- * the context. Return: 0; < 0. */
+/** run_mounts_sources() - append the paths that the command bind-mounts from @from to @out. @from
+ * is "" for the build context.
+ * Return: 0; < 0. */
 int run_mounts_sources(const struct stage_work *w, const char *from, struct sw_strs *out,
                        struct sw_err *err);
-/** run_mounts() - add them to a container, and to w->files. Return: 0; BUILD_WAIT: it is called again in
- * a later turn, from the start; < 0. */
+/** run_mounts() - add the step's mounts to @c and to w->files.
+ * Return: 0; BUILD_WAIT, after which it is called again from the start; < 0. */
 int run_mounts(struct stage_work *w, Swarm__V1__ContainerSpec *c, struct sw_err *err);
-/** run_mounts_tidy() - the layer @upper has no empty files and folders where mounts were. */
+/** run_mounts_tidy() - remove the empty mount points from the layer @upper. */
 void run_mounts_tidy(const struct stage_work *w, const char *upper);
 
 #endif

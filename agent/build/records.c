@@ -7,7 +7,9 @@
 
 #include "common/base/alloc.h"
 
-#define ELSEWHERE UINTPTR_MAX /* in records.layers; else the place in records.v, from 1 */
+/* In records.layers: the layer belongs to an image that was not built here. Other values are an
+ * index into records.v, plus 1. */
+#define ELSEWHERE UINTPTR_MAX
 
 void records_fini(struct records *rs)
 {
@@ -17,7 +19,7 @@ void records_fini(struct records *rs)
     sw_free(rs->v);
 }
 
-static void tell_use(struct record *r, int64_t created_ns)
+static void fill_usage(struct record *r, int64_t created_ns)
 {
     const struct use *u = r->use;
 
@@ -30,7 +32,7 @@ static void tell_use(struct record *r, int64_t created_ns)
 static void add_step(struct records *rs, const struct builds *all, const struct image *img)
 {
     struct record *r = &rs->v[rs->n++];
-    uint64_t named = 0; /* bytes that stay without the step */
+    uint64_t named = 0; /* bytes that a tagged image would keep anyway */
     bool has_more = false;
 
     *r = (struct record){ .use = sw_strmap_get(&rs->uses, img->step),
@@ -50,13 +52,13 @@ static void add_step(struct records *rs, const struct builds *all, const struct 
         *(stays ? &named : &r->r.bytes) += l->disk_size;
     }
     if (has_more)
-        r->r.shared = false; /* with it lower ones can go */
+        r->r.shared = false; /* removing it lets lower layers be freed */
     else
         r->r.bytes = named;
     r->r.id = r->image + strlen("sha256:");
     r->r.type = "regular";
     r->r.in_use = builds_use(all, img->id) || image_is_used(all->o.images, img);
-    tell_use(r, img->created_ns);
+    fill_usage(r, img->created_ns);
 }
 
 static void add_folder(struct records *rs, const struct builds *all, const char *name)
@@ -68,10 +70,10 @@ static void add_folder(struct records *rs, const struct builds *all, const char 
     r->r.type = RECORD_FOLDER;
     r->r.bytes = r->use != NULL ? r->use->bytes : 0;
     r->r.in_use = cache_is_taken(all, name + 1);
-    tell_use(r, 0);
+    fill_usage(r, 0);
 }
 
-/* Who uses a step uses those that made its layers. */
+/* A use of a step is also a use of the steps that created its lower layers. */
 static void use_lower(struct records *rs, const struct record *r)
 {
     for (size_t i = 0; r->img != NULL && i < r->img->n_layers; i++) {
@@ -85,7 +87,7 @@ static void use_lower(struct records *rs, const struct record *r)
     }
 }
 
-/* The longest unused first, of those the last step. */
+/* Least recently used first; on a tie, the later step first. */
 static int by_use(const void *a, const void *b)
 {
     const struct record *x = a;
@@ -118,7 +120,7 @@ int records_make(const struct builds *all, const struct uses *uses, const struct
             (void)sw_strmap_put(img->step != NULL ? &rs->named : &rs->layers,
                                 img->layers[k].diff_id, (void *)ELSEWHERE);
     }
-    for (size_t i = n; i-- > 0;) { /* the oldest first: a layer is of the step that made it */
+    for (size_t i = n; i-- > 0;) { /* oldest first, so a layer is charged to its creator */
         const struct image *img = image_at(all->o.images, i);
 
         if (image_is_step(img))
@@ -132,7 +134,7 @@ int records_make(const struct builds *all, const struct uses *uses, const struct
         qsort(rs->v, rs->n, sizeof(*rs->v), by_use);
     for (size_t i = 0; i < rs->n; i++) {
         if (rs->v[i].image[0] != '\0')
-            rs->v[i].r.id = rs->v[i].image + strlen("sha256:"); /* it has moved */
+            rs->v[i].r.id = rs->v[i].image + strlen("sha256:"); /* qsort() has moved the record */
     }
     return 0;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * remote.c - what an ADD names by its address, and a context that has one: fetched once for a build,
- * before it is needed. */
+ * remote.c - download the URL sources of ADD, and remote build contexts. Each URL is fetched once
+ * per build, before the step that needs it starts. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -22,12 +22,12 @@
 struct remote {
     struct sw_list link;
     struct build *b;
-    char *word; /* the address as it is written */
+    char *word; /* the URL as written */
     char *dir;
     struct address address;
-    struct registry_query *ask; /* NULL: it is answered */
-    char *got;                  /* "sha256:..", or a commit */
-    struct sw_err err;          /* code 0: it is there */
+    struct registry_query *ask; /* NULL once the download has ended */
+    char *got;                  /* the file's digest, or the commit ID */
+    struct sw_err err;          /* code 0 on success */
 };
 
 void remotes_fini(struct build *b)
@@ -47,9 +47,9 @@ void remotes_fini(struct build *b)
     }
 }
 
-/* ---- one of them ------------------------------------------------------------------------------ */
+/* ---- one download ---------------------------------------------------------------------------- */
 
-static void on_brought(void *arg, const json_t *answer, const struct sw_err *err)
+static void on_fetched(void *arg, const json_t *answer, const struct sw_err *err)
 {
     struct remote *m = arg;
     const char *got = json_string_value(
@@ -73,8 +73,8 @@ static int start(struct remote *m, struct sw_err *err)
     int r = sw_dir_make(m->dir, 0700, err);
 
     if (r == 0 && o->registry == NULL)
-        r = sw_err_set(err, SW_E_UNSUPPORTED, "nothing can be fetched here");
-    return r == 0 ? registry_fetch_url(&m->ask, o->registry, o->loop, &what, on_brought, m, err)
+        r = sw_err_set(err, SW_E_UNSUPPORTED, "downloads are not available on this node");
+    return r == 0 ? registry_fetch_url(&m->ask, o->registry, o->loop, &what, on_fetched, m, err)
                   : r;
 }
 
@@ -109,7 +109,7 @@ static struct remote *add(struct build *b, const char *word, struct sw_err *err)
     return m;
 }
 
-/* ---- what a step needs ------------------------------------------------------------------------ */
+/* ---- the sources of a step ------------------------------------------------------------------- */
 
 static int check(const struct stage_work *w, const struct remote *m, struct sw_err *err)
 {
@@ -174,7 +174,8 @@ int remotes_add(const struct stage_work *w, struct sw_strs *out, struct sw_err *
 
 /* ---- the context ------------------------------------------------------------------------------ */
 
-/* "github.com/user/repo#ref" is a repository, as people have always written it. Return: sw_free(). */
+/* "github.com/user/repo#ref" is Docker's traditional shorthand for a repository. Release the result
+ * with sw_free(). */
 static char *context_address(const char *remote)
 {
     size_t n = strcspn(remote, "#");
@@ -185,7 +186,8 @@ static char *context_address(const char *remote)
     return sw_asprintf("https://%.*s%s%s", (int)n, remote, whole ? "" : ".git", remote + n);
 }
 
-/* Its folder, whatever links lie on the way. */
+/* Uses the requested subdirectory as the context, resolving symbolic links within the
+ * repository. */
 static int take_repository(struct build *b, const struct remote *m, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *git = sw_asprintf("%s/.git", m->dir);
@@ -216,20 +218,20 @@ static void on_data(void *arg, const void *data, size_t len)
     struct build *b = arg;
 
     if (copy_write(b->context, data, len) <= BUILD_CONTEXT_HIGH)
-        file_stream_resume(b->file_stream); /* else when it is drained */
+        file_stream_resume(b->file_stream); /* otherwise on_drained() resumes it */
 }
 
 static void on_all_read(void *arg, const struct sw_err *err)
 {
     struct build *b = arg;
 
-    (void)err; /* the reader finds that it is cut off */
+    (void)err; /* swarm-unpack reports the truncated archive */
     b->file_stream = NULL;
     if (b->context != NULL)
         copy_write_end(b->context);
 }
 
-/* A tar goes the way of one that is sent; what is none is the Dockerfile. */
+/* A tarball is extracted like an uploaded context. Any other file is the Dockerfile. */
 static int take_file(struct build *b, const struct remote *m, struct sw_err *err)
 {
     const struct copy_events ev = { .data = on_data, .done = on_all_read, .arg = b };
@@ -264,7 +266,8 @@ int remote_context(struct build *b, struct sw_err *err)
         return 0;
     word = context_address(b->o.remote);
     if (word != NULL && address_kind(word) == ADDRESS_NONE)
-        return sw_err_set(err, SW_E_INVALID, "remote is no address: %s", sw_shown_url(word).s);
+        return sw_err_set(err, SW_E_INVALID, "the remote context is not a URL: %s",
+                          sw_shown_url(word).s);
     m = word != NULL ? find(b, word) : NULL;
     if (m == NULL)
         m = word != NULL ? add(b, word, err) : NULL;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * report.c - what the door hears of each step. */
+ * report.c - report the progress of steps to the front end. */
 #include <errno.h>
 #include <string.h>
 
@@ -13,7 +13,7 @@ static bool makes_files(const struct instruction *in)
            in->kind == INSTRUCTION_WORKDIR;
 }
 
-/* Steps of the stage that make files. */
+/* Counts the stage's steps that create files, including FROM. */
 static unsigned count(const struct stage_work *w)
 {
     const struct stage *st = &w->b->stages.v[w->stage];

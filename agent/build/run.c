@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * run.c - the life of the container of a RUN.
+ * run.c - the lifecycle of the container of a RUN.
  *
- *   PREPARE -> START -> its process ends and all its output is there -> done() -> run_end(): REMOVE
+ *   PREPARE -> START -> process exited and output drained -> done() -> run_end() -> REMOVE
  *
- * Its container is nobody's after a restart of swarmd, and goes then. */
+ * After a restart of swarmd no owner claims the container, so it is removed. */
 #include "agent/build/run.h"
 
 #include <errno.h>
@@ -18,25 +18,26 @@ struct run {
     struct sw_list link;
     struct ctr *ctr;
     struct ctr_client client;
-    bool waits; /* to be connected */
+    bool waits; /* @client is waiting to be attached */
     struct container_stream *stream;
     const struct run_events *events;
     void *arg;
     struct run_files files;
-    struct sw_turn turn; /* they are there */
+    struct sw_turn turn; /* defers ctr_files_ready() to the next loop iteration */
     int code;
-    bool exited, told, ending, removing;
+    bool exited, reported, ending, removing;
 };
 
-static void tell(struct run *r, const struct sw_err *err)
+/* Calls done() once: on an error, or when the process has exited and its output has ended. */
+static void report_done(struct run *r, const struct sw_err *err)
 {
-    if (r->told || r->ending || (err == NULL && (!r->exited || r->stream != NULL)))
+    if (r->reported || r->ending || (err == NULL && (!r->exited || r->stream != NULL)))
         return;
-    r->told = true;
+    r->reported = true;
     r->events->done(r->arg, r->code, err);
 }
 
-/* ---- its output ------------------------------------------------------------------------------ */
+/* ---- output ---------------------------------------------------------------------------------- */
 
 static void on_output(struct container_stream *s, enum container_stdio which, const uint8_t *p,
                       size_t len, void *data)
@@ -51,7 +52,7 @@ static void on_output(struct container_stream *s, enum container_stdio which, co
 static void on_drained(struct container_stream *s, void *data)
 {
     (void)s;
-    (void)data; /* nothing is written to it */
+    (void)data; /* nothing is written to stdin */
 }
 
 static void on_end(struct container_stream *s, int status, void *data)
@@ -61,7 +62,7 @@ static void on_end(struct container_stream *s, int status, void *data)
     (void)status;
     container_stream_close(s);
     r->stream = NULL;
-    tell(r, NULL);
+    report_done(r, NULL);
 }
 
 static void on_joined(struct ctr_client *w, struct container *c)
@@ -82,7 +83,7 @@ void run_pause(struct run *r, bool pause)
         container_stream_pause(r->stream, pause);
 }
 
-/* ---- its container --------------------------------------------------------------------------- */
+/* ---- the container --------------------------------------------------------------------------- */
 
 static void run_free(struct run *r)
 {
@@ -103,12 +104,12 @@ static void remove_now(struct run *r)
     ctr_remove(r->ctr);
 }
 
-static void on_done(void *arg, enum ctr_op order, const struct sw_err *err)
+static void on_done(void *arg, enum ctr_op op, const struct sw_err *err)
 {
     struct run *r = arg;
     struct ctr_info info;
 
-    if (order == CTR_REMOVE) {
+    if (op == CTR_REMOVE) {
         run_free(r);
     } else if (r->ending) {
         remove_now(r);
@@ -116,8 +117,8 @@ static void on_done(void *arg, enum ctr_op order, const struct sw_err *err)
         if (r->stream != NULL)
             container_stream_close(r->stream);
         r->stream = NULL;
-        tell(r, err);
-    } else if (order == CTR_PREPARE) {
+        report_done(r, err);
+    } else if (op == CTR_PREPARE) {
         ctr_get_info(r->ctr, &info);
         r->events->started(r->arg, info.id);
         r->client.joined = on_joined;
@@ -133,7 +134,7 @@ static void on_exit(void *arg, const struct container_exit *exit)
 
     r->exited = true;
     r->code = exit->code;
-    tell(r, NULL);
+    report_done(r, NULL);
 }
 
 static void on_files(void *arg)
@@ -216,10 +217,10 @@ void run_end(struct run *r)
 
     r->ending = true;
     ctr_get_info(r->ctr, &info);
-    if (r->told || info.stage == CTR_DEAD || info.stage == CTR_BROKEN)
+    if (r->reported || info.stage == CTR_DEAD || info.stage == CTR_BROKEN)
         remove_now(r);
     else
-        ctr_stop(r->ctr, 0); /* on_done() goes on */
+        ctr_stop(r->ctr, 0); /* on_done() then removes it */
 }
 
 void runs_free(struct sw_list *all)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * run.h - RUN: one command in a container of its own. */
+ * run.h - RUN: execute one command in a temporary container. */
 #ifndef SWARM_AGENT_BUILD_RUN_H
 #define SWARM_AGENT_BUILD_RUN_H
 
@@ -18,7 +18,8 @@ struct uv_loop_s;
 struct run_events {
     void (*started)(void *arg, const char *id);
     void (*output)(void *arg, int stream, const void *p, size_t len); /* 1 or 2 */
-    /** done() - it has ended, or could not be started: @err. Its files rest: run_layer(). */
+    /** done() - the command has exited, or could not be started (@err). Its changes remain
+     * available through run_layer() until run_end(). */
     void (*done)(void *arg, int code, const struct sw_err *err);
 };
 
@@ -26,19 +27,21 @@ struct run_options {
     struct uv_loop_s *loop;      /* borrowed */
     struct ctr_table *ctr_table; /* borrowed */
     Swarm__V1__ContainerConfig *spec;
-    struct run_files *files; /* emptied */
-    struct sw_list *all;     /* has it until it is gone: runs_free() */
+    struct run_files *files; /* its content is moved into the run */
+    struct sw_list *all;     /* list that holds the run until it is freed; see runs_free() */
 };
 
-/** run_start() - @o: what it has is owned, also on failure. Return: 0; -ENOMEM. */
+/** run_start() - takes ownership of @o->spec and @o->files, even on failure.
+ * Return: 0; -ENOMEM. */
 int run_start(struct run **out, const struct run_options *o, const struct run_events *events,
               void *arg, struct sw_err *err);
-/** run_layer() - folder with what it has changed. Return: sw_free(); NULL when memory is gone. */
+/** run_layer() - the path of the container's upper directory.
+ * Return: a string for sw_free(); NULL if out of memory. */
 char *run_layer(const struct run *r);
-void run_pause(struct run *r, bool pause); /* output() */
-/** run_end() - the container goes, also one that runs. No event follows. */
+void run_pause(struct run *r, bool pause); /* pauses output() */
+/** run_end() - stop the container if necessary and remove it. No further event is delivered. */
 void run_end(struct run *r);
-/** runs_free() - all that are there yet, when this process ends: the next one removes what they leave. */
+/** runs_free() - free the remaining runs at shutdown. The next swarmd removes their containers. */
 void runs_free(struct sw_list *all);
 
 #endif

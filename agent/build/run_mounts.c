@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * run_mounts.c - RUN --mount: what a command has beside the image's files.
+ * run_mounts.c - translate RUN --mount flags into container mounts.
  *
- *   type=bind    a part of the context, a stage or an image; what is written there is forgotten
- *   type=cache   a folder that later builds find again, by its id
- *   type=tmpfs   memory
- *   type=secret  a file or a variable, in memory
- *   type=ssh     the socket of the client's agent */
+ *   type=bind    a path from the context, a stage or an image; writes are discarded
+ *   type=cache   a directory that persists between builds, keyed by its ID
+ *   type=tmpfs   an in-memory file system
+ *   type=secret  an in-memory file or an environment variable
+ *   type=ssh     the socket of the client's SSH agent */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -20,7 +20,7 @@
 #include "common/io/file.h"
 #include "proto/pb.h"
 
-#define AGENT_SOCKET "/run/buildkit/ssh_agent." /* where BuildKit has it, and a number */
+#define AGENT_SOCKET "/run/buildkit/ssh_agent." /* BuildKit's path; an index is appended */
 
 struct mounting {
     struct stage_work *w;
@@ -33,9 +33,9 @@ static int no_memory(struct sw_err *err)
     return sw_err_set(err, -ENOMEM, "run a command");
 }
 
-/* ---- folders ---------------------------------------------------------------------------------- */
+/* ---- directories ----------------------------------------------------------------------------- */
 
-/* The path on this node of @source in a folder of the client's, whatever links lie on the way. */
+/* Resolves @source to a host path, following symbolic links only within the client's @folder. */
 static int path_in(const char *folder, const char *source, char *out, size_t size,
                    struct sw_err *err)
 {
@@ -57,7 +57,7 @@ static int path_in(const char *folder, const char *source, char *out, size_t siz
     return 0;
 }
 
-/* Its owner counts when it is made: later it is as commands have left it. */
+/* Owner and mode are applied only on creation. After that, commands may change them. */
 static int make_cache(const char *path, const struct run_mount *o, struct sw_err *err)
 {
     int r = access(path, F_OK) < 0 ? sw_dir_make(path, 0755, err) : 1;
@@ -67,7 +67,7 @@ static int make_cache(const char *path, const struct run_mount *o, struct sw_err
     return r < 0 ? r : 0;
 }
 
-/* One that lies over an image's files has one user at a time: the kernel wants it so. */
+/* A cache with from= is an overlay, and overlayfs allows only one mount per upper directory. */
 static enum cache_sharing sharing_of(const struct run_mount *o)
 {
     if (o->sharing == RUN_MOUNT_PRIVATE)
@@ -93,7 +93,8 @@ static bool is_folder(const char *path)
     return stat(path, &st) == 0 && S_ISDIR(st.st_mode);
 }
 
-/* @forget: what a command writes is gone after it: the next step finds what the client sent. */
+/* With @forget, the command's writes are discarded, so later steps see the client's files
+ * unchanged. */
 static int mount_path(const char *path, bool read_only, bool forget, Swarm__V1__Mount *m,
                       struct sw_err *err)
 {
@@ -104,7 +105,7 @@ static int mount_path(const char *path, bool read_only, bool forget, Swarm__V1__
     return pb_set_string(&m->source, path) < 0 ? no_memory(err) : 0;
 }
 
-/* @upper: where to keep what is written; NULL: nowhere */
+/* @upper is the directory that keeps the writes, or NULL to discard them. */
 static int mount_image(const struct run_mount *o, const char *image, const char *upper,
                        Swarm__V1__Mount *m, struct sw_err *err)
 {
@@ -117,7 +118,7 @@ static int mount_image(const struct run_mount *o, const char *image, const char 
     return 0;
 }
 
-/* ---- each type -------------------------------------------------------------------------------- */
+/* ---- mount types ----------------------------------------------------------------------------- */
 
 static int add_bind(const struct stage_work *w, const struct run_mount *o, Swarm__V1__Mount *m,
                     struct sw_err *err)
@@ -137,7 +138,7 @@ static int add_bind(const struct stage_work *w, const struct run_mount *o, Swarm
     return r == 0 ? mount_path(path, o->read_only, true, m, err) : r;
 }
 
-/* One that begins with files of elsewhere keeps what differs from them. */
+/* A cache that is seeded with from= stores only the differences from that image. */
 static int add_cache(struct stage_work *w, const struct run_mount *o, Swarm__V1__Mount *m,
                      struct sw_err *err)
 {
@@ -157,8 +158,8 @@ static int add_cache(struct stage_work *w, const struct run_mount *o, Swarm__V1_
     if (from != NULL && from->folder != NULL)
         return sw_err_set(
             err, SW_E_UNSUPPORTED,
-            "RUN --mount=type=cache,from=%s is not supported by swarmd: its files are "
-            "the client's",
+            "RUN --mount=type=cache,from=%s is not supported by swarmd: a client directory "
+            "cannot seed a cache",
             o->from);
     return mount_path(path, o->read_only, false, m, err);
 }
@@ -206,7 +207,7 @@ static int add_secret(struct mounting *a, const struct run_mount *o, const char 
     return r;
 }
 
-/* The command's user is to reach it. */
+/* Mounts the agent's socket, with an owner and mode that let the command's user open it. */
 static int add_agent(struct mounting *a, const struct run_mount *o, const char *target,
                      struct sw_err *err)
 {
@@ -285,9 +286,9 @@ static int add_one(struct mounting *a, const struct run_mount *o, struct sw_err 
     return add_folder(a, o, target, err);
 }
 
-/* ---- what is left of them --------------------------------------------------------------------- */
+/* ---- removing mount points from the layer ---------------------------------------------------- */
 
-static bool is_below(const struct image_config *base, const char *path)
+static bool exists_in_base(const struct image_config *base, const char *path)
 {
     for (size_t i = 0; i < base->n_lower; i++) {
         SW_CLEANUP(sw_free_ptr) char *full = sw_asprintf("%s%s", base->lower[i], path);
@@ -299,12 +300,13 @@ static bool is_below(const struct image_config *base, const char *path)
     return false;
 }
 
-/* What is empty at @path, then the folders that were made for it: @path is cut. */
+/* Removes the empty mount point @path and the parent directories created for it, unless they exist
+ * in @base. @path is modified. */
 static void remove_stub(int upper, const struct image_config *base, char *path)
 {
     for (size_t n = strlen(path); n > 1 && path[n - 1] == '/'; n--)
         path[n - 1] = '\0';
-    while (path[0] == '/' && !is_below(base, path)) {
+    while (path[0] == '/' && !exists_in_base(base, path)) {
         char *slash = strrchr(path, '/');
         struct stat st;
         int dir;
@@ -338,7 +340,7 @@ void run_mounts_tidy(const struct stage_work *w, const char *upper)
         (void)close(fd);
 }
 
-/* ---- all of them ------------------------------------------------------------------------------ */
+/* ---- all mounts of a step -------------------------------------------------------------------- */
 
 int run_mounts_sources(const struct stage_work *w, const char *from, struct sw_strs *out,
                        struct sw_err *err)

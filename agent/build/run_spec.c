@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * run_spec.c - what a RUN runs, and the container for it. */
+ * run_spec.c - the command line and the container configuration of a RUN. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,12 +19,13 @@ static int no_memory(struct sw_err *err)
     return sw_err_set(err, -ENOMEM, "run a command");
 }
 
-/* ---- its words ------------------------------------------------------------------------------- */
+/* ---- the command ----------------------------------------------------------------------------- */
 
-#define PROGRAMS "/dev/pipes/" /* where BuildKit has them */
+#define PROGRAMS "/dev/pipes/" /* where BuildKit puts here-document scripts */
 
-/* "RUN <<EOF" alone: the document is what the shell runs, or a program if it says by which ("#!").
- * Else the shell gets the document as it stands there. Return: sw_free(). */
+/* If the whole command is "<<EOF", the document is the shell's script, or a program of its own if
+ * it starts with "#!". Otherwise the shell receives the command with its here-documents inline.
+ * Release the result with sw_free(). */
 static char *with_documents(const struct instruction *in)
 {
     const char *line = in->args.v[0];
@@ -40,7 +41,7 @@ static char *with_documents(const struct instruction *in)
     return sw_buf_steal(&b);
 }
 
-/* What it finds around it. */
+/* The network mode and extra hosts can change a command's result. */
 static void add_network_to_key(struct stage_work *w)
 {
     const struct build_options *o = &w->b->o;
@@ -58,7 +59,8 @@ int run_command(struct stage_work *w, struct sw_err *err)
     char *text;
 
     if (w->base[0] == '\0')
-        return sw_err_set(err, SW_E_INVALID, "RUN: there are no files yet, so nothing can be run");
+        return sw_err_set(err, SW_E_INVALID,
+                          "RUN: the image has no files yet, so no command can be run");
     if (w->in.n_docs > 0) {
         char *whole = with_documents(&w->in);
 
@@ -77,7 +79,7 @@ int run_command(struct stage_work *w, struct sw_err *err)
     if (text == NULL)
         return no_memory(err);
     cache_key_add(w->key, text);
-    free(text); /* jansson's */
+    free(text); /* allocated by jansson */
     add_network_to_key(w);
     return 0;
 }
@@ -102,7 +104,7 @@ char *run_command_text(const struct stage_work *w)
     return sw_buf_steal(&text);
 }
 
-/* ---- its container --------------------------------------------------------------------------- */
+/* ---- the container --------------------------------------------------------------------------- */
 
 static int add_string(size_t *n, char ***list, const char *s)
 {
@@ -121,8 +123,8 @@ static int set_text(char **field, const json_t *config, const char *key)
     return value != NULL ? pb_set_string(field, value) : 0;
 }
 
-/* What --build-arg gives to each command without an ARG, in both spellings, since programs read one
- * or the other; no step depends on it. */
+/* Proxy build arguments reach every command without an ARG and are not part of the cache key. Both
+ * spellings are set, because programs differ in which one they read. */
 static void add_proxies(const struct sw_strs *args, struct sw_strs *out)
 {
     static const char *const names[][2] = { { "HTTP_PROXY", "http_proxy" },
@@ -143,7 +145,7 @@ static void add_proxies(const struct sw_strs *args, struct sw_strs *out)
     }
 }
 
-/* Each name once, with its last value. */
+/* Sets each variable once, to its last value. */
 static int set_env(const struct stage_work *w, Swarm__V1__ContainerSpec *c)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs all = { 0 };
@@ -214,7 +216,7 @@ static int join_network(const struct stage_work *w, Swarm__V1__ContainerConfig *
     return 0;
 }
 
-/* The classic builder's commands find the folders of volumes. */
+/* With the classic builder, the VOLUME directories exist while a command runs. */
 static int add_folders(const struct stage_work *w, Swarm__V1__StandaloneOptions *o)
 {
     json_t *volumes = json_object_get(json_object_get(w->image, "config"), "Volumes");
@@ -255,7 +257,7 @@ int run_spec(struct stage_work *w, Swarm__V1__ContainerConfig **out, struct sw_e
     int r = s != NULL && name != NULL ? pb_set_string(&s->name, name) : -ENOMEM;
 
     if (r == 0)
-        r = pb_set_string(&s->owner, "build"); /* nobody claims it after a restart */
+        r = pb_set_string(&s->owner, "build"); /* no owner claims it after a restart */
     if (r == 0) {
         s->container = pb_new(&swarm__v1__container_spec__descriptor);
         s->options = pb_new(&swarm__v1__standalone_options__descriptor);
@@ -274,7 +276,7 @@ int run_spec(struct stage_work *w, Swarm__V1__ContainerConfig **out, struct sw_e
         r = fill_resources(w, s);
     r = r < 0 ? no_memory(err) : run_mounts(w, s->container, err);
     if (r == 0 && w->in.n_docs == 1 &&
-        strncmp(w->in.args.v[0], PROGRAMS, strlen(PROGRAMS)) == 0) /* by with_documents() */
+        strncmp(w->in.args.v[0], PROGRAMS, strlen(PROGRAMS)) == 0) /* set by with_documents() */
         r = keep_program(w, err);
     if (r != 0) {
         pb_free(s);

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * schedule.c - whose turn it is: each stage that may go on does, in every turn. */
+ * schedule.c - the build scheduler: each pass advances every stage that is ready. */
 #include <string.h>
 
 #include "agent/build/priv.h"
 
-#define AT_ONCE 32 /* steps that change words only, before others have their turn */
+#define STEPS_PER_PASS 32 /* synchronous steps of one stage before it yields */
 
 static struct build *next_build(struct builds *all, unsigned after)
 {
@@ -18,7 +18,7 @@ static struct build *next_build(struct builds *all, unsigned after)
     return NULL;
 }
 
-static bool may_go_on(const struct stage_work *w)
+static bool is_ready(const struct stage_work *w)
 {
     const struct build *b = w->b;
 
@@ -31,8 +31,8 @@ static bool may_go_on(const struct stage_work *w)
     return true;
 }
 
-/* Return: false: the build is gone. */
-static bool go_on(struct stage_work *w)
+/* Returns false if the build has failed and been freed. */
+static bool advance_stage(struct stage_work *w)
 {
     struct sw_err err;
     unsigned n = 0;
@@ -41,7 +41,7 @@ static bool go_on(struct stage_work *w)
     w->state = WORK_BUSY;
     do
         r = w->next(w, &err);
-    while (r == 0 && w->state == WORK_BUSY && ++n < AT_ONCE);
+    while (r == 0 && w->state == WORK_BUSY && ++n < STEPS_PER_PASS);
     if (r == 0 && w->state == WORK_BUSY)
         build_go_on(w);
     if (r == BUILD_WAIT)
@@ -64,7 +64,7 @@ static void turn(struct build *b)
     if (r != 0)
         return;
     for (size_t i = 0; i < b->stages.n; i++) {
-        if (may_go_on(&b->works[i]) && !go_on(&b->works[i]))
+        if (is_ready(&b->works[i]) && !advance_stage(&b->works[i]))
             return;
     }
     if (b->works[b->stages.target].state == WORK_DONE)
@@ -76,7 +76,7 @@ void builds_schedule(void *arg)
     struct builds *all = arg;
     unsigned last = 0;
 
-    /* a build that ends may take others with it, or start one */
+    /* A finishing build may end or start others, so look up the next one by number. */
     for (struct build *b = next_build(all, last); b != NULL; b = next_build(all, last)) {
         last = b->number;
         turn(b);
@@ -89,7 +89,7 @@ void build_go_on(struct stage_work *w)
     sw_turn_ask(&w->b->all->turn);
 }
 
-/* ---- among all builds ------------------------------------------------------------------------ */
+/* ---- queries across all builds --------------------------------------------------------------- */
 
 static bool any(const struct builds *all, bool (*is)(const struct stage_work *w, const void *arg),
                 const void *arg)

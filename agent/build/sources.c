@@ -51,7 +51,7 @@ static char *join(const char *path, const char *name, size_t n)
     return sw_asprintf("%s%s%.*s", path, *path != '\0' ? "/" : "", (int)n, name);
 }
 
-/* @path is found, @rest is still a pattern. */
+/* @path is the part that has been matched, @rest the remaining pattern. */
 static int search(int root, const char *path, const char *rest, struct sw_strs *out)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
@@ -77,7 +77,7 @@ static int search(int root, const char *path, const char *rest, struct sw_strs *
     return r;
 }
 
-/* "./a//b/../c/" to "a/c": what leads above the root stays there. */
+/* Normalizes "./a//b/../c/" to "a/c". A ".." at the root is ignored. */
 static char *plain_path(const char *word)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(word);
@@ -128,10 +128,11 @@ int sources_find(int root, const char *word, struct sw_strs *out, struct sw_err 
     return sw_strs_failed(out) ? sw_err_set(err, -ENOMEM, "look for %.200s", word) : 0;
 }
 
-/* ---- one of them ---------------------------------------------------------------------------- */
+/* ---- opening one source ---------------------------------------------------------------------- */
 
-/* Where the link at the end of @path leads. ".." stays for the kernel: the folder before it may be a
- * link, too. Return: 1: it is none; 0; -errno. */
+/* Replaces @path with the target of its final symbolic link. ".." is left for the kernel to
+ * resolve, since the preceding component may be a link too.
+ * Return: 0; 1 if it is not a link; -errno. */
 static int follow(int root, char **path)
 {
     char target[PATH_MAX];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * sources.h - what the words of a COPY name in a folder. */
+ * sources.h - resolve the sources of a COPY, including wildcards, within a directory tree. */
 #ifndef SWARM_AGENT_BUILD_SOURCES_H
 #define SWARM_AGENT_BUILD_SOURCES_H
 
@@ -9,22 +9,25 @@
 #include "common/base/strs.h"
 
 /**
- * sources_find() - the files that @word means, appended to @out in the order of their names
- * @root: folder that no path and no link leads out of
- * @word: may have "*", "?" and "[a-z]", each for a part of one name
- * @out:  paths below @root, "" for itself
+ * sources_find() - append the paths that match @word to @out, sorted by name
+ * @root: neither ".." nor a symbolic link can escape this directory
+ * @word: may contain "*", "?" and "[a-z]", which match within one path component
+ * @out:  paths relative to @root; "" for @root itself
  *
- * Blocks: for a thread. Return: 0; SW_E_NOT_FOUND when a word without wildcards names nothing; a
- * pattern may fit nothing; -errno.
+ * Blocks, so call it on a worker thread.
+ *
+ * Return: 0, even if a pattern matches nothing; SW_E_NOT_FOUND if a path without wildcards does not
+ * exist; -errno.
  */
 int sources_find(int root, const char *word, struct sw_strs *out, struct sw_err *err);
 
 struct source {
-    int dir;    /* descriptor of the folder that it lies in, or, of a folder, itself */
-    char *name; /* in it; "" for a folder */
+    int dir;    /* the file's parent directory, or the directory itself */
+    char *name; /* name within @dir; "" for a directory */
     bool folder;
 };
-/** source_open() - one of them; links at its end are followed inside of @root. @out: source_fini().
+/** source_open() - open one of the paths, following a final symbolic link within @root. Release
+ * @out with source_fini().
  * Return: 0; -errno. */
 int source_open(int root, const char *path, struct source *out, struct sw_err *err);
 void source_fini(struct source *s);

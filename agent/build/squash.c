@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * squash.c - all layers that a stage has made as one, on top of what it began with.
+ * squash.c - --squash: merge the layers that a stage added into one layer on top of its base.
  *
- * The new layers' files, laid over each other, are copied onto the base's; what the layers had taken
- * away of those is removed there, too. What overlayfs then has as the difference is the one layer. */
+ * The base is mounted as an overlay with an empty upper directory. Files that the added layers
+ * deleted are removed from it, and the merged content of the added layers is copied onto it. The
+ * upper directory is then the squashed layer. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -23,12 +24,12 @@ struct squash {
     struct stage_work *w;
     squash_done *done;
     char *dir;
-    struct sw_strs base, more; /* layers, lowest first */
+    struct sw_strs base, more; /* base and added layers, lowest first */
     int result;
     struct sw_err err;
 
-    int whole; /* the image as it is */
-    int to;    /* the base, which becomes that */
+    int whole; /* mount of the complete image */
+    int to;    /* mount of the base, which is modified to match */
 };
 
 static void squash_free(struct squash *s)
@@ -50,7 +51,7 @@ static bool is_there(int root, const char *path)
     return fd >= 0;
 }
 
-/* @path of the base, unless the image has something there. */
+/* Removes @path from the base, unless it exists in the complete image. */
 static int drop(const struct squash *s, const char *path, struct sw_err *err)
 {
     const char *slash = strrchr(path, '/');
@@ -65,7 +66,7 @@ static int drop(const struct squash *s, const char *path, struct sw_err *err)
         return 0;
     dir = inroot_open(s->to, parent, O_PATH | O_DIRECTORY, 0);
     if (dir < 0)
-        return 0; /* it went with its folder */
+        return 0; /* its parent has already been removed */
     if (unlinkat(dir, slash != NULL ? slash + 1 : path, 0) == 0 || errno == ENOENT)
         return 0;
     if (errno != EISDIR)
@@ -95,7 +96,7 @@ static int on_hidden(void *arg, const struct tree_walk_entry *e, struct sw_err *
     return path != NULL ? drop(in->s, path, err) : sw_err_set(err, -ENOMEM, "squash layers");
 }
 
-/* A folder that hides the one below: of that, only what the image has stays. */
+/* Handles an opaque directory: removes from the base every entry below it that the image lacks. */
 static int drop_hidden(const struct squash *s, const char *folder, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int fd = inroot_open(s->to, folder, O_RDONLY | O_DIRECTORY, 0);

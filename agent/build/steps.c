@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * steps.c - from one instruction to the next. */
+ * steps.c - execute the instructions of a stage in order. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,15 +13,16 @@
 #include "common/base/time.h"
 #include "common/rules/signal_name.h"
 
-#define WORDS_MAX        (1u << 20)  /* bytes; kernels take fewer in a command's environment */
-#define WORDS_OF_ALL_MAX (64u << 20) /* of all stages, each with those that it goes on from */
-#define WORDS_EXTRA      64u         /* what an instruction takes beside its words */
+/* bytes per stage; more than the kernel accepts as an environment */
+#define METADATA_MAX       (1u << 20)
+#define METADATA_TOTAL_MAX (64u << 20) /* bytes for all stages, each counted with its parents */
+#define METADATA_OVERHEAD  64u         /* overhead charged per instruction */
 
-/* ---- words ---------------------------------------------------------------------------------- */
+/* ---- instruction text and variables ---------------------------------------------------------- */
 
-/* The step's own words, unmistakably: a space in a word is none between two, and CMD ["a b"] is not
- * CMD a b. */
-static int add_words_to_key(struct stage_work *w, const struct instruction *in)
+/* The instruction is encoded as JSON so that the key is unambiguous: CMD ["a b"] must differ from
+ * CMD a b, and a space within an argument from one between arguments. */
+static int add_instruction_to_key(struct stage_work *w, const struct instruction *in)
 {
     json_t *a = json_pack("[sb]", in->word, in->json);
     int r = 0;
@@ -36,9 +37,9 @@ static int add_words_to_key(struct stage_work *w, const struct instruction *in)
     if (text == NULL)
         return -ENOMEM;
     cache_key_add(w->key, text);
-    free(text); /* jansson's */
+    free(text); /* allocated by jansson */
     for (size_t i = 0; i < in->n_docs; i++)
-        cache_key_add(w->key, in->docs[i].text); /* in whatever encoding */
+        cache_key_add(w->key, in->docs[i].text); /* not in the JSON: it need not be UTF-8 */
     return 0;
 }
 
@@ -70,7 +71,7 @@ int build_add_history(struct stage_work *w, const char *created_by, bool files, 
     return 0;
 }
 
-/* Variables of an instruction: ARGs, and over them those of the image. */
+/* ARG values come first, so that the image's ENV overrides them. */
 int build_variables(const struct stage_work *w, struct sw_strs *out)
 {
     const json_t *env = json_object_get(json_object_get(w->image, "config"), "Env");
@@ -86,7 +87,7 @@ int build_variables(const struct stage_work *w, struct sw_strs *out)
     return sw_strs_failed(out) ? -ENOMEM : 0;
 }
 
-static int fill_in(struct stage_work *w, const struct instruction *in, struct sw_err *err)
+static int expand_step(struct stage_work *w, const struct instruction *in, struct sw_err *err)
 {
     SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
     const struct expand x = { &env, w->b->file.escape, 0 };
@@ -97,9 +98,9 @@ static int fill_in(struct stage_work *w, const struct instruction *in, struct sw
     return instruction_expand(in, &x, &w->in, err);
 }
 
-/* ---- what changes words only ---------------------------------------------------------------- */
+/* ---- metadata instructions ------------------------------------------------------------------- */
 
-/* The classic builder's stages know no platform. */
+/* In the classic builder, the platform arguments are not defined. */
 static int take_args(struct stage_work *w, struct sw_err *err)
 {
     const struct build *b = w->b;
@@ -120,25 +121,25 @@ static int take_args(struct stage_work *w, struct sw_err *err)
     return 0;
 }
 
-/* Each word is limited where variables are filled in. @text: NULL: memory is gone */
-static int count_words(struct stage_work *w, const char *text, struct sw_err *err)
+/* Limits the total size of metadata; expand.c limits only single words. A NULL @text means that its
+ * allocation failed. */
+static int charge_metadata(struct stage_work *w, const char *text, struct sw_err *err)
 {
-    size_t n = text != NULL ? strlen(text) + WORDS_EXTRA : 0;
+    size_t n = text != NULL ? strlen(text) + METADATA_OVERHEAD : 0;
 
     w->said += n;
     w->b->said += n;
-    if (w->said > WORDS_MAX || w->b->said > WORDS_OF_ALL_MAX)
-        return sw_err_set(
-            err, SW_E_INVALID,
-            "the instructions of a stage come to more than %u KB with their variables",
-            WORDS_MAX / 1024);
+    if (w->said > METADATA_MAX || w->b->said > METADATA_TOTAL_MAX)
+        return sw_err_set(err, SW_E_INVALID,
+                          "the instructions of a stage exceed %u KB after variable expansion",
+                          METADATA_MAX / 1024);
     return text != NULL ? 0 : sw_err_set(err, -ENOMEM, "build an image");
 }
 
 static int configure(struct stage_work *w, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *text = describe(&w->in);
-    int r = count_words(w, text, err);
+    int r = charge_metadata(w, text, err);
 
     if (r == 0)
         r = config_change(w->image, &w->in, &w->cmd_set, err);
@@ -146,7 +147,7 @@ static int configure(struct stage_work *w, struct sw_err *err)
         r = sw_err_set(err, SW_E_INVALID, "Invalid signal: %s", w->in.args.v[0]);
     if (r == 0 && w->in.kind == INSTRUCTION_ARG)
         r = take_args(w, err);
-    if (r == 0 && add_words_to_key(w, &w->in) < 0)
+    if (r == 0 && add_instruction_to_key(w, &w->in) < 0)
         r = sw_err_set(err, -ENOMEM, "build an image");
     if (r == 0)
         r = build_add_history(w, text, false, err);
@@ -157,7 +158,7 @@ static int configure(struct stage_work *w, struct sw_err *err)
     return r;
 }
 
-static int carry_out(struct stage_work *w, struct sw_err *err)
+static int execute(struct stage_work *w, struct sw_err *err)
 {
     int r;
 
@@ -165,8 +166,8 @@ static int carry_out(struct stage_work *w, struct sw_err *err)
     case INSTRUCTION_ADD:
     case INSTRUCTION_COPY:
     case INSTRUCTION_RUN:
-        return add_words_to_key(w, &w->in) < 0 ? sw_err_set(err, -ENOMEM, "build an image")
-                                               : files_begin(w, err);
+        return add_instruction_to_key(w, &w->in) < 0 ? sw_err_set(err, -ENOMEM, "build an image")
+                                                     : files_begin(w, err);
     case INSTRUCTION_WORKDIR:
         r = configure(w, err);
         return r == 0 ? files_begin(w, err) : r;
@@ -193,7 +194,7 @@ static int carry_out(struct stage_work *w, struct sw_err *err)
     return r;
 }
 
-/* ---- one after the other -------------------------------------------------------------------- */
+/* ---- sequencing ------------------------------------------------------------------------------ */
 
 static const struct instruction *next_of(struct stage_work *w)
 {
@@ -206,16 +207,16 @@ static const struct instruction *next_of(struct stage_work *w)
     return i < st->end ? &w->b->file.v[i] : NULL;
 }
 
-static int when_its_files_are_there(struct stage_work *w, struct sw_err *err)
+static int execute_when_inputs_ready(struct stage_work *w, struct sw_err *err)
 {
     int r = origins_find(w, err);
 
     if (r != BUILD_WAIT && w->told.id == 0)
-        build_report_begin(w, w->written); /* a step that waits for another has not begun */
+        build_report_begin(w, w->written); /* a step is not shown while it waits for its inputs */
     if (r != 0)
         return r;
     w->next = step_next;
-    return carry_out(w, err);
+    return execute(w, err);
 }
 
 int step_next(struct stage_work *w, struct sw_err *err)
@@ -229,13 +230,13 @@ int step_next(struct stage_work *w, struct sw_err *err)
         w->state = WORK_DONE;
         return 0;
     }
-    r = fill_in(w, in, err);
+    r = expand_step(w, in, err);
     if (r == 0)
         r = origins_begin(w, err);
     if (r < 0)
         build_report_begin(w, in);
     w->written = in;
-    w->next = when_its_files_are_there;
+    w->next = execute_when_inputs_ready;
     return r;
 }
 
@@ -268,7 +269,7 @@ int build_take(struct stage_work *w, const char *image, enum build_step_state st
     json_decref(w->image);
     w->image = document;
     memcpy(w->base, image, sizeof(w->base));
-    /* what follows depends on these files, not only on how they were made */
+    /* Later steps depend on these exact files, not only on how they were produced. */
     cache_key_add(w->key, image);
     w->changed = false;
     w->making = false;

@@ -24,12 +24,12 @@
 #define CAPABILITY "security.capability"
 #define PIECE      ((size_t)32 << 20)
 
-struct laying {
+struct copy_state {
     const struct tree_copy_options *o;
-    atomic_bool by_pages; /* the disk can't copy by itself */
+    atomic_bool use_sendfile; /* copy_file_range() is not supported here */
     pthread_mutex_t lock;
-    struct sw_map linked; /* file with several names -> the first of them; under the lock */
-    struct sw_strs names; /* these */
+    struct sw_map linked; /* inode with hard links -> its first path; under @lock */
+    struct sw_strs names; /* storage for those paths */
 };
 
 static int fail(const struct tree_walk_entry *e, int r, struct sw_err *err)
@@ -37,7 +37,8 @@ static int fail(const struct tree_walk_entry *e, int r, struct sw_err *err)
     return r < 0 ? sw_err_errno(err, -r, "copy %.300s", e->path) : 0;
 }
 
-/* The layer is ours alone: nobody exchanges what is in it. */
+/* Removes an entry that is in the way. No other process writes to the layer, so there is no
+ * race. */
 static int clear_way(int dir, const char *name)
 {
     char path[64 + NAME_MAX];
@@ -51,7 +52,7 @@ static int clear_way(int dir, const char *name)
     return sw_remove_tree(path, &err);
 }
 
-static mode_t mode_of(const struct laying *l, const struct stat *st)
+static mode_t mode_of(const struct copy_state *l, const struct stat *st)
 {
     const mode_t own = st->st_mode & 07777;
 
@@ -60,7 +61,7 @@ static mode_t mode_of(const struct laying *l, const struct stat *st)
     return *l->o->chmod == '\0' ? l->o->mode : chmod_apply(l->o->chmod, own, S_ISDIR(st->st_mode));
 }
 
-static uid_t owner_of(const struct laying *l, const struct stat *st, gid_t *gid)
+static uid_t owner_of(const struct copy_state *l, const struct stat *st, gid_t *gid)
 {
     *gid = l->o->keep_owner ? st->st_gid : l->o->gid;
     return l->o->keep_owner ? st->st_uid : l->o->uid;
@@ -68,23 +69,23 @@ static uid_t owner_of(const struct laying *l, const struct stat *st, gid_t *gid)
 
 /* ---- files ----------------------------------------------------------------------------------- */
 
-static ssize_t copy_piece(struct laying *l, const struct tree_walk_entry *e, int from, int to)
+static ssize_t copy_piece(struct copy_state *l, const struct tree_walk_entry *e, int from, int to)
 {
     ssize_t n;
 
-    if (e->st->st_size <= (off_t)TREE_WALK_BLOCK) { /* the kernel's own way is the longer one */
+    if (e->st->st_size <= (off_t)TREE_WALK_BLOCK) { /* read and write are faster for small files */
         n = read(from, e->block, TREE_WALK_BLOCK);
         return n > 0 && sw_write_all(to, e->block, (size_t)n) < 0 ? -1 : n;
     }
-    n = l->by_pages ? -1 : copy_file_range(from, NULL, to, NULL, PIECE, 0);
-    if (n < 0 && (l->by_pages || errno == EXDEV || errno == EINVAL || errno == EOPNOTSUPP)) {
-        l->by_pages = true;
+    n = l->use_sendfile ? -1 : copy_file_range(from, NULL, to, NULL, PIECE, 0);
+    if (n < 0 && (l->use_sendfile || errno == EXDEV || errno == EINVAL || errno == EOPNOTSUPP)) {
+        l->use_sendfile = true;
         n = sendfile(to, from, NULL, PIECE);
     }
     return n;
 }
 
-static int copy_bytes(struct laying *l, const struct tree_walk_entry *e, int from, int to)
+static int copy_bytes(struct copy_state *l, const struct tree_walk_entry *e, int from, int to)
 {
     for (off_t done = 0; done < e->st->st_size;) {
         const ssize_t n = copy_piece(l, e, from, to);
@@ -102,9 +103,10 @@ static int copy_bytes(struct laying *l, const struct tree_walk_entry *e, int fro
     return 0;
 }
 
-/* A change of owner takes a capability and the bits of setuid away. A new file may have the group of its
- * folder. A look costs less than a change that is none. */
-static int set_meta(const struct laying *l, int fd, const struct stat *st)
+/* fchown() clears file capabilities and the set-ID bits, so it comes first. It is skipped if the
+ * owner is already right, since fstat() is cheaper; a new file may have inherited its directory's
+ * group. */
+static int set_meta(const struct copy_state *l, int fd, const struct stat *st)
 {
     const struct timespec times[2] = { st->st_mtim, st->st_mtim };
     gid_t gid;
@@ -138,10 +140,10 @@ static int create(int dir, const char *name)
     return r < 0 ? r : (fd >= 0 ? fd : -errno);
 }
 
-#define LINKED (-1 - 4096) /* no errno */
+#define LINKED (-1 - 4096) /* outside the range of -errno */
 
-/* Under the lock: the first name is there before another thread hears of it. */
-static int create_or_link(struct laying *l, const struct tree_walk_entry *e, int dir,
+/* Called under the lock, so that the first name exists before another thread links to it. */
+static int create_or_link(struct copy_state *l, const struct tree_walk_entry *e, int dir,
                           const char *name)
 {
     const uint64_t key = sw_hash_u64(e->st->st_dev) ^ e->st->st_ino;
@@ -161,8 +163,10 @@ static int create_or_link(struct laying *l, const struct tree_walk_entry *e, int
     return r < 0 ? r : LINKED;
 }
 
-/* Return: descriptor of an empty file; LINKED: it is one more name of a file that is there; -errno. */
-static int begin_file(struct laying *l, const struct tree_walk_entry *e, int dir, const char *name)
+/* 
+ * Return: the descriptor of a new empty file; LINKED if a hard link was created instead; -errno. */
+static int begin_file(struct copy_state *l, const struct tree_walk_entry *e, int dir,
+                      const char *name)
 {
     int fd;
 
@@ -174,7 +178,8 @@ static int begin_file(struct laying *l, const struct tree_walk_entry *e, int dir
     return fd;
 }
 
-static int copy_file(struct laying *l, const struct tree_walk_entry *e, int dir, const char *name)
+static int copy_file(struct copy_state *l, const struct tree_walk_entry *e, int dir,
+                     const char *name)
 {
     SW_CLEANUP(sw_close_ptr)
     int from = openat(e->dir, e->name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
@@ -188,7 +193,7 @@ static int copy_file(struct laying *l, const struct tree_walk_entry *e, int dir,
     return r == LINKED ? 0 : r;
 }
 
-static int make_other(const struct laying *l, const struct tree_walk_entry *e, int dir,
+static int make_other(const struct copy_state *l, const struct tree_walk_entry *e, int dir,
                       const char *name)
 {
     const struct timespec times[2] = { e->st->st_mtim, e->st->st_mtim };
@@ -215,7 +220,7 @@ static int make_other(const struct laying *l, const struct tree_walk_entry *e, i
                : 0;
 }
 
-/* ---- folders --------------------------------------------------------------------------------- */
+/* ---- directories ----------------------------------------------------------------------------- */
 
 static int open_folder(int dir, const char *name)
 {
@@ -224,7 +229,7 @@ static int open_folder(int dir, const char *name)
     return fd < 0 ? -errno : fd;
 }
 
-/* Return: its descriptor; -errno. */
+/* Return: the directory's descriptor; -errno. */
 static int make_folder(int dir, const char *name)
 {
     int fd;
@@ -236,13 +241,13 @@ static int make_folder(int dir, const char *name)
         fd = clear_way(dir, name);
         if (fd == 0)
             fd = mkdirat(dir, name, 0700) < 0 ? -errno : open_folder(dir, name);
-        if (fd >= 0) /* what was here hid a folder of the layers below, perhaps */
+        if (fd >= 0) /* the replaced entry may have hidden a directory of a lower layer */
             (void)!fsetxattr(fd, "trusted.overlay.opaque", "y", 1, 0);
     }
     return fd;
 }
 
-/* The note about a folder is the descriptor of its copy. */
+/* A directory's note is the descriptor of its copy. */
 static int enter(const struct tree_walk_entry *e, int dir, const char *name)
 {
     int *fd = sw_malloc(sizeof(*fd));
@@ -262,7 +267,7 @@ static void drop(void *note)
 
 static int on_entry(void *arg, const struct tree_walk_entry *e, struct sw_err *err)
 {
-    struct laying *l = arg;
+    struct copy_state *l = arg;
     const int dir = *(const int *)e->in;
     const char *name = e->depth == 0 && *l->o->as != '\0' ? l->o->as : e->name;
 
@@ -273,7 +278,7 @@ static int on_entry(void *arg, const struct tree_walk_entry *e, struct sw_err *e
     return fail(e, make_other(l, e, dir, name), err);
 }
 
-/* Its time last: what was put into it has changed that. */
+/* A directory's metadata is set last, because adding entries changes its mtime. */
 static int on_left(void *arg, const struct tree_walk_entry *e, struct sw_err *err)
 {
     return fail(e, set_meta(arg, *(const int *)*e->note, e->st), err);
@@ -281,7 +286,7 @@ static int on_left(void *arg, const struct tree_walk_entry *e, struct sw_err *er
 
 int tree_copy(int dir, const char *name, const struct tree_copy_options *o, struct sw_err *err)
 {
-    struct laying l = { .o = o, .lock = PTHREAD_MUTEX_INITIALIZER };
+    struct copy_state l = { .o = o, .lock = PTHREAD_MUTEX_INITIALIZER };
     int to = o->to;
     const struct tree_walker how = { .without = o->without,
                                      .stop = o->stop,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * tree_copy.h - files of one folder into another, as COPY wants them.
+ * tree_copy.h - copy a file or directory tree with the semantics of COPY.
  *
- * They are copied, not linked: programs in an image may look at how many names a file has (cron takes
- * no table with two). */
+ * Files are copied, not hard-linked to their source, because programs in an image may check the
+ * link count: cron, for example, rejects a crontab with two links. */
 #ifndef SWARM_AGENT_BUILD_TREE_COPY_H
 #define SWARM_AGENT_BUILD_TREE_COPY_H
 
@@ -13,18 +13,19 @@
 #include "common/base/err.h"
 
 struct tree_copy_options {
-    int to;         /* folder */
-    const char *as; /* name there of a file; of a folder, whose insides go: "" */
+    int to;         /* destination directory */
+    const char *as; /* new name of a file; "" for a directory, whose content is copied */
     bool keep_owner;
-    uint32_t uid, gid; /* of all; not with keep_owner */
-    const char *chmod; /* "u=rwX", of all; "": @mode; NULL: as they are */
+    uint32_t uid, gid; /* owner of every entry, unless keep_owner is set */
+    const char *chmod; /* a symbolic mode such as "u=rwX"; "": use @mode; NULL: keep modes */
     uint32_t mode;
-    int without;             /* as of struct tree_walker */
-    const atomic_bool *stop; /* likewise */
+    int without;             /* see struct tree_walker */
+    const atomic_bool *stop; /* see struct tree_walker */
 };
 
-/** tree_copy() - @name of @dir, as tree_walk(). Folders are merged, all else that is in the way goes.
- * Blocks: for a thread. Return: as tree_walk(); a part may be there then. */
+/** tree_copy() - copy @name in @dir, with the same meaning as for tree_walk(). Existing directories
+ * are merged, and any other existing entry is replaced. Blocks, so call it on a worker thread.
+ * Return: as tree_walk(). After a failure the copy may be partial. */
 int tree_copy(int dir, const char *name, const struct tree_copy_options *o, struct sw_err *err);
 
 #endif

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * tree_digest.c - each folder has a digest of what lies in it, with whole paths. The sum is of these digests in
- * their own order, so it does not matter which thread was first. Each file with several names adds a digest
- * of these.
+ * tree_digest.c - each directory gets a digest of its entries, with their full paths. The result is
+ * computed from these digests in sorted order, so it does not depend on the timing of the threads.
+ * Each group of hard links adds a digest of its paths.
  *
- * Where files never change in place, two notes spare work. A file's says what its bytes come to. A
- * folder's says the same of all its files together, for as long as they are the same inodes with the same
- * times of change: then none of them is opened. */
+ * Where files never change in place, two kinds of stored note save work. A file's note holds the
+ * digest of its content. A directory's note holds the digest of all its files, and is valid while
+ * their inode numbers, sizes and timestamps are unchanged; then none of them is opened. */
 #include "agent/build/tree_digest.h"
 
 #include <errno.h>
@@ -21,12 +21,12 @@
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 
-/* Only who may do all can write such an attribute. overlayfs copies it along with a file that is about to
- * change, hence the inode's number. */
+/* Only a privileged process can write trusted.* attributes. overlayfs copies the attribute when it
+ * copies up a file for writing, so the note includes the inode number. */
 #define ATTRIBUTE  "trusted.swarm.sum"
 #define CAPABILITY "security.capability"
 
-#define NOTED_MIN 8 /* files: for fewer a folder's note is not worth writing */
+#define NOTED_MIN 8 /* a directory with fewer files gets no note */
 
 struct file_note {
     uint8_t digest[SW_SHA256_BYTES];
@@ -35,7 +35,7 @@ struct file_note {
 
 struct folder_note {
     uint8_t digest[SW_SHA256_BYTES];
-    uint8_t stamp[16]; /* with more it would not fit into an inode of ext4 */
+    uint8_t stamp[16]; /* any longer and the note would not fit in an ext4 inode */
 };
 
 struct name {
@@ -43,21 +43,21 @@ struct name {
     uint8_t path[SW_SHA256_BYTES];
 };
 
-struct summing {
+struct digest_state {
     const struct tree_digest_options *o;
     pthread_mutex_t lock;
-    struct sw_buf digests; /* of folders; under the lock */
-    struct sw_buf names;   /* struct name, of files that have more than one; likewise */
+    struct sw_buf digests; /* one per directory; under @lock */
+    struct sw_buf names;   /* a struct name per hard-linked file; under @lock */
 };
 
 struct folder {
-    struct sw_sha256 entries; /* all but the bytes of files */
-    struct sw_sha256 stamp;   /* which inodes these are */
+    struct sw_sha256 entries; /* metadata of all entries */
+    struct sw_sha256 stamp;   /* identity and timestamps of the files */
     struct sw_buf files;      /* "a\0b\0" */
     size_t n_files;
 };
 
-/* Where a folder's files are read. */
+/* Context for reading the files of one directory. */
 struct reading {
     const struct tree_digest_options *o;
     int dir;
@@ -65,7 +65,7 @@ struct reading {
     uint8_t *block; /* TREE_WALK_BLOCK bytes */
 };
 
-/* ---- the bytes of files ---------------------------------------------------------------------- */
+/* ---- file content ---------------------------------------------------------------------------- */
 
 void tree_digest_keep(int fd, struct sw_sha256 *sum)
 {
@@ -76,7 +76,8 @@ void tree_digest_keep(int fd, struct sw_sha256 *sum)
     if (fstat(fd, &st) < 0)
         return;
     k.inode = st.st_ino;
-    (void)!fsetxattr(fd, ATTRIBUTE, &k, sizeof(k), 0); /* without it the file is read once more */
+    /* on failure the file is simply read again */
+    (void)!fsetxattr(fd, ATTRIBUTE, &k, sizeof(k), 0);
 }
 
 static bool is_stopped(const struct tree_digest_options *o)
@@ -162,9 +163,9 @@ static int digest_files(const struct reading *in, struct folder *f, uint8_t out[
     return 0;
 }
 
-/* ---- files with several names ---------------------------------------------------------------- */
+/* ---- hard links ------------------------------------------------------------------------------ */
 
-static void add_name(struct summing *s, const struct tree_walk_entry *e)
+static void add_name(struct digest_state *s, const struct tree_walk_entry *e)
 {
     struct name n = { .file = { e->st->st_dev, e->st->st_ino } };
 
@@ -179,8 +180,8 @@ static int by_file(const void *a, const void *b)
     return memcmp(a, b, sizeof(struct name));
 }
 
-/* A file whose other names all lie elsewhere is like any other. */
-static void digest_names(struct summing *s)
+/* A file whose other links are all outside the tree counts as an ordinary file. */
+static void digest_names(struct digest_state *s)
 {
     struct name *v = (void *)s->names.data;
     const size_t n = s->names.len / sizeof(*v);
@@ -200,7 +201,7 @@ static void digest_names(struct summing *s)
     }
 }
 
-/* ---- folders --------------------------------------------------------------------------------- */
+/* ---- directories ----------------------------------------------------------------------------- */
 
 static struct folder *folder_new(void)
 {
@@ -251,7 +252,7 @@ static int add_link(struct folder *f, const struct tree_walk_entry *e, struct sw
 
 static int on_entry(void *arg, const struct tree_walk_entry *e, struct sw_err *err)
 {
-    struct summing *s = arg;
+    struct digest_state *s = arg;
     struct folder *f = e->in;
     const mode_t mode = e->st->st_mode;
     const uint64_t facts[] = { mode, s->o->owners ? e->st->st_uid : 0,
@@ -272,8 +273,8 @@ static int on_entry(void *arg, const struct tree_walk_entry *e, struct sw_err *e
     return *e->note != NULL ? 0 : sw_err_set(err, -ENOMEM, "copy files");
 }
 
-/* @e: the folder; what is in it has been seen. */
-static int add_folder(struct summing *s, const struct tree_walk_entry *e, struct folder *f,
+/* Completes the digest of directory @e after all of its entries have been visited. */
+static int add_folder(struct digest_state *s, const struct tree_walk_entry *e, struct folder *f,
                       struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr)
@@ -282,7 +283,7 @@ static int add_folder(struct summing *s, const struct tree_walk_entry *e, struct
     uint8_t digest[SW_SHA256_BYTES];
 
     if (fd < 0)
-        return sw_err_errno(err, errno, "read the folder %.300s", e->path);
+        return sw_err_errno(err, errno, "read the directory %.300s", e->path);
     if (sw_buf_failed(&f->files))
         return sw_err_set(err, -ENOMEM, "copy files");
     if (digest_files(&in, f, digest, err) < 0)
@@ -305,7 +306,7 @@ static int by_bytes(const void *a, const void *b)
     return memcmp(a, b, SW_SHA256_BYTES);
 }
 
-static int walk(struct summing *s, int dir, const char *name, struct sw_err *err)
+static int walk(struct digest_state *s, int dir, const char *name, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) uint8_t *block = sw_malloc(TREE_WALK_BLOCK);
     const struct tree_walk_entry top = { .dir = dir, .name = ".", .path = "", .block = block };
@@ -331,10 +332,10 @@ static int walk(struct summing *s, int dir, const char *name, struct sw_err *err
 int tree_digest(struct sw_sha256 *sum, int dir, const char *name,
                 const struct tree_digest_options *o, struct sw_err *err)
 {
-    struct summing s = { o, PTHREAD_MUTEX_INITIALIZER, SW_BUF_INIT, SW_BUF_INIT };
+    struct digest_state s = { o, PTHREAD_MUTEX_INITIALIZER, SW_BUF_INIT, SW_BUF_INIT };
     int r = walk(&s, dir, name, err);
     const uint64_t len = s.digests.len;
-    const uint8_t whole = *name == '\0'; /* a file is not the folder that has it alone */
+    const uint8_t whole = *name == '\0'; /* a file differs from a directory with only that file */
 
     if (r == 0 && (sw_buf_failed(&s.digests) || sw_buf_failed(&s.names)))
         r = sw_err_set(err, -ENOMEM, "copy files");

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * tree_digest.h - what a COPY would copy, as one number: the same files give the same.
+ * tree_digest.h - a content digest of the files that a COPY would copy, for its cache key.
  *
- * Times don't count. A file that never changes may bring its own digest along, so that nobody has to
- * read it again. */
+ * Timestamps are not included. A file that is never modified in place can carry its own digest in
+ * an extended attribute, so that it need not be read again. */
 #ifndef SWARM_AGENT_BUILD_TREE_DIGEST_H
 #define SWARM_AGENT_BUILD_TREE_DIGEST_H
 
@@ -12,17 +12,19 @@
 #include "common/base/err.h"
 #include "common/crypto/secret.h"
 
-/** tree_digest_keep() - with the file @fd, which is complete. @sum: of its bytes; spent. */
+/** tree_digest_keep() - store the digest of the complete file @fd with the file. @sum covers its
+ * content and is finalized. */
 void tree_digest_keep(int fd, struct sw_sha256 *sum);
 
 struct tree_digest_options {
-    bool owners;             /* they count */
-    bool kept;               /* what tree_digest_keep() said is still true in this folder */
-    int without;             /* as of struct tree_walker */
-    const atomic_bool *stop; /* likewise */
+    bool owners;             /* include owners in the digest */
+    bool kept;               /* files here never change in place, so stored digests are valid */
+    int without;             /* see struct tree_walker */
+    const atomic_bool *stop; /* see struct tree_walker */
 };
-/** tree_digest() - add @name of @dir, as tree_walk(), to @sum. Blocks: for a thread. Return: as
- * tree_walk(). */
+/** tree_digest() - add the digest of @name in @dir, with the same meaning as for tree_walk(), to
+ * @sum. Blocks, so call it on a worker thread.
+ * Return: as tree_walk(). */
 int tree_digest(struct sw_sha256 *sum, int dir, const char *name,
                 const struct tree_digest_options *o, struct sw_err *err);
 

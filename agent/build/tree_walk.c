@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * tree_walk.c - whoever meets a folder while a thread is spare hands it over, else goes in itself.
+ * tree_walk.c - a thread that finds a subdirectory hands it to a new thread if the thread budget
+ * allows, and otherwise descends itself.
  *
- * Who has seen all of a folder waits for those that it handed over, and is spare meanwhile: so one
- * deep folder among flat ones does not end up with a single thread. */
+ * A thread that waits for the subdirectories it handed over returns its share of the budget
+ * meanwhile. Thus one deep directory among shallow ones is still walked in parallel. */
 #include "agent/build/tree_walk.h"
 
 #include <errno.h>
@@ -21,22 +22,22 @@
 #include "common/io/file.h"
 
 #define DEPTH_MAX    1000
-#define THREADS_MAX  4   /* at work; more wait for the file system's locks */
-#define HANDED_MAX   16  /* of one folder, before it waits for the first of them */
-#define HANDED_DEPTH 16  /* deeper ones are not: each level may keep a thread waiting */
-#define FEW          200 /* entries: so many are done before a thread is of use */
+#define THREADS_MAX  4   /* more would only wait for file system locks */
+#define HANDED_MAX   16  /* subdirectories in flight before the parent waits for the first */
+#define HANDED_DEPTH 16  /* no handover below this depth, since each level may block a thread */
+#define PARALLEL_MIN 200 /* entries visited before more threads are worthwhile */
 
 struct walk {
     const struct tree_walker *how;
-    struct sw_buf names;   /* of what is passed over */
-    struct sw_map without; /* the same by path */
-    atomic_int spare;      /* threads; below 0 while one that waited is back too soon */
+    struct sw_buf names;   /* the paths to skip */
+    struct sw_map without; /* index into @names */
+    atomic_int spare;      /* thread budget; briefly negative when a waiter resumes early */
     atomic_size_t seen;
     atomic_bool failed;
-    struct sw_err err; /* the first */
+    struct sw_err err; /* the first error */
 };
 
-/* A folder that entry() has seen. */
+/* A directory that entry() has visited. */
 struct folder {
     struct walk *w;
     struct tree_walk_entry e;
@@ -73,7 +74,7 @@ static int read_without(struct walk *w, struct sw_err *err)
     return 0;
 }
 
-/* The others end at their next entry. */
+/* Records the first error. The other threads stop at their next entry. */
 static void fail(struct walk *w, const struct sw_err *err)
 {
     if (!atomic_exchange(&w->failed, true))
@@ -99,7 +100,7 @@ static void go_in(struct folder *f)
         .path = f->path, .depth = f->e.depth + 1, .in = f->note, .block = f->e.block
     };
     struct sw_err err;
-    int r = fd < 0 ? sw_err_errno(&err, errno, "read the folder %.300s", f->path) : 0;
+    int r = fd < 0 ? sw_err_errno(&err, errno, "read the directory %.300s", f->path) : 0;
 
     if (r == 0)
         inside(f->w, &of, fd);
@@ -111,7 +112,7 @@ static void go_in(struct folder *f)
 
 /* ---- other threads --------------------------------------------------------------------------- */
 
-static void go_in_aside(void *arg)
+static void go_in_thread(void *arg)
 {
     struct folder *f = arg;
 
@@ -125,11 +126,11 @@ static bool hand_over(struct folder *f)
     struct walk *w = f->w;
     uint8_t *own = f->e.block;
 
-    if (atomic_load(&w->seen) < FEW || f->e.depth >= HANDED_DEPTH)
+    if (atomic_load(&w->seen) < PARALLEL_MIN || f->e.depth >= HANDED_DEPTH)
         return false;
     if (atomic_fetch_sub(&w->spare, 1) > 0) {
         f->e.block = sw_malloc(TREE_WALK_BLOCK);
-        if (f->e.block != NULL && uv_thread_create(&f->thread, go_in_aside, f) == 0)
+        if (f->e.block != NULL && uv_thread_create(&f->thread, go_in_thread, f) == 0)
             return true;
         sw_free(f->e.block);
         f->e.block = own;
@@ -138,7 +139,7 @@ static bool hand_over(struct folder *f)
     return false;
 }
 
-static void take_back(struct folder *f)
+static void join_folder(struct folder *f)
 {
     atomic_fetch_add(&f->w->spare, 1);
     (void)uv_thread_join(&f->thread);
@@ -148,7 +149,7 @@ static void take_back(struct folder *f)
 
 /* ---- entries --------------------------------------------------------------------------------- */
 
-/* @e: borrowed, but for its path, which the folder takes. */
+/* @e is borrowed, but ownership of its path moves to the struct folder. */
 static int visit_folder(struct walk *w, const struct tree_walk_entry *e, char **path,
                         struct folder **out, struct sw_err *err)
 {
@@ -168,7 +169,7 @@ static int visit_folder(struct walk *w, const struct tree_walk_entry *e, char **
     return r;
 }
 
-/* @of: what all entries of @dir have in common, and its path. @out: set when it is a folder. */
+/* @of holds the path of @dir and the fields that its entries share. @out is set for a directory. */
 static int visit(struct walk *w, const struct tree_walk_entry *of, int dir, const char *name,
                  struct folder **out, struct sw_err *err)
 {
@@ -207,7 +208,7 @@ static void visit_all(struct walk *w, const struct tree_walk_entry *of, int dir,
         if (f == NULL)
             continue;
         if (next - first == HANDED_MAX)
-            take_back(handed[first++ % HANDED_MAX]);
+            join_folder(handed[first++ % HANDED_MAX]);
         if (i + 1 < n && hand_over(f)) {
             handed[next++ % HANDED_MAX] = f;
         } else {
@@ -216,7 +217,7 @@ static void visit_all(struct walk *w, const struct tree_walk_entry *of, int dir,
         }
     }
     while (first < next)
-        take_back(handed[first++ % HANDED_MAX]);
+        join_folder(handed[first++ % HANDED_MAX]);
 }
 
 static void inside(struct walk *w, const struct tree_walk_entry *of, int dir)
@@ -226,14 +227,15 @@ static void inside(struct walk *w, const struct tree_walk_entry *of, int dir)
     int r = of->depth > DEPTH_MAX ? -ELOOP : sw_dir_names(dir, &names);
 
     if (r < 0) {
-        (void)sw_err_errno(&err, -r, "read the folder %.300s", of->path);
+        (void)sw_err_errno(&err, -r, "read the directory %.300s", of->path);
         fail(w, &err);
         return;
     }
     visit_all(w, of, dir, (const char *const *)names.v, names.n);
 }
 
-/* One more than processors: a thread that has ended is only replaced at the next folder. */
+/* One more than the processors, because a finished thread is replaced only at the next
+ * directory. */
 unsigned tree_walk_threads(void)
 {
     return SW_MIN(uv_available_parallelism() + 1, (unsigned)THREADS_MAX);

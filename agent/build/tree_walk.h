@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * tree_walk.h - all that is in a folder, in the order of names. Blocks: for a thread.
+ * tree_walk.h - walk a directory tree in name order. Blocks, so call it on a worker thread.
  *
- * A large tree is walked by several threads where that is allowed. What lies in one folder is still seen
- * by one of them, in order, and a folder is left behind all that is below it. */
+ * A large tree may be walked by several threads. The entries of one directory are still visited by
+ * one thread, in order, and left() runs for a directory only after everything below it. */
 #ifndef SWARM_AGENT_BUILD_TREE_WALK_H
 #define SWARM_AGENT_BUILD_TREE_WALK_H
 
@@ -15,35 +15,37 @@
 #define TREE_WALK_BLOCK ((size_t)64 << 10)
 
 struct tree_walk_entry {
-    int dir; /* it lies in */
+    int dir; /* the parent directory */
     const char *name;
-    const char *path; /* from where it began */
+    const char *path; /* relative to the start of the walk */
     const struct stat *st;
-    unsigned depth; /* of folders above it */
-    void *in;       /* the note about the folder that it lies in */
-    void **note;    /* of a folder: entry() may set it, which drop() releases */
-    uint8_t *block; /* TREE_WALK_BLOCK bytes, this thread's to use */
+    unsigned depth; /* number of directories above it */
+    void *in;       /* the parent directory's note */
+    void **note;    /* for a directory: entry() may store its own data here; see drop() */
+    uint8_t *block; /* per-thread scratch buffer of TREE_WALK_BLOCK bytes */
 };
 
 struct tree_walker {
-    int without;             /* file with paths that are passed over, "a/b\0c\0"; -1: none */
-    const atomic_bool *stop; /* may be set on another thread; NULL: it never is */
-    unsigned threads;        /* at most, see tree_walk_threads(); 0, 1: the caller's alone */
-    /** entry() - no link is followed. Return: 0; < 0 with @err: that ends it. */
+    int without;             /* file that lists paths to skip, as "a/b\0c\0"; or -1 */
+    const atomic_bool *stop; /* cancels the walk when another thread sets it; may be NULL */
+    unsigned threads;        /* maximum, see tree_walk_threads(); 0 or 1: only the caller */
+    /** entry() - visit one entry. Symbolic links are not followed.
+     * Return: 0; < 0 with @err to end the walk. */
     int (*entry)(void *arg, const struct tree_walk_entry *e, struct sw_err *err);
-    /** left() - behind all that is in a folder; NULL: not called. */
+    /** left() - called for a directory after all of its content. May be NULL. */
     int (*left)(void *arg, const struct tree_walk_entry *e, struct sw_err *err);
-    /** drop() - a note that is not NULL, last and also after a failure. */
+    /** drop() - release a note that is not NULL. It is called last, even after a failure. */
     void (*drop)(void *note);
-    void *top; /* the note about where it begins; borrowed */
+    void *top; /* the note of the starting directory; borrowed */
     void *arg;
 };
 
-/** tree_walk_threads() - as many as are of use on this machine. */
+/** tree_walk_threads() - the number of threads that is useful on this machine. */
 unsigned tree_walk_threads(void);
 
-/** tree_walk() - @name of @dir with all that is in it; "": only what is in @dir. Return: 0;
- * SW_E_CANCELED; -errno; as entry(). */
+/** tree_walk() - visit @name in @dir and everything below it or, if @name is "", only the content
+ * of @dir.
+ * Return: 0; SW_E_CANCELED; -errno; an error from a callback. */
 int tree_walk(int dir, const char *name, const struct tree_walker *how, struct sw_err *err);
 
 #endif

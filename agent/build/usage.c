@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * usage.c - what builds leave for the next ones, and how much of that may stay.
+ * usage.c - list, prune and limit the build cache.
  *
- *   notes of uses wait in memory -> [SIZING folders that were used] -> READING the journal, on a
- *   thread -> all who have asked meanwhile are served
+ *   uses are noted in memory -> measure the cache mounts that were used -> update and read the
+ *   journal on a thread -> serve all requests that have arrived meanwhile
  *
- * It happens after a build, whose client has its answer by then, and when somebody asks. Steps go in
- * the order of their last use, which is a use of all steps below, too; of those that were used at the
- * same time the last go first: a layer is free only when nothing is on it. */
+ * This runs after each build, when its client already has the result, and on request. Entries are
+ * evicted in least recently used order, and a use of a step counts for all steps below it. On a tie
+ * the later step goes first, because a layer is freed only when no other layer is on top of it. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -24,13 +24,13 @@
 #include "common/log/log.h"
 
 #define SCAN_MS      60000
-#define JOURNAL_LONG ((size_t)256 << 10) /* bytes: worth a look at what nobody needs any more */
+#define JOURNAL_LONG ((size_t)256 << 10) /* bytes above which compaction is considered */
 
 struct asked {
     struct sw_list link;
     struct build_prune what;
     bool removes;
-    bool limit; /* what->keep_bytes is the node's */
+    bool limit; /* use the node's limit as what.keep_bytes */
 };
 
 struct scan;
@@ -38,10 +38,10 @@ struct scan;
 struct usage {
     struct builds *all;
     char *path;        /* of the journal */
-    struct uses noted; /* not in it yet */
-    struct uses live;  /* in place of all of it; n 0: it stays */
+    struct uses noted; /* uses not yet written to the journal */
+    struct uses live;  /* if not empty, replaces the journal at the next scan */
     struct sw_list asked;
-    struct scan *next; /* while its folders are measured */
+    struct scan *next; /* the scan whose cache mounts are being measured */
     struct sw_sizes *sizes;
     struct sw_thread_job *scan;
 };
@@ -51,10 +51,10 @@ struct usage {
 struct scan {
     char *path, *caches;
     struct uses noted, live;
-    struct uses uses;       /* found */
+    struct uses uses;       /* read from the journal */
     struct sw_strs folders; /* "/NAME" */
     size_t journal_len;
-    uint64_t tenth; /* of the disk, bytes */
+    uint64_t tenth; /* a tenth of the file system, in bytes */
 };
 
 static void scan_free(void *data)
@@ -98,7 +98,8 @@ static int scan(void *data, struct sw_err *err)
     if (r == 0 && statvfs(s->path, &disk) == 0)
         s->tenth = (uint64_t)disk.f_blocks * disk.f_frsize / 10;
     find_folders(s);
-    return r == 0 && sw_strs_failed(&s->folders) ? sw_err_set(err, -ENOMEM, "read folders") : r;
+    return r == 0 && sw_strs_failed(&s->folders) ? sw_err_set(err, -ENOMEM, "list the cache mounts")
+                                                 : r;
 }
 
 /* ---- removing -------------------------------------------------------------------------------- */
@@ -112,7 +113,7 @@ static void on_written(const struct sw_err *err, void *arg)
 {
     (void)arg;
     if (err != NULL)
-        log_warn("what builds have left is not removed: %s", err->msg);
+        log_warn("cannot prune the build cache: %s", err->msg);
 }
 
 static void remove_folder(struct builds *all, const char *name)
@@ -138,7 +139,7 @@ static void remove_all(struct builds *all, const struct build_record *v, size_t 
         image_prune(all->o.images, true, stays, steps, &removed, on_written, NULL, &err) == 0)
         image_removed_fini(&removed);
     else if (steps->len > 0)
-        log_warn("what builds have left is not removed: %s", err.msg);
+        log_warn("cannot prune the build cache: %s", err.msg);
     for (size_t i = 0; i < n; i++) {
         if (strcmp(v[i].type, RECORD_FOLDER) == 0)
             remove_folder(all, v[i].id);
@@ -181,11 +182,11 @@ static void prune(struct builds *all, const struct records *rs, const struct ask
     sw_map_fini(&steps);
 }
 
-/* ---- all who have asked ---------------------------------------------------------------------- */
+/* ---- serving requests ------------------------------------------------------------------------ */
 
-static int usage_go(struct usage *u, struct sw_err *err);
+static int start_if_requested(struct usage *u, struct sw_err *err);
 
-static void tell(const struct records *rs, const struct build_prune *what)
+static void report_records(const struct records *rs, const struct build_prune *what)
 {
     SW_CLEANUP(sw_free_ptr) struct build_record *v = sw_calloc(rs->n + 1, sizeof(*v));
     size_t n = 0;
@@ -197,8 +198,8 @@ static void tell(const struct records *rs, const struct build_prune *what)
     what->done(what->arg, v, n);
 }
 
-/* What the journal says of others is of no use. */
-static void shorten(struct usage *u, const struct records *rs)
+/* Schedules a compaction of the journal that keeps only the entries that still exist. */
+static void compact_journal(struct usage *u, const struct records *rs)
 {
     for (size_t i = 0; i < rs->n; i++) {
         if (rs->v[i].use != NULL && uses_add(&u->live, rs->v[i].use) < 0) {
@@ -213,7 +214,7 @@ static void serve(const struct usage *u, const struct records *rs, struct asked 
     if (a->limit)
         a->what.keep_bytes = u->all->o.keep_bytes > 0 ? u->all->o.keep_bytes : tenth;
     if (!a->removes)
-        tell(rs, &a->what);
+        report_records(rs, &a->what);
     else if (!a->limit || a->what.keep_bytes > 0)
         prune(u->all, rs, a);
 }
@@ -224,7 +225,7 @@ static void serve_all(struct usage *u, const struct scan *s)
     struct sw_list *l;
 
     if (records_make(u->all, &s->uses, &s->folders, &rs) < 0)
-        log_warn("what builds have left is not known: out of memory");
+        log_warn("cannot list the build cache: out of memory");
     while ((l = sw_list_pop_front(&u->asked)) != NULL) {
         struct asked *a = sw_list_entry(l, struct asked, link);
 
@@ -232,7 +233,7 @@ static void serve_all(struct usage *u, const struct scan *s)
         sw_free(a);
     }
     if (s->journal_len > JOURNAL_LONG && s->uses.n > 2 * rs.n)
-        shorten(u, &rs);
+        compact_journal(u, &rs);
     records_fini(&rs);
 }
 
@@ -244,10 +245,10 @@ static void on_scanned(void *arg, void *data, const struct sw_err *err)
 
     u->scan = NULL;
     if (err != NULL)
-        log_warn("what builds have used is not known: %s", err->msg);
+        log_warn("cannot read the build cache journal: %s", err->msg);
     serve_all(u, data != NULL ? data : &nothing);
-    if (usage_go(u, &failed) < 0)
-        log_warn("what builds have left is not known: %s", failed.msg);
+    if (start_if_requested(u, &failed) < 0)
+        log_warn("cannot list the build cache: %s", failed.msg);
 }
 
 static int start_scan(struct usage *u, struct sw_err *err)
@@ -258,7 +259,7 @@ static int start_scan(struct usage *u, struct sw_err *err)
                                            .data = u->next,
                                            .arg = u,
                                            .deadline_ms = SCAN_MS,
-                                           .what = "read what builds have used" };
+                                           .what = "read the build cache journal" };
     int r = sw_thread_job_start(&u->scan, u->all->o.loop, &job, err);
 
     if (r < 0)
@@ -279,7 +280,7 @@ static void on_sized(void *arg, const uint64_t *bytes)
             noted->v[i].bytes = *bytes++;
     }
     if (start_scan(u, &err) < 0)
-        log_warn("what builds have used is not known: %s", err.msg);
+        log_warn("cannot read the build cache journal: %s", err.msg);
 }
 
 static int size_folders(struct usage *u, const struct uses *noted, struct sw_err *err)
@@ -291,15 +292,15 @@ static int size_folders(struct usage *u, const struct uses *noted, struct sw_err
             sw_strs_take(&folders, sw_asprintf("%s%s", u->all->caches, noted->v[i].key));
     }
     if (sw_strs_failed(&folders))
-        return sw_err_set(err, -ENOMEM, "measure folders");
+        return sw_err_set(err, -ENOMEM, "measure the cache mounts");
     return folders.n == 0
                ? start_scan(u, err)
                : sw_sizes_start(&u->sizes, u->all->o.loop, (const char *const *)folders.v,
                                 folders.n, on_sized, u, err);
 }
 
-/* Unless it is under way, or nobody has asked. */
-static int usage_go(struct usage *u, struct sw_err *err)
+/* Starts a scan, unless one is running or there are no requests. */
+static int start_if_requested(struct usage *u, struct sw_err *err)
 {
     struct scan *s;
     int r;
@@ -308,7 +309,7 @@ static int usage_go(struct usage *u, struct sw_err *err)
         return 0;
     s = sw_calloc(1, sizeof(*s));
     if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "read what builds have used");
+        return sw_err_set(err, -ENOMEM, "read the build cache journal");
     *s = (struct scan){ .path = sw_strdup(u->path),
                         .caches = sw_strdup(u->all->caches),
                         .noted = u->noted,
@@ -318,7 +319,7 @@ static int usage_go(struct usage *u, struct sw_err *err)
     u->next = s;
     r = s->path != NULL && s->caches != NULL
             ? size_folders(u, &s->noted, err)
-            : sw_err_set(err, -ENOMEM, "read what builds have used");
+            : sw_err_set(err, -ENOMEM, "read the build cache journal");
     if (r < 0 && u->next != NULL) {
         scan_free(u->next);
         u->next = NULL;
@@ -332,9 +333,9 @@ static int ask(struct usage *u, const struct asked *what, struct sw_err *err)
     int r;
 
     if (a == NULL)
-        return sw_err_set(err, -ENOMEM, "read what builds have used");
+        return sw_err_set(err, -ENOMEM, "read the build cache journal");
     sw_list_push_back(&u->asked, &a->link);
-    r = usage_go(u, err);
+    r = start_if_requested(u, err);
     if (r < 0) {
         sw_list_del(&a->link);
         sw_free(a);
@@ -358,7 +359,7 @@ void usage_limit(struct usage *u, bool freed)
 
     if ((freed || u->noted.n > 0) &&
         ask(u, &(struct asked){ .removes = true, .limit = true }, &err) < 0)
-        log_warn("what builds have left is not known: %s", err.msg);
+        log_warn("cannot list the build cache: %s", err.msg);
 }
 
 void usage_note(struct usage *u, const char *key, const char *text)
@@ -372,7 +373,7 @@ void usage_note(struct usage *u, const char *key, const char *text)
                                              .last_ns = now });
 }
 
-/* ---- the whole ------------------------------------------------------------------------------- */
+/* ---- lifecycle ------------------------------------------------------------------------------- */
 
 int usage_new(struct usage **out, struct builds *all, struct sw_err *err)
 {

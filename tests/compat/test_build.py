@@ -324,7 +324,7 @@ def test_nothing_sent_is_answered(lab):
 def test_words_have_an_end(lab, context):
     text = "FROM busybox:1\nENV A=" + 1000 * "a" + "\n" + "".join(f"ENV A{i}={50 * '$A'}\n" for i in range(100))
     failed = build(lab, context, text, check=False)
-    assert "more than 1024 KB with their variables" in failed.stderr
+    assert "exceed 1024 KB after variable expansion" in failed.stderr
 
 
 def test_swarm_sends_all_or_nothing(lab, context):

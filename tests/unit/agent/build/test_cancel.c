@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Builds that have ended before their time: what they waited for, and what they have left. */
+ * Tests interrupted builds: operations that complete afterwards, and leftover directories. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -91,7 +91,7 @@ static void on_done(void *arg, const char *image, const struct sw_err *err, int 
     fail_msg("a canceled build ends with %s", err != NULL ? err->msg : "an image");
 }
 
-static void its_base_may_come_later(void **state)
+static void pull_may_complete_after_the_build_is_canceled(void **state)
 {
     static const struct build_events events = { .step = on_step,
                                                 .warning = on_warning,
@@ -111,7 +111,7 @@ static void its_base_may_come_later(void **state)
     f->fetched(f->fetched_arg, &good);
 }
 
-static void what_a_swarmd_before_left_goes(void **state)
+static void leftover_work_directories_are_removed_at_startup(void **state)
 {
     struct fixture *f = *state;
     char left[128];
@@ -128,8 +128,10 @@ static void what_a_swarmd_before_left_goes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(its_base_may_come_later, setup, teardown),
-        cmocka_unit_test_setup_teardown(what_a_swarmd_before_left_goes, setup, teardown),
+        cmocka_unit_test_setup_teardown(pull_may_complete_after_the_build_is_canceled, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(leftover_work_directories_are_removed_at_startup, setup,
+                                        teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

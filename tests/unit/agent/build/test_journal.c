@@ -54,7 +54,7 @@ static size_t read_all(void)
     return len;
 }
 
-static void uses_of_a_key_count_together(void **state)
+static void lines_with_the_same_key_are_merged(void **state)
 {
     (void)state;
     add("a", 10, 5, "RUN one\ntwo");
@@ -70,7 +70,7 @@ static void uses_of_a_key_count_together(void **state)
     assert_int_equal(uses.v[0].last_ns, 30);
 }
 
-static void a_shorter_one_says_the_same(void **state)
+static void compaction_preserves_the_totals(void **state)
 {
     size_t len;
 
@@ -85,7 +85,7 @@ static void a_shorter_one_says_the_same(void **state)
     assert_int_equal(uses.v[0].last_ns, 20);
 }
 
-static void half_a_line_is_passed_over(void **state)
+static void truncated_lines_are_skipped(void **state)
 {
     FILE *f = fopen(path, "w");
 
@@ -103,9 +103,9 @@ int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        T(uses_of_a_key_count_together),
-        T(a_shorter_one_says_the_same),
-        T(half_a_line_is_passed_over),
+        T(lines_with_the_same_key_are_merged),
+        T(compaction_preserves_the_totals),
+        T(truncated_lines_are_skipped),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

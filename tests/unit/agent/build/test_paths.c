@@ -10,7 +10,7 @@
 #include "agent/build/priv.h"
 #include "common/base/alloc.h"
 
-/* @expected: "" is all of the folder */
+/* An @expected of "" means the whole context. */
 static void needs(const char *text, const char *from, const char *expected)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf in = SW_BUF_INIT;
@@ -32,7 +32,7 @@ static void needs(const char *text, const char *from, const char *expected)
     dockerfile_fini(&b.file);
 }
 
-static void a_client_is_asked_for_what_is_copied(void **state)
+static void only_the_used_paths_are_requested(void **state)
 {
     (void)state;
     needs("FROM a\nCOPY x.txt /src/ ./c/*.md /to/\nADD d/. https://e/f /\n", "",
@@ -44,7 +44,7 @@ static void a_client_is_asked_for_what_is_copied(void **state)
     needs("FROM a\nCOPY [\"two words\", \"/x\"]\n", "", "two words");
 }
 
-static void what_is_not_known_yet_may_be_anything(void **state)
+static void unresolved_sources_request_the_enclosing_directory(void **state)
 {
     (void)state;
     needs("FROM a\nCOPY b/$NAME/c /\n", "", "b");
@@ -57,8 +57,8 @@ static void what_is_not_known_yet_may_be_anything(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_client_is_asked_for_what_is_copied),
-        cmocka_unit_test(what_is_not_known_yet_may_be_anything),
+        cmocka_unit_test(only_the_used_paths_are_requested),
+        cmocka_unit_test(unresolved_sources_request_the_enclosing_directory),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -47,7 +47,8 @@ static int make(const char *top, const char *name)
     return fd;
 }
 
-/* a: a folder with a file and a link; b and c: one file; tool: setuid */
+/* "a" is a directory with a file and a symbolic link, "b" and "c" are hard links, "tool" is
+ * setuid. */
 static int setup(void **state)
 {
     struct fixture *f = test_calloc(1, sizeof(*f));
@@ -80,7 +81,7 @@ static int teardown(void **state)
     return 0;
 }
 
-static void lay(struct fixture *f, const char *name, const struct tree_copy_options *o)
+static void copy_tree(struct fixture *f, const char *name, const struct tree_copy_options *o)
 {
     if (tree_copy(f->from, name, o, &f->err) < 0)
         fail_msg("%s", f->err.msg);
@@ -100,13 +101,13 @@ static void assert_file(const struct fixture *f, const char *name, const char *t
     (void)close(fd);
 }
 
-static void a_folder_is_copied_as_it_is(void **state)
+static void directory_is_copied_with_its_metadata(void **state)
 {
     struct fixture *f = *state;
     char target[16] = "";
     struct stat b, c;
 
-    lay(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
+    copy_tree(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
     assert_file(f, "a/file", "text", 0644);
     assert_file(f, "tool", "run", 04755);
     assert_true(readlinkat(f->to, "a/link", target, sizeof(target) - 1) > 0);
@@ -121,7 +122,7 @@ static void a_folder_is_copied_as_it_is(void **state)
     assert_int_equal(b.st_mtim.tv_nsec, 5);
 }
 
-static void folders_are_merged_and_all_else_gives_way(void **state)
+static void directories_are_merged_and_other_entries_replaced(void **state)
 {
     struct fixture *f = *state;
     char path[96];
@@ -132,7 +133,7 @@ static void folders_are_merged_and_all_else_gives_way(void **state)
     assert_int_equal(mkdirat(f->to, "b", 0700), 0);
     write_file(f->to, "b/inside", "goes", 0600);
     assert_int_equal(symlinkat(f->dir, f->to, "tool"), 0);
-    lay(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
+    copy_tree(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
     assert_file(f, "a/own", "stays", 0600);
     assert_file(f, "a/file", "text", 0644);
     assert_file(f, "b", "the same", 0640);
@@ -144,33 +145,35 @@ static void folders_are_merged_and_all_else_gives_way(void **state)
     (void)snprintf(path, sizeof(path), "%s/away", f->dir);
     assert_int_equal(mkdir(path, 0755), 0);
     assert_int_equal(symlinkat(path, f->to, "a"), 0); /* not followed */
-    lay(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
+    copy_tree(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
     assert_file(f, "a/file", "text", 0644);
     assert_int_equal(rmdir(path), 0); /* it is empty */
 }
 
-static void what_is_wanted_otherwise_is_changed(void **state)
+static void name_mode_owner_and_exclusions_are_applied(void **state)
 {
     struct fixture *f = *state;
     const int without = memfd_create("without", MFD_CLOEXEC);
     struct stat st;
 
-    lay(f, "b",
-        &(struct tree_copy_options){
-            .to = f->to, .as = "new", .without = -1, .chmod = "", .mode = 0400 });
+    copy_tree(f, "b",
+              &(struct tree_copy_options){
+                  .to = f->to, .as = "new", .without = -1, .chmod = "", .mode = 0400 });
     assert_file(f, "new", "the same", 0400);
-    lay(f, "b",
+    copy_tree(
+        f, "b",
         &(struct tree_copy_options){ .to = f->to, .as = "new", .without = -1, .chmod = "a+x" });
     assert_file(f, "new", "the same", 0751);
     assert_int_equal(write(without, "a/link\0b", 9), 9);
-    lay(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = without });
+    copy_tree(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = without });
     assert_int_equal(faccessat(f->to, "a/file", F_OK, 0), 0);
     assert_int_equal(faccessat(f->to, "a/link", F_OK, AT_SYMLINK_NOFOLLOW), -1);
     assert_int_equal(faccessat(f->to, "b", F_OK, 0), -1);
     (void)close(without);
     if (geteuid() != 0)
         return;
-    lay(f, "tool",
+    copy_tree(
+        f, "tool",
         &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1, .uid = 7, .gid = 8 });
     assert_int_equal(fstatat(f->to, "tool", &st, 0), 0);
     assert_int_equal(st.st_uid, 7);
@@ -178,12 +181,12 @@ static void what_is_wanted_otherwise_is_changed(void **state)
     assert_int_equal(st.st_mode & 07777, 04755);
     assert_int_equal(fchown(f->to, 0, 9), 0);
     assert_int_equal(fchmod(f->to, 02775), 0);
-    lay(f, "b", &(struct tree_copy_options){ .to = f->to, .as = "mine", .without = -1 });
+    copy_tree(f, "b", &(struct tree_copy_options){ .to = f->to, .as = "mine", .without = -1 });
     assert_int_equal(fstatat(f->to, "mine", &st, 0), 0);
     assert_int_equal(st.st_gid, 0);
 }
 
-static void it_ends_when_nobody_waits(void **state)
+static void stop_flag_cancels_the_copy(void **state)
 {
     struct fixture *f = *state;
     const atomic_bool stop = true;
@@ -192,7 +195,7 @@ static void it_ends_when_nobody_waits(void **state)
     assert_int_equal(tree_copy(f->from, "", &o, &f->err), SW_E_CANCELED);
 }
 
-/* ---- sums ------------------------------------------------------------------------------------ */
+/* ---- digests --------------------------------------------------------------------------------- */
 
 static const char *sum_of(struct fixture *f, int dir, const char *name, bool kept)
 {
@@ -216,8 +219,8 @@ static const char *sum(struct fixture *f, bool kept)
     return sum_of(f, f->from, "", kept);
 }
 
-/* COPY makes a file of the one and a folder of the other. */
-static void a_file_is_not_the_folder_that_has_it_alone(void **state)
+/* COPY treats the two differently, so their cache keys must differ. */
+static void file_and_directory_with_only_that_file_differ(void **state)
 {
     struct fixture *f = *state;
 
@@ -225,14 +228,14 @@ static void a_file_is_not_the_folder_that_has_it_alone(void **state)
     assert_string_not_equal(sum_of(f, f->to, "conf", false), sum_of(f, f->to, "", false));
 }
 
-static void which_names_are_one_file_counts(void **state)
+static void digest_depends_on_hard_links(void **state)
 {
     struct fixture *f = *state;
     char before[2 * SW_SHA256_BYTES + 1];
 
     write_file(f->from, "a/d", "the same", 0640);
     (void)snprintf(before, sizeof(before), "%s", sum(f, false));
-    assert_int_equal(linkat(f->from, "a/d", f->to, "outside", 0), 0); /* not copied along */
+    assert_int_equal(linkat(f->from, "a/d", f->to, "outside", 0), 0); /* links outside the tree */
     assert_int_equal(linkat(f->from, "b", f->to, "outside too", 0), 0);
     assert_string_equal(sum(f, false), before);
     assert_int_equal(renameat2(f->from, "b", f->from, "c", RENAME_EXCHANGE), 0);
@@ -244,7 +247,7 @@ static void which_names_are_one_file_counts(void **state)
     assert_string_not_equal(sum(f, false), before);
 }
 
-static void the_same_files_have_the_same_sum(void **state)
+static void digest_depends_on_content_mode_and_name_but_not_time(void **state)
 {
     struct fixture *f = *state;
     char before[2 * SW_SHA256_BYTES + 1];
@@ -262,7 +265,7 @@ static void the_same_files_have_the_same_sum(void **state)
     assert_string_not_equal(sum(f, false), before);
 }
 
-static void a_kept_sum_is_true_for_its_file_alone(void **state)
+static void stored_digest_is_valid_only_for_its_inode(void **state)
 {
     struct fixture *f = *state;
     char before[2 * SW_SHA256_BYTES + 1];
@@ -276,16 +279,16 @@ static void a_kept_sum_is_true_for_its_file_alone(void **state)
     sw_sha256_add(&s, "text", 4);
     tree_digest_keep(fd, &s);
     n = fgetxattr(fd, "trusted.swarm.sum", value, sizeof(value));
-    if (n < 0) { /* not root, or no such attributes here */
+    if (n < 0) { /* not root, or no xattr support */
         (void)close(fd);
         return;
     }
     assert_string_equal(sum(f, true), before);
-    assert_int_equal(pwrite(fd, "TEXT", 4, 0), 4); /* nobody would do that */
+    assert_int_equal(pwrite(fd, "TEXT", 4, 0), 4); /* an in-place change, which must never happen */
     assert_string_equal(sum(f, true), before);
     assert_string_not_equal(sum(f, false), before);
     (void)close(fd);
-    write_file(f->from, "new", "TEXT", 0644); /* as a copy with all attributes */
+    write_file(f->from, "new", "TEXT", 0644); /* simulates a copy-up, which copies all attributes */
     fd = openat(f->from, "new", O_RDWR | O_CLOEXEC);
     assert_int_equal(fsetxattr(fd, "trusted.swarm.sum", value, (size_t)n, 0), 0);
     (void)close(fd);
@@ -298,8 +301,8 @@ static void a_kept_sum_is_true_for_its_file_alone(void **state)
 #define FOLDERS 40
 #define FILES   20
 
-/* "7/3" says its name, "7/deep/3" is the same file as "0/3". */
-static void plant(struct fixture *f)
+/* Each file such as "7/3" contains its own path. "7/deep/3" is a hard link to "0/3". */
+static void make_large_tree(struct fixture *f)
 {
     const struct timespec old[2] = { { 2000, 0 }, { 2000, 0 } };
     char name[32], first[32];
@@ -321,14 +324,14 @@ static void plant(struct fixture *f)
     }
 }
 
-static void a_large_tree_arrives_whole(void **state)
+static void large_tree_is_copied_completely(void **state)
 {
     struct fixture *f = *state;
     char name[32], first[32];
     struct stat st;
 
-    plant(f);
-    lay(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
+    make_large_tree(f);
+    copy_tree(f, "", &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1 });
     for (int i = 0; i < FOLDERS; i++) {
         for (int k = 0; k < FILES; k++) {
             (void)snprintf(name, sizeof(name), "%d/%d", i, k);
@@ -377,7 +380,7 @@ static void a_failure_on_any_thread_ends_the_walk(void **state)
         .without = -1, .threads = 4, .entry = count_entry, .drop = count_drop, .arg = &c
     };
 
-    plant(f);
+    make_large_tree(f);
     assert_int_equal(tree_walk(f->from, "", &how, &f->err), 0);
     assert_int_equal(c.entries, 6 + FOLDERS * (2 + 2 * FILES));
     for (size_t i = 0; i < sizeof(bad) / sizeof(*bad); i++) {
@@ -388,7 +391,7 @@ static void a_failure_on_any_thread_ends_the_walk(void **state)
     }
 }
 
-/* As a client's files change: another one takes the name, here even with the same size and time. */
+/* Replaces a file by rename, as a context transfer does, here keeping its size and mtime. */
 static void replace(struct fixture *f, const char *name, const char *text)
 {
     struct stat st;
@@ -400,15 +403,15 @@ static void replace(struct fixture *f, const char *name, const char *text)
     assert_int_equal(renameat(f->from, "next", f->from, name), 0);
 }
 
-static void notes_of_folders_change_no_sum(void **state)
+static void directory_notes_do_not_change_the_digest(void **state)
 {
     struct fixture *f = *state;
     char before[2 * SW_SHA256_BYTES + 1];
 
-    plant(f);
+    make_large_tree(f);
     (void)snprintf(before, sizeof(before), "%s", sum(f, false));
-    assert_string_equal(sum(f, true), before); /* writes them */
-    assert_string_equal(sum(f, true), before); /* reads them */
+    assert_string_equal(sum(f, true), before); /* writes the notes */
+    assert_string_equal(sum(f, true), before); /* uses the notes */
     replace(f, "33/5", "33/!");
     assert_string_not_equal(sum(f, true), before);
     assert_string_equal(sum(f, true), sum(f, false));
@@ -426,12 +429,17 @@ static void notes_of_folders_change_no_sum(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(a_folder_is_copied_as_it_is),         T(folders_are_merged_and_all_else_gives_way),
-        T(what_is_wanted_otherwise_is_changed), T(it_ends_when_nobody_waits),
-        T(the_same_files_have_the_same_sum),    T(a_kept_sum_is_true_for_its_file_alone),
-        T(a_large_tree_arrives_whole),          T(a_failure_on_any_thread_ends_the_walk),
-        T(notes_of_folders_change_no_sum),      T(a_file_is_not_the_folder_that_has_it_alone),
-        T(which_names_are_one_file_counts),
+        T(directory_is_copied_with_its_metadata),
+        T(directories_are_merged_and_other_entries_replaced),
+        T(name_mode_owner_and_exclusions_are_applied),
+        T(stop_flag_cancels_the_copy),
+        T(digest_depends_on_content_mode_and_name_but_not_time),
+        T(stored_digest_is_valid_only_for_its_inode),
+        T(large_tree_is_copied_completely),
+        T(a_failure_on_any_thread_ends_the_walk),
+        T(directory_notes_do_not_change_the_digest),
+        T(file_and_directory_with_only_that_file_differ),
+        T(digest_depends_on_hard_links),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
