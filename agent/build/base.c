@@ -28,7 +28,7 @@ void stage_work_fini(struct stage_work *w)
     for (size_t i = 0; i < w->n_triggers; i++)
         instruction_fini(&w->triggers[i]);
     sw_free(w->triggers);
-    sw_free(w->owed);
+    sw_free(w->pending_workdir);
     *w = (struct stage_work){ .b = w->b }; /* pending callbacks pass w->b to build_waited() */
 }
 
@@ -119,7 +119,7 @@ static void on_fetched(void *arg, const struct sw_err *err)
     if (err->code != 0)
         stage_fail(w, err, 0);
     else
-        build_go_on(w);
+        stage_resume(w);
 }
 
 /* Whether a stage is already pulling @name. The other stages wait for it. */
@@ -234,8 +234,8 @@ static int from_stage(struct stage_work *w, const struct stage_work *parent, str
     memcpy(w->key, parent->key, sizeof(w->key));
     cache_key_add(w->key, "FROM"); /* after FROM, ENTRYPOINT clears the inherited CMD */
     w->changed = parent->changed;
-    w->said = parent->said;
-    w->b->said += parent->said;
+    w->metadata_bytes = parent->metadata_bytes;
+    w->b->metadata_bytes += parent->metadata_bytes;
     return 0;
 }
 

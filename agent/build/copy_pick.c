@@ -33,7 +33,7 @@ static void add_rule(struct sw_buf *text, const char *pattern)
 static int read_rules(const struct copy_step *p, const char *only, struct sw_ignore **out,
                       struct sw_err *err)
 {
-    const struct instruction *in = &p->in_words;
+    const struct instruction *in = &p->instruction;
     const char *keep_git = instruction_flag(in, "keep-git-dir");
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 

@@ -28,10 +28,10 @@ struct copy_step_item {
 struct copy_step {
     uv_loop_t *loop;
     struct unpackers *unpackers;
-    struct instruction in_words;
+    struct instruction instruction;
     const struct copy_step_events *events;
     void *arg;
-    char *dir, *context, *workdir, *owed;
+    char *dir, *context, *workdir, *pending_workdir;
     struct sw_strs lower, from, remotes;
 
     /* owned by the worker while @working is set */
@@ -44,7 +44,8 @@ struct copy_step {
     struct copy_step_item *items;
     size_t n_items;
     uint32_t uid, gid, mode;
-    const char *chmod; /* symbolic mode, borrowed from in_words; "": use @mode; NULL: keep modes */
+    const char
+        *chmod; /* symbolic mode, borrowed from instruction; "": use @mode; NULL: keep modes */
     bool keep_owner;
     bool changed;
     bool dropped;    /* a source was excluded entirely */

@@ -38,11 +38,11 @@ static void copy_step_free(struct copy_step *p)
     sw_strs_fini(&p->lower);
     sw_strs_fini(&p->from);
     sw_strs_fini(&p->remotes);
-    instruction_fini(&p->in_words);
+    instruction_fini(&p->instruction);
     sw_free(p->dir);
     sw_free(p->context);
     sw_free(p->workdir);
-    sw_free(p->owed);
+    sw_free(p->pending_workdir);
     sw_free(p);
 }
 
@@ -293,7 +293,7 @@ int copy_step_start(struct copy_step **out, const struct copy_step_options *o,
                              .dir = sw_strdup(o->dir),
                              .context = sw_strdup(o->context),
                              .workdir = sw_strdup(o->workdir),
-                             .owed = sw_strdup(o->owed) };
+                             .pending_workdir = sw_strdup(o->pending_workdir) };
     add_all(&p->lower, o->lower, o->n_lower);
     add_all(&p->from, o->from, o->n_from);
     if (o->remotes != NULL)
@@ -302,7 +302,7 @@ int copy_step_start(struct copy_step **out, const struct copy_step_options *o,
     sw_sha256_init(&p->sum);
     if (p->dir == NULL || p->workdir == NULL || (o->context != NULL && p->context == NULL) ||
         sw_strs_failed(&p->lower) || sw_strs_failed(&p->from) || sw_strs_failed(&p->remotes) ||
-        instruction_copy(o->in, &p->in_words, err) < 0) {
+        instruction_copy(o->in, &p->instruction, err) < 0) {
         copy_step_free(p);
         return sw_err_set(err, -ENOMEM, "copy files");
     }

@@ -32,7 +32,7 @@ struct copy_step_options {
     const struct sw_strs *remotes;
     const struct instruction *in; /* checked and expanded; copied */
     const char *workdir;          /* the image's working directory; copied */
-    const char *owed;             /* an additional directory to create, or NULL; copied */
+    const char *pending_workdir;  /* an additional directory to create, or NULL; copied */
 };
 
 struct copy_step_events {

@@ -92,7 +92,7 @@ bool copy_step_is_packed(const struct source *s)
 
 static bool flag_is(const struct copy_step *p, const char *name, const char *value)
 {
-    const char *flag = instruction_flag(&p->in_words, name);
+    const char *flag = instruction_flag(&p->instruction, name);
 
     return flag != NULL && strcasecmp(flag, value) == 0;
 }
@@ -125,7 +125,7 @@ static int add_source(struct copy_step *p, int root, const char *path, const cha
         r = copy_step_pick(p, item, only, err);
     if (r == COPY_STEP_LEFT_OUT)
         drop_last(p);
-    else if (r == 0 && p->in_words.kind == INSTRUCTION_ADD && !flag_is(p, "unpack", "false"))
+    else if (r == 0 && p->instruction.kind == INSTRUCTION_ADD && !flag_is(p, "unpack", "false"))
         item->archive = copy_step_is_packed(&item->from);
     return r < 0 ? r : 0;
 }
@@ -141,8 +141,8 @@ static int add_document(struct copy_step *p, const char *word, struct sw_err *er
 
     if (path == NULL || dir == NULL)
         return sw_err_set(err, -ENOMEM, "copy files");
-    for (size_t i = 0; i < p->in_words.n_docs; i++) {
-        const struct here_document *d = &p->in_words.docs[i];
+    for (size_t i = 0; i < p->instruction.n_docs; i++) {
+        const struct here_document *d = &p->instruction.docs[i];
 
         if (strcmp(d->name, name) != 0 || strchr(name, '/') != NULL)
             continue;
@@ -196,7 +196,7 @@ static int add_remote(struct copy_step *p, const char *word, struct sw_err *err)
         i += 3;
     if (i == all->n)
         return sw_err_set(err, SW_E_INVALID, "source can't be a URL for %s: %.300s",
-                          p->in_words.word, word);
+                          p->instruction.word, word);
     fd = open(all->v[i + 1], O_PATH | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return sw_err_errno(err, errno, "open %.300s", word);
@@ -219,7 +219,7 @@ static int look_for(struct copy_step *p, const char *word, struct sw_err *err)
     SW_CLEANUP(sw_strs_fini) struct sw_strs found = { 0 };
     int r;
 
-    if (p->in_words.n_docs > 0 && strncmp(word, "<<", 2) == 0)
+    if (p->instruction.n_docs > 0 && strncmp(word, "<<", 2) == 0)
         return add_document(p, word, err);
     if (address_kind(word) != ADDRESS_NONE)
         return add_remote(p, word, err);
@@ -243,12 +243,12 @@ static bool names_folder(const char *path)
 
 static int look(struct copy_step *p, struct sw_err *err)
 {
-    const struct sw_strs *args = &p->in_words.args;
+    const struct sw_strs *args = &p->instruction.args;
     const char *to = args->v[args->n - 1];
     int r = 0;
 
-    p->keep_owner = instruction_flag(&p->in_words, "from") != NULL &&
-                    instruction_flag(&p->in_words, "chown") == NULL;
+    p->keep_owner = instruction_flag(&p->instruction, "from") != NULL &&
+                    instruction_flag(&p->instruction, "chown") == NULL;
     p->source = p->context != NULL ? open(p->context, O_PATH | O_DIRECTORY | O_CLOEXEC)
                                    : copy_step_open_layers(p->dir, &p->from, "from", err);
     if (p->source < 0)
@@ -258,12 +258,12 @@ static int look(struct copy_step *p, struct sw_err *err)
     if (r == 0 && p->n_items == 0 && !p->dropped)
         r = sw_err_set(err, SW_E_INVALID, "no source files were specified");
     if (r < 0)
-        return sw_err_wrap(err, "%s failed", p->in_words.word);
+        return sw_err_wrap(err, "%s failed", p->instruction.word);
     if (p->n_items > 1 && !names_folder(to) && !flag_is(p, "parents", "true"))
         return sw_err_set(err, SW_E_INVALID,
                           "When using %s with more than one source file, the destination must be a "
                           "directory and end with a /",
-                          p->in_words.word);
+                          p->instruction.word);
     return 0;
 }
 
@@ -408,7 +408,7 @@ static int set_mode(struct copy_step *p, const char *chmod, struct sw_err *err)
 
 static int open_all(struct copy_step *p, struct sw_err *err)
 {
-    const struct instruction *in = &p->in_words;
+    const struct instruction *in = &p->instruction;
     const char *word = in->args.v[in->args.n - 1];
     SW_CLEANUP(sw_free_ptr)
     char *to = *word == '/' ? sw_strdup(word) : sw_asprintf("%s/%s", p->workdir, word);
@@ -419,7 +419,7 @@ static int open_all(struct copy_step *p, struct sw_err *err)
     p->root = copy_step_open_layers(p->dir, &p->lower, "upper", err);
     if (p->root < 0)
         return p->root;
-    r = p->owed != NULL ? make_folder(p, p->owed, err) : 0;
+    r = p->pending_workdir != NULL ? make_folder(p, p->pending_workdir, err) : 0;
     if (r < 0 || in->kind == INSTRUCTION_WORKDIR)
         return r < 0 ? r : make_folder(p, p->workdir, err);
     r = set_owner(p, instruction_flag(in, "chown"), err);

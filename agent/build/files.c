@@ -38,7 +38,7 @@ static bool uses_cache(const struct stage_work *w)
     return !o->no_cache;
 }
 
-const struct image *build_known(const struct stage_work *w)
+const struct image *build_cached_image(const struct stage_work *w)
 {
     return uses_cache(w) ? image_by_step(w->b->all->o.images, w->key) : NULL;
 }
@@ -48,11 +48,11 @@ const struct image *build_known(const struct stage_work *w)
  * the step must be executed. */
 static int try_cache(struct stage_work *w, struct sw_err *err)
 {
-    const struct image *img = build_known(w);
+    const struct image *img = build_cached_image(w);
 
     if (img != NULL)
-        return build_take(w, img->id, STEP_CACHED, err);
-    return uses_cache(w) && build_is_made(w) ? BUILD_WAIT : BUILD_LATER;
+        return step_complete(w, img->id, STEP_CACHED, err);
+    return uses_cache(w) && build_key_in_progress(w) ? BUILD_WAIT : BUILD_LATER;
 }
 
 /* ---- committing the result ------------------------------------------------------------------- */
@@ -70,7 +70,7 @@ static void on_kept(void *arg, const char *image, const struct sw_err *err)
     if (err != NULL)
         stage_fail(w, err, 0);
     else
-        build_have(w, image, STEP_DONE);
+        step_complete_and_resume(w, image, STEP_DONE);
 }
 
 /* @upper is owned; NULL means that its allocation failed. */
@@ -85,7 +85,7 @@ static void keep_files(struct stage_work *w, char *upper, const char *created_by
     else if (r == 0)
         r = build_add_history(w, created_by, true, &err);
     if (r == 0)
-        r = build_keep(w, upper, on_kept, &err);
+        r = stage_commit(w, upper, on_kept, &err);
     sw_free(upper);
     if (r < 0)
         stage_fail(w, &err, 0);
@@ -102,7 +102,7 @@ static void on_output(void *arg, int stream, const void *p, size_t len)
 {
     const struct stage_work *w = arg;
 
-    w->b->events->output(w->b->arg, w->told.id, stream, p, len);
+    w->b->events->output(w->b->arg, w->report.id, stream, p, len);
 }
 
 static void on_ran(void *arg, int code, const struct sw_err *err)
@@ -180,13 +180,13 @@ static bool on_found(void *arg, const char *sum)
 
     memcpy(w->before, w->key, sizeof(w->key));
     cache_key_add(w->key, sum);
-    if (build_known(w) == NULL && !(uses_cache(w) && build_is_made(w))) {
+    if (build_cached_image(w) == NULL && !(uses_cache(w) && build_key_in_progress(w))) {
         w->making = true;
         return true;
     }
     w->copy_step = NULL;
     w->next = take_or_copy;
-    build_go_on(w);
+    stage_resume(w);
     return false;
 }
 
@@ -200,9 +200,9 @@ static void on_copied(void *arg, bool changed, const struct sw_err *err)
     } else if (!changed && w->in.kind == INSTRUCTION_WORKDIR) {
         w->making = false;
         build_report_end(w, STEP_DONE, NULL);
-        build_go_on(w);
+        stage_resume(w);
     } else {
-        keep_files(w, sw_asprintf("%s/%u/upper", w->b->dir, w->told.id), w->in.text);
+        keep_files(w, sw_asprintf("%s/%u/upper", w->b->dir, w->report.id), w->in.text);
     }
 }
 
@@ -216,7 +216,7 @@ static bool on_mounts_found(void *arg, const char *sum)
     w->copy_step = NULL;
     cache_key_add(w->key, sum);
     w->next = digest_mounts;
-    build_go_on(w);
+    stage_resume(w);
     return false; /* nothing is to be copied */
 }
 
@@ -282,7 +282,7 @@ static int begin_copy(struct stage_work *w, struct sw_err *err)
     static const struct copy_step_events events = { on_found, on_copied };
     const json_t *config = json_object_get(w->image, "config");
     const char *workdir = json_string_value(json_object_get(config, "WorkingDir"));
-    SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%u", w->b->dir, w->told.id);
+    SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%u", w->b->dir, w->report.id);
     SW_CLEANUP(sw_strs_fini) struct sw_strs remotes = { 0 };
     struct image_config *base = NULL;
     struct image_config *from = NULL;
@@ -292,7 +292,7 @@ static int begin_copy(struct stage_work *w, struct sw_err *err)
                                    .remotes = &remotes,
                                    .in = &w->in,
                                    .workdir = workdir != NULL ? workdir : "/",
-                                   .owed = w->owed };
+                                   .pending_workdir = w->pending_workdir };
     int r = dir != NULL ? find_origin(w, &o, &from, err) : sw_err_set(err, -ENOMEM, "copy files");
 
     if (r == 0)

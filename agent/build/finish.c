@@ -23,7 +23,7 @@ static void on_named(const struct sw_err *err, void *arg)
         return;
     }
     b->named++;
-    build_go_on(w);
+    stage_resume(w);
 }
 
 static void notify_tags(const struct build *b)
@@ -79,12 +79,12 @@ static void on_kept(void *arg, const char *image, const struct sw_err *err)
     usage_note(w->b->all->usage, w->key, w->b->export.text);
     memcpy(w->base, image, IMAGE_DIGEST_LEN + 1);
     w->next = name_next;
-    build_go_on(w);
+    stage_resume(w);
 }
 
-int build_keep(struct stage_work *w, const char *upper,
-               void (*done)(void *arg, const char *image, const struct sw_err *err),
-               struct sw_err *err)
+int stage_commit(struct stage_work *w, const char *upper,
+                 void (*done)(void *arg, const char *image, const struct sw_err *err),
+                 struct sw_err *err)
 {
     const struct build *b = w->b;
     char *text = json_dumps(w->image, JSON_COMPACT);
@@ -131,7 +131,7 @@ static int add_labels(struct stage_work *w)
 
 static int take_or_keep(struct stage_work *w, struct sw_err *err)
 {
-    const struct image *img = build_known(w);
+    const struct image *img = build_cached_image(w);
 
     if (img != NULL) {
         usage_note(w->b->all->usage, w->key, w->b->export.text);
@@ -139,10 +139,10 @@ static int take_or_keep(struct stage_work *w, struct sw_err *err)
         w->next = name_next;
         return 0;
     }
-    if (build_is_made(w))
+    if (build_key_in_progress(w))
         return BUILD_WAIT;
     w->making = true;
-    return build_keep(w, NULL, on_kept, err) < 0 ? err->code : BUILD_LATER;
+    return stage_commit(w, NULL, on_kept, err) < 0 ? err->code : BUILD_LATER;
 }
 
 /* For --squash: resets the layers to those of the base, marks the later history entries as empty,
@@ -175,7 +175,7 @@ static void on_squashed(struct stage_work *w, const char *upper, const struct sw
 
     if (r == 0) {
         memcpy(w->base, w->from, sizeof(w->base));
-        r = build_keep(w, upper, on_kept, &failed);
+        r = stage_commit(w, upper, on_kept, &failed);
     }
     if (r < 0)
         stage_fail(w, err != NULL ? err : &failed, 0);
@@ -183,7 +183,7 @@ static void on_squashed(struct stage_work *w, const char *upper, const struct sw
 
 static int take_or_squash(struct stage_work *w, struct sw_err *err)
 {
-    const struct image *img = build_known(w);
+    const struct image *img = build_cached_image(w);
 
     if (img == NULL)
         return squash_start(w, on_squashed, err);

@@ -6,7 +6,7 @@
  * document in memory. A step that creates files commits an untagged image to the store under its
  * cache key, where later builds find it.
  *
- * Every slow operation ends with one final callback, which calls build_go_on(). A stage that waits
+ * Every slow operation ends with one final callback, which calls stage_resume(). A stage that waits
  * for anything else (another stage, an answer from the client, a free processor, the same step in
  * another build) is simply retried on every pass of builds_schedule(). A pass is requested whenever
  * something changes. */
@@ -57,7 +57,7 @@ struct origin {
 
 enum work_state {
     WORK_WAITING, /* next() is called in the next scheduler pass */
-    WORK_BUSY,    /* an operation is running and will call build_go_on() */
+    WORK_BUSY,    /* an operation is running and will call stage_resume() */
     WORK_DONE
 };
 
@@ -80,14 +80,14 @@ struct stage_work {
     struct sw_strs args;          /* "NAME=value" of each ARG */
     struct instruction *triggers; /* ONBUILD triggers of the base; they run first */
     size_t n_triggers;
-    size_t at;   /* index of the next instruction, counting triggers */
-    size_t said; /* bytes of metadata instructions, including those of parent stages */
-    char *owed;  /* working directory that the next COPY or ADD must create */
+    size_t at;             /* index of the next instruction, counting triggers */
+    size_t metadata_bytes; /* bytes of metadata instructions, including those of parent stages */
+    char *pending_workdir; /* working directory that the next COPY or ADD must create */
 
     /* The current step. */
-    struct build_step told; /* as reported to the front end; id 0 if there is none */
-    char *name;             /* the stage's name in reports */
-    unsigned numbered;      /* file-creating steps reported so far */
+    struct build_step report; /* as reported to the front end; id 0 if there is none */
+    char *name;               /* the stage's name in reports */
+    unsigned numbered;        /* file-creating steps reported so far */
     const struct instruction *written;
     struct instruction in; /* @written with its variables expanded */
     struct origin *origins;
@@ -134,11 +134,11 @@ struct build {
     struct dockerfile file;
     enum dockerfile_age age;
     struct stages stages;
-    struct stage_work *works; /* one per stage; NULL until the Dockerfile is parsed */
-    size_t named;             /* tags applied so far; n_tags + 1 once the store is synced */
-    unsigned ids;             /* last step ID assigned */
-    unsigned told, steps;     /* instructions started, and their total */
-    size_t said;              /* the sum of stage_work.said */
+    struct stage_work *works;      /* one per stage; NULL until the Dockerfile is parsed */
+    size_t named;                  /* tags applied so far; n_tags + 1 once the store is synced */
+    unsigned ids;                  /* last step ID assigned */
+    unsigned steps_started, steps; /* instructions started, and their total */
+    size_t metadata_bytes;         /* the sum of stage_work.metadata_bytes */
     struct build_step export;
 
     struct copy *context;            /* extraction of the context, while it runs */
@@ -147,7 +147,7 @@ struct build {
     bool ended;       /* freed as soon as @waiting is 0 */
 };
 
-#define BUILD_LATER 1 /* an operation was started and will call build_go_on() */
+#define BUILD_LATER 1 /* an operation was started and will call stage_resume() */
 #define BUILD_WAIT  2 /* blocked; retry in the next scheduler pass */
 
 /* build.c */
@@ -178,11 +178,12 @@ void step_paths(const struct instruction *in, const struct expand *x, const char
                 struct sw_strs *out, bool *all);
 
 /* finish.c */
-/** build_keep() - commit the stage's current image to the store. @upper is its new layer, or NULL.
+/** stage_commit() - commit the stage's current image to the store. @upper is its new layer, or
+ * NULL.
  * Return: 0, and @done runs later with the stage as @arg; < 0. */
-int build_keep(struct stage_work *w, const char *upper,
-               void (*done)(void *arg, const char *image, const struct sw_err *err),
-               struct sw_err *err);
+int stage_commit(struct stage_work *w, const char *upper,
+                 void (*done)(void *arg, const char *image, const struct sw_err *err),
+                 struct sw_err *err);
 /** build_finish() - the target stage is complete: schedule the commit and tagging of its image.
  * Return: 0; -ENOMEM. */
 int build_finish(struct stage_work *w, struct sw_err *err);
@@ -208,11 +209,12 @@ void stage_fail(struct stage_work *w, const struct sw_err *err, int code);
 
 /* schedule.c */
 void builds_schedule(void *all);
-/** build_go_on() - the stage's operation has completed; schedule its next(). */
-void build_go_on(struct stage_work *w);
-/** build_is_made() - whether another stage, in any build, is producing the same cache key. Doing it
- * twice would create two images, and later steps would find only one of them in the cache. */
-bool build_is_made(const struct stage_work *w);
+/** stage_resume() - the stage's operation has completed; schedule its next(). */
+void stage_resume(struct stage_work *w);
+/** build_key_in_progress() - whether another stage, in any build, is producing the same cache key.
+ * Doing it twice would create two images, and later steps would find only one of them in the
+ * cache. */
+bool build_key_in_progress(const struct stage_work *w);
 /** build_may_run() - whether fewer commands are running than there are processors. */
 bool build_may_run(const struct builds *all);
 
@@ -249,11 +251,12 @@ int remote_context(struct build *b, struct sw_err *err);
 /* steps.c */
 int step_begin_stage(struct stage_work *w, struct sw_err *err); /* the first next() */
 int step_next(struct stage_work *w, struct sw_err *err);        /* the next instruction */
-/** build_take() - complete the current step with @state, and continue the stage from @image. */
-int build_take(struct stage_work *w, const char *image, enum build_step_state state,
-               struct sw_err *err);
-/** build_have() - build_take() followed by build_go_on(), for use in a callback. */
-void build_have(struct stage_work *w, const char *image, enum build_step_state state);
+/** step_complete() - complete the current step with @state, and continue the stage from @image. */
+int step_complete(struct stage_work *w, const char *image, enum build_step_state state,
+                  struct sw_err *err);
+/** step_complete_and_resume() - step_complete() followed by stage_resume(), for use in a
+ * callback. */
+void step_complete_and_resume(struct stage_work *w, const char *image, enum build_step_state state);
 /** build_add_history() - append a history entry. @files: the step creates a layer. */
 int build_add_history(struct stage_work *w, const char *created_by, bool files, struct sw_err *err);
 /** build_variables() - append the stage's variables as "NAME=value". A later entry overrides an
@@ -274,9 +277,9 @@ int build_document(const struct builds *all, const char *id, json_t **out, struc
 const char *build_architecture(void); /* this node's, in OCI spelling */
 void stage_work_fini(struct stage_work *w);
 
-/** build_known() - the cached image for the current key; NULL if there is none or caching is
+/** build_cached_image() - the cached image for the current key; NULL if there is none or caching is
  * off. */
-const struct image *build_known(const struct stage_work *w);
+const struct image *build_cached_image(const struct stage_work *w);
 
 /* files.c: ADD, COPY, RUN, WORKDIR.
  * Return: 0 if the step is done; BUILD_WAIT; BUILD_LATER; < 0. */

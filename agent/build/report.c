@@ -30,36 +30,36 @@ void build_report_begin(struct stage_work *w, const struct instruction *in)
 {
     struct build *b = w->b;
 
-    w->told = (struct build_step){ .id = ++b->ids,
-                                   .stage = b->stages.n > 1 ? w->name : "",
-                                   .at = ++b->told,
-                                   .all = b->steps,
-                                   .text = in->text,
-                                   .line = in->line,
-                                   .end_line = in->end_line };
+    w->report = (struct build_step){ .id = ++b->ids,
+                                     .stage = b->stages.n > 1 ? w->name : "",
+                                     .at = ++b->steps_started,
+                                     .all = b->steps,
+                                     .text = in->text,
+                                     .line = in->line,
+                                     .end_line = in->end_line };
     if (makes_files(in)) {
-        w->told.number = ++w->numbered;
-        w->told.steps = count(w);
+        w->report.number = ++w->numbered;
+        w->report.steps = count(w);
     }
-    b->events->step(b->arg, &w->told, STEP_STARTED);
+    b->events->step(b->arg, &w->report, STEP_STARTED);
 }
 
 void build_report_running(struct stage_work *w, const char *container)
 {
-    w->told.container = container;
-    w->b->events->step(w->b->arg, &w->told, STEP_RUNNING);
-    w->told.container = NULL;
+    w->report.container = container;
+    w->b->events->step(w->b->arg, &w->report, STEP_RUNNING);
+    w->report.container = NULL;
 }
 
 void build_report_end(struct stage_work *w, enum build_step_state state, const char *image)
 {
-    struct build_step told = w->told;
+    struct build_step report = w->report;
 
-    w->told = (struct build_step){ 0 };
-    told.image = image;
-    if (told.number == 1)
-        told.triggers = w->n_triggers;
-    w->b->events->step(w->b->arg, &told, state);
+    w->report = (struct build_step){ 0 };
+    report.image = image;
+    if (report.number == 1)
+        report.triggers = w->n_triggers;
+    w->b->events->step(w->b->arg, &report, state);
 }
 
 void build_report_export(struct build *b, const char *image)
@@ -75,13 +75,13 @@ void build_report_export(struct build *b, const char *image)
 void stage_fail(struct stage_work *w, const struct sw_err *err, int code)
 {
     SW_CLEANUP(sw_free_ptr) char *command = code != 0 ? run_command_text(w) : NULL;
-    struct build_step *told = w->told.id != 0 ? &w->told : &w->b->export;
+    struct build_step *report = w->report.id != 0 ? &w->report : &w->b->export;
     struct sw_err copy = *err;
 
-    told->err = &copy;
-    told->command = command;
-    told->code = code;
-    if (told->id != 0)
-        w->b->events->step(w->b->arg, told, STEP_FAILED);
+    report->err = &copy;
+    report->command = command;
+    report->code = code;
+    if (report->id != 0)
+        w->b->events->step(w->b->arg, report, STEP_FAILED);
     build_fail(w->b, &copy, code);
 }

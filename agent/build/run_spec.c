@@ -253,7 +253,7 @@ int run_spec(struct stage_work *w, Swarm__V1__ContainerConfig **out, struct sw_e
 {
     Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
     SW_CLEANUP(sw_free_ptr)
-    char *name = sw_asprintf("build_%llx_%u", (unsigned long long)sw_now_ns(), w->told.id);
+    char *name = sw_asprintf("build_%llx_%u", (unsigned long long)sw_now_ns(), w->report.id);
     int r = s != NULL && name != NULL ? pb_set_string(&s->name, name) : -ENOMEM;
 
     if (r == 0)

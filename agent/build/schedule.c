@@ -43,7 +43,7 @@ static bool advance_stage(struct stage_work *w)
         r = w->next(w, &err);
     while (r == 0 && w->state == WORK_BUSY && ++n < STEPS_PER_PASS);
     if (r == 0 && w->state == WORK_BUSY)
-        build_go_on(w);
+        stage_resume(w);
     if (r == BUILD_WAIT)
         w->state = WORK_WAITING;
     if (r < 0)
@@ -83,7 +83,7 @@ void builds_schedule(void *arg)
     }
 }
 
-void build_go_on(struct stage_work *w)
+void stage_resume(struct stage_work *w)
 {
     w->state = WORK_WAITING;
     sw_turn_ask(&w->b->all->turn);
@@ -113,7 +113,7 @@ static bool makes_the_same(const struct stage_work *w, const void *arg)
     return w != other && w->making && strcmp(w->key, other->key) == 0;
 }
 
-bool build_is_made(const struct stage_work *w)
+bool build_key_in_progress(const struct stage_work *w)
 {
     return any(w->b->all, makes_the_same, w);
 }

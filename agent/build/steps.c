@@ -127,9 +127,9 @@ static int charge_metadata(struct stage_work *w, const char *text, struct sw_err
 {
     size_t n = text != NULL ? strlen(text) + METADATA_OVERHEAD : 0;
 
-    w->said += n;
-    w->b->said += n;
-    if (w->said > METADATA_MAX || w->b->said > METADATA_TOTAL_MAX)
+    w->metadata_bytes += n;
+    w->b->metadata_bytes += n;
+    if (w->metadata_bytes > METADATA_MAX || w->b->metadata_bytes > METADATA_TOTAL_MAX)
         return sw_err_set(err, SW_E_INVALID,
                           "the instructions of a stage exceed %u KB after variable expansion",
                           METADATA_MAX / 1024);
@@ -151,8 +151,8 @@ static int configure(struct stage_work *w, struct sw_err *err)
         r = sw_err_set(err, -ENOMEM, "build an image");
     if (r == 0)
         r = build_add_history(w, text, false, err);
-    if (r == 0 && w->in.kind != INSTRUCTION_WORKDIR && w->owed == NULL)
-        w->owed = sw_strdup(
+    if (r == 0 && w->in.kind != INSTRUCTION_WORKDIR && w->pending_workdir == NULL)
+        w->pending_workdir = sw_strdup(
             json_string_value(json_object_get(json_object_get(w->image, "config"), "WorkingDir")));
     w->changed = true;
     return r;
@@ -211,7 +211,7 @@ static int execute_when_inputs_ready(struct stage_work *w, struct sw_err *err)
 {
     int r = origins_find(w, err);
 
-    if (r != BUILD_WAIT && w->told.id == 0)
+    if (r != BUILD_WAIT && w->report.id == 0)
         build_report_begin(w, w->written); /* a step is not shown while it waits for its inputs */
     if (r != 0)
         return r;
@@ -247,7 +247,7 @@ int step_begin_stage(struct stage_work *w, struct sw_err *err)
 
     if (st->parent != STAGE_NONE && w->b->works[st->parent].state != WORK_DONE)
         return BUILD_WAIT;
-    if (w->told.id == 0)
+    if (w->report.id == 0)
         build_report_begin(w, &w->b->file.v[st->first - 1]);
     r = base_begin(w, err);
     if (r != 0)
@@ -257,8 +257,8 @@ int step_begin_stage(struct stage_work *w, struct sw_err *err)
     return 0;
 }
 
-int build_take(struct stage_work *w, const char *image, enum build_step_state state,
-               struct sw_err *err)
+int step_complete(struct stage_work *w, const char *image, enum build_step_state state,
+                  struct sw_err *err)
 {
     json_t *document = NULL;
     int r = build_document(w->b->all, image, &document, err);
@@ -277,12 +277,12 @@ int build_take(struct stage_work *w, const char *image, enum build_step_state st
     return 0;
 }
 
-void build_have(struct stage_work *w, const char *image, enum build_step_state state)
+void step_complete_and_resume(struct stage_work *w, const char *image, enum build_step_state state)
 {
     struct sw_err err;
 
-    if (build_take(w, image, state, &err) < 0)
+    if (step_complete(w, image, state, &err) < 0)
         stage_fail(w, &err, 0);
     else
-        build_go_on(w);
+        stage_resume(w);
 }
