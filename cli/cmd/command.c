@@ -334,7 +334,7 @@ static int run_group(struct cli *cli, struct path *p, char **argv, size_t argc)
     return r;
 }
 
-/* @c: what the first of @argv stands for; NULL: nothing. */
+/* Runs the command @c, which argv[0] names. @c is NULL if there is no such command. */
 static int enter(struct cli *cli, struct path *p, const struct command *c, char **argv, size_t argc)
 {
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
@@ -371,8 +371,8 @@ int cli_client(struct cli *cli, struct client **out, struct sw_err *err)
 {
     struct client_options opt = { cli->host, cli->program, getenv("DOCKER_API_VERSION"), cli->tls };
 
-    if (cli->lost.code != 0) {
-        *err = cli->lost;
+    if (cli->endpoint_error.code != 0) {
+        *err = cli->endpoint_error;
         return err->code;
     }
     if (cli->client == NULL && client_new(&cli->client, &opt, err) < 0)
@@ -407,7 +407,8 @@ int command_main(int argc, char **argv)
     int r;
 
     js_setup();
-    /* "service logs | head" ends with head, also where whoever started us ignores this signal. */
+    /* Restore SIGPIPE in case the parent ignores it, so that "service logs | head" ends when head
+     * does. */
     (void)signal(SIGPIPE, SIG_DFL);
     if (argc > 1 && strcmp(argv[1], COMPLETE_WORD) == 0) {
         r = complete_words(&cli, argv + 2, (size_t)argc - 2);

@@ -17,13 +17,13 @@
 struct cli {
     const char *program; /* "swarm" or "docker", as called */
     struct client *client;
-    char *context; /* its name; this and what follows: endpoint.h */
+    char *context; /* context name; endpoint_find() sets this and the next three */
     char *host;
     struct client_tls tls;
-    struct sw_err lost;        /* why there is no host; code 0: there is one */
-    const struct args *global; /* options before the first word */
-    const struct args *group;  /* options between a group's word and the next */
-    size_t width;              /* columns of the terminal, 80 when there is none */
+    struct sw_err endpoint_error; /* why no host could be determined; code 0 if one was */
+    const struct args *global;    /* options before the command name */
+    const struct args *group;     /* options between the group name and the subcommand */
+    size_t width;                 /* columns of the terminal, 80 when there is none */
 };
 
 struct command {
@@ -38,11 +38,12 @@ struct command {
     int (*run)(struct cli *cli, const struct args *args, struct sw_err *err);
     const struct command *subs; /* ends with a row without name */
     bool hidden;
-    const char *top;  /* its name as a first word: "swarm ps" is "swarm container ls"; NULL: none */
-    const char *more; /* for the help, below the summary; NULL: none */
+    const char *top;  /* top-level shortcut, such as "ps" for "container ls"; or NULL */
+    const char *more; /* long description that --help prints below the summary; or NULL */
 };
 
-/* The row of a word of docker that is not done. It has no run, and says so whatever follows it. */
+/* A Docker command that is not supported. It has no run function, and fails with @why whatever its
+ * arguments are. */
 #define COMMAND_REFUSED(word, why)                                                                 \
     {                                                                                              \
         .name = (word), .usage = "", .summary = (why), .hidden = true                              \
@@ -50,8 +51,8 @@ struct command {
 
 /** command_main() - find the command, parse, run, report. Return: the exit status. */
 int command_main(int argc, char **argv);
-/** command_call() - one command as a part of another. @words: as typed behind the program's name.
- * Return: its exit status; it has said everything. */
+/** command_call() - run another command from within a command. @words is its command line without
+ * the program name. Return: its exit status; errors have already been printed. */
 int command_call(struct cli *cli, const struct strv *words);
 
 /** command_path() - "docker service" or, for the swarm program, "swarm service". For the group
@@ -60,7 +61,7 @@ char *command_say(const struct cli *cli, const char *words);
 
 /** cli_client() - the connection, made at the first call. */
 int cli_client(struct cli *cli, struct client **out, struct sw_err *err);
-/** cli_error() - the text of an error, in full where @err was too small. Borrowed. */
+/** cli_error() - the full text of an error, even if it was truncated in @err. Borrowed. */
 const char *cli_error(const struct cli *cli, const struct sw_err *err);
 /** cli_report() - print an error the way docker does, in full. */
 void cli_report(const struct cli *cli, const struct sw_err *err);

@@ -141,7 +141,7 @@ int cmd_write(const char *path, const char *text, struct sw_err *err)
 
 char *cmd_absolute(const char *path)
 {
-    char *cwd = *path != '/' ? get_current_dir_name() : NULL; /* through links, as the user came */
+    char *cwd = *path != '/' ? get_current_dir_name() : NULL; /* uses $PWD, so symlinks are kept */
     SW_CLEANUP(sw_free_ptr) char *joined = cli_printf("%s/%s", cwd != NULL ? cwd : "", path);
 
     free(cwd);
@@ -206,11 +206,11 @@ static void warn_pairs(void *unused, const char *text)
     fprintf(stderr, "WARNING: %s\n", text);
 }
 
-/* The files of option @files, then the values of @values. */
+/* Reads the files named by the option @files, then the values of the option @values. */
 static int read_pairs(const struct cli *cli, const struct args *args, const char *files,
                       const char *values, env_lookup lookup, struct strv *out, struct sw_err *err)
 {
-    /* The stock client says nothing. */
+    /* Docker's client prints no warnings here, so neither do we when called as "docker". */
     const struct env_source from = { lookup, strcmp(cli->program, "swarm") == 0 ? warn_pairs : NULL,
                                      NULL };
     const struct strv *names = args_list(args, files);

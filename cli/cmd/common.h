@@ -96,13 +96,14 @@ char *cmd_ago(int64_t then_ns);
 char *cmd_labels(const json_t *labels);
 /** cmd_read() - a whole file; "-" is standard input. At most @max bytes. */
 int cmd_read(const char *path, size_t max, struct sw_buf *out, struct sw_err *err);
-/** cmd_write() - @text as the whole of a file that an option names. Return: 0; -errno. */
+/** cmd_write() - create or overwrite the file @path with @text. Return: 0; -errno. */
 int cmd_write(const char *path, const char *text, struct sw_err *err);
-/** cmd_absolute() - @path as seen from the working folder, without detours. Returned. */
+/** cmd_absolute() - @path as an absolute path without "." and ".." components. Symbolic links are
+ * not resolved. Release with sw_free(). */
 char *cmd_absolute(const char *path);
-/** cmd_env() - the options --env-file and --env, which counts more. @out: appended. */
+/** cmd_env() - append the variables of --env-file and --env to @out; --env takes precedence. */
 int cmd_env(const struct cli *cli, const struct args *args, struct strv *out, struct sw_err *err);
-/** cmd_label_options() - the options --label-file and --label as members of @labels. */
+/** cmd_label_options() - add the labels of --label-file and --label to the object @labels. */
 int cmd_label_options(const struct cli *cli, const struct args *args, json_t *labels,
                       struct sw_err *err);
 /** cmd_confirm() - ask on the terminal; no input means no. */

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * complete.c - find completion candidates, and print the scripts for bash, zsh and fish. */
 #include "cli/cmd/complete.h"
 
 #include <ctype.h>
@@ -12,13 +13,13 @@
 #include "cli/cmd/root.h"
 #include "common/base/macro.h"
 
-#define PATIENCE_S 3 /* for the daemon's names; then the signal ends us, with what was printed */
+#define DAEMON_TIMEOUT_S 3 /* after this, SIGALRM ends the process; earlier output is kept */
 
 struct complete {
     struct cli *cli;
-    const char *word; /* begun */
-    bool files;       /* names of files may stand here */
-    bool local;       /* services are those of a project, not of the swarm */
+    const char *word; /* the prefix typed so far */
+    bool files;       /* file names are valid here */
+    bool local;       /* SERVICE means a compose service, not a swarm service */
 };
 
 static void offer(const struct complete *c, const char *value, const char *text)
@@ -47,12 +48,12 @@ static void offer_options(const struct complete *c, const struct option *options
 
 /* ------------------------------------------------------------------ names */
 
-/* How a usage line calls a thing, where the daemon lists them, and what they are called there: a
- * text, or a list of texts. */
+/* Maps a placeholder of a usage line to the API path that lists such objects and to the field that
+ * has their name, which is a string or an array of strings. */
 static const struct kind {
     const char *name;
     const char *path;
-    const char *list; /* member of the answer that is the list, "": the answer itself */
+    const char *list; /* the member of the response that has the list; "": the response */
     const char *field;
 } kinds[] = {
     { "CONFIG", "/configs", "", "Spec.Name" },
@@ -79,7 +80,7 @@ static void add_names(struct strv *names, const json_t *value)
         strv_add(names, stack + (*stack == '/'));
 }
 
-/* @after: behind each name. */
+/* @after is appended to each name. */
 static void offer_names(const struct complete *c, const struct kind *k, const char *after)
 {
     SW_CLEANUP(strv_fini) struct strv names = { 0 };
@@ -90,9 +91,9 @@ static void offer_names(const struct complete *c, const struct kind *k, const ch
     size_t i;
 
     (void)fflush(stdout);
-    (void)alarm(PATIENCE_S);
+    (void)alarm(DAEMON_TIMEOUT_S);
     if (cli_get(c->cli, k->path, &answer, &err) < 0)
-        return; /* no daemon, no names */
+        return; /* without a daemon, offer no names */
     (void)alarm(0);
     list = *k->list != '\0' ? js_get(answer, k->list) : answer;
     json_array_foreach((json_t *)(uintptr_t)list, i, one) add_names(&names, js_get(one, k->field));
@@ -116,38 +117,38 @@ static void offer_contexts(const struct complete *c)
         offer(c, js_str(one, "Name"), js_str(one, "Metadata.Description"));
 }
 
-/* One of "self|NODE": a thing's name, a file's, or the word itself. "CONTAINER:SRC_PATH" begins with
- * a name. */
-static void offer_meant(struct complete *c, const char *meant, bool is_new)
+/* Offers one alternative of an operand such as "self|NODE": object names, file names or a literal
+ * word. For "CONTAINER:SRC_PATH" the container names are offered. */
+static void offer_alternative(struct complete *c, const char *alt, bool is_new)
 {
-    const char *after = strchr(meant, ':') != NULL ? ":" : "";
-    size_t n = strcspn(meant, ":");
+    const char *after = strchr(alt, ':') != NULL ? ":" : "";
+    size_t n = strcspn(alt, ":");
 
-    if (c->local && text_prefix(meant, "SERVICE"))
+    if (c->local && text_prefix(alt, "SERVICE"))
         return;
-    if (strcmp(meant, "file") == 0 || (*after == '\0' && text_suffix(meant, "_PATH")))
+    if (strcmp(alt, "file") == 0 || (*after == '\0' && text_suffix(alt, "_PATH")))
         c->files = true;
-    else if (islower((unsigned char)*meant))
-        offer(c, meant, "");
-    else if (strcmp(meant, "CONTEXT") == 0 && !is_new)
+    else if (islower((unsigned char)*alt))
+        offer(c, alt, "");
+    else if (strcmp(alt, "CONTEXT") == 0 && !is_new)
         offer_contexts(c);
     for (size_t i = 0; i < SW_ARRAY_LEN(kinds); i++)
-        if (strlen(kinds[i].name) == n && strncmp(meant, kinds[i].name, n) == 0 &&
-            (!is_new || strcmp(meant, "IMAGE") == 0))
+        if (strlen(kinds[i].name) == n && strncmp(alt, kinds[i].name, n) == 0 &&
+            (!is_new || strcmp(alt, "IMAGE") == 0))
             offer_names(c, &kinds[i], after);
 }
 
-/* All of "self|NODE". */
+/* Offers all alternatives of an operand such as "self|NODE". */
 static void offer_choice(struct complete *c, const char *choice, bool is_new)
 {
-    SW_CLEANUP(strv_fini) struct strv meant = { 0 };
+    SW_CLEANUP(strv_fini) struct strv alt = { 0 };
 
-    text_split(choice, '|', &meant);
-    for (size_t i = 0; i < meant.n; i++)
-        offer_meant(c, meant.v[i], is_new);
+    text_split(choice, '|', &alt);
+    for (size_t i = 0; i < alt.n; i++)
+        offer_alternative(c, alt.v[i], is_new);
 }
 
-/* What an option takes. */
+/* Offers the values of @option. */
 static void offer_value(struct complete *c, const char *option)
 {
     static const struct {
@@ -169,7 +170,7 @@ static void offer_value(struct complete *c, const char *option)
     c->files = true;
 }
 
-/* The operand number @at of "[OPTIONS] SERVICE [SERVICE...]". */
+/* Offers operand number @at, according to a usage line like "[OPTIONS] SERVICE [SERVICE...]". */
 static void offer_operand(struct complete *c, const struct command *command, size_t at)
 {
     SW_CLEANUP(strv_fini) struct strv tokens = { 0 };
@@ -201,7 +202,7 @@ static void complete_leaf(struct complete *c, const struct command *command, cha
     struct sw_err err;
     int r = args_parse(&args, command->options, n, argv, argc, !command->options_first, &err);
 
-    if (r < 0) /* the option before wants a value */
+    if (r < 0) /* the preceding option needs a value */
         offer_value(c, argv[argc - 1]);
     else if (c->word[0] == '-' && (!command->options_first || args.pos.n == 0))
         offer_options(c, command->options, n);
@@ -210,7 +211,7 @@ static void complete_leaf(struct complete *c, const struct command *command, cha
     args_fini(&args);
 }
 
-/* @argv: the words behind that of @command, which is NULL when there is no such. */
+/* @argv holds the words after the command's name. @command is NULL if the name is unknown. */
 static void complete_command(struct complete *c, const struct command *command, char *const *argv,
                              size_t argc)
 {
@@ -326,7 +327,7 @@ static const char fish[] =
     "end\n"
     "complete -c swarm -f -a '(__swarm_complete)'\n";
 
-/* Called as docker it completes that word. */
+/* Prints @script with "swarm" replaced by the name under which the program was called. */
 static void put_script(const char *script, const char *program)
 {
     const char *next;
@@ -349,6 +350,6 @@ int complete_run_script(struct cli *cli, const struct args *args, struct sw_err 
             return 0;
         }
     }
-    return sw_err_set(err, SW_E_INVALID, "no completion for \"%s\": there is bash, fish, zsh",
+    return sw_err_set(err, SW_E_INVALID, "no completion for \"%s\": use bash, fish or zsh",
                       args->pos.v[0]);
 }

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * download.c - stream a response body into a file. */
 #include "cli/cmd/download.h"
 
 #include <errno.h>
@@ -37,7 +38,7 @@ int download(struct cli *cli, const char *path, const char *file, const char *fa
                           "cowardly refusing to save to a terminal. Use the -o flag or redirect");
     if (*file == '\0')
         return download_fd(cli, path, STDOUT_FILENO, err);
-    /* Nobody sees a half-written archive under its name. */
+    /* Write to a temporary name, so that an incomplete archive never appears as @file. */
     partial = cli_printf("%s.part-%ld", file, (long)getpid());
     fd = open(partial, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0)

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * endpoint.c - resolve options, environment and contexts to a daemon address. */
 #include "cli/cmd/endpoint.h"
 
 #include <stdlib.h>
@@ -42,7 +43,7 @@ static char *default_host(const struct args *global)
 
 /* ---- certificates ---------------------------------------------------------------------------- */
 
-/* The file of an option, or else the usual one where it exists. NULL: there is none. */
+/* Returns the path given by @option, or else that of the default @file if it exists, or NULL. */
 static const char *certificate(const struct args *global, const char *option, const char *file)
 {
     const char *dir = variable("DOCKER_CERT_PATH");
@@ -77,13 +78,13 @@ static void find_tls(struct cli *cli, const struct args *global)
         SW_CLEANUP(sw_free_ptr) char *usual = config_path("ca.pem");
         const char *dir = variable("DOCKER_CERT_PATH");
 
-        (void)sw_err_set(&cli->lost, SW_E_INVALID,
+        (void)sw_err_set(&cli->endpoint_error, SW_E_INVALID,
                          "unable to resolve docker endpoint: open %s%s: no such file or directory",
                          *dir != '\0' ? dir : usual, *dir != '\0' ? "/ca.pem" : "");
     }
 }
 
-static const char *of_context(const char *name, const char *file)
+static const char *context_tls_file(const char *name, const char *file)
 {
     char *path = context_tls_path(name, "docker", file);
 
@@ -93,7 +94,7 @@ static const char *of_context(const char *name, const char *file)
     return NULL;
 }
 
-/* ---- which one ------------------------------------------------------------------------------- */
+/* ---- selection ------------------------------------------------------------------------------- */
 
 void endpoint_fini(struct cli *cli)
 {
@@ -103,7 +104,7 @@ void endpoint_fini(struct cli *cli)
         sw_free((char *)(uintptr_t)all[i]);
     cli->context = cli->host = NULL;
     cli->tls = (struct client_tls){ .on = false };
-    cli->lost = (struct sw_err){ 0 };
+    cli->endpoint_error = (struct sw_err){ 0 };
 }
 
 void endpoint_default(struct cli *cli, const struct args *global)
@@ -120,16 +121,16 @@ static void take_context(struct cli *cli, const struct args *global, const char 
     const char *host;
 
     cli->context = cli_strdup(name);
-    if (context_load(name, &meta, &cli->lost) < 0) {
-        (void)sw_err_wrap(&cli->lost, "unable to resolve docker endpoint");
+    if (context_load(name, &meta, &cli->endpoint_error) < 0) {
+        (void)sw_err_wrap(&cli->endpoint_error, "unable to resolve docker endpoint");
         cli->host = cli_strdup("");
         return;
     }
     host = js_str(meta, "Endpoints.docker.Host");
     cli->host = *host != '\0' ? cli_strdup(host) : default_host(global);
-    cli->tls.ca = of_context(name, "ca.pem");
-    cli->tls.cert = of_context(name, "cert.pem");
-    cli->tls.key = of_context(name, "key.pem");
+    cli->tls.ca = context_tls_file(name, "ca.pem");
+    cli->tls.cert = context_tls_file(name, "cert.pem");
+    cli->tls.key = context_tls_file(name, "key.pem");
     cli->tls.verify = !js_bool(meta, "Endpoints.docker.SkipTLSVerify");
     cli->tls.on = !cli->tls.verify || cli->tls.ca != NULL || cli->tls.cert != NULL;
 }

@@ -1,21 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0
- * endpoint.h - which daemon is meant: by options, environment, or a context.
+ * endpoint.h - select the daemon to talk to, and its TLS settings.
  *
- * In this order: --context or --host; SWARM_HOST, DOCKER_HOST; DOCKER_CONTEXT; what "context use" chose;
- * the first socket that exists. */
+ * In order of precedence: --context or --host; SWARM_HOST; DOCKER_HOST; DOCKER_CONTEXT; the context
+ * selected by "context use"; the first default socket that exists. */
 #ifndef SWARM_CLI_CMD_ENDPOINT_H
 #define SWARM_CLI_CMD_ENDPOINT_H
 
 #include "cli/cmd/command.h"
 
-/** endpoint_find() - fills @cli. A context that can't be read is an error of those commands alone that
- * need a daemon: cli->lost. Return: 0; SW_E_INVALID: the options contradict each other. */
+/** endpoint_find() - set the context, host and TLS settings of @cli. If the context cannot be read,
+ * the error is stored in cli->endpoint_error, so that only commands that need a daemon fail.
+ * Return: 0; SW_E_INVALID for conflicting options. */
 int endpoint_find(struct cli *cli, const struct args *global, struct sw_err *err);
-/** endpoint_default() - the same as if there were no contexts. */
+/** endpoint_default() - like endpoint_find(), but always selects the "default" context. */
 void endpoint_default(struct cli *cli, const struct args *global);
 void endpoint_fini(struct cli *cli);
 
-/** endpoint_host_variable() - one that overrides the chosen context; its name, NULL: none. */
+/** endpoint_host_variable() - the name of the environment variable that overrides the current
+ * context, or NULL if none is set. */
 const char *endpoint_host_variable(void);
 
 #endif

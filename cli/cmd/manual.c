@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * manual.c - format the command tables as roff. */
 #include "cli/cmd/manual.h"
 
 #include <string.h>
@@ -27,7 +28,7 @@ static void put_options(struct sw_buf *out, const struct option *options, size_t
     }
 }
 
-/* One command: its line, what it does, its options. */
+/* Writes the usage line, description and options of one command. */
 static void put_command(struct sw_buf *out, const char *before, const struct command *c)
 {
     sw_buf_puts(out, ".SS ");
@@ -46,7 +47,7 @@ static void put_command(struct sw_buf *out, const char *before, const struct com
         sw_buf_putc(out, '\n');
     }
     if (c->aliases != NULL) {
-        sw_buf_puts(out, "Also called: ");
+        sw_buf_puts(out, "Aliases: ");
         sw_roff_text(out, c->aliases);
         sw_buf_puts(out, ".\n");
     }
@@ -67,7 +68,7 @@ static void put_group(struct sw_buf *out, const char *page, const struct command
     sw_roff_head(out, page, "1", group->summary, sw_version);
     sw_buf_printf(out, ".SH SYNOPSIS\n.B %s\nCOMMAND [OPTIONS]\n", before);
     if (group->options != NULL) {
-        sw_buf_puts(out, ".SH OPTIONS BEFORE THE COMMAND\n");
+        sw_buf_puts(out, ".SH OPTIONS\n");
         put_options(out, group->options, options_count(group->options));
     }
     sw_buf_puts(out, ".SH COMMANDS\n");
@@ -81,26 +82,30 @@ static void put_root(struct sw_buf *out)
     const struct option *global = root_options(&n);
 
     sw_roff_head(out, "swarm", "1", ROOT_SUMMARY, sw_version);
-    sw_buf_puts(out, ".SH SYNOPSIS\n.B swarm\n[OPTIONS] COMMAND\n.SH DESCRIPTION\n" ROOT_SUMMARY
-                     ". The words are those of docker; the daemon is\n.BR swarmd (8).\n"
-                     ".SH OPTIONS\n");
+    sw_buf_puts(
+        out,
+        ".SH SYNOPSIS\n.B swarm\n[OPTIONS] COMMAND\n.SH DESCRIPTION\n" ROOT_SUMMARY
+        ". Commands and options are the same as those of docker. The daemon is\n.BR swarmd (8).\n"
+        ".SH OPTIONS\n");
     put_options(out, global, n);
-    sw_buf_puts(out, ".SH GROUPS OF COMMANDS\n");
+    sw_buf_puts(out, ".SH MANAGEMENT COMMANDS\n");
     for (const struct command *c = root_groups; c->name != NULL; c++) {
         if (c->subs != cmd_swarm)
             sw_buf_printf(out, ".TP\n.BR swarm\\-%s (1)\n%s\n", c->name, c->summary);
     }
-    sw_buf_puts(out, ".SH COMMANDS FOR THE SWARM\n");
+    sw_buf_puts(out, ".SH SWARM COMMANDS\n");
     put_commands(out, "swarm", cmd_swarm);
     sw_buf_puts(out, ".SH OTHER COMMANDS\n");
     put_commands(out, "swarm", root_commands("swarm"));
-    sw_buf_puts(out, ".SH ENVIRONMENT\n.TP\n.B SWARM_HOST\nThe daemon's address, as for\n"
-                     ".BR \\-\\-host :\n.IR unix:///PATH ,\n.IR tcp://HOST:PORT ,\n"
-                     ".IR ssh://USER@HOST .\nWithout it\n.B DOCKER_HOST\ncounts, then the context "
-                     "that\n.B DOCKER_CONTEXT\nor\n.B swarm context use\nnames, then\n"
-                     ".I /run/swarm/swarm.sock\nand\n.IR /var/run/docker.sock .\n"
-                     ".TP\n.BR DOCKER_TLS_VERIFY ,\n.B DOCKER_CERT_PATH\nTLS for tcp:// addresses, "
-                     "and the folder of ca.pem, cert.pem and key.pem; without it\n.IR ~/.docker .\n"
+    sw_buf_puts(out, ".SH ENVIRONMENT\n.TP\n.B SWARM_HOST\nThe address of the daemon, as for\n"
+                     ".BR \\-\\-host :\n.IR unix:///PATH ,\n.I tcp://HOST:PORT\nor\n"
+                     ".IR ssh://USER@HOST .\nIf it is not set,\n.B DOCKER_HOST\nis used, then the "
+                     "context selected by\n.B DOCKER_CONTEXT\nor\n.BR \"swarm context use\" ,\n"
+                     "and finally\n.I /run/swarm/swarm.sock\nor\n.IR /var/run/docker.sock .\n"
+                     ".TP\n.B DOCKER_TLS_VERIFY\nIf set, use TLS for tcp:// addresses and verify "
+                     "the daemon's certificate.\n"
+                     ".TP\n.B DOCKER_CERT_PATH\nThe directory that contains ca.pem, cert.pem and "
+                     "key.pem. The default is\n.IR ~/.docker .\n"
                      ".SH SEE ALSO\n.BR swarmd (8),\n.BR swarmd.conf (5)\n");
 }
 

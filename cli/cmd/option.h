@@ -22,7 +22,7 @@ enum opt_type {
     OPT_DURATION, /* 1m30s */
     OPT_BYTES,    /* 64M */
     OPT_CPUS,     /* 0.5 */
-    OPT_ALIAS,    /* another name of the option that "standard" names */
+    OPT_ALIAS,    /* an alias of the option named in @standard */
 };
 
 struct option {
@@ -79,12 +79,13 @@ int64_t args_ns(const struct args *a, const char *name);
 int64_t args_bytes(const struct args *a, const char *name);
 int64_t args_nano(const struct args *a, const char *name);
 
-/** args_pass_on() - append as "--name=value" what @a has of the options of another command. */
+/** args_pass_on() - for each of another command's @options that is set in @a, append "--name=value"
+ * to @words. */
 void args_pass_on(const struct args *a, const struct option *options, struct strv *words);
 
 size_t options_count(const struct option *options); /* rows before OPTION_END; 0 for NULL */
 
-/** option_arg_name() - how the help calls the value; "": there is none. */
+/** option_arg_name() - the placeholder for the option's value in the help; "" if it takes none. */
 const char *option_arg_name(const struct option *o);
 
 /** options_help() - the "Options:" block, wrapped at @width columns as Docker's help is. */

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * option_map.h - options that are one member of a request each: a table says which. */
+ * option_map.h - tables that map each command line option to one member of a JSON request. */
 #ifndef SWARM_CLI_CMD_OPTION_MAP_H
 #define SWARM_CLI_CMD_OPTION_MAP_H
 
 #include "cli/base/js.h"
 #include "cli/cmd/option.h"
 
-enum place_type {
+enum option_map_type {
     AS_STRING,
     AS_BOOL,
     AS_INT,
@@ -21,10 +21,10 @@ enum place_type {
 struct option_map {
     const char *option;
     const char *path;
-    enum place_type type;
+    enum option_map_type type;
 };
 
-/** option_map_apply() - put the options that were given into @object. */
+/** option_map_apply() - set the members of @object for those options that were given. */
 void option_map_apply(json_t *object, const struct args *args, const struct option_map *places,
                       size_t n);
 bool option_map_any(const struct args *args, const struct option_map *places, size_t n);

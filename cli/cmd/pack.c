@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * pack.c - produce a tar stream from a directory tree, on demand. */
 #include "cli/cmd/pack.h"
 
 #include <errno.h>
@@ -14,16 +15,16 @@
 
 struct pack {
     FTS *walk;
-    char *root; /* as fts(3) begins each path */
-    char *last; /* stands for it in the archive */
+    char *root; /* the prefix of every path from fts(3) */
+    char *last; /* replaces @root in the archive */
     const struct copy_plan *plan;
-    struct sw_buf ready; /* headers and filling */
-    int fd;              /* the file that is read */
-    uint64_t left;       /* of it, as its header says */
+    struct sw_buf ready; /* headers and padding waiting to be read */
+    int fd;              /* the file being read */
+    uint64_t left;       /* bytes of it still to send, according to its header */
     size_t padding;
     uint64_t size;
     bool ended;
-    enum pack_skip (*skips)(void *arg, const char *below); /* NULL: nothing */
+    enum pack_skip (*skips)(void *arg, const char *below); /* NULL: skip nothing */
     void *skips_arg;
     struct sw_err *why; /* NULL: pack_strict() was not called */
 };
@@ -131,7 +132,7 @@ static bool set_type(struct tar_entry *e, const struct stat *st, const char *pat
         e->major = major(st->st_rdev);
         e->minor = minor(st->st_rdev);
         return true;
-    default: /* a socket is of no use elsewhere */
+    default: /* sockets cannot be archived */
         return false;
     }
 }
@@ -204,7 +205,7 @@ static void next(struct pack *p)
     }
 }
 
-/* A file that shrank meanwhile is filled up: its size was said before. */
+/* A file that has shrunk is padded with zeros, because its header has already been sent. */
 static size_t read_file(struct pack *p, char *out, size_t room)
 {
     size_t want = (size_t)SW_MIN((uint64_t)room, p->left);

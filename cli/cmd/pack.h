@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * pack.h - files here as a tar archive, and back. */
+ * pack.h - create a tar stream from local files, and extract one safely. */
 #ifndef SWARM_CLI_CMD_PACK_H
 #define SWARM_CLI_CMD_PACK_H
 
@@ -8,27 +8,32 @@
 
 struct pack; /* opaque */
 
-/** pack_open() - @path with all below it
- * @plan: names of the entries, which begin with the last part of @path; borrowed */
+/**
+ * pack_open() - start archiving @path recursively
+ * @out:  returned; release with pack_close()
+ * @plan: borrowed; renames the entries, which otherwise start with the last component of @path
+ */
 int pack_open(struct pack **out, const char *path, const struct copy_plan *plan,
               struct sw_err *err);
-/** pack_filter() - @skips says what stays here: @below is a path below the one that was opened. */
-enum pack_skip { PACK_TAKE, PACK_SKIP, PACK_SKIP_ALL /* that is in this folder, too */ };
+enum pack_skip { PACK_TAKE, PACK_SKIP, PACK_SKIP_ALL /* also skip a directory's contents */ };
+/** pack_filter() - let @skips decide which entries to omit. It gets paths relative to the root. */
 void pack_filter(struct pack *p, enum pack_skip (*skips)(void *arg, const char *below), void *arg);
-/** pack_strict() - what can't be read ends it; else it is left out and named. @why: filled then */
+/** pack_strict() - make an unreadable file abort the archive and fill @why. By default such a file
+ * is reported on standard error and skipped. */
 void pack_strict(struct pack *p, struct sw_err *why);
-/** pack_read() - a client_stream's on_upload. */
+/** pack_read() - produce the next bytes of the archive; usable as client_stream.on_upload. */
 ssize_t pack_read(void *pack, char *out, size_t room);
-uint64_t pack_size(const struct pack *p); /* bytes of the archive until now */
+uint64_t pack_size(const struct pack *p); /* bytes produced so far */
 void pack_close(struct pack *p);
 
 struct unpack; /* opaque */
 
-/** unpack_open() - into @plan->folder. Nothing is written outside of it, whatever the archive says:
- * no symbolic link is followed on the way. Owners are not taken over. @plan: borrowed */
+/** unpack_open() - start extracting into @plan->folder. A malicious archive cannot write outside
+ * that directory: ".." is rejected and symbolic links are never followed. Ownership is not
+ * restored. @plan: borrowed. @out: returned, release with unpack_close(). */
 int unpack_open(struct unpack **out, const struct copy_plan *plan, struct sw_err *err);
 int unpack_push(struct unpack *u, const char *data, size_t n, struct sw_err *err);
-/** unpack_end() - the archive is complete: modes and times of folders. */
+/** unpack_end() - check that the archive is complete and set the modes and times of directories. */
 int unpack_end(struct unpack *u, struct sw_err *err);
 void unpack_close(struct unpack *u);
 

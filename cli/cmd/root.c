@@ -21,10 +21,10 @@
 const struct command root_groups[] = {
     { .name = "builder",
       .aliases = "buildx",
-      .summary = "Manage builds (also: buildx)",
+      .summary = "Manage builds (alias: buildx)",
       .subs = cmd_builder },
     { .name = "compose",
-      .summary = "Run the containers of a compose file on this node",
+      .summary = "Run multi-container applications on this node",
       .options = compose_options,
       .subs = cmd_compose },
     GROUP(config, "Manage Swarm configs"),
@@ -42,11 +42,11 @@ const struct command root_groups[] = {
     { .name = NULL },
 };
 
-/* Beside those that are marked in cmd_container. */
+/* The top-level commands other than the shortcuts in cmd_container. */
 static const struct command own[] = {
     { .name = "adopt",
       .usage = "[OPTIONS] [NAME...]",
-      .summary = "Take over what a Docker daemon on this machine has",
+      .summary = "Migrate images, containers, volumes and services from a local Docker daemon",
       .options = adopt_flags,
       .max = CMD_ANY,
       .run = adopt_run,
@@ -166,10 +166,10 @@ static const struct command own[] = {
       .options = system_info_options,
       .run = system_run_version },
     COMMAND_REFUSED("bake", BUILD_NO_BAKE),
-    COMMAND_REFUSED("checkpoint", "containers are not saved while they run"),
-    COMMAND_REFUSED("manifest", "lists of images are pulled, but not made or shown"),
+    COMMAND_REFUSED("checkpoint", "running containers cannot be checkpointed"),
+    COMMAND_REFUSED("manifest", "manifest lists can be pulled, but not created or inspected"),
     COMMAND_REFUSED("plugin", "swarmd has no plugins"),
-    COMMAND_REFUSED("trust", "images are not signed; name them by their digests"),
+    COMMAND_REFUSED("trust", "image signing is not available; pin images by digest instead"),
     { .name = NULL },
 };
 

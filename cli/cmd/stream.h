@@ -12,7 +12,7 @@ struct json_lines {
     struct sw_buf pending; /* a line that has not ended */
     int (*on_object)(void *arg, const json_t *object, struct sw_err *err); /* NULL: show messages */
     void *arg;
-    int code; /* filled: of the command that failed in a build */
+    int code; /* set to the exit code of a failed build step */
 };
 
 void json_lines_init(struct json_lines *l, FILE *out, bool quiet);
@@ -23,7 +23,7 @@ int json_lines_push(void *lines, const char *data, size_t n, struct sw_err *err)
 /** json_lines_end() - what is left when the answer ended without a newline. */
 int json_lines_end(struct json_lines *l, struct sw_err *err);
 
-/** stream_request() - send @s, show its progress on @out. */
+/** stream_request() - send the request @s and print its progress messages to @out. */
 int stream_request(struct cli *cli, struct client_stream *s, FILE *out, bool quiet,
                    struct sw_err *err);
 

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * terminal.c - the poll loop for attached streams, signals and window size changes. */
 #include "cli/cmd/terminal.h"
 
 #include <errno.h>
@@ -21,11 +22,11 @@ struct running {
     struct cli *cli;
     const struct terminal *s;
     struct frames frames;
-    struct client *other; /* for requests meanwhile */
-    struct sw_buf typed;  /* not taken yet */
+    struct client *other; /* second connection, for resize and kill requests */
+    struct sw_buf typed;  /* input that has not been sent yet */
     bool input_ended;
     struct keys keys;
-    bool left; /* by them */
+    bool detached; /* the user typed the detach keys */
     int signals;
 };
 
@@ -52,7 +53,7 @@ static int put_frame(void *arg, enum frame_stream stream, const char *data, size
     return r < 0 ? sw_err_errno(err, -r, "write") : 0;
 }
 
-/* ---- requests beside the stream -------------------------------------------------------------- */
+/* ---- resize and signals ---------------------------------------------------------------------- */
 
 static void post(struct running *r, struct sw_buf *url)
 {
@@ -65,7 +66,7 @@ static void post(struct running *r, struct sw_buf *url)
         (void)client_call(r->other, "POST", sw_buf_str(url), NULL, NULL, &ignored);
 }
 
-static void tell_size(struct running *r, unsigned more)
+static void send_size(struct running *r, unsigned more)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     struct winsize size;
@@ -84,7 +85,7 @@ static void on_signal(struct running *r)
     if (read(r->signals, &si, sizeof(si)) != sizeof(si))
         return;
     if (si.ssi_signo == SIGWINCH) {
-        tell_size(r, 0);
+        send_size(r, 0);
         return;
     }
     sw_buf_printf(&url, "%s?signal=%u", r->s->kill, si.ssi_signo);
@@ -93,13 +94,13 @@ static void on_signal(struct running *r)
 
 static sigset_t watched(const struct terminal *s)
 {
-    static const int passed_on[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 };
+    static const int forwarded[] = { SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGUSR1, SIGUSR2 };
     sigset_t set;
 
     (void)sigemptyset(&set);
     (void)sigaddset(&set, SIGWINCH);
-    for (size_t i = 0; s->kill != NULL && i < SW_ARRAY_LEN(passed_on); i++)
-        (void)sigaddset(&set, passed_on[i]);
+    for (size_t i = 0; s->kill != NULL && i < SW_ARRAY_LEN(forwarded); i++)
+        (void)sigaddset(&set, forwarded[i]);
     return set;
 }
 
@@ -110,7 +111,7 @@ void terminal_hold_signals(const struct terminal *s)
     (void)sigprocmask(SIG_BLOCK, &set, NULL);
 }
 
-/* ---- bytes ----------------------------------------------------------------------------------- */
+/* ---- streams --------------------------------------------------------------------------------- */
 
 static void read_typed(struct running *r)
 {
@@ -118,7 +119,7 @@ static void read_typed(struct running *r)
     ssize_t n = read(0, block, sizeof(block));
 
     if (n > 0 && r->s->tty)
-        r->left = keys_filter(&r->keys, block, (size_t)n, &r->typed);
+        r->detached = keys_filter(&r->keys, block, (size_t)n, &r->typed);
     else if (n > 0)
         sw_buf_add(&r->typed, block, (size_t)n);
     else if (n == 0 || errno != EINTR)
@@ -132,11 +133,11 @@ static void send_typed(struct running *r)
     ssize_t n = hijack_send(r->s->h, r->typed.data, r->typed.len);
 
     if (n < 0)
-        r->input_ended = true; /* what it still says comes first */
+        r->input_ended = true; /* not fatal: the remaining output must still be read */
     sw_buf_consume(&r->typed, n < 0 ? r->typed.len : (size_t)n);
 }
 
-/* Return: 1: the end. */
+/* Copies the available output. Return: 0; 1 at EOF; < 0 on errors. */
 static int receive(struct running *r, struct sw_err *err)
 {
     char block[32768];
@@ -152,11 +153,11 @@ static int receive(struct running *r, struct sw_err *err)
     return n == 0;
 }
 
-static int pass_on(struct running *r, struct sw_err *err)
+static int relay(struct running *r, struct sw_err *err)
 {
-    int done = receive(r, err); /* what came with the answer */
+    int done = receive(r, err); /* data that arrived with the response headers */
 
-    while (done == 0 && !r->left) {
+    while (done == 0 && !r->detached) {
         bool wants_input = r->s->in && !r->input_ended && r->typed.len == 0;
         struct pollfd p[] = {
             { .fd = hijack_fd(r->s->h),
@@ -176,7 +177,7 @@ static int pass_on(struct running *r, struct sw_err *err)
         if ((p[0].revents & ~POLLOUT) != 0)
             done = receive(r, err);
     }
-    return done < 0 ? done : r->left ? TERMINAL_DETACHED : 0;
+    return done < 0 ? done : r->detached ? TERMINAL_DETACHED : 0;
 }
 
 int terminal_run(struct cli *cli, const struct terminal *s, struct sw_err *err)
@@ -198,12 +199,12 @@ int terminal_run(struct cli *cli, const struct terminal *s, struct sw_err *err)
         cfmakeraw(&now);
         (void)tcsetattr(0, TCSADRAIN, &now);
     }
-    if (s->again)
-        tell_size(&r, 1);
-    tell_size(&r, 0);
+    if (s->redraw)
+        send_size(&r, 1);
+    send_size(&r, 0);
     if (!s->in)
         hijack_send_end(s->h);
-    result = pass_on(&r, err);
+    result = relay(&r, err);
     if (raw)
         (void)tcsetattr(0, TCSADRAIN, &was);
     (void)close(r.signals);

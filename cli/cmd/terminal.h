@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * terminal.h - the user's terminal, or his pipes, at the stdio of a process. */
+ * terminal.h - connect the user's terminal or pipes to the standard streams of a remote process. */
 #ifndef SWARM_CLI_CMD_TERMINAL_H
 #define SWARM_CLI_CMD_TERMINAL_H
 
@@ -8,23 +8,27 @@
 
 struct terminal {
     struct hijack *h;
-    bool in;            /* pass on what is typed */
-    bool tty;           /* the process has a terminal: its output is raw, ours too */
-    const char *resize; /* "/exec/ID/resize": told our terminal's size; may be NULL */
-    const char *kill;   /* "/containers/ID/kill": gets the signals that we get; NULL: they end us */
-    const char *keys;   /* that leave the process; "" stands for ctrl-p,ctrl-q */
-    bool again;         /* it ran before: have its shell show the prompt once more */
+    bool in;            /* forward standard input */
+    bool tty;           /* the process has a TTY: no multiplexing, and our terminal is raw */
+    const char *resize; /* API path for size changes ("/exec/ID/resize"); may be NULL */
+    const char *kill;   /* API path to forward signals to; NULL: they terminate us */
+    const char *keys;   /* detach keys; "" means ctrl-p,ctrl-q */
+    bool redraw;        /* already running: force a resize, so that it redraws its prompt */
 };
-#define TERMINAL_DETACHED      1 /* by its keys */
+#define TERMINAL_DETACHED      1 /* the user typed the detach keys */
 #define TERMINAL_DETACHED_TEXT "read escape sequence"
 
-/** terminal_keys() - the option --detach-keys, or else what config.json says. Returned. */
+/** terminal_keys() - the value of --detach-keys, or else "detachKeys" from config.json. Release
+ * with sw_free(). */
 char *terminal_keys(const struct args *args);
-/** terminal_check() - Return: 0; SW_E_INVALID: a terminal is wanted and there is none. */
+/** terminal_check() - Return: 0; SW_E_INVALID if @in and @tty are set but stdin is not a
+ * terminal. */
 int terminal_check(bool in, bool tty, struct sw_err *err);
-/** terminal_hold_signals() - those for @s->kill wait from now on until terminal_run() passes them on. */
+/** terminal_hold_signals() - block the signals to be forwarded, so that they stay pending until
+ * terminal_run() delivers them. */
 void terminal_hold_signals(const struct terminal *s);
-/** terminal_run() - until the process ends or the user leaves. Return: 0, TERMINAL_DETACHED. */
+/** terminal_run() - relay the streams until the process ends or the user detaches.
+ * Return: 0; TERMINAL_DETACHED; < 0 on errors. */
 int terminal_run(struct cli *cli, const struct terminal *s, struct sw_err *err);
 
 #endif

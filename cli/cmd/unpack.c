@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * unpack.c - extract a tar stream into a directory without following symbolic links. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -12,7 +13,8 @@
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 
-/* Set at the end: files that come later change a folder's time, and need it writable. */
+/* A directory's mode and time are set at the end, because extracting its files changes the time and
+ * needs write permission. */
 struct folder {
     char *name;
     mode_t mode;
@@ -23,7 +25,7 @@ struct unpack {
     const struct copy_plan *plan;
     struct tar_reader tar;
     int root;
-    int file; /* that is written */
+    int file; /* the file being written */
     struct timespec times[2];
     struct folder *folders;
     size_t n, cap;
@@ -46,7 +48,8 @@ void unpack_close(struct unpack *u)
 
 /* ---- names ----------------------------------------------------------------------------------- */
 
-/* The folder that @name is in, made when absent. @last: returned; "" for the root itself. */
+/* Opens the parent directory of @name, creating missing directories, and returns its descriptor.
+ * @last: the final component, returned; "" for the root itself. */
 static int open_parent(struct unpack *u, const char *name, char **last, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv parts = { 0 };
@@ -76,7 +79,7 @@ static int open_parent(struct unpack *u, const char *name, char **last, struct s
     return at >= 0 ? at : err->code;
 }
 
-/* Make room for an entry. Return: 0; 1: a folder that is there already. */
+/* Removes whatever is in the way of the entry. Return: 0; 1 if the directory already exists. */
 static int clear(int at, const char *name, const struct tar_entry *e, struct sw_err *err)
 {
     bool folder = e->type == TAR_FOLDER;
@@ -118,7 +121,7 @@ static int make_link(struct unpack *u, int at, const char *name, const struct ta
     return linkat(folder, last, at, name, 0);
 }
 
-/* Return: 0; -1 with errno; another negative with @err filled. */
+/* Return: 0; -1 with errno set; another negative value with @err filled. */
 static int make(struct unpack *u, int at, const char *name, const struct tar_entry *e,
                 struct sw_err *err)
 {
@@ -141,7 +144,7 @@ static int make(struct unpack *u, int at, const char *name, const struct tar_ent
     case TAR_BLOCK_DEVICE:
         return mknodat(at, name, S_IFBLK | e->mode, device);
     }
-    return sw_err_set(err, SW_E_PROTOCOL, "an entry of unknown type");
+    return sw_err_set(err, SW_E_PROTOCOL, "unknown type of archive entry");
 }
 
 static int on_entry(void *arg, const struct tar_entry *e, struct sw_err *err)
@@ -154,7 +157,7 @@ static int on_entry(void *arg, const struct tar_entry *e, struct sw_err *err)
 
     if (at < 0)
         return err->code;
-    if (*last == '\0') /* the folder itself, which keeps its mode */
+    if (*last == '\0') /* the destination itself keeps its mode */
         return 0;
     r = clear(at, last, e, err);
     if (r < 0)

@@ -138,7 +138,7 @@ def test_what_runs_is_prepared_and_docker_goes_on(lab, old):
     before = all_of(old)
     lab.docker("swarm", "init", "--listen-addr", "0.0.0.0:2378")
     said = adopt(lab, old, "-y", "--stop", ends=1)
-    assert "hello_web is not adopted: it needs the secret hello_key" in said and "Nothing is stopped" in said
+    assert "hello_web is not adopted: it needs the secret hello_key" in said and "Nothing was stopped" in said
     line = re.search("docker exec .* swarm secret create .*", said)[0]
     subprocess.run(["sh", "-c", line], check=True, timeout=60, env={
         **os.environ, "PATH": f"{os.environ['PATH']}:{BUILD}/bin", "DOCKER_HOST": "unix://" + old.sock(1),

@@ -132,7 +132,7 @@ def test_only_what_has_changed_is_made_anew_and_data_stays(compose, lab):
     compose.write({"compose.yaml": text})
     assert "orphan container shop-b-1" in compose("up", "-d").stderr
     compose.write({"compose.yaml": text + "networks: {default: {internal: true}}"})
-    assert "shop-b-1 runs in it" in compose("up", "-d", ends=1).stderr
+    assert "shop-b-1 is using it" in compose("up", "-d", ends=1).stderr
     compose("up", "-d", "--remove-orphans")
     assert list(ids(lab)) == ["shop-a-1"] and lab.api("GET", "/networks/shop_default")["Internal"]
     assert compose("exec", "a", "cat", "/own/file").stdout == "kept\n"

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * build.c - "build": an image from a Dockerfile, by the classic builder. */
+ * build.c - "build" with the classic builder: upload the context to POST /build and print its
+ * output. */
 #include "cli/cmd/builder/build.h"
 
 #include <errno.h>
@@ -15,8 +16,8 @@
 struct building {
     struct context *context;
     struct json_lines lines;
-    char *image; /* its id */
-    bool quiet, said;
+    char *image; /* ID of the built image */
+    bool quiet, size_printed;
 };
 
 static ssize_t on_upload(void *arg, char *out, size_t room)
@@ -24,13 +25,13 @@ static ssize_t on_upload(void *arg, char *out, size_t room)
     return context_read(((struct building *)arg)->context, out, room);
 }
 
-static void say_size(struct building *b)
+static void print_context_size(struct building *b)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
 
-    if (b->context == NULL || b->said || b->quiet)
+    if (b->context == NULL || b->size_printed || b->quiet)
         return;
-    b->said = true;
+    b->size_printed = true;
     human_size(&size, (double)context_size(b->context), 4);
     printf("Sending build context to daemon  %s\n", sw_buf_str(&size));
 }
@@ -54,7 +55,7 @@ static int on_data(void *arg, const char *data, size_t n, struct sw_err *err)
 {
     struct building *b = arg;
 
-    say_size(b);
+    print_context_size(b);
     return json_lines_push(&b->lines, data, n, err);
 }
 
@@ -67,7 +68,7 @@ static void add_pairs(struct sw_buf *url, const char *key, const struct strv *li
         js_map_set(o, list->v[i]);
     text = json_dumps(o, JSON_COMPACT);
     url_query(url, key, text);
-    sw_free(text); /* js_setup(): jansson has our memory */
+    sw_free(text); /* js_setup() makes jansson use our allocator */
 }
 
 static void write_query(struct sw_buf *url, const struct args *args, const char *file)

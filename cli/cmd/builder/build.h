@@ -1,49 +1,59 @@
 /* SPDX-License-Identifier: Apache-2.0
- * build.h - what the files of "build" share. */
+ * build.h - declarations shared by the files of "build": protocol selection and the build
+ * context. */
 #ifndef SWARM_CLI_CMD_BUILDER_BUILD_H
 #define SWARM_CLI_CMD_BUILDER_BUILD_H
 
 #include "cli/cmd/command.h"
 
 #define BUILD_MORE                                                                                 \
-    "The context is sent whole, to the classic builder. With an option that only BuildKit\n"       \
-    "has, with DOCKER_BUILDKIT=1 and as \"buildx build\", only the files travel that are\nneeded " \
-    "and have changed."
+    "By default, the whole context is sent to the classic builder. BuildKit is used with\n"        \
+    "DOCKER_BUILDKIT=1, with \"buildx build\" and with any option that requires it. It\n"          \
+    "transfers only the files that are needed and have changed."
 #define BUILD_NO_BAKE "\"compose build\" builds the images of a compose file"
 
 extern const struct option build_options[];
-/** build_run() - by one of the two protocols below, as BUILD_MORE says. */
+/** build_run() - build with the classic builder or with BuildKit, as BUILD_MORE describes. */
 int build_run(struct cli *cli, const struct args *args, struct sw_err *err);
 int build_run_classic(struct cli *cli, const struct args *args, struct sw_err *err);
 int build_run_session(struct cli *cli, const struct args *args, struct sw_err *err);
-/** build_session() - the same with the Dockerfile as a text; NULL: as the options say. */
+/** build_session() - build with BuildKit. @dockerfile: the text of an inline Dockerfile, or NULL to
+ * read the file that the options name. */
 int build_session(struct cli *cli, const struct args *args, const char *dockerfile,
                   struct sw_err *err);
-/** build_refuse() - options that the protocol does not do. Return: 0; SW_E_UNSUPPORTED, by name. */
+/** build_refuse() - reject options that the protocol (@session: BuildKit) does not support.
+ * Return: 0; SW_E_UNSUPPORTED with a message that names the option. */
 int build_refuse(const struct args *args, bool session, struct sw_err *err);
-/** build_variables() - --build-arg and the proxies of config.json as "NAME=value". @out: appended. */
+/** build_variables() - append the build arguments to @out as "NAME=value": those of --build-arg,
+ * then the proxy variables from config.json. */
 void build_variables(const struct cli *cli, const struct args *args, struct strv *out);
 
-/** context_is_archive() - by its first 512 bytes. */
+/** context_is_archive() - whether @b, the first 512 bytes of a stream, starts a tar archive or
+ * compressed data. */
 bool context_is_archive(const struct sw_buf *b);
-/** context_read_some() - from @fd until @out has @max bytes or all. Return: 0; -errno. */
+/** context_read_some() - read from @fd until EOF or until @out has @max bytes. Return: 0;
+ * -errno. */
 int context_read_some(int fd, size_t max, struct sw_buf *out);
 
-/* What is sent: a folder without what its .dockerignore leaves out, or an archive as it comes. */
+/* A build context as a tar stream for the classic builder: a directory filtered by its
+ * .dockerignore, or an archive that is passed through from standard input. */
 struct context; /* opaque */
 
 /**
- * context_open() - @where: a folder, or "-": an archive or a Dockerfile from standard input
- * @file: the Dockerfile: "": that of the folder; one that lies elsewhere, and "-", goes along
+ * context_open() - prepare a build context
+ * @out:   returned; release with context_close()
+ * @where: a directory, or "-" for an archive or a Dockerfile on standard input
+ * @file:  the value of --file; "" for the default. A Dockerfile outside the directory, or on
+ *         standard input ("-"), is added to the archive.
  */
 int context_open(struct context **out, const char *where, const char *file, struct sw_err *err);
-/** context_file() - the Dockerfile's place in it. Borrowed. */
+/** context_file() - the path of the Dockerfile inside the archive. Borrowed. */
 const char *context_file(const struct context *x);
-/** context_failed() - why context_read() broke off; NULL: it did not. */
+/** context_failed() - the error that aborted context_read(), or NULL. */
 const struct sw_err *context_failed(const struct context *x);
-/** context_read() - as client_stream.on_upload. */
+/** context_read() - produce the next bytes of the archive; see client_stream.on_upload. */
 ssize_t context_read(struct context *x, char *out, size_t room);
-uint64_t context_size(const struct context *x); /* bytes until now */
+uint64_t context_size(const struct context *x); /* bytes produced so far */
 void context_close(struct context *x);
 SW_DEFINE_CLEANUP(context_close, struct context *);
 

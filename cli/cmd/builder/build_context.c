@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * build_context.c - the files of a build, as a tar. */
+ * build_context.c - stream the build context as a tar archive for the classic builder. */
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
@@ -19,13 +19,13 @@
 #define FILE_MAX ((size_t)1 << 20)
 
 struct context {
-    struct sw_buf first; /* goes before all others */
-    struct pack *pack;   /* NULL: what standard input brings */
+    struct sw_buf first; /* bytes to send before everything else */
+    struct pack *pack;   /* NULL: the rest comes from standard input */
     struct copy_plan plan;
     struct sw_ignore *ignore;
     char *file;
     uint64_t size;
-    struct sw_err why; /* a file that can't be read */
+    struct sw_err why; /* set if a file cannot be read */
 };
 
 void context_close(struct context *x)
@@ -81,8 +81,8 @@ static int read_file(const char *path, struct sw_buf *out, struct sw_err *err)
     return 0;
 }
 
-/* A Dockerfile that the folder does not have, under a name that it won't. */
-static void put_first(struct context *x, const struct sw_buf *text, const char *name)
+/* Adds a Dockerfile that is not part of the directory to the archive, as @name. */
+static void add_dockerfile(struct context *x, const struct sw_buf *text, const char *name)
 {
     static const char zeros[TAR_BLOCK];
     struct tar_entry e = { .type = TAR_FILE, .mode = 0644, .size = text->len };
@@ -98,8 +98,8 @@ static void put_first(struct context *x, const struct sw_buf *text, const char *
 
 /* ---- a folder -------------------------------------------------------------------------------- */
 
-/* The daemon needs the Dockerfile whatever its neighbour says. */
-static enum pack_skip skips(void *arg, const char *below)
+/* The Dockerfile and .dockerignore are sent even if .dockerignore excludes them. */
+static enum pack_skip filter_entry(void *arg, const char *below)
 {
     const struct context *x = arg;
 
@@ -126,7 +126,7 @@ static int read_ignore(struct context *x, const char *folder, struct sw_err *err
     return sw_ignore_parse(&x->ignore, &text, err) < 0 ? sw_err_wrap(err, "%s", path) : 0;
 }
 
-/* Where the file @path lies below @folder; NULL: elsewhere. Returned. */
+/* Returns @path relative to @folder, or NULL if it lies outside. Release with sw_free(). */
 static char *below(const char *folder, const char *path)
 {
     char *top = realpath(folder, NULL);
@@ -164,7 +164,7 @@ static int find_file(struct context *x, const char *folder, const char *file, st
     if (r < 0)
         return r;
     (void)snprintf(name, sizeof(name), ".dockerfile.%llx", (unsigned long long)time(NULL));
-    put_first(x, &text, name);
+    add_dockerfile(x, &text, name);
     return 0;
 }
 
@@ -185,7 +185,7 @@ static int open_folder(struct context *x, const char *folder, const char *file, 
     if (r == 0)
         r = pack_open(&x->pack, inside, &x->plan, err);
     if (r == 0)
-        pack_filter(x->pack, skips, x);
+        pack_filter(x->pack, filter_entry, x);
     if (r == 0)
         pack_strict(x->pack, &x->why);
     return r;
@@ -232,7 +232,7 @@ static int open_stdin(struct context *x, const char *file, struct sw_err *err)
         return sw_err_set(err, SW_E_INVALID,
                           "ambiguous Dockerfile source: both stdin and flag correspond to "
                           "Dockerfiles");
-    put_first(x, &text, "Dockerfile");
+    add_dockerfile(x, &text, "Dockerfile");
     tar_put_end(&x->first);
     return 0;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * build_options.c - what "build" takes, and which protocol that needs. */
+ * build_options.c - the options of "build", and the choice between the classic builder and
+ * BuildKit. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -10,7 +11,7 @@
 #include "cli/spec/parts.h"
 #include "common/base/macro.h"
 
-#define UNSEEN(name, letter, type)                                                                 \
+#define HIDDEN(name, letter, type)                                                                 \
     {                                                                                              \
         name, letter, type, NULL, "", NULL, NULL, true                                             \
     }
@@ -27,7 +28,7 @@ const struct option build_options[] = {
     { "force-rm", 0, OPT_BOOL, NULL, "Always remove intermediate containers", NULL, NULL, false },
     { "iidfile", 0, OPT_STRING, NULL, "Write the image ID to the file", NULL, NULL, false },
     { "label", 0, OPT_LIST, NULL, "Set metadata for an image", NULL, NULL, false },
-    { "load", 0, OPT_BOOL, NULL, "Keep the result as an image, as without this option", NULL, NULL,
+    { "load", 0, OPT_BOOL, NULL, "Store the result as a local image (the default)", NULL, NULL,
       false },
     { "memory", 'm', OPT_BYTES, NULL, "Memory limit", NULL, NULL, false },
     { "metadata-file", 0, OPT_STRING, NULL, "Write build result metadata to a file", NULL, NULL,
@@ -46,7 +47,8 @@ const struct option build_options[] = {
       "Set type of progress output (\"auto\", \"plain\", \"tty\", \"quiet\")", NULL, NULL, false },
     { "pull", 0, OPT_BOOL, NULL, "Always attempt to pull a newer version of the image", NULL, NULL,
       false },
-    { "push", 0, OPT_BOOL, NULL, "Push the image to its registry afterwards", NULL, NULL, false },
+    { "push", 0, OPT_BOOL, NULL, "Push the image to its registry after the build", NULL, NULL,
+      false },
     { "quiet", 'q', OPT_BOOL, NULL, "Suppress the build output and print image ID on success", NULL,
       NULL, false },
     { "rm", 0, OPT_BOOL, NULL, "Remove intermediate containers after a successful build", "true",
@@ -62,35 +64,35 @@ const struct option build_options[] = {
     { "tag", 't', OPT_LIST, NULL, "Name and optionally a tag in the \"name:tag\" format", NULL,
       NULL, false },
     { "target", 0, OPT_STRING, NULL, "Set the target build stage to build.", NULL, NULL, false },
-    /* Without them the result is the same. */
-    UNSEEN("allow", 0, OPT_LIST),
-    UNSEEN("cache-from", 0, OPT_LIST),
-    UNSEEN("compress", 0, OPT_BOOL),
-    /* See refused[]. */
-    UNSEEN("annotation", 0, OPT_LIST),
-    UNSEEN("attest", 0, OPT_LIST),
-    UNSEEN("builder", 0, OPT_STRING),
-    UNSEEN("cache-to", 0, OPT_LIST),
-    UNSEEN("call", 0, OPT_STRING),
-    UNSEEN("cgroup-parent", 0, OPT_STRING),
-    UNSEEN("check", 0, OPT_BOOL),
-    UNSEEN("cpu-period", 0, OPT_STRING),
-    UNSEEN("cpu-quota", 0, OPT_STRING),
-    UNSEEN("cpu-shares", 'c', OPT_STRING),
-    UNSEEN("cpuset-cpus", 0, OPT_STRING),
-    UNSEEN("cpuset-mems", 0, OPT_STRING),
-    UNSEEN("isolation", 0, OPT_STRING),
-    UNSEEN("memory-swap", 0, OPT_STRING),
-    UNSEEN("security-opt", 0, OPT_LIST),
-    UNSEEN("provenance", 0, OPT_STRING),
-    UNSEEN("sbom", 0, OPT_STRING),
-    UNSEEN("ulimit", 0, OPT_LIST),
+    /* Accepted and ignored, because they do not affect the result. */
+    HIDDEN("allow", 0, OPT_LIST),
+    HIDDEN("cache-from", 0, OPT_LIST),
+    HIDDEN("compress", 0, OPT_BOOL),
+    /* Rejected unless they have their default value; see refused[]. */
+    HIDDEN("annotation", 0, OPT_LIST),
+    HIDDEN("attest", 0, OPT_LIST),
+    HIDDEN("builder", 0, OPT_STRING),
+    HIDDEN("cache-to", 0, OPT_LIST),
+    HIDDEN("call", 0, OPT_STRING),
+    HIDDEN("cgroup-parent", 0, OPT_STRING),
+    HIDDEN("check", 0, OPT_BOOL),
+    HIDDEN("cpu-period", 0, OPT_STRING),
+    HIDDEN("cpu-quota", 0, OPT_STRING),
+    HIDDEN("cpu-shares", 'c', OPT_STRING),
+    HIDDEN("cpuset-cpus", 0, OPT_STRING),
+    HIDDEN("cpuset-mems", 0, OPT_STRING),
+    HIDDEN("isolation", 0, OPT_STRING),
+    HIDDEN("memory-swap", 0, OPT_STRING),
+    HIDDEN("security-opt", 0, OPT_LIST),
+    HIDDEN("provenance", 0, OPT_STRING),
+    HIDDEN("sbom", 0, OPT_STRING),
+    HIDDEN("ulimit", 0, OPT_LIST),
     OPTION_END,
 };
 
 static const struct {
     const char *option;
-    const char *idle; /* the value that asks for nothing */
+    const char *neutral; /* the default value, which is accepted */
 } refused[] = {
     { "annotation", "" },       { "attest", "" },       { "builder", "default" },
     { "cache-to", "" },         { "call", "build" },    { "cgroup-parent", "" },
@@ -100,7 +102,7 @@ static const struct {
     { "provenance", "false" },  { "sbom", "false" },    { "ulimit", "" },
 };
 
-/* Return: an option that was given and that the classic builder lacks; NULL: none. */
+/* Returns the name of a given option that requires BuildKit, or NULL. */
 static const char *needs_session(const struct args *args)
 {
     static const char *const options[] = {
@@ -119,15 +121,14 @@ int build_refuse(const struct args *args, bool session, struct sw_err *err)
     for (size_t i = 0; i < SW_ARRAY_LEN(refused); i++) {
         const char *option = refused[i].option;
 
-        if (args_set(args, option) && strcmp(args_str(args, option), refused[i].idle) != 0)
+        if (args_set(args, option) && strcmp(args_str(args, option), refused[i].neutral) != 0)
             return sw_err_set(err, SW_E_UNSUPPORTED, "--%s of a build is not supported", option);
     }
     if (session && args_bool(args, "squash"))
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "--squash is not supported together with BuildKit's options");
+        return sw_err_set(err, SW_E_UNSUPPORTED, "--squash is not supported with BuildKit");
     if (!session && needs_session(args) != NULL)
         return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "--%s needs BuildKit, which DOCKER_BUILDKIT turns off",
+                          "--%s needs BuildKit, which is disabled by DOCKER_BUILDKIT",
                           needs_session(args));
     return 0;
 }
@@ -148,10 +149,10 @@ void build_variables(const struct cli *cli, const struct args *args, struct strv
 
 int build_run(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    const char *wish = getenv("DOCKER_BUILDKIT");
+    const char *setting = getenv("DOCKER_BUILDKIT");
     bool session = needs_session(args) != NULL || args_set(args, "progress");
 
-    if (wish != NULL && *wish != '\0' && text_bool(wish, &session, err) < 0)
+    if (setting != NULL && *setting != '\0' && text_bool(setting, &session, err) < 0)
         return sw_err_wrap(err, "DOCKER_BUILDKIT");
     return session ? build_run_session(cli, args, err) : build_run_classic(cli, args, err);
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * build_output.c - what becomes of a build. Files always come as an archive: for a folder it is unpacked as
- * by "cp", which writes nothing outside of it. */
+ * build_output.c - the destination of a build: --output, --tag and --push.
+ *
+ * Files are always requested as a tar archive. For "type=local" the archive is extracted by the
+ * same code as for "cp", which never writes outside the destination. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -66,7 +68,7 @@ static int read_output(struct build_output *out, struct solve_request *o, const 
              (strcmp(type, "docker") != 0 && strcmp(type, "image") != 0 &&
               strcmp(type, "registry") != 0))
         return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "not supported; \"save\" writes an image to a file");
+                          "not supported; use \"save\" to write an image to a file");
     if (js_get(f, "name") != NULL)
         text_split(js_str(f, "name"), ',', &o->tags);
     out->push = strcmp(type, "registry") == 0;
@@ -86,8 +88,7 @@ int build_output_open(struct build_output *out, struct solve_request *o, const s
     out->push = out->push || args_bool(args, "push");
     if (given->n > 1 ||
         (strcmp(o->exporter, "moby") != 0 && (out->push || args_bool(args, "load"))))
-        return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "more than one output of a build is not supported");
+        return sw_err_set(err, SW_E_UNSUPPORTED, "more than one output is not supported");
     return out->push && o->tags.n == 0
                ? sw_err_set(err, SW_E_INVALID, "tag is needed when pushing to registry")
                : 0;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * build_secrets.c - what steps may use and no layer keeps: --secret, --ssh. */
+ * build_secrets.c - --secret and --ssh: credentials that build steps can use but that are not
+ * stored in any layer. */
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -14,9 +15,10 @@
 #include "cli/cmd/common.h"
 #include "common/base/macro.h"
 
-#define SECRET_MAX (500u << 10) /* as BuildKit's */
+#define SECRET_MAX (500u << 10) /* the same limit as BuildKit */
 
-/* An id alone is a variable of that name, else a file. */
+/* Parses one --secret. If only an ID is given, it names an environment variable if that is set, and
+ * otherwise a file. */
 static int add_secret(struct solve_request *o, const char *text, struct sw_err *err)
 {
     static const char *const known[] = { "id", "type", "src", "source", "env", NULL };
@@ -32,7 +34,7 @@ static int add_secret(struct solve_request *o, const char *text, struct sw_err *
     if (r < 0)
         return r;
     if (*id == '\0')
-        return sw_err_set(err, SW_E_INVALID, "it has no id");
+        return sw_err_set(err, SW_E_INVALID, "the secret has no id");
     if (*type != '\0' && strcmp(type, "env") != 0 && strcmp(type, "file") != 0)
         return sw_err_set(err, SW_E_INVALID, "unsupported secret type \"%s\"", type);
     if (*type == '\0' && *source == '\0' && getenv(id) != NULL)
@@ -67,7 +69,8 @@ void build_agents_fini(struct build_agents *agents)
     sw_free(agents->dir);
 }
 
-/* OpenSSH's own, which knows every form of key. It says its first words when it listens. */
+/* Starts OpenSSH's ssh-agent on the socket @path, so that every key format is supported. The agent
+ * prints its first output once it is listening. */
 static int start_agent(struct build_agents *agents, const char *path, struct sw_err *err)
 {
     const char *argv[] = { "ssh-agent", "-D", "-a", path, NULL };
@@ -80,25 +83,26 @@ static int start_agent(struct build_agents *agents, const char *path, struct sw_
         return pid;
     agents->pids[agents->n++] = pid;
     if (poll(&p, 1, 30000) <= 0 || (p.revents & POLLIN) == 0)
-        return sw_err_set(err, SW_E_INVALID, "keys in files need ssh-agent, which did not start");
+        return sw_err_set(err, SW_E_INVALID, "failed to start ssh-agent, which key files require");
     return 0;
 }
 
-/* @path: of the agent that has them; returned, also on failure. */
+/* Starts an agent and adds the comma-separated key @files to it. @path: the agent's socket;
+ * returned even on failure. */
 static int load_keys(struct build_agents *agents, const char *files, char **path,
                      struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv keys = { 0 };
     SW_CLEANUP(sw_free_ptr) char *variable = NULL;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf said = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf output = SW_BUF_INIT;
 
     if (agents->n == SW_ARRAY_LEN(agents->pids))
-        return sw_err_set(err, SW_E_INVALID, "more than %zu ids with keys in files", agents->n);
+        return sw_err_set(err, SW_E_INVALID, "at most %zu ids can use key files", agents->n);
     if (agents->dir == NULL) {
         char dir[] = "/tmp/swarm-ssh-XXXXXX";
 
         if (mkdtemp(dir) == NULL)
-            return sw_err_errno(err, errno, "make a folder in /tmp");
+            return sw_err_errno(err, errno, "create a directory in /tmp");
         agents->dir = cli_strdup(dir);
     }
     *path = cli_printf("%s/%zu", agents->dir, agents->n);
@@ -108,10 +112,11 @@ static int load_keys(struct build_agents *agents, const char *files, char **path
     text_split(files, ',', &keys);
     for (size_t i = 0; i < keys.n; i++) {
         const char *argv[] = { "ssh-add", "-q", "--", keys.v[i], NULL };
-        int r = program_ask(argv, variable, "", &said, err);
+        int r = program_ask(argv, variable, "", &output, err);
 
         if (r != 0)
-            return r < 0 ? r : sw_err_set(err, SW_E_INVALID, "ssh-add does not take %s", keys.v[i]);
+            return r < 0 ? r
+                         : sw_err_set(err, SW_E_INVALID, "ssh-add failed to load %s", keys.v[i]);
     }
     return 0;
 }

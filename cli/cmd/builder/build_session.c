@@ -1,4 +1,6 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * build_session.c - "build" with BuildKit: convert the options, run the build, report the
+ * result. */
 #include "cli/cmd/builder/build_session.h"
 
 #include <stdio.h>
@@ -98,24 +100,24 @@ static int put_attrs(const struct cli *cli, const struct args *args, json_t *att
 
 static int read_progress(const struct args *args, enum solve_progress *out, struct sw_err *err)
 {
-    const char *wish =
+    const char *mode =
         args_set(args, "progress") ? args_str(args, "progress") : getenv("BUILDKIT_PROGRESS");
 
     if (args_bool(args, "quiet"))
-        wish = "quiet";
-    if (wish == NULL || *wish == '\0' || strcmp(wish, "auto") == 0 || strcmp(wish, "tty") == 0)
+        mode = "quiet";
+    if (mode == NULL || *mode == '\0' || strcmp(mode, "auto") == 0 || strcmp(mode, "tty") == 0)
         *out = isatty(STDERR_FILENO) ? SOLVE_TERMINAL : SOLVE_PLAIN;
-    else if (strcmp(wish, "plain") == 0)
+    else if (strcmp(mode, "plain") == 0)
         *out = SOLVE_PLAIN;
-    else if (strcmp(wish, "quiet") == 0 || strcmp(wish, "none") == 0)
+    else if (strcmp(mode, "quiet") == 0 || strcmp(mode, "none") == 0)
         *out = SOLVE_QUIET;
     else
         return sw_err_set(err, SW_E_UNSUPPORTED,
-                          "--progress %s is not supported: there is auto, plain, tty, quiet", wish);
+                          "--progress %s is not supported: use auto, plain, tty or quiet", mode);
     return 0;
 }
 
-static int tell_result(const struct args *args, const json_t *result, struct sw_err *err)
+static int report_result(const struct args *args, const json_t *result, struct sw_err *err)
 {
     const char *id = js_text(json_object_get(result, "containerimage.digest"));
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -151,7 +153,7 @@ int build_session(struct cli *cli, const struct args *args, const char *dockerfi
         if (image_push(cli, o.tags.v[i], stderr, o.progress == SOLVE_QUIET, err) < 0)
             return err->code;
     }
-    return tell_result(args, result, err);
+    return report_result(args, result, err);
 }
 
 int build_run_session(struct cli *cli, const struct args *args, struct sw_err *err)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * build_sources.c - what a build by BuildKit is made of: contexts and the Dockerfile. */
+ * build_sources.c - the inputs of a BuildKit build: the context, named contexts and the
+ * Dockerfile. */
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -60,14 +61,14 @@ static int read_dockerfile(struct solve_request *o, const char *path, struct sw_
 
 static int find_dockerfile(struct solve_request *o, const char *folder, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *usual = cli_printf("%s/Dockerfile", folder);
-    SW_CLEANUP(sw_free_ptr) char *small = cli_printf("%s/dockerfile", folder);
+    SW_CLEANUP(sw_free_ptr) char *upper = cli_printf("%s/Dockerfile", folder);
+    SW_CLEANUP(sw_free_ptr) char *lower = cli_printf("%s/dockerfile", folder);
 
-    return read_dockerfile(o, access(usual, F_OK) < 0 && access(small, F_OK) == 0 ? small : usual,
+    return read_dockerfile(o, access(upper, F_OK) < 0 && access(lower, F_OK) == 0 ? lower : upper,
                            err);
 }
 
-/* An archive, or else a Dockerfile that has no files beside it. */
+/* Standard input is either a context archive or a Dockerfile without a context. */
 static int from_stdin(struct solve_request *o, const char *file, struct sw_err *err)
 {
     int r = context_read_some(STDIN_FILENO, TAR_BLOCK, &o->stdin_head);
@@ -111,6 +112,6 @@ int build_sources(struct solve_request *o, const struct args *args, const char *
         return 0;
     }
     if (text_is_remote(where) && *file != '/' && strcmp(file, "-") != 0)
-        return 0; /* it lies there */
+        return 0; /* the Dockerfile is in the remote context */
     return *file != '\0' ? read_dockerfile(o, file, err) : find_dockerfile(o, where, err);
 }

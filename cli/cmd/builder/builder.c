@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * builder.c - "builder", also called "buildx". There is one builder, the daemon's own, which is called
- * as the context is. */
+ * builder.c - the "builder" commands, also available as "buildx".
+ *
+ * The only builder is the one built into the daemon. It is listed under the name of the current
+ * context. */
 #include <stdio.h>
 #include <string.h>
 
@@ -11,7 +13,7 @@
 #include "common/base/macro.h"
 #include "common/base/version.h"
 
-#define ONE_BUILDER "the daemon's own builder is the only one"
+#define ONE_BUILDER "only the daemon's built-in builder is available"
 
 static int describe(struct cli *cli, const struct args *args, json_t *row, struct sw_err *err)
 {
@@ -142,7 +144,7 @@ const struct command cmd_builder[] = {
     { .name = "build",
       .aliases = "b",
       .usage = "[OPTIONS] PATH | URL | -",
-      .summary = "Build an image from a Dockerfile, by BuildKit's protocol",
+      .summary = "Build an image from a Dockerfile with BuildKit",
       .options = build_options,
       .min = 1,
       .max = 1,
@@ -170,7 +172,7 @@ const struct command cmd_builder[] = {
       .run = prune_run_builds },
     { .name = "use",
       .usage = "NAME",
-      .summary = "Make sure that this is the builder",
+      .summary = "Check that NAME is the current builder",
       .min = 1,
       .max = 1,
       .run = run_use,
@@ -178,9 +180,9 @@ const struct command cmd_builder[] = {
     { .name = "version", .usage = "", .summary = "Show the version", .run = run_version },
     COMMAND_REFUSED("bake", BUILD_NO_BAKE),
     COMMAND_REFUSED("create", ONE_BUILDER),
-    COMMAND_REFUSED("debug", "build up to a stage with --target, and run that"),
-    COMMAND_REFUSED("history", "no records of builds are kept"),
-    COMMAND_REFUSED("imagetools", "lists of images are pulled, but not made or shown"),
+    COMMAND_REFUSED("debug", "build a stage with --target and run the resulting image"),
+    COMMAND_REFUSED("history", "build records are not kept"),
+    COMMAND_REFUSED("imagetools", "manifest lists can be pulled, but not created or inspected"),
     COMMAND_REFUSED("rm", ONE_BUILDER),
     COMMAND_REFUSED("stop", ONE_BUILDER),
     { .name = NULL },

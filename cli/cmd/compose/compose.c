@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * compose.c - the command and option tables of "compose". */
 #include "cli/cmd/compose/compose.h"
 
 #include <stdio.h>
@@ -36,9 +37,9 @@
     }
 
 #define INDEX   NUMBER("index", 0, "Index of the container if service has multiple replicas")
-#define NO_DEPS SWITCH("no-deps", 0, "Leave linked services alone")
+#define NO_DEPS SWITCH("no-deps", 0, "Don't start or restart linked services")
 #define ORPHANS                                                                                    \
-    SWITCH("remove-orphans", 0, "Remove containers of services that the files do not have")
+    SWITCH("remove-orphans", 0, "Remove containers for services not defined in the Compose file")
 #define QUIET SWITCH("quiet", 'q', "Don't print progress")
 #define TIMEOUT                                                                                    \
     NUMBER("timeout", 't', "Seconds to wait for a container to stop before it is killed")
@@ -52,9 +53,9 @@
         SWITCH("no-build", 0, "Don't build an image, even if it's missing"),                       \
         SWITCH("no-recreate", 0, "If containers already exist, don't recreate them"),              \
         VALUES("scale", 0, "Scale SERVICE to NUM instances (\"SERVICE=NUM\")"),                    \
-        SWITCH("yes", 'y', "Accepted for compatibility: nothing is asked")
+        SWITCH("yes", 'y', "Accepted for compatibility (there are no prompts)")
 #define WAITING                                                                                    \
-    SWITCH("wait", 0, "Wait for services to be running or healthy, detached"),                     \
+    SWITCH("wait", 0, "Wait for services to be running or healthy. Implies detached mode"),        \
         NUMBER("wait-timeout", 0, "Maximum duration in seconds to wait")
 #define PREFIXES                                                                                   \
     SWITCH("no-color", 0, "Produce monochrome output"),                                            \
@@ -63,9 +64,8 @@
     SWITCH("detach", 'd', "Run in the background"),                                                \
         VALUES("env", 'e', "Set environment variables"),                                           \
         SWITCH("interactive", 'i', "Keep STDIN open (default true)"),                              \
-        SWITCH("no-tty", 'T', "Allocate no pseudo-TTY, even at a terminal"),                       \
-        OPTION_ALIAS("no-TTY", "no-tty"), SWITCH("tty", 't', "Allocate a pseudo-TTY"),             \
-        VALUE("user", 'u', "Run as this user"),                                                    \
+        SWITCH("no-tty", 'T', "Disable pseudo-TTY allocation"), OPTION_ALIAS("no-TTY", "no-tty"),  \
+        SWITCH("tty", 't', "Allocate a pseudo-TTY"), VALUE("user", 'u', "Run as this user"),       \
         VALUE("workdir", 'w', "Working directory inside the container")
 
 static int check_policy(const char *value, struct sw_err *err)
@@ -85,13 +85,14 @@ static int check_refused(const char *value, struct sw_err *err)
 }
 
 const struct option compose_options[] = {
-    VALUE("ansi", 0, "When to print colours (\"never\", \"always\", \"auto\")"),
+    VALUE("ansi", 0, "Control when to print ANSI colors (\"never\", \"always\", \"auto\")"),
     VALUES("env-file", 0, "Specify an alternate environment file"),
     VALUES("file", 'f', "Compose configuration files"),
     VALUES("profile", 0, "Specify a profile to enable"),
     VALUE("progress", 0, "Set type of progress output (\"auto\", \"tty\", \"plain\", \"quiet\")"),
     VALUE("project-directory", 0,
-          "Specify an alternate working directory (default: that of the first file)"),
+          "Specify an alternate working directory (default: the directory of the first Compose "
+          "file)"),
     VALUE("project-name", 'p', "Project name"),
     REFUSED("all-resources"),
     REFUSED("compatibility"),
@@ -120,7 +121,7 @@ static const struct option of_build[] = {
 };
 static const struct option of_config[] = {
     VALUE("format", 0, "Format the output (\"yaml\", \"json\")"),
-    VALUE("hash", 0, "Print the hash of these services, or of all (\"*\")"),
+    VALUE("hash", 0, "Print the config hash of the given services (\"*\" for all)"),
     SWITCH("images", 0, "Print the image names"),
     SWITCH("networks", 0, "Print the network names"),
     VALUE("output", 'o', "Save to file"),
@@ -142,13 +143,13 @@ static const struct option of_create[] = { CREATING, OPTION_END };
 static const struct option of_down[] = {
     ORPHANS,
     VALUE("rmi", 0,
-          "Remove images of services (\"all\", or \"local\": those without a name in the file)"),
+          "Remove images used by services (\"all\", or \"local\" for those without a custom tag)"),
     TIMEOUT,
-    SWITCH("volumes", 'v', "Remove the project's volumes, and anonymous ones"),
+    SWITCH("volumes", 'v', "Remove the project's named volumes and anonymous volumes"),
     OPTION_END,
 };
 static const struct option of_events[] = {
-    VALUE("format", 0, "\"json\", or a Go template"),
+    VALUE("format", 0, "Format the output using \"json\" or a Go template"),
     VALUE("since", 0, "Show all events created since timestamp"),
     VALUE("until", 0, "Stream events until this timestamp"),
     OPTION_END,
@@ -166,14 +167,14 @@ static const struct option of_logs[] = {
     SWITCH("follow", 'f', "Follow log output"),
     INDEX,
     PREFIXES,
-    VALUE("since", 0, "Show logs since a timestamp, or relative (\"42m\")"),
+    VALUE("since", 0, "Show logs since a timestamp or a relative time (e.g. \"42m\")"),
     VALUE("tail", 'n', "Number of lines to show from the end of each log"),
     SWITCH("timestamps", 't', "Show timestamps"),
-    VALUE("until", 0, "Show logs before a timestamp, or relative (\"42m\")"),
+    VALUE("until", 0, "Show logs before a timestamp or a relative time (e.g. \"42m\")"),
     OPTION_END,
 };
 static const struct option of_ls[] = {
-    SWITCH("all", 'a', "Show stopped projects, too"),
+    SWITCH("all", 'a', "Show all projects, including stopped ones"),
     OPTION_FORMAT,
     SWITCH("quiet", 'q', "Only display names"),
     OPTION_END,
@@ -181,13 +182,13 @@ static const struct option of_ls[] = {
 static const struct option of_port[] = { INDEX, VALUE("protocol", 0, "tcp or udp (default tcp)"),
                                          OPTION_END };
 static const struct option of_ps[] = {
-    SWITCH("all", 'a', "Show stopped containers, too, and those of \"run\""),
+    SWITCH("all", 'a', "Show all containers, including stopped ones and those created by \"run\""),
     OPTION_FILTER,
     OPTION_FORMAT,
     OPTION_NO_TRUNC,
     OPTION_QUIET_IDS,
     SWITCH("services", 0, "Display services"),
-    VALUES("status", 0, "Only containers in this state"),
+    VALUES("status", 0, "Filter containers by status"),
     OPTION_END,
 };
 static const struct option of_pull[] = {
@@ -208,7 +209,7 @@ static const struct option of_restart[] = { NO_DEPS, TIMEOUT, OPTION_END };
 static const struct option of_rm[] = {
     SWITCH("force", 'f', "Don't ask to confirm removal"),
     SWITCH("stop", 's', "Stop the containers before removing"),
-    SWITCH("volumes", 'v', "Remove their anonymous volumes"),
+    SWITCH("volumes", 'v', "Remove any anonymous volumes attached to the containers"),
     OPTION_END,
 };
 static const struct option of_run[] = {
@@ -225,7 +226,7 @@ static const struct option of_run[] = {
     VALUES("publish", 'p', "Publish a container's port(s) to the host"),
     SWITCH("rm", 0, "Remove the container when it exits"),
     SWITCH("service-ports", 'P', "Publish the service's ports"),
-    SWITCH("use-aliases", 0, "Answer to the service's names in its networks"),
+    SWITCH("use-aliases", 0, "Use the service's network aliases"),
     VALUES("volume", 'v', "Bind mount a volume"),
     OPTION_END,
 };
@@ -238,22 +239,25 @@ static const struct option of_up[] = {
     PREFIXES,
     TIMEOUT,
     WAITING,
-    SWITCH("abort-on-container-exit", 0, "Stop all containers when one has exited"),
-    SWITCH("abort-on-container-failure", 0, "Stop all containers when one has failed"),
+    SWITCH("abort-on-container-exit", 0, "Stop all containers if any container exits"),
+    SWITCH("abort-on-container-failure", 0,
+           "Stop all containers if any container exits with an error"),
     SWITCH("always-recreate-deps", 0, "Recreate the containers of dependencies"),
-    VALUES("attach", 0, "Show the logs of these services only"),
-    SWITCH("attach-dependencies", 0, "Show the logs of dependencies, too"),
+    VALUES("attach", 0, "Attach only to the specified services"),
+    SWITCH("attach-dependencies", 0, "Also attach to the log output of dependencies"),
     SWITCH("detach", 'd', "Run containers in the background"),
-    VALUE("exit-code-from", 0, "Exit as this service has; implies --abort-on-container-exit"),
-    VALUES("no-attach", 0, "Do not show the logs of these services"),
+    VALUE("exit-code-from", 0,
+          "Return the exit code of the selected service. Implies --abort-on-container-exit"),
+    VALUES("no-attach", 0, "Do not attach to the specified services"),
     SWITCH("no-start", 0, "Don't start the services after creating them"),
-    SWITCH("renew-anon-volumes", 'V', "Recreate containers, with new anonymous volumes"),
+    SWITCH("renew-anon-volumes", 'V',
+           "Recreate containers with new anonymous volumes instead of reusing the old ones"),
     SWITCH("timestamps", 0, "Show timestamps"),
     REFUSED("menu"),
     REFUSED("watch"),
     OPTION_END,
 };
-static const struct option of_version[] = { SWITCH("short", 0, "Show only the number"),
+static const struct option of_version[] = { SWITCH("short", 0, "Show only the version number"),
                                             OPTION_END };
 
 static int run_version(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -264,99 +268,99 @@ static int run_version(struct cli *cli, const struct args *args, struct sw_err *
     return 0;
 }
 
-/* run_WORD() opens the project, as @how says, for compose_WORD(). */
-#define OPENS(word, how)                                                                           \
+/* Defines run_WORD(), which opens the project with the flags @how and calls compose_WORD(). */
+#define DEFINE_RUN(word, how)                                                                      \
     static int run_##word(struct cli *cli, const struct args *args, struct sw_err *err)            \
     {                                                                                              \
         return compose_with(cli, args, how, compose_##word, err);                                  \
     }
 
-OPENS(attach, 0)
-OPENS(build, COMPOSE_FILES)
-OPENS(config, COMPOSE_FILES | COMPOSE_NEEDS | COMPOSE_OFFLINE)
-OPENS(cp, COMPOSE_PATHS)
-OPENS(create, COMPOSE_FILES | COMPOSE_NEEDS)
-OPENS(down, 0)
-OPENS(events, 0)
-OPENS(exec, COMPOSE_FIRST)
-OPENS(images, 0)
-OPENS(kill, 0)
-OPENS(logs, 0)
-OPENS(pause, 0)
-OPENS(port, COMPOSE_FIRST)
-OPENS(ps, 0)
-OPENS(pull, COMPOSE_FILES)
-OPENS(push, COMPOSE_FILES)
-OPENS(restart, 0)
-OPENS(rm, 0)
-OPENS(run, COMPOSE_FILES | COMPOSE_NEEDS | COMPOSE_FIRST)
-OPENS(scale, COMPOSE_FILES | COMPOSE_NEEDS | COMPOSE_NUMBERS)
-OPENS(start, COMPOSE_NEEDS)
-OPENS(stats, 0)
-OPENS(stop, 0)
-OPENS(top, 0)
-OPENS(unpause, 0)
-OPENS(up, COMPOSE_FILES | COMPOSE_NEEDS)
-OPENS(volumes, 0)
-OPENS(wait, 0)
+DEFINE_RUN(attach, 0)
+DEFINE_RUN(build, COMPOSE_FILES)
+DEFINE_RUN(config, COMPOSE_FILES | COMPOSE_DEPS | COMPOSE_OFFLINE)
+DEFINE_RUN(cp, COMPOSE_PATHS)
+DEFINE_RUN(create, COMPOSE_FILES | COMPOSE_DEPS)
+DEFINE_RUN(down, 0)
+DEFINE_RUN(events, 0)
+DEFINE_RUN(exec, COMPOSE_FIRST)
+DEFINE_RUN(images, 0)
+DEFINE_RUN(kill, 0)
+DEFINE_RUN(logs, 0)
+DEFINE_RUN(pause, 0)
+DEFINE_RUN(port, COMPOSE_FIRST)
+DEFINE_RUN(ps, 0)
+DEFINE_RUN(pull, COMPOSE_FILES)
+DEFINE_RUN(push, COMPOSE_FILES)
+DEFINE_RUN(restart, 0)
+DEFINE_RUN(rm, 0)
+DEFINE_RUN(run, COMPOSE_FILES | COMPOSE_DEPS | COMPOSE_FIRST)
+DEFINE_RUN(scale, COMPOSE_FILES | COMPOSE_DEPS | COMPOSE_NUMBERS)
+DEFINE_RUN(start, COMPOSE_DEPS)
+DEFINE_RUN(stats, 0)
+DEFINE_RUN(stop, 0)
+DEFINE_RUN(top, 0)
+DEFINE_RUN(unpause, 0)
+DEFINE_RUN(up, COMPOSE_FILES | COMPOSE_DEPS)
+DEFINE_RUN(volumes, 0)
+DEFINE_RUN(wait, 0)
 
-#define WORD(word, table, text, ...)                                                               \
+#define SUBCOMMAND(word, table, text, ...)                                                         \
     {                                                                                              \
         .name = (#word), .options = (table), .summary = (text), .run = run_##word, __VA_ARGS__     \
     }
 #define SERVICES .usage = "[OPTIONS] [SERVICE...]", .max = CMD_ANY
 
 const struct command cmd_compose[] = {
-    WORD(attach, of_attach, "Attach to a service's running container", .usage = "[OPTIONS] SERVICE",
-         .min = 1, .max = 1),
-    WORD(build, of_build, "Build or rebuild services", SERVICES),
-    WORD(config, of_config, "Print the merged files, in a form that \"stack deploy\" takes, too",
-         SERVICES),
-    WORD(cp, of_cp, "Copy files between a service's containers and this machine",
-         .usage = "[OPTIONS] SERVICE:SRC_PATH|SRC_PATH|- SERVICE:DEST_PATH|DEST_PATH|-", .min = 2,
-         .max = 2),
-    WORD(create, of_create, "Create containers for services", SERVICES),
-    WORD(down, of_down, "Stop and remove containers and networks", SERVICES),
-    WORD(events, of_events, "Receive real time events from containers",
-         .usage = "[OPTIONS] [SERVICE]", .max = 1),
-    WORD(exec, of_exec, "Execute a command in a running container",
-         .usage = "[OPTIONS] SERVICE COMMAND [ARG...]", .min = 2, .max = CMD_ANY,
-         .options_first = true),
-    WORD(images, of_lists, "List images used by the containers", SERVICES),
-    WORD(kill, of_kill, "Force stop containers", SERVICES),
-    WORD(logs, of_logs, "View output from containers", SERVICES),
+    SUBCOMMAND(attach, of_attach, "Attach to a service's running container",
+               .usage = "[OPTIONS] SERVICE", .min = 1, .max = 1),
+    SUBCOMMAND(build, of_build, "Build or rebuild services", SERVICES),
+    SUBCOMMAND(config, of_config,
+               "Print the merged configuration, in a format that \"stack deploy\" also accepts",
+               SERVICES),
+    SUBCOMMAND(cp, of_cp, "Copy files between a service's containers and this machine",
+               .usage = "[OPTIONS] SERVICE:SRC_PATH|SRC_PATH|- SERVICE:DEST_PATH|DEST_PATH|-",
+               .min = 2, .max = 2),
+    SUBCOMMAND(create, of_create, "Create containers for services", SERVICES),
+    SUBCOMMAND(down, of_down, "Stop and remove containers and networks", SERVICES),
+    SUBCOMMAND(events, of_events, "Receive real time events from containers",
+               .usage = "[OPTIONS] [SERVICE]", .max = 1),
+    SUBCOMMAND(exec, of_exec, "Execute a command in a running container",
+               .usage = "[OPTIONS] SERVICE COMMAND [ARG...]", .min = 2, .max = CMD_ANY,
+               .options_first = true),
+    SUBCOMMAND(images, of_lists, "List images used by the containers", SERVICES),
+    SUBCOMMAND(kill, of_kill, "Force stop containers", SERVICES),
+    SUBCOMMAND(logs, of_logs, "View output from containers", SERVICES),
     { .name = "ls",
       .usage = "[OPTIONS]",
       .summary = "List running projects",
       .options = of_ls,
       .run = compose_ls },
-    WORD(pause, NULL, "Pause services", SERVICES),
-    WORD(port, of_port, "Print the public port for a port binding",
-         .usage = "[OPTIONS] SERVICE PRIVATE_PORT", .min = 2, .max = 2),
-    WORD(ps, of_ps, "List containers", SERVICES),
-    WORD(pull, of_pull, "Pull service images", SERVICES),
-    WORD(push, of_push, "Push the images that services build", SERVICES),
-    WORD(restart, of_restart, "Restart containers", SERVICES),
-    WORD(rm, of_rm, "Remove stopped containers", SERVICES),
-    WORD(run, of_run, "Run a one-off command on a service",
-         .usage = "[OPTIONS] SERVICE [COMMAND] [ARG...]", .min = 1, .max = CMD_ANY,
-         .options_first = true),
-    WORD(scale, of_scale, "Scale services", .usage = "[OPTIONS] SERVICE=REPLICAS...", .min = 1,
-         .max = CMD_ANY),
-    WORD(start, of_start, "Start services", SERVICES),
-    WORD(stats, container_stats_options, "Display a live stream of resource usage", SERVICES),
-    WORD(stop, of_stop, "Stop services", SERVICES),
-    WORD(top, NULL, "Display the running processes", SERVICES),
-    WORD(unpause, NULL, "Unpause services", SERVICES),
-    WORD(up, of_up, "Create and start containers", SERVICES),
-    WORD(version, of_version, "Show the version", .usage = "[OPTIONS]"),
-    WORD(volumes, of_lists, "List volumes", .usage = "[OPTIONS]"),
-    WORD(wait, NULL, "Block until the containers of services stop", SERVICES),
-    COMMAND_REFUSED("bridge", "\"stack deploy\" runs a project on many machines"),
+    SUBCOMMAND(pause, NULL, "Pause services", SERVICES),
+    SUBCOMMAND(port, of_port, "Print the public port for a port binding",
+               .usage = "[OPTIONS] SERVICE PRIVATE_PORT", .min = 2, .max = 2),
+    SUBCOMMAND(ps, of_ps, "List containers", SERVICES),
+    SUBCOMMAND(pull, of_pull, "Pull service images", SERVICES),
+    SUBCOMMAND(push, of_push, "Push the images of services that have a build section", SERVICES),
+    SUBCOMMAND(restart, of_restart, "Restart containers", SERVICES),
+    SUBCOMMAND(rm, of_rm, "Remove stopped containers", SERVICES),
+    SUBCOMMAND(run, of_run, "Run a one-off command on a service",
+               .usage = "[OPTIONS] SERVICE [COMMAND] [ARG...]", .min = 1, .max = CMD_ANY,
+               .options_first = true),
+    SUBCOMMAND(scale, of_scale, "Scale services", .usage = "[OPTIONS] SERVICE=REPLICAS...",
+               .min = 1, .max = CMD_ANY),
+    SUBCOMMAND(start, of_start, "Start services", SERVICES),
+    SUBCOMMAND(stats, container_stats_options, "Display a live stream of resource usage", SERVICES),
+    SUBCOMMAND(stop, of_stop, "Stop services", SERVICES),
+    SUBCOMMAND(top, NULL, "Display the running processes", SERVICES),
+    SUBCOMMAND(unpause, NULL, "Unpause services", SERVICES),
+    SUBCOMMAND(up, of_up, "Create and start containers", SERVICES),
+    SUBCOMMAND(version, of_version, "Show the version", .usage = "[OPTIONS]"),
+    SUBCOMMAND(volumes, of_lists, "List volumes", .usage = "[OPTIONS]"),
+    SUBCOMMAND(wait, NULL, "Block until the containers of services stop", SERVICES),
+    COMMAND_REFUSED("bridge", "use \"stack deploy\" to run a project on a cluster"),
     COMMAND_REFUSED("commit", "use \"container commit\""),
     COMMAND_REFUSED("export", "use \"container export\""),
-    COMMAND_REFUSED("publish", "compose files are not kept in registries"),
-    COMMAND_REFUSED(
-        "watch", "\"develop\" is read but not acted on; mount the folder, or use \"up --build\""),
+    COMMAND_REFUSED("publish", "Compose files cannot be stored in registries"),
+    COMMAND_REFUSED("watch", "\"develop\" is ignored; use a bind mount or \"up --build\""),
     { .name = NULL },
 };

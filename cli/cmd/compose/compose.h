@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose.h - what the files of "compose" share.
+ * compose.h - declarations shared by the "compose" commands.
  *
- * A project has no state but the labels of its containers, networks and volumes. They are those of
- * Docker's compose, as are all names, so that either program goes on where the other left off. */
+ * A project has no state other than the labels on its containers, networks and volumes. Labels and
+ * names are the same as Docker Compose's, so either program can manage a project that the other one
+ * created. Release returned JSON values with json_decref() and strings with sw_free(). */
 #ifndef SWARM_CLI_CMD_COMPOSE_COMPOSE_H
 #define SWARM_CLI_CMD_COMPOSE_COMPOSE_H
 
@@ -12,72 +13,77 @@
 
 #define COMPOSE_LABEL "com.docker.compose."
 
-/* One command at work on a project. */
+/* The state of one compose command. */
 struct composing {
     struct cli *cli;
     const struct args *args;
     struct client *client;
     struct streams *streams;
-    json_t *model, *dormant; /* project.h */
+    json_t *model, *dormant; /* the project and its disabled services; see project.h */
     const char *name;
     char *dir;
-    struct strv files; /* none: the model is made of labels */
+    struct strv files; /* empty if the model was reconstructed from labels */
     struct strv env_files, variables;
-    struct strv named;  /* services that the user has named */
-    struct strv chosen; /* that the command is about, each behind those it depends on */
-    /* As the API lists them, with "Name", "Service", "Number" and "OneOff"; by name. */
+    struct strv named;  /* services named on the command line */
+    struct strv chosen; /* services to act on, each after its dependencies */
+    /* The project's containers as the API lists them, sorted by name, with the added members
+     * "Name", "Service", "Number" and "OneOff". */
     json_t *containers;
-    json_t *images;        /* service -> id, after compose_have_images() */
-    struct follow *follow; /* NULL: no logs are shown */
-    bool keeps;            /* what is out of date stays */
-    bool beside;           /* and so do replicas that are too many */
+    json_t *images;        /* service -> image ID, set by compose_ensure_images() */
+    struct follow *follow; /* NULL unless logs are shown */
+    bool no_recreate;      /* do not recreate outdated containers and networks */
+    bool keep_surplus;     /* do not remove surplus replicas */
 };
 
-/* Return: as a command's run. */
+/* Return: as for command.run. */
 typedef int compose_fn(struct composing *x, struct sw_err *err);
 
 /* ---- compose_open.c -------------------------------------------------------------------------- */
 
 enum {
-    COMPOSE_FILES = 1 << 0,   /* labels won't do */
-    COMPOSE_NEEDS = 1 << 1,   /* what the named services depend on is chosen, too */
+    COMPOSE_FILES = 1 << 0,   /* compose files are required; labels are not enough */
+    COMPOSE_DEPS = 1 << 1,    /* also select the dependencies of the named services */
     COMPOSE_FIRST = 1 << 2,   /* only the first operand is a service */
-    COMPOSE_PATHS = 1 << 3,   /* operands are "service:path", or paths here */
+    COMPOSE_PATHS = 1 << 3,   /* operands are "service:path" or local paths */
     COMPOSE_NUMBERS = 1 << 4, /* operands are "service=number" */
-    COMPOSE_OFFLINE = 1 << 5,
+    COMPOSE_OFFLINE = 1 << 5, /* do not connect to the daemon */
 };
-/** compose_with() - find the project that the options mean, and run @fn on it. */
+/** compose_with() - open the project that the options select and run @fn on it. @how is a
+ * combination of the flags above. */
 int compose_with(struct cli *cli, const struct args *args, unsigned how, compose_fn *fn,
                  struct sw_err *err);
-/** compose_getenv() - an env_lookup of a struct composing: the environment, then ".env". */
+/** compose_getenv() - an env_lookup for a struct composing: the environment first, then ".env". */
 const char *compose_getenv(void *composing, const char *name);
-/** compose_is_on() - @option was given, or else @variable is true. */
+/** compose_is_on() - the value of the boolean @option if it was given, otherwise of @variable. */
 bool compose_is_on(struct composing *x, const char *option, const char *variable);
-/** compose_progress() - what --progress says; "": nothing. */
+/** compose_progress() - the progress mode from the options or COMPOSE_PROGRESS; "" if unset. */
 const char *compose_progress(struct composing *x);
 
 /* ---- compose_state.c ------------------------------------------------------------------------- */
 
-json_t *compose_service(const struct composing *x, const char *name); /* borrowed; NULL: none */
-const char *compose_label(const json_t *object, const char *name);    /* without COMPOSE_LABEL */
-/** compose_mark() - the labels that all of a project have, and @kind = @key. @hashed: what it is made of. */
-void compose_mark(const struct composing *x, json_t *body, const char *kind, const char *key,
-                  const json_t *hashed);
+json_t *compose_service(const struct composing *x, const char *name); /* borrowed, or NULL */
+const char *compose_label(const json_t *object, const char *name); /* @name omits COMPOSE_LABEL */
+/** compose_set_labels() - add the project, version and config-hash labels to the request @body, and the
+ * label @kind with the value @key. The hash is computed from @hashed. */
+void compose_set_labels(const struct composing *x, json_t *body, const char *kind, const char *key,
+                        const json_t *hashed);
 char *compose_hash(const json_t *hashed); /* returned */
-/** compose_list() - GET @path, with the filter for the project. @out: returned. */
+/** compose_list() - GET @path, filtered by the project label. @out: returned. */
 int compose_list(struct composing *x, const char *path, json_t **out, struct sw_err *err);
-/** compose_look() - read @x->containers anew. */
-int compose_look(struct composing *x, struct sw_err *err);
-/** compose_replicas() - the containers of @service, or with NULL of all chosen; none of "run".
- * @states: "running paused"; NULL: any. Returned. */
+/** compose_refresh() - reload @x->containers from the daemon. */
+int compose_refresh(struct composing *x, struct sw_err *err);
+/** compose_replicas() - the containers of @service, or of all selected services if it is NULL.
+ * One-off containers are excluded. @states: a list like "running paused"; NULL for any.
+ * Returned. */
 json_t *compose_replicas(const struct composing *x, const char *service, const char *states);
-/** compose_orphans() - containers of services that the files do not have. Returned. */
+/** compose_orphans() - the containers of services that are not in the compose files. Returned. */
 json_t *compose_orphans(const struct composing *x);
-/** compose_pick() - the replica of --index, or the first. @id: borrowed. Return: 0; SW_E_NOT_FOUND. */
+/** compose_pick() - the replica that --index selects, or else the first. @id: borrowed.
+ * Return: 0; SW_E_NOT_FOUND. */
 int compose_pick(const struct composing *x, const char *service, const char *states,
                  const char **id, struct sw_err *err);
-/** compose_say() - " Container p-web-1  Started", on standard error. */
-void compose_say(struct composing *x, const char *kind, const char *name, const char *what);
+/** compose_report() - print a progress line like " Container p-web-1 Started" to standard error. */
+void compose_report(struct composing *x, const char *kind, const char *name, const char *what);
 
 #define COMPOSE_ALIVE "running paused restarting"
 enum compose_action {
@@ -89,76 +95,85 @@ enum compose_action {
     ACT_UNPAUSE,
     ACT_REMOVE
 };
-/** compose_act() - on all @containers at a time, with their hooks, and with the options --timeout,
- * --signal and --volumes. Return: 0, or the first failure when all have answered. */
+/** compose_act() - apply @action to all @containers concurrently. Runs their lifecycle hooks and
+ * honours --timeout, --signal and --volumes. Return: 0, or the first error, once all requests have
+ * finished. */
 int compose_act(struct composing *x, enum compose_action action, const json_t *containers,
                 struct sw_err *err);
-/** compose_discard() - stop and remove. */
+/** compose_discard() - stop and remove @containers. */
 int compose_discard(struct composing *x, const json_t *containers, struct sw_err *err);
 
-/* ---- making ---------------------------------------------------------------------------------- */
+/* ---- creating images, networks, volumes and containers --------------------------------------- */
 
-/** compose_image_name() - its "image", or what its build is called. Returned. */
+/** compose_image_name() - the service's "image", or else "PROJECT-SERVICE". Returned. */
 char *compose_image_name(const struct composing *x, const char *service);
-compose_fn compose_have_images;   /* of the chosen: pulled or built, as options and policies say */
-compose_fn compose_have_objects;  /* the networks and volumes that they use */
-compose_fn compose_have_replicas; /* their containers, as many and as new as they should be */
-compose_fn compose_mind_orphans;  /* removed or warned of, as the options say */
-/** compose_is_used() - one of the chosen uses @key of a @section such as "volumes". */
+/* These bring the selected services up to date. */
+compose_fn compose_ensure_images;   /* pull or build images according to the pull policy */
+compose_fn compose_ensure_objects;  /* create the networks and volumes that they use */
+compose_fn compose_ensure_replicas; /* create, recreate and remove containers */
+compose_fn compose_handle_orphans;  /* remove orphans or warn about them */
+/** compose_is_used() - whether a selected service uses @key of a @section such as "volumes". */
 bool compose_is_used(const struct composing *x, const char *section, const char *key);
 int64_t compose_scale_of(const json_t *service);
-/** compose_spell() - append a @value of the model (NULL: none) as options of another command. */
-void compose_spell(struct strv *words, const char *option, json_t *value);
-/** compose_wants_tty() - as -T and -t say, else whether the user is at one. */
+/** compose_append_option() - append @value from the model (may be NULL) to the command line @words, as one
+ * or more --@option arguments. */
+void compose_append_option(struct strv *words, const char *option, json_t *value);
+/** compose_wants_tty() - as set by -T or -t; by default, whether stdin and stdout are terminals. */
 bool compose_wants_tty(const struct args *args);
-/** compose_build_one() - with those of the command's options that "build" has. */
+/** compose_build_one() - build the image of @service, passing on the command's build options. */
 int compose_build_one(struct composing *x, const char *service, struct sw_err *err);
-/** compose_content() - of a secret or config that is no file. @out: borrowed. Return: 0; SW_E_INVALID. */
+/** compose_content() - the data of a secret or config that is defined by "content" or
+ * "environment". @out: borrowed. Return: 0; SW_E_INVALID. */
 int compose_content(struct composing *x, const char *section, const char *key, const char **out,
                     struct sw_err *err);
 
-/** compose_hashed() - what of @service makes a container another one. Returned. */
+/** compose_hashed() - the part of @service that goes into the config hash. If it changes, the
+ * containers are recreated. Returned. */
 json_t *compose_hashed(const struct composing *x, const json_t *service);
 struct compose_replica {
     const char *service;
     const char *name;
-    const char *interim;   /* its name while an older one has @name; NULL: that */
-    int64_t number;        /* 0: one of "run" */
-    const json_t *heir_of; /* inspected: whose volumes without a name it takes over; may be NULL */
+    const char *interim; /* temporary name while the old container still has @name; or NULL */
+    int64_t number;      /* 0 for a one-off container ("compose run") */
+    /* inspect result of the container whose anonymous volumes it takes over; may be NULL */
+    const json_t *predecessor;
 };
-/** compose_body() - the request for it. @out: returned. */
+/** compose_body() - the body for POST /containers/create. @out: returned. */
 int compose_body(struct composing *x, const struct compose_replica *r, json_t **out,
                  struct sw_err *err);
-/** compose_make() - the container, with its secrets and configs, or nothing. @id: returned. */
+/** compose_make() - create the container and copy its secrets and configs into it. If that fails,
+ * the container is removed again. @id: returned. */
 int compose_make(struct composing *x, const struct compose_replica *r, json_t *body, char **id,
                  struct sw_err *err);
 
 /* ---- compose_start.c ------------------------------------------------------------------------- */
 
-compose_fn compose_start_chosen; /* in order; with --wait, until they are healthy */
-/** compose_await_needs() - until those of the chosen that @service depends on are as it wants them. */
-int compose_await_needs(struct composing *x, const char *service, struct sw_err *err);
-/** compose_hooks() - run the commands @which ("post_start") of a container's service in it. */
+compose_fn compose_start_chosen; /* in dependency order; with --wait, waits for health */
+/** compose_await_dependencies() - wait until the selected dependencies of @service meet their depends_on
+ * conditions. */
+int compose_await_dependencies(struct composing *x, const char *service, struct sw_err *err);
+/** compose_hooks() - run the service's hooks of type @which ("post_start") in @container. */
 int compose_hooks(struct composing *x, const json_t *container, const char *which,
                   struct sw_err *err);
 
 /* ---- compose_follow.c ------------------------------------------------------------------------ */
 
 struct follow_end {
-    bool all;   /* none runs or will, and all is shown */
-    bool abort; /* one has ended the way that an option of "up" waits for */
-    int status; /* its own */
+    bool all;   /* no container is running or restarting, and all output is printed */
+    bool abort; /* a container's exit triggered one of the --abort-on-* options */
+    int status; /* that container's exit code */
 };
-/** compose_follow() - from now on compose_pass() shows the logs of @services (copied).
- * @past: also what is there already, as far as --tail and --since say. */
+/** compose_follow() - make compose_poll() print the logs of @services (copied) from now on. If
+ * @past is set, existing output is printed too, as limited by --tail and --since. */
 int compose_follow(struct composing *x, const struct strv *services, bool past, struct sw_err *err);
-/** compose_pass() - let up to @ms milliseconds go by, in which answers and logs come. */
-int compose_pass(struct composing *x, int ms, struct sw_err *err);
-compose_fn compose_follow_look; /* now, since containers were started */
-/** compose_followed() - as of the last compose_pass(). Borrowed. */
+/** compose_poll() - wait up to @ms milliseconds, processing responses and logs. */
+int compose_poll(struct composing *x, int ms, struct sw_err *err);
+compose_fn compose_follow_refresh; /* check for started containers immediately */
+/** compose_followed() - the state as of the last compose_poll(). Borrowed. */
 const struct follow_end *compose_followed(const struct composing *x);
 void compose_follow_free(struct follow *f);
-/** compose_interrupts() - how often the user has asked an attached "up" to end. */
+/** compose_interrupts() - the number of SIGINT and SIGTERM signals that an attached "up" has
+ * received. */
 int compose_interrupts(void);
 
 /* ---- the commands ---------------------------------------------------------------------------- */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose_build.c - a service's "build" as the options of the command "build". */
+ * compose_build.c - convert a service's "build" section into a "build" command line and run it. */
 #include <stdio.h>
 #include <string.h>
 
@@ -8,7 +8,7 @@
 #include "cli/cmd/compose/compose.h"
 #include "common/base/macro.h"
 
-static const char *const same[][2] = {
+static const char *const option_of_key[][2] = {
     { "platform", "platform" },
     { "build.additional_contexts", "build-context" },
     { "build.args", "build-arg" },
@@ -26,7 +26,7 @@ static const char *const same[][2] = {
     { "build.target", "target" },
 };
 
-void compose_spell(struct strv *words, const char *option, json_t *value)
+void compose_append_option(struct strv *words, const char *option, json_t *value)
 {
     const char *key;
     json_t *each;
@@ -38,7 +38,7 @@ void compose_spell(struct strv *words, const char *option, json_t *value)
         strv_take(words, cli_printf("--%s=%s", option, js_text(value)));
     json_array_foreach(value, i, each)
     {
-        compose_spell(words, option, each);
+        compose_append_option(words, option, each);
     }
     json_object_foreach(value, key, each)
     {
@@ -62,14 +62,15 @@ static int add_secret(struct composing *x, const json_t *use, struct strv *words
     }
     if (compose_content(x, "secrets", key, &value, err) < 0)
         return err->code;
-    if (setenv(variable, value, 0) < 0) /* it may be of ".env" */
-        return sw_err_set(err, SW_E_INVALID, "secret %s: a build needs its file or environment",
-                          key);
+    if (setenv(variable, value, 0) < 0) /* the value may come from ".env" */
+        return sw_err_set(err, SW_E_INVALID,
+                          "secret %s: a build secret needs \"file\" or \"environment\"", key);
     strv_take(words, cli_printf("--secret=id=%s,env=%s", id, variable));
     return 0;
 }
 
-/* Behind those of the file, so that they count more. "up" has a --pull that means something else. */
+/* Appends the user's options after those from the file, so that they take precedence. --pull is
+ * passed on only if it is the boolean of "compose build"; that of "up" is a pull policy. */
 static void add_given(struct composing *x, struct strv *words)
 {
     static const struct option passed[] = {
@@ -85,8 +86,8 @@ static void add_given(struct composing *x, struct strv *words)
         strv_take(words, cli_printf("--progress=%s", progress));
 }
 
-static int spell_build(struct composing *x, const char *name, struct strv *words,
-                       struct sw_err *err)
+static int make_build_args(struct composing *x, const char *name, struct strv *words,
+                           struct sw_err *err)
 {
     const json_t *service = compose_service(x, name);
     const char *context = js_str(service, "build.context");
@@ -97,15 +98,15 @@ static int spell_build(struct composing *x, const char *name, struct strv *words
     size_t i;
 
     if (js_len(service, "build.platforms") == 1)
-        compose_spell(words, "platform", js_get(service, "build.platforms"));
+        compose_append_option(words, "platform", js_get(service, "build.platforms"));
     else if (js_len(service, "build.platforms") > 1)
-        fprintf(stderr, "WARNING: service %s: of build.platforms only this node's is built\n",
-                name);
+        fprintf(stderr,
+                "WARNING: service %s: build.platforms: only this node's platform is built\n", name);
     if (js_len(service, "build.cache_to") > 0)
-        fprintf(stderr, "WARNING: service %s: build.cache_to is not supported, and ignored\n",
+        fprintf(stderr, "WARNING: service %s: build.cache_to is not supported and is ignored\n",
                 name);
-    for (i = 0; i < SW_ARRAY_LEN(same); i++)
-        compose_spell(words, same[i][1], js_get(service, same[i][0]));
+    for (i = 0; i < SW_ARRAY_LEN(option_of_key); i++)
+        compose_append_option(words, option_of_key[i][1], js_get(service, option_of_key[i][0]));
     json_array_foreach(js_get(service, "build.secrets"), i, use)
     {
         if (add_secret(x, use, words, err) < 0)
@@ -128,13 +129,13 @@ int compose_build_one(struct composing *x, const char *service, struct sw_err *e
     SW_CLEANUP(args_fini) struct args args = { 0 };
     SW_CLEANUP(strv_fini) struct strv words = { 0 };
 
-    compose_say(x, "Image", image, "Building");
+    compose_report(x, "Image", image, "Building");
     strv_take(&words, cli_printf("--tag=%s", image));
-    if (spell_build(x, service, &words, err) < 0 ||
+    if (make_build_args(x, service, &words, err) < 0 ||
         args_parse(&args, build_options, options_count(build_options), words.v, words.n, true,
                    err) < 0 ||
         build_session(x->cli, &args, text, err) < 0)
         return sw_err_wrap(err, "service %s", service);
-    compose_say(x, "Image", image, "Built");
+    compose_report(x, "Image", image, "Built");
     return 0;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose_container.c - one container of a service. */
+ * compose_container.c - create one container of a compose service. */
 #include <stdlib.h>
 #include <string.h>
 
@@ -12,7 +12,8 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
-/* Return: borrowed; the name itself when it has no container, which the daemon will then say. */
+/* Returns the ID of the service's first container (borrowed). If there is none, returns the service
+ * name, so that the daemon reports the missing container. */
 static const char *first_id(const struct composing *x, const char *service)
 {
     json_auto_t *replicas = compose_replicas(x, service, NULL);
@@ -20,7 +21,8 @@ static const char *first_id(const struct composing *x, const char *service)
     return json_array_size(replicas) > 0 ? js_str(json_array_get(replicas, 0), "Id") : service;
 }
 
-/* A copy with containers in the place of other services. @modes: ":ro" of volumes_from stays. */
+/* Returns a copy of @service in which references to other services are replaced by their
+ * containers. @modes keeps suffixes like ":ro" in volumes_from. */
 static json_t *resolved(const struct composing *x, const json_t *service, bool modes)
 {
     static const char *const shared[] = { "network_mode", "ipc", "pid" };
@@ -51,12 +53,12 @@ static json_t *resolved(const struct composing *x, const json_t *service, bool m
 /* Source: docker/compose pkg/compose/hash.go. */
 json_t *compose_hashed(const struct composing *x, const json_t *service)
 {
-    static const char *const apart[] = { "build",    "depends_on",  "deploy.replicas",
-                                         "profiles", "pull_policy", "scale" };
+    static const char *const excluded[] = { "build",    "depends_on",  "deploy.replicas",
+                                            "profiles", "pull_policy", "scale" };
     json_t *copy = resolved(x, service, false);
 
-    for (size_t i = 0; i < SW_ARRAY_LEN(apart); i++)
-        js_del(copy, apart[i]);
+    for (size_t i = 0; i < SW_ARRAY_LEN(excluded); i++)
+        js_del(copy, excluded[i]);
     return copy;
 }
 
@@ -106,7 +108,7 @@ static void set_labels(const struct composing *x, const struct compose_replica *
         sw_buf_printf(&needs, "%s%s:%s:%s", needs.len > 0 ? "," : "", other,
                       js_str(how, "condition"), js_bool(how, "restart") ? "true" : "false");
     }
-    compose_mark(x, body, "service", r->service, hashed);
+    compose_set_labels(x, body, "service", r->service, hashed);
     js_put(labels, COMPOSE_LABEL "depends_on", sw_buf_str(&needs));
     js_put(labels, COMPOSE_LABEL "image", js_text(json_object_get(x->images, r->service)));
     js_put(labels, COMPOSE_LABEL "oneoff", r->number == 0 ? "True" : "False");
@@ -142,8 +144,9 @@ static bool is_declared(json_t *volumes, const char *target)
     return false;
 }
 
-/* Where the file or the image wants a volume without a name, the older container's stays. */
-static void inherit(const json_t *older, const json_t *service, json_t *body)
+/* Wherever the compose file or the image asks for an anonymous volume, reuses the one that the
+ * container @older had there. */
+static void inherit_volumes(const json_t *older, const json_t *service, json_t *body)
 {
     const json_t *had;
     size_t i;
@@ -151,7 +154,7 @@ static void inherit(const json_t *older, const json_t *service, json_t *body)
     json_array_foreach(js_get(older, "Mounts"), i, had)
     {
         const char *target = js_str(had, "Destination");
-        const json_t *said = with_target(js_get(service, "volumes"), "target", target);
+        const json_t *declared = with_target(js_get(service, "volumes"), "target", target);
         json_t *mount = with_target(js_get(body, "HostConfig.Mounts"), "Target", target);
 
         if (strcmp(js_str(had, "Type"), "volume") != 0 ||
@@ -159,7 +162,7 @@ static void inherit(const json_t *older, const json_t *service, json_t *body)
             continue;
         if (strcmp(js_str(mount, "Type"), "volume") == 0 && *js_str(mount, "Source") == '\0')
             js_set_str(mount, "Source", js_str(had, "Name"));
-        else if (said == NULL && is_declared(js_get(older, "Config.Volumes"), target))
+        else if (declared == NULL && is_declared(js_get(older, "Config.Volumes"), target))
             json_array_append_new(js_arr(body, "HostConfig.Mounts"),
                                   json_pack("{s:s,s:s,s:s}", "Type", "volume", "Source",
                                             js_str(had, "Name"), "Target", target));
@@ -208,7 +211,7 @@ int compose_body(struct composing *x, const struct compose_replica *r, json_t **
         return sw_err_wrap(err, "service %s", r->service);
     js_set_str(body, "Image", image);
     set_labels(x, r, body);
-    inherit(r->heir_of, service, body);
+    inherit_volumes(r->predecessor, service, body);
     container_proxies(x->cli, body);
     *out = json_incref(body);
     return 0;
@@ -265,7 +268,7 @@ int compose_make(struct composing *x, const struct compose_replica *r, json_t *b
     made = js_str(answer, "Id");
     if (write_files(x, service, "secrets", made, err) < 0 ||
         write_files(x, service, "configs", made, err) < 0 ||
-        (auths != NULL && socket_hand_over(x->client, made, auths, err) < 0)) {
+        (auths != NULL && socket_put_credentials(x->client, made, auths, err) < 0)) {
         SW_CLEANUP(sw_free_ptr) char *path = cli_printf("/containers/%s", made);
 
         (void)client_call(x->client, "DELETE", path, NULL, NULL, &ignored);

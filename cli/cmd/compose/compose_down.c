@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose_down.c - "down", "rm", "kill", "pause". Nothing is removed that lacks the project's label or that
- * the files call external. */
+ * compose_down.c - "down", "rm", "kill", "pause" and "unpause".
+ *
+ * Containers, networks and volumes are removed only if they have the project's label, and never if
+ * the compose files declare them external. */
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
 
 #include "cli/cmd/compose/compose.h"
 
-/* What others still use stays, with a word. */
+/* Removes one object. An object that is still in use is reported and kept. */
 static int remove_one(struct composing *x, const char *kind, const char *before, const char *name,
                       struct sw_err *err)
 {
@@ -18,7 +20,7 @@ static int remove_one(struct composing *x, const char *kind, const char *before,
     r = client_call(x->client, "DELETE", sw_buf_str(&url), NULL, NULL, err);
     if (r != 0 && r != SW_E_CONFLICT && r != SW_E_FORBIDDEN)
         return r == SW_E_NOT_FOUND ? 0 : r;
-    compose_say(x, kind, name, r == 0 ? "Removed" : "Resource is still in use");
+    compose_report(x, kind, name, r == 0 ? "Removed" : "Resource is still in use");
     return 0;
 }
 
@@ -37,8 +39,9 @@ static bool is_ours(const struct composing *x, const char *section, const char *
     return false;
 }
 
-/* The daemon lets a network go that only stopped containers have, which then can't start. */
-static bool is_held(const struct composing *x, const char *network)
+/* The daemon would remove a network that only stopped containers use, but they could then no longer
+ * start. */
+static bool has_containers(const struct composing *x, const char *network)
 {
     const json_t *c;
     size_t i;
@@ -68,8 +71,8 @@ static int remove_objects(struct composing *x, const char *kind, const char *sec
 
         if (!is_ours(x, section, name))
             continue;
-        if (list == answer && is_held(x, name))
-            compose_say(x, kind, name, "Resource is still in use");
+        if (list == answer && has_containers(x, name))
+            compose_report(x, kind, name, "Resource is still in use");
         else if (remove_one(x, kind, before, name, err) < 0)
             return err->code;
     }
@@ -110,14 +113,15 @@ int compose_down(struct composing *x, struct sw_err *err)
     const char *images = args_str(x->args, "rmi");
 
     if (*images != '\0' && strcmp(images, "all") != 0 && strcmp(images, "local") != 0)
-        return sw_err_set(err, SW_E_INVALID, "invalid value for --rmi: \"%s\": there is all, local",
+        return sw_err_set(err, SW_E_INVALID, "invalid value for --rmi: \"%s\": use all or local",
                           images);
-    if (x->files.n == 0 && json_array_size(x->containers) == 0) /* a mistyped name, perhaps */
+    /* the project name may be mistyped */
+    if (x->files.n == 0 && json_array_size(x->containers) == 0)
         fprintf(stderr, "WARNING: project \"%s\" has no containers\n", x->name);
     if (compose_is_on(x, "remove-orphans", "COMPOSE_REMOVE_ORPHANS") && remove_strays(x, err) < 0)
         return err->code;
     if (compose_stop(x, err) < 0 || compose_act(x, ACT_REMOVE, all, err) < 0 ||
-        compose_look(x, err) < 0 || remove_objects(x, "Network", "networks", err) < 0)
+        compose_refresh(x, err) < 0 || remove_objects(x, "Network", "networks", err) < 0)
         return err->code;
     if (args_bool(x->args, "volumes") && remove_objects(x, "Volume", "volumes", err) < 0)
         return err->code;

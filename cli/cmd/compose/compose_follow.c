@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose_follow.c - the logs of many containers, each line behind its container's name.
+ * compose_follow.c - follow the logs of several containers, prefixing each line with the
+ * container's name.
  *
- * Each has a request for its log, which ends when it does. Then, and now and again, we look: a container that has
- * started since is asked again from its last line on, so that no line is lost or shown twice; one that has not
- * has exited. Containers that come later are found the same way. */
+ * Each container has a log request, which ends when the container exits. The containers are
+ * inspected whenever a request ends, and periodically. If a container has been started again, its
+ * log is requested from just after the last line shown, so no line is lost or repeated. Otherwise
+ * its exit is reported. New containers are found by the same polling. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,32 +21,32 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
-#define LOOK_MS    500
-#define LINE_BYTES (1u << 20) /* a longer line is broken */
+#define POLL_MS    500
+#define LINE_BYTES (1u << 20) /* longer lines are split */
 
 struct tail {
     struct tail *next;
     const struct follow *all;
     char *id, *name;
     unsigned colour;
-    struct sw_err request; /* streams.h */
+    struct sw_err request; /* result of the log request; see streams.h */
     struct frames frames;
-    struct sw_buf line; /* that has not ended */
-    int64_t started_ns; /* the start that was asked for last */
-    int64_t since_ns;   /* what is before was shown, or is not wanted; 0: the options say */
+    struct sw_buf line; /* the incomplete last line */
+    int64_t started_ns; /* State.StartedAt at the last inspection */
+    int64_t since_ns;   /* skip output before this time; 0: use --since and --tail */
     bool shown, tty, skipping;
-    bool counts;    /* its end is waited for */
-    bool asked;     /* and its end was not dealt with */
-    bool owes_exit; /* it was seen to run */
+    bool awaited;      /* the command waits for this container to exit */
+    bool requested;    /* a log request is open, or its end has not been handled */
+    bool exit_pending; /* it has run, and its exit has not been reported yet */
 };
 
 struct follow {
     const struct args *args;
-    struct strv shown; /* services */
+    struct strv shown; /* the services whose logs are printed */
     struct tail *first;
     int width; /* of the longest name */
     bool past, endless, colours;
-    int64_t look_ns; /* when next */
+    int64_t next_poll_ns; /* time of the next poll */
     struct follow_end end;
 };
 
@@ -89,7 +91,8 @@ static void print_line(struct tail *t)
     sw_buf_clear(&t->line);
 }
 
-/* Each line, and each part of a long one, comes with its time. Return: bytes that this takes. */
+/* Every line, and every fragment of a long line, starts with a timestamp. Records it and returns
+ * the number of bytes to skip. */
 static size_t take_time(struct tail *t, const char *data, size_t n)
 {
     const char *blank = memchr(data, ' ', SW_MIN(n, (size_t)SW_RFC3339_MAX));
@@ -119,7 +122,8 @@ static int on_frame(void *arg, enum frame_stream stream, const char *data, size_
     return 0;
 }
 
-/* A terminal's log has no frames: its lines stand for them. @all: also the last, which has no end. */
+/* The log of a container with a TTY is not multiplexed, so each line is treated as a frame. @all
+ * also flushes an incomplete last line. */
 static void cut_lines(struct tail *t, bool all)
 {
     struct sw_buf *raw = &t->frames.pending;
@@ -148,8 +152,8 @@ static int on_data(void *arg, const char *data, size_t n, struct sw_err *err)
 
 /* ---- one container --------------------------------------------------------------------------- */
 
-/* By the time of its last line, which may be later than that of its end. Whether it has logs at all is
- * said when they are followed. */
+/* Sets since_ns past the existing log. It uses the timestamp of the last line, which may be later
+ * than the container's exit time. Errors are left for the real log request to report. */
 static void skip_past(struct composing *x, struct tail *t)
 {
     SW_CLEANUP(sw_free_ptr)
@@ -166,7 +170,7 @@ static void skip_past(struct composing *x, struct tail *t)
     t->skipping = false;
 }
 
-static int ask(struct composing *x, struct tail *t, struct sw_err *err)
+static int request_log(struct composing *x, struct tail *t, struct sw_err *err)
 {
     struct client_stream s = { .method = "GET", .upload_fd = -1, .on_data = on_data, .arg = t };
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
@@ -181,7 +185,7 @@ static int ask(struct composing *x, struct tail *t, struct sw_err *err)
     if (t->since_ns <= 0 && args_set(x->args, "tail"))
         url_query(&url, "tail", args_str(x->args, "tail"));
     s.path = sw_buf_str(&url);
-    t->asked = true;
+    t->requested = true;
     return streams_add(x->streams, x->client, &s, &t->request, err);
 }
 
@@ -192,21 +196,21 @@ static void close_log(struct tail *t)
     if (t->line.len > 0)
         print_line(t);
     if (t->request.code < 0 && t->request.code != SW_E_NOT_FOUND)
-        fprintf(stderr, "WARNING: no logs of %s: %s\n", t->name, t->request.msg);
+        fprintf(stderr, "WARNING: cannot get the logs of %s: %s\n", t->name, t->request.msg);
     sw_buf_clear(&t->frames.pending);
-    t->asked = false;
+    t->requested = false;
 }
 
-static void tell_exit(struct follow *f, struct tail *t, int status)
+static void report_exit(struct follow *f, struct tail *t, int status)
 {
     bool any =
         args_bool(f->args, "abort-on-container-exit") ||
         (args_set(f->args, "exit-code-from") && !args_bool(f->args, "abort-on-container-failure"));
 
-    t->owes_exit = false;
+    t->exit_pending = false;
     if (t->shown && f->endless)
         printf("%s exited with code %d\n", t->name, status);
-    if (!f->end.abort && t->counts &&
+    if (!f->end.abort && t->awaited &&
         (any || (status != 0 && args_bool(f->args, "abort-on-container-failure")))) {
         f->end.abort = true;
         f->end.status = status;
@@ -215,34 +219,35 @@ static void tell_exit(struct follow *f, struct tail *t, int status)
 
 #define BUSY 1
 
-/* @first: the look before anything is started. Return: 0; BUSY: more is to come of it. */
-static int look_at(struct composing *x, struct tail *t, bool first, struct sw_err *err)
+/* Inspects one container and requests its log or reports its exit. @first is set for the poll
+ * before any container is started. Return: 0; BUSY if more output or an exit is expected. */
+static int poll_container(struct composing *x, struct tail *t, bool first, struct sw_err *err)
 {
     struct follow *f = x->follow;
     json_auto_t *c = NULL;
     bool runs, is_new;
 
-    if (t->asked || (!first && !f->endless))
-        return t->asked ? BUSY : 0;
+    if (t->requested || (!first && !f->endless))
+        return t->requested ? BUSY : 0;
     if (container_get(x->cli, t->id, &c, err) < 0)
         return err->code == SW_E_NOT_FOUND ? 0 : err->code;
     runs = js_bool(c, "State.Running") && !js_bool(c, "State.Restarting");
     is_new = cmd_time(c, "State.StartedAt") > t->started_ns;
     t->started_ns = cmd_time(c, "State.StartedAt");
     t->tty = js_bool(c, "Config.Tty");
-    t->owes_exit = t->owes_exit || runs || (is_new && !first);
+    t->exit_pending = t->exit_pending || runs || (is_new && !first);
     if (is_new && t->shown && first && !f->past)
         skip_past(x, t);
     if (is_new && t->shown && (runs || !first || f->past))
-        return ask(x, t, err) < 0 ? err->code : BUSY;
-    if (!runs && t->owes_exit) {
+        return request_log(x, t, err) < 0 ? err->code : BUSY;
+    if (!runs && t->exit_pending) {
         t->since_ns = SW_MAX(t->since_ns, cmd_time(c, "State.FinishedAt"));
-        tell_exit(f, t, (int)js_int(c, "State.ExitCode"));
+        report_exit(f, t, (int)js_int(c, "State.ExitCode"));
     }
-    return t->counts && (runs || js_bool(c, "State.Restarting")) ? BUSY : 0;
+    return t->awaited && (runs || js_bool(c, "State.Restarting")) ? BUSY : 0;
 }
 
-/* ---- all of them ----------------------------------------------------------------------------- */
+/* ---- all containers -------------------------------------------------------------------------- */
 
 static struct tail *tail_of(struct composing *x, const json_t *c)
 {
@@ -264,18 +269,18 @@ static struct tail *tail_of(struct composing *x, const json_t *c)
         };
         t->colour = f->first != NULL ? f->first->colour + 1 : 0;
         t->shown = strv_has(&f->shown, service);
-        t->counts = t->shown || f->shown.n == 0 ||
-                    strcmp(args_str(f->args, "exit-code-from"), service) == 0;
+        t->awaited = t->shown || f->shown.n == 0 ||
+                     strcmp(args_str(f->args, "exit-code-from"), service) == 0;
         f->first = t;
     }
-    sw_free(t->name); /* a successor has an interim one at first */
+    sw_free(t->name); /* a replacement container starts with a temporary name */
     t->name = cli_strdup(name + (text_prefix(name, prefix) ? strlen(prefix) : 0));
     if (t->shown)
         f->width = SW_MAX(f->width, (int)strlen(t->name));
     return t;
 }
 
-static int look(struct composing *x, bool first, struct sw_err *err)
+static int poll_containers(struct composing *x, bool first, struct sw_err *err)
 {
     json_auto_t *replicas = compose_replicas(x, NULL, NULL);
     int64_t index = args_int(x->args, "index");
@@ -286,23 +291,24 @@ static int look(struct composing *x, bool first, struct sw_err *err)
     f->end.all = true;
     json_array_foreach(replicas, i, c)
     {
-        int r =
-            index == 0 || js_int(c, "Number") == index ? look_at(x, tail_of(x, c), first, err) : 0;
+        int r = index == 0 || js_int(c, "Number") == index
+                    ? poll_container(x, tail_of(x, c), first, err)
+                    : 0;
 
         if (r < 0)
             return r;
         f->end.all = f->end.all && r != BUSY;
     }
-    f->look_ns = sw_mono_ns() + LOOK_MS * SW_NS_PER_MS;
+    f->next_poll_ns = sw_mono_ns() + POLL_MS * SW_NS_PER_MS;
     return 0;
 }
 
-int compose_follow_look(struct composing *x, struct sw_err *err)
+int compose_follow_refresh(struct composing *x, struct sw_err *err)
 {
-    return compose_look(x, err) < 0 ? err->code : look(x, false, err);
+    return compose_refresh(x, err) < 0 ? err->code : poll_containers(x, false, err);
 }
 
-int compose_pass(struct composing *x, int ms, struct sw_err *err)
+int compose_poll(struct composing *x, int ms, struct sw_err *err)
 {
     struct follow *f = x->follow;
     int r = 0;
@@ -311,13 +317,13 @@ int compose_pass(struct composing *x, int ms, struct sw_err *err)
     if (f == NULL)
         return 0;
     for (struct tail *t = f->first; t != NULL; t = t->next) {
-        if (t->asked && t->request.code != STREAMS_OPEN) {
+        if (t->requested && t->request.code != STREAMS_OPEN) {
             close_log(t);
-            f->look_ns = 0;
+            f->next_poll_ns = 0;
         }
     }
-    if (sw_mono_ns() >= f->look_ns)
-        r = compose_follow_look(x, err);
+    if (sw_mono_ns() >= f->next_poll_ns)
+        r = compose_follow_refresh(x, err);
     return fflush(stdout) != 0 ? sw_err_errno(err, errno, "write the logs") : r;
 }
 
@@ -337,7 +343,7 @@ int compose_follow(struct composing *x, const struct strv *services, bool past, 
         strv_add(&f->shown, services->v[i]);
     x->follow = f;
     sw_fd_allow(8 * PROJECT_REPLICAS_MAX);
-    return look(x, true, err);
+    return poll_containers(x, true, err);
 }
 
 int compose_logs(struct composing *x, struct sw_err *err)
@@ -345,6 +351,6 @@ int compose_logs(struct composing *x, struct sw_err *err)
     int r = compose_follow(x, &x->chosen, true, err);
 
     while (r == 0 && !x->follow->end.all)
-        r = compose_pass(x, LOOK_MS, err);
+        r = compose_poll(x, POLL_MS, err);
     return r;
 }

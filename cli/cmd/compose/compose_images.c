@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose_images.c - the images of services: pulled, built, pushed. */
+ * compose_images.c - pull, build and push the images of compose services. */
 #include <stdio.h>
 #include <string.h>
 
@@ -17,7 +17,7 @@ char *compose_image_name(const struct composing *x, const char *service)
 
 #define IMAGE_ABSENT 1
 
-/* Notes its id. Return: 0; IMAGE_ABSENT. */
+/* Records the ID of the service's image in @x->images. Return: 0; IMAGE_ABSENT. */
 static int look_up(struct composing *x, const char *service, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = compose_image_name(x, service);
@@ -41,10 +41,10 @@ static int pull(struct composing *x, const json_t *service, struct sw_err *err)
         return image_bad_name(name, err);
     if (ref.tag == NULL && ref.digest == NULL)
         ref.tag = cli_strdup("latest");
-    compose_say(x, "Image", name, "Pulling");
+    compose_report(x, "Image", name, "Pulling");
     if (image_pull(x->cli, &ref, js_str(service, "platform"), stderr, quiet, err) < 0)
         return sw_err_wrap(err, "image %s", name);
-    compose_say(x, "Image", name, "Pulled");
+    compose_report(x, "Image", name, "Pulled");
     return 0;
 }
 
@@ -55,8 +55,8 @@ static const char *policy_of(const struct composing *x, const json_t *service, c
     return *given != '\0' && strcmp(given, "policy") != 0 ? given : js_str(service, "pull_policy");
 }
 
-/* One that has both an image and a build is pulled if that can be done. */
-static int have_image(struct composing *x, const char *name, struct sw_err *err)
+/* If a service has both "image" and "build", the image is built only if it cannot be pulled. */
+static int ensure_image(struct composing *x, const char *name, struct sw_err *err)
 {
     const json_t *service = compose_service(x, name);
     const char *policy = policy_of(x, service, "pull");
@@ -78,12 +78,12 @@ static int have_image(struct composing *x, const char *name, struct sw_err *err)
     return builds && r == IMAGE_ABSENT ? compose_build_one(x, name, err) : 0;
 }
 
-int compose_have_images(struct composing *x, struct sw_err *err)
+int compose_ensure_images(struct composing *x, struct sw_err *err)
 {
-    for (int built = 1; built >= 0; built--) { /* first: another service may name what one builds */
+    for (int built = 1; built >= 0; built--) { /* build first: other services may use the result */
         for (size_t i = 0; i < x->chosen.n; i++) {
             if ((js_get(compose_service(x, x->chosen.v[i]), "build") != NULL) == built &&
-                have_image(x, x->chosen.v[i], err) < 0)
+                ensure_image(x, x->chosen.v[i], err) < 0)
                 return err->code;
         }
     }
@@ -140,7 +140,7 @@ int compose_push(struct composing *x, struct sw_err *err)
 
             if (image_push(x->cli, name, stderr, strcmp(compose_progress(x), "quiet") == 0, err) ==
                 0)
-                compose_say(x, "Image", name, "Pushed");
+                compose_report(x, "Image", name, "Pushed");
             else if (args_bool(x->args, "ignore-push-failures"))
                 cli_report(x->cli, err);
             else

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose_inside.c - commands that are those for containers, with a service in the container's place. */
+ * compose_inside.c - compose commands that delegate to a container command, such as "exec", "cp"
+ * and "top", after replacing the service with its containers. */
 #include <stdio.h>
 #include <string.h>
 
@@ -8,8 +9,9 @@
 #include "cli/cmd/root.h"
 #include "cli/spec/copy.h"
 
-/* @command: its words; those of its options that were given follow them. */
-static void begin(struct composing *x, const char *command, struct strv *words)
+/* Starts the command line @words with @command, followed by those of the user's options that this
+ * command accepts. */
+static void begin_command(struct composing *x, const char *command, struct strv *words)
 {
     const struct command *c;
 
@@ -37,7 +39,7 @@ int compose_exec(struct composing *x, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv words = { 0 };
 
-    begin(x, "exec", &words);
+    begin_command(x, "exec", &words);
     if (!args_set(x->args, "interactive"))
         strv_add(&words, "--interactive");
     if (compose_wants_tty(x->args))
@@ -49,11 +51,11 @@ int compose_attach(struct composing *x, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv words = { 0 };
 
-    begin(x, "attach", &words);
+    begin_command(x, "attach", &words);
     return call_on_one(x, &words, err);
 }
 
-/* Out of one replica, but into all. */
+/* Copies from a single replica, but to all replicas unless --index is given. */
 int compose_cp(struct composing *x, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *source = NULL;
@@ -75,7 +77,7 @@ int compose_cp(struct composing *x, struct sw_err *err)
 
         if ((inside == 0 || args_set(x->args, "index")) && strcmp(id, first) != 0)
             continue;
-        begin(x, "cp", &words);
+        begin_command(x, "cp", &words);
         for (size_t k = 0; k < 2; k++) {
             const char *path = x->args->pos.v[k];
 
@@ -96,7 +98,7 @@ int compose_top(struct composing *x, struct sw_err *err)
     for (size_t i = 0; i < json_array_size(running); i++) {
         SW_CLEANUP(strv_fini) struct strv words = { 0 };
 
-        begin(x, "top", &words);
+        begin_command(x, "top", &words);
         strv_add(&words, js_str(json_array_get(running, i), "Name"));
         printf("%s%s\n", i > 0 ? "\n" : "", words.v[1]);
         status |= command_call(x->cli, &words);
@@ -111,8 +113,8 @@ int compose_stats(struct composing *x, struct sw_err *err)
     SW_CLEANUP(strv_fini) struct strv words = { 0 };
 
     if (json_array_size(running) == 0)
-        return sw_err_set(err, SW_E_NOT_FOUND, "no container of project \"%s\" runs", x->name);
-    begin(x, "stats", &words);
+        return sw_err_set(err, SW_E_NOT_FOUND, "project \"%s\" has no running containers", x->name);
+    begin_command(x, "stats", &words);
     for (size_t i = 0; i < json_array_size(running); i++)
         strv_add(&words, js_str(json_array_get(running, i), "Name"));
     return command_call(x->cli, &words);
@@ -122,7 +124,7 @@ static int call_filtered(struct composing *x, const char *command)
 {
     SW_CLEANUP(strv_fini) struct strv words = { 0 };
 
-    begin(x, command, &words);
+    begin_command(x, command, &words);
     strv_take(&words, cli_printf("--filter=label=" COMPOSE_LABEL "project=%s", x->name));
     if (x->named.n > 0)
         strv_take(&words, cli_printf("--filter=label=" COMPOSE_LABEL "service=%s", x->named.v[0]));

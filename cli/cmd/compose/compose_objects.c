@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose_objects.c - the networks and volumes of a project. A network whose description has changed is made
- * anew; a volume never is, since it holds data. */
+ * compose_objects.c - create the networks and volumes of a compose project.
+ *
+ * A network is recreated if its definition has changed. A volume is never recreated, because it
+ * holds data. */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +11,7 @@
 
 #define OBJECT_ABSENT 1
 
-/* @found: returned. Return: 0; OBJECT_ABSENT: it is to be made. */
+/* @found: returned. Return: 0; OBJECT_ABSENT if the object has to be created. */
 static int find(struct composing *x, const char *kind, const json_t *wanted, json_t **found,
                 struct sw_err *err)
 {
@@ -22,8 +24,7 @@ static int find(struct composing *x, const char *kind, const json_t *wanted, jso
         return r;
     if (r < 0 && external)
         return sw_err_set(err, r, "%s %s declared as external, but could not be found", kind, name);
-    if (!external &&
-        strcmp(js_str(*found, "Name"), name) != 0) /* "db" also finds an id that begins so */
+    if (!external && strcmp(js_str(*found, "Name"), name) != 0) /* "db" also matches an ID prefix */
         return OBJECT_ABSENT;
     if (!external && strcmp(compose_label(*found, "project"), x->name) != 0)
         fprintf(stderr,
@@ -42,7 +43,7 @@ static bool has_changed(const struct composing *x, const json_t *found, const js
            *was != '\0' && strcmp(was, is) != 0;
 }
 
-static int have_volume(struct composing *x, const char *key, struct sw_err *err)
+static int ensure_volume(struct composing *x, const char *key, struct sw_err *err)
 {
     json_t *wanted = project_get(x->model, "volumes", key);
     const char *name = js_str(wanted, "name");
@@ -53,20 +54,20 @@ static int have_volume(struct composing *x, const char *key, struct sw_err *err)
 
     json_object_update(hashed, wanted);
     if (r == 0 && has_changed(x, found, hashed))
-        fprintf(
-            stderr,
-            "WARNING: volume %s stays as it was made; remove it to have it as the file says now\n",
-            name);
+        fprintf(stderr,
+                "WARNING: volume %s differs from its definition; remove it to have it recreated\n",
+                name);
     if (r != OBJECT_ABSENT)
         return r;
-    compose_mark(x, body, "volume", key, hashed);
+    compose_set_labels(x, body, "volume", key, hashed);
     if (cmd_post(x->cli, "/volumes/create", body, err) < 0)
         return sw_err_wrap(err, "volume %s", name);
-    compose_say(x, "Volume", name, "Created");
+    compose_report(x, "Volume", name, "Created");
     return 0;
 }
 
-/* Its containers lack a network afterwards, by which they are known to be out of date. */
+/* Stops and disconnects the project's containers, then removes the network. The missing network
+ * later makes these containers count as outdated, so they are recreated. */
 static int remove_network(struct composing *x, const json_t *found, struct sw_err *err)
 {
     const char *name = js_str(found, "Name");
@@ -84,7 +85,7 @@ static int remove_network(struct composing *x, const json_t *found, struct sw_er
     if (json_object_size(others) > 0)
         return sw_err_set(
             err, SW_E_CONFLICT,
-            "network %s has changed and must be made anew, but container %s runs in it", name,
+            "network %s has changed and must be recreated, but container %s is using it", name,
             js_str(json_object_iter_value(json_object_iter(others)), "Name"));
     if (compose_act(x, ACT_STOP, ours, err) < 0)
         return err->code;
@@ -96,25 +97,25 @@ static int remove_network(struct composing *x, const json_t *found, struct sw_er
     }
     if (client_call(x->client, "DELETE", path, NULL, NULL, err) < 0)
         return err->code;
-    compose_say(x, "Network", name, "Removed");
-    return compose_look(x, err);
+    compose_report(x, "Network", name, "Removed");
+    return compose_refresh(x, err);
 }
 
-static int have_network(struct composing *x, const char *key, struct sw_err *err)
+static int ensure_network(struct composing *x, const char *key, struct sw_err *err)
 {
     const json_t *wanted = project_get(x->model, "networks", key);
     json_auto_t *body = request_network(wanted);
     json_auto_t *found = NULL;
     int r = find(x, "network", wanted, &found, err);
 
-    if (r < 0 || (r == 0 && (x->keeps || !has_changed(x, found, wanted))))
+    if (r < 0 || (r == 0 && (x->no_recreate || !has_changed(x, found, wanted))))
         return r;
     if (r == 0 && remove_network(x, found, err) < 0)
         return err->code;
-    compose_mark(x, body, "network", key, wanted);
+    compose_set_labels(x, body, "network", key, wanted);
     if (cmd_post(x->cli, "/networks/create", body, err) < 0)
         return sw_err_wrap(err, "network %s", js_str(wanted, "name"));
-    compose_say(x, "Network", js_str(wanted, "name"), "Created");
+    compose_report(x, "Network", js_str(wanted, "name"), "Created");
     return 0;
 }
 
@@ -152,38 +153,40 @@ int compose_content(struct composing *x, const char *section, const char *key, c
     return 0;
 }
 
-static int have(struct composing *x, const char *section, const char *key, struct sw_err *err)
+static int ensure_object(struct composing *x, const char *section, const char *key,
+                         struct sw_err *err)
 {
     const char *content;
 
     if (strcmp(section, "networks") == 0)
-        return have_network(x, key, err);
-    return strcmp(section, "volumes") == 0 ? have_volume(x, key, err)
+        return ensure_network(x, key, err);
+    return strcmp(section, "volumes") == 0 ? ensure_volume(x, key, err)
                                            : compose_content(x, section, key, &content, err);
 }
 
-/* What may be lacking comes before anything is made, and a subnet of the file before the daemon picks one. */
-enum turn { TURN_EXTERNAL, TURN_SUBNET, TURN_REST, TURNS };
+/* External objects are checked first, so that nothing is created if one is missing. Networks with
+ * an explicit subnet come next, before the daemon can allocate that subnet to another network. */
+enum phase { PHASE_EXTERNAL, PHASE_SUBNET, PHASE_REST, PHASES };
 
-static enum turn turn_of(const json_t *object)
+static enum phase phase_of(const json_t *object)
 {
-    return js_bool(object, "external")         ? TURN_EXTERNAL
-           : js_len(object, "ipam.config") > 0 ? TURN_SUBNET
-                                               : TURN_REST;
+    return js_bool(object, "external")         ? PHASE_EXTERNAL
+           : js_len(object, "ipam.config") > 0 ? PHASE_SUBNET
+                                               : PHASE_REST;
 }
 
-int compose_have_objects(struct composing *x, struct sw_err *err)
+int compose_ensure_objects(struct composing *x, struct sw_err *err)
 {
     static const char *const sections[] = { "secrets", "configs", "networks", "volumes" };
     const char *key;
     json_t *object;
 
-    for (enum turn turn = TURN_EXTERNAL; turn < TURNS; turn++) {
+    for (enum phase phase = PHASE_EXTERNAL; phase < PHASES; phase++) {
         for (size_t i = 0; i < SW_ARRAY_LEN(sections); i++) {
             json_object_foreach(js_get(x->model, sections[i]), key, object)
             {
-                if (turn_of(object) == turn && compose_is_used(x, sections[i], key) &&
-                    have(x, sections[i], key, err) < 0)
+                if (phase_of(object) == phase && compose_is_used(x, sections[i], key) &&
+                    ensure_object(x, sections[i], key, err) < 0)
                     return err->code;
             }
         }

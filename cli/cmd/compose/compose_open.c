@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose_open.c - which project is meant: its files, variables and name, and the services that were named. */
+ * compose_open.c - open a compose project: find its files, variables and name, and select the
+ * services. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -19,7 +20,7 @@ const char *compose_getenv(void *composing, const char *name)
     return value != NULL ? value : dotenv_get(&x->variables, name);
 }
 
-/* An option before the command's word, or else a variable. */
+/* Returns the value of an option of "compose" itself, or else of @variable, or else "". */
 static const char *setting(struct composing *x, const char *option, const char *variable)
 {
     const char *value = args_set(x->cli->group, option) ? args_str(x->cli->group, option)
@@ -28,14 +29,14 @@ static const char *setting(struct composing *x, const char *option, const char *
     return value != NULL ? value : "";
 }
 
-static void settings(struct composing *x, const char *option, const char *variable, char between,
+static void settings(struct composing *x, const char *option, const char *variable, char separator,
                      struct strv *out)
 {
     const struct strv *given = args_list(x->cli->group, option);
     SW_CLEANUP(strv_fini) struct strv parts = { 0 };
 
     if (given->n == 0)
-        text_split(setting(x, option, variable), between, &parts);
+        text_split(setting(x, option, variable), separator, &parts);
     for (size_t i = 0; i < given->n; i++)
         strv_add(out, given->v[i]);
     for (size_t i = 0; i < parts.n; i++) {
@@ -94,7 +95,7 @@ static bool add_first(struct strv *files, const char *dir, const char *middle)
     return false;
 }
 
-/* In @dir, or the nearest folder above it. */
+/* Looks for the default compose files in @dir and then in its ancestors. */
 static void search(struct strv *files, const char *dir)
 {
     SW_CLEANUP(sw_free_ptr) char *above = normalize_path("..", dir);
@@ -105,7 +106,7 @@ static void search(struct strv *files, const char *dir)
         search(files, above);
 }
 
-/* What was read before counts more. */
+/* Reads the ".env" in @dir. Variables that were read earlier take precedence. */
 static int read_dotenv(struct composing *x, const struct compose_world *w, const char *dir,
                        struct sw_err *err)
 {
@@ -124,12 +125,13 @@ static int read_dotenv(struct composing *x, const struct compose_world *w, const
     return 0;
 }
 
-/* The ".env" of the working folder may say where the files are; the one beside them is read, too. */
+/* The ".env" in the working directory is read first, because it may set COMPOSE_FILE. The one in
+ * the project directory is read afterwards. */
 static int find_files(struct composing *x, const struct compose_world *w, struct sw_err *err)
 {
     const struct args *o = x->cli->group;
     SW_CLEANUP(sw_free_ptr) char *here = cmd_absolute(args_str(o, "project-directory"));
-    const char *between;
+    const char *separator;
 
     settings(x, "env-file", "COMPOSE_ENV_FILES", ',', &x->env_files);
     make_absolute(&x->env_files);
@@ -139,8 +141,8 @@ static int find_files(struct composing *x, const struct compose_world *w, struct
     }
     if (!args_set(o, "file") && read_dotenv(x, w, here, err) < 0)
         return err->code;
-    between = setting(x, "", "COMPOSE_PATH_SEPARATOR");
-    settings(x, "file", "COMPOSE_FILE", *(*between != '\0' ? between : ":"), &x->files);
+    separator = setting(x, "", "COMPOSE_PATH_SEPARATOR");
+    settings(x, "file", "COMPOSE_FILE", *(*separator != '\0' ? separator : ":"), &x->files);
     if (x->files.n == 0)
         search(&x->files, here);
     make_absolute(&x->files);
@@ -169,7 +171,8 @@ static int from_files(struct composing *x, const struct compose_world *w, struct
     return r;
 }
 
-/* The label is "db:service_healthy:false,...". */
+/* Reconstructs a service from a container's labels. The depends_on label has the form
+ * "db:service_healthy:false,...". */
 static json_t *service_of(const json_t *container)
 {
     json_t *service = json_pack("{s:s}", "image", js_str(container, "Image"));
@@ -242,17 +245,18 @@ static int open_project(struct composing *x, unsigned how, struct sw_err *err)
     if (find_files(x, &w, err) < 0)
         return err->code;
     x->name = setting(x, "project-name", "COMPOSE_PROJECT_NAME");
-    /* A name alone means that project, whatever file lies here. */
+    /* A project name without --file selects that project by its labels, even if the directory
+     * contains a compose file. */
     labels = (how & COMPOSE_FILES) == 0 && *x->name != '\0' &&
              (x->files.n == 0 || (args_set(o, "project-name") && !args_set(o, "file")));
     if (!labels && from_files(x, &w, err) < 0)
         return err->code;
     if ((how & COMPOSE_OFFLINE) == 0 &&
-        (cli_client(x->cli, &x->client, err) < 0 || compose_look(x, err) < 0))
+        (cli_client(x->cli, &x->client, err) < 0 || compose_refresh(x, err) < 0))
         return err->code;
     if (labels)
         from_labels(x);
-    return choose(x, (how & COMPOSE_NEEDS) != 0 && !args_bool(x->args, "no-deps"), err);
+    return choose(x, (how & COMPOSE_DEPS) != 0 && !args_bool(x->args, "no-deps"), err);
 }
 
 int compose_with(struct cli *cli, const struct args *args, unsigned how, compose_fn *fn,
@@ -264,7 +268,7 @@ int compose_with(struct cli *cli, const struct args *args, unsigned how, compose
     int r;
 
     if (args_bool(args, "with-dependencies") || args_bool(args, "include-deps"))
-        how |= COMPOSE_NEEDS;
+        how |= COMPOSE_DEPS;
     r = open_project(&x, how, err);
     if (r == 0)
         r = fn(&x, err);

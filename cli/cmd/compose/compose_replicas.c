@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose_replicas.c - as many containers as a service wants, each as its files say.
+ * compose_replicas.c - reconcile the containers of a service with its scale and configuration.
  *
- * One that is out of date is replaced: its successor is made first, under an interim name, so that a mistake in the
- * file leaves the old one running and its volumes always have a user. A command that was broken off in between
- * leaves one too many, or one with the interim name; the next one puts that right. */
+ * To replace an outdated container, the new one is created first, under a temporary name. A mistake
+ * in the compose file therefore leaves the old container running, and its volumes are never
+ * unreferenced. An interrupted command can leave a surplus container or one with a temporary name;
+ * the next command cleans that up. */
 #include <string.h>
 
 #include "cli/cmd/compose/compose.h"
@@ -11,7 +12,7 @@
 
 #define ID_SHOWN 12
 
-/* The hash has the keys of volumes, not their names. */
+/* Checked separately, because the config hash covers the keys of volumes but not their names. */
 static bool lacks_volume(const struct composing *x, const json_t *service, const json_t *c)
 {
     SW_CLEANUP(strv_fini) struct strv mounted = { 0 };
@@ -41,7 +42,7 @@ static bool is_outdated(const struct composing *x, const char *name, const json_
     const char *key;
     json_t *how;
 
-    if (x->keeps)
+    if (x->no_recreate)
         return false;
     if (args_bool(x->args, named ? "force-recreate" : "always-recreate-deps") ||
         (named && args_bool(x->args, "renew-anon-volumes")))
@@ -65,7 +66,8 @@ static char *name_of(const struct composing *x, const char *service, int64_t num
                         : cli_printf("%s-%s-%lld", x->name, service, (long long)number);
 }
 
-static int give_name(struct composing *x, const char *id, const char *name, struct sw_err *err)
+static int rename_container(struct composing *x, const char *id, const char *name,
+                            struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
 
@@ -83,7 +85,7 @@ static int add(struct composing *x, const char *service, int64_t number, struct 
 
     if (compose_body(x, &r, &body, err) < 0 || compose_make(x, &r, body, &id, err) < 0)
         return err->code;
-    compose_say(x, "Container", name, "Created");
+    compose_report(x, "Container", name, "Created");
     return 0;
 }
 
@@ -101,7 +103,7 @@ static int add_successor(struct composing *x, const json_t *old, struct sw_err *
     if (!args_bool(x->args, "renew-anon-volumes") &&
         container_get(x->cli, js_str(old, "Id"), &inspected, err) < 0)
         return err->code;
-    r.heir_of = inspected;
+    r.predecessor = inspected;
     if (compose_body(x, &r, &body, err) < 0)
         return err->code;
     return compose_make(x, &r, body, &id, err);
@@ -121,15 +123,16 @@ static int name_successors(struct composing *x, const char *service, struct sw_e
         if (strlen(has) <= ID_SHOWN || has[ID_SHOWN] != '_' ||
             strcmp(has + ID_SHOWN + 1, name) != 0)
             continue;
-        if (give_name(x, js_str(c, "Id"), name, err) < 0)
+        if (rename_container(x, js_str(c, "Id"), name, err) < 0)
             return err->code;
         js_set_str(c, "Name", name);
-        compose_say(x, "Container", name, "Recreated");
+        compose_report(x, "Container", name, "Recreated");
     }
     return 0;
 }
 
-/* Those that say "restart: true" of @service; they are started again with all others. */
+/* Stops the services that depend on @service with "restart: true". They are started again with all
+ * the others. */
 static int stop_dependents(struct composing *x, const char *service, struct sw_err *err)
 {
     for (size_t i = 0; i < x->chosen.n; i++) {
@@ -143,8 +146,8 @@ static int stop_dependents(struct composing *x, const char *service, struct sw_e
     return 0;
 }
 
-/* Takes the one of the lowest number above @after out of @pool; of two, one that is up to date.
- * Returned; NULL: there is none. */
+/* Removes the container with the lowest number above @after from @pool and returns it, or NULL. If
+ * two have the same number, one that is up to date is preferred. */
 static json_t *take_next(const struct composing *x, json_t *pool, int64_t after)
 {
     json_t *best = NULL, *c;
@@ -181,9 +184,9 @@ static int converge(struct composing *x, const char *service, int64_t wanted, st
         if (is_outdated(x, service, kept))
             json_array_append(outdated, kept);
         else if (strcmp(js_str(kept, "State"), "running") == 0)
-            compose_say(x, "Container", js_str(kept, "Name"), "Running");
+            compose_report(x, "Container", js_str(kept, "Name"), "Running");
     }
-    if (!x->beside && compose_discard(x, surplus, err) < 0)
+    if (!x->keep_surplus && compose_discard(x, surplus, err) < 0)
         return err->code;
     for (size_t i = 0; i < json_array_size(outdated); i++) {
         if (add_successor(x, json_array_get(outdated, i), err) < 0)
@@ -196,7 +199,7 @@ static int converge(struct composing *x, const char *service, int64_t wanted, st
         if (add(x, service, ++number, err) < 0)
             return err->code;
     }
-    return compose_look(x, err) < 0 ? err->code : name_successors(x, service, err);
+    return compose_refresh(x, err) < 0 ? err->code : name_successors(x, service, err);
 }
 
 int64_t compose_scale_of(const json_t *service)
@@ -207,7 +210,7 @@ int64_t compose_scale_of(const json_t *service)
     return scale != NULL ? json_integer_value(scale) : 1;
 }
 
-int compose_have_replicas(struct composing *x, struct sw_err *err)
+int compose_ensure_replicas(struct composing *x, struct sw_err *err)
 {
     for (size_t i = 0; i < x->chosen.n; i++) {
         if (converge(x, x->chosen.v[i], compose_scale_of(compose_service(x, x->chosen.v[i])), err) <

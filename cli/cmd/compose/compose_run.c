@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose_run.c - one more container of a service, for one command, once what it depends on is ready. */
+ * compose_run.c - "compose run": start a service's dependencies, then run a one-off container. */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -21,7 +21,7 @@ bool compose_wants_tty(const struct args *args)
     return isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
 }
 
-/* "-v source:target[:ro]" in the place of what the service has there. */
+/* Applies "-v source:target[:ro]", replacing any mount that the service has at that target. */
 static int add_volume(struct composing *x, json_t *service, const char *text, json_t *binds,
                       struct sw_err *err)
 {
@@ -115,20 +115,20 @@ static int make(struct composing *x, const struct foreground *f, json_t *binds, 
     js_set_bool(body, "OpenStdin", f->in);
     js_set_bool(body, "AttachStdin", f->in && f->out);
     js_set_bool(body, "StdinOnce", f->in && f->out);
-    js_set_bool(body, "HostConfig.AutoRemove", f->goes);
+    js_set_bool(body, "HostConfig.AutoRemove", f->auto_remove);
     return compose_make(x, &r, body, id, err);
 }
 
-static int start_needs(struct composing *x, struct sw_err *err)
+static int start_dependencies(struct composing *x, struct sw_err *err)
 {
-    x->keeps = x->beside = true;
-    if (compose_have_images(x, err) < 0 || compose_mind_orphans(x, err) < 0 ||
-        compose_have_objects(x, err) < 0)
+    x->no_recreate = x->keep_surplus = true;
+    if (compose_ensure_images(x, err) < 0 || compose_handle_orphans(x, err) < 0 ||
+        compose_ensure_objects(x, err) < 0)
         return err->code;
-    strv_remove(&x->chosen, x->chosen.n - 1); /* itself */
-    if (compose_have_replicas(x, err) < 0 || compose_start_chosen(x, err) < 0)
+    strv_remove(&x->chosen, x->chosen.n - 1); /* the service itself comes last */
+    if (compose_ensure_replicas(x, err) < 0 || compose_start_chosen(x, err) < 0)
         return err->code;
-    return compose_await_needs(x, x->named.v[0], err);
+    return compose_await_dependencies(x, x->named.v[0], err);
 }
 
 int compose_run(struct composing *x, struct sw_err *err)
@@ -144,14 +144,14 @@ int compose_run(struct composing *x, struct sw_err *err)
         .err = !detach,
         .tty = compose_wants_tty(x->args),
         .signals = true,
-        .goes = args_bool(x->args, "rm"),
+        .auto_remove = args_bool(x->args, "rm"),
         .keys = keys,
     };
     int status = 0;
 
     if (terminal_check(f.in && !detach, f.tty, err) < 0 ||
         change_service(x, compose_service(x, x->named.v[0]), binds, err) < 0 ||
-        start_needs(x, err) < 0 || make(x, &f, binds, &id, err) < 0)
+        start_dependencies(x, err) < 0 || make(x, &f, binds, &id, err) < 0)
         return err->code;
     f.id = id;
     if (!detach)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose_show.c - "ps", "port", "images", "ls", "config". */
+ * compose_show.c - the read-only commands "ps", "port", "images", "ls" and "config". */
 #include <stdio.h>
 #include <string.h>
 
@@ -20,7 +20,7 @@ static void print_lines(struct strv *lines)
     }
 }
 
-/* Where Docker's compose has one array for "json", not a line a row. */
+/* For the commands where Docker Compose prints "--format json" as one array, not a line per row. */
 static int print_list(const struct table *t, const json_t *rows, const struct args *args,
                       struct sw_err *err)
 {
@@ -99,7 +99,7 @@ int compose_ps(struct composing *x, struct sw_err *err)
     for (i = 0; i < states->n; i++)
         filters_set(filters, "status", states->v[i]);
     if (json_object_size(filters) > (js_get(filters, "status") != NULL))
-        return sw_err_set(err, SW_E_INVALID, "unknown filter: there is status");
+        return sw_err_set(err, SW_E_INVALID, "unknown filter: only status is supported");
     json_array_foreach(x->containers, i, c)
     {
         if (!is_listed(x, c, js_get(filters, "status")))
@@ -171,7 +171,7 @@ int compose_images(struct composing *x, struct sw_err *err)
 
 /* ---- projects -------------------------------------------------------------------------------- */
 
-/* @counts: containers by state -> "exited(1), running(2)" */
+/* Formats @counts (state -> number of containers) as "exited(1), running(2)". */
 static json_t *status_of(const json_t *counts)
 {
     SW_CLEANUP(strv_fini) struct strv states = { 0 };
@@ -231,7 +231,8 @@ static void add_texts(struct strv *lines, const json_t *list)
         strv_add(lines, js_text(json_array_get(list, i)));
 }
 
-/* Return: false: no option asks for a list. */
+/* Prints the lists that options like --services ask for. Returns false if there is no such
+ * option. */
 static bool print_names(struct composing *x)
 {
     static const char *const sections[] = { "services", "networks", "volumes" };
@@ -273,13 +274,12 @@ int compose_config(struct composing *x, struct sw_err *err)
     const char *format = args_str(x->args, "format");
     SW_CLEANUP(strv_fini) struct strv parts = { 0 };
     SW_CLEANUP(sw_free_ptr)
-    char *doubled = NULL; /* what is printed is read again, with variables */
+    char *doubled = NULL; /* "$" is escaped as "$$" so that the output can be parsed again */
     SW_CLEANUP(sw_buf_fini) struct sw_buf raw = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
     if (*format != '\0' && strcmp(format, "yaml") != 0 && strcmp(format, "json") != 0)
-        return sw_err_set(err, SW_E_INVALID, "unsupported format \"%s\": there is yaml, json",
-                          format);
+        return sw_err_set(err, SW_E_INVALID, "unsupported format \"%s\": use yaml or json", format);
     js_sorted_keys(js_get(x->model, "services"), &parts);
     for (size_t i = 0; i < parts.n; i++) {
         if (!strv_has(&x->chosen, parts.v[i]))

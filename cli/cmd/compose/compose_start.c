@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose_start.c - containers start when what they depend on is ready, and stop before it. */
+ * compose_start.c - start containers once their dependencies are ready, and stop them in reverse
+ * order. */
 #include <stdio.h>
 #include <string.h>
 
@@ -8,7 +9,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
-#define LOOK_MS   100
+#define POLL_MS   100
 #define NOT_YET   1
 #define COMPLETED "service_completed_successfully"
 #define RUNNING   "running_or_healthy" /* the condition of --wait */
@@ -32,7 +33,7 @@ int compose_hooks(struct composing *x, const json_t *container, const char *whic
 
         strv_add(&words, "exec");
         for (size_t k = 0; k < SW_ARRAY_LEN(same); k++)
-            compose_spell(&words, same[k][1], js_get(hook, same[k][0]));
+            compose_append_option(&words, same[k][1], js_get(hook, same[k][0]));
         strv_add(&words, js_str(container, "Id"));
         for (size_t k = 0; k < js_len(hook, "command"); k++)
             strv_add(&words, js_text(json_array_get(js_get(hook, "command"), k)));
@@ -46,8 +47,10 @@ int compose_hooks(struct composing *x, const json_t *container, const char *whic
 
 /* ---- conditions ------------------------------------------------------------------------------ */
 
-/* Return: 0: it is met; NOT_YET; SW_E_PRECONDITION: it never will be. */
-static int judge(const json_t *state, const char *name, const char *condition, struct sw_err *err)
+/* Checks a depends_on condition. Return: 0 if it is met; NOT_YET; SW_E_PRECONDITION if it cannot be
+ * met any more. */
+static int check_condition(const json_t *state, const char *name, const char *condition,
+                           struct sw_err *err)
 {
     const char *health = js_str(state, "Health.Status");
     bool over = !js_bool(state, "Running") && !js_bool(state, "Restarting");
@@ -79,14 +82,14 @@ static int check(struct composing *x, const char *service, const char *condition
 
         r = container_get(x->cli, js_str(c, "Id"), &now, err);
         if (r == 0)
-            r = judge(js_get(now, "State"), js_str(c, "Name"), condition, err);
+            r = check_condition(js_get(now, "State"), js_str(c, "Name"), condition, err);
     }
     return r;
 }
 
-/* @started: those of the chosen that were. */
-static int check_needs(struct composing *x, const char *service, const struct strv *started,
-                       struct sw_err *err)
+/* @started: the selected services that have been started so far. */
+static int check_dependencies(struct composing *x, const char *service, const struct strv *started,
+                              struct sw_err *err)
 {
     const char *other;
     json_t *how;
@@ -101,7 +104,7 @@ static int check_needs(struct composing *x, const char *service, const struct st
         if (r == SW_E_PRECONDITION && !js_bool(how, "required")) {
             fprintf(stderr, "WARNING: optional dependency \"%s\" failed to start: %s\n", other,
                     err->msg);
-            js_set_str(how, "condition", "service_started"); /* said once */
+            js_set_str(how, "condition", "service_started"); /* so that we warn only once */
         } else if (r != 0) {
             return r < 0 ? sw_err_wrap(err, "dependency failed to start") : r;
         }
@@ -109,28 +112,28 @@ static int check_needs(struct composing *x, const char *service, const struct st
     return 0;
 }
 
-static int be_patient(struct composing *x, int64_t begun_ns, struct sw_err *err)
+static int wait_or_time_out(struct composing *x, int64_t begun_ns, struct sw_err *err)
 {
     int64_t limit_s = args_int(x->args, "wait-timeout");
 
     if (limit_s > 0 && (sw_mono_ns() - begun_ns) / SW_NS_PER_S >= limit_s)
         return sw_err_set(err, SW_E_DEADLINE, "application not healthy after %llds",
                           (long long)limit_s);
-    return compose_pass(x, LOOK_MS, err);
+    return compose_poll(x, POLL_MS, err);
 }
 
-int compose_await_needs(struct composing *x, const char *service, struct sw_err *err)
+int compose_await_dependencies(struct composing *x, const char *service, struct sw_err *err)
 {
     int r;
 
-    while ((r = check_needs(x, service, &x->chosen, err)) == NOT_YET) {
-        if (compose_pass(x, LOOK_MS, err) < 0)
+    while ((r = check_dependencies(x, service, &x->chosen, err)) == NOT_YET) {
+        if (compose_poll(x, POLL_MS, err) < 0)
             return err->code;
     }
     return r;
 }
 
-/* One that another waits to complete is not expected to run. */
+/* A service that another one waits for with service_completed_successfully is expected to exit. */
 static const char *goal_of(const struct composing *x, const char *service)
 {
     for (size_t i = 0; i < x->chosen.n; i++) {
@@ -147,7 +150,7 @@ static int await_all(struct composing *x, int64_t begun_ns, struct sw_err *err)
     for (size_t i = 0; i < x->chosen.n;) {
         int r = check(x, x->chosen.v[i], goal_of(x, x->chosen.v[i]), err);
 
-        if (r < 0 || (r == NOT_YET && be_patient(x, begun_ns, err) < 0))
+        if (r < 0 || (r == NOT_YET && wait_or_time_out(x, begun_ns, err) < 0))
             return err->code;
         i += r == 0;
     }
@@ -156,8 +159,8 @@ static int await_all(struct composing *x, int64_t begun_ns, struct sw_err *err)
 
 /* ---- in order -------------------------------------------------------------------------------- */
 
-/* All whose needs are met, at a time. @started: added to. The daemon says why a paused one
- * cannot start. */
+/* Starts all services whose dependencies are met, concurrently, and adds them to @started. Paused
+ * containers are included so that the daemon reports why they cannot be started. */
 static int start_ready(struct composing *x, enum compose_action action, struct strv *started,
                        struct sw_err *err)
 {
@@ -167,8 +170,9 @@ static int start_ready(struct composing *x, enum compose_action action, struct s
     for (size_t i = 0; i < x->chosen.n; i++) {
         json_auto_t *replicas = compose_replicas(
             x, x->chosen.v[i], action == ACT_START ? "created exited paused" : NULL);
-        int r = strv_has(started, x->chosen.v[i]) ? NOT_YET
-                                                  : check_needs(x, x->chosen.v[i], started, err);
+        int r = strv_has(started, x->chosen.v[i])
+                    ? NOT_YET
+                    : check_dependencies(x, x->chosen.v[i], started, err);
 
         if (r < 0)
             return r;
@@ -191,7 +195,7 @@ static int start_all(struct composing *x, enum compose_action action, struct sw_
         size_t before = started.n;
 
         if (start_ready(x, action, &started, err) < 0 ||
-            (started.n == before && be_patient(x, begun_ns, err) < 0))
+            (started.n == before && wait_or_time_out(x, begun_ns, err) < 0))
             return err->code;
     }
     return args_bool(x->args, "wait") ? await_all(x, begun_ns, err) : 0;
@@ -208,7 +212,8 @@ int compose_start(struct composing *x, struct sw_err *err)
 
     if (json_array_size(all) == 0)
         return sw_err_set(err, SW_E_NOT_FOUND,
-                          "project \"%s\" has no container to start: \"up\" makes them", x->name);
+                          "project \"%s\" has no container to start: use \"up\" to create them",
+                          x->name);
     return compose_start_chosen(x, err);
 }
 
@@ -229,7 +234,7 @@ int compose_restart(struct composing *x, struct sw_err *err)
     return start_all(x, ACT_RESTART, err);
 }
 
-/* By one behind it that has not stopped. */
+/* Whether a later service that depends on service number @at has not been stopped yet. */
 static bool is_needed(const struct composing *x, size_t at, const struct strv *stopped)
 {
     for (size_t i = at + 1; i < x->chosen.n; i++) {

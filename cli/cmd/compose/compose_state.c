@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose_state.c - the containers that a project has, and one thing done to many of them. */
+ * compose_state.c - list a project's containers, and apply an action to many of them
+ * concurrently. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +12,7 @@
 #include "cli/render/gojson.h"
 #include "common/base/version.h"
 
-#define AT_A_TIME 64
+#define MAX_CONCURRENT 64
 
 json_t *compose_service(const struct composing *x, const char *name)
 {
@@ -33,8 +34,8 @@ char *compose_hash(const json_t *hashed)
     return digest_hex(sw_buf_str(&text));
 }
 
-void compose_mark(const struct composing *x, json_t *body, const char *kind, const char *key,
-                  const json_t *hashed)
+void compose_set_labels(const struct composing *x, json_t *body, const char *kind, const char *key,
+                        const json_t *hashed)
 {
     SW_CLEANUP(sw_free_ptr) char *own = cli_printf(COMPOSE_LABEL "%s", kind);
     SW_CLEANUP(sw_free_ptr) char *hash = compose_hash(hashed);
@@ -46,13 +47,13 @@ void compose_mark(const struct composing *x, json_t *body, const char *kind, con
     js_put(labels, COMPOSE_LABEL "version", sw_version);
 }
 
-void compose_say(struct composing *x, const char *kind, const char *name, const char *what)
+void compose_report(struct composing *x, const char *kind, const char *name, const char *what)
 {
     if (strcmp(compose_progress(x), "quiet") != 0)
         fprintf(stderr, " %s %s  %s\n", kind, name, what);
 }
 
-/* ---- what there is --------------------------------------------------------------------------- */
+/* ---- queries --------------------------------------------------------------------------------- */
 
 int compose_list(struct composing *x, const char *path, json_t **out, struct sw_err *err)
 {
@@ -63,7 +64,7 @@ int compose_list(struct composing *x, const char *path, json_t **out, struct sw_
     return cmd_list(x->cli, path, filters, out, err);
 }
 
-int compose_look(struct composing *x, struct sw_err *err)
+int compose_refresh(struct composing *x, struct sw_err *err)
 {
     json_auto_t *list = NULL;
     json_t *c;
@@ -78,7 +79,7 @@ int compose_look(struct composing *x, struct sw_err *err)
         json_auto_t *row = container_row(c, false);
 
         if (*compose_label(c, "config-hash") == '\0')
-            continue; /* a stranger, with the labels of an image that the project has built */
+            continue; /* not ours: it inherited the project label from its image */
         js_set_str(c, "Name", js_str(row, "Names"));
         js_set_str(c, "Service", compose_label(c, "service"));
         js_set_int(c, "Number", strtol(compose_label(c, "container-number"), NULL, 10));
@@ -142,13 +143,13 @@ int compose_pick(const struct composing *x, const char *service, const char *sta
     return sw_err_set(err, SW_E_NOT_FOUND, "service \"%s\" is not running", service);
 }
 
-/* ---- acting ---------------------------------------------------------------------------------- */
+/* ---- actions --------------------------------------------------------------------------------- */
 
 static const struct action {
     const char *method, *path, *done;
-    const char *option, *parameter; /* of the command, and what it is in the query */
+    const char *option, *parameter; /* a command option and its query parameter */
     const char *before, *after;     /* hooks */
-    int harmless;                   /* the failure that says that there is nothing left to do */
+    int harmless;                   /* the error that means there was nothing to do */
 } actions[] = {
     [ACT_START] = { "POST", "/start", "Started", "", "", NULL, "post_start", 0 },
     [ACT_STOP] = { "POST", "/stop", "Stopped", "timeout", "t", "pre_stop", NULL, SW_E_NOT_FOUND },
@@ -167,7 +168,8 @@ static void begin(struct composing *x, const struct action *a, const json_t *c,
 
     if (a->before != NULL && strcmp(js_str(c, "State"), "running") == 0 &&
         compose_hooks(x, c, a->before, outcome) < 0)
-        fprintf(stderr, "WARNING: %s\n", outcome->msg); /* or nothing could stop it */
+        /* a failing hook must not prevent the stop */
+        fprintf(stderr, "WARNING: %s\n", outcome->msg);
     url_path(&url, "/containers/", js_str(c, "Id"), a->path);
     if (args_set(x->args, a->option))
         url_query(&url, a->parameter, args_str(x->args, a->option));
@@ -185,11 +187,11 @@ static int finish(struct composing *x, const struct action *a, const json_t *c,
         if (a == &actions[ACT_STOP] && compose_interrupts() > 1)
             (void)cmd_post(x->cli, kill, NULL, &ignored);
         streams_turn(x->streams, 200);
-        (void)fflush(stdout); /* logs that came meanwhile */
+        (void)fflush(stdout); /* logs received in the meantime */
     }
     if (outcome->code < 0 && outcome->code != a->harmless)
         return sw_err_wrap(outcome, "container %s", js_str(c, "Name"));
-    compose_say(x, "Container", js_str(c, "Name"), a->done);
+    compose_report(x, "Container", js_str(c, "Name"), a->done);
     return a->after != NULL ? compose_hooks(x, c, a->after, outcome) : 0;
 }
 
@@ -201,7 +203,7 @@ int compose_act(struct composing *x, enum compose_action action, const json_t *c
     int r = 0;
 
     for (size_t i = 0; i < n; i++) {
-        for (; begun < n && begun < i + AT_A_TIME; begun++)
+        for (; begun < n && begun < i + MAX_CONCURRENT; begun++)
             begin(x, &actions[action], json_array_get(containers, begun), &outcomes[begun]);
         if (finish(x, &actions[action], json_array_get(containers, i), &outcomes[i]) < 0 &&
             r == 0) {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * compose_up.c - "up", "create", "scale": images, then networks and volumes, then containers, then their start. */
+ * compose_up.c - "up", "create" and "scale": get the images, create networks and volumes, create
+ * the containers and start them. */
 #include <signal.h>
 #include <stdio.h>
 
@@ -12,7 +13,7 @@
 #include "common/base/time.h"
 
 #define EXIT_INTERRUPTED 130
-#define LOG_TAIL_S       5 /* for the logs of what has ended */
+#define DRAIN_LOGS_S     5 /* how long to wait for the last logs of stopped containers */
 
 static volatile sig_atomic_t interrupts;
 
@@ -24,13 +25,13 @@ int compose_interrupts(void)
 static void on_interrupt(int number)
 {
     (void)number;
-    if (++interrupts > 2) /* the daemon does not answer */
+    if (++interrupts > 2) /* third signal: stop waiting for the daemon */
         _exit(EXIT_INTERRUPTED);
 }
 
 static int check_options(const struct composing *x, struct sw_err *err)
 {
-    static const char *const apart[][2] = {
+    static const char *const incompatible[][2] = {
         { "build", "no-build" },
         { "force-recreate", "no-recreate" },
         { "always-recreate-deps", "no-recreate" },
@@ -44,10 +45,10 @@ static int check_options(const struct composing *x, struct sw_err *err)
     };
     static const char *const naming[] = { "attach", "exit-code-from" };
 
-    for (size_t i = 0; i < SW_ARRAY_LEN(apart); i++) {
-        if (args_bool(x->args, apart[i][0]) && args_set(x->args, apart[i][1]))
-            return sw_err_set(err, SW_E_INVALID, "--%s and --%s are incompatible", apart[i][0],
-                              apart[i][1]);
+    for (size_t i = 0; i < SW_ARRAY_LEN(incompatible); i++) {
+        if (args_bool(x->args, incompatible[i][0]) && args_set(x->args, incompatible[i][1]))
+            return sw_err_set(err, SW_E_INVALID, "--%s and --%s are incompatible",
+                              incompatible[i][0], incompatible[i][1]);
     }
     for (size_t i = 0; i < SW_ARRAY_LEN(naming); i++) {
         const struct strv *names = args_list(x->args, naming[i]);
@@ -80,15 +81,14 @@ static int set_scales(struct composing *x, const struct strv *pairs, struct sw_e
         const json_t *service = compose_service(x, x->chosen.v[i]);
 
         if (compose_scale_of(service) > 1 && js_get(service, "container_name") != NULL)
-            return sw_err_set(
-                err, SW_E_INVALID,
-                "service %s cannot be scaled: only one container can have its container_name",
-                x->chosen.v[i]);
+            return sw_err_set(err, SW_E_INVALID,
+                              "service %s cannot be scaled: container_name must be unique",
+                              x->chosen.v[i]);
     }
     return 0;
 }
 
-int compose_mind_orphans(struct composing *x, struct sw_err *err)
+int compose_handle_orphans(struct composing *x, struct sw_err *err)
 {
     json_auto_t *orphans = compose_orphans(x);
 
@@ -97,8 +97,8 @@ int compose_mind_orphans(struct composing *x, struct sw_err *err)
     for (size_t i = 0;
          i < json_array_size(orphans) && !compose_is_on(x, "", "COMPOSE_IGNORE_ORPHANS"); i++)
         fprintf(stderr,
-                "WARNING: Found orphan container %s: the files no longer have its service. "
-                "--remove-orphans removes it.\n",
+                "WARNING: Found orphan container %s: its service is not in the Compose file. "
+                "Use --remove-orphans to remove it.\n",
                 js_str(json_array_get(orphans, i), "Name"));
     return 0;
 }
@@ -107,12 +107,12 @@ int compose_create(struct composing *x, struct sw_err *err)
 {
     if (x->chosen.n == 0)
         return sw_err_set(err, SW_E_INVALID, "no service selected");
-    x->keeps = args_bool(x->args, "no-recreate");
+    x->no_recreate = args_bool(x->args, "no-recreate");
     if (check_options(x, err) < 0 || set_scales(x, args_list(x->args, "scale"), err) < 0 ||
-        compose_have_images(x, err) < 0 || compose_mind_orphans(x, err) < 0 ||
-        compose_have_objects(x, err) < 0)
+        compose_ensure_images(x, err) < 0 || compose_handle_orphans(x, err) < 0 ||
+        compose_ensure_objects(x, err) < 0)
         return err->code;
-    return compose_have_replicas(x, err);
+    return compose_ensure_replicas(x, err);
 }
 
 int compose_scale(struct composing *x, struct sw_err *err)
@@ -148,27 +148,27 @@ static int status_of(struct composing *x, struct sw_err *err)
     return (int)js_int(c, "State.ExitCode");
 }
 
-static void log_tail(struct composing *x, int64_t seconds)
+static void drain_logs(struct composing *x, int64_t seconds)
 {
     int64_t end_ns = sw_mono_ns() + seconds * SW_NS_PER_S;
     struct sw_err ignored;
 
-    while (compose_pass(x, 50, &ignored) == 0 && !compose_followed(x)->all && sw_mono_ns() < end_ns)
+    while (compose_poll(x, 50, &ignored) == 0 && !compose_followed(x)->all && sw_mono_ns() < end_ns)
         continue;
 }
 
-static int attend(struct composing *x, struct sw_err *err)
+static int run_attached(struct composing *x, struct sw_err *err)
 {
     const struct follow_end *end = compose_followed(x);
 
     if (compose_start_chosen(x, err) < 0) {
-        log_tail(x, 1); /* they tell why */
+        drain_logs(x, 1); /* the logs may explain the failure */
         return err->code;
     }
-    if (compose_follow_look(x, err) < 0)
+    if (compose_follow_refresh(x, err) < 0)
         return err->code;
     while (!end->all && !end->abort && interrupts == 0) {
-        if (compose_pass(x, 200, err) < 0)
+        if (compose_poll(x, 200, err) < 0)
             return err->code;
     }
     if (interrupts == 0 && !end->abort)
@@ -176,9 +176,9 @@ static int attend(struct composing *x, struct sw_err *err)
     fputs(interrupts > 0 ? "Gracefully stopping... (press Ctrl+C again to force)\n"
                          : "Aborting on container exit...\n",
           stderr);
-    if (compose_look(x, err) < 0 || compose_stop(x, err) < 0)
+    if (compose_refresh(x, err) < 0 || compose_stop(x, err) < 0)
         return err->code;
-    log_tail(x, LOG_TAIL_S);
+    drain_logs(x, DRAIN_LOGS_S);
     return interrupts > 0 ? EXIT_INTERRUPTED : status_of(x, err);
 }
 
@@ -198,5 +198,5 @@ int compose_up(struct composing *x, struct sw_err *err)
     }
     (void)signal(SIGINT, on_interrupt);
     (void)signal(SIGTERM, on_interrupt);
-    return compose_follow(x, &shown, false, err) < 0 ? err->code : attend(x, err);
+    return compose_follow(x, &shown, false, err) < 0 ? err->code : run_attached(x, err);
 }

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * container.c - the table of "container" commands, and "container inspect". */
 #include "cli/cmd/container/container.h"
 
 #include "cli/cmd/container/container_create.h"

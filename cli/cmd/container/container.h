@@ -1,21 +1,23 @@
 /* SPDX-License-Identifier: Apache-2.0
- * container.h - what the files of "container" share. Most of its commands are first words, too. */
+ * container.h - declarations shared by the "container" commands, most of which also exist at the
+ * top level. */
 #ifndef SWARM_CLI_CMD_CONTAINER_CONTAINER_H
 #define SWARM_CLI_CMD_CONTAINER_CONTAINER_H
 
 #include "cli/cmd/common.h"
 
-/** container_get() - what "inspect" shows. @out: returned, release with json_decref() */
+/** container_get() - inspect a container. @out: returned, release with json_decref(). */
 int container_get(struct cli *cli, const char *name, json_t **out, struct sw_err *err);
 
-/** container_row() - what "ls" shows of an element of the API's list. @full: nothing is shortened */
+/** container_row() - the "ls" row for an entry of GET /containers/json. @full disables truncation.
+ * Return: release with json_decref(). */
 json_t *container_row(const json_t *container, bool full);
 extern const struct option container_ls_options[];
 int container_run_ls(struct cli *cli, const struct args *args, struct sw_err *err);
 
 /* container_life.c */
 extern const struct option container_start_options[];
-extern const struct option container_stop_options[]; /* and of restart */
+extern const struct option container_stop_options[]; /* also used by restart */
 extern const struct option container_kill_options[];
 extern const struct option container_rm_options[];
 int container_run_start(struct cli *cli, const struct args *args, struct sw_err *err);

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * container_body.c - validate the options of "run" and "create" and build the request. */
 #include "cli/cmd/container/container_body.h"
 
 #include <limits.h>
@@ -66,10 +67,10 @@ static const struct option_map places[] = {
     { "io-maxiops", HOST "IOMaximumIOps", AS_INT },
 };
 
-/* Options that name another container's or the machine's own namespace. */
+/* Namespace options, with the modes that each accepts in addition to "host". */
 static const struct {
     const char *option, *called, *other;
-    bool container; /* "container:NAME" will do */
+    bool container; /* "container:NAME" is valid */
 } modes[] = {
     { "pid", "PID", "host", true },
     { "uts", "UTS", "host", false },
@@ -125,7 +126,7 @@ static void set_capabilities(json_t *body, const struct args *args)
     }
 }
 
-/* What its own words and the image's mean together. */
+/* Sets the image, the command and the entrypoint. */
 static void set_command(json_t *body, const struct args *args)
 {
     SW_CLEANUP(strv_fini) struct strv entrypoint = { 0 };
@@ -135,7 +136,7 @@ static void set_command(json_t *body, const struct args *args)
         js_append_str(js_arr(body, "Cmd"), args->pos.v[i]);
     if (!args_set(args, "entrypoint"))
         return;
-    strv_add(&entrypoint, args_str(args, "entrypoint")); /* "" forgets the image's */
+    strv_add(&entrypoint, args_str(args, "entrypoint")); /* "" resets the image's entrypoint */
     js_set(body, "Entrypoint", js_strings(&entrypoint));
 }
 
@@ -213,7 +214,7 @@ static int set_ports(json_t *body, const struct args *args, struct sw_err *err)
     return 0;
 }
 
-/* Options that are a list of objects each. */
+/* Sets the options that become arrays of JSON objects. */
 static int set_objects(json_t *body, const struct args *args, struct sw_err *err)
 {
     static const struct {
@@ -246,22 +247,22 @@ static int set_objects(json_t *body, const struct args *args, struct sw_err *err
 static int set_devices(json_t *body, const struct args *args, struct sw_err *err)
 {
     const struct strv *devices = args_list(args, "device");
-    json_auto_t *described = json_array();
+    json_auto_t *cdi_devices = json_array();
 
     for (size_t i = 0; i < devices->n; i++) {
         json_t *device = NULL;
 
         if (device_is_cdi(devices->v[i])) {
-            js_append_str(described, devices->v[i]);
+            js_append_str(cdi_devices, devices->v[i]);
             continue;
         }
         if (device_parse(devices->v[i], &device, err) < 0)
             return err->code;
         json_array_append_new(js_arr(body, HOST "Devices"), device);
     }
-    if (json_array_size(described) > 0)
+    if (json_array_size(cdi_devices) > 0)
         json_array_append_new(js_arr(body, HOST "DeviceRequests"),
-                              json_pack("{s:s,s:O}", "Driver", "cdi", "DeviceIDs", described));
+                              json_pack("{s:s,s:O}", "Driver", "cdi", "DeviceIDs", cdi_devices));
     return 0;
 }
 
@@ -291,7 +292,7 @@ int container_security(json_t *body, const struct strv *given, struct sw_err *er
         const char *value = s + strcspn(s, strchr(s, '=') != NULL ? "=" : ":");
         SW_CLEANUP(sw_free_ptr) char *profile = NULL;
 
-        if (strcmp(s, "systempaths=unconfined") == 0) { /* is no option of the daemon */
+        if (strcmp(s, "systempaths=unconfined") == 0) { /* handled by the client */
             js_set(body, HOST "MaskedPaths", json_array());
             js_set(body, HOST "ReadonlyPaths", json_array());
             continue;
@@ -341,8 +342,8 @@ static int set_restart(json_t *body, const struct args *args, struct sw_err *err
     return 0;
 }
 
-static int set_texts(const struct cli *cli, json_t *body, const struct args *args,
-                     struct sw_err *err)
+static int set_env_and_labels(const struct cli *cli, json_t *body, const struct args *args,
+                              struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv env = { 0 };
 
@@ -368,7 +369,7 @@ int container_body(const struct cli *cli, const struct args *args, json_t **out,
     container_limits(js_obj(body, "HostConfig"), args);
     if (set_volumes(body, args, err) < 0 || set_ports(body, args, err) < 0 ||
         set_objects(body, args, err) < 0 || set_devices(body, args, err) < 0 ||
-        set_hosts(body, args, err) < 0 || set_texts(cli, body, args, err) < 0 ||
+        set_hosts(body, args, err) < 0 || set_env_and_labels(cli, body, args, err) < 0 ||
         set_restart(body, args, err) < 0 ||
         container_security(body, args_list(args, "security-opt"), err) < 0 ||
         health_options(body, args, err) < 0 || container_networks(body, args, err) < 0)

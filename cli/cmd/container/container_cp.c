@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * container_cp.c - "cp": copy files between a container and the local file system. */
 #include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -23,10 +24,10 @@ struct copying {
     const char *container;
     const char *from, *to; /* paths, without the container */
     bool follow, owners;   /* --follow-link, --archive */
-    bool loud;             /* say what was done */
+    bool verbose;          /* print "Successfully copied" */
 };
 
-static char *here(void)
+static char *current_dir(void)
 {
     char *cwd = getcwd(NULL, 0);
     char *copy = cli_strdup(cwd != NULL ? cwd : "/");
@@ -35,11 +36,11 @@ static char *here(void)
     return copy;
 }
 
-static void say_done(const struct copying *k, uint64_t bytes, const char *to)
+static void print_done(const struct copying *k, uint64_t bytes, const char *to)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
 
-    if (!k->loud)
+    if (!k->verbose)
         return;
     human_size(&size, (double)bytes, 3);
     fprintf(stderr, "Successfully copied %s to %s\n", sw_buf_str(&size), to);
@@ -56,7 +57,7 @@ static char *archive_url(const struct copying *k, const char *path)
     return cli_take(&url);
 }
 
-/* Return: what @path is in the container; NULL when it is not there. */
+/* Returns the stat information of @path in the container, or NULL if it does not exist. */
 static json_t *stat_inside(const struct copying *k, const char *path)
 {
     SW_CLEANUP(sw_free_ptr) char *url = archive_url(k, path);
@@ -67,7 +68,8 @@ static json_t *stat_inside(const struct copying *k, const char *path)
     return client_path_stat(k->c);
 }
 
-/* Where the symbolic link @path leads, as @st says. Returned; NULL: it is none. */
+/* Returns the target of @path according to its stat information @st, or NULL if it is not a
+ * symbolic link. Release with sw_free(). */
 static char *link_inside(const char *path, const json_t *st)
 {
     const char *target = js_str(st, "linkTarget");
@@ -80,19 +82,20 @@ static char *link_inside(const char *path, const json_t *st)
     return copy_clean(folder, target);
 }
 
-/* ---- out of it ------------------------------------------------------------------------------- */
+/* ---- from the container ---------------------------------------------------------------------- */
 
 struct receiving {
     const struct copying *k;
-    const char *from;  /* what is asked for */
-    const char *named; /* how it shall be called, NULL: by its path */
+    const char *from;  /* the requested path */
+    const char *named; /* name for the copy; NULL: the last component of @from */
     struct copy_end to;
     struct copy_plan plan;
     struct unpack *unpack;
     uint64_t bytes;
 };
 
-/* The answer's head says what comes: a file or a folder. */
+/* Called at the first data, because only the response headers tell whether the source is a file or
+ * a directory. */
 static int begin(struct receiving *r, struct sw_err *err)
 {
     json_auto_t *st = client_path_stat(r->k->c);
@@ -100,7 +103,7 @@ static int begin(struct receiving *r, struct sw_err *err)
 
     if (copy_plan(&from, NULL, &r->to, &r->plan, err) < 0)
         return err->code;
-    if (r->named != NULL && r->plan.from == NULL) { /* into a folder: by the link's name */
+    if (r->named != NULL && r->plan.from == NULL) { /* into a directory: keep the link's name */
         SW_CLEANUP(sw_free_ptr) char *folder = NULL;
 
         copy_cut(r->from, &folder, &r->plan.from);
@@ -140,7 +143,7 @@ static int check_folder_of(const char *path, struct sw_err *err)
 
 static int copy_out(struct copying *k, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *cwd = here();
+    SW_CLEANUP(sw_free_ptr) char *cwd = current_dir();
     SW_CLEANUP(sw_free_ptr) char *target = NULL;
     SW_CLEANUP(sw_free_ptr) char *folder = NULL;
     SW_CLEANUP(sw_free_ptr) char *named = NULL;
@@ -174,13 +177,13 @@ static int copy_out(struct copying *k, struct sw_err *err)
     if (result == 0 && r.unpack != NULL)
         result = unpack_end(r.unpack, err);
     if (result == 0)
-        say_done(k, r.bytes, to);
+        print_done(k, r.bytes, to);
     unpack_close(r.unpack);
     copy_plan_fini(&r.plan);
     return result;
 }
 
-/* ---- into it --------------------------------------------------------------------------------- */
+/* ---- to the container ------------------------------------------------------------------------ */
 
 static int put(const struct copying *k, const char *folder, struct client_stream *s,
                struct sw_err *err)
@@ -198,9 +201,9 @@ static int put(const struct copying *k, const char *folder, struct client_stream
     return client_stream(k->c, s, err);
 }
 
-/* What is at @path here. With @follow a link stands for what it leads to, under its own name. */
-static int look_here(const char *path, bool follow, char **found, bool *is_folder,
-                     struct sw_err *err)
+/* Examines the local @path. With @follow, @found is the target of a symbolic link. */
+static int stat_local(const char *path, bool follow, char **found, bool *is_folder,
+                      struct sw_err *err)
 {
     char resolved[PATH_MAX];
     struct stat st;
@@ -221,7 +224,7 @@ static int look_here(const char *path, bool follow, char **found, bool *is_folde
 
 static int send_files(const struct copying *k, const struct copy_end *to, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *cwd = here();
+    SW_CLEANUP(sw_free_ptr) char *cwd = current_dir();
     SW_CLEANUP(sw_free_ptr) char *path = copy_clean(cwd, k->from);
     SW_CLEANUP(sw_free_ptr) char *found = NULL;
     SW_CLEANUP(sw_free_ptr) char *shown = cli_printf("%s:%s", k->container, to->path);
@@ -231,7 +234,7 @@ static int send_files(const struct copying *k, const struct copy_end *to, struct
     struct client_stream s = { .upload_fd = -1, .on_upload = pack_read };
     int r;
 
-    if (look_here(path, k->follow, &found, &from.is_folder, err) < 0)
+    if (stat_local(path, k->follow, &found, &from.is_folder, err) < 0)
         return err->code;
     from.path = found;
     if (copy_plan(&from, NULL, to, &plan, err) < 0)
@@ -248,7 +251,7 @@ static int send_files(const struct copying *k, const struct copy_end *to, struct
     s.arg = pack;
     r = put(k, plan.folder, &s, err);
     if (r == 0)
-        say_done(k, pack_size(pack), shown);
+        print_done(k, pack_size(pack), shown);
     pack_close(pack);
     return r;
 }
@@ -286,7 +289,7 @@ int container_run_cp(struct cli *cli, const struct args *args, struct sw_err *er
     struct copying k = { .cli = cli,
                          .follow = args_bool(args, "follow-link"),
                          .owners = args_bool(args, "archive"),
-                         .loud = isatty(STDOUT_FILENO) && !args_bool(args, "quiet") };
+                         .verbose = isatty(STDOUT_FILENO) && !args_bool(args, "quiet") };
 
     if (*args->pos.v[0] == '\0' || *args->pos.v[1] == '\0')
         return sw_err_set(err, SW_E_INVALID, "%s can not be empty",

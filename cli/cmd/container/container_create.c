@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * container_create.c - create a container, pulling its image if necessary. */
 #include "cli/cmd/container/container_create.h"
 
 #include <errno.h>
@@ -15,8 +16,8 @@
 #include "cli/cmd/image/image.h"
 #include "common/base/fd.h"
 
-int container_refuse(const struct cli *cli, const char *command, int status,
-                     const struct sw_err *err)
+int container_print_error(const struct cli *cli, const char *command, int status,
+                          const struct sw_err *err)
 {
     (void)fflush(stdout);
     fprintf(stderr, "%s: %s\n\nRun '%s %s --help' for more information\n", cli->program,
@@ -24,7 +25,7 @@ int container_refuse(const struct cli *cli, const char *command, int status,
     return status;
 }
 
-/* ---- the file for the id --------------------------------------------------------------------- */
+/* ---- --cidfile ------------------------------------------------------------------------------- */
 
 static int open_id_file(const char *path, int *fd, struct sw_err *err)
 {
@@ -94,9 +95,10 @@ static bool lacks_image(int r, const struct sw_err *err)
     return r == SW_E_NOT_FOUND && strstr(err->msg, "No such image") != NULL;
 }
 
-/* The daemon is asked first: most often it has the image. */
-static int ask(struct cli *cli, const struct args *args, const json_t *body,
-               const struct imageref *ref, json_t **answer, struct sw_err *err)
+/* Tries to create the container first and pulls only if that fails, since the image is usually
+ * there. */
+static int create_or_pull(struct cli *cli, const struct args *args, const json_t *body,
+                          const struct imageref *ref, json_t **answer, struct sw_err *err)
 {
     const char *pull = args_str(args, "pull");
     const char *standard = getenv("DOCKER_DEFAULT_PLATFORM");
@@ -156,14 +158,14 @@ int container_create(struct cli *cli, const struct args *args, json_t *body, cha
         if (ref.path != NULL && ref.tag == NULL && ref.digest == NULL)
             ref.tag = cli_strdup("latest");
         set_console(body);
-        r = ask(cli, args, body, &ref, &answer, err);
+        r = create_or_pull(cli, args, body, &ref, &answer, err);
     }
     if (r == 0) {
         warn(body, answer);
         r = write_id_file(id_file, fd, js_str(answer, "Id"), err);
     }
     if (r == 0 && auths != NULL)
-        r = socket_hand_over(cli->client, js_str(answer, "Id"), auths, err);
+        r = socket_put_credentials(cli->client, js_str(answer, "Id"), auths, err);
     if (r < 0) {
         if (fd >= 0)
             (void)unlink(id_file);
@@ -179,7 +181,7 @@ int container_run_create(struct cli *cli, const struct args *args, struct sw_err
     json_auto_t *body = NULL;
 
     if (container_body(cli, args, &body, err) < 0)
-        return container_refuse(cli, "create", EXIT_DAEMON, err);
+        return container_print_error(cli, "create", EXIT_DAEMON, err);
     if (container_create(cli, args, body, &id, err) < 0)
         return err->code;
     printf("%s\n", id);

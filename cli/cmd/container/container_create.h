@@ -5,20 +5,20 @@
 
 #include "cli/cmd/command.h"
 
-#define EXIT_DAEMON 125 /* docker's status where the container could not tell one */
+#define EXIT_DAEMON 125 /* Docker's exit status if the container did not run */
 
-/** container_create() - make a container of the options of "run" or "create"; pull its image when
- * the daemon has none. @body: see container_body(). @id: returned. */
+/** container_create() - create a container for "run" or "create", pulling the image according to
+ * --pull. @body: from container_body(). @id: returned, release with sw_free(). */
 int container_create(struct cli *cli, const struct args *args, json_t *body, char **id,
                      struct sw_err *err);
-/** container_proxies() - the way out that config.json knows is meant for containers, too. */
+/** container_proxies() - add the proxy variables from config.json to the environment in @body. */
 void container_proxies(const struct cli *cli, json_t *body);
 
 int container_run_create(struct cli *cli, const struct args *args, struct sw_err *err);
 int container_run_run(struct cli *cli, const struct args *args, struct sw_err *err);
 
-/** container_refuse() - print @err and a hint at the help of @command. Return: @status. */
-int container_refuse(const struct cli *cli, const char *command, int status,
-                     const struct sw_err *err);
+/** container_print_error() - print @err and a pointer to the help of @command. Return: @status. */
+int container_print_error(const struct cli *cli, const char *command, int status,
+                          const struct sw_err *err);
 
 #endif

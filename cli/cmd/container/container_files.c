@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- *
- * What a container made of its files, and its ports. */
+ * container_files.c - "diff", "export", "commit" and "port". */
 #include <string.h>
 
 #include "cli/base/text.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- *
- * From a container's start to its removal. */
+ * container_life.c - lifecycle commands: start, stop, restart, kill, pause, unpause, wait, rename
+ * and rm. */
 #include <string.h>
 
 #include "cli/base/text.h"
@@ -10,12 +10,13 @@
 #include "cli/cmd/container/foreground.h"
 #include "cli/cmd/terminal.h"
 
-/* ---- many at once ---------------------------------------------------------------------------- */
+/* ---- concurrent commands --------------------------------------------------------------------- */
 
-/* The same request for each operand, all at the same time: ten that take ten seconds to stop need
- * ten seconds. @missing_ok: one that is not there is worth a word only. */
-static int together(struct cli *cli, const struct args *args, const char *method,
-                    const struct sw_buf *after, bool missing_ok, struct sw_err *err)
+/* Sends the same request for all operands concurrently, so that stopping ten containers takes no
+ * longer than stopping one. With @missing_ok, a missing container is reported but does not affect
+ * the exit status. */
+static int request_all(struct cli *cli, const struct args *args, const char *method,
+                       const struct sw_buf *after, bool missing_ok, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv paths = { 0 };
     SW_CLEANUP(sw_free_ptr) struct sw_err *errs = cli_alloc(args->pos.n * sizeof(*errs));
@@ -43,8 +44,8 @@ static int together(struct cli *cli, const struct args *args, const char *method
     return status;
 }
 
-static int stop_or_restart(struct cli *cli, const struct args *args, const char *path,
-                           struct sw_err *err)
+static int post_action(struct cli *cli, const struct args *args, const char *path,
+                       struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf after = SW_BUF_INIT;
 
@@ -53,32 +54,32 @@ static int stop_or_restart(struct cli *cli, const struct args *args, const char 
         url_query(&after, "signal", args_str(args, "signal"));
     if (args_set(args, "timeout"))
         url_query(&after, "t", args_str(args, "timeout"));
-    return together(cli, args, "POST", &after, false, err);
+    return request_all(cli, args, "POST", &after, false, err);
 }
 
 int container_run_stop(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return stop_or_restart(cli, args, "/stop", err);
+    return post_action(cli, args, "/stop", err);
 }
 
 int container_run_restart(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return stop_or_restart(cli, args, "/restart", err);
+    return post_action(cli, args, "/restart", err);
 }
 
 int container_run_kill(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return stop_or_restart(cli, args, "/kill", err);
+    return post_action(cli, args, "/kill", err);
 }
 
 int container_run_pause(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return stop_or_restart(cli, args, "/pause", err);
+    return post_action(cli, args, "/pause", err);
 }
 
 int container_run_unpause(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    return stop_or_restart(cli, args, "/unpause", err);
+    return post_action(cli, args, "/unpause", err);
 }
 
 int container_run_rm(struct cli *cli, const struct args *args, struct sw_err *err)
@@ -92,10 +93,10 @@ int container_run_rm(struct cli *cli, const struct args *args, struct sw_err *er
         url_query(&after, "link", "1");
     if (args_bool(args, "volumes"))
         url_query(&after, "v", "1");
-    return together(cli, args, "DELETE", &after, force, err);
+    return request_all(cli, args, "DELETE", &after, force, err);
 }
 
-/* ---- one after the other --------------------------------------------------------------------- */
+/* ---- sequential commands --------------------------------------------------------------------- */
 
 int container_run_wait(struct cli *cli, const struct args *args, struct sw_err *err)
 {
@@ -153,7 +154,7 @@ static int start_attached(struct cli *cli, const struct args *args, struct sw_er
     f.tty = js_bool(container, "Config.Tty");
     f.in = args_bool(args, "interactive") && js_bool(container, "Config.OpenStdin");
     f.signals = !f.tty;
-    f.goes = js_bool(container, "HostConfig.AutoRemove");
+    f.auto_remove = js_bool(container, "HostConfig.AutoRemove");
     r = foreground(cli, &f, &status, err);
     return r < 0 ? r : r == TERMINAL_DETACHED ? 0 : status;
 }

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * container_networks.c - the network options of "run" and "create".
  *
- * The first --network is also what --ip, --link and the like speak of. */
+ * --ip, --link, --network-alias and similar options apply to the first --network. */
 #include <string.h>
 
 #include "cli/base/text.h"

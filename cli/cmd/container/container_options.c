@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * container_options.c - the options of "run" and "create", with Docker's help texts. */
 #include "cli/cmd/container/container_options.h"
 
 #include "cli/spec/hostconfig.h"
@@ -11,7 +12,7 @@ const struct option container_run_options[] = {
     { "detach-keys", 0, OPT_STRING, NULL, DETACH_KEYS_HELP, NULL, NULL, false },
     { "sig-proxy", 0, OPT_BOOL, NULL, "Proxy received signals to the process", "true", NULL,
       false },
-    /* Those of "create", too: CONTAINER_RUN_ONLY. */
+    /* "create" uses the table from here on; see CONTAINER_RUN_ONLY. */
     { "add-host", 0, OPT_LIST, NULL, "Add a custom host-to-IP mapping (host:ip)", NULL, host_check,
       false },
     { "annotation", 0, OPT_LIST, "map",

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * container_run.c - "run": create a container and start it, attached or detached. */
 #include <string.h>
 
 #include "cli/cmd/container/container_body.h"
@@ -8,7 +9,8 @@
 #include "cli/spec/keys.h"
 #include "common/base/macro.h"
 
-/* 127: there is no such program in the container; 126: it can't be run; 125: anything else. */
+/* Derives the exit status from the daemon's error message, as Docker does: 127 if the command was
+ * not found, 126 if it cannot be executed, and 125 otherwise. */
 static int status_of(const char *message)
 {
     static const struct {
@@ -28,7 +30,7 @@ static int status_of(const char *message)
 
 static int fail(const struct cli *cli, const struct sw_err *err)
 {
-    return container_refuse(cli, "run", status_of(cli_error(cli, err)), err);
+    return container_print_error(cli, "run", status_of(cli_error(cli, err)), err);
 }
 
 static int start_detached(struct cli *cli, const char *id, struct sw_err *err)
@@ -48,14 +50,14 @@ int container_run_run(struct cli *cli, const struct args *args, struct sw_err *e
     SW_CLEANUP(sw_free_ptr) char *id = NULL;
     bool detach = args_bool(args, "detach");
     SW_CLEANUP(sw_free_ptr) char *keys = terminal_keys(args);
-    struct foreground f = { .keys = keys, .goes = args_bool(args, "rm") };
+    struct foreground f = { .keys = keys, .auto_remove = args_bool(args, "rm") };
     json_auto_t *body = NULL;
     struct keys scratch;
     int status = 0;
     int r;
 
     if (container_body(cli, args, &body, err) < 0)
-        return container_refuse(cli, "run", EXIT_DAEMON, err);
+        return container_print_error(cli, "run", EXIT_DAEMON, err);
     f.in = js_bool(body, "AttachStdin");
     f.out = js_bool(body, "AttachStdout");
     f.err = js_bool(body, "AttachStderr");

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * container_socket.c - --use-api-socket, and uploading a single file to a container. */
 #include "cli/cmd/container/container_socket.h"
 
 #include <string.h>
@@ -67,7 +68,8 @@ int container_put_file(struct client *c, const char *id, const struct tar_entry 
     return client_stream(c, &s, err);
 }
 
-int socket_hand_over(struct client *c, const char *id, const json_t *auths, struct sw_err *err)
+int socket_put_credentials(struct client *c, const char *id, const json_t *auths,
+                           struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = cli_strdup(&FOLDER "/config.json"[1]);
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;

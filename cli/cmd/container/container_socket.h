@@ -1,18 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0
- * container_socket.h - --use-api-socket: a container that talks to our daemon, as us. */
+ * container_socket.h - --use-api-socket: give a container the daemon's socket and the user's
+ * registry credentials. */
 #ifndef SWARM_CLI_CMD_CONTAINER_CONTAINER_SOCKET_H
 #define SWARM_CLI_CMD_CONTAINER_CONTAINER_SOCKET_H
 
 #include "cli/base/tar.h"
 #include "cli/cmd/command.h"
 
-/** socket_prepare() - mount the daemon's socket, and say where the credentials of registries will be
- * @auths: these; returned, release with json_decref(); NULL: there are none */
+/**
+ * socket_prepare() - add the socket mount to @body and, if there are credentials, DOCKER_CONFIG
+ * @auths: the credentials to pass to socket_put_credentials(); returned, release with json_decref(). Left
+ *         unchanged if there are none.
+ */
 int socket_prepare(const struct cli *cli, json_t *body, json_t **auths, struct sw_err *err);
-/** socket_hand_over() - put @auths into the container, which was made and not started yet. */
-int socket_hand_over(struct client *c, const char *id, const json_t *auths, struct sw_err *err);
+/** socket_put_credentials() - write @auths into the container. Call it between create and start. */
+int socket_put_credentials(struct client *c, const char *id, const json_t *auths,
+                           struct sw_err *err);
 
-/** container_put_file() - write @e->size bytes of @content into a container; folders on the way are made. */
+/** container_put_file() - write @e->size bytes of @content to the file @e->path in a container.
+ * Missing parent directories are created. */
 int container_put_file(struct client *c, const char *id, const struct tar_entry *e,
                        const void *content, struct sw_err *err);
 

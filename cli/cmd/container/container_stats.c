@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * container_stats.c - "stats": show the resource usage of containers. */
 #include <unistd.h>
 
 #include "cli/base/text.h"
@@ -55,7 +56,7 @@ static void set_cpu(json_t *row, const json_t *s)
     set_percent(row, "CPUPerc", used > 0 ? used * cpus : 0, all);
 }
 
-/* Without what the kernel would drop first. */
+/* The usage excludes inactive page cache, which the kernel reclaims first. */
 static void set_memory(json_t *row, const json_t *s)
 {
     double usage = js_num(s, "memory_stats.usage");
@@ -116,7 +117,7 @@ static json_t *row_of(const char *container, const json_t *s, bool full)
     return row;
 }
 
-/* Those that were named, or all there are now. */
+/* Collects the containers that were named, or else those that currently exist. */
 static int find(struct cli *cli, const struct args *args, struct strv *out, struct sw_err *err)
 {
     json_auto_t *list = NULL;
@@ -134,7 +135,7 @@ static int find(struct cli *cli, const struct args *args, struct strv *out, stru
     return 0;
 }
 
-/* The daemon measures for a second: all at the same time. @rows: returned. */
+/* The daemon samples for a second, so all containers are queried concurrently. @rows: returned. */
 static int measure(struct cli *cli, const struct args *args, json_t **rows, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv names = { 0 };
@@ -161,7 +162,7 @@ static int measure(struct cli *cli, const struct args *args, json_t **rows, stru
         if (errs[i].code == 0) {
             json_array_append_new(*rows,
                                   row_of(names.v[i], answers[i], args_bool(args, "no-trunc")));
-        } else if (args->pos.n > 0) { /* of all, one may be gone meanwhile */
+        } else if (args->pos.n > 0) { /* an unnamed one may just have been removed */
             cli_report(cli, &errs[i]);
             r = 1;
         }
@@ -170,7 +171,7 @@ static int measure(struct cli *cli, const struct args *args, json_t **rows, stru
     return r;
 }
 
-/* Over what is on the screen, without a flicker. */
+/* Overwrites the screen line by line instead of clearing it, which would flicker. */
 static void repaint(const struct sw_buf *text)
 {
     SW_CLEANUP(strv_fini) struct strv lines = { 0 };

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * container_update.c - "container update": change resource limits and the restart policy. */
 #include "cli/cmd/common.h"
 #include "cli/cmd/container/container.h"
 #include "cli/cmd/container/container_body.h"

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * exec.c - "exec", "attach" and "top". */
 #include "cli/cmd/container/exec.h"
 
 #include <stdio.h>
@@ -13,8 +14,8 @@
 
 /* ---- exec ------------------------------------------------------------------------------------ */
 
-static int ask_for(const struct cli *cli, struct client *c, const struct args *args, char **id,
-                   struct sw_err *err)
+static int create_exec(const struct cli *cli, struct client *c, const struct args *args, char **id,
+                       struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
     SW_CLEANUP(strv_fini) struct strv env = { 0 };
@@ -44,7 +45,7 @@ static int ask_for(const struct cli *cli, struct client *c, const struct args *a
     return 0;
 }
 
-/* Return: the exit status of the process. */
+/* Starts the exec instance and relays its streams. Returns the exit status of the process. */
 static int follow(struct cli *cli, struct client *c, const struct args *args, const char *id,
                   struct sw_err *err)
 {
@@ -79,7 +80,7 @@ int exec_run(struct cli *cli, const struct args *args, struct sw_err *err)
 
     if (!detach && terminal_check(args_bool(args, "interactive"), args_bool(args, "tty"), err) < 0)
         return err->code;
-    if (cli_client(cli, &c, err) < 0 || ask_for(cli, c, args, &id, err) < 0)
+    if (cli_client(cli, &c, err) < 0 || create_exec(cli, c, args, &id, err) < 0)
         return err->code;
     if (detach) {
         SW_CLEANUP(sw_free_ptr) char *start = cli_printf("/exec/%s/start", id);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * exec.h - into a container that runs; also offered as first words. */
+ * exec.h - "exec", "attach" and "top": commands that act on a running container. */
 #ifndef SWARM_CLI_CMD_CONTAINER_EXEC_H
 #define SWARM_CLI_CMD_CONTAINER_EXEC_H
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * foreground.h - a container whose streams are ours while it runs: run, start --attach, attach. */
+ * foreground.h - run a container attached to our standard streams: "run", "start --attach" and
+ * "attach". */
 #ifndef SWARM_CLI_CMD_CONTAINER_FOREGROUND_H
 #define SWARM_CLI_CMD_CONTAINER_FOREGROUND_H
 
@@ -7,17 +8,20 @@
 
 struct foreground {
     const char *id;
-    bool in, out, err; /* the streams that are wanted */
+    bool in, out, err; /* the streams to attach */
     bool tty;
-    bool signals;     /* those that we get go to it */
-    bool goes;        /* the daemon removes it when it has ended: wait for that */
-    const char *keys; /* that leave it running; "": ctrl-p,ctrl-q */
-    bool runs;        /* it was started before */
+    bool signals;     /* forward our signals to the container */
+    bool auto_remove; /* AutoRemove is set; wait for the removal */
+    const char *keys; /* detach keys; "" means ctrl-p,ctrl-q */
+    bool runs;        /* the container is already running */
 };
 
-/** foreground() - attach, start unless it @f->runs, pass everything on until it ends
- * @status: its exit status; untouched when it was left
- * Return: 0; TERMINAL_DETACHED; < 0 with @err filled. */
+/**
+ * foreground() - attach, start the container unless @f->runs, and relay its streams until it exits
+ * @status: its exit status; unchanged if the user detached
+ *
+ * Return: 0; TERMINAL_DETACHED; < 0 with @err filled.
+ */
 int foreground(struct cli *cli, const struct foreground *f, int *status, struct sw_err *err);
 
 #endif

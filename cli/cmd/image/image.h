@@ -8,10 +8,11 @@
 #include "cli/cmd/common.h"
 #include "cli/spec/imageref.h"
 
-/** image_rows() - append what "image ls" shows: a row for each name. @full: nothing is shortened */
+/** image_rows() - append the "image ls" rows of @image, one per name. @full disables truncation. */
 void image_rows(json_t *rows, const json_t *image, bool full);
 int image_run_ls(struct cli *cli, const struct args *args, struct sw_err *err);
-/** image_ellipsis() - at most @max code points of @s, the last an ellipsis if there are more. Returned. */
+/** image_ellipsis() - truncate @s to @max code points, ending in an ellipsis if it was longer.
+ * Release with sw_free(). */
 char *image_ellipsis(const char *s, size_t max);
 int image_run_search(struct cli *cli, const struct args *args, struct sw_err *err);
 int image_run_history(struct cli *cli, const struct args *args, struct sw_err *err);
@@ -19,12 +20,12 @@ int image_run_load(struct cli *cli, const struct args *args, struct sw_err *err)
 int image_run_import(struct cli *cli, const struct args *args, struct sw_err *err);
 int image_run_save(struct cli *cli, const struct args *args, struct sw_err *err);
 int image_run_pull(struct cli *cli, const struct args *args, struct sw_err *err);
-/** image_pull() - @platform: "" for the daemon's own. Progress goes to @out. */
+/** image_pull() - pull @ref and print progress to @out. @platform: "" for the daemon's platform. */
 int image_pull(struct cli *cli, const struct imageref *ref, const char *platform, FILE *out,
                bool quiet, struct sw_err *err);
-/** image_push() - the one tag of @name, "latest" without one. Progress goes to @out. */
+/** image_push() - push the tag @name ("latest" by default) and print progress to @out. */
 int image_push(struct cli *cli, const char *name, FILE *out, bool quiet, struct sw_err *err);
-/** image_bad_name() - what docker says to a name that imageref_parse() refused. */
+/** image_bad_name() - set Docker's error for a name that imageref_parse() rejected. */
 int image_bad_name(const char *name, struct sw_err *err);
 int image_run_push(struct cli *cli, const struct args *args, struct sw_err *err);
 

@@ -144,7 +144,7 @@ int image_run_pull(struct cli *cli, const struct args *args, struct sw_err *err)
     return 0;
 }
 
-/* @tag: NULL: all. */
+/* Pushes @tag, or all tags if it is NULL. */
 static int push(struct cli *cli, const struct imageref *ref, const char *tag, FILE *out, bool quiet,
                 struct sw_err *err)
 {

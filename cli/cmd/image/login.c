@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * login.c - "login" and "logout". */
 #include "cli/cmd/image/login.h"
 
 #include <signal.h>
@@ -11,7 +12,7 @@
 #include "cli/cmd/common.h"
 #include "common/base/text.h"
 
-#define PASSWORD_MAX (32u << 10) /* tokens of clouds have thousands of letters */
+#define PASSWORD_MAX (32u << 10) /* the tokens of cloud registries are several KiB long */
 
 const struct option login_options[] = {
     { "password", 'p', OPT_STRING, NULL, "Password or Personal Access Token (PAT)", NULL, NULL,
@@ -22,7 +23,7 @@ const struct option login_options[] = {
     OPTION_END,
 };
 
-/* ---- at the terminal ------------------------------------------------------------------------- */
+/* ---- prompts --------------------------------------------------------------------------------- */
 
 static struct termios echoing;
 
@@ -96,7 +97,8 @@ static int read_options(const struct args *args, json_t *login, struct sw_err *e
     return text.len > 0 ? 0 : sw_err_set(err, SW_E_INVALID, "Error: Password Required");
 }
 
-/* The daemon asks the registry. A token that it is given is kept in the password's place. */
+/* The daemon verifies the credentials with the registry. If it returns an identity token, that is
+ * stored instead of the password. */
 static int log_in(struct cli *cli, json_t *login, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = config_path("config.json");
@@ -125,15 +127,15 @@ static int log_in(struct cli *cli, json_t *login, struct sw_err *err)
 int login_run(struct cli *cli, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *server = logins_server(args->pos.n > 0 ? args->pos.v[0] : "");
-    json_auto_t *kept =
+    json_auto_t *stored =
         args_set(args, "username") || args_set(args, "password") ? NULL : logins_get(server);
     json_auto_t *login = json_object();
 
     if (read_options(args, login, err) < 0)
         return err->code;
-    if (kept != NULL) {
+    if (stored != NULL) {
         puts("Authenticating with existing credentials...");
-        if (log_in(cli, kept, err) == 0)
+        if (log_in(cli, stored, err) == 0)
             return 0;
         fprintf(stderr, "Login did not succeed, error: %s\n", cli_error(cli, err));
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * login.h - "login" and "logout": who the user is at a registry. */
+ * login.h - "login" and "logout": store and remove registry credentials. */
 #ifndef SWARM_CLI_CMD_IMAGE_LOGIN_H
 #define SWARM_CLI_CMD_IMAGE_LOGIN_H
 

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * search.c - "search": search a registry for images. */
 #include "cli/client/auth.h"
 #include "cli/cmd/image/image.h"
 #include "common/base/macro.h"

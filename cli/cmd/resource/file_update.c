@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * file_update.c - "secret update" and "config update". */
 #include "cli/cmd/resource/file_update.h"
 
 #include <errno.h>
@@ -14,7 +15,8 @@ const struct option file_update_options[] = {
       "Exit immediately instead of waiting for the services to converge", NULL, NULL, false },
     { "quiet", 'q', OPT_BOOL, NULL, "Suppress progress output", NULL, NULL, false },
     { "signal", 's', OPT_STRING, NULL,
-      "Keep the tasks: replace the file in each, then send it this signal", NULL, NULL, false },
+      "Replace the file in the running tasks and send them this signal, instead of replacing them",
+      NULL, NULL, false },
     OPTION_END,
 };
 
@@ -66,7 +68,7 @@ int file_post(struct cli *cli, const struct file_post *p, struct sw_err *err)
     return js_int(now, "Revision") != js_int(p->old, "Revision") ? FILE_NEW_CONTENT : 0;
 }
 
-/* @out: by the name of each service that uses it, the revision that it has. */
+/* Fills @out with the services that use the object: service name -> revision that it has. */
 static int users_of(struct cli *cli, const struct file_post *p, json_t *out, struct sw_err *err)
 {
     bool secret = is_secret(p->kind);
@@ -81,7 +83,7 @@ static int users_of(struct cli *cli, const struct file_post *p, json_t *out, str
         const json_t *c = js_get(service, "Spec.TaskTemplate.ContainerSpec");
 
         if (js_get(service, "JobStatus") != NULL)
-            continue; /* gets it with its next run */
+            continue; /* a job gets the new content on its next run */
         json_array_foreach(js_get(c, secret ? "Secrets" : "Configs"), k, ref)
         {
             if (strcmp(js_str(ref, secret ? "SecretID" : "ConfigID"), js_str(p->old, "ID")) == 0)
@@ -92,7 +94,7 @@ static int users_of(struct cli *cli, const struct file_post *p, json_t *out, str
     return 0;
 }
 
-/* A service that was rolled back converges, too. */
+/* Converging is not enough, because a service that was rolled back also converges. */
 static int wait_for_content(struct cli *cli, const char *service, bool quiet, struct sw_err *err)
 {
     json_auto_t *now = NULL;
@@ -101,11 +103,12 @@ static int wait_for_content(struct cli *cli, const char *service, bool quiet, st
         cmd_get(cli, "/services/", service, &now, err) < 0)
         return err->code;
     if (text_prefix(js_str(now, "UpdateStatus.State"), "rollback"))
-        return sw_err_set(err, SW_E_INTERNAL, "service rolled back: it keeps the earlier content");
+        return sw_err_set(err, SW_E_INTERNAL,
+                          "service rolled back: it still uses the previous content");
     return 0;
 }
 
-/* Return: whether it went well. */
+/* Reports the update of @service and waits for it if necessary. Returns false if it failed. */
 static bool follow(struct cli *cli, const struct args *args, const char *service)
 {
     bool quiet = args_bool(args, "quiet");

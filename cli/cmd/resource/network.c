@@ -150,7 +150,7 @@ static int run_rm(struct cli *cli, const struct args *args, struct sw_err *err)
     return cmd_each(cli, args, remove_one);
 }
 
-/* ---- a container's way in and out ------------------------------------------------------------ */
+/* ---- connect and disconnect ------------------------------------------------------------------ */
 
 static const struct option_map endpoint_places[] = {
     { "ip", "IPAMConfig.IPv4Address", AS_STRING },

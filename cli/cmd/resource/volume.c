@@ -146,6 +146,6 @@ const struct command cmd_volume[] = {
       .min = 1,
       .max = CMD_ANY,
       .run = run_rm },
-    COMMAND_REFUSED("update", "there are no volumes of a whole cluster"),
+    COMMAND_REFUSED("update", "cluster volumes are not available"),
     { .name = NULL },
 };

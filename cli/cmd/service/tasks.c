@@ -34,7 +34,8 @@ const struct table task_table = {
     "ID",
 };
 
-/* Ours, while a task that is listed has something to say there. */
+/* Prints the table with an additional VOLUME column, which Docker does not have. Used only if a
+ * listed task has a VolumeNote. */
 static int print_with_volumes(json_t *rows, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *format = cli_printf("%s\t{{.Volume}}", task_table.standard);

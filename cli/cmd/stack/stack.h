@@ -12,12 +12,14 @@ struct stack_files {
     struct sw_buf *texts;
     struct strv names;
     char *dir;
-    struct strv dotenv; /* of ".env" beside the first file */
+    struct strv dotenv; /* variables from the ".env" next to the first file */
     size_t n;
 };
 
-/** stack_load() - read the files of --compose-file, and ".env" beside the first, and load them.
- * @files: must live as long as @out; release both with stack_unload() */
+/**
+ * stack_load() - load the files of --compose-file, with the ".env" next to the first one
+ * @files: must live as long as @out; release both with stack_unload()
+ */
 int stack_load(const struct cli *cli, const struct args *args, struct stack_files *files,
                struct compose *out, struct sw_err *err);
 void stack_unload(struct stack_files *files, struct compose *c);

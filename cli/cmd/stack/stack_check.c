@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * stack_check.c - check a stack against the state of the cluster before anything is deployed. */
 #include <string.h>
 
 #include "cli/base/text.h"
@@ -21,7 +22,8 @@ int stack_fail(const struct deploy *d, const char *kind, const char *name, const
     return stack_place(d, kind, name, err);
 }
 
-/* Networks of each node's own: services may be on them where the daemon says so. */
+/* Node-local predefined networks are accepted unless the daemon says that services cannot use
+ * them. */
 static int check_builtin(struct deploy *d, const char *name, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
@@ -60,7 +62,7 @@ static int check_network(struct deploy *d, const char *name, struct sw_err *err)
     return r;
 }
 
-/* Secrets or configs of a service that this run doesn't make. */
+/* Checks that the secrets or configs of a service exist, unless this deployment creates them. */
 static int check_refs(struct deploy *d, const json_t *refs, const char *kind, struct sw_err *err)
 {
     bool secret = strcmp(kind, "secret") == 0;
@@ -93,7 +95,8 @@ static bool is_ingress(const json_t *port)
     return strcmp(js_str(port, "PublishMode"), "host") != 0;
 }
 
-/* Does the service @other publish @port? Of two in host mode the nodes decide. */
+/* Whether @port conflicts with a port of the service @other. Two host-mode ports do not, because
+ * their tasks can run on different nodes. */
 static bool publishes(const json_t *other, const json_t *port)
 {
     size_t i;

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
+ * stack_deploy.c - "stack deploy".
  *
- * stack deploy. Everything is converted and checked before anything is changed; then, in this
- * order: services that are no longer wanted go (--prune), networks, secrets, configs and services
- * come. What a run made goes again when it fails before its first service. */
+ * Everything is converted and checked before anything is changed. Then obsolete services are
+ * removed (with --prune), and networks, secrets, configs and services are created or updated, in
+ * that order. If the run fails before its first service, the objects that it created are
+ * removed. */
 #include <string.h>
 
 #include "cli/base/text.h"
@@ -87,7 +89,7 @@ static int prune(struct deploy *d, struct sw_err *err)
     return 0;
 }
 
-/* What this run made, to be taken back when it fails before the first service. */
+/* Records a created object, so that it can be removed if the run fails before its first service. */
 static void made(struct deploy *d, const char *before, const json_t *answer)
 {
     const char *id = *js_str(answer, "ID") != '\0' ? js_str(answer, "ID") : js_str(answer, "Id");
@@ -97,13 +99,13 @@ static void made(struct deploy *d, const char *before, const json_t *answer)
     strv_add(&d->made, sw_buf_str(&url));
 }
 
-static void take_back(struct deploy *d)
+static void remove_created(struct deploy *d)
 {
     if (d->made.n > 0)
         printf("Removing what was created\n");
     fflush(stdout);
     for (size_t i = d->made.n; i-- > 0;) {
-        struct sw_err ignored; /* the first error is the one to tell */
+        struct sw_err ignored; /* the original error is the one to report */
 
         (void)client_call(d->client, "DELETE", d->made.v[i], NULL, NULL, &ignored);
     }
@@ -134,7 +136,8 @@ static int create_networks(struct deploy *d, struct sw_err *err)
     return 0;
 }
 
-/* Secrets and configs. @renewed: gets the names of those that had another content. */
+/* Creates or updates secrets or configs. @renewed receives the names of those whose content
+ * changed. */
 static int put_file_objects(struct deploy *d, const char *section, const char *kind,
                             struct strv *renewed, struct sw_err *err)
 {
@@ -171,9 +174,10 @@ static int put_file_objects(struct deploy *d, const char *section, const char *k
     return 0;
 }
 
-/* Services of the stack that these files don't have were not posted: new content is for them, too. */
-static int renew_the_rest(struct deploy *d, const char *kind, const struct strv *renewed,
-                          struct sw_err *err)
+/* Services of the stack that are not in the compose files were not updated above, but they must get
+ * the new content too. */
+static int update_other_services(struct deploy *d, const char *kind, const struct strv *renewed,
+                                 struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *base = cli_printf("/%ss/", kind);
     json_auto_t *same = json_object();
@@ -317,11 +321,11 @@ static int run(struct deploy *d, struct sw_err *err)
         put_file_objects(d, "secrets", "secret", &secrets, err) < 0 ||
         put_file_objects(d, "configs", "config", &configs, err) < 0 || put_services(d, err) < 0) {
         if (d->ids.n == 0)
-            take_back(d);
+            remove_created(d);
         return err->code;
     }
-    if (renew_the_rest(d, "secret", &secrets, err) < 0 ||
-        renew_the_rest(d, "config", &configs, err) < 0)
+    if (update_other_services(d, "secret", &secrets, err) < 0 ||
+        update_other_services(d, "config", &configs, err) < 0)
         return err->code;
     return wait ? wait_all(d, err) : 0;
 }

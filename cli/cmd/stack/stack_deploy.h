@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * stack_deploy.h - what the files of "stack deploy" share. */
+ * stack_deploy.h - declarations shared by the files of "stack deploy". */
 #ifndef SWARM_CLI_CMD_STACK_STACK_DEPLOY_H
 #define SWARM_CLI_CMD_STACK_STACK_DEPLOY_H
 
@@ -10,20 +10,21 @@ struct deploy {
     struct client *client;
     const struct args *args;
     const char *stack;
-    json_t *wanted;   /* of compose_convert() */
+    json_t *wanted;   /* the result of compose_convert() */
     json_t *services; /* name -> existing service of the stack */
-    struct strv ids;  /* of all services, to wait for */
-    struct strv made; /* paths of what this run made before them */
+    struct strv ids;  /* IDs of the deployed services, to wait for */
+    struct strv made; /* API paths of the other objects that this run created */
 };
 
-/** stack_check() - all that only the cluster knows and that would refuse the stack: external
- * networks, secrets and configs that are not there, published ports that others have. */
+/** stack_check() - find the errors that depend on the cluster's state: missing external networks,
+ * secrets and configs, and published ports that are already in use. */
 int stack_check(struct deploy *d, struct sw_err *err);
-/** stack_fail() - "<place>: failed to <verb> <kind> <name>: <the daemon's words>". Return:
- * err->code. The stock client says no place; called as docker neither do we. */
+/** stack_fail() - wrap @err as "<file position>: failed to <verb> <kind> <name>: <daemon's
+ * message>". When called as "docker" the position is omitted, as in Docker's client.
+ * Return: err->code. */
 int stack_fail(const struct deploy *d, const char *kind, const char *name, const char *verb,
                struct sw_err *err);
-/** stack_place() - put the place of @kind @name in the file before the message, when it is known.
+/** stack_place() - prefix @err with the position of the object in the compose file, if known.
  * Return: err->code. */
 int stack_place(const struct deploy *d, const char *kind, const char *name, struct sw_err *err);
 

@@ -52,7 +52,7 @@ static const char *lookup(void *arg, const char *name)
     return mine != NULL ? mine : dotenv_get(&files->dotenv, name);
 }
 
-/* A folder of that name (Python has such) is none of ours. */
+/* A directory named ".env", such as a Python virtual environment, is ignored. */
 static int read_dotenv(struct stack_files *files, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = cli_printf("%s/.env", files->dir);
@@ -68,8 +68,8 @@ int stack_load(const struct cli *cli, const struct args *args, struct stack_file
                struct compose *out, struct sw_err *err)
 {
     const struct strv *given = args_list(args, "compose-file");
-    /* Called as docker we keep quiet where the stock client does, and like it don't look at ".env".
-     */
+    /* When called as "docker", behave like Docker's client: do not warn about unset variables, and
+     * do not read ".env". */
     bool docker = strcmp(cli->program, "docker") == 0;
     const struct compose_world world = { lookup, read_file, warn, docker ? NULL : warn, files };
 

@@ -17,9 +17,9 @@
 #define PREFIX   "SWMKEY-"
 #define LETTERS  "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/-"
 
-static int ask(const char *what, const struct termios *usual, struct sw_buf *text)
+static int prompt(const char *what, const struct termios *saved, struct sw_buf *text)
 {
-    struct termios silent = *usual;
+    struct termios silent = *saved;
     char line[256];
 
     silent.c_lflag &= ~(tcflag_t)ECHO;
@@ -28,20 +28,21 @@ static int ask(const char *what, const struct termios *usual, struct sw_buf *tex
     (void)fflush(stdout);
     if (fgets(line, sizeof(line), stdin) != NULL)
         sw_buf_puts(text, line);
-    (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, usual);
+    (void)tcsetattr(STDIN_FILENO, TCSAFLUSH, saved);
     printf("\n");
     sw_wipe(line, sizeof(line));
     return 0;
 }
 
-/* Whoever writes a key and a newline need not close the pipe. */
+/* If the input starts with a key, reading stops at the newline, so the writer need not close the
+ * pipe. */
 static int read_input(const char *what, struct sw_buf *text)
 {
-    struct termios usual;
+    struct termios saved;
     int c;
 
-    if (tcgetattr(STDIN_FILENO, &usual) == 0)
-        return ask(what, &usual, text);
+    if (tcgetattr(STDIN_FILENO, &saved) == 0)
+        return prompt(what, &saved, text);
     while (text->len <= TEXT_MAX && (c = getchar()) != EOF) {
         sw_buf_add(text, &(char){ (char)c }, 1);
         if (c == '\n' && strncmp(sw_buf_str(text), PREFIX, strlen(PREFIX)) == 0)
@@ -73,12 +74,13 @@ static int find(char *text, char out[SW_UNLOCK_KEY_CHARS + 1], struct sw_err *er
             return sw_err_wrap(err, "line %u", n);
         sw_wipe(key, sizeof(key));
         if (out[0] != '\0' && strcmp(out, at) != 0)
-            return sw_err_set(err, SW_E_INVALID, "line %u: a second key; give only one", n);
+            return sw_err_set(err, SW_E_INVALID, "line %u: found a second key; only one is allowed",
+                              n);
         memcpy(out, at, SW_UNLOCK_KEY_CHARS + 1);
     }
     return out[0] != '\0'
                ? 0
-               : sw_err_set(err, SW_E_INVALID, "no key was given: it begins with SWMKEY-1-");
+               : sw_err_set(err, SW_E_INVALID, "no key was given (a key begins with SWMKEY-1-)");
 }
 
 int key_input(const char *file, const char *what, char out[SW_UNLOCK_KEY_CHARS + 1],

@@ -44,7 +44,8 @@ static const char *tls_status(const json_t *node, const json_t *root)
     return json_equal(theirs, root) ? "Ready" : "Needs Rotation";
 }
 
-/* "Leader", "Reachable (disk nearly full)", "" for a worker. */
+/* The MANAGER STATUS column, such as "Leader" or "Reachable (disk nearly full)"; "" for a
+ * worker. */
 static char *manager_status(const json_t *node)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;

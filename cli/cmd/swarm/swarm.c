@@ -155,7 +155,7 @@ static int run_init(struct cli *cli, const struct args *args, struct sw_err *err
     return 0;
 }
 
-/* Every user of the machine can read a program's arguments. */
+/* --token-file exists because a command line is visible to every user of the machine. */
 static int put_token(json_t *body, const struct args *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -311,7 +311,7 @@ static const struct option join_options[] = {
     OPTION_END,
 };
 static const struct option backup_options[] = {
-    { "key-file", 0, OPT_STRING, "file", "Seal with the key (SWMKEY-1-...) in this file", NULL,
+    { "key-file", 0, OPT_STRING, "file", "Encrypt with the key (SWMKEY-1-...) in this file", NULL,
       NULL, false },
     OPTION_END,
 };
@@ -321,8 +321,8 @@ static const struct option restore_options[] = {
     { "data-path-addr", 0, OPT_STRING, NULL,
       "Address or interface to use for data path traffic (format: \"<ip|interface>\")", NULL, NULL,
       false },
-    { "key-file", 0, OPT_STRING, "file",
-      "Read the backup's key from this file, not from standard input", NULL, NULL, false },
+    { "key-file", 0, OPT_STRING, "file", "Read the backup's key from this file instead of STDIN",
+      NULL, NULL, false },
     { "listen-addr", 0, OPT_STRING, "node-addr",
       "Listen address (format: \"<ip|interface>[:port]\")", LISTEN, NULL, false },
     OPTION_END,
@@ -363,9 +363,9 @@ static const struct option ca_options[] = {
 const struct command cmd_swarm[] = {
     { .name = "backup",
       .usage = "[OPTIONS] FILE|-",
-      .summary = "Write the state of the swarm to a sealed file",
-      .more = "Without --key-file it is sealed with the unlock key or, when autolock is off,\n"
-              "with a new key that is printed. Images and volumes are not in it.",
+      .summary = "Back up the state of the swarm to an encrypted file",
+      .more = "Without --key-file, the backup is encrypted with the unlock key or, if autolock\n"
+              "is off, with a new key that is printed. Images and volumes are not included.",
       .options = backup_options,
       .min = 1,
       .max = 1,
@@ -401,7 +401,7 @@ const struct command cmd_swarm[] = {
       .run = run_leave },
     { .name = "restore",
       .usage = "[OPTIONS] FILE|-",
-      .summary = "Make this node the only manager of the swarm in a backup",
+      .summary = "Restore a swarm from a backup, with this node as its only manager",
       .options = restore_options,
       .min = 1,
       .max = 1,

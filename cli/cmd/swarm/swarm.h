@@ -20,7 +20,7 @@
 
 /** swarm_settings() - put the SWARM_OPTIONS that were given into a cluster spec. */
 void swarm_settings(json_t *spec, const struct args *args);
-/** swarm_refuse_external_ca() - option.check of --external-ca. */
+/** swarm_refuse_external_ca() - the option.check of --external-ca; always fails. */
 int swarm_refuse_external_ca(const char *value, struct sw_err *err);
 /** swarm_inspect() - GET /swarm. */
 int swarm_inspect(struct cli *cli, json_t **out, struct sw_err *err);
@@ -32,7 +32,8 @@ int swarm_say_join(struct cli *cli, const char *node, bool worker, bool manager,
                    struct sw_err *err);
 /** swarm_say_unlock_key() - the key and what to do with it. */
 int swarm_say_unlock_key(struct cli *cli, struct sw_err *err);
-/** swarm_hint_address() - name the option, if @err is for want of an address. Return: its code. */
+/** swarm_hint_address() - if @err says that no address could be chosen, add a hint about
+ * --advertise-addr. Return: err->code. */
 int swarm_hint_address(struct sw_err *err);
 
 int swarm_run_backup(struct cli *cli, const struct args *args, struct sw_err *err);

@@ -51,7 +51,7 @@ static ssize_t on_upload(void *arg, char *out, size_t room)
     return (ssize_t)n;
 }
 
-/* With b->file as the body, if there is one. */
+/* Sends a POST with b->file as the body, or a GET if b->file is empty. */
 static int request(struct cli *cli, const char *path, struct backup *b, struct sw_err *err)
 {
     struct client_stream s = { .method = b->file.len > 0 ? "POST" : "GET",
@@ -67,7 +67,8 @@ static int request(struct cli *cli, const char *path, struct backup *b, struct s
     int r = cli_client(cli, &c, err) < 0 ? err->code : client_stream(c, &s, err);
 
     if (r == SW_E_NOT_FOUND)
-        return sw_err_set(err, r, "this daemon has no backups: it is Docker, or an earlier swarmd");
+        return sw_err_set(err, r,
+                          "this daemon does not support backups: it is Docker or an older swarmd");
     return r;
 }
 
@@ -84,7 +85,7 @@ static int read_file(const char *path, struct backup *b, struct sw_err *err)
     r = st.st_size > (off_t)SW_BACKUP_MAX_BYTES ? -EFBIG
                                                 : sw_fd_read(fd, SW_BACKUP_MAX_BYTES, &b->file);
     if (r == -EFBIG)
-        return sw_err_set(err, r, "%s: no backup is larger than 1 GiB", path);
+        return sw_err_set(err, r, "%s: too large to be a backup (the limit is 1 GiB)", path);
     if (r < 0)
         return sw_err_errno(err, -r, "read %s", path);
     return sw_backup_check(b->file.data, b->file.len, err) < 0 ? sw_err_wrap(err, "%s", path) : 0;
@@ -99,7 +100,8 @@ static int choose_key(struct cli *cli, const char *file, struct backup *b, struc
 
     if (file[0] != '\0')
         return key_input(file, "backup key", b->key, err);
-    /* Fetching an unlock key puts it in force, and here nobody would see it. */
+    /* Ask for the key that is already in force. A normal fetch would activate a newly rotated key,
+     * and the user would never see it, because it is not printed here. */
     if (cli_get(cli, "/swarm/unlockkey?inForce=true", &answer, err) < 0)
         return err->code;
     (void)snprintf(b->key, sizeof(b->key), "%s", js_str(answer, "UnlockKey"));
@@ -112,15 +114,15 @@ static int choose_key(struct cli *cli, const char *file, struct backup *b, struc
     return 0;
 }
 
-static int say_key(FILE *to, const struct backup *b, struct sw_err *err)
+static int print_key(FILE *to, const struct backup *b, struct sw_err *err)
 {
     if (b->origin == KEY_OF_SWARM)
-        fprintf(to, "The backup is sealed with the present unlock key. Keep that key as long as "
-                    "the backup.\n");
+        fprintf(to, "The backup is encrypted with the current unlock key. Keep that key as long as "
+                    "you keep the backup.\n");
     if (b->origin == KEY_NEW)
         fprintf(to,
-                "The backup is sealed with this key:\n\n    %s\n\nStore it apart from the backup, "
-                "which cannot be restored without it.\n",
+                "The backup is encrypted with this key:\n\n    %s\n\nStore it separately from the "
+                "backup, which cannot be restored without it.\n",
                 b->key);
     return fflush(to) != 0 ? sw_err_errno(err, errno, "print the key") : 0;
 }
@@ -134,7 +136,8 @@ static int sync_folder(const char *path, struct sw_err *err)
                                                        : 0;
 }
 
-/* An earlier backup of that name stays until the new one was read back and its key was told. */
+/* An existing file at @path is replaced only after the new backup has been read back and verified,
+ * and its key has been printed. */
 static int write_file(const char *path, struct backup *b, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *part = cli_printf("%s.part-XXXXXX", path);
@@ -146,11 +149,12 @@ static int write_file(const char *path, struct backup *b, struct sw_err *err)
     r = sw_write_all(fd, b->answer.data, b->answer.len);
     if (r < 0 || fsync(fd) < 0)
         r = sw_err_errno(err, r < 0 ? -r : errno, "write %s", path);
-    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED); /* read the disk, not the cache */
+    /* verify what is on disk, not the page cache */
+    (void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
     if (r == 0)
         r = read_file(part, b, err);
     if (r == 0)
-        r = say_key(stdout, b, err);
+        r = print_key(stdout, b, err);
     if (r == 0 && rename(part, path) < 0)
         r = sw_err_errno(err, errno, "write %s", path);
     if (r < 0)
@@ -165,7 +169,7 @@ static int write_output(struct backup *b, struct sw_err *err)
     if (r < 0)
         return r;
     r = sw_write_all(STDOUT_FILENO, b->answer.data, b->answer.len);
-    return r < 0 ? sw_err_errno(err, -r, "write the backup") : say_key(stderr, b, err);
+    return r < 0 ? sw_err_errno(err, -r, "write the backup") : print_key(stderr, b, err);
 }
 
 static int check_target(const char *path, const char *key_file, struct sw_err *err)
@@ -175,14 +179,15 @@ static int check_target(const char *path, const char *key_file, struct sw_err *e
 
     if (strcmp(path, "-") == 0)
         return isatty(STDOUT_FILENO)
-                   ? sw_err_set(err, SW_E_INVALID,
-                                "a backup is not for a terminal: name a file, or redirect")
+                   ? sw_err_set(
+                         err, SW_E_INVALID,
+                         "refusing to write a backup to a terminal: specify a file or redirect")
                    : 0;
     if (lstat(path, &st) < 0)
         return 0;
     if (!S_ISREG(st.st_mode))
-        return sw_err_set(err, SW_E_INVALID, "%s is no regular file; \"-\" is standard output",
-                          path);
+        return sw_err_set(err, SW_E_INVALID,
+                          "%s is not a regular file; use \"-\" for standard output", path);
     if (stat(key_file, &key) == 0 && key.st_dev == st.st_dev && key.st_ino == st.st_ino)
         return sw_err_set(err, SW_E_INVALID, "%s: the backup would replace its own key", path);
     return 0;
@@ -207,7 +212,7 @@ int swarm_run_backup(struct cli *cli, const struct args *args, struct sw_err *er
 
 /* ---- restore ---- */
 
-static int say_restored(struct cli *cli, struct sw_err *err)
+static int print_restored(struct cli *cli, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *join = command_say(cli, "swarm join");
     json_auto_t *info = NULL;
@@ -215,8 +220,8 @@ static int say_restored(struct cli *cli, struct sw_err *err)
     if (cli_get(cli, "/info", &info, err) < 0)
         return err->code;
     printf("Swarm restored: current node (%s) is now its only manager.\n\n"
-           "Workers come back by themselves. On one that does not, run:\n\n    %s %s\n\n"
-           "The other managers are no members any more: they must leave and join again.\n",
+           "Workers reconnect automatically. If one does not, run this on it:\n\n    %s %s\n\n"
+           "The other managers are no longer members: they must leave and join again.\n",
            js_str(info, "Swarm.NodeID"), join,
            js_str(json_array_get(js_get(info, "Swarm.RemoteManagers"), 0), "Addr"));
     if (js_bool(info, "Swarm.Cluster.Spec.EncryptionConfig.AutoLockManagers"))
@@ -240,5 +245,5 @@ int swarm_run_restore(struct cli *cli, const struct args *args, struct sw_err *e
         return err->code;
     if (request(cli, sw_buf_str(&url), &b, err) < 0)
         return swarm_hint_address(err);
-    return say_restored(cli, err);
+    return print_restored(cli, err);
 }

@@ -98,7 +98,7 @@ int swarm_run_unlock(struct cli *cli, const struct args *args, struct sw_err *er
 
         r = sw_err_set(
             err, why.code,
-            "%.300s\nA manager that was down while the key was rotated takes the key from before.",
+            "%.300s\nA manager that was down while the key was rotated needs the previous key.",
             why.msg);
     }
     return r;
@@ -120,12 +120,12 @@ static int read_pem(json_t *spec, const struct args *args, const char *option, c
 }
 
 struct rotation {
-    size_t certs; /* nodes with a certificate of the new root */
-    size_t roots; /* nodes that trust no other */
+    size_t certs; /* nodes with a certificate from the new root */
+    size_t roots; /* nodes that trust only the new root */
     bool waits;
 };
 
-static bool agrees(const json_t *cluster, const json_t *node, const char *field)
+static bool matches_cluster(const json_t *cluster, const json_t *node, const char *field)
 {
     return strcmp(js_str(js_get(node, "Description.TLSInfo"), field),
                   js_str(js_get(cluster, "TLSInfo"), field)) == 0;
@@ -134,8 +134,9 @@ static bool agrees(const json_t *cluster, const json_t *node, const char *field)
 static void count_node(struct rotation *r, struct progress *p, const json_t *cluster,
                        const json_t *node)
 {
-    bool cert = agrees(cluster, node, "CertIssuerPublicKey");
-    bool root = !js_bool(cluster, "RootRotationInProgress") && agrees(cluster, node, "TrustRoot");
+    bool cert = matches_cluster(cluster, node, "CertIssuerPublicKey");
+    bool root =
+        !js_bool(cluster, "RootRotationInProgress") && matches_cluster(cluster, node, "TrustRoot");
     const char *name = js_str(node, "Description.Hostname");
 
     r->certs += cert;
@@ -146,7 +147,7 @@ static void count_node(struct rotation *r, struct progress *p, const json_t *clu
         progress_put(p, name,
                      "this manager is down: the rotation waits until it is back or demoted", 0, 0);
     else if (!cert)
-        progress_put(p, name, "down: it gets its certificate when it is back", 0, 0);
+        progress_put(p, name, "down: its certificate is renewed when it returns", 0, 0);
 }
 
 static void put_count(struct progress *p, const char *what, size_t n, const json_t *nodes)
@@ -156,7 +157,7 @@ static void put_count(struct progress *p, const char *what, size_t n, const json
     progress_put(p, what, text, 0, 0);
 }
 
-/* Until the old root is gone, and no node that is up trusts it. */
+/* Waits until the rotation has finished and no ready node trusts the old root any more. */
 static int wait_rotation(struct cli *cli, bool quiet, struct sw_err *err)
 {
     const struct timespec pause = { 0, 200 * SW_NS_PER_MS };
@@ -181,7 +182,7 @@ static int wait_rotation(struct cli *cli, bool quiet, struct sw_err *err)
     }
 }
 
-static int say_root(const json_t *cluster, struct sw_err *err)
+static int print_root(const json_t *cluster, struct sw_err *err)
 {
     const char *root = js_str(cluster, "TLSInfo.TrustRoot");
 
@@ -214,7 +215,7 @@ int swarm_run_ca(struct cli *cli, const struct args *args, struct sw_err *err)
                                   "`--%s` flag requires the `--rotate` flag to update the CA",
                                   needs_rotate[i]);
         }
-        return say_root(cluster, err);
+        return print_root(cluster, err);
     }
     spec = js_obj(cluster, "Spec");
     js_set_int(spec, "CAConfig.ForceRotate", js_int(spec, "CAConfig.ForceRotate") + 1);
@@ -231,5 +232,5 @@ int swarm_run_ca(struct cli *cli, const struct args *args, struct sw_err *err)
     if (wait_rotation(cli, args_bool(args, "quiet"), err) < 0 ||
         swarm_inspect(cli, &after, err) < 0)
         return err->code;
-    return say_root(after, err);
+    return print_root(after, err);
 }

@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * context.c - context bundles, and "context ls", "inspect", "show", "use" and "rm". */
 #include "cli/cmd/system/context.h"
 
 #include <stdio.h>
@@ -14,7 +15,7 @@
 
 #define DEFAULT_TEXT "Current DOCKER_HOST based configuration"
 
-/* ---- what belongs to a context --------------------------------------------------------------- */
+/* ---- bundles --------------------------------------------------------------------------------- */
 
 int context_meta(const struct cli *cli, const char *name, json_t **out, struct sw_err *err)
 {
@@ -174,7 +175,8 @@ static int run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
         found |= strcmp(js_str(one, "Name"), cli->context) == 0;
     }
     if (!found) {
-        json_auto_t *lost = json_pack("{s:s,s:s}", "Name", cli->context, "Error", cli->lost.msg);
+        json_auto_t *lost =
+            json_pack("{s:s,s:s}", "Name", cli->context, "Error", cli->endpoint_error.msg);
 
         add_row(rows, lost, cli->context, "");
     }
@@ -328,7 +330,7 @@ const struct command cmd_context[] = {
       .run = context_run_export },
     { .name = "import",
       .usage = "CONTEXT FILE|-",
-      .summary = "Import a context from a tar or zip file",
+      .summary = "Import a context from a tar file",
       .min = 2,
       .max = 2,
       .run = context_run_import },

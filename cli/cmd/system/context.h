@@ -1,31 +1,32 @@
 /* SPDX-License-Identifier: Apache-2.0
- * context.h - a context with all that belongs to it, for copying it from here to there. */
+ * context.h - the "context" commands, and bundles: a context in memory with its TLS files. */
 #ifndef SWARM_CLI_CMD_SYSTEM_CONTEXT_H
 #define SWARM_CLI_CMD_SYSTEM_CONTEXT_H
 
 #include "cli/cmd/command.h"
 
-struct bundle_file { /* of certificates */
+struct bundle_file { /* a TLS file */
     char *endpoint;
     char *name;
     struct sw_buf content;
 };
 
-struct bundle { /* {0} is none */
+struct bundle { /* initialize with {0} */
     json_t *meta;
     struct bundle_file *files;
     size_t n;
 };
 
-/** bundle_add() - @content: taken. */
+/** bundle_add() - add a TLS file. Takes ownership of the data in @content and leaves it empty. */
 void bundle_add(struct bundle *b, const char *endpoint, const char *name, struct sw_buf *content);
-/** bundle_load() - from the files here; "default" is what options and environment say. */
+/** bundle_load() - read the context @name. "default" is built from options and the environment. */
 int bundle_load(const struct cli *cli, const char *name, struct bundle *out, struct sw_err *err);
-/** bundle_save() - @name: in place of the one it has. */
+/** bundle_save() - store @b as the context @name, whatever name it had before. */
 int bundle_save(const struct bundle *b, const char *name, struct sw_err *err);
-void bundle_fini(struct bundle *b); /* SW_CLEANUP(bundle_fini) works */
+void bundle_fini(struct bundle *b); /* usable with SW_CLEANUP */
 
-/** context_meta() - as meta.json has it; returned. */
+/** context_meta() - the context's meta.json, synthesized for "default". @out: returned, release
+ * with json_decref(). */
 int context_meta(const struct cli *cli, const char *name, json_t **out, struct sw_err *err);
 
 /* context_make.c */

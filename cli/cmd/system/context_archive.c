@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * context_archive.c - "context export" and "import": meta.json, and tls/ENDPOINT/FILE, as a tar archive. */
+ * context_archive.c - "context export" and "context import". The archive is a tar file that
+ * contains meta.json and tls/ENDPOINT/FILE. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -17,7 +18,7 @@
 
 #define ARCHIVE_MAX (10u << 20)
 
-/* ---- out ------------------------------------------------------------------------------------- */
+/* ---- export ---------------------------------------------------------------------------------- */
 
 static void put(struct sw_buf *out, const char *path, enum tar_type type,
                 const struct sw_buf *content)
@@ -89,11 +90,11 @@ int context_run_export(struct cli *cli, const struct args *args, struct sw_err *
     return 0;
 }
 
-/* ---- in -------------------------------------------------------------------------------------- */
+/* ---- import ---------------------------------------------------------------------------------- */
 
 struct incoming {
     struct bundle b;
-    char *path; /* of the file that comes in; NULL: a folder */
+    char *path; /* of the current entry; NULL if it is not a regular file */
     struct sw_buf content;
 };
 
@@ -122,8 +123,8 @@ static int on_data(void *arg, const char *data, size_t n, struct sw_err *err)
     return 0;
 }
 
-/* A name becomes one of a file here. */
-static bool is_plain(const char *name)
+/* The name becomes a local path component, so it must not allow path traversal. */
+static bool is_safe_name(const char *name)
 {
     return *name != '\0' && *name != '.' && strchr(name, '/') == NULL;
 }
@@ -141,10 +142,10 @@ static int on_end(void *arg, struct sw_err *err)
         in->b.meta = json_loadb(sw_buf_str(&in->content), in->content.len, 0, NULL);
         return json_is_object(in->b.meta)
                    ? 0
-                   : sw_err_set(err, SW_E_INVALID, "meta.json is no JSON object");
+                   : sw_err_set(err, SW_E_INVALID, "meta.json is not a JSON object");
     }
     file = text_prefix(in->path, "tls/") ? text_cut(in->path + 4, '/', &endpoint) : NULL;
-    if (file == NULL || !is_plain(endpoint) || !is_plain(file))
+    if (file == NULL || !is_safe_name(endpoint) || !is_safe_name(file))
         return sw_err_set(err, SW_E_INVALID, "%s: unexpected context file", in->path);
     bundle_add(&in->b, endpoint, file, &in->content);
     return 0;
@@ -158,9 +159,8 @@ static int unpack(const struct sw_buf *archive, struct incoming *in, struct sw_e
     int r;
 
     if (archive->len > 4 && memcmp(archive->data, "PK\3\4", 4) == 0)
-        return sw_err_set(
-            err, SW_E_UNSUPPORTED,
-            "zip files are not read: give the tar file that \"context export\" writes");
+        return sw_err_set(err, SW_E_UNSUPPORTED,
+                          "zip files are not supported: use a tar file from \"context export\"");
     r = tar_push(&tar, sw_buf_str(archive), archive->len, err);
     if (r == 0)
         r = tar_close(&tar, err);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * context_make.c - "context create" and "update": what --docker says of a daemon. */
+ * context_make.c - "context create" and "context update", including the --docker option. */
 #include <stdio.h>
 #include <string.h>
 
@@ -85,7 +85,7 @@ static int take_pair(const struct cli *cli, struct bundle *b, const char *key, c
     return sw_err_set(err, SW_E_INVALID, "unrecognized config key: %s", key);
 }
 
-/* All of --docker in place of what @b had of the daemon. */
+/* Replaces the Docker endpoint of @b with the one that --docker describes. */
 static int take_endpoint(const struct cli *cli, const struct args *args, struct bundle *b,
                          struct sw_err *err)
 {
@@ -95,7 +95,7 @@ static int take_endpoint(const struct cli *cli, const struct args *args, struct 
     for (size_t i = 0; i < given->n; i++) {
         SW_CLEANUP(strv_fini) struct strv pairs = { 0 };
 
-        (void)text_csv(given->v[i], &pairs, err); /* checked */
+        (void)text_csv(given->v[i], &pairs, err); /* validated by check_pairs() */
         for (size_t k = 0; k < pairs.n; k++) {
             SW_CLEANUP(sw_free_ptr) char *key = NULL;
             const char *value = text_cut(pairs.v[k], '=', &key);
@@ -107,7 +107,7 @@ static int take_endpoint(const struct cli *cli, const struct args *args, struct 
     return 0;
 }
 
-static void say_done(const char *name, const char *what)
+static void print_done(const char *name, const char *what)
 {
     puts(name);
     (void)fflush(stdout);
@@ -140,7 +140,7 @@ int context_run_create(struct cli *cli, const struct args *args, struct sw_err *
         js_set_str(b.meta, "Metadata.Description", args_str(args, "description"));
     if (bundle_save(&b, name, err) < 0)
         return err->code;
-    say_done(name, "created");
+    print_done(name, "created");
     return 0;
 }
 
@@ -161,6 +161,6 @@ int context_run_update(struct cli *cli, const struct args *args, struct sw_err *
     for (size_t i = 0; i < b.n; i++)
         if (context_tls_write(name, "docker", b.files[i].name, &b.files[i].content, err) < 0)
             return err->code;
-    say_done(name, "updated");
+    print_done(name, "updated");
     return 0;
 }

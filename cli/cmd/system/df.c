@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- *
- * system df: what images, containers and volumes take of the disk. */
+ * df.c - "system df": the disk usage of images, containers, volumes and the build cache. */
 #include <string.h>
 
 #include "cli/cmd/container/container.h"
@@ -31,7 +30,7 @@ static void set_number(json_t *row, const char *key, int64_t n)
     js_set_str(row, key, n < 0 ? "N/A" : text);
 }
 
-/* ---- one line a kind ------------------------------------------------------------------------- */
+/* ---- summary --------------------------------------------------------------------------------- */
 
 static const struct table_column columns[] = { { "Type", "TYPE" },
                                                { "TotalCount", "TOTAL" },
@@ -152,7 +151,7 @@ static int show_kinds(const json_t *usage, const struct args *args, struct sw_er
     return cmd_table(&kinds_table, rows, args, err);
 }
 
-/* ---- one line a thing ------------------------------------------------------------------------ */
+/* ---- --verbose ------------------------------------------------------------------------------- */
 
 static json_t *image_usage(const json_t *image)
 {
@@ -240,10 +239,10 @@ static const struct table_column build_columns[] = {
 };
 
 static const struct section {
-    const char *list; /* in the API's answer, and in a template's context */
+    const char *list; /* key in the API response and in the template data */
     const char *title;
     struct table table;
-    json_t *(*row)(const json_t *thing);
+    json_t *(*row)(const json_t *object);
 } sections[] = {
     { "Images",
       "Images space usage:\n\n",
@@ -264,7 +263,7 @@ static const struct section {
       { volume_columns, SW_ARRAY_LEN(volume_columns), "{{.Name}}\t{{.Links}}\t{{.Size}}", "Name" },
       volume_usage },
     { "BuildCache",
-      NULL, /* has a sum */
+      NULL, /* the title includes the total size */
       { build_columns, SW_ARRAY_LEN(build_columns),
         "{{.ID}}\t{{.CacheType}}\t{{.Size}}\t{{.CreatedSince}}\t{{.LastUsedSince}}\t"
         "{{.UsageCount}}\t{{.Shared}}",
@@ -275,12 +274,12 @@ static const struct section {
 static json_t *rows_of(const json_t *usage, const struct section *s)
 {
     json_t *rows = json_array();
-    const json_t *thing;
+    const json_t *object;
     size_t i;
 
-    json_array_foreach(js_get(usage, s->list), i, thing)
+    json_array_foreach(js_get(usage, s->list), i, object)
     {
-        json_array_append_new(rows, s->row(thing));
+        json_array_append_new(rows, s->row(object));
     }
     return rows;
 }

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * dial.c - "system dial-stdio": the other end of ssh://. Bytes to the daemon and back, until it closes.
+ * dial.c - "system dial-stdio": the remote end of an ssh:// connection. Relays standard input and
+ * output to the daemon until the daemon closes the connection.
  *
- * Neither direction waits for the other: who sends much may read only later. */
+ * The two directions are independent. Otherwise a client that sends a lot of data before it reads
+ * would deadlock. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -11,14 +13,14 @@
 #include "cli/cmd/system/system.h"
 #include "common/base/macro.h"
 
-struct way {
-    size_t at, len; /* still to be written */
+struct direction {
+    size_t at, len; /* the part of @data that has not been written yet */
     bool ended;
     char data[32768];
 };
 
-/* Return: false: the daemon has gone. */
-static bool send_on(struct hijack *h, struct way *up)
+/* Returns false if the connection is lost. */
+static bool send_input(struct hijack *h, struct direction *up)
 {
     ssize_t n = hijack_send(h, up->data + up->at, up->len);
 
@@ -29,7 +31,7 @@ static bool send_on(struct hijack *h, struct way *up)
     return true;
 }
 
-static void read_input(struct hijack *h, struct way *up)
+static void read_input(struct hijack *h, struct direction *up)
 {
     ssize_t n = read(STDIN_FILENO, up->data, sizeof(up->data));
 
@@ -42,7 +44,7 @@ static void read_input(struct hijack *h, struct way *up)
         hijack_send_end(h);
 }
 
-static void receive(struct hijack *h, struct way *down)
+static void receive(struct hijack *h, struct direction *down)
 {
     ssize_t n = hijack_receive(h, down->data, sizeof(down->data));
 
@@ -53,7 +55,7 @@ static void receive(struct hijack *h, struct way *down)
     down->ended = n == 0;
 }
 
-static int write_output(struct way *down, struct sw_err *err)
+static int write_output(struct direction *down, struct sw_err *err)
 {
     ssize_t n = write(STDOUT_FILENO, down->data + down->at, down->len);
 
@@ -64,11 +66,11 @@ static int write_output(struct way *down, struct sw_err *err)
     return 0;
 }
 
-static int pass_on(struct hijack *h, struct way *up, struct way *down, struct sw_err *err)
+static int relay(struct hijack *h, struct direction *up, struct direction *down, struct sw_err *err)
 {
     int r = 0;
 
-    receive(h, down); /* TLS may have more than the socket shows */
+    receive(h, down); /* TLS may have buffered data that poll(2) does not see */
     while (r == 0 && (!down->ended || down->len > 0)) {
         bool reads = up->len == 0 && !up->ended;
         struct pollfd p[] = {
@@ -84,7 +86,7 @@ static int pass_on(struct hijack *h, struct way *up, struct way *down, struct sw
             continue;
         if (p[1].revents != 0)
             read_input(h, up);
-        if (up->len > 0 && !send_on(h, up))
+        if (up->len > 0 && !send_input(h, up))
             up->len = 0;
         if (p[2].revents != 0)
             r = write_output(down, err);
@@ -96,7 +98,7 @@ static int pass_on(struct hijack *h, struct way *up, struct way *down, struct sw
 
 int system_run_dial(struct cli *cli, const struct args *args, struct sw_err *err)
 {
-    static struct way up, down;
+    static struct direction up, down;
     struct hijack *h = NULL;
     struct client *c = NULL;
     int out = fcntl(STDOUT_FILENO, F_GETFL);
@@ -106,7 +108,7 @@ int system_run_dial(struct cli *cli, const struct args *args, struct sw_err *err
     if (cli_client(cli, &c, err) < 0 || hijack_dial(&h, c, err) < 0)
         return err->code;
     (void)fcntl(STDOUT_FILENO, F_SETFL, out | O_NONBLOCK);
-    r = pass_on(h, &up, &down, err);
+    r = relay(h, &up, &down, err);
     (void)fcntl(STDOUT_FILENO, F_SETFL, out);
     hijack_close(h);
     return r;

@@ -44,7 +44,7 @@ static void event_line(struct sw_buf *out, const json_t *event)
     sw_buf_puts(out, keys.n > 0 ? ")\n" : "\n");
 }
 
-/* What this event has not, while others have, is no mistake in the template. */
+/* A field that only some events have must not be a template error in the others. */
 static json_t *event_zero(const char *parent, const char *field)
 {
     static const char *const texts[] = { "Scope", "Status", "ID", "From" };
@@ -60,8 +60,8 @@ static json_t *event_zero(const char *parent, const char *field)
     return NULL;
 }
 
-/* With its attributes in order, as Go has them. Returned. */
-static json_t *in_order(const json_t *event)
+/* Returns a copy of @event with its attributes sorted, as Go encodes maps. */
+static json_t *with_sorted_attributes(const json_t *event)
 {
     SW_CLEANUP(strv_fini) struct strv keys = { 0 };
     json_t *copy = json_deep_copy(event);
@@ -77,7 +77,7 @@ static json_t *in_order(const json_t *event)
 
 static int show(const json_t *event, const char *format, struct sw_err *err)
 {
-    json_auto_t *shown = in_order(event);
+    json_auto_t *shown = with_sorted_attributes(event);
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
 
     if (system_fill(&out, format, shown, event_zero, err) < 0)
@@ -86,7 +86,7 @@ static int show(const json_t *event, const char *format, struct sw_err *err)
     return 0;
 }
 
-/* A mistake in the template is told before the first event comes. */
+/* Tests the template on an empty event, so that errors are reported before the first real one. */
 static int check(const char *format, struct sw_err *err)
 {
     json_auto_t *nothing = json_pack("{s:s,s:s,s:{s:s,s:{}}}", "Type", "", "Action", "", "Actor",

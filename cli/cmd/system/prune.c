@@ -1,4 +1,5 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * prune.c - the "prune" commands and their confirmation prompts. */
 #include "cli/cmd/system/prune.h"
 
 #include <string.h>
@@ -11,7 +12,7 @@
 
 struct kind {
     const char *path;
-    const char *list; /* member of the answer: what is gone */
+    const char *list; /* the response member that lists the deleted objects */
     const char *title;
 };
 static const struct kind containers = { "/containers/prune", "ContainersDeleted",
@@ -22,7 +23,8 @@ static const struct kind images = { "/images/prune", "ImagesDeleted", "Deleted I
 static const struct kind builds = { "/build/prune", "CachesDeleted",
                                     "Deleted build cache objects:" };
 
-/* @all: for what has no filter for it. @bytes: added to. */
+/* @all adds "all=1", for the build cache, which has no such filter. The reclaimed space is added to
+ * @bytes. */
 static int prune(struct cli *cli, const struct kind *k, const json_t *filters, bool all,
                  int64_t *bytes, struct sw_err *err)
 {
@@ -56,7 +58,7 @@ static int prune(struct cli *cli, const struct kind *k, const json_t *filters, b
     return 0;
 }
 
-static void say_total(int64_t bytes)
+static void print_total(int64_t bytes)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf size = SW_BUF_INIT;
 
@@ -64,7 +66,7 @@ static void say_total(int64_t bytes)
     printf("Total reclaimed space: %s\n", sw_buf_str(&size));
 }
 
-/* @filter: one more, "" for none. */
+/* @filter and @value are an additional filter; "" for none. */
 static int run(struct cli *cli, const struct args *args, const struct kind *k, const char *question,
                const char *filter, const char *value, struct sw_err *err)
 {
@@ -83,7 +85,7 @@ static int run(struct cli *cli, const struct args *args, const struct kind *k, c
     if (prune(cli, k, filters, false, &bytes, err) < 0)
         return err->code;
     if (k != &networks)
-        say_total(bytes);
+        print_total(bytes);
     return 0;
 }
 
@@ -139,7 +141,7 @@ int prune_run_builds(struct cli *cli, const struct args *args, struct sw_err *er
                "", "", err);
 }
 
-/* ---- all together ---------------------------------------------------------------------------- */
+/* ---- system prune ---------------------------------------------------------------------------- */
 
 static char *question_of(const struct args *args, const json_t *filters)
 {
@@ -200,9 +202,9 @@ int system_run_prune(struct cli *cli, const struct args *args, struct sw_err *er
         prune(cli, &images, of_images, false, &bytes, err) < 0)
         return err->code;
     if (prune(cli, &builds, filters, all, &bytes, err) < 0 && err->code != SW_E_NOT_FOUND &&
-        err->code != SW_E_UNSUPPORTED) /* a daemon that does not build has nothing to remove */
+        err->code != SW_E_UNSUPPORTED) /* the daemon may have no builder */
         return err->code;
-    say_total(bytes);
+    print_total(bytes);
     return 0;
 }
 

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * prune.h - removal of what nobody uses: a command in each group, and "system prune" for all. */
+ * prune.h - remove unused objects: the "prune" command of each group, and "system prune". */
 #ifndef SWARM_CLI_CMD_SYSTEM_PRUNE_H
 #define SWARM_CLI_CMD_SYSTEM_PRUNE_H
 
 #include "cli/cmd/command.h"
 
-extern const struct option prune_options[]; /* of containers and networks */
+extern const struct option prune_options[]; /* for containers and networks */
 extern const struct option prune_images_options[];
 extern const struct option prune_volumes_options[];
 int prune_run_containers(struct cli *cli, const struct args *args, struct sw_err *err);

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- *
- * version, inspect of anything. */
+ * system.c - "version", the top-level "inspect", and the table of "system" commands. */
 #include "cli/cmd/system/system.h"
 
 #include <string.h>
@@ -136,7 +135,7 @@ static const struct {
     { "config", "/configs/", "" },
 };
 
-/* Of the inspect that runs: one a process. */
+/* Options of the running "inspect". A process runs only one. */
 static const char *wanted_type;
 static bool wants_size;
 

@@ -15,12 +15,13 @@ extern const struct option system_df_options[];
 extern const struct option system_info_options[];
 extern const struct option system_events_options[];
 extern const struct option system_inspect_options[];
-/* What an absent field stands for, see struct tmpl_options. */
+/* Supplies the value of an absent field; see struct tmpl_options. */
 typedef json_t *(*field_zero)(const char *parent, const char *field);
-/** system_fill() - append one object by --format ("json" or a template). @zero: may be NULL */
+/** system_fill() - append @object formatted by --format ("json" or a template). @zero may be
+ * NULL. */
 int system_fill(struct sw_buf *out, const char *format, const json_t *object, field_zero zero,
                 struct sw_err *err);
-/** system_format() - the same on standard output. */
+/** system_format() - like system_fill(), but prints to standard output. */
 int system_format(const char *format, const json_t *object, struct sw_err *err);
 
 #endif
