@@ -85,7 +85,7 @@ static void keep_files(struct stage_work *w, char *upper, const char *created_by
     else if (r == 0)
         r = build_add_history(w, created_by, true, &err);
     if (r == 0)
-        r = stage_commit(w, upper, on_kept, &err);
+        r = build_commit(w, upper, on_kept, &err);
     sw_free(upper);
     if (r < 0)
         stage_fail(w, &err, 0);

@@ -82,7 +82,7 @@ static void on_kept(void *arg, const char *image, const struct sw_err *err)
     stage_resume(w);
 }
 
-int stage_commit(struct stage_work *w, const char *upper,
+int build_commit(struct stage_work *w, const char *upper,
                  void (*done)(void *arg, const char *image, const struct sw_err *err),
                  struct sw_err *err)
 {
@@ -142,7 +142,7 @@ static int take_or_keep(struct stage_work *w, struct sw_err *err)
     if (build_key_in_progress(w))
         return BUILD_WAIT;
     w->making = true;
-    return stage_commit(w, NULL, on_kept, err) < 0 ? err->code : BUILD_LATER;
+    return build_commit(w, NULL, on_kept, err) < 0 ? err->code : BUILD_LATER;
 }
 
 /* For --squash: resets the layers to those of the base, marks the later history entries as empty,
@@ -175,7 +175,7 @@ static void on_squashed(struct stage_work *w, const char *upper, const struct sw
 
     if (r == 0) {
         memcpy(w->base, w->from, sizeof(w->base));
-        r = stage_commit(w, upper, on_kept, &failed);
+        r = build_commit(w, upper, on_kept, &failed);
     }
     if (r < 0)
         stage_fail(w, err != NULL ? err : &failed, 0);

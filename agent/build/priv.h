@@ -178,10 +178,10 @@ void step_paths(const struct instruction *in, const struct expand *x, const char
                 struct sw_strs *out, bool *all);
 
 /* finish.c */
-/** stage_commit() - commit the stage's current image to the store. @upper is its new layer, or
+/** build_commit() - commit the stage's current image to the store. @upper is its new layer, or
  * NULL.
  * Return: 0, and @done runs later with the stage as @arg; < 0. */
-int stage_commit(struct stage_work *w, const char *upper,
+int build_commit(struct stage_work *w, const char *upper,
                  void (*done)(void *arg, const char *image, const struct sw_err *err),
                  struct sw_err *err);
 /** build_finish() - the target stage is complete: schedule the commit and tagging of its image.
