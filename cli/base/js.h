@@ -35,9 +35,9 @@ json_t *js_string(const char *s);
 json_t *js_strings(const struct strv *l);
 void js_append_str(json_t *array, const char *s);
 bool js_array_has(const json_t *array, const char *s);
-/** js_text() - @v if it is a string, else "". Borrowed. */
+/** js_text() - the value of @v if it is a string, otherwise "". Borrowed. */
 const char *js_text(const json_t *v);
-/** js_put() - a string under @key as it is: dots in it mean nothing. */
+/** js_put() - set the member @key to the string @s. @key is literal, not a dotted path. */
 void js_put(json_t *object, const char *key, const char *s);
 /** js_map_set() - @array of "K=V" or "K" as members of @object. */
 void js_map_set(json_t *object, const char *kv);

@@ -30,7 +30,7 @@ struct strv {
 void strv_add(struct strv *l, const char *s); /* copied */
 void strv_take(struct strv *l, char *s);      /* owned */
 void strv_fini(struct strv *l);               /* SW_CLEANUP(strv_fini) works */
-/** strv_join() - all of them with @between. Returned. */
+/** strv_join() - join the strings with the separator @between. Release with sw_free(). */
 char *strv_join(const struct strv *l, const char *between);
 void strv_remove(struct strv *l, size_t i);
 bool strv_has(const struct strv *l, const char *s);

@@ -10,7 +10,7 @@
 
 #define EXTRA_MAX (1u << 20)
 
-/* Where a field begins in a header, and how long it is. */
+/* The offset and length of a header field. */
 struct field {
     size_t at, n;
 };
@@ -56,7 +56,7 @@ static unsigned sum_of(const char *header)
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
-/* Return: false when it does not fit; the field then holds zero. */
+/* Returns false, and stores zero, if @v does not fit. */
 static bool put_number(char *header, struct field f, uint64_t v)
 {
     bool fits = f.n - 1 >= 22 || v >> (3 * (f.n - 1)) == 0;
@@ -74,7 +74,7 @@ static bool put_text(char *header, struct field f, const char *s)
     return n <= f.n;
 }
 
-/* "27 path=some/name\n": the number counts itself. */
+/* Appends a pax record such as "18 path=some/name\n". The length includes its own digits. */
 static void put_record(struct sw_buf *records, const char *key, const char *value)
 {
     size_t rest = strlen(key) + strlen(value) + 3;
@@ -162,7 +162,7 @@ void tar_put_end(struct sw_buf *out)
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
-/* Octal digits, or GNU's binary numbers for what is too large for them. */
+/* Reads an octal number, or GNU's base-256 encoding of a larger one. */
 static uint64_t get_number(const char *header, struct field f)
 {
     uint64_t v = 0;
@@ -214,7 +214,7 @@ static void take_record(struct tar_reader *r, const char *key, const char *value
     }
 }
 
-/* Records "LENGTH KEY=VALUE\n". */
+/* Parses pax records of the form "LENGTH KEY=VALUE\n". */
 static int take_records(struct tar_reader *r, struct sw_err *err)
 {
     const char *p = sw_buf_str(&r->extra);
@@ -281,7 +281,8 @@ static int take_entry(struct tar_reader *r, const char *h, struct sw_err *err)
     size_t n = strlen(e.path);
     int result;
 
-    if (e.type == TAR_FILE && n > 0 && e.path[n - 1] == '/') /* as before ustar */
+    /* a directory in the pre-ustar format */
+    if (e.type == TAR_FILE && n > 0 && e.path[n - 1] == '/')
         e.type = TAR_FOLDER;
     if (e.type != TAR_FILE)
         e.size = 0;
@@ -298,17 +299,18 @@ static int take_header(struct tar_reader *r, const char *h, struct sw_err *err)
 {
     char type = h[TYPE_AT];
 
-    if (h[0] == '\0' && sum_of(h) == 8 * ' ') { /* zeros: the end */
+    if (h[0] == '\0' && sum_of(h) == 8 * ' ') { /* a zero block ends the archive */
         r->ended = true;
         return 0;
     }
     if (get_number(h, f_sum) != sum_of(h))
-        return sw_err_set(err, SW_E_PROTOCOL, "what came is no tar archive, or a damaged one");
+        return sw_err_set(err, SW_E_PROTOCOL, "the data is not a valid tar archive");
     if (type != '\0' && strchr("xgLK", type) != NULL) {
         r->extra_type = type;
         r->left = get_number(h, f_size);
         if (r->left > EXTRA_MAX)
-            return sw_err_set(err, SW_E_PROTOCOL, "the archive has a pax header of %llu bytes",
+            return sw_err_set(err, SW_E_PROTOCOL,
+                              "the archive has an oversized pax header of %llu bytes",
                               (unsigned long long)r->left);
         return r->left == 0 ? take_extra(r, err) : 0;
     }
@@ -318,7 +320,7 @@ static int take_header(struct tar_reader *r, const char *h, struct sw_err *err)
     return take_entry(r, h, err);
 }
 
-/* Return: bytes used of @n, at least one; < 0. */
+/* Returns the number of bytes consumed, at least one, or a negative error. */
 static ssize_t take_data(struct tar_reader *r, const char *data, size_t n, struct sw_err *err)
 {
     size_t part = (size_t)SW_MIN((uint64_t)n, r->left);
@@ -332,7 +334,7 @@ static ssize_t take_data(struct tar_reader *r, const char *data, size_t n, struc
     return result < 0 ? result : (ssize_t)part;
 }
 
-/* The entry's bytes are complete. */
+/* Called when all data of the entry has been received. */
 static int finish(struct tar_reader *r, struct sw_err *err)
 {
     if (r->extra_type != 0)
@@ -376,7 +378,7 @@ int tar_push(struct tar_reader *r, const char *data, size_t n, struct sw_err *er
         if (result < 0)
             return result;
     }
-    sw_buf_clear(&r->pending); /* what follows the end is filling */
+    sw_buf_clear(&r->pending); /* only padding follows the end marker */
     return 0;
 }
 

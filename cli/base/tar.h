@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * tar.h - archives of "cp", piece by piece in both directions. Pure.
+ * tar.h - a streaming tar writer and reader. Pure.
  *
- * Written: ustar, with a pax header before an entry that it can't hold. Read: ustar, pax and GNU's
- * long names, as docker's and our daemon send them. By hand, since libarchive wants to pull what
- * libcurl pushes, and would make each start of the command a third slower.
+ * The writer produces ustar, with a pax header for entries that do not fit. The reader accepts
+ * ustar, pax and GNU long names, as sent by dockerd and swarmd. libarchive is not used, because it
+ * pulls its input whereas libcurl pushes it, and because loading it would make every start of the
+ * program a third slower.
  * Source: POSIX.1-2017 pax, "ustar Interchange Format" and "pax Extended Header". */
 #ifndef SWARM_CLI_BASE_TAR_H
 #define SWARM_CLI_BASE_TAR_H
@@ -17,7 +18,7 @@
 
 enum tar_type {
     TAR_FILE = '0',
-    TAR_LINK = '1', /* to an entry before */
+    TAR_LINK = '1', /* hard link to an earlier entry */
     TAR_SYMLINK = '2',
     TAR_CHAR = '3',
     TAR_BLOCK_DEVICE = '4',
@@ -30,8 +31,8 @@ struct tar_entry {
     char *path;
     char *link; /* target of a link */
     uint32_t mode, uid, gid;
-    uint32_t major, minor; /* of a device */
-    uint64_t size;         /* of a file */
+    uint32_t major, minor; /* devices only */
+    uint64_t size;         /* regular files only */
     int64_t mtime_s;
 };
 
@@ -42,27 +43,29 @@ void tar_put(struct sw_buf *out, const struct tar_entry *e);
 size_t tar_padding(uint64_t size);
 void tar_put_end(struct sw_buf *out);
 
+/* Set the callbacks and @arg, and zero the rest. */
 struct tar_reader {
     /* Return: 0, or < 0 with @err filled to stop. */
     int (*on_entry)(void *arg, const struct tar_entry *e, struct sw_err *err);
     int (*on_data)(void *arg, const char *data, size_t n, struct sw_err *err);
-    int (*on_end)(void *arg, struct sw_err *err); /* of an entry */
+    int (*on_end)(void *arg, struct sw_err *err); /* the entry is complete */
     void *arg;
 
-    struct sw_buf pending; /* less than is needed */
-    struct sw_buf extra;   /* a pax header or a long name that comes in */
-    char extra_type;       /* 0: none */
-    struct tar_entry next; /* what pax headers and long names say of the next entry */
-    uint64_t left;         /* of the entry's bytes */
-    size_t skip;           /* zeros behind them */
-    uint32_t given;        /* members of next that count */
+    struct sw_buf pending; /* input that has not been processed yet */
+    struct sw_buf extra;   /* the pax header or long name being received */
+    char extra_type;       /* its type flag; 0 if there is none */
+    struct tar_entry next; /* overrides for the next entry, from pax headers and long names */
+    uint64_t left;         /* data bytes left in the current entry */
+    size_t skip;           /* padding left after the data */
+    uint32_t given;        /* bit mask of the valid members of @next */
     bool busy;             /* between on_entry() and on_end() */
     bool ended;
 };
 
-/** tar_push() - take the next bytes. Return: 0; SW_E_PROTOCOL for what is no archive. */
+/** tar_push() - process more input. Return: 0; SW_E_PROTOCOL for invalid data; a callback's
+ * error. */
 int tar_push(struct tar_reader *r, const char *data, size_t n, struct sw_err *err);
-/** tar_close() - nothing follows. Return: 0; SW_E_PROTOCOL when the archive is cut off. */
+/** tar_close() - signal the end of input. Return: 0; SW_E_PROTOCOL if it ends inside an entry. */
 int tar_close(struct tar_reader *r, struct sw_err *err);
 void tar_fini(struct tar_reader *r);
 

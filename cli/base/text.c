@@ -63,7 +63,7 @@ int text_words(const char *s, struct strv *out, struct sw_err *err)
             s += blank - 1;
             continue;
         }
-        if (*s == '#' && !in_word) { /* a comment, up to the line's end */
+        if (*s == '#' && !in_word) { /* a comment runs to the end of the line */
             s += strcspn(s, "\n") - 1;
             continue;
         }

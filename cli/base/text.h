@@ -36,7 +36,7 @@ int text_cpus(const char *s, int64_t *nano, struct sw_err *err);
 /** text_octal() - "0440", "440" or "0o440" as a file mode. */
 int text_mode(const char *s, uint32_t *mode, struct sw_err *err);
 
-/** text_is_remote() - an address of a file or a repository, where a path could stand. */
+/** text_is_remote() - whether @s is a URL or a Git repository rather than a local path. */
 bool text_is_remote(const char *s);
 bool text_is_ipv4(const char *s);
 bool text_is_ip(const char *s); /* either family, no zone, no brackets */

@@ -18,8 +18,8 @@ const char *copy_split(const char *s, char **container)
     return s;
 }
 
-/* Does @path end in "."? */
-static bool is_inside(const char *path)
+/* Whether the last component of @path is ".", which selects a directory's contents. */
+static bool ends_in_dot(const char *path)
 {
     size_t n = strlen(path);
 
@@ -33,7 +33,7 @@ void copy_cut(const char *path, char **folder, char **last)
     SW_CLEANUP(sw_free_ptr) char *clean = mounts_clean_path(path);
     const char *slash = strrchr(clean, '/');
 
-    if (is_inside(path)) {
+    if (ends_in_dot(path)) {
         *folder = cli_strdup(clean);
         *last = cli_strdup(".");
     } else if (slash == NULL) {
@@ -52,7 +52,7 @@ char *copy_clean(const char *folder, const char *path)
     SW_CLEANUP(sw_free_ptr) char *clean = mounts_clean_path(whole);
     const char *slash = text_suffix(clean, "/") ? "" : "/";
 
-    if (is_inside(path))
+    if (ends_in_dot(path))
         return cli_printf("%s%s.", clean, slash);
     return cli_printf("%s%s", clean, text_suffix(path, "/") ? slash : "");
 }
@@ -77,7 +77,7 @@ int copy_plan(const struct copy_end *from, const char *named, const struct copy_
     }
     if (to->exists && from->is_folder)
         return sw_err_set(err, SW_E_INVALID, "cannot copy directory");
-    if (!from->is_folder && (text_suffix(to->path, "/") || is_inside(to->path)))
+    if (!from->is_folder && (text_suffix(to->path, "/") || ends_in_dot(to->path)))
         return sw_err_set(err, SW_E_INVALID, "no such directory");
     copy_cut(to->path, &out->folder, &out->to);
     copy_cut(from->path, &from_folder, &out->from);

@@ -1,22 +1,30 @@
 /* SPDX-License-Identifier: Apache-2.0
- * copy.h - what "cp" makes of two paths. Pure.
+ * copy.h - the path rules of "cp": where an archive is extracted and how its entries are renamed.
+ * Pure.
  *
- * An archive's entries begin with the last part of the path that was asked for: "etc", "etc/passwd"
- * for /etc, "." and "./passwd" for "/etc/.". It is unpacked in a folder; what is to have another name
- * there is renamed on the way. Source: the rules of "docker cp", moby/go-archive copy.go. */
+ * The entries of an archive start with the last component of the requested path: "etc" and
+ * "etc/passwd" for /etc, but "." and "./passwd" for "/etc/.". The archive is extracted into a
+ * directory. If the copy is to have a different name, the entries are renamed on the way. Release
+ * returned strings with sw_free().
+ * Source: the rules of "docker cp", moby/go-archive copy.go. */
 #ifndef SWARM_CLI_SPEC_COPY_H
 #define SWARM_CLI_SPEC_COPY_H
 
 #include "cli/base/mem.h"
 #include "common/base/err.h"
 
-/** copy_split() - "web:/etc" -> "web" and "/etc"; "./a:b" and "/a:b" are files here.
- * @container: returned; "" for a file here. Return: the path, within @s. */
+/**
+ * copy_split() - split "web:/etc" into "web" and "/etc". "./a:b" and "/a:b" are local paths.
+ * @container: returned; "" for a local path
+ *
+ * Return: the path, which points into @s.
+ */
 const char *copy_split(const char *s, char **container);
-/** copy_cut() - the folder of @path and its last part, "." for "x/." and "/" for "/". Returned. */
+/** copy_cut() - split @path into its directory and its last component, which is "." for "x/." and
+ * "/" for "/". Both are returned. */
 void copy_cut(const char *path, char **folder, char **last);
-/** copy_clean() - @path without detours, but with the "/" or "/." it ends in, which mean something.
- * @folder: what a relative one is relative to. Returned. */
+/** copy_clean() - make @path absolute, relative to @folder, and normalize it. A trailing "/" or
+ * "/." is kept, because it changes the meaning of a copy. Returned. */
 char *copy_clean(const char *folder, const char *path);
 
 struct copy_end {
@@ -24,16 +32,22 @@ struct copy_end {
     bool exists, is_folder;
 };
 struct copy_plan {
-    char *folder; /* unpack there */
-    char *from;   /* the entries' first part, NULL: names stay */
-    char *to;     /* is this instead */
+    char *folder; /* the directory to extract into */
+    char *from;   /* first component of the entries; NULL: do not rename */
+    char *to;     /* its replacement */
 };
 
-/** copy_plan() - @named: how the archive calls @from when not by its last part; NULL. */
+/**
+ * copy_plan() - decide how to copy @from to @to
+ * @named: the name of @from in the archive if that is not its last component; otherwise NULL
+ * @out:   release with copy_plan_fini()
+ *
+ * Return: 0; SW_E_INVALID if Docker's rules forbid the copy.
+ */
 int copy_plan(const struct copy_end *from, const char *named, const struct copy_end *to,
               struct copy_plan *out, struct sw_err *err);
 void copy_plan_fini(struct copy_plan *p);
-/** copy_name() - an entry's name, as planned. Returned. */
+/** copy_name() - the name of the entry @name after renaming. Returned. */
 char *copy_name(const struct copy_plan *p, const char *name);
 
 #endif

@@ -10,13 +10,14 @@
 
 /* ---- volumes --------------------------------------------------------------------------------- */
 
-/* "C:/data" on a machine with drives; hence a volume's name has two letters or more. */
+/* Like Docker's client, treat "C:" as a Windows drive. A volume name therefore needs at least two
+ * characters. */
 static bool is_drive(const char *start, const char *colon)
 {
     return colon == start + 1 && isalpha((unsigned char)*start);
 }
 
-/* Cut at colons. Return: the number of sections, 0 when one is empty. */
+/* Splits @s at colons. Returns the number of sections, or 0 if one of them is empty. */
 static size_t sections(const char *s, struct strv *out)
 {
     const char *start = s;
@@ -110,7 +111,7 @@ bool device_is_cdi(const char *s)
            equals[1] != '\0';
 }
 
-/* A number or a star. */
+/* Skips a number or a "*". */
 static const char *rule_number(const char *p)
 {
     return *p == '*' ? p + 1 : p + strspn(p, "0123456789");
@@ -130,7 +131,7 @@ int device_rule_check(const char *s, struct sw_err *err)
     return sw_err_set(err, SW_E_INVALID, "invalid device cgroup format '%s'", s);
 }
 
-/* "/dev/sda:VALUE". Return: VALUE, NULL with @err filled. */
+/* Splits "/dev/sda:VALUE". Returns VALUE, or NULL with @err filled. */
 static const char *device_value(const char *s, char **path, struct sw_err *err)
 {
     const char *value = text_cut(s, ':', path);
@@ -280,7 +281,7 @@ int gpus_parse(const char *s, json_t **out, struct sw_err *err)
     return 0;
 }
 
-/* ---- the rest -------------------------------------------------------------------------------- */
+/* ---- other options --------------------------------------------------------------------------- */
 
 int restart_parse(const char *s, json_t **out, struct sw_err *err)
 {
@@ -377,7 +378,7 @@ int domain_check(const char *s, struct sw_err *err)
     return sw_err_set(err, SW_E_INVALID, "%s is not a valid domain", s);
 }
 
-/* For its error alone. */
+/* Defines name_check(), which parses the argument and discards the result. */
 #define CHECK(name)                                                                                \
     int name##_check(const char *s, struct sw_err *err)                                            \
     {                                                                                              \

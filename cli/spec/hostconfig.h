@@ -1,24 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0
- * hostconfig.h - the small syntaxes of "run" and "create": what a container gets of its machine.
- * Pure.
+ * hostconfig.h - parsers for the host-related options of "run" and "create": volumes, devices,
+ * GPUs, I/O limits and the restart policy. Pure.
  *
- * Each x_parse() turns one argument into the JSON object that stands for it in the Engine API's
- * HostConfig (returned, release with json_decref()). */
+ * Each x_parse() converts one argument into the corresponding JSON object of the Engine API's
+ * HostConfig (returned, release with json_decref()). Each x_check() only validates an argument.
+ * Invalid input yields SW_E_INVALID with Docker's message. */
 #ifndef SWARM_CLI_SPEC_HOSTCONFIG_H
 #define SWARM_CLI_SPEC_HOSTCONFIG_H
 
 #include "cli/base/js.h"
 #include "common/base/err.h"
 
-/** bind_parse() - "-v": "source:/target[:options]", or "/target" alone, a volume without a name.
- * @cwd:  what a source that begins with "." is relative to
- * @bind: returned; NULL for a volume without a name */
+/**
+ * bind_parse() - parse -v: "source:/target[:options]", or "/target" for an anonymous volume
+ * @cwd:  the base of a source that starts with "."
+ * @bind: returned; NULL for an anonymous volume
+ */
 int bind_parse(const char *s, const char *cwd, char **bind, struct sw_err *err);
 
 /** device_parse() - "/dev/fuse[:/dev/other][:rwm]" -> {PathOnHost, PathInContainer,
  * CgroupPermissions}. */
 int device_parse(const char *s, json_t **out, struct sw_err *err);
-/** device_is_cdi() - "vendor.com/class=name": a device that the daemon's CDI files describe. */
+/** device_is_cdi() - whether @s is a Container Device Interface name, "vendor.com/class=name". */
 bool device_is_cdi(const char *s);
 int device_rule_check(const char *s, struct sw_err *err); /* "c 1:3 rwm" */
 
@@ -39,7 +42,7 @@ int weight_check(const char *s, struct sw_err *err);
 
 /** restart_parse() - "on-failure:3" -> {Name, MaximumRetryCount}. */
 int restart_parse(const char *s, json_t **out, struct sw_err *err);
-/** swap_parse() - as text_bytes(); "-1" is no limit. */
+/** swap_parse() - like text_bytes(), but also accepts "-1" for unlimited. */
 int swap_parse(const char *s, int64_t *bytes, struct sw_err *err);
 int swap_check(const char *s, struct sw_err *err);
 
@@ -47,7 +50,7 @@ bool mac_is_valid(const char *s);
 
 int attach_check(const char *s, struct sw_err *err); /* stdin, stdout or stderr, in any case */
 int link_check(const char *s, struct sw_err *err);   /* "container[:alias]" */
-int sysctl_check(const char *s, struct sw_err *err); /* one that a container may have */
-int domain_check(const char *s, struct sw_err *err); /* of --dns-search */
+int sysctl_check(const char *s, struct sw_err *err); /* only namespaced sysctls */
+int domain_check(const char *s, struct sw_err *err); /* for --dns-search */
 
 #endif

@@ -5,7 +5,7 @@
 
 #include "cli/base/text.h"
 
-/* Return: the byte that the terminal sends, -1: there is no such key. */
+/* Returns the byte that a terminal sends for the key @s, or -1 if there is no such key. */
 static int key_of(const char *s)
 {
     if (strlen(s) == 1)

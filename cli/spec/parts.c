@@ -9,7 +9,8 @@
 #include "cli/base/text.h"
 #include "common/base/text.h"
 
-/* What only a container's own network may say. Return: false when @key is nothing of it. */
+/* Parses the fields that are valid only for containers. Returns false if @key is not one of
+ * them. */
 static bool endpoint_field(json_t *n, const char *key, const char *value, struct sw_err *err)
 {
     struct sw_err why;
@@ -363,8 +364,9 @@ static int env_line(const char *line, const struct env_source *from, struct strv
     return 0;
 }
 
-/* Other readers of such files drop quotes around a value, a comment and blanks behind it. */
-static bool reads_otherwise(const char *line)
+/* Whether other dotenv parsers would read @line differently: they remove quotes around the value,
+ * trailing comments and trailing whitespace. */
+static bool is_ambiguous(const char *line)
 {
     const char *equals = strchr(line, '=');
     const char *value = equals != NULL ? equals + 1 : "";
@@ -383,12 +385,11 @@ static void warn_env(const struct env_source *from, const char *name, const stru
     for (size_t i = 0; from->warn != NULL && i < lines->n; i++) {
         SW_CLEANUP(sw_free_ptr) char *text = NULL;
 
-        if (!reads_otherwise(lines->v[i]))
+        if (!is_ambiguous(lines->v[i]))
             continue;
-        text =
-            cli_printf("%s:%zu: quotes around a value, comments and blanks behind it are part of "
-                       "the value",
-                       name, i + 1);
+        text = cli_printf("%s:%zu: quotes, trailing comments and trailing whitespace are part of "
+                          "the value",
+                          name, i + 1);
         from->warn(from->arg, text);
         return;
     }

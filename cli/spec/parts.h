@@ -13,8 +13,9 @@
  */
 int network_parse(const char *s, json_t **out, struct sw_err *err);
 int network_check(const char *s, struct sw_err *err);
-/** endpoint_parse() - "--network" of a container, which may also say ip, ip6, link-local-ip,
- * mac-address, gw-priority -> Target and the members of the API's EndpointSettings. */
+/** endpoint_parse() - like network_parse(), for a container's --network, which also accepts ip,
+ * ip6, link-local-ip, mac-address and gw-priority -> Target and the members of
+ * EndpointSettings. */
 int endpoint_parse(const char *s, json_t **out, struct sw_err *err);
 int endpoint_check(const char *s, struct sw_err *err);
 
@@ -57,15 +58,22 @@ struct env_source {
     void *arg;                                 /* for both */
 };
 
-/** env_file_parse() - lines "K=V", "#" comments; "K" alone is taken from the environment or
- * left out. Values stand as they are, with quotes and blanks: the first that may be meant otherwise
- * is worth a warning. @text: as it was saved, cleaned here. @out: appended. @name: for messages. */
+/**
+ * env_file_parse() - parse an env file and append its variables to @out
+ * @text: the raw file; converted in place by sw_text_clean()
+ * @name: the file name, for messages
+ *
+ * Lines are "K=V" or "#" comments. A bare "K" is taken from the environment, or omitted if it is
+ * not set. Values are literal, including quotes and whitespace. The first value that other dotenv
+ * parsers would read differently causes a warning.
+ */
 int env_file_parse(struct sw_buf *text, const char *name, const struct env_source *from,
                    struct strv *out, struct sw_err *err);
 /** env_merge() - @add after @list; a later value of a name replaces the earlier entry. */
 void env_merge(struct strv *list, const char *add);
 
-/** caps_normal() - "net_admin" -> "CAP_NET_ADMIN", sorted, each once. @out: appended. */
+/** caps_normal() - append the capabilities of @in to @out, normalized ("net_admin" ->
+ * "CAP_NET_ADMIN"), sorted and without duplicates. */
 void caps_normal(const struct strv *in, struct strv *out);
 /** caps_effective() - normalise ("net_admin" -> "CAP_NET_ADMIN"), drop duplicates, sort; what is
  * added is not also dropped; "ALL" alone stands for all. Either array is left out when empty. */

@@ -180,7 +180,7 @@ int ports_check(const char *s, struct sw_err *err)
     return ports_parse(s, scratch, err);
 }
 
-/* ---- of a container -------------------------------------------------------------------------- */
+/* ---- container ports ------------------------------------------------------------------------- */
 
 static char *protocol_of(const char *s, char **ports, struct sw_err *err)
 {
@@ -194,8 +194,9 @@ static char *protocol_of(const char *s, char **ports, struct sw_err *err)
     return NULL;
 }
 
-/* "published=8080,target=80,protocol=udp" in the short form. Returned; NULL with @err filled. */
-static char *shortened(const char *s, struct sw_err *err)
+/* Converts "published=8080,target=80,protocol=udp" to the short form. Returns a new string, or NULL
+ * with @err filled. */
+static char *to_short_form(const char *s, struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv fields = { 0 };
     const char *published = "";
@@ -247,7 +248,7 @@ int ports_publish(const char *s, json_t *exposed, json_t *bindings, struct sw_er
     SW_CLEANUP(sw_free_ptr) char *target = NULL;
     int t0 = 0, t1 = 0, p0 = 0, p1 = 0;
 
-    plain = strchr(s, '=') != NULL ? shortened(s, err) : cli_strdup(s);
+    plain = strchr(s, '=') != NULL ? to_short_form(s, err) : cli_strdup(s);
     if (plain == NULL)
         return err->code;
     protocol = protocol_of(plain, &spec, err);
@@ -268,7 +269,7 @@ int ports_publish(const char *s, json_t *exposed, json_t *bindings, struct sw_er
                           target, published);
     for (int i = 0; i <= t1 - t0; i++) {
         SW_CLEANUP(sw_free_ptr) char *port = cli_printf("%d/%s", t0 + i, protocol);
-        /* One port and a range: the daemon takes one that is free. */
+        /* With one target port and a range of host ports, the daemon picks a free one. */
         SW_CLEANUP(sw_free_ptr)
         char *host = *published == '\0' || (t0 == t1 && p0 != p1) ? cli_strdup(published)
                                                                   : cli_printf("%d", p0 + i);

@@ -17,10 +17,11 @@ int ports_parse_short(const char *s, bool keep_ip, json_t *out, struct sw_err *e
 int ports_check(const char *s, struct sw_err *err); /* ports_parse() for its error */
 /** ports_range() - "80" or "80-90". Return: 0 or SW_E_INVALID. */
 int ports_range(const char *s, int *from, int *to, struct sw_err *err);
-/** ports_publish() - "-p" of a container: "[[address:]published:]target[/protocol]", ranges too, or
- * the long form. @exposed: ExposedPorts, @bindings: PortBindings of the Engine API, both added to. */
+/** ports_publish() - parse a container's -p: "[[address:]published:]target[/protocol]", with
+ * optional ranges, or the long form. Adds to @exposed (ExposedPorts) and @bindings
+ * (PortBindings). */
 int ports_publish(const char *s, json_t *exposed, json_t *bindings, struct sw_err *err);
-/** ports_expose() - "80", "80-90/udp". */
+/** ports_expose() - parse --expose ("80", "80-90/udp") and add the ports to @exposed. */
 int ports_expose(const char *s, json_t *exposed, struct sw_err *err);
 json_t *ports_config(const char *protocol, int target, int published, const char *mode);
 

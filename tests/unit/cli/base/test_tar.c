@@ -11,7 +11,7 @@
 #include "cli/base/tar.h"
 #include "common/base/macro.h"
 
-/* What was read: a line an entry, with its bytes. */
+/* The callbacks record one line per entry, including its data. */
 static int on_entry(void *arg, const struct tar_entry *e, struct sw_err *err)
 {
     (void)err;
@@ -60,7 +60,7 @@ static void put(struct sw_buf *out, const struct tar_entry *e, const char *data)
     sw_buf_add(out, zeros, tar_padding(strlen(data)));
 }
 
-static void what_is_written_is_read(void **state)
+static void archive_round_trips_with_any_chunk_size(void **state)
 {
     char deep[300];
     struct tar_entry entries[] = {
@@ -91,7 +91,7 @@ static void what_is_written_is_read(void **state)
     }
 }
 
-static void what_is_broken_is_refused(void **state)
+static void damaged_or_truncated_archive_is_rejected(void **state)
 {
     const struct tar_entry e = { .type = TAR_FILE, .path = (char[]){ "f" }, .size = 5 };
     SW_CLEANUP(sw_buf_fini) struct sw_buf archive = SW_BUF_INIT;
@@ -110,8 +110,9 @@ static void what_is_broken_is_refused(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = { cmocka_unit_test(what_is_written_is_read),
-                                        cmocka_unit_test(what_is_broken_is_refused) };
+    const struct CMUnitTest tests[] = { cmocka_unit_test(archive_round_trips_with_any_chunk_size),
+                                        cmocka_unit_test(
+                                            damaged_or_truncated_archive_is_rejected) };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -111,7 +111,8 @@ static void words_split_like_a_shell(void **state)
     assert_string_equal(l.v[4], "x\"y");
     assert_string_equal(l.v[5], "");
     strv_fini(&l);
-    assert_int_equal(text_words("httpd\xc2\xa0-f", &l, &err), 0); /* copied from a page */
+    /* no-break space, as pasted from a web page */
+    assert_int_equal(text_words("httpd\xc2\xa0-f", &l, &err), 0);
     assert_int_equal(l.n, 2);
     assert_string_equal(l.v[1], "-f");
     strv_fini(&l);

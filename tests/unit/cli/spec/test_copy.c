@@ -9,7 +9,7 @@
 #include "cli/spec/copy.h"
 #include "common/base/macro.h"
 
-static void which_end_is_the_container(void **state)
+static void operand_is_split_into_container_and_path(void **state)
 {
     static const char *const rows[][3] = {
         { "web:/etc", "web", "/etc" }, { "web:", "web", "" },  { "file", "", "file" },
@@ -25,7 +25,7 @@ static void which_end_is_the_container(void **state)
     }
 }
 
-static void paths(void **state)
+static void path_is_cut_into_directory_and_last_component(void **state)
 {
     static const char *const rows[][3] = { { "/a/b", "/a", "b" },     { "/a/b/", "/a", "b" },
                                            { "/a/b/.", "/a/b", "." }, { "/", "/", "/" },
@@ -42,7 +42,7 @@ static void paths(void **state)
     }
 }
 
-static void what_ends_a_path_stays(void **state)
+static void cleaning_keeps_a_trailing_slash_or_dot(void **state)
 {
     static const char *const rows[][2] = {
         { "x", "/here/x" },          { "x/", "/here/x/" }, { ".", "/here/." },
@@ -57,9 +57,10 @@ static void what_ends_a_path_stays(void **state)
     }
 }
 
-/* From, is it a folder, to, what is there ('f', 'd', 0), then: the folder to unpack in, and the name
- * of the entry that was called @entry. */
-static void where_things_go(void **state)
+/* Each row has the source and whether it is a directory; the destination and its type ('f', 'd', or
+ * 0 if absent); the expected directory to extract into; and an entry's name before and after
+ * renaming. If the copy is invalid, the last column is the error. */
+static void plan_follows_the_rules_of_docker_cp(void **state)
 {
     static const struct {
         const char *from;
@@ -102,10 +103,10 @@ static void where_things_go(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(which_end_is_the_container),
-        cmocka_unit_test(paths),
-        cmocka_unit_test(what_ends_a_path_stays),
-        cmocka_unit_test(where_things_go),
+        cmocka_unit_test(operand_is_split_into_container_and_path),
+        cmocka_unit_test(path_is_cut_into_directory_and_last_component),
+        cmocka_unit_test(cleaning_keeps_a_trailing_slash_or_dot),
+        cmocka_unit_test(plan_follows_the_rules_of_docker_cp),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -19,7 +19,7 @@ struct row {
     const char *in, *out;
 };
 
-static void objects(void **state)
+static void options_are_parsed_into_api_objects(void **state)
 {
     static const struct row rows[] = {
         { device_parse, "/dev/fuse",
@@ -49,7 +49,8 @@ static void objects(void **state)
           "00:00:00:01\",\"GwPriority\":-1}" },
         { endpoint_parse, "name=n,gw-priority=x",
           "error: invalid gw-priority (x): invalid syntax" },
-        { network_parse, "name=n,ip=10.0.0.9", "error: invalid field key ip" }, /* of a service */
+        /* not valid for services */
+        { network_parse, "name=n,ip=10.0.0.9", "error: invalid field key ip" },
     };
 
     (void)state;
@@ -64,7 +65,7 @@ static void objects(void **state)
     }
 }
 
-static void volumes(void **state)
+static void volume_options_become_binds_or_anonymous_volumes(void **state)
 {
     static const char *const rows[][2] = {
         { "/data", NULL },
@@ -72,7 +73,7 @@ static void volumes(void **state)
         { "./x:/x", "/here/x:/x" },
         { "../x:/x:ro", "/x:/x:ro" },
         { ".:/x", "/here:/x" },
-        { "a:/x", NULL }, /* a drive's letter: the daemon refuses it */
+        { "a:/x", NULL }, /* taken for a drive letter; the daemon rejects it */
         { ":/x", "error: invalid spec: :/x: empty section between colons" },
         { "/a:/b:ro:x", "error: invalid spec: /a:/b:ro:x: too many colons" },
         { "", "error: invalid empty volume spec" },
@@ -92,7 +93,7 @@ static void volumes(void **state)
     }
 }
 
-static void words_that_are_refused(void **state)
+static void validators_reject_invalid_values(void **state)
 {
     struct sw_err err;
     int64_t swap = 0;
@@ -119,9 +120,9 @@ static void words_that_are_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(objects),
-        cmocka_unit_test(volumes),
-        cmocka_unit_test(words_that_are_refused),
+        cmocka_unit_test(options_are_parsed_into_api_objects),
+        cmocka_unit_test(volume_options_become_binds_or_anonymous_volumes),
+        cmocka_unit_test(validators_reject_invalid_values),
     };
 
     js_setup();

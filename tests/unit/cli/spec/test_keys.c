@@ -8,7 +8,7 @@
 
 #include "cli/spec/keys.h"
 
-static void ctrl_p_ctrl_q_leaves(void **state)
+static void ctrl_p_ctrl_q_detaches_by_default(void **state)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
     struct sw_err err;
@@ -17,7 +17,7 @@ static void ctrl_p_ctrl_q_leaves(void **state)
     (void)state;
     assert_int_equal(keys_parse("", &k, &err), 0);
     assert_false(keys_filter(&k, "a\x10", 2, &out));
-    assert_string_equal(sw_buf_str(&out), "a"); /* the begin of the sequence waits */
+    assert_string_equal(sw_buf_str(&out), "a"); /* a partial match is held back */
     assert_false(keys_filter(&k, "b\x10\x10", 3, &out));
     assert_string_equal(sw_buf_str(&out), "a\x10"
                                           "b\x10");
@@ -26,7 +26,7 @@ static void ctrl_p_ctrl_q_leaves(void **state)
                                           "b\x10");
 }
 
-static void other_keys(void **state)
+static void custom_detach_keys_are_parsed_and_validated(void **state)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf out = SW_BUF_INIT;
     struct sw_err err;
@@ -43,8 +43,9 @@ static void other_keys(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = { cmocka_unit_test(ctrl_p_ctrl_q_leaves),
-                                        cmocka_unit_test(other_keys) };
+    const struct CMUnitTest tests[] = { cmocka_unit_test(ctrl_p_ctrl_q_detaches_by_default),
+                                        cmocka_unit_test(
+                                            custom_detach_keys_are_parsed_and_validated) };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

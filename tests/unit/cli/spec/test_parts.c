@@ -111,12 +111,12 @@ static const char *lookup(void *arg, const char *name)
     return strcmp(name, "HERE") == 0 ? "yes" : NULL;
 }
 
-static char said[200];
+static char warning[200];
 
 static void note(void *arg, const char *text)
 {
     (void)arg;
-    (void)snprintf(said, sizeof(said), "%s", text);
+    (void)snprintf(warning, sizeof(warning), "%s", text);
 }
 
 static int env_file(const char *bytes, size_t n, struct strv *out, struct sw_err *err)
@@ -125,7 +125,7 @@ static int env_file(const char *bytes, size_t n, struct strv *out, struct sw_err
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
     sw_buf_add(&text, bytes, n);
-    said[0] = '\0';
+    warning[0] = '\0';
     return env_file_parse(&text, "f", &from, out, err);
 }
 
@@ -151,7 +151,7 @@ static void env_files(void **state)
     strv_fini(&out);
 }
 
-static void what_other_readers_drop_is_worth_a_warning(void **state)
+static void ambiguous_env_file_value_causes_a_warning(void **state)
 {
     static const char *const rows[] = { "A=\"q\"", "A='q'", "A=1 ", "A=1 # one" };
     struct strv out = { 0 };
@@ -159,17 +159,17 @@ static void what_other_readers_drop_is_worth_a_warning(void **state)
 
     (void)state;
     assert_int_equal(ENV_FILE("# 'c' \nA=a#b\nB=\"\nC='a\"\n"), 0);
-    assert_string_equal(said, "");
+    assert_string_equal(warning, "");
     for (size_t i = 0; i < 4; i++) {
         assert_int_equal(env_file(rows[i], strlen(rows[i]), &out, &err), 0);
-        assert_string_equal(said, "f:1: quotes around a value, comments and blanks behind it are "
-                                  "part of the value");
+        assert_string_equal(warning, "f:1: quotes, trailing comments and trailing whitespace are "
+                                     "part of the value");
     }
     strv_fini(&out);
 }
 
-/* As ">" of PowerShell writes them, and an editor with an old code page. */
-static void env_files_of_other_encodings(void **state)
+/* UTF-16 as written by PowerShell's ">", and Latin-1 from an editor with a legacy code page. */
+static void env_file_may_be_utf16_but_not_latin1(void **state)
 {
     struct strv out = { 0 };
     struct sw_err err;
@@ -233,8 +233,8 @@ int main(void)
         cmocka_unit_test(placement_and_resources),
         cmocka_unit_test(hosts),
         cmocka_unit_test(env_files),
-        cmocka_unit_test(what_other_readers_drop_is_worth_a_warning),
-        cmocka_unit_test(env_files_of_other_encodings),
+        cmocka_unit_test(ambiguous_env_file_value_causes_a_warning),
+        cmocka_unit_test(env_file_may_be_utf16_but_not_latin1),
         cmocka_unit_test(a_later_variable_replaces_an_earlier_one),
         cmocka_unit_test(capabilities),
     };

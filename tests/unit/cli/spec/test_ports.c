@@ -88,7 +88,7 @@ static void compose_drops_the_address(void **state)
     assert_int_equal(js_int(json_array_get(a, 0), "PublishedPort"), 8001);
 }
 
-static void of_a_container(void **state)
+static void container_ports_become_port_bindings(void **state)
 {
     static const char *const rows[][2] = {
         { "80", "{\"80/tcp\":[{\"HostIp\":\"\",\"HostPort\":\"\"}]}" },
@@ -126,7 +126,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = { cmocka_unit_test(forms),
                                         cmocka_unit_test(compose_drops_the_address),
-                                        cmocka_unit_test(of_a_container) };
+                                        cmocka_unit_test(container_ports_become_port_bindings) };
 
     js_setup();
     return cmocka_run_group_tests(tests, NULL, NULL);
