@@ -1,1 +1,1 @@
-swarm_library(cli_composefile USES cli_stackfile cli_spec)
+swarm_library(cli_composefile USES cli_schema cli_stackfile)

@@ -8,7 +8,8 @@
 #include <string.h>
 
 #include "cli/base/text.h"
-#include "cli/composefile/shape.h"
+#include "cli/composefile/project_priv.h"
+#include "cli/schema/merge.h"
 #include "cli/yaml/dotenv.h"
 #include "cli/yaml/interp.h"
 #include "cli/yaml/yaml.h"
@@ -115,7 +116,7 @@ static int parse(struct unit *u, const char *path, const struct yn *at, struct y
 
 static int read_file(struct unit *u, struct yn **root, const char *dir, struct sw_err *err)
 {
-    const struct reading r = { dir, &u->world, err };
+    const struct normalizer x = { COMPOSE_FILE, dir, &u->world, err };
 
     for (size_t i = 0; i < (*root)->n; i++) {
         const struct yn_item *section = &(*root)->items[i];
@@ -124,7 +125,7 @@ static int read_file(struct unit *u, struct yn **root, const char *dir, struct s
             interp_tree(section->value, section->key, &u->interp, err) < 0)
             return err->code;
     }
-    return shape_read(&r, root, &shape_root);
+    return normalize(&x, root, &schema_root);
 }
 
 /* ---- extends --------------------------------------------------------------------------------- */
@@ -133,7 +134,8 @@ static int read_file(struct unit *u, struct yn **root, const char *dir, struct s
 static int extend(struct unit *u, struct yn *root, const char *name, unsigned depth,
                   struct sw_err *err)
 {
-    const struct shape shape = shape_one(shape_member(&shape_root, "services"));
+    const struct schema service =
+        schema_item(schema_member(&schema_root, "services", COMPOSE_FILE));
     struct yn *services = yn_get(root, "services");
     const struct yn *wish = yn_get(yn_get(services, name), "extends");
     const char *file = yn_text(yn_get(wish, "file"));
@@ -157,7 +159,7 @@ static int extend(struct unit *u, struct yn *root, const char *name, unsigned de
     if (extend(u, root, other, depth + 1, err) < 0)
         return err->code;
     base = yn_copy(yn_get(yn_get(root, "services"), other));
-    overlay(&base, yn_get(services, name), &shape);
+    merge(&base, yn_get(services, name), &service, COMPOSE_FILE);
     yn_del(base, "extends");
     yn_set(services, name, base);
     return 0;
@@ -170,7 +172,7 @@ static int merge_unit(struct unit *u, struct yn *files, struct yn **out, struct 
 /* One file may be included by two ways, and two may declare the same network. */
 static int import(struct yn *root, const struct yn *from, const char *section, struct sw_err *err)
 {
-    const struct shape shape = shape_one(shape_member(&shape_root, section));
+    const struct schema entry = schema_item(schema_member(&schema_root, section, COMPOSE_FILE));
     const struct yn *theirs = yn_get(from, section);
 
     if (!yn_is(yn_get(root, section), YN_MAP))
@@ -178,8 +180,8 @@ static int import(struct yn *root, const struct yn *from, const char *section, s
     for (size_t i = 0; theirs != NULL && i < theirs->n; i++) {
         const struct yn_item *item = &theirs->items[i];
         const struct yn *ours = yn_get(yn_get(root, section), item->key);
-        json_auto_t *a = ours != NULL ? model_of(ours, &shape) : NULL;
-        json_auto_t *b = ours != NULL ? model_of(item->value, &shape) : NULL;
+        json_auto_t *a = ours != NULL ? model_of(ours, &entry) : NULL;
+        json_auto_t *b = ours != NULL ? model_of(item->value, &entry) : NULL;
 
         if (ours != NULL && !json_equal(a, b))
             return yn_fail(ours, err, "conflicts with that of %s:%u", item->value->file,
@@ -248,8 +250,8 @@ static int resolve(struct unit *u, struct yn **root, struct sw_err *err)
         if (include(u, includes->items[i].value, all, err) < 0)
             return err->code;
     }
-    overlay(&all, *root, &shape_root);
-    shape_replace(root, sw_steal(all));
+    merge(&all, *root, &schema_root, COMPOSE_FILE);
+    yn_replace(root, sw_steal(all));
     services = yn_get(*root, "services");
     for (size_t i = 0; services != NULL && i < services->n; i++) {
         if (extend(u, *root, services->items[i].key, 0, err) < 0)
@@ -268,11 +270,11 @@ static int merge_unit(struct unit *u, struct yn *files, struct yn **out, struct 
 
         if (read_file(u, root, u->dir, err) < 0 || resolve(u, root, err) < 0)
             return err->code;
-        overlay(out, *root, &shape_root);
+        merge(out, *root, &schema_root, COMPOSE_FILE);
     }
     if (*out == NULL)
         return sw_err_set(err, SW_E_INVALID, "no configuration file provided: not found");
-    if (overlay_end(*out, &shape_root, err) < 0)
+    if (merge_finish(*out, &schema_root, err) < 0)
         return err->code;
     services = yn_get(*out, "services");
     for (size_t i = 0; services != NULL && i < services->n; i++) {
@@ -280,8 +282,8 @@ static int merge_unit(struct unit *u, struct yn *files, struct yn **out, struct 
 
         if (build != NULL && yn_get(build, "context") == NULL)
             yn_set(build, "context", yn_string(u->dir, build));
-        settle_variables(yn_get(build, "args"), &u->world);
-        settle_variables(yn_get(services->items[i].value, "environment"), &u->world);
+        resolve_variables(yn_get(build, "args"), &u->world);
+        resolve_variables(yn_get(services->items[i].value, "environment"), &u->world);
     }
     return 0;
 }
@@ -343,9 +345,9 @@ int project_load(const struct project_options *o, json_t **model, json_t **dorma
         return err->code;
     named.name = u.name = name;
     named.world = &u.world;
-    if (merge_unit(&u, files, &root, err) < 0 || settle(root, &named, others, err) < 0)
+    if (merge_unit(&u, files, &root, err) < 0 || resolve_project(root, &named, others, err) < 0)
         return err->code;
-    *model = model_of(root, &shape_root);
+    *model = model_of(root, &schema_root);
     *dormant = json_incref(others);
     return 0;
 }

@@ -5,7 +5,8 @@
 #include <string.h>
 
 #include "cli/base/text.h"
-#include "cli/composefile/shape.h"
+#include "cli/composefile/project_priv.h"
+#include "cli/stackfile/compose.h"
 
 json_t *project_get(const json_t *model, const char *section, const char *name)
 {
@@ -38,55 +39,55 @@ void project_order(const json_t *model, const char *service, struct strv *out)
 
 /* ---- JSON ------------------------------------------------------------------------------------ */
 
-static bool is_said(const json_t *v, const struct shape *s)
+static bool is_said(const json_t *v, const struct schema *s)
 {
-    if ((s->flags & (SHAPE_ZERO | SHAPE_ALWAYS)) != 0)
+    if ((s->flags & (SCHEMA_PRINT_ZERO | SCHEMA_PRINT_ABSENT)) != 0)
         return true;
-    if ((s->flags & (SHAPE_LIST | SHAPE_NAMED)) != 0)
+    if (s->container != SCHEMA_SINGLE)
         return json_array_size(v) + json_object_size(v) > 0;
     if (json_is_boolean(v))
-        return json_is_true(v) != ((s->flags & SHAPE_UNLESS) != 0);
+        return json_is_true(v) != ((s->flags & SCHEMA_PRINT_FALSE) != 0);
     if (json_is_number(v))
         return json_number_value(v) != 0;
-    return s->form == FORM_MAP || strcmp(js_text(v), s->form == FORM_BYTES  ? "0"
-                                                     : s->form == FORM_TIME ? "0s"
-                                                                            : "") != 0;
+    return s->type == SCHEMA_MAP || strcmp(js_text(v), s->type == SCHEMA_SIZE       ? "0"
+                                                       : s->type == SCHEMA_DURATION ? "0s"
+                                                                                    : "") != 0;
 }
 
-static json_t *members_of(const struct yn *map, const struct shape *s);
+static json_t *members_of(const struct yn *map, const struct schema *s);
 
-static json_t *when_absent(const struct shape *s)
+static json_t *when_absent(const struct schema *s)
 {
-    if (s->standard != NULL)
-        return s->form == FORM_BOOL ? json_true() : js_string(s->standard);
-    if ((s->flags & SHAPE_ALWAYS) == 0)
+    if (s->default_value != NULL)
+        return s->type == SCHEMA_BOOL ? json_true() : js_string(s->default_value);
+    if ((s->flags & SCHEMA_PRINT_ABSENT) == 0)
         return NULL;
-    return s->form == FORM_MAP ? members_of(NULL, s) : json_null();
+    return s->type == SCHEMA_MAP ? members_of(NULL, s) : json_null();
 }
 
-static json_t *members_of(const struct yn *map, const struct shape *s)
+static json_t *members_of(const struct yn *map, const struct schema *s)
 {
     json_t *o;
 
     if (yn_number(yn_get(map, "single")) != 0) /* a ulimit that is soft and hard */
         return json_integer(yn_number(yn_get(map, "single")));
     o = json_object();
-    for (const struct shape *m = s->members; m->key != NULL; m++) {
+    for (const struct schema *m = s->members; m->key != NULL; m++) {
         const struct yn *given = yn_get(map, m->key);
         json_auto_t *v = given != NULL ? model_of(given, m) : when_absent(m);
         SW_CLEANUP(sw_free_ptr) char *key = cli_strdup(m->key);
 
-        if ((m->flags & SHAPE_UPPER) != 0)
+        if ((m->flags & SCHEMA_PRINT_CAPITAL) != 0)
             *key = (char)toupper((unsigned char)*key);
-        if (v != NULL && is_said(v, m))
+        if (v != NULL && (m->flags & SCHEMA_STACK_ONLY) == 0 && is_said(v, m))
             json_object_set(o, key, v);
     }
     return o;
 }
 
-static json_t *items_of(const struct yn *n, const struct shape *s)
+static json_t *items_of(const struct yn *n, const struct schema *s)
 {
-    const struct shape one = shape_one(s);
+    const struct schema one = schema_item(s);
     json_t *all = n->kind == YN_SEQ ? json_array() : json_object();
     SW_CLEANUP(yn_free_ptr) struct yn *sorted = yn_copy(n);
 
@@ -99,12 +100,12 @@ static json_t *items_of(const struct yn *n, const struct shape *s)
         else
             json_object_set_new(all, sorted->items[i].key, v);
     }
-    if (s->expand == short_hosts)
+    if ((s->flags & SCHEMA_PRINT_SORTED) != 0)
         js_sort_strings(all);
     return all;
 }
 
-json_t *model_of(const struct yn *n, const struct shape *s)
+json_t *model_of(const struct yn *n, const struct schema *s)
 {
     switch (n->kind) {
     case YN_BOOL:
@@ -117,7 +118,7 @@ json_t *model_of(const struct yn *n, const struct shape *s)
         return js_string(n->text);
     case YN_SEQ:
     case YN_MAP:
-        return (s->flags & (SHAPE_LIST | SHAPE_NAMED)) != 0 ? items_of(n, s) : members_of(n, s);
+        return s->container != SCHEMA_SINGLE ? items_of(n, s) : members_of(n, s);
     case YN_NULL:
         break;
     }
@@ -142,9 +143,9 @@ static struct yn *scalar_of(const json_t *v)
 }
 
 /* Without what only Go's encoder has put there. */
-static struct yn *tree_of(const json_t *v, const struct shape *s)
+static struct yn *tree_of(const json_t *v, const struct schema *s)
 {
-    const struct shape one = shape_one(s);
+    const struct schema one = schema_item(s);
     struct yn *n;
     const char *key;
     json_t *each;
@@ -160,10 +161,12 @@ static struct yn *tree_of(const json_t *v, const struct shape *s)
     json_object_foreach((json_t *)(uintptr_t)v, key, each)
     {
         SW_CLEANUP(sw_free_ptr) char *small = text_lower(key);
-        const struct shape *m = (s->flags & SHAPE_NAMED) == 0 ? shape_member(s, small) : NULL;
+        const struct schema *m =
+            s->container != SCHEMA_NAMED ? schema_member(s, small, COMPOSE_FILE) : NULL;
         SW_CLEANUP(yn_free_ptr) struct yn *below = tree_of(each, m != NULL ? m : &one);
 
-        if (m == NULL || (m->flags & SHAPE_ALWAYS) == 0 || below->kind == YN_SEQ || below->n > 0)
+        if (m == NULL || (m->flags & SCHEMA_PRINT_ABSENT) == 0 || below->kind == YN_SEQ ||
+            below->n > 0)
             yn_set(n, m != NULL ? m->key : key, sw_steal(below));
     }
     return n;
@@ -171,7 +174,7 @@ static struct yn *tree_of(const json_t *v, const struct shape *s)
 
 void project_yaml(const json_t *model, struct sw_buf *out)
 {
-    SW_CLEANUP(yn_free_ptr) struct yn *root = tree_of(model, &shape_root);
+    SW_CLEANUP(yn_free_ptr) struct yn *root = tree_of(model, &schema_root);
 
     compose_dump_tree(root, out);
 }

@@ -3,7 +3,7 @@
 #ifndef SWARM_CLI_COMPOSEFILE_PROJECT_H
 #define SWARM_CLI_COMPOSEFILE_PROJECT_H
 
-#include "cli/stackfile/compose.h"
+#include "cli/schema/normalize.h"
 
 #define PROJECT_REPLICAS_MAX 1000
 

@@ -7,46 +7,11 @@
 #include "cli/base/text.h"
 #include "cli/stackfile/merge.h"
 #include "cli/stackfile/printed.h"
-#include "cli/stackfile/schema.h"
+#include "cli/stackfile/stages.h"
 #include "cli/yaml/interp.h"
 #include "cli/yaml/yaml.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
-
-#define USE_CONFIG    "Deploy what `compose config` prints of this file."
-#define USE_RESOURCES "Set resource limits using deploy.resources"
-
-static const struct {
-    const char *key, *why;
-} forbidden[] = {
-    { "extends", USE_CONFIG },
-    { "volume_driver",
-      "Instead of setting the volume driver on the service, define a volume using the top-level "
-      "`volumes` option and specify the driver there." },
-    { "volumes_from",
-      "To share a volume between services, define it using the top-level `volumes` option and "
-      "reference it from each service that shares it using the service-level `volumes` option." },
-    { "cpu_quota", USE_RESOURCES },
-    { "cpu_shares", USE_RESOURCES },
-    { "cpuset", USE_RESOURCES },
-    { "mem_limit", USE_RESOURCES },
-    { "memswap_limit", USE_RESOURCES },
-};
-
-static const char *const ignored[] = {
-    "build",      "cgroupns_mode", "cgroup_parent", "devices",      "domainname", "external_links",
-    "ipc",        "links",         "mac_address",   "network_mode", "pid",        "platform",
-    "privileged", "pull_policy",   "restart",       "security_opt", "shm_size",   "userns_mode",
-};
-
-static const struct {
-    const char *key, *why;
-} deprecated[] = {
-    { "container_name", "Setting the container name is not supported." },
-    { "expose", "Exposing ports is unnecessary - services on the same network can access each "
-                "other's containers "
-                "on any port." },
-};
 
 char *compose_scope(const char *stack, const char *name)
 {
@@ -82,26 +47,22 @@ static int sort_out(struct compose *c, const struct yn *root, struct sw_err *err
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
     for (size_t i = 0; yn_is(services, YN_MAP) && i < services->n; i++) {
-        const struct yn *s = services->items[i].value;
+        for (const struct schema *m = schema_service; m->key != NULL; m++) {
+            const struct yn *v = yn_get(services->items[i].value, m->key);
 
-        for (size_t k = 0; k < SW_ARRAY_LEN(forbidden); k++) {
-            const struct yn *v = yn_get(s, forbidden[k].key);
+            if (v == NULL)
+                continue;
+            if (m->stack.forbidden != NULL)
+                strv_take(&bad, cli_printf("%s: %s (%s:%u)", m->key, m->stack.forbidden, v->file,
+                                           v->line));
+            if ((m->stack.flags & STACK_IGNORED) != 0)
+                add_once(&c->unsupported, m->key);
+            if (m->stack.deprecated != NULL) {
+                SW_CLEANUP(sw_free_ptr)
+                char *line = cli_printf("%s: %s", m->key, m->stack.deprecated);
 
-            if (v != NULL) {
-                strv_take(&bad, cli_printf("%s: %s (%s:%u)", forbidden[k].key, forbidden[k].why,
-                                           v->file, v->line));
-            }
-        }
-        for (size_t k = 0; k < SW_ARRAY_LEN(ignored); k++) {
-            if (yn_get(s, ignored[k]) != NULL)
-                add_once(&c->unsupported, ignored[k]);
-        }
-        for (size_t k = 0; k < SW_ARRAY_LEN(deprecated); k++) {
-            SW_CLEANUP(sw_free_ptr)
-            char *line = cli_printf("%s: %s", deprecated[k].key, deprecated[k].why);
-
-            if (yn_get(s, deprecated[k].key) != NULL)
                 add_once(&c->deprecated, line);
+            }
         }
     }
     if (bad.n == 0)
@@ -156,9 +117,10 @@ static int load_one(struct compose *c, const struct compose_source *src, struct 
     if (check_version(root, err) < 0 || (x != NULL && interpolate_file(root, x, err) < 0))
         return err->code;
     if (yn_get(root, "include") != NULL)
-        return yn_fail(yn_get(root, "include"), err, "include is not for stacks. " USE_CONFIG);
+        return yn_fail(yn_get(root, "include"), err,
+                       "include is not for stacks. " STACK_USE_CONFIG);
     printed_adapt(root, &c->unsupported);
-    if (sort_out(c, root, err) < 0 || schema_check(root, &schema_root, "", err) < 0 ||
+    if (sort_out(c, root, err) < 0 || validate_stack_file(root, err) < 0 ||
         normalize_file(root, src->dir, w, err) < 0)
         return err->code;
     if (c->root == NULL)

@@ -2,14 +2,14 @@
  * compose.h - compose files to what the Engine API is asked for. Pure: texts, environment and
  * files come in as arguments.
  *
- *   texts -> yaml -> interpolate -> check -> normalize -> merge -> convert -> JSON
+ *   texts -> yaml -> interpolate -> validate -> normalize -> merge -> convert -> JSON
  *
  * Every message that is about a place in a file begins with "file:line: ". */
 #ifndef SWARM_CLI_STACKFILE_COMPOSE_H
 #define SWARM_CLI_STACKFILE_COMPOSE_H
 
 #include "cli/base/js.h"
-#include "cli/stackfile/normalize.h"
+#include "cli/schema/normalize.h"
 
 #define STACK_LABEL "com.docker.stack.namespace"
 #define IMAGE_LABEL "com.docker.stack.image"

@@ -9,15 +9,6 @@
 #include "cli/stackfile/check.h"
 #include "common/base/time.h"
 
-json_t *convert_strings(const struct yn *list)
-{
-    json_t *a = json_array();
-
-    for (size_t i = 0; list != NULL && i < list->n; i++)
-        js_append_str(a, yn_text(list->items[i].value));
-    return a;
-}
-
 static void put_key(json_t *o, const char *key, json_t *value)
 {
     json_t *k = js_string(key);
@@ -53,14 +44,9 @@ char *convert_object_name(const struct convert *x, const char *key, const struct
     return *name != '\0' ? cli_strdup(name) : compose_scope(x->stack, key);
 }
 
-bool convert_true(const struct yn *n)
-{
-    return yn_is(n, YN_BOOL) && n->flag;
-}
-
 bool convert_is_external(const struct yn *object)
 {
-    return convert_true(yn_get(object, "external"));
+    return yn_is_true(yn_get(object, "external"));
 }
 
 int64_t convert_duration(const struct yn *n)
@@ -113,11 +99,11 @@ static json_t *network_body(struct convert *x, const char *key, const struct yn 
 
     js_set_str(b, "Driver", *yn_text(driver) != '\0' ? yn_text(driver) : "overlay");
     js_set_str(b, "Scope", "");
-    if (convert_true(yn_get(n, "enable_ipv6")))
+    if (yn_is_true(yn_get(n, "enable_ipv6")))
         js_set_bool(b, "EnableIPv6", true);
     json_object_set_new(b, "IPAM", ipam(yn_get(n, "ipam")));
-    js_set_bool(b, "Internal", convert_true(yn_get(n, "internal")));
-    js_set_bool(b, "Attachable", convert_true(yn_get(n, "attachable")));
+    js_set_bool(b, "Internal", yn_is_true(yn_get(n, "internal")));
+    js_set_bool(b, "Attachable", yn_is_true(yn_get(n, "attachable")));
     js_set_bool(b, "Ingress", false);
     js_set_bool(b, "ConfigOnly", false);
     json_object_set_new(b, "ConfigFrom", json_null());

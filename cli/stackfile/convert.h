@@ -23,9 +23,7 @@ json_t *convert_labels(const struct convert *x, const struct yn *labels);
 /** convert_object_name() - "name:" of a top-level thing, or "<stack>_<key>". Returned. */
 char *convert_object_name(const struct convert *x, const char *key, const struct yn *object);
 bool convert_is_external(const struct yn *object);
-json_t *convert_strings(const struct yn *list); /* NULL becomes [] */
-json_t *convert_map(const struct yn *map);      /* sorted, values as text */
-bool convert_true(const struct yn *n);
+json_t *convert_map(const struct yn *map);    /* sorted, values as text */
 int64_t convert_duration(const struct yn *n); /* of a normalized duration; 0 for NULL */
 
 #endif

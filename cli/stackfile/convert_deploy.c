@@ -135,7 +135,7 @@ static void set_placement(const struct yn *p, json_t *spec)
 
     js_obj(spec, TASK "Placement");
     if (constraints != NULL && constraints->n > 0)
-        js_set(spec, TASK "Placement.Constraints", convert_strings(constraints));
+        js_set(spec, TASK "Placement.Constraints", yn_strings(constraints));
     for (size_t i = 0; prefs != NULL && i < prefs->n; i++) {
         json_t *o = json_object();
 

@@ -20,7 +20,7 @@ static int named_volume(struct convert *x, const struct yn *v, json_t *m)
     name = convert_object_name(x, source, declared);
     js_set_str(m, "Source", name);
     o = js_obj(m, "VolumeOptions");
-    if (convert_true(yn_get(opts, "nocopy")))
+    if (yn_is_true(yn_get(opts, "nocopy")))
         js_set_bool(o, "NoCopy", true);
     if (!convert_is_external(declared)) {
         json_object_set_new(o, "Labels", convert_labels(x, yn_get(declared, "labels")));
@@ -72,13 +72,13 @@ static int one_mount(struct convert *x, const struct yn *v, json_t *m)
         js_set_str(m, "Source", source);
     }
     js_set_str(m, "Target", yn_text(yn_get(v, "target")));
-    if (convert_true(yn_get(v, "read_only")))
+    if (yn_is_true(yn_get(v, "read_only")))
         js_set_bool(m, "ReadOnly", true);
     if (yn_get(v, "consistency") != NULL)
         js_set_str(m, "Consistency", yn_text(yn_get(v, "consistency")));
     if (bind && yn_at(v, "bind.propagation") != NULL)
         js_set_str(m, "BindOptions.Propagation", yn_text(yn_at(v, "bind.propagation")));
-    if (bind && convert_true(yn_at(v, "bind.create_host_path")))
+    if (bind && yn_is_true(yn_at(v, "bind.create_host_path")))
         js_set_bool(m, "BindOptions.CreateMountpoint", true);
     if (tmpfs && yn_at(v, "tmpfs.size") != NULL)
         js_set_int(m, "TmpfsOptions.SizeBytes", yn_number(yn_at(v, "tmpfs.size")));

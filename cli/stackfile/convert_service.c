@@ -19,12 +19,12 @@ static void set_text(json_t *o, const char *key, const struct yn *v)
 static void set_list(json_t *o, const char *key, const struct yn *v)
 {
     if (v != NULL && v->n > 0)
-        json_object_set_new(o, key, convert_strings(v));
+        json_object_set_new(o, key, yn_strings(v));
 }
 
 static void set_true(json_t *o, const char *key, const struct yn *v)
 {
-    if (convert_true(v))
+    if (yn_is_true(v))
         json_object_set_new(o, key, json_true());
 }
 
@@ -62,7 +62,7 @@ static int set_health(struct convert *x, json_t *c, const struct yn *h)
         return 0;
     o = json_object();
     json_object_set_new(c, "Healthcheck", o);
-    if (convert_true(yn_get(h, "disable"))) {
+    if (yn_is_true(yn_get(h, "disable"))) {
         if (test != NULL && test->n > 0)
             return yn_fail(h, x->err, "test and disable can't be set at the same time");
         js_append_str(js_arr(o, "Test"), "NONE");
@@ -219,7 +219,7 @@ static int container(struct convert *x, const struct yn *s, json_t *c)
     if (set_credentials(x, c, yn_get(s, "credential_spec")) < 0)
         return x->err->code;
     if (yn_get(s, "init") != NULL)
-        js_set_bool(c, "Init", convert_true(yn_get(s, "init")));
+        js_set_bool(c, "Init", yn_is_true(yn_get(s, "init")));
     set_text(c, "StopSignal", yn_get(s, "stop_signal"));
     set_true(c, "TTY", yn_get(s, "tty"));
     set_true(c, "OpenStdin", yn_get(s, "stdin_open"));
@@ -270,7 +270,7 @@ static json_t *attachment(struct convert *x, const char *service, const char *ke
 
     js_set_str(a, "Target", target);
     if (yn_get(v, "aliases") != NULL)
-        json_object_set_new(a, "Aliases", convert_strings(yn_get(v, "aliases")));
+        json_object_set_new(a, "Aliases", yn_strings(yn_get(v, "aliases")));
     if (is_user_defined(target))
         js_append_str(js_arr(a, "Aliases"), service);
     if (yn_get(v, "driver_opts") != NULL)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/stackfile/normalize.h"
+#include "cli/stackfile/stages.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -9,16 +9,6 @@
 #include "cli/spec/mounts.h"
 #include "cli/spec/ports.h"
 #include "common/base/time.h"
-
-char *normalize_path(const char *path, const char *dir)
-{
-    SW_CLEANUP(sw_free_ptr) char *joined = NULL;
-
-    if (*path == '/')
-        return cli_strdup(path);
-    joined = cli_printf("%s/%s", dir, path);
-    return mounts_clean_path(joined);
-}
 
 /* A scalar as the text it was written in; a null stays null. */
 static struct yn *as_text(const struct yn *n)
@@ -379,8 +369,8 @@ static void build(struct yn *service)
     yn_set(service, "build", map);
 }
 
-int normalize_service(struct yn *service, const char *name, const char *dir,
-                      const struct compose_world *w, struct sw_err *err)
+static int normalize_service(struct yn *service, const char *name, const char *dir,
+                             const struct compose_world *w, struct sw_err *err)
 {
     build(service);
     to_map(service, "labels", "=", false);

@@ -4,43 +4,28 @@
 #include <string.h>
 
 #include "cli/base/text.h"
+#include "cli/schema/schema.h"
 #include "cli/spec/ports.h"
-#include "common/base/macro.h"
 
 #define RANGE_MAX 1024 /* published ports for one target; more are refused by the schema */
 
-static const struct {
-    const char *from, *to;
-} moved[] = {
-    { "cpus", "deploy.resources.limits.cpus" },
-    { "mem_limit", "deploy.resources.limits.memory" },
-    { "mem_reservation", "deploy.resources.reservations.memory" },
-    { "pids_limit", "deploy.resources.limits.pids" },
-    { "scale", "deploy.replicas" },
-};
-
-/* Below a service; '*' is any member or item. */
-static const char left_out[] =
-    "annotations attach blkio_config cgroup cpu_count cpu_percent cpu_period cpu_quota "
-    "cpu_rt_period cpu_rt_runtime cpu_shares cpuset deploy.resources.*.devices develop "
-    "device_cgroup_rules devices dns_opt gpus group_add label_file mem_swappiness memswap_limit "
-    "networks.*.gw_priority networks.*.interface_name networks.*.link_local_ips "
-    "networks.*.mac_address networks.*.priority oom_kill_disable post_start pre_stop profiles "
-    "runtime storage_opt use_api_socket uts volumes.*.bind.recursive volumes.*.volume.labels";
-
-static void leave_out(struct yn *n, const char *path, struct strv *ignored)
+static void drop(struct yn *map, const char *key, struct strv *ignored)
 {
-    SW_CLEANUP(sw_free_ptr) char *key = NULL;
-    const char *rest = text_cut(path, '.', &key);
+    if (yn_get(map, key) != NULL && !strv_has(ignored, key))
+        strv_add(ignored, key);
+    yn_del(map, key);
+}
 
-    if (rest == NULL && yn_get(n, key) != NULL) {
-        yn_del(n, key);
-        if (!strv_has(ignored, key))
-            strv_add(ignored, key);
-    }
-    for (size_t i = 0; rest != NULL && i < n->n; i++) {
-        if (*key == '*' || n->items[i].value == yn_get(n, key))
-            leave_out(n->items[i].value, rest, ignored);
+/* Removes every key below @n that the schema marks as STACK_DROPPED. */
+static void drop_compose_keys(struct yn *n, const struct schema *s, struct strv *ignored)
+{
+    for (size_t i = n->n; i-- > 0;) {
+        const struct schema child = schema_child(s, n->items[i].key, COMPOSE_FILE);
+
+        if ((child.stack.flags & STACK_DROPPED) != 0)
+            drop(n, n->items[i].key, ignored);
+        else
+            drop_compose_keys(n->items[i].value, &child, ignored);
     }
 }
 
@@ -80,22 +65,18 @@ static void spread_ranges(struct yn *ports)
     }
 }
 
-static void adapt_service(struct yn *service, const char *project, const char *name,
-                          struct strv *ignored)
+static void adapt_service(struct yn *service, const char *project, const char *name)
 {
     SW_CLEANUP(sw_free_ptr) char *built = cli_printf("%s-%s", project, name);
-    SW_CLEANUP(strv_fini) struct strv paths = { 0 };
     const struct yn *volumes = yn_get(service, "volumes");
 
-    for (size_t i = 0; i < SW_ARRAY_LEN(moved); i++) {
-        SW_CLEANUP(yn_free_ptr) struct yn *value = yn_take(service, moved[i].from);
+    for (const struct schema *m = schema_service; m->key != NULL; m++) {
+        SW_CLEANUP(yn_free_ptr)
+        struct yn *value = m->stack.moved_to != NULL ? yn_take(service, m->key) : NULL;
 
         if (value != NULL)
-            put_copy(service, moved[i].to, value);
+            put_copy(service, m->stack.moved_to, value);
     }
-    text_split(left_out, ' ', &paths);
-    for (size_t i = 0; i < paths.n; i++)
-        leave_out(service, paths.v[i], ignored);
     for (size_t i = 0; volumes != NULL && i < volumes->n; i++) {
         if (strcmp(yn_text(yn_get(volumes->items[i].value, "type")), "volume") == 0)
             yn_del(volumes->items[i].value, "bind"); /* of "name:/path:z" */
@@ -113,14 +94,14 @@ void printed_adapt(struct yn *root, struct strv *ignored)
 
     if (*project == '\0' || !yn_is(services, YN_MAP))
         return;
+    drop_compose_keys(root, &schema_root, ignored);
     for (size_t i = 0; i < services->n; i++)
-        adapt_service(services->items[i].value, project, services->items[i].key, ignored);
-    leave_out(root, "networks.*.enable_ipv4", ignored);
+        adapt_service(services->items[i].value, project, services->items[i].key);
     for (size_t i = 0; networks != NULL && i < networks->n; i++) {
         if (strcmp(yn_text(yn_get(networks->items[i].value, "driver")), "bridge") ==
             0) { /* becomes an overlay */
-            leave_out(networks->items[i].value, "driver", ignored);
-            leave_out(networks->items[i].value, "driver_opts", ignored);
+            drop(networks->items[i].value, "driver", ignored);
+            drop(networks->items[i].value, "driver_opts", ignored);
         }
     }
 }

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/base/text.h"
 #include "common/base/macro.h"
 #include "common/base/text.h"
 
@@ -127,17 +128,28 @@ struct yn *yn_at(const struct yn *map, const char *path)
     return yn_at(yn_get(map, key), dot + 1);
 }
 
-void yn_set(struct yn *map, const char *key, struct yn *value)
+struct yn **yn_slot(struct yn *map, const char *key)
 {
     size_t i = find(map, key);
 
-    if (i < map->n) {
-        yn_free(map->items[i].value);
-    } else {
-        add_item(map);
-        map->items[i].key = cli_strdup(key);
-    }
-    map->items[i].value = value;
+    if (i == map->n)
+        add_item(map)->key = cli_strdup(key);
+    return &map->items[i].value;
+}
+
+void yn_set(struct yn *map, const char *key, struct yn *value)
+{
+    struct yn **slot = yn_slot(map, key);
+
+    yn_free(*slot);
+    *slot = value;
+}
+
+void yn_replace(struct yn **slot, struct yn *with)
+{
+    with->tag = (*slot)->tag;
+    yn_free(*slot);
+    *slot = with;
 }
 
 struct yn *yn_take(struct yn *map, const char *key)
@@ -195,6 +207,20 @@ int64_t yn_number(const struct yn *n)
     return yn_is(n, YN_INT) ? n->number : 0;
 }
 
+bool yn_is_true(const struct yn *n)
+{
+    return yn_is(n, YN_BOOL) && n->flag;
+}
+
+json_t *yn_strings(const struct yn *list)
+{
+    json_t *a = json_array();
+
+    for (size_t i = 0; list != NULL && i < list->n; i++)
+        js_append_str(a, yn_text(list->items[i].value));
+    return a;
+}
+
 static bool one_of(const char *s, const char *const *list)
 {
     for (; *list != NULL; list++) {
@@ -202,6 +228,19 @@ static bool one_of(const char *s, const char *const *list)
             return true;
     }
     return false;
+}
+
+bool yn_cast_bool(struct yn *n)
+{
+    static const char *const yes[] = { "y", "yes", "true", "on", NULL };
+    static const char *const no[] = { "n", "no", "false", "off", NULL };
+    SW_CLEANUP(sw_free_ptr) char *word = text_lower(yn_text(n));
+
+    if (n->kind == YN_STRING && (one_of(word, yes) || one_of(word, no))) {
+        n->kind = YN_BOOL;
+        n->flag = one_of(word, yes);
+    }
+    return n->kind == YN_BOOL;
 }
 
 /* Integers of YAML: decimal, 0x, 0o, 0b, and the old 0-octal; underscores between digits. */

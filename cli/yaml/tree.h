@@ -7,10 +7,12 @@
 
 #include <stdint.h>
 
-#include "cli/base/mem.h"
+#include "cli/base/js.h"
 #include "common/base/err.h"
 
 enum yn_kind { YN_NULL, YN_BOOL, YN_INT, YN_FLOAT, YN_STRING, YN_SEQ, YN_MAP };
+
+#define YN_BIT(kind) (1u << (kind)) /* for sets of kinds */
 
 /* What a value does to that of an earlier file: "!override" takes its place, "!reset" removes it. */
 enum yn_tag { YN_MERGE, YN_OVERRIDE, YN_RESET };
@@ -50,6 +52,11 @@ struct yn *yn_get(const struct yn *map, const char *key); /* borrowed; NULL when
 struct yn *yn_at(const struct yn *map, const char *path);
 /** yn_set() - put @value (owned) under @key, replacing what was there. */
 void yn_set(struct yn *map, const char *key, struct yn *value);
+/** yn_slot() - where the value of @key is stored. An absent key is added with the value NULL, which
+ * the caller must replace before it uses @map again. */
+struct yn **yn_slot(struct yn *map, const char *key);
+/** yn_replace() - free the value in @slot and store @with (owned), which inherits its tag. */
+void yn_replace(struct yn **slot, struct yn *with);
 void yn_del(struct yn *map, const char *key);
 /** yn_take() - remove and return the value of @key, NULL when absent. */
 struct yn *yn_take(struct yn *map, const char *key);
@@ -57,8 +64,12 @@ void yn_append(struct yn *seq, struct yn *value);
 void yn_sort_keys(struct yn *map);
 bool yn_is(const struct yn *n, enum yn_kind kind); /* false for NULL */
 const char *yn_text(const struct yn *n);           /* of a scalar; "" for anything else */
-int64_t yn_number(const struct yn *n); /* of YN_INT, or of YN_FLOAT without its fraction */
+int64_t yn_number(const struct yn *n);     /* of YN_INT, or of YN_FLOAT without its fraction */
+bool yn_is_true(const struct yn *n);       /* false for NULL and for anything but a YN_BOOL */
+json_t *yn_strings(const struct yn *list); /* returned; NULL becomes [] */
 
+/** yn_cast_bool() - make a string such as "yes" or "off" a YN_BOOL. Return: whether @n is one now. */
+bool yn_cast_bool(struct yn *n);
 /** yn_type_scalar() - give a plain scalar its kind from its text: null, true, 12, 0.5, else text.
  */
 void yn_type_scalar(struct yn *n);

@@ -4,9 +4,8 @@
 #include <string.h>
 
 #include "cli/base/text.h"
-#include "cli/composefile/shape.h"
+#include "cli/composefile/project_priv.h"
 #include "cli/spec/ports.h"
-#include "cli/stackfile/convert.h"
 #include "common/base/macro.h"
 
 struct settling {
@@ -31,7 +30,7 @@ static struct yn *part(struct yn *map, const char *key)
 
 static bool is_required(const struct yn *n)
 {
-    return yn_get(n, "required") == NULL || convert_true(yn_get(n, "required"));
+    return yn_get(n, "required") == NULL || yn_is_true(yn_get(n, "required"));
 }
 
 /* ---- profiles -------------------------------------------------------------------------------- */
@@ -42,7 +41,7 @@ static int choose(struct settling *s)
 
     for (size_t i = 0; i < s->o->services.n; i++) {
         const struct yn *service = yn_get(s->services, s->o->services.v[i]);
-        json_auto_t *own = convert_strings(yn_get(service, "profiles"));
+        json_auto_t *own = yn_strings(yn_get(service, "profiles"));
 
         if (service == NULL)
             return sw_err_set(s->err, SW_E_INVALID, "no such service: %s", s->o->services.v[i]);
@@ -56,7 +55,7 @@ static int choose(struct settling *s)
             on = on || js_array_has(active, yn_text(own->items[k].value));
         if (on)
             continue;
-        json_object_set_new(s->dormant, s->services->items[i].key, convert_strings(own));
+        json_object_set_new(s->dormant, s->services->items[i].key, yn_strings(own));
         yn_del(s->services, s->services->items[i].key);
     }
     return 0;
@@ -64,14 +63,14 @@ static int choose(struct settling *s)
 
 /* ---- variables and labels -------------------------------------------------------------------- */
 
-void settle_variables(struct yn *pairs, const struct compose_world *w)
+void resolve_variables(struct yn *pairs, const struct compose_world *w)
 {
     for (size_t i = 0; i < count(pairs); i++) {
         struct yn_item *item = &pairs->items[i];
         const char *value = w->getenv(w->arg, item->key);
 
         if (item->value->kind == YN_NULL && value != NULL)
-            shape_replace(&item->value, yn_string(value, item->value));
+            yn_replace(&item->value, yn_string(value, item->value));
     }
 }
 
@@ -117,17 +116,18 @@ static int take_files(struct settling *s, struct yn *service, const char *from, 
 static int use(struct settling *s, const char *section, const char *key, const struct yn *at)
 {
     struct yn *object = yn_get(yn_get(s->root, section), key);
-    SW_CLEANUP(sw_free_ptr) char *scoped = compose_scope(s->o->name, key);
+    SW_CLEANUP(sw_free_ptr) char *scoped = cli_printf("%s_%s", s->o->name, key);
+    bool external = yn_is_true(yn_get(object, "external"));
     bool is_file = strcmp(section, "secrets") == 0 || strcmp(section, "configs") == 0;
     int sources = (yn_get(object, "file") != NULL) + (yn_get(object, "content") != NULL) +
                   (yn_get(object, "environment") != NULL);
 
     if (object == NULL)
         return yn_fail(at, s->err, "undefined %.*s \"%s\"", (int)strlen(section) - 1, section, key);
-    if (is_file && sources != 1 && !convert_is_external(object) && yn_get(object, "driver") == NULL)
+    if (is_file && sources != 1 && !external && yn_get(object, "driver") == NULL)
         return yn_fail(object, s->err, "needs one of file, content and environment");
     if (*yn_text(yn_get(object, "name")) == '\0')
-        yn_set(object, "name", yn_string(convert_is_external(object) ? key : scoped, object));
+        yn_set(object, "name", yn_string(external ? key : scoped, object));
     yn_set(part(s->used, section), key, yn_copy(object));
     return 0;
 }
@@ -301,7 +301,8 @@ static int settle_service(struct settling *s, struct yn *service)
     return use_sources(s, yn_at(service, "build.secrets"), "secrets");
 }
 
-int settle(struct yn *root, const struct project_options *o, json_t *dormant, struct sw_err *err)
+int resolve_project(struct yn *root, const struct project_options *o, json_t *dormant,
+                    struct sw_err *err)
 {
     static const char *const sections[] = { "networks", "volumes", "secrets", "configs" };
     SW_CLEANUP(yn_free_ptr) struct yn *used = yn_new(YN_MAP, root);

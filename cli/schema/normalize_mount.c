@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
-#include "cli/stackfile/normalize.h"
+#include "cli/schema/normalize.h"
 #include "common/base/macro.h"
 
 static bool is_path(const char *s)

@@ -1,0 +1,1 @@
+swarm_library(cli_schema USES cli_yaml cli_spec)

@@ -1,0 +1,350 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * short_forms.c - the short forms that need code, such as "8080:80" and "./data:/data:ro".
+ *
+ * In a compose file these functions get values that have not been validated yet. They leave a value
+ * of the wrong kind as it is, and normalize() reports it. */
+#include "cli/schema/short_forms.h"
+
+#include <string.h>
+
+#include "cli/base/text.h"
+#include "cli/spec/mounts.h"
+#include "cli/spec/ports.h"
+#include "cli/yaml/yaml.h"
+#include "common/base/macro.h"
+
+static void set_if_not_empty(struct yn *map, const char *key, const char *text)
+{
+    if (*text != '\0')
+        yn_set(map, key, yn_string(text, map));
+}
+
+/* Builds a new list. @add appends the long form of one item, which may be several items. */
+static int expand_items(const struct normalizer *x, struct yn **n,
+                        int (*add)(const struct normalizer *x, const struct yn *item,
+                                   struct yn *list))
+{
+    SW_CLEANUP(yn_free_ptr) struct yn *list = yn_new(YN_SEQ, *n);
+
+    if ((*n)->kind != YN_SEQ)
+        return yn_fail(*n, x->err, "must be a list");
+    for (size_t i = 0; i < (*n)->n; i++) {
+        const struct yn *item = (*n)->items[i].value;
+
+        if (item->kind == YN_SEQ || item->kind == YN_NULL)
+            return yn_fail(item, x->err, "must be a string or a mapping");
+        if (add(x, item, list) < 0)
+            return x->err->code;
+        if (x->format == COMPOSE_FILE && list->n > YAML_NODES_MAX)
+            return yn_fail(item, x->err, "the list is too long");
+    }
+    yn_replace(n, sw_steal(list));
+    return 0;
+}
+
+/* A string is split into arguments as a shell would split it. */
+int expand_command(const struct normalizer *x, struct yn **n)
+{
+    SW_CLEANUP(strv_fini) struct strv words = { 0 };
+    struct sw_err why;
+
+    if ((*n)->kind != YN_STRING && (*n)->kind != YN_NULL)
+        return 0;
+    if ((*n)->kind == YN_STRING && text_words((*n)->text, &words, &why) < 0)
+        return yn_fail(*n, x->err, "%s", why.msg);
+    yn_replace(n, yn_new(YN_SEQ, *n));
+    for (size_t i = 0; i < words.n; i++)
+        yn_append(*n, yn_string(words.v[i], *n));
+    return 0;
+}
+
+int expand_test(const struct normalizer *x, struct yn **n)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *first = cli_strdup(yn_text((*n)->n > 0 ? (*n)->items[0].value : *n));
+
+    if (x->format == COMPOSE_FILE && (*n)->kind == YN_SEQ && (*n)->n > 0 &&
+        strcmp(first, "CMD") != 0 && strcmp(first, "CMD-SHELL") != 0 && strcmp(first, "NONE") != 0)
+        return yn_fail(*n, x->err, "must start with CMD, CMD-SHELL or NONE");
+    if ((*n)->kind == YN_SEQ || (*n)->kind == YN_MAP)
+        return 0;
+    yn_replace(n, yn_new(YN_SEQ, *n));
+    yn_append(*n, yn_string("CMD-SHELL", *n));
+    yn_append(*n, yn_string(first, *n));
+    return 0;
+}
+
+int expand_count(const struct normalizer *x, struct yn **n)
+{
+    (void)x;
+    if (strcmp(yn_text(*n), "all") == 0)
+        yn_replace(n, yn_int(-1, *n));
+    return 0;
+}
+
+int expand_gpus(const struct normalizer *x, struct yn **n)
+{
+    (void)x;
+    if (strcmp(yn_text(*n), "all") != 0)
+        return 0;
+    yn_replace(n, yn_new(YN_SEQ, *n));
+    yn_append(*n, yn_new(YN_MAP, *n));
+    set_if_not_empty((*n)->items[0].value, "count", "all");
+    return 0;
+}
+
+/* The older form "external: {name: x}" of the networks, volumes, secrets or configs in @n. */
+int expand_external(const struct normalizer *x, struct yn **n)
+{
+    const char *section = (*n)->path;
+    int len = (int)strlen(section) - 1; /* the singular */
+
+    for (size_t i = 0; i < (*n)->n; i++) {
+        struct yn *object = (*n)->items[i].value;
+        const struct yn *external = yn_get(object, "external");
+        const char *name = yn_text(yn_get(external, "name"));
+
+        if (!yn_is(external, YN_MAP))
+            continue;
+        if (x->format == STACK_FILE && *name != '\0' && yn_get(object, "name") != NULL)
+            return yn_fail(external, x->err,
+                           "%.*s %s: %.*s.external.name and %.*s.name conflict; only use %.*s.name",
+                           len, section, (*n)->items[i].key, len, section, len, section, len,
+                           section);
+        set_if_not_empty(object, "name", name);
+        yn_set(object, "external", yn_bool(true, external));
+    }
+    return 0;
+}
+
+/* ---- names with values ----------------------------------------------------------------------- */
+
+/* {a: x, b: [y, z]} becomes [a=x, b=y, b=z]. Stack files use ':', and sort the names. */
+static void map_to_list(const struct normalizer *x, struct yn **n)
+{
+    bool stack = x->format == STACK_FILE;
+    struct yn *list;
+
+    if ((*n)->kind != YN_MAP)
+        return;
+    if (stack)
+        yn_sort_keys(*n);
+    list = yn_new(YN_SEQ, *n);
+    for (size_t i = 0; i < (*n)->n; i++) {
+        const struct yn *v = (*n)->items[i].value;
+
+        for (size_t k = 0; k < SW_MAX(v->n, (size_t)1); k++) {
+            SW_CLEANUP(sw_free_ptr)
+            char *pair = cli_printf(
+                "%s%c%s", (*n)->items[i].key, stack ? ':' : '=',
+                v->kind == YN_NULL && !stack ? "" : yn_text(v->n > 0 ? v->items[k].value : v));
+
+            yn_append(list, yn_string(pair, v));
+        }
+    }
+    yn_replace(n, list);
+}
+
+static int add_ssh_key(const struct normalizer *x, const struct yn *item, struct yn *list)
+{
+    SW_CLEANUP(sw_free_ptr) char *id = NULL;
+    const char *given = text_cut(yn_text(item), '=', &id);
+    SW_CLEANUP(sw_free_ptr)
+    char *path = given != NULL && *given != '\0' ? normalize_source(given, x->dir, x->world) : NULL;
+    SW_CLEANUP(sw_free_ptr)
+    char *pair = path != NULL ? cli_printf("%s=%s", id, path) : cli_strdup(id);
+
+    yn_append(list, yn_string(pair, item));
+    return 0;
+}
+
+int expand_ssh(const struct normalizer *x, struct yn **n)
+{
+    map_to_list(x, n);
+    return expand_items(x, n, add_ssh_key);
+}
+
+static int add_host(const struct normalizer *x, const struct yn *item, struct yn *list)
+{
+    SW_CLEANUP(sw_free_ptr) char *line = NULL;
+    SW_CLEANUP(sw_free_ptr) char *address = NULL;
+    SW_CLEANUP(sw_free_ptr) char *pair = NULL;
+    struct sw_err why;
+    const char *name;
+
+    if (host_parse(yn_text(item), &line, &why) < 0)
+        return yn_fail(item, x->err, "%s", why.msg);
+    name = text_cut(line, ' ', &address);
+    pair = cli_printf("%s=%s", name, address);
+    yn_append(list, yn_string(pair, item));
+    return 0;
+}
+
+int expand_hosts(const struct normalizer *x, struct yn **n)
+{
+    map_to_list(x, n);
+    return x->format == STACK_FILE ? 0 : expand_items(x, n, add_host);
+}
+
+/* ---- ports, devices, mounts ------------------------------------------------------------------ */
+
+/* The host's side may be an address and a range of ports, so "published" is a string. */
+static int add_compose_ports(const struct normalizer *x, const struct yn *item, struct yn *list)
+{
+    json_auto_t *exposed = json_object();
+    json_auto_t *bindings = json_object();
+    SW_CLEANUP(strv_fini) struct strv targets = { 0 };
+    struct sw_err why;
+
+    if (item->kind == YN_MAP)
+        yn_append(list, yn_copy(item));
+    else if (ports_publish(item->text, exposed, bindings, &why) < 0)
+        return yn_fail(item, x->err, "invalid port \"%s\": %s", item->text, why.msg);
+    js_sorted_keys(bindings, &targets);
+    for (size_t i = 0; i < targets.n; i++) {
+        const json_t *binding = json_array_get(json_object_get(bindings, targets.v[i]), 0);
+        struct yn *port = yn_new(YN_MAP, item);
+        SW_CLEANUP(sw_free_ptr) char *target = NULL;
+
+        set_if_not_empty(port, "protocol", text_cut(targets.v[i], '/', &target));
+        set_if_not_empty(port, "target", target);
+        set_if_not_empty(port, "host_ip", js_str(binding, "HostIp"));
+        set_if_not_empty(port, "published", js_str(binding, "HostPort"));
+        yn_append(list, port);
+    }
+    return 0;
+}
+
+/* A service listens on every address of every node, so a host address is dropped. */
+static void warn_of_address(const struct compose_world *w, const char *address)
+{
+    SW_CLEANUP(sw_free_ptr)
+    char *text = cli_printf("ignoring IP-address (%s) service will listen on '0.0.0.0'", address);
+
+    if (w->warn != NULL)
+        w->warn(w->arg, text);
+}
+
+/* A service publishes one port per item, so ranges are expanded and "published" is a number. */
+static int add_stack_ports(const struct normalizer *x, const struct yn *item, struct yn *list)
+{
+    json_auto_t *configs = json_array();
+    struct sw_err why;
+
+    if (item->kind == YN_MAP) {
+        struct yn *port = yn_copy(item);
+
+        if (yn_get(port, "host_ip") != NULL)
+            warn_of_address(x->world, yn_text(yn_get(port, "host_ip")));
+        yn_del(port, "host_ip");
+        yn_del(port, "name");
+        yn_del(port, "app_protocol");
+        yn_append(list, port);
+        return 0;
+    }
+    if (ports_parse_short(item->text, true, configs, &why) < 0)
+        return yn_fail(item, x->err, "invalid port \"%s\": %s", item->text, why.msg);
+    if (strchr(item->text, ':') != strrchr(item->text, ':'))
+        warn_of_address(x->world, item->text);
+    for (size_t i = 0; i < json_array_size(configs); i++) {
+        const json_t *config = json_array_get(configs, i);
+        struct yn *port = yn_new(YN_MAP, item);
+
+        yn_set(port, "mode", yn_string(js_str(config, "PublishMode"), item));
+        yn_set(port, "target", yn_int(js_int(config, "TargetPort"), item));
+        if (js_int(config, "PublishedPort") != 0)
+            yn_set(port, "published", yn_int(js_int(config, "PublishedPort"), item));
+        yn_set(port, "protocol", yn_string(js_str(config, "Protocol"), item));
+        yn_append(list, port);
+    }
+    return 0;
+}
+
+bool is_stack_port(const char *text)
+{
+    json_auto_t *scratch = json_array();
+    struct sw_err err;
+
+    return ports_parse_short(text, true, scratch, &err) == 0;
+}
+
+bool is_stack_expose(const char *text)
+{
+    return *text >= '0' && *text <= '9';
+}
+
+int expand_ports(const struct normalizer *x, struct yn **n)
+{
+    return expand_items(x, n, x->format == STACK_FILE ? add_stack_ports : add_compose_ports);
+}
+
+static int add_device(const struct normalizer *x, const struct yn *item, struct yn *list)
+{
+    struct yn *device = item->kind == YN_MAP ? yn_copy(item) : yn_new(YN_MAP, item);
+    SW_CLEANUP(strv_fini) struct strv parts = { 0 };
+
+    yn_append(list, device);
+    if (item->kind == YN_MAP)
+        return 0;
+    text_split(item->text, ':', &parts);
+    set_if_not_empty(device, "source", parts.v[0]);
+    set_if_not_empty(device, "target", parts.v[parts.n > 1]);
+    set_if_not_empty(device, "permissions", parts.n > 2 ? parts.v[2] : "rwm");
+    return parts.n > 3 ? yn_fail(item, x->err, "too many colons") : 0;
+}
+
+int expand_devices(const struct normalizer *x, struct yn **n)
+{
+    return expand_items(x, n, add_device);
+}
+
+/* Docker Compose also cleans the target, keeps the SELinux option, and gives every short form the
+ * member "bind" or "volume", even if it is empty. */
+static int add_mount(const struct normalizer *x, const struct yn *item, struct yn *list)
+{
+    const char *last = strrchr(yn_text(item), ':');
+    struct yn *mount = NULL;
+    SW_CLEANUP(sw_free_ptr) char *target = NULL;
+    SW_CLEANUP(strv_fini) struct strv options = { 0 };
+    const char *type;
+
+    if (normalize_mount(item, x->dir, x->world, &mount, x->err) < 0)
+        return x->err->code;
+    yn_append(list, mount);
+    if (x->format == STACK_FILE)
+        return 0;
+    target = mounts_clean_path(yn_text(yn_get(mount, "target")));
+    if (*target == '/')
+        set_if_not_empty(mount, "target", target);
+    if (item->kind == YN_MAP)
+        return 0;
+    type = yn_text(yn_get(mount, "type"));
+    if (yn_get(mount, type) == NULL)
+        yn_set(mount, type, yn_new(YN_MAP, item));
+    text_split(last != NULL ? last + 1 : "", ',', &options);
+    if (!strv_has(&options, "z") && !strv_has(&options, "Z"))
+        return 0;
+    if (yn_get(mount, "bind") == NULL)
+        yn_set(mount, "bind", yn_new(YN_MAP, item));
+    set_if_not_empty(yn_get(mount, "bind"), "selinux", strv_has(&options, "z") ? "z" : "Z");
+    return 0;
+}
+
+int expand_mounts(const struct normalizer *x, struct yn **n)
+{
+    return expand_items(x, n, add_mount);
+}
+
+char *identity_port(const struct yn *item)
+{
+    const char *protocol = yn_text(yn_get(item, "protocol"));
+
+    return cli_printf("%s %s %s %s", yn_text(yn_get(item, "host_ip")),
+                      yn_text(yn_get(item, "published")), yn_text(yn_get(item, "target")),
+                      *protocol != '\0' ? protocol : "tcp");
+}
+
+char *identity_target(const struct yn *item)
+{
+    return cli_strdup(yn_text(yn_get(item, yn_get(item, "target") != NULL ? "target" : "source")));
+}
