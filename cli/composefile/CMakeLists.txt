@@ -1,1 +1,1 @@
-swarm_library(cli_composefile USES cli_schema cli_stackfile)
+swarm_library(cli_composefile USES cli_schema)

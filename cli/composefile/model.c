@@ -6,7 +6,7 @@
 
 #include "cli/base/text.h"
 #include "cli/composefile/project_priv.h"
-#include "cli/stackfile/compose.h"
+#include "cli/yaml/print.h"
 
 json_t *project_get(const json_t *model, const char *section, const char *name)
 {
@@ -176,5 +176,5 @@ void project_yaml(const json_t *model, struct sw_buf *out)
 {
     SW_CLEANUP(yn_free_ptr) struct yn *root = tree_of(model, &schema_root);
 
-    compose_dump_tree(root, out);
+    yaml_print(root, out);
 }

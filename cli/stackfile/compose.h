@@ -43,9 +43,6 @@ int compose_convert(const struct compose *c, const char *stack, const struct com
 /** compose_dump() - the merged file as YAML, as "stack config" prints it. */
 void compose_dump(const struct compose *c, struct sw_buf *out);
 
-/** compose_dump_tree() - any mapping as YAML, in its own order. */
-void compose_dump_tree(const struct yn *map, struct sw_buf *out);
-
 /** compose_scope() - "<stack>_<name>". Returned. */
 char *compose_scope(const char *stack, const char *name);
 /** compose_stack_name() - letters, digits, '-' and '_'. Return: 0 or SW_E_INVALID. */
