@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cli/base/text.h"
-#include "cli/stackfile/merge.h"
+#include "cli/schema/merge.h"
 #include "cli/stackfile/printed.h"
 #include "cli/stackfile/stages.h"
 #include "cli/yaml/interp.h"
@@ -123,10 +123,7 @@ static int load_one(struct compose *c, const struct compose_source *src, struct 
     if (sort_out(c, root, err) < 0 || validate_stack_file(root, err) < 0 ||
         normalize_file(root, src->dir, w, err) < 0)
         return err->code;
-    if (c->root == NULL)
-        c->root = sw_steal(root);
-    else
-        merge_file(c->root, sw_steal(root));
+    merge(&c->root, root, &schema_root, STACK_FILE);
     return 0;
 }
 
