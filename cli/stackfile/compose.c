@@ -101,6 +101,7 @@ static int interpolate_file(struct yn *root, struct interp *x, struct sw_err *er
 static int load_one(struct compose *c, const struct compose_source *src, struct interp *x,
                     const struct compose_world *w, struct sw_err *err)
 {
+    const struct normalizer normalizer = { STACK_FILE, src->dir, w, err };
     SW_CLEANUP(yn_free_ptr) struct yn *root = NULL;
 
     if (sw_text_clean(src->text, err) < 0)
@@ -121,7 +122,8 @@ static int load_one(struct compose *c, const struct compose_source *src, struct 
                        "include is not for stacks. " STACK_USE_CONFIG);
     printed_adapt(root, &c->unsupported);
     if (sort_out(c, root, err) < 0 || validate_stack_file(root, err) < 0 ||
-        normalize_file(root, src->dir, w, err) < 0)
+        normalize(&normalizer, &root, &schema_root) < 0 ||
+        resolve_stack_file(root, src->dir, w, err) < 0)
         return err->code;
     merge(&c->root, root, &schema_root, STACK_FILE);
     return 0;

@@ -92,6 +92,8 @@ static void what_makes_no_sense(void **state)
            "one.yml:4: services.web.restart: unknown restart policy: sometimes");
     expect(WEB "    deploy: {resources: {limits: {memory: abc}}}\n",
            "one.yml:4: services.web.deploy.resources.limits.memory: invalid size: 'abc'");
+    expect(WEB "    deploy: {resources: {reservations: {memory: abc}}}\n",
+           "one.yml:4: services.web.deploy.resources.reservations.memory: invalid size: 'abc'");
     expect(WEB "    deploy: {resources: {limits: {cpus: abc}}}\n",
            "one.yml:4: services.web.deploy.resources.limits.cpus: failed to parse abc as a "
            "rational number");
@@ -110,13 +112,13 @@ static void what_makes_no_sense(void **state)
            "one.yml:4: services.web.credential_spec: invalid credential spec: exactly one of "
            "config, file and registry must be given");
     expect(WEB "    command: \"a 'b\"\n",
-           "one.yml:4: services.web.command: command: EOF found when expecting closing quote");
+           "one.yml:4: services.web.command: EOF found when expecting closing quote");
     expect(WEB "    env_file: nosuch\n",
            "one.yml:4: services.web.env_file: open /proj/nosuch: no such file or directory");
     expect(WEB "    env_file: bad.env\n", "one.yml:4: services.web.env_file: invalid env file "
                                           "(/proj/bad.env:1): no variable name on line '=x'");
     expect(WEB "secrets:\n  s: {file: nosuch}\n",
-           "one.yml:5: secrets.s: open /proj/nosuch: no such file or directory");
+           "one.yml:5: secrets.s.file: open /proj/nosuch: no such file or directory");
     expect(WEB "secrets:\n  s: {labels: {a: b}}\n",
            "one.yml:5: secrets.s: s has neither file, content, environment nor external");
     expect(WEB "secrets:\n  s: {environment: NOT_SET}\n",
