@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * load.c - from the names of files to one tree.
+ * load.c - reads compose files, follows "include" and "extends", and merges everything into one
+ * tree.
  *
- * A unit is some files that are merged, with one folder and one set of variables: those of the command line,
- * and those of each "include". */
+ * A unit is a list of files that are merged with each other and share a project directory and a set
+ * of variables. The files on the command line are one unit, and each "include" entry is another. */
 #include <ctype.h>
 #include <errno.h>
 #include <string.h>
@@ -17,16 +18,16 @@
 #include "common/base/text.h"
 
 #define DEPTH_MAX 32   /* of include and extends */
-#define FILES_MAX 2000 /* that are read, all in all */
+#define FILES_MAX 2000 /* the total number of files read */
 
 struct unit {
-    struct compose_world world; /* the outer one, with these variables below its own */
+    struct compose_world world; /* @outer, with @variables as a fallback */
     const struct compose_world *outer;
     struct strv variables;
     const char *name; /* of the project, once it is known */
     const char *dir;
     struct interp interp;
-    struct strv *paths; /* of all units: trees borrow them */
+    struct strv *paths; /* the file names of all units, which the trees borrow */
     unsigned depth;
 };
 
@@ -69,20 +70,21 @@ static void unit_fini(struct unit *u)
     strv_fini(&u->interp.unset);
 }
 
-int project_dotenv(const struct compose_world *w, const char *path, bool needed, struct strv *out,
+int project_dotenv(const struct compose_world *w, const char *path, bool required, struct strv *out,
                    struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     int r = w->read(w->arg, path, &text, err);
 
-    if (!needed && (r == -ENOENT || r == -EISDIR))
+    if (!required && (r == -ENOENT || r == -EISDIR))
         return 0;
     return r < 0 ? r : dotenv_parse(&text, path, w->getenv, w->arg, out, err);
 }
 
 /* ---- one file -------------------------------------------------------------------------------- */
 
-/* @at: where it is named; NULL: on the command line. @files: a list that it is appended to. */
+/* Parses the file @path and appends its tree to the list @files.
+ * @at: the value that names the file; NULL if the command line does. */
 static int parse(struct unit *u, const char *path, const struct yn *at, struct yn *files,
                  struct sw_err *err)
 {
@@ -91,9 +93,9 @@ static int parse(struct unit *u, const char *path, const struct yn *at, struct y
     struct sw_err why;
 
     if (text_is_remote(path))
-        return yn_fail(at, err, "%s: compose files from elsewhere are not supported", path);
+        return yn_fail(at, err, "%s: remote compose files are not supported", path);
     if (u->paths->n == FILES_MAX)
-        return yn_fail(at, err, "more than %d files are read", FILES_MAX);
+        return yn_fail(at, err, "the project has more than %d files", FILES_MAX);
     if (unit_read(u, path, &text, &why) < 0)
         return yn_fail(at, err, "%s", why.msg);
     strv_add(u->paths, strcmp(path, "-") == 0 ? "<stdin>" : path);
@@ -103,7 +105,7 @@ static int parse(struct unit *u, const char *path, const struct yn *at, struct y
     if (yaml_parse(path, sw_buf_str(&text), text.len, &root, err) < 0)
         return err->code;
     yn_append(files, root);
-    if (root->kind == YN_NULL && files->n > 1) /* an override with all its lines made comments */
+    if (root->kind == YN_NULL && files->n > 1) /* an override that has only comments */
         root->kind = YN_MAP;
     if (root->kind != YN_MAP)
         return sw_err_set(err, SW_E_INVALID, "%s:1: %s", path,
@@ -114,7 +116,7 @@ static int parse(struct unit *u, const char *path, const struct yn *at, struct y
     return 0;
 }
 
-static int read_file(struct unit *u, struct yn **root, const char *dir, struct sw_err *err)
+static int normalize_file(struct unit *u, struct yn **root, const char *dir, struct sw_err *err)
 {
     const struct normalizer x = { COMPOSE_FILE, dir, &u->world, err };
 
@@ -130,32 +132,33 @@ static int read_file(struct unit *u, struct yn **root, const char *dir, struct s
 
 /* ---- extends --------------------------------------------------------------------------------- */
 
-/* Replaces the service @name of @root by the one that it extends, with itself on top. */
+/* Replaces the service @name of @root with the result of merging it into the one that it
+ * extends. */
 static int extend(struct unit *u, struct yn *root, const char *name, unsigned depth,
                   struct sw_err *err)
 {
     const struct schema service =
         schema_item(schema_member(&schema_root, "services", COMPOSE_FILE));
     struct yn *services = yn_get(root, "services");
-    const struct yn *wish = yn_get(yn_get(services, name), "extends");
-    const char *file = yn_text(yn_get(wish, "file"));
-    const char *other = yn_text(yn_get(wish, "service"));
+    const struct yn *reference = yn_get(yn_get(services, name), "extends");
+    const char *file = yn_text(yn_get(reference, "file"));
+    const char *other = yn_text(yn_get(reference, "service"));
     SW_CLEANUP(sw_free_ptr) char *dir = normalize_path("..", file);
     SW_CLEANUP(yn_free_ptr) struct yn *files = yn_new(YN_SEQ, NULL);
     struct yn *base;
 
-    if (!yn_is(wish, YN_MAP))
+    if (!yn_is(reference, YN_MAP))
         return 0;
     if (depth == DEPTH_MAX)
-        return yn_fail(wish, err, "services extend each other in a circle");
+        return yn_fail(reference, err, "services extend each other in a cycle");
     if (*file != '\0') {
-        if (parse(u, file, wish, files, err) < 0 ||
-            read_file(u, &files->items[0].value, dir, err) < 0)
+        if (parse(u, file, reference, files, err) < 0 ||
+            normalize_file(u, &files->items[0].value, dir, err) < 0)
             return err->code;
         root = files->items[0].value;
     }
     if (!yn_is(yn_get(yn_get(root, "services"), other), YN_MAP))
-        return yn_fail(wish, err, "service \"%s\" not found in %s", other, root->file);
+        return yn_fail(reference, err, "service \"%s\" not found in %s", other, root->file);
     if (extend(u, root, other, depth + 1, err) < 0)
         return err->code;
     base = yn_copy(yn_get(yn_get(root, "services"), other));
@@ -169,23 +172,24 @@ static int extend(struct unit *u, struct yn *root, const char *name, unsigned de
 
 static int merge_unit(struct unit *u, struct yn *files, struct yn **out, struct sw_err *err);
 
-/* One file may be included by two ways, and two may declare the same network. */
+/* Copies a section of an included unit. A duplicate is allowed if both definitions are equal: a
+ * file may be included twice, and two files may declare the same network. */
 static int import(struct yn *root, const struct yn *from, const char *section, struct sw_err *err)
 {
     const struct schema entry = schema_item(schema_member(&schema_root, section, COMPOSE_FILE));
-    const struct yn *theirs = yn_get(from, section);
+    const struct yn *included = yn_get(from, section);
 
     if (!yn_is(yn_get(root, section), YN_MAP))
         yn_set(root, section, yn_new(YN_MAP, root));
-    for (size_t i = 0; theirs != NULL && i < theirs->n; i++) {
-        const struct yn_item *item = &theirs->items[i];
-        const struct yn *ours = yn_get(yn_get(root, section), item->key);
-        json_auto_t *a = ours != NULL ? model_of(ours, &entry) : NULL;
-        json_auto_t *b = ours != NULL ? model_of(item->value, &entry) : NULL;
+    for (size_t i = 0; included != NULL && i < included->n; i++) {
+        const struct yn_item *item = &included->items[i];
+        const struct yn *existing = yn_get(yn_get(root, section), item->key);
+        json_auto_t *a = existing != NULL ? model_of(existing, &entry) : NULL;
+        json_auto_t *b = existing != NULL ? model_of(item->value, &entry) : NULL;
 
-        if (ours != NULL && !json_equal(a, b))
-            return yn_fail(ours, err, "conflicts with that of %s:%u", item->value->file,
-                           item->value->line);
+        if (existing != NULL && !json_equal(a, b))
+            return yn_fail(existing, err, "conflicts with the definition at %s:%u",
+                           item->value->file, item->value->line);
         yn_set(yn_get(root, section), item->key, yn_copy(item->value));
     }
     return 0;
@@ -193,11 +197,11 @@ static int import(struct yn *root, const struct yn *from, const char *section, s
 
 static int include_variables(struct unit *u, const struct yn *files, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *usual = cli_printf("%s/.env", u->dir);
+    SW_CLEANUP(sw_free_ptr) char *default_file = cli_printf("%s/.env", u->dir);
     struct sw_err why;
 
     if (files == NULL)
-        return project_dotenv(u->outer, usual, false, &u->variables, err);
+        return project_dotenv(u->outer, default_file, false, &u->variables, err);
     for (size_t i = 0; i < files->n; i++) {
         if (project_dotenv(u->outer, yn_text(files->items[i].value), true, &u->variables, &why) < 0)
             return yn_fail(files->items[i].value, err, "%s", why.msg);
@@ -205,29 +209,30 @@ static int include_variables(struct unit *u, const struct yn *files, struct sw_e
     return 0;
 }
 
-static int include(struct unit *outer, const struct yn *wish, struct yn *into, struct sw_err *err)
+static int include(struct unit *outer, const struct yn *reference, struct yn *into,
+                   struct sw_err *err)
 {
     static const char *const sections[] = { "services", "networks", "volumes", "secrets",
                                             "configs" };
     SW_CLEANUP(unit_fini) struct unit u = { .paths = outer->paths, .depth = outer->depth + 1 };
-    const struct yn *paths = yn_get(wish, "path");
-    const char *given = yn_text(yn_get(wish, "project_directory"));
+    const struct yn *paths = yn_get(reference, "path");
+    const char *given = yn_text(yn_get(reference, "project_directory"));
     SW_CLEANUP(yn_free_ptr) struct yn *files = yn_new(YN_SEQ, NULL);
     SW_CLEANUP(yn_free_ptr) struct yn *merged = NULL;
-    SW_CLEANUP(sw_free_ptr) char *beside = NULL;
+    SW_CLEANUP(sw_free_ptr) char *file_dir = NULL;
 
     if (paths == NULL || paths->n == 0)
-        return yn_fail(wish, err, "path is required");
+        return yn_fail(reference, err, "path is required");
     if (u.depth == DEPTH_MAX)
-        return yn_fail(wish, err, "files include each other in a circle");
+        return yn_fail(reference, err, "files include each other in a cycle");
     unit_init(&u, &outer->world);
-    beside = normalize_path("..", yn_text(paths->items[0].value));
-    u.dir = *given != '\0' ? given : beside;
+    file_dir = normalize_path("..", yn_text(paths->items[0].value));
+    u.dir = *given != '\0' ? given : file_dir;
     for (size_t i = 0; i < paths->n; i++) {
         if (parse(&u, yn_text(paths->items[i].value), paths->items[i].value, files, err) < 0)
             return err->code;
     }
-    if (include_variables(&u, yn_get(wish, "env_file"), err) < 0 ||
+    if (include_variables(&u, yn_get(reference, "env_file"), err) < 0 ||
         merge_unit(&u, files, &merged, err) < 0)
         return err->code;
     for (size_t i = 0; i < SW_ARRAY_LEN(sections); i++) {
@@ -239,8 +244,9 @@ static int include(struct unit *outer, const struct yn *wish, struct yn *into, s
 
 /* ---- a unit ---------------------------------------------------------------------------------- */
 
-/* A file lies over what it includes, as an override would. */
-static int resolve(struct unit *u, struct yn **root, struct sw_err *err)
+/* Applies "include" and "extends". A file is merged into what it includes, like an override
+ * file. */
+static int include_and_extend(struct unit *u, struct yn **root, struct sw_err *err)
 {
     SW_CLEANUP(yn_free_ptr) struct yn *includes = yn_take(*root, "include");
     SW_CLEANUP(yn_free_ptr) struct yn *all = yn_new(YN_MAP, *root);
@@ -260,7 +266,7 @@ static int resolve(struct unit *u, struct yn **root, struct sw_err *err)
     return 0;
 }
 
-/* @out: NULL at first; the caller's, also on failure. */
+/* @out: must point to NULL; the caller frees it, also on failure. */
 static int merge_unit(struct unit *u, struct yn *files, struct yn **out, struct sw_err *err)
 {
     const struct yn *services;
@@ -268,7 +274,7 @@ static int merge_unit(struct unit *u, struct yn *files, struct yn **out, struct 
     for (size_t i = 0; i < files->n; i++) {
         struct yn **root = &files->items[i].value;
 
-        if (read_file(u, root, u->dir, err) < 0 || resolve(u, root, err) < 0)
+        if (normalize_file(u, root, u->dir, err) < 0 || include_and_extend(u, root, err) < 0)
             return err->code;
         merge(out, *root, &schema_root, COMPOSE_FILE);
     }
@@ -290,7 +296,7 @@ static int merge_unit(struct unit *u, struct yn *files, struct yn **out, struct 
 
 /* ---- the project ----------------------------------------------------------------------------- */
 
-static char *as_name(const char *text)
+static char *to_project_name(const char *text)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf name = SW_BUF_INIT;
 
@@ -301,31 +307,34 @@ static char *as_name(const char *text)
     return cli_take(&name);
 }
 
-/* Before all else, since files may use it as a variable. @out: the caller's, also on failure. */
+/* The project name is determined first, because files may use it as ${COMPOSE_PROJECT_NAME}.
+ * @out: the caller frees it, also on failure. */
 static int find_name(struct unit *u, const char *given, const struct yn *files, char **out,
                      struct sw_err *err)
 {
-    SW_CLEANUP(yn_free_ptr) struct yn *written = NULL;
+    SW_CLEANUP(yn_free_ptr) struct yn *from_file = NULL;
     const char *text;
 
     if (*given == '\0' && unit_getenv(u, "COMPOSE_PROJECT_NAME") != NULL)
         given = unit_getenv(u, "COMPOSE_PROJECT_NAME");
-    for (size_t i = files->n; *given == '\0' && written == NULL && i-- > 0;)
-        written = yn_copy(yn_get(files->items[i].value, "name"));
-    if (written != NULL && interp_tree(written, "name", &u->interp, err) < 0)
+    for (size_t i = files->n; *given == '\0' && from_file == NULL && i-- > 0;)
+        from_file = yn_copy(yn_get(files->items[i].value, "name"));
+    if (from_file != NULL && interp_tree(from_file, "name", &u->interp, err) < 0)
         return err->code;
-    text = *given != '\0' ? given : *yn_text(written) != '\0' ? yn_text(written) : basename(u->dir);
-    *out = as_name(text);
+    text = *given != '\0'                ? given
+           : *yn_text(from_file) != '\0' ? yn_text(from_file)
+                                         : basename(u->dir);
+    *out = to_project_name(text);
     if (**out == '\0' || (*given != '\0' && strcmp(*out, given) != 0))
         return yn_fail(
-            written, err,
+            from_file, err,
             "invalid project name \"%s\": must consist only of lowercase alphanumeric characters, "
             "hyphens, and underscores as well as start with a letter or number",
             text);
     return 0;
 }
 
-int project_load(const struct project_options *o, json_t **model, json_t **dormant,
+int project_load(const struct project_options *o, json_t **model, json_t **inactive,
                  struct sw_err *err)
 {
     SW_CLEANUP(strv_fini) struct strv paths = { 0 };
@@ -333,7 +342,7 @@ int project_load(const struct project_options *o, json_t **model, json_t **dorma
     SW_CLEANUP(yn_free_ptr) struct yn *files = yn_new(YN_SEQ, NULL);
     SW_CLEANUP(yn_free_ptr) struct yn *root = NULL;
     SW_CLEANUP(sw_free_ptr) char *name = NULL;
-    json_auto_t *others = json_object();
+    json_auto_t *inactive_services = json_object();
     struct project_options named = *o;
 
     unit_init(&u, o->world);
@@ -345,9 +354,10 @@ int project_load(const struct project_options *o, json_t **model, json_t **dorma
         return err->code;
     named.name = u.name = name;
     named.world = &u.world;
-    if (merge_unit(&u, files, &root, err) < 0 || resolve_project(root, &named, others, err) < 0)
+    if (merge_unit(&u, files, &root, err) < 0 ||
+        resolve_project(root, &named, inactive_services, err) < 0)
         return err->code;
     *model = model_of(root, &schema_root);
-    *dormant = json_incref(others);
+    *inactive = json_incref(inactive_services);
     return 0;
 }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * model.c - the project as Go's encoder writes Docker's: members in the order of the tables, names
- * sorted, what is empty left out. */
+ * model.c - the project as JSON, exactly as Docker Compose encodes it: keys in the order of the
+ * schema, free names sorted, empty values omitted. The config hash is computed from this JSON. */
 #include <ctype.h>
 #include <string.h>
 
@@ -13,17 +13,17 @@ json_t *project_get(const json_t *model, const char *section, const char *name)
     return json_object_get(json_object_get(model, section), name);
 }
 
-/* @seen: a model that was made of containers' labels may have a circle. */
+/* @seen: stops at cycles, which a model that was rebuilt from container labels may have. */
 static void visit(const json_t *model, const char *name, struct strv *seen, struct strv *out)
 {
     const json_t *service = project_get(model, "services", name);
     const char *other;
-    json_t *how;
+    json_t *dependency;
 
     if (service == NULL || strv_has(out, name) || strv_has(seen, name))
         return;
     strv_add(seen, name);
-    json_object_foreach(js_get(service, "depends_on"), other, how)
+    json_object_foreach(js_get(service, "depends_on"), other, dependency)
     {
         visit(model, other, seen, out);
     }
@@ -39,7 +39,7 @@ void project_order(const json_t *model, const char *service, struct strv *out)
 
 /* ---- JSON ------------------------------------------------------------------------------------ */
 
-static bool is_said(const json_t *v, const struct schema *s)
+static bool is_printed(const json_t *v, const struct schema *s)
 {
     if ((s->flags & (SCHEMA_PRINT_ZERO | SCHEMA_PRINT_ABSENT)) != 0)
         return true;
@@ -56,7 +56,7 @@ static bool is_said(const json_t *v, const struct schema *s)
 
 static json_t *members_of(const struct yn *map, const struct schema *s);
 
-static json_t *when_absent(const struct schema *s)
+static json_t *default_of(const struct schema *s)
 {
     if (s->default_value != NULL)
         return s->type == SCHEMA_BOOL ? json_true() : js_string(s->default_value);
@@ -69,17 +69,17 @@ static json_t *members_of(const struct yn *map, const struct schema *s)
 {
     json_t *o;
 
-    if (yn_number(yn_get(map, "single")) != 0) /* a ulimit that is soft and hard */
+    if (yn_number(yn_get(map, "single")) != 0) /* one number for both limits */
         return json_integer(yn_number(yn_get(map, "single")));
     o = json_object();
     for (const struct schema *m = s->members; m->key != NULL; m++) {
         const struct yn *given = yn_get(map, m->key);
-        json_auto_t *v = given != NULL ? model_of(given, m) : when_absent(m);
+        json_auto_t *v = given != NULL ? model_of(given, m) : default_of(m);
         SW_CLEANUP(sw_free_ptr) char *key = cli_strdup(m->key);
 
         if ((m->flags & SCHEMA_PRINT_CAPITAL) != 0)
             *key = (char)toupper((unsigned char)*key);
-        if (v != NULL && (m->flags & SCHEMA_STACK_ONLY) == 0 && is_said(v, m))
+        if (v != NULL && (m->flags & SCHEMA_STACK_ONLY) == 0 && is_printed(v, m))
             json_object_set(o, key, v);
     }
     return o;
@@ -142,28 +142,29 @@ static struct yn *scalar_of(const json_t *v)
     return n;
 }
 
-/* Without what only Go's encoder has put there. */
+/* Omits the empty placeholders of SCHEMA_PRINT_ABSENT, which Docker has in its JSON but not in its
+ * YAML. */
 static struct yn *tree_of(const json_t *v, const struct schema *s)
 {
     const struct schema one = schema_item(s);
     struct yn *n;
     const char *key;
-    json_t *each;
+    json_t *child;
     size_t i;
 
     if (!json_is_array(v) && !json_is_object(v))
         return scalar_of(v);
     n = yn_new(json_is_array(v) ? YN_SEQ : YN_MAP, NULL);
-    json_array_foreach(v, i, each)
+    json_array_foreach(v, i, child)
     {
-        yn_append(n, tree_of(each, &one));
+        yn_append(n, tree_of(child, &one));
     }
-    json_object_foreach((json_t *)(uintptr_t)v, key, each)
+    json_object_foreach((json_t *)(uintptr_t)v, key, child)
     {
-        SW_CLEANUP(sw_free_ptr) char *small = text_lower(key);
+        SW_CLEANUP(sw_free_ptr) char *lower_key = text_lower(key);
         const struct schema *m =
-            s->container != SCHEMA_NAMED ? schema_member(s, small, COMPOSE_FILE) : NULL;
-        SW_CLEANUP(yn_free_ptr) struct yn *below = tree_of(each, m != NULL ? m : &one);
+            s->container != SCHEMA_NAMED ? schema_member(s, lower_key, COMPOSE_FILE) : NULL;
+        SW_CLEANUP(yn_free_ptr) struct yn *below = tree_of(child, m != NULL ? m : &one);
 
         if (m == NULL || (m->flags & SCHEMA_PRINT_ABSENT) == 0 || below->kind == YN_SEQ ||
             below->n > 0)

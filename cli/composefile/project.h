@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * project.h - compose files as one project. Messages about a place begin with "file:line: ". */
+ * project.h - loads the compose files of a project into its model, for "swarm compose".
+ *
+ * A message about a position in a file starts with "file:line: ". */
 #ifndef SWARM_CLI_COMPOSEFILE_PROJECT_H
 #define SWARM_CLI_COMPOSEFILE_PROJECT_H
 
@@ -8,32 +10,33 @@
 #define PROJECT_REPLICAS_MAX 1000
 
 struct project_options {
-    const char *name; /* "": as the environment or the files say, else the folder's */
-    const char *dir;  /* absolute; what relative paths mean */
+    const char *name; /* "": from the environment, the files or the name of @dir */
+    const char *dir;  /* absolute; relative paths are resolved against it */
     struct strv files;
-    struct strv profiles; /* "*": all */
-    struct strv services; /* named by the user: their profiles count, too */
+    struct strv profiles; /* the active profiles; "*" activates all */
+    struct strv services; /* named on the command line; their profiles become active */
     const struct compose_world *world;
 };
 
 /**
- * project_load() - read, merge and check
- * @model:   returned, release with json_decref(): what "compose config --format json" prints, without
- *           its doubled '$'. It has the services of the profiles, and what these use
- * @dormant: returned likewise: the other services, {name: [profiles]}
+ * project_load() - read, merge and check the files
+ * @model:    returned, release with json_decref(): the output of "compose config --format json",
+ *            before '$' is escaped. It has the active services and the objects that they use.
+ * @inactive: returned likewise: the services that no active profile selects, as {name: [profiles]}
  *
- * Return: 0; SW_E_INVALID; what the world's read() says.
+ * Return: 0; SW_E_INVALID; an error of o->world->read().
  */
-int project_load(const struct project_options *o, json_t **model, json_t **dormant,
+int project_load(const struct project_options *o, json_t **model, json_t **inactive,
                  struct sw_err *err);
-/** project_dotenv() - append the variables of the file @path, if @needed or there. */
-int project_dotenv(const struct compose_world *w, const char *path, bool needed, struct strv *out,
+/** project_dotenv() - append the variables of the file @path to @out. A missing file is an error
+ * only if @required. Return: 0; an error of read() or dotenv_parse(). */
+int project_dotenv(const struct compose_world *w, const char *path, bool required, struct strv *out,
                    struct sw_err *err);
-/** project_yaml() - @model as a compose file, but for the doubling of '$'. */
+/** project_yaml() - append @model to @out as a compose file. The caller escapes '$' as "$$". */
 void project_yaml(const json_t *model, struct sw_buf *out);
-/** project_get() - one of a @section such as "services". Borrowed; NULL: there is none. */
+/** project_get() - the entry @name of a @section such as "services". Borrowed; NULL if absent. */
 json_t *project_get(const json_t *model, const char *section, const char *name);
-/** project_order() - append @service behind all that it depends on; each only once. */
+/** project_order() - append @service to @out after all its dependencies. No name is added twice. */
 void project_order(const json_t *model, const char *service, struct strv *out);
 
 #endif

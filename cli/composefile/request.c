@@ -36,7 +36,7 @@ static const struct request_field service_fields[] = {
 
 };
 
-/* Of two rows with one goal the later counts. */
+/* If two rows set the same field, the later one wins. */
 static const struct request_field host_fields[] = {
     { "annotations", "Annotations", SENT_AS_IS },
     { "blkio_config.weight", "BlkioWeight", SENT_AS_IS },
@@ -111,7 +111,7 @@ json_t *request_copy(json_t *to, const json_t *from, const struct request_field 
     return to;
 }
 
-static void set_texts(const json_t *service, json_t *body)
+static void set_env_and_hosts(const json_t *service, json_t *body)
 {
     const char *name;
     json_t *v;
@@ -141,11 +141,11 @@ static int set_ports(const json_t *service, json_t *body, struct sw_err *err)
     json_array_foreach(js_get(service, "ports"), i, port)
     {
         SW_CLEANUP(sw_free_ptr)
-        char *inner =
+        char *container_port =
             cli_printf("%lld/%s", (long long)js_int(port, "target"), js_str(port, "protocol"));
 
-        (void)js_obj(js_obj(body, "ExposedPorts"), inner);
-        json_array_append_new(js_arr(js_obj(body, HOST "PortBindings"), inner),
+        (void)js_obj(js_obj(body, "ExposedPorts"), container_port);
+        json_array_append_new(js_arr(js_obj(body, HOST "PortBindings"), container_port),
                               json_pack("{s:s,s:s}", "HostIp", js_str(port, "host_ip"), "HostPort",
                                         js_str(port, "published")));
     }
@@ -190,7 +190,7 @@ static void set_limits(const json_t *service, json_t *host)
     }
 }
 
-static void wish_devices(const json_t *wishes, json_t *host)
+static void add_device_requests(const json_t *requests, json_t *host)
 {
     static const struct request_field fields[] = {
         { "driver", "Driver", SENT_AS_IS },
@@ -202,16 +202,16 @@ static void wish_devices(const json_t *wishes, json_t *host)
     const json_t *v;
     size_t i;
 
-    json_array_foreach(wishes, i, v)
+    json_array_foreach(requests, i, v)
     {
-        json_t *wish = request_copy(json_object(), v, fields);
-        json_t *able = js_get(v, "capabilities");
+        json_t *request = request_copy(json_object(), v, fields);
+        json_t *capabilities = js_get(v, "capabilities");
 
-        js_set(wish, "Capabilities",
-               able != NULL ? json_pack("[O]", able) : json_pack("[[s]]", "gpu"));
+        js_set(request, "Capabilities",
+               capabilities != NULL ? json_pack("[O]", capabilities) : json_pack("[[s]]", "gpu"));
         if (js_get(v, "count") == NULL && js_get(v, "device_ids") == NULL)
-            js_set_int(wish, "Count", -1);
-        json_array_append_new(js_arr(host, "DeviceRequests"), wish);
+            js_set_int(request, "Count", -1);
+        json_array_append_new(js_arr(host, "DeviceRequests"), request);
     }
 }
 
@@ -238,23 +238,24 @@ static void set_devices(const json_t *service, json_t *host)
                 js_arr(host, "Devices"),
                 request_copy(json_pack("{s:s}", "CgroupPermissions", "rwm"), v, fields));
     }
-    wish_devices(js_get(service, "gpus"), host);
-    wish_devices(js_get(service, "deploy.resources.reservations.devices"), host);
+    add_device_requests(js_get(service, "gpus"), host);
+    add_device_requests(js_get(service, "deploy.resources.reservations.devices"), host);
 }
 
 static int set_restart(const json_t *service, json_t *host, struct sw_err *err)
 {
-    const json_t *deployed = js_get(service, "deploy.restart_policy");
-    const char *when = js_str(deployed, "condition");
+    const json_t *deploy_policy = js_get(service, "deploy.restart_policy");
+    const char *condition = js_str(deploy_policy, "condition");
     json_t *policy = NULL;
 
-    if (*when != '\0') {
+    if (*condition != '\0') {
         js_set_str(host, "RestartPolicy.Name",
-                   strcmp(when, "none") == 0  ? "no"
-                   : strcmp(when, "any") == 0 ? "always"
-                                              : when);
-        if (strcmp(when, "on-failure") == 0)
-            js_set_int(host, "RestartPolicy.MaximumRetryCount", js_int(deployed, "max_attempts"));
+                   strcmp(condition, "none") == 0  ? "no"
+                   : strcmp(condition, "any") == 0 ? "always"
+                                                   : condition);
+        if (strcmp(condition, "on-failure") == 0)
+            js_set_int(host, "RestartPolicy.MaximumRetryCount",
+                       js_int(deploy_policy, "max_attempts"));
     } else if (js_get(service, "restart") != NULL) {
         if (restart_parse(js_str(service, "restart"), &policy, err) < 0)
             return err->code;
@@ -273,7 +274,7 @@ int request_container(const json_t *model, const json_t *service, const struct r
     js_set_bool(body, "AttachStderr", true);
     if (js_bool(service, "healthcheck.disable"))
         js_set(body, "Healthcheck.Test", json_pack("[s]", "NONE"));
-    set_texts(service, body);
+    set_env_and_hosts(service, body);
     set_limits(service, host);
     set_devices(service, host);
     request_mounts(model, service, host);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * request_mounts.c - volumes, and what a container has mounted. */
+ * request_mounts.c - requests for volumes, and the mounts of a container. */
 #include <string.h>
 
 #include "cli/base/text.h"
@@ -25,8 +25,9 @@ char *request_file_target(const char *section, const json_t *use)
                           strcmp(section, "secrets") == 0 ? "/run/secrets" : "/");
 }
 
-/* The older form "source:target:options" makes a folder that is not there, and knows SELinux. */
-static bool fits_a_bind(const json_t *v, const char *source)
+/* Whether the mount can be sent in "Binds" as "source:target:options". Unlike "Mounts", that form
+ * creates a missing host directory and supports SELinux labels. */
+static bool fits_in_binds(const json_t *v, const char *source)
 {
     if (*source == '\0' || strchr(source, ':') != NULL || strchr(js_str(v, "target"), ':') != NULL)
         return false;
@@ -76,7 +77,8 @@ static json_t *as_mount(const json_t *v, const char *source)
     return mount;
 }
 
-/* Those that are no files here are written into the container when it is made. */
+/* Bind-mounts the secrets or configs that are files on this machine. The others are copied into the
+ * container when it is created. */
 static void mount_files(const json_t *model, const json_t *service, const char *section,
                         json_t *host)
 {
@@ -106,7 +108,7 @@ void request_mounts(const json_t *model, const json_t *service, json_t *host)
 
         if (strcmp(js_str(v, "type"), "volume") == 0)
             source = js_str(project_get(model, "volumes", source), "name");
-        if (fits_a_bind(v, source))
+        if (fits_in_binds(v, source))
             json_array_append_new(js_arr(host, "Binds"), as_bind(v, source));
         else
             json_array_append_new(js_arr(host, "Mounts"), as_mount(v, source));

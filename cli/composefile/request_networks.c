@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * request_networks.c - networks, and a container's place in them. */
+ * request_networks.c - requests for networks, and the endpoints of a container. */
 #include "cli/composefile/request.h"
 
 json_t *request_network(const json_t *network)
@@ -65,7 +65,8 @@ static json_t *endpoint_of(const json_t *attachment, const struct request_names 
     return endpoint;
 }
 
-/* The network of the highest priority is the container's mode, and has its MAC address. */
+/* The network with the highest priority becomes the container's NetworkMode and gets the service's
+ * MAC address. */
 void request_endpoints(const json_t *model, const json_t *service,
                        const struct request_names *names, json_t *body)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * settle.c - what follows from the merged files, and whether it fits together. */
+ * resolve.c - completes the merged files (profiles, env files, defaults, object names, implied
+ * dependencies) and checks their references. */
 #include <errno.h>
 #include <string.h>
 
@@ -8,11 +9,11 @@
 #include "cli/spec/ports.h"
 #include "common/base/macro.h"
 
-struct settling {
+struct resolver {
     const struct project_options *o;
     struct yn *root, *services;
-    struct yn *used; /* sections of the root with only what services use */
-    json_t *dormant;
+    struct yn *used; /* the top-level objects that active services use */
+    json_t *inactive;
     struct sw_err *err;
 };
 
@@ -21,7 +22,7 @@ static size_t count(const struct yn *n)
     return n != NULL ? n->n : 0;
 }
 
-static struct yn *part(struct yn *map, const char *key)
+static struct yn *get_or_add_map(struct yn *map, const char *key)
 {
     if (yn_get(map, key) == NULL)
         yn_set(map, key, yn_new(YN_MAP, map));
@@ -35,7 +36,7 @@ static bool is_required(const struct yn *n)
 
 /* ---- profiles -------------------------------------------------------------------------------- */
 
-static int choose(struct settling *s)
+static int apply_profiles(struct resolver *s)
 {
     json_auto_t *active = js_strings(&s->o->profiles);
 
@@ -55,7 +56,7 @@ static int choose(struct settling *s)
             on = on || js_array_has(active, yn_text(own->items[k].value));
         if (on)
             continue;
-        json_object_set_new(s->dormant, s->services->items[i].key, yn_strings(own));
+        json_object_set_new(s->inactive, s->services->items[i].key, yn_strings(own));
         yn_del(s->services, s->services->items[i].key);
     }
     return 0;
@@ -90,8 +91,10 @@ static int read_pairs(const struct compose_world *w, const struct yn *file, stru
     return r < 0 ? r : env_file_parse(&text, path, &from, out, err);
 }
 
-/* What the service says itself counts most, then the last of its files. */
-static int take_files(struct settling *s, struct yn *service, const char *from, const char *into)
+/* Adds the pairs of the files under the key @from to the mapping @into. The service's own values
+ * take precedence, then those of the last file. */
+static int read_pair_files(struct resolver *s, struct yn *service, const char *from,
+                           const char *into)
 {
     SW_CLEANUP(yn_free_ptr) struct yn *files = yn_take(service, from);
     SW_CLEANUP(strv_fini) struct strv pairs = { 0 };
@@ -105,15 +108,15 @@ static int take_files(struct settling *s, struct yn *service, const char *from, 
         SW_CLEANUP(sw_free_ptr) char *name = NULL;
         const char *value = text_cut(pairs.v[i], '=', &name);
 
-        if (yn_get(part(service, into), name) == NULL)
-            yn_set(part(service, into), name, yn_string(value, files));
+        if (yn_get(get_or_add_map(service, into), name) == NULL)
+            yn_set(get_or_add_map(service, into), name, yn_string(value, files));
     }
     return 0;
 }
 
 /* ---- networks, volumes, secrets, configs ----------------------------------------------------- */
 
-static int use(struct settling *s, const char *section, const char *key, const struct yn *at)
+static int use_object(struct resolver *s, const char *section, const char *key, const struct yn *at)
 {
     struct yn *object = yn_get(yn_get(s->root, section), key);
     SW_CLEANUP(sw_free_ptr) char *scoped = cli_printf("%s_%s", s->o->name, key);
@@ -125,39 +128,39 @@ static int use(struct settling *s, const char *section, const char *key, const s
     if (object == NULL)
         return yn_fail(at, s->err, "undefined %.*s \"%s\"", (int)strlen(section) - 1, section, key);
     if (is_file && sources != 1 && !external && yn_get(object, "driver") == NULL)
-        return yn_fail(object, s->err, "needs one of file, content and environment");
+        return yn_fail(object, s->err, "needs exactly one of file, content and environment");
     if (*yn_text(yn_get(object, "name")) == '\0')
         yn_set(object, "name", yn_string(external ? key : scoped, object));
-    yn_set(part(s->used, section), key, yn_copy(object));
+    yn_set(get_or_add_map(s->used, section), key, yn_copy(object));
     return 0;
 }
 
-static int use_sources(struct settling *s, const struct yn *list, const char *section)
+static int use_sources(struct resolver *s, const struct yn *list, const char *section)
 {
     for (size_t i = 0; i < count(list); i++) {
         const struct yn *item = list->items[i].value;
         const char *source = yn_text(yn_get(item, "source"));
 
         if (*source != '\0' && strcmp(yn_text(yn_get(item, "type")), "bind") != 0 &&
-            use(s, section, source, item) < 0)
+            use_object(s, section, source, item) < 0)
             return s->err->code;
     }
     return 0;
 }
 
-static int use_networks(struct settling *s, struct yn *service)
+static int use_networks(struct resolver *s, struct yn *service)
 {
     const struct yn *mode = yn_get(service, "network_mode");
-    struct yn *networks = part(service, "networks");
+    struct yn *networks = get_or_add_map(service, "networks");
 
     if (*yn_text(mode) != '\0')
         return networks->n > 0
-                   ? yn_fail(mode, s->err, "network_mode and networks exclude each other")
+                   ? yn_fail(mode, s->err, "network_mode and networks are mutually exclusive")
                    : 0;
     if (networks->n == 0)
         yn_set(networks, "default", yn_new(YN_NULL, service));
     for (size_t i = 0; i < networks->n; i++) {
-        if (use(s, "networks", networks->items[i].key, networks->items[i].value) < 0)
+        if (use_object(s, "networks", networks->items[i].key, networks->items[i].value) < 0)
             return s->err->code;
     }
     return 0;
@@ -165,11 +168,11 @@ static int use_networks(struct settling *s, struct yn *service)
 
 /* ---- dependencies ---------------------------------------------------------------------------- */
 
-/* @text: "name" or "name:more". */
-static void imply(struct yn *service, const char *text, const struct yn *at, bool restart)
+/* Adds a dependency unless it is declared. @text: "service" or "service:suffix". */
+static void add_dependency(struct yn *service, const char *text, const struct yn *at, bool restart)
 {
     SW_CLEANUP(sw_free_ptr) char *name = cli_strndup(text, strcspn(text, ":"));
-    struct yn *all = part(service, "depends_on");
+    struct yn *all = get_or_add_map(service, "depends_on");
 
     if (yn_get(all, name) != NULL)
         return;
@@ -177,65 +180,67 @@ static void imply(struct yn *service, const char *text, const struct yn *at, boo
     yn_set(yn_get(all, name), "restart", yn_bool(restart, at));
 }
 
-static void imply_all(struct yn *service)
+static void add_implied_dependencies(struct yn *service)
 {
     static const char *const shared[] = { "network_mode", "ipc", "pid" };
     const struct yn *links = yn_get(service, "links");
     const struct yn *volumes = yn_get(service, "volumes_from");
 
     for (size_t i = 0; i < count(links); i++)
-        imply(service, yn_text(links->items[i].value), links->items[i].value, true);
+        add_dependency(service, yn_text(links->items[i].value), links->items[i].value, true);
     for (size_t i = 0; i < SW_ARRAY_LEN(shared); i++) {
         const struct yn *mode = yn_get(service, shared[i]);
 
         if (text_prefix(yn_text(mode), "service:"))
-            imply(service, yn_text(mode) + strlen("service:"), mode, true);
+            add_dependency(service, yn_text(mode) + strlen("service:"), mode, true);
     }
     for (size_t i = 0; i < count(volumes); i++) {
         const struct yn *from = volumes->items[i].value;
 
         if (!text_prefix(yn_text(from), "container:"))
-            imply(service, yn_text(from), from, false);
+            add_dependency(service, yn_text(from), from, false);
     }
 }
 
-/* @way: the services that have led here. @sound: those that are known to be in no circle. */
-static int check_needs(struct settling *s, const char *name, struct strv *way, struct strv *sound)
+/* Depth-first search for undefined services and cycles. @chain: the dependencies that led to @name.
+ * @checked: the services that are known not to be part of a cycle. */
+static int check_dependencies(struct resolver *s, const char *name, struct strv *chain,
+                              struct strv *checked)
 {
-    struct yn *needs = yn_get(yn_get(s->services, name), "depends_on");
-    bool again = strv_has(way, name);
+    struct yn *dependencies = yn_get(yn_get(s->services, name), "depends_on");
+    bool in_cycle = strv_has(chain, name);
 
-    if (strv_has(sound, name))
+    if (strv_has(checked, name))
         return 0;
-    strv_add(way, name);
-    if (again) {
-        SW_CLEANUP(sw_free_ptr) char *circle = strv_join(way, " -> ");
+    strv_add(chain, name);
+    if (in_cycle) {
+        SW_CLEANUP(sw_free_ptr) char *cycle = strv_join(chain, " -> ");
 
-        return yn_fail(needs, s->err, "dependency cycle detected: %s", circle);
+        return yn_fail(dependencies, s->err, "dependency cycle detected: %s", cycle);
     }
-    for (size_t i = count(needs); i-- > 0;) {
-        const char *other = needs->items[i].key;
-        bool there = yn_get(s->services, other) != NULL;
+    for (size_t i = count(dependencies); i-- > 0;) {
+        const char *other = dependencies->items[i].key;
+        bool exists = yn_get(s->services, other) != NULL;
 
-        if (!there && is_required(needs->items[i].value))
-            return yn_fail(needs->items[i].value, s->err,
-                           json_object_get(s->dormant, other) != NULL
-                               ? "no profile of service \"%s\" is active"
+        if (!exists && is_required(dependencies->items[i].value))
+            return yn_fail(dependencies->items[i].value, s->err,
+                           json_object_get(s->inactive, other) != NULL
+                               ? "service \"%s\" is not in an active profile"
                                : "undefined service \"%s\"",
                            other);
-        if (!there)
-            yn_del(needs, other);
-        else if (check_needs(s, other, way, sound) < 0)
+        if (!exists)
+            yn_del(dependencies, other);
+        else if (check_dependencies(s, other, chain, checked) < 0)
             return s->err->code;
     }
-    strv_remove(way, way->n - 1);
-    strv_add(sound, name);
+    strv_remove(chain, chain->n - 1);
+    strv_add(checked, name);
     return 0;
 }
 
 /* ---- a service ------------------------------------------------------------------------------- */
 
-static void fill_in(struct yn *service)
+static void set_defaults(struct yn *service)
 {
     struct yn *build = yn_get(service, "build");
     struct yn *args = yn_get(build, "args");
@@ -264,7 +269,7 @@ static int check_values(const struct yn *service, struct sw_err *err)
         yn_at(service, yn_get(service, "scale") != NULL ? "scale" : "deploy.replicas");
     const struct yn *restart = yn_get(service, "restart");
     const struct yn *expose = yn_get(service, "expose");
-    const char *when = yn_text(restart);
+    const char *policy = yn_text(restart);
     json_auto_t *scratch = json_object();
     struct sw_err why;
 
@@ -273,13 +278,13 @@ static int check_values(const struct yn *service, struct sw_err *err)
     if (yn_at(service, "build.dockerfile") != NULL &&
         yn_at(service, "build.dockerfile_inline") != NULL)
         return yn_fail(yn_get(service, "build"), err,
-                       "dockerfile and dockerfile_inline exclude each other");
+                       "dockerfile and dockerfile_inline are mutually exclusive");
     if (yn_number(scale) < 0 || yn_number(scale) > PROJECT_REPLICAS_MAX)
         return yn_fail(scale, err, "must be between 0 and %d", PROJECT_REPLICAS_MAX);
-    if (*when != '\0' && strcmp(when, "no") != 0 && strcmp(when, "always") != 0 &&
-        strcmp(when, "unless-stopped") != 0 && !text_prefix(when, "on-failure"))
-        return yn_fail(restart, err, "\"%s\" is none of no, always, on-failure, unless-stopped",
-                       when);
+    if (*policy != '\0' && strcmp(policy, "no") != 0 && strcmp(policy, "always") != 0 &&
+        strcmp(policy, "unless-stopped") != 0 && !text_prefix(policy, "on-failure"))
+        return yn_fail(restart, err, "\"%s\" is not one of no, always, on-failure, unless-stopped",
+                       policy);
     for (size_t i = 0; i < count(expose); i++) {
         if (ports_expose(yn_text(expose->items[i].value), scratch, &why) < 0)
             return yn_fail(expose->items[i].value, err, "%s", why.msg);
@@ -287,13 +292,13 @@ static int check_values(const struct yn *service, struct sw_err *err)
     return 0;
 }
 
-static int settle_service(struct settling *s, struct yn *service)
+static int resolve_service(struct resolver *s, struct yn *service)
 {
-    fill_in(service);
-    imply_all(service);
+    set_defaults(service);
+    add_implied_dependencies(service);
     if (check_values(service, s->err) < 0 ||
-        take_files(s, service, "env_file", "environment") < 0 ||
-        take_files(s, service, "label_file", "labels") < 0 || use_networks(s, service) < 0 ||
+        read_pair_files(s, service, "env_file", "environment") < 0 ||
+        read_pair_files(s, service, "label_file", "labels") < 0 || use_networks(s, service) < 0 ||
         use_sources(s, yn_get(service, "volumes"), "volumes") < 0 ||
         use_sources(s, yn_get(service, "configs"), "configs") < 0 ||
         use_sources(s, yn_get(service, "secrets"), "secrets") < 0)
@@ -301,29 +306,29 @@ static int settle_service(struct settling *s, struct yn *service)
     return use_sources(s, yn_at(service, "build.secrets"), "secrets");
 }
 
-int resolve_project(struct yn *root, const struct project_options *o, json_t *dormant,
+int resolve_project(struct yn *root, const struct project_options *o, json_t *inactive,
                     struct sw_err *err)
 {
     static const char *const sections[] = { "networks", "volumes", "secrets", "configs" };
     SW_CLEANUP(yn_free_ptr) struct yn *used = yn_new(YN_MAP, root);
-    struct settling s = { o, root, part(root, "services"), used, dormant, err };
-    SW_CLEANUP(strv_fini) struct strv way = { 0 };
-    SW_CLEANUP(strv_fini) struct strv sound = { 0 };
+    struct resolver s = { o, root, get_or_add_map(root, "services"), used, inactive, err };
+    SW_CLEANUP(strv_fini) struct strv chain = { 0 };
+    SW_CLEANUP(strv_fini) struct strv checked = { 0 };
 
     yn_del(root, "version");
     yn_set(root, "name", yn_string(o->name, root));
-    (void)part(part(root, "networks"), "default");
-    if (choose(&s) < 0)
+    (void)get_or_add_map(get_or_add_map(root, "networks"), "default");
+    if (apply_profiles(&s) < 0)
         return err->code;
     for (size_t i = 0; i < s.services->n; i++) {
-        if (settle_service(&s, s.services->items[i].value) < 0)
+        if (resolve_service(&s, s.services->items[i].value) < 0)
             return err->code;
     }
     for (size_t i = 0; i < s.services->n; i++) {
-        if (check_needs(&s, s.services->items[i].key, &way, &sound) < 0)
+        if (check_dependencies(&s, s.services->items[i].key, &chain, &checked) < 0)
             return err->code;
     }
     for (size_t i = 0; i < SW_ARRAY_LEN(sections); i++)
-        yn_set(root, sections[i], yn_copy(part(used, sections[i])));
+        yn_set(root, sections[i], yn_copy(get_or_add_map(used, sections[i])));
     return 0;
 }

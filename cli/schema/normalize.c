@@ -142,7 +142,7 @@ static int normalize_list(const struct normalizer *x, struct yn *n, const struct
     return 0;
 }
 
-/* ["a=1", "b"] becomes {a: "1", b: null}. In a stack file's list of networks, "=" is not special. */
+/* ["a=1", "b"] becomes {a: "1", b: null}. A stack file's network names are not split. */
 static int list_to_map(const struct normalizer *x, struct yn **n, const struct schema *entry)
 {
     SW_CLEANUP(yn_free_ptr) struct yn *map = yn_new(YN_MAP, *n);

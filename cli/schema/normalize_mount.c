@@ -50,7 +50,7 @@ static int apply_options(struct yn *m, const char *options, const struct yn *at,
             if (strcmp(o, propagation[k]) == 0)
                 yn_set(part(m, "bind", at), "propagation", yn_string(o, at));
         }
-        /* what else there is is left out, as docker does */
+        /* other options are ignored, as Docker ignores them */
     }
     return 0;
 }

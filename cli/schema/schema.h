@@ -57,7 +57,7 @@ enum {
     STACK_UNORDERED = 1 << 8, /* printed after the other keys, in alphabetical order */
 };
 
-#define STACK_USE_CONFIG "Deploy what `compose config` prints of this file."
+#define STACK_USE_CONFIG "Run `compose config` on this file and deploy its output."
 
 struct stack_column {
     unsigned flags;

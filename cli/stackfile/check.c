@@ -10,24 +10,24 @@
 #include "common/rules/limit.h"
 #include "common/rules/name.h"
 
-/* @why: of a rule that was broken. */
+/* Reports the error @why of a rule at the position of @at. */
 static int refuse(struct convert *x, const struct yn *at, const struct sw_err *why)
 {
     return yn_fail(at, x->err, "%s", why->msg);
 }
 
-static int check_word(struct convert *x, const struct yn *v, const char *const *words)
+static int check_choice(struct convert *x, const struct yn *v, const char *const *choices)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf all = SW_BUF_INIT;
 
     if (v == NULL || *yn_text(v) == '\0')
         return 0;
-    for (size_t i = 0; words[i] != NULL; i++) {
-        if (strcmp(words[i], yn_text(v)) == 0)
+    for (size_t i = 0; choices[i] != NULL; i++) {
+        if (strcmp(choices[i], yn_text(v)) == 0)
             return 0;
-        sw_buf_printf(&all, "%s%s", i > 0 ? ", " : "", words[i]);
+        sw_buf_printf(&all, "%s%s", i > 0 ? ", " : "", choices[i]);
     }
-    return yn_fail(v, x->err, "\"%s\" is none of %s", yn_text(v), sw_buf_str(&all));
+    return yn_fail(v, x->err, "\"%s\" is not one of %s", yn_text(v), sw_buf_str(&all));
 }
 
 /* ---- the container --------------------------------------------------------------------------- */
@@ -36,7 +36,7 @@ static int check_health(struct convert *x, const struct yn *h)
 {
     static const struct {
         const char *key, *name;
-    } times[] = {
+    } durations[] = {
         { "interval", "Interval" },
         { "timeout", "Timeout" },
         { "start_period", "StartPeriod" },
@@ -44,14 +44,14 @@ static int check_health(struct convert *x, const struct yn *h)
     };
     struct sw_err why;
 
-    for (size_t i = 0; i < SW_ARRAY_LEN(times); i++) {
-        const struct yn *v = yn_get(h, times[i].key);
+    for (size_t i = 0; i < SW_ARRAY_LEN(durations); i++) {
+        const struct yn *v = yn_get(h, durations[i].key);
 
-        if (sw_limit_health(convert_duration(v), times[i].name, &why) < 0)
+        if (sw_limit_health(convert_duration(v), durations[i].name, &why) < 0)
             return refuse(x, v, &why);
     }
     if (yn_number(yn_get(h, "retries")) < 0)
-        return yn_fail(yn_get(h, "retries"), x->err, "it cannot be negative");
+        return yn_fail(yn_get(h, "retries"), x->err, "must not be negative");
     return 0;
 }
 
@@ -67,14 +67,14 @@ static int check_mounts(struct convert *x, const struct yn *list)
             const struct yn *other = list->items[k].value;
 
             if (strcmp(yn_text(yn_get(other, "target")), target) == 0)
-                return yn_fail(v, x->err, "duplicate mount point: %s, first in line %u", target,
+                return yn_fail(v, x->err, "duplicate mount point: %s, first on line %u", target,
                                other->line);
         }
     }
     return 0;
 }
 
-static const char *file_of(const struct yn *ref)
+static const char *target_of(const struct yn *ref)
 {
     const char *target = yn_text(yn_get(ref, "target"));
 
@@ -89,10 +89,10 @@ static int check_files(struct convert *x, const struct yn *list)
         for (size_t k = 0; k < i; k++) {
             const struct yn *other = list->items[k].value;
 
-            if (strcmp(file_of(v), file_of(other)) == 0)
+            if (strcmp(target_of(v), target_of(other)) == 0)
                 return yn_fail(v, x->err, "'%s' and '%s' have a conflicting target: '%s'",
                                yn_text(yn_get(other, "source")), yn_text(yn_get(v, "source")),
-                               file_of(v));
+                               target_of(v));
         }
     }
     return 0;
@@ -133,7 +133,7 @@ static int check_container(struct convert *x, const struct yn *s)
 
 /* ---- deploy ---------------------------------------------------------------------------------- */
 
-static int check_amounts(struct convert *x, const struct yn *from)
+static int check_resources(struct convert *x, const struct yn *from)
 {
     const struct yn *cpus = yn_get(from, "cpus");
     const struct yn *memory = yn_get(from, "memory");
@@ -149,8 +149,8 @@ static int check_amounts(struct convert *x, const struct yn *from)
     return sw_limit_pids(yn_number(pids), &why) < 0 ? refuse(x, pids, &why) : 0;
 }
 
-/* Times of @map. @keys: ends with NULL. */
-static int check_times(struct convert *x, const struct yn *map, const char *const *keys)
+/* Checks the durations in @map. @keys: ends with NULL. */
+static int check_durations(struct convert *x, const struct yn *map, const char *const *keys)
 {
     struct sw_err why;
 
@@ -163,19 +163,19 @@ static int check_times(struct convert *x, const struct yn *map, const char *cons
     return 0;
 }
 
-static int check_flow(struct convert *x, const struct yn *f)
+static int check_update_config(struct convert *x, const struct yn *f)
 {
     static const char *const actions[] = { "pause", "continue", "rollback", NULL };
     static const char *const orders[] = { "stop-first", "start-first", NULL };
-    static const char *const times[] = { "delay", "monitor", NULL };
+    static const char *const durations[] = { "delay", "monitor", NULL };
     const struct yn *ratio = yn_get(f, "max_failure_ratio");
     struct sw_err why;
 
-    if (check_word(x, yn_get(f, "failure_action"), actions) < 0 ||
-        check_word(x, yn_get(f, "order"), orders) < 0 || check_times(x, f, times) < 0)
+    if (check_choice(x, yn_get(f, "failure_action"), actions) < 0 ||
+        check_choice(x, yn_get(f, "order"), orders) < 0 || check_durations(x, f, durations) < 0)
         return x->err->code;
     if (yn_number(yn_get(f, "parallelism")) < 0)
-        return yn_fail(yn_get(f, "parallelism"), x->err, "it cannot be negative");
+        return yn_fail(yn_get(f, "parallelism"), x->err, "must not be negative");
     if (ratio != NULL &&
         sw_limit_ratio(yn_is(ratio, YN_FLOAT) ? ratio->real : (double)yn_number(ratio), &why) < 0)
         return refuse(x, ratio, &why);
@@ -203,7 +203,7 @@ static int check_replicas(struct convert *x, const struct yn *d)
     struct sw_err why;
 
     if (n < 0)
-        return yn_fail(replicas, x->err, "it cannot be negative");
+        return yn_fail(replicas, x->err, "must not be negative");
     if ((job ? sw_limit_concurrent : sw_limit_replicas)((uint64_t)n, &why) < 0)
         return refuse(x, replicas, &why);
     if (job && yn_get(d, "update_config") != NULL)
@@ -215,28 +215,29 @@ static int check_deploy(struct convert *x, const struct yn *d)
 {
     static const char *const conditions[] = { "none", "on-failure", "any", NULL };
     static const char *const modes[] = { "vip", "dnsrr", NULL };
-    static const char *const times[] = { "delay", "window", NULL };
+    static const char *const durations[] = { "delay", "window", NULL };
     const struct yn *restart = yn_get(d, "restart_policy");
 
-    if (check_replicas(x, d) < 0 || check_word(x, yn_get(d, "endpoint_mode"), modes) < 0 ||
-        check_amounts(x, yn_at(d, "resources.limits")) < 0 ||
-        check_amounts(x, yn_at(d, "resources.reservations")) < 0 ||
-        check_word(x, yn_get(restart, "condition"), conditions) < 0 ||
-        check_times(x, restart, times) < 0 || check_placement(x, yn_get(d, "placement")) < 0 ||
-        check_flow(x, yn_get(d, "update_config")) < 0 ||
-        check_flow(x, yn_get(d, "rollback_config")) < 0)
+    if (check_replicas(x, d) < 0 || check_choice(x, yn_get(d, "endpoint_mode"), modes) < 0 ||
+        check_resources(x, yn_at(d, "resources.limits")) < 0 ||
+        check_resources(x, yn_at(d, "resources.reservations")) < 0 ||
+        check_choice(x, yn_get(restart, "condition"), conditions) < 0 ||
+        check_durations(x, restart, durations) < 0 ||
+        check_placement(x, yn_get(d, "placement")) < 0 ||
+        check_update_config(x, yn_get(d, "update_config")) < 0 ||
+        check_update_config(x, yn_get(d, "rollback_config")) < 0)
         return x->err->code;
     return 0;
 }
 
 /* ---- ports ----------------------------------------------------------------------------------- */
 
-static bool same_word(const struct yn *a, const struct yn *b, const char *key,
-                      const char *otherwise)
+static bool same_value(const struct yn *a, const struct yn *b, const char *key,
+                       const char *fallback)
 {
     const char *x = yn_text(yn_get(a, key)), *y = yn_text(yn_get(b, key));
 
-    return strcasecmp(*x != '\0' ? x : otherwise, *y != '\0' ? y : otherwise) == 0;
+    return strcasecmp(*x != '\0' ? x : fallback, *y != '\0' ? y : fallback) == 0;
 }
 
 static bool is_ingress(const struct yn *p)
@@ -246,9 +247,10 @@ static bool is_ingress(const struct yn *p)
     return *mode == '\0' || strcmp(mode, "ingress") == 0;
 }
 
-/* Does @p publish what a port before it has, in its own service or, through the mesh, in another?
- */
-static const struct yn *taken(const struct yn *services, size_t service, size_t port)
+/* The earlier port that publishes the same number and protocol, or NULL. Ports of different
+ * services conflict only if one of them uses the routing mesh. */
+static const struct yn *find_conflicting_port(const struct yn *services, size_t service,
+                                              size_t port)
 {
     const struct yn *p = yn_get(services->items[service].value, "ports")->items[port].value;
 
@@ -259,7 +261,7 @@ static const struct yn *taken(const struct yn *services, size_t service, size_t 
             const struct yn *q = list->items[k].value;
 
             if (yn_number(yn_get(q, "published")) == yn_number(yn_get(p, "published")) &&
-                same_word(p, q, "protocol", "tcp") &&
+                same_value(p, q, "protocol", "tcp") &&
                 (i == service || is_ingress(p) || is_ingress(q)))
                 return q;
         }
@@ -280,14 +282,14 @@ static int check_port(struct convert *x, const struct yn *services, size_t servi
     if (target < 1 || target > 65535 || published < 0 || published > 65535)
         return yn_fail(p, x->err, "port %lld:%lld is not between 1 and 65535", (long long)published,
                        (long long)target);
-    if (check_word(x, yn_get(p, "mode"), modes) < 0 ||
-        check_word(x, yn_get(p, "protocol"), protocols) < 0)
+    if (check_choice(x, yn_get(p, "mode"), modes) < 0 ||
+        check_choice(x, yn_get(p, "protocol"), protocols) < 0)
         return x->err->code;
     if (is_ingress(p) && strcmp(yn_text(yn_at(s, "deploy.endpoint_mode")), "dnsrr") == 0)
         return yn_fail(p, x->err, "port published with ingress mode can't be used with dnsrr mode");
-    other = taken(services, service, port);
+    other = find_conflicting_port(services, service, port);
     if (other != NULL)
-        return yn_fail(p, x->err, "port %lld is published twice, first in line %u",
+        return yn_fail(p, x->err, "port %lld is published twice, first on line %u",
                        (long long)published, other->line);
     return 0;
 }

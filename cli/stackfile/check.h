@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
- * check.h - what managers would refuse, found in the file before anything is made.
+ * check.h - finds what the managers would refuse, before any object of the stack is created.
  *
- * The rules are those of common/rules, so that both say the same; here each message has the place
- * in the file. What depends on the cluster is not looked at. */
+ * The rules come from common/rules, which the managers use too, but here each message has the
+ * position in the file. Nothing that depends on the state of the cluster is checked. All functions
+ * return 0, or SW_E_INVALID with x->err filled. */
 #ifndef SWARM_CLI_STACKFILE_CHECK_H
 #define SWARM_CLI_STACKFILE_CHECK_H
 
 #include "cli/stackfile/convert.h"
 
-/** check_services() - names, amounts, times, ports, mounts, words. Return: 0; SW_E_INVALID. */
+/** check_services() - names, resources, durations, ports, mounts and enumerated values. */
 int check_services(struct convert *x);
-/** check_networks() - names, drivers and subnets of networks that are to be made. */
+/** check_networks() - names, drivers and subnets of the networks that would be created. */
 int check_networks(struct convert *x);
 /** check_data() - name and size of a secret or config. @at: where it is declared. */
 int check_data(struct convert *x, const struct yn *at, bool secret, const char *name, size_t bytes);

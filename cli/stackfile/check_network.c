@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  *
- * Networks, secrets and configs that are to be made. */
+ * Checks of the networks, secrets and configs that a stack would create. */
 #include <string.h>
 
 #include "cli/stackfile/check.h"
@@ -36,7 +36,7 @@ static int check_pool(struct convert *x, const struct yn *pool, struct sw_prefix
     return 0;
 }
 
-/* No two pools of the networks before, and of this one, may overlap. */
+/* A subnet must not overlap an earlier one of this network or of an earlier network. */
 static int check_ipam(struct convert *x, const struct yn *networks, size_t at)
 {
     const struct yn *pools = yn_at(networks->items[at].value, "ipam.config");
@@ -57,21 +57,21 @@ static int check_ipam(struct convert *x, const struct yn *networks, size_t at)
 
                 if (sw_prefix_parse(yn_text(subnet), &other) && sw_prefix_overlap(mine, other))
                     return yn_fail(pools->items[i].value, x->err,
-                                   "the subnet overlaps with that of line %u", subnet->line);
+                                   "the subnet overlaps the subnet on line %u", subnet->line);
             }
         }
     }
     return 0;
 }
 
-/* These have no overlay that reaches other nodes. */
+/* Networks of these drivers exist on one node only. */
 static bool is_local(const char *driver)
 {
     return strcmp(driver, "bridge") == 0 || strcmp(driver, "host") == 0 ||
            strcmp(driver, "none") == 0 || strcmp(driver, "null") == 0;
 }
 
-/* Others are not made. A service without any uses "default". */
+/* Only networks that a service uses are created. A service that lists none uses "default". */
 static bool is_used(const struct convert *x, const char *key)
 {
     const struct yn *services = yn_get(x->c->root, "services");
@@ -103,7 +103,7 @@ int check_networks(struct convert *x)
         if (is_local(yn_text(driver)))
             return yn_fail(
                 driver, x->err,
-                "a network of driver \"%s\" is one node's own, services need \"overlay\"",
+                "a network of driver \"%s\" is local to one node; services need \"overlay\"",
                 yn_text(driver));
         if (check_ipam(x, networks, i) < 0)
             return x->err->code;

@@ -97,7 +97,7 @@ static int interpolate_file(struct yn *root, struct interp *x, struct sw_err *er
     return 0;
 }
 
-/* @x: NULL: variables stay as they are */
+/* @x: NULL to leave variables unsubstituted. */
 static int load_one(struct compose *c, const struct compose_source *src, struct interp *x,
                     const struct compose_world *w, struct sw_err *err)
 {
@@ -119,7 +119,7 @@ static int load_one(struct compose *c, const struct compose_source *src, struct 
         return err->code;
     if (yn_get(root, "include") != NULL)
         return yn_fail(yn_get(root, "include"), err,
-                       "include is not for stacks. " STACK_USE_CONFIG);
+                       "include is not supported in stack files. " STACK_USE_CONFIG);
     printed_adapt(root, &c->unsupported);
     if (sort_out(c, root, err) < 0 || validate_stack_file(root, err) < 0 ||
         normalize(&normalizer, &root, &schema_root) < 0 ||

@@ -17,7 +17,7 @@
 struct compose_source {
     const char *name;    /* for messages */
     const char *dir;     /* absolute; what relative paths mean */
-    struct sw_buf *text; /* as it was saved: cleaned by compose_load() */
+    struct sw_buf *text; /* the file's bytes; modified by compose_load() */
 };
 
 struct compose {

@@ -142,7 +142,8 @@ static void networks(struct convert *x, json_t *out)
     }
 }
 
-/* From a file, from the stack file itself, or from the environment of who deploys. */
+/* The data of a secret or config comes from a file, from "content" or from the client's
+ * environment. */
 static int read_data(struct convert *x, const char *key, const struct yn *o, struct sw_buf *data)
 {
     const struct yn *file = yn_get(o, "file");
@@ -158,7 +159,7 @@ static int read_data(struct convert *x, const char *key, const struct yn *o, str
                    ? yn_fail(file, x->err, "%s", why.msg)
                    : 0;
     if (content == NULL && variable == NULL)
-        return yn_fail(o, x->err, "%s has neither file, content, environment nor external", key);
+        return yn_fail(o, x->err, "%s needs one of file, content, environment and external", key);
     value = content != NULL ? yn_text(content) : x->world->getenv(x->world->arg, yn_text(variable));
     if (value == NULL)
         return yn_fail(variable, x->err, "the environment variable %s of %s is not set",
@@ -243,7 +244,8 @@ static void put_place(json_t *places, const char *kind, const char *name, const 
         put_key(places, key, js_string(place));
 }
 
-/* Where each thing is declared, by the name that the cluster knows it by. */
+/* Records where each object is declared, under its name in the cluster, so that errors from the
+ * daemon can be reported with file and line. */
 static void put_places(struct convert *x, json_t *places)
 {
     static const char *const kinds[][2] = {

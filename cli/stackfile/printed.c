@@ -29,8 +29,8 @@ static void drop_compose_keys(struct yn *n, const struct schema *s, struct strv 
     }
 }
 
-/* What is there already counts more. */
-static void put_copy(struct yn *map, const char *path, const struct yn *value)
+/* Sets the dotted @path to a copy of @value, unless the file already has a value there. */
+static void set_default(struct yn *map, const char *path, const struct yn *value)
 {
     SW_CLEANUP(sw_free_ptr) char *key = NULL;
     const char *rest = text_cut(path, '.', &key);
@@ -40,11 +40,12 @@ static void put_copy(struct yn *map, const char *path, const struct yn *value)
     if (yn_get(map, key) == NULL || yn_is(yn_get(map, key), YN_NULL))
         yn_set(map, key, rest != NULL ? yn_new(YN_MAP, value) : yn_copy(value));
     if (rest != NULL)
-        put_copy(yn_get(map, key), rest, value);
+        set_default(yn_get(map, key), rest, value);
 }
 
-/* Replicas of a project take a port of the range each; a service answers on all of them. */
-static void spread_ranges(struct yn *ports)
+/* In a compose project each replica takes one port of a published range. A service publishes all of
+ * them. */
+static void expand_port_ranges(struct yn *ports)
 {
     for (size_t i = yn_is(ports, YN_SEQ) ? ports->n : 0; i-- > 0;) {
         struct yn *port = ports->items[i].value;
@@ -67,7 +68,7 @@ static void spread_ranges(struct yn *ports)
 
 static void adapt_service(struct yn *service, const char *project, const char *name)
 {
-    SW_CLEANUP(sw_free_ptr) char *built = cli_printf("%s-%s", project, name);
+    SW_CLEANUP(sw_free_ptr) char *built_image = cli_printf("%s-%s", project, name);
     const struct yn *volumes = yn_get(service, "volumes");
 
     for (const struct schema *m = schema_service; m->key != NULL; m++) {
@@ -75,15 +76,15 @@ static void adapt_service(struct yn *service, const char *project, const char *n
         struct yn *value = m->stack.moved_to != NULL ? yn_take(service, m->key) : NULL;
 
         if (value != NULL)
-            put_copy(service, m->stack.moved_to, value);
+            set_default(service, m->stack.moved_to, value);
     }
     for (size_t i = 0; volumes != NULL && i < volumes->n; i++) {
         if (strcmp(yn_text(yn_get(volumes->items[i].value, "type")), "volume") == 0)
-            yn_del(volumes->items[i].value, "bind"); /* of "name:/path:z" */
+            yn_del(volumes->items[i].value, "bind"); /* left by "name:/path:z" */
     }
-    spread_ranges(yn_get(service, "ports"));
+    expand_port_ranges(yn_get(service, "ports"));
     if (yn_get(service, "build") != NULL && yn_get(service, "image") == NULL)
-        yn_set(service, "image", yn_string(built, service));
+        yn_set(service, "image", yn_string(built_image, service));
 }
 
 void printed_adapt(struct yn *root, struct strv *ignored)
@@ -98,8 +99,8 @@ void printed_adapt(struct yn *root, struct strv *ignored)
     for (size_t i = 0; i < services->n; i++)
         adapt_service(services->items[i].value, project, services->items[i].key);
     for (size_t i = 0; networks != NULL && i < networks->n; i++) {
-        if (strcmp(yn_text(yn_get(networks->items[i].value, "driver")), "bridge") ==
-            0) { /* becomes an overlay */
+        /* Without its driver, a bridge network becomes an overlay network. */
+        if (strcmp(yn_text(yn_get(networks->items[i].value, "driver")), "bridge") == 0) {
             drop(networks->items[i].value, "driver", ignored);
             drop(networks->items[i].value, "driver_opts", ignored);
         }

@@ -9,7 +9,7 @@
 #include "common/base/text.h"
 
 struct dotenv {
-    const char *at; /* what is not read yet */
+    const char *at; /* the unread rest of the file */
     unsigned line;
     env_lookup lookup;
     void *arg;
@@ -27,12 +27,12 @@ const char *dotenv_get(const struct strv *list, const char *name)
     return NULL;
 }
 
-static const char *known(void *arg, const char *name)
+static const char *lookup_variable(void *arg, const char *name)
 {
     const struct dotenv *d = arg;
-    const char *mine = d->lookup(d->arg, name);
+    const char *from_environment = d->lookup(d->arg, name);
 
-    return mine != NULL ? mine : dotenv_get(d->out, name);
+    return from_environment != NULL ? from_environment : dotenv_get(d->out, name);
 }
 
 static void skip_blanks(struct dotenv *d)
@@ -40,9 +40,9 @@ static void skip_blanks(struct dotenv *d)
     d->at += strspn(d->at, " \t");
 }
 
-/* One letter for interp_string(). A '$' that begins no variable is a '$': passwords have them.
- * Return: where the next letter is. */
-static const char *put(struct sw_buf *b, const char *s)
+/* Copies one character for interp_string(). A '$' that does not start a variable is escaped,
+ * because passwords often contain one. Return: the position of the next character. */
+static const char *copy_char(struct sw_buf *b, const char *s)
 {
     bool variable = s[1] == '{' || s[1] == '_' || isalpha((unsigned char)s[1]);
 
@@ -53,20 +53,20 @@ static const char *put(struct sw_buf *b, const char *s)
     return s + 1 + (s[1] == '$');
 }
 
-/* Behind the first quote, up to behind the second. */
-static int quoted(struct dotenv *d, char quote, struct sw_buf *b, struct sw_err *err)
+/* Reads from after the opening quote to after the closing quote. */
+static int read_quoted(struct dotenv *d, char quote, struct sw_buf *b, struct sw_err *err)
 {
-    static const char letters[] = "nrt\"\\", meant[] = "\n\r\t\"\\";
+    static const char escapes[] = "nrt\"\\", unescaped[] = "\n\r\t\"\\";
 
     while (*d->at != quote) {
         bool escaped = quote == '"' && *d->at == '\\' && d->at[1] != '\0';
-        const char *letter = escaped ? strchr(letters, d->at[1]) : NULL;
+        const char *escape = escaped ? strchr(escapes, d->at[1]) : NULL;
 
         if (*d->at == '\0')
             return sw_err_set(err, SW_E_INVALID, "the quote is never closed");
         d->line += *d->at == '\n';
-        if (letter != NULL) {
-            sw_buf_putc(b, meant[letter - letters]);
+        if (escape != NULL) {
+            sw_buf_putc(b, unescaped[escape - escapes]);
             d->at += 2;
         } else if (escaped && d->at[1] == '$') {
             sw_buf_puts(b, "$$");
@@ -74,15 +74,15 @@ static int quoted(struct dotenv *d, char quote, struct sw_buf *b, struct sw_err 
         } else if (quote == '\'') {
             sw_buf_putc(b, *d->at++);
         } else {
-            d->at = put(b, d->at);
+            d->at = copy_char(b, d->at);
         }
     }
     d->at++;
     return 0;
 }
 
-/* Up to the line's end or a comment, without the blanks before it. */
-static void bare(struct dotenv *d, struct sw_buf *b)
+/* Reads up to the end of the line or a comment, without trailing white space. */
+static void read_unquoted(struct dotenv *d, struct sw_buf *b)
 {
     const char *start = d->at;
     size_t n = strcspn(start, "\n");
@@ -93,27 +93,27 @@ static void bare(struct dotenv *d, struct sw_buf *b)
     while (len > 0 && isspace((unsigned char)start[len - 1]))
         len--;
     for (const char *p = start; p < start + len;)
-        p = put(b, p);
+        p = copy_char(b, p);
     d->at += n;
 }
 
-static int value(struct dotenv *d, char **out, struct sw_err *err)
+static int read_value(struct dotenv *d, char **out, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-    struct interp x = { .lookup = known, .arg = d, .nested = true };
+    struct interp x = { .lookup = lookup_variable, .arg = d, .nested = true };
     char quote = *d->at == '"' || *d->at == '\'' ? *d->at : '\0';
     bool changed;
     int r;
 
     if (quote == '\0') {
-        bare(d, &b);
+        read_unquoted(d, &b);
     } else {
         d->at++;
-        if (quoted(d, quote, &b, err) < 0)
+        if (read_quoted(d, quote, &b, err) < 0)
             return err->code;
         skip_blanks(d);
         if (*d->at != '\n' && *d->at != '\0' && *d->at != '#')
-            return sw_err_set(err, SW_E_INVALID, "something stands behind the closing quote");
+            return sw_err_set(err, SW_E_INVALID, "unexpected text after the closing quote");
     }
     if (quote == '\'') {
         *out = cli_take(&b);
@@ -121,10 +121,10 @@ static int value(struct dotenv *d, char **out, struct sw_err *err)
     }
     r = interp_string(sw_buf_str(&b), &x, out, &changed, err);
     strv_fini(&x.unset);
-    return r == SW_E_INVALID ? sw_err_wrap(err, "a malformed variable") : r;
+    return r == SW_E_INVALID ? sw_err_wrap(err, "malformed variable") : r;
 }
 
-static int one(struct dotenv *d, struct sw_err *err)
+static int read_line(struct dotenv *d, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = NULL;
     SW_CLEANUP(sw_free_ptr) char *text = NULL;
@@ -140,7 +140,7 @@ static int one(struct dotenv *d, struct sw_err *err)
     name = cli_strndup(d->at, n);
     d->at += n;
     skip_blanks(d);
-    if (n > 0 && (*d->at == '\n' || *d->at == '\0')) { /* as the environment has it, if at all */
+    if (n > 0 && (*d->at == '\n' || *d->at == '\0')) { /* only a name: use the environment */
         if (d->lookup(d->arg, name) != NULL)
             strv_take(d->out, cli_printf("%s=%s", name, d->lookup(d->arg, name)));
         return 0;
@@ -149,7 +149,7 @@ static int one(struct dotenv *d, struct sw_err *err)
         return sw_err_set(err, SW_E_INVALID, "not of the form NAME=value");
     d->at++;
     skip_blanks(d);
-    if (value(d, &text, err) < 0)
+    if (read_value(d, &text, err) < 0)
         return sw_err_wrap(err, "%s", name);
     if (!sw_text_is_utf8(text))
         return sw_err_set(err, SW_E_INVALID, "%s: " SW_TEXT_NOT_UTF8, name);
@@ -168,7 +168,7 @@ int dotenv_parse(struct sw_buf *text, const char *name, env_lookup lookup, void 
         unsigned line = d.line;
 
         d.at += strspn(d.at, " \t\r");
-        if (*d.at != '#' && *d.at != '\n' && *d.at != '\0' && one(&d, err) < 0)
+        if (*d.at != '#' && *d.at != '\n' && *d.at != '\0' && read_line(&d, err) < 0)
             return sw_err_wrap(err, "%s:%u", name, line);
         d.at += strcspn(d.at, "\n");
         if (*d.at == '\n') {

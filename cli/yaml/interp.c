@@ -17,16 +17,16 @@ static size_t name_len(const char *s)
     return n;
 }
 
-/* A variable without a default: one that is not set is worth a word. */
-static void plain(struct sw_buf *out, const char *name, const char *value, struct interp *x)
+/* A variable without a default. If it is unset, it is recorded for a warning. */
+static void put_variable(struct sw_buf *out, const char *name, const char *value, struct interp *x)
 {
     sw_buf_puts(out, value != NULL ? value : "");
     if (value == NULL && !strv_has(&x->unset, name))
         strv_add(&x->unset, name);
 }
 
-/* What stands behind an operator. */
-static int instead(struct sw_buf *out, const char *text, struct interp *x, struct sw_err *err)
+/* Appends the text after the operator "-" or "+". */
+static int put_operand(struct sw_buf *out, const char *text, struct interp *x, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *replaced = NULL;
     bool changed;
@@ -37,8 +37,8 @@ static int instead(struct sw_buf *out, const char *text, struct interp *x, struc
     return 0;
 }
 
-/* The brace that closes the one at @s; NULL: none. */
-static const char *closing(const char *s, bool nested)
+/* The brace that closes the one at @s, or NULL. */
+static const char *closing_brace(const char *s, bool nested)
 {
     unsigned open = 0;
 
@@ -65,13 +65,13 @@ static int braced(struct sw_buf *out, const char *body, struct interp *x, struct
     if (n == 0 || (*op != '\0' && strchr("-?+", *op) == NULL) || (*op == '\0' && colon))
         return 1;
     if (*op == '\0')
-        plain(out, name, value, x);
+        put_variable(out, name, value, x);
     else if (*op == '+')
-        return instead(out, given ? op + 1 : "", x, err);
+        return put_operand(out, given ? op + 1 : "", x, err);
     else if (given)
         sw_buf_puts(out, value);
     else if (*op == '-')
-        return instead(out, op + 1, x, err);
+        return put_operand(out, op + 1, x, err);
     else
         return sw_err_set(err, SW_E_NOT_FOUND, "required variable %s is missing a value: %s", name,
                           op + 1);
@@ -88,7 +88,7 @@ static int one(struct sw_buf *out, const char *s, struct interp *x, struct sw_er
         return 1;
     }
     if (*s == '{') {
-        const char *end = closing(s, x->nested);
+        const char *end = closing_brace(s, x->nested);
         SW_CLEANUP(sw_free_ptr) char *body = NULL;
         int r;
 
@@ -101,7 +101,7 @@ static int one(struct sw_buf *out, const char *s, struct interp *x, struct sw_er
     if (n > 0) {
         SW_CLEANUP(sw_free_ptr) char *name = cli_strndup(s, n);
 
-        plain(out, name, x->lookup(x->arg, name), x);
+        put_variable(out, name, x->lookup(x->arg, name), x);
     }
     return (int)n;
 }
@@ -133,7 +133,7 @@ int interp_string(const char *s, struct interp *x, char **out, bool *changed, st
 
 static int interp_text(struct yn *n, const char *path, struct interp *x, struct sw_err *err)
 {
-    size_t known = x->unset.n;
+    size_t reported = x->unset.n;
     char *text = NULL;
     bool changed;
     struct sw_err why = { 0 };
@@ -146,11 +146,11 @@ static int interp_text(struct yn *n, const char *path, struct interp *x, struct 
             "invalid interpolation format for %s: \"%.300s\"; you may need to escape any "
             "$ with another $",
             path, why.msg);
-    for (; known < x->unset.n && x->warn != NULL; known++) {
+    for (; reported < x->unset.n && x->warn != NULL; reported++) {
         SW_CLEANUP(sw_free_ptr) char *at = yn_place(n);
         SW_CLEANUP(sw_free_ptr)
-        char *line =
-            cli_printf("%s: the variable %s is not set, it counts as empty", at, x->unset.v[known]);
+        char *line = cli_printf("%s: the variable %s is not set; using an empty string", at,
+                                x->unset.v[reported]);
 
         x->warn(x->arg, line);
     }

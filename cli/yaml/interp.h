@@ -12,10 +12,10 @@
 struct interp {
     env_lookup lookup;
     void *arg;                                 /* for lookup and warn */
-    struct strv unset;                         /* names that had no value, once each; strv_fini() */
-    void (*warn)(void *arg, const char *text); /* for each of them; NULL: nobody wants to know */
-    /* As the Compose Specification has it: variables behind an operator are replaced, too, and a '$'
- * that begins none stays. */
+    struct strv unset;                         /* unset variables, once each; see strv_fini() */
+    void (*warn)(void *arg, const char *text); /* called for each of them; may be NULL */
+    /* Follow the Compose Specification: variables after an operator are substituted too, and a '$'
+     * that does not start a variable is kept. */
     bool nested;
 };
 

@@ -339,8 +339,9 @@ char *yn_place(const struct yn *at)
     return cli_printf("%s:%u%s%s", at->file, at->line, path ? ": " : "", path ? at->path : "");
 }
 
-/* Docker's own messages begin with the path of the mapping, and name the key later. */
-static bool says_path(const char *text, const char *path)
+/* Messages that copy Docker's start with the path of the enclosing mapping and name the key
+ * later. */
+static bool mentions_path(const char *text, const char *path)
 {
     const char *dot = strrchr(path, '.');
 
@@ -363,7 +364,7 @@ int yn_fail(const struct yn *at, struct sw_err *err, const char *fmt, ...)
 
         (void)snprintf(text + n, sizeof(text) - n, " (" YN_HIDDEN ")");
     }
-    if (at->path == NULL || *at->path == '\0' || says_path(text, at->path))
+    if (at->path == NULL || *at->path == '\0' || mentions_path(text, at->path))
         return sw_err_set(err, SW_E_INVALID, "%s:%u: %s", at->file, at->line, text);
     return sw_err_set(err, SW_E_INVALID, "%s:%u: %s: %s", at->file, at->line, at->path, text);
 }

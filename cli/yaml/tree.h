@@ -14,7 +14,8 @@ enum yn_kind { YN_NULL, YN_BOOL, YN_INT, YN_FLOAT, YN_STRING, YN_SEQ, YN_MAP };
 
 #define YN_BIT(kind) (1u << (kind)) /* for sets of kinds */
 
-/* What a value does to that of an earlier file: "!override" takes its place, "!reset" removes it. */
+/* How a value is merged with that of an earlier file: "!override" replaces the earlier value and
+ * "!reset" removes it. */
 enum yn_tag { YN_MERGE, YN_OVERRIDE, YN_RESET };
 
 struct yn;
@@ -35,7 +36,7 @@ struct yn {
     size_t n, cap;
     const char *file; /* borrowed from the input, NULL: made by us */
     unsigned line;    /* from 1, 0: unknown */
-    char *path;       /* "services.web.ports.0", NULL: not stamped */
+    char *path;       /* "services.web.ports.0"; NULL before yn_stamp() */
 };
 
 struct yn *yn_new(enum yn_kind kind,
@@ -68,20 +69,23 @@ int64_t yn_number(const struct yn *n);     /* of YN_INT, or of YN_FLOAT without 
 bool yn_is_true(const struct yn *n);       /* false for NULL and for anything but a YN_BOOL */
 json_t *yn_strings(const struct yn *list); /* returned; NULL becomes [] */
 
-/** yn_cast_bool() - make a string such as "yes" or "off" a YN_BOOL. Return: whether @n is one now. */
+/** yn_cast_bool() - convert a string such as "yes" or "off". Return: whether @n is a YN_BOOL. */
 bool yn_cast_bool(struct yn *n);
 /** yn_type_scalar() - give a plain scalar its kind from its text: null, true, 12, 0.5, else text.
  */
 void yn_type_scalar(struct yn *n);
 
-#define YN_HIDDEN "it has a no-break or zero-width space, as copied from a page"
+/* Appended to a message about text that contains an invisible character. */
+#define YN_HIDDEN "it contains a no-break or zero-width space, perhaps copied from a web page"
 
-/** yn_stamp() - let @n and all below know their path. @path: of @n. */
+/** yn_stamp() - record in @n and every value below it its dotted path. @path: that of @n. */
 void yn_stamp(struct yn *n, const char *path);
 
-/** yn_place() - "stack.yml:12: services.web.image", "" when unknown. Returned. */
+/** yn_place() - the position of @at, as "stack.yml:12: services.web.image"; "" if unknown.
+ * Returned. */
 char *yn_place(const struct yn *at);
-/** yn_fail() - "stack.yml:12: services.web.image: <text>", without the path where @text says it.
+/** yn_fail() - set @err to "stack.yml:12: services.web.image: <text>". The path is left out if the
+ * text already contains it, and the whole prefix if @at is NULL or has no position.
  * Return: SW_E_INVALID. */
 int yn_fail(const struct yn *at, struct sw_err *err, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));

@@ -12,14 +12,14 @@
 struct load {
     const char *file;
     size_t nodes;
-    unsigned line;      /* of the last node that has one */
+    unsigned line;      /* of the last node whose line is known */
     struct sw_buf path; /* "services.web" */
     struct sw_err *err;
 };
 
 static int build(struct load *l, struct fy_node *f, unsigned depth, struct yn **out);
 
-/* The first letter of @f, wherever below it: only scalars know where they are. */
+/* The first scalar token at or below @f. libfyaml records positions for scalars only. */
 static struct fy_token *first_token(struct fy_node *f, unsigned depth)
 {
     struct fy_node_pair *pair;
@@ -56,8 +56,8 @@ static int fail(struct load *l, const struct yn *at, const char *what)
                       path, *path != '\0' ? ": " : "", what);
 }
 
-/* Into the path. Return: its length before, for leave(). */
-static size_t enter(struct load *l, const char *key)
+/* Appends @key to the current path. Return: the previous length, for path_truncate(). */
+static size_t path_append(struct load *l, const char *key)
 {
     size_t n = l->path.len;
 
@@ -65,7 +65,7 @@ static size_t enter(struct load *l, const char *key)
     return n;
 }
 
-static void leave(struct load *l, size_t n)
+static void path_truncate(struct load *l, size_t n)
 {
     l->path.len = n;
     if (l->path.data != NULL)
@@ -123,11 +123,11 @@ static int merge_in(struct load *l, struct yn *into, const struct yn *from)
     return l->nodes > YAML_NODES_MAX ? fail(l, from, "document is too large") : 0;
 }
 
-static int twice(struct load *l, const struct yn *key, const struct yn *first)
+static int fail_duplicate_key(struct load *l, const struct yn *key, const struct yn *first)
 {
     SW_CLEANUP(sw_free_ptr)
     char *what =
-        cli_printf("the key \"%.100s\" is given twice, first in line %u", key->text, first->line);
+        cli_printf("the key \"%.100s\" occurs twice, first on line %u", key->text, first->line);
 
     return fail(l, key, what);
 }
@@ -149,11 +149,11 @@ static int build_map(struct load *l, struct fy_node *f, unsigned depth, struct y
         if (key->kind == YN_MAP || key->kind == YN_SEQ)
             return fail(l, key, "a key must be a scalar; a value with {{...}} needs quotes");
         if (yn_get(n, key->text) != NULL)
-            return twice(l, key, yn_get(n, key->text));
-        before = enter(l, key->text);
+            return fail_duplicate_key(l, key, yn_get(n, key->text));
+        before = path_append(l, key->text);
         if (build(l, fy_node_pair_value(pair), depth + 1, &value) < 0)
             return l->err->code;
-        leave(l, before);
+        path_truncate(l, before);
         if (key->line != 0)
             value->line = key->line; /* people look for the key */
         if (strcmp(key->text, "<<") == 0) {
@@ -177,12 +177,12 @@ static int build_seq(struct load *l, struct fy_node *f, unsigned depth, struct y
     n->kind = YN_SEQ;
     while ((item = fy_node_sequence_iterate(f, &it)) != NULL) {
         SW_CLEANUP(sw_free_ptr) char *index = cli_printf("%zu", n->n);
-        size_t before = enter(l, index);
+        size_t before = path_append(l, index);
         struct yn *value = NULL;
 
         if (build(l, item, depth + 1, &value) < 0)
             return l->err->code;
-        leave(l, before);
+        path_truncate(l, before);
         yn_append(n, value);
     }
     return 0;
@@ -201,7 +201,7 @@ static int build(struct load *l, struct fy_node *f, unsigned depth, struct yn **
     }
     place(l, f, n);
     if (depth > YAML_DEPTH_MAX) {
-        leave(l, 0); /* a long way round */
+        path_truncate(l, 0); /* a path this deep would fill the message */
         return fail(l, n, "nested too deeply, or an anchor contains itself");
     }
     if (++l->nodes > YAML_NODES_MAX)
@@ -241,8 +241,8 @@ static void silent(struct fy_diag *diag, void *user, const char *buf, size_t len
     (void)len;
 }
 
-/* Has this line what looks like a space to people and not to the parser? */
-static bool hides(const char *text, int line)
+/* Whether the line contains a character that looks like a space but is not one to the parser. */
+static bool line_has_hidden_space(const char *text, int line)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = NULL;
 
@@ -264,7 +264,7 @@ static int report(const char *file, const char *text, struct fy_diag *diag, stru
     if (e == NULL)
         return 0; /* nothing but white space and comments */
     return sw_err_set(err, SW_E_INVALID, "%s:%d: yaml: %.300s%s", file, SW_MAX(e->line, 1), e->msg,
-                      hides(text, e->line) ? " (" YN_HIDDEN ")" : "");
+                      line_has_hidden_space(text, e->line) ? " (" YN_HIDDEN ")" : "");
 }
 
 /* What the parser is not given: it does not return from a directive that it does not know and that
@@ -281,11 +281,11 @@ static int check_text(const char *file, const char *text, size_t n, struct sw_er
         if (*p == '%' && strncmp(p, "%YAML ", 6) != 0)
             return sw_err_set(err, SW_E_INVALID, "%s:%u: yaml: unknown directive", file, line);
         for (size_t i = 0; i < len;) {
-            size_t letter = sw_text_letter(p + i);
+            size_t char_len = sw_text_letter(p + i);
 
-            if (letter == 0)
+            if (char_len == 0)
                 return sw_err_set(err, SW_E_INVALID, "%s:%u: " SW_TEXT_NOT_UTF8, file, line);
-            i += letter;
+            i += char_len;
         }
         p += len + (p[len] == '\n');
         line++;
@@ -299,8 +299,9 @@ int yaml_parse(const char *file, const char *text, size_t n, struct yn **out, st
     char *whole = cli_printf("%.*s\n", (int)SW_MIN(n, (size_t)INT_MAX), text);
     struct fy_diag_cfg diag_cfg;
     struct fy_diag *diag = NULL;
-    struct fy_parse_cfg cfg = { .flags = FYPCF_QUIET | FYPCF_COLLECT_DIAG |
-                                         FYPCF_ALLOW_DUPLICATE_KEYS } /* build_map() says more */;
+    /* Duplicate keys are reported by build_map(), which can name both lines. */
+    struct fy_parse_cfg cfg = { .flags =
+                                    FYPCF_QUIET | FYPCF_COLLECT_DIAG | FYPCF_ALLOW_DUPLICATE_KEYS };
     struct fy_document *doc = NULL;
     struct load l = { .file = file, .err = err };
     int r;

@@ -49,19 +49,19 @@ static json_t *load(const char *one, const char *two, struct sw_err *err)
 {
     static const struct compose_world world = { lookup, read_file, NULL, NULL, NULL };
     struct project_options o = { .name = "", .dir = "/p", .world = &world };
-    json_auto_t *dormant = NULL;
+    json_auto_t *inactive = NULL;
     json_t *model = NULL;
 
     first = one;
     second = two;
     text_split(two != NULL ? "one two" : "one", ' ', &o.files);
     *err = (struct sw_err){ 0 };
-    (void)project_load(&o, &model, &dormant, err);
+    (void)project_load(&o, &model, &inactive, err);
     strv_fini(&o.files);
     return model;
 }
 
-/* @json: in this order, without quotes. */
+/* @json: the expected text with its quotes removed; the order of keys matters. */
 static void assert_json(const json_t *v, const char *json)
 {
     SW_CLEANUP(sw_free_ptr) char *text = json_dumps(v, JSON_COMPACT | JSON_ENCODE_ANY);
@@ -83,7 +83,7 @@ static void expect(const char *one, const char *two, const char *path, const cha
     assert_json(js_get(js_get(model, "services"), path), json);
 }
 
-static void refused(const char *one, const char *message)
+static void expect_error(const char *one, const char *message)
 {
     struct sw_err err;
 
@@ -91,7 +91,7 @@ static void refused(const char *one, const char *message)
     assert_string_equal(err.msg, message);
 }
 
-static void the_model_is_dockers_json(void **state)
+static void model_matches_the_json_of_docker_compose(void **state)
 {
     (void)state;
     expect(WEB "    tty: no\n    init: false\n    mem_limit: 1k\n    deploy: {}\n    x-a: 1\n",
@@ -106,7 +106,7 @@ static void the_model_is_dockers_json(void **state)
     expect(WEB "    profiles: [p]\n    env_file: nowhere", NULL, "web", "absent");
 }
 
-static void variables_nest_and_files_lie_below_the_service(void **state)
+static void variables_nest_and_environment_overrides_env_file(void **state)
 {
     (void)state;
     expect("name: My.App\n" WEB "    user: ${A:-${B:-$SET}} $$1 $ $COMPOSE_PROJECT_NAME", NULL,
@@ -129,7 +129,7 @@ static void later_files_merge_by_the_specification(void **state)
            "[{type:bind,source:/p,target:/d,bind:{}}]");
 }
 
-static void other_files_keep_their_folder_and_variables(void **state)
+static void included_and_extended_files_keep_their_directory_and_variables(void **state)
 {
     (void)state;
     expect("include: [sub/c.yaml, sub/c.yaml]", NULL, "db.image", "db:7-val");
@@ -138,27 +138,30 @@ static void other_files_keep_their_folder_and_variables(void **state)
            "web.volumes", "[{type:bind,source:/p/sub/d,target:/d,bind:{}}]");
 }
 
-static void mistakes_have_file_and_line(void **state)
+static void errors_have_file_and_line(void **state)
 {
     (void)state;
-    refused(WEB "    prots: []",
-            "one:4: services.web.prots: additional property prots is not allowed");
-    refused(WEB "    models: [m]",
-            "one:4: services.web.models: models is not supported: there is no Docker Model Runner");
-    refused(WEB "    volumes: ['v:/v']", "one:4: services.web.volumes.0: undefined volume \"v\"");
-    refused(WEB "    ports: [{published: 1}]", "one:4: services.web.ports.0: target is required");
-    refused(WEB "    depends_on: [web]",
-            "one:4: services.web.depends_on: dependency cycle detected: web -> web");
-    refused(WEB "    extends: web",
-            "one:4: services.web.extends: services extend each other in a circle");
-    refused("include: [self.yaml]",
-            "/p/self.yaml:1: include.0: files include each other in a circle");
-    refused("include: [no.yaml]", "one:1: include.0: no /p/no.yaml");
-    refused("include: [sub/c.yaml, db.yaml]",
-            "/p/sub/c.yaml:1: services.db: conflicts with that of /p/db.yaml:1");
+    expect_error(WEB "    prots: []",
+                 "one:4: services.web.prots: additional property prots is not allowed");
+    expect_error(
+        WEB "    models: [m]",
+        "one:4: services.web.models: models is not supported: there is no Docker Model Runner");
+    expect_error(WEB "    volumes: ['v:/v']",
+                 "one:4: services.web.volumes.0: undefined volume \"v\"");
+    expect_error(WEB "    ports: [{published: 1}]",
+                 "one:4: services.web.ports.0: target is required");
+    expect_error(WEB "    depends_on: [web]",
+                 "one:4: services.web.depends_on: dependency cycle detected: web -> web");
+    expect_error(WEB "    extends: web",
+                 "one:4: services.web.extends: services extend each other in a cycle");
+    expect_error("include: [self.yaml]",
+                 "/p/self.yaml:1: include.0: files include each other in a cycle");
+    expect_error("include: [no.yaml]", "one:1: include.0: no /p/no.yaml");
+    expect_error("include: [sub/c.yaml, db.yaml]",
+                 "/p/sub/c.yaml:1: services.db: conflicts with the definition at /p/db.yaml:1");
 }
 
-static void a_service_becomes_a_request(void **state)
+static void service_is_converted_to_a_create_request(void **state)
 {
     const struct request_names names = { .container = "c", .service = "web" };
     struct sw_err err;
@@ -178,7 +181,7 @@ static void a_service_becomes_a_request(void **state)
                 "{p_a:{Aliases:[c,web]},own:{Aliases:[c,web,w]}}");
 }
 
-static void what_is_printed_reads_back_the_same(void **state)
+static void printed_yaml_loads_to_the_same_model(void **state)
 {
     struct sw_err err;
     json_auto_t *model =
@@ -197,13 +200,13 @@ static void what_is_printed_reads_back_the_same(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_model_is_dockers_json),
-        cmocka_unit_test(variables_nest_and_files_lie_below_the_service),
+        cmocka_unit_test(model_matches_the_json_of_docker_compose),
+        cmocka_unit_test(variables_nest_and_environment_overrides_env_file),
         cmocka_unit_test(later_files_merge_by_the_specification),
-        cmocka_unit_test(other_files_keep_their_folder_and_variables),
-        cmocka_unit_test(mistakes_have_file_and_line),
-        cmocka_unit_test(a_service_becomes_a_request),
-        cmocka_unit_test(what_is_printed_reads_back_the_same),
+        cmocka_unit_test(included_and_extended_files_keep_their_directory_and_variables),
+        cmocka_unit_test(errors_have_file_and_line),
+        cmocka_unit_test(service_is_converted_to_a_create_request),
+        cmocka_unit_test(printed_yaml_loads_to_the_same_model),
     };
 
     js_setup();

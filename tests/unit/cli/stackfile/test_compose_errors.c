@@ -63,8 +63,8 @@ static void what_the_format_does_not_allow(void **state)
            "one.yml:1: services Additional property we b is not allowed");
     expect("version: '2.4'\n" WEB, "one.yml:1: unsupported Compose file version: 2.4");
     expect(WEB "    mem_limit: 1\n    extends: a\n",
-           "Compose file contains unsupported options:\n\nextends: Deploy what `compose config` "
-           "prints of this file. (one.yml:5)\n\n"
+           "Compose file contains unsupported options:\n\nextends: Run `compose config` on this "
+           "file and deploy its output. (one.yml:5)\n\n"
            "mem_limit: Set resource limits using deploy.resources (one.yml:4)");
 }
 
@@ -120,7 +120,7 @@ static void what_makes_no_sense(void **state)
     expect(WEB "secrets:\n  s: {file: nosuch}\n",
            "one.yml:5: secrets.s.file: open /proj/nosuch: no such file or directory");
     expect(WEB "secrets:\n  s: {labels: {a: b}}\n",
-           "one.yml:5: secrets.s: s has neither file, content, environment nor external");
+           "one.yml:5: secrets.s: s needs one of file, content, environment and external");
     expect(WEB "secrets:\n  s: {environment: NOT_SET}\n",
            "one.yml:5: secrets.s.environment: the environment variable NOT_SET of s is not set");
     expect(WEB "configs:\n  c: {content: a, environment: SET}\n",
@@ -136,8 +136,8 @@ static void what_makes_no_sense(void **state)
            "to escape any $ with another $");
 }
 
-/* What managers would refuse, and what would leave networks behind. */
-static void what_a_manager_would_not_take(void **state)
+/* Managers would refuse these only after the stack's networks had been created. */
+static void invalid_names_ports_and_mounts_are_refused_before_deploying(void **state)
 {
     (void)state;
     expect("services:\n  web:\n    image: <account>.example.com/web:1\n",
@@ -145,19 +145,19 @@ static void what_a_manager_would_not_take(void **state)
     expect("services:\n  web.:\n    image: x\n",
            "one.yml:2: services.web.: \"st_web.\": name must be valid as a DNS name component");
     expect(WEB "    ports: ['80:80', '80:81']\n",
-           "one.yml:4: services.web.ports.1: port 80 is published twice, first in line 4");
+           "one.yml:4: services.web.ports.1: port 80 is published twice, first on line 4");
     expect(WEB "    ports: ['80:80']\n  two:\n    image: x\n    ports: [{target: 1, published: 80, "
                "mode: host}]\n",
-           "one.yml:7: services.two.ports.0: port 80 is published twice, first in line 4");
+           "one.yml:7: services.two.ports.0: port 80 is published twice, first on line 4");
     expect(WEB "    ports: [{target: 0}]\n",
            "one.yml:4: services.web.ports.0: port 0:0 is not between 1 and 65535");
     expect(WEB "    ports: [{target: 80, mode: hots}]\n",
-           "one.yml:4: services.web.ports.0.mode: \"hots\" is none of ingress, host");
+           "one.yml:4: services.web.ports.0.mode: \"hots\" is not one of ingress, host");
     expect(WEB "    ports: ['80']\n    deploy: {endpoint_mode: dnsrr}\n",
            "one.yml:4: services.web.ports.0: port published with ingress mode can't be used with "
            "dnsrr mode");
     expect(WEB "    volumes: ['/a:/x', '/b:/x']\n",
-           "one.yml:4: services.web.volumes.1: duplicate mount point: /x, first in line 4");
+           "one.yml:4: services.web.volumes.1: duplicate mount point: /x, first on line 4");
     expect(WEB "    volumes: ['/a:x']\n", "one.yml:4: services.web.volumes.0: the mount's target "
                                           "\"x\" is not an absolute path");
     expect(WEB "    stop_grace_period: -1s\n",
@@ -177,7 +177,7 @@ static void what_a_manager_would_not_take(void **state)
            "bytes");
 }
 
-static void what_a_manager_would_not_deploy(void **state)
+static void invalid_deploy_settings_are_refused_before_deploying(void **state)
 {
     (void)state;
     expect(WEB "    deploy: {resources: {limits: {memory: 1M}}}\n",
@@ -187,32 +187,34 @@ static void what_a_manager_would_not_deploy(void **state)
            "one.yml:4: services.web.deploy.resources.reservations.cpus: invalid cpu value 0.0001: "
            "Must be at least 0.001");
     expect(WEB "    deploy: {replicas: -1}\n",
-           "one.yml:4: services.web.deploy.replicas: it cannot be negative");
+           "one.yml:4: services.web.deploy.replicas: must not be negative");
     expect(
         WEB "    deploy:\n      placement:\n        constraints:\n          - node.role = "
             "manager\n",
         "one.yml:7: services.web.deploy.placement.constraints.0: constraint expected one operator "
         "from ==, !=");
-    expect(WEB "    deploy: {update_config: {order: start}}\n",
-           "one.yml:4: services.web.deploy.update_config.order: \"start\" is none of stop-first, "
-           "start-first");
+    expect(
+        WEB "    deploy: {update_config: {order: start}}\n",
+        "one.yml:4: services.web.deploy.update_config.order: \"start\" is not one of stop-first, "
+        "start-first");
     expect(WEB "    deploy: {rollback_config: {max_failure_ratio: 2}}\n",
            "one.yml:4: services.web.deploy.rollback_config.max_failure_ratio: TaskSpec: "
            "update-maxfailureratio cannot be less than 0 or bigger than 1");
-    expect(WEB "    deploy: {restart_policy: {condition: always}}\n",
-           "one.yml:4: services.web.deploy.restart_policy.condition: \"always\" is none of none, "
-           "on-failure, any");
+    expect(
+        WEB "    deploy: {restart_policy: {condition: always}}\n",
+        "one.yml:4: services.web.deploy.restart_policy.condition: \"always\" is not one of none, "
+        "on-failure, any");
     expect(WEB "    deploy: {mode: global-job, update_config: {}}\n",
            "one.yml:4: services.web.deploy.update_config: Jobs may not have an update config");
 }
 
 #define NETS "    networks: [a, b]\nnetworks:\n"
 
-static void networks_that_cannot_be_made(void **state)
+static void local_drivers_and_invalid_subnets_are_refused(void **state)
 {
     (void)state;
     expect(WEB NETS "  a: {driver: bridge}\n  b:\n",
-           "one.yml:6: networks.a.driver: a network of driver \"bridge\" is one node's own, "
+           "one.yml:6: networks.a.driver: a network of driver \"bridge\" is local to one node; "
            "services need \"overlay\"");
     expect(WEB NETS "  a: {ipam: {config: [{subnet: 10.1.0.0}]}}\n  b:\n",
            "one.yml:6: networks.a.ipam.config.0.subnet: \"10.1.0.0\" is not a subnet such as "
@@ -226,7 +228,7 @@ static void networks_that_cannot_be_made(void **state)
            "subnet 10.1.0.0/24");
     expect(WEB NETS "  a: {ipam: {config: [{subnet: 10.1.0.0/16}]}}\n"
                     "  b: {ipam: {config: [{subnet: 10.1.3.0/24}]}}\n",
-           "one.yml:7: networks.b.ipam.config.0: the subnet overlaps with that of line 6");
+           "one.yml:7: networks.b.ipam.config.0: the subnet overlaps the subnet on line 6");
 }
 
 static void stack_names(void **state)
@@ -245,9 +247,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(what_the_format_does_not_allow),
         cmocka_unit_test(what_makes_no_sense),
-        cmocka_unit_test(what_a_manager_would_not_take),
-        cmocka_unit_test(what_a_manager_would_not_deploy),
-        cmocka_unit_test(networks_that_cannot_be_made),
+        cmocka_unit_test(invalid_names_ports_and_mounts_are_refused_before_deploying),
+        cmocka_unit_test(invalid_deploy_settings_are_refused_before_deploying),
+        cmocka_unit_test(local_drivers_and_invalid_subnets_are_refused),
         cmocka_unit_test(stack_names),
     };
 

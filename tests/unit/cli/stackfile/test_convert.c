@@ -291,7 +291,7 @@ static void restart_speaks_when_deploy_does_not(void **state)
            T "RestartPolicy", "{\"Condition\":\"none\"}");
 }
 
-static void contents_come_from_the_file_itself_or_the_environment(void **state)
+static void secret_data_comes_from_content_or_an_environment_variable(void **state)
 {
     const char *texts[] = { "services:\n  a: {image: x}\n"
                             "secrets:\n  s: {environment: FROM_CLIENT}\n"
@@ -347,7 +347,7 @@ int main(void)
         cmocka_unit_test(secrets_and_configs),
         cmocka_unit_test(deploy),
         cmocka_unit_test(restart_speaks_when_deploy_does_not),
-        cmocka_unit_test(contents_come_from_the_file_itself_or_the_environment),
+        cmocka_unit_test(secret_data_comes_from_content_or_an_environment_variable),
         cmocka_unit_test(ignored_options_are_reported_once),
     };
 

@@ -44,7 +44,7 @@ static void values_are_read_as_compose_reads_them(void **state)
         { "A=\"a\\n\\\"b\\\" \\$HERE\"", "a\n\"b\" $HERE" },
         { "A=\"one\ntwo\"\nB=1", "one\ntwo" },
         { "A=x$HERE", "xmine" },
-        { "HERE=other\nA=\"${HERE}\"", "mine" }, /* the environment goes first */
+        { "HERE=other\nA=\"${HERE}\"", "mine" }, /* the environment wins */
         { "B=b\nA=${B}-${GONE:-d}", "b-d" },
         { "A=pa$$w$1$", "pa$w$1$" },
         { "A=1\nA=2", "2" },
@@ -61,7 +61,7 @@ static void values_are_read_as_compose_reads_them(void **state)
     }
 }
 
-static void mistakes_name_their_line(void **state)
+static void errors_have_file_and_line(void **state)
 {
     static const struct {
         const char *text, *message;
@@ -69,8 +69,8 @@ static void mistakes_name_their_line(void **state)
         { "A=1\nB = \"x\n\nC=1", ".env:2: B: the quote is never closed" },
         { "A=\"x\ny\"\nB C=1", ".env:3: not of the form NAME=value" },
         { "\n=1", ".env:2: not of the form NAME=value" },
-        { "A='x'y", ".env:1: A: something stands behind the closing quote" },
-        { "A=${x", ".env:1: A: a malformed variable: ${x" },
+        { "A='x'y", ".env:1: A: unexpected text after the closing quote" },
+        { "A=${x", ".env:1: A: malformed variable: ${x" },
         { "A=${x:?no}", ".env:1: A: required variable x is missing a value: no" },
         { "A=\xfc", ".env:1: A: not UTF-8 (an older code page?): save the file as UTF-8" },
     };
@@ -100,7 +100,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(values_are_read_as_compose_reads_them),
-        cmocka_unit_test(mistakes_name_their_line),
+        cmocka_unit_test(errors_have_file_and_line),
         cmocka_unit_test(a_name_without_a_value_is_not_set),
     };
 

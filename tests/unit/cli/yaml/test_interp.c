@@ -77,23 +77,23 @@ static void table(void **state)
     }
 }
 
-static void note(void *arg, const char *text)
+static void collect_warning(void *arg, const char *text)
 {
     sw_buf_printf(arg, "%s\n", text);
 }
 
-static const char *nothing(void *arg, const char *name)
+static const char *lookup_nothing(void *arg, const char *name)
 {
     (void)arg;
     (void)name;
     return NULL;
 }
 
-static void each_variable_without_a_value_is_named_once(void **state)
+static void each_unset_variable_is_reported_once(void **state)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf said = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    struct compose_world w = { nothing, world_read, NULL, note, &said };
+    struct compose_world w = { lookup_nothing, world_read, NULL, collect_warning, &said };
     struct compose_source s = { "one.yml", "/proj", &text };
     struct compose c;
     struct sw_err err;
@@ -104,8 +104,8 @@ static void each_variable_without_a_value_is_named_once(void **state)
     assert_int_equal(compose_load(&c, &s, 1, true, &w, &err), 0);
     assert_string_equal(
         sw_buf_str(&said),
-        "one.yml:3: services.web.image: the variable TAG is not set, it counts as empty\n"
-        "one.yml:5: services.web.user: the variable C is not set, it counts as empty\n");
+        "one.yml:3: services.web.image: the variable TAG is not set; using an empty string\n"
+        "one.yml:5: services.web.user: the variable C is not set; using an empty string\n");
     compose_fini(&c);
 }
 
@@ -151,7 +151,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(table),
-        cmocka_unit_test(each_variable_without_a_value_is_named_once),
+        cmocka_unit_test(each_unset_variable_is_reported_once),
         cmocka_unit_test(keys_and_other_sections_are_left_alone),
         cmocka_unit_test(results_are_cast_to_what_is_wanted),
     };

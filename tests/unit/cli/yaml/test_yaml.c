@@ -116,7 +116,7 @@ static void mistakes_name_their_line(void **state)
     expect_error("a: 1\nb: *x\n", "f.yml:2: b: yaml: unknown anchor");
     expect_error("a: &x [*x]\n", "f.yml:1: yaml: nested too deeply, or an anchor contains itself");
     expect_error("a: 1\nb:\n  c:\n\n    - 1\n  d:\n  c: 2\n",
-                 "f.yml:7: b: yaml: the key \"c\" is given twice, first in line 3");
+                 "f.yml:7: b: yaml: the key \"c\" occurs twice, first on line 3");
     expect_error("<<: 3\n",
                  "f.yml:1: yaml: map merge requires map or sequence of maps as the value");
     expect_error("a: 1\n%foo", "f.yml:2: yaml: unknown directive");
