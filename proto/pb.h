@@ -26,7 +26,8 @@ extern ProtobufCAllocator pb_allocator;
  */
 int pb_unpack(const ProtobufCMessageDescriptor *desc, const void *data, size_t len, void *out,
               struct sw_err *err);
-/** pb_unpack_exact() - the same, but -ENOMEM when memory is gone: for who skips what is malformed. */
+/** pb_unpack_exact() - like pb_unpack(), but report an allocation failure as -ENOMEM. Use it where
+ * malformed input is skipped and running out of memory must not be. */
 int pb_unpack_exact(const ProtobufCMessageDescriptor *desc, const void *data, size_t len, void *out,
                     struct sw_err *err);
 /** pb_pack() - append the encoding to @out. Return: 0 or -ENOMEM. */

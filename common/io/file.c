@@ -161,7 +161,7 @@ int sw_dir_names(int dir, struct sw_strs *out)
             sw_strs_add(out, e->d_name);
         errno = 0;
     }
-    failed = errno; /* 0: that was all */
+    failed = errno; /* 0 at the end of the directory */
     (void)closedir(d);
     if (failed != 0)
         return -failed;

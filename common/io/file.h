@@ -27,11 +27,13 @@ int sw_file_write(const char *path, const void *bytes, size_t n, mode_t mode, st
  * Return: 0; SW_FILE_ABSENT; -EFBIG; other -errno; -ENOMEM. @out is unchanged unless 0.
  */
 int sw_file_read(const char *path, size_t max, struct sw_buf *out, struct sw_err *err);
-/** sw_fd_read() - append what is left of @fd (borrowed) to @out. @max: bytes. Return: 0; -EFBIG: there
- * is more, and @out has some of it; -EISDIR; other -errno; -ENOMEM. */
+/** sw_fd_read() - append the rest of @fd (borrowed) to @out, up to @max bytes.
+ * Return: 0; -EFBIG if there is more, with part of it in @out; -EISDIR; another -errno;
+ * -ENOMEM. */
 int sw_fd_read(int fd, size_t max, struct sw_buf *out);
-/** sw_dir_names() - append what lies in the folder @dir, sorted by bytes. @dir: borrowed; may be one
- * that only stands for the folder (O_PATH). Return: 0; -errno; -ENOMEM. */
+/** sw_dir_names() - append the names in the directory @dir, sorted bytewise. @dir is borrowed and
+ * may be an O_PATH descriptor.
+ * Return: 0; -errno; -ENOMEM. */
 int sw_dir_names(int dir, struct sw_strs *out);
 /** sw_dir_make() - create @path and its missing parents with @mode; an existing folder is fine.
  * Return: 0 or -errno (-ENOTDIR when a file is in the way). */

@@ -30,7 +30,7 @@ int sw_hostport_parse(const char *s, uint16_t default_port, struct sw_hostport *
  * families. Return: 0; SW_E_INVALID when the host is a name. */
 int sw_hostport_numeric(const struct sw_hostport *hp, struct sockaddr_storage *out,
                         struct sw_err *err);
-/** sw_ip_sockaddr() - with a port, as the kernel takes it. Return: bytes used of @out. */
+/** sw_ip_sockaddr() - build the socket address of @ip and @port. Return: its length. */
 uint32_t sw_ip_sockaddr(struct sw_ip ip, uint16_t port, struct sockaddr_storage *out);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * remove.h - removing a directory tree that a container could fill as it liked. Private. */
+ * remove.h - remove a directory tree whose contents a container controls. */
 #ifndef SWARM_COMMON_IO_REMOVE_H
 #define SWARM_COMMON_IO_REMOVE_H
 

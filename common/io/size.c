@@ -15,7 +15,7 @@
 #include "common/base/alloc.h"
 #include "common/base/map.h"
 
-#define SIZE_DEPTH 64 /* one descriptor each */
+#define SIZE_DEPTH 64 /* each level holds a descriptor open */
 
 struct sw_sizes {
     uv_work_t req;
@@ -32,7 +32,7 @@ struct sw_sizes {
 struct counting {
     const atomic_bool *canceled;
     dev_t dev;
-    struct sw_map linked; /* inodes that have several names, and were seen */
+    struct sw_map linked; /* inodes with several links that were already counted */
     uint64_t bytes;
 };
 
@@ -60,7 +60,7 @@ static void count_entry(struct counting *c, int dir, const char *name, int depth
     c->bytes += (uint64_t)st.st_size;
 }
 
-/* @fd: owned */
+/* Closes @fd. */
 static void count_dir(struct counting *c, int fd, int depth)
 {
     DIR *d = fdopendir(fd);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * size.h - how much directory trees hold that containers could fill as they liked.
+ * size.h - measure the disk usage of directory trees whose contents a container controls.
  *
- * Counted by a thread, which takes as long as there are files: the sum of their lengths, hard links
- * once. No link is followed, no other file system entered, and no directory below the 64th level.
- * What can't be read counts nothing. */
+ * The walk runs on the thread pool and takes time proportional to the number of files. It sums the
+ * file sizes and counts hard links once. It follows no symlinks, stays on one file system and
+ * descends at most 64 levels. Whatever cannot be read counts as zero. */
 #ifndef SWARM_COMMON_IO_SIZE_H
 #define SWARM_COMMON_IO_SIZE_H
 
@@ -16,16 +16,18 @@ struct uv_loop_s;
 struct sw_sizes; /* opaque */
 
 /**
- * sw_sizes_start() - count below each of @paths
- * @out:   borrowed until @done or sw_sizes_cancel()
+ * sw_sizes_start() - start measuring the tree under each of the @n @paths
+ * @out:   borrowed; valid until @done is called or sw_sizes_cancel()
  * @paths: copied
- * @done:  once, on the loop, never inside this call; @bytes, one a path, is borrowed for the call
+ * @done:  called once, on the loop, never from inside this call. @bytes has one entry per path and
+ *         is borrowed for the call.
+ *
  * Return: 0; -ENOMEM.
  */
 int sw_sizes_start(struct sw_sizes **out, struct uv_loop_s *loop, const char *const *paths,
                    size_t n, void (*done)(void *arg, const uint64_t *bytes), void *arg,
                    struct sw_err *err);
-/** sw_sizes_cancel() - stop counting; @done is not called. NULL: nothing. */
+/** sw_sizes_cancel() - stop measuring; @done is not called. @s may be NULL. */
 void sw_sizes_cancel(struct sw_sizes *s);
 
 #endif

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * thread_job.c - from WORKING the thread goes to WORKED, or the loop, which waits no longer, to LEFT.
+ * thread_job.c - see thread_job.h.
  *
- * A thread that has WORKED touches nothing any more once its event has come: all is the loop's. Of
- * one that was LEFT, whoever is the second to end frees what both use. */
+ *   WORKING --the thread returns--> FINISHED
+ *       \--deadline or cancel, on the loop--> ABANDONED
+ *
+ * One compare-and-swap decides which happens. In FINISHED the loop owns the job as soon as the
+ * async event arrives. In ABANDONED the thread and the async handle each hold a reference, and the
+ * last one frees the job. */
 #include "common/io/thread_job.h"
 
 #include <errno.h>
@@ -15,16 +19,16 @@
 #include "common/base/alloc.h"
 #include "common/io/timer.h"
 
-enum { WORKING, WORKED, LEFT };
+enum { WORKING, FINISHED, ABANDONED };
 
 struct sw_thread_job {
     struct sw_thread_job_ops job;
     uv_async_t async;
     struct sw_timer deadline;
     atomic_int state;
-    atomic_int users; /* when LEFT: the thread and the handle */
-    bool canceled;    /* ... when the thread had worked already */
-    int result;       /* the thread's until WORKED */
+    atomic_int users; /* references in ABANDONED: the thread and the handle */
+    bool canceled;    /* canceled after the thread had finished */
+    int result;       /* owned by the thread until FINISHED */
     struct sw_err err;
 };
 
@@ -40,7 +44,7 @@ static void release(struct sw_thread_job *a)
         thread_job_free(a);
 }
 
-/* Return: false: the other side was faster. */
+/* Leaves WORKING. Return: false if the other side has already done so. */
 static bool go(struct sw_thread_job *a, int next)
 {
     int working = WORKING;
@@ -53,7 +57,7 @@ static void *thread_main(void *arg)
     struct sw_thread_job *a = arg;
 
     a->result = a->job.work(a->job.data, &a->err);
-    if (go(a, WORKED))
+    if (go(a, FINISHED))
         (void)uv_async_send(&a->async);
     else
         release(a);
@@ -64,13 +68,13 @@ static void on_closed(uv_handle_t *h)
 {
     struct sw_thread_job *a = h->data;
 
-    if (atomic_load(&a->state) == LEFT)
+    if (atomic_load(&a->state) == ABANDONED)
         release(a);
     else
         thread_job_free(a);
 }
 
-static void loop_ends(struct sw_thread_job *a)
+static void close_handles(struct sw_thread_job *a)
 {
     sw_timer_fini(&a->deadline);
     uv_close((uv_handle_t *)&a->async, on_closed);
@@ -80,19 +84,19 @@ static void on_worked(uv_async_t *async)
 {
     struct sw_thread_job *a = async->data;
 
-    if (atomic_load(&a->state) != WORKED)
+    if (atomic_load(&a->state) != FINISHED)
         return;
-    loop_ends(a);
+    close_handles(a);
     if (!a->canceled)
         a->job.done(a->job.arg, a->job.data, a->result < 0 ? &a->err : NULL);
 }
 
-/* Return: false: it has worked, and on_worked() comes. */
-static bool leave(struct sw_thread_job *a)
+/* Return: false if the thread has already finished, so that on_worked() will run. */
+static bool abandon(struct sw_thread_job *a)
 {
-    if (!go(a, LEFT))
+    if (!go(a, ABANDONED))
         return false;
-    loop_ends(a);
+    close_handles(a);
     return true;
 }
 
@@ -101,17 +105,18 @@ static void on_deadline(void *arg)
     struct sw_thread_job *a = arg;
     struct sw_err err;
 
-    if (!leave(a))
+    if (!abandon(a))
         return;
-    (void)sw_err_set(&err, SW_E_DEADLINE, "%s: no answer within %u s: a file system hangs",
-                     a->job.what, (unsigned)(a->job.deadline_ms / 1000));
+    (void)sw_err_set(&err, SW_E_DEADLINE,
+                     "%s: timed out after %u s: a file system is not responding", a->job.what,
+                     (unsigned)(a->job.deadline_ms / 1000));
     a->job.done(a->job.arg, NULL, &err);
 }
 
 void sw_thread_job_cancel(struct sw_thread_job *a)
 {
     if (a != NULL)
-        a->canceled = !leave(a);
+        a->canceled = !abandon(a);
 }
 
 static int start_thread(struct sw_thread_job *a)

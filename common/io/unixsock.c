@@ -120,7 +120,8 @@ int sw_unix_cred(int fd, struct sw_unix_cred *out, struct sw_err *err)
     return 0;
 }
 
-/* By its real user, which the owner of /proc/PID is not for one that can't be dumped. */
+/* Checks the real user id in /proc/PID/status. The owner of /proc/PID cannot be used, because it is
+ * root for a process that is not dumpable. */
 static bool runs_as(pid_t pid, uid_t uid)
 {
     SW_CLEANUP(sw_close_ptr) int fd = -1;
@@ -133,10 +134,10 @@ static bool runs_as(pid_t pid, uid_t uid)
     return line != NULL && strtoul(line + strlen("\nUid:"), NULL, 10) == uid;
 }
 
-/* Older kernels tell a number alone. One that still holds the connection has not ended. But it may
- * have handed the socket on, to end and leave its number to another: so that must be a process that
- * it could have signalled itself. */
-static int open_by_number(int fd, const struct sw_unix_cred *who)
+/* Kernels without SO_PEERPIDFD report only the PID, which may have been reused. An open connection
+ * suggests that the peer is alive, but it may have passed the socket on and exited. We therefore
+ * accept only a process that the peer would have been allowed to signal itself. */
+static int open_by_pid(int fd, const struct sw_unix_cred *who)
 {
     SW_CLEANUP(sw_close_ptr) int process = sw_process_open(who->pid);
     struct pollfd closed = { .fd = fd, .events = POLLRDHUP };
@@ -159,7 +160,7 @@ int sw_unix_open_peer(int fd)
         return -ESRCH;
     if (getsockopt(fd, SOL_SOCKET, SO_PEERPIDFD, &process, &n) == 0)
         return process;
-    return errno == ENOPROTOOPT ? open_by_number(fd, &who) : -errno;
+    return errno == ENOPROTOOPT ? open_by_pid(fd, &who) : -errno;
 }
 
 /* Aligned room for the control message of SW_UNIX_FDS_MAX descriptors. */

@@ -34,8 +34,9 @@ int sw_unix_listen(const char *path, mode_t mode, int *fd, struct sw_err *err);
 int sw_unix_connect(const char *path, int *fd, struct sw_err *err);
 /** sw_unix_cred() - the kernel's word on who connected (SO_PEERCRED). */
 int sw_unix_cred(int fd, struct sw_unix_cred *out, struct sw_err *err);
-/** sw_unix_open_peer() - the process at the other end, for common/base/process.h.
- * Return: a descriptor, the caller's; -errno: it is gone, out of sight, or pid 1. */
+/** sw_unix_open_peer() - open a pidfd for the peer process (see common/base/process.h).
+ * Return: the descriptor, which the caller closes; -errno if the process has exited, is not
+ * visible in this PID namespace, or is pid 1. */
 int sw_unix_open_peer(int fd);
 /** sw_unix_send() - @fds: borrowed, sent with the first byte, may be NULL with @n_fds 0.
  * Return: bytes written (fewer than asked is possible), or -errno; -EAGAIN: try when writable. */

@@ -357,7 +357,8 @@ void rpc_conn_up(struct sw_rpc_conn *c)
 {
     rpc_conn_go(c, CONN_UP);
     if (c->own_not_after_ns < wall_ns(c))
-        c->own_not_after_ns = 0; /* the peer knows, and took us: it can't expire again */
+        /* the peer accepted our expired certificate, so do not close on expiry */
+        c->own_not_after_ns = 0;
     c->up_ms = rpc_conn_now_ms(c);
     c->channel.keyed_ms = c->up_ms;
     sw_timer_stop(&c->tick);

@@ -316,7 +316,7 @@ static int take_record(struct sw_rpc_conn *c, uint8_t *body, size_t n, struct sw
         return r;
     r = rpc_conn_frames(c, body, plain_len, err);
     if (c->channel.sealed)
-        sw_wipe(body, plain_len); /* it was opened in place */
+        sw_wipe(body, plain_len); /* the record was decrypted in place */
     return r;
 }
 

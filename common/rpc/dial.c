@@ -101,7 +101,8 @@ static int shake_hands(struct sw_rpc_conn *c, struct sw_err *err)
     size_t len;
     int r = 0;
 
-    /* A server that lets it in would do so for hardly anything, and for as long as it is up. */
+    /* Fail early with an outdated certificate. A server that accepted it would allow almost no
+     * methods for the whole life of the connection. */
     if (d->identity != NULL && !d->allow_outdated)
         r = sw_cert_check_time(&d->identity->cert, opt.now_ns, err);
     if (r == 0)

@@ -143,11 +143,13 @@ static int send_hello(struct handshake *h, struct sw_buf *out, struct sw_err *er
     return sw_buf_failed(out) ? sw_err_set(err, -ENOMEM, "no memory for a handshake") : 0;
 }
 
-/* Raft is never spoken under a retired root: no rotation ends while a manager is behind. */
+/* A retired root is never accepted for Raft. That is safe because a rotation does not finish until
+ * every manager has a certificate from the new root. */
 static int check_issuer(struct handshake *h, const Swarm__V1__RpcHello *hello,
                         const struct sw_root *roots, size_t n, struct sw_err *err)
 {
-    struct sw_root issuer = roots[0]; /* where none is found, this one words the refusal */
+    /* if no issuer is found, verification against this one gives the error */
+    struct sw_root issuer = roots[0];
 
     if (!sw_succession_reach(hello->succession, roots, n, h->peer.issuer, &issuer) &&
         h->allow_outdated && h->purpose == SW_RPC_NODE)

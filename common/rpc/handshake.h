@@ -35,7 +35,8 @@ struct handshake_options {
     const struct sw_id *expect_node; /* dialer, optional; copied */
     unsigned expect;                 /* dialer: kinds of server */
     bool allow_join;                 /* server */
-    bool allow_outdated;             /* the peer's certificate need not be valid now */
+    /* accept a peer certificate that is expired, not yet valid or from a retired root */
+    bool allow_outdated;
     int64_t now_ns;
 };
 

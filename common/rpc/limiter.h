@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * limiter.h - private to rpc: how many wrong join tokens an address may show, or
- * connections open that come to nothing. Pure.
+ * limiter.h - per-address rate limits for wrong join tokens and for connections that fail to
+ * authenticate. Pure; private to rpc.
  *
- * Every failure fills the address's bucket by one, every drain_ms takes one out; a full
- * bucket refuses. IPv6 counts by /64, which is what one customer gets. The table is bounded: when
- * it is full the emptiest bucket makes room, so noise cannot free the worst offenders. */
+ * It is a leaky bucket: each failure adds one, one drains every drain_ms, and a full bucket
+ * refuses. IPv6 addresses are grouped by /64, which is what one customer gets. The table is
+ * bounded. When it is full the emptiest bucket is evicted, so noise cannot clear the worst
+ * offenders. */
 #ifndef SWARM_COMMON_RPC_LIMITER_H
 #define SWARM_COMMON_RPC_LIMITER_H
 
@@ -29,7 +30,7 @@ struct limiter {
 /** rpc_limiter_fail() - @address: "10.0.0.7:51234" or "[fd00::1]:51234"; anything else is ignored.
  */
 void rpc_limiter_fail(struct limiter *l, const char *address, uint64_t now_ms);
-/** rpc_limiter_pardon() - take one failure of @address back. */
+/** rpc_limiter_pardon() - undo one rpc_limiter_fail() for @address. */
 void rpc_limiter_pardon(struct limiter *l, const char *address, uint64_t now_ms);
 /** rpc_limiter_blocked() - Return: milliseconds until the address may try again, 0: now. */
 uint64_t rpc_limiter_blocked(struct limiter *l, const char *address, uint64_t now_ms);

@@ -21,8 +21,8 @@
  * - Flow control: each direction of a stream starts with 256 KB of credit. A sender that gets
  *   SW_RPC_FULL should wait for on_writable; what it sends all the same is queued up to 16 MB.
  * - Who may call what is one table (struct sw_rpc_method), checked before a payload is looked at.
- * - A certificate that is not valid now (expired, issued by a clock that was ahead or by a root
- *   that was replaced) opens nothing, but where both ends say that they allow it: see allow_outdated.
+ * - A certificate that is not valid now (expired, issued by a clock that was ahead, or issued by a
+ *   retired root) is refused, unless both ends set allow_outdated.
  */
 #ifndef SWARM_COMMON_RPC_RPC_H
 #define SWARM_COMMON_RPC_RPC_H
@@ -67,7 +67,8 @@ enum sw_rpc_purpose {
 #define SW_RPC_MANAGER   SW_BIT(SW_ROLE_MANAGER)
 #define SW_RPC_LOCAL     SW_BIT(3) /* a process on this machine, over a Unix socket */
 #define SW_RPC_MEMBER    (SW_RPC_WORKER | SW_RPC_MANAGER)
-#define SW_RPC_OUTDATED  SW_BIT(4) /* methods: also for those whose certificate is not valid now */
+/* in a method's mask: also allow peers with an outdated certificate */
+#define SW_RPC_OUTDATED SW_BIT(4)
 
 struct sw_rpc_peer {
     enum sw_rpc_purpose purpose;
@@ -78,10 +79,10 @@ struct sw_rpc_peer {
     uint64_t serial;   /* of its certificate */
     int64_t issued_ns; /* by the clock of the manager that issued it */
     int64_t not_after_ns;
-    bool outdated; /* its certificate is not valid now: good for few methods */
-    bool retired;  /* outdated, as its root was replaced: only static_key shows who it is */
+    bool outdated; /* its certificate is not valid now; only SW_RPC_OUTDATED methods are allowed */
+    bool retired;  /* outdated because its root was replaced; only static_key identifies it */
     uint8_t public_key[SW_KEY_BYTES];    /* Ed25519 of its certificate */
-    uint8_t static_key[SW_KEY_BYTES];    /* X25519: the one that it has proved to hold */
+    uint8_t static_key[SW_KEY_BYTES];    /* the X25519 key that it proved to hold */
     uint8_t issuer[SW_SHA256_BYTES];     /* root that issued it */
     char address[SW_RPC_ADDRESS_MAX];    /* "10.0.0.7:51234", "[fd00::1]:2377", "unix", "pair" */
     char my_address[SW_RPC_ADDRESS_MAX]; /* dialer only: how the server sees us, else "" */
@@ -228,9 +229,10 @@ struct sw_rpc_limits {
     unsigned conns;          /* 20 000 connections of a server */
     unsigned streams;        /* 4 096 streams the peer may have open on one connection */
     unsigned token_failures; /* 10 wrong tokens per address, then one more every 10 s */
-    unsigned per_second; /* 20 new connections per address, three seconds' worth at once; those that
-                          * turn out to be a member's are not counted */
-    uint64_t join_ms;    /* 60 000: how long an anonymous peer may stay */
+    /* 20 new connections per second and address, with a burst of three seconds. Connections that
+     * authenticate as a member are not counted. */
+    unsigned per_second;
+    uint64_t join_ms;        /* 60 000: how long an anonymous peer may stay */
     int64_t (*now_ns)(void); /* wall clock for certificates; NULL = sw_now_ns */
 };
 
@@ -244,9 +246,10 @@ struct sw_rpc_dial {
     const struct sw_token *token;    /* JOIN: copied, wiped after use */
     const struct sw_id *expect_node; /* optional: refuse another node there; copied */
     unsigned expect;                 /* mask of acceptable kinds of server; 0 = SW_RPC_MEMBER */
-    bool allow_outdated; /* neither certificate need be valid now: nothing may be asked there whose
-                          * answer does not prove itself, or on_up asks who it is */
-    uint64_t timeout_ms; /* until on_up; 0 = 10 000 */
+    /* Accept outdated certificates on both sides. The caller must then either ask only for answers
+     * that it can verify, or check the peer's identity in on_up. */
+    bool allow_outdated;
+    uint64_t timeout_ms;                 /* until on_up; 0 = 10 000 */
     const struct sw_rpc_method *methods; /* what the server may call on us; borrowed */
     size_t n_methods;
     /** on_up() - authenticated by both sides. */
@@ -273,7 +276,8 @@ void sw_rpc_conn_close(struct sw_rpc_conn *conn);
 void sw_rpc_conn_fail(struct sw_rpc_conn *conn, const struct sw_err *error);
 bool sw_rpc_conn_is_up(const struct sw_rpc_conn *conn);
 const struct sw_rpc_peer *sw_rpc_conn_peer(const struct sw_rpc_conn *conn);
-/** sw_rpc_conn_open_peer() - sw_unix_open_peer(); also fails where it is no Unix socket. */
+/** sw_rpc_conn_open_peer() - sw_unix_open_peer() for @conn. It fails if that is not a Unix
+ * socket. */
 int sw_rpc_conn_open_peer(const struct sw_rpc_conn *conn);
 /** sw_rpc_conn_root() - JOIN: the root that matched the token; to be trusted from now on. */
 const struct sw_root *sw_rpc_conn_root(const struct sw_rpc_conn *conn);
@@ -291,9 +295,9 @@ struct sw_rpc_listen {
     unsigned unix_mode;     /* permissions of the socket file; 0 = 0600 */
     struct sw_identity *identity; /* TCP: a reference is taken */
     bool allow_join;              /* take anonymous dialers (methods with SW_RPC_ANONYMOUS) */
-    /* Take dialers whose certificate is not valid now, for the methods that say so. Only for who
-     * knows in verify() which nodes are members: expiry is what protects all others from nodes that
-     * were removed. */
+    /* Accept dialers with an outdated certificate, for methods marked SW_RPC_OUTDATED. Set this
+     * only if verify() knows which nodes are members; other servers rely on expiry to keep out
+     * removed nodes. */
     bool allow_outdated;
     const struct sw_rpc_method *methods; /* borrowed */
     size_t n_methods;
@@ -301,8 +305,8 @@ struct sw_rpc_listen {
      * @peer: kind and role may be lowered, never raised.
      * Return: 0, or < 0 with @err, which the peer is told. NULL = all are welcome. */
     int (*verify)(struct sw_rpc_peer *peer, void *arg, struct sw_err *err);
-    /** knows() - has a member been at @host ("10.0.0.7")? The last quarter of the places for
-     * handshakes is kept for those. NULL = none are kept. */
+    /** knows() - true if a member is known at @host ("10.0.0.7"). The last quarter of the handshake
+     * slots is reserved for such addresses. If NULL, none are reserved. */
     bool (*knows)(const char *host, void *arg);
     void (*on_up)(struct sw_rpc_conn *conn, void *arg); /* may be NULL, as on_down */
     void (*on_down)(struct sw_rpc_conn *conn, const struct sw_err *err, void *arg);
@@ -334,8 +338,9 @@ unsigned sw_rpc_server_close_node(struct sw_rpc_server *server, const struct sw_
 /** sw_rpc_server_each() - visit connections that are up; closing the visited one is allowed. */
 void sw_rpc_server_each(struct sw_rpc_server *server,
                         void (*visit)(struct sw_rpc_conn *conn, void *arg), void *arg);
-/** sw_rpc_token_failed() - the anonymous peer of @conn showed a wrong token: count it, and end
- * the connection with @error, inside this call. Beyond the limit its address is refused for a while. */
+/** sw_rpc_token_failed() - record that the anonymous peer of @conn presented a wrong token, and
+ * close the connection with @error before returning. An address that exceeds the limit is refused
+ * for a while. */
 void sw_rpc_token_failed(struct sw_rpc_conn *conn, const struct sw_err *error);
 
 /* ------------------------------------------------------------------------------------- tests */

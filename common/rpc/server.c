@@ -6,8 +6,8 @@
  * patience and is dropped: thousands of nodes that come back at once all get in, and a flood of
  * silent peers costs an honest one a moment and not the service.
  *
- * Before any cryptography a new connection is charged to its address, and closed when that has had
- * its share. Where the owner knows its members' addresses, strangers can't fill the queue. */
+ * Before any cryptography, a new connection is charged to the rate limit of its address and closed
+ * if that is exceeded. If the owner knows its members' addresses, others cannot fill the queue. */
 #include <assert.h>
 #include <errno.h>
 #include <stdio.h>
@@ -159,12 +159,12 @@ static uint64_t patience_ms(const struct sw_rpc_conn *c)
     return c->heard_ms == c->started_ms ? SILENT_MS : SLOW_MS;
 }
 
-static unsigned places(const struct sw_rpc_server *s)
+static unsigned handshake_slots(const struct sw_rpc_server *s)
 {
     return s->limits.half_open != 0 ? s->limits.half_open : 256;
 }
 
-/* Return: 0 when the oldest half-open one was dropped; else in how many ms it can be. */
+/* Return: 0 if the oldest half-open connection was dropped; otherwise the ms until it may be. */
 static uint64_t drop_oldest(struct sw_rpc_server *s)
 {
     struct sw_rpc_conn *oldest = sw_list_entry(s->half_open.next, struct sw_rpc_conn, server_link);
@@ -186,8 +186,9 @@ static bool make_room(struct sw_rpc_server *s)
 {
     uint64_t wait_ms;
 
-    s->waits = false; /* the place of one that is dropped now is taken */
-    wait_ms = s->n_half_open < places(s) ? 0 : drop_oldest(s);
+    /* a slot freed by the drop below is used here, so do not resume accepting for it */
+    s->waits = false;
+    wait_ms = s->n_half_open < handshake_slots(s) ? 0 : drop_oldest(s);
     s->waits = wait_ms > 0;
     if (s->waits)
         sw_timer_start(&s->pause, wait_ms);
@@ -202,7 +203,7 @@ static bool may_try(struct sw_rpc_server *s, const char *address)
     if (rpc_limiter_blocked(&s->budgets->conns, address, uv_now(s->loop)) > 0)
         return false;
     rpc_limiter_fail(&s->budgets->conns, address, uv_now(s->loop));
-    return s->knows == NULL || s->n_half_open < places(s) - places(s) / 4 ||
+    return s->knows == NULL || s->n_half_open < handshake_slots(s) - handshake_slots(s) / 4 ||
            (sw_hostport_parse(address, 1, &hp, &err) == 0 && s->knows(hp.host, s->arg)) ||
            drop_oldest(s) == 0;
 }

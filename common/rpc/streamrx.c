@@ -125,8 +125,8 @@ static int check_room(const struct sw_rpc_stream *s, const struct frame *f, stru
     return 0;
 }
 
-/* realloc() would leave a copy behind. */
-static void grow_without_trace(struct sw_buf *b, size_t more)
+/* Grows a buffer that may hold a secret. realloc() would leave an unwiped copy behind. */
+static void grow_and_wipe(struct sw_buf *b, size_t more)
 {
     struct sw_buf larger = SW_BUF_INIT;
 
@@ -140,7 +140,7 @@ static void grow_without_trace(struct sw_buf *b, size_t more)
 
 static int take_piece(struct sw_rpc_stream *s, const struct frame *f, int fd, struct sw_err *err)
 {
-    bool answer = s->call != NULL; /* may be a secret, which a node must not keep */
+    bool answer = s->call != NULL; /* a reply may hold a secret, which must not linger in memory */
     struct sw_buf whole;
     int r = check_room(s, f, err);
 
@@ -151,7 +151,7 @@ static int take_piece(struct sw_rpc_stream *s, const struct frame *f, int fd, st
     if (s->partial.len == 0 && (f->flags & FRAME_MORE) == 0)
         return take_whole(s, f->payload, f->len, fd);
     if (answer)
-        grow_without_trace(&s->partial, f->len);
+        grow_and_wipe(&s->partial, f->len);
     sw_buf_add(&s->partial, f->payload, f->len);
     if (sw_buf_failed(&s->partial)) {
         sw_close_ptr(&fd);

@@ -63,7 +63,7 @@ int rpc_transport_tcp_read(struct transport *t);
 int rpc_transport_unix_new(struct transport **out, struct uv_loop_s *loop, int fd,
                            struct sw_err *err);
 
-/** rpc_transport_unix_fd() - borrowed. Return: -1 when @t is of another kind. */
+/** rpc_transport_unix_fd() - the socket, borrowed. Return: -1 if @t is not a Unix transport. */
 int rpc_transport_unix_fd(struct transport *t);
 
 /** rpc_transport_pair() - two ends in memory. */

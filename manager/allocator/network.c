@@ -42,15 +42,14 @@ static const struct view_object *overlapping(const struct alloc_step *s, struct 
     return NULL;
 }
 
-/* ---- what the nodes' own routes lead to ---------------------------------------------------------
- */
+/* ---- subnets that the nodes' own routes use ("site" subnets) --------------------------------- */
 
 struct range {
-    uint64_t first, end; /* addresses, without the end */
+    uint64_t first, end; /* the addresses from @first up to, but excluding, @end */
 };
 
 struct site {
-    struct range *v; /* in order, with room between them */
+    struct range *v; /* sorted and not adjacent */
     size_t n;
 };
 
@@ -80,8 +79,8 @@ static void merge(struct site *s)
     s->n = n;
 }
 
-/* The subnets with at least @min_len bits, once for all places that are tried: there are thousands
- * of nodes, and each may have others. */
+/* Collects and merges the site subnets whose prefix has at least @min_len bits. This is done once
+ * for all candidate subnets, because each of thousands of nodes may have different ones. */
 static int site_read(const struct alloc_step *s, uint32_t min_len, struct site *out)
 {
     size_t most = 0;
@@ -113,13 +112,13 @@ static int site_read(const struct alloc_step *s, uint32_t min_len, struct site *
     return 0;
 }
 
-/* Return: the end of the range that @net touches; 0: none. */
+/* Return: the end of the site range that overlaps @net; 0 if none does. */
 static uint64_t at_site(const struct site *s, struct subnet net)
 {
     size_t low = 0;
     size_t high = s->n;
 
-    while (low < high) { /* the first one that ends behind its first address */
+    while (low < high) { /* find the first range that ends after net.base */
         size_t mid = low + (high - low) / 2;
 
         if (s->v[mid].end > net.base)
@@ -148,13 +147,14 @@ static bool from_pool(const struct alloc_step *s, uint64_t self, struct subnet p
             end = at_site(site, *out);
         if (end == 0)
             return true;
-        at = SW_MAX(at + size, (end + size - 1) / size * size); /* behind whichever is larger */
+        at = SW_MAX(at + size, (end + size - 1) / size * size); /* skip past whichever ends later */
     }
     return false;
 }
 
-/* Nothing that the nodes reach elsewhere shall be hidden. Where private networks are routed as a
- * whole, that cannot be helped: then at least not those close by, and at last any that is free. */
+/* Picks a subnet that shadows none of the nodes' routes. That is impossible if whole private ranges
+ * are routed, so the second pass avoids only routes of /17 or longer, and the third takes any free
+ * subnet. */
 static bool from_pools(const struct alloc_step *s, uint64_t self, struct subnet *out)
 {
     static const uint32_t min_len[] = { 1, 17, 33 };
@@ -168,7 +168,7 @@ static bool from_pools(const struct alloc_step *s, uint64_t self, struct subnet 
     if (c != NULL && c->default_pool != 0 && c->default_pool_len > 0 && c->default_pool_len <= 30 &&
         (c->default_pool != DEFAULT_POOL || c->default_pool_len != DEFAULT_POOL_LEN)) {
         pools[0] = (struct subnet){ c->default_pool, c->default_pool_len };
-        n = 1; /* chosen by people */
+        n = 1; /* the user chose this pool, so use no other */
     }
     if (c != NULL && c->subnet_len >= POOL_LEN_MIN && c->subnet_len <= POOL_LEN_MAX)
         len = c->subnet_len;
@@ -176,7 +176,7 @@ static bool from_pools(const struct alloc_step *s, uint64_t self, struct subnet 
         SW_CLEANUP(site_fini) struct site site = { 0 };
 
         if (site_read(s, min_len[i], &site) < 0) {
-            s->a->stale = true; /* tried again */
+            s->a->stale = true; /* retry later */
             return false;
         }
         for (size_t k = 0; k < n; k++) {

@@ -47,7 +47,7 @@ static uint32_t earlier_port(const Swarm__V1__Endpoint *old, const Swarm__V1__En
     return 0;
 }
 
-/* "swarm init --data-path-port" may put the two of overlay networks into the range. */
+/* With "swarm init --data-path-port", the two overlay ports may lie in the dynamic range. */
 static bool is_data_port(const struct alloc_step *s, const Swarm__V1__PortConfig *p, uint32_t port)
 {
     const Swarm__V1__Cluster *c = view_cluster(s->view);

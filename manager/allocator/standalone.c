@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * standalone.c - containers that people run by hand on networks of the swarm: docker run --network.
+ * standalone.c - addresses for standalone containers on attachable overlays (docker run --network).
  *
- * A node says in its description which it has, Node.guests what becomes of them: an address each, or
- * why there is none. Whoever is not asked for any more gives its address back. */
+ * A node lists its requests in its description. The allocator answers each in
+ * Node.standalone_endpoints, with an address or the reason for a refusal. An address is released
+ * when its request disappears. */
 #include <errno.h>
 #include <string.h>
 
@@ -27,7 +28,7 @@ static bool is_wanted(const Swarm__V1__Node *n, const standalone_addr *a)
     return false;
 }
 
-static bool is_there(const Swarm__V1__Node *n, const standalone *g)
+static bool is_answered(const Swarm__V1__Node *n, const standalone *g)
 {
     for (size_t i = 0; i < n->n_standalone_endpoints; i++)
         if (is_same(g, n->standalone_endpoints[i]))
@@ -77,22 +78,23 @@ static const Swarm__V1__Network *find_network(const struct alloc_step *s, const 
     return NULL;
 }
 
-/* Return: 0: none, perhaps with the reason in @why; else it may come later. */
+/* Return: the address; 0 with @why set if the request is refused; 0 without it if an address may
+ * become free later. */
 static uint32_t take_addr(struct alloc_step *s, const struct view_node *vn, uint64_t network,
-                          uint32_t wish, struct sw_err *why)
+                          uint32_t requested, struct sw_err *why)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf later = SW_BUF_INIT;
     struct net *n = alloc_net(s->a, network);
 
-    if (wish == 0 || n == NULL || n->pool.bits == NULL)
+    if (requested == 0 || n == NULL || n->pool.bits == NULL)
         return alloc_addr(s, network, vn->o->key, &later);
-    if (pool_taken(&n->pool, wish)) {
+    if (pool_taken(&n->pool, requested)) {
         (void)sw_err_set(why, SW_E_CONFLICT, "Address already in use");
         return 0;
     }
-    pool_take(&n->pool, wish);
-    alloc_claim(s->a, (struct claim){ CLAIM_ADDR, wish, vn->o->key, network });
-    return wish;
+    pool_take(&n->pool, requested);
+    alloc_claim(s->a, (struct claim){ CLAIM_ADDR, requested, vn->o->key, network });
+    return requested;
 }
 
 static void admit(struct alloc_step *s, const struct view_node *vn, const standalone *g)
@@ -104,7 +106,7 @@ static void admit(struct alloc_step *s, const struct view_node *vn, const standa
     standalone_addr *a;
 
     if (addr == 0 && why.code == 0)
-        return; /* waits there */
+        return; /* it is queued on the network's waiting list */
     edit = txn_edit_node(s->txn, vn);
     a = edit != NULL ? pb_new(&swarm__v1__standalone_endpoint_addr__descriptor) : NULL;
     if (a == NULL || pb_set_string(&a->container_id, g->container_id) < 0 ||
@@ -126,6 +128,6 @@ void alloc_standalone_endpoints(struct alloc_step *s, const struct view_node *vn
 
     drop_unwanted(s, vn);
     for (size_t i = 0; d != NULL && i < d->n_standalone_endpoints; i++)
-        if (!is_there(alloc_current(s, vn->o), d->standalone_endpoints[i]))
+        if (!is_answered(alloc_current(s, vn->o), d->standalone_endpoints[i]))
             admit(s, vn, d->standalone_endpoints[i]);
 }

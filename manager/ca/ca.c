@@ -46,7 +46,7 @@ struct grant {
     struct sw_id node_id;
     uint64_t node_key;                /* of a new node */
     Swarm__V1__RenewRequest *renewal; /* NULL: a join */
-    struct sw_rpc_peer peer;          /* who renews */
+    struct sw_rpc_peer peer;          /* the node that is renewing */
     unsigned tries;
 };
 
@@ -84,7 +84,7 @@ static void refuse(struct sw_rpc_stream *s, const struct sw_err *err)
     sw_rpc_stream_fail(s, err);
 }
 
-/* One guess a connection. */
+/* A wrong token closes the connection, so that each connection allows one guess. */
 static void refuse_joiner(struct sw_rpc_stream *s, const struct sw_err *err)
 {
     if (err->code != SW_E_INVALID || sw_rpc_stream_peer(s)->kind != SW_RPC_ANONYMOUS) {
@@ -374,10 +374,12 @@ void ca_on_join_forward(struct sw_rpc_stream *s, const uint8_t *bytes, size_t le
 
 /* ---- renewal --------------------------------------------------------------------------------- */
 
-/* An earlier build that led next would not notice when the node begins to use new keys, and would
- * take those that have ended. So there are none while it is a manager, and after the first it can't
- * become one. Return: NULL without memory. */
-static const ProtobufCBinaryData *wish_of(const struct grant *g, struct txn *x)
+/* Chooses between the request for new keys and the one for the current keys. A leader of an earlier
+ * build would not notice that the node uses new keys, and would accept revoked ones. New keys are
+ * therefore granted only if no such build is a manager, and granting them raises the feature level
+ * so that none can become one.
+ * Return: NULL if out of memory. */
+static const ProtobufCBinaryData *choose_request(const struct grant *g, struct txn *x)
 {
     static const struct level_feature new_keys = { "a new node key", SW_LEVEL_ROTATION, false };
     struct sw_err err;
@@ -391,7 +393,7 @@ static const ProtobufCBinaryData *wish_of(const struct grant *g, struct txn *x)
 
 static int renew_node(struct grant *g, struct txn *x, struct view_node *node, struct sw_err *err)
 {
-    const ProtobufCBinaryData *wish = x != NULL ? wish_of(g, x) : NULL;
+    const ProtobufCBinaryData *wish = x != NULL ? choose_request(g, x) : NULL;
     Swarm__V1__Node *n = wish != NULL ? txn_edit_node(x, node) : NULL;
     Swarm__V1__NodeCertificate *c = n != NULL ? n->certificate : NULL;
     enum sw_role role;
@@ -405,14 +407,16 @@ static int renew_node(struct grant *g, struct txn *x, struct view_node *node, st
         return r;
     c->serial = g->cert.serial;
     c->not_before_ns = (uint64_t)g->cert.not_before_ns;
-    /* A revocation must outlast all of them, also after the cluster's period was shortened. */
+    /* A revocation must outlast every certificate issued, even if the cluster's expiry period was
+     * shortened. */
     c->not_after_ns = SW_MAX(c->not_after_ns, (uint64_t)g->cert.not_after_ns);
     if (pb_set_bytes(&c->next_static_key, g->cert.static_key, SW_KEY_BYTES) < 0)
         return sw_err_set(err, -ENOMEM, "renew a certificate");
     return 0;
 }
 
-/* From the node as it is now: the caller's key may have ended since it connected. */
+/* Checks the node's current state, because the caller's key may have been revoked since it
+ * connected. */
 static int renew(struct grant *g, struct sw_err *err)
 {
     struct ca *ca = g->ca;

@@ -8,8 +8,8 @@
 #include "manager/leader/rotation.h"
 #include "proto/pb.h"
 
-/* A revocation outlasts the certificate, for clocks that differ. Source: SwarmKit
- * manager/controlapi/cluster.go. */
+/* A revocation is kept this long after the certificate expires, to allow for clock skew. Source:
+ * SwarmKit manager/controlapi/cluster.go. */
 #define REVOKED_GRACE_NS (7 * 24 * 3600 * SW_NS_PER_S)
 
 static const Swarm__V1__RootCa *root_ca(const struct view *v)
@@ -19,7 +19,7 @@ static const Swarm__V1__RootCa *root_ca(const struct view *v)
     return c != NULL ? c->root_ca : NULL;
 }
 
-/* Borrows from @n. */
+/* The result borrows from @n. */
 static Swarm__V1__NodeListEntry entry_of(const Swarm__V1__Node *n)
 {
     Swarm__V1__NodeListEntry e = SWARM__V1__NODE_LIST_ENTRY__INIT;
@@ -34,7 +34,8 @@ static Swarm__V1__NodeListEntry entry_of(const Swarm__V1__Node *n)
     return e;
 }
 
-/* The store knows it before the handshake does, and also of connections that are open. */
+/* The store learns of a retirement before the handshake code does, and this check also covers
+ * connections that are already open. */
 static bool is_retired(const Swarm__V1__RootCa *ca, const struct sw_rpc_peer *peer)
 {
     uint8_t current[SW_SHA256_BYTES];
@@ -61,7 +62,8 @@ int cert_status_verify(const struct view *v, const Swarm__V1__Node *n, struct sw
         return sw_err_set(
             err, SW_E_PERMISSION,
             "the root that issued this certificate was replaced, and its key is unknown");
-    /* Demoted while it was away: it is a worker that has yet to get its new certificate. */
+    /* A node that was demoted while offline is a worker, although its certificate does not say so
+     * yet. */
     if (n->role != SWARM__V1__NODE_ROLE__MANAGER) {
         peer->role = SW_ROLE_WORKER;
         peer->kind = SW_RPC_WORKER;

@@ -29,7 +29,7 @@ int subnet_check(const struct view *v, const Swarm__V1__NodeDescription *d, stru
         return sw_err_set(
             err, SW_E_CONFLICT,
             "this node's network %s (%s) collides with the swarm's network %s, %s: on a manager, "
-            "remove that one and create it again with --ingress and another --subnet",
+            "remove the swarm's network and create it again with --ingress and another --subnet",
             sw_prefix_text(own).s, s->link, n->spec->annotations->name, sw_prefix_text(mesh).s);
     }
     return 0;

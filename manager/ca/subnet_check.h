@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * subnet_check.h - may this node take part, given the networks around it? Pure. */
+ * subnet_check.h - refuse a joining node whose local subnet collides with the ingress network.
+ * Pure. */
 #ifndef SWARM_MANAGER_CA_SUBNET_CHECK_H
 #define SWARM_MANAGER_CA_SUBNET_CHECK_H
 
@@ -7,12 +8,14 @@
 #include "manager/view/view.h"
 
 /**
- * subnet_check() - the ingress network lies on every node: it must hide none of its neighbours
- * @d: of the node that wants to join; NULL is fine
+ * subnet_check() - check that the ingress network would shadow none of the node's routes
+ * @d: the description of the joining node; may be NULL
  *
- * A wider route, as that of a whole company, does no harm: the ingress network's own comes first.
+ * The ingress network exists on every node. A route that is wider than it, such as one for a whole
+ * company, is allowed, because the more specific ingress route takes precedence only for its own
+ * addresses.
  *
- * Return: 0; SW_E_CONFLICT naming both networks.
+ * Return: 0; SW_E_CONFLICT, naming both networks.
  */
 int subnet_check(const struct view *v, const Swarm__V1__NodeDescription *d, struct sw_err *err);
 

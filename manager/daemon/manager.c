@@ -263,7 +263,8 @@ int manager_new(struct manager **out, uv_loop_t *loop, const struct manager_opti
         sw_free(m); /* the process ends: the rest goes with it */
         return err->code;
     }
-    (void)manager_autolock_open(m, NULL, &later); /* a setup that needs them tells what is wrong */
+    /* a setup that needs the keys reports the error */
+    (void)manager_autolock_open(m, NULL, &later);
     *out = m;
     return 0;
 }
@@ -329,7 +330,7 @@ static void on_handed_over(void *arg, int status, uint64_t index, int result)
     (void)result;
     log_info("leadership %s", status == 0 ? "handed over" : "not handed over");
     if (!m->stopping)
-        sw_timer_start(&m->retired, 0); /* not from within the consensus */
+        sw_timer_start(&m->retired, 0); /* do not stop inside a consensus callback */
 }
 
 void manager_retire(struct manager *m)
@@ -344,7 +345,7 @@ void manager_retire(struct manager *m)
     else
         m->retiring = false;
     if (!m->retiring)
-        manager_stop(m); /* it does not lead, is the only one, or there is no time */
+        manager_stop(m); /* not the leader, the only member, or asked a second time */
 }
 
 void manager_free(struct manager *m)

@@ -11,7 +11,7 @@
  *   join:      ask the known managers to be admitted to Raft, then open an empty log
  *   open:      open what the state directory has
  *   force new: cut the membership down to this manager, then open
- *   restore:   make a log of one member that begins with a backup's state, then open
+ *   restore:   create a one-member log that starts with a backup's state, then open
  *
  * Everything runs on one loop thread. */
 #ifndef SWARM_MANAGER_DAEMON_MANAGER_H
@@ -30,8 +30,8 @@ struct manager_options {
 
 int manager_new(struct manager **out, uv_loop_t *loop, const struct manager_options *o,
                 struct sw_err *err);
-/** manager_retire() - manager_stop(), but a leader first hands over to another member. Called again
- * it does not wait for that any more. */
+/** manager_retire() - like manager_stop(), but a leader first transfers its leadership. A second
+ * call stops without waiting for the transfer. */
 void manager_retire(struct manager *m);
 /** manager_stop() - close everything; the loop ends by itself when all is closed. */
 void manager_stop(struct manager *m);

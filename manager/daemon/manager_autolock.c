@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * manager_autolock.c - autolock, as swarmd and users see it.
+ * manager_autolock.c - autolock: unlocking a manager and showing the unlock key to users.
  *
- * A process that finds its keys locked says so in its status and waits: swarmd brings the key that
- * a user has typed, and only then the setup. */
+ * A manager that finds its keys locked reports that in its status and waits. swarmd sends the key
+ * that a user has entered, and only then the setup. */
 #include <errno.h>
 
 #include "common/crypto/secret.h"
@@ -11,7 +11,7 @@
 #include "manager/daemon/manager_priv.h"
 #include "proto/pb.h"
 
-#define ANSWER_MS 2 /* for an answer to leave this process */
+#define ANSWER_MS 2 /* time for the response to be sent before the key takes effect */
 
 int manager_autolock_open(struct manager *m, const uint8_t *key, struct sw_err *err)
 {

@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
- * manager_backup.c - GET /swarm/backup: the state and this node's identity, sealed.
+ * manager_backup.c - GET /swarm/backup: an encrypted copy of the cluster state and this node's
+ * identity.
  *
- *   ask the leader how far the log is -> wait until this store is as far -> copy it ->
- *   on a worker thread: seal, open again, load into a store of its own -> answer
+ * 1. Ask the leader for its index, and wait until the local store has reached it.
+ * 2. Copy the state.
+ * 3. On a worker thread, encrypt it, and verify the result by decrypting it and loading it into a
+ *    scratch store.
  *
- * So it has every write that was acknowledged before the request, and a manager that is cut off
- * gives an error, not an old state. One at a time: each takes the state's memory several times. */
+ * A backup therefore has every write that was acknowledged before the request. A manager that is
+ * partitioned from the leader returns an error rather than stale state. Only one backup runs at a
+ * time, because each needs several times the state's size in memory. */
 #include <errno.h>
 
 #include "common/base/time.h"
@@ -15,17 +19,17 @@
 #include "manager/view/level.h"
 #include "proto/pb.h"
 
-#define LOOK_MS     50
-#define ASK_MS      3000
-#define PATIENCE_NS (10 * SW_NS_PER_S)
+#define POLL_MS    50
+#define ASK_MS     3000
+#define TIMEOUT_NS (10 * SW_NS_PER_S)
 
 struct backup {
     struct manager *m;
     struct http_request *req;
     uint8_t key[SW_UNLOCK_KEY_BYTES];
-    uint64_t index; /* that the store must have; 0: not known yet */
+    uint64_t index; /* the store must reach this index; 0 until the leader has answered */
     struct sw_timer timer;
-    uv_work_t work; /* has what follows to itself */
+    uv_work_t work; /* while it runs, the worker thread owns the members below */
     struct sw_backup plain;
     struct sw_buf file;
     struct sw_err err;
@@ -34,7 +38,7 @@ struct backup {
 static void finish(struct backup *b)
 {
     if (b->err.code != 0) {
-        log_warn("no backup: %s", b->err.msg);
+        log_warn("backup failed: %s", b->err.msg);
         http_reply_err(b->req, &b->err);
     } else {
         log_info("backup made bytes=%zu", b->file.len);
@@ -48,7 +52,7 @@ static void finish(struct backup *b)
     sw_secret_free(b);
 }
 
-static int rehearse(const struct sw_buf *state, struct sw_err *err)
+static int test_restore(const struct sw_buf *state, struct sw_err *err)
 {
     struct view *view = view_new();
     struct store *store = NULL;
@@ -71,7 +75,7 @@ static void seal_and_check(uv_work_t *work)
     if (r == 0)
         r = sw_backup_open(b->file.data, b->file.len, b->key, &b->plain, &b->err);
     if (r == 0)
-        r = rehearse(&b->plain.state, &b->err);
+        r = test_restore(&b->plain.state, &b->err);
     b->err.code = r;
 }
 
@@ -107,7 +111,7 @@ static void on_leaders_index(const uint8_t *bytes, size_t len, const struct sw_e
         b->err = *err;
     else if (pb_unpack(&swarm__v1__manager_info__descriptor, bytes, len, &info, &b->err) == 0)
         b->index = info->leader ? info->index : 0;
-    sw_timer_start(&b->timer, LOOK_MS);
+    sw_timer_start(&b->timer, POLL_MS);
 }
 
 static int ask_leader(struct backup *b)
@@ -129,13 +133,13 @@ static bool is_ready(const struct backup *b)
            (b->m->leading || (b->index != 0 && view_index(b->m->view) >= b->index));
 }
 
-static void look(void *arg)
+static void poll_backup(void *arg)
 {
     struct backup *b = arg;
 
-    if (b->m->stopping || sw_mono_ns() - http_begun_ns(b->req) > PATIENCE_NS) {
+    if (b->m->stopping || sw_mono_ns() - http_begun_ns(b->req) > TIMEOUT_NS) {
         if (b->m->stopping || b->index != 0 || b->err.code == 0)
-            (void)sw_err_set(&b->err, SW_E_UNAVAILABLE, "it is starting, stopping or behind");
+            (void)sw_err_set(&b->err, SW_E_UNAVAILABLE, "it is starting, stopping or catching up");
         (void)sw_err_wrap(&b->err, "this manager may not have the latest state");
         finish(b);
     } else if (b->err.code == SW_E_UNSUPPORTED) {
@@ -145,7 +149,7 @@ static void look(void *arg)
         finish(b);
     } else if (!is_ready(b)) {
         if (b->index != 0 || ask_leader(b) < 0)
-            sw_timer_start(&b->timer, LOOK_MS);
+            sw_timer_start(&b->timer, POLL_MS);
     } else if (copy_state(b) < 0) {
         finish(b);
     } else {
@@ -175,10 +179,10 @@ void manager_on_backup(struct http_request *req, void *arg)
     if (sw_unlock_key_parse(key != NULL ? key : "", b->key, &b->err) < 0) {
         (void)sw_err_wrap(&b->err, "header " SW_BACKUP_KEY_HEADER);
         finish(b);
-    } else if (sw_timer_init(&b->timer, m->loop, look, b, &b->err) < 0) {
+    } else if (sw_timer_init(&b->timer, m->loop, poll_backup, b, &b->err) < 0) {
         finish(b);
     } else {
-        look(b);
+        poll_backup(b);
     }
 }
 

@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0
- * manager_force_new_cluster.c - `swarm init --force-new-cluster`: this manager goes on without the others.
+ * manager_force_new_cluster.c - `swarm init --force-new-cluster`: recover from lost quorum by
+ * continuing without the other managers.
  *
- *   recover: remember it (ManagerFile.alone) -> Raft's log gets a configuration of one member
- *   lead:    the nodes of managers that are no Raft members are removed, one after the other ->
- *            forget it
+ * 1. Set ManagerFile.alone, then give the Raft log a configuration with this member only.
+ * 2. As the leader, remove the nodes of all managers that are not Raft members, one by one.
+ * 3. Clear ManagerFile.alone.
  *
- * Nothing runs before that; but when there are other members, as the first step broke off or they
- * joined since, it waits until this manager happens to lead.
+ * The manager does no other work until step 2 is done. If there are other members, because step 1
+ * was interrupted or new ones have joined since, step 2 waits until this manager happens to become
+ * the leader.
  *
- * They are lost for ever, or so the user says. One that comes back all the same is no member, and
- * must leave and join: two clusters with one past must not meet. */
+ * The user has declared the other managers permanently lost. One that comes back anyway is not a
+ * member and must leave and rejoin, because two clusters with a common history must not be
+ * merged. */
 #include <stdio.h>
 
 #include "common/base/time.h"
@@ -19,8 +22,8 @@
 #include "manager/daemon/manager_priv.h"
 
 #define LOST_MIN 1000000
-#define ANNOUNCE_NS                                                                                \
-    (20 * SW_NS_PER_S) /* for workers to hear where this manager is (leader/rally.h) */
+/* Extra time for workers to learn this manager's address (manager/leader/announce.h). */
+#define ANNOUNCE_NS (20 * SW_NS_PER_S)
 
 uint64_t manager_lost_numbers(const struct manager *m)
 {
@@ -66,8 +69,8 @@ bool manager_is_clearing(const struct manager *m)
 
 static void drop_next(struct manager *m);
 
-/* Until this one begins to lead the next time. */
-static void linger(struct manager *m, const struct sw_err *err)
+/* Gives up removing lost managers until this manager next becomes the leader. */
+static void postpone_removal(struct manager *m, const struct sw_err *err)
 {
     log_warn("the node of a lost manager is still listed: %s", err->msg);
     m->lingering = true;
@@ -85,7 +88,7 @@ static void on_dropped(void *arg, const char *id, const struct sw_err *err)
     if (err->code == 0)
         drop_next(m);
     else
-        linger(m, err);
+        postpone_removal(m, err);
 }
 
 static void drop_next(struct manager *m)
@@ -98,7 +101,7 @@ static void drop_next(struct manager *m)
                  n->n->description != NULL ? n->n->description->hostname : "");
         m->dropping = control_node_drop(&m->control, n->o->id, on_dropped, m, &err) == 0;
         if (!m->dropping)
-            linger(m, &err);
+            postpone_removal(m, &err);
         return;
     }
     m->file->alone = false;

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * manager_keys.c - the keyring at work: kept on disk, told to the others, renewed by the leader.
+ * manager_keys.c - store the keyring, exchange it with the other managers, and rotate it on the
+ * leader.
  *
- * Every change is made on a copy, which keep() writes before anything uses it (keys/keyring.h).
- * What is due follows from the keyring, the store and Raft's members alone: whatever a crash
- * interrupts, look() finishes here or on the next leader. */
+ * Every change is made on a copy, which commit_ring() writes to disk before anything uses it (see
+ * manager/keys/keyring.h). Pending work is derived only from the keyring, the store and the Raft
+ * membership, so manager_keys_look() finishes whatever a crash interrupted, here or on the next
+ * leader. */
 #include <errno.h>
 
 #include "common/base/time.h"
@@ -19,10 +21,10 @@ static const struct level_feature rotation = { "a new data key", SW_LEVEL_ROTATI
 static int copy_ring(const struct manager *m, Swarm__V1__Keyring **out, struct sw_err *err)
 {
     *out = pb_clone(m->keys.secrets->keyring);
-    return *out != NULL ? 0 : sw_err_set(err, -ENOMEM, "change the keys of the swarm");
+    return *out != NULL ? 0 : sw_err_set(err, -ENOMEM, "update the keyring");
 }
 
-static void unheeded(void *arg, int status, uint64_t index, int result)
+static void ignore_result(void *arg, int status, uint64_t index, int result)
 {
     (void)arg;
     (void)status;
@@ -38,20 +40,20 @@ static void announce(struct manager *m, const Swarm__V1__Keyring *before)
     if (!pb_equal(keyring_sealing(before), keyring_sealing(now))) {
         log_info("data key changed generation=%llu",
                  (unsigned long long)keyring_sealing(now)->generation);
-        if (m->consensus != NULL) /* so that the state itself lies under the new key */
-            (void)consensus_snapshot_now(m->consensus, unheeded, NULL, &ignored);
+        if (m->consensus != NULL) /* a snapshot re-encrypts the state with the new key */
+            (void)consensus_snapshot_now(m->consensus, ignore_result, NULL, &ignored);
     }
     if (keyring_generation(before->shown) != keyring_generation(now->shown)) {
         log_info("autolock %s generation=%llu", keyring_locks(now->shown) ? "on" : "off",
                  (unsigned long long)keyring_generation(now->shown));
         manager_tell_news(m);
-        if (m->leading) /* a message for the keyring to go ahead of */
-            (void)consensus_barrier(m->consensus, unheeded, NULL, &ignored);
+        if (m->leading) /* the keyring is only sent ahead of a Raft message, so cause one */
+            (void)consensus_barrier(m->consensus, ignore_result, NULL, &ignored);
     }
 }
 
-/* @next: changes places with the keyring when that succeeds. */
-static int keep(struct manager *m, Swarm__V1__Keyring **next, struct sw_err *err)
+/* Writes *@next to disk and makes it the keyring. On success, *@next is set to the old one. */
+static int commit_ring(struct manager *m, Swarm__V1__Keyring **next, struct sw_err *err)
 {
     Swarm__V1__ManagerSecrets secrets = *m->keys.secrets;
     Swarm__V1__Keyring *before = secrets.keyring;
@@ -101,11 +103,11 @@ int manager_keys_follow(struct manager *m, struct sw_err *err)
     }
     if (r == 0 && m->keys.fetched == keyring_generation(next->latest))
         r = keyring_show(next, err);
-    /* A follower may not have heard of a removal yet: it learns the holders from the leader, once
-     * keyrings are sent. */
+    /* A follower may not know of a removal yet, so it takes the holders from the leader's keyring.
+     * At feature level 0 keyrings are not exchanged. */
     if (r == 0 && m->consensus != NULL && (m->leading || next->feature_level == SW_LEVEL_FIRST))
         r = add_members(m, next, err);
-    return r != 0 ? r : keep(m, &next, err);
+    return r != 0 ? r : commit_ring(m, &next, err);
 }
 
 /* ---- the leader ---- */
@@ -119,7 +121,7 @@ int manager_keys_rotate(struct manager *m, struct sw_err *err)
     if (level_check(m->view, &rotation, err) < 0 || copy_ring(m, &next, err) < 0 ||
         keyring_rotate(next, err) < 0 || add_members(m, next, err) < 0)
         return err->code;
-    return keep(m, &next, err);
+    return commit_ring(m, &next, err);
 }
 
 static bool has_lost_holder(const struct manager *m)
@@ -155,8 +157,8 @@ static int fill_cluster(const struct manager *m, Swarm__V1__Cluster *c)
     return c->unlock_key != NULL ? 0 : -ENOMEM;
 }
 
-/* The keyring is ahead of the store after a cluster's first new data key, after init, and on a
- * manager that went on alone with a log that was behind. */
+/* Updates the cluster object if the keyring is ahead of it. That happens after the first data key
+ * rotation, after init, and after --force-new-cluster on a manager whose log was behind. */
 static int write_cluster(struct manager *m, struct sw_err *err)
 {
     const Swarm__V1__Keyring *ring = m->keys.secrets->keyring;
@@ -173,7 +175,7 @@ static int write_cluster(struct manager *m, struct sw_err *err)
     copy = x != NULL ? txn_edit(x, view_object(m->view, c->meta->key)) : NULL;
     if (copy == NULL || fill_cluster(m, copy) < 0) {
         txn_free(x);
-        return sw_err_set(err, -ENOMEM, "write the keys of the swarm");
+        return sw_err_set(err, -ENOMEM, "record the keys in the cluster object");
     }
     r = proposer_propose_all(m->proposer, x, on_written, m, err);
     m->keys.writing = r == 0;
@@ -194,7 +196,7 @@ void manager_keys_look(void *arg)
     if (r == 0 && m->leading)
         r = write_cluster(m, &err);
     if (r < 0 && r != m->keys.trouble)
-        log_warn("keys not changed yet: %s", err.msg);
+        log_warn("key update postponed: %s", err.msg);
     if (r < 0)
         manager_keys_look_soon(m, AGAIN_MS);
     m->keys.trouble = r;
@@ -208,9 +210,9 @@ void manager_keys_look_soon(struct manager *m, uint64_t ms)
 
 void manager_keys_cluster_changed(struct manager *m)
 {
-    struct sw_err ignored; /* look() tries again, and tells */
+    struct sw_err ignored; /* manager_keys_look() retries and logs the error */
 
-    (void)manager_keys_follow(m, &ignored); /* on disk before the user gets an answer */
+    (void)manager_keys_follow(m, &ignored); /* write to disk before the user gets a response */
     manager_keys_look_soon(m, 0);
 }
 
@@ -225,7 +227,7 @@ const ProtobufCMessage *manager_keys_preface(void *arg, uint64_t member, uint64_
     if (*edition == m->keys.edition || ring->feature_level == SW_LEVEL_FIRST ||
         m->consensus == NULL)
         return NULL;
-    /* Only a leader sends sealed bytes, and only it knows for sure who is still a member. */
+    /* Only the leader sends encrypted data, and only it knows for sure who is still a member. */
     consensus_status(m->consensus, &st);
     if (!keyring_has_holder(ring, member) && !(st.role == CONSENSUS_LEADER && is_member(m, member)))
         return NULL;
@@ -243,7 +245,7 @@ int manager_keys_on_preface(void *arg, const uint8_t *bytes, size_t len, struct 
         keyring_check(theirs, err) < 0 || copy_ring(m, &next, err) < 0 ||
         keyring_merge(next, theirs, err) < 0)
         return err->code;
-    return keep(m, &next, err);
+    return commit_ring(m, &next, err);
 }
 
 int manager_keys_hand_out(struct manager *m, Swarm__V1__RaftJoinReply *reply)
@@ -260,7 +262,7 @@ int manager_keys_hand_out(struct manager *m, Swarm__V1__RaftJoinReply *reply)
     return pb_set_bytes(&reply->data_key, key->key.data, key->key.len);
 }
 
-/* ---- the beginning ---- */
+/* ---- initial keys ---- */
 
 static int begin_with(struct manager *m, const Swarm__V1__Keyring *ring, struct sw_err *err)
 {

@@ -86,13 +86,14 @@ int manager_members_may_admit(const Swarm__V1__ManagerSetup *setup, const struct
 
     if (sw_node_list_verify(setup->revoked, &now, err) < 0 ||
         (reply->managers == NULL && setup->feature_level > SW_LEVEL_FIRST))
-        return sw_err_set(err, SW_E_UNAVAILABLE, "%s is no manager any more", peer->address);
+        return sw_err_set(err, SW_E_UNAVAILABLE, "%s is no longer a manager", peer->address);
     return 0;
 }
 
 static bool is_lost(const Swarm__V1__Node *n, const uint64_t *members, size_t n_members)
 {
-    if (n->manager == NULL) /* it was about to become one: with the others lost, or right now */
+    /* It was joining Raft: either the lost cluster or, if there are other members, this one. */
+    if (n->manager == NULL)
         return n->role == SWARM__V1__NODE_ROLE__MANAGER && n_members == 1;
     for (size_t i = 0; i < n_members; i++) {
         if (members[i] == n->manager->raft_id)

@@ -5,26 +5,27 @@
  * the last run or of the leader that admitted this manager. After a start the store first shows
  * what was true long ago: a snapshot, then the log from there on. Whoever became a manager since is
  * not in it, and may be the leader, without whom it never gets any newer. Until the store is as new
- * as the list, a node in the list is therefore taken for a Raft member whatever the store says,
- * and one that is not in it is not, though an empty or old store would let it in: it was demoted or
- * removed. For this the list comes with a roster (ManagerFile.managers), which also has those who
- * are about to join, and the keys that have ended. Earlier builds neither sent nor kept one.
+ * as the list, a node in the list is therefore treated as a Raft member whatever the store says.
+ * A node that is not in the list was demoted or removed, and is refused even though an empty or old
+ * store would accept it. For this check the list comes with a node list (ManagerFile.managers),
+ * which also has the managers that are joining and the revoked keys. Earlier builds neither sent
+ * nor stored one.
  *
  * Whoever became a manager while this one was away is in neither, and may be the leader, too. It
  * shows by its certificate: issued after everything known here, it can't have been withdrawn by
  * anything known here. (One that was removed has an older one: new ones are only given to members.)
- * Which Raft member such a node is, it says itself; no other may have that id. Nor is it believed
- * where a leader is known, who tells of new members: a manager that goes on alone would else hear
- * the new ones of the others that it was cut off from, and lose its state to theirs.
+ * Such a node states its own Raft id, which no other member may have. It is not trusted while a
+ * leader is known, because the leader announces new members. Otherwise a manager that continued
+ * with --force-new-cluster would accept new managers of the old cluster and lose its state to them.
  *
- * Certificates that are not valid now. A cluster that was switched off for longer than they last
- * has no others, and none of its managers could renew one before they had elected a leader. Expiry
- * protects those who can't look up whether a node was removed; a manager can. So an expired
- * certificate (or one that a clock in the future issued) is still good for two things, Raft and
- * getting the next one, and only from nodes that the store, or the list while the store is older,
- * has as members: nothing is believed because of the certificate's time. Whoever was removed is in
- * neither. Everything else waits for the new certificate, which a leader gives at once.
- * The price: time alone does not end a lost machine's keys, removing its node does.
+ * Expired certificates. If a cluster was switched off for longer than its certificates last, no
+ * manager can renew one before a leader has been elected. Expiry protects nodes that cannot look up
+ * whether a peer was removed, but a manager can look that up. An expired certificate (or one issued
+ * by a clock that was ahead) is therefore accepted for two things, Raft and renewal, and only from
+ * a node that is a member according to the store, or to the list while the store is older. Such a
+ * certificate's issue time is never trusted, and a removed node is in neither source. Everything
+ * else waits for the new certificate, which a leader issues at once. The consequence is that the
+ * keys of a lost machine do not expire by themselves; its node must be removed.
  *
  * Pure functions of their arguments. One thread. */
 #ifndef SWARM_MANAGER_DAEMON_MANAGER_MEMBERS_H
@@ -46,11 +47,15 @@ bool manager_members_is_current(const struct view *view, const Swarm__V1__Manage
 /** manager_members_listed() - the Raft id of @node by the list. Return: 0 when it is not there. */
 uint64_t manager_members_listed(const Swarm__V1__ManagerFile *file, const struct sw_id *node);
 
-/** manager_members_may_claim() - may a node be the Raft member @claimed, which nothing else shows?
- * @leader:  Raft id of the leader; 0: none is known
- * @members: Raft ids of all members by the latest configuration here, @n of them
- * Return: false when it is none of them and they are all there are. They are not while the leader
- * is none of them: its snapshot, with the members of today, is yet to come. */
+/**
+ * manager_members_may_claim() - check whether an unknown manager may claim the Raft id @claimed
+ * @leader:  Raft id of the leader; 0 if none is known
+ * @members: the @n Raft ids of the latest local configuration
+ *
+ * Return: false if @claimed is not in @members and that list is known to be complete. It is not
+ * complete while the leader is missing from it, because the leader's snapshot with the current
+ * members has not arrived yet.
+ */
 bool manager_members_may_claim(const Swarm__V1__ManagerFile *file, uint64_t leader,
                                const uint64_t *members, size_t n, uint64_t claimed);
 
@@ -65,17 +70,20 @@ uint64_t manager_members_raft_id(const struct view *view, const Swarm__V1__Manag
 int manager_members_verify(const struct view *view, const Swarm__V1__ManagerFile *file,
                            bool current, struct sw_rpc_peer *peer, struct sw_err *err);
 
-/** manager_members_may_admit() - does the word of @peer count for a manager that joins by @setup?
- * Not that of one who was removed, nor, once no earlier build can be a manager, an answer that
- * names nobody to hear.
- * Return: 0; SW_E_UNAVAILABLE: ask another. */
+/** manager_members_may_admit() - check whether a manager that joins by @setup may trust @reply from
+ * @peer. The reply is refused if @peer was removed, or if it has no list of managers although the
+ * feature level rules out earlier builds.
+ * Return: 0; SW_E_UNAVAILABLE, in which case another manager should be asked. */
 int manager_members_may_admit(const Swarm__V1__ManagerSetup *setup, const struct sw_rpc_peer *peer,
                               const Swarm__V1__RaftJoinReply *reply, struct sw_err *err);
 
-/** manager_members_lost() - a manager's node that is no Raft member, after this one was made the
- * only one. It may have got others since, which stay.
- * @members: Raft ids of all members, @n of them, this manager's among them
- * Return: NULL when there is none. */
+/**
+ * manager_members_lost() - after --force-new-cluster, find a manager node that is not a Raft
+ * member. Managers that have joined since are members and are not returned.
+ * @members: the @n Raft ids of all members, including this manager
+ *
+ * Return: the node, or NULL if there is none.
+ */
 const struct view_node *manager_members_lost(const struct view *view, const struct sw_id *self,
                                              const uint64_t *members, size_t n);
 

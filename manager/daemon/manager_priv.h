@@ -34,15 +34,14 @@ enum manager_state {
 };
 
 struct manager_keys {
-    Swarm__V1__ManagerSecrets
-        *secrets; /* as on disk; NULL: there are none yet, or they are locked */
+    Swarm__V1__ManagerSecrets *secrets; /* as on disk; NULL if not yet created, or locked */
     bool locked;
     struct sealer *sealer;
-    uint64_t edition; /* +1 for each change of the keyring */
-    uint64_t fetched; /* generation of the unlock key that a user got from here last */
+    uint64_t edition; /* incremented at each change of the keyring */
+    uint64_t fetched; /* generation of the unlock key that a user last fetched from this manager */
     struct sw_timer timer;
-    bool writing; /* the cluster object */
-    int trouble;  /* of the last look */
+    bool writing; /* an update of the cluster object is in progress */
+    int trouble;  /* result of the last manager_keys_look(), to log an error only once */
 };
 
 struct manager {
@@ -52,7 +51,7 @@ struct manager {
     enum manager_state state;
     bool stopping;
     bool retiring;
-    struct sw_timer retired; /* leadership is with another: time to stop */
+    struct sw_timer retired; /* stops the manager after the leadership transfer */
 
     struct sw_identity *identity;
     Swarm__V1__ManagerFile *file;
@@ -67,7 +66,7 @@ struct manager {
     struct control control;
     struct dispatcher *dispatcher;
     struct pull_queue *pull_queue;
-    size_t located; /* questions where an image is */
+    size_t located; /* number of requests to locate an image so far */
     struct driver *driver;
     struct roles *roles;
     struct leader_announce *leader_announce;
@@ -92,7 +91,7 @@ struct manager {
     bool backing_up;
     bool leading;
     bool dropping;  /* the nodes of lost managers are being removed */
-    bool lingering; /* that failed */
+    bool lingering; /* removing them failed and was postponed */
     uint64_t leader_id;
     char leader_addr[SW_RPC_ADDRESS_MAX];
 
@@ -109,14 +108,17 @@ struct manager {
 };
 
 /* manager_force_new_cluster.c */
-/* manager_force_new_cluster() - before Raft is opened: this one is the only member from now on. */
+/* manager_force_new_cluster() - make this manager the only Raft member. Call it before Raft is
+ * opened. */
 int manager_force_new_cluster(struct manager *m, struct sw_err *err);
-/* manager_drop_others() - this manager leads: if it was made the only one, others are forgotten. */
+/* manager_drop_others() - called on becoming the leader: after --force-new-cluster, remove the
+ * nodes of the lost managers. */
 void manager_drop_others(struct manager *m);
-/* manager_is_clearing() - that is still to be done, before anything else. */
+/* manager_is_clearing() - true while that removal is pending and other work must wait for it. */
 bool manager_is_clearing(const struct manager *m);
-/* manager_lost_numbers() - more keys or indexes than the lost managers can have used since the
- * store's last write: a thousand a second. Workers may know those, so they are not used again. */
+/* manager_lost_numbers() - an upper bound on the object keys or Raft indexes that the lost managers
+ * can have used since the store's last write, assuming 1000 per second. Workers may know those
+ * numbers, so they are skipped. */
 uint64_t manager_lost_numbers(const struct manager *m);
 
 /* manager_backup.c */
@@ -124,7 +126,7 @@ http_handler manager_on_backup;
 void manager_on_index(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 
 /* manager_restore.c */
-/* manager_restore() - do as a setup of mode RESTORE says; m->file is a new one. */
+/* manager_restore() - carry out a setup in mode RESTORE. m->file must be newly created. */
 int manager_restore(struct manager *m, struct sw_err *err);
 
 /* manager_file.c */
@@ -132,18 +134,20 @@ int manager_file_load(const char *dir, Swarm__V1__ManagerFile **out, struct sw_e
 int manager_file_save(const char *dir, const Swarm__V1__ManagerFile *f, struct sw_err *err);
 
 /* manager_keys.c */
-/* manager_keys_make() - put the keys of a new log into m->file. @lock: to lock them; NULL: don't. */
+/* manager_keys_make() - generate the keys for a new log in m->file. @lock is the unlock key, or
+ * NULL for no autolock. */
 int manager_keys_make(struct manager *m, const Swarm__V1__UnlockKey *lock, struct sw_err *err);
-/* manager_keys_take() - the same with those that the leader's manager_keys_hand_out() gave. */
+/* manager_keys_take() - store in m->file the keys that the leader sent with
+ * manager_keys_hand_out(). */
 int manager_keys_take(struct manager *m, const Swarm__V1__RaftJoinReply *reply, struct sw_err *err);
 int manager_keys_hand_out(struct manager *m, Swarm__V1__RaftJoinReply *reply);
-/* manager_keys_start() - before Raft is opened, and before all that follow here. */
+/* manager_keys_start() - call this before Raft is opened and before any of the functions below. */
 int manager_keys_start(struct manager *m, struct sw_err *err);
-/* manager_keys_follow() - bring the keyring up to date with the store and Raft's members. */
+/* manager_keys_follow() - update the keyring from the store and the Raft membership. */
 int manager_keys_follow(struct manager *m, struct sw_err *err);
-/* manager_keys_rotate() - the leader: what is proposed from now on has a new data key. */
+/* manager_keys_rotate() - leader only: encrypt further proposals with a new data key. */
 int manager_keys_rotate(struct manager *m, struct sw_err *err);
-/* manager_keys_look() - do what is due; @arg: the manager. */
+/* manager_keys_look() - do any pending work on the keys. @arg is the manager. */
 void manager_keys_look(void *arg);
 void manager_keys_look_soon(struct manager *m, uint64_t ms);
 void manager_keys_cluster_changed(struct manager *m);
@@ -152,11 +156,13 @@ const ProtobufCMessage *manager_keys_preface(void *arg, uint64_t member, uint64_
 int manager_keys_on_preface(void *arg, const uint8_t *bytes, size_t len, struct sw_err *err);
 
 /* manager_autolock.c */
-/* manager_autolock_open() - read the keys from the disk, unless that is done. @key: the unlock key, or
- * NULL. Return: as manager_file_load() and vault_get(). */
+/* manager_autolock_open() - read the keys from disk, unless they are already loaded. @key is the
+ * unlock key, or NULL.
+ * Return: 0; the errors of manager_file_load() and vault_get(). */
 int manager_autolock_open(struct manager *m, const uint8_t *key, struct sw_err *err);
-/* manager_autolock_first() - manager_keys_make() for init --autolock. There is nothing to lose yet, so
- * it locks before the key was shown: no key is ever on the disk in the clear. */
+/* manager_autolock_first() - manager_keys_make() for init --autolock. A new cluster has nothing to
+ * lose, so it is locked before the key has been shown, and no key is ever written to disk
+ * unencrypted. */
 int manager_autolock_first(struct manager *m, struct sw_err *err);
 int manager_autolock_status(const struct manager *m, Swarm__V1__ManagerLocalStatus *st);
 void manager_on_unlock(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
@@ -170,7 +176,7 @@ int manager_autolock_prepare(void *arg, uint64_t *generation, struct sw_err *err
 bool manager_votes(const struct manager *m);
 void manager_on_status(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 void manager_reply_status(const struct manager *m, struct sw_rpc_stream *s);
-/* manager_tell_news() - send swarmd the status unasked. */
+/* manager_tell_news() - push the status to swarmd. */
 void manager_tell_news(struct manager *m);
 
 /* manager_setup.c */
@@ -183,7 +189,7 @@ void manager_setup_cancel(struct manager *m);
 
 /* manager_raft.c */
 int manager_raft_open(struct manager *m, struct sw_err *err);
-/* manager_raft_members() - by the latest configuration. Return: how many. */
+/* manager_raft_members() - the member ids of the latest configuration. Return: their number. */
 size_t manager_raft_members(const struct manager *m, uint64_t ids[CONSENSUS_MEMBERS_MAX]);
 /* manager_raft_configure() - what the cluster's specification says about Raft may have changed. */
 void manager_raft_configure(struct manager *m);
@@ -207,7 +213,8 @@ void manager_poll_usage(void *arg);
  * peer may do is decided when it connects. @before, @after: NULL when there was or is none. */
 void manager_watch_node(struct manager *m, const Swarm__V1__Node *before,
                         const Swarm__V1__Node *after);
-/* manager_set_identity() - the node has a new certificate, or trusts other roots. @id: owned. */
+/* manager_set_identity() - switch to an identity with a new certificate or new roots. @id is
+ * owned. */
 void manager_set_identity(struct manager *m, struct sw_identity *id);
 /* manager_cast_out() - close its connections soon. */
 void manager_cast_out(struct manager *m, const uint8_t *node_id);

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * manager_restore.c - a state directory from a backup.
+ * manager_restore.c - create a manager's state directory from a backup.
  *
- * This node has the identity of the manager that wrote the backup. It gets a new log with new keys,
- * which begins with the backup's state, and goes on as after --force-new-cluster (manager_force_new_cluster.c).
- */
+ * This node takes the identity of the manager that wrote the backup. It gets a new log with new
+ * keys that starts with the backup's state, and then continues as after --force-new-cluster
+ * (manager_force_new_cluster.c). */
 #include <errno.h>
 #include <stdio.h>
 
@@ -14,8 +14,9 @@
 #include "manager/daemon/manager_priv.h"
 #include "proto/pb.h"
 
-/* The lost manager may have renewed its key since, or been demoted. The workers then want
- * a certificate with a higher serial, and swarmd asks for that at once. */
+/* The lost manager may have renewed its key or been demoted after the backup. Workers would then
+ * require a certificate with a higher serial, so the serial is raised; swarmd requests a new
+ * certificate at once. */
 static int raise_serial(struct manager *m, const struct view_node *self, uint64_t gap,
                         struct sw_err *err)
 {
@@ -37,14 +38,14 @@ static int raise_serial(struct manager *m, const struct view_node *self, uint64_
     return err->code;
 }
 
-static int take_place(struct manager *m, struct sw_err *err)
+static int adopt_identity(struct manager *m, struct sw_err *err)
 {
     const struct view_node *self = view_node_by_id(m->view, m->identity->cert.node_id.b);
     uint64_t gap = manager_lost_numbers(m);
 
     if (view_cluster(m->view) == NULL || self == NULL || self->n->manager == NULL ||
         self->n->certificate == NULL)
-        return sw_err_set(err, SW_E_INVALID, "the node that wrote this backup was no manager");
+        return sw_err_set(err, SW_E_INVALID, "the node that wrote this backup was not a manager");
     m->file->raft_id = self->n->manager->raft_id;
     m->file->alone = true;
     return store_leap(m->store, gap, err) < 0 ? err->code : raise_serial(m, self, gap, err);
@@ -64,7 +65,7 @@ static int load(struct manager *m, struct sw_err *err)
     sw_buf_fini(&file);
     if (r == 0)
         r = store_restore(m->store, b.state.data, b.state.len, err);
-    return r < 0 ? r : take_place(m, err);
+    return r < 0 ? r : adopt_identity(m, err);
 }
 
 static int seed(struct manager *m, struct sw_err *err)
@@ -91,7 +92,7 @@ int manager_restore(struct manager *m, struct sw_err *err)
 {
     int r;
 
-    view_unobserve(&m->observer); /* it hears of the state when the log is opened */
+    view_unobserve(&m->observer); /* the observer is notified when the log is opened */
     r = load(m, err);
     view_observe(m->view, &m->observer);
     if (r < 0)

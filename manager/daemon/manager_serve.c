@@ -56,7 +56,7 @@ static void on_pull_slot(struct sw_rpc_stream *s, void *arg)
     sw_rpc_stream_fail(s, &err);
 }
 
-/* What a name means, and the peers to fetch the image from. */
+/* Resolves an image name and lists the peers from which to fetch the image. */
 static void on_locate_image(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__LocateImageRequest *req = NULL;
@@ -75,7 +75,7 @@ static void on_locate_image(struct sw_rpc_stream *s, const uint8_t *bytes, size_
     sw_rpc_reply_msg(s, &reply->base);
 }
 
-/* A node makes a container that has this secret or config. */
+/* A node asks for a secret or config because it is creating a container that uses it. */
 static void on_content(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ContentRequest *req = NULL;
@@ -140,7 +140,7 @@ static int verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)
     return manager_members_verify(m->view, m->file, manager_is_current(m), peer, err);
 }
 
-/* Until the store has come, anybody may be a member. */
+/* Until the store has been received, any address may belong to a member. */
 static bool knows(const char *host, void *arg)
 {
     const struct manager *m = arg;
@@ -196,8 +196,8 @@ static void sweep_soon(struct manager *m)
         sw_timer_start(&m->sweep_timer, SWEEP_MS);
 }
 
-/* A connection made with a key that has ended since is marked, and closed at the next sweep: its
- * node has made a new one, and what it had asked before is still answered. */
+/* A connection whose key has been revoked is first marked and then closed at the next sweep. Its
+ * node has already reconnected, and the delay lets its pending requests finish. */
 static void sweep(struct sw_rpc_conn *conn, void *arg)
 {
     struct manager *m = arg;
@@ -225,7 +225,7 @@ void manager_set_identity(struct manager *m, struct sw_identity *id)
 {
     bool renewed;
 
-    if (m->identity == NULL) { /* not set up yet: it is told again after that */
+    if (m->identity == NULL) { /* not set up yet; swarmd sends it again afterwards */
         sw_identity_unref(id);
         return;
     }

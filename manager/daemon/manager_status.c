@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * manager_status.c - what swarmd is told of its manager. */
+ * manager_status.c - the status that the manager reports to swarmd. */
 #include <errno.h>
 
 #include "common/log/log.h"
@@ -57,40 +57,42 @@ void manager_reply_status(const struct manager *m, struct sw_rpc_stream *s)
 void manager_on_status(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     struct manager *m = arg;
-    struct sw_err later; /* a setup that needs the keys tells what is wrong */
+    struct sw_err later; /* a setup that needs the keys reports the error */
 
     (void)bytes;
     (void)len;
-    if (m->state == MANAGER_WAITING && !m->keys.locked) /* the file may have been put back */
+    /* the file may have been restored since startup */
+    if (m->state == MANAGER_WAITING && !m->keys.locked)
         (void)manager_autolock_open(m, NULL, &later);
     manager_reply_status(m, s);
 }
 
-static void on_told(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
+static void on_status_sent(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
 {
     (void)bytes;
     (void)len;
     (void)arg;
-    if (err != NULL) /* the next swarmd asks for the status */
-        log_warn("swarmd did not take the news: %s", err->msg);
+    if (err != NULL) /* a restarted swarmd asks for the status itself */
+        log_warn("cannot send the status to swarmd: %s", err->msg);
 }
 
-static void tell(struct sw_rpc_conn *conn, void *arg)
+static void send_status(struct sw_rpc_conn *conn, void *arg)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__ManagerLocalStatus *st = pb_new(&swarm__v1__manager_local_status__descriptor);
-    struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_LOCAL_NEWS, .done = on_told };
+    struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_LOCAL_NEWS,
+                                .done = on_status_sent };
     struct sw_err err;
 
     (void)sw_err_set(&err, -ENOMEM, "report the status");
     if (st != NULL && fill_status(arg, st) == 0)
         call.msg = &st->base;
     if (call.msg == NULL || sw_rpc_call(conn, &call, &err) < 0)
-        on_told(NULL, 0, &err, NULL);
+        on_status_sent(NULL, 0, &err, NULL);
 }
 
 void manager_tell_news(struct manager *m)
 {
     if (m->local != NULL)
-        sw_rpc_server_each(m->local, tell, m);
+        sw_rpc_server_each(m->local, send_status, m);
 }

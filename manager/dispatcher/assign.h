@@ -24,8 +24,8 @@ bool assign_differs(const Swarm__V1__Task *before, const Swarm__V1__Task *after)
 
 /** assign_task_name() - "web.1.<task id>", or "web.<node id>.<task id>" of a global service. */
 void assign_task_name(const struct view_task *t, char *out, size_t cap);
-/** assign_reloads() - did this change of a service give its tasks new files in place? Either may be
- * NULL. */
+/** assign_reloads() - true if this change of a service replaces files in its running tasks. Either
+ * argument may be NULL. */
 bool assign_reloads(const Swarm__V1__Service *before, const Swarm__V1__Service *after);
 
 #endif

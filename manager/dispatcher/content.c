@@ -22,7 +22,7 @@ static bool uses(const Swarm__V1__ContainerSpec *c, const Swarm__V1__ContentRequ
     return false;
 }
 
-static bool may_know(const struct view *v, uint64_t node, const Swarm__V1__ContentRequest *req)
+static bool is_authorized(const struct view *v, uint64_t node, const Swarm__V1__ContentRequest *req)
 {
     const struct view_task *t = view_task(v, req->task);
     const Swarm__V1__TaskSpec *spec;
@@ -35,7 +35,8 @@ static bool may_know(const struct view *v, uint64_t node, const Swarm__V1__Conte
            (req->registry_auth || uses(spec->container, req));
 }
 
-/* Of the service as it is now: credentials are renewed by an update. */
+/* Uses the service's current specification, so that an update renews the credentials of older tasks
+ * too. */
 static const char *auth_of(const struct view *v, uint64_t task)
 {
     const struct view_task *t = view_task(v, task);
@@ -43,7 +44,7 @@ static const char *auth_of(const struct view *v, uint64_t task)
     return t != NULL && t->service != NULL ? t->service->s->spec->registry_auth : "";
 }
 
-/* The revision that the task names. */
+/* Return: the object that holds the revision that the task refers to. */
 static const struct view_object *holder(const struct view *v, const Swarm__V1__ContentRequest *req)
 {
     const Swarm__V1__TaskSpec *spec = view_task_spec(view_task(v, req->task), NULL);
@@ -65,7 +66,7 @@ int content_for(const struct view *v, uint64_t node, const Swarm__V1__ContentReq
     Swarm__V1__ContentReply *r;
     int filled;
 
-    if (!may_know(v, node, req))
+    if (!is_authorized(v, node, req))
         return sw_err_set(err, SW_E_PERMISSION, "no task of this node uses it");
     o = req->registry_auth ? NULL : holder(v, req);
     if (o == NULL && !req->registry_auth)

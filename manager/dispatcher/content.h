@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * content.h - which node is told what a secret or a config holds. Pure. */
+ * content.h - access control for the contents of secrets and configs, and for registry credentials.
+ * Pure. */
 #ifndef SWARM_MANAGER_DISPATCHER_CONTENT_H
 #define SWARM_MANAGER_DISPATCHER_CONTENT_H
 
@@ -7,12 +8,14 @@
 #include "swarm/v1/dispatcher.pb-c.h"
 
 /**
- * content_for() - answer a node that makes a task's container
- * @node: key of who asks, by its certificate
- * @out:  returned, content_free()
+ * content_for() - answer a node that is creating a task's container
+ * @node: key of the requesting node, taken from its certificate
+ * @out:  returned; release with content_free()
  *
- * Only the node of a task that is to run and names the secret or config gets it.
- * Return: 0; SW_E_PERMISSION; SW_E_NOT_FOUND: it was removed; -ENOMEM.
+ * The content is given only to the node of a task that should run and that refers to the secret or
+ * config.
+ *
+ * Return: 0; SW_E_PERMISSION; SW_E_NOT_FOUND if the object was removed; -ENOMEM.
  */
 int content_for(const struct view *v, uint64_t node, const Swarm__V1__ContentRequest *req,
                 Swarm__V1__ContentReply **out, struct sw_err *err);

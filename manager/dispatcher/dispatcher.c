@@ -110,7 +110,7 @@ static bool is_down(const Swarm__V1__Node *n)
     return n != NULL && n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
 }
 
-/* Their addresses, or what they are called. */
+/* Compares the addresses and the names of the nodes' standalone endpoints. */
 static bool standalone_endpoints_differ(const Swarm__V1__Node *a, const Swarm__V1__Node *b)
 {
     const Swarm__V1__NodeDescription *x = a != NULL ? a->description : NULL;
@@ -139,7 +139,8 @@ static void mark_standalone_endpoints(struct dispatcher *d, const Swarm__V1__Nod
             dispatcher_mark_network(d, n->standalone_endpoints[i]->network);
 }
 
-/* What runs on a node serves no more when it is down, and again when it is back. */
+/* A node's endpoints are taken out of service while it is down, so its networks change with its
+ * state. */
 static void mark_networks_of(struct dispatcher *d, uint64_t node)
 {
     const struct view_node *n = view_node(d->view, node);
@@ -272,9 +273,9 @@ void dispatcher_arm_push(struct dispatcher *d)
     (void)uv_timer_start(&d->push, on_push, PUSH_MS, 0);
 }
 
-/* How long this loop stood still since the last look: on a busy machine, or a virtual one that was
- * paused. What the nodes sent meanwhile waits to be read. */
-static int64_t deaf_ns(struct dispatcher *d, int64_t now_ns)
+/* Return: how long the event loop was stalled since the last check, as on an overloaded machine or
+ * a paused VM. Heartbeats sent during that time have not been read yet. */
+static int64_t stalled_ns(struct dispatcher *d, int64_t now_ns)
 {
     int64_t late = d->looked_ns != 0 ? now_ns - d->looked_ns - LEASE_MS * SW_NS_PER_MS : 0;
 
@@ -284,7 +285,7 @@ static int64_t deaf_ns(struct dispatcher *d, int64_t now_ns)
 
 void dispatcher_look(struct dispatcher *d, int64_t now_ns)
 {
-    int64_t deaf = deaf_ns(d, now_ns);
+    int64_t deaf = stalled_ns(d, now_ns);
 
     sw_list_each_safe(l, &d->sessions)
     {
@@ -444,7 +445,7 @@ void dispatcher_on_session(struct sw_rpc_stream *stream, void *arg)
     pb_free(s->request);
     s->request = NULL;
     pb_free(sw_steal(s->said));
-    pb_free(sw_steal(s->sent)); /* not to be tried again: it may be signed by an earlier key */
+    pb_free(sw_steal(s->sent)); /* do not retry it: it may be signed with an earlier key */
     s->peer = peer;
     s->stream = stream;
     s->greeted = false;

@@ -23,7 +23,7 @@ struct dispatcher_options {
     /** managers() - append the managers as known now to @info->managers, the leader marked.
      * Return: 0, -ENOMEM. */
     int (*managers)(void *arg, Swarm__V1__SessionInfo *info);
-    /** on_described() - dispatcher_description() may have changed. May be NULL. */
+    /** on_described() - the result of dispatcher_description() may have changed. May be NULL. */
     void (*on_described)(void *arg);
     void *arg;
 };
@@ -34,7 +34,8 @@ void dispatcher_free(struct dispatcher *d);
 
 /** dispatcher_start() - this manager leads: every node that is not down gets a grace to return. */
 void dispatcher_start(struct dispatcher *d);
-/** dispatcher_wait_longer() - right after the start: that grace is @ns longer. */
+/** dispatcher_wait_longer() - extend that grace period by @ns. Call it right after
+ * dispatcher_start(). */
 void dispatcher_wait_longer(struct dispatcher *d, int64_t ns);
 /** dispatcher_stop() - it does not any more: nodes are told to look for the next leader. */
 void dispatcher_stop(struct dispatcher *d);
@@ -51,13 +52,14 @@ void dispatcher_usage(struct dispatcher *d,
                                    int64_t memory_bytes),
                       void *arg);
 
-/** dispatcher_description() - what @n said last: the store may be ten seconds behind. @d may be NULL.
- * Return: borrowed until the loop's next turn; NULL: nothing. */
+/** dispatcher_description() - the latest description of @n, which may be up to ten seconds newer
+ * than the stored one. @d may be NULL.
+ * Return: the description, borrowed until the next loop iteration; NULL if there is none. */
 const Swarm__V1__NodeDescription *dispatcher_description(const struct dispatcher *d,
                                                          const Swarm__V1__Node *n);
 
-/** dispatcher_admit_renewal() - each certificate is a write of the log.
- * Return: 0; SW_E_EXHAUSTED: that node asks too often. */
+/** dispatcher_admit_renewal() - rate limit certificate renewals, since each is a write to the log.
+ * Return: 0; SW_E_EXHAUSTED if the node asks too often. */
 int dispatcher_admit_renewal(struct dispatcher *d, const struct sw_id *node, struct sw_err *err);
 
 /** dispatcher_conn() - the connection of a node's session, to open streams to it; NULL: none. */

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
- * hostname.h - the name that a task's container goes by, for the tables of its networks. Pure. */
+ * hostname.h - the hostname of a task's container, for the tables of its networks. Pure. */
 #ifndef SWARM_MANAGER_DISPATCHER_HOSTNAME_H
 #define SWARM_MANAGER_DISPATCHER_HOSTNAME_H
 
 #include "manager/view/view.h"
 
 /**
- * hostname_of_task() - what its specification asks for, placeholders filled in as the node does
- * @out: sw_free(); NULL when the specification names none
+ * hostname_of_task() - the hostname from the specification, with templates expanded as on the node
+ * @out: returned, release with sw_free(); NULL if the specification sets no hostname
  *
- * Return: 0; -ENOMEM; SW_E_INVALID for a placeholder that can't be filled: the node refuses such a
- * task.
+ * Return: 0; -ENOMEM; SW_E_INVALID if a template cannot be expanded, in which case the node rejects
+ * the task.
  */
 int hostname_of_task(const struct view_task *t, char **out, struct sw_err *err);
 

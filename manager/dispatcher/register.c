@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * register.c - what the dispatcher writes about a node: that it is there, what it is, that it is
- * gone. A write that lost a race (the node changed meanwhile) is tried again from the new state.
+ * register.c - write a node's state, description and keys to the store. A write that loses a race
+ * with another change of the node is retried from the new state.
  *
- * A worker's description is written once in WRITE_LIMIT_NS, and sooner only with a new session or when
- * somebody waits for it (description_is_awaited()). All its writes together keep the pace of write_limit.h.
- * What comes too soon waits, and is replaced by what comes after it. */
+ * A worker's description is written at most once per WRITE_LIMIT_NS, except for a new session or
+ * when something is waiting for it (description_is_awaited()). All writes of a worker together are
+ * rate limited (write_limit.h). An update that comes too early is deferred, and is replaced by a
+ * later one. */
 #include <errno.h>
 #include <string.h>
 
@@ -17,14 +18,16 @@
 #include "manager/view/patch.h"
 #include "proto/pb.h"
 
-#define PERIOD_MAX_NS (24 * 3600 * SW_NS_PER_S) /* users may write any number */
+/* caps the heartbeat period, which users may set freely */
+#define PERIOD_MAX_NS (24 * 3600 * SW_NS_PER_S)
 
 #define KEYS_BYTES_MAX 4096
-#define BURST_BYTES                                                                                \
-    (WRITE_LIMIT_BYTES + WRITE_LIMIT_BYTES / 4) /* a whole description, and what comes with it */
-#define BURST_WHOLE (9 * WRITE_LIMIT_BYTES) /* without patches, each small change costs as much */
-#define RENEWAL_BYTES                                                                              \
-    (WRITE_LIMIT_BYTES / 2) /* one in 5 s, which is how often a refused node asks */
+/* A full description, plus the rest of the node. */
+#define BURST_BYTES (WRITE_LIMIT_BYTES + WRITE_LIMIT_BYTES / 4)
+/* Without patches, even a small change costs a full description. */
+#define BURST_WHOLE (9 * WRITE_LIMIT_BYTES)
+/* One renewal per 5 s, which is how often a refused node retries. */
+#define RENEWAL_BYTES  (WRITE_LIMIT_BYTES / 2)
 #define RENEWALS_BURST 30
 
 int64_t register_heartbeat_ms(const struct dispatcher *d)
@@ -78,7 +81,7 @@ static int set_keys(Swarm__V1__Node *n, size_t count, Swarm__V1__NodeDataKey **k
     return 0;
 }
 
-/* The overlay's keys and the key that signs them change in one write, so that no node ever has the
+/* The overlay keys and the key that signs them are changed in one write, so that no node ever sees
  * one without the other. */
 static int set_certificate(const struct session *s, Swarm__V1__Node *n)
 {
@@ -124,7 +127,7 @@ static void registered(struct session *s);
 static void on_registered(void *arg, uint64_t index, const struct sw_err *err)
 {
     struct session *s = arg;
-    bool current = s->sent != NULL; /* no other stream has come since */
+    bool current = s->sent != NULL; /* no new stream has been opened since */
 
     (void)index;
     s->writing = false;
@@ -162,13 +165,13 @@ static void registered(struct session *s)
     }
 }
 
-/* The node keeps its session and what was known of it: its tasks are not to blame. */
+/* The node keeps its session and its previous data, so that its tasks are not affected. */
 static void warn_once(struct session *s, const struct sw_err *err)
 {
     const struct view_node *n = view_node(s->d->view, s->node);
 
     if (!s->warned && n != NULL)
-        log_warn("not recorded node=%s: %s", n->o->id, err->msg);
+        log_warn("node update ignored node=%s: %s", n->o->id, err->msg);
     s->warned = true;
 }
 
@@ -184,7 +187,7 @@ static void drop_excess_keys(struct session *s)
         return;
     while (r->n_data_keys > 0)
         pb_free(r->data_keys[--r->n_data_keys]);
-    (void)sw_err_set(&err, SW_E_INVALID, "its keys have %zu bytes", bytes);
+    (void)sw_err_set(&err, SW_E_INVALID, "its overlay keys are too large (%zu bytes)", bytes);
     warn_once(s, &err);
 }
 
@@ -228,7 +231,8 @@ static uint64_t ended_serial(const Swarm__V1__Node *n)
     return n->certificate != NULL ? n->certificate->ended_serial : 0;
 }
 
-/* That a node is back, or that its old key has ended, never waits: it can't have either at will. */
+/* A change of state and the revocation of an old key bypass the rate limit. A node cannot trigger
+ * either at will. */
 static bool may_write(const struct session *s, const Swarm__V1__Node *was,
                       const Swarm__V1__Node *now, size_t bytes)
 {
@@ -239,8 +243,9 @@ static bool may_write(const struct session *s, const Swarm__V1__Node *was,
            write_limit_allows(&s->writes, bytes, whole ? BURST_WHOLE : BURST_BYTES);
 }
 
-/* The level rises when an image comes or goes, or a node has written what patches would have spared:
- * by what is done with a swarm, not by its upgrade. Return: 0: it is under way; < 0. */
+/* The feature level is raised when the node's images change, or when it has written so much that
+ * patches are needed. It thus rises through use of the swarm, not through the upgrade itself.
+ * Return: 0 if the write is in progress, or a negative error. */
 static int propose(struct session *s, const Swarm__V1__Node *was, Swarm__V1__Node *now,
                    size_t bytes, struct sw_err *err)
 {
@@ -282,7 +287,7 @@ static int write_node(struct session *s, const Swarm__V1__Node *was, struct sw_e
     }
     if (now == NULL || fill(s, now) < 0)
         return sw_err_set(err, -ENOMEM, "register the node");
-    if (pb_equal(now, was)) { /* it says what is known already */
+    if (pb_equal(now, was)) { /* nothing has changed */
         pb_free(sw_steal(s->request));
         registered(s);
         return 0;
@@ -291,7 +296,7 @@ static int write_node(struct session *s, const Swarm__V1__Node *was, struct sw_e
     if (may_write(s, was, now, bytes))
         return propose(s, was, sw_steal(now), bytes, err);
     s->put_off = true;
-    registered(s); /* it sends no heartbeat before that */
+    registered(s); /* the node sends no heartbeats until it is registered */
     return 0;
 }
 
@@ -317,7 +322,7 @@ int dispatcher_admit_renewal(struct dispatcher *d, const struct sw_id *node, str
     const struct view_node *n = d->leading ? view_node_by_id(d->view, node->b) : NULL;
     struct session *s = n != NULL ? session_get(d, n->o->key) : NULL;
 
-    if (s == NULL) /* the CA has the words for it */
+    if (s == NULL) /* the CA reports this error */
         return 0;
     if (!write_limit_allows(&s->renewals, RENEWAL_BYTES, RENEWALS_BURST * RENEWAL_BYTES))
         return sw_err_set(err, SW_E_EXHAUSTED, "this node asks for certificates too often");
@@ -336,7 +341,7 @@ static void on_down(void *arg, uint64_t index, const struct sw_err *err)
         return;
     }
     if (err->code != 0 && s->deadline_ns == 0)
-        s->deadline_ns = sw_mono_ns(); /* again at the next look */
+        s->deadline_ns = sw_mono_ns(); /* retry at the next lease check */
     register_node(s);                  /* it may have come back meanwhile */
 }
 
@@ -349,7 +354,7 @@ void register_down(struct session *s)
 
     if (n == NULL || s->writing)
         return;
-    pb_free(sw_steal(s->request)); /* one that was put off would make it ready again */
+    pb_free(sw_steal(s->request)); /* a deferred update would mark the node ready again */
     pb_free(sw_steal(s->said));
     log_info("node down node=%s: heartbeat failure", n->o->id);
     x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());

@@ -24,16 +24,17 @@ struct session {
     struct dispatcher *d;
     uint64_t node;
     struct sw_rpc_stream *stream; /* NULL: absent */
-    struct sw_rpc_peer peer;      /* of the last stream */
+    struct sw_rpc_peer peer;      /* the peer of the most recent stream */
     bool up;                      /* registered: pushes go out */
     bool writing;                 /* a transaction about this node is under way */
     int64_t deadline_ns;          /* monotonic; 0: no lease, the node is down */
-    struct write_limit writes;    /* of its node object */
+    struct write_limit writes;    /* rate limit for writes of its node object */
     struct write_limit renewals;
-    int64_t describe_ns; /* monotonic: from then on @said is written though nobody waits for it */
-    bool describing;     /* the transaction has a new description */
-    bool put_off;        /* @request or @said waits for the pace */
-    bool warned;         /* that it says too much */
+    /* monotonic time after which @said is written even if nothing waits for it */
+    int64_t describe_ns;
+    bool describing; /* the transaction in progress has a new description */
+    bool put_off;    /* @request or @said is deferred by the rate limit */
+    bool warned;     /* an oversized report has been logged */
     uint64_t sequence;
     int64_t used_cpus; /* billionths, as the last heartbeat said */
     int64_t used_memory;
@@ -46,7 +47,7 @@ struct session {
     bool greeted;                       /* the first message of this stream was read */
     Swarm__V1__SessionRequest *request; /* to be written to the store */
     Swarm__V1__SessionRequest *sent;    /* being written */
-    Swarm__V1__NodeDescription *said;   /* the last one, until the store has it */
+    Swarm__V1__NodeDescription *said;   /* the latest description, until it is in the store */
 };
 
 struct dispatcher {
@@ -63,7 +64,7 @@ struct dispatcher {
     uv_timer_t leases;
     struct sw_map changed; /* networks whose table changed since the last push: key -> (void *)1 */
     struct packed packed;  /* during a push */
-    int64_t looked_ns;     /* when leases were looked at last; monotonic */
+    int64_t looked_ns;     /* monotonic time of the last lease check */
     bool leading;
     bool push_armed;
     unsigned open_handles;
@@ -79,8 +80,8 @@ void session_push(struct session *s);
 void session_mark_task(struct session *s, uint64_t task);
 void dispatcher_mark_network(struct dispatcher *d, uint64_t network);
 void dispatcher_arm_push(struct dispatcher *d);
-/* dispatcher_look() - give up nodes whose lease ran out. Time in which this process did not run
- * counts for nobody's lease. @now_ns: monotonic. */
+/* dispatcher_look() - mark the nodes whose lease has expired as down. Time during which this
+ * process was stalled is not counted against any lease. @now_ns is monotonic. */
 void dispatcher_look(struct dispatcher *d, int64_t now_ns);
 /* dispatcher_push() - to every session what is marked. */
 void dispatcher_push(struct dispatcher *d);
@@ -89,7 +90,8 @@ void session_close(struct session *s, const struct sw_err *err);
 
 /* register.c: what a session writes about its node. */
 void register_node(struct session *s); /* READY, address, description, keys */
-/* register_describe() - @d (owned, may be NULL) is to be written with the next of those. */
+/* register_describe() - queue the description @d (owned, may be NULL) for the next
+ * register_node(). */
 void register_describe(struct session *s, Swarm__V1__NodeDescription *d);
 void register_down(struct session *s); /* the lease ran out */
 int64_t register_heartbeat_ms(const struct dispatcher *d);

@@ -15,13 +15,13 @@
 #define BATCH_MAX 10000
 #define RETRY_MS  100 /* after one that could not be written */
 
-#define BYTES_MAX   4096 /* of a status without ports */
-#define PORT_BYTES  128  /* beside its name, and for both families of addresses */
+#define BYTES_MAX   4096 /* size limit of a status without its ports */
+#define PORT_BYTES  128  /* allowance per port besides its name, for both address families */
 #define TEXT_BYTES  1024
 #define ID_BYTES    128
-#define BURST_BYTES (8 * WRITE_LIMIT_BYTES) /* a new word on each of 1000 tasks, twice */
+#define BURST_BYTES (8 * WRITE_LIMIT_BYTES) /* enough for two new messages on each of 1000 tasks */
 
-struct reporter { /* a node */
+struct reporter { /* per-node state */
     struct write_limit write_limit;
     bool warned;
 };
@@ -41,7 +41,7 @@ struct status_queue {
     struct sw_map by_task;
     struct sw_map reporters; /* by node */
     struct sw_list entries;
-    struct sw_list held; /* for their node's pace */
+    struct sw_list held; /* entries deferred by their node's rate limit */
     struct sw_list sent; /* of the batch under way, in case it is refused */
     bool busy;           /* a batch is under way */
     bool armed;          /* the timer runs */
@@ -183,14 +183,14 @@ static size_t size_of(const Swarm__V1__TaskStatus *s)
     return protobuf_c_message_get_packed_size(&s->base);
 }
 
-static bool is_step(const Swarm__V1__Task *t, const Swarm__V1__TaskStatus *s)
+static bool advances_state(const Swarm__V1__Task *t, const Swarm__V1__TaskStatus *s)
 {
     return !status_ended(t) && s->state > status_state(t);
 }
 
-static bool may_go(const Swarm__V1__Task *t, const struct entry *e)
+static bool may_write(const Swarm__V1__Task *t, const struct entry *e)
 {
-    return is_step(t, e->status) ||
+    return advances_state(t, e->status) ||
            write_limit_allows(&e->by->write_limit, size_of(e->status), BURST_BYTES);
 }
 
@@ -210,14 +210,14 @@ static void put_into(struct status_queue *q, struct entry *e, struct txn *x)
         drop(q, e);
         return;
     }
-    if (!may_go(t->t, e)) {
+    if (!may_write(t->t, e)) {
         set_held(q, e, true);
         return;
     }
     copy = pb_clone(e->status);
     if (copy == NULL)
         return; /* stays for the next batch */
-    if (!is_step(t->t, copy))
+    if (!advances_state(t->t, copy))
         write_limit_charge(&e->by->write_limit, size_of(copy));
     stamp(copy, t->t->status);
     txn_task_status(x, e->task, copy);
@@ -277,13 +277,13 @@ void status_queue_look(struct status_queue *q)
 
         if (t == NULL)
             drop(q, e);
-        else if (may_go(t->t, e))
+        else if (may_write(t->t, e))
             set_held(q, e, false);
     }
     arm(q, FLUSH_MS);
 }
 
-/* Between two letters of UTF-8. */
+/* Truncates @text at a UTF-8 character boundary. */
 static void cut_text(char *text, size_t max_bytes)
 {
     if (strlen(text) <= max_bytes)
@@ -293,14 +293,16 @@ static void cut_text(char *text, size_t max_bytes)
     text[max_bytes] = '\0';
 }
 
-/* Return: why it is not taken; NULL: it is. */
+/* Truncates the status's texts. Return: NULL if it is acceptable, otherwise the reason for refusing
+ * it. */
 static const char *cut_to_size(Swarm__V1__TaskStatus *s, const Swarm__V1__Task *t)
 {
     size_t max_bytes = BYTES_MAX;
 
     if (protobuf_c_enum_descriptor_get_value(&swarm__v1__task_state__descriptor, (int)s->state) ==
         NULL)
-        return "there is no such state"; /* each number would be a step */
+        /* otherwise every integer would count as a new state and bypass the rate limit */
+        return "there is no such state";
     cut_text(s->message, TEXT_BYTES);
     cut_text(s->err, TEXT_BYTES);
     cut_text(s->output, TEXT_BYTES);
@@ -338,7 +340,8 @@ static struct entry *entry_new(struct status_queue *q, uint64_t task, struct rep
     return e;
 }
 
-/* NULL: not known, as a batch under way may have another. put_into() looks again. */
+/* Return: the stored status; NULL while a batch that may change it is in progress. put_into()
+ * checks again. */
 static const Swarm__V1__TaskStatus *last_written(const struct status_queue *q,
                                                  const struct view_task *t)
 {
@@ -361,7 +364,7 @@ void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__Ta
         return;
     refusal = cut_to_size(copy, t->t);
     if (refusal != NULL && !by->warned)
-        log_warn("status of a task refused task=%s: %s", t->o->id, refusal);
+        log_warn("task status refused task=%s: %s", t->o->id, refusal);
     by->warned |= refusal != NULL;
     if (refusal != NULL || is_old(e != NULL ? e->status : last_written(q, t), copy))
         return;
@@ -371,7 +374,7 @@ void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__Ta
         return;
     pb_free(e->status);
     e->status = sw_steal(copy);
-    if (e->held && may_go(t->t, e))
+    if (e->held && may_write(t->t, e))
         set_held(q, e, false);
     arm(q, FLUSH_MS);
 }

@@ -4,9 +4,10 @@
  * Only the newest status of a task is kept; at most one batch is under way, so batches grow with
  * the load by themselves. A status that goes backward, or says nothing new, is dropped.
  *
- * How much a node can write: a status is cut to 4 KiB beside its task's ports. Each step of a task
- * up to its end is written at once: there are few, and managers say how many tasks there are. All
- * else, such as a new message in the same state, is held to the node's pace (write_limit.h). */
+ * A node's writes are bounded. A status is truncated to 4 KiB, plus its task's ports. A change to a
+ * later state is written at once, because a task has few states and the managers decide how many
+ * tasks there are. Everything else, such as a new message in the same state, is rate limited per
+ * node (write_limit.h). */
 #ifndef SWARM_MANAGER_DISPATCHER_STATUS_H
 #define SWARM_MANAGER_DISPATCHER_STATUS_H
 
@@ -21,7 +22,8 @@ struct status_queue *status_queue_new(struct uv_loop_s *loop, struct view *view,
 void status_queue_free(struct status_queue *q); /* asynchronous as every uv handle */
 /** status_queue_add() - @node reported @r (borrowed). Of a task of another node: dropped. */
 void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__TaskStatusReport *r);
-/** status_queue_look() - a few times a second: what was held may go now. */
+/** status_queue_look() - release the statuses that the rate limit now allows. Call it a few times
+ * per second. */
 void status_queue_look(struct status_queue *q);
 /** status_queue_clear() - leadership is gone: nodes will report again to the next leader. */
 void status_queue_clear(struct status_queue *q);

@@ -196,7 +196,7 @@ standalone_of(const Swarm__V1__Node *n, const Swarm__V1__StandaloneEndpointAddr 
     return NULL;
 }
 
-/* Containers that people run by hand there. */
+/* Adds the endpoints of the node's standalone containers. */
 static int add_standalone_endpoints(Swarm__V1__NetworkTable *tab, const struct view_node *n)
 {
     bool down = n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;

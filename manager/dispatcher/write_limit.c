@@ -3,7 +3,7 @@
 
 #include "common/base/macro.h"
 
-#define WRITE_BYTES_MIN ((size_t)256) /* an entry costs a wait for the disks, however small */
+#define WRITE_BYTES_MIN ((size_t)256) /* even a small entry costs a disk sync */
 
 static int64_t time_for(size_t bytes)
 {

@@ -10,13 +10,13 @@
 #include "proto/pb.h"
 
 #define EVERY_MS 5000
-#define STEP_MS  100 /* within a round */
-#define CALLS    16  /* at a time: an address where nobody is costs a whole CALL_MS */
+#define STEP_MS  100 /* polling interval within a round */
+#define CALLS    16  /* concurrent calls; an unreachable address takes a whole CALL_MS */
 #define CALL_MS  4000
 
 struct call {
     struct leader_announce *r;
-    struct sw_rpc_conn *conn; /* NULL: free */
+    struct sw_rpc_conn *conn; /* NULL if this slot is free */
 };
 
 struct leader_announce {
@@ -36,7 +36,7 @@ static void end(struct call *c, const struct sw_err *err)
     sw_rpc_conn_close(conn);
 }
 
-static void on_told(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
+static void on_announced(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
 {
     (void)bytes;
     (void)len;
@@ -49,16 +49,17 @@ static void on_up(struct sw_rpc_conn *conn, void *arg)
     Swarm__V1__SessionInfo *info = pb_new(&swarm__v1__session_info__descriptor);
     struct call *c = arg;
     const struct leader_announce_options *o = &c->r->o;
-    struct sw_rpc_call call = {
-        .method = SWARM__V1__METHOD__METHOD_RALLY, .deadline_ms = CALL_MS, .done = on_told, .arg = c
-    };
+    struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_RALLY,
+                                .deadline_ms = CALL_MS,
+                                .done = on_announced,
+                                .arg = c };
     struct sw_err err;
 
     (void)sw_err_set(&err, -ENOMEM, "call a node");
     if (info != NULL && o->managers(o->arg, &info->n_managers, &info->managers) == 0) {
         call.msg = &info->base;
         if (sw_rpc_call(conn, &call, &err) == 0) {
-            log_debug("node without a session told where the managers are addr=%s",
+            log_debug("managers announced to a node without a session addr=%s",
                       sw_rpc_conn_peer(conn)->address);
             return;
         }
@@ -84,7 +85,7 @@ static bool is_lost(const struct leader_announce *r, const struct view_node *n)
            !r->o.has_session(r->o.arg, n->o->key);
 }
 
-/* The one with the next higher key. */
+/* Return: the next node without a session, in order of keys; NULL at the end. */
 static const struct view_node *next_lost(const struct leader_announce *r)
 {
     const struct view_object *o = view_after(r->o.view, VIEW_NODE, r->last);
@@ -104,7 +105,8 @@ static void call_node(struct leader_announce *r, struct call *c, const struct vi
         .identity = r->o.identity(r->o.arg),
         .expect = SW_RPC_MEMBER,
         .expect_node = &id,
-        .allow_outdated = true, /* it may have been away for long; it hears nothing secret */
+        /* the node may have been offline for long, and nothing secret is sent */
+        .allow_outdated = true,
         .timeout_ms = CALL_MS,
         .on_up = on_up,
         .on_down = on_down,
@@ -119,7 +121,8 @@ static void call_node(struct leader_announce *r, struct call *c, const struct vi
     }
 }
 
-/* A round goes through all nodes, as fast as calls end: tasks of one that comes late are replaced. */
+/* A round visits all nodes as fast as calls complete, because the tasks of a node that reconnects
+ * too late are rescheduled. */
 static void on_round(void *arg)
 {
     struct leader_announce *r = arg;
@@ -144,7 +147,7 @@ int leader_announce_new(struct leader_announce **out, const struct leader_announ
     struct leader_announce *r = sw_calloc(1, sizeof(*r));
 
     if (r == NULL)
-        return sw_err_set(err, -ENOMEM, "create the rally");
+        return sw_err_set(err, -ENOMEM, "start announcing the leader");
     r->o = *o;
     if (r->o.every_ms == 0)
         r->o.every_ms = EVERY_MS;

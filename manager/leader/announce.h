@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * announce.h - the leader calls nodes that don't find it.
+ * announce.h - the leader announces the managers' addresses to nodes that have no session.
  *
- * Nodes look for a manager where managers were. When the only one, or all of them, have new
- * addresses, nobody is there, and only the managers know where both sides are. So a leader tells
- * nodes without a session, a few at a time and in turn, where the managers are now; whoever has
- * found one meanwhile pays no heed. One thread. */
+ * Nodes look for managers at their last known addresses. If all managers have moved, the nodes find
+ * nobody, and only the managers know where both sides are. The leader therefore contacts the nodes
+ * without a session, a few at a time, and sends them the current addresses. A node that has found a
+ * manager in the meantime ignores this. Everything runs on the loop thread. */
 #ifndef SWARM_MANAGER_LEADER_ANNOUNCE_H
 #define SWARM_MANAGER_LEADER_ANNOUNCE_H
 
@@ -17,12 +17,12 @@ struct leader_announce; /* opaque */
 struct leader_announce_options {
     struct uv_loop_s *loop; /* borrowed */
     struct view *view;      /* borrowed */
-    uint64_t every_ms;      /* between rounds; 0: 5 000 */
-    /** identity() - this node's as of now. Borrowed. */
+    uint64_t every_ms;      /* pause between rounds; 0 selects 5000 */
+    /** identity() - this node's current identity, borrowed. */
     struct sw_identity *(*identity)(void *arg);
-    /** has_session() - has the node with this key one? */
+    /** has_session() - true if the node with this key has a session. */
     bool (*has_session)(void *arg, uint64_t node);
-    /** managers() - append the managers as known to a list. Return: 0, -ENOMEM. */
+    /** managers() - append the known managers to a list. Return: 0; -ENOMEM. */
     int (*managers)(void *arg, size_t *n, Swarm__V1__ManagerPeer ***out);
     void *arg;
 };
@@ -30,8 +30,9 @@ struct leader_announce_options {
 int leader_announce_new(struct leader_announce **out, const struct leader_announce_options *o,
                         struct sw_err *err);
 void leader_announce_free(struct leader_announce *r); /* NULL is legal */
-void leader_announce_start(
-    struct leader_announce *r); /* this manager leads; the first calls come after one round */
+/** leader_announce_start() - this manager has become the leader. The first round starts after
+ * every_ms. */
+void leader_announce_start(struct leader_announce *r);
 void leader_announce_stop(struct leader_announce *r);
 
 #endif

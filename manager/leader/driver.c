@@ -28,7 +28,7 @@ struct driver {
     struct scheduler *scheduler;
     struct orchestrator *orchestrator;
     bool leading;
-    bool sweep;     /* an earlier content of a secret may have lost its last user */
+    bool sweep;     /* an earlier revision of a secret or config may have become unused */
     size_t pending; /* transactions of this round that are not decided yet */
     bool applied;   /* one of them was */
     unsigned vain;  /* rounds in a row of which nothing was: no race is lost that often */
@@ -192,14 +192,14 @@ static void tell_epoch(const struct view_change *c)
         log_info("overlay keys: epoch in use epoch=%llu", (unsigned long long)is->epoch);
 }
 
-static void tell_rotation(const struct view_change *c)
+static void log_rotation(const struct view_change *c)
 {
     if (c->before != NULL && c->after != NULL &&
         rotation_is_on(c->before) != rotation_is_on(c->after))
         log_info("root rotation %s", rotation_is_on(c->after) ? "begins" : "is complete");
 }
 
-static void tell_volume(const struct view *v, const struct view_change *c)
+static void log_left_volume(const struct view *v, const struct view_change *c)
 {
     const Swarm__V1__Task *was = c->before;
     const Swarm__V1__Task *is = c->after;
@@ -220,10 +220,10 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
         return;
     if (c->kind == VIEW_CLUSTER) {
         tell_epoch(c);
-        tell_rotation(c);
+        log_rotation(c);
     }
     if (c->kind == VIEW_TASK)
-        tell_volume(v, c);
+        log_left_volume(v, c);
     d->sweep |= c->kind == VIEW_SERVICE || c->kind == VIEW_SECRET || c->kind == VIEW_CONFIG;
     orchestrator_note(d->orchestrator, c);
     allocator_note(d->allocator, c);

@@ -15,8 +15,8 @@
 
 struct driver; /* opaque */
 
-/* The time of the loops. It never goes back, and never stands still: when somebody sets the
- * machine's clock back, delays go on as if nothing had happened. */
+/* The clock of the control loops. It follows the wall clock but never goes back or stands still, so
+ * delays keep running when the machine's clock is set back. */
 struct driver_clock {
     int64_t now_ns, mono_ns; /* at the last reading */
 };

@@ -26,8 +26,8 @@ int leader_link_new(struct leader_link **out, const struct leader_link_options *
 void leader_link_free(struct leader_link *l);
 /** leader_link_set() - who leads: "host:port"; "" when it is us or nobody. */
 void leader_link_set(struct leader_link *l, const char *address);
-/** leader_link_redial() - connect anew, with the identity as of now. What was asked before has
- * five seconds to be answered. */
+/** leader_link_redial() - reconnect with the current identity. Calls in progress get five seconds
+ * to complete. */
 void leader_link_redial(struct leader_link *l);
 /** leader_link_conn() - the connection if it is up. Return: NULL with @err SW_E_NO_LEADER else. */
 struct sw_rpc_conn *leader_link_conn(struct leader_link *l, struct sw_err *err);

@@ -165,7 +165,8 @@ static void look_at_node(struct roles *r, struct view_node *n)
         write_role(r, n, SWARM__V1__NODE_ROLE__WORKER);
 }
 
-/* Its age is by the clock of whoever led then: only who led as long itself may judge. */
+/* The node's age was recorded with an earlier leader's clock, which may have been wrong. So the
+ * node is removed only after this manager has itself been the leader for that long. */
 static void forget_abandoned(struct roles *r, const struct view_node *n)
 {
     const Swarm__V1__NodeStatus *s = n->n->status;

@@ -17,7 +17,7 @@ struct roles {
     struct consensus_member members[CONSENSUS_MEMBERS_MAX];
     size_t n_members;
     struct sw_list joins;    /* raft_join.c: members being added */
-    int64_t since_ms;        /* loop time since when this manager leads */
+    int64_t since_ms;        /* loop time at which this manager became the leader */
     uint64_t transfer_after; /* loop time in ms: no attempt to hand leadership over before */
     bool leading;
     bool busy; /* a change is under way */

@@ -76,7 +76,7 @@ static void move(ProtobufCBinaryData *to, ProtobufCBinaryData *from)
     *from = (ProtobufCBinaryData){ 0 };
 }
 
-/* Whoever had the old root's key had the tokens, too. */
+/* Also replaces the join tokens, because anybody who had the old root's key had them too. */
 static void finish(Swarm__V1__RootCa *ca, const struct txn_random *rnd)
 {
     move(&ca->root_record, &ca->next_record);
@@ -91,8 +91,8 @@ static bool is_up(const Swarm__V1__Node *n)
 }
 
 struct batch {
-    unsigned nodes; /* that were told to renew, and can */
-    bool manager;   /* one of them is */
+    unsigned nodes; /* nodes that are up and have been asked to renew */
+    bool manager;   /* one of them is a manager */
 };
 
 static void batch_add(struct batch *b, const Swarm__V1__Node *n)
@@ -101,8 +101,9 @@ static void batch_add(struct batch *b, const Swarm__V1__Node *n)
     b->manager |= n->manager != NULL;
 }
 
-/* Return: whether any node is waited for. */
-static bool call_up(const struct view *v, const Swarm__V1__RootCa *ca, struct txn *x)
+/* Asks the next batch of nodes to renew. Return: true if the rotation must still wait for a
+ * node. */
+static bool request_renewals(const struct view *v, const Swarm__V1__RootCa *ca, struct txn *x)
 {
     struct batch b = { 0 };
     bool waits = false;
@@ -126,7 +127,7 @@ static bool call_up(const struct view *v, const Swarm__V1__RootCa *ca, struct tx
             !rotation_is_behind(ca, n->n->certificate) || n->n->certificate->rotate)
             continue;
         copy = txn_edit_node(x, n);
-        if (copy != NULL) /* else txn_failed() */
+        if (copy != NULL) /* otherwise txn_failed() reports it */
             copy->certificate->rotate = true;
         txn_mark(x);
         batch_add(&b, n->n);
@@ -142,7 +143,7 @@ int rotation_step(const struct view *v, int64_t now_ns, const struct txn_random 
     Swarm__V1__Cluster *copy;
 
     if (c == NULL || !rotation_is_on(c) ||
-        (c->root_ca->next_record.len > 0 && call_up(v, c->root_ca, x)))
+        (c->root_ca->next_record.len > 0 && request_renewals(v, c->root_ca, x)))
         return 0;
     ca = pb_clone(c->root_ca);
     if (ca == NULL)

@@ -52,7 +52,7 @@ struct slot {
     struct sw_list order;    /* svc.slots, in order of ids */
     struct sw_list dirty;    /* orchestrator.dirty_slots */
     struct sw_list outdated; /* svc.outdated: waits to be updated */
-    uint64_t *tasks;         /* keys, ascending; &only while there is no more than one */
+    uint64_t *tasks; /* keys in ascending order; points to @only while there is at most one */
     uint64_t only;
     uint32_t n_tasks;
     uint32_t failures; /* tasks of the running update that ended early */
@@ -82,7 +82,7 @@ struct svc {
     uint32_t n_touched, n_outdated, n_failures;
     uint64_t failed_task; /* newest of them */
     int64_t last_done_ns; /* of the running update */
-    bool in_place;        /* start-first, but a task of it had to take its predecessor's place */
+    bool in_place;        /* a start-first update had to replace a task in place */
     struct version *versions;
     size_t n_versions;
     struct constraint_set constraints;

@@ -148,7 +148,7 @@ void enforce(struct orch_step *x, const struct view_node *vn)
         struct slot *slot = cache_slot_of(x->o, vt->t);
 
         if (e.t->in_place && e.t->desired == SWARM__V1__TASK_STATE__TASK_READY)
-            continue; /* takes what the one before it takes still */
+            continue; /* it shares the reservation of the task that it replaces */
         if (txn_is_deleted(x->txn, vt->o->key) || !is_judged(e.t) || fits(vt, &room))
             continue;
         enforce_reject(x, &e);

@@ -12,8 +12,8 @@ static uint64_t iteration_of(const struct svc *s)
     return s->msg->job_status != NULL ? s->msg->job_status->iteration : 0;
 }
 
-/* Only one task is to be left. One whose node is away is still wanted until another runs: it may go
- * on when the node comes back. */
+/* Stops all tasks but one. A task whose node is down stays wanted until another one runs, because
+ * it may continue when the node comes back. */
 static void stop_others(struct slot_eval *v, const struct entry *live, bool done)
 {
     bool runs = live != NULL && status_state(live->t) == SWARM__V1__TASK_STATE__TASK_RUNNING;

@@ -7,7 +7,7 @@
  *
  *   restart.c    a wanted task ended or lost its node
  *   update.c     tasks are of an older specification
- *   succeed.c    when the old task goes and the new one starts
+ *   succeed.c    an old task must hand over to its replacement
  *   scale.c      there are too few or too many slots
  *   global.c     a node became fit or unfit for the service
  *   job.c        completions are missing
@@ -29,12 +29,14 @@
 struct orchestrator; /* opaque */
 
 /* Defaults: SwarmKit api/defaults/service.go. */
-#define ORCH_RESTART_DELAY_NS  (5 * 1000000000ll)
-#define ORCH_MONITOR_NS        (5 * 1000000000ll)
-#define ORCH_STOP_GRACE_NS     (10 * 1000000000ll)
-#define ORCH_OLD_TASK_LIMIT_NS (60 * 1000000000ll) /* wait for its end beyond its grace period */
-#define ORCH_CLOCK_SLACK_NS    (60 * 1000000000ll) /* by which leaders' clocks may differ */
-#define ORCH_TASK_HISTORY      5
+#define ORCH_RESTART_DELAY_NS (5 * 1000000000ll)
+#define ORCH_MONITOR_NS       (5 * 1000000000ll)
+#define ORCH_STOP_GRACE_NS    (10 * 1000000000ll)
+/* how long to wait for an old task after its grace period */
+#define ORCH_OLD_TASK_LIMIT_NS (60 * 1000000000ll)
+/* tolerated difference between the clocks of leaders */
+#define ORCH_CLOCK_SLACK_NS (60 * 1000000000ll)
+#define ORCH_TASK_HISTORY   5
 /* What a node that is DOWN so long ran is given up, addresses and all. */
 #define ORCH_ORPHAN_NS (24 * 3600 * 1000000000ll)
 

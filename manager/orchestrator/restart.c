@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * restart.c - the restart supervisor (SwarmKit, orchestrator/restart).
  *
- * How many restarts a slot has had is read from its tasks: those of the same specification that
- * replace another which ended by itself, and were not made by an update. The reaper keeps enough of
- * them. */
+ * The number of restarts of a slot is derived from its tasks. It counts those with the same
+ * specification that replace a task which exited by itself, except those that an update created.
+ * The reaper keeps enough of them. */
 #include "manager/orchestrator/step.h"
 
 static const Swarm__V1__RestartPolicy *policy_of(const struct entry *e)
@@ -30,9 +30,9 @@ static int64_t ran_ns(const struct slot_eval *v, const Swarm__V1__Task *t)
     return since != 0 && until > since ? (int64_t)(until - since) : 0;
 }
 
-/* The window is one of time in which the service ran. Delays between restarts, and waiting for an
- * image or a node, are no part of it: with a delay longer than the window, what always fails would
- * otherwise be restarted for ever. */
+/* The window measures only time during which a task ran. Restart delays and waiting for an image or
+ * a node are excluded. Otherwise, with a delay longer than the window, a task that always fails
+ * would be restarted forever. */
 static uint64_t restarts_so_far(const struct slot_eval *v, const struct entry *last,
                                 int64_t window_ns)
 {
@@ -52,7 +52,7 @@ static uint64_t restarts_so_far(const struct slot_eval *v, const struct entry *l
     return n;
 }
 
-/* Not because it was told to, or because its node or its machine stopped. */
+/* False if the task was told to stop, or ended because its node or machine stopped. */
 static bool ended_by_itself(const Swarm__V1__Task *t)
 {
     Swarm__V1__TaskState s = status_state(t);
@@ -99,8 +99,9 @@ void restart_or_end(struct slot_eval *v, const struct entry *newest, const struc
 {
     bool global = v->svc->mode == SVC_GLOBAL || v->svc->mode == SVC_GLOBAL_JOB;
     int64_t delay = delay_of(v, newest);
-    /* A global task that was stopped because its node was unfit, or given up with it, comes back
-     * with the node, once it has stopped; that is no restart and counts for no limit. */
+    /* A global task that was stopped because its node became ineligible, or was orphaned, is
+     * recreated when the node returns and the old task has stopped. That is not a restart and
+     * counts towards no limit. */
     bool returning = global && !ended_by_itself(newest->t);
     uint64_t before = beside != NULL ? beside->vt->o->key : newest->vt->o->key;
     struct task_plan plan = {

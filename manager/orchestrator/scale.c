@@ -15,7 +15,7 @@ uint64_t scale_lowest_free(struct svc *s)
     return s->free_hint;
 }
 
-/* A task that was scaled away may still be stopping in the slot, with its hands on a volume. */
+/* A task that was scaled away may still be stopping in the slot and using a volume. */
 static bool is_occupied(struct orch_step *x, const struct slot *slot)
 {
     SW_CLEANUP(sw_free_ptr) struct entry *e = NULL;

@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0
  * slot.c - one slot: which of its tasks stay, which go, whether a new one is due.
  *
- * How it works. A task is wanted while its desired state is at most COMPLETE. A wanted task is
+ * How it works. A task is wanted while its desired state is at most COMPLETE. A wanted task is in
+ * one of four conditions:
  *
- *   live      it has not ended and may be where it is
- *   ended     it is told to stop, and replaced if the restart policy says so (restart.c); unless
- *             its own restart delay still runs: that comes first (no hot loop on a missing image)
- *   away      its node is DOWN. It is replaced, but stays wanted: when the node comes back before
- *             the replacement runs, the task goes on and the replacement is dropped. So nothing
- *             happens to tasks that no other node takes
- *   leaving   its node is drained, or no longer meets the constraints. It is replaced, and told to
- *             stop when the replacement has taken over (succeed.c), or when there can be none
+ *   live     It has not ended, and its node is still eligible.
+ *   ended    It is told to stop, and is replaced if the restart policy allows (restart.c). Its
+ *            own restart delay must pass first, so a missing image does not cause a hot loop.
+ *   away     Its node is DOWN. It is replaced but stays wanted: if the node returns before the
+ *            replacement runs, the task continues and the replacement is dropped. A task that
+ *            no other node can take is therefore left alone.
+ *   leaving  Its node is drained or no longer meets the constraints. It is replaced, and is told
+ *            to stop when the replacement has taken over (succeed.c) or there can be none.
  *
- * A slot is content with one live task of the current specification ("clean"). One of an older
- * specification waits for update.c, and stays until a clean one has taken over.
+ * A slot is satisfied when it has one live task of the current specification (a "clean" task). A
+ * task of an older specification waits for update.c, and stays until a clean one has taken over.
  *
  * A task with desired REMOVE is no part of this: the slot was given up when it was scaled away. */
 #include <string.h>
@@ -176,7 +177,7 @@ bool slot_is_better(const struct entry *e, const struct entry *than)
 }
 
 struct live {
-    struct entry *clean; /* the one that stays */
+    struct entry *clean; /* the task that stays */
     struct entry *old;
     struct entry *newest; /* live or not, but not removed */
 };
@@ -213,7 +214,8 @@ static bool has_failed_successor(const struct slot_eval *v, const struct entry *
     return false;
 }
 
-/* A drained node is to get empty: its task waits for one good try, not for ever. */
+/* A drained node must become empty, so its task waits for one attempt at a replacement, not
+ * forever. */
 static bool may_leave(const struct slot_eval *v, const struct live *l, const struct entry *e)
 {
     const struct entry *next = l->clean != NULL ? l->clean : l->old;
@@ -277,7 +279,7 @@ static void evaluate_global(struct slot_eval *v)
         return;
     }
     if (fit == FIT_AWAY)
-        return; /* no other node may take its task: it goes on when its own is back */
+        return; /* no other node can run this task, so it continues when its node returns */
     if (fit == FIT_NO) {
         for (uint32_t i = 0; i < v->n; i++) {
             if (status_wanted(v->e[i].t))

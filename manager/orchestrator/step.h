@@ -20,8 +20,8 @@ struct entry {
     const struct view_task *vt;
     const Swarm__V1__Task *t;
     bool clean;    /* its specification is as good as the service's current one */
-    bool away;     /* its node is down: it may come back with it, still running */
-    bool leaves;   /* its node takes it no longer: it goes when another has taken over */
+    bool away;     /* its node is down; the task may still be running when the node returns */
+    bool leaves;   /* its node is no longer eligible; it stops when a replacement has taken over */
     bool unfit;    /* its node no longer meets the service's constraints */
     bool evidence; /* still counted by restart.c or update.c: not reaped */
 };
@@ -42,8 +42,8 @@ static inline int64_t step_later(int64_t at_ns, int64_t by_ns)
     return by_ns < ORCH_BUSY - 1 - at_ns ? at_ns + by_ns : ORCH_BUSY - 1;
 }
 
-/* step_is_ahead() - written by a leader whose clock was wrong: nobody waits for that time to come.
- */
+/* step_is_ahead() - true if @at_ns is so far in the future that a leader with a wrong clock must
+ * have written it. Such a time is not waited for. */
 static inline bool step_is_ahead(const struct orch_step *x, uint64_t at_ns)
 {
     return (int64_t)at_ns > step_later(x->now_ns, ORCH_CLOCK_SLACK_NS);
@@ -55,12 +55,14 @@ void slot_evaluate(struct orch_step *x, struct slot *slot);
 void slot_desire(struct orch_step *x, struct entry *e, Swarm__V1__TaskState desired);
 /** slot_entries() - the tasks of a slot. @out: returned, sw_free(). Return: their number. */
 uint32_t slot_entries(struct orch_step *x, const struct slot *slot, struct entry **out);
-/** slot_judge() - is @e wanted and where it should be? One that ended is told to stop; one that
- * lost its node is marked away or leaving, and is still wanted. */
+/** slot_judge() - true if @e is wanted and live on an eligible node. A task that has ended is told
+ * to stop. One that has lost its node is marked as away or leaving, and stays wanted. */
 bool slot_judge(struct slot_eval *v, struct entry *e);
-/** slot_is_delayed() - its own restart delay runs still; the slot is looked at again then. */
+/** slot_is_delayed() - true if the task's restart delay has not passed yet. The slot is then
+ * scheduled for evaluation at that time. */
 bool slot_is_delayed(struct slot_eval *v, const Swarm__V1__Task *t);
-/** slot_is_better() - of two tasks that are both right, the one that got further stays. */
+/** slot_is_better() - of two acceptable tasks, prefer the one that has progressed further, then the
+ * newer one. */
 bool slot_is_better(const struct entry *e, const struct entry *than);
 /** slot_node_dead() - DOWN or removed: its tasks will not report; _lost() - or drained. */
 bool slot_node_dead(const struct orch_step *x, const Swarm__V1__Task *t);
@@ -76,7 +78,7 @@ struct task_plan {
     int64_t start_after_ns;
     Swarm__V1__TaskState desired;
     bool by_update;
-    bool moved; /* the one before it did not end by itself */
+    bool moved; /* the previous task did not exit by itself */
 };
 void task_create(struct orch_step *x, const struct svc *s, const struct task_plan *plan);
 
@@ -86,25 +88,27 @@ bool relation_same_spec(const Swarm__V1__TaskSpec *a, const Swarm__V1__TaskSpec 
 void relation_prune_history(struct orch_step *x, struct svc *s);
 
 /* ---- restart.c ------------------------------------------------------------------------------- */
-/** restart_or_end() - the newest task of the slot is over: replace it unless the policy forbids.
- * @beside: the older one that still runs, or NULL. */
+/** restart_or_end() - the newest task of the slot has ended: replace it unless the restart policy
+ * forbids that. @beside is an older task that is still running, or NULL. */
 void restart_or_end(struct slot_eval *v, const struct entry *newest, const struct entry *beside);
 /** restart_is_allowed() - condition, attempts and window, counted from the tasks in the slot. */
 bool restart_is_allowed(const struct slot_eval *v, const struct entry *newest);
 
 /* ---- succeed.c ------------------------------------------------------------------------------- */
-/** succeed_may_stop() - has @next got far enough for @old to be told to stop? */
+/** succeed_may_stop() - true if @next has progressed far enough for @old to be stopped. */
 bool succeed_may_stop(const struct slot_eval *v, const struct entry *old, const struct entry *next);
-/** succeed_is_stuck() - no node takes it, or there is no address for it. */
+/** succeed_is_stuck() - true if no node can take @next, or there is no address for it. */
 bool succeed_is_stuck(const struct entry *next);
-/** succeed_for_address() - when @next finds no address on a full network, it is to have that of the
- * task before it: without one it does not get as far as the scheduler, which sees to the rest. */
+/** succeed_for_address() - if @next gets no address because the network is full, mark it as in
+ * place, so that the old task stops first and frees one. The scheduler handles the other in-place
+ * cases, but a task without an address never reaches it. */
 void succeed_for_address(struct slot_eval *v, struct entry *next);
 /** succeed_may_return() - @old is still wanted on a node that is down and may be running there with
  * a local volume. A new task of its slot must be created with desired READY, because it may be
  * placed on that node when the node returns. False for start-first, which allows the overlap. */
 bool succeed_may_return(const struct orch_step *x, const struct svc *s, const struct entry *old);
-/** promote() - desired READY becomes RUNNING when the delay is over and nothing is in its way. */
+/** promote() - raise the desired state from READY to RUNNING once the delay has passed and no
+ * earlier task is in the way. */
 void promote(struct slot_eval *v, struct entry *e);
 
 /* ---- global.c -------------------------------------------------------------------------------- */

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
- * succeed.c - how a task takes over from the one before it in its slot.
+ * succeed.c - how a new task takes over from the previous one in its slot.
  *
- * Whatever the reason, an update, a drained node or a label that changed, the old task is told to
- * stop only when the new one has shown that it gets somewhere:
+ * Whatever the cause (an update, a drained node, a changed label), the old task is told to stop
+ * only after the new one has made enough progress:
  *
- *   start-first   the new one runs
- *   stop-first    the new one is READY: it has its image, its volumes, its networks. It then waits
- *                 until the old one has ended
- *   in place      the new one fits only where the old one is (a host-mode port, the node's memory,
- *                 the network's last address): stop-first, whatever the service says */
+ *   start-first  the new task is running
+ *   stop-first   the new task is READY, with its image, volumes and networks. It then waits
+ *                until the old one has ended
+ *   in place     the new task needs what the old one holds (a host-mode port, the node's memory,
+ *                the network's last address), so the order is stop-first whatever the service says */
 #include "manager/orchestrator/step.h"
 #include "manager/scheduler/local_volume.h"
 
@@ -57,18 +57,19 @@ bool succeed_may_return(const struct orch_step *x, const struct svc *s, const st
            local_volume_any(view_task_spec(old->vt, NULL));
 }
 
-/* It is told to stop: the longest that a successor waits for its end. A node kills what is still
- * there after the grace period; one that cannot must not keep the service down for ever. */
+/* Return: the time until which a replacement waits for @old, which has been told to stop. A node
+ * kills the task after its grace period; a node that fails to must not keep the service down
+ * forever. */
 static int64_t longest_wait(const struct slot_eval *v, const struct entry *old)
 {
     const Swarm__V1__TaskSpec *spec = view_task_spec(old->vt, NULL);
     const Swarm__V1__ContainerSpec *c = spec != NULL ? spec->container : NULL;
     int64_t grace =
         c != NULL && c->stop_grace_ns != NULL ? c->stop_grace_ns->value : ORCH_STOP_GRACE_NS;
-    int64_t told =
+    int64_t stop_requested_ns =
         old->t->desired != old->vt->t->desired ? v->x->now_ns : (int64_t)old->t->meta->updated_ns;
 
-    return step_later(step_later(told, SW_MAX(grace, 0)), ORCH_OLD_TASK_LIMIT_NS);
+    return step_later(step_later(stop_requested_ns, SW_MAX(grace, 0)), ORCH_OLD_TASK_LIMIT_NS);
 }
 
 /* Return: true when @e must not start yet because of @old, an earlier task of the slot. */
@@ -82,10 +83,11 @@ static bool is_in_the_way(struct slot_eval *v, const struct entry *old, const st
         return !is_placed(e->t) || e->t->node == old->t->node;
     if (slot_is_over(v->x, old->t))
         return false;
-    if (update_start_first(v->svc) && !e->t->in_place) /* until it is placed, it may be in place */
+    /* until it is placed, it may still turn out to be in place */
+    if (update_start_first(v->svc) && !e->t->in_place)
         return status_wanted(old->t) && !is_placed(e->t);
     if (status_wanted(old->t))
-        return true; /* is told to stop when @e is prepared */
+        return true; /* @old is told to stop once @e is prepared */
     until = longest_wait(v, old);
     if (until <= v->x->now_ns)
         return false;

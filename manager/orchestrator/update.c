@@ -10,8 +10,8 @@
  *                               |--too many failures: pause--> PAUSED
  *                               \--too many failures: rollback--> ROLLBACK_STARTED --> ROLLBACK_...
  *
- * How a slot's new task takes over from the old one is in succeed.c. Until then the old one stays,
- * so an image that does not exist takes nothing down.
+ * succeed.c decides how a slot's new task takes over. The old task keeps running until then, so an
+ * update to an image that does not exist takes nothing down.
  *
  * A slot is busy, and takes one of `parallelism` places, from the creation of its new task until
  * `delay` after that got to RUNNING or ended. */
@@ -78,8 +78,8 @@ static bool ended_early(const Swarm__V1__Task *t, int64_t monitor_ns)
            t->status->applied_ns <= t->status->running_ns + (uint64_t)monitor_ns;
 }
 
-/* When the update's task got as far as the update waits for; 0: not yet. For one whose node is down
- * it does not wait. */
+/* Return: when the task reached the state that the update waits for; 0 if it has not yet. The
+ * update does not wait for a task whose node is down. */
 static int64_t done_at(const struct orch_step *x, const Swarm__V1__Task *t)
 {
     uint64_t at = t->meta->created_ns;
@@ -150,11 +150,11 @@ static Swarm__V1__Service *set_status(struct orch_step *x, struct svc *s, update
     return edit;
 }
 
-/* The user asked for start-first and is told that it was not possible. */
+/* Tells the user that start-first was requested but not possible. */
 static const char in_place[] = "; stop-first, since the old and the new task do not fit side by "
                                "side (host-mode port or resources)";
 
-static void tell_in_place(struct orch_step *x, struct svc *s)
+static void report_in_place(struct orch_step *x, struct svc *s)
 {
     const Swarm__V1__UpdateStatus *u = s->msg->update_status;
     struct view_service *vs = view_service(x->view, s->key);
@@ -245,7 +245,7 @@ static bool too_many_failures(const struct svc *s)
     return (double)s->n_failures / (double)slots > c->max_failure_ratio;
 }
 
-/* Whose place the new task takes: the one that runs, else the newest. */
+/* Return: the task that the new one replaces: the running one, or else the newest. */
 static const struct entry *predecessor(const struct entry *e, uint32_t n)
 {
     const struct entry *old = NULL;
@@ -345,7 +345,7 @@ void update_step(struct orch_step *x, struct svc *s)
         return;
     }
     if (active)
-        tell_in_place(x, s);
+        report_in_place(x, s);
     busy = count_busy(x, s, &unfinished);
     if (active && s->n_outdated == 0) {
         if (!unfinished)

@@ -52,7 +52,7 @@ static int remember(struct attempt *a, uint64_t key, uint32_t node, const Swarm_
 
 static void assign(struct attempt *a, const struct view_task *vt, uint32_t node, bool in_place)
 {
-    SW_CLEANUP(volume_affinity_fini) struct volume_affinity volume_affinity = { 0 };
+    SW_CLEANUP(volume_affinity_fini) struct volume_affinity affinity = { 0 };
     Swarm__V1__Task *t = txn_edit_task(a->txn, vt);
     bool preassigned;
 
@@ -61,8 +61,8 @@ static void assign(struct attempt *a, const struct view_task *vt, uint32_t node,
     preassigned = t->node != 0;
     t->node = a->s->nodes.rare[node].key;
     t->in_place |= in_place;
-    if (volume_affinity_find(&a->f, vt, a->now_ns, &volume_affinity) < 0 ||
-        volume_affinity_note(&volume_affinity, a->f.view, t) < 0 ||
+    if (volume_affinity_find(&a->f, vt, a->now_ns, &affinity) < 0 ||
+        volume_affinity_note(&affinity, a->f.view, t) < 0 ||
         nodes_generic_pick(&a->s->nodes, node, a->spec, &t->n_assigned_generic,
                            &t->assigned_generic) < 0 ||
         status_write(t, SWARM__V1__TASK_STATE__TASK_ASSIGNED, a->now_ns,
@@ -90,9 +90,9 @@ static void explain(struct attempt *a, const struct view_task *vt, const char *w
     txn_mark(a->txn);
 }
 
-/* ---- in the place of another ----------------------------------------------------------------- */
+/* ---- in-place replacement -------------------------------------------------------------------- */
 
-/* The task that @vt takes over from, when that still has its place. */
+/* Return: the task that @vt replaces, if that still holds its resources on a node. */
 static const struct view_task *predecessor(const struct attempt *a, const struct view_task *vt)
 {
     const struct view_task *old = view_task(a->f.view, current(a, vt)->replaces);
@@ -103,7 +103,8 @@ static const struct view_task *predecessor(const struct attempt *a, const struct
                : NULL;
 }
 
-/* Would @vt fit if its predecessor were gone? @node: returned */
+/* Return: true if @vt would fit on its predecessor's node once that task is gone. @node is set to
+ * that node. */
 static bool fits_in_place(struct attempt *a, const struct view_task *vt, uint32_t *node)
 {
     const struct view_task *old = predecessor(a, vt);
@@ -130,7 +131,8 @@ static bool fits_in_place(struct attempt *a, const struct view_task *vt, uint32_
     return fits;
 }
 
-/* Devices are given to one task only; ports, too, by a node that does not know better. */
+/* A generic resource can be assigned to only one task. So can a host-mode port, on nodes without
+ * ports_at_start. */
 static bool can_be_prepared(const struct attempt *a, uint32_t node)
 {
     const Swarm__V1__NodeDescription *d = a->s->nodes.rare[node].msg->description;
@@ -139,9 +141,9 @@ static bool can_be_prepared(const struct attempt *a, uint32_t node)
            (a->spec->n_host_ports == 0 || (d != NULL && d->ports_at_start));
 }
 
-/* A task that waits for its predecessor's end can be prepared beside it: both never run at once.
- * Where it can't be, the other has to go first, and the orchestrator sees to that. Return: true
- * when the task is assigned. */
+/* A task that waits for its predecessor to end can be prepared next to it, since the two never run
+ * at once. Where that is not possible, the orchestrator stops the predecessor first.
+ * Return: true if the task was assigned. */
 static bool try_in_place(struct attempt *a, const struct view_task *vt)
 {
     Swarm__V1__Task *t;
@@ -162,7 +164,7 @@ static bool try_in_place(struct attempt *a, const struct view_task *vt)
     return false;
 }
 
-/* ---- tasks with a node, tasks without -------------------------------------------------------- */
+/* ---- preassigned and unassigned tasks -------------------------------------------------------- */
 
 /* What the allocator made PENDING in this very round comes back with the note of that change. */
 static void keep(struct attempt *a, const struct view_task *vt, size_t *kept)
@@ -190,34 +192,33 @@ static void try_preassigned(struct attempt *a, const struct view_task *vt, size_
     keep(a, vt, kept);
 }
 
-/* Return: false: no volume holds it, and it is placed like any other. */
+/* Return: false if no volume ties the task to a node, so that it is placed normally. */
 static bool try_volume_node(struct attempt *a, const struct view_task *vt, size_t *kept)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
-    SW_CLEANUP(volume_affinity_fini) struct volume_affinity volume_affinity = { 0 };
+    SW_CLEANUP(volume_affinity_fini) struct volume_affinity affinity = { 0 };
     const struct view_task *old;
 
-    if (volume_affinity_find(&a->f, vt, a->now_ns, &volume_affinity) < 0)
+    if (volume_affinity_find(&a->f, vt, a->now_ns, &affinity) < 0)
         a->s->stale = true;
-    if (volume_affinity.verdict == VOLUME_AFFINITY_NONE ||
-        volume_affinity.verdict == VOLUME_AFFINITY_LEAVE)
+    if (affinity.verdict == VOLUME_AFFINITY_NONE || affinity.verdict == VOLUME_AFFINITY_LEAVE)
         return false;
-    if (volume_affinity.verdict == VOLUME_AFFINITY_GO) {
-        assign(a, vt, nodes_find(&a->s->nodes, volume_affinity.node), false);
+    if (affinity.verdict == VOLUME_AFFINITY_GO) {
+        assign(a, vt, nodes_find(&a->s->nodes, affinity.node), false);
         return true;
     }
     old = predecessor(a, vt);
-    if (volume_affinity.verdict == VOLUME_AFFINITY_CROWDED && old != NULL &&
-        old->t->node == volume_affinity.node && try_in_place(a, vt))
+    if (affinity.verdict == VOLUME_AFFINITY_CROWDED && old != NULL &&
+        old->t->node == affinity.node && try_in_place(a, vt))
         return true;
-    volume_affinity_explain(&volume_affinity, &why);
+    volume_affinity_explain(&affinity, &why);
     explain(a, vt, sw_buf_str(&why));
     keep(a, vt, kept);
     return true;
 }
 
-/* A task that takes over from another leaves the service as many tasks as before: it goes where it
- * would go if the other were gone, hence mostly nowhere else. */
+/* A replacement does not increase the service's number of tasks, so it is placed as if its
+ * predecessor were gone. It therefore usually stays on the same node. */
 static void note_leaving(struct attempt *a, const struct view_task **todo, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -233,7 +234,7 @@ static void note_leaving(struct attempt *a, const struct view_task **todo, size_
     }
 }
 
-/* Return: how many of @todo are done with, in its order. */
+/* Return: how many tasks from the start of @todo were dealt with. */
 static size_t place_beside(struct attempt *a, const struct view_task **todo, size_t n)
 {
     struct place *p;
@@ -277,8 +278,8 @@ static void explain_group(struct attempt *a, const struct view_task **todo, size
         explain(a, todo[i], sw_buf_str(&why));
 }
 
-/* Return: how many remain; they come first in @todo. What the budget left of the pending list stays
- * where it is. */
+/* Return: how many tasks remain; they are moved to the front of @todo. The part of the pending list
+ * that was beyond the budget is not touched. */
 static size_t place_group(struct attempt *a, const struct view_task **todo, size_t n)
 {
     size_t done, left = 0;
@@ -295,7 +296,8 @@ static size_t place_group(struct attempt *a, const struct view_task **todo, size
     return left;
 }
 
-/* What fitted nowhere waits for something to change; what was put off only for its turn. */
+/* Tasks that fit nowhere wait for a change in the cluster. Tasks that were only deferred for
+ * fairness do not. */
 static void block(struct attempt *a)
 {
     struct spec *p = a->spec;

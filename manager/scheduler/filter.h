@@ -36,21 +36,24 @@ struct filter_run {
     const struct nodes *nodes;
     const struct service_specs *svc;
     const struct spec *spec;
-    struct sw_map leaving; /* node's index + 1 -> how many tasks of the service are to be replaced
-                              there by those being placed: they do not count */
-    unsigned gone;         /* as if so many of the service's tasks there were gone */
+    /* Node index + 1 -> the number of the service's tasks there that the tasks being placed will
+     * replace. Those are not counted. */
+    struct sw_map leaving;
+    unsigned gone; /* evaluate as if this many of the service's tasks on the node were gone */
     unsigned refused[FILTERS];
 };
 
-/** filter_leaving() - how many. */
+/** filter_leaving() - the number of tasks on @node that are being replaced. */
 static inline uint32_t filter_leaving(const struct filter_run *f, uint32_t node)
 {
     return (uint32_t)(uintptr_t)sw_map_get(&f->leaving, (uint64_t)node + 1);
 }
 
-/** filter_allows() - constraints and platform alone: what the user said. The node must exist. */
+/** filter_allows() - check only what the user specified: constraints and platform. The node must
+ * exist. */
 bool filter_allows(const struct filter_run *f, uint32_t node);
-/** filter_refusal() - the first filter that refuses node @i, which must exist; FILTERS: none. */
+/** filter_refusal() - the first filter that rejects node @i, which must exist; FILTERS if none
+ * does. */
 enum filter filter_refusal(const struct filter_run *f, uint32_t i);
 /** filter_node() - do all filters pass? Counts the one that did not. */
 bool filter_node(struct filter_run *f, uint32_t node);

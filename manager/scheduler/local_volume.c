@@ -10,9 +10,9 @@
 #include "common/base/template.h"
 #include "proto/pb.h"
 
-#define UNKNOWN "?" /* of a task that is not placed yet; no volume has it in its name */
+#define UNKNOWN "?" /* stands for values that depend on the task or node; no volume name has it */
 
-/* Return: 0: @usual; 1: @other; SW_E_INVALID. */
+/* Return: 0 if the label is absent or @usual; 1 if it is @other; SW_E_INVALID. */
 static int choice(const Swarm__V1__Annotations *a, const char *label, const char *usual,
                   const char *other, struct sw_err *err)
 {
@@ -61,7 +61,7 @@ static int add(struct local_volumes *l, const char *source, const struct sw_temp
     int r = sw_template_expand(source, values, &name, &err);
 
     if (r < 0)
-        return r == -ENOMEM ? r : 0; /* its node will say what is wrong with it */
+        return r == -ENOMEM ? r : 0; /* the node will report the invalid template */
     if (strstr(name, UNKNOWN) != NULL)
         return 0;
     if (pb_add(&l->n, &l->names, name) < 0)

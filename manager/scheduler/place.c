@@ -145,7 +145,8 @@ static const char *preference_value(const char *descriptor, const Swarm__V1__Nod
     return NULL;
 }
 
-/* What is on a node that is down or drained is on its way to another one. */
+/* Counts the service's tasks that will stay on @node. Those on a node that is down or drained are
+ * being moved. */
 static uint32_t staying(const struct place *p, uint32_t node)
 {
     const Swarm__V1__Node *n = p->f->nodes->rare[node].msg;

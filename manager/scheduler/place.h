@@ -20,7 +20,7 @@ void place_free(struct place *p);
 /** place_choose() - the best node. Return: NODES_NONE when nothing fits any more. The caller
  * charges the node before the next call and then calls place_charged(). */
 uint32_t place_choose(struct place *p);
-/** place_count() - tasks of the service that the node just chosen has. */
+/** place_count() - the number of the service's tasks on the node that was just chosen. */
 uint32_t place_count(const struct place *p);
 /** place_charged() - the node just chosen has one task more. */
 void place_charged(struct place *p);

@@ -252,7 +252,7 @@ void scheduler_note(struct scheduler *s, const struct view_change *c)
         break;
     case VIEW_SERVICE:
         s->volume_nodes.sweep |= c->after == NULL;
-        s->event |= c->before != NULL; /* a label may have told its tasks to wait */
+        s->event |= c->before != NULL; /* a label that made its tasks wait may have changed */
         if (c->after == NULL)
             specs_del(&s->specs, c->key);
         else if (specs_put(&s->specs, c->after) < 0)
@@ -393,7 +393,7 @@ static void settle(struct scheduler *s)
         drop_tentative(s, t->task);
 }
 
-/* Return: what it cost of the budget. */
+/* Return: the part of the budget that was used. */
 static size_t try_spec(struct scheduler *s, struct spec *p, uint32_t most, struct attempt *a,
                        size_t budget)
 {
@@ -414,9 +414,9 @@ static size_t try_spec(struct scheduler *s, struct spec *p, uint32_t most, struc
     return cost;
 }
 
-/* Each specification in its turn, at first only where none of its service's tasks are, then where
- * there are few: where room is scarce, as on the first nodes that come back after a power cut, it
- * is not all taken by the tasks of one service. */
+/* Specifications take turns. The first pass uses only nodes without a task of the service, and each
+ * later pass allows more. When capacity is scarce, as on the first nodes to return after a power
+ * cut, one service then does not take it all. */
 static void place_all(struct scheduler *s, struct attempt *a)
 {
     size_t budget = SCHED_TASKS_PER_STEP;
@@ -441,7 +441,8 @@ static void place_all(struct scheduler *s, struct attempt *a)
         }
         most = SW_MAX(most < UINT32_MAX / 2 ? most * 2 + 1 : most, least == UINT32_MAX ? 0 : least);
     }
-    s->hurry = budget == 0; /* much to do: no turns in the next step, they cost time */
+    /* under load, skip the fairness passes in the next step; they cost time */
+    s->hurry = budget == 0;
 }
 
 int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns, struct txn *txn)

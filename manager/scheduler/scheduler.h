@@ -8,9 +8,9 @@
  * then fewest tasks, then most free resources, then the older node. Global tasks come with their
  * node and are only checked.
  *
- * Groups take turns, and first go where none of their service is, so that scarce room is not all
- * taken by one service. A task that takes over from another may be prepared in its place
- * (Task.in_place) when it fits nowhere else.
+ * Groups take turns, and at first go only to nodes that have no task of their service, so that one
+ * service does not take all of a scarce capacity. A replacement that fits nowhere else may be
+ * prepared in the place of its predecessor (Task.in_place).
  *
  * A task that fits nowhere stays PENDING with the reason in its status, and is tried again when a
  * node or a resource changes.

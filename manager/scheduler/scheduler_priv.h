@@ -35,7 +35,7 @@ struct scheduler {
     bool stale;              /* rebuild from the view */
     bool loading;
     uint64_t loaded; /* while loading: tasks with larger keys were not looked at yet */
-    bool hurry;      /* the last step's budget was not enough */
+    bool hurry;      /* the last step exhausted its budget */
     bool event;      /* something was freed or a node changed since the last step */
 };
 
@@ -46,8 +46,9 @@ struct attempt {
     struct spec *spec;
     int64_t now_ns;
     struct txn *txn;
-    uint32_t most;    /* put no task where more of its service are already */
-    uint32_t put_off; /* returned: where one would have gone has so many; 0: none was put off */
+    uint32_t most; /* skip nodes that already have more than this many tasks of the service */
+    /* output: the service's task count on the node of a deferred task; 0 if none was deferred */
+    uint32_t put_off;
 };
 
 /** attempt_run() - try at most @budget of the specification's pending tasks; decisions go to

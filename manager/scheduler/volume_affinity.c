@@ -10,41 +10,42 @@
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
-void volume_affinity_fini(struct volume_affinity *volume_affinity)
+void volume_affinity_fini(struct volume_affinity *affinity)
 {
-    local_volumes_fini(&volume_affinity->volumes);
+    local_volumes_fini(&affinity->volumes);
 }
 
 /* ---- where the data is ----------------------------------------------------------------------- */
 
-static void set_node(struct volume_affinity *volume_affinity, const struct view *v, uint64_t key,
+static void set_node(struct volume_affinity *affinity, const struct view *v, uint64_t key,
                      const char *volume)
 {
     const struct view_node *node = view_node(v, key);
 
-    volume_affinity->node = key;
-    volume_affinity->volume = volume;
+    affinity->node = key;
+    affinity->volume = volume;
     if (node != NULL)
-        volume_affinity->hostname =
+        affinity->hostname =
             node->n->description != NULL ? node->n->description->hostname : node->o->id;
 }
 
-/* @names were used on @node. One that turns out to be a mount there, of NFS say, ties nothing. */
-static void match(struct volume_affinity *volume_affinity, const struct view *v, uint64_t node,
+/* Selects @node if one of the task's volumes is among the @names that were used there. A volume
+ * that is a mount on that node, such as NFS, creates no affinity. */
+static void match(struct volume_affinity *affinity, const struct view *v, uint64_t node,
                   char *const *names, size_t n)
 {
-    for (size_t i = 0; volume_affinity->node == 0 && i < volume_affinity->volumes.n; i++) {
-        const char *name = volume_affinity->volumes.names[i];
+    for (size_t i = 0; affinity->node == 0 && i < affinity->volumes.n; i++) {
+        const char *name = affinity->volumes.names[i];
         const Swarm__V1__NodeVolume *there = local_volume_on(view_node(v, node), name);
 
         for (size_t k = 0; k < n; k++) {
             if (strcmp(name, names[k]) == 0 && (there == NULL || !there->mounted))
-                set_node(volume_affinity, v, node, name);
+                set_node(affinity, v, node, name);
         }
     }
 }
 
-static int last_used(struct volume_affinity *volume_affinity, const struct view *v,
+static int last_used(struct volume_affinity *affinity, const struct view *v,
                      const struct view_task *t)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes had = { 0 };
@@ -54,24 +55,22 @@ static int last_used(struct volume_affinity *volume_affinity, const struct view 
     if (before != NULL && before->node != NULL && volume_nodes_has_run(before->t)) {
         if (local_volumes_of(before, &had) < 0)
             return -ENOMEM;
-        match(volume_affinity, v, before->t->node, had.names, had.n);
+        match(affinity, v, before->t->node, had.names, had.n);
     }
-    if (volume_affinity->node == 0 && home != NULL) {
-        volume_affinity->hostname = home->hostname;
-        match(volume_affinity, v, home->node, home->names, home->n_names);
+    if (affinity->node == 0 && home != NULL) {
+        affinity->hostname = home->hostname;
+        match(affinity, v, home->node, home->names, home->n_names);
     }
     return 0;
 }
 
-static const char *held_by(const struct volume_affinity *volume_affinity,
-                           const struct view_node *node)
+static const char *held_by(const struct volume_affinity *affinity, const struct view_node *node)
 {
-    for (size_t i = 0; i < volume_affinity->volumes.n; i++) {
-        const Swarm__V1__NodeVolume *there =
-            local_volume_on(node, volume_affinity->volumes.names[i]);
+    for (size_t i = 0; i < affinity->volumes.n; i++) {
+        const Swarm__V1__NodeVolume *there = local_volume_on(node, affinity->volumes.names[i]);
 
         if (there != NULL && !there->mounted)
-            return volume_affinity->volumes.names[i];
+            return affinity->volumes.names[i];
     }
     return NULL;
 }
@@ -93,7 +92,8 @@ static bool is_in_use(const struct view_node *node, const char *volume)
     return false;
 }
 
-/* Lowest is best: where another service uses it, as a backup wants; then the fewest tasks. */
+/* Lower is better. A node where another service uses the volume is preferred, which suits backup
+ * services; then the node with the fewest tasks. */
 static uint64_t rank_of(const struct filter_run *f, uint32_t i, const char *volume)
 {
     if (filter_refusal(f, i) != FILTERS)
@@ -103,9 +103,10 @@ static uint64_t rank_of(const struct filter_run *f, uint32_t i, const char *volu
                                       : SCHED_NODE_TASKS_MAX);
 }
 
-/* A task that failed on a node may have left the volume there itself.
- * @insist: when none takes it, one to wait for. */
-static void best_holder(struct volume_affinity *volume_affinity, const struct filter_run *f,
+/* Selects the best node that reports one of the volumes. Nodes on which the task failed recently
+ * are skipped, because the failed task may have created the volume itself. With @insist, a node
+ * that cannot take the task now is selected too, so that the task waits for it. */
+static void best_holder(struct volume_affinity *affinity, const struct filter_run *f,
                         int64_t now_ns, bool insist)
 {
     uint64_t best = insist ? UINT64_MAX : UINT32_MAX;
@@ -114,21 +115,21 @@ static void best_holder(struct volume_affinity *volume_affinity, const struct fi
         const char *volume;
         uint64_t rank;
 
-        if (!volume_affinity->volumes.of_slot && specs_count(f->svc, i) > 0)
+        if (!affinity->volumes.of_slot && specs_count(f->svc, i) > 0)
             continue;
-        volume = held_by(volume_affinity, view_node(f->view, f->nodes->rare[i].key));
+        volume = held_by(affinity, view_node(f->view, f->nodes->rare[i].key));
         if (volume == NULL || !filter_allows(f, i) ||
             specs_failures(f->svc, f->spec->version, i, now_ns - SCHED_FAILURE_WINDOW_NS) > 0)
             continue;
         rank = rank_of(f, i, volume);
         if (rank < best) {
             best = rank;
-            set_node(volume_affinity, f->view, f->nodes->rare[i].key, volume);
+            set_node(affinity, f->view, f->nodes->rare[i].key, volume);
         }
     }
 }
 
-/* ---- what follows ---------------------------------------------------------------------------- */
+/* ---- the decision ---------------------------------------------------------------------------- */
 
 static const char *why_lost(const struct view_node *node)
 {
@@ -142,7 +143,8 @@ static const char *why_lost(const struct view_node *node)
     return NULL;
 }
 
-/* Other slots of the service have its place there: waiting would not end. */
+/* Return: true if other slots of the service have used up its limit on that node, so that waiting
+ * would never end. */
 static bool is_displaced(const struct filter_run *f, const struct view_task *t, uint32_t i)
 {
     const struct view_task *before = view_task(f->view, t->t->replaces);
@@ -154,36 +156,36 @@ static bool is_displaced(const struct filter_run *f, const struct view_task *t, 
     return most != 0 && all >= own && all - own >= most;
 }
 
-static enum volume_affinity_verdict judge(struct volume_affinity *volume_affinity,
+static enum volume_affinity_verdict judge(struct volume_affinity *affinity,
                                           const struct filter_run *f, const struct view_task *t,
                                           bool wait)
 {
     static const char *const refusals[FILTERS] = {
         [FILTER_READY] = "is not available for new tasks",
-        [FILTER_TASKS] = "has the most tasks a node takes",
+        [FILTER_TASKS] = "has reached its task limit",
         [FILTER_RESOURCES] = "has insufficient resources",
         [FILTER_PLUGINS] = "is missing a plugin",
         [FILTER_CONSTRAINTS] = "is ruled out by the service's placement",
         [FILTER_HOST_PORT] = "has the host-mode port in use",
         [FILTER_MAX_REPLICAS] = "has no room beside the other replicas",
     };
-    const struct view_node *node = view_node(f->view, volume_affinity->node);
-    uint32_t i = nodes_find(f->nodes, volume_affinity->node);
+    const struct view_node *node = view_node(f->view, affinity->node);
+    uint32_t i = nodes_find(f->nodes, affinity->node);
     enum filter refusal;
 
     if (node != NULL && !filter_allows(f, i)) {
-        volume_affinity->why = refusals[FILTER_CONSTRAINTS];
+        affinity->why = refusals[FILTER_CONSTRAINTS];
         return VOLUME_AFFINITY_LEAVE;
     }
-    volume_affinity->why = why_lost(node);
-    if (volume_affinity->why == NULL && is_displaced(f, t, i))
-        volume_affinity->why = refusals[FILTER_MAX_REPLICAS];
-    if (volume_affinity->why != NULL)
+    affinity->why = why_lost(node);
+    if (affinity->why == NULL && is_displaced(f, t, i))
+        affinity->why = refusals[FILTER_MAX_REPLICAS];
+    if (affinity->why != NULL)
         return wait ? VOLUME_AFFINITY_WAIT : VOLUME_AFFINITY_LEAVE;
     refusal = filter_refusal(f, i);
     if (refusal == FILTERS)
         return VOLUME_AFFINITY_GO;
-    volume_affinity->why = refusals[refusal];
+    affinity->why = refusals[refusal];
     return VOLUME_AFFINITY_CROWDED;
 }
 
@@ -191,7 +193,7 @@ int volume_affinity_find(const struct filter_run *f, const struct view_task *t, 
                          struct volume_affinity *out)
 {
     struct local_volume_policy policy;
-    struct sw_err ignored; /* earlier versions took any label */
+    struct sw_err ignored; /* earlier versions accepted any label value */
 
     *out = (struct volume_affinity){ 0 };
     if (t->t->node != 0 || !local_volume_any(f->spec->task))
@@ -208,34 +210,33 @@ int volume_affinity_find(const struct filter_run *f, const struct view_task *t, 
     return 0;
 }
 
-/* ---- in words: clients show the first 30 characters unless asked for more -------------------- */
+/* ---- messages: clients show only the first 30 characters by default -------------------------- */
 
-void volume_affinity_explain(const struct volume_affinity *volume_affinity, struct sw_buf *out)
+void volume_affinity_explain(const struct volume_affinity *affinity, struct sw_buf *out)
 {
-    sw_buf_printf(out, "waiting for volume %s: it is on %s, which %s%s", volume_affinity->volume,
-                  volume_affinity->hostname, volume_affinity->why,
-                  volume_affinity->verdict == VOLUME_AFFINITY_WAIT ? " (" LOCAL_VOLUME_LOST "=wait)"
-                                                                   : "");
+    sw_buf_printf(out, "waiting for volume %s: it is on %s, which %s%s", affinity->volume,
+                  affinity->hostname, affinity->why,
+                  affinity->verdict == VOLUME_AFFINITY_WAIT ? " (" LOCAL_VOLUME_LOST "=wait)" : "");
 }
 
-int volume_affinity_note(const struct volume_affinity *volume_affinity, const struct view *v,
+int volume_affinity_note(const struct volume_affinity *affinity, const struct view *v,
                          Swarm__V1__Task *edit)
 {
     Swarm__V1__TaskVolume note = SWARM__V1__TASK_VOLUME__INIT;
     SW_CLEANUP(sw_free_ptr) char *text = NULL;
 
-    if (volume_affinity->verdict == VOLUME_AFFINITY_NONE)
+    if (affinity->verdict == VOLUME_AFFINITY_NONE)
         return 0;
-    note.left = volume_affinity->verdict == VOLUME_AFFINITY_LEAVE;
+    note.left = affinity->verdict == VOLUME_AFFINITY_LEAVE;
     if (note.left)
-        text = sw_asprintf(
-            "started with %s volume %s: its data is on %s, which %s",
-            local_volume_on(view_node(v, edit->node), volume_affinity->volume) != NULL ? "another"
-                                                                                       : "an empty",
-            volume_affinity->volume, volume_affinity->hostname, volume_affinity->why);
+        text = sw_asprintf("started with %s volume %s: its data is on %s, which %s",
+                           local_volume_on(view_node(v, edit->node), affinity->volume) != NULL
+                               ? "another"
+                               : "an empty",
+                           affinity->volume, affinity->hostname, affinity->why);
     else
-        text = sw_asprintf("placed on %s, which has volume %s", volume_affinity->hostname,
-                           volume_affinity->volume);
+        text =
+            sw_asprintf("placed on %s, which has volume %s", affinity->hostname, affinity->volume);
     note.note = text;
     edit->volume = text != NULL ? pb_clone(&note) : NULL;
     return edit->volume != NULL ? 0 : -ENOMEM;

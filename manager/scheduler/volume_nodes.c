@@ -9,7 +9,7 @@
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
-#define NAME_BYTES 128 /* a service's name has 63 at most */
+#define NAME_BYTES 128 /* a service name has at most 63 characters */
 
 void volume_nodes_fini(struct volume_nodes *h)
 {
@@ -38,7 +38,8 @@ int volume_nodes_note(struct volume_nodes *h, uint64_t task)
     return 0;
 }
 
-/* Return: false: its slot has no home. A global task has its node, a job's slot runs once. */
+/* Builds the record's name. Return: false if the slot needs no record: a global task has a fixed
+ * node, and a job's slot runs only once. */
 static bool name_of(const struct view_task *t, char out[NAME_BYTES])
 {
     if (t->service == NULL ||
@@ -56,18 +57,18 @@ const Swarm__V1__Volume *volume_nodes_find(const struct view *v, const struct vi
     return o != NULL ? o->msg : NULL;
 }
 
-/* @written: name -> message, of this step. */
+/* @written maps the names that were written in this step to their messages. */
 static int write_volume_node(const struct view *v, const struct view_task *t,
                              struct sw_map *written, struct txn *x)
 {
     SW_CLEANUP(local_volumes_fini) struct local_volumes volumes = { 0 };
     const Swarm__V1__Volume *was = volume_nodes_find(v, t);
     Swarm__V1__Annotations annotations = SWARM__V1__ANNOTATIONS__INIT;
-    Swarm__V1__Volume home = SWARM__V1__VOLUME__INIT;
+    Swarm__V1__Volume record = SWARM__V1__VOLUME__INIT;
     Swarm__V1__Volume *copy;
     char name[NAME_BYTES];
 
-    /* One that was dropped because the task before it came back has not moved the data. */
+    /* A replacement that was dropped because its predecessor came back has not moved the data. */
     if (t->node == NULL || !name_of(t, name) || sw_strmap_get(written, name) != NULL ||
         (was != NULL && (was->task >= t->o->key || !status_wanted(t->t))))
         return 0;
@@ -76,16 +77,16 @@ static int write_volume_node(const struct view *v, const struct view_task *t,
     if (volumes.n == 0)
         return 0;
     annotations.name = name;
-    home.meta = was != NULL ? was->meta : NULL;
-    home.annotations = &annotations;
-    home.service = t->service->o->name;
-    home.names = volumes.names;
-    home.n_names = volumes.n;
-    home.node = t->t->node;
-    home.hostname =
+    record.meta = was != NULL ? was->meta : NULL;
+    record.annotations = &annotations;
+    record.service = t->service->o->name;
+    record.names = volumes.names;
+    record.n_names = volumes.n;
+    record.node = t->t->node;
+    record.hostname =
         t->node->n->description != NULL ? t->node->n->description->hostname : t->node->o->id;
-    home.task = t->o->key;
-    copy = pb_clone(&home);
+    record.task = t->o->key;
+    copy = pb_clone(&record);
     if (copy == NULL)
         return -ENOMEM;
     if (was != NULL)
@@ -96,12 +97,12 @@ static int write_volume_node(const struct view *v, const struct view_task *t,
     return txn_failed(x) ? -ENOMEM : sw_strmap_put(written, copy->annotations->name, copy);
 }
 
-static bool is_needed(const struct view *v, const Swarm__V1__Volume *home)
+static bool is_needed(const struct view *v, const Swarm__V1__Volume *record)
 {
-    if (view_by_name(v, VIEW_SERVICE, home->service) != NULL)
+    if (view_by_name(v, VIEW_SERVICE, record->service) != NULL)
         return true;
-    for (size_t i = 0; i < home->n_names; i++) {
-        if (local_volume_on(view_node(v, home->node), home->names[i]) != NULL)
+    for (size_t i = 0; i < record->n_names; i++) {
+        if (local_volume_on(view_node(v, record->node), record->names[i]) != NULL)
             return true;
     }
     return false;
@@ -111,10 +112,10 @@ static void sweep(const struct view *v, struct txn *x)
 {
     sw_list_each(l, view_list(v, VIEW_VOLUME))
     {
-        const Swarm__V1__Volume *home = sw_list_entry(l, struct view_object, link)->msg;
+        const Swarm__V1__Volume *record = sw_list_entry(l, struct view_object, link)->msg;
 
-        if (!is_needed(v, home)) {
-            txn_delete(x, VIEW_VOLUME, home);
+        if (!is_needed(v, record)) {
+            txn_delete(x, VIEW_VOLUME, record);
             txn_mark(x);
         }
     }
@@ -126,7 +127,7 @@ int volume_nodes_step(struct volume_nodes *h, const struct view *v, struct txn *
     int r = 0;
 
     sw_map_init(&written);
-    while (r == 0 && h->n > 0) { /* the newest of a slot comes first */
+    while (r == 0 && h->n > 0) { /* newest first, so that it wins within a slot */
         const struct view_task *t = view_task(v, h->started[--h->n]);
 
         if (t != NULL)

@@ -1,31 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volume_nodes.h - where each slot of a service last ran with its local volumes.
+ * volume_nodes.h - record the node on which each slot of a service last ran with its local volumes.
+ * Pure.
  *
- * How it works. Nodes say which volumes they have, but after a failover two have one of the same
- * name, and a removed node says nothing. So a Volume object is written when a task of a replicated
- * service has started: one that its node rejected leaves no data, and ties nothing to that node.
- * The object outlives tasks and service, and goes when both the service and the data are gone.
- * Managers that know nothing of this carry the objects along; the next leader that does corrects
- * them from the tasks. Pure. */
+ * How it works. Nodes report their volumes, but that is not enough: after a failover two nodes have
+ * a volume of the same name, and a removed node reports nothing. A Volume object is therefore
+ * written when a task of a replicated service has started. A task that its node rejected leaves no
+ * data and is not recorded. The object outlives the tasks and the service, and is deleted when both
+ * the service and the data are gone. Managers of earlier builds keep these objects without updating
+ * them; the next leader that supports them corrects them from the tasks. */
 #ifndef SWARM_MANAGER_SCHEDULER_VOLUME_NODES_H
 #define SWARM_MANAGER_SCHEDULER_VOLUME_NODES_H
 
 #include "manager/view/txn.h"
 
-struct volume_nodes {  /* {0}: nothing to do */
-    uint64_t *started; /* keys of tasks to look at */
+struct volume_nodes {  /* pending work; {0} is none */
+    uint64_t *started; /* keys of the tasks to record */
     size_t n, cap;
-    bool sweep; /* a service or a node's volume may have gone */
+    bool sweep; /* a service or a node's volume may have been removed */
 };
 
 void volume_nodes_fini(struct volume_nodes *h);
-/** volume_nodes_has_run() - a process of it has had its volumes. */
+/** volume_nodes_has_run() - true if the task's process has started, and so may have written
+ * data. */
 bool volume_nodes_has_run(const Swarm__V1__Task *t);
-/** volume_nodes_note() - a task with local volumes has run. Return: 0 or -ENOMEM. */
+/** volume_nodes_note() - note that a task with local volumes has run. Return: 0; -ENOMEM. */
 int volume_nodes_note(struct volume_nodes *h, uint64_t task);
-/** volume_nodes_step() - write what was noted. Return: 0 or -ENOMEM. */
+/** volume_nodes_step() - add the noted changes to @x. Return: 0; -ENOMEM. */
 int volume_nodes_step(struct volume_nodes *h, const struct view *v, struct txn *x);
-/** volume_nodes_find() - of the slot of @t. Return: borrowed from the view; NULL: none. */
+/** volume_nodes_find() - the record for the slot of @t, borrowed from the view, or NULL. */
 const Swarm__V1__Volume *volume_nodes_find(const struct view *v, const struct view_task *t);
 
 #endif

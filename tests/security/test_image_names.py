@@ -35,7 +35,7 @@ def wait_refused(lab, name):
     def check():
         with pytest.raises(ApiError) as e:
             lab.api("GET", f"/distribution/{name}/json")
-        return "has that name, which counts only there" in e.value.message
+        return "but workers' names are local" in e.value.message
     wait_for("the refusal", check, 60)
 
 

@@ -101,7 +101,7 @@ static void check_generic(struct oracle *o, const struct view_node *vn)
     }
 }
 
-/* It is only prepared beside the one that it replaces: they never run at once. */
+/* An in-place replacement is only prepared next to the old task; the two never run together. */
 static bool is_replaced_in_place(const struct view_node *vn, const struct view_task *vt)
 {
     sw_list_each(l, &vn->tasks)
@@ -174,7 +174,7 @@ static bool same_slot(const struct restart *r, const struct view_task *vt)
             r->node == t->node);
 }
 
-/* Restarts of the slot, of which the service has not run for as long as the window since. */
+/* Counts the slot's restarts, except those after which it has run for the whole window. */
 static uint64_t restarts_so_far(const struct oracle *o, const struct view_task *vt,
                                 int64_t window_ns)
 {
@@ -255,7 +255,7 @@ static void forget_restart(struct oracle *o, uint64_t task)
     for (size_t i = 0; i < o->n_restarts; i++) {
         if (o->restarts[i].task != task)
             continue;
-        o->n_restarts--; /* their order counts */
+        o->n_restarts--; /* keep the order */
         memmove(&o->restarts[i], &o->restarts[i + 1], (o->n_restarts - i) * sizeof(*o->restarts));
         return;
     }
@@ -396,7 +396,7 @@ static unsigned running(const struct view_service *vs)
     return n;
 }
 
-/* Old and new did not fit side by side: what start-first then means is stop-first. */
+/* If the old and the new task did not fit side by side, start-first falls back to stop-first. */
 static bool any_in_place(const struct view_service *vs)
 {
     sw_list_each(l, &vs->tasks)

@@ -7,9 +7,9 @@
 
 struct restart { /* a replacement made by the restart supervisor */
     uint64_t task, service, slot, node, version, iteration;
-    bool counts;      /* the one before it ended by itself */
-    int64_t since_ns; /* runs since then, 0: it does not */
-    int64_t ran_ns;   /* before */
+    bool counts;      /* counts as an attempt: the previous task exited by itself */
+    int64_t since_ns; /* when it started running; 0 if it is not running */
+    int64_t ran_ns;   /* time that it ran before that */
 };
 
 struct made { /* a task of a rolling update */
@@ -26,7 +26,8 @@ struct oracle {
     struct sw_map full; /* calm: services that had all tasks running when their update began */
 };
 
-/** oracle_turn() - a task changed: was it told to stop too early? */
+/** oracle_turn() - check that a changed task was not told to stop before its replacement was
+ * ready. */
 void oracle_turn(struct oracle *o, const struct view_task *vt, const Swarm__V1__Task *before);
 
 static inline unsigned long ul(uint64_t x)

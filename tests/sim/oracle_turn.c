@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * oracle_turn.c - a service's running task is not taken away before there is another for its place.
- */
+ * oracle_turn.c - checks that a running task is not stopped before its slot has a replacement. */
 #include "manager/scheduler/constraint.h"
 #include "tests/sim/oracle.h"
 
-/* It gets somewhere, or it can't before the other one has gone. */
+/* Return: true if @t is ready to start, or cannot start until the old task has stopped. */
 static bool takes_over(const Swarm__V1__Task *t)
 {
     Swarm__V1__TaskState s = status_state(t);

@@ -60,7 +60,7 @@ struct agent {
     struct sw_list link; /* world.agents */
     struct world *w;
     uint64_t node;
-    int64_t clock_ns; /* ahead of the managers' one */
+    int64_t clock_ns; /* how far its clock is ahead of the managers' */
     bool connected;
     uint64_t session;
     bool sync_pending;

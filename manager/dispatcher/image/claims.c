@@ -45,7 +45,7 @@ bool claims_differ(const Swarm__V1__ImageName *row, const struct claimant *who,
            (has->exact && has->given_ns != c->given_ns);
 }
 
-/* @own, which may be NULL, and with @left those that are. */
+/* Removes the claim @own, which may be NULL, and with @left also all orphaned claims. */
 static void drop(const struct view *v, Swarm__V1__ImageName *row, const claim *own, bool left)
 {
     size_t kept = 0;
@@ -94,7 +94,8 @@ int claims_take(const struct view *v, Swarm__V1__ImageName *row, const struct cl
     if (!claims_differ(row, who, has))
         return 0;
     if (c != NULL &&
-        strcmp(c->engine, who->engine) != 0) { /* lost with a machine, not taken away */
+        /* lost with its machine rather than removed, so orphan it */
+        strcmp(c->engine, who->engine) != 0) {
         c->node = 0;
         c = NULL;
     }

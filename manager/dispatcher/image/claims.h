@@ -1,42 +1,46 @@
 /* SPDX-License-Identifier: Apache-2.0
- * claims.h - what one name of an image means, when several managers have given it.
+ * claims.h - resolve an image name that several managers have assigned, possibly to different
+ * images. Pure.
  *
- * Each manager that has the name has a claim, the latest first, and the first one counts. A claim
- * goes when its manager has the name no more. That of a node which is no manager any more is *left*:
- * it stays until the name is given anew or taken away on a manager.
+ * Each manager that has the name holds a claim. Claims are ordered newest first, and the first one
+ * wins. A claim is removed when its manager no longer has the name. The claim of a node that is no
+ * longer a manager is orphaned ("left"): it stays until the name is assigned again or removed on a
+ * manager.
  *
- * Which is the latest: what a connected manager gives is, whatever its clock says. Clocks decide
- * only about what was given while it had no leader. Pure. */
+ * A name that a connected manager assigns is always the newest, whatever its clock says. Timestamps
+ * are compared only for names that were assigned while the manager had no leader. */
 #ifndef SWARM_MANAGER_DISPATCHER_IMAGE_CLAIMS_H
 #define SWARM_MANAGER_DISPATCHER_IMAGE_CLAIMS_H
 
 #include "manager/view/view.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
-struct claimant { /* a manager that tells its names */
+struct claimant { /* a manager that reports its names */
     uint64_t node;
     const char *engine;
-    bool live; /* what is new in them has happened just now */
+    bool live; /* changes in its report have just happened */
 };
 
-/** claims_new() - a row without any. Return: pb_free(); NULL: memory is gone. */
+/** claims_new() - a row without claims. Return: a message to release with pb_free(); NULL if out of
+ * memory. */
 Swarm__V1__ImageName *claims_new(const char *name);
 
-/** claims_is_left() - no manager answers for @c. */
+/** claims_is_left() - true if @c is orphaned, because its node is not a manager. */
 bool claims_is_left(const struct view *v, const Swarm__V1__ImageClaim *c);
 
-/** claims_differ() - claims_take() would change @row. */
+/** claims_differ() - true if claims_take() would change @row. */
 bool claims_differ(const Swarm__V1__ImageName *row, const struct claimant *who,
                    const Swarm__V1__GivenName *has);
 /**
- * claims_take() - bring @row in line with what @who has; a second call changes nothing
- * @has: NULL: it does not have the name
+ * claims_take() - update @row with what @who reports. It is idempotent.
+ * @has: NULL if @who does not have the name
  *
- * Return: 0, and @row may have no claim now; -ENOMEM, and @row is to be thrown away.
+ * Return: 0, after which @row may have no claims; -ENOMEM, after which @row must be discarded.
  */
 int claims_take(const struct view *v, Swarm__V1__ImageName *row, const struct claimant *who,
                 const Swarm__V1__GivenName *has);
-/** claims_leave() - a left claim behind the others, unless one has @digest. Return: 0; -ENOMEM. */
+/** claims_leave() - append an orphaned claim for @digest, unless a claim has that digest already.
+ * Return: 0; -ENOMEM. */
 int claims_leave(Swarm__V1__ImageName *row, const char *digest);
 
 #endif

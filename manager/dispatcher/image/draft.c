@@ -94,8 +94,8 @@ static bool is_of_use(const struct view *v, const row *r, const struct sw_map *h
     return false;
 }
 
-/* Names that are left and whose image no node has. They stay while there is room: it may be loaded
- * again, on a worker too. */
+/* Evicts orphaned names whose image is on no node. They are kept until the table is full, because
+ * the image may be loaded again, even on a worker. */
 static void make_room(struct draft *d)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map held = { 0 };

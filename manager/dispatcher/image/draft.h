@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * draft.h - the table of image names as it is to be, and the changes that make it so. Pure. */
+ * draft.h - a working copy of the image name table, from which a transaction is built. Pure. */
 #ifndef SWARM_MANAGER_DISPATCHER_IMAGE_DRAFT_H
 #define SWARM_MANAGER_DISPATCHER_IMAGE_DRAFT_H
 
@@ -9,21 +9,21 @@
 struct draft {
     const struct view *view;
     struct sw_map stored;  /* name -> row */
-    struct sw_map changed; /* name -> row, owned; a new one has no meta */
-    bool failed;           /* memory was gone: it is to be thrown away */
+    struct sw_map changed; /* name -> row, owned; a new row has no meta */
+    bool failed;           /* an allocation failed, so the draft must be discarded */
 };
 
-/** draft_init() - as @v has it, which must not change until draft_fini(). */
+/** draft_init() - start from the table in @v, which must not change until draft_fini(). */
 void draft_init(struct draft *d, const struct view *v);
 void draft_fini(struct draft *d);
 
-/** draft_told() - @who has the names of @list and no others: claims_take(). */
+/** draft_told() - apply a report that @who has exactly the names in @list. See claims_take(). */
 void draft_told(struct draft *d, const struct claimant *who, const Swarm__V1__ImageNames *list);
-/** draft_leave() - claims_leave(). */
+/** draft_leave() - apply claims_leave() to the row of @name. */
 void draft_leave(struct draft *d, const char *name, const char *digest);
 
-/** draft_put() - move the changes into @x. Return: how many new names are left out, as the table
- * would have more than @max. */
+/** draft_put() - move the changes into @x.
+ * Return: the number of new names that were dropped because the table would exceed @max rows. */
 size_t draft_put(struct draft *d, size_t max, struct txn *x);
 
 #endif

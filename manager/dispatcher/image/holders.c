@@ -23,8 +23,8 @@ static void add_holder(Swarm__V1__LocateImageReply *reply, const Swarm__V1__Node
         sw_free(copy);
 }
 
-/* Each time another one comes first, so that they share the work. */
-static void grant_slots(Swarm__V1__LocateImageReply *r, size_t first)
+/* Rotates the list, so that each request starts with a different node. */
+static void rotate_peers(Swarm__V1__LocateImageReply *r, size_t first)
 {
     for (; r->n_peer_addrs > 1 && first % r->n_peer_addrs > 0; first--) {
         char *address = r->peer_addrs[0];
@@ -41,10 +41,10 @@ static bool is_ready(const Swarm__V1__Node *n)
 
 static bool is_name(const char *reference)
 {
-    return strchr(reference, '/') != NULL; /* a full name has its registry */
+    return strchr(reference, '/') != NULL; /* a fully qualified name includes its registry */
 }
 
-static bool is_believed(const Swarm__V1__Node *n, const char *reference)
+static bool is_trusted_for(const Swarm__V1__Node *n, const char *reference)
 {
     return n->role == SWARM__V1__NODE_ROLE__MANAGER || !is_name(reference);
 }
@@ -61,7 +61,8 @@ static bool is_held(const struct dispatcher *d, const char *digest)
     return false;
 }
 
-/* By the latest claim whose image is still somewhere; "" if there is none. */
+/* Takes the newest claim that belongs to a manager or whose image is still on some node. *@out
+ * stays "" if there is none. */
 static int find_digest(const struct dispatcher *d, const char *name, char **out)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ImageName *row = names_claims(d->names, name);
@@ -73,21 +74,23 @@ static int find_digest(const struct dispatcher *d, const char *name, char **out)
     return row != NULL ? 0 : -ENOMEM;
 }
 
+/* Adds the nodes whose image list is truncated, since they may have the image without listing
+ * it. */
 static void add_unsure(const struct dispatcher *d, const char *reference,
                        Swarm__V1__LocateImageReply *reply)
 {
     sw_list_each(l, view_list(d->view, VIEW_NODE))
     {
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
-        const Swarm__V1__NodeDescription *said = dispatcher_description(d, n);
+        const Swarm__V1__NodeDescription *description = dispatcher_description(d, n);
 
-        if (is_ready(n) && is_believed(n, reference) && description_is_full(said))
-            add_holder(reply, said, true);
+        if (is_ready(n) && is_trusted_for(n, reference) && description_is_full(description))
+            add_holder(reply, description, true);
     }
 }
 
-int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *req, size_t slot,
-               Swarm__V1__LocateImageReply *reply, struct sw_err *err)
+int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *req,
+               size_t rotation, Swarm__V1__LocateImageReply *reply, struct sw_err *err)
 {
     const char *reference = req->reference;
     const char *worker = NULL;
@@ -99,22 +102,22 @@ int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *
     sw_list_each(l, view_list(d->view, VIEW_NODE))
     {
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
-        const Swarm__V1__NodeDescription *said = dispatcher_description(d, n);
+        const Swarm__V1__NodeDescription *description = dispatcher_description(d, n);
 
-        if (!description_has_image(said, reference))
+        if (!description_has_image(description, reference))
             continue;
-        if (!is_believed(n, reference))
-            worker = said->hostname;
-        else if (reply->digest[0] == '\0' || description_has_image(said, reply->digest))
-            add_holder(reply, said, is_ready(n));
+        if (!is_trusted_for(n, reference))
+            worker = description->hostname;
+        else if (reply->digest[0] == '\0' || description_has_image(description, reply->digest))
+            add_holder(reply, description, is_ready(n));
     }
     if (reply->n_peer_addrs == 0)
         add_unsure(d, reference, reply);
-    grant_slots(reply, slot);
+    rotate_peers(reply, rotation);
     if (reply->n_peer_addrs + reply->n_down == 0 && worker != NULL)
-        return sw_err_set(
-            err, SW_E_NOT_FOUND,
-            "the worker %.40s has that name, which counts only there: load it on a manager",
-            worker);
+        return sw_err_set(err, SW_E_NOT_FOUND,
+                          "the worker %.40s has an image with that name, but workers' names are "
+                          "local: load it on a manager",
+                          worker);
     return 0;
 }

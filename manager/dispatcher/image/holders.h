@@ -1,23 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0
- * holders.h - what an image's name means, and which nodes to ask for the image.
+ * holders.h - resolve an image name to a digest, and find the nodes that have the image.
  *
- * What comes for a digest is checked against it, so any node may send it. What a name means can't
- * be checked, so it comes from managers alone (names.h): whoever loads, tags or pulls there may run
- * anything anywhere as it is. Where the table can't be used, as the manager that has the name or
- * the node that asks is of an earlier build, those managers are asked that list the name. */
+ * An image that is fetched by digest is verified against it, so any node may serve it. The mapping
+ * from a name to a digest cannot be verified, so only managers may define it (names.h); anybody who
+ * can load, tag or pull on a manager can already run anything on any node. If the table cannot be
+ * used, because the manager with the name or the requesting node runs an earlier build, the reply
+ * lists the managers that have the name. */
 #ifndef SWARM_MANAGER_DISPATCHER_IMAGE_HOLDERS_H
 #define SWARM_MANAGER_DISPATCHER_IMAGE_HOLDERS_H
 
 #include "manager/dispatcher/dispatcher.h"
 
 /**
- * holders_of() - fill @reply, best first; without memory it names fewer
- * @req:  its reference is a full name, or a digest
- * @slot: another number each time, so that they share the work
+ * holders_of() - fill @reply, best node first. If memory runs out, it lists fewer nodes.
+ * @req:      its reference is a fully qualified name or a digest
+ * @rotation: a number that differs for each call, to spread the load over the nodes
  *
- * Return: 0; SW_E_NOT_FOUND: only workers have that name, and @err names one; -ENOMEM.
+ * Return: 0; SW_E_NOT_FOUND if only workers have the name, one of which @err names; -ENOMEM.
  */
-int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *req, size_t slot,
-               Swarm__V1__LocateImageReply *reply, struct sw_err *err);
+int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *req,
+               size_t rotation, Swarm__V1__LocateImageReply *reply, struct sw_err *err);
 
 #endif

@@ -14,12 +14,12 @@
 
 #define RETRY_MS 200
 
-const struct level_feature names_feature = { "keeping names of images", SW_LEVEL_NAMES, false };
+const struct level_feature names_feature = { "storing image names", SW_LEVEL_NAMES, false };
 
 typedef Swarm__V1__GivenName given;
 typedef Swarm__V1__ImageName row;
 
-struct told { /* what a manager said last */
+struct report { /* the last report of one manager */
     struct sw_list link;
     struct claimant who;
     Swarm__V1__ImageNames *list;
@@ -31,11 +31,12 @@ struct names {
     struct proposer *proposer;
     struct view_observer observer;
     struct sw_timer timer;
-    struct sw_list told;   /* in the order in which they spoke: the last one wins */
-    struct sw_map rescued; /* name -> given, owned. Followers keep them too: they may lead next */
+    struct sw_list report; /* struct report, in order of arrival; the last one wins */
+    /* name -> given, owned. Followers collect these too, since they may become the leader. */
+    struct sw_map rescued;
     bool leading;
     bool writing;
-    bool full; /* the last write left names out */
+    bool full; /* the last write dropped names because the table is full */
     bool freed;
 };
 
@@ -66,7 +67,7 @@ static const given *find_given(const Swarm__V1__ImageNames *list, const char *na
 
 /* ---- names in descriptions ------------------------------------------------------------------- */
 
-/* Those of @n, but what it @still has. */
+/* Saves the names in the description of @n, except those that are in its report @still. */
 static void rescue(struct names *all, const Swarm__V1__Node *n, const Swarm__V1__ImageNames *still)
 {
     const Swarm__V1__NodeDescription *d = n->description;
@@ -81,7 +82,7 @@ static void rescue(struct names *all, const Swarm__V1__Node *n, const Swarm__V1_
         g = pb_new(&swarm__v1__given_name__descriptor);
         if (g == NULL || pb_set_string(&g->name, d->images[i]) < 0 ||
             pb_set_string(&g->digest, digest) < 0 || sw_strmap_put(&all->rescued, g->name, g) < 0) {
-            log_error("no memory to keep the name of image=%s", d->images[i]);
+            log_error("out of memory, image name lost image=%s", d->images[i]);
             pb_free(g);
         }
     }
@@ -96,13 +97,13 @@ static void forget_rescued(struct names *all)
     sw_map_fini(&all->rescued);
 }
 
-/* ---- what managers tell ---------------------------------------------------------------------- */
+/* ---- reports from managers ------------------------------------------------------------------- */
 
-static struct told *told_by(const struct names *all, uint64_t node)
+static struct report *report_of(const struct names *all, uint64_t node)
 {
-    sw_list_each(l, &all->told)
+    sw_list_each(l, &all->report)
     {
-        struct told *t = sw_list_entry(l, struct told, link);
+        struct report *t = sw_list_entry(l, struct report, link);
 
         if (t->who.node == node)
             return t;
@@ -110,7 +111,7 @@ static struct told *told_by(const struct names *all, uint64_t node)
     return NULL;
 }
 
-static void told_free(struct told *t)
+static void report_free(struct report *t)
 {
     if (t == NULL)
         return;
@@ -123,11 +124,11 @@ void names_told(struct names *all, uint64_t node, Swarm__V1__ImageNames *list, b
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ImageNames *owned = list;
     const struct view_node *n = view_node(all->view, node);
-    struct told *t;
+    struct report *t;
 
     if (opening)
-        told_free(told_by(all, node));
-    t = told_by(all, node);
+        report_free(report_of(all, node));
+    t = report_of(all, node);
     if (list == NULL || n == NULL || !is_manager(n->n) ||
         (t != NULL && !all->full && pb_equal(t->list, list)))
         return;
@@ -137,11 +138,11 @@ void names_told(struct names *all, uint64_t node, Swarm__V1__ImageNames *list, b
     } else {
         t = sw_calloc(1, sizeof(*t));
         if (t == NULL)
-            return; /* it tells them again */
+            return; /* the manager will report them again */
         if (table_is_empty(all))
             rescue(all, n->n, list);
     }
-    sw_list_push_back(&all->told, &t->link);
+    sw_list_push_back(&all->report, &t->link);
     pb_free(t->list);
     t->list = sw_steal(owned);
     t->who.node = node;
@@ -166,9 +167,9 @@ row *names_claims(const struct names *all, const char *name)
     r = stored != NULL ? pb_clone(stored) : claims_new(name);
     if (r == NULL || (rescued != NULL && claims_leave(r, rescued->digest) < 0))
         return NULL;
-    sw_list_each(l, &all->told)
+    sw_list_each(l, &all->report)
     {
-        const struct told *t = sw_list_entry(l, struct told, link);
+        const struct report *t = sw_list_entry(l, struct report, link);
 
         if (claims_take(all->view, r, &t->who, find_given(t->list, name)) < 0)
             return NULL;
@@ -185,9 +186,9 @@ static void draft_all(struct draft *d, struct names *all)
     draft_init(d, all->view);
     for (size_t it = 0; (g = sw_map_next(&all->rescued, &it)) != NULL;)
         draft_leave(d, g->name, g->digest);
-    sw_list_each(l, &all->told)
+    sw_list_each(l, &all->report)
     {
-        struct told *t = sw_list_entry(l, struct told, link);
+        struct report *t = sw_list_entry(l, struct report, link);
 
         if (t->unwritten)
             draft_told(d, &t->who, t->list);
@@ -197,7 +198,7 @@ static void draft_all(struct draft *d, struct names *all)
 
 static void write_again(struct names *all)
 {
-    sw_list_each(l, &all->told) sw_list_entry(l, struct told, link)->unwritten = true;
+    sw_list_each(l, &all->report) sw_list_entry(l, struct report, link)->unwritten = true;
     write_soon(all, RETRY_MS);
 }
 
@@ -210,25 +211,25 @@ static void on_written(void *arg, uint64_t index, const struct sw_err *err)
     if (all->freed) {
         sw_free(all);
     } else if (err->code != 0) {
-        log_debug("names of images not written now: %s", err->msg);
+        log_debug("writing image names failed: %s", err->msg);
         write_again(all);
     } else {
         forget_rescued(all);
-        write_soon(all, 0); /* what was told meanwhile */
+        write_soon(all, 0); /* reports that arrived meanwhile */
     }
 }
 
 static bool is_due(const struct names *all)
 {
-    sw_list_each(l, &all->told)
+    sw_list_each(l, &all->report)
     {
-        if (sw_list_entry(l, struct told, link)->unwritten)
+        if (sw_list_entry(l, struct report, link)->unwritten)
             return level_of_cluster(all->view) >= SW_LEVEL_NAMES || all->rescued.len > 0;
     }
     return all->rescued.len > 0;
 }
 
-/* Return: 0: it is under way; SW_E_NOT_MODIFIED; as the proposer. */
+/* Return: 0 if a proposal is in progress; SW_E_NOT_MODIFIED; the errors of the proposer. */
 static int propose(struct names *all, struct sw_err *err)
 {
     SW_CLEANUP(draft_fini) struct draft d = { 0 };
@@ -236,23 +237,23 @@ static int propose(struct names *all, struct sw_err *err)
     size_t refused;
 
     if (x == NULL)
-        return sw_err_set(err, -ENOMEM, "write names of images");
+        return sw_err_set(err, -ENOMEM, "write image names");
     sw_list_each(l, view_list(all->view, VIEW_NODE))
     {
         const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
 
-        if (table_is_empty(all) && is_manager(n) && told_by(all, n->meta->key) == NULL)
+        if (table_is_empty(all) && is_manager(n) && report_of(all, n->meta->key) == NULL)
             rescue(all, n, NULL);
     }
     draft_all(&d, all);
     refused = draft_put(&d, NAMES_MAX, x);
     if (d.failed) {
         txn_free(x);
-        return sw_err_set(err, -ENOMEM, "write names of images");
+        return sw_err_set(err, -ENOMEM, "write image names");
     }
     if (refused > 0 && !all->full)
-        log_warn("the swarm keeps %d names of images: %zu more last only as long as the managers "
-                 "that have them. Remove images there",
+        log_warn("the swarm stores at most %d image names: %zu more exist only on the managers "
+                 "that have them. Remove unused images there",
                  NAMES_MAX, refused);
     all->full = refused > 0;
     return proposer_propose_all(all->proposer, x, on_written, all, err);
@@ -270,7 +271,8 @@ static void on_raised(void *arg, uint64_t index, const struct sw_err *err)
         write_soon(all, err->code == 0 ? 0 : RETRY_MS);
 }
 
-/* By itself: the rows may take several transactions, and none is to go before it has succeeded. */
+/* The level is raised in a transaction of its own, because the rows may need several and none may
+ * be committed before it. */
 static int raise_level(struct names *all, struct sw_err *err)
 {
     struct txn *x = txn_new(proposer_keys(all->proposer), sw_now_ns(), proposer_random());
@@ -300,7 +302,7 @@ static void on_timer(void *arg)
         write_again(all);
 }
 
-/* ---- life ------------------------------------------------------------------------------------ */
+/* ---- observing the view, creation and destruction -------------------------------------------- */
 
 static void on_change(void *arg, const struct view *v, const struct view_change *c)
 {
@@ -308,14 +310,14 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
 
     (void)v;
     if (c->kind == VIEW_NODE && is_manager(c->before) && !is_manager(c->after)) {
-        told_free(told_by(all, c->key));
+        report_free(report_of(all, c->key));
         if (table_is_empty(all))
             rescue(all, c->before, NULL);
     }
     if (c->kind == VIEW_IMAGE_NAME && !all->leading)
         forget_rescued(all);
     if (c->kind == VIEW_CLUSTER || (c->kind == VIEW_NODE && all->rescued.len > 0))
-        write_soon(all, 0); /* the level has risen, or can now */
+        write_soon(all, 0); /* the feature level has risen, or now can */
 }
 
 static void on_reset(void *arg, const struct view *v)
@@ -329,7 +331,7 @@ void names_lead(struct names *all, bool leading)
 {
     all->leading = leading;
     sw_timer_stop(&all->timer);
-    sw_list_each_safe(l, &all->told) told_free(sw_list_entry(l, struct told, link));
+    sw_list_each_safe(l, &all->report) report_free(sw_list_entry(l, struct report, link));
     write_soon(all, 0);
 }
 
@@ -340,11 +342,11 @@ int names_new(struct names **out, struct uv_loop_s *loop, struct view *view,
 
     if (all == NULL || sw_timer_init(&all->timer, loop, on_timer, all, err) < 0) {
         sw_free(all);
-        return sw_err_set(err, -ENOMEM, "keep names of images");
+        return sw_err_set(err, -ENOMEM, "create the table of image names");
     }
     all->view = view;
     all->proposer = proposer;
-    sw_list_init(&all->told);
+    sw_list_init(&all->report);
     sw_map_init(&all->rescued);
     all->observer =
         (struct view_observer){ .on_change = on_change, .on_reset = on_reset, .arg = all };
@@ -362,6 +364,6 @@ void names_free(struct names *all)
     view_unobserve(&all->observer);
     sw_timer_fini(&all->timer);
     all->freed = true;
-    if (!all->writing) /* else its callback does */
+    if (!all->writing) /* otherwise the write's callback frees it */
         sw_free(all);
 }

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
- * names.h - the table of image names, kept in line with what the managers have.
+ * names.h - the cluster's table of image names (tags), kept in sync with the images on the
+ * managers.
  *
- * How it works: each manager's swarmd tells all its names when its session opens and whenever they
- * may have changed. The leader writes what differs (claims.h). Nothing is queued on the way, so what
- * was given without a leader arrives with the next session. Until it is written, a question is
- * answered as if it were.
+ * How it works. The swarmd of each manager reports all its names when its session opens and
+ * whenever they may have changed. The leader writes the differences (claims.h). Reports are
+ * complete rather than queued, so a name that was assigned while there was no leader arrives with
+ * the next session. Lookups already reflect reports that have not been written yet.
  *
- * The table needs SW_LEVEL_NAMES. While it is empty, names are stored only in the managers'
- * descriptions, as by earlier builds. They are rescued from there with the table's first rows, and
- * before they would be lost: when a manager is demoted, removed, or restored on another machine.
- * One loop thread. */
+ * The table needs SW_LEVEL_NAMES. While it is empty, names are stored only in the managers' node
+ * descriptions, as in earlier builds. They are migrated ("rescued") from there when the first rows
+ * are written, and before they would be lost: when a manager is demoted, removed, or restored on
+ * another machine. Everything runs on the loop thread. */
 #ifndef SWARM_MANAGER_DISPATCHER_IMAGE_NAMES_H
 #define SWARM_MANAGER_DISPATCHER_IMAGE_NAMES_H
 
@@ -24,21 +25,23 @@ struct names; /* opaque */
 
 extern const struct level_feature names_feature;
 
-/** names_new() - all borrowed. Return: 0; -ENOMEM. */
+/** names_new() - all arguments are borrowed. Return: 0; -ENOMEM. */
 int names_new(struct names **out, struct uv_loop_s *loop, struct view *view,
               struct proposer *proposer, struct sw_err *err);
 void names_free(struct names *all);
-/** names_lead() - this manager begins or ceases to lead. */
+/** names_lead() - this manager has gained or lost the leadership. */
 void names_lead(struct names *all, bool leading);
 
 /**
- * names_told() - all names of @node; a worker's are dropped. Before its description is written.
- * @list:    owned; NULL: it told none
- * @opening: with the first message of its session
+ * names_told() - handle a report of all image names on @node. Reports from workers are ignored.
+ * Call it before the node's description is written.
+ * @list:    owned; NULL if the node sent none
+ * @opening: true for the first message of a session
  */
 void names_told(struct names *all, uint64_t node, Swarm__V1__ImageNames *list, bool opening);
 
-/** names_claims() - on the full @name, perhaps none. Return: pb_free(); NULL: memory is gone. */
+/** names_claims() - the claims on the fully qualified @name; there may be none.
+ * Return: a row to release with pb_free(); NULL if out of memory. */
 Swarm__V1__ImageName *names_claims(const struct names *all, const char *name);
 
 #endif

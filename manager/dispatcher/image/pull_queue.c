@@ -12,11 +12,11 @@
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
-#define SERVES     2u    /* nodes that take an image from the same one */
-#define FAILED_MAX 10u   /* each doubles how many may try */
-#define SOON_MS    5     /* several descriptions come together */
-#define STUCK_MS   30000 /* without a sign that the image comes */
-#define TOLD_MS    5000  /* after that a node's description would have said that it has the image */
+#define SERVES      2u    /* nodes that may fetch from one node at a time */
+#define FAILED_MAX  10u   /* failures counted; each doubles the concurrency */
+#define SOON_MS     5     /* delay to batch several changed descriptions */
+#define STUCK_MS    30000 /* a pull without progress for this long is ignored */
+#define REPORTED_MS 5000  /* time for a node's description to list a new image */
 
 struct pull_queue {
     const struct view *view;
@@ -26,26 +26,26 @@ struct pull_queue {
     struct sw_timer later;
 };
 
-struct wanted { /* an image */
+struct wanted { /* an image that nodes are waiting for */
     struct sw_list link;
     struct pull_queue *all;
-    struct sw_list pull_queue; /* in the order of arrival */
+    struct sw_list slots; /* struct slot, in order of arrival */
     unsigned failed;
     char reference[];
 };
 
-/*   WAITS --its turn--> GETS --stream ended--> GOT --description, or time--> gone
- *     \------ stream broke ------+-> gone */
+/* WAITING --granted--> PULLING --stream ended--> DONE --image listed, or timeout--> freed
+ *    \-------------------+--stream broke--> freed */
 enum slot_state { SLOT_WAITING, SLOT_PULLING, SLOT_DONE };
 
 struct slot {
     struct sw_list link;
-    struct wanted *image; /* NULL: not named yet */
+    struct wanted *image; /* NULL until the node has named the image */
     struct pull_queue *all;
-    struct sw_rpc_stream *stream; /* NULL: GOT */
+    struct sw_rpc_stream *stream; /* NULL in SLOT_DONE */
     enum slot_state state;
     struct sw_id node;
-    int64_t moved_ns; /* GETS: last sign of the image; GOT: since then */
+    int64_t moved_ns; /* PULLING: time of the last progress; DONE: time of completion */
 };
 
 static bool has_image(const struct pull_queue *all, const Swarm__V1__Node *n, const char *reference)
@@ -74,27 +74,27 @@ static void slot_free(struct slot *t)
     sw_free(t);
 }
 
-/* ---- who goes -------------------------------------------------------------------------------- */
+/* ---- granting slots -------------------------------------------------------------------------- */
 
-static bool is_told(const struct slot *t)
+static bool is_reported(const struct slot *t)
 {
     const struct view_node *n = view_node_by_id(t->all->view, t->node.b);
 
     return n == NULL || has_image(t->all, n->n, t->image->reference) ||
-           sw_mono_ns() - t->moved_ns >= TOLD_MS * SW_NS_PER_MS;
+           sw_mono_ns() - t->moved_ns >= REPORTED_MS * SW_NS_PER_MS;
 }
 
-/* From other nodes it comes without signs. */
+/* Only pulls from a registry report progress, so this applies only while no node has the image. */
 static bool is_stuck(const struct slot *t, unsigned have)
 {
     return t->state == SLOT_PULLING && have == 0 &&
            sw_mono_ns() - t->moved_ns >= STUCK_MS * SW_NS_PER_MS;
 }
 
-/* Two tasks of a node share what it gets. */
-static bool node_goes(const struct wanted *w, const struct sw_id *node)
+/* Return: true if @node is already pulling the image. Its other tasks share that pull. */
+static bool node_is_pulling(const struct wanted *w, const struct sw_id *node)
 {
-    sw_list_each(l, &w->pull_queue)
+    sw_list_each(l, &w->slots)
     {
         const struct slot *t = sw_list_entry(l, struct slot, link);
 
@@ -104,7 +104,7 @@ static bool node_goes(const struct wanted *w, const struct sw_id *node)
     return false;
 }
 
-static void let_go(struct slot *t)
+static void grant(struct slot *t)
 {
     const Swarm__V1__Empty now = SWARM__V1__EMPTY__INIT;
     struct sw_err err;
@@ -112,36 +112,36 @@ static void let_go(struct slot *t)
     t->state = SLOT_PULLING;
     t->moved_ns = sw_mono_ns();
     if (sw_rpc_stream_send_msg(t->stream, &now.base, &err) < 0)
-        log_debug("a node is not told its turn: %s", err.msg); /* its stream ends as well */
+        log_debug("cannot grant a pull slot: %s", err.msg); /* its stream ends as well */
 }
 
-/* Return: whether anybody is still to be waited for. */
+/* Grants as many slots as are allowed. Return: false if the queue is empty and @w was freed. */
 static bool settle(struct wanted *w)
 {
     unsigned have = holders(w->all, w->reference);
     unsigned room = (have > 0 ? have * SERVES : 1) << w->failed;
-    unsigned going = 0;
+    unsigned active = 0;
 
-    sw_list_each_safe(l, &w->pull_queue)
+    sw_list_each_safe(l, &w->slots)
     {
         struct slot *t = sw_list_entry(l, struct slot, link);
 
-        if (t->state == SLOT_DONE && is_told(t))
+        if (t->state == SLOT_DONE && is_reported(t))
             slot_free(t);
         else
-            going += t->state != SLOT_WAITING && !is_stuck(t, have);
+            active += t->state != SLOT_WAITING && !is_stuck(t, have);
     }
-    sw_list_each(l, &w->pull_queue)
+    sw_list_each(l, &w->slots)
     {
         struct slot *t = sw_list_entry(l, struct slot, link);
-        bool along = t->state == SLOT_WAITING && node_goes(w, &t->node);
+        bool shared = t->state == SLOT_WAITING && node_is_pulling(w, &t->node);
 
-        if (t->state != SLOT_WAITING || (going >= room && !along))
+        if (t->state != SLOT_WAITING || (active >= room && !shared))
             continue;
-        let_go(t);
-        going += !along;
+        grant(t);
+        active += !shared;
     }
-    if (!sw_list_empty(&w->pull_queue))
+    if (!sw_list_empty(&w->slots))
         return true;
     sw_list_del(&w->link);
     sw_free(w);
@@ -158,7 +158,7 @@ static void on_later(void *arg)
         more = settle(sw_list_entry(l, struct wanted, link)) || more;
     }
     if (more)
-        sw_timer_start(&all->later, TOLD_MS);
+        sw_timer_start(&all->later, REPORTED_MS);
 }
 
 void pull_queue_review(struct pull_queue *all)
@@ -192,7 +192,7 @@ static struct wanted *wanted_get(struct pull_queue *all, const char *reference)
         return NULL;
     memcpy(w->reference, reference, n);
     w->all = all;
-    sw_list_init(&w->pull_queue);
+    sw_list_init(&w->slots);
     sw_list_push_back(&all->wanted, &w->link);
     return w;
 }
@@ -216,7 +216,7 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
         slot_free(t);
         return;
     }
-    sw_list_push_back(&t->image->pull_queue, &t->link);
+    sw_list_push_back(&t->image->slots, &t->link);
     sw_timer_start(&t->all->later, 0);
 }
 
@@ -270,7 +270,7 @@ void pull_queue_free(struct pull_queue *all)
     {
         struct wanted *w = sw_list_entry(i, struct wanted, link);
 
-        sw_list_each_safe(k, &w->pull_queue)
+        sw_list_each_safe(k, &w->slots)
         {
             slot_free(sw_list_entry(k, struct slot, link));
         }

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
- * pull_queue.h - whose turn it is to get an image, when many nodes want one that few or none have.
+ * pull_queue.h - limit concurrent pulls when many nodes need an image that few or none have.
  *
- * How it works: a node that lacks an image opens a stream and names it; it is answered when its turn
- * has come. As long as no node has the image, one at a time gets it from the registry. Then each
- * node that has it serves two others, and these the next. Whoever got it ends its stream, and counts
- * until its description says so. Whoever gets it from a registry says now and then that it moves, by an
- * empty message; one that has said nothing for a while keeps nobody waiting.
+ * How it works. A node that lacks an image opens a stream and names the image. It gets a reply when
+ * it may start. While no node has the image, one node at a time pulls it from the registry. After
+ * that, each node that has it serves two others, so the image spreads exponentially. A node ends
+ * its stream when it has the image, and keeps its slot until its description lists the image. A
+ * node that pulls from a registry reports progress with empty messages; one that has been silent
+ * for a while no longer holds up the others.
  *
- * A failure lets twice as many try at once: a registry that is silent for one node may answer others, and
- * all are to hear the truth soon. A stream that breaks gives its turn back, and a new leader begins with
- * an empty list: that costs a pull more, never one less. */
+ * Each failure doubles the number of nodes that may try at once. A registry that does not answer
+ * one node may answer others, and all should learn the outcome soon. A broken stream releases its
+ * slot, and a new leader starts with an empty queue. Either can cause an extra pull, but never
+ * prevents one. */
 #ifndef SWARM_MANAGER_DISPATCHER_IMAGE_PULL_QUEUE_H
 #define SWARM_MANAGER_DISPATCHER_IMAGE_PULL_QUEUE_H
 
@@ -18,16 +20,17 @@
 
 struct pull_queue; /* opaque */
 
-/** pull_queue_new() - all borrowed. @d: for dispatcher_description(). Return: 0; -ENOMEM. */
+/** pull_queue_new() - all arguments are borrowed; @d is used for dispatcher_description().
+ * Return: 0; -ENOMEM. */
 int pull_queue_new(struct pull_queue **out, struct uv_loop_s *loop, struct view *view,
                    const struct dispatcher *d, struct sw_err *err);
-/** pull_queue_free() - after the server whose streams these are. */
+/** pull_queue_free() - call it after the server that owns the streams has been freed. */
 void pull_queue_free(struct pull_queue *all);
 
-/** pull_queue_on_open() - a node's stream (METHOD_IMAGE_TURN). */
+/** pull_queue_on_open() - accept a node's METHOD_IMAGE_TURN stream. */
 void pull_queue_on_open(struct sw_rpc_stream *s, struct pull_queue *all);
 
-/** pull_queue_review() - a node has described itself anew. */
+/** pull_queue_review() - re-evaluate the queue soon, because a node's description has changed. */
 void pull_queue_review(struct pull_queue *all);
 
 #endif

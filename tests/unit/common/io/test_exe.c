@@ -11,7 +11,7 @@
 
 #include "common/io/exe.h"
 
-static void a_program_is_replaced_when_another_file_has_its_name(void **state)
+static void executable_is_replaced_if_its_path_has_another_file(void **state)
 {
     char path[] = "/tmp/swarm-exe-XXXXXX";
     int fd = mkstemp(path);
@@ -22,13 +22,13 @@ static void a_program_is_replaced_when_another_file_has_its_name(void **state)
     assert_false(sw_exe_is_replaced(getpid(), "/proc/self/exe"));
     assert_true(sw_exe_is_replaced(getpid(), path));
     assert_int_equal(unlink(path), 0);
-    assert_false(sw_exe_is_replaced(getpid(), path)); /* nothing to start in its place */
+    assert_false(sw_exe_is_replaced(getpid(), path)); /* the path no longer exists */
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_program_is_replaced_when_another_file_has_its_name),
+        cmocka_unit_test(executable_is_replaced_if_its_path_has_another_file),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

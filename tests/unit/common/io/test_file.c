@@ -164,7 +164,7 @@ static void names_of_a_folder_are_sorted(void **state)
 
     for (size_t i = 0; i < SW_ARRAY_LEN(names); i++)
         assert_int_equal(mkdirat(dir, names[i], 0700), 0);
-    sw_strs_add(&found, "z"); /* what was there stays in front */
+    sw_strs_add(&found, "z"); /* existing entries stay in front */
     assert_int_equal(sw_dir_names(dir, &found), 0);
     assert_int_equal(found.n, 5);
     assert_string_equal(found.v[0], "z");

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Work that may never return: its end, its deadline, and whoever does not want it any more. */
+ * Thread jobs: completion, failure, deadline and cancellation. */
 #include <semaphore.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,8 +14,8 @@
 
 static struct {
     uv_loop_t loop;
-    sem_t go, gone; /* the thread goes on; its data are not used any more */
-    int told;
+    sem_t go, gone; /* go lets the thread continue; gone is posted when its data is freed */
+    int done_calls;
     void *data;
     struct sw_err err;
 } t;
@@ -38,7 +38,7 @@ static int succeed(void *data, struct sw_err *err)
 static void on_done(void *arg, void *data, const struct sw_err *err)
 {
     assert_ptr_equal(arg, &t);
-    t.told++;
+    t.done_calls++;
     t.data = data;
     t.err = err != NULL ? *err : (struct sw_err){ 0 };
 }
@@ -62,7 +62,7 @@ static void start(struct sw_thread_job **a, int (*work)(void *, struct sw_err *)
     struct sw_err err;
 
     assert_int_equal(sw_thread_job_start(a, &t.loop, &job, &err), 0);
-    assert_int_equal(t.told, 0);
+    assert_int_equal(t.done_calls, 0);
 }
 
 static void wait_gone(void)
@@ -71,7 +71,7 @@ static void wait_gone(void)
         continue;
 }
 
-static void its_result_comes_from_the_loop(void **state)
+static void result_is_delivered_on_the_loop(void **state)
 {
     struct sw_thread_job *a;
     int number = 0;
@@ -79,14 +79,14 @@ static void its_result_comes_from_the_loop(void **state)
     (void)state;
     start(&a, succeed, &number, 60000);
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);
-    assert_int_equal(t.told, 1);
+    assert_int_equal(t.done_calls, 1);
     assert_ptr_equal(t.data, &number);
     assert_int_equal(number, 7);
     assert_int_equal(t.err.code, 0);
     wait_gone();
 }
 
-static void its_failure_is_told(void **state)
+static void failure_is_reported(void **state)
 {
     struct sw_thread_job *a;
     int number = 0;
@@ -95,13 +95,13 @@ static void its_failure_is_told(void **state)
     (void)sem_post(&t.go);
     start(&a, wait_and_fail, &number, 0);
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);
-    assert_int_equal(t.told, 1);
+    assert_int_equal(t.done_calls, 1);
     assert_string_equal(t.err.msg, "nothing there");
     wait_gone();
 }
 
-/* The loop ends at once; the thread keeps what it works on until it returns. */
-static void after_the_deadline_nobody_waits(void **state)
+/* The loop exits at once, and the job's data is not freed until the thread returns. */
+static void job_is_abandoned_at_its_deadline(void **state)
 {
     struct sw_thread_job *a;
     int number = 0;
@@ -109,7 +109,7 @@ static void after_the_deadline_nobody_waits(void **state)
     (void)state;
     start(&a, wait_and_fail, &number, 1);
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);
-    assert_int_equal(t.told, 1);
+    assert_int_equal(t.done_calls, 1);
     assert_null(t.data);
     assert_int_equal(t.err.code, SW_E_DEADLINE);
     assert_int_equal(sem_trywait(&t.gone), -1);
@@ -117,7 +117,7 @@ static void after_the_deadline_nobody_waits(void **state)
     wait_gone();
 }
 
-static void canceled_work_is_not_told(void **state)
+static void canceled_job_does_not_call_done(void **state)
 {
     struct sw_thread_job *a;
     int number = 0;
@@ -126,7 +126,7 @@ static void canceled_work_is_not_told(void **state)
     start(&a, wait_and_fail, &number, 60000);
     sw_thread_job_cancel(a);
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);
-    assert_int_equal(t.told, 0);
+    assert_int_equal(t.done_calls, 0);
     (void)sem_post(&t.go);
     wait_gone();
     sw_thread_job_cancel(NULL);
@@ -152,10 +152,10 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(its_result_comes_from_the_loop),
-        CASE(its_failure_is_told),
-        CASE(after_the_deadline_nobody_waits),
-        CASE(canceled_work_is_not_told),
+        CASE(result_is_delivered_on_the_loop),
+        CASE(failure_is_reported),
+        CASE(job_is_abandoned_at_its_deadline),
+        CASE(canceled_job_does_not_call_done),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What one address, and all strangers together, may take of a server. All on loopback. */
+ * A server's limits per address and for unknown addresses together. All traffic is on loopback. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,7 +11,7 @@
 
 #include "tests/unit/common/rpc/world.h"
 
-/* Connects from 127.0.0.@host and says nothing. */
+/* Connects from 127.0.0.@host and sends nothing. */
 static int silent(struct fixture *f, uint32_t host)
 {
     struct sockaddr_in sa = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(0x7f000000u | host) };
@@ -23,7 +23,7 @@ static int silent(struct fixture *f, uint32_t host)
     return fd;
 }
 
-/* A member gets in behind them. Return: how many of them the server had kept by then. */
+/* Lets a member connect after @fds. Return: how many of @fds the server had kept open by then. */
 static size_t kept(struct fixture *f, const int *fds, size_t n)
 {
     size_t count = 0;
@@ -37,7 +37,7 @@ static size_t kept(struct fixture *f, const int *fds, size_t n)
     return count;
 }
 
-static void an_address_has_its_share_and_no_more(void **state)
+static void connections_are_rate_limited_per_address(void **state)
 {
     const struct sw_rpc_limits limits = { .per_second = 1, .handshake_ms = 60000 };
     struct fixture *f = *state;
@@ -46,7 +46,7 @@ static void an_address_has_its_share_and_no_more(void **state)
     f->server = world_listen(&f->w, &(struct sw_rpc_listen){ .limits = &limits }, NULL, f->address);
     for (size_t i = 0; i < 40; i++)
         fds[i] = silent(f, 2);
-    assert_in_range(kept(f, fds, 40), 3, 13); /* one more for each second that this takes */
+    assert_in_range(kept(f, fds, 40), 3, 13); /* one more for each second that the test takes */
 }
 
 static void the_connections_of_members_are_not_counted(void **state)
@@ -66,7 +66,7 @@ static bool knows(const char *host, void *arg)
     return strcmp(host, "127.0.0.1") == 0;
 }
 
-static void places_are_kept_for_members(void **state)
+static void handshake_slots_are_reserved_for_members(void **state)
 {
     const struct sw_rpc_limits limits = { .half_open = 8, .handshake_ms = 60000 };
     struct fixture *f = *state;
@@ -82,9 +82,9 @@ static void places_are_kept_for_members(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(an_address_has_its_share_and_no_more),
+        T(connections_are_rate_limited_per_address),
         T(the_connections_of_members_are_not_counted),
-        T(places_are_kept_for_members),
+        T(handshake_slots_are_reserved_for_members),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -173,8 +173,8 @@ static void renewed(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, v
     sw_rpc_reply(s, bytes, len);
 }
 
-/* A cluster that was switched off for months: neither end has a certificate that is valid now. */
-static void it_opens_only_what_says_so_where_both_ends_do(void **state)
+/* A cluster that was switched off for months: both certificates have expired. */
+static void expired_certificate_allows_only_marked_methods(void **state)
 {
     static const struct sw_rpc_method methods[] = {
         { 1, "renew", SW_RPC_MEMBER | SW_RPC_OUTDATED, 0, NULL, renewed, NULL },
@@ -204,7 +204,7 @@ static void it_opens_only_what_says_so_where_both_ends_do(void **state)
     assert_int_equal(a.err.code, SW_E_PERMISSION);
     assert_non_null(strstr(a.err.msg, "must be renewed first"));
     run_for(&f->w, 50);
-    assert_true(sw_rpc_conn_is_up(c)); /* it can't expire again */
+    assert_true(sw_rpc_conn_is_up(c)); /* it is not closed for the expiry */
     sw_rpc_conn_close(c);
     sw_identity_unref(node);
     sw_identity_unref(manager);
@@ -316,7 +316,7 @@ static void wrong_tokens_are_counted_by_address(void **state)
         ask(&f->w, c, METHOD_JOIN, "guess", &a);
         assert_int_equal(a.err.code, SW_E_PERMISSION);
         assert_string_equal(a.err.msg, "wrong token");
-        run_until(&f->w, &f->at_dialer.downs, (unsigned)i + 1); /* no second guess on this one */
+        run_until(&f->w, &f->at_dialer.downs, (unsigned)i + 1); /* one guess per connection */
     }
     f->at_dialer.downs = 0;
     f->at_dialer.ups = 0;
@@ -393,7 +393,7 @@ int main(void)
         T(another_cluster_is_refused_by_both),
         T(a_clock_two_years_off_is_named),
         T(an_expired_certificate_is_refused_and_told),
-        T(it_opens_only_what_says_so_where_both_ends_do),
+        T(expired_certificate_allows_only_marked_methods),
         T(a_dialer_notices_the_wrong_node_and_the_wrong_role),
         T(a_removed_node_is_told_so),
         T(closing_a_node_ends_all_its_connections),

@@ -114,7 +114,8 @@ static void half_open_connections_are_bounded_and_the_oldest_goes(void **state)
 static void a_herd_of_honest_nodes_gets_in_without_a_loss(void **state)
 {
     struct fixture *f = *state;
-    const struct sw_rpc_limits limits = { .half_open = 4, .per_second = 1000 }; /* one address */
+    /* all share one address */
+    const struct sw_rpc_limits limits = { .half_open = 4, .per_second = 1000 };
 
     f->server = world_listen(&f->w, &(struct sw_rpc_listen){ .limits = &limits }, &f->at_server,
                              f->address);

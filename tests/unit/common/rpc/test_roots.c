@@ -9,7 +9,7 @@
 
 #include "tests/unit/common/rpc/world.h"
 
-/* A manager of the root that comes @rotations after the world's; it trusts that one alone. */
+/* Creates a manager whose root is @rotations later than the fixture's. It trusts only that root. */
 static struct sw_identity *later_manager(struct world *w, unsigned rotations)
 {
     struct sw_succession chain = { 0 };
@@ -36,7 +36,7 @@ static void listen_as(struct fixture *f, struct sw_identity *id, bool outdated)
     sw_identity_unref(id);
 }
 
-static void who_missed_seven_rotations_gets_in_only_to_renew(void **state)
+static void node_that_missed_seven_rotations_may_only_renew(void **state)
 {
     struct fixture *f = *state;
     struct sw_rpc_conn *c;
@@ -51,7 +51,7 @@ static void who_missed_seven_rotations_gets_in_only_to_renew(void **state)
     sw_rpc_conn_close(c);
 }
 
-static void who_missed_eight_is_told_why(void **state)
+static void node_that_missed_eight_rotations_gets_a_clear_error(void **state)
 {
     struct fixture *f = *state;
 
@@ -60,7 +60,7 @@ static void who_missed_eight_is_told_why(void **state)
                "root changed while this node was away");
 }
 
-static void a_retired_root_opens_no_other_port(void **state)
+static void retired_root_is_refused_without_allow_outdated(void **state)
 {
     struct fixture *f = *state;
 
@@ -68,7 +68,7 @@ static void a_retired_root_opens_no_other_port(void **state)
     dial_fails(f, &(struct sw_rpc_dial){ 0 }, SW_E_PERMISSION, "unknown root");
 }
 
-static void a_retired_root_speaks_no_raft(void **state)
+static void retired_root_is_refused_for_raft(void **state)
 {
     struct fixture *f = *state;
 
@@ -77,7 +77,7 @@ static void a_retired_root_speaks_no_raft(void **state)
                SW_E_PERMISSION, "unknown root");
 }
 
-static void a_retired_root_has_no_second_successor(void **state)
+static void forked_chain_from_a_retired_root_is_refused(void **state)
 {
     struct fixture *f = *state;
     SW_CLEANUP(sw_identity_unref_ptr) struct sw_identity *id = later_manager(&f->w, 1);
@@ -87,7 +87,7 @@ static void a_retired_root_has_no_second_successor(void **state)
                "unknown root");
 }
 
-static void a_chain_with_any_byte_changed_leads_nowhere(void **state)
+static void chain_with_any_byte_changed_is_refused(void **state)
 {
     struct fixture *f = *state;
     SW_CLEANUP(sw_identity_unref_ptr) struct sw_identity *id = later_manager(&f->w, 2);
@@ -100,18 +100,19 @@ static void a_chain_with_any_byte_changed_leads_nowhere(void **state)
         chain.data[i] ^= 1;
     }
     assert_true(sw_succession_reach(chain, &f->w.root.root, 1, id->cert.issuer, &root));
-    assert_false(sw_succession_reach(chain, id->roots, 1, f->w.root.root.digest, &root)); /* back */
+    /* trust does not extend backwards */
+    assert_false(sw_succession_reach(chain, id->roots, 1, f->w.root.root.digest, &root));
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(who_missed_seven_rotations_gets_in_only_to_renew),
-        T(who_missed_eight_is_told_why),
-        T(a_retired_root_opens_no_other_port),
-        T(a_retired_root_speaks_no_raft),
-        T(a_retired_root_has_no_second_successor),
-        T(a_chain_with_any_byte_changed_leads_nowhere),
+        T(node_that_missed_seven_rotations_may_only_renew),
+        T(node_that_missed_eight_rotations_gets_a_clear_error),
+        T(retired_root_is_refused_without_allow_outdated),
+        T(retired_root_is_refused_for_raft),
+        T(forked_chain_from_a_retired_root_is_refused),
+        T(chain_with_any_byte_changed_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

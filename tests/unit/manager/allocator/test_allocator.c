@@ -114,7 +114,7 @@ static uint32_t subnet_with_site(struct fixture *f, const char *name, uint32_t s
     return net(f, a)->subnet;
 }
 
-static void no_network_hides_what_the_nodes_reach_elsewhere(void **state)
+static void allocated_subnets_avoid_the_routes_of_nodes(void **state)
 {
     struct fixture *f = *state;
 
@@ -122,7 +122,7 @@ static void no_network_hides_what_the_nodes_reach_elsewhere(void **state)
     assert_int_equal(subnet_with_site(f, "b", 0x0a010000, 17), 0x0a000300);
     assert_int_equal(subnet_with_site(f, "c", 0x0a000000, 8), 0xac100000);  /* 172.16.0.0 */
     assert_int_equal(subnet_with_site(f, "d", 0xac100000, 12), 0xc0a80000); /* 192.168.0.0 */
-    /* A company that routes all private networks: at least not the one close by. */
+    /* If all private ranges are routed, at least the specific routes are avoided. */
     assert_int_equal(subnet_with_site(f, "e", 0xc0a80000, 16), 0x0a000400);
 }
 
@@ -142,7 +142,8 @@ static void many_routes_of_nodes_cost_little(void **state)
     a = model_network(&f->m, "a", NULL);
     model_settle(&f->m);
     assert_int_equal(net(f, a)->subnet, 0x0ac35000); /* 10.195.80.0 */
-    assert_true(clock() - began < CLOCKS_PER_SEC);   /* each with each: several seconds */
+    /* a quadratic algorithm would take several seconds */
+    assert_true(clock() - began < CLOCKS_PER_SEC);
 }
 
 static void an_overlapping_subnet_is_refused_with_the_reason(void **state)
@@ -380,7 +381,7 @@ int main(void)
 #define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
         T(ingress_gets_the_first_block_and_each_node_an_address_there),
         T(networks_get_the_next_free_block_and_vni),
-        T(no_network_hides_what_the_nodes_reach_elsewhere),
+        T(allocated_subnets_avoid_the_routes_of_nodes),
         T(many_routes_of_nodes_cost_little),
         T(an_overlapping_subnet_is_refused_with_the_reason),
         T(addresses_run_on_and_are_not_used_again_at_once),

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Containers that people run by hand on networks of the swarm: who gets which address. */
+ * Address allocation for standalone containers on attachable overlay networks. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -42,9 +42,9 @@ static int teardown(void **state)
     return 0;
 }
 
-/* The node says that it has these; NULL: none. */
-static const Swarm__V1__Node *has(struct fixture *f, const char *id, const char *network,
-                                  uint32_t addr)
+/* Adds a standalone endpoint to the node's description, or removes all of them if @id is NULL. */
+static const Swarm__V1__Node *request(struct fixture *f, const char *id, const char *network,
+                                      uint32_t addr)
 {
     struct txn *x = model_begin(&f->m);
     Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(f->m.view, f->node))->description;
@@ -64,42 +64,44 @@ static const Swarm__V1__Node *has(struct fixture *f, const char *id, const char 
     return view_node(f->m.view, f->node)->n;
 }
 
-static void each_gets_an_address_and_keeps_it(void **state)
+static void each_endpoint_gets_an_address_and_keeps_it(void **state)
 {
     struct fixture *f = *state;
-    const Swarm__V1__Node *n = has(f, "c1", "lan", 0);
+    const Swarm__V1__Node *n = request(f, "c1", "lan", 0);
     uint32_t first;
 
     assert_int_equal(n->n_standalone_endpoints, 1);
     assert_int_equal(n->standalone_endpoints[0]->network, f->lan);
     first = n->standalone_endpoints[0]->addr;
     assert_int_equal(first & 0xffffff00, view_network(f->m.view, f->lan)->subnet);
-    n = has(f, "c2", "lan", 0);
+    n = request(f, "c2", "lan", 0);
     assert_int_equal(n->n_standalone_endpoints, 2);
     assert_int_equal(n->standalone_endpoints[0]->addr, first);
     assert_int_not_equal(n->standalone_endpoints[1]->addr, first);
-    assert_int_equal(has(f, NULL, NULL, 0)->n_standalone_endpoints, 0);
+    assert_int_equal(request(f, NULL, NULL, 0)->n_standalone_endpoints, 0);
 }
 
-static void one_that_is_asked_for_is_given_once(void **state)
+static void static_address_is_granted_only_once(void **state)
 {
     struct fixture *f = *state;
-    uint32_t wish = view_network(f->m.view, f->lan)->subnet + 77;
+    uint32_t static_addr = view_network(f->m.view, f->lan)->subnet + 77;
 
-    assert_int_equal(has(f, "c1", "lan", wish)->standalone_endpoints[0]->addr, wish);
-    assert_string_equal(has(f, "c2", "lan", wish)->standalone_endpoints[1]->why,
+    assert_int_equal(request(f, "c1", "lan", static_addr)->standalone_endpoints[0]->addr,
+                     static_addr);
+    assert_string_equal(request(f, "c2", "lan", static_addr)->standalone_endpoints[1]->why,
                         "Address already in use");
-    (void)has(f, NULL, NULL, 0);
-    assert_int_equal(has(f, "c3", "lan", wish)->standalone_endpoints[0]->addr, wish);
+    (void)request(f, NULL, NULL, 0);
+    assert_int_equal(request(f, "c3", "lan", static_addr)->standalone_endpoints[0]->addr,
+                     static_addr);
 }
 
-static void who_may_not_join_is_told_why(void **state)
+static void refused_endpoint_gets_the_reason(void **state)
 {
     struct fixture *f = *state;
     const Swarm__V1__Node *n;
 
-    (void)has(f, "c1", "closed", 0);
-    n = has(f, "c2", "nosuch", 0);
+    (void)request(f, "c1", "closed", 0);
+    n = request(f, "c2", "nosuch", 0);
     assert_int_equal(n->standalone_endpoints[0]->addr, 0);
     assert_string_equal(n->standalone_endpoints[0]->why,
                         "rpc error: code = PermissionDenied desc = network closed "
@@ -112,9 +114,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
-        T(each_gets_an_address_and_keeps_it),
-        T(one_that_is_asked_for_is_given_once),
-        T(who_may_not_join_is_told_why),
+        T(each_endpoint_gets_an_address_and_keeps_it),
+        T(static_address_is_granted_only_once),
+        T(refused_endpoint_gets_the_reason),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

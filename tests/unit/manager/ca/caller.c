@@ -165,7 +165,7 @@ static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *ar
     }
 }
 
-/* A connection of @node, NULL: of nobody yet. It shows f->cert. */
+/* Connects as @node, or anonymously if it is NULL. The connection presents f->cert. */
 void dial(struct fixture *f, const struct sw_id *node, enum sw_role role)
 {
     static struct sw_rpc_method table[4];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * New keys, new roots and removals: which certificates count afterwards. */
+ * Which certificates are accepted after key renewals, root rotations and node removals. */
 #include "manager/ca/cert_status.h"
 #include "manager/leader/rotation.h"
 #include "manager/view/level.h"
@@ -25,7 +25,7 @@ static int verdict(struct fixture *f, const struct sw_cert *c)
     return ca_verify(f->m.view, &p, &f->err);
 }
 
-/* To be changed in place. */
+/* Return: the stored node, which the tests modify in place. */
 static Swarm__V1__Node *node_of(struct fixture *f, const struct sw_cert *c)
 {
     const struct view_node *n = view_node_by_id(f->m.view, c->node_id.b);
@@ -35,7 +35,7 @@ static Swarm__V1__Node *node_of(struct fixture *f, const struct sw_cert *c)
     return (Swarm__V1__Node *)(uintptr_t)n->n;
 }
 
-/* As a session does. */
+/* Records a use of the certificate, as opening a session does. */
 static void use(struct fixture *f, const struct sw_cert *c)
 {
     struct sw_rpc_peer p = peer_of(c);
@@ -87,7 +87,7 @@ static void rotate(struct fixture *f)
     step(f);
 }
 
-static void the_first_use_of_a_new_key_ends_all_others(void **state)
+static void first_use_of_a_new_key_revokes_all_others(void **state)
 {
     struct fixture *f = *state;
     struct sw_cert first = member(f, SW_ROLE_WORKER, NODE_STATE(READY));
@@ -95,12 +95,12 @@ static void the_first_use_of_a_new_key_ends_all_others(void **state)
     struct sw_cert copys = renewed(f, &first);
 
     assert_memory_not_equal(own.static_key, first.static_key, SW_KEY_BYTES);
-    assert_int_equal(verdict(f, &first), 0); /* the answer may have been lost */
+    assert_int_equal(verdict(f, &first), 0); /* the reply may have been lost */
     use(f, &own);
     assert_int_equal(verdict(f, &own), 0);
     assert_int_equal(verdict(f, &first), SW_E_PERMISSION);
     assert_int_equal(verdict(f, &copys), SW_E_PERMISSION);
-    (void)renewed(f, &first); /* on a connection from before */
+    (void)renewed(f, &first); /* over a connection that was opened earlier */
     assert_int_equal(f->err.code, SW_E_PERMISSION);
     assert_int_equal(renewed(f, &own).serial, 4);
 }
@@ -123,7 +123,7 @@ static void after_a_new_key_no_earlier_build_becomes_a_manager(void **state)
     struct sw_cert first = member(f, SW_ROLE_WORKER, NODE_STATE(READY));
 
     dial(f, &first.node_id, SW_ROLE_WORKER);
-    ask_renewal(f); /* as an earlier build asks: for the keys it has */
+    ask_renewal(f); /* an earlier build asks only for its current keys */
     assert_int_equal(f->err.code, 0);
     assert_int_equal(level_of_cluster(f->m.view), SW_LEVEL_FIRST);
     (void)renewed(f, &first);
@@ -134,7 +134,7 @@ static void after_a_new_key_no_earlier_build_becomes_a_manager(void **state)
     joined(f, SW_ROLE_WORKER);
 }
 
-static void a_store_from_a_backup_takes_later_certificates(void **state)
+static void restored_store_accepts_later_certificates(void **state)
 {
     struct fixture *f = *state;
     struct sw_cert later = member(f, SW_ROLE_WORKER, NODE_STATE(READY));
@@ -144,7 +144,7 @@ static void a_store_from_a_backup_takes_later_certificates(void **state)
     assert_int_equal(renewed(f, &later).serial, 10);
 }
 
-static size_t told(struct fixture *f, const struct sw_cert *certs, size_t n)
+static size_t count_must_renew(struct fixture *f, const struct sw_cert *certs, size_t n)
 {
     size_t count = 0;
 
@@ -160,13 +160,13 @@ static void thirty_nodes_renew_at_a_time(void **state)
 
     for (size_t i = 0; i < 35; i++)
         certs[i] = member(f, SW_ROLE_WORKER, NODE_STATE(READY));
-    assert_int_equal(told(f, certs, 35), 0);
+    assert_int_equal(count_must_renew(f, certs, 35), 0);
     rotate(f);
     for (size_t i = 0; i < 35; i++) {
-        assert_int_equal(told(f, certs, 35), i < 5 ? 30 : 35 - i);
+        assert_int_equal(count_must_renew(f, certs, 35), i < 5 ? 30 : 35 - i);
         certs[i] = renewed(f, &certs[i]);
         step(f);
-        assert_true(rotation_is_on(cluster_of(f))); /* issued is not yet used */
+        assert_true(rotation_is_on(cluster_of(f))); /* issued, but not yet used */
         use(f, &certs[i]);
         step(f);
     }
@@ -184,7 +184,7 @@ static void managers_renew_one_by_one_and_are_waited_for(void **state)
     rotate(f);
     for (size_t i = 0; i < 3; i++) {
         assert_true(rotation_is_on(cluster_of(f)));
-        assert_int_equal(told(f, certs, 3), i < 2);
+        assert_int_equal(count_must_renew(f, certs, 3), i < 2);
         certs[i] = renewed(f, &certs[i]);
         use(f, &certs[i]);
         step(f);
@@ -220,7 +220,7 @@ static void revoke_at(struct fixture *f, enum sw_role role, int64_t now_ns)
     model_commit(&f->m, x);
 }
 
-static void removed_managers_are_listed_until_their_certificates_end(void **state)
+static void removed_managers_are_listed_until_their_certificates_expire(void **state)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeList *node_list = NULL;
     struct fixture *f = *state;
@@ -231,8 +231,8 @@ static void removed_managers_are_listed_until_their_certificates_end(void **stat
     assert_int_equal(cluster_of(f)->n_removed_nodes, 2);
     revoke_at(f, SW_ROLE_MANAGER, sw_now_ns() + 2 * SW_CERT_EXPIRY_NS);
     assert_int_equal(cluster_of(f)->n_removed_nodes, 1);
-    node_list =
-        cert_status_node_list(f->m.view, false); /* which is how all other ports hear of it */
+    /* Nodes without a store learn of the removal through this list. */
+    node_list = cert_status_node_list(f->m.view, false);
     assert_int_equal(node_list->n_removed, 1);
     assert_memory_equal(node_list->removed[0].data, f->cert.node_id.b, SW_ID_BYTES);
 }
@@ -240,14 +240,14 @@ static void removed_managers_are_listed_until_their_certificates_end(void **stat
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(the_first_use_of_a_new_key_ends_all_others),
+        T(first_use_of_a_new_key_revokes_all_others),
         T(keys_stay_while_a_manager_is_of_an_earlier_build),
         T(after_a_new_key_no_earlier_build_becomes_a_manager),
-        T(a_store_from_a_backup_takes_later_certificates),
+        T(restored_store_accepts_later_certificates),
         T(thirty_nodes_renew_at_a_time),
         T(managers_renew_one_by_one_and_are_waited_for),
         T(under_a_retired_root_only_a_known_key_renews),
-        T(removed_managers_are_listed_until_their_certificates_end),
+        T(removed_managers_are_listed_until_their_certificates_expire),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

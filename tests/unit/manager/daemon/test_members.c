@@ -225,8 +225,8 @@ static void one_that_was_removed_stays_out(void **state)
                      SW_E_PERMISSION);
 }
 
-/* All were switched off until their certificates had ended. */
-static void an_expired_certificate_is_good_for_those_who_are_known(void **state)
+/* All managers were switched off until their certificates had expired. */
+static void expired_certificate_is_accepted_only_from_known_members(void **state)
 {
     struct sw_rpc_peer peer = {
         .purpose = SW_RPC_RAFT, .kind = SW_RPC_MANAGER, .role = SW_ROLE_MANAGER, .outdated = true
@@ -236,7 +236,7 @@ static void an_expired_certificate_is_good_for_those_who_are_known(void **state)
     set_manager(f, f->other, 66);
     peer.node_id = id_of(f, f->other);
     assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 66), 66);
-    sw_id_random(&peer.node_id); /* joined later, it says, or was removed */
+    sw_id_random(&peer.node_id); /* an unknown node: it joined later or was removed */
     peer.issued_ns = view_time(f->m.view) + 1;
     assert_int_equal(manager_members_verify(f->m.view, f->file, true, &peer, &f->err),
                      SW_E_PERMISSION);
@@ -247,7 +247,7 @@ static void an_expired_certificate_is_good_for_those_who_are_known(void **state)
 
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
-static void managers_that_are_no_members_are_lost(void **state)
+static void managers_outside_the_configuration_are_lost(void **state)
 {
     struct fixture *f = *state;
     const uint64_t alone[] = { 10 };
@@ -261,35 +261,36 @@ static void managers_that_are_no_members_are_lost(void **state)
     set_manager(f, f->other, 11);
     assert_ptr_equal(manager_members_lost(f->m.view, &self, alone, 1),
                      view_node(f->m.view, f->other));
-    assert_null(manager_members_lost(f->m.view, &self, two, 2)); /* it is there, and stays */
+    assert_null(manager_members_lost(f->m.view, &self, two, 2)); /* it is a member */
     set_manager(f, f->other, 12);
     assert_ptr_equal(manager_members_lost(f->m.view, &self, two, 2),
                      view_node(f->m.view, f->other));
 }
 
-/* After --force-new-cluster, nothing happens here for long. Those it was cut off from live on, and
- * admit a manager, who finds this one's address in their configuration. */
-static void who_goes_on_alone_hears_no_managers_of_the_others(void **state)
+/* After --force-new-cluster this manager's state may not change for a long time. Meanwhile the old
+ * cluster admits a new manager, which finds this one's address in its configuration. */
+static void forced_new_cluster_refuses_managers_of_the_old_one(void **state)
 {
     struct fixture *f = *state;
     const uint64_t alone[] = { 10 };
     const uint64_t three[] = { 10, 11, 12 };
 
     assert_false(manager_members_may_claim(f->file, 10, alone, 1, 77));
-    assert_false(manager_members_may_claim(f->file, 0, alone, 1, 77)); /* as it starts */
-    /* Whom it admits itself is in the configuration first. */
+    assert_false(manager_members_may_claim(f->file, 0, alone, 1, 77)); /* while starting */
+    /* A manager that this cluster admits is added to the configuration first. */
     assert_true(manager_members_may_claim(f->file, 12, three, 3, 11));
     assert_false(manager_members_may_claim(f->file, 12, three, 3, 77));
-    /* One that was away, or is about to join, has yet to hear who there is. */
+    /* A manager that was offline or is joining does not know the members yet. */
     assert_true(manager_members_may_claim(f->file, 0, three, 3, 77));
     assert_true(manager_members_may_claim(f->file, 0, NULL, 0, 77));
-    /* The leader of today has spoken, but its snapshot has not come. */
+    /* The current leader is known, but its snapshot has not arrived. */
     assert_true(manager_members_may_claim(f->file, 77, three, 3, 77));
     assert_true(manager_members_may_claim(f->file, 77, NULL, 0, 77));
 }
 
-/* Its store is empty, and then shows the time when the other one was a manager. */
-static void a_joiner_hears_only_those_that_the_leader_named(void **state)
+/* The joiner's store is first empty, and then replays the time when the other node was a
+ * manager. */
+static void joiner_accepts_only_managers_that_the_leader_listed(void **state)
 {
     struct sw_rpc_peer peer = { .purpose = SW_RPC_RAFT,
                                 .kind = SW_RPC_MANAGER,
@@ -300,7 +301,7 @@ static void a_joiner_hears_only_those_that_the_leader_named(void **state)
     peer.node_id = id_of(f, f->other);
     peer.issued_ns = view_time(f->m.view);
     assert_int_equal(manager_members_raft_id(empty, f->file, false, &peer, 77),
-                     77); /* an earlier build's answer */
+                     77); /* an earlier build sent no list */
     set_manager(f, f->self, 10);
     f->file->managers = cert_status_node_list(f->m.view, true);
     f->file->members_ns = (uint64_t)(view_time(f->m.view) + MODEL_S(60));
@@ -310,12 +311,12 @@ static void a_joiner_hears_only_those_that_the_leader_named(void **state)
 
     pb_free(f->file->managers);
     f->file->managers =
-        cert_status_node_list(f->m.view, true); /* named, though no Raft member yet */
+        cert_status_node_list(f->m.view, true); /* listed, though not a Raft member yet */
     assert_int_equal(manager_members_raft_id(empty, f->file, false, &peer, 77), 77);
     view_free(empty);
 }
 
-static void a_revoked_manager_is_no_news_whatever_the_time_of_its_certificate(void **state)
+static void revoked_manager_is_refused_whatever_its_issue_time(void **state)
 {
     struct sw_rpc_peer peer = { .purpose = SW_RPC_RAFT,
                                 .kind = SW_RPC_MANAGER,
@@ -333,7 +334,7 @@ static void a_revoked_manager_is_no_news_whatever_the_time_of_its_certificate(vo
     assert_int_equal(manager_members_raft_id(f->m.view, f->file, true, &peer, 77), 0);
 }
 
-static void a_joiner_takes_no_answer_of_a_removed_or_outdated_manager(void **state)
+static void joiner_ignores_replies_from_removed_or_outdated_managers(void **state)
 {
     struct fixture *f = *state;
     struct sw_rpc_peer peer = { .role = SW_ROLE_MANAGER, .node_id = id_of(f, f->other) };
@@ -364,13 +365,13 @@ int main(void)
         T(the_store_may_know_more),
         T(a_leader_nobody_told_of_is_heard),
         T(a_new_certificate_counts_more_than_an_old_store),
-        T(an_expired_certificate_is_good_for_those_who_are_known),
+        T(expired_certificate_is_accepted_only_from_known_members),
         T(one_that_was_removed_stays_out),
-        T(managers_that_are_no_members_are_lost),
-        T(who_goes_on_alone_hears_no_managers_of_the_others),
-        T(a_joiner_hears_only_those_that_the_leader_named),
-        T(a_joiner_takes_no_answer_of_a_removed_or_outdated_manager),
-        T(a_revoked_manager_is_no_news_whatever_the_time_of_its_certificate),
+        T(managers_outside_the_configuration_are_lost),
+        T(forced_new_cluster_refuses_managers_of_the_old_one),
+        T(joiner_accepts_only_managers_that_the_leader_listed),
+        T(joiner_ignores_replies_from_removed_or_outdated_managers),
+        T(revoked_manager_is_refused_whatever_its_issue_time),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

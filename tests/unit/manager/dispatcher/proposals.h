@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * proposals.h - a proposer that fails as it is told to, in place of manager/leader/proposer.c. */
+ * proposals.h - a fake proposer with injectable failures, in place of manager/leader/proposer.c. */
 #ifndef SWARM_TESTS_UNIT_MANAGER_DISPATCHER_PROPOSALS_H
 #define SWARM_TESTS_UNIT_MANAGER_DISPATCHER_PROPOSALS_H
 
@@ -7,11 +7,11 @@
 #include "tests/sim/model.h"
 
 struct proposals {
-    struct model *m; /* what is committed goes there, at once */
-    int refuse_now;  /* code of proposer_propose_all() itself */
-    int fail_later;  /* code told to done() */
+    struct model *m; /* committed changes are applied to this model at once */
+    int refuse_now;  /* error that proposer_propose_all() returns */
+    int fail_later;  /* error that is passed to done() */
     unsigned attempts;
-    proposer_done *done; /* of the one under way: the test calls it */
+    proposer_done *done; /* callback of the pending proposal; the test calls it */
     void *arg;
     int result;
 };

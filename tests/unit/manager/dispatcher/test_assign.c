@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * All that a task has reaches its node. */
+ * An assignment carries every field of its task. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -14,7 +14,7 @@
 #define GIB (1ll << 30)
 #define CPU 1000000000ll
 
-static void a_node_is_told_all_of_its_task(void **state)
+static void assignment_has_every_field_of_the_task(void **state)
 {
     struct model m;
     Swarm__V1__Service *s = build_service("web", 1);
@@ -72,7 +72,7 @@ static void a_node_is_told_all_of_its_task(void **state)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = { cmocka_unit_test(a_node_is_told_all_of_its_task) };
+    const struct CMUnitTest tests[] = { cmocka_unit_test(assignment_has_every_field_of_the_task) };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

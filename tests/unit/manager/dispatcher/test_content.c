@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Who is told what a secret holds: the node of a task that uses it, while it is to run. */
+ * Only the node of a task that uses a secret gets its content, and only while the task should
+ * run. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -18,10 +19,10 @@
 struct fixture {
     struct model m;
     uint64_t node[2];
-    uint64_t key; /* of the secret and then of the config */
+    uint64_t key; /* of the secret */
     uint64_t config;
     uint64_t service, task; /* uses both */
-    uint64_t user, other;   /* the task's node, and the one without a user */
+    uint64_t user, other;   /* the task's node, and the other node */
 };
 
 static uint64_t make_data(struct model *m, enum view_kind kind, const char *name, const char *data)
@@ -77,7 +78,7 @@ static int teardown(void **state)
     return 0;
 }
 
-/* Return: code; @want: NULL, or what is told. */
+/* Return: the result of content_for(). If @want is not NULL, the content must equal it. */
 static int ask(struct fixture *f, uint64_t node, uint64_t key, bool config, const char *want)
 {
     Swarm__V1__ContentRequest req = SWARM__V1__CONTENT_REQUEST__INIT;
@@ -99,7 +100,7 @@ static int ask(struct fixture *f, uint64_t node, uint64_t key, bool config, cons
     return r;
 }
 
-static void the_node_of_a_user_is_told(void **state)
+static void node_of_a_using_task_gets_the_content(void **state)
 {
     struct fixture *f = *state;
 
@@ -107,7 +108,7 @@ static void the_node_of_a_user_is_told(void **state)
     assert_int_equal(ask(f, f->user, f->config, true, "shown"), 0);
 }
 
-static void a_node_without_a_user_is_not(void **state)
+static void node_without_a_using_task_is_refused(void **state)
 {
     struct fixture *f = *state;
     uint64_t spare = make_data(&f->m, VIEW_SECRET, "spare", "of nobody");
@@ -119,7 +120,7 @@ static void a_node_without_a_user_is_not(void **state)
     assert_int_equal(ask(f, f->user, f->key, true, NULL), SW_E_PERMISSION);
 }
 
-static void nobody_is_when_the_task_is_to_stop(void **state)
+static void content_is_refused_once_the_task_should_stop(void **state)
 {
     struct fixture *f = *state;
 
@@ -128,8 +129,8 @@ static void nobody_is_when_the_task_is_to_stop(void **state)
     assert_int_equal(ask(f, f->user, f->key, false, NULL), SW_E_PERMISSION);
 }
 
-/* It may be large, secret, or both: what everybody keeps on disk does not have it. */
-static void an_assignment_does_not_carry_it(void **state)
+/* Nodes store assignments on disk, and the content may be large or secret. */
+static void assignment_does_not_carry_the_content(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__AssignedTask *a = assign_task(view_task(f->m.view, f->task));
@@ -146,10 +147,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
-        T(the_node_of_a_user_is_told),
-        T(a_node_without_a_user_is_not),
-        T(nobody_is_when_the_task_is_to_stop),
-        T(an_assignment_does_not_carry_it),
+        T(node_of_a_using_task_gets_the_content),
+        T(node_without_a_using_task_is_refused),
+        T(content_is_refused_once_the_task_should_stop),
+        T(assignment_does_not_carry_the_content),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -46,7 +46,7 @@ static void placeholders_are_filled_in_for_each_task(void **state)
     model_fini(&m);
 }
 
-static void one_that_is_not_asked_for_is_not_told(void **state)
+static void unset_hostname_stays_empty(void **state)
 {
     struct model m;
     Swarm__V1__NetworkTable *tab = table_of(&m, "");
@@ -61,7 +61,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(placeholders_are_filled_in_for_each_task),
-        cmocka_unit_test(one_that_is_not_asked_for_is_not_told),
+        cmocka_unit_test(unset_hostname_stays_empty),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * How long a silent node is believed to be alive, and how much a talkative one may write. */
+ * When a silent node is marked as down, and the rate limits on what a node writes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -71,7 +71,8 @@ static const Swarm__V1__NodeStatus *status(struct fixture *f)
     return view_node(f->m.view, f->node)->n->status;
 }
 
-/* The dispatcher looks five times a second. Return: after how long the node is down. */
+/* Checks the leases five times per second, as the dispatcher does. Return: the time until the node
+ * is down. */
 static int64_t silent_ms(struct fixture *f)
 {
     int64_t ms = 0;
@@ -85,7 +86,7 @@ static int64_t silent_ms(struct fixture *f)
     return ms;
 }
 
-/* One each 2 s, and each may be a tenth late. */
+/* Heartbeats are 2 s apart, and each may be 10 % late. */
 static void a_silent_node_is_down_after_three_heartbeats(void **state)
 {
     struct fixture *f = *state;
@@ -98,7 +99,7 @@ static void a_silent_node_is_down_after_three_heartbeats(void **state)
     assert_int_equal(status(f)->since_ns, TEST_REAL_NS + 6800 * SW_NS_PER_MS);
 }
 
-static void after_an_election_it_has_twice_the_time(void **state)
+static void grace_period_doubles_after_an_election(void **state)
 {
     struct fixture *f = *state;
 
@@ -106,7 +107,7 @@ static void after_an_election_it_has_twice_the_time(void **state)
     assert_int_equal(silent_ms(f), 13200);
 }
 
-static void the_clusters_period_counts(void **state)
+static void lease_follows_the_configured_heartbeat_period(void **state)
 {
     struct fixture *f = *state;
     struct txn *x = model_begin(&f->m);
@@ -120,7 +121,7 @@ static void the_clusters_period_counts(void **state)
     assert_int_equal(silent_ms(f), 13200);
 }
 
-static void what_could_not_be_written_is_written_at_the_next_look(void **state)
+static void failed_write_is_retried_at_the_next_check(void **state)
 {
     struct fixture *f = *state;
 
@@ -146,7 +147,7 @@ static Swarm__V1__NodeDescription *description(unsigned first, unsigned images)
     return d;
 }
 
-static void says(struct fixture *f, Swarm__V1__NodeDescription *d)
+static void report_description(struct fixture *f, Swarm__V1__NodeDescription *d)
 {
     struct session *s = session_get(f->d, f->node);
 
@@ -162,7 +163,7 @@ static void describes(struct fixture *f, unsigned images, size_t name_bytes, uin
 
     d->hostname = sw_asprintf("%*s", (int)name_bytes, "n");
     d->data_port = change;
-    says(f, d);
+    report_description(f, d);
 }
 
 static const Swarm__V1__NodeDescription *known(struct fixture *f)
@@ -170,7 +171,7 @@ static const Swarm__V1__NodeDescription *known(struct fixture *f)
     return view_node(f->m.view, f->node)->n->description;
 }
 
-static void lives(struct fixture *f, unsigned ms)
+static void heartbeat_for(struct fixture *f, unsigned ms)
 {
     for (; ms > 0; ms -= 200) {
         session_touch(session_get(f->d, f->node));
@@ -194,14 +195,14 @@ static void a_workers_description_is_written_once_in_ten_seconds(void **state)
     struct fixture *f = *state;
 
     dispatcher_start(f->d);
-    for (uint32_t i = 1; i <= 125; i++) { /* 25 s of news */
+    for (uint32_t i = 1; i <= 125; i++) { /* 25 s of changes */
         describes(f, i, 2, i);
         assert_int_equal(dispatcher_description(f->d, view_node(f->m.view, f->node)->n)->n_images,
                          i);
-        lives(f, 200);
+        heartbeat_for(f, 200);
     }
     assert_int_equal(proposals.attempts, 3);
-    lives(f, 15000);
+    heartbeat_for(f, 15000);
     assert_int_equal(proposals.attempts, 4);
     assert_int_equal(known(f)->data_port, 125);
 }
@@ -225,40 +226,40 @@ static void a_container_does_not_wait_for_its_address(void **state)
     use_patches(f);
     dispatcher_start(f->d);
     for (unsigned i = 0; i <= 30; i++) {
-        says(f, with_standalone_endpoints(description(0, 880), i));
+        report_description(f, with_standalone_endpoints(description(0, 880), i));
         assert_int_equal(known(f)->n_standalone_endpoints, i);
     }
-    says(f, with_standalone_endpoints(description(0, 0), 1025));
+    report_description(f, with_standalone_endpoints(description(0, 0), 1025));
     assert_int_equal(known(f)->n_standalone_endpoints, 30);
 }
 
-/* Each description is all new, and has something that is waited for. */
-static void a_node_writes_no_more_than_its_share(void **state)
+/* Each description is entirely new and has a change that something waits for. */
+static void node_writes_are_rate_limited(void **state)
 {
     struct fixture *f = *state;
 
     use_patches(f);
     dispatcher_start(f->d);
     for (unsigned i = 1; i <= 300; i++) {
-        says(f, with_standalone_endpoints(description(i * 1000, 1000), i));
-        lives(f, 200);
+        report_description(f, with_standalone_endpoints(description(i * 1000, 1000), i));
+        heartbeat_for(f, 200);
     }
     assert_int_equal(proposals.attempts, 1 + 6);
 }
 
-static void a_node_that_writes_much_brings_patches_about(void **state)
+static void heavy_writes_raise_the_level_that_enables_patches(void **state)
 {
     struct fixture *f = *state;
 
     dispatcher_start(f->d);
-    says(f, description(0, 880));
+    report_description(f, description(0, 880));
     assert_int_equal(level_of_cluster(f->m.view), SW_LEVEL_FIRST);
     for (unsigned i = 1; i <= 5; i++)
-        says(f, with_standalone_endpoints(description(0, 880), i));
+        report_description(f, with_standalone_endpoints(description(0, 880), i));
     assert_int_equal(level_of_cluster(f->m.view), SW_LEVEL_NAMES);
 }
 
-static void a_node_gets_no_certificates_without_end(void **state)
+static void certificate_renewals_are_rate_limited(void **state)
 {
     struct fixture *f = *state;
     struct sw_err err;
@@ -269,12 +270,12 @@ static void a_node_gets_no_certificates_without_end(void **state)
     for (unsigned i = 0; i < 30; i++)
         assert_int_equal(dispatcher_admit_renewal(f->d, &id, &err), 0);
     assert_int_equal(dispatcher_admit_renewal(f->d, &id, &err), SW_E_EXHAUSTED);
-    lives(f, 5000);
+    heartbeat_for(f, 5000);
     assert_int_equal(dispatcher_admit_renewal(f->d, &id, &err), 0);
     assert_int_equal(dispatcher_admit_renewal(f->d, &id, &err), SW_E_EXHAUSTED);
 }
 
-static void a_description_is_cut_to_size_or_not_taken(void **state)
+static void oversized_description_is_truncated_or_ignored(void **state)
 {
     struct fixture *f = *state;
 
@@ -283,12 +284,12 @@ static void a_description_is_cut_to_size_or_not_taken(void **state)
     assert_in_range(protobuf_c_message_get_packed_size(&known(f)->base), 65400, 65536);
     describes(f, 2000, 2, 1);
     describes(f, 0, 70000, 2);
-    lives(f, 20000);
+    heartbeat_for(f, 20000);
     assert_int_equal(proposals.attempts, 1);
     assert_int_equal(known(f)->data_port, 1);
 }
 
-static void what_was_put_off_does_not_revive_a_node(void **state)
+static void deferred_update_does_not_revive_a_down_node(void **state)
 {
     struct fixture *f = *state;
 
@@ -306,16 +307,16 @@ int main(void)
     const struct CMUnitTest tests[] = {
 #define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
         T(a_silent_node_is_down_after_three_heartbeats),
-        T(after_an_election_it_has_twice_the_time),
-        T(the_clusters_period_counts),
-        T(what_could_not_be_written_is_written_at_the_next_look),
+        T(grace_period_doubles_after_an_election),
+        T(lease_follows_the_configured_heartbeat_period),
+        T(failed_write_is_retried_at_the_next_check),
         T(a_workers_description_is_written_once_in_ten_seconds),
         T(a_container_does_not_wait_for_its_address),
-        T(a_node_writes_no_more_than_its_share),
-        T(a_node_that_writes_much_brings_patches_about),
-        T(a_node_gets_no_certificates_without_end),
-        T(a_description_is_cut_to_size_or_not_taken),
-        T(what_was_put_off_does_not_revive_a_node),
+        T(node_writes_are_rate_limited),
+        T(heavy_writes_raise_the_level_that_enables_patches),
+        T(certificate_renewals_are_rate_limited),
+        T(oversized_description_is_truncated_or_ignored),
+        T(deferred_update_does_not_revive_a_down_node),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -239,14 +239,14 @@ static void who_left_a_network_is_told_that_it_is_gone(void **state)
     assert_int_equal(n->last->n_networks, 0);
 }
 
-/* A busy machine, or a virtual one that was paused: heartbeats came, and nobody read them. */
-static void while_the_manager_stood_still_no_lease_runs(void **state)
+/* On an overloaded machine or a paused VM, heartbeats arrive but are not read. */
+static void leases_do_not_expire_while_the_manager_is_stalled(void **state)
 {
     struct fixture *f = *state;
     struct session *s = f->n[0].session;
     int64_t now = 1000 * SW_NS_PER_S;
 
-    s->writing = true; /* that the node is down is not written here */
+    s->writing = true; /* keeps the down state from being written */
     s->deadline_ns = now + 6 * SW_NS_PER_S;
     dispatcher_look(&f->d, now);
     now += 20 * SW_NS_PER_S;
@@ -268,7 +268,7 @@ int main(void)
         T(every_node_gets_whole_tables_that_were_built_once),
         T(a_change_is_told_to_those_on_the_network_alone),
         T(who_left_a_network_is_told_that_it_is_gone),
-        T(while_the_manager_stood_still_no_lease_runs),
+        T(leases_do_not_expire_while_the_manager_is_stalled),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

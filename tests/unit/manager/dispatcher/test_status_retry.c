@@ -98,7 +98,7 @@ static void one_that_cannot_be_proposed_is_tried_again(void **state)
 {
     struct fixture *f = *state;
 
-    proposals.refuse_now = SW_E_NO_LEADER; /* a transfer of leadership is tried, and will fail */
+    proposals.refuse_now = SW_E_NO_LEADER; /* as during a leadership transfer that fails */
     report(f, TASK_STATE(RUNNING), "started");
     run_until(f, 2);
     assert_int_equal(state_of(f), TASK_STATE(ASSIGNED));
@@ -119,7 +119,7 @@ static void one_that_was_not_written_is_tried_again(void **state)
     assert_int_equal(state_of(f), TASK_STATE(RUNNING));
 }
 
-/* Until nothing is due: the loop's clock is the real one. */
+/* Runs until no timer is pending. The loop uses the real clock. */
 static void drain(struct fixture *f)
 {
     struct sw_err err = { 0 };
@@ -134,7 +134,7 @@ static const char *message_of(struct fixture *f)
     return model_task(&f->m, f->task)->status->message;
 }
 
-static void a_word_that_is_taken_back_while_it_is_written_does_not_stay(void **state)
+static void message_reverted_during_its_write_is_reverted_in_the_store(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__TaskStatus *second;
@@ -157,7 +157,7 @@ static void a_word_that_is_taken_back_while_it_is_written_does_not_stay(void **s
     assert_string_equal(message_of(f), "first");
 }
 
-static void a_long_text_is_cut_between_letters(void **state)
+static void long_text_is_truncated_at_a_character_boundary(void **state)
 {
     struct fixture *f = *state;
     SW_CLEANUP(sw_free_ptr) char *text = sw_asprintf("%1023s\xc3\xa4%60000s", "", "");
@@ -168,7 +168,7 @@ static void a_long_text_is_cut_between_letters(void **state)
     assert_int_equal(strlen(message_of(f)), 1023);
 }
 
-static void ports_that_the_task_has_not_and_unknown_states_are_refused(void **state)
+static void oversized_ports_and_unknown_states_are_refused(void **state)
 {
     struct fixture *f = *state;
     SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("%5000s", "");
@@ -190,21 +190,21 @@ static void ports_that_the_task_has_not_and_unknown_states_are_refused(void **st
     assert_int_equal(proposals.attempts, 0);
 }
 
-static void says(struct fixture *f, Swarm__V1__TaskState state, unsigned word)
+static void report_padded(struct fixture *f, Swarm__V1__TaskState state, unsigned number)
 {
-    SW_CLEANUP(sw_free_ptr) char *text = sw_asprintf("%-1010u", word); /* a status of 1 KiB */
+    SW_CLEANUP(sw_free_ptr) char *text = sw_asprintf("%-1010u", number); /* a status of 1 KiB */
 
     report(f, state, text);
     drain(f);
 }
 
-static void words_keep_the_nodes_pace_and_steps_do_not_wait(void **state)
+static void messages_are_rate_limited_but_state_changes_are_not(void **state)
 {
     struct fixture *f = *state;
     unsigned before;
 
     for (unsigned i = 0; i < 600; i++)
-        says(f, TASK_STATE(PREPARING), i);
+        report_padded(f, TASK_STATE(PREPARING), i);
     assert_in_range(proposals.attempts, 500, 520);
     before = proposals.attempts;
     test_clock_pass(200);
@@ -213,12 +213,12 @@ static void words_keep_the_nodes_pace_and_steps_do_not_wait(void **state)
     assert_int_equal(proposals.attempts, before + 1);
     assert_int_equal(strncmp(message_of(f), "599 ", 4), 0);
 
-    says(f, TASK_STATE(PREPARING), 600);
-    says(f, TASK_STATE(PREPARING), 601);
-    says(f, TASK_STATE(RUNNING), 602);
+    report_padded(f, TASK_STATE(PREPARING), 600);
+    report_padded(f, TASK_STATE(PREPARING), 601);
+    report_padded(f, TASK_STATE(RUNNING), 602);
     assert_int_equal(state_of(f), TASK_STATE(RUNNING));
-    says(f, TASK_STATE(COMPLETE), 603);
-    says(f, TASK_STATE(FAILED), 604); /* it has ended before */
+    report_padded(f, TASK_STATE(COMPLETE), 603);
+    report_padded(f, TASK_STATE(FAILED), 604); /* it has already ended */
     assert_int_equal(state_of(f), TASK_STATE(COMPLETE));
 }
 
@@ -239,8 +239,8 @@ static void after_a_loss_of_leadership_nothing_is_left(void **state)
     assert_int_equal(state_of(f), TASK_STATE(ASSIGNED));
 }
 
-/* Nodes have clocks of their own, which may be years off. */
-static void when_it_came_is_by_the_managers_clock(void **state)
+/* A node's clock may be off by years. */
+static void applied_time_uses_the_managers_clock(void **state)
 {
     struct fixture *f = *state;
     const Swarm__V1__TaskStatus *s;
@@ -265,12 +265,12 @@ int main(void)
 #define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
         T(one_that_cannot_be_proposed_is_tried_again),
         T(one_that_was_not_written_is_tried_again),
-        T(a_word_that_is_taken_back_while_it_is_written_does_not_stay),
-        T(a_long_text_is_cut_between_letters),
-        T(ports_that_the_task_has_not_and_unknown_states_are_refused),
-        T(words_keep_the_nodes_pace_and_steps_do_not_wait),
+        T(message_reverted_during_its_write_is_reverted_in_the_store),
+        T(long_text_is_truncated_at_a_character_boundary),
+        T(oversized_ports_and_unknown_states_are_refused),
+        T(messages_are_rate_limited_but_state_changes_are_not),
         T(after_a_loss_of_leadership_nothing_is_left),
-        T(when_it_came_is_by_the_managers_clock),
+        T(applied_time_uses_the_managers_clock),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What nodes are told of their networks and peers. */
+ * The network tables and data plane peers that nodes receive. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -26,8 +26,8 @@ static unsigned serving(struct model *m, uint64_t net, size_t *endpoints)
     return n;
 }
 
-/* It is still wanted, since it may come back with its node; until then nobody is sent there. */
-static void what_runs_on_a_node_that_is_down_serves_nobody(void **state)
+/* The task is still wanted, since its node may return, but it gets no traffic until then. */
+static void tasks_on_a_down_node_are_not_serving(void **state)
 {
     struct model m;
     Swarm__V1__Service *s = build_service("web", 2);
@@ -128,7 +128,7 @@ static void a_table_has_all_that_a_network_needs(void **state)
     model_fini(&m);
 }
 
-static void ports_of_the_mesh_are_in_the_ingress_networks_table(void **state)
+static void ingress_table_has_the_published_ports(void **state)
 {
     struct model m;
     Swarm__V1__Service *s = build_service("web", 1);
@@ -161,8 +161,8 @@ static void ports_of_the_mesh_are_in_the_ingress_networks_table(void **state)
     model_fini(&m);
 }
 
-/* A new epoch is received by all before anybody sends with it. */
-static void peers_and_the_epoch_to_send_with(void **state)
+/* All nodes receive a new epoch before any of them sends with it. */
+static void keys_message_has_the_peers_and_the_send_epoch(void **state)
 {
     static const uint8_t bytes[32] = { 7 };
     struct model m;
@@ -212,10 +212,10 @@ static void peers_and_the_epoch_to_send_with(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_runs_on_a_node_that_is_down_serves_nobody),
+        cmocka_unit_test(tasks_on_a_down_node_are_not_serving),
         cmocka_unit_test(a_table_has_all_that_a_network_needs),
-        cmocka_unit_test(ports_of_the_mesh_are_in_the_ingress_networks_table),
-        cmocka_unit_test(peers_and_the_epoch_to_send_with),
+        cmocka_unit_test(ingress_table_has_the_published_ports),
+        cmocka_unit_test(keys_message_has_the_peers_and_the_send_epoch),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

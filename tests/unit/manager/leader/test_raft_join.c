@@ -226,8 +226,9 @@ static void one_that_was_removed_meanwhile_is_not(void **state)
     assert_null(added.done);
 }
 
-/* By this manager's clock the node was admitted decades ago; by its own, it leads since now. */
-static void a_new_leader_forgets_nobody_who_is_just_joining(void **state)
+/* By the stored timestamp the node was admitted decades ago, but this manager has only just become
+ * the leader. */
+static void new_leader_does_not_remove_a_joining_node(void **state)
 {
     struct txn *x = model_begin(&f.m);
 
@@ -246,8 +247,7 @@ static void a_new_leader_forgets_nobody_who_is_just_joining(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_new_leader_forgets_nobody_who_is_just_joining, begin,
-                                        end),
+        cmocka_unit_test_setup_teardown(new_leader_does_not_remove_a_joining_node, begin, end),
         cmocka_unit_test_setup_teardown(one_that_was_removed_meanwhile_is_not, begin, end),
         cmocka_unit_test_setup_teardown(a_node_that_changes_meanwhile_is_still_admitted, begin,
                                         end),

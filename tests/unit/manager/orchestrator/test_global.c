@@ -98,7 +98,7 @@ static void a_node_that_returns_still_has_its_task(void **state)
     model_run(&f->m);
     assert_int_equal(model_on_node(&f->m, f->agent, f->n1), old);
     model_node_state(&f->m, f->n1, NODE_STATE(DOWN));
-    s = model_edit(&f->m, f->agent); /* an update does not wait for a node that is away */
+    s = model_edit(&f->m, f->agent); /* an update does not wait for a node that is down */
     build_image(s, "nginx:2");
     model_update(&f->m, s);
     model_run(&f->m);
@@ -111,7 +111,7 @@ static void a_node_that_returns_still_has_its_task(void **state)
     assert_true(runs_on(f, f->n1));
 }
 
-/* After a day it is given up; its restart policy has nothing to say to that. */
+/* After a day the task is orphaned. Its restart policy does not apply to that. */
 static void a_node_that_was_away_for_days_gets_a_new_task(void **state)
 {
     struct fixture *f = *state;

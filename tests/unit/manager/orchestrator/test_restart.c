@@ -106,8 +106,8 @@ static void the_delay_survives_a_change_of_leader(void **state)
     assert_int_equal(model_task(&f->m, fresh)->desired, TASK_STATE(RUNNING));
 }
 
-/* The leader before was five days ahead when it wrote the delay. */
-static void a_clock_that_was_wrong_holds_nothing_up(void **state)
+/* The previous leader's clock was five days ahead when it wrote the delay. */
+static void delay_written_with_a_wrong_clock_is_ignored(void **state)
 {
     struct fixture *f = *state;
     uint64_t web = service(f, CONDITION(ANY), MODEL_S(5), 0, 0);
@@ -298,7 +298,7 @@ static void the_successor_waits_for_a_draining_predecessor(void **state)
     assert_int_equal(model_task(&f->m, fresh)->desired, TASK_STATE(RUNNING));
 }
 
-static void it_waits_a_minute_beyond_the_grace_period(void **state)
+static void replacement_waits_a_minute_beyond_the_grace_period(void **state)
 {
     struct fixture *f = *state;
     uint64_t web = service(f, CONDITION(ANY), 0, 0, 0);
@@ -315,7 +315,7 @@ static void it_waits_a_minute_beyond_the_grace_period(void **state)
     assert_int_equal(model_task(&f->m, fresh)->desired, TASK_STATE(RUNNING));
 }
 
-static void a_window_shorter_than_the_delay_ends_it_too(void **state)
+static void max_attempts_applies_with_a_window_shorter_than_the_delay(void **state)
 {
     struct fixture *f = *state;
     uint64_t web = service(f, CONDITION(ANY), MODEL_S(5), 3, MODEL_S(2));
@@ -333,12 +333,13 @@ static void a_window_shorter_than_the_delay_ends_it_too(void **state)
     assert_int_equal(view_count(f->m.view, VIEW_TASK), 4);
 }
 
-static void what_ended_with_its_machine_comes_back(void **state)
+static void task_interrupted_by_a_reboot_is_always_restarted(void **state)
 {
     struct fixture *f = *state;
     uint64_t web = service(f, CONDITION(ON_FAILURE), MODEL_S(5), 1, 0);
 
-    for (unsigned i = 0; i < 4; i++) { /* at once, and no reboot counts as an attempt */
+    /* restarted at once, and a reboot does not count as an attempt */
+    for (unsigned i = 0; i < 4; i++) {
         (void)end(f, web, TASK_STATE(SHUTDOWN));
         assert_int_equal(model_count(&f->m, web, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 1);
     }
@@ -358,7 +359,8 @@ static void a_node_that_returns_keeps_its_tasks(void **state)
     uint64_t web = service(f, CONDITION(ANY), 0, 0, 0);
     uint64_t old = model_in_slot(&f->m, web, 1);
 
-    f->m.orchestrator_first = true; /* as in the leader's driver: the replacement goes unplaced */
+    /* as in the leader's driver, so the replacement is dropped before it is placed */
+    f->m.orchestrator_first = true;
     for (unsigned i = 0; i < 3; i++) {
         model_node_state(&f->m, f->node, NODE_STATE(DOWN));
         model_advance(&f->m, MODEL_S(20));
@@ -386,7 +388,7 @@ static void a_replacement_that_runs_stays(void **state)
     assert_int_equal(model_task(&f->m, fresh)->node, second);
     assert_int_equal(model_task(&f->m, fresh)->desired, TASK_STATE(RUNNING)); /* no waiting */
     model_report(&f->m, fresh, TASK_STATE(PREPARING));
-    model_node_state(&f->m, f->node, NODE_STATE(READY)); /* in time: the old one goes on */
+    model_node_state(&f->m, f->node, NODE_STATE(READY)); /* in time: the old task continues */
     model_run(&f->m);
     assert_int_equal(model_in_slot(&f->m, web, 1), old);
     assert_int_equal(status_state(model_task(&f->m, fresh)), TASK_STATE(SHUTDOWN));
@@ -412,8 +414,8 @@ static uint64_t start_first(struct fixture *f)
     return key;
 }
 
-/* Once by a drain, once by a label that no longer fits. */
-static void start_first_counts_when_a_node_is_left(void **state)
+/* First the node is drained, then a label no longer matches. */
+static void start_first_applies_when_a_task_leaves_its_node(void **state)
 {
     struct fixture *f = *state;
     uint64_t web = start_first(f);
@@ -443,7 +445,7 @@ static void start_first_counts_when_a_node_is_left(void **state)
     }
 }
 
-static void a_drained_node_gets_empty_all_the_same(void **state)
+static void drained_node_is_emptied_even_without_a_replacement(void **state)
 {
     struct fixture *f = *state;
     uint64_t web = start_first(f);
@@ -461,14 +463,15 @@ static void a_drained_node_gets_empty_all_the_same(void **state)
     model_node_availability(&f->m, model_task(&f->m, old)->node, AVAILABILITY(DRAIN));
     model_settle(&f->m);
     assert_int_equal(model_task(&f->m, old)->desired, TASK_STATE(RUNNING));
-    model_report(&f->m, model_in_slot(&f->m, web, 1), TASK_STATE(REJECTED)); /* one good try */
+    /* the one attempt fails */
+    model_report(&f->m, model_in_slot(&f->m, web, 1), TASK_STATE(REJECTED));
     model_settle(&f->m);
     assert_int_equal(model_task(&f->m, old)->desired, TASK_STATE(SHUTDOWN));
     model_run(&f->m);
     model_advance(&f->m, MODEL_S(5));
 }
 
-static void a_slot_used_again_waits_for_what_still_stops_in_it(void **state)
+static void reused_slot_waits_for_its_stopping_task(void **state)
 {
     struct fixture *f = *state;
     uint64_t db = service(f, CONDITION(ANY), 0, 0, 0);
@@ -548,7 +551,7 @@ int main(void)
         T(a_failed_task_is_replaced_after_the_delay),
         T(the_delay_is_five_seconds_when_there_is_no_policy),
         T(the_delay_survives_a_change_of_leader),
-        T(a_clock_that_was_wrong_holds_nothing_up),
+        T(delay_written_with_a_wrong_clock_is_ignored),
         T(failing_again_during_the_delay_waits_for_it_first),
         T(condition_none_never_restarts),
         T(on_failure_lets_a_completed_task_be),
@@ -560,14 +563,14 @@ int main(void)
         T(a_task_scaled_away_on_a_dead_node_goes_after_a_day),
         T(a_delay_of_centuries_does_not_overflow),
         T(the_successor_waits_for_a_draining_predecessor),
-        T(it_waits_a_minute_beyond_the_grace_period),
-        T(a_window_shorter_than_the_delay_ends_it_too),
-        T(what_ended_with_its_machine_comes_back),
+        T(replacement_waits_a_minute_beyond_the_grace_period),
+        T(max_attempts_applies_with_a_window_shorter_than_the_delay),
+        T(task_interrupted_by_a_reboot_is_always_restarted),
         T(a_node_that_returns_keeps_its_tasks),
         T(a_replacement_that_runs_stays),
-        T(start_first_counts_when_a_node_is_left),
-        T(a_drained_node_gets_empty_all_the_same),
-        T(a_slot_used_again_waits_for_what_still_stops_in_it),
+        T(start_first_applies_when_a_task_leaves_its_node),
+        T(drained_node_is_emptied_even_without_a_replacement),
+        T(reused_slot_waits_for_its_stopping_task),
         T(history_keeps_five_tasks_of_a_slot),
         T(history_limit_zero_keeps_the_live_one),
         T(a_task_that_no_longer_meets_constraints_is_rejected_and_replaced),

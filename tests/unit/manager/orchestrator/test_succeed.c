@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * How a task takes over from the one before it in an update. */
+ * How a new task takes over from the old one during an update. */
 #include "tests/unit/manager/orchestrator/updates.h"
 
 static void the_old_task_stops_when_the_new_one_is_prepared(void **state)
@@ -45,7 +45,7 @@ static void an_image_that_does_not_exist_takes_nothing_down(void **state)
         model_settle(&f->m);
         assert_int_equal(update_state(f, web), UPDATE(PAUSED));
         model_new_leader(&f->m);
-        for (unsigned k = 0; k < 4; k++) { /* it is tried again, as the restart policy says */
+        for (unsigned k = 0; k < 4; k++) { /* the restart policy retries it */
             model_advance(&f->m, MODEL_S(5));
             if (model_in_slot(&f->m, web, 1) != old)
                 model_report(&f->m, model_in_slot(&f->m, web, 1), TASK_STATE(REJECTED));
@@ -79,7 +79,7 @@ static void a_long_grace_period_is_waited_for(void **state)
     model_advance(&f->m, MODEL_S(90));
     assert_int_equal(model_task(&f->m, old)->desired, TASK_STATE(SHUTDOWN));
     assert_int_equal(model_task(&f->m, second)->desired, TASK_STATE(READY));
-    change_image(f, db, "nginx:3"); /* nor does the next but one start beside it */
+    change_image(f, db, "nginx:3"); /* a third task does not start next to the old one either */
     model_settle(&f->m);
     third = model_in_slot(&f->m, db, 1);
     assert_int_not_equal(third, second);
@@ -110,7 +110,7 @@ static uint64_t bound_to_n0(struct fixture *f, Swarm__V1__Service *s,
     return key;
 }
 
-/* What fitted nowhere is tried again a moment later. */
+/* A task that fitted nowhere is retried a moment later. */
 static void run_a_while(struct fixture *f)
 {
     model_run(&f->m);
@@ -118,7 +118,7 @@ static void run_a_while(struct fixture *f)
     model_run(&f->m);
 }
 
-/* The node is of a version that does not know of ports that come with the start. */
+/* The node runs a version without ports_at_start. */
 static void start_first_falls_back_where_both_do_not_fit(void **state)
 {
     struct fixture *f = *state;
@@ -143,8 +143,8 @@ static void start_first_falls_back_where_both_do_not_fit(void **state)
     assert_non_null(strstr(get(f, edge)->update_status->message, "update completed; stop-first"));
 }
 
-/* The node's memory, or its port, is enough for one; the new one is prepared there all the same. */
-static void a_successor_takes_the_place_of_the_one_before_it(void **state)
+/* The node's memory or port suffices for one task only, yet the new one is prepared there. */
+static void replacement_is_prepared_in_place(void **state)
 {
     static const Swarm__V1__UpdateConfig__Order orders[] = { ORDER(STOP_FIRST),
                                                              ORDER(START_FIRST) };
@@ -165,7 +165,8 @@ static void a_successor_takes_the_place_of_the_one_before_it(void **state)
         new = model_in_slot(&f->m, db, 1);
         assert_int_equal(status_state(model_task(&f->m, new)), TASK_STATE(ASSIGNED));
         assert_int_equal(model_task(&f->m, old)->desired, TASK_STATE(RUNNING));
-        model_node_label(&f->m, model_task(&f->m, old)->node, "a", "b"); /* nobody is in excess */
+        /* the enforcer must not evict either task */
+        model_node_label(&f->m, model_task(&f->m, old)->node, "a", "b");
         model_settle(&f->m);
         model_report(&f->m, new, TASK_STATE(REJECTED));
         model_settle(&f->m);
@@ -200,7 +201,7 @@ int main(void)
         T(an_image_that_does_not_exist_takes_nothing_down),
         T(a_long_grace_period_is_waited_for),
         T(start_first_falls_back_where_both_do_not_fit),
-        T(a_successor_takes_the_place_of_the_one_before_it),
+        T(replacement_is_prepared_in_place),
         T(a_constraint_that_nothing_meets_takes_nothing_down),
     };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * updates.h - a small cluster, and questions about updates in it. */
+ * updates.h - a small test cluster and helpers to inspect updates in it. */
 #ifndef SWARM_TESTS_UNIT_MANAGER_ORCHESTRATOR_UPDATES_H
 #define SWARM_TESTS_UNIT_MANAGER_ORCHESTRATOR_UPDATES_H
 

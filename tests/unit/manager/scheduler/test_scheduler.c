@@ -396,8 +396,8 @@ static void set_all(struct fixture *f, Swarm__V1__NodeAvailability a)
     model_run(&f->m);
 }
 
-/* After a power cut the first node that is back has room for half of the tasks. */
-static void scarce_room_is_shared_by_the_services(void **state)
+/* After a power cut, the first node to return has capacity for half of the tasks. */
+static void scarce_capacity_is_shared_between_services(void **state)
 {
     struct fixture *f = *state;
     uint64_t services[2];
@@ -455,7 +455,7 @@ int main(void)
         T(a_node_where_it_fails_again_and_again_comes_last),
         T(placements_are_the_same_for_every_leader),
         T(a_step_is_short_with_many_services_too),
-        T(scarce_room_is_shared_by_the_services),
+        T(scarce_capacity_is_shared_between_services),
         T(what_a_removed_service_still_uses_is_known_to_the_next_leader),
     };
 

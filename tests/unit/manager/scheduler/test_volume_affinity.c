@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Tasks go back to their volumes. */
+ * Tasks are scheduled on the node that has the data of their local volumes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -86,7 +86,7 @@ static void reports(uint64_t node, const char *volume, bool mounted)
     model_commit(&m, x);
 }
 
-/* From now on nothing but a volume speaks for n0. */
+/* Loads n0, so that only a volume would make the scheduler choose it. */
 static uint64_t crowd_n0(int64_t cpus_each)
 {
     Swarm__V1__Service *s = build_service("crowd", 4);
@@ -107,7 +107,7 @@ static void scale(uint64_t service, uint64_t replicas)
     run();
 }
 
-static void a_task_goes_back_after_a_failure_and_after_none_was_left(void **state)
+static void task_returns_to_its_volume_after_a_failure_or_scaling_to_zero(void **state)
 {
     uint64_t db = create(with_volume("db", 1, "data"));
 
@@ -136,7 +136,7 @@ static void replicas_spread_and_each_keeps_its_node(void **state)
         assert_int_equal(task(db, i + 1)->node, n[i]);
 }
 
-static void volumes_made_by_hand_are_found_by_slot(void **state)
+static void existing_volumes_are_found_by_slot(void **state)
 {
     uint64_t db;
 
@@ -148,7 +148,7 @@ static void volumes_made_by_hand_are_found_by_slot(void **state)
     assert_int_equal(task(db, 2)->node, n[2]);
 }
 
-static void after_a_failover_the_newer_data_counts(void **state)
+static void newer_data_wins_after_a_failover(void **state)
 {
     uint64_t db = create(with_volume("db", 1, "data"));
 
@@ -167,7 +167,7 @@ static void after_a_failover_the_newer_data_counts(void **state)
     assert_int_equal(task(create(with_volume("backup", 1, "data")), 1)->node, n[1]);
 }
 
-static void it_waits_through_a_drain_and_a_removal_until_told(void **state)
+static void wait_label_holds_through_a_drain_and_a_removal(void **state)
 {
     uint64_t db = create(labeled(with_volume("db", 1, "data"), "swarm.lost-volume", "Wait"));
     Swarm__V1__Service *s;
@@ -213,7 +213,7 @@ static void a_full_node_is_waited_for_and_an_update_fits_in_place(void **state)
     assert_int_equal(task(db, 1)->node, n[0]);
 }
 
-static void a_constraint_moves_even_one_that_waits(void **state)
+static void constraint_overrides_the_wait_label(void **state)
 {
     uint64_t db = create(labeled(with_volume("db", 1, "data"), "swarm.lost-volume", "wait"));
     Swarm__V1__Service *s = model_edit(&m, db);
@@ -226,7 +226,7 @@ static void a_constraint_moves_even_one_that_waits(void **state)
     assert_true(task(db, 1)->volume->left);
 }
 
-static void a_limit_per_node_parts_slots_that_shared_one(void **state)
+static void max_replicas_separates_slots_that_shared_a_node(void **state)
 {
     uint64_t db = create(with_volume("db", 4, "data"));
     uint64_t fourth = model_node(&m, "n3", 4 * CPU, 8 * GIB);
@@ -241,7 +241,7 @@ static void a_limit_per_node_parts_slots_that_shared_one(void **state)
     assert_int_equal(task(db, 4)->node, fourth);
 }
 
-static void some_volumes_tie_nothing(void **state)
+static void mounted_per_task_and_opted_out_volumes_have_no_affinity(void **state)
 {
     uint64_t all[] = {
         create(with_volume("shared", 1, "nfs")),
@@ -258,7 +258,7 @@ static void some_volumes_tie_nothing(void **state)
     }
 }
 
-static void a_node_that_rejects_the_first_task_is_no_home(void **state)
+static void rejected_task_creates_no_affinity(void **state)
 {
     uint64_t db = model_create(&m, VIEW_SERVICE, with_volume("db", 1, "data"));
 
@@ -270,7 +270,7 @@ static void a_node_that_rejects_the_first_task_is_no_home(void **state)
     assert_null(task(db, 1)->volume);
 }
 
-static void a_home_goes_with_the_last_of_service_and_data(void **state)
+static void record_is_deleted_when_service_and_data_are_gone(void **state)
 {
     (void)state;
     reports(n[0], "data", false);
@@ -335,17 +335,17 @@ static void replacement_on_another_node_does_not_wait_for_an_unreachable_task(vo
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(a_task_goes_back_after_a_failure_and_after_none_was_left),
+        T(task_returns_to_its_volume_after_a_failure_or_scaling_to_zero),
         T(replicas_spread_and_each_keeps_its_node),
-        T(volumes_made_by_hand_are_found_by_slot),
-        T(after_a_failover_the_newer_data_counts),
-        T(it_waits_through_a_drain_and_a_removal_until_told),
+        T(existing_volumes_are_found_by_slot),
+        T(newer_data_wins_after_a_failover),
+        T(wait_label_holds_through_a_drain_and_a_removal),
         T(a_full_node_is_waited_for_and_an_update_fits_in_place),
-        T(a_constraint_moves_even_one_that_waits),
-        T(a_limit_per_node_parts_slots_that_shared_one),
-        T(some_volumes_tie_nothing),
-        T(a_node_that_rejects_the_first_task_is_no_home),
-        T(a_home_goes_with_the_last_of_service_and_data),
+        T(constraint_overrides_the_wait_label),
+        T(max_replicas_separates_slots_that_shared_a_node),
+        T(mounted_per_task_and_opted_out_volumes_have_no_affinity),
+        T(rejected_task_creates_no_affinity),
+        T(record_is_deleted_when_service_and_data_are_gone),
         T(update_during_an_outage_stops_the_old_task_first),
         T(replacement_on_another_node_does_not_wait_for_an_unreachable_task),
     };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What an image's name means, from what managers tell to what a node is answered. */
+ * Resolving image names, from the managers' reports to the reply that a node gets. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -27,7 +27,7 @@ struct fixture {
     char answer[256];
 };
 
-/* Timers of no time, and the writes that they begin. */
+/* Runs zero-delay timers and completes the writes that they start. */
 static void settle(struct fixture *f)
 {
     for (unsigned i = 0; i < 5; i++) {
@@ -58,7 +58,7 @@ static void demote(struct fixture *f, unsigned i)
     settle(f);
 }
 
-/* @images: its stored description's, with spaces between. */
+/* Sets the image list of the node's stored description; @images is space-separated. */
 static void lists(struct fixture *f, unsigned i, const char *images)
 {
     struct txn *x = model_begin(&f->m);
@@ -124,15 +124,15 @@ static int teardown(void **state)
     return 0;
 }
 
-struct word {
-    const char *digest; /* of WEB; NULL: it has no such name */
+struct report {
+    const char *digest; /* of WEB; NULL if the manager does not have that name */
     uint64_t at;
     bool exact;
     bool opening;
     const char *engine;
 };
 
-static void add_name(Swarm__V1__ImageNames *list, const char *name, const struct word *w)
+static void add_name(Swarm__V1__ImageNames *list, const char *name, const struct report *w)
 {
     Swarm__V1__GivenName *g = pb_new(&swarm__v1__given_name__descriptor);
 
@@ -143,7 +143,7 @@ static void add_name(Swarm__V1__ImageNames *list, const char *name, const struct
     assert_int_equal(pb_add(&list->n_names, &list->names, g), 0);
 }
 
-static void tell(struct fixture *f, unsigned i, struct word w)
+static void send_report(struct fixture *f, unsigned i, struct report w)
 {
     Swarm__V1__ImageNames *list = pb_new(&swarm__v1__image_names__descriptor);
 
@@ -153,7 +153,7 @@ static void tell(struct fixture *f, unsigned i, struct word w)
     names_told(f->d->names, f->node[i], list, w.opening);
 }
 
-#define TELLS(f, i, ...) (tell(f, i, (struct word){ __VA_ARGS__ }), settle(f))
+#define REPORTS(f, i, ...) (send_report(f, i, (struct report){ __VA_ARGS__ }), settle(f))
 
 /* Return: "digest: peers". */
 static const char *ask(struct fixture *f, const char *name, bool takes_digest)
@@ -173,7 +173,7 @@ static const char *ask(struct fixture *f, const char *name, bool takes_digest)
     return f->answer;
 }
 
-/* As the next leader answers, who has only the store. */
+/* Resolves WEB as a new leader would, from the store alone. */
 static const char *stored(struct fixture *f)
 {
     names_lead(f->d->names, false);
@@ -186,125 +186,126 @@ static size_t rows(struct fixture *f)
     return view_count(f->m.view, VIEW_IMAGE_NAME);
 }
 
-static void a_name_counts_before_it_is_written_and_is_written_once(void **state)
+static void name_resolves_before_it_is_written_and_is_written_once(void **state)
 {
     struct fixture *f = *state;
     uint64_t index;
 
-    tell(f, A, (struct word){ .digest = "v1", .at = 10 });
+    send_report(f, A, (struct report){ .digest = "v1", .at = 10 });
     assert_string_equal(ask(f, WEB, true), "v1:");
-    TELLS(f, A, .digest = "v1", .at = 11); /* its image has got another name, too */
+    REPORTS(f, A, .digest = "v1", .at = 11); /* its image has got another name too */
     assert_string_equal(stored(f), "v1:");
     index = f->m.index;
-    TELLS(f, A, .digest = "v1", .at = 12, .opening = true);
+    REPORTS(f, A, .digest = "v1", .at = 12, .opening = true);
     assert_int_equal(f->m.index, index);
     assert_int_equal(rows(f), 1);
     assert_string_equal(ask(f, "docker.io/library/WEB:1", true), ":");
 }
 
-static void a_worker_gives_no_name(void **state)
+static void names_from_workers_are_ignored(void **state)
 {
     struct fixture *f = *state;
 
     lists(f, WORKER, "v1 " WEB);
-    TELLS(f, WORKER, .digest = "v1", .at = 10, .exact = true);
+    REPORTS(f, WORKER, .digest = "v1", .at = 10, .exact = true);
     assert_string_equal(ask(f, WEB, true), "refused");
     assert_int_equal(rows(f), 0);
 }
 
-static void it_outlives_its_manager_while_a_node_has_the_image(void **state)
+static void name_outlives_its_manager_while_a_node_has_the_image(void **state)
 {
     struct fixture *f = *state;
 
-    TELLS(f, A, .digest = "v1", .at = 10);
+    REPORTS(f, A, .digest = "v1", .at = 10);
     lists(f, WORKER, "v1");
     model_node_remove(&f->m, f->node[A]);
     assert_string_equal(stored(f), "v1: w");
-    assert_string_equal(ask(f, WEB, false), "v1:"); /* it would ask the worker for the name */
+    /* this node would have to ask the worker by name */
+    assert_string_equal(ask(f, WEB, false), "v1:");
     lists(f, WORKER, "");
     assert_string_equal(stored(f), ":");
 }
 
-static void the_later_one_wins_whatever_clocks_say(void **state)
+static void later_report_wins_despite_clock_skew(void **state)
 {
     struct fixture *f = *state;
 
-    TELLS(f, A, .digest = "v1", .at = 1000, .opening = true);
-    TELLS(f, B, .digest = NULL, .opening = true);
-    TELLS(f, B, .digest = "v2", .at = 5);
-    TELLS(f, A, .digest = "v1", .at = 2000); /* for another name of that image */
+    REPORTS(f, A, .digest = "v1", .at = 1000, .opening = true);
+    REPORTS(f, B, .digest = NULL, .opening = true);
+    REPORTS(f, B, .digest = "v2", .at = 5);
+    REPORTS(f, A, .digest = "v1", .at = 2000); /* the time is that of another name of the image */
     assert_string_equal(ask(f, WEB, true), "v2:");
-    TELLS(f, A, .digest = "v1", .at = 3, .exact = true);
+    REPORTS(f, A, .digest = "v1", .at = 3, .exact = true);
     assert_string_equal(stored(f), "v1:");
 }
 
-static void the_later_one_wins_while_neither_is_written(void **state)
+static void later_report_wins_before_either_is_written(void **state)
 {
     struct fixture *f = *state;
 
-    TELLS(f, A, .digest = NULL, .opening = true);
-    TELLS(f, B, .digest = NULL, .opening = true);
-    tell(f, B, (struct word){ .digest = "v1", .at = 10 });
-    tell(f, A, (struct word){ .digest = "v2", .at = 20 });
+    REPORTS(f, A, .digest = NULL, .opening = true);
+    REPORTS(f, B, .digest = NULL, .opening = true);
+    send_report(f, B, (struct report){ .digest = "v1", .at = 10 });
+    send_report(f, A, (struct report){ .digest = "v2", .at = 20 });
     assert_string_equal(ask(f, WEB, true), "v2:");
     settle(f);
     assert_string_equal(stored(f), "v2:");
 }
 
-static void without_a_leader_clocks_decide(void **state)
+static void timestamps_decide_for_names_assigned_without_a_leader(void **state)
 {
     struct fixture *f = *state;
 
-    TELLS(f, A, .digest = "v1", .at = 20, .opening = true);
-    TELLS(f, B, .digest = "v2", .at = 10, .opening = true);
+    REPORTS(f, A, .digest = "v1", .at = 20, .opening = true);
+    REPORTS(f, B, .digest = "v2", .at = 10, .opening = true);
     assert_string_equal(stored(f), "v1:");
-    TELLS(f, B, .digest = "v3", .at = 30, .opening = true);
+    REPORTS(f, B, .digest = "v3", .at = 30, .opening = true);
     assert_string_equal(stored(f), "v3:");
 }
 
-static void a_name_that_was_taken_over_wins_nothing(void **state)
+static void name_copied_from_the_cluster_does_not_win(void **state)
 {
     struct fixture *f = *state;
 
-    TELLS(f, B, .digest = NULL, .opening = true);
-    TELLS(f, A, .digest = "v2", .at = 20);
-    TELLS(f, B, .digest = "v1", .at = 0);
+    REPORTS(f, B, .digest = NULL, .opening = true);
+    REPORTS(f, A, .digest = "v2", .at = 20);
+    REPORTS(f, B, .digest = "v1", .at = 0);
     assert_string_equal(stored(f), "v2:");
 }
 
-static void a_name_goes_with_the_last_manager_that_takes_it_away(void **state)
+static void name_is_deleted_when_the_last_manager_removes_it(void **state)
 {
     struct fixture *f = *state;
 
     lists(f, WORKER, "v1 v2");
-    TELLS(f, A, .digest = "v1", .at = 10);
-    TELLS(f, B, .digest = "v2", .at = 20);
-    TELLS(f, B, .digest = NULL);
+    REPORTS(f, A, .digest = "v1", .at = 10);
+    REPORTS(f, B, .digest = "v2", .at = 20);
+    REPORTS(f, B, .digest = NULL);
     assert_string_equal(ask(f, WEB, true), "v1: w");
     demote(f, A);
-    TELLS(f, A, .digest = NULL);
+    REPORTS(f, A, .digest = NULL);
     assert_string_equal(stored(f), "v1: w");
-    TELLS(f, B, .digest = "v1", .at = 0);
-    TELLS(f, B, .digest = NULL);
+    REPORTS(f, B, .digest = "v1", .at = 0);
+    REPORTS(f, B, .digest = NULL);
     assert_int_equal(rows(f), 0);
 }
 
-static void a_restored_manager_takes_no_name_away(void **state)
+static void restoring_a_manager_deletes_no_name(void **state)
 {
     struct fixture *f = *state;
 
     lists(f, WORKER, "v1");
-    TELLS(f, A, .digest = "v1", .at = 10);
-    TELLS(f, A, .digest = NULL, .opening = true, .engine = "second");
+    REPORTS(f, A, .digest = "v1", .at = 10);
+    REPORTS(f, A, .digest = NULL, .opening = true, .engine = "second");
     assert_string_equal(stored(f), "v1: w");
 }
 
-static void a_write_that_failed_is_made_again(void **state)
+static void failed_write_is_retried(void **state)
 {
     struct fixture *f = *state;
 
     proposals.fail_later = SW_E_EXHAUSTED;
-    TELLS(f, A, .digest = "v1", .at = 10);
+    REPORTS(f, A, .digest = "v1", .at = 10);
     assert_int_equal(rows(f), 0);
     proposals.fail_later = 0;
     (void)uv_run(&f->loop, UV_RUN_DEFAULT);
@@ -312,7 +313,7 @@ static void a_write_that_failed_is_made_again(void **state)
     assert_string_equal(stored(f), "v1:");
 }
 
-static void the_table_is_bounded_and_makes_room(void **state)
+static void full_table_evicts_unused_names(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__ImageNames *list = pb_new(&swarm__v1__image_names__descriptor);
@@ -320,28 +321,28 @@ static void the_table_is_bounded_and_makes_room(void **state)
     for (unsigned i = 0; i < NAMES_MAX; i++) {
         SW_CLEANUP(sw_free_ptr) char *name = sw_asprintf("docker.io/library/old:%u", i);
 
-        add_name(list, name, &(struct word){ .digest = i == 0 ? "held" : "gone", .at = 1 });
+        add_name(list, name, &(struct report){ .digest = i == 0 ? "held" : "gone", .at = 1 });
     }
     lists(f, WORKER, "held");
     names_told(f->d->names, f->node[A], list, true);
     settle(f);
-    TELLS(f, B, .digest = "v1", .at = 10);
+    REPORTS(f, B, .digest = "v1", .at = 10);
     assert_int_equal(rows(f), NAMES_MAX);
     assert_string_equal(ask(f, WEB, true), "v1:");
     demote(f, A);
-    TELLS(f, B, .digest = "v1", .at = 10);
+    REPORTS(f, B, .digest = "v1", .at = 10);
     assert_int_equal(rows(f), 2);
     assert_string_equal(stored(f), "v1:");
 }
 
-/* ---- what earlier builds wrote ---- */
+/* ---- state written by earlier builds ---- */
 
 static void an_upgrade_alone_writes_nothing(void **state)
 {
     struct fixture *f = *state;
 
     lists(f, A, "v1 " WEB);
-    TELLS(f, A, .digest = "v1", .at = 10, .opening = true);
+    REPORTS(f, A, .digest = "v1", .at = 10, .opening = true);
     assert_int_equal(proposals.attempts, 0);
     assert_string_equal(ask(f, WEB, true), "v1: a");
 }
@@ -352,7 +353,7 @@ static void names_of_an_earlier_build_wait_for_the_last_upgrade(void **state)
 
     set_node(f, A, SWARM__V1__NODE_ROLE__MANAGER, SW_LEVEL_FIRST);
     set_node(f, B, SWARM__V1__NODE_ROLE__MANAGER, SW_LEVEL_ROTATION);
-    lists(f, A, "v0 " WEB " v1 v2"); /* names stood before their digest */
+    lists(f, A, "v0 " WEB " v1 v2"); /* these builds list names before their digest */
     lists(f, WORKER, "v0 v1 v2");
     assert_string_equal(ask(f, WEB, true), ": a");
     model_node_remove(&f->m, f->node[A]);
@@ -372,18 +373,18 @@ static void names_in_the_description_of_a_restored_manager_are_kept(void **state
 
     lists(f, A, "v0 v1 " WEB " v2");
     lists(f, WORKER, "v0 v1 v2");
-    TELLS(f, A, .digest = NULL, .opening = true);
+    REPORTS(f, A, .digest = NULL, .opening = true);
     lists(f, A, "");
     assert_int_equal(rows(f), 1);
     assert_string_equal(stored(f), "v1: w");
 }
 
-static void names_of_a_manager_that_is_down_come_with_the_first_rows(void **state)
+static void names_of_an_offline_manager_are_migrated_with_the_first_rows(void **state)
 {
     struct fixture *f = *state;
 
     lists(f, A, "v1 docker.io/library/db:1");
-    TELLS(f, B, .digest = "v2", .at = 10);
+    REPORTS(f, B, .digest = "v2", .at = 10);
     assert_int_equal(rows(f), 2);
 }
 
@@ -392,21 +393,21 @@ int main(void)
     const struct CMUnitTest tests[] = {
 #define T(x)     cmocka_unit_test_setup_teardown(x, setup, teardown)
 #define EARLY(x) cmocka_unit_test_setup_teardown(x, setup_early, teardown)
-        T(a_name_counts_before_it_is_written_and_is_written_once),
-        T(a_worker_gives_no_name),
-        T(it_outlives_its_manager_while_a_node_has_the_image),
-        T(the_later_one_wins_whatever_clocks_say),
-        T(the_later_one_wins_while_neither_is_written),
-        T(without_a_leader_clocks_decide),
-        T(a_name_that_was_taken_over_wins_nothing),
-        T(a_name_goes_with_the_last_manager_that_takes_it_away),
-        T(a_restored_manager_takes_no_name_away),
-        T(a_write_that_failed_is_made_again),
-        T(the_table_is_bounded_and_makes_room),
+        T(name_resolves_before_it_is_written_and_is_written_once),
+        T(names_from_workers_are_ignored),
+        T(name_outlives_its_manager_while_a_node_has_the_image),
+        T(later_report_wins_despite_clock_skew),
+        T(later_report_wins_before_either_is_written),
+        T(timestamps_decide_for_names_assigned_without_a_leader),
+        T(name_copied_from_the_cluster_does_not_win),
+        T(name_is_deleted_when_the_last_manager_removes_it),
+        T(restoring_a_manager_deletes_no_name),
+        T(failed_write_is_retried),
+        T(full_table_evicts_unused_names),
         EARLY(an_upgrade_alone_writes_nothing),
         EARLY(names_of_an_earlier_build_wait_for_the_last_upgrade),
         EARLY(names_in_the_description_of_a_restored_manager_are_kept),
-        T(names_of_a_manager_that_is_down_come_with_the_first_rows),
+        T(names_of_an_offline_manager_are_migrated_with_the_first_rows),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Many nodes want an image that none has: who gets it when. */
+ * The order in which many nodes may pull an image that none of them has. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -24,7 +24,7 @@ struct node {
     uint64_t key;
     struct sw_rpc_conn *ends[2];
     struct sw_rpc_stream *stream;
-    bool goes;
+    bool granted;
 };
 
 struct fixture {
@@ -43,7 +43,7 @@ static void on_open(struct sw_rpc_stream *s, void *arg)
 static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     (void)s, (void)bytes, (void)len;
-    ((struct node *)arg)->goes = true;
+    ((struct node *)arg)->granted = true;
 }
 
 static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
@@ -131,22 +131,22 @@ static int teardown(void **state)
     return 0;
 }
 
-static unsigned going(const struct fixture *f)
+static unsigned count_granted(const struct fixture *f)
 {
     unsigned n = 0;
 
     for (unsigned i = 0; i < NODES; i++)
-        n += f->n[i].goes;
+        n += f->n[i].granted;
     return n;
 }
 
-static void has_it(struct fixture *f, struct node *n)
+static void finish_pull(struct fixture *f, struct node *n)
 {
     sw_rpc_stream_end(n->stream);
     run(f);
 }
 
-static void describes_it(struct fixture *f, const struct node *n)
+static void list_image(struct fixture *f, const struct node *n)
 {
     struct txn *x = model_begin(&f->m);
     Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(f->m.view, n->key))->description;
@@ -156,56 +156,57 @@ static void describes_it(struct fixture *f, const struct node *n)
     run(f);
 }
 
-static void one_node_goes_and_each_that_has_it_serves_two(void **state)
+static void one_node_pulls_first_and_each_holder_serves_two(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(going(f), 1);
-    assert_true(f->n[0].goes); /* it came first */
-    has_it(f, &f->n[0]);
-    assert_int_equal(going(f), 1); /* nobody could take it from there yet */
-    describes_it(f, &f->n[0]);
-    assert_int_equal(going(f), 3);
-    has_it(f, &f->n[1]);
-    describes_it(f, &f->n[1]);
-    assert_int_equal(going(f), NODES);
+    assert_int_equal(count_granted(f), 1);
+    assert_true(f->n[0].granted); /* it asked first */
+    finish_pull(f, &f->n[0]);
+    assert_int_equal(count_granted(f),
+                     1); /* the image is not listed yet, so nobody can fetch it there */
+    list_image(f, &f->n[0]);
+    assert_int_equal(count_granted(f), 3);
+    finish_pull(f, &f->n[1]);
+    list_image(f, &f->n[1]);
+    assert_int_equal(count_granted(f), NODES);
 }
 
-static void a_failure_lets_two_try(void **state)
+static void each_failure_doubles_the_concurrency(void **state)
 {
     const struct sw_err silent = { SW_E_UNAVAILABLE, "the registry is silent" };
     struct fixture *f = *state;
 
     sw_rpc_stream_fail(f->n[0].stream, &silent);
     run(f);
-    assert_int_equal(going(f), 3);
+    assert_int_equal(count_granted(f), 3);
     sw_rpc_stream_fail(f->n[1].stream, &silent);
     run(f);
-    assert_int_equal(going(f), NODES);
+    assert_int_equal(count_granted(f), NODES);
 }
 
-static void who_leaves_gives_its_turn_back(void **state)
+static void canceled_pull_releases_its_slot(void **state)
 {
     struct fixture *f = *state;
 
     sw_rpc_stream_cancel(f->n[0].stream);
-    sw_rpc_stream_cancel(f->n[1].stream); /* it waited */
+    sw_rpc_stream_cancel(f->n[1].stream); /* this one was still waiting */
     run(f);
-    assert_int_equal(going(f), 2);
-    assert_true(f->n[2].goes);
+    assert_int_equal(count_granted(f), 2);
+    assert_true(f->n[2].granted);
 }
 
-static void a_node_that_never_describes_it_is_not_waited_for(void **state)
+static void node_that_never_lists_the_image_times_out(void **state)
 {
     struct fixture *f = *state;
 
-    has_it(f, &f->n[0]);
+    finish_pull(f, &f->n[0]);
     test_clock_pass(6000);
     run(f);
-    assert_int_equal(going(f), 2);
+    assert_int_equal(count_granted(f), 2);
 }
 
-static void who_gets_nothing_keeps_nobody_waiting(void **state)
+static void stalled_pull_does_not_block_the_queue(void **state)
 {
     const Swarm__V1__Empty sign = SWARM__V1__EMPTY__INIT;
     struct fixture *f = *state;
@@ -217,24 +218,24 @@ static void who_gets_nothing_keeps_nobody_waiting(void **state)
         test_clock_pass(10000);
         run(f);
     }
-    assert_int_equal(going(f), 1);
+    assert_int_equal(count_granted(f), 1);
     for (unsigned i = 0; i < 4; i++) {
         test_clock_pass(10000);
         run(f);
     }
-    assert_int_equal(going(f), 2);
+    assert_int_equal(count_granted(f), 2);
 }
 
-static void two_tasks_of_a_node_go_together(void **state)
+static void two_tasks_of_a_node_share_one_slot(void **state)
 {
     struct fixture *f = *state;
     struct node again = f->n[0];
 
-    again.goes = false;
+    again.granted = false;
     want(&again);
     run(f);
-    assert_true(again.goes);
-    assert_int_equal(going(f), 1);
+    assert_true(again.granted);
+    assert_int_equal(count_granted(f), 1);
     sw_rpc_stream_cancel(again.stream);
 }
 
@@ -242,12 +243,12 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        TEST(one_node_goes_and_each_that_has_it_serves_two),
-        TEST(a_failure_lets_two_try),
-        TEST(who_leaves_gives_its_turn_back),
-        TEST(a_node_that_never_describes_it_is_not_waited_for),
-        TEST(who_gets_nothing_keeps_nobody_waiting),
-        TEST(two_tasks_of_a_node_go_together),
+        TEST(one_node_pulls_first_and_each_holder_serves_two),
+        TEST(each_failure_doubles_the_concurrency),
+        TEST(canceled_pull_releases_its_slot),
+        TEST(node_that_never_lists_the_image_times_out),
+        TEST(stalled_pull_does_not_block_the_queue),
+        TEST(two_tasks_of_a_node_share_one_slot),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
