@@ -21,26 +21,22 @@
 #include "common/rpc/rpc.h"
 #include "proto/pb.h"
 
-#define TRY_MS         50
-#define TRIES          120 /* 6 s until its socket must answer */
-#define SETUP_MS       30000
-#define RESPAWN_MS     500
-#define RESPAWN_MAX_MS 8000 /* one that ends as soon as it was started is started less often */
-#define LIVED_MS       3000
-#define LEAVE_MS       10000 /* an old one takes no longer to hand over and end */
-#define GONE_MS        20    /* between looks whether a process that is no child of ours is gone */
+#define TRY_MS   50
+#define TRIES    120 /* 6 s until its socket must answer */
+#define SETUP_MS 30000
+#define LEAVE_MS 10000 /* an old one takes no longer to hand over and end */
+#define GONE_MS  20    /* between looks whether a process that is no child of ours is gone */
+
+static const struct sw_restart_policy policy = { .first_ms = 500,
+                                                 .longest_ms = 8000,
+                                                 .stable_ms = 3000 };
 
 static void attempt(void *arg);
 
 static void respawn(struct manager_process *p)
 {
-    bool lived = uv_now(p->o.loop) - p->up_since_ms >= LIVED_MS;
-
-    if (lived || p->respawn_ms == 0)
-        p->respawn_ms = RESPAWN_MS;
     p->tries = 0;
-    sw_timer_start(&p->retry, p->respawn_ms);
-    p->respawn_ms = SW_MIN(p->respawn_ms * 2, (uint64_t)RESPAWN_MAX_MS);
+    (void)sw_restart_later(&p->retry);
 }
 
 static void in_trouble(struct manager_process *p, const struct sw_err *err)
@@ -58,7 +54,7 @@ static void report(struct manager_process *p, const Swarm__V1__ManagerLocalStatu
     p->done = NULL;
     pb_free(p->setup);
     p->setup = NULL;
-    sw_timer_stop(&p->retry);
+    sw_timer_stop(&p->retry.timer);
     if (done == NULL && err->code != 0) {
         in_trouble(p, err);
         if (p->wanted)
@@ -78,14 +74,12 @@ static void report(struct manager_process *p, const Swarm__V1__ManagerLocalStatu
  * told: that may be another process's by now. */
 static void tell_to_go(struct manager_process *p, int signal)
 {
-    bool own = p->spawned && !uv_is_closing((uv_handle_t *)&p->process); /* not yet waited for */
-
     if (p->going < 0 && p->conn != NULL && sw_rpc_conn_is_up(p->conn))
         p->going = sw_rpc_conn_open_peer(p->conn);
     if (p->going >= 0)
         (void)sw_process_signal(p->going, signal);
-    if (own && (p->going < 0 || signal == SIGKILL))
-        (void)uv_process_kill(&p->process, signal);
+    if (p->child != NULL && (p->going < 0 || signal == SIGKILL))
+        sw_helper_kill(p->child, signal);
 }
 
 static void forget_going(struct manager_process *p)
@@ -107,31 +101,16 @@ static void ended(struct manager_process *p)
     manager_paths(p, dir, run);
     (void)member_remove_tree(dir);
     if (p->wanted)
-        sw_timer_start(&p->retry, 0);
+        sw_timer_start(&p->retry.timer, 0);
     if (stopped != NULL)
         stopped(p->o.arg);
 }
 
-static void on_handle_closed(uv_handle_t *h)
+static void on_unexpected_exit(struct manager_process *p, int64_t status, int signal)
 {
-    struct manager_process *p = h->data;
-
-    p->spawned = false;
-    if (p->ending)
-        ended(p);
-    else if (p->wanted && !p->replaced) /* else attempt() looks for that */
-        respawn(p);
-}
-
-static void on_process_exit(uv_process_t *process, int64_t status, int signal)
-{
-    struct manager_process *p = process->data;
     bool had_started = p->running;
     struct sw_err err;
 
-    uv_close((uv_handle_t *)process, on_handle_closed);
-    if (p->ending || p->replaced)
-        return;
     log_warn("manager process ended status=%lld signal=%d", (long long)status, signal);
     p->running = false;
     sw_rpc_conn_close(p->conn);
@@ -149,14 +128,16 @@ static void on_process_exit(uv_process_t *process, int64_t status, int signal)
     }
 }
 
-static int spawn(struct manager_process *p, struct sw_err *err)
+static void on_process_exit(void *arg, int64_t status, int signal)
 {
-    int r = manager_spawn(p, on_process_exit, err);
+    struct manager_process *p = arg;
 
-    p->up_since_ms = uv_now(p->o.loop);
-    if (r < 0 && p->spawned)
-        uv_close((uv_handle_t *)&p->process, on_handle_closed);
-    return r;
+    if (!p->ending && !p->replaced)
+        on_unexpected_exit(p, status, signal); /* its callback may set p->ending */
+    if (p->ending)
+        ended(p);
+    else if (p->wanted && !p->replaced) /* attempt() polls for the end of a replaced one */
+        respawn(p);
 }
 
 /* ---- the control socket ---------------------------------------------------------------------- */
@@ -167,9 +148,9 @@ static bool end_process(struct manager_process *p)
     tell_to_go(p, SIGKILL); /* its state goes at once: what it still writes is lost */
     sw_rpc_conn_close(p->conn);
     p->conn = NULL;
-    p->ending = p->spawned || p->going >= 0;
-    if (p->ending && !p->spawned)
-        sw_timer_start(&p->retry, GONE_MS);
+    p->ending = p->child != NULL || p->going >= 0;
+    if (p->ending && p->child == NULL)
+        sw_timer_start(&p->retry.timer, GONE_MS);
     return p->ending;
 }
 
@@ -181,7 +162,7 @@ static void on_setup_reply(const uint8_t *bytes, size_t len, const struct sw_err
 
     if (err != NULL && p->done == NULL) {
         p->unanswered = true; /* refused, or there is no leader for long */
-        sw_timer_start(&p->retry, TRY_MS);
+        sw_timer_start(&p->retry.timer, TRY_MS);
         return;
     }
     if (err != NULL)
@@ -220,14 +201,14 @@ static void drop_conn(struct manager_process *p, uint64_t again_ms)
 {
     sw_rpc_conn_close(p->conn);
     p->conn = NULL;
-    sw_timer_start(&p->retry, again_ms);
+    sw_timer_start(&p->retry.timer, again_ms);
 }
 
 /* Kill the one that runs, if any; its state stays, and attempt() waits until it is gone. */
 static void make_way(struct manager_process *p)
 {
     tell_to_go(p, SIGKILL);
-    p->replaced = p->spawned || p->going >= 0;
+    p->replaced = p->child != NULL || p->going >= 0;
     sw_rpc_conn_close(p->conn);
     p->conn = NULL;
     p->running = p->unanswered = false;
@@ -271,16 +252,16 @@ static void act_on(struct manager_process *p, const Swarm__V1__ManagerLocalStatu
         p->setup->mode == SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW) {
         /* It was not known when the order came: its state is what the order is about. */
         make_way(p);
-        sw_timer_start(&p->retry, GONE_MS);
+        sw_timer_start(&p->retry.timer, GONE_MS);
     } else if (st->running && p->setup != NULL &&
                p->setup->mode != SWARM__V1__MANAGER_SETUP__MODE__OPEN) {
         if (!end_process(p)) /* left by an order that a crash broke off */
-            sw_timer_start(&p->retry, TRY_MS);
+            sw_timer_start(&p->retry.timer, TRY_MS);
     } else if ((st->running || st->unlock_key.len > 0) &&
                sw_exe_is_replaced(sw_rpc_conn_peer(p->conn)->pid, program)) {
         log_info("the manager process is of an earlier version: replaced");
         p->leaving = true;
-        p->up_since_ms = uv_now(p->o.loop);
+        p->leaving_since_ms = uv_now(p->o.loop);
         dismiss(p, SIGTERM); /* it hands over leadership first */
         drop_conn(p, GONE_MS);
     } else if (st->running && strcmp(st->advertise_addr, p->o.address(p->o.arg)) != 0) {
@@ -350,14 +331,14 @@ static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *ar
     if (p->running) { /* it ended; one that is not our child is noticed here */
         p->running = false;
         log_warn("manager control socket closed: %s", local.msg);
-        if (p->wanted && !p->spawned)
+        if (p->wanted && p->child == NULL)
             respawn(p);
         return;
     }
     if (!p->wanted)
         return;
-    if (!p->spawned) { /* nobody is there */
-        if (spawn(p, &local) < 0) {
+    if (p->child == NULL) { /* nobody is there */
+        if (manager_spawn(p, on_process_exit, &local) < 0) {
             p->wanted = p->done == NULL;
             report(p, NULL, &local);
             return;
@@ -368,7 +349,7 @@ static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *ar
         report(p, NULL, &local);
         return;
     }
-    sw_timer_start(&p->retry, TRY_MS);
+    sw_timer_start(&p->retry.timer, TRY_MS);
 }
 
 static void attempt(void *arg)
@@ -389,15 +370,15 @@ static void attempt(void *arg)
     };
     struct sw_err err;
 
-    if ((p->replaced && p->spawned) || (p->going >= 0 && !sw_process_has_ended(p->going))) {
-        if (p->leaving && uv_now(p->o.loop) - p->up_since_ms > LEAVE_MS)
+    if ((p->replaced && p->child != NULL) || (p->going >= 0 && !sw_process_has_ended(p->going))) {
+        if (p->leaving && uv_now(p->o.loop) - p->leaving_since_ms > LEAVE_MS)
             tell_to_go(p, SIGKILL);
-        sw_timer_start(&p->retry, GONE_MS);
+        sw_timer_start(&p->retry.timer, GONE_MS);
         return;
     }
     forget_going(p);
     if (p->ending) {
-        if (!p->spawned)
+        if (p->child == NULL)
             ended(p);
         return;
     }
@@ -423,7 +404,7 @@ void manager_process_start(struct manager_process *p, Swarm__V1__ManagerSetup *s
     p->tries = 0;
     event_swarm_begin(p->o.events);
     if (!p->ending)
-        sw_timer_start(&p->retry, 0);
+        sw_timer_start(&p->retry.timer, 0);
 }
 
 void manager_process_replace(struct manager_process *p, Swarm__V1__ManagerSetup *setup,
@@ -446,7 +427,7 @@ void manager_process_end(struct manager_process *p, void (*stopped)(void *arg))
     p->setup = NULL;
     if (p->ending)
         return;
-    sw_timer_stop(&p->retry);
+    sw_timer_stop(&p->retry.timer);
     if (!end_process(p))
         ended(p);
 }
@@ -504,7 +485,7 @@ int manager_process_new(struct manager_process **out, const struct manager_proce
     p->going = -1;
     manager_unlock_init(p);
     if (page_setup(&p->page, &o->page, err) < 0 ||
-        sw_timer_init(&p->retry, o->loop, attempt, p, err) < 0) {
+        sw_restart_init(&p->retry, o->loop, &policy, attempt, p, err) < 0) {
         manager_process_free(p);
         return err->code;
     }
@@ -519,11 +500,10 @@ void manager_process_stop(struct manager_process *p)
     p->stopped = NULL;
     sw_rpc_conn_close(p->conn); /* a call that ends with it starts the timer */
     p->conn = NULL;
-    sw_timer_fini(&p->retry);
+    sw_timer_fini(&p->retry.timer);
     pb_free(p->setup);
     p->setup = NULL;
-    if (p->spawned && !uv_is_closing((uv_handle_t *)&p->process))
-        uv_close((uv_handle_t *)&p->process, NULL);
+    sw_helper_close(p->child);
 }
 
 void manager_process_free(struct manager_process *p)

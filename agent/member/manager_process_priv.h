@@ -6,7 +6,7 @@
 #include <uv.h>
 
 #include "agent/member/manager_process.h"
-#include "common/io/timer.h"
+#include "common/io/helper.h"
 #include "common/rpc/rpc.h"
 
 struct manager_unlock {
@@ -19,16 +19,14 @@ struct manager_unlock {
 struct manager_process {
     struct manager_process_options o;
     bool wanted;
-    uv_process_t process;
-    bool spawned;  /* by us: the handle is open */
+    struct sw_helper *child; /* NULL: none runs, or an earlier swarmd started it */
     int going;     /* descriptor of one that was told to end, and is waited for; < 0: none */
     bool leaving;  /* that one hands over first, for a newer program */
     bool replaced; /* killed, its state stays: the next one waits until it is gone */
     bool ending;   /* told to end and not gone yet; a start waits for that */
-    uint64_t respawn_ms;
-    uint64_t up_since_ms; /* loop time of the last start */
+    uint64_t leaving_since_ms; /* loop time */
     struct sw_rpc_conn *conn;
-    struct sw_timer retry;
+    struct sw_restart retry;
     unsigned tries;
     bool running;          /* its setup is done */
     bool unanswered;       /* its setup was not confirmed: the status tells more */
@@ -42,9 +40,9 @@ struct manager_process {
 
 /* manager_spawn.c */
 void manager_paths(const struct manager_process *p, char dir[512], char run[512]);
-/** manager_spawn() - start the program. Sets p->spawned, maybe also when it fails: the handle must
- * be closed then. */
-int manager_spawn(struct manager_process *p, uv_exit_cb on_exit, struct sw_err *err);
+/** manager_spawn() - start the program as p->child. Return: 0; SW_E_INVALID: no such user; -errno. */
+int manager_spawn(struct manager_process *p, void (*on_exit)(void *arg, int64_t status, int signo),
+                  struct sw_err *err);
 
 /* manager_unlock.c */
 void manager_unlock_init(struct manager_process *p);

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "agent/member/manager_process_priv.h"
-#include "agent/member/spawn_bare.h"
 #include "common/io/file.h"
 #include "common/log/log.h"
 
@@ -17,7 +16,7 @@ void manager_paths(const struct manager_process *p, char dir[512], char run[512]
 }
 
 /* Its directories belong to the user it runs as. */
-static int prepare_dirs(const struct manager_process *p, uv_process_options_t *o,
+static int prepare_dirs(const struct manager_process *p, struct sw_helper_options *o,
                         struct sw_err *err)
 {
     const struct passwd *pw;
@@ -37,51 +36,33 @@ static int prepare_dirs(const struct manager_process *p, uv_process_options_t *o
                           "user \"%s\" for swarm-manager does not exist: create it with \"useradd "
                           "--system %s\" or start swarmd with --manager-user ''",
                           p->o.user, p->o.user);
-    o->uid = pw->pw_uid;
-    o->gid = pw->pw_gid;
-    o->flags |= UV_PROCESS_SETUID | UV_PROCESS_SETGID;
+    o->user = pw;
     if (chown(dir, pw->pw_uid, pw->pw_gid) < 0 || chown(run, pw->pw_uid, pw->pw_gid) < 0)
         return sw_err_errno(err, errno, "chown %s", dir);
     return 0;
 }
 
-int manager_spawn(struct manager_process *p, uv_exit_cb on_exit, struct sw_err *err)
+int manager_spawn(struct manager_process *p, void (*on_exit)(void *arg, int64_t status, int signo),
+                  struct sw_err *err)
 {
-    uv_process_options_t o = { 0 };
-    uv_stdio_container_t stdio[3];
     char program[512];
     char dir[512];
     char run[512];
-    char *argv[] = { program,
-                     (char[]){ "--state-dir" },
-                     dir,
-                     (char[]){ "--run-dir" },
-                     run,
-                     (char[]){ "--log-level" },
-                     (char *)(uintptr_t)p->o.log_level,
-                     NULL };
-    int r;
+    const char *argv[] = { program,       "--state-dir",  dir, "--run-dir", run,
+                           "--log-level", p->o.log_level, NULL };
+    struct sw_helper_options o = { .loop = p->o.loop,
+                                   .argv = argv,
+                                   .stdin_fd = -1,
+                                   .no_new_privs = true,
+                                   .on_exit = on_exit,
+                                   .arg = p };
 
     manager_paths(p, dir, run);
     (void)snprintf(program, sizeof(program), "%s/swarm-manager", p->o.libexec_dir);
-    stdio[0].flags = UV_IGNORE;
-    stdio[1].flags = stdio[2].flags = UV_INHERIT_FD;
-    stdio[1].data.fd = stdio[2].data.fd = STDERR_FILENO;
-    o.file = program;
-    o.args = argv;
-    o.exit_cb = on_exit;
-    o.flags = UV_PROCESS_DETACHED;
-    o.stdio = stdio;
-    o.stdio_count = 3;
-    r = prepare_dirs(p, &o, err);
-    if (r < 0)
-        return r;
-    p->process.data = p;
-    r = spawn_bare(p->o.loop, &p->process, &o, &p->spawned);
-    if (r < 0)
-        return sw_err_set(err, r, "start %s: %s", program, uv_strerror(r));
-    uv_unref((uv_handle_t *)&p->process);
-    log_info("manager process started pid=%d", p->process.pid);
-    p->o.on_started(p->o.arg, p->process.pid);
+    if (prepare_dirs(p, &o, err) < 0 || sw_helper_spawn(&p->child, &o, err) < 0)
+        return err->code;
+    sw_restart_started(&p->retry);
+    log_info("manager process started pid=%d", sw_helper_pid(p->child));
+    p->o.on_started(p->o.arg, sw_helper_pid(p->child));
     return 0;
 }

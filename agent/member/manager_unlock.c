@@ -13,7 +13,7 @@
 static void ask_again(struct manager_process *p)
 {
     p->unanswered = true;
-    sw_timer_start(&p->retry, 0);
+    sw_timer_start(&p->retry.timer, 0);
 }
 
 void manager_unlock_heed(struct manager_process *p, const Swarm__V1__ManagerLocalStatus *st)

@@ -19,10 +19,11 @@
 #include "common/io/file.h"
 #include "common/log/log.h"
 
-#define NETD_PAUSE_MIN_MS 100
-#define NETD_PAUSE_MAX_MS 10000
-#define NETD_STABLE_MS    2000 /* up for so long: the next death is a new story */
-#define NETD_GREET_MS     1000 /* one that lives may take so long, before others are tried */
+#define NETD_GREET_MS 1000 /* one that lives may take so long, before others are tried */
+
+static const struct sw_restart_policy policy = { .first_ms = 100,
+                                                 .longest_ms = 10000,
+                                                 .stable_ms = 2000 };
 
 static char *netd_socket(const struct net *net)
 {
@@ -46,79 +47,40 @@ static bool netd_listens(const struct net *net)
 
 /* ------------------------------------------------------------------------------------- process */
 
-static void process_closed(uv_handle_t *h)
-{
-    struct net *net = h->data;
-
-    sw_free(h);
-    net->closes--;
-    net_idle(net);
-}
-
-static void process_drop(struct net *net)
-{
-    uv_process_t *p = net->netd.process;
-
-    net->netd.process = NULL;
-    if (p == NULL)
-        return;
-    net->closes++;
-    uv_close((uv_handle_t *)p, process_closed);
-}
-
 static void start_later(struct net *net)
 {
     struct net_netd *d = &net->netd;
 
-    if (!net->closing && !d->off && d->client != NULL && !sw_timer_is_running(&d->start))
-        sw_timer_start(&d->start, sw_backoff_next(&d->pause, sw_random_unit()));
+    if (!net->closing && !d->off && d->client != NULL && !sw_timer_is_running(&d->restart.timer))
+        (void)sw_restart_later(&d->restart);
 }
 
-static void process_on_exit(uv_process_t *p, int64_t status, int sig)
+static void process_on_exit(void *arg, int64_t status, int sig)
 {
-    struct net *net = p->data;
-
     log_warn("swarm-netd ended status=%lld signal=%d", (long long)status, sig);
-    process_drop(net);
-    start_later(net);
+    start_later(arg);
 }
 
 static int process_start(struct net *net, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = netd_socket(net);
-    char *args[] = { net->netd_path, (char *)(uintptr_t) "--socket", path, NULL, NULL, NULL };
-    uv_stdio_container_t io[] = { { .flags = UV_IGNORE },
-                                  { .flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO },
-                                  { .flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO } };
-    uv_process_options_t o = { .exit_cb = process_on_exit,
-                               .file = net->netd_path,
-                               .args = args,
-                               .flags = UV_PROCESS_DETACHED,
-                               .stdio_count = 3,
-                               .stdio = io };
-    uv_process_t *p = sw_calloc(1, sizeof(*p));
-    int r;
+    const char *argv[] = { net->netd_path, "--socket",
+                           path,           net->netd_user != NULL ? "--user" : NULL,
+                           net->netd_user, NULL };
+    const struct sw_helper_options o = {
+        .loop = net->loop, .argv = argv, .stdin_fd = -1, .on_exit = process_on_exit, .arg = net
+    };
+    int pid;
 
-    if (path == NULL || p == NULL) {
-        sw_free(p);
+    if (path == NULL)
         return sw_err_set(err, -ENOMEM, "start swarm-netd");
-    }
-    if (net->netd_user != NULL) {
-        args[3] = (char *)(uintptr_t) "--user";
-        args[4] = net->netd_user;
-    }
-    r = uv_spawn(net->loop, p, &o);
-    p->data = net;
-    net->netd.process = p;
-    if (r < 0) {
-        process_drop(net);
-        return sw_err_set(err, r, "start %s: %s", net->netd_path, uv_strerror(r));
-    }
-    uv_unref((uv_handle_t *)p);
+    if (sw_helper_spawn(&net->netd.process, &o, err) < 0)
+        return err->code;
+    pid = sw_helper_pid(net->netd.process);
     net->netd_starts++;
-    log_info("swarm-netd started pid=%d", (int)p->pid);
+    log_info("swarm-netd started pid=%d", pid);
     if (net->cb.on_netd_started != NULL)
-        net->cb.on_netd_started(net->cb.arg, (int)p->pid);
+        net->cb.on_netd_started(net->cb.arg, pid);
     return 0;
 }
 
@@ -141,10 +103,10 @@ static void netd_on_up(void *ctx, const Swarm__V1__NetdHelloReply *hello)
     struct net *net = ctx;
     struct net_netd *d = &net->netd;
 
-    sw_timer_stop(&d->start);
+    sw_timer_stop(&d->restart.timer);
     d->up = true;
     d->round++;
-    d->up_since_ms = uv_now(net->loop);
+    sw_restart_started(&d->restart);
     d->workers = hello->workers;
     log_info("swarm-netd connected pid=%d workers=%u cipher=\"%s\"",
              (int)netd_client_pid(d->client), d->workers, hello->cipher);
@@ -160,8 +122,6 @@ static void netd_on_down(void *ctx, const struct sw_err *why)
     if (net->closing)
         return;
     log_warn("swarm-netd lost error=%s", why->msg);
-    if (uv_now(net->loop) - d->up_since_ms > NETD_STABLE_MS)
-        sw_backoff_reset(&d->pause);
     start_later(net);
 }
 
@@ -206,14 +166,13 @@ int net_netd_start(struct net *net, struct sw_err *err)
     bool lives;
     int r;
 
-    sw_backoff_init(&net->netd.pause, NETD_PAUSE_MIN_MS, NETD_PAUSE_MAX_MS);
     if (net->netd_path == NULL)
         return 0;
     if (path == NULL)
         return sw_err_set(err, -ENOMEM, "swarm-netd");
     r = sw_dir_make(net->run_dir, 0755, err);
     if (r == 0)
-        r = sw_timer_init(&net->netd.start, net->loop, start_fire, net, err);
+        r = sw_restart_init(&net->netd.restart, net->loop, &policy, start_fire, net, err);
     if (r == 0)
         r = sw_timer_init(&net->netd.look, net->loop, look_fire, net, err);
     if (r < 0)
@@ -223,7 +182,7 @@ int net_netd_start(struct net *net, struct sw_err *err)
     r = netd_client_new(&net->netd.client, net->loop, path, &watch, err);
     if (r < 0)
         return r;
-    sw_timer_start(&net->netd.start, lives ? NETD_GREET_MS : 0);
+    sw_timer_start(&net->netd.restart.timer, lives ? NETD_GREET_MS : 0);
     sw_timer_start(&net->netd.look, NET_WATCHDOG_MS);
     return 0;
 }
@@ -240,9 +199,9 @@ void net_netd_close(struct net *net)
 {
     struct net_netd *d = &net->netd;
 
-    sw_timer_stop(&d->start);
+    sw_timer_stop(&d->restart.timer);
     sw_timer_stop(&d->look);
-    process_drop(net);
+    sw_helper_close(d->process);
     if (d->client == NULL)
         return;
     net->closes++;
@@ -255,7 +214,7 @@ void net_netd_free(struct net *net)
 {
     struct net_netd *d = &net->netd;
 
-    sw_timer_fini(&d->start);
+    sw_timer_fini(&d->restart.timer);
     sw_timer_fini(&d->look);
     net_tell_free(net);
 }
@@ -268,7 +227,7 @@ void net_netd_wanted(struct net *net)
         return;
     d->off = false;
     if (!d->up)
-        sw_timer_start(&d->start, 0);
+        sw_timer_start(&d->restart.timer, 0);
 }
 
 void net_netd_end(struct net *net, bool off)

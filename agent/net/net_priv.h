@@ -22,7 +22,7 @@
 #include "agent/netd/netd_client.h"
 #include "common/base/list.h"
 #include "common/base/map.h"
-#include "common/io/backoff.h"
+#include "common/io/helper.h"
 #include "common/io/timer.h"
 
 /* ---------------------------------------------------------------------------------------- jobs */
@@ -100,11 +100,9 @@ struct net_netd {
     char udp_addr[64]; /* for this address and port */
     uint32_t udp_port;
     uint64_t round; /* +1 with each greeting: descriptors made for an older one are stale */
-    uint64_t up_since_ms;
-    uv_process_t *process; /* child of this swarmd; NULL: none */
-    struct sw_timer start; /* when nobody has answered until then: start one */
-    struct sw_backoff pause;
-    struct sw_timer look; /* does it answer? */
+    struct sw_helper *process; /* child of this swarmd; NULL: none */
+    struct sw_restart restart; /* starts one if none has answered by then */
+    struct sw_timer look;      /* does it answer? */
     struct net_watchdog watchdog;
 };
 
@@ -151,7 +149,7 @@ struct net {
     uint64_t failures;
     uint64_t stat_netlink, stat_nft; /* copied from kern after each job */
     bool closing;
-    unsigned closes; /* still to come: client, process */
+    unsigned closes; /* close callbacks that are still to come */
     void (*freed)(void *arg);
     void *freed_arg;
 };

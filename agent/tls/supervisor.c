@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * supervisor.c - runs of swarm-tls.
+ * supervisor.c - start swarm-tls, and replace it when its certificate files change.
  *
- *   next --ready--> serving --the next is ready--> retired --no connections left--> ended
- *     \---files are wrong---> ended (the one that serves goes on)
+ *   next --reports ready--> serving --a newer one is ready--> retired --last connection--> exited
+ *     \---invalid files---> exited (the serving process continues)
  *
- * A run lives until its process has ended and its handles are closed. */
+ * All processes share the listening sockets, so no connection is refused during a replacement. */
 #include "agent/tls/supervisor.h"
 
 #include <assert.h>
@@ -24,24 +24,25 @@
 #include "common/base/alloc.h"
 #include "common/base/list.h"
 #include "common/base/macro.h"
-#include "common/io/backoff.h"
+#include "common/io/helper.h"
 #include "common/io/timer.h"
 #include "common/io/unixsock.h"
 #include "common/log/log.h"
 
-#define START_MS   15000 /* for reading three files on a busy machine */
-#define LOOK_MS    30000 /* at the files */
-#define FIRST_MS   200
-#define LONGEST_MS 30000
-#define STABLE_MS  60000 /* ran so long: its end is a new story */
+#define START_MS 15000 /* to read three files on a busy machine */
+#define CHECK_MS 30000 /* between checks for changed files */
 
-struct run {
-    struct tls_supervisor *d; /* NULL: the door is closed */
-    struct sw_list link;      /* in tls_supervisor.runs while there is a door */
-    uv_process_t process;
+static const struct sw_restart_policy policy = { .first_ms = 200,
+                                                 .longest_ms = 30000,
+                                                 .stable_ms = 60000 };
+static_assert(TLS_FIRST_FD == 3 && TLS_SOCKETS_MAX <= SW_HELPER_FDS_MAX, "see sw_helper_spawn()");
+
+struct run { /* one swarm-tls process; freed when its poll handle has closed */
+    struct tls_supervisor *d;
+    struct sw_list link; /* in tls_supervisor.runs */
+    struct sw_helper *process;
     uv_poll_t control;
-    int socket;
-    unsigned handles;
+    int socket; /* the other end is its standard input */
     uint64_t since_ms;
 };
 
@@ -61,8 +62,7 @@ struct tls_supervisor {
     struct run *next;
     struct stamp stamps[3]; /* of the files that the newest run read */
     struct sw_timer look;
-    struct sw_timer again;
-    struct sw_backoff pause;
+    struct sw_restart restart;
 };
 
 /* ---- the files ------------------------------------------------------------------------------- */
@@ -87,42 +87,35 @@ static void take_stamps(const struct tls_supervisor *d, struct stamp out[3])
 
 static void on_run_closed(uv_handle_t *h)
 {
-    struct run *r = h->data;
-
-    if (--r->handles == 0)
-        sw_free(r);
+    sw_free(h->data);
 }
 
-static void start_later(struct tls_supervisor *d)
+/* A process that still runs exits when it sees the end of its standard input. */
+static void run_free(struct run *r)
 {
-    sw_timer_start(&d->again, sw_backoff_next(&d->pause, sw_random_unit()));
+    sw_list_del(&r->link);
+    sw_helper_detach(r->process);
+    uv_close((uv_handle_t *)&r->control, on_run_closed);
+    sw_close_ptr(&r->socket);
 }
 
-static void on_process_exit(uv_process_t *p, int64_t status, int sig)
+static void on_process_exit(void *arg, int64_t status, int sig)
 {
-    struct run *r = p->data;
+    struct run *r = arg;
     struct tls_supervisor *d = r->d;
 
-    if (r->socket >= 0) {
-        uv_close((uv_handle_t *)&r->control, on_run_closed);
-        sw_close_ptr(&r->socket);
-    }
-    if (d != NULL)
-        sw_list_del(&r->link);
-    if (d != NULL && d->serving == r) {
+    if (d->serving == r) {
         log_warn("swarm-tls ended status=%lld signal=%d", (long long)status, sig);
         d->serving = NULL;
-        if (uv_now(d->o.loop) - r->since_ms > STABLE_MS)
-            sw_backoff_reset(&d->pause);
-        start_later(d);
-    } else if (d != NULL && d->next == r) {
+        (void)sw_restart_later(&d->restart);
+    } else if (d->next == r) {
         d->next = NULL;
         if (d->serving == NULL)
-            start_later(d);
+            (void)sw_restart_later(&d->restart);
         else
             log_error("the certificate that was read before goes on serving tcp:// addresses");
     }
-    uv_close((uv_handle_t *)p, on_run_closed);
+    run_free(r);
 }
 
 static void on_ready(struct run *r)
@@ -130,14 +123,15 @@ static void on_ready(struct run *r)
     const struct iovec retire = { (char[]){ TLS_RETIRE }, 1 };
     struct tls_supervisor *d = r->d;
 
-    if (d == NULL || d->next != r)
+    if (d->next != r)
         return;
-    if (d->serving != NULL && d->serving->socket >= 0)
+    if (d->serving != NULL)
         (void)sw_unix_send(d->serving->socket, &retire, 1, NULL, 0);
     d->next = NULL;
     d->serving = r;
-    sw_timer_stop(&d->again); /* the one before may have ended meanwhile */
-    log_info("swarm-tls serves tcp:// addresses pid=%d", (int)r->process.pid);
+    sw_restart_started(&d->restart);
+    sw_timer_stop(&d->restart.timer); /* the one before may have ended meanwhile */
+    log_info("swarm-tls serves tcp:// addresses pid=%d", sw_helper_pid(r->process));
 }
 
 /* Return: 1: there was a message; 0: none now, or none any more; SW_E_INVALID: with its files. */
@@ -154,7 +148,7 @@ static int take_message(struct run *r, struct sw_err *err)
         return 0;
     }
     text[n] = '\0';
-    if (text[0] == TLS_CLIENT && n_fds == 1 && r->d != NULL) {
+    if (text[0] == TLS_CLIENT && n_fds == 1) {
         r->d->o.on_client(r->d->o.arg, fds[0]);
         return 1;
     }
@@ -183,78 +177,57 @@ static int spawn(struct run *r, int theirs, struct sw_err *err)
 {
     const struct tls_supervisor *d = r->d;
     char count[16];
-    char *args[] = { d->program,
-                     (char *)(uintptr_t) "--sockets",
-                     count,
-                     (char *)(uintptr_t) "--tlscacert",
-                     (char *)(uintptr_t)d->o.ca,
-                     (char *)(uintptr_t) "--tlscert",
-                     (char *)(uintptr_t)d->o.cert,
-                     (char *)(uintptr_t) "--tlskey",
-                     (char *)(uintptr_t)d->o.key,
-                     (char *)(uintptr_t) "--log-level",
-                     (char *)(uintptr_t)d->o.log_level,
-                     NULL };
-    const char *journal = getenv("JOURNAL_STREAM"); /* how log lines begin */
+    const char *argv[] = { d->program, "--sockets",   count,          "--tlscacert",
+                           d->o.ca,    "--tlscert",   d->o.cert,      "--tlskey",
+                           d->o.key,   "--log-level", d->o.log_level, NULL };
+    const char *journal = getenv("JOURNAL_STREAM"); /* selects the format of log lines */
     SW_CLEANUP(sw_free_ptr) char *stream = sw_asprintf("JOURNAL_STREAM=%s", journal ? journal : "");
-    char *env[] = { stream, NULL };
-    uv_stdio_container_t io[TLS_FIRST_FD + TLS_SOCKETS_MAX] = {
-        { .flags = UV_INHERIT_FD, .data.fd = theirs },
-        { .flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO },
-        { .flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO },
-    };
-    const uv_process_options_t o = { .exit_cb = on_process_exit,
-                                     .file = d->program,
-                                     .args = args,
-                                     .env = env,
-                                     .flags = UV_PROCESS_DETACHED,
-                                     .stdio_count = TLS_FIRST_FD + (int)d->n_sockets,
-                                     .stdio = io };
-    int rc;
+    const char *env[] = { stream, NULL };
+    const struct sw_helper_options o = { .loop = d->o.loop,
+                                         .argv = argv,
+                                         .env = env,
+                                         .stdin_fd = theirs,
+                                         .fds = d->sockets,
+                                         .n_fds = d->n_sockets,
+                                         .on_exit = on_process_exit,
+                                         .arg = r };
 
+    if (stream == NULL)
+        return sw_err_errno(err, ENOMEM, "start swarm-tls");
     (void)snprintf(count, sizeof(count), "%zu", d->n_sockets);
-    for (size_t i = 0; i < d->n_sockets; i++)
-        io[TLS_FIRST_FD + i] =
-            (uv_stdio_container_t){ .flags = UV_INHERIT_FD, .data.fd = d->sockets[i] };
-    rc = stream != NULL ? uv_spawn(d->o.loop, &r->process, &o) : -ENOMEM;
-    r->process.data = r;
-    return rc < 0 ? sw_err_set(err, rc, "start %s: %s", d->program, uv_strerror(rc)) : 0;
+    return sw_helper_spawn(&r->process, &o, err);
 }
 
-/* The handle of a process that did not start is to be closed as well. */
 static int start(struct tls_supervisor *d, struct sw_err *err)
 {
-    struct run *r = sw_calloc(1, sizeof(*r));
+    SW_CLEANUP(sw_free_ptr) struct run *allocated = sw_calloc(1, sizeof(*allocated));
+    SW_CLEANUP(sw_close_ptr) int theirs = -1;
+    struct run *r;
     int ends[2];
     int rc;
 
-    if (r == NULL || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0) {
-        sw_free(r);
-        return sw_err_errno(err, r == NULL ? ENOMEM : errno, "start swarm-tls");
-    }
-    *r = (struct run){ .d = d, .socket = -1, .handles = 1, .since_ms = uv_now(d->o.loop) };
-    take_stamps(d, d->stamps);
-    rc = spawn(r, ends[1], err);
-    (void)close(ends[1]);
-    if (rc == 0 && (rc = uv_poll_init(d->o.loop, &r->control, ends[0])) < 0) {
-        r->d = NULL;
-        (void)uv_process_kill(&r->process, SIGKILL);
-        (void)close(ends[0]);
-        return sw_err_set(err, rc, "start swarm-tls: %s",
-                          uv_strerror(rc)); /* on_process_exit() is left */
-    }
+    if (allocated == NULL || socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
+        return sw_err_errno(err, allocated == NULL ? ENOMEM : errno, "start swarm-tls");
+    theirs = ends[1];
+    rc = uv_poll_init(d->o.loop, &allocated->control, ends[0]);
     if (rc < 0) {
         (void)close(ends[0]);
-        uv_close((uv_handle_t *)&r->process, on_run_closed);
+        return sw_err_set(err, rc, "start swarm-tls: %s", uv_strerror(rc));
+    }
+    r = sw_steal(allocated);
+    r->d = d;
+    r->socket = ends[0];
+    r->since_ms = uv_now(d->o.loop);
+    r->control.data = r;
+    sw_list_push_back(&d->runs, &r->link);
+    take_stamps(d, d->stamps);
+    rc = spawn(r, theirs, err);
+    if (rc < 0) {
+        run_free(r);
         return rc;
     }
-    r->socket = ends[0];
-    r->control.data = r;
-    r->handles = 2;
-    sw_list_push_back(&d->runs, &r->link);
     (void)uv_poll_start(&r->control, UV_READABLE, on_control);
     uv_unref((uv_handle_t *)&r->control);
-    uv_unref((uv_handle_t *)&r->process);
     d->next = r;
     return 0;
 }
@@ -265,12 +238,12 @@ void tls_supervisor_renew(struct tls_supervisor *d)
 
     if (d->next != NULL)
         return; /* the look at the files finds what it has missed */
-    sw_timer_stop(&d->again);
+    sw_timer_stop(&d->restart.timer);
     if (start(d, &err) == 0)
         return;
     log_error("%s", err.msg);
     if (d->serving == NULL)
-        start_later(d);
+        (void)sw_restart_later(&d->restart);
 }
 
 static void on_again(void *arg)
@@ -285,16 +258,16 @@ static void on_look(void *arg)
 
     /* One that does not come to an end with its files would keep out all that follow. */
     if (d->next != NULL && uv_now(d->o.loop) - d->next->since_ms > START_MS) {
-        (void)uv_process_kill(&d->next->process, SIGKILL);
+        sw_helper_kill(d->next->process, SIGKILL);
         memset(d->stamps, 0, sizeof(d->stamps)); /* once more at the next look */
     }
     take_stamps(d, now);
     if (d->serving != NULL && memcmp(now, d->stamps, sizeof(now)) != 0)
         tls_supervisor_renew(d);
-    sw_timer_start(&d->look, LOOK_MS);
+    sw_timer_start(&d->look, CHECK_MS);
 }
 
-/* ---- the door -------------------------------------------------------------------------------- */
+/* ---- start and stop -------------------------------------------------------------------------- */
 
 /* The first run's word on its files decides whether swarmd starts. */
 static int await_first(struct tls_supervisor *d, struct sw_err *err)
@@ -331,14 +304,13 @@ int tls_supervisor_start(struct tls_supervisor **out, const struct tls_superviso
     memcpy(d->sockets, sockets, n * sizeof(*sockets));
     d->n_sockets = n;
     sw_list_init(&d->runs);
-    sw_backoff_init(&d->pause, FIRST_MS, LONGEST_MS);
     d->program = sw_strdup(o->program);
     if (d->program == NULL)
         r = sw_err_set(err, -ENOMEM, "listen with TLS");
     if (r == 0)
         r = sw_timer_init(&d->look, o->loop, on_look, d, err);
     if (r == 0)
-        r = sw_timer_init(&d->again, o->loop, on_again, d, err);
+        r = sw_restart_init(&d->restart, o->loop, &policy, on_again, d, err);
     if (r == 0)
         r = start(d, err);
     if (r == 0)
@@ -347,32 +319,21 @@ int tls_supervisor_start(struct tls_supervisor **out, const struct tls_superviso
         tls_supervisor_stop(d);
         return r;
     }
-    sw_timer_start(&d->look, LOOK_MS);
+    sw_timer_start(&d->look, CHECK_MS);
     sw_timer_unref(&d->look);
     *out = d;
     return 0;
-}
-
-/* The program sees the end of its standard input. */
-static void leave(struct run *r)
-{
-    sw_list_del(&r->link);
-    r->d = NULL;
-    if (r->socket < 0)
-        return;
-    uv_close((uv_handle_t *)&r->control, on_run_closed);
-    sw_close_ptr(&r->socket);
 }
 
 void tls_supervisor_stop(struct tls_supervisor *d)
 {
     if (d == NULL)
         return;
-    sw_list_each_safe(i, &d->runs) leave(sw_list_entry(i, struct run, link));
+    sw_list_each_safe(i, &d->runs) run_free(sw_list_entry(i, struct run, link));
     for (size_t i = 0; i < d->n_sockets; i++)
         (void)close(d->sockets[i]);
     sw_timer_fini(&d->look);
-    sw_timer_fini(&d->again);
+    sw_timer_fini(&d->restart.timer);
     sw_free(d->program);
     sw_free(d);
 }

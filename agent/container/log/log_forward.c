@@ -1,18 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
- * log_forward.c - a log that leaves the node: swarm-logger, one for each container whose driver sends.
+ * log_forward.c - run swarm-logger for each container whose log driver sends to a server.
  *
- *   made      what is to be said of it, in the bundle
- *   runs      a program reads the log's files and sends them; a crash is followed by the next one
- *   ended     it sends the rest and ends
- *   removed   the files wait for that, but not for long
+ * When the container is created, the log target (driver, options, metadata) is written into its
+ * bundle. While it runs, swarm-logger reads the local log files and sends them; it is restarted if
+ * it crashes. After the container has exited, swarm-logger sends the rest and exits too. Removing
+ * the container waits for that, for at most FLUSH_MS.
  *
- * It ends with us, and the next swarmd starts another, which goes on where the first one was. */
+ * swarm-logger exits with swarmd. The next swarmd starts another, which resumes at the saved offset. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-#include <uv.h>
 
 #include "agent/container/ctr_priv.h"
 #include "agent/container/log/log_options.h"
@@ -21,22 +20,23 @@
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/base/time.h"
-#include "common/io/backoff.h"
+#include "common/io/helper.h"
 #include "common/log/log.h"
 #include "common/rules/log_driver.h"
 #include "proto/pb.h"
 
-#define REST_MS    2000 /* so long a removal waits for what is not sent yet */
-#define FIRST_MS   500
-#define LONGEST_MS 60000
+#define FLUSH_MS 2000
+
+static const struct sw_restart_policy policy = { .first_ms = 500,
+                                                 .longest_ms = 60000,
+                                                 .stable_ms = 60000 };
 
 struct ctr_log_forwarder {
     struct ctr *b;
-    uv_process_t *process; /* NULL: none runs. Its data: the sender, NULL: that is gone */
-    int stop;              /* it ends when this is closed */
-    struct sw_timer timer; /* for the next one, or for the end of @removed's patience */
-    struct sw_backoff pause;
-    void (*removed)(struct ctr *b); /* NULL: the container stays */
+    struct sw_helper *process;      /* NULL: none runs */
+    int stop;                       /* its standard input: closing it makes the process exit */
+    struct sw_restart restart;      /* during a removal, its timer is the deadline for the flush */
+    void (*removed)(struct ctr *b); /* continues the removal; NULL: none is waiting */
 };
 
 static void start(struct ctr_log_forwarder *s);
@@ -55,7 +55,7 @@ static char *target_path(const struct ctr *b)
     return bundle != NULL ? sw_asprintf("%s/" WIRE_LOG_TO, bundle) : NULL;
 }
 
-/* ---- what is said of it ---------------------------------------------------------------------- */
+/* ---- the log target -------------------------------------------------------------------------- */
 
 int ctr_log_forward_prepare(const struct ctr *b, const struct spec *spec,
                             const struct image_config *image, struct sw_err *err)
@@ -90,12 +90,8 @@ int ctr_log_forward_prepare(const struct ctr *b, const struct spec *spec,
 
 /* ---- the program ----------------------------------------------------------------------------- */
 
-static void on_closed(uv_handle_t *h)
-{
-    sw_free(h);
-}
-
-/* Of a container that may start again, the next log begins anew. */
+/* Without the target file, the next swarmd starts no logger for this container. The file is written
+ * again when the container is started again. */
 static void all_is_sent(struct ctr *b)
 {
     SW_CLEANUP(sw_free_ptr) char *path = b->stage == CTR_DEAD ? target_path(b) : NULL;
@@ -104,7 +100,7 @@ static void all_is_sent(struct ctr *b)
         (void)unlink(path);
 }
 
-static void leave(struct ctr_log_forwarder *s)
+static void continue_removal(struct ctr_log_forwarder *s)
 {
     void (*removed)(struct ctr * b) = s->removed;
     struct ctr *b = s->b;
@@ -113,82 +109,62 @@ static void leave(struct ctr_log_forwarder *s)
     removed(b);
 }
 
-static void on_exit(uv_process_t *p, int64_t status, int sig)
+static void on_logger_exit(void *arg, int64_t status, int sig)
 {
-    struct ctr_log_forwarder *s = p->data;
+    struct ctr_log_forwarder *s = arg;
 
-    uv_close((uv_handle_t *)p, on_closed);
-    if (s == NULL)
-        return;
-    s->process = NULL;
     sw_close_ptr(&s->stop);
     if (status != 0 || sig != 0)
         log_warn("swarm-logger ended container=%.12s status=%lld signal=%d", s->b->id,
                  (long long)status, sig);
     if (s->removed != NULL) {
-        leave(s);
+        continue_removal(s);
     } else if (status != 0 || sig != 0) {
-        sw_timer_start(&s->timer, sw_backoff_next(&s->pause, sw_random_unit()));
+        (void)sw_restart_later(&s->restart);
     } else {
-        sw_backoff_reset(&s->pause);
-        if (s->b->stage == CTR_RUNNING) /* again */
+        sw_backoff_reset(&s->restart.backoff);
+        if (s->b->stage == CTR_RUNNING) /* restarted meanwhile */
             start(s);
         else
             all_is_sent(s->b);
     }
 }
 
-static int spawn(struct ctr_log_forwarder *s, int ours, int theirs, struct sw_err *err)
+static int spawn(struct ctr_log_forwarder *s, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(s->b);
-    char *args[] = { s->b->all->logger, bundle, NULL };
-    uv_stdio_container_t io[] = { { .flags = UV_INHERIT_FD, .data.fd = theirs },
-                                  { .flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO },
-                                  { .flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO } };
-    uv_process_options_t o = { .exit_cb = on_exit,
-                               .file = s->b->all->logger,
-                               .args = args,
-                               .flags = UV_PROCESS_DETACHED,
-                               .stdio_count = 3,
-                               .stdio = io };
-    uv_process_t *p = bundle != NULL ? sw_calloc(1, sizeof(*p)) : NULL;
+    const char *argv[] = { s->b->all->logger, bundle, NULL };
+    struct sw_helper_options o = {
+        .loop = s->b->all->o.loop, .argv = argv, .on_exit = on_logger_exit, .arg = s
+    };
+    int ends[2];
     int r;
 
-    if (p == NULL)
+    if (bundle == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    r = uv_spawn(s->b->all->o.loop, p, &o);
-    if (r < 0) {
-        uv_close((uv_handle_t *)p, on_closed);
-        return sw_err_set(err, r, "start %s: %s", s->b->all->logger, uv_strerror(r));
-    }
-    uv_unref((uv_handle_t *)p);
-    p->data = s;
-    s->process = p;
-    s->stop = ours;
-    return 0;
+    if (pipe2(ends, O_CLOEXEC) < 0)
+        return sw_err_errno(err, errno, "make a pipe");
+    s->stop = sw_fd_aside(ends[1]);
+    o.stdin_fd = ends[0];
+    r = sw_helper_spawn(&s->process, &o, err);
+    (void)close(ends[0]);
+    if (r < 0)
+        sw_close_ptr(&s->stop);
+    return r;
 }
 
 static void start(struct ctr_log_forwarder *s)
 {
     struct sw_err err;
-    int ends[2];
-    int r;
 
     if (s->process != NULL)
         return;
-    if (pipe2(ends, O_CLOEXEC) < 0) {
-        r = sw_err_errno(&err, errno, "make a pipe");
-    } else {
-        ends[1] = sw_fd_aside(ends[1]);
-        r = spawn(s, ends[1], ends[0], &err);
-        (void)close(ends[0]);
-        if (r < 0)
-            (void)close(ends[1]);
-    }
-    if (r == 0)
+    if (spawn(s, &err) == 0) {
+        sw_restart_started(&s->restart);
         return;
+    }
     log_error("log of container=%.12s is not sent: %s", s->b->id, err.msg);
-    sw_timer_start(&s->timer, sw_backoff_next(&s->pause, sw_random_unit()));
+    (void)sw_restart_later(&s->restart);
 }
 
 static void on_timer(void *arg)
@@ -200,7 +176,7 @@ static void on_timer(void *arg)
         return;
     }
     log_warn("container removed before all of its log was sent container=%.12s", s->b->id);
-    leave(s);
+    continue_removal(s);
 }
 
 /* ---- for the container ----------------------------------------------------------------------------- */
@@ -213,8 +189,8 @@ void ctr_log_forward_start(struct ctr *b)
         return;
     if (b->sender == NULL) {
         b->sender = sw_calloc(1, sizeof(*b->sender));
-        if (b->sender == NULL ||
-            sw_timer_init(&b->sender->timer, b->all->o.loop, on_timer, b->sender, &err) < 0) {
+        if (b->sender == NULL || sw_restart_init(&b->sender->restart, b->all->o.loop, &policy,
+                                                 on_timer, b->sender, &err) < 0) {
             log_error("no memory to send the log of container=%.12s", b->id);
             sw_free(b->sender);
             b->sender = NULL;
@@ -222,7 +198,6 @@ void ctr_log_forward_start(struct ctr *b)
         }
         b->sender->b = b;
         b->sender->stop = -1;
-        sw_backoff_init(&b->sender->pause, FIRST_MS, LONGEST_MS);
     }
     start(b->sender);
 }
@@ -242,7 +217,7 @@ bool ctr_log_forward_rest(struct ctr *b, void (*then)(struct ctr *b))
     if (s == NULL || s->process == NULL)
         return false;
     s->removed = then;
-    sw_timer_start(&s->timer, REST_MS);
+    sw_timer_start(&s->restart.timer, FLUSH_MS);
     return true;
 }
 
@@ -253,9 +228,8 @@ void ctr_log_forward_free(struct ctr *b)
     if (s == NULL)
         return;
     b->sender = NULL;
-    if (s->process != NULL)
-        s->process->data = NULL;
+    sw_helper_detach(s->process);
     sw_close_ptr(&s->stop);
-    sw_timer_fini(&s->timer);
+    sw_timer_fini(&s->restart.timer);
     sw_free(s);
 }
