@@ -85,7 +85,7 @@ int main(int argc, char **argv)
     sw_private_memory();
     (void)signal(SIGPIPE, SIG_IGN);
     r = sw_crypto_init(&err);
-    if (r == 0 && !SW_SANITIZED)
+    if (r == 0)
         r = manager_confine(&err);
     if (r == 0 && (r = uv_loop_init(&loop)) < 0)
         (void)sw_err_set(&err, r, "make an event loop: %s", uv_strerror(r));

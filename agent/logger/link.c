@@ -23,6 +23,13 @@ void link_init(struct link *l, const struct sw_log_address *to, const struct lin
                    to->scheme[0] == '\0';
 }
 
+const char *link_socket_path(const struct link *l)
+{
+    if (l->to.scheme[0] == '\0')
+        return NODE_SYSLOG;
+    return strncmp(l->to.scheme, "unix", 4) == 0 ? l->to.host : NULL;
+}
+
 void link_name(const struct link *l, char *out, size_t size)
 {
     bool path = l->to.port[0] == '\0';

@@ -42,6 +42,8 @@ int link_send(struct link *l, const void *p, size_t n, struct sw_err *err);
 long link_receive(struct link *l, void *p, size_t size, struct sw_err *err);
 /** link_pause() - Return: 0 after @ms; SW_E_CANCELED. */
 int link_pause(const struct link *l, uint64_t ms);
+/** link_socket_path() - Return: the server's Unix socket, borrowed; NULL: it is on the network. */
+const char *link_socket_path(const struct link *l);
 /** link_name() - "udp://logs:514", for people. */
 void link_name(const struct link *l, char *out, size_t size);
 

@@ -14,9 +14,9 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/inotify.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
+#include "agent/logger/confine.h"
 #include "agent/logger/deflate.h"
 #include "agent/logger/format.h"
 #include "agent/logger/link.h"
@@ -398,9 +398,10 @@ int main(int argc, char **argv)
     sw_log_init("swarm-logger", SW_LOG_INFO);
     sw_heap_frugal();
     (void)signal(SIGPIPE, SIG_IGN);
-    (void)prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0);
     sw_backoff_init(&g.pause, FIRST_MS, LONGEST_MS);
     r = set_up(&g, argv[1], &err);
+    if (r == 0)
+        r = logger_confine(link_socket_path(&g.link), &err);
     if (r == 0)
         r = run(&g, &err);
     if (r == SW_E_CANCELED)

@@ -221,8 +221,10 @@ static int next_file(struct source *s)
 int source_read(struct source *s, bool (*line)(void *arg, const struct log_line *l), void *arg,
                 struct sw_err *err)
 {
-    /* before the read: what was written until then is seen */
-    bool ended = faccessat(s->dir, WIRE_EXIT, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
+    struct stat st;
+    /* Checked before reading, so that everything written before the exit is read. faccessat(2) would
+     * ignore our capabilities. */
+    bool ended = fstatat(s->dir, WIRE_EXIT, &st, AT_SYMLINK_NOFOLLOW) == 0;
     int r = s->fd < 0 ? begin(s) : 0;
 
     while (r == 0) {

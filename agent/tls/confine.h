@@ -3,7 +3,9 @@
 #ifndef SWARM_AGENT_TLS_CONFINE_H
 #define SWARM_AGENT_TLS_CONFINE_H
 
-/** confine() - user, rights and system calls; for good. Return: 0; < 0: it would have kept some. */
-int confine(void);
+#include "common/base/err.h"
+
+/** tls_confine() - become nobody and load the seccomp filter. Return: 0; -errno. */
+int tls_confine(struct sw_err *err);
 
 #endif

@@ -161,8 +161,7 @@ static int open_all(struct listening *l, const struct options *o, struct sw_err 
     l->tls_server.loop = &l->loop;
     l->tls_server.on_empty = on_empty;
     sw_list_init(&l->tls_server.strangers);
-    r = confine();
-    return r < 0 ? sw_err_errno(err, -r, "give up root's rights") : 0;
+    return tls_confine(err);
 }
 
 int main(int argc, char **argv)

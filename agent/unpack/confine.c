@@ -3,57 +3,41 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
 #include <linux/capability.h>
 #include <sched.h>
-#include <signal.h>
 #include <string.h>
 #include <sys/mount.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include <seccomp.h>
-
 #include "agent/unpack/jobs.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/confine/confine.h"
 
 /* Creating files of any owner and mode, device nodes and file capabilities. */
 #define UNPACK_CAPS                                                                                \
     ((1u << CAP_CHOWN) | (1u << CAP_DAC_OVERRIDE) | (1u << CAP_FOWNER) | (1u << CAP_FSETID) |      \
      (1u << CAP_MKNOD))
 
-#define NOBODY 65534
-
-/* What malloc, libarchive and the jobs call. */
-static const int allowed[] = {
-    SCMP_SYS(read),       SCMP_SYS(write),         SCMP_SYS(readv),
-    SCMP_SYS(writev),     SCMP_SYS(pread64),       SCMP_SYS(lseek),
-    SCMP_SYS(close),      SCMP_SYS(fstat),         SCMP_SYS(newfstatat),
-    SCMP_SYS(statx),      SCMP_SYS(brk),           SCMP_SYS(mmap),
-    SCMP_SYS(munmap),     SCMP_SYS(mremap),        SCMP_SYS(mprotect),
-    SCMP_SYS(madvise),    SCMP_SYS(futex),         SCMP_SYS(exit),
-    SCMP_SYS(exit_group), SCMP_SYS(rt_sigreturn),  SCMP_SYS(rt_sigprocmask),
-    SCMP_SYS(getrandom),  SCMP_SYS(clock_gettime), SCMP_SYS(gettimeofday),
-    SCMP_SYS(getpid),     SCMP_SYS(gettid),        SCMP_SYS(restart_syscall),
-    SCMP_SYS(poll),       SCMP_SYS(ppoll),
+/* What malloc, libarchive and all jobs call. */
+static const struct sw_calls calls[] = {
+    { .names = "pread64 lseek fstat newfstatat statx mmap mprotect" },
+    { .names = "fcntl", .when = { SW_ARG_IS(1, F_DUPFD_CLOEXEC) } },
+    { 0 },
 };
-/* Of fcntl(2). F_SETOWN and F_SETSIG would let it have the kernel kill others. */
-static const unsigned commands[] = { F_GETFD, F_SETFD, F_GETFL, F_DUPFD_CLOEXEC };
-static const int allowed_unpack[] = {
-    SCMP_SYS(openat),    SCMP_SYS(mkdirat),   SCMP_SYS(mknodat),    SCMP_SYS(symlinkat),
-    SCMP_SYS(linkat),    SCMP_SYS(unlinkat),  SCMP_SYS(fchown),     SCMP_SYS(fchownat),
-    SCMP_SYS(fchmod),    SCMP_SYS(fchmodat),  SCMP_SYS(utimensat),  SCMP_SYS(fsetxattr),
-    SCMP_SYS(lsetxattr), SCMP_SYS(ftruncate), SCMP_SYS(getdents64), SCMP_SYS(readlinkat),
-    SCMP_SYS(lchown),    SCMP_SYS(dup),       SCMP_SYS(setxattr),   SCMP_SYS(fstatfs),
+static const struct sw_calls calls_to_make_files[] = {
+    { .names =
+          "openat mkdirat mknodat symlinkat linkat unlinkat fchown fchownat lchown fchmod "
+          "fchmodat utimensat setxattr fsetxattr lsetxattr ftruncate getdents64 readlinkat dup "
+          "fstatfs" },
+    { 0 },
 };
-
-static const int allowed_read[] = {
-    SCMP_SYS(openat),    SCMP_SYS(getdents64), SCMP_SYS(readlinkat),
-    SCMP_SYS(fgetxattr), SCMP_SYS(fstatfs),
+static const struct sw_calls calls_to_read_files[] = {
+    { .names = "openat getdents64 readlinkat fgetxattr fstatfs" },
+    { 0 },
 };
 
 static int fail_errno(const char *what)
@@ -103,26 +87,6 @@ static int confine_root(const struct confine_options *opt)
     return chdir("/") < 0 ? fail_errno("change root") : 0;
 }
 
-static int confine_caps(const struct confine_options *opt)
-{
-    struct __user_cap_header_struct head = { .version = _LINUX_CAPABILITY_VERSION_3 };
-    struct __user_cap_data_struct data[2] = { { 0 } };
-
-    if (opt->make_files) {
-        data[0].permitted = UNPACK_CAPS | (1u << CAP_SETFCAP);
-        data[0].effective = data[0].permitted;
-    } else if (opt->read_files) {
-        data[0].permitted = 1u << CAP_DAC_READ_SEARCH;
-        data[0].effective = data[0].permitted;
-    } else if (setgroups(0, NULL) < 0 || setresgid(NOBODY, NOBODY, NOBODY) < 0 ||
-               setresuid(NOBODY, NOBODY, NOBODY) < 0) {
-        return fail_errno("drop user");
-    }
-    if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) < 0 || syscall(SYS_capset, &head, data) < 0)
-        return fail_errno("drop capabilities");
-    return 0;
-}
-
 static void limit(int what, rlim_t max)
 {
     struct rlimit r = { max, max };
@@ -132,7 +96,6 @@ static void limit(int what, rlim_t max)
 
 static void confine_limits(const struct confine_options *opt)
 {
-    limit(RLIMIT_CORE, 0);
     limit(RLIMIT_NPROC, 0);
     limit(RLIMIT_NOFILE, opt->read_files ? 4096 : 64);
     limit(RLIMIT_FSIZE, (rlim_t)opt->file_bytes);
@@ -140,47 +103,36 @@ static void confine_limits(const struct confine_options *opt)
         limit(RLIMIT_AS, (rlim_t)1 << 30); /* xz and zstd windows are bounded by this */
 }
 
-static int confine_syscalls(const struct confine_options *opt)
+static int confine_process(const struct confine_options *opt, struct sw_err *err)
 {
-    scmp_filter_ctx f;
+    struct sw_privileges p = { .change_user = !opt->make_files && !opt->read_files,
+                               .uid = SW_NOBODY,
+                               .gid = SW_NOBODY,
+                               .parent = opt->parent };
+    const struct sw_calls *tables[4] = { calls };
+    size_t n = 1;
     int r;
 
-    if (SW_SANITIZED)
-        return 0;
-    f = seccomp_init(SCMP_ACT_ERRNO(EPERM));
-    r = f == NULL ? -ENOMEM : 0;
-
-    for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(allowed); i++)
-        r = seccomp_rule_add(f, SCMP_ACT_ALLOW, allowed[i], 0);
-    for (size_t i = 0; r == 0 && opt->make_files && i < SW_ARRAY_LEN(allowed_unpack); i++)
-        r = seccomp_rule_add(f, SCMP_ACT_ALLOW, allowed_unpack[i], 0);
-    for (size_t i = 0; r == 0 && opt->read_files && i < SW_ARRAY_LEN(allowed_read); i++)
-        r = seccomp_rule_add(f, SCMP_ACT_ALLOW, allowed_read[i], 0);
-    for (size_t i = 0; r == 0 && i < SW_ARRAY_LEN(commands); i++)
-        r = seccomp_rule_add(f, SCMP_ACT_ALLOW, SCMP_SYS(fcntl), 1,
-                             SCMP_A1_32(SCMP_CMP_EQ, commands[i], 0));
-    /* abort(3) of its own; never a signal to others of the same user */
-    if (r == 0)
-        r = seccomp_rule_add(f, SCMP_ACT_ALLOW, SCMP_SYS(tgkill), 1,
-                             SCMP_A0_32(SCMP_CMP_EQ, (unsigned)getpid(), 0));
-    if (r == 0)
-        r = seccomp_load(f);
-    seccomp_release(f);
-    return r < 0 ? job_fail("prepare the archive reader: system call filter: %s", strerror(-r)) : 0;
+    if (opt->read_files) {
+        p.keep_caps = 1u << CAP_DAC_READ_SEARCH;
+        tables[n++] = calls_to_read_files;
+    }
+    if (opt->make_files) {
+        p.keep_caps = UNPACK_CAPS | (1u << CAP_SETFCAP);
+        tables[n++] = calls_to_make_files;
+    }
+    r = sw_confine_privileges(&p, err);
+    return r < 0 ? r : sw_confine_calls(tables, EPERM, err);
 }
 
 int confine(const struct confine_options *opt)
 {
     int r = opt->root >= 0 ? enter_root(opt) : confine_root(opt);
+    struct sw_err err;
 
     umask(0);
     confine_limits(opt);
-    if (r == 0)
-        r = confine_caps(opt);
-    /* A change of user turns it off, so not before. */
-    if (r == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) < 0)
-        r = fail_errno("end with swarmd");
-    if (r == 0 && getppid() != opt->parent)
-        r = 1; /* too late */
-    return r == 0 ? confine_syscalls(opt) : r;
+    if (r == 0 && confine_process(opt, &err) < 0)
+        return job_fail("prepare the archive reader: %s", err.msg);
+    return r;
 }

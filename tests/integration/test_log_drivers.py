@@ -217,6 +217,29 @@ def test_syslog_by_tls_wants_a_certificate_that_it_knows(lab, tmp_path):
         wait_for("a line", lambda: re.fullmatch(rb"(\d+) <30>1 .* - safe\n", s.got))
 
 
+@pytest.mark.parametrize("mode,capabilities", [(0o666, 0b100), (0o600, 0b110)])
+def test_logger_runs_as_nobody_with_a_seccomp_filter(lab, tmp_path, mode, capabilities):
+    """It keeps CAP_DAC_READ_SEARCH, and CAP_DAC_OVERRIDE only for a socket that needs it."""
+    path = str(tmp_path / "s")
+    with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as server:
+        server.bind(path)
+        server.settimeout(20)
+        os.chmod(path, mode)
+        name = run(lab, "-d", "--log-driver", "syslog", "--log-opt", "syslog-address=unixgram://" + path,
+                   "busybox:1", "sh", "-c", "echo hello; exec sleep 600").stdout.strip()
+        try:
+            assert server.recv(1000).endswith(b"hello\n")
+            pid = subprocess.run(["pgrep", "-f", f"swarm-logger .*{name}"], capture_output=True, text=True,
+                                 timeout=10, check=True).stdout.strip()
+            with open(f"/proc/{pid}/status") as f:
+                status = dict(line.rstrip("\n").split(":\t", 1) for line in f if ":\t" in line)
+        finally:
+            lab.docker("rm", "-f", name)
+    assert status["Uid"].split() == ["65534"] * 4
+    assert (status["Seccomp"], status["NoNewPrivs"]) == ("2", "1")
+    assert int(status["CapPrm"], 16) == capabilities
+
+
 def test_the_journal_gets_fields(lab):
     """In the node's mount namespace, where this test's own socket lies over the machine's."""
     made = [p for p in ("/run/systemd", JOURNAL) if not os.path.exists(p)]

@@ -23,6 +23,7 @@ LAYERS = {
     "common/rules": ["common/base"],
     "common/log": ["common/base"],
     "common/conf": ["common/base"],
+    "common/confine": ["common/base"],
     "common/io": ["common/base", "common/log"],
     "common/http": ["common/base", "common/log", "common/io"],
     "proto": ["common/base"],
@@ -284,7 +285,7 @@ class Tree(unittest.TestCase):
     def test_every_header_compiles_alone(self):
         flags = subprocess.run(["pkg-config", "--cflags", "libuv", "raft", "libnghttp2", "libsodium", "libprotobuf-c",
                                 "sqlite3", "libseccomp", "libmicrohttpd", "libcurl", "openssl", "jansson", "libfyaml",
-                                "libarchive", "libnl-3.0", "libnftables", "libcap-ng"],
+                                "libarchive", "libnl-3.0", "libnftables"],
                                capture_output=True, text=True, check=True).stdout.split()
         # raft.h's and others' own headers are none of ours: system includes
         command = [CC, "-std=gnu11", "-D_GNU_SOURCE", "-fsyntax-only", "-w", f"-I{TOP}",

@@ -5,11 +5,15 @@
 
 #include <stdint.h>
 
-#define CONFINE_USER 65534 /* nobody, and its group */
+#include "common/base/err.h"
 
-/** confine() - user, rights and system calls; for good. Before there are threads. @file_bytes: 0; or
- * for git, which needs calls that nothing else does: the largest file that it may write. Return: 0;
- * < 0: it would have kept some. */
-int confine(uint64_t file_bytes);
+/**
+ * registry_confine() - become nobody, exit with swarmd, and load the seccomp filter
+ * @git_file_bytes: 0: no file can be written. Otherwise the process is about to run git, which gets
+ *                  no filter and may write files up to this size
+ *
+ * Call it before the first thread is created. Return: 0; -errno.
+ */
+int registry_confine(uint64_t git_file_bytes, struct sw_err *err);
 
 #endif

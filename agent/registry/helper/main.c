@@ -21,6 +21,7 @@
 #include "agent/unpack/frame.h"
 #include "common/base/macro.h"
 #include "common/base/version.h"
+#include "common/confine/confine.h"
 #include "common/io/unixsock.h"
 
 static const char usage[] = "Usage: swarm-registry [OPTION]\n\n"
@@ -75,15 +76,16 @@ static int set_up(const char *text, size_t n)
 {
     json_t *setup = json_loadb(text, n, 0, NULL);
     const char *folder = json_string_value(json_object_get(setup, "clone"));
+    struct sw_err err;
     bool git;
 
     if (setup == NULL)
         return -1;
     if (endpoints_open(&endpoints, setup, &wrong) == 0 && folder != NULL)
-        (void)clone_prepare(folder, CONFINE_USER, &wrong);
+        (void)clone_prepare(folder, SW_NOBODY, &wrong);
     git = folder != NULL;
     json_decref(setup);
-    if (confine(git ? CLONE_FILE_BYTES : 0) < 0)
+    if (registry_confine(git ? CLONE_FILE_BYTES : 0, &err) < 0)
         return -1;
     if (wrong.code == 0)
         (void)endpoints_settle(&endpoints, &wrong);

@@ -1,0 +1,1 @@
+swarm_library(swarm_confine USES swarm_base PkgConfig::SECCOMP)
