@@ -293,11 +293,13 @@ static int explain(const struct pull *p, int r, struct sw_err *err)
     const char *name = image_name_familiar(p->ref.name);
 
     image_ref_familiar(&p->ref, full);
-    if (strncmp(why.msg, "manifest unknown:", 17) == 0)
-        return sw_err_set(err, r, "manifest for %.250s not found: %.200s", full, why.msg);
-    if (strncmp(why.msg, "name unknown:", 13) == 0)
-        return sw_err_set(err, r, "repository %.200s not found: %.200s", name, why.msg);
-    if (strncmp(why.msg, "denied:", 7) == 0)
+    if (r == IMAGE_E_MANIFEST_UNKNOWN)
+        return sw_err_set(err, SW_E_NOT_FOUND, "manifest for %.250s not found: %.200s", full,
+                          why.msg);
+    if (r == IMAGE_E_NAME_UNKNOWN)
+        return sw_err_set(err, SW_E_NOT_FOUND, "repository %.200s not found: %.200s", name,
+                          why.msg);
+    if (r == IMAGE_E_DENIED)
         return sw_err_set(err, SW_E_NOT_FOUND,
                           "pull access denied for %.150s, repository does not exist or may require "
                           "'docker login': %.200s",

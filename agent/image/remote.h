@@ -11,6 +11,14 @@
 
 #define IMAGE_LANES 3u
 
+/* Registry errors that manifest(), tags() and blob() return in addition to those of err.h.
+ * image_pull() turns them into SW_E_NOT_FOUND with Docker's message. */
+enum image_remote_error {
+    IMAGE_E_MANIFEST_UNKNOWN = -11000,
+    IMAGE_E_NAME_UNKNOWN = -11001,
+    IMAGE_E_DENIED = -11002,
+};
+
 struct image_sending {
     const char *digest;
     uint64_t size;

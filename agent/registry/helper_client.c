@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "agent/image/child.h"
+#include "agent/image/remote.h"
 #include "agent/unpack/frame.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
@@ -102,12 +103,26 @@ static int open_lane(struct run *r, unsigned lane, struct sw_err *err)
     return 0;
 }
 
-/* "-10001 manifest unknown: .." */
-static int take_error(const struct frame *f, struct sw_err *err)
+/* Source: OCI distribution specification, "Error Codes". */
+static long pull_error(long code, const char *registry_code)
 {
-    char *words;
-    long code = strtol((const char *)f->payload, &words, 10);
+    if (code == SW_E_NOT_FOUND && strcasecmp(registry_code, "MANIFEST_UNKNOWN") == 0)
+        return IMAGE_E_MANIFEST_UNKNOWN;
+    if (code == SW_E_NOT_FOUND && strcasecmp(registry_code, "NAME_UNKNOWN") == 0)
+        return IMAGE_E_NAME_UNKNOWN;
+    return strcasecmp(registry_code, "DENIED") == 0 ? IMAGE_E_DENIED : code;
+}
 
+/* "-10001 manifest unknown: ..\0MANIFEST_UNKNOWN" */
+static int take_error(const struct frame *f, const struct helper_request *o, struct sw_err *err)
+{
+    const char *text = (const char *)f->payload;
+    size_t len = strlen(text);
+    char *words;
+    long code = strtol(text, &words, 10);
+
+    if (o->pull && len < f->len)
+        code = pull_error(code, text + len + 1);
     return sw_err_set(err, code < 0 ? (int)code : SW_E_PROTOCOL, "%.500s", words + (*words == ' '));
 }
 
@@ -125,7 +140,7 @@ static int read_report(const struct run *r, int report, struct frame *f,
                        : sw_err_set(err, SW_E_PROTOCOL, "swarm-registry %s",
                                     rc == SW_E_DEADLINE ? "does not answer" : "ended");
         if (f->type == FRAME_ERROR)
-            return take_error(f, err);
+            return take_error(f, o, err);
         if (f->type == FRAME_DONE)
             return 0;
         if (f->type == FRAME_DATA && o->take != NULL)

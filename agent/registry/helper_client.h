@@ -5,6 +5,7 @@
 #ifndef SWARM_AGENT_REGISTRY_HELPER_CLIENT_H
 #define SWARM_AGENT_REGISTRY_HELPER_CLIENT_H
 
+#include <stdbool.h>
 #include <sys/types.h>
 
 #include <jansson.h>
@@ -33,6 +34,7 @@ struct helper_request {
     /** take() - what comes, in pieces; may be NULL. Return: 0; < 0 with @err. */
     int (*take)(void *arg, const void *data, size_t n, struct sw_err *err);
     void *arg;
+    bool pull; /* return the codes of enum image_remote_error where they apply */
 };
 /** helper_client_call() - @out: what the program says in the end, json_decref(); may be NULL. Return: 0; the
  * program's code and words; SW_E_CANCELED; SW_E_PROTOCOL. */

@@ -27,9 +27,10 @@
  *   {"do": "clone", "what": address, "repo": branch, tag, commit or ""}
  *
  * A report is frames (agent/unpack/frame.h): ALIVE, DATA (of an upload: the bytes sent so far, in
- * decimal), then DONE with an object, or ERROR with an
- * enum sw_err_code in decimal, a blank and words. DONE's "pass" spares other lanes what this one
- * has found out: where the registry answers, and the token it wants. */
+ * decimal), then DONE with an object, or ERROR with an enum sw_err_code in decimal, a space and the
+ * message. A zero byte and the registry's own error code (MANIFEST_UNKNOWN) may follow the message.
+ * DONE's "pass" spares other lanes what this one has found out: where the registry answers, and the
+ * token it wants. */
 #ifndef SWARM_AGENT_REGISTRY_PROTOCOL_H
 #define SWARM_AGENT_REGISTRY_PROTOCOL_H
 

@@ -51,7 +51,8 @@ static int remote_manifest(void *arg, const char *what, struct sw_buf *out, char
                                                      m->repo, "what", what),
                                 .file = -1,
                                 .take = on_text,
-                                .arg = out };
+                                .arg = out,
+                                .pull = true };
     json_t *answer = NULL;
     int r = helper_client_call(&m->run, &o, &answer, err);
     const char *said = json_string_value(json_object_get(answer, "type"));
@@ -67,7 +68,8 @@ static int remote_tags(void *arg, struct sw_buf *out, struct sw_err *err)
     struct helper_request o = { .request = json_pack("{s:s, s:s}", "do", "tags", "repo", m->repo),
                                 .file = -1,
                                 .take = on_text,
-                                .arg = out };
+                                .arg = out,
+                                .pull = true };
 
     return helper_client_call(&m->run, &o, NULL, err);
 }
@@ -83,7 +85,8 @@ static int remote_blob(void *arg, unsigned lane, const char *digest, uint64_t si
                                                      (json_int_t)size, "from", (json_int_t)from),
                                 .file = -1,
                                 .take = take,
-                                .arg = take_arg };
+                                .arg = take_arg,
+                                .pull = true };
 
     return helper_client_call(&m->run, &o, NULL, err);
 }

@@ -191,6 +191,14 @@ static void on_started(struct container *c, const Swarm__V1__ShimStarted *m)
         c->events.started(c, m->pid, m->started_ns, c->events.data);
 }
 
+/* The exit code identifies a command that cannot be run. Shims of every version send it. */
+static int failure_code(const Swarm__V1__ShimFailed *f)
+{
+    if (f->exit_code == CONTAINER_EXIT_NOT_FOUND || f->exit_code == CONTAINER_EXIT_CANNOT)
+        return -ENOEXEC;
+    return f->code < 0 ? f->code : SW_E_INTERNAL;
+}
+
 static void on_event(const Swarm__V1__ShimEvent *ev, void *arg)
 {
     struct container *c = arg;
@@ -204,8 +212,7 @@ static void on_event(const Swarm__V1__ShimEvent *ev, void *arg)
         on_started(c, ev->started);
         break;
     case SWARM__V1__SHIM_EVENT__KIND_FAILED:
-        (void)sw_err_set(&err, ev->failed->code < 0 ? ev->failed->code : SW_E_INTERNAL, "%s",
-                         ev->failed->message);
+        (void)sw_err_set(&err, failure_code(ev->failed), "%s", ev->failed->message);
         end_failed(c, ev->failed->exit_code, &err);
         break;
     case SWARM__V1__SHIM_EVENT__KIND_EXITED:

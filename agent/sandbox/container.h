@@ -324,7 +324,8 @@ struct container_events {
     void (*created)(struct container *c, pid_t pid, void *data);
     void (*started)(struct container *c, pid_t pid, int64_t started_ns, void *data);
     /* Create or start did not work. @exit_code is what a Docker client expects for it: 127, 126,
-     * 128 for anything before execve(2). The text of failed starts has Docker's inner form:
+     * 128 for anything before execve(2). With 127 and 126, err->code is -ENOEXEC.
+     * The text of failed starts has Docker's inner form:
      *   exec: "x": executable file not found in $PATH           (127)
      *   exec: "/etc": permission denied                          (126)
      *   exec: "/nosuch": stat /nosuch: no such file or directory (127) */

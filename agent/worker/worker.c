@@ -210,6 +210,7 @@ static void tell(const struct unit *u, struct worker_task *t)
     t->created_ns = i.created_ns;
     t->started_ns = i.started_ns;
     t->finished_ns = i.finished_ns;
+    t->oom_killed = i.stage != CTR_RUNNING && i.exit->oom_killed;
     t->health = i.health;
     t->health_failures = i.health_failures;
     t->probes = i.probes;

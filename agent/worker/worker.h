@@ -64,6 +64,7 @@ struct worker_task {
     const char *bundle;
     struct container *container; /* NULL: none, or it has ended and is forgotten */
     int64_t created_ns, started_ns, finished_ns;
+    bool oom_killed;    /* it has exited, and the OOM killer killed one of its processes */
     const char *health; /* "starting", "healthy", "unhealthy", also of a dead one; NULL: no check */
     unsigned health_failures;       /* in a row */
     const struct ctr_probe *probes; /* the last ones, oldest first */

@@ -153,6 +153,25 @@ def test_exec_says_why_it_can_not_run(lab, web, command, status, text):
     assert r.stdout == f"OCI runtime exec failed: exec failed: unable to start container process: {text}: unknown\n"
 
 
+def test_exec_as_an_unknown_user_is_not_reported_as_a_runtime_error(lab, web):
+    r = lab.docker("exec", "-u", "nosuch", web, "true", check=False)
+    assert (r.returncode, r.stdout) == (126, "unable to find user nosuch: no matching entries in passwd file\n")
+
+
+@pytest.mark.parametrize("name, command, killed", [
+    ("oom", ["tail", "/dev/zero"], "true"),
+    ("no-oom", ["out of memory"], "false"),  # the task's error message quotes the command
+])
+def test_task_container_is_oom_killed_only_if_the_kernel_killed_it(lab, name, command, killed):
+    lab.api("POST", "/services/create", {"Name": name, "TaskTemplate": {
+        "ContainerSpec": {"Image": "busybox:1", "Command": command}, "RestartPolicy": {"Condition": "none"},
+        "Resources": {"Limits": {"MemoryBytes": 16 << 20}}}})
+    wait_for("the task to fail", lambda: "out of memory" in lab.docker("service", "ps", "--no-trunc", name).stdout)
+    container = lab.docker("ps", "-aq", "--filter", f"name=^{name}").stdout.strip()
+    assert lab.docker("inspect", "--format", "{{.State.OOMKilled}}", container).stdout.strip() == killed
+    lab.docker("service", "rm", name)
+
+
 def test_exec_in_the_background(lab, web):
     lab.docker("exec", "-d", web, "sh", "-c", "echo done > /tmp/detached")
     wait_for("what it wrote", lambda: lab.docker("exec", web, "cat", "/tmp/detached", check=False).stdout == "done\n")

@@ -127,6 +127,23 @@ def test_a_registry_is_searched_as_far_as_it_can_be(lab, registry, tmp_path):
         odd.end()
 
 
+@pytest.mark.parametrize("status, code, expected", [
+    (404, "NAME_UNKNOWN", "repository localhost:5008/x not found: name unknown: sorry"),
+    (403, "DENIED", "pull access denied for localhost:5008/x, repository does not exist or may require "
+                    "'docker login': denied: sorry"),
+    (404, "DENIED: LATER", "denied: later: sorry"),  # another code, although the message begins alike
+])
+def test_pull_error_is_chosen_by_the_error_code_of_the_registry(lab, status, code, expected):
+    body = json.dumps({"errors": [{"code": code, "message": "sorry"}]}).encode()
+    odd = Odd(lab, 5008)
+    try:
+        odd.answer = lambda h: "/manifests/" in h.path and not h.reply(status, body)
+        r = lab.docker("pull", "localhost:5008/x:1", check=False)
+        assert r.stderr == f"Error response from daemon: {expected}\n"
+    finally:
+        odd.end()
+
+
 def test_what_an_import_brings(lab, tmp_path):
     """Files that end in holes, a platform with a variant, and where it came from."""
     root = tmp_path / "root"

@@ -265,14 +265,15 @@ static void on_started(struct container_exec *process, pid_t pid, void *data)
 static void tell_failure(struct exec *x, int exit_code, const struct sw_err *err)
 {
     struct http_request *req = x->detached;
-    bool of_program = strncmp(err->msg, "unable to find", 14) != 0 && err->code != SW_E_CONFLICT;
+    /* dockerd itself rejects an unknown user and a stopped container; runc reports the rest */
+    bool from_runtime = err->code != SW_E_INVALID && err->code != SW_E_CONFLICT;
     char text[SW_ERR_MSG_MAX + 128];
 
     (void)snprintf(text, sizeof(text), "%s%s%s",
-                   of_program ? "OCI runtime exec failed: exec failed: unable to start container "
-                                "process: "
-                              : "",
-                   err->msg, of_program ? ": unknown" : "");
+                   from_runtime ? "OCI runtime exec failed: exec failed: unable to start container "
+                                  "process: "
+                                : "",
+                   err->msg, from_runtime ? ": unknown" : "");
     x->detached = NULL;
     if (req != NULL)
         http_reply_error(req,

@@ -180,7 +180,7 @@ static void on_create(struct http_request *req, void *arg)
 /* The client makes its exit code of the text: 127 of "not found", 126 of "permission denied". */
 static void on_started(void *arg, const struct sw_err *err)
 {
-    if (err != NULL && strncmp(err->msg, "exec: ", 6) == 0)
+    if (err != NULL && err->code == -ENOEXEC)
         http_reply_error(arg, 400,
                          "failed to create shim task: OCI runtime create failed: runc create "
                          "failed: unable to start container process: %s: unknown",

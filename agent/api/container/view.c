@@ -1,7 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
  * view.c - every container of this node as one kind of thing, whoever wants it. */
-#include <string.h>
-
 #include "agent/api/node_priv.h"
 #include "agent/container/standalone.h"
 #include "common/base/alloc.h"
@@ -29,7 +27,7 @@ static void task_one(void *arg, const struct worker_task *t)
                    state == SWARM__V1__TASK_STATE__TASK_STARTING,
         .exit_code = (int)t->status->exit_code,
         .error = t->status->err,
-        .oom_killed = strstr(t->status->err, "out of memory") != NULL,
+        .oom_killed = t->oom_killed,
         .health = t->health,
         .health_failures = t->health_failures,
         .probes = t->probes,

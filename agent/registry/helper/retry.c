@@ -63,7 +63,7 @@ static int code_of(long status)
 }
 
 /* Another server's words may be about what only we can reach: they stay here. */
-int refusal_err(const struct http_client_call *c, struct sw_err *err)
+int refusal_err(struct lane *l, const struct http_client_call *c, struct sw_err *err)
 {
     json_t *o = c->elsewhere ? NULL : json_loadb(sw_buf_str(&c->refusal), c->refusal.len, 0, NULL);
     const json_t *first = json_array_get(json_object_get(o, "errors"), 0);
@@ -72,6 +72,7 @@ int refusal_err(const struct http_client_call *c, struct sw_err *err)
     char words[64] = "";
     int r = code_of(c->status);
 
+    (void)snprintf(l->error_code, sizeof(l->error_code), "%s", code != NULL ? code : "");
     if (code != NULL)
         words_of(code, words);
     if (words[0] != '\0')
@@ -186,9 +187,10 @@ static int ask_once(struct asking *a, struct sw_err *err)
     c->http_client.alive = on_alive;
     c->http_client.arg = a;
     a->begun = false;
+    l->error_code[0] = '\0';
     r = http_client_send(&l->http_client, l->endpoints, e, &c->http_client, err);
     if (r == 0 && c->http_client.status >= 300)
-        r = refusal_err(&c->http_client, err);
+        r = refusal_err(l, &c->http_client, err);
     else if (r == 0 && c->size > 0 && a->got < c->size && strcmp(c->method, "GET") == 0)
         r = sw_err_set(err, SW_E_UNAVAILABLE, "the answer ends after %llu of %llu bytes",
                        (unsigned long long)a->got, (unsigned long long)c->size);

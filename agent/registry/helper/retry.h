@@ -21,6 +21,8 @@ struct lane {
     char *pass;      /* what it gets as authorization; NULL: nothing */
     int report;      /* pipe of the order under way */
     int64_t told_ns; /* when something was last written there */
+    /* errors[0].code of the registry's response that made the call fail; "" if there is none */
+    char error_code[32];
 };
 
 struct lane_call {
@@ -60,7 +62,8 @@ void lane_forget(struct lane *l);
 /** token_get() - what the registry asks for, into l->pass. @c: that was answered by 401.
  * Return: 0; SW_E_UNAUTHORIZED. */
 int token_get(struct lane *l, const struct lane_call *c, struct sw_err *err);
-/** refusal_err() - an answer that is none of 2xx, in the registry's words. Return: < 0. */
-int refusal_err(const struct http_client_call *c, struct sw_err *err);
+/** refusal_err() - an answer that is none of 2xx, in the registry's words. Sets l->error_code.
+ * Return: < 0. */
+int refusal_err(struct lane *l, const struct http_client_call *c, struct sw_err *err);
 
 #endif

@@ -218,12 +218,13 @@ static int run(struct lane *l, const json_t *all, int file, json_t *out, struct 
 
 static void report(const struct lane *l, int r, json_t *out, const struct sw_err *err)
 {
-    char text[SW_ERR_MSG_MAX + 16];
+    char text[SW_ERR_MSG_MAX + 16 + sizeof(l->error_code)];
     char *json;
 
     if (r < 0) {
-        (void)snprintf(text, sizeof(text), "%d %s", r, err->msg);
-        (void)frame_write(l->report, FRAME_ERROR, text, strlen(text));
+        int len = snprintf(text, sizeof(text), "%d %s%c%s", r, err->msg, '\0', l->error_code);
+
+        (void)frame_write(l->report, FRAME_ERROR, text, (size_t)len);
         return;
     }
     give_pass(l, out);
@@ -240,6 +241,7 @@ static void serve(struct lane *l, const char *text, size_t n, int file)
     struct sw_err err = { 0 };
 
     l->told_ns = sw_mono_ns();
+    l->error_code[0] = '\0';
     report(l, run(l, request, file, out, &err), out, &err);
     json_decref(out);
     json_decref(request);

@@ -144,9 +144,10 @@ static int ask_token(struct lane *l, const struct lane_call *c, struct sw_err *e
     ask.url = url;
     r = http_client_send(&l->http_client, s, e, &ask, err);
     if (r == 0 && ask.status >= 300) {
-        r = refusal_err(&ask, err);
         if (ask.status == 401 || ask.status == 403)
             r = sw_err_set(err, SW_E_UNAUTHORIZED, "unauthorized: incorrect username or password");
+        else
+            r = refusal_err(l, &ask, err);
     }
     sw_buf_fini(&ask.refusal);
     return r == 0 ? read_token(l, &text, c->refresh, err) : r;
@@ -158,6 +159,7 @@ int token_get(struct lane *l, const struct lane_call *c, struct sw_err *err)
     const struct challenge *wanted = &c->http_client.challenge;
     char *who;
 
+    l->error_code[0] = '\0';
     if (l->endpoints->token != NULL && !e->mirror && l->pass == NULL) {
         set_pass(l, sw_asprintf("Bearer %s", l->endpoints->token));
         return 0;
@@ -175,7 +177,7 @@ int token_get(struct lane *l, const struct lane_call *c, struct sw_err *err)
         bool known = who != NULL;
 
         drop(who);
-        return known ? refusal_err(&c->http_client, err)
+        return known ? refusal_err(l, &c->http_client, err)
                      : sw_err_set(err, SW_E_UNAUTHORIZED, "%s \"%s\": no basic auth credentials",
                                   c->method, sw_shown_url(c->path).s);
     }

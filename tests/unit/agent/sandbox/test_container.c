@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Life: created, started, ended, told. */
+#include <errno.h>
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -86,6 +87,7 @@ static void missing_and_not_executable_commands_fail_in_dockers_words(void **sta
         assert_true(b->created);
         assert_false(b->started);
         assert_true(b->failed);
+        assert_int_equal(b->err.code, -ENOEXEC);
         assert_string_equal(b->err.msg, cases[i].text);
         box_forget(b);
     }
