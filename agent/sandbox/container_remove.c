@@ -14,9 +14,9 @@
 #include "agent/sandbox/container.h"
 #include "agent/sandbox/core/rootfs.h"
 #include "agent/sandbox/host.h"
-#include "agent/sandbox/trash.h"
 #include "common/base/alloc.h"
 #include "common/io/remove.h"
+#include "common/io/trash.h"
 
 #define END_TRIES   2000 /* of END_WAIT_US: four seconds */
 #define END_WAIT_US 2000
@@ -47,7 +47,7 @@ static int end_cgroup(const struct cgroup *cg, struct sw_err *err)
 struct remove_job {
     uv_work_t work;
     struct cgroup cg;
-    struct trash *trash; /* NULL: the files are removed here and now */
+    struct sw_trash *trash; /* NULL: the files are removed here and now */
     char *bundle;
     int status;
     struct sw_err err;
@@ -62,7 +62,7 @@ static void remove_work(uv_work_t *req)
     struct sw_err cgroup_err;
     int cgroup_status = end_cgroup(&job->cg, &cgroup_err);
 
-    job->status = job->trash != NULL ? trash_put(job->trash, job->bundle) : -EXDEV;
+    job->status = job->trash != NULL ? sw_trash_put(job->trash, job->bundle) : -EXDEV;
     /* a shim that is just ending may still write its last file */
     for (int i = 0; job->status < 0 && i < DIR_TRIES; i++) {
         job->status = sw_remove_tree(job->bundle, &job->err);
@@ -83,7 +83,7 @@ static void remove_after(uv_work_t *req, int status)
     (void)status;
     if (job->done != NULL)
         job->done(job->status, &job->err, job->data);
-    trash_unref(job->trash);
+    sw_trash_unref(job->trash);
     sw_free(job->bundle);
     sw_free(job);
 }
@@ -108,13 +108,13 @@ int container_remove(struct container_host *host, const char *id, const char *bu
     if (r == 0)
         r = host_cgroup_of(host, id, dir, &job->cg, err);
     if (r == 0) {
-        job->trash = trash_ref(host->trash);
+        job->trash = sw_trash_ref(host->trash);
         r = uv_queue_work(host->loop, &job->work, remove_work, remove_after);
         if (r < 0)
             r = sw_err_set(err, r, "remove container: %s", uv_strerror(r));
     }
     if (r < 0) {
-        trash_unref(job->trash);
+        sw_trash_unref(job->trash);
         sw_free(job->bundle);
         sw_free(job);
     }

@@ -17,11 +17,13 @@
 #include "agent/sandbox/core/wire.h"
 #include "agent/sandbox/seccomp.h"
 #include "agent/sandbox/skeleton.h"
-#include "agent/sandbox/trash.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/io/file.h"
+#include "common/io/trash.h"
 #include "common/log/log.h"
+
+#define TRASH_MAX 64 /* bundles; beyond that, container_remove() removes the files itself */
 
 #define HOST_REAP_MS 20
 #define HOST_CGROUP  "swarm" /* parent of the containers when none is given */
@@ -246,7 +248,7 @@ static int init_dir(struct container_host *h, const char *dir, struct sw_err *er
     r = sw_dir_make(dir, 0700, err);
     if (r == 0)
         r = skeleton_make(h->skeleton, err);
-    return r < 0 ? r : trash_new(&h->trash, trash, err);
+    return r < 0 ? r : sw_trash_new(&h->trash, trash, "", TRASH_MAX, err);
 }
 
 static int host_init(struct container_host *h, const struct container_host_options *o,
@@ -316,7 +318,7 @@ void container_host_free(struct container_host *h)
         sw_buf_fini(&f->program);
         sw_free(f);
     }
-    trash_unref(h->trash);
+    sw_trash_unref(h->trash);
     sw_timer_fini(&h->reap);
     if (h->shim >= 0)
         (void)close(h->shim);

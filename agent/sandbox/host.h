@@ -16,13 +16,13 @@ struct host_filter { /* a compiled seccomp filter */
     struct sw_buf program;
 };
 
-struct trash;
+struct sw_trash;
 
 struct container_host {
     struct uv_loop_s *loop;
-    char *skeleton;      /* lowest layer of every container (skeleton.h); NULL: none */
-    struct trash *trash; /* NULL: there is no directory for it */
-    int shim;            /* detached read-only mount of the program */
+    char *skeleton;         /* lowest layer of every container (skeleton.h); NULL: none */
+    struct sw_trash *trash; /* NULL: there is no directory for it */
+    int shim;               /* detached read-only mount of the program */
     char cgroup_root[128];
     char cgroup_parent[128];
     char boot_id[64]; /* of this run of the machine */

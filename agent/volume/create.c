@@ -93,8 +93,7 @@ static int make(struct volumes *all, const char *name, const struct sw_buf *reco
         return sync_dir(all->dir, err);
     if (r == 0 && errno != EEXIST)
         r = sw_err_errno(err, errno, "make '%s'", whole);
-    if (volume_discard(all, strrchr(half, '/') + 1, &ignored) == 0)
-        volume_sweep_start(all);
+    (void)volume_discard(all, strrchr(half, '/') + 1, &ignored);
     return r;
 }
 

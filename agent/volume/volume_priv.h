@@ -16,10 +16,8 @@ struct volumes {
     char *dir;
     struct volume **v; /* by name */
     size_t n;
-    struct sw_thread_job *sweep; /* NULL: nothing is being removed */
-    bool swept_late;             /* something came while it was */
-    uint64_t next_gone;          /* names for those */
-    struct sw_list jobs;         /* measure.c */
+    struct sw_trash *trash; /* the entries VOLUME_GONE* of @dir */
+    struct sw_list jobs;    /* measure.c */
     bool pruning;
 };
 
@@ -35,9 +33,6 @@ void volume_emit(const struct volumes *all, const char *action, const char *name
 /** volume_discard() - move the entry @name of the directory away, to be removed. Return: 0; -errno.
  */
 int volume_discard(struct volumes *all, const char *name, struct sw_err *err);
-/** volume_sweep_start() - remove what was moved away, in a thread. */
-void volume_sweep_start(struct volumes *all);
-void volume_sweep_forget(struct volumes *all);
 
 /* measure.c */
 void volume_jobs_forget(struct volumes *all);

@@ -10,6 +10,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/io/file.h"
+#include "common/io/trash.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
@@ -186,18 +187,18 @@ int volumes_new(struct volumes **out, const struct volumes_options *o, struct sw
     if (all == NULL)
         return sw_err_set(err, -ENOMEM, "know the volumes");
     all->o = *o;
-    all->next_gone = (uint64_t)sw_now_ns();
     sw_list_init(&all->jobs);
     all->dir = sw_strdup(o->dir);
     r = all->dir != NULL ? sw_dir_make(all->dir, 0700, err)
                          : sw_err_set(err, -ENOMEM, "know the volumes");
+    if (r == 0)
+        r = sw_trash_new(&all->trash, all->dir, VOLUME_GONE, 0, err);
     if (r == 0)
         r = load_all(all, err);
     if (r < 0) {
         volumes_free(all);
         return r;
     }
-    volume_sweep_start(all);
     *out = all;
     return 0;
 }
@@ -206,7 +207,7 @@ void volumes_free(struct volumes *all)
 {
     if (all == NULL)
         return;
-    volume_sweep_forget(all);
+    sw_trash_unref(all->trash);
     volume_jobs_forget(all);
     for (size_t i = 0; i < all->n; i++)
         volume_free(all->v[i]);

@@ -14,7 +14,8 @@
 #define REMOVE_NAMES 10000
 
 struct removal {
-    int top; /* root of the tree: what is too deep is moved here first */
+    const atomic_bool *stop; /* NULL: it cannot be canceled */
+    int top;                 /* root of the tree: what is too deep is moved here first */
     dev_t dev;
     unsigned moved; /* names for those */
     bool again;     /* something was moved: one more pass */
@@ -79,6 +80,10 @@ static int empty_dir(struct removal *rm, int fd, int depth)
     while (r == 0 && (e = readdir(d)) != NULL) {
         if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0)
             continue;
+        if (rm->stop != NULL && atomic_load(rm->stop)) {
+            r = -ECANCELED;
+            break;
+        }
         if (e->d_type != DT_DIR && unlinkat(fd, e->d_name, 0) == 0)
             continue;
         if (e->d_type == DT_DIR || errno == EISDIR || errno == EPERM)
@@ -92,7 +97,12 @@ static int empty_dir(struct removal *rm, int fd, int depth)
 
 int sw_remove_tree(const char *path, struct sw_err *err)
 {
-    struct removal rm = { 0 };
+    return sw_remove_tree_until(path, NULL, err);
+}
+
+int sw_remove_tree_until(const char *path, const atomic_bool *stop, struct sw_err *err)
+{
+    struct removal rm = { .stop = stop };
     struct stat st;
     int r = 0;
 

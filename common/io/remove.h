@@ -3,6 +3,8 @@
 #ifndef SWARM_COMMON_IO_REMOVE_H
 #define SWARM_COMMON_IO_REMOVE_H
 
+#include <stdatomic.h>
+
 #include "common/base/err.h"
 
 /**
@@ -13,5 +15,7 @@
  * Return: 0, also when there is nothing; -errno.
  */
 int sw_remove_tree(const char *path, struct sw_err *err);
+/** sw_remove_tree_until() - the same, but returns -ECANCELED soon after another thread sets @stop. */
+int sw_remove_tree_until(const char *path, const atomic_bool *stop, struct sw_err *err);
 
 #endif

@@ -13,13 +13,13 @@
 
 #include <uv.h>
 
-#include "agent/buildkit/filesync/files_trash.h"
 #include "agent/buildkit/filesync/files_tree.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 #include "common/base/list.h"
 #include "common/base/macro.h"
 #include "common/io/file.h"
+#include "common/io/trash.h"
 #include "common/log/log.h"
 
 #define TRASH "trash"
@@ -27,12 +27,20 @@
 struct files_kept {
     uv_loop_t *loop;
     char *dir;
-    struct files_trash *trash;
+    struct sw_trash *trash;
     uint64_t max_bytes;
     unsigned users;      /* reference count: the owner, acquired entries, temporary directories */
     unsigned next;       /* suffix for the name of the next entry */
     struct sw_list list; /* the least recently used first */
 };
+
+static void discard(const struct files_kept *all, const char *path)
+{
+    int r = sw_trash_put(all->trash, path);
+
+    if (r < 0)
+        log_warn("cannot remove a cached build context path=%s error=\"%s\"", path, strerror(-r));
+}
 
 struct folder {
     struct kept kept;
@@ -77,7 +85,7 @@ static struct folder *folder_new(struct files_kept *all, const char *name)
 
 static void folder_drop(struct folder *f)
 {
-    files_trash_put(f->all->trash, f->dir);
+    discard(f->all, f->dir);
     folder_free(f);
 }
 
@@ -87,7 +95,7 @@ static void drop_gone(const struct folder *f)
     SW_CLEANUP(sw_free_ptr) char *gone = sw_asprintf("%s/gone", f->dir);
 
     if (gone != NULL)
-        files_trash_put(f->all->trash, gone);
+        discard(f->all, gone);
 }
 
 static bool is_idle(const struct folder *f)
@@ -244,7 +252,7 @@ static void unref(struct files_kept *all)
     if (--all->users > 0)
         return;
     sw_list_each_safe(l, &all->list) folder_free(sw_list_entry(l, struct folder, link));
-    files_trash_free(all->trash);
+    sw_trash_unref(all->trash);
     sw_free(all->dir);
     sw_free(all);
 }
@@ -277,7 +285,7 @@ void files_kept_remove_tmpdir(struct files_kept *all, char *path)
 {
     if (path == NULL)
         return;
-    files_trash_put(all->trash, path);
+    discard(all, path);
     sw_free(path);
     unref(all);
 }
@@ -326,7 +334,7 @@ static void load_entry(struct files_kept *all, const char *name, bool good)
     if (path == NULL || stat(path, &st) < 0 || !S_ISDIR(st.st_mode))
         return;
     if (!good || *number != '-' || !files_tree_size(path, &bytes)) {
-        files_trash_put(all->trash, path);
+        discard(all, path);
         return;
     }
     f = folder_new(all, name);
@@ -377,8 +385,10 @@ int files_kept_new(struct files_kept **out, struct uv_loop_s *loop, const char *
     all->users = 1;
     all->loop = loop;
     all->dir = sw_strdup(dir);
-    r = all->dir != NULL ? files_trash_new(&all->trash, loop, trash, err)
+    r = all->dir != NULL ? sw_dir_make(dir, 0700, err)
                          : sw_err_set(err, -ENOMEM, "open the build context cache");
+    if (r == 0)
+        r = sw_trash_new(&all->trash, trash, "", 0, err);
     if (r == 0)
         r = load_entries(all, err);
     if (r < 0) {
@@ -392,9 +402,6 @@ int files_kept_new(struct files_kept **out, struct uv_loop_s *loop, const char *
 
 void files_kept_free(struct files_kept *all)
 {
-    if (all == NULL)
-        return;
-    if (all->trash != NULL)
-        files_trash_end(all->trash);
-    unref(all);
+    if (all != NULL)
+        unref(all);
 }

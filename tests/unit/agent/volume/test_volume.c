@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * Volumes of a node: there as a whole or not at all, never taken from a container, and those of
  * earlier versions among them. */
+#include <glob.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -59,6 +60,20 @@ static void begin(struct fixture *f)
     assert_int_equal(volumes_new(&f->all, &o, &f->err), 0);
 }
 
+/* Removed volumes are deleted by a thread that the loop does not wait for. */
+static void settle(struct fixture *f)
+{
+    char pattern[96];
+    glob_t found;
+
+    (void)uv_run(&f->loop, UV_RUN_DEFAULT);
+    (void)snprintf(pattern, sizeof(pattern), "%s/.gone-*", f->dir);
+    for (int i = 0; f->all != NULL && i < 20000 && glob(pattern, 0, NULL, &found) == 0; i++) {
+        globfree(&found);
+        (void)usleep(1000);
+    }
+}
+
 static void end(struct fixture *f)
 {
     volumes_free(f->all);
@@ -83,7 +98,7 @@ static int teardown(void **state)
     struct fixture *f = *state;
 
     end(f);
-    (void)uv_run(&f->loop, UV_RUN_DEFAULT);
+    settle(f);
     assert_int_equal(uv_loop_close(&f->loop), 0);
     assert_int_equal(sw_remove_tree(f->dir, &f->err), 0);
     free(f);
@@ -147,7 +162,7 @@ static void on_done(void *arg, const struct volume_size *v, size_t n)
 
 static void heard(struct fixture *f, const char *want)
 {
-    (void)uv_run(&f->loop, UV_RUN_DEFAULT);
+    settle(f);
     assert_int_equal(f->answers, 1);
     f->answers = 0;
     assert_string_equal(f->heard, want);
@@ -319,7 +334,7 @@ static void a_power_cut_leaves_a_whole_volume_or_none(void **state)
 
     assert_int_equal(create(f, "whole"), 0);
     end(f);
-    (void)uv_run(&f->loop, UV_RUN_DEFAULT);
+    settle(f);
     put(f, ".new-data/volume.pb.tmp", "\x0a");
     assert_int_equal(mkdir(at(f, ".new-data/_data"), 0755), 0);
     put(f, ".gone-7/_data/deep/file", "x");
@@ -327,7 +342,7 @@ static void a_power_cut_leaves_a_whole_volume_or_none(void **state)
     begin(f);
     assert_string_equal(names(f), "whole, ");
     assert_int_equal(create(f, "data"), 0); /* while the rest of the first is being removed */
-    (void)uv_run(&f->loop, UV_RUN_DEFAULT);
+    settle(f);
     assert_false(is_there(f, ".new-data") || is_there(f, ".gone-7"));
     assert_true(is_there(f, "data/_data") && is_there(f, "data/volume.pb"));
     assert_string_equal(names(f), "data, whole, ");
@@ -353,7 +368,7 @@ static void a_directory_that_somebody_put_there_is_the_volume(void **state)
     put(f, "backup/_data/file", "kept");
     assert_null(volume_find(f->all, "backup"));
     assert_int_equal(create(f, "backup"), 0);
-    (void)uv_run(&f->loop, UV_RUN_DEFAULT);
+    settle(f);
     assert_true(is_there(f, "backup/_data/file"));
     assert_false(is_there(f, ".new-backup"));
 }
@@ -378,7 +393,7 @@ static void one_in_use_stays(void **state)
     assert_int_equal(volume_remove(f->all, "data", false, &f->err), 0);
     assert_null(volume_find(f->all, "data"));
     assert_false(is_there(f, "data"));
-    (void)uv_run(&f->loop, UV_RUN_DEFAULT);
+    settle(f);
     assert_int_equal(rmdir(f->dir), 0); /* nothing is left */
     assert_int_equal(mkdir(f->dir, 0700), 0);
 }
@@ -405,7 +420,7 @@ static void a_link_is_removed_and_not_what_it_leads_to(void **state)
     begin(f);
     assert_non_null(volume_find(f->all, "data"));
     assert_int_equal(volume_remove(f->all, "data", false, &f->err), 0);
-    (void)uv_run(&f->loop, UV_RUN_DEFAULT);
+    settle(f);
     assert_true(is_there(f, "elsewhere/_data/file"));
 }
 
@@ -513,7 +528,7 @@ static void what_happens_to_them_is_told(void **state)
                         "driver=local, ");
     f->heard[0] = '\0';
     assert_int_equal(volumes_prune(f->all, NULL, forget, f, &f->err), 0);
-    (void)uv_run(&f->loop, UV_RUN_DEFAULT);
+    settle(f);
     assert_string_equal(f->heard, "destroy more driver=local, prune  reclaimed=0, ");
     event_reader_free(r);
     end(f);

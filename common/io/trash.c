@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/sandbox/trash.h"
+#include "common/io/trash.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -20,18 +20,20 @@
 #include "common/io/remove.h"
 #include "common/log/log.h"
 
-#define TRASH_NAMES    1000 /* of other lives that are in the way */
-#define TRASH_TRIES    50   /* a shim that is just ending may still write its last file */
-#define TRASH_WAIT_US  2000
-#define TRASH_NAME_MAX 32
+#define TRASH_NAMES   1000 /* of other lives that are in the way */
+#define TRASH_TRIES   50   /* a shim that is just ending may still write its last file */
+#define TRASH_WAIT_US 2000
 
 struct item {
     struct sw_list link;
     char name[NAME_MAX + 1];
 };
 
-struct trash {
+struct sw_trash {
     char *path;
+    const char *prefix;
+    size_t limit;
+    atomic_bool closing;
     unsigned refs; /* loop thread */
     pthread_mutex_t lock;
     /* under the lock: */
@@ -41,30 +43,30 @@ struct trash {
     pthread_t thread; /* when @started */
     bool started;     /* not joined yet */
     bool running;     /* will look at the list once more before it ends */
-    bool closing;
 };
 
 /* ---- the thread ---- */
 
-static void remove_item(const struct trash *t, const struct item *it)
+static void remove_item(const struct sw_trash *t, const struct item *it)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", t->path, it->name);
     struct sw_err err;
     int r = -ENOMEM;
 
     for (int i = 0; path != NULL && i < TRASH_TRIES; i++) {
-        r = sw_remove_tree(path, &err);
+        /* A symbolic link is removed itself: what it points to is not ours. */
+        r = unlink(path) == 0 ? 0 : sw_remove_tree_until(path, &t->closing, &err);
         if (r != -ENOTEMPTY)
             break;
         (void)usleep(TRASH_WAIT_US);
     }
-    if (r < 0)
+    if (r < 0 && r != -ECANCELED)
         log_warn("left until the next start: %s", path != NULL ? err.msg : "no memory");
 }
 
 static void *empty(void *arg)
 {
-    struct trash *t = arg;
+    struct sw_trash *t = arg;
 
     (void)pthread_mutex_lock(&t->lock);
     for (;;) {
@@ -86,7 +88,7 @@ static void *empty(void *arg)
 }
 
 /* Under the lock. What cannot be removed for want of a thread waits for the next call. */
-static void wake(struct trash *t)
+static void wake(struct sw_trash *t)
 {
     sigset_t all;
     sigset_t old;
@@ -103,13 +105,13 @@ static void wake(struct trash *t)
 
 /* ---- the rest ---- */
 
-static void add(struct trash *t, struct item *it)
+static void add(struct sw_trash *t, struct item *it)
 {
     sw_list_push_back(&t->items, &it->link);
     t->len++;
 }
 
-static int find_left_over(struct trash *t)
+static int find_left_over(struct sw_trash *t)
 {
     DIR *d = opendir(t->path);
     const struct dirent *e;
@@ -118,7 +120,8 @@ static int find_left_over(struct trash *t)
     while (r == 0 && (e = readdir(d)) != NULL) {
         struct item *it;
 
-        if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0)
+        if (strcmp(e->d_name, ".") == 0 || strcmp(e->d_name, "..") == 0 ||
+            strncmp(e->d_name, t->prefix, strlen(t->prefix)) != 0)
             continue;
         it = sw_calloc(1, sizeof(*it));
         if (it == NULL) {
@@ -133,13 +136,16 @@ static int find_left_over(struct trash *t)
     return r;
 }
 
-int trash_new(struct trash **out, const char *path, struct sw_err *err)
+int sw_trash_new(struct sw_trash **out, const char *path, const char *prefix, size_t limit,
+                 struct sw_err *err)
 {
-    struct trash *t = sw_calloc(1, sizeof(*t));
+    struct sw_trash *t = sw_calloc(1, sizeof(*t));
     int r;
 
     if (t == NULL)
         return sw_err_set(err, -ENOMEM, "make '%s'", path);
+    t->prefix = prefix;
+    t->limit = limit != 0 ? limit : SIZE_MAX;
     t->refs = 1;
     t->next = (uint64_t)sw_now_ns();
     sw_list_init(&t->items);
@@ -151,7 +157,7 @@ int trash_new(struct trash **out, const char *path, struct sw_err *err)
     if (r == 0)
         r = find_left_over(t);
     if (r < 0) {
-        trash_unref(t);
+        sw_trash_unref(t);
         return sw_err_errno(err, -r, "make '%s'", path);
     }
     (void)pthread_mutex_lock(&t->lock);
@@ -162,22 +168,20 @@ int trash_new(struct trash **out, const char *path, struct sw_err *err)
     return 0;
 }
 
-struct trash *trash_ref(struct trash *t)
+struct sw_trash *sw_trash_ref(struct sw_trash *t)
 {
     if (t != NULL)
         t->refs++;
     return t;
 }
 
-void trash_unref(struct trash *t)
+void sw_trash_unref(struct sw_trash *t)
 {
     struct sw_list *l;
 
     if (t == NULL || --t->refs > 0)
         return;
-    (void)pthread_mutex_lock(&t->lock);
     t->closing = true;
-    (void)pthread_mutex_unlock(&t->lock);
     if (t->started)
         (void)pthread_join(t->thread, NULL);
     while ((l = sw_list_pop_front(&t->items)) != NULL)
@@ -188,12 +192,12 @@ void trash_unref(struct trash *t)
 }
 
 /* Under the lock, so that two never choose one name. */
-static int move(struct trash *t, const char *path, struct item *it)
+static int move(struct sw_trash *t, const char *path, struct item *it)
 {
     for (int i = 0; i < TRASH_NAMES; i++) {
         SW_CLEANUP(sw_free_ptr) char *to = NULL;
 
-        (void)snprintf(it->name, TRASH_NAME_MAX, "%" PRIu64, t->next++);
+        (void)snprintf(it->name, sizeof(it->name), "%s%" PRIu64, t->prefix, t->next++);
         to = sw_asprintf("%s/%s", t->path, it->name);
         if (to == NULL)
             return -ENOMEM;
@@ -205,7 +209,7 @@ static int move(struct trash *t, const char *path, struct item *it)
     return -EEXIST;
 }
 
-int trash_put(struct trash *t, const char *path)
+int sw_trash_put(struct sw_trash *t, const char *path)
 {
     struct item *it = sw_calloc(1, sizeof(*it));
     int r;
@@ -213,7 +217,7 @@ int trash_put(struct trash *t, const char *path)
     if (it == NULL)
         return -ENOMEM;
     (void)pthread_mutex_lock(&t->lock);
-    r = t->len < TRASH_MAX ? move(t, path, it) : -EBUSY;
+    r = t->len < t->limit ? move(t, path, it) : -EBUSY;
     if (r == 0) {
         add(t, it);
         wake(t);
