@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * policy.h - what the managers may ask of this node. deploy/ADMIN.md tells administrators.
+ * policy.h - what the managers may ask of this node. See deploy/docs/security.md.
  *
  * Without a file: everything. With one: of all that reaches out of a container, what it names. It is
  * read for each task, so a change counts at once, and one that can't be read lets no task start. */

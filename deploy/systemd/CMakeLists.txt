@@ -7,6 +7,7 @@ foreach(unit ${units})
         set(bindir \"\${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}/\")
         file(READ \"\${unit}\" text)
         string(REPLACE \"/usr/bin/swarm\" \"\${bindir}swarm\" text \"\${text}\")
+        string(REPLACE \"file:/usr/\" \"file:\${CMAKE_INSTALL_PREFIX}/\" text \"\${text}\")
         get_filename_component(name \"\${unit}\" NAME)
         file(WRITE \"${CMAKE_CURRENT_BINARY_DIR}/units/\${name}\" \"\${text}\")
         file(INSTALL \"${CMAKE_CURRENT_BINARY_DIR}/units/\${name}\"
@@ -15,8 +16,3 @@ endforeach()
 install(FILES swarm.sysusers DESTINATION lib/sysusers.d RENAME swarm.conf)
 install(FILES swarm.tmpfiles DESTINATION lib/tmpfiles.d RENAME swarm.conf)
 install(FILES swarmd.conf DESTINATION /etc/swarm)
-install(FILES ${CMAKE_SOURCE_DIR}/README.md ${CMAKE_SOURCE_DIR}/LICENSE ${CMAKE_SOURCE_DIR}/deploy/ADMIN.md
-        ${CMAKE_SOURCE_DIR}/deploy/DATA.md
-        ${CMAKE_SOURCE_DIR}/deploy/ISOLATION.md
-        ${CMAKE_SOURCE_DIR}/deploy/MOVING.md
-        DESTINATION share/doc/swarmd)

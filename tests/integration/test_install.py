@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """What "cmake --install" and the Debian package put where. Nothing is installed on this machine."""
+import gzip
 import os
 import pathlib
 import re
@@ -15,6 +16,9 @@ PROGRAMS = ["swarm", "swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swa
             "swarm-logger", "swarm-registry", "swarm-tls"]
 GROUPS = ["builder", "compose", "config", "container", "context", "image", "network", "node", "secret", "service",
           "stack", "system", "volume"]
+MANUAL = ["visualizer.png", *(f"{page}.md" for page in (
+    "README", "install", "services", "networking", "images", "data", "logs", "visualizer", "security", "operations",
+    "troubleshooting", "compatibility", "migrating", "reference", "performance"))]
 FILES = {
     "lib/systemd/system/swarm-node.service": 0o644,
     "lib/systemd/system/swarmd.service": 0o644,
@@ -26,6 +30,7 @@ FILES = {
     "share/doc/swarmd/ISOLATION.md": 0o644,
     "share/doc/swarmd/MOVING.md": 0o644,
     "share/doc/swarmd/LICENSE": 0o644,
+    **{f"share/doc/swarmd/docs/{name}": 0o644 for name in MANUAL},
     **{f"bin/{p}": 0o755 for p in PROGRAMS},
     "share/bash-completion/completions/swarm": 0o644,
     "share/fish/vendor_completions.d/swarm.fish": 0o644,
@@ -53,6 +58,15 @@ def contents(root):
     return found
 
 
+def assert_links_work(docs):
+    """Every link in the installed pages leads to an installed file, and every page leads to the manual."""
+    for page in [*docs.glob("*.md*"), *docs.glob("docs/*.md")]:
+        text = (gzip.decompress(page.read_bytes()) if page.suffix == ".gz" else page.read_bytes()).decode()
+        targets = [page.parent / link for link in re.findall(r"\]\(([^)#:]+)[)#]", text)]
+        assert [target for target in targets if not target.is_file()] == [], page
+        assert page.parent != docs or docs / "docs/README.md" in targets, page
+
+
 def test_install_into_a_folder(tmp_path):
     prefix = run("cmake", "-L", "-N", BUILD)
     prefix = re.search(r"CMAKE_INSTALL_PREFIX:PATH=(.*)", prefix).group(1).strip("/")
@@ -62,6 +76,8 @@ def test_install_into_a_folder(tmp_path):
     assert contents(tmp_path) == expected
     unit = (tmp_path / prefix / "lib/systemd/system/swarmd.service").read_text()
     assert f"ExecStart=/{prefix}/bin/swarmd\n" in unit
+    assert f" file:/{prefix}/share/doc/swarmd/docs/README.md\n" in unit
+    assert_links_work(tmp_path / prefix / "share/doc/swarmd")
     out = run(str(tmp_path / prefix / "bin/swarmd"), "--config", str(tmp_path / "etc/swarm/swarmd.conf"), "--version")
     assert out.startswith("swarmd ")
 
@@ -152,8 +168,10 @@ def test_the_package_holds_what_is_installed(deb):
             assert f"usr/{name}.gz" in found
         elif not name.endswith(("LICENSE", ".md")):
             assert found[f"usr/{name}"] == mode, name
-    for name in ("changelog.gz", "copyright", "README.md.gz"):
+    for name in ("changelog.gz", "copyright", "README.md.gz", "ADMIN.md.gz", "DATA.md", "ISOLATION.md", "MOVING.md",
+                 *(f"docs/{page}" for page in MANUAL)):
         assert f"usr/share/doc/swarmd/{name}" in found
+    assert_links_work(x / "usr/share/doc/swarmd")
     assert (x / "DEBIAN/conffiles").read_text() == "/etc/swarm/swarmd.conf\n"
     unit = (x / "usr/lib/systemd/system/swarmd.service").read_text()
     assert "ExecStart=/usr/bin/swarmd\n" in unit, "the build's own prefix is another"

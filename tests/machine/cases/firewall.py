@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What administrators do with nftables, and what deploy/ADMIN.md tells them to do."""
+"""What administrators do with nftables, and what deploy/docs/networking.md tells them to do."""
 from machine import Failed, same
 
 RELOAD = "systemctl reload nftables"
