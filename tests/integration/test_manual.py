@@ -1,0 +1,222 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Runs the examples of README.md and of the manual, each page in a new lab of three nodes.
+
+The README.md of this folder describes the prompts, the placeholders and the "lab:" comments."""
+import contextlib
+import dataclasses
+import os
+import pathlib
+import re
+import shlex
+import subprocess
+import tempfile
+import time
+
+import pytest
+
+from conftest import make_lab
+from own_names import LAB, TOP
+from registries import Registry
+
+BIN = os.path.abspath(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")))
+PAGES = [pathlib.Path(TOP, "README.md"), *sorted(pathlib.Path(TOP, "deploy/docs").glob("*.md"))]
+PROMPT = re.compile(r"(node[123]#|client\$|#) (.*)")
+PLACEHOLDER = re.compile(r"<([a-z]+)>")
+# These commands change nothing, so they are repeated until the cluster has reached the state that the page shows.
+QUERY = re.compile(r"(deploy/lab/lab client -- )?curl "
+                   r"|swarm (\w+ )?(ls|ps|services|inspect|info|logs|events|exec|unlock-key --quiet)\b")
+QUERY_SECONDS = 40
+COMMAND_SECONDS = 60
+
+SYSTEMCTL = f"""#!/bin/sh
+[ "$*" = "restart swarmd" ] || {{ echo "a lab cannot run: systemctl $*" >&2; exit 1; }}
+{shlex.quote(LAB)} kill "$NODE" swarmd TERM || exit 1
+for _ in $(seq 100); do
+    {shlex.quote(LAB)} start "$NODE" 2>/dev/null && exit 0
+    sleep 0.1
+done
+exit 1
+"""
+
+
+@dataclasses.dataclass
+class Step:
+    line: int
+    action: str  # "run", "write", "registry" or "no-join"
+    host: str = ""  # "node1" to "node3", "client", or "" for the machine that has the clone
+    text: str = ""  # the command, or the path of the file
+    lines: list = dataclasses.field(default_factory=list)  # the output shown, or the content of the file
+
+
+def commands(first, lines):
+    steps = []
+    for number, line in enumerate(lines, first):
+        if steps and steps[-1].text.endswith("\\"):
+            steps[-1].text += "\n" + line
+        elif prompt := PROMPT.fullmatch(line):
+            steps.append(Step(number, "run", prompt[1][:-1], prompt[2]))
+        else:
+            assert steps, f"line {number}: a console block must begin with a prompt"
+            steps[-1].lines.append(line)
+    return steps
+
+
+def parse(text):
+    """The steps of a page. A code block that is neither run, written to a file nor skipped is an error."""
+    steps = []
+    comment = None  # the "skip" or "write" that applies to the next block
+    lines = enumerate(text.splitlines(), 1)
+    previous = ""
+    for number, line in lines:
+        if line.lstrip().startswith("```"):
+            block = []
+            for _, inner in lines:
+                if inner.strip() == "```":
+                    break
+                block.append(inner)
+            if comment is None:
+                assert line == "```console", f"line {number}: this block needs a comment that writes or skips it"
+                steps += commands(number + 1, block)
+            elif write := re.fullmatch(r"write (node[123]) (\S+)", comment):
+                steps.append(Step(number, "write", write[1], write[2], block))
+            comment = None
+        elif directive := re.fullmatch(r"<!-- lab: (.*) -->", line):
+            if re.fullmatch(r"skip: \w.*|write node[123] \S+", directive[1]):
+                comment = directive[1]
+            elif directive[1].startswith("run "):
+                steps += commands(number, [directive[1][4:]])
+            else:
+                assert re.fullmatch(r"no-join|registry node[123]", directive[1]), f"line {number}: unknown comment"
+                steps.append(Step(number, *directive[1].split()))
+        else:
+            assert comment is None, f"line {number}: a code block must follow the comment"
+            assert previous or not line.startswith("    "), f"line {number}: use a fenced code block"
+        previous = line
+    return steps
+
+
+def squeeze(lines):
+    return [" ".join(line.split()) for line in lines if line.strip()]
+
+
+def match(shown, output, values):
+    """Compares the output with the lines shown. Returns the values of new placeholders, or None if it differs."""
+    pattern = ""
+    for line in squeeze(shown):
+        if line == "...":
+            pattern += r"(?:.*\n)*"
+            continue
+        for part in re.split(r"(\.\.\.|<[a-z]+>)", line):
+            if part == "...":
+                pattern += ".*"
+            elif name := PLACEHOLDER.fullmatch(part):
+                pattern += re.escape(values[name[1]]) if name[1] in values else rf"(?P<{name[1]}>\S+)"
+            else:
+                pattern += re.escape(part)
+        pattern += r"\n"
+    found = re.fullmatch(pattern, "".join(line + "\n" for line in squeeze(output.splitlines())))
+    return found.groupdict() if found else None
+
+
+class Reader:
+    """Follows the steps of one page. All hosts share a home directory, and each keeps its own exported variables."""
+
+    def __init__(self, lab, folder, cleanup):
+        self.lab, self.folder, self.cleanup = lab, folder, cleanup
+        self.values = {}
+        self.exports = {}
+        for name in ("bin", "home"):
+            (folder / name).mkdir()
+        (folder / "bin/systemctl").write_text(SYSTEMCTL)
+        (folder / "bin/systemctl").chmod(0o755)
+        for node in (1, 2, 3):
+            self.isolate(node)
+
+    def isolate(self, node):
+        """Gives the node a private /etc: an overlay that exists only in its mount namespace."""
+        layers = f"/run/swarm-lab/{self.lab.name}/{node}/layers"
+        self.lab.run("exec", node, "--", "sh", "-ec", f"""
+            mkdir {layers}; mount -t tmpfs none {layers}; cd {layers}; mkdir etc work
+            cp -L /etc/hosts etc
+            mount -t overlay -o lowerdir=/etc,upperdir=$PWD/etc,workdir=$PWD/work none /etc
+            rm -rf /etc/swarm /etc/nftables.conf""")
+
+    def shell(self, host, script):
+        env = {"PATH": f"{self.folder}/bin:{BIN}:{os.environ['PATH']}", "HOME": str(self.folder / "home"),
+               "LAB": self.lab.name, "SWARM_BIN": BIN, "DOCKER_HOST": f"unix://{self.folder}/no-daemon"}
+        enter = [LAB, "client", "--"] if host == "client" else []
+        script = script.replace("LAB=quickstart", f"LAB={self.lab.name}").replace("$PWD/build/bin", BIN)
+        if host.startswith("node"):
+            node = host[4:]
+            enter = [LAB, "exec", node, "--"]
+            env.update(NODE=node, DOCKER_HOST="unix://" + self.lab.sock(node))
+            script = script.replace("/var/lib/swarm/", f"/var/lib/swarm-lab/{self.lab.name}/{node}/")
+        script = f"cd {shlex.quote(env['HOME'] if host else TOP)}\n{script}"
+        # A daemon that the command starts would keep a pipe open.
+        with tempfile.TemporaryFile("w+") as output:
+            done = subprocess.run([*enter, "timeout", str(COMMAND_SECONDS), "bash", "-ec", script], env=env,
+                                  stdin=subprocess.DEVNULL, stdout=output, stderr=output, timeout=COMMAND_SECONDS + 10)
+            output.seek(0)
+            return done.returncode, output.read()
+
+    def run(self, step):
+        command = PLACEHOLDER.sub(lambda name: self.values[name[1]], step.text)
+        exports = self.exports.setdefault(step.host, [])
+        should_fail = any(line.startswith("Error") for line in step.lines)
+        deadline = time.monotonic() + (QUERY_SECONDS if QUERY.match(command) else 0)
+        while True:
+            status, output = self.shell(step.host, "\n".join([*exports, command]))
+            values = match(step.lines, output, self.values) if step.lines else {}
+            if (status != 0) == should_fail and values is not None:
+                break
+            if time.monotonic() >= deadline:
+                pytest.fail("\n".join([f"line {step.line}: {command}", f"exit status {status}, output:", output,
+                                       "the page shows:", *step.lines]), pytrace=False)
+            time.sleep(0.3)
+        self.values.update(values)
+        if command.startswith("export "):
+            exports.append(command)
+
+    def write(self, step):
+        path, content = shlex.quote(step.text), shlex.quote("\n".join(step.lines))
+        status, output = self.shell(step.host, f'mkdir -p "$(dirname {path})"; printf "%s\\n" {content} >{path}')
+        assert status == 0, output
+
+    def registry(self, step):
+        self.cleanup.callback(Registry(self.lab, str(self.folder), node=int(step.host[4:])).end)
+
+
+@pytest.mark.parametrize("page", PAGES, ids=lambda page: str(page.relative_to(TOP)))
+def test_examples_work_as_shown(page, tmp_path):
+    steps = parse(page.read_text())
+    join = all(step.action != "no-join" for step in steps)
+    steps = [step for step in steps if step.action != "no-join"]
+    if not steps:
+        assert page.name in ("compatibility.md", "performance.md", "reference.md"), "a topic page needs an example"
+        return
+    with contextlib.ExitStack() as cleanup:
+        lab = make_lab("manual", 3, join=join, images=("web", "redis"))
+        cleanup.callback(lab.down)
+        reader = Reader(lab, tmp_path, cleanup)
+        for step in steps:
+            getattr(reader, step.action)(step)
+
+
+@pytest.mark.parametrize("text", [
+    "```sh\nswarm ps\n```",
+    "Run:\n\n    swarm ps",
+    "<!-- lab: skip -->\n```console\n# true\n```",
+    "<!-- lab: skip: it needs apt -->\nText\n```console\n# true\n```",
+    "```console\n$ swarm ps\n```",
+])
+def test_a_block_cannot_be_left_out_without_a_reason(text):
+    with pytest.raises(AssertionError, match="line"):
+        parse(text)
+
+
+def test_output_must_match_apart_from_spacing_and_wildcards():
+    shown = ["...", "ID  NAME", "<id>   web.1 ... ago"]
+    assert match(shown, "note\nID NAME\nabc web.1 2 seconds ago\n", {}) == {"id": "abc"}
+    assert match(shown, "ID NAME\nabc web.1 2 seconds ago\n", {"id": "def"}) is None
+    assert match(shown, "ID NAME\nabc web.2 2 seconds ago\n", {}) is None
+    assert match(shown, "ID NAME\nabc web.1 2 seconds ago\nmore\n", {}) is None
