@@ -44,7 +44,7 @@ struct follow {
     const struct args *args;
     struct strv shown; /* the services whose logs are printed */
     struct tail *first;
-    int width; /* of the longest name */
+    int width; /* length of the longest name */
     bool past, endless, colours;
     int64_t next_poll_ns; /* time of the next poll */
     struct follow_end end;
