@@ -48,11 +48,6 @@ void adoption_free(struct ctr_table *all)
         sw_free(a);
 }
 
-static bool is_living(const struct ctr *ctr)
-{
-    return ctr->stage == CTR_RUNNING || ctr->stage == CTR_PREPARED;
-}
-
 /* ---- what nobody knows ----------------------------------------------------------------------- */
 
 static bool is_known(const char *id, void *data)
@@ -109,6 +104,19 @@ static void sweep(struct ctr_table *all)
 
 /* ---- the end --------------------------------------------------------------------------------- */
 
+static void finish_network(struct ctr *ctr)
+{
+    if (ctr->stage == CTR_DEAD && ctr->network != CTR_NETWORK_NONE) {
+        /* It exited during net_readopt(). Adoption emits no events, so this is not ctr_detach(). */
+        ctr->network = CTR_NETWORK_NONE;
+        net_detach(ctr->all->o.net, ctr->id, NULL, NULL);
+    } else if (ctr->stage == CTR_RUNNING && ctr->network == CTR_NETWORK_LOST) {
+        ctr_rejoin_start(ctr);
+    } else if (ctr->stage == CTR_PREPARED && ctr->network != CTR_NETWORK_ATTACHED) {
+        publish_end(ctr->container); /* the start binds its IPv6 ports again */
+    }
+}
+
 static void finish(void *arg)
 {
     struct adoption *a = arg;
@@ -125,16 +133,12 @@ static void finish(void *arg)
     {
         struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
-        if (!ctr->finding)
-            continue; /* made meanwhile */
-        ctr->finding = false;
+        if (ctr->work != CTR_WORK_ADOPT)
+            continue; /* created during adoption */
+        ctr->work = CTR_WORK_NONE;
         ctr->pid = ctr->container != NULL ? (int)container_pid(ctr->container) : 0;
-        if (ctr->net_lost && is_living(ctr))
-            ctr_rejoin_start(ctr);
-        if (ctr->net_kept && ctr->stage == CTR_DEAD) { /* it ended meanwhile */
-            ctr->detached = true;
-            net_detach(all->o.net, ctr->id, NULL, NULL);
-        }
+        finish_network(ctr);
+        ctr_connects_resume(ctr);
         if (ctr->stage == CTR_RUNNING || ctr->stage == CTR_DEAD)
             ctr_log_forward_found(ctr);
         if (ctr->stage == CTR_RUNNING)
@@ -153,12 +157,31 @@ static void on_each(void *arg, const char *container_id, const struct net_result
                     const struct sw_err *err)
 {
     struct adoption *a = arg;
-    struct ctr *ctr =
-        a->all != NULL && err->code != 0 ? ctr_table_find(a->all, container_id) : NULL;
+    struct ctr *ctr = a->all != NULL ? ctr_table_find(a->all, container_id) : NULL;
+    struct sw_err local;
 
-    (void)r;
-    if (ctr != NULL)
-        ctr->net_lost = true;
+    if (ctr == NULL)
+        return;
+    if (err->code != 0)
+        ctr->network = CTR_NETWORK_LOST;
+    /* The previous swarmd may have exited between attaching the network and writing these files. */
+    else if (ctr->stage == CTR_PREPARED &&
+             ctr_write_net_files(ctr, r->hosts, r->resolv_conf, &local) < 0)
+        log_warn("hosts and resolver of container=%.12s: %s", ctr->id, local.msg);
+}
+
+/* With ports_at_start, a PREPARED container has a network only if a start was interrupted, and then
+ * its record has ports. Under a restart policy those may be left from an earlier run, so the start
+ * attaches it again. The start also does that for a container without interfaces, whose hosts file
+ * may not have been written. */
+static bool has_network(const struct ctr *ctr)
+{
+    const Swarm__V1__ContainerConfig *spec = ctr_spec(ctr);
+
+    if (ctr->stage != CTR_PREPARED)
+        return ctr->stage == CTR_RUNNING;
+    return !ctr_has_no_interfaces(ctr) &&
+           (!spec->ports_at_start || (ctr->record->n_ports > 0 && spec->restart == NULL));
 }
 
 /* What net_attach() was told, with the ports that were chosen then. */
@@ -169,21 +192,13 @@ static int living(struct ctr_table *all, struct ctr_attach *out, struct net_atta
     {
         struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
-        if (!ctr->finding || !is_living(ctr))
-            continue;
-        /* What was attached has its ports in the row; one that is started again and again has had
-         * them there before, and is attached anew. */
-        ctr->unattached = ctr->stage == CTR_PREPARED && ctr_spec(ctr)->ports_at_start &&
-                          (ctr->record->n_ports == 0 || ctr_spec(ctr)->restart != NULL);
-        if (ctr->unattached)
-            publish_end(ctr->container); /* it may have got them just before that agent ended */
-        if (ctr->unattached || ctr_has_no_interfaces(ctr))
+        if (ctr->work != CTR_WORK_ADOPT || ctr->network == CTR_NETWORK_NONE ||
+            ctr_has_no_interfaces(ctr))
             continue;
         if (ctr_attach_current(ctr, &out[*n]) < 0)
             return -ENOMEM;
         list[*n] = out[*n].a;
         (*n)++;
-        ctr->net_kept = true;
     }
     return 0;
 }
@@ -210,53 +225,43 @@ static void readopt_network(struct adoption *a)
 
 /* ---- containers ------------------------------------------------------------------------------ */
 
+static void mark_lost(struct ctr *ctr)
+{
+    ctr->exit.code = CONTAINER_EXIT_LOST;
+    ctr_go(ctr, CTR_DEAD);
+}
+
+/* Makes the stage final. */
 static void judge(struct ctr *ctr)
 {
     struct sw_err err;
 
-    if (!ctr->finding || ctr->container == NULL || ctr->stage == CTR_DEAD)
+    if (ctr->work != CTR_WORK_ADOPT)
         return;
-    switch (container_state(ctr->container)) {
-    case CONTAINER_CREATED:
-        ctr->stage = CTR_PREPARED;
-        return;
-    case CONTAINER_RUNNING:
-        ctr->stage = CTR_RUNNING;
-        return;
-    case CONTAINER_CREATING:
-    case CONTAINER_STARTING:
-        /* no answer: what may still run must not run beside its replacement */
+    if (ctr->stage == CTR_ADOPTING && container_state(ctr->container) == CONTAINER_CREATED) {
+        ctr_go(ctr, CTR_PREPARED);
+    } else if (ctr->stage == CTR_ADOPTING) {
+        /* The shim has not answered. The container must not run beside its replacement. */
         (void)container_stop(ctr->container, SIGKILL, 0, &err);
-        break;
-    case CONTAINER_DEAD:
-    case CONTAINER_STATES:
-        break;
+        mark_lost(ctr);
     }
-    ctr->stage = CTR_DEAD;
-    ctr->exit.code = CONTAINER_EXIT_LOST;
+    if (has_network(ctr))
+        ctr->network = CTR_NETWORK_ATTACHED;
 }
 
 static void look(struct adoption *a, bool give_up)
 {
-    if (a == NULL || a->over)
+    if (a->over)
         return;
     sw_list_each(l, &a->all->list)
     {
-        const struct ctr *ctr = sw_list_entry(l, struct ctr, link);
-
-        if (!give_up && ctr->finding && !ctr->settled)
+        if (!give_up && sw_list_entry(l, struct ctr, link)->stage == CTR_ADOPTING)
             return;
     }
     a->over = true;
     sw_timer_stop(&a->settle);
     sw_list_each(l, &a->all->list) judge(sw_list_entry(l, struct ctr, link));
     readopt_network(a);
-}
-
-void ctr_settled(struct ctr *ctr)
-{
-    ctr->settled = true;
-    look(ctr->all->adoption, false);
 }
 
 static void on_settle(void *arg)
@@ -271,11 +276,12 @@ static void on_settle(void *arg)
 
         if (a->late)
             break;
-        if (ctr->finding && ctr->container != NULL &&
-            container_state(ctr->container) == CONTAINER_CREATING)
-            silent++;
+        if (ctr->stage != CTR_ADOPTING)
+            continue;
+        if (container_state(ctr->container) == CONTAINER_CREATED)
+            ctr_go(ctr, CTR_PREPARED);
         else
-            ctr->settled = true;
+            silent++;
     }
     if (silent > 0 && left_ms > 0 && !a->late) {
         sw_timer_start(&a->settle, (uint64_t)left_ms);
@@ -290,51 +296,44 @@ static void on_settle(void *arg)
     sw_timer_start(&a->settle, SILENT_MS);
 }
 
-static void settled_created(struct container *c, pid_t pid, void *data)
+void ctr_adopt_created(struct ctr *ctr)
 {
-    struct ctr *ctr = data;
-    struct adoption *a = ctr->all->adoption;
-
-    ctr_container_events.created(c, pid, data);
-    if (ctr->finding && !ctr->settled && a != NULL && !a->over)
-        sw_timer_start(&a->settle, QUIET_MS);
+    sw_timer_start(&ctr->all->adoption->settle, QUIET_MS);
 }
 
-static void settled_started(struct container *c, pid_t pid, int64_t started_ns, void *data)
+bool ctr_adopt_started(struct ctr *ctr)
 {
-    struct ctr *ctr = data;
+    struct adoption *a = ctr->all->adoption;
 
-    if (ctr->stage == CTR_DEAD)
-        return; /* too late: it is being killed */
-    ctr_container_events.started(c, pid, started_ns, data);
-    if (!ctr->finding || ctr->settled)
-        return;
-    ctr->stage = CTR_RUNNING;
-    ctr_settled(ctr);
+    if (a->over)
+        return false;
+    ctr_go(ctr, CTR_RUNNING);
+    look(a, false);
+    return true;
+}
+
+void ctr_adopt_ended(struct ctr *ctr)
+{
+    if (ctr->stage != CTR_DEAD)
+        ctr_go(ctr, CTR_DEAD);
+    look(ctr->all->adoption, false);
 }
 
 static void adopt_one(struct ctr *ctr)
 {
     SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(ctr);
-    struct container_events e = ctr_container_events;
+    const struct container_events e = ctr_sandbox_events(ctr);
     struct sw_err err;
 
-    if (bundle == NULL) {
-        ctr->settled = true;
-        return;
+    (void)sw_err_set(&err, -ENOMEM, "out of memory");
+    if (bundle != NULL) {
+        ctr->created_ns = ctr_created_at(bundle);
+        if (container_adopt(&ctr->container, ctr->all->o.host, ctr->id, bundle, &e, &err) == 0)
+            return;
     }
-    ctr->created_ns = ctr_created_at(bundle);
-    e.data = ctr;
-    e.created = settled_created;
-    e.started = settled_started;
-    if (container_adopt(&ctr->container, ctr->all->o.host, ctr->id, bundle, &e, &err) == 0)
-        return;
     if (err.code != SW_E_NOT_FOUND)
         log_warn("container=%.12s not found again: %s", ctr->id, err.msg);
-    ctr->container = NULL;
-    ctr->stage = CTR_DEAD;
-    ctr->exit.code = CONTAINER_EXIT_LOST;
-    ctr->settled = true;
+    mark_lost(ctr);
 }
 
 /* Its owner does not know it: an older version ran meanwhile, and removed or replaced it. */
@@ -344,7 +343,7 @@ static void drop_unclaimed(struct ctr_table *all)
     {
         struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
-        if (ctr->claimed || ctr_spec(ctr)->owner[0] == '\0')
+        if (ctr_is_claimed(ctr) || ctr_spec(ctr)->owner[0] == '\0')
             continue;
         if (!all->incomplete)
             (void)records_erase(&all->records, ctr->id);
@@ -376,7 +375,7 @@ void ctr_table_start(struct ctr_table *all, bool complete, void (*done)(void *ar
 
         ctr_find_volumes(ctr);
         adopt_one(ctr);
-        asked |= !ctr->settled;
+        asked |= ctr->stage == CTR_ADOPTING;
         a->n++;
     }
     if (a->n > 0)

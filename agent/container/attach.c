@@ -214,47 +214,55 @@ void ctr_save_ports(struct ctr *ctr, const struct net_result *n)
         ctr->ops->ports(ctr->arg, r->ports, r->n_ports);
 }
 
-static int set_files(const struct ctr *ctr, const char *hosts, const char *resolv_conf,
-                     struct sw_err *err)
+int ctr_write_net_files(const struct ctr *ctr, const char *hosts, const char *resolv_conf,
+                        struct sw_err *err)
 {
     int r = container_set_hosts(ctr->container, hosts, err);
 
     return r == 0 ? container_set_resolv_conf(ctr->container, resolv_conf, err) : r;
 }
 
+void ctr_detach(struct ctr *ctr)
+{
+    const enum ctr_network_state was = ctr->network;
+
+    if (was == CTR_NETWORK_NONE)
+        return;
+    ctr->network = CTR_NETWORK_NONE; /* first, because net_detach() calls a pending on_attached() */
+    ctr_rejoin_stop(ctr);
+    if (was != CTR_NETWORK_ATTACHING)
+        ctr_emit_network_events(ctr, false);
+    net_detach(ctr->all->o.net, ctr->id, NULL, NULL);
+}
+
 static void attached(struct ctr *ctr, const struct sw_err *err)
 {
     if (err->code != 0 || ctr->stopping) {
+        ctr_detach(ctr);
         ctr_fail(ctr, err);
         return;
     }
-    ctr->stage = CTR_PREPARED;
+    ctr->network = CTR_NETWORK_ATTACHED;
     ctr_emit_network_events(ctr, true);
-    if (ctr->starting)
+    if (ctr->work == CTR_WORK_START) {
         ctr_launch(ctr);
-    else
-        ctr_answer(ctr, CTR_PREPARE, NULL);
+        return;
+    }
+    ctr_go(ctr, CTR_PREPARED);
+    ctr_complete(ctr, NULL);
 }
 
-static void on_attached(void *arg, const struct net_result *r, const struct sw_err *err)
+static void apply_result(struct ctr *ctr, const struct net_result *r, const struct sw_err *err)
 {
-    struct ctr *ctr = arg;
     struct sw_err local = *err;
     struct sw_err why;
 
-    ctr->attach_open = false;
-    if (ctr->freed) {
-        ctr_free(ctr);
-        return;
-    }
-    if (ctr->stage != CTR_ATTACHING)
-        return; /* the container ended meanwhile: that was answered */
-    /* The ports last: its shim keeps them, and they could not be given to it again. */
-    if (err->code == 0 && set_files(ctr, r->hosts, r->resolv_conf, &local) == 0 &&
-        publish_ip6(ctr->container, r, &local) == 0)
+    /* The IPv6 sockets come last: the shim keeps them, so a second attempt could not bind them. */
+    if (err->code != 0)
+        ctr->network = CTR_NETWORK_NONE; /* a failed attach leaves nothing behind */
+    else if (ctr_write_net_files(ctr, r->hosts, r->resolv_conf, &local) == 0 &&
+             publish_ip6(ctr->container, r, &local) == 0)
         ctr_save_ports(ctr, r);
-    else if (err->code == 0)
-        net_detach(ctr->all->o.net, ctr->id, NULL, NULL);
     if (ctr_spec(ctr)->owner[0] == '\0' &&
         (local.code == SW_E_CONFLICT || local.code == SW_E_UNSUPPORTED)) {
         why = local;
@@ -264,6 +272,16 @@ static void on_attached(void *arg, const struct net_result *r, const struct sw_e
                          ctr_spec(ctr)->name, ctr->id, why.msg);
     }
     attached(ctr, &local);
+}
+
+static void on_attached(void *arg, const struct net_result *r, const struct sw_err *err)
+{
+    struct ctr *ctr = arg;
+
+    if (ctr->stage != CTR_FREED && ctr->network == CTR_NETWORK_ATTACHING)
+        apply_result(ctr, r, err);
+    ctr_connects_resume(ctr);
+    ctr_unref(ctr);
 }
 
 bool ctr_shares_network(const struct ctr *ctr)
@@ -292,7 +310,7 @@ static void attach_apart(struct ctr *ctr, const struct net_attach *a)
     if (hosts == NULL || resolv == NULL)
         (void)sw_err_set(&err, -ENOMEM, "resolver configuration");
     else
-        (void)set_files(ctr, hosts, resolv, &err);
+        (void)ctr_write_net_files(ctr, hosts, resolv, &err);
     attached(ctr, &err);
 }
 
@@ -304,27 +322,31 @@ bool ctr_has_no_interfaces(const struct ctr *ctr)
 
 void ctr_attach(struct ctr *ctr)
 {
+    const bool was_lost = ctr->network == CTR_NETWORK_LOST;
     struct ctr_attach a;
     struct sw_err err;
 
+    ctr_go(ctr, CTR_ATTACHING);
+    ctr->network = CTR_NETWORK_NONE;
     if (ctr_spec(ctr)->owner[0] == '\0' && ctr_links_check(ctr, &err) < 0) {
         ctr_fail(ctr, &err);
         return;
     }
     (void)sw_err_set(&err, -ENOMEM, "attach networks");
-    if ((ctr->again ? ctr_attach_current(ctr, &a) : ctr_attach_spec(ctr, &a)) < 0) {
+    if ((ctr->reused || was_lost ? ctr_attach_current(ctr, &a) : ctr_attach_spec(ctr, &a)) < 0) {
         ctr_fail(ctr, &err);
         return;
     }
-    ctr->stage = CTR_ATTACHING;
-    ctr->detached = false;
+    a.a.again = was_lost;
     if (a.a.router && ctr_shares_network(ctr))
         ctr_allow_routing(ctr);
-    if (ctr_has_no_interfaces(ctr))
+    if (ctr_has_no_interfaces(ctr)) {
         attach_apart(ctr, &a.a);
-    else if (net_attach(ctr->all->o.net, &a.a, on_attached, ctr, &err) < 0)
+    } else if (net_attach(ctr->all->o.net, &a.a, on_attached, ctr, &err) < 0) {
         ctr_fail(ctr, &err);
-    else
-        ctr->attach_open = true;
+    } else {
+        ctr->network = CTR_NETWORK_ATTACHING;
+        ctr_ref(ctr);
+    }
     ctr_attach_fini(&a);
 }

@@ -12,63 +12,9 @@
 #include "agent/container/spec/spec.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
-#include "common/log/log.h"
 #include "proto/pb.h"
 
 static const struct ctr_ops nobody = { 0 };
-
-/* ---- answers --------------------------------------------------------------------------------- */
-
-static void on_answer(void *arg)
-{
-    struct ctr *ctr = arg;
-    enum ctr_op op = ctr->op;
-    const struct ctr_ops *ops = ctr->ops;
-    void *owner = ctr->arg;
-    struct sw_err err = ctr->err;
-    bool failed = ctr->result < 0;
-    bool untold = ctr->untold;
-
-    ctr->pending = false;
-    if (ctr->stopping && (op == CTR_PREPARE || op == CTR_START))
-        ctr_stop_now(ctr);
-    if (untold) {
-        ctr_restart_answered(ctr, op, failed ? &err : NULL);
-        return;
-    }
-    if (op == CTR_REMOVE) {
-        ctr_wake(ctr, true, ctr->exit.code);
-        if (ctr->id[0] != '\0')
-            (void)records_erase(&ctr->all->records, ctr->id);
-        ctr_free(ctr);
-    }
-    if (ops->done != NULL)
-        ops->done(owner, op, failed ? &err : NULL);
-}
-
-void ctr_answer(struct ctr *ctr, enum ctr_op op, const struct sw_err *err)
-{
-    ctr->pending = true;
-    ctr->op = op;
-    ctr->untold = (op == CTR_PREPARE || op == CTR_START) && ctr_restart_in_progress(ctr);
-    ctr->result = err != NULL ? err->code : 0;
-    if (err != NULL)
-        ctr->err = *err;
-    sw_timer_start(&ctr->answer, 0);
-}
-
-static void on_drained(void *arg)
-{
-    struct ctr *ctr = arg;
-    struct sw_err err;
-
-    if (ctr->container == NULL)
-        return;
-    if (container_stop(ctr->container, 0, ctr->grace_ms, &err) == 0)
-        ctr_emit_stop_signal(ctr);
-    else if (err.code != SW_E_NOT_MODIFIED)
-        log_warn("can't stop container=%.12s: %s", ctr->id, err.msg);
-}
 
 /* ---- life ------------------------------------------------------------------------------------ */
 
@@ -84,12 +30,13 @@ static struct ctr *make(struct ctr_table *all, Swarm__V1__ContainerRecord *recor
     ctr->all = all;
     ctr->record = record;
     ctr->ops = &nobody;
+    ctr->refs = 1;
     sw_list_init(&ctr->link);
     sw_list_init(&ctr->clients);
     sw_list_init(&ctr->waiting);
-    sw_list_init(&ctr->joins);
-    if (sw_timer_init(&ctr->answer, all->o.loop, on_answer, ctr, &err) < 0 ||
-        sw_timer_init(&ctr->drain, all->o.loop, on_drained, ctr, &err) < 0) {
+    sw_list_init(&ctr->connects);
+    if (sw_timer_init(&ctr->answer, all->o.loop, ctr_on_answer, ctr, &err) < 0 ||
+        sw_timer_init(&ctr->stop_delay, all->o.loop, ctr_send_stop, ctr, &err) < 0) {
         ctr_free(ctr);
         return NULL;
     }
@@ -136,7 +83,8 @@ struct ctr *ctr_from_record(struct ctr_table *all, const char *id, Swarm__V1__Co
         ctr_free(ctr);
         return NULL;
     }
-    ctr->finding = true;
+    ctr->work = CTR_WORK_ADOPT;
+    ctr_go(ctr, CTR_ADOPTING);
     return ctr;
 }
 
@@ -154,42 +102,44 @@ void ctr_claim(struct ctr *ctr, const struct ctr_ops *ops, void *arg)
     ctr_drop_files(ctr); /* they are the former owner's */
     ctr->ops = ops != NULL ? ops : &nobody;
     ctr->arg = arg;
-    ctr->claimed = ops != NULL;
+}
+
+bool ctr_is_claimed(const struct ctr *ctr)
+{
+    return ctr->ops != &nobody;
 }
 
 void ctr_free(struct ctr *ctr)
 {
-    if (!ctr->freed) {
-        ctr->freed = true;
-        ctr_clients_notify(ctr, NULL);
-        ctr_wake(ctr, true, -1);
-        ctr_connects_cancel(ctr);
-        ctr_health_free(ctr);
-        ctr_drop_files(ctr);
-        ctr_drop_fetch(ctr);
-        ctr_rejoin_stop(ctr);
-        ctr_restart_free(ctr);
-        ctr_log_forward_free(ctr);
-        sw_timer_fini(&ctr->answer);
-        sw_timer_fini(&ctr->drain);
-        if (ctr->container != NULL)
-            container_free(ctr->container);
-        ctr->container = NULL;
-        sw_list_del(&ctr->link);
-        if (sw_strmap_get(&ctr->all->by_id, ctr->id) == ctr)
-            (void)sw_strmap_del(&ctr->all->by_id, ctr->id);
-        volume_servers_free(ctr->servers);
-        ctr->servers = NULL;
-        pb_free(ctr->record);
-        ctr->record = NULL;
-    }
-    if (ctr->attach_open || ctr->remove_open || ctr->joining)
-        return; /* the callback frees the rest */
-    sw_free(ctr);
+    ctr_go(ctr, CTR_FREED);
+    ctr_clients_notify(ctr, NULL);
+    ctr_wake(ctr, CTR_REMOVED, -1);
+    ctr_connects_cancel(ctr);
+    ctr_health_free(ctr);
+    ctr_drop_files(ctr);
+    ctr_drop_fetch(ctr);
+    ctr_rejoin_stop(ctr);
+    ctr_restart_free(ctr);
+    ctr_log_forward_free(ctr);
+    sw_timer_fini(&ctr->answer);
+    sw_timer_fini(&ctr->stop_delay);
+    if (ctr->container != NULL)
+        container_free(ctr->container);
+    ctr->container = NULL;
+    sw_list_del(&ctr->link);
+    if (sw_strmap_get(&ctr->all->by_id, ctr->id) == ctr)
+        (void)sw_strmap_del(&ctr->all->by_id, ctr->id);
+    volume_servers_free(ctr->servers);
+    ctr->servers = NULL;
+    pb_free(ctr->record);
+    ctr->record = NULL;
+    ctr_unref(ctr);
 }
 
 int ctr_save(struct ctr *ctr)
 {
+    if (ctr->stage == CTR_REMOVING)
+        return 0; /* the record may be erased already and must not come back */
     return records_put(&ctr->all->records, ctr->id, ctr->record);
 }
 

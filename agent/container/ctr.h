@@ -1,19 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
  * ctr.h - the containers of this node, whoever wants them.
  *
- * A container is a container of agent/sandbox with all that it needs around it: an image, file servers, a
- * network, a health check, a row in the node's file. Its owner gives one order at a time and hears
- * of its end through struct ctr_ops. One may come earlier: ctr_stop() while ctr_prepare() or
- * ctr_start() is under way means: give that up. It is answered first then, by SW_E_CANCELED or as
- * done.
+ * A struct ctr is what Docker calls a container: a sandbox (struct container of agent/sandbox) with
+ * its image, volumes, networks, health check and database record. Its owner (a task, a standalone
+ * container or a build step) requests one operation at a time, and each operation is answered
+ * exactly once through ctr_ops.done(). There are two exceptions to "one at a time": ctr_stop()
+ * cancels a prepare or a start, and ctr_remove() cancels any operation. The cancelled operation is
+ * answered first, with SW_E_CANCELED or with its result. state.c has the state machine.
  *
- * What has been made of it, in order; what is given up ends at the next boundary:
+ * Containers outlive swarmd. ctr_table_new() loads their records, the owners take theirs with
+ * ctr_claim(), and ctr_table_start() adopts them, which means finding out the state of each.
  *
- *   NOTHING -> SERVERS -> IMAGE -> CREATING -> ATTACHING -> PREPARED -> STARTING -> RUNNING -> DEAD
- *      \----------\----------\---------\-----------\-----------\-----------\-------------------^
- *
- * Containers outlive us: ctr_table_new() knows them all again by their rows. Their owners take theirs with
- * ctr_claim(), then ctr_table_start() finds out what has become of each. */
+ * All functions run on the loop thread unless their comment says otherwise. */
 #ifndef SWARM_AGENT_CONTAINER_CTR_H
 #define SWARM_AGENT_CONTAINER_CTR_H
 
@@ -35,16 +33,21 @@ struct ctr_table; /* all of a node; opaque */
 struct ctr;       /* one; opaque */
 
 enum ctr_stage {
-    CTR_IDLE,
-    CTR_RESOLVING, /* those of its volumes are being looked up */
-    CTR_FETCHING,  /* the image is being fetched, or the owner's files */
-    CTR_CREATING,  /* container_create() is under way */
-    CTR_ATTACHING, /* net_attach() is under way */
-    CTR_BROKEN,    /* there is a container, but preparing it failed */
-    CTR_PREPARED,
-    CTR_STARTING,
+    CTR_IDLE,           /* there is no sandbox */
+    CTR_ADOPTING,       /* loaded from the database; its shim has not reported a state yet */
+    CTR_RESOLVING,      /* the file servers of its volumes are being looked up in DNS */
+    CTR_FETCHING,       /* its image is being fetched */
+    CTR_AWAITING_FILES, /* its owner is fetching secrets and configs */
+    CTR_CREATING,       /* container_create() is in progress */
+    CTR_ATTACHING,      /* net_attach() is in progress */
+    CTR_BROKEN,         /* the sandbox exists, but the rest of the prepare operation failed */
+    CTR_PREPARED,       /* the sandbox exists, and its process waits before execve(2) */
+    CTR_STARTING,       /* container_start() is in progress */
     CTR_RUNNING,
-    CTR_DEAD, /* the process ended; files and log are still there */
+    CTR_DEAD,     /* the process has exited or could not be created; files and log remain */
+    CTR_REMOVING, /* ctr_remove() is in progress */
+    CTR_FREED,    /* internal: only pending callbacks still refer to the struct */
+    CTR_STAGES
 };
 
 /* ---- all of them ----------------------------------------------------------------------------- */
@@ -165,8 +168,8 @@ void ctr_prepare(struct ctr *ctr);
 void ctr_start(struct ctr *ctr);
 /** ctr_stop() - take it out of discovery, send the stop signal, kill after @grace_ms. */
 void ctr_stop(struct ctr *ctr, int64_t grace_ms);
-/** ctr_remove() - and everything that was made for it. While an order is under way, or one that its
- * node gave to start it again, ctr_stop() comes first. */
+/** ctr_remove() - kill the container and remove everything that was created for it. Legal in every
+ * stage once adoption is over, but only once. */
 void ctr_remove(struct ctr *ctr);
 /** ctr_keep_volumes() - just before ctr_remove(): its volumes without a name shall outlive it. No
  * order: done at once. @own: false: only those that other containers have left to it.

@@ -10,57 +10,57 @@
 #include "agent/image/image.h"
 #include "agent/net/net.h"
 #include "common/base/list.h"
+#include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/base/strs.h"
 #include "common/io/timer.h"
 
+/* The operation that is moving the container through its stages. */
+enum ctr_work { CTR_WORK_NONE, CTR_WORK_ADOPT, CTR_WORK_PREPARE, CTR_WORK_START };
+
+enum ctr_network_state {
+    CTR_NETWORK_NONE,      /* agent/net holds nothing for the container */
+    CTR_NETWORK_ATTACHING, /* net_attach() is in progress */
+    CTR_NETWORK_ATTACHED, /* also in the modes host, none and container:, which need no interface */
+    CTR_NETWORK_LOST,     /* net_readopt() failed; rejoin.c or the start attaches it again */
+};
+
 struct ctr {
-    struct sw_list link; /* boxes.list */
+    struct sw_list link; /* ctr_table.list */
     struct ctr_table *all;
     const struct ctr_ops *ops; /* never NULL */
     void *arg;
-    Swarm__V1__ContainerRecord *record; /* its row, once it has one */
+    Swarm__V1__ContainerRecord *record; /* saved once the container has an id */
     char id[CONTAINER_ID_CHARS + 1];
-    enum ctr_stage stage;
-    struct container *container; /* NULL: none, or forgotten */
-    bool fetched;                /* the image was asked for from other nodes */
-    bool has_files;              /* the owner was asked for them and holds them */
-    bool stopping;               /* the order is to stop */
-    bool detached;               /* its network is taken away, or being taken */
-    bool unattached;             /* prepared without a network: that comes with the start */
-    bool starting;               /* it is being attached inside the order to start */
-    bool again;                  /* ctr_reset(): made of its files, with the ports it had */
-    bool attach_open;            /* net_attach()'s callback has not come yet */
-    bool leaving;                /* ctr_remove() was called */
-    bool remove_open;            /* container_remove()'s callback has not come yet */
-    bool freed;                  /* only those callbacks are waited for */
-    int64_t grace_ms;
+
+    /* The state machine; see state.c. */
+    enum ctr_stage stage; /* assigned by ctr_go() only */
+    enum ctr_work work;
+    enum ctr_network_state network;
+    bool stopping;        /* ctr_stop() has not completed; it waits while there is @work */
+    unsigned answers_due; /* SW_BIT() of each completed enum ctr_op not yet reported to the owner */
+    int result;           /* of the owner's last prepare or start */
+    struct sw_err err;    /* the last error reported to the owner */
+    struct sw_timer answer; /* reports @answers_due from the loop */
+    unsigned refs;          /* one until ctr_free(), and one for each pending callback */
+
+    struct container *container; /* the sandbox, or NULL */
+    bool holds_files;            /* ops->ask_files() has succeeded and ops->drop_files() is due */
+    bool reused;                 /* after ctr_reset(): keeps its image, writable layer and ports */
+    int64_t grace_ms;            /* of the last ctr_stop() */
+    struct sw_timer stop_delay;  /* sends the stop request after draining, or retries it */
     int pid;
     int64_t created_ns, started_ns, finished_ns;
     struct container_exit exit;
-    struct sw_timer answer; /* an answer that may not be given inside the order */
-    struct sw_timer drain;  /* between leaving discovery and the stop signal */
-    bool pending;           /* @op waits for it */
-    bool untold;            /* ... and was given by restart.c */
-    enum ctr_op op;
-    int result;
-    struct sw_err err;                /* the last one */
-    struct ctr_fetch *fetch;          /* of its image; NULL: none is under way */
-    struct servers *servers;          /* of its volumes; NULL: none is named */
-    struct ctr_health *health;        /* NULL: no health check */
-    struct ctr_restart *restart;      /* NULL: it was never started again */
-    struct ctr_rejoin *rejoin;        /* NULL: nothing is wrong with its network */
-    struct ctr_log_forwarder *sender; /* NULL: its log does not leave the node, or did not yet */
+    struct ctr_fetch *fetch;          /* the image fetch in progress, or NULL */
+    struct servers *servers;          /* NULL if no volume names a file server */
+    struct ctr_health *health;        /* NULL without a health check */
+    struct ctr_restart *restart;      /* NULL until the restart policy first applies */
+    struct ctr_rejoin *rejoin;        /* NULL unless a lost network is being attached again */
+    struct ctr_log_forwarder *sender; /* NULL unless the log is forwarded to a server */
     struct sw_list clients;           /* struct ctr_client */
     struct sw_list waiting;           /* struct ctr_wait */
-    struct sw_list joins;             /* struct ctr_connect */
-    bool joining;                     /* net_change()'s callback has not come yet */
-    /* adoption */
-    bool claimed;
-    bool finding;  /* ctr_table_start() is not done */
-    bool settled;  /* ... but it has told what it is */
-    bool net_lost; /* its network could not be taken over */
-    bool net_kept; /* net_readopt() was told of it */
+    struct sw_list connects;          /* struct ctr_connect */
 };
 
 struct ctr_table {
@@ -81,41 +81,59 @@ static inline const Swarm__V1__ContainerConfig *ctr_spec(const struct ctr *ctr)
     return ctr->record->spec;
 }
 
+/* state.c */
+extern const struct sw_state ctr_stages[];
+/** ctr_go() - make a transition. Asserts that it is legal and that the invariants of @next hold. */
+void ctr_go(struct ctr *ctr, enum ctr_stage next);
+/** ctr_begin() - begin a prepare or a start. It replaces a restart that is only scheduled. */
+void ctr_begin(struct ctr *ctr, enum ctr_work work);
+/** ctr_complete() - end the prepare or start in progress, report it to the owner or the restart
+ * policy, and continue a stop that waited for it. @err: copied; NULL on success. */
+void ctr_complete(struct ctr *ctr, const struct sw_err *err);
+/** ctr_answer() - call ops->done() for @op in a later loop iteration. @err: copied; NULL on
+ * success. */
+void ctr_answer(struct ctr *ctr, enum ctr_op op, const struct sw_err *err);
+void ctr_on_answer(void *arg); /* callback of ctr.answer */
+/** ctr_ref() - keep the struct allocated for a callback that cannot be cancelled. The callback must
+ * expect the stage CTR_FREED and end with ctr_unref(). */
+void ctr_ref(struct ctr *ctr);
+void ctr_unref(struct ctr *ctr);
+
 /* ctr.c */
+/** ctr_is_claimed() - whether the container has an owner. */
+bool ctr_is_claimed(const struct ctr *ctr);
 /** ctr_from_record() - one of before, as its row has it. @r: owned. Return: NULL when memory is gone. */
 struct ctr *ctr_from_record(struct ctr_table *all, const char *id, Swarm__V1__ContainerRecord *r);
 /** ctr_set_id() - this is its id, once and for all. Copied. Return: 0; -ENOMEM. */
 int ctr_set_id(struct ctr *ctr, const char *id);
 void ctr_free(struct ctr *ctr);
-/** ctr_answer() - to @op, in a later turn. @err: NULL: it is done. Copied. */
-void ctr_answer(struct ctr *ctr, enum ctr_op op, const struct sw_err *err);
 /** ctr_save() - its row. Return: 0; < 0: the disk is full, say. */
 int ctr_save(struct ctr *ctr);
 /** ctr_created_at() - when the container in @bundle was made: its specification is written once, so
  * this is the same after a restart. Return: ns, 0: there is none. */
 int64_t ctr_created_at(const char *bundle);
 
-/* ops.c: the orders but for the first, and the end of a process. */
-/** ctr_launch() - the container, whose network is there. */
+/* ops.c */
+/** ctr_fail() - fail the prepare or start in progress before the process was asked to start.
+ * @err: copied; replaced by SW_E_CANCELED, and may be NULL, if a stop is waiting. */
+void ctr_fail(struct ctr *ctr, const struct sw_err *err);
+/** ctr_launch() - the last step of a start: the network is attached, let the process execute. */
 void ctr_launch(struct ctr *ctr);
-/** ctr_enable_restart() - it runs: from now on its node starts it again, as its specification wants it. */
-void ctr_enable_restart(struct ctr *ctr);
-/** ctr_launch_failed() - nothing of it runs: its network goes, its files stay. */
-void ctr_launch_failed(struct ctr *ctr, const struct sw_err *err);
-void ctr_set_start_failure_code(struct ctr *ctr);
-/** ctr_stop_now() - no order is open any more: stop what there is. */
-void ctr_stop_now(struct ctr *ctr);
-void ctr_ended(struct ctr *ctr, const struct container_exit *exit);
+/** ctr_stop_sandbox() - carry out the requested stop, now that no other operation is in progress. */
+void ctr_stop_sandbox(struct ctr *ctr);
+void ctr_send_stop(void *arg); /* callback of ctr.stop_delay */
+/** ctr_sandbox_events() - the callbacks for container_create() and container_adopt(). */
+struct container_events ctr_sandbox_events(struct ctr *ctr);
 
 /* prepare.c */
-extern const struct container_events ctr_container_events;
 struct spec;
 /** ctr_make_volumes() - the folders that its mounts need. */
 int ctr_make_volumes(const struct ctr *ctr, const struct spec *s, struct sw_err *err);
 void ctr_drop_files(struct ctr *ctr);
 void ctr_drop_fetch(struct ctr *ctr);
-/** ctr_fail() - the order to prepare, or to start with @ctr->starting, failed or was given up. */
-void ctr_fail(struct ctr *ctr, const struct sw_err *err);
+/** ctr_cancel_inputs() - stop waiting for DNS, the image or the owner's files, and go to CTR_IDLE.
+ * Return: whether the container was waiting for one of them. */
+bool ctr_cancel_inputs(struct ctr *ctr);
 
 /* attach.c */
 struct ctr_attach { /* what net wants to know; arrays are sw_free()d by ctr_attach_fini() */
@@ -133,6 +151,11 @@ void ctr_attach_fini(struct ctr_attach *a);
 int ctr_attach_as(struct ctr *ctr, const Swarm__V1__ContainerConfig *s, struct ctr_attach *out);
 /** ctr_attach() - the answer is to the order under way, as of ctr_fail(). */
 void ctr_attach(struct ctr *ctr);
+/** ctr_detach() - remove the network, or cancel attaching it. Does nothing if there is none. */
+void ctr_detach(struct ctr *ctr);
+/** ctr_write_net_files() - replace the container's /etc/hosts and /etc/resolv.conf. */
+int ctr_write_net_files(const struct ctr *ctr, const char *hosts, const char *resolv_conf,
+                        struct sw_err *err);
 /** ctr_save_ports() - those of @n in its row: the next node agent must take over the same. */
 void ctr_save_ports(struct ctr *ctr, const struct net_result *n);
 /** ctr_has_no_interfaces() - it has no interfaces of ours: nothing to attach or to take over. */
@@ -166,15 +189,19 @@ void ctr_find_volumes(struct ctr *ctr);
 void ctr_clients_notify(struct ctr *ctr, struct container *c);
 
 /* wait.c */
-/** ctr_wake() - it has ended, or it is @removed, or forgotten (@code -1). */
-void ctr_wake(struct ctr *ctr, bool removed, int code);
+/** ctr_wake() - complete the waits for @reached and for the conditions before it in the enum. */
+void ctr_wake(struct ctr *ctr, enum ctr_until reached, int code);
+/** ctr_wake_if_stopped() - complete the waits for CTR_NOT_RUNNING if a restart was abandoned. */
+void ctr_wake_if_stopped(struct ctr *ctr);
 
 /* restart.c: its node starts it again. */
+/** ctr_enable_restart() - record that the container was started, so that its policy applies. */
+void ctr_enable_restart(struct ctr *ctr);
 /** ctr_restart_ended() - its process has. @found: while no agent was there, or after a halt. */
 void ctr_restart_ended(struct ctr *ctr, bool found);
 /** ctr_restart_in_progress() - the orders to prepare and to start are its own. */
 bool ctr_restart_in_progress(const struct ctr *ctr);
-void ctr_restart_answered(struct ctr *ctr, enum ctr_op op, const struct sw_err *err);
+void ctr_restart_completed(struct ctr *ctr, enum ctr_op op, const struct sw_err *err);
 void ctr_restart_stop(struct ctr *ctr);
 void ctr_restart_get_info(const struct ctr *ctr, struct ctr_info *out);
 /** ctr_restart_reset() - its owner starts it: what came before does not count. */
@@ -219,11 +246,16 @@ int ctr_links_add(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
                   struct ctr_attach *out);
 
 /* join.c */
+/** ctr_connects_resume() - begin the next queued connect or disconnect, if one may run now. */
+void ctr_connects_resume(struct ctr *ctr);
 void ctr_connects_cancel(struct ctr *ctr); /* @ctr is being freed */
 
 /* adopt.c */
-/** ctr_settled() - it has told what it is. */
-void ctr_settled(struct ctr *ctr);
+/* Events of the sandbox during adoption. ctr_adopt_started() returns false if the event comes too
+ * late, because the stages are final. */
+void ctr_adopt_created(struct ctr *ctr);
+bool ctr_adopt_started(struct ctr *ctr);
+void ctr_adopt_ended(struct ctr *ctr);
 void adoption_free(struct ctr_table *all);
 
 #endif

@@ -144,7 +144,8 @@ void ctr_table_each(const struct ctr_table *all, const char *owner,
 /* Or will: it may be found again, or is about to be made again. */
 static bool runs(const struct ctr *ctr)
 {
-    return ctr->finding || ctr->stage == CTR_RUNNING || (ctr->again && ctr->stage < CTR_RUNNING);
+    return ctr->work == CTR_WORK_ADOPT || ctr->stage == CTR_RUNNING ||
+           (ctr->reused && ctr->stage < CTR_RUNNING);
 }
 
 const char *ctr_table_image_user(const struct ctr_table *all, const char *id, bool *running)

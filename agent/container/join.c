@@ -12,16 +12,14 @@
 #include "proto/pb.h"
 
 struct ctr_connect {
-    struct sw_list link; /* box.joins; the first one is under way */
+    struct sw_list link; /* ctr.connects; the first one is under way */
     struct ctr *ctr;
     struct ctr_network net;           /* texts are owned */
     Swarm__V1__NetworkAttachment *at; /* NULL: it leaves */
-    Swarm__V1__ContainerConfig *spec; /* as it shall be */
+    bool in_progress;                 /* net_change() has not called back yet */
     void (*done)(void *arg, const struct sw_err *err);
     void *arg;
 };
-
-static void next(struct ctr *ctr);
 
 static void join_free(struct ctr_connect *j)
 {
@@ -29,7 +27,6 @@ static void join_free(struct ctr_connect *j)
     sw_free((void *)(uintptr_t)j->net.id);
     sw_free((void *)(uintptr_t)j->net.driver);
     pb_free(j->at);
-    pb_free(j->spec);
     sw_free(j);
 }
 
@@ -83,17 +80,26 @@ static void drop(Swarm__V1__ContainerConfig *s, const struct ctr_network *n)
     s->n_networks = kept;
 }
 
-/* None means the node's bridge, unless it left that. */
-static int change(Swarm__V1__ContainerConfig *s, struct ctr_connect *j)
+/* Return: the container's current configuration with the change applied; release with pb_free().
+ * NULL if there is no memory. */
+static Swarm__V1__ContainerConfig *changed_config(const struct ctr_connect *j)
 {
-    if (s->n_networks == 0 && !s->options->parted && add_bridge(s) < 0)
-        return -ENOMEM;
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *s = pb_clone(ctr_spec(j->ctr));
+
+    /* An empty list means the default bridge, unless the container was disconnected from it. */
+    if (s == NULL || (s->n_networks == 0 && !s->options->parted && add_bridge(s) < 0))
+        return NULL;
     drop(s, &j->net);
-    if (j->at != NULL && pb_add(&s->n_networks, &s->networks, j->at) < 0)
-        return -ENOMEM;
-    j->at = NULL;
+    if (j->at != NULL) {
+        void *copy = pb_clone(j->at);
+
+        if (copy == NULL || pb_add(&s->n_networks, &s->networks, copy) < 0) {
+            pb_free(copy);
+            return NULL;
+        }
+    }
     s->options->parted = s->n_networks == 0;
-    return 0;
+    return sw_steal(s);
 }
 
 /* ---- doing it -------------------------------------------------------------------------------- */
@@ -105,75 +111,80 @@ static void finish(struct ctr_connect *j, const struct sw_err *err)
     sw_list_del(&j->link);
     j->done(j->arg, err != NULL && err->code != 0 ? err : NULL);
     join_free(j);
-    if (ctr->freed)
-        ctr_free(ctr);
-    else
-        next(ctr);
+    ctr_connects_resume(ctr);
 }
 
-static void keep(struct ctr_connect *j, const struct net_result *r, bool joined)
+/* The configuration is copied again here, because a rename or an update may have replaced it while
+ * net_change() was in progress. @r: NULL if the container has no network now. */
+static void save(struct ctr_connect *j, const struct net_result *r)
 {
     struct ctr *ctr = j->ctr;
+    Swarm__V1__ContainerConfig *spec = changed_config(j);
     struct sw_err err = { 0 };
 
     if (r != NULL && ctr->container != NULL &&
-        (container_set_hosts(ctr->container, r->hosts, &err) < 0 ||
-         container_set_resolv_conf(ctr->container, r->resolv_conf, &err) < 0))
+        ctr_write_net_files(ctr, r->hosts, r->resolv_conf, &err) < 0)
         log_warn("hosts and resolver of container=%.12s: %s", ctr->id, err.msg);
     err.code = 0;
-    if (ctr_update_config(ctr, sw_steal(j->spec)) < 0)
+    if (spec == NULL)
+        (void)sw_err_set(&err, -ENOMEM, "out of memory");
+    else if (ctr_update_config(ctr, spec) < 0)
         (void)sw_err_set(&err, SW_E_INTERNAL, "the worker's database can't be written");
     else if (r != NULL)
-        ctr_emit_network_event(ctr, joined, &j->net);
+        ctr_emit_network_event(ctr, j->at != NULL, &j->net);
     finish(j, &err);
 }
 
 static void on_changed(void *arg, const struct net_result *r, const struct sw_err *err)
 {
     struct ctr_connect *j = arg;
+    struct ctr *ctr = j->ctr;
     struct sw_err local = *err;
 
-    j->ctr->joining = false;
-    if (j->ctr->freed && err->code == 0)
+    if (ctr->stage == CTR_FREED && err->code == 0)
         (void)sw_err_set(&local, SW_E_CANCELED, "the container is gone");
     if (local.code != 0)
         finish(j, &local);
     else
-        keep(j, r, ctr_is_connected(j->spec, &j->net));
+        save(j, r);
+    ctr_unref(ctr);
 }
 
 static void begin(struct ctr_connect *j)
 {
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *spec = NULL;
     struct ctr *ctr = j->ctr;
     struct ctr_attach a;
     struct sw_err err;
-    int r;
 
-    (void)sw_err_set(&err, -ENOMEM, "out of memory");
-    j->spec = pb_clone(ctr_spec(ctr));
-    if (j->spec == NULL || change(j->spec, j) < 0) {
-        finish(j, &err);
-        return;
-    }
     if (net_result_of(ctr->all->o.net, ctr->id) == NULL) {
-        keep(j, NULL, false);
+        save(j, NULL);
         return;
     }
-    r = ctr_attach_as(ctr, j->spec, &a);
-    if (r == 0) {
-        r = net_change(ctr->all->o.net, &a.a, on_changed, j, &err);
+    (void)sw_err_set(&err, -ENOMEM, "out of memory");
+    spec = changed_config(j);
+    if (spec != NULL && ctr_attach_as(ctr, spec, &a) == 0) {
+        j->in_progress = net_change(ctr->all->o.net, &a.a, on_changed, j, &err) == 0;
         ctr_attach_fini(&a);
     }
-    if (r < 0)
-        finish(j, &err);
+    if (j->in_progress)
+        ctr_ref(ctr);
     else
-        ctr->joining = true;
+        finish(j, &err);
 }
 
-static void next(struct ctr *ctr)
+/* A change waits while agent/net attaches or adopts the networks of the old configuration. Otherwise
+ * it would be saved, and the container would run without it. */
+void ctr_connects_resume(struct ctr *ctr)
 {
-    if (!ctr->joining && !sw_list_empty(&ctr->joins))
-        begin(sw_list_entry(ctr->joins.next, struct ctr_connect, link));
+    struct ctr_connect *first;
+
+    if (sw_list_empty(&ctr->connects) || ctr->network == CTR_NETWORK_ATTACHING ||
+        ctr->work == CTR_WORK_ADOPT)
+        return;
+    first = sw_list_entry(ctr->connects.next, struct ctr_connect, link);
+    if (!first->in_progress)
+        begin(first);
 }
 
 static int add(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
@@ -195,8 +206,8 @@ static int add(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkA
     j->ctr = ctr;
     j->done = done;
     j->arg = arg;
-    sw_list_push_back(&ctr->joins, &j->link);
-    next(ctr);
+    sw_list_push_back(&ctr->connects, &j->link);
+    ctr_connects_resume(ctr);
     return 0;
 }
 
@@ -215,13 +226,14 @@ int ctr_disconnect(struct ctr *ctr, const struct ctr_network *n,
 void ctr_connects_cancel(struct ctr *ctr)
 {
     struct sw_err err;
-    struct sw_list *l = ctr->joining ? ctr->joins.next->next : ctr->joins.next;
 
     (void)sw_err_set(&err, SW_E_CANCELED, "the container is gone");
-    while (l != &ctr->joins) {
+    sw_list_each_safe(l, &ctr->connects)
+    {
         struct ctr_connect *j = sw_list_entry(l, struct ctr_connect, link);
 
-        l = l->next;
+        if (j->in_progress)
+            continue; /* on_changed() completes it */
         sw_list_del(&j->link);
         j->done(j->arg, &err);
         join_free(j);

@@ -1,64 +1,52 @@
 /* SPDX-License-Identifier: Apache-2.0
- * ops.c - start, stop, remove; and the end of a process, whoever wanted it. */
+ * ops.c - the start, stop and remove operations, and the events of the sandbox. */
+#include <assert.h>
+#include <errno.h>
+#include <signal.h>
+
 #include "agent/container/ctr_priv.h"
+#include "agent/container/publish.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 
-/* Between leaving discovery and the stop signal: the other nodes learn within this time that it
- * takes no new connections. Docker waits 2 s for gossip; here one push reaches all nodes. */
-#define DRAIN_MS 250
-
-static void detach(struct ctr *ctr)
-{
-    if (ctr->detached || ctr->id[0] == '\0')
-        return;
-    ctr->detached = true;
-    if (!ctr->unattached)
-        ctr_emit_network_events(ctr, false);
-    net_detach(ctr->all->o.net, ctr->id, NULL, NULL);
-}
+/* Time between the removal of a task from service discovery and its stop signal, in which the other
+ * nodes stop sending it new connections. Docker waits 2 s for gossip; here one update reaches all
+ * nodes. */
+#define DRAIN_MS      250
+#define STOP_RETRY_MS 1000 /* after a stop request could not be sent to the shim */
 
 /* ---- start ----------------------------------------------------------------------------------- */
 
-void ctr_set_start_failure_code(struct ctr *ctr)
+static void complete_failed(struct ctr *ctr, const struct sw_err *err)
 {
     if (ctr->exit.code == 0)
-        ctr->exit.code = 128; /* what docker wait tells */
+        ctr->exit.code = 128; /* what "docker wait" prints for a container that did not start */
+    ctr_complete(ctr, err);
 }
 
-void ctr_launch_failed(struct ctr *ctr, const struct sw_err *err)
+void ctr_fail(struct ctr *ctr, const struct sw_err *err)
 {
-    detach(ctr); /* its host-mode ports are for the next one */
-    ctr_set_start_failure_code(ctr);
-    ctr_answer(ctr, CTR_START, err);
+    struct sw_err canceled;
+
+    ctr_drop_files(ctr);
+    if (ctr->stage == CTR_CREATING || ctr->stage == CTR_ATTACHING)
+        ctr_go(ctr, ctr->work == CTR_WORK_START ? CTR_PREPARED : CTR_BROKEN);
+    (void)sw_err_set(&canceled, SW_E_CANCELED, "stopped before it was prepared");
+    complete_failed(ctr, ctr->stopping ? &canceled : err);
 }
 
 void ctr_launch(struct ctr *ctr)
 {
     struct sw_err err;
 
-    ctr->starting = false;
-    ctr->stage = CTR_STARTING;
+    ctr_go(ctr, CTR_STARTING);
     ctr_clients_notify(ctr, ctr->container);
-    if (container_start(ctr->container, &err) < 0)
-        ctr_launch_failed(ctr, &err);
-}
-
-/* Only what may be started again has to know it later. */
-static void keep_wish(struct ctr *ctr, bool run)
-{
-    Swarm__V1__ContainerRecord *r = ctr->record;
-
-    if (r->spec->restart == NULL || (r->started && r->stopped != run) || (!r->started && !run))
+    if (container_start(ctr->container, &err) == 0)
         return;
-    r->started = true;
-    r->stopped = !run;
-    (void)ctr_save(ctr);
-}
-
-void ctr_enable_restart(struct ctr *ctr)
-{
-    keep_wish(ctr, true);
+    ctr_detach(ctr); /* its replacement may need the published ports */
+    publish_end(ctr->container);
+    ctr_go(ctr, CTR_PREPARED);
+    complete_failed(ctr, &err);
 }
 
 void ctr_start(struct ctr *ctr)
@@ -66,135 +54,224 @@ void ctr_start(struct ctr *ctr)
     struct sw_err err;
 
     ctr_restart_reset(ctr);
-    if (ctr->container == NULL || ctr->stage != CTR_PREPARED) {
+    if (ctr->stage != CTR_PREPARED || ctr->stopping) {
         (void)sw_err_set(&err, SW_E_INTERNAL, "the container is not there any more");
         ctr_answer(ctr, CTR_START, &err);
-    } else if (ctr->unattached) {
-        ctr->unattached = false;
-        ctr->starting = true;
-        ctr_attach(ctr);
-    } else {
-        ctr_launch(ctr);
+        return;
     }
-}
-
-void ctr_disable_restart(struct ctr *ctr)
-{
-    keep_wish(ctr, false);
-    ctr_restart_stop(ctr);
+    ctr_begin(ctr, CTR_WORK_START);
+    if (ctr->network == CTR_NETWORK_ATTACHED)
+        ctr_launch(ctr);
+    else
+        ctr_attach(ctr);
 }
 
 /* ---- stop ------------------------------------------------------------------------------------ */
 
-static bool order_is_open(const struct ctr *ctr)
+static void complete_stop(struct ctr *ctr)
 {
-    return ctr->stage == CTR_RESOLVING || ctr->stage == CTR_FETCHING ||
-           ctr->stage == CTR_CREATING || ctr->stage == CTR_ATTACHING ||
-           ctr->stage == CTR_STARTING ||
-           (ctr->pending && (ctr->op == CTR_PREPARE || ctr->op == CTR_START));
+    ctr->stopping = false;
+    ctr_answer(ctr, CTR_STOP, NULL);
 }
 
-void ctr_stop_now(struct ctr *ctr)
+/* The stop completes only with the exit event, so that a caller never takes a running container for
+ * stopped. */
+void ctr_send_stop(void *arg)
 {
+    struct ctr *ctr = arg;
     struct sw_err err;
 
-    if (ctr->container == NULL || ctr->stage == CTR_IDLE || ctr->stage == CTR_DEAD) {
-        ctr_answer(ctr, CTR_STOP, NULL);
-        return;
+    if (container_stop(ctr->container, 0, ctr->grace_ms, &err) == 0) {
+        if (ctr->stage == CTR_RUNNING)
+            ctr_emit_stop_signal(ctr);
+    } else if (err.code != SW_E_NOT_MODIFIED) {
+        log_warn("can't stop container=%.12s: %s", ctr->id, err.msg);
+        sw_timer_start(&ctr->stop_delay, STOP_RETRY_MS);
     }
-    if (ctr->stage == CTR_RUNNING && ctr_spec(ctr)->owner[0] != '\0' &&
-        ctr_spec(ctr)->n_networks > 0 && !ctr_has_no_interfaces(ctr)) {
-        sw_timer_start(&ctr->drain, DRAIN_MS);
-        return;
+}
+
+void ctr_stop_sandbox(struct ctr *ctr)
+{
+    const Swarm__V1__ContainerConfig *spec = ctr_spec(ctr);
+
+    if (ctr->stage == CTR_IDLE || ctr->stage == CTR_DEAD) {
+        complete_stop(ctr);
+        ctr_wake_if_stopped(ctr);
+    } else if (ctr->stage == CTR_RUNNING && spec->owner[0] != '\0' && spec->n_networks > 0 &&
+               !ctr_has_no_interfaces(ctr)) {
+        sw_timer_start(&ctr->stop_delay, DRAIN_MS);
+    } else {
+        ctr_send_stop(ctr);
     }
-    if (container_stop(ctr->container, 0, ctr->grace_ms, &err) < 0)
-        ctr_answer(ctr, CTR_STOP, NULL); /* it is dead already */
-    else if (ctr->stage == CTR_RUNNING)
-        ctr_emit_stop_signal(ctr);
 }
 
 void ctr_stop(struct ctr *ctr, int64_t grace_ms)
 {
     struct sw_err err;
 
+    assert(!ctr->stopping && ctr->work != CTR_WORK_ADOPT && ctr->stage != CTR_REMOVING);
     ctr->stopping = true;
     ctr->grace_ms = grace_ms;
-    keep_wish(ctr, false);
-    ctr_restart_stop(ctr);
+    ctr_disable_restart(ctr);
     ctr_health_stop(ctr);
     ctr_rejoin_stop(ctr);
-    if (ctr->stage == CTR_RESOLVING ||
-        ctr->stage == CTR_FETCHING) { /* may take long, goes on without us */
-        ctr->stage = CTR_IDLE;
-        ctr_drop_fetch(ctr);
-        ctr_drop_files(ctr);
+    if (ctr_cancel_inputs(ctr)) {
         (void)sw_err_set(&err, SW_E_CANCELED, "stopped before it was prepared");
-        ctr_answer(ctr, CTR_PREPARE, &err);
-    } else if (!order_is_open(ctr)) { /* else its answer comes first */
-        ctr_stop_now(ctr);
+        ctr_complete(ctr, &err);
+    } else if (ctr->work == CTR_WORK_NONE) { /* otherwise ctr_complete() continues */
+        ctr_stop_sandbox(ctr);
     }
 }
 
-void ctr_ended(struct ctr *ctr, const struct container_exit *exit)
+/* ---- events of the sandbox ------------------------------------------------------------------- */
+
+static void on_created(struct container *c, pid_t pid, void *data)
 {
-    enum ctr_stage was = ctr->stage;
+    struct ctr *ctr = data;
+
+    (void)c;
+    ctr->pid = pid;
+    if (ctr->stage == CTR_ADOPTING)
+        ctr_adopt_created(ctr);
+    if (ctr->stage != CTR_CREATING)
+        return;
+    if (!ctr->reused)
+        ctr_emit_action(ctr, "create");
+    if (ctr->stopping) {
+        ctr_fail(ctr, NULL);
+    } else if (ctr_spec(ctr)->ports_at_start) {
+        ctr_go(ctr, CTR_PREPARED);
+        ctr_complete(ctr, NULL);
+    } else {
+        ctr_attach(ctr);
+    }
+}
+
+static void on_started(struct container *c, pid_t pid, int64_t started_ns, void *data)
+{
+    struct ctr *ctr = data;
+    struct sw_err ignored;
+
+    if (ctr->stage == CTR_DEAD)
+        return; /* adoption did not wait any longer for the shim and has sent SIGKILL */
+    ctr->pid = pid;
+    ctr->started_ns = started_ns;
+    if (ctr->work == CTR_WORK_ADOPT && ctr_adopt_started(ctr))
+        return;
+    if (ctr->stage != CTR_STARTING) {
+        /* The previous swarmd requested the start, and it took so long that the container was
+         * adopted as PREPARED. Its network may have been removed since. */
+        log_warn("container started after it was adopted, killing it container=%.12s", ctr->id);
+        (void)container_stop(c, SIGKILL, 0, &ignored);
+        return;
+    }
+    ctr_go(ctr, CTR_RUNNING);
+    if (!ctr->stopping)
+        ctr_enable_restart(ctr);
+    ctr_emit_action(ctr, "start");
+    ctr_health_start(ctr);
+    ctr_log_forward_start(ctr);
+    ctr_complete(ctr, NULL);
+}
+
+static void stop_timers(struct ctr *ctr)
+{
+    ctr_health_stop(ctr);
+    sw_timer_stop(&ctr->stop_delay);
+}
+
+static void on_exited(struct container *c, const struct container_exit *exit, void *data)
+{
+    struct ctr *ctr = data;
     struct sw_err err;
 
-    if (was == CTR_DEAD)
-        return; /* given up before (adoption), and killed for that */
-    ctr->stage = CTR_DEAD;
+    (void)c;
+    if (ctr->stage == CTR_DEAD && ctr->work != CTR_WORK_ADOPT)
+        return; /* killed by adoption, which has reported it as lost */
     ctr->exit = *exit;
     ctr->finished_ns = exit->finished_ns;
-    ctr_health_stop(ctr);
-    ctr_rejoin_stop(ctr);
-    sw_timer_stop(&ctr->drain);
+    if (ctr->work == CTR_WORK_ADOPT) {
+        ctr->started_ns = exit->started_ns;
+        ctr_adopt_ended(ctr);
+        return;
+    }
+    stop_timers(ctr);
     ctr_emit_die(ctr);
-    detach(ctr);
+    ctr_detach(ctr);
     if (ctr->stopping && exit->started)
         ctr_emit_action(ctr, "stop");
-    if (was == CTR_STARTING) {
-        (void)sw_err_set(&err, SW_E_CANCELED, "the container ended before it was started");
-        ctr_launch_failed(ctr, &err);
+    (void)sw_err_set(&err, SW_E_CANCELED, "the container ended before it was %s",
+                     ctr->stage == CTR_STARTING ? "started" : "prepared");
+    ctr_go(ctr, CTR_DEAD);
+    if (ctr->work != CTR_WORK_NONE) {
+        complete_failed(ctr, &err);
         return;
     }
-    if (was == CTR_CREATING || was == CTR_ATTACHING) {
-        (void)sw_err_set(&err, SW_E_CANCELED, "the container ended before it was prepared");
-        ctr_answer(ctr, ctr->starting ? CTR_START : CTR_PREPARE, &err);
-        ctr->starting = false;
-        return;
-    }
-    if (ctr->stopping && !ctr->pending)
-        ctr_answer(ctr, CTR_STOP, NULL);
-    ctr_restart_ended(ctr, false);
+    if (ctr->stopping)
+        complete_stop(ctr);
+    else
+        ctr_restart_ended(ctr, false);
     if (exit->started)
-        ctr_wake(ctr, false, exit->code);
+        ctr_wake(ctr, CTR_NEXT_EXIT, exit->code);
+    else
+        ctr_wake_if_stopped(ctr);
     if (ctr->ops->ended != NULL)
         ctr->ops->ended(ctr->arg, &ctr->exit);
 }
 
-/* ---- remove, and make again ------------------------------------------------------------------ */
+static void on_failed(struct container *c, int exit_code, const struct sw_err *err, void *data)
+{
+    struct ctr *ctr = data;
+    const enum ctr_stage was = ctr->stage;
+    const struct container_exit exit = { .code = exit_code, .started = was == CTR_RUNNING };
+
+    if (was != CTR_CREATING && was != CTR_STARTING) {
+        /* A create or start that the previous swarmd requested has failed. */
+        on_exited(c, &exit, ctr);
+        return;
+    }
+    ctr->exit.code = exit_code;
+    ctr_detach(ctr);
+    ctr_go(ctr, CTR_DEAD);
+    if (was == CTR_CREATING)
+        ctr_fail(ctr, err);
+    else
+        complete_failed(ctr, err);
+}
+
+struct container_events ctr_sandbox_events(struct ctr *ctr)
+{
+    return (struct container_events){ on_created, on_started, on_failed, on_exited, ctr };
+}
+
+/* ---- remove and reset ------------------------------------------------------------------------ */
+
+static void release_sandbox(struct ctr *ctr)
+{
+    stop_timers(ctr);
+    if (ctr->container != NULL)
+        container_free(ctr->container);
+    ctr->container = NULL;
+}
+
+static void complete_remove(struct ctr *ctr)
+{
+    if (ctr->stopping)
+        complete_stop(ctr);
+    ctr_answer(ctr, CTR_REMOVE, NULL);
+}
 
 static void on_removed(int status, const struct sw_err *err, void *data)
 {
     struct ctr *ctr = data;
 
-    ctr->remove_open = false;
     if (status < 0)
-        log_warn("container=%.12s not wholly removed: %s", ctr->id, err->msg);
-    if (ctr->freed) {
-        ctr_free(ctr); /* the agent ends: nobody waits for the answer */
-        return;
+        log_warn("container=%.12s not completely removed: %s", ctr->id, err->msg);
+    if (ctr->stage != CTR_FREED) {
+        ctr_emit_action(ctr, "destroy");
+        complete_remove(ctr);
     }
-    ctr_emit_action(ctr, "destroy");
-    ctr_answer(ctr, CTR_REMOVE, NULL);
-}
-
-static void forget_container(struct ctr *ctr)
-{
-    if (ctr->container != NULL)
-        container_free(ctr->container);
-    ctr->container = NULL;
-    ctr->stage = CTR_IDLE;
+    ctr_unref(ctr);
 }
 
 static void remove_files(struct ctr *ctr)
@@ -202,37 +279,48 @@ static void remove_files(struct ctr *ctr)
     SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(ctr);
     struct sw_err err;
 
-    ctr_transfer_volumes(ctr);
-    if (ctr->id[0] == '\0' || bundle == NULL) {
-        ctr_answer(ctr, CTR_REMOVE, NULL);
+    if (ctr->id[0] == '\0') {
+        complete_remove(ctr);
         return;
     }
-    /* Before its files: of what is left of those the next agent knows that it is rubbish. */
+    ctr_transfer_volumes(ctr);
+    /* The record goes first: the next swarmd removes a bundle that has no record. */
     (void)records_erase(&ctr->all->records, ctr->id);
-    ctr->remove_open = true;
-    if (container_remove(ctr->all->o.host, ctr->id, bundle, on_removed, ctr, &err) < 0) {
-        ctr->remove_open = false;
-        log_warn("container=%.12s not removed: %s", ctr->id, err.msg);
-        ctr_answer(ctr, CTR_REMOVE, NULL);
+    (void)sw_err_set(&err, -ENOMEM, "out of memory");
+    if (bundle != NULL &&
+        container_remove(ctr->all->o.host, ctr->id, bundle, on_removed, ctr, &err) == 0) {
+        ctr_ref(ctr);
+        return;
     }
+    log_warn("container=%.12s not removed: %s", ctr->id, err.msg);
+    complete_remove(ctr);
 }
 
 void ctr_remove(struct ctr *ctr)
 {
-    ctr->leaving = true;
+    struct sw_err err;
+
     ctr_restart_stop(ctr);
-    detach(ctr);
-    forget_container(ctr);
+    (void)ctr_cancel_inputs(ctr);
+    ctr_detach(ctr);
+    release_sandbox(ctr);
+    ctr_go(ctr, CTR_REMOVING);
+    if (ctr->work != CTR_WORK_NONE) {
+        (void)sw_err_set(&err, SW_E_CANCELED, "the container is being removed");
+        ctr_complete(ctr, &err);
+    }
     if (!ctr_log_forward_rest(ctr, remove_files))
         remove_files(ctr);
 }
 
 void ctr_reset(struct ctr *ctr)
 {
+    assert(ctr->work == CTR_WORK_NONE && (ctr->stage == CTR_DEAD || ctr->stage == CTR_IDLE));
     ctr_health_free(ctr);
     ctr_restart_stop(ctr);
-    forget_container(ctr);
-    ctr->stopping = false;
+    release_sandbox(ctr);
     ctr->finished_ns = 0;
-    ctr->again = true;
+    ctr->reused = true;
+    if (ctr->stage == CTR_DEAD)
+        ctr_go(ctr, CTR_IDLE);
 }

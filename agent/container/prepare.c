@@ -13,101 +13,7 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-void ctr_fail(struct ctr *ctr, const struct sw_err *err)
-{
-    struct sw_err canceled;
-    enum ctr_op op = ctr->starting ? CTR_START : CTR_PREPARE;
-
-    if (ctr->stage == CTR_CREATING || ctr->stage == CTR_ATTACHING)
-        ctr->stage = ctr->container != NULL ? CTR_BROKEN : CTR_IDLE;
-    if (ctr->starting && ctr->container != NULL) { /* may be tried again */
-        ctr->stage = CTR_PREPARED;
-        ctr->unattached = true;
-    }
-    ctr->starting = false;
-    ctr_set_start_failure_code(ctr);
-    (void)sw_err_set(&canceled, SW_E_CANCELED, "stopped before it was prepared");
-    ctr_answer(ctr, op, ctr->stopping ? &canceled : err);
-}
-
 /* ---- container ------------------------------------------------------------------------------- */
-
-static void on_created(struct container *c, pid_t pid, void *data)
-{
-    struct ctr *ctr = data;
-
-    (void)c;
-    ctr->pid = pid;
-    if (ctr->finding || ctr->stage != CTR_CREATING)
-        return; /* adoption looks at it when it has settled */
-    if (!ctr->again)
-        ctr_emit_action(ctr, "create");
-    if (ctr->stopping) {
-        ctr_fail(ctr, NULL);
-    } else if (ctr_spec(ctr)->ports_at_start) {
-        ctr->unattached = true;
-        ctr->stage = CTR_PREPARED;
-        ctr_answer(ctr, CTR_PREPARE, NULL);
-    } else {
-        ctr_attach(ctr);
-    }
-}
-
-static void on_started(struct container *c, pid_t pid, int64_t started_ns, void *data)
-{
-    struct ctr *ctr = data;
-
-    (void)c;
-    ctr->pid = pid;
-    ctr->started_ns = started_ns;
-    if (ctr->finding || ctr->stage != CTR_STARTING)
-        return;
-    ctr->stage = CTR_RUNNING;
-    if (!ctr->stopping)
-        ctr_enable_restart(ctr);
-    ctr_emit_action(ctr, "start");
-    ctr_health_start(ctr);
-    ctr_log_forward_start(ctr);
-    ctr_answer(ctr, CTR_START, NULL);
-}
-
-static void on_failed(struct container *c, int exit_code, const struct sw_err *err, void *data)
-{
-    struct ctr *ctr = data;
-    enum ctr_stage was = ctr->stage;
-    struct sw_err local = *err;
-
-    (void)c;
-    ctr->stage = CTR_DEAD; /* nothing of it runs; its files are still there */
-    ctr->exit.code = exit_code;
-    if (ctr->finding)
-        ctr_settled(ctr);
-    else if (was == CTR_CREATING)
-        ctr_fail(ctr, &local);
-    else if (was == CTR_STARTING)
-        ctr_launch_failed(ctr, &local);
-    else
-        ctr_ended(ctr, &ctr->exit);
-}
-
-static void on_exited(struct container *c, const struct container_exit *exit, void *data)
-{
-    struct ctr *ctr = data;
-
-    (void)c;
-    if (!ctr->finding) {
-        ctr_ended(ctr, exit);
-        return;
-    }
-    ctr->stage = CTR_DEAD;
-    ctr->exit = *exit;
-    ctr->started_ns = exit->started_ns;
-    ctr->finished_ns = exit->finished_ns;
-    ctr_settled(ctr);
-}
-
-const struct container_events ctr_container_events = { on_created, on_started, on_failed, on_exited,
-                                                       NULL };
 
 /* Those without a name are in the bundle. */
 int ctr_make_volumes(const struct ctr *ctr, const struct spec *s, struct sw_err *err)
@@ -126,7 +32,7 @@ int ctr_make_volumes(const struct ctr *ctr, const struct spec *s, struct sw_err 
 /* What is not kept would be swept at the next start of the node agent. */
 static int keep(struct ctr *ctr, const char *image_id, struct sw_err *err)
 {
-    if (ctr->again)
+    if (ctr->reused)
         return 0;
     if (pb_set_string(&ctr->record->image, image_id) < 0)
         return sw_err_set(err, -ENOMEM, "create a container");
@@ -138,20 +44,17 @@ static int keep(struct ctr *ctr, const char *image_id, struct sw_err *err)
 static int hand_over(struct ctr *ctr, const struct spec *spec, const char *bundle,
                      struct sw_err *err)
 {
-    struct container_events events = ctr_container_events;
+    struct container_events events = ctr_sandbox_events(ctr);
     struct container_spec c = *spec_container(spec);
     int r;
 
-    events.data = ctr;
     if (ctr_join_namespaces(ctr, &c, err) < 0)
         return err->code;
-    if (ctr->has_files)
+    if (ctr->holds_files)
         c.files = ctr->ops->files(ctr->arg, &c.files_len);
-    ctr->stage = CTR_CREATING;
     r = container_create(&ctr->container, ctr->all->o.host, &c, &events, err);
-    if (r < 0)
-        ctr->stage = CTR_DEAD;
-    else
+    ctr_go(ctr, r < 0 ? CTR_DEAD : CTR_CREATING);
+    if (r == 0)
         ctr->created_ns = ctr_created_at(bundle);
     return r;
 }
@@ -203,26 +106,31 @@ static int create(struct ctr *ctr, const struct image_config *image, struct sw_e
 
 /* ---- files of the owner ---------------------------------------------------------------------- */
 
-static void with_image(struct ctr *ctr);
+static void with_image(struct ctr *ctr, bool may_fetch);
+
+/* An input that the prepare operation waited for has arrived, or has failed. */
+static void resume(struct ctr *ctr, const struct sw_err *err)
+{
+    const bool may_fetch = ctr->stage != CTR_FETCHING;
+    const struct sw_err local = *err; /* ctr_drop_files() may free the original */
+
+    ctr_go(ctr, CTR_IDLE);
+    if (local.code != 0)
+        ctr_fail(ctr, &local);
+    else
+        with_image(ctr, may_fetch);
+}
 
 void ctr_drop_files(struct ctr *ctr)
 {
-    if (ctr->has_files)
+    if (ctr->holds_files)
         ctr->ops->drop_files(ctr->arg);
-    ctr->has_files = false;
+    ctr->holds_files = false;
 }
 
 void ctr_files_ready(struct ctr *ctr, const struct sw_err *err)
 {
-    struct sw_err local = *err;
-
-    ctr->stage = CTR_IDLE;
-    if (err->code == 0) {
-        with_image(ctr);
-        return;
-    }
-    ctr_drop_files(ctr);
-    ctr_fail(ctr, &local);
+    resume(ctr, err);
 }
 
 /* Return: 0, ctr_files_ready() goes on; CTR_NO_FILES; < 0. */
@@ -230,11 +138,11 @@ static int ask_files(struct ctr *ctr, struct sw_err *err)
 {
     int r = CTR_NO_FILES;
 
-    if (!ctr->has_files && ctr->ops->ask_files != NULL)
+    if (!ctr->holds_files && ctr->ops->ask_files != NULL)
         r = ctr->ops->ask_files(ctr->arg, err);
     if (r == 0) {
-        ctr->has_files = true;
-        ctr->stage = CTR_FETCHING;
+        ctr->holds_files = true;
+        ctr_go(ctr, CTR_AWAITING_FILES);
     }
     return r;
 }
@@ -256,32 +164,25 @@ static void on_fetched(void *arg, const struct sw_err *err)
 {
     struct ctr_fetch *f = arg;
     struct ctr *ctr = f->ctr;
-    struct sw_err local = *err;
 
     sw_free(f);
     if (ctr == NULL)
         return;
     ctr->fetch = NULL;
-    ctr->stage = CTR_IDLE;
-    if (err->code != 0)
-        ctr_fail(ctr, &local);
-    else
-        with_image(ctr);
+    resume(ctr, err);
 }
 
 static void fetch(struct ctr *ctr, const char *image, const struct sw_err *why)
 {
     struct ctr_fetch *f = sw_calloc(1, sizeof(*f));
 
-    if (f == NULL || ctr->fetched) {
-        sw_free(f);
+    if (f == NULL) {
         ctr_fail(ctr, why);
         return;
     }
     f->ctr = ctr;
     ctr->fetch = f;
-    ctr->fetched = true;
-    ctr->stage = CTR_FETCHING;
+    ctr_go(ctr, CTR_FETCHING);
     if (ctr->ops->pulls_for != NULL && ctr->all->o.pull_image != NULL)
         ctr->all->o.pull_image(ctr->all->o.arg, image, ctr->ops->pulls_for(ctr->arg), on_fetched,
                                f);
@@ -295,13 +196,13 @@ static char *image_wanted(const struct ctr *ctr)
 {
     const Swarm__V1__ContainerSpec *c = ctr_spec(ctr)->container;
 
-    if (ctr->again)
+    if (ctr->reused)
         return sw_strdup(ctr->record->image);
     return c->image_digest[0] != '\0' ? sw_asprintf("%s@%s", c->image, c->image_digest)
                                       : sw_strdup(c->image);
 }
 
-static void with_image(struct ctr *ctr)
+static void with_image(struct ctr *ctr, bool may_fetch)
 {
     SW_CLEANUP(sw_free_ptr) char *image = image_wanted(ctr);
     struct image_config *config = NULL;
@@ -309,7 +210,7 @@ static void with_image(struct ctr *ctr)
     int r = image != NULL ? image_resolve(ctr->all->o.images, image, &config, &err)
                           : sw_err_set(&err, -ENOMEM, "out of memory");
 
-    if (r == SW_E_NOT_FOUND && !ctr->again) {
+    if (r == SW_E_NOT_FOUND && may_fetch && !ctr->reused) {
         fetch(ctr, image, &err);
         return;
     }
@@ -329,16 +230,7 @@ static void with_image(struct ctr *ctr)
 
 static void on_servers(void *arg, const struct sw_err *err)
 {
-    struct ctr *ctr = arg;
-    struct sw_err local = *err;
-
-    if (ctr->stage != CTR_RESOLVING)
-        return;
-    ctr->stage = CTR_IDLE;
-    if (err->code != 0)
-        ctr_fail(ctr, &local);
-    else
-        with_image(ctr);
+    resume(arg, err);
 }
 
 static void with_servers(struct ctr *ctr)
@@ -353,9 +245,22 @@ static void with_servers(struct ctr *ctr)
                             ctr, &err) < 0)
         ctr_fail(ctr, &err);
     else if (ctr->servers != NULL)
-        ctr->stage = CTR_RESOLVING;
+        ctr_go(ctr, CTR_RESOLVING);
     else
-        with_image(ctr);
+        with_image(ctr, true);
+}
+
+/* These steps can take long, so a stop does not wait for them. An image fetch continues on its own. */
+bool ctr_cancel_inputs(struct ctr *ctr)
+{
+    if (ctr->stage != CTR_RESOLVING && ctr->stage != CTR_FETCHING &&
+        ctr->stage != CTR_AWAITING_FILES)
+        return false;
+    volume_servers_free(sw_steal(ctr->servers));
+    ctr_drop_fetch(ctr);
+    ctr_drop_files(ctr);
+    ctr_go(ctr, CTR_IDLE);
+    return true;
 }
 
 void ctr_prepare(struct ctr *ctr)
@@ -366,7 +271,7 @@ void ctr_prepare(struct ctr *ctr)
         ctr_answer(ctr, CTR_PREPARE, NULL);
         return;
     }
-    if (ctr->stage == CTR_BROKEN || ctr->stage == CTR_DEAD) {
+    if (ctr->stage != CTR_IDLE) {
         err = ctr->err; /* a half-made container is not tried again: its owner makes another */
         if (err.code == 0)
             (void)sw_err_set(&err, SW_E_INTERNAL, "the container could not be prepared");
@@ -374,6 +279,6 @@ void ctr_prepare(struct ctr *ctr)
         ctr_answer(ctr, CTR_PREPARE, &err);
         return;
     }
-    ctr->fetched = false;
+    ctr_begin(ctr, CTR_WORK_PREPARE);
     with_servers(ctr);
 }

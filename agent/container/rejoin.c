@@ -48,22 +48,10 @@ static void failed(struct ctr *ctr, const struct sw_err *err)
         ctr->ops->broken(ctr->arg, why);
 }
 
-static void on_attached(void *arg, const struct net_result *r, const struct sw_err *err)
+static void succeeded(struct ctr *ctr, const struct net_result *r)
 {
-    struct ctr *ctr = arg;
-    struct sw_err local = *err;
+    struct sw_err local;
 
-    ctr->attach_open = false;
-    if (ctr->freed) {
-        ctr_free(ctr);
-        return;
-    }
-    if (ctr->rejoin == NULL)
-        return; /* it ended, or was told to */
-    if (err->code != 0) {
-        failed(ctr, &local);
-        return;
-    }
     /* The address behind published ports may be another one. */
     if (container_set_hosts(ctr->container, r->hosts, &local) < 0)
         log_warn("hosts of container=%.12s: %s", ctr->id, local.msg);
@@ -71,6 +59,21 @@ static void on_attached(void *arg, const struct net_result *r, const struct sw_e
     ctr_save_ports(ctr, r); /* another program may have taken one that was chosen at random */
     log_info("network made anew container=%.12s", ctr->id);
     ctr_rejoin_stop(ctr);
+}
+
+static void on_attached(void *arg, const struct net_result *r, const struct sw_err *err)
+{
+    struct ctr *ctr = arg;
+
+    if (ctr->network == CTR_NETWORK_ATTACHING)
+        ctr->network = err->code == 0 ? CTR_NETWORK_ATTACHED : CTR_NETWORK_LOST;
+    /* ctr->rejoin is NULL if the container has been stopped, has exited or was freed. */
+    if (ctr->rejoin != NULL && err->code != 0)
+        failed(ctr, err);
+    else if (ctr->rejoin != NULL)
+        succeeded(ctr, r);
+    ctr_connects_resume(ctr);
+    ctr_unref(ctr);
 }
 
 static void on_next(void *arg)
@@ -87,11 +90,13 @@ static void on_next(void *arg)
     a.a.again = true;
     for (size_t i = 0; i < a.a.n_ports; i++)
         a.ports[i].held = true; /* by its shim, which lives */
-    if (net_attach(ctr->all->o.net, &a.a, on_attached, ctr, &err) == 0)
-        ctr->attach_open = true;
-    ctr_attach_fini(&a);
-    if (!ctr->attach_open)
+    if (net_attach(ctr->all->o.net, &a.a, on_attached, ctr, &err) == 0) {
+        ctr->network = CTR_NETWORK_ATTACHING;
+        ctr_ref(ctr);
+    } else {
         failed(ctr, &err);
+    }
+    ctr_attach_fini(&a);
 }
 
 void ctr_rejoin_start(struct ctr *ctr)

@@ -8,6 +8,8 @@
  * The pause is doubled each time, and short again once it has run for a while. What its owner
  * ordered is answered to him, these orders are not. Tasks have no such wish: their managers replace
  * them. Source: moby restartmanager/restartmanager.go, daemon/daemon.go (restore). */
+#include <signal.h>
+
 #include "agent/container/ctr_priv.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
@@ -20,8 +22,32 @@
 struct ctr_restart {
     struct sw_timer pause;
     uint64_t pause_ms;
-    bool under_way;
+    bool in_progress;
 };
+
+/* Only a container with a restart policy needs these flags in its record. */
+static void save_wanted(struct ctr *ctr, bool run)
+{
+    Swarm__V1__ContainerRecord *r = ctr->record;
+
+    if (r->spec->restart == NULL || (r->started && r->stopped != run) || (!r->started && !run))
+        return;
+    r->started = true;
+    r->stopped = !run;
+    (void)ctr_save(ctr);
+}
+
+void ctr_enable_restart(struct ctr *ctr)
+{
+    save_wanted(ctr, true);
+}
+
+void ctr_disable_restart(struct ctr *ctr)
+{
+    save_wanted(ctr, false);
+    ctr_restart_stop(ctr);
+    ctr_wake_if_stopped(ctr);
+}
 
 /* @found: it is looked at after a restart of the node agent. */
 static bool is_wanted(const struct ctr *ctr, bool found)
@@ -47,7 +73,6 @@ static bool is_wanted(const struct ctr *ctr, bool found)
 
 static void pause_first(struct ctr_restart *r)
 {
-    r->under_way = false;
     sw_timer_start(&r->pause, r->pause_ms);
     r->pause_ms = SW_MIN(2 * r->pause_ms, LONGEST_MS);
 }
@@ -55,12 +80,21 @@ static void pause_first(struct ctr_restart *r)
 static void on_pause(void *arg)
 {
     struct ctr *ctr = arg;
+    struct sw_err ignored;
 
+    if (ctr->stage == CTR_BROKEN) { /* its sandbox has to exit before another is created */
+        (void)container_stop(ctr->container, SIGKILL, 0, &ignored);
+        pause_first(ctr->restart);
+        return;
+    }
     ctr->record->restarts++;
     (void)ctr_save(ctr);
-    ctr->restart->under_way = true;
-    if (ctr->stage != CTR_PREPARED) /* else it only found no network, and still waits for one */
-        ctr_reset(ctr);
+    ctr->restart->in_progress = true;
+    if (ctr->stage == CTR_PREPARED) { /* only attaching its network had failed */
+        ctr_start(ctr);
+        return;
+    }
+    ctr_reset(ctr);
     ctr_prepare(ctr);
 }
 
@@ -93,34 +127,31 @@ void ctr_restart_ended(struct ctr *ctr, bool found)
 
 bool ctr_restart_in_progress(const struct ctr *ctr)
 {
-    return ctr->restart != NULL && ctr->restart->under_way;
+    return ctr->restart != NULL && ctr->restart->in_progress;
 }
 
-void ctr_restart_answered(struct ctr *ctr, enum ctr_op op, const struct sw_err *err)
+void ctr_restart_completed(struct ctr *ctr, enum ctr_op op, const struct sw_err *err)
 {
-    struct ctr_restart *r = ctr->restart;
+    const bool canceled = ctr->stopping || ctr->stage == CTR_REMOVING;
 
-    if (!r->under_way)
-        return; /* it has ended since */
-    if (ctr->stopping) {
-        r->under_way = false;
-    } else if (err != NULL) {
-        log_warn("container=%.12s not started again: %s", ctr->id, err->msg);
-        r->under_way = false;
-        if (is_wanted(ctr, false))
-            pause_first(r);
-    } else if (op == CTR_PREPARE) {
+    if (!canceled && err == NULL && op == CTR_PREPARE) {
         ctr_start(ctr);
-    } else {
-        r->under_way = false;
+        return;
     }
+    ctr->restart->in_progress = false;
+    if (!canceled && err != NULL) {
+        log_warn("container=%.12s not started again: %s", ctr->id, err->msg);
+        if (is_wanted(ctr, false))
+            pause_first(ctr->restart);
+    }
+    ctr_wake_if_stopped(ctr);
 }
 
 void ctr_restart_get_info(const struct ctr *ctr, struct ctr_info *out)
 {
     const struct ctr_restart *r = ctr->restart;
 
-    out->restarting = r != NULL && (r->under_way || sw_timer_is_running(&r->pause));
+    out->restarting = r != NULL && (r->in_progress || sw_timer_is_running(&r->pause));
     out->restarts = ctr->record->restarts;
 }
 

@@ -102,7 +102,7 @@ int ctr_join_namespaces(const struct ctr *ctr, struct container_spec *c, struct 
                              " is not running" };
     const Swarm__V1__StandaloneOptions *o = ctr_spec(ctr)->options;
 
-    if (!ctr->again || o == NULL)
+    if (!ctr->reused || o == NULL)
         return 0; /* it is made once more before it starts: standalone.c */
     if (o->network_of[0] != '\0' && join_network(ctr, o->network_of, c, err) < 0)
         return err->code;
@@ -168,7 +168,8 @@ static bool leave(const struct ctr *ctr, const char *volume)
     {
         const struct ctr *h = sw_list_entry(l, struct ctr, link);
 
-        if (heir == NULL && h != ctr && h->id[0] != '\0' && !h->leaving && has(h, ctr->id, volume))
+        if (heir == NULL && h != ctr && h->id[0] != '\0' && h->stage != CTR_REMOVING &&
+            has(h, ctr->id, volume))
             heir = h->id;
     }
     if (heir == NULL)

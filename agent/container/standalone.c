@@ -417,7 +417,8 @@ static void on_ended(void *arg, const struct container_exit *exit)
 {
     struct standalone *p = arg;
     struct job *j = present(p);
-    bool again = j != NULL && j->o.what == STANDALONE_RESTART;
+    /* A restart that has started the container again is not waiting for this exit. */
+    bool again = j != NULL && j->o.what == STANDALONE_RESTART && (j->by_signal || p->stopping);
 
     if (!exit->started)
         return;
@@ -426,7 +427,8 @@ static void on_ended(void *arg, const struct container_exit *exit)
         remove_later(p);
     if (j != NULL && j->by_signal) {
         j->by_signal = false;
-        on_stopped(p, j);
+        if (!p->stopping) /* otherwise the answer to an earlier ctr_stop() continues the job */
+            on_stopped(p, j);
     }
 }
 

@@ -2,13 +2,18 @@
  * wait.c - who waits for its end: docker wait. */
 #include "agent/container/ctr_priv.h"
 
-bool ctr_wait(struct ctr *ctr, struct ctr_wait *w)
+static bool is_stopped(const struct ctr *ctr)
 {
     struct ctr_info i;
 
     ctr_get_info(ctr, &i);
+    return i.stage != CTR_RUNNING && !i.restarting;
+}
+
+bool ctr_wait(struct ctr *ctr, struct ctr_wait *w)
+{
     sw_list_init(&w->link);
-    if (w->until == CTR_NOT_RUNNING && i.stage != CTR_RUNNING && !i.restarting)
+    if (w->until == CTR_NOT_RUNNING && is_stopped(ctr))
         return false;
     sw_list_push_back(&ctr->waiting, &w->link);
     return true;
@@ -19,14 +24,14 @@ void ctr_wait_end(struct ctr_wait *w)
     sw_list_del(&w->link);
 }
 
-void ctr_wake(struct ctr *ctr, bool removed, int code)
+void ctr_wake(struct ctr *ctr, enum ctr_until reached, int code)
 {
     struct sw_list now;
 
     sw_list_init(&now);
     sw_list_each_safe(l, &ctr->waiting)
     {
-        if (!removed && sw_list_entry(l, struct ctr_wait, link)->until == CTR_REMOVED)
+        if (sw_list_entry(l, struct ctr_wait, link)->until > reached)
             continue;
         sw_list_del(l);
         sw_list_push_back(&now, l);
@@ -36,4 +41,10 @@ void ctr_wake(struct ctr *ctr, bool removed, int code)
 
         w->done(w, code);
     }
+}
+
+void ctr_wake_if_stopped(struct ctr *ctr)
+{
+    if (is_stopped(ctr))
+        ctr_wake(ctr, CTR_NOT_RUNNING, ctr->exit.code);
 }

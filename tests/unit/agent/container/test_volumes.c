@@ -191,6 +191,8 @@ static void one_without_a_name_stays_with_who_has_it_too(void **state)
         world_begin(w);
         world_settle(w);
     }
+    test_clock_pass(100); /* adoption waits a moment for containers that are only created */
+    world_settle(w);
     ctr_remove(ctr_table_find(w->ctr_table, w->body[1].id));
     world_settle(w);
     assert_true(has_file(w, 2));

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * around.c - in place of agent/image and agent/net. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "agent/image/image.h"
@@ -49,6 +50,10 @@ void fetch_image(void *arg, const char *reference,
 
 /* ---- network --------------------------------------------------------------------------------- */
 
+static const struct net_result no_ports = { .resolv_conf = TEXT("resolv.conf"),
+                                            .hosts = TEXT("hosts") };
+static const struct sw_err canceled = { .code = SW_E_CANCELED, .msg = "detached" };
+
 static void add_words(char *text, size_t cap, const char *const *words, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -82,10 +87,16 @@ static void note_attach(const char *what, const struct net_attach *a)
 int net_attach(struct net *net, const struct net_attach *a, net_attach_cb cb, void *arg,
                struct sw_err *err)
 {
-    struct order *o = ordered(ATTACH, NULL, a->container_id);
+    struct world_body *b = body_of(a->container_id);
+    struct order *o;
 
     (void)net;
-    (void)err;
+    if (is_refused(err))
+        return err->code;
+    assert_true(b->network == WORLD_DETACHED || b->network == WORLD_ORPHANED);
+    b->network = WORLD_ATTACHING;
+    b->n_networks = a->n_attachments;
+    o = ordered(ATTACH, NULL, a->container_id);
     note_attach(a->again ? "attach again" : "attach", a);
     o->attached = cb;
     o->arg = arg;
@@ -108,21 +119,35 @@ char *hosts_own_resolv_conf(const struct net_dns *dns, const char *node_file)
     return sw_strdup("resolv.conf");
 }
 
+/* Like the real one, this calls the callback of an attach in progress before it returns. */
 void net_detach(struct net *net, const char *container_id, void (*done)(void *arg), void *arg)
 {
+    struct world_body *b = body_of(container_id);
+    struct order **p = &world.open;
+    struct order *o;
+
     (void)net;
     (void)arg;
     assert_null(done);
     note("detach");
-    for (struct order *o = world.open; o != NULL; o = o->next)
-        o->canceled |= o->kind == ATTACH && strcmp(o->id, container_id) == 0;
+    if (b != NULL)
+        b->network = WORLD_DETACHED;
+    while (*p != NULL && ((*p)->kind != ATTACH || strcmp((*p)->id, container_id) != 0))
+        p = &(*p)->next;
+    o = *p;
+    if (o == NULL)
+        return;
+    *p = o->next;
+    o->attached(o->arg, NULL, &canceled);
+    free(o);
 }
 
 const struct net_result *net_result_of(const struct net *net, const char *container_id)
 {
+    const struct world_body *b = body_of(container_id);
+
     (void)net;
-    (void)container_id;
-    return NULL;
+    return world.has_net_results && b != NULL && b->network == WORLD_ATTACHED ? &no_ports : NULL;
 }
 
 void net_rename(struct net *net, const char *container_id, const char *name)
@@ -141,10 +166,27 @@ void net_let_route(struct net *net, const char *container_id)
 int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb, void *arg,
                struct sw_err *err)
 {
-    (void)net;
-    (void)cb;
-    (void)arg;
-    return sw_err_set(err, SW_E_NOT_FOUND, "container %s is not attached", a->container_id);
+    struct order *o;
+
+    if (net_result_of(net, a->container_id) == NULL)
+        return sw_err_set(err, SW_E_NOT_FOUND, "container %s is not attached", a->container_id);
+    note("change");
+    o = ordered(CHANGE, NULL, a->container_id);
+    o->attached = cb;
+    o->arg = arg;
+    o->n_networks = a->n_attachments;
+    return 0;
+}
+
+void answer_change(const struct order *o, const struct sw_err *err)
+{
+    struct world_body *b = body_of(o->id);
+
+    if (b->network != WORLD_ATTACHED)
+        err = &canceled;
+    if (err->code == 0)
+        b->n_networks = o->n_networks;
+    o->attached(o->arg, err->code == 0 ? &no_ports : NULL, err);
 }
 
 const Swarm__V1__NetworkTable *net_table_of(const struct net *net, uint64_t key)
@@ -159,23 +201,48 @@ int net_readopt(struct net *net, const struct net_attach *list, size_t n,
                              const struct sw_err *err),
                 void (*done)(void *arg), void *arg, struct sw_err *err)
 {
-    struct order *o = ordered(READOPT, NULL, n > 0 ? list[0].container_id : "");
+    struct order *o = ordered(READOPT, NULL, "");
 
     (void)net;
     (void)err;
-    for (size_t i = 0; i < n; i++)
+    for (size_t i = 0; i < n; i++) {
+        struct world_body *b = body_of(list[i].container_id);
+
         note_attach("readopt", &list[i]);
+        o->readopted |= UINT64_C(1) << (b - world.body);
+        b->n_networks = list[i].n_attachments;
+        if (b->network == WORLD_ORPHANED)
+            b->network = WORLD_ATTACHING;
+    }
+    for (size_t i = 0; i < world.n_bodies; i++)
+        if (world.body[i].network == WORLD_ORPHANED)
+            world.body[i].network = WORLD_DETACHED;
     o->each = each;
     o->done = done;
     o->arg = arg;
     return 0;
 }
 
+void answer_readopt(const struct order *o, const struct sw_err *err)
+{
+    static const struct sw_err missing = { .code = SW_E_NOT_FOUND, .msg = "no interface" };
+
+    for (size_t i = 0; i < world.n_bodies; i++) {
+        struct world_body *b = &world.body[i];
+        const struct sw_err *result = b->network == WORLD_ATTACHING ? err : &missing;
+
+        if ((o->readopted & UINT64_C(1) << i) == 0)
+            continue;
+        b->network = result->code == 0 ? WORLD_ATTACHED : WORLD_DETACHED;
+        o->each(o->arg, b->id, result->code == 0 ? &no_ports : NULL, result);
+    }
+    o->done(o->arg);
+}
+
 void answer_attach(const struct order *o, const struct sw_err *err)
 {
-    struct sw_err canceled = { .code = SW_E_CANCELED, .msg = "detached" };
     struct net_port port = o->port;
-    struct net_result r = { .resolv_conf = TEXT("resolv.conf"), .hosts = TEXT("hosts") };
+    struct net_result r = no_ports;
 
     if (port.published == 0)
         port.published = 32768;
@@ -183,7 +250,6 @@ void answer_attach(const struct order *o, const struct sw_err *err)
         port.published++;
     r.ports = &port;
     r.n_ports = port.target != 0;
-    if (o->canceled)
-        err = &canceled;
+    body_of(o->id)->network = err->code == 0 ? WORLD_ATTACHED : WORLD_DETACHED;
     o->attached(o->arg, err->code == 0 ? &r : NULL, err);
 }

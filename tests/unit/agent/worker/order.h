@@ -7,7 +7,7 @@
 #include "agent/net/net.h"
 #include "tests/unit/agent/worker/world.h"
 
-enum kind { FETCH, CREATE, ATTACH, START, STOP, REMOVE, ADOPT, READOPT };
+enum kind { FETCH, CREATE, ATTACH, START, STOP, REMOVE, ADOPT, READOPT, CHANGE };
 
 struct order { /* waits for its answer */
     struct order *next;
@@ -21,7 +21,9 @@ struct order { /* waits for its answer */
     void (*done)(void *arg);
     void *arg;
     struct net_port port; /* the first host-mode one */
-    bool canceled;
+    bool kills;           /* a stop with SIGKILL */
+    size_t n_networks;
+    uint64_t readopted; /* one bit for each index in world.body */
 };
 
 /* ordered() - add one; note(): write it down for the test. */
@@ -29,7 +31,12 @@ struct order *ordered(enum kind kind, struct container *c, const char *id);
 void note(const char *text);
 struct world_body *body_of(const char *id); /* NULL: there is none */
 
+/* is_refused() - consume world.refuse_next; fills @err if it was set. */
+bool is_refused(struct sw_err *err);
+
 /* around.c */
+void answer_change(const struct order *o, const struct sw_err *err);
+void answer_readopt(const struct order *o, const struct sw_err *err);
 void answer_attach(const struct order *o, const struct sw_err *err);
 void fetch_image(void *arg, const char *reference,
                  void (*done)(void *done_arg, const struct sw_err *err), void *done_arg);

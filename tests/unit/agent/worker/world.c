@@ -2,6 +2,8 @@
  * world.c - in place of agent/sandbox, and what a test does with it. */
 #include "tests/unit/agent/worker/world.h"
 
+#include <errno.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -52,6 +54,15 @@ struct world_body *body_of(const char *id)
     return NULL;
 }
 
+bool is_refused(struct sw_err *err)
+{
+    if (!world.refuse_next)
+        return false;
+    world.refuse_next = false;
+    (void)sw_err_set(err, -ENOMEM, "refused by the test");
+    return true;
+}
+
 /* ---- containers ------------------------------------------------------------------------------ */
 
 void container_spec_init(struct container_spec *spec)
@@ -78,7 +89,11 @@ int container_create(struct container **out, struct container_host *host,
     char path[256];
 
     (void)host;
-    (void)err;
+    if (is_refused(err))
+        return err->code;
+    if (b != NULL && !b->removed && b->state != CONTAINER_DEAD)
+        return sw_err_set(err, SW_E_CONFLICT, "Container %s is already running", b->id);
+    assert_true(b == NULL || b->network == WORLD_DETACHED);
     (void)snprintf(path, sizeof(path), "%s/containers/%s", world.dir, spec->id);
     assert_string_equal(spec->bundle, path);
     strcat(path, "/spec.pb");
@@ -99,11 +114,15 @@ int container_create(struct container **out, struct container_host *host,
 
 int container_start(struct container *c, struct sw_err *err)
 {
-    (void)err;
+    if (is_refused(err))
+        return err->code;
+    if (c->state == CONTAINER_RUNNING) /* after world_start_late() */
+        return sw_err_set(err, SW_E_CONFLICT, "it is running");
     assert_int_equal(c->state, CONTAINER_CREATED);
     assert_true(c->body->hosts && c->body->resolv_conf);
     note("start");
     c->state = CONTAINER_STARTING;
+    c->body->start_sent = true;
     (void)ordered(START, c, c->body->id);
     return 0;
 }
@@ -122,6 +141,15 @@ int container_adopt(struct container **out, struct container_host *host, const c
     return 0;
 }
 
+static void end(struct world_body *b, int code, int signo)
+{
+    b->exit = (struct container_exit){ .code = code,
+                                       .signal = signo,
+                                       .started = b->state == CONTAINER_RUNNING,
+                                       .finished_ns = sw_now_ns() };
+    b->state = CONTAINER_DEAD;
+}
+
 void container_free(struct container *c)
 {
     for (struct order **p = &world.open; *p != NULL;) {
@@ -131,6 +159,8 @@ void container_free(struct container *c)
             p = &o->next;
             continue;
         }
+        if (o->kills && c->body->state != CONTAINER_DEAD)
+            end(c->body, 137, SIGKILL); /* the shim still reads what was sent to it */
         *p = o->next;
         free(o);
     }
@@ -154,9 +184,11 @@ int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_e
 
     if (c->state == CONTAINER_DEAD)
         return sw_err_set(err, SW_E_NOT_MODIFIED, "it is dead");
+    if (signo == 0 && is_refused(err))
+        return err->code;
     (void)snprintf(text, sizeof(text), "stop %d %lld", signo, (long long)grace_ms);
     note(text);
-    (void)ordered(STOP, c, c->body->id);
+    ordered(STOP, c, c->body->id)->kills = signo == SIGKILL;
     return 0;
 }
 
@@ -212,8 +244,11 @@ int container_remove(struct container_host *host, const char *id, const char *bu
     assert_string_equal(bundle + strlen(bundle) - strlen(id), id);
     assert_int_equal(sw_remove_tree(bundle, err), 0);
     note("remove");
-    if (b != NULL)
+    if (b != NULL) {
+        assert_null(b->handle);
         b->removed = true;
+        b->state = CONTAINER_DEAD;
+    }
     o->removed = done;
     o->arg = data;
     return 0;
@@ -247,15 +282,6 @@ static void tell_exit(struct container *c)
     c->ev.exited(c, &exit, c->ev.data); /* may free it */
 }
 
-static void end(struct world_body *b, int code, int signo)
-{
-    b->exit = (struct container_exit){ .code = code,
-                                       .signal = signo,
-                                       .started = b->state == CONTAINER_RUNNING,
-                                       .finished_ns = sw_now_ns() };
-    b->state = CONTAINER_DEAD;
-}
-
 /* The order in which the shim tells it. */
 static void tell_adopted(struct container *c)
 {
@@ -263,6 +289,8 @@ static void tell_adopted(struct container *c)
         tell_exit(c);
         return;
     }
+    if (c->body->state == CONTAINER_CREATING) /* the shim has finished that in the meantime */
+        c->body->state = CONTAINER_CREATED;
     c->state = CONTAINER_CREATED;
     c->ev.created(c, c->body->pid, c->ev.data);
     if (c->body->state != CONTAINER_RUNNING)
@@ -366,8 +394,13 @@ static void answer_container(struct order *o, const struct sw_err *err)
 {
     struct container *c = o->c;
 
+    if (c->state == CONTAINER_DEAD)
+        return; /* it exited before the shim got to the request */
+    if (o->kind == START)
+        c->body->start_sent = false;
     if (err->code != 0) {
-        c->state = c->body->state = CONTAINER_DEAD;
+        end(c->body, 127, 0);
+        c->state = CONTAINER_DEAD;
         c->ev.failed(c, 127, err, c->ev.data);
     } else if (o->kind == CREATE) {
         c->state = c->body->state = CONTAINER_CREATED;
@@ -393,9 +426,9 @@ static void answer(struct order *o, const struct sw_err *err)
     } else if (o->kind == REMOVE) {
         o->removed(err->code, err, o->arg);
     } else if (o->kind == READOPT) {
-        if (err->code != 0)
-            o->each(o->arg, o->id, NULL, err);
-        o->done(o->arg);
+        answer_readopt(o, err);
+    } else if (o->kind == CHANGE) {
+        answer_change(o, err);
     } else {
         answer_container(o, err);
     }
@@ -425,6 +458,38 @@ void world_answer_now(struct world *w)
     assert_true(answer_first(w, &err));
 }
 
+void world_answer_nth(struct world *w, unsigned nth, const struct sw_err *err)
+{
+    static const struct sw_err none = { 0 };
+    struct order **p = &w->open;
+    struct order *o = w->open;
+    unsigned n = 0;
+
+    for (const struct order *i = w->open; i != NULL; i = i->next)
+        n++;
+    if (n == 0)
+        return;
+    for (nth %= n; nth > 0; nth--)
+        o = o->next;
+    while (*p != o && (o->c == NULL || (*p)->c != o->c)) /* a shim reads its requests in order */
+        p = &(*p)->next;
+    o = *p;
+    if (o->kind == ADOPT && w->is_silent)
+        return;
+    *p = o->next;
+    answer(o, o->kind == STOP || o->kind == ADOPT ? &none : err); /* these two cannot fail */
+    free(o);
+}
+
+void world_start_late(struct world_body *b, const struct sw_err *err)
+{
+    struct order o = { .kind = START, .c = b->handle };
+
+    if (b->start_sent && b->state == CONTAINER_CREATED && o.c != NULL &&
+        o.c->state == CONTAINER_CREATED)
+        answer_container(&o, err);
+}
+
 void world_answer(struct world *w)
 {
     world_answer_now(w);
@@ -451,13 +516,20 @@ void world_settle(struct world *w)
     } while (answer_first(w, &err));
 }
 
-void world_exit(struct world_body *b, int code)
+void world_exit_now(struct world_body *b, int code)
 {
     end(b, code, 0);
-    if (b->handle == NULL)
-        return;
-    tell_exit(b->handle);
-    test_clock_pass(0);
+    if (b->handle != NULL)
+        tell_exit(b->handle);
+}
+
+void world_exit(struct world_body *b, int code)
+{
+    const bool is_watched = b->handle != NULL;
+
+    world_exit_now(b, code);
+    if (is_watched)
+        test_clock_pass(0);
 }
 
 /* ---- the worker ------------------------------------------------------------------------------ */
@@ -507,6 +579,9 @@ void world_end(struct world *w)
     ctr_table_free(w->ctr_table);
     w->ctr_table = NULL;
     world_settle(w); /* some callbacks are waited for */
+    for (size_t i = 0; i < w->n_bodies; i++)
+        if (w->body[i].network != WORLD_DETACHED)
+            w->body[i].network = WORLD_ORPHANED;
 }
 
 void world_assign(struct world *w, Swarm__V1__TaskState desired)

@@ -22,7 +22,14 @@
 
 #define STATE(x)     SWARM__V1__TASK_STATE__TASK_##x
 #define TEXT(s)      ((char[]){ s })
-#define WORLD_BODIES 8
+#define WORLD_BODIES 64
+
+enum world_network {
+    WORLD_DETACHED,
+    WORLD_ATTACHING, /* net_attach() or net_readopt() is in progress */
+    WORLD_ATTACHED,
+    WORLD_ORPHANED, /* attached by a previous swarmd and not yet passed to net_readopt() */
+};
 
 /* A container as the kernel has it: it outlives the worker. */
 struct world_body {
@@ -32,6 +39,9 @@ struct world_body {
     struct container_exit exit;
     bool hosts, resolv_conf; /* were written */
     bool removed;
+    bool start_sent; /* the shim has a start request that it has not carried out */
+    enum world_network network;
+    size_t n_networks;        /* attachments of the last net_attach() or net_change() */
     bool ports_back;          /* its shim was told to close them */
     struct container *handle; /* the worker's; NULL: it has none */
 };
@@ -54,14 +64,16 @@ struct world {
     struct container_log *log; /* that is being read */
     struct world_body body[WORLD_BODIES];
     size_t n_bodies;
-    char mounted[128];            /* options of the last container's first file system */
-    uint16_t taken_by_others;     /* a port, whose next one is free */
-    bool no_image;                /* it has to be fetched */
-    bool in_vain;                 /* ... which does not bring it */
-    bool is_silent;               /* no shim answers who is asked for its container */
-    unsigned begun;               /* the worker's start is done: so often */
-    unsigned left;                /* worker_forget_all() is */
-    struct order *open;           /* what waits for an answer */
+    char mounted[128];        /* options of the last container's first file system */
+    uint16_t taken_by_others; /* a port, whose next one is free */
+    bool no_image;            /* it has to be fetched */
+    bool in_vain;             /* ... which does not bring it */
+    bool is_silent;           /* no shim answers who is asked for its container */
+    bool has_net_results;     /* net_result_of() and net_change() work for attached containers */
+    bool refuse_next;         /* the next create, start, stop, attach or remove fails at once */
+    unsigned begun;           /* the worker's start is done: so often */
+    unsigned left;            /* worker_forget_all() is */
+    struct order *open;       /* what waits for an answer */
     struct container_exec *probe; /* the health check that runs */
     /* one task, as the managers send it */
     Swarm__V1__AssignedTask task;
@@ -88,6 +100,13 @@ void world_answer(struct world *w);
 void world_fail(struct world *w, int code, const char *why);
 /** world_answer_now() - as world_answer(), and what comes of it has to wait for its turn. */
 void world_answer_now(struct world *w);
+/** world_answer_nth() - complete the @nth pending request, counted from 0 and modulo their number, or
+ * an earlier one of the same sandbox. Timers do not fire. @err: code 0 for success. */
+void world_answer_nth(struct world *w, unsigned nth, const struct sw_err *err);
+/** world_exit_now() - like world_exit(), but timers do not fire. */
+void world_exit_now(struct world_body *b, int code);
+/** world_start_late() - the shim carries out, or fails, a start that a previous swarmd requested. */
+void world_start_late(struct world_body *b, const struct sw_err *err);
 /** world_exit() - a container's process ends by itself. */
 void world_exit(struct world_body *b, int code);
 /** world_log() - the log that is being read has this line next; NULL: it ends. */

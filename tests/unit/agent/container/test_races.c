@@ -1,0 +1,318 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * Operations that overlap with each other, with a failure or with a restart of swarmd. Each test is
+ * the shortest sequence for one case; test_random.c combines them at random. */
+#include <signal.h>
+
+#include "agent/container/standalone.h"
+#include "proto/pb.h"
+#include "tests/unit/agent/worker/world.h"
+
+static const struct ctr_network lan = { "lan", "0123456789abcdef", "bridge" };
+
+static struct {
+    struct standalone_table *table;
+    unsigned succeeded, failed, waits_over;
+} t;
+
+static void on_done(void *arg, const struct sw_err *err)
+{
+    (void)arg;
+    ++*(err == NULL ? &t.succeeded : &t.failed);
+}
+
+static void on_created(void *arg, const char *id, const struct sw_err *err)
+{
+    (void)arg;
+    (void)id;
+    assert_null(err);
+}
+
+static void on_wait_over(struct ctr_wait *w, int code)
+{
+    (void)w;
+    (void)code;
+    t.waits_over++;
+}
+
+static struct ctr *the_ctr(void)
+{
+    return ctr_table_find(world.ctr_table, world.body[0].id);
+}
+
+static struct ctr_info info(void)
+{
+    struct ctr_info i;
+
+    ctr_get_info(the_ctr(), &i);
+    return i;
+}
+
+static void request(enum standalone_action what, int signo)
+{
+    const struct standalone_request r = { .what = what, .signo = signo, .done = on_done };
+    struct sw_err err;
+
+    assert_int_equal(standalone_request(standalone_find(t.table, world.body[0].id), &r, &err), 0);
+    test_clock_pass(0);
+}
+
+/* Creates a standalone container and requests its start, whose attach is then pending. */
+static void start_container(bool restart_always, bool auto_remove)
+{
+    Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
+    struct sw_err err;
+
+    s->container = pb_new(&swarm__v1__container_spec__descriptor);
+    s->options = pb_new(&swarm__v1__standalone_options__descriptor);
+    s->restart = pb_new(&swarm__v1__container_restart__descriptor);
+    s->ports_at_start = true;
+    s->options->auto_remove = auto_remove;
+    if (restart_always)
+        s->restart->when = SWARM__V1__CONTAINER_RESTART__WHEN__ALWAYS;
+    world.has_net_results = true;
+    assert_int_equal(standalone_table_new(&t.table, NULL, world.ctr_table, &err), 0);
+    standalone_table_ready(t.table);
+    assert_int_equal(standalone_create(t.table, s, on_created, NULL, &err), 0);
+    world_settle(&world);
+    request(STANDALONE_START, 0);
+}
+
+static void connect_to_lan(void)
+{
+    Swarm__V1__NetworkAttachment *at = pb_new(&swarm__v1__network_attachment__descriptor);
+    struct sw_err err;
+
+    assert_int_equal(pb_set_string(&at->name, lan.name), 0);
+    assert_int_equal(ctr_connect(the_ctr(), &lan, at, on_done, NULL, &err), 0);
+}
+
+static void rename_container(const char *name)
+{
+    Swarm__V1__ContainerConfig *s = pb_clone(info().spec);
+
+    assert_int_equal(pb_set_string(&s->name, name), 0);
+    assert_int_equal(ctr_update_config(the_ctr(), s), 0);
+}
+
+/* Leaves net_readopt() pending. */
+static void restart_swarmd(void)
+{
+    standalone_table_free(t.table);
+    t.table = NULL;
+    world_end(&world);
+    world_begin(&world);
+    if (world.open != NULL)
+        world_answer(&world);
+    test_clock_pass(50);
+    world.orders[0] = world.told[0] = '\0';
+}
+
+static int teardown(void **state)
+{
+    standalone_table_free(t.table);
+    t = (typeof(t)){ 0 };
+    return world_teardown(state);
+}
+#define CASE(f) cmocka_unit_test_setup_teardown(f, world_setup, teardown)
+
+/* ---- requests that cannot be sent to the shim ------------------------------------------------ */
+
+static void start_that_cannot_be_sent_fails_and_may_be_repeated(void **state)
+{
+    struct world *w = *state;
+
+    start_container(false, false);
+    w->refuse_next = true;
+    world_settle(w);
+    assert_int_equal(t.failed, 1);
+    assert_int_equal(info().stage, CTR_PREPARED);
+    request(STANDALONE_START, 0);
+    world_settle(w);
+    assert_int_equal(info().stage, CTR_RUNNING);
+}
+
+static void stop_that_cannot_be_sent_is_retried(void **state)
+{
+    struct world *w = *state;
+
+    start_container(false, false);
+    world_settle(w);
+    w->refuse_next = true;
+    request(STANDALONE_STOP, 0);
+    assert_int_equal(t.succeeded, 1);
+    test_clock_pass(1000);
+    world_settle(w);
+    assert_int_equal(t.succeeded, 2);
+    assert_int_equal(w->body[0].state, CONTAINER_DEAD);
+}
+
+/* ---- network connect ------------------------------------------------------------------------- */
+
+static void network_connected_during_the_start_is_attached(void **state)
+{
+    struct world *w = *state;
+
+    start_container(false, false);
+    connect_to_lan();
+    world_settle(w);
+    assert_int_equal(t.succeeded, 2);
+    assert_int_equal(w->body[0].n_networks, 1);
+}
+
+static void network_connected_during_adoption_is_attached(void **state)
+{
+    struct world *w = *state;
+
+    start_container(false, false);
+    world_settle(w);
+    restart_swarmd();
+    connect_to_lan();
+    world_settle(w);
+    assert_int_equal(w->body[0].n_networks, 1);
+}
+
+static void rename_during_a_connect_is_kept(void **state)
+{
+    start_container(false, false);
+    world_settle(*state);
+    connect_to_lan();
+    rename_container("renamed");
+    world_settle(*state);
+    assert_string_equal(info().spec->name, "renamed");
+    assert_true(ctr_is_connected(info().spec, &lan));
+}
+
+/* ---- restarts of the container --------------------------------------------------------------- */
+
+static void wait_ends_when_a_restarting_container_is_stopped(void **state)
+{
+    struct ctr_wait wait = { .until = CTR_NOT_RUNNING, .done = on_wait_over };
+    struct world *w = *state;
+
+    start_container(true, false);
+    world_settle(w);
+    world_exit(&w->body[0], 1);
+    assert_true(ctr_wait(the_ctr(), &wait));
+    request(STANDALONE_STOP, 0);
+    assert_int_equal(t.waits_over, 1);
+}
+
+static void restart_with_a_signal_after_a_timed_out_stop_starts_once(void **state)
+{
+    struct world *w = *state;
+
+    start_container(false, false);
+    world_settle(w);
+    request(STANDALONE_STOP, 0);
+    test_clock_pass(12000);
+    assert_int_equal(t.failed, 1);
+    request(STANDALONE_RESTART, SIGINT);
+    w->orders[0] = '\0';
+    world_settle(w);
+    world_ordered(w, "detach, create again, attach, start, ");
+    assert_int_equal(t.succeeded, 2);
+}
+
+static void auto_remove_applies_to_an_exit_right_after_a_restart(void **state)
+{
+    struct world *w = *state;
+
+    start_container(false, true);
+    world_settle(w);
+    request(STANDALONE_RESTART, 0);
+    for (unsigned i = 0; i < 3; i++) /* stop, create, attach */
+        world_answer(w);
+    world_answer_now(w);
+    world_exit(&w->body[0], 0);
+    world_settle(w);
+    assert_true(w->body[0].removed);
+}
+
+/* ---- restarts of swarmd ---------------------------------------------------------------------- */
+
+static void update_during_removal_does_not_restore_the_record(void **state)
+{
+    start_container(false, false);
+    world_fail(*state, SW_E_CONFLICT, "the port is taken");
+    request(STANDALONE_REMOVE, 0);
+    rename_container("renamed");
+    restart_swarmd();
+    assert_null(the_ctr());
+}
+
+/* Leaves a PREPARED container whose shim has a start request from the previous swarmd. */
+static void adopt_during_the_start(struct world *w)
+{
+    start_container(false, false);
+    world_answer(w);
+    restart_swarmd();
+    world_settle(w);
+    assert_int_equal(info().stage, CTR_PREPARED);
+}
+
+static void container_that_starts_after_its_adoption_is_killed(void **state)
+{
+    struct world *w = *state;
+
+    adopt_during_the_start(w);
+    world_start_late(&w->body[0], &(struct sw_err){ 0 });
+    world_ordered(w, "stop 9 0, ");
+    world_settle(w);
+    assert_int_equal(info().stage, CTR_DEAD);
+}
+
+static void late_failure_of_an_earlier_start_fails_the_start_in_progress(void **state)
+{
+    struct world *w = *state;
+    struct sw_err err;
+
+    adopt_during_the_start(w);
+    assert_int_equal(standalone_table_new(&t.table, NULL, w->ctr_table, &err), 0);
+    standalone_table_ready(t.table);
+    t.failed = 0;
+    request(STANDALONE_START, 0);
+    (void)sw_err_set(&err, SW_E_INVALID, "exec: not found");
+    world_start_late(&w->body[0], &err);
+    world_settle(w);
+    assert_int_equal(t.failed, 1);
+    assert_int_equal(w->body[0].network, WORLD_DETACHED);
+}
+
+/* The fake sandbox refuses to start a container without these files. */
+static void task_adopted_before_its_attach_ended_gets_hosts_and_resolv_conf(void **state)
+{
+    struct world *w = *state;
+
+    for (unsigned created = 0; created < 2; created++) {
+        w->task.key++;
+        w->n_bodies = 0;
+        world_assign(w, STATE(RUNNING));
+        if (created)
+            world_answer(w);
+        restart_swarmd();
+        world_settle(w);
+        assert_int_equal(info().stage, CTR_RUNNING);
+        worker_forget_all(w->worker, 1000, NULL, NULL);
+        world_settle(w);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        CASE(start_that_cannot_be_sent_fails_and_may_be_repeated),
+        CASE(stop_that_cannot_be_sent_is_retried),
+        CASE(network_connected_during_the_start_is_attached),
+        CASE(network_connected_during_adoption_is_attached),
+        CASE(rename_during_a_connect_is_kept),
+        CASE(wait_ends_when_a_restarting_container_is_stopped),
+        CASE(restart_with_a_signal_after_a_timed_out_stop_starts_once),
+        CASE(auto_remove_applies_to_an_exit_right_after_a_restart),
+        CASE(update_during_removal_does_not_restore_the_record),
+        CASE(container_that_starts_after_its_adoption_is_killed),
+        CASE(late_failure_of_an_earlier_start_fails_the_start_in_progress),
+        CASE(task_adopted_before_its_attach_ended_gets_hosts_and_resolv_conf),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
