@@ -6,8 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "agent/api/api.h"
 #include "agent/api/engine_id.h"
-#include "agent/api/node.h"
 #include "agent/build/build.h"
 #include "agent/buildkit/buildkit.h"
 #include "agent/container/ctr.h"
@@ -63,8 +63,7 @@ struct agent {
     struct buildkit *buildkit;
     struct worker *worker;
     struct member *member;
-    struct agent_api_node node;
-    struct agent_api *api;
+    struct agent_api api;
     struct http_server *http;
     struct listeners *listeners;
 };
@@ -412,49 +411,38 @@ static int build_builds(struct agent *a, struct sw_err *err)
 
 static int build_api(struct agent *a, struct sw_err *err)
 {
-    struct agent_api_options o = {
-        .loop = a->loop,
-        .images = a->images,
-        .registry = &a->registry,
-        .volumes = a->volumes,
-        .net = a->net,
-        .events = a->events,
-        .ops = &agent_api_node_ops,
-        .arg = &a->node,
-        .version = sw_version,
-        .data_dir = a->o.state_dir,
-        .extra = agent_api_node_routes,
-        .n_extra = agent_api_node_routes_len,
-        .extra_arg = &a->node,
-    };
     char path[512];
     const struct http_server_options server = { .max_connections = CONNECTIONS };
     int r;
 
-    a->node = (struct agent_api_node){ .loop = a->loop,
-                                       .hostname = a->hostname,
-                                       .state_dir = a->o.state_dir,
-                                       .labels = a->o.labels.items,
-                                       .n_labels = a->o.labels.n,
-                                       .warnings = a->o.warnings,
-                                       .n_warnings = a->o.n_warnings,
-                                       .host = a->host,
-                                       .ctr_table = a->ctr_table,
-                                       .standalone_table = a->standalone_table,
-                                       .builds = a->builds,
-                                       .buildkit = a->buildkit,
-                                       .images = a->images,
-                                       .swarm = &a->swarm,
-                                       .net = a->net,
-                                       .worker = a->worker,
-                                       .member = a->member };
+    a->api = (struct agent_api){ .loop = a->loop,
+                                 .version = sw_version,
+                                 .hostname = a->hostname,
+                                 .state_dir = a->o.state_dir,
+                                 .labels = a->o.labels.items,
+                                 .n_labels = a->o.labels.n,
+                                 .warnings = a->o.warnings,
+                                 .n_warnings = a->o.n_warnings,
+                                 .host = a->host,
+                                 .ctr_table = a->ctr_table,
+                                 .standalone_table = a->standalone_table,
+                                 .builds = a->builds,
+                                 .buildkit = a->buildkit,
+                                 .images = a->images,
+                                 .swarm = &a->swarm,
+                                 .registry = &a->registry,
+                                 .volumes = a->volumes,
+                                 .events = a->events,
+                                 .net = a->net,
+                                 .worker = a->worker,
+                                 .member = a->member };
     if (a->o.socket != NULL)
         (void)snprintf(path, sizeof(path), "%s", a->o.socket);
     else
         (void)snprintf(path, sizeof(path), "%s/swarm.sock", a->o.run_dir);
-    r = agent_api_new(&a->api, &o, err);
+    r = agent_api_init(&a->api, err);
     if (r == 0)
-        r = http_server_new(&a->http, a->loop, agent_api_router(a->api), &server, err);
+        r = http_server_new(&a->http, a->loop, a->api.router, &server, err);
     if (r == 0)
         r = agent_api_listen(a->http, path, a->o.socket_group, err);
     return r < 0 ? r : listeners_open(&a->listeners, a->loop, a->http, &a->o, path, err);
@@ -560,7 +548,7 @@ void agent_free(struct agent *a)
 {
     if (a == NULL)
         return;
-    agent_api_free(a->api);
+    agent_api_fini(&a->api);
     member_free(a->member);
     image_names_free(a->swarm.names);
     event_log_free(a->events);

@@ -7,7 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "agent/api/node.h"
+#include "agent/api/api.h"
 #include "agent/tls/address.h"
 #include "agent/tls/protocol.h"
 #include "agent/tls/supervisor.h"

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "agent/api/node.h"
+#include "agent/api/api.h"
 #include "agent/container/log/log_driver.h"
 #include "agent/tls/address.h"
 #include "common/base/macro.h"

@@ -14,7 +14,6 @@ static const struct {
     const char *path;
     const char *what;
 } names[] = {
-    { "*", "/containers/", "this operation on containers" },
     { "PUT", "/volumes/", "updating cluster volumes" },
     { "*", "/plugins", "plugins" },
 };

@@ -4,35 +4,24 @@
 #define SWARM_AGENT_API_API_PRIV_H
 
 #include "agent/api/api.h"
+#include "agent/sandbox/container.h"
 #include "agent/volume/volume.h"
-#include "common/base/id.h"
+#include "agent/worker/worker.h"
 #include "common/base/macro.h"
 #include "common/http/proxy.h"
 #include "common/io/size.h"
 
-struct agent_api {
-    struct uv_loop_s *loop;
-    struct image_store *images;
-    const struct registry_settings *registry;
-    struct volumes *volumes;
-    struct net *net; /* NULL: no networks can be made here */
-    struct event_log *events;
-    const struct agent_api_ops *ops;
-    void *arg;
-    char *version;
-    char *data_dir;
-    char id[SW_ID_CHARS + 1];
-    struct http_router *router;
-    struct execs *execs;
-};
+struct event_attribute;
 
 struct api_table {
     const struct http_route *routes;
     size_t n;
 };
 extern const struct api_table api_system, api_images, api_transfer, api_registry, api_search,
-    api_distribution, api_containers, api_services, api_swarm, api_networks, api_execs, api_inside,
-    api_events, api_volumes, api_usage, api_absent;
+    api_distribution, api_build, api_build_cache, api_containers, api_lifecycle,
+    api_container_prune, api_commit, api_logs_stats, api_attach, api_archive, api_top_resize,
+    api_execs, api_services, api_swarm, api_networks, api_network_connect, api_volumes, api_usage,
+    api_events, api_absent;
 
 /** api_proxy() - pass on to the manager, or refuse as docker does. A http_handler. */
 void api_proxy(struct http_request *req, void *arg);
@@ -66,12 +55,7 @@ void api_volumes_unnamed(const struct agent_api *a,
                          bool (*visit)(void *arg, const json_t *volume, const char *user),
                          void *arg);
 
-struct node_found;
-/** api_container_find() - agent_api_ops.container_find, or that there is none. */
-int api_container_find(const struct agent_api *a, const char *name, struct node_found *out,
-                       struct sw_err *err);
-
-/** api_container_event() - agent_api_ops.container_event, if there is one. */
+/** api_container_event() - emit an event for the container @id, if it still exists. */
 void api_container_event(const struct agent_api *a, const char *id, const char *action,
                          const struct event_attribute *more, size_t n);
 
@@ -91,7 +75,74 @@ json_t *execs_of(const struct execs *all, const char *container_id);
 /** api_names() - new array of image names as docker shows them. */
 json_t *api_names(char *const *full, size_t n);
 
-/** api_image_given() - agent_api_ops.image_given, if this node is a manager. */
+/** api_image_given() - a user of this manager has given @name, perhaps to the image that had it.
+ * @written: the store has told of that change already. Does nothing on other nodes. */
 void api_image_given(const struct agent_api *a, const char *name, bool written);
+
+/* ---- view.c ---- */
+
+struct container_view { /* a container as clients see it; borrowed for the call */
+    const Swarm__V1__ContainerConfig *spec;
+    bool standalone; /* run by hand; else a task's */
+    const char *name, *container_id, *image_id, *bundle;
+    const char *state;       /* "created", "running", "paused", "restarting", "exited" */
+    bool running;            /* also while it is paused */
+    bool paused, restarting; /* its node starts it again in a moment */
+    unsigned restarts;       /* by its node */
+    int exit_code;           /* of the last end */
+    const char *error;       /* why it could not be started; "": it could */
+    bool oom_killed;
+    struct container *container; /* NULL: none, or it has ended and is forgotten */
+    int64_t created_ns, started_ns, finished_ns;
+    const char *health; /* "starting", "healthy", "unhealthy", also of a dead one; NULL: no check */
+    unsigned health_failures;       /* in a row */
+    const struct ctr_probe *probes; /* the last ones, oldest first */
+    size_t n_probes;
+    Swarm__V1__PortConfig *const *asked; /* to publish, also by the mesh */
+    size_t n_asked;
+    Swarm__V1__PortConfig *const *ports; /* of this node, as they were chosen */
+    size_t n_ports;
+};
+/** node_each() - all that have been made, the oldest first among their kind. */
+void node_each(const struct agent_api *n, void (*visit)(void *arg, const struct container_view *b),
+               void *arg);
+/** node_standalone() - the same for one alone, by its whole id. Return: false: it is none that people run
+ * by hand. */
+bool node_standalone(const struct agent_api *n, const char *id,
+                     void (*visit)(void *arg, const struct container_view *b), void *arg);
+
+/* ---- inspect.c: containers as docker ps and docker inspect show them ---- */
+
+/** node_containers() - Return: a new array, as of GET /containers/json, unfiltered but for @all. */
+json_t *node_containers(const struct agent_api *a, bool all);
+/** node_container_inspect() - @name: ID, unique ID prefix or name. Return: 0 and a new object;
+ * SW_E_NOT_FOUND. */
+int node_container_inspect(const struct agent_api *a, const char *name, json_t **out,
+                           struct sw_err *err);
+struct node_found { /* one container by id, unique prefix or name */
+    char id[CONTAINER_ID_CHARS + 1];
+    char name[300];
+    char bundle[512];
+    struct container *container; /* borrowed until the loop's next turn; NULL: it has ended */
+    bool tty;
+    bool standalone; /* run by hand; else a task's */
+};
+int node_container_find(const struct agent_api *n, const char *name, struct node_found *out,
+                        struct sw_err *err);
+
+/* ---- build_cache.c ---- */
+
+/** node_build_cache() - list the build cache as in GET /system/df. @done: called once, later; it owns
+ * @list. Return: 0; < 0: @done is not called. */
+int node_build_cache(const struct agent_api *a, void (*done)(void *arg, json_t *list), void *arg,
+                     struct sw_err *err);
+
+/* ---- overlay.c ---- */
+
+/** node_networks() - Return: a new array of the overlay networks in use here, as in GET /networks. */
+json_t *node_networks(const struct agent_api *a);
+/** node_network_members() - add this node's containers on @network, and the peer nodes, to the
+ * manager's response to GET /networks/{id}. */
+void node_network_members(const struct agent_api *a, json_t *network);
 
 #endif

@@ -9,6 +9,8 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/image/peer/locate.h"
+#include "agent/member/member.h"
 #include "common/base/alloc.h"
 
 struct posting {
@@ -29,10 +31,12 @@ static void pass_on(struct http_request *req, const struct agent_api *a, const c
         http_reply_err(req, &err);
 }
 
-static void on_digest(void *arg, const char *digest)
+static void on_digest(void *arg, const struct image_facts *facts, const char *why)
 {
     struct posting *p = arg;
+    const char *digest = facts != NULL ? facts->manifest : NULL;
 
+    (void)why;
     pass_on(p->req, p->a, digest != NULL || p->here[0] == '\0' ? digest : p->here);
     sw_free(p);
 }
@@ -61,8 +65,8 @@ static void look_up(struct http_request *req, const struct agent_api *a, const c
     p->req = req;
     if (image_find(a->images, name, &img, &ignored) == 0)
         strcpy(p->here, img->manifest);
-    if (a->ops->image_digest == NULL || a->ops->image_digest(name, on_digest, p, a->arg) < 0)
-        on_digest(p, NULL);
+    if (image_locate_digest(a->swarm, name, on_digest, p, &ignored) < 0)
+        on_digest(p, NULL, NULL);
 }
 
 static void on_post(struct http_request *req, void *arg)
@@ -83,8 +87,11 @@ static void on_post(struct http_request *req, void *arg)
 
 void api_image_given(const struct agent_api *a, const char *name, bool written)
 {
-    if (a->ops->image_given != NULL && api_has_manager(a))
-        a->ops->image_given(name, written, a->arg);
+    if (!api_has_manager(a))
+        return;
+    image_names_given(a->swarm->names, name);
+    if (written)
+        member_describe(a->member);
 }
 
 static const struct http_route routes[] = {

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/api/node.h"
+#include "agent/api/api.h"
 #include "common/http/server.h"
 #include "common/log/log.h"
 

@@ -1,15 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0
  * swarm.c - joining and leaving are this node's; everything else of the swarm is the manager's. */
 #include "agent/api/api_priv.h"
+#include "agent/member/member.h"
 #include "common/crypto/backup.h"
+
+static const char *manager_socket(const struct agent_api *a, struct sw_err *err)
+{
+    struct member_facts f;
+
+    member_facts(a->member, &f);
+    if (f.manager_socket == NULL && f.locked)
+        (void)sw_err_set(err, SW_E_UNAVAILABLE, "%s", SW_LOCKED_TEXT);
+    else if (f.manager_socket == NULL)
+        (void)sw_err_set(err, SW_E_UNAVAILABLE, "%s",
+                         f.belongs ? AGENT_API_WORKER : AGENT_API_NO_SWARM);
+    return f.manager_socket;
+}
+
+/* Asked while requests wait: it may have been demoted meanwhile. */
+static bool manager_is_coming(void *arg, struct sw_err *err)
+{
+    const struct agent_api *a = arg;
+
+    return manager_socket(a, err) != NULL && member_manager_is_expected(a->member, err);
+}
 
 bool api_manager(const struct agent_api *a, struct http_daemon *out, struct sw_err *err)
 {
-    *out = (struct http_daemon){ NULL, a->ops->manager_is_coming, a->arg };
-    if (a->ops->manager_socket != NULL)
-        out->socket_path = a->ops->manager_socket(a->arg, err);
-    else
-        sw_err_set(err, SW_E_UNAVAILABLE, "%s", AGENT_API_NO_SWARM);
+    *out = (struct http_daemon){ manager_socket(a, err), manager_is_coming, (void *)(uintptr_t)a };
     return out->socket_path != NULL;
 }
 
@@ -33,64 +51,92 @@ void api_proxy(struct http_request *req, void *arg)
         http_reply_err(req, &err);
 }
 
-static void with_body(struct http_request *req, const struct agent_api *a,
-                      void (*fn)(struct http_request *req, const json_t *body, void *arg),
-                      const char *what)
+/* ---- membership ------------------------------------------------------------------------------ */
+
+/* Return: the JSON body; NULL after replying with an error. */
+static json_t *body_or_reply(struct http_request *req)
 {
     struct sw_err err = { 0 };
     json_t *body = NULL;
 
-    if (fn == NULL) {
-        http_reply_error(req, 501, "%s is not supported by swarmd", what);
-        return;
-    }
-    if (http_body_json(req, false, &body, &err) < 0) {
+    if (http_body_json(req, false, &body, &err) < 0)
         http_reply_err(req, &err);
-        return;
-    }
-    fn(req, body, a->arg);
-    json_decref(body);
+    return body;
+}
+
+static void on_entered(void *arg, const char *node_id, const struct sw_err *err)
+{
+    if (err != NULL)
+        http_reply_err(arg, err);
+    else
+        http_reply_json(arg, 200, json_string(node_id));
 }
 
 static void on_init(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
+    json_t *body = body_or_reply(req);
 
-    with_body(req, a, a->ops->swarm_init, "swarm init");
+    if (body != NULL)
+        member_init(a->member, body, on_entered, req);
+    json_decref(body);
 }
 
 static void on_join(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
+    json_t *body = body_or_reply(req);
 
-    with_body(req, a, a->ops->swarm_join, "swarm join");
-}
-
-static void on_unlock(struct http_request *req, void *arg)
-{
-    const struct agent_api *a = arg;
-
-    with_body(req, a, a->ops->swarm_unlock, "swarm unlock");
+    if (body != NULL)
+        member_join(a->member, body, on_entered, req);
+    json_decref(body);
 }
 
 static void on_restore(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
+    struct member_backup b = { .key = http_header(req, SW_BACKUP_KEY_HEADER),
+                               .advertise_addr = http_query(req, "advertiseAddr"),
+                               .listen_addr = http_query(req, "listenAddr"),
+                               .data_path_addr = http_query(req, "dataPathAddr") };
 
-    if (a->ops->swarm_restore == NULL)
-        http_reply_error(req, 501, "swarm restore is not supported by swarmd");
+    b.file = http_body(req, &b.len);
+    member_restore(a->member, &b, on_entered, req);
+}
+
+static void on_unlocked(void *arg, const char *node_id, const struct sw_err *err)
+{
+    (void)node_id;
+    if (err != NULL)
+        http_reply_err(arg, err);
     else
-        a->ops->swarm_restore(req, a->arg);
+        http_reply_empty(arg, 200);
+}
+
+static void on_unlock(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+    json_t *body = body_or_reply(req);
+
+    if (body != NULL)
+        member_unlock(a->member, docker_json_str(body, "UnlockKey"), on_unlocked, req);
+    json_decref(body);
+}
+
+static void on_left(void *arg, const char *node_id, const struct sw_err *err)
+{
+    (void)node_id;
+    if (err != NULL)
+        http_reply_error(arg, 503, "%s", err->msg);
+    else
+        http_reply_empty(arg, 200);
 }
 
 static void on_leave(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
 
-    if (a->ops->swarm_leave == NULL)
-        http_reply_error(req, 501, "swarm leave is not supported by swarmd");
-    else
-        a->ops->swarm_leave(req, http_query_bool(req, "force", false), a->arg);
+    member_leave(a->member, http_query_bool(req, "force", false), on_left, req);
 }
 
 static const struct http_route routes[] = {

@@ -7,7 +7,10 @@
 #include <unistd.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/container/ctr.h"
 #include "agent/event/event.h"
+#include "agent/member/member.h"
+#include "agent/sandbox/isolation.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/time.h"
@@ -23,15 +26,26 @@ static const char *go_arch(const char *machine)
     return strcmp(machine, "aarch64") == 0 ? "arm64" : machine;
 }
 
+static const char *swarm_state(const struct agent_api *a)
+{
+    struct member_facts f;
+
+    member_facts(a->member, &f);
+    if (f.locked)
+        return "locked";
+    if (f.belongs)
+        return f.manager ? "active/manager" : "active/worker";
+    return f.state == MEMBER_ENTERING || f.state == MEMBER_LEAVING ? "pending" : "inactive";
+}
+
 static void on_ping(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
-    const char *state = a->ops->swarm_state == NULL ? NULL : a->ops->swarm_state(a->arg);
 
     http_set_header(req, "Cache-Control", "no-cache, no-store, must-revalidate");
     http_set_header(req, "Pragma", "no-cache");
     http_set_header(req, "Builder-Version", "1");
-    http_set_header(req, "Swarm", state == NULL ? "inactive" : state);
+    http_set_header(req, "Swarm", swarm_state(a));
     if (http_is_head(req))
         http_reply(req, 200, "text/plain; charset=utf-8", NULL, 0);
     else
@@ -108,7 +122,7 @@ static void info_limits(json_t *info)
     set(info, "NGoroutines", json_integer(0));
 }
 
-static void info_host(json_t *info)
+static void info_host(const struct agent_api *a, json_t *info)
 {
     struct utsname u = { .machine = "", .release = "" };
     struct sysinfo mem = { .totalram = 0, .mem_unit = 1 };
@@ -125,10 +139,9 @@ static void info_host(json_t *info)
     set(info, "OSVersion", json_string(text));
     set(info, "NCPU", json_integer(sysconf(_SC_NPROCESSORS_ONLN)));
     set(info, "MemTotal", json_integer((json_int_t)mem.totalram * mem.mem_unit));
-    set(info, "Name", json_string(u.nodename));
+    set(info, "Name", json_string(a->hostname));
     set(info, "CgroupDriver", json_string("cgroupfs"));
-    set(info, "CgroupVersion",
-        json_string(access("/sys/fs/cgroup/cgroup.controllers", F_OK) == 0 ? "2" : "1"));
+    set(info, "CgroupVersion", json_sprintf("%d", container_host_cgroup_version(a->host)));
 }
 
 static json_t *log_drivers(void)
@@ -141,17 +154,91 @@ static json_t *log_drivers(void)
     return names;
 }
 
+struct counts {
+    int total, running, paused, stopped;
+};
+
+static void count(void *arg, const struct container_view *t)
+{
+    struct counts *c = arg;
+
+    c->total++;
+    if (t->paused)
+        c->paused++;
+    else if (t->running)
+        c->running++;
+    else
+        c->stopped++;
+}
+
+static json_t *trouble(const struct member_facts *f)
+{
+    if (!f->stranded)
+        return json_string(f->trouble);
+    return json_sprintf("%s%sno manager of this swarm answers. If they have all moved and don't "
+                        "find this node either, tell it where one is: swarm join HOST:%d",
+                        f->trouble, f->trouble[0] != '\0' ? "; " : "", MEMBER_MANAGER_PORT);
+}
+
+static json_t *swarm_info(const struct member_facts *f)
+{
+    static const char *const states[] = { "inactive", "pending", "active", "pending" };
+    const char *state = f->belongs ? "active" : states[f->state];
+    json_t *s = json_object();
+
+    set(s, "NodeID", json_string(f->id));
+    set(s, "NodeAddr", json_string(f->host));
+    set(s, "LocalNodeState", json_string(f->locked ? "locked" : state));
+    set(s, "ControlAvailable", json_false());
+    set(s, "Error", trouble(f));
+    if (f->belongs) {
+        json_t *remote = json_array();
+
+        for (size_t i = 0; i < f->n_managers; i++)
+            (void)json_array_append_new(
+                remote, json_pack("{s:s,s:s}", "NodeID", "", "Addr", f->managers[i]));
+        set(s, "RemoteManagers", remote);
+    } else {
+        set(s, "RemoteManagers", json_null());
+    }
+    return s;
+}
+
+static json_t *security_options(const struct container_host *host)
+{
+    json_t *options = json_pack("[s]", "name=seccomp,profile=default");
+
+    if (container_host_has_apparmor(host))
+        (void)json_array_insert_new(options, 0, json_string("name=apparmor"));
+    if (container_host_remaps(host))
+        (void)json_array_append_new(options, json_string("name=userns"));
+    return options;
+}
+
+static json_t *prefixed(const char *prefix, const char *const *texts, size_t n)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < n; i++)
+        (void)json_array_append_new(list, json_sprintf("%s%s", prefix, texts[i]));
+    return list;
+}
+
 static json_t *make_info(const struct agent_api *a)
 {
     json_t *info = json_object();
     char now[SW_RFC3339_MAX];
+    struct counts c = { 0 };
+    struct member_facts f;
 
+    member_facts(a->member, &f);
+    node_each(a, count, &c);
     sw_rfc3339(sw_now_ns(), now);
     set(info, "ID", json_string(a->id));
-    set(info, "Containers", json_integer(0));
-    set(info, "ContainersRunning", json_integer(0));
-    set(info, "ContainersPaused", json_integer(0));
-    set(info, "ContainersStopped", json_integer(0));
+    set(info, "Containers", json_integer(c.total));
+    set(info, "ContainersRunning", json_integer(c.running));
+    set(info, "ContainersPaused", json_integer(c.paused));
+    set(info, "ContainersStopped", json_integer(c.stopped));
     set(info, "Images", json_integer((json_int_t)image_count(a->images)));
     set(info, "Driver", json_string("overlay2"));
     set(info, "DriverStatus", json_pack("[[s,s]]", "Supports d_type", "true"));
@@ -161,8 +248,8 @@ static json_t *make_info(const struct agent_api *a)
     info_limits(info);
     set(info, "NEventsListener", json_integer((json_int_t)event_readers(a->events)));
     set(info, "SystemTime", json_string(now));
-    set(info, "LoggingDriver", json_string("json-file"));
-    info_host(info);
+    set(info, "LoggingDriver", json_string(ctr_table_log_driver(a->ctr_table)));
+    info_host(a, info);
     set(info, "IndexServerAddress", json_string("https://index.docker.io/v1/"));
     set(info, "RegistryConfig",
         json_pack("{s:[], s:[], s:[s], s:{s:{s:s, s:[], s:b, s:b}}, s:[]}",
@@ -170,26 +257,23 @@ static json_t *make_info(const struct agent_api *a)
                   "InsecureRegistryCIDRs", "127.0.0.0/8", "IndexConfigs", "docker.io", "Name",
                   "docker.io", "Mirrors", "Secure", 1, "Official", 1, "Mirrors"));
     set(info, "GenericResources", json_null());
-    set(info, "DockerRootDir", json_string(a->data_dir));
+    set(info, "DockerRootDir", json_string(a->state_dir));
     set(info, "HttpProxy", json_string(""));
     set(info, "HttpsProxy", json_string(""));
     set(info, "NoProxy", json_string(""));
-    set(info, "Labels", json_array());
+    set(info, "Labels", prefixed("", a->labels, a->n_labels));
     set(info, "ServerVersion", json_string(a->version));
     set(info, "Runtimes", json_pack("{s:{s:s}}", "swarm-shim", "path", "swarm-shim"));
     set(info, "DefaultRuntime", json_string("swarm-shim"));
-    set(info, "Swarm",
-        json_pack("{s:s, s:s, s:s, s:b, s:s, s:n}", "NodeID", "", "NodeAddr", "", "LocalNodeState",
-                  "inactive", "ControlAvailable", 0, "Error", "", "RemoteManagers"));
+    set(info, "Swarm", swarm_info(&f));
     set(info, "Isolation", json_string(""));
     set(info, "InitBinary", json_string("docker-init")); /* by that word clients know docker */
     set(info, "ContainerdCommit", json_pack("{s:s, s:s}", "ID", "", "Expected", ""));
     set(info, "RuncCommit", json_pack("{s:s, s:s}", "ID", "", "Expected", ""));
     set(info, "InitCommit", json_pack("{s:s, s:s}", "ID", "", "Expected", ""));
-    set(info, "SecurityOptions", json_pack("[s]", "name=seccomp,profile=default"));
-    set(info, "Warnings", json_null());
-    if (a->ops->info != NULL)
-        a->ops->info(info, a->arg);
+    set(info, "SecurityOptions", security_options(a->host));
+    set(info, "Warnings",
+        a->n_warnings > 0 ? prefixed("WARNING: ", a->warnings, a->n_warnings) : json_null());
     return info;
 }
 

@@ -203,8 +203,7 @@ static void on_usage(struct http_request *req, void *arg)
     u->req = req;
     u->types = types;
     if ((types & (CONTAINERS | IMAGES)) != 0) {
-        u->containers =
-            a->ops->containers != NULL ? a->ops->containers(true, a->arg) : json_array();
+        u->containers = node_containers(a, true);
         u->images = api_images_usage(a, req, u->containers);
     }
     u->answer = json_pack("{s:I, s:O?, s:n, s:n, s:o}", "LayersSize",
@@ -212,9 +211,9 @@ static void on_usage(struct http_request *req, void *arg)
                           (types & IMAGES) != 0 ? u->images : NULL, "Containers", "Volumes",
                           "BuildCache", (types & BUILD_CACHE) != 0 ? json_array() : json_null());
     http_on_close(req, on_client_left, u);
-    if ((types & BUILD_CACHE) == 0 || a->ops->build_cache == NULL)
+    if ((types & BUILD_CACHE) == 0)
         then_volumes(u);
-    else if (a->ops->build_cache(on_build_cache, u, a->arg, &err) < 0)
+    else if (node_build_cache(a, on_build_cache, u, &err) < 0)
         refuse(u, &err);
 }
 

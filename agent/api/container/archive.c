@@ -8,8 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "agent/api/api_priv.h"
 #include "agent/api/container/archive_stat.h"
-#include "agent/api/node_priv.h"
 #include "agent/container/changes.h"
 #include "agent/container/copy.h"
 #include "agent/container/ctr.h"
@@ -22,7 +22,7 @@
 
 struct transfer {
     struct http_request *req;
-    const struct agent_api_node *node;
+    const struct agent_api *node;
     enum archive_for what;
     struct sw_thread_job *look; /* NULL: it is over */
     struct copy *copy;
@@ -174,8 +174,7 @@ static void take_files(struct transfer *t, struct archive_found *f)
 /* ---- the request ----------------------------------------------------------------------------- */
 
 /* Return: NULL: none. */
-static const struct ctr *find_ctr(const struct agent_api_node *n, const char *name,
-                                  struct sw_err *err)
+static const struct ctr *find_ctr(const struct agent_api *n, const char *name, struct sw_err *err)
 {
     struct node_found c = { 0 };
     const struct ctr *b;
@@ -225,7 +224,7 @@ static void on_found(void *arg, void *data, const struct sw_err *err)
         send_files(t, f);
 }
 
-static void begin(struct http_request *req, const struct agent_api_node *n, const char *name,
+static void begin(struct http_request *req, const struct agent_api *n, const char *name,
                   enum archive_for what)
 {
     struct transfer *t = sw_calloc(1, sizeof(*t));
@@ -244,13 +243,14 @@ static void begin(struct http_request *req, const struct agent_api_node *n, cons
         http_on_close(req, on_gone, t);
 }
 
-void node_container_export(struct http_request *req, const char *name, void *arg)
+static void on_export(struct http_request *req, void *arg)
 {
-    begin(req, arg, name, ARCHIVE_WHOLE);
+    begin(req, arg, http_arg(req, "id"), ARCHIVE_WHOLE);
 }
 
-void node_container_archive(struct http_request *req, const char *name, void *arg)
+static void on_archive(struct http_request *req, void *arg)
 {
+    const char *name = http_arg(req, "id");
     const char *path = http_query(req, "path");
 
     if (path == NULL || *path == '\0')
@@ -261,7 +261,7 @@ void node_container_archive(struct http_request *req, const char *name, void *ar
 
 /* ---- what it has changed --------------------------------------------------------------------- */
 
-static void on_changes(void *arg, const struct changes *c, const struct sw_err *err)
+static void on_changes_listed(void *arg, const struct changes *c, const struct sw_err *err)
 {
     json_t *list;
 
@@ -276,11 +276,20 @@ static void on_changes(void *arg, const struct changes *c, const struct sw_err *
     http_reply_json(arg, 200, list);
 }
 
-void node_container_changes(struct http_request *req, const char *name, void *arg)
+static void on_changes(struct http_request *req, void *arg)
 {
+    const char *name = http_arg(req, "id");
     struct sw_err err;
     const struct ctr *b = find_ctr(arg, name, &err);
 
-    if (b == NULL || ctr_changes(b, on_changes, req, &err) < 0)
+    if (b == NULL || ctr_changes(b, on_changes_listed, req, &err) < 0)
         http_reply_err(req, &err);
 }
+
+static const struct http_route routes[] = {
+    { "GET", "/containers/{id}/archive", on_archive, HTTP_BODY_WHOLE, 0 },
+    { "PUT", "/containers/{id}/archive", on_archive, HTTP_BODY_STREAM, 0 },
+    { "GET", "/containers/{id}/export", on_export, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/containers/{id}/changes", on_changes, HTTP_BODY_WHOLE, 0 },
+};
+const struct api_table api_archive = { routes, SW_ARRAY_LEN(routes) };

@@ -11,13 +11,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/api/api_priv.h"
 #include "agent/api/container/console.h"
-#include "agent/api/node_priv.h"
 #include "agent/container/ctr.h"
 #include "common/base/alloc.h"
 
 struct attach {
-    const struct agent_api_node *n;
+    const struct agent_api *n;
     struct console *console;
     char id[CONTAINER_ID_CHARS + 1];
     bool stream;               /* not only the log */
@@ -198,18 +198,18 @@ static void client_left(void *arg)
 /* ---- the question ---- */
 
 /* docker run -i: its input ends with the first client's. */
-static bool stdin_is_once(const struct agent_api_node *n, const char *id)
+static bool stdin_is_once(const struct agent_api *n, const char *id)
 {
     struct sw_err ignored;
     json_t *o = NULL;
-    bool once = node_container_inspect(id, &o, (void *)(uintptr_t)n, &ignored) == 0 &&
+    bool once = node_container_inspect(n, id, &o, &ignored) == 0 &&
                 json_is_true(json_object_get(json_object_get(o, "Config"), "StdinOnce"));
 
     json_decref(o);
     return once;
 }
 
-static int check(const struct agent_api_node *n, struct http_request *req, const char *name,
+static int check(const struct agent_api *n, struct http_request *req, const char *name,
                  struct node_found *c, struct console_options *o, struct sw_err *err)
 {
     if (node_container_find(n, name, c, err) < 0)
@@ -225,11 +225,12 @@ static int check(const struct agent_api_node *n, struct http_request *req, const
     return c->tty ? detach_keys_parse(&o->keys, http_query(req, "detachKeys"), err) : 0;
 }
 
-void node_container_attach(struct http_request *req, const char *name, void *arg)
+static void on_attach(struct http_request *req, void *arg)
 {
+    const char *name = http_arg(req, "id");
     static const struct console_ops ops = { client_write, client_queued, client_shutdown,
                                             client_pause, client_left };
-    const struct agent_api_node *n = arg;
+    const struct agent_api *n = arg;
     struct attach *t = sw_calloc(1, sizeof(*t));
     struct console_options o = { 0 };
     struct node_found c = { 0 };
@@ -263,3 +264,9 @@ void node_container_attach(struct http_request *req, const char *name, void *arg
     else
         join_or_wait(t);
 }
+
+static const struct http_route routes[] = {
+    { "POST", "/containers/{id}/attach", on_attach, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/containers/{id}/attach/ws", on_attach, HTTP_BODY_WHOLE, 0 },
+};
+const struct api_table api_attach = { routes, SW_ARRAY_LEN(routes) };

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "agent/api/node_priv.h"
+#include "agent/api/api_priv.h"
 #include "agent/container/commit.h"
 #include "agent/event/event.h"
 #include "common/base/alloc.h"
@@ -19,7 +19,7 @@
 
 struct commit {
     struct http_request *req; /* NULL: answered, or the client has left */
-    const struct agent_api_node *n;
+    const struct agent_api *n;
     char id[CONTAINER_ID_CHARS + 1];
     char *upper;
     bool pausing, paused; /* by us */
@@ -215,7 +215,7 @@ static int begin_image(struct commit *t, const json_t *asked, struct sw_err *err
     int r = read_name(t->req, &ref, &what, err);
 
     if (r == 0)
-        r = node_container_inspect(t->id, &container, (void *)(uintptr_t)t->n, err);
+        r = node_container_inspect(t->n, t->id, &container, err);
     if (r < 0)
         return r;
     while (what.n_changes < CHANGES_MAX &&
@@ -265,7 +265,7 @@ static int begin(struct commit *t, struct node_found *c, struct sw_err *err)
     return r;
 }
 
-void node_commit(struct http_request *req, void *arg)
+static void on_commit(struct http_request *req, void *arg)
 {
     struct commit *t = sw_calloc(1, sizeof(*t));
     struct node_found c = { 0 };
@@ -290,3 +290,8 @@ void node_commit(struct http_request *req, void *arg)
     else
         pack(t);
 }
+
+static const struct http_route routes[] = {
+    { "POST", "/commit", on_commit, HTTP_BODY_WHOLE, 0 },
+};
+const struct api_table api_commit = { routes, SW_ARRAY_LEN(routes) };

@@ -283,8 +283,7 @@ static void on_list(struct http_request *req, void *arg)
     int r = query_read(&q, req, &err);
 
     if (r == 0) {
-        all = a->ops->containers != NULL ? a->ops->containers(q.all || q.place, a->arg)
-                                         : json_array();
+        all = node_containers(a, q.all || q.place);
         r = select_from(a, &q, all, out, &err);
     }
     docker_filters_free(q.f);
@@ -304,9 +303,7 @@ static void on_inspect(struct http_request *req, void *arg)
     struct sw_err err = { 0 };
     json_t *o = NULL;
 
-    if (a->ops->container_inspect == NULL)
-        http_reply_error(req, 404, "No such container: %s", id);
-    else if (a->ops->container_inspect(id, &o, a->arg, &err) < 0)
+    if (node_container_inspect(a, id, &o, &err) < 0)
         http_reply_err(req, &err);
     else {
         (void)json_object_set_new(o, "ExecIDs", execs_of(a->execs, str(o, "Id")));
@@ -314,30 +311,8 @@ static void on_inspect(struct http_request *req, void *arg)
     }
 }
 
-static void on_logs(struct http_request *req, void *arg)
-{
-    const struct agent_api *a = arg;
-
-    if (a->ops->container_logs == NULL)
-        http_reply_error(req, 501, "container logs are not supported by swarmd");
-    else
-        a->ops->container_logs(req, http_arg(req, "id"), a->arg);
-}
-
-static void on_stats(struct http_request *req, void *arg)
-{
-    const struct agent_api *a = arg;
-
-    if (a->ops->container_stats == NULL)
-        http_reply_error(req, 501, "container stats are not supported by swarmd");
-    else
-        a->ops->container_stats(req, http_arg(req, "id"), a->arg);
-}
-
 static const struct http_route routes[] = {
     { "GET", "/containers/json", on_list, HTTP_BODY_WHOLE, 0 },
     { "GET", "/containers/{id}/json", on_inspect, HTTP_BODY_WHOLE, 0 },
-    { "GET", "/containers/{id}/logs", on_logs, HTTP_BODY_WHOLE, 0 },
-    { "GET", "/containers/{id}/stats", on_stats, HTTP_BODY_WHOLE, 0 },
 };
 const struct api_table api_containers = { routes, SW_ARRAY_LEN(routes) };

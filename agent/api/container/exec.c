@@ -12,7 +12,7 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/api/container/console.h"
-#include "agent/api/node_priv.h"
+#include "agent/container/ctr.h"
 #include "agent/event/event.h"
 #include "common/base/alloc.h"
 #include "common/base/id.h"
@@ -183,7 +183,7 @@ static int check(const json_t *body, struct sw_err *err)
 static int find_running(const struct agent_api *a, const char *name, struct node_found *c,
                         struct sw_err *err)
 {
-    int r = api_container_find(a, name, c, err);
+    int r = node_container_find(a, name, c, err);
 
     if (r < 0)
         return r;
@@ -416,8 +416,8 @@ static int run(struct exec *x, struct container *c, const json_t *how, bool deta
     size_of(x->asked, &o);
     size_of(how, &o);
     ev.data = x;
-    if (o.privileged && a->ops->container_privileged != NULL)
-        a->ops->container_privileged(x->container_id, a->arg);
+    if (o.privileged)
+        ctr_allow_routing(ctr_table_find(a->ctr_table, x->container_id));
     return container_exec(&x->process, c, &o, &ev, err);
 }
 
@@ -531,7 +531,7 @@ static void on_inspect(struct http_request *req, void *arg)
 
     if (x == NULL)
         return;
-    if (api_container_find(a, x->container_id, &c, &err) < 0) {
+    if (node_container_find(a, x->container_id, &c, &err) < 0) {
         http_reply_error(req, 404, "No such exec instance: %s", x->id);
         return;
     }

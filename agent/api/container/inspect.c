@@ -252,9 +252,8 @@ static void list_one(void *arg, const struct container_view *t)
     spec_free(s);
 }
 
-json_t *node_containers(bool all, void *arg)
+json_t *node_containers(const struct agent_api *n, bool all)
 {
-    const struct agent_api_node *n = arg;
     struct listing l = { .out = json_array(), .all = all };
 
     inspect_ctx_init(&l.inspect_ctx, n);
@@ -270,7 +269,7 @@ struct search {
     size_t len; /* of the beginning of an id; 0: all of it, or the name */
     unsigned found;
     void (*visit)(struct search *s, const struct container_view *t);
-    const struct agent_api_node *n;
+    const struct agent_api *n;
     json_t *json;
     struct node_found *at;
 };
@@ -387,9 +386,10 @@ static void inspect_one(struct search *s, const struct container_view *t)
     image_config_free(m.image);
 }
 
-int node_container_inspect(const char *name, json_t **out, void *arg, struct sw_err *err)
+int node_container_inspect(const struct agent_api *n, const char *name, json_t **out,
+                           struct sw_err *err)
 {
-    struct search s = { .n = arg, .visit = inspect_one };
+    struct search s = { .n = n, .visit = inspect_one };
     int r = search(&s, name, err);
 
     if (r == 0)
@@ -411,7 +411,7 @@ static void find_one(struct search *s, const struct container_view *t)
     s->at->standalone = t->standalone;
 }
 
-int node_container_find(const struct agent_api_node *n, const char *name, struct node_found *out,
+int node_container_find(const struct agent_api *n, const char *name, struct node_found *out,
                         struct sw_err *err)
 {
     struct search s = { .n = n, .visit = find_one, .at = out };

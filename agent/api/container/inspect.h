@@ -5,15 +5,15 @@
 
 #include <jansson.h>
 
-#include "agent/api/node_priv.h"
+#include "agent/api/api_priv.h"
 #include "agent/container/spec/spec.h"
 
 struct inspect_ctx { /* for one request: tasks of a service share their image */
-    const struct agent_api_node *n;
+    const struct agent_api *n;
     struct image_config *image;
 };
 
-void inspect_ctx_init(struct inspect_ctx *m, const struct agent_api_node *n);
+void inspect_ctx_init(struct inspect_ctx *m, const struct agent_api *n);
 /** inspect_ctx_from() - Return: as it was started, spec_free(); NULL when its image is gone.
  * m->image is that image afterwards, image_config_free() at the end. */
 struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view *t);
@@ -40,7 +40,7 @@ json_t *inspect_mounts(const struct container_view *t, const struct container_sp
 /* ---- inspect_networks.c ---- */
 
 /** inspect_networks() - NetworkSettings.Networks. */
-json_t *inspect_networks(const struct agent_api_node *n, const struct container_view *t);
+json_t *inspect_networks(const struct agent_api *n, const struct container_view *t);
 /** inspect_bridge_settings() - what NetworkSettings says of the node's bridge beside that. */
 void inspect_bridge_settings(json_t *settings);
 

@@ -28,7 +28,7 @@ json_t *inspect_labels(const struct image_config *image, const struct container_
     return l;
 }
 
-void inspect_ctx_init(struct inspect_ctx *m, const struct agent_api_node *n)
+void inspect_ctx_init(struct inspect_ctx *m, const struct agent_api *n)
 {
     *m = (struct inspect_ctx){ .n = n };
 }

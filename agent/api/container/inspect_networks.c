@@ -129,7 +129,7 @@ static void put_bridge(json_t *o, const struct container_view *t, const A *at,
     (void)json_object_set_new(o, own->name, endpoint_json(t, own->id, at, iface_on(r, 0)));
 }
 
-static void put_asked(json_t *o, const struct agent_api_node *n, const struct container_view *t,
+static void put_asked(json_t *o, const struct agent_api *n, const struct container_view *t,
                       const A *at, const struct net_result *r)
 {
     const Swarm__V1__NetworkTable *table;
@@ -155,7 +155,7 @@ static const A *asked_for(const struct container_view *t, uint64_t network)
 }
 
 /* By name. The node's own bridge counts when there is nothing else, as docker's default one. */
-static void put_found(json_t *o, const struct agent_api_node *n, const struct container_view *t,
+static void put_found(json_t *o, const struct agent_api *n, const struct container_view *t,
                       const struct net_result *r)
 {
     for (size_t i = 0; r != NULL && i < r->n_ifaces; i++) {
@@ -170,7 +170,7 @@ static void put_found(json_t *o, const struct agent_api_node *n, const struct co
     }
 }
 
-json_t *inspect_networks(const struct agent_api_node *n, const struct container_view *t)
+json_t *inspect_networks(const struct agent_api *n, const struct container_view *t)
 {
     const struct net_result *r = net_result_of(n->net, t->container_id);
     const struct sw_predefined *own = sw_predefined_find(inspect_network_mode(t));

@@ -8,8 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/api/api_priv.h"
 #include "agent/api/create/priv.h"
-#include "agent/api/node_priv.h"
 #include "agent/container/spec/spec.h"
 #include "agent/container/standalone.h"
 #include "agent/event/event.h"
@@ -19,7 +19,7 @@
 #include "proto/pb.h"
 
 /* Return: NULL: replied. */
-static struct standalone *find(struct http_request *req, const struct agent_api_node *n)
+static struct standalone *find(struct http_request *req, const struct agent_api *n)
 {
     const char *name = http_arg(req, "id");
     struct node_found c;
@@ -91,7 +91,7 @@ static const char *wanted_image(const json_t *body)
     return image != NULL ? image : "";
 }
 
-static int decode(const struct agent_api_node *n, json_t *body, const struct image_config *image,
+static int decode(const struct agent_api *n, json_t *body, const struct image_config *image,
                   json_t *warnings, Swarm__V1__ContainerConfig **out, struct sw_err *err)
 {
     json_t *host = docker_json_get(body, "HostConfig");
@@ -106,7 +106,7 @@ static int decode(const struct agent_api_node *n, json_t *body, const struct ima
     return r == 0 ? create_volumes_from(n, host, (*out)->container, err) : r;
 }
 
-static int create(struct http_request *req, const struct agent_api_node *n, json_t *body,
+static int create(struct http_request *req, const struct agent_api *n, json_t *body,
                   struct sw_err *err)
 {
     const char *name = http_query(req, "name");
@@ -134,7 +134,7 @@ static int create(struct http_request *req, const struct agent_api_node *n, json
 }
 
 /* "linux/arm64": an image for another machine is none, so that the client looks for the right one. */
-static int check_platform(const struct agent_api_node *n, const char *platform, const char *name,
+static int check_platform(const struct agent_api *n, const char *platform, const char *name,
                           struct sw_err *err)
 {
     const struct image *img = NULL;
@@ -156,7 +156,7 @@ static int check_platform(const struct agent_api_node *n, const char *platform, 
 
 static void on_create(struct http_request *req, void *arg)
 {
-    const struct agent_api_node *n = arg;
+    const struct agent_api *n = arg;
     const char *platform = http_query(req, "platform");
     json_t *body = NULL;
     struct sw_err err;
@@ -230,8 +230,7 @@ static int read_stop(const struct http_request *req, struct standalone_request *
     return o->signo != 0 ? 0 : sw_err_set(err, SW_E_INVALID, "Invalid signal: %s", signal);
 }
 
-static void end(struct http_request *req, const struct agent_api_node *n,
-                enum standalone_action what)
+static void end(struct http_request *req, const struct agent_api *n, enum standalone_action what)
 {
     struct standalone_request o = { .what = what };
     struct sw_err err;
@@ -268,7 +267,7 @@ static int kill_standalone(struct http_request *req, struct standalone *p, struc
 
 static void on_kill(struct http_request *req, void *arg)
 {
-    const struct agent_api_node *n = arg;
+    const struct agent_api *n = arg;
     const char *name = http_arg(req, "id");
     const char *text = http_query(req, "signal");
     int signo = text != NULL && text[0] != '\0' ? sw_signal(text) : SIGKILL;
@@ -331,7 +330,7 @@ static void on_waiter_gone(struct http_request *req, void *arg)
 }
 
 /* What it ended with last, or was not started with. */
-static int code_of(const struct agent_api_node *n, const struct node_found *c)
+static int code_of(const struct agent_api *n, const struct node_found *c)
 {
     struct ctr_info i;
 
@@ -344,7 +343,7 @@ static int code_of(const struct agent_api_node *n, const struct node_found *c)
 static void on_wait(struct http_request *req, void *arg)
 {
     static const char *const conditions[] = { "not-running", "next-exit", "removed" };
-    const struct agent_api_node *n = arg;
+    const struct agent_api *n = arg;
     const char *text = http_query(req, "condition");
     struct waiting *v;
     struct node_found c;
@@ -406,7 +405,7 @@ static void on_frozen(int status, void *data)
     sw_free(f);
 }
 
-static void freeze(struct http_request *req, const struct agent_api_node *n, bool pause)
+static void freeze(struct http_request *req, const struct agent_api *n, bool pause)
 {
     struct freezing *f = sw_calloc(1, sizeof(*f));
     struct node_found c;
@@ -528,7 +527,7 @@ static int update(struct standalone *p, json_t *body, struct sw_err *err)
 
 static void on_update(struct http_request *req, void *arg)
 {
-    const struct agent_api_node *n = arg;
+    const struct agent_api *n = arg;
     struct standalone *p = find(req, n);
     json_t *warnings = json_array();
     json_t *body = NULL;
@@ -570,14 +569,8 @@ static void on_delete(struct http_request *req, void *arg)
         order(req, p, &o);
 }
 
-const struct http_route agent_api_node_routes[] = {
-    { "POST", "/build", node_build_any, HTTP_BODY_STREAM, 0 },
-    { "POST", "/build/cancel", node_build_cancel, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/session", node_session, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/grpc", node_grpc, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/build/prune", node_build_prune, HTTP_BODY_WHOLE, 0 },
+static const struct http_route routes[] = {
     { "POST", "/containers/create", on_create, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/containers/prune", node_containers_prune, HTTP_BODY_WHOLE, 0 },
     { "POST", "/containers/{id}/start", on_start, HTTP_BODY_WHOLE, 0 },
     { "POST", "/containers/{id}/stop", on_stop, HTTP_BODY_WHOLE, 0 },
     { "POST", "/containers/{id}/restart", on_restart, HTTP_BODY_WHOLE, 0 },
@@ -588,8 +581,5 @@ const struct http_route agent_api_node_routes[] = {
     { "POST", "/containers/{id}/rename", on_rename, HTTP_BODY_WHOLE, 0 },
     { "POST", "/containers/{id}/update", on_update, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/containers/{id}", on_delete, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/commit", node_commit, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/networks/{id}/connect", node_network_connect, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/networks/{id}/disconnect", node_network_disconnect, HTTP_BODY_WHOLE, 0 },
 };
-const size_t agent_api_node_routes_len = SW_ARRAY_LEN(agent_api_node_routes);
+const struct api_table api_lifecycle = { routes, SW_ARRAY_LEN(routes) };

@@ -6,7 +6,7 @@
 #include <sys/sysinfo.h>
 #include <unistd.h>
 
-#include "agent/api/node_priv.h"
+#include "agent/api/api_priv.h"
 #include "agent/container/ctr.h"
 #include "agent/container/log/log_options.h"
 #include "agent/net/net.h"
@@ -89,7 +89,7 @@ static void on_reader_gone(struct http_request *req, void *arg)
     reading_end(arg);
 }
 
-static char *log_attributes_of(const struct agent_api_node *n, const char *id)
+static char *log_attributes_of(const struct agent_api *n, const char *id)
 {
     const struct ctr *b = ctr_table_find(n->ctr_table, id);
 
@@ -97,16 +97,17 @@ static char *log_attributes_of(const struct agent_api_node *n, const char *id)
 }
 
 /* Of a container that keeps its log here, in whatever form it goes elsewhere. */
-static int check_readable(const struct agent_api_node *n, const char *id, struct sw_err *err)
+static int check_readable(const struct agent_api *n, const char *id, struct sw_err *err)
 {
     const struct ctr *b = ctr_table_find(n->ctr_table, id);
 
     return b != NULL ? ctr_log_readable(b, err) : 0;
 }
 
-void node_container_logs(struct http_request *req, const char *name, void *arg)
+static void on_logs(struct http_request *req, void *arg)
 {
-    const struct agent_api_node *n = arg;
+    const char *name = http_arg(req, "id");
+    const struct agent_api *n = arg;
     struct reading *r = sw_calloc(1, sizeof(*r));
     struct container_log_options o;
     struct node_found c = { 0 };
@@ -155,7 +156,7 @@ struct reading_of_cpu {
 };
 
 struct watch {
-    const struct agent_api_node *n;
+    const struct agent_api *n;
     struct http_request *req; /* NULL: the client left while counters were read */
     struct sw_timer timer;
     char id[CONTAINER_ID_CHARS + 1];
@@ -329,9 +330,10 @@ static void on_watcher_gone(struct http_request *req, void *arg)
         watch_free(w);
 }
 
-void node_container_stats(struct http_request *req, const char *name, void *arg)
+static void on_stats(struct http_request *req, void *arg)
 {
-    const struct agent_api_node *n = arg;
+    const char *name = http_arg(req, "id");
+    const struct agent_api *n = arg;
     struct node_found c = { 0 };
     struct sw_err err;
     struct watch *w;
@@ -358,3 +360,9 @@ void node_container_stats(struct http_request *req, const char *name, void *arg)
     else
         sw_timer_start(&w->timer, STATS_MS);
 }
+
+static const struct http_route routes[] = {
+    { "GET", "/containers/{id}/logs", on_logs, HTTP_BODY_WHOLE, 0 },
+    { "GET", "/containers/{id}/stats", on_stats, HTTP_BODY_WHOLE, 0 },
+};
+const struct api_table api_logs_stats = { routes, SW_ARRAY_LEN(routes) };

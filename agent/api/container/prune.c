@@ -5,14 +5,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/api/node_priv.h"
+#include "agent/api/api_priv.h"
 #include "agent/container/standalone.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 
 struct prune {
     struct http_request *req;
-    const struct agent_api_node *n;
+    const struct agent_api *n;
     struct docker_filters *f;
     int64_t until_ns; /* made before */
     json_t *deleted;
@@ -72,7 +72,7 @@ static bool is_wanted(const struct prune *p, const json_t *c)
 
 static void prune_all(struct prune *p)
 {
-    json_t *all = node_containers(true, (void *)(uintptr_t)p->n);
+    json_t *all = node_containers(p->n, true);
     const json_t *c;
     size_t i;
 
@@ -99,7 +99,7 @@ static void prune_all(struct prune *p)
     prune_over(p);
 }
 
-void node_containers_prune(struct http_request *req, void *arg)
+static void on_prune(struct http_request *req, void *arg)
 {
     static const char *const allowed[] = { "until", "label", "label!", NULL };
     struct prune *p = sw_calloc(1, sizeof(*p));
@@ -121,3 +121,8 @@ void node_containers_prune(struct http_request *req, void *arg)
     p->deleted = json_array();
     prune_all(p);
 }
+
+static const struct http_route routes[] = {
+    { "POST", "/containers/prune", on_prune, HTTP_BODY_WHOLE, 0 },
+};
+const struct api_table api_container_prune = { routes, SW_ARRAY_LEN(routes) };

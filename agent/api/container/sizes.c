@@ -21,7 +21,7 @@ int api_sizes_start(struct sw_sizes **out, const struct agent_api *a, const json
     int r = paths != NULL ? 0 : sw_err_set(err, SW_E_INTERNAL, "out of memory");
 
     for (size_t i = 0; r == 0 && i < n; i++) {
-        paths[i] = sw_asprintf("%s/containers/%s/upper", a->data_dir,
+        paths[i] = sw_asprintf("%s/containers/%s/upper", a->state_dir,
                                text(json_array_get(containers, i), "Id"));
         if (paths[i] == NULL)
             r = sw_err_set(err, SW_E_INTERNAL, "out of memory");

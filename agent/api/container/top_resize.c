@@ -5,7 +5,6 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/api/container/ps.h"
-#include "agent/api/node_priv.h"
 #include "agent/event/event.h"
 #include "common/base/alloc.h"
 
@@ -29,7 +28,7 @@ static void on_top(struct http_request *req, void *arg)
     int r = ps_parse(&f, http_query(req, "ps_args"), &err);
 
     if (r == 0)
-        r = api_container_find(arg, http_arg(req, "id"), &c, &err);
+        r = node_container_find(arg, http_arg(req, "id"), &c, &err);
     if (r == 0 && c.container == NULL)
         r = sw_err_set(&err, SW_E_CONFLICT, "Container %s is not running", c.id);
     if (r == 0)
@@ -50,36 +49,6 @@ static void on_top(struct http_request *req, void *arg)
     }
     api_container_event(arg, c.id, "top", NULL, 0);
     http_reply_json(req, 200, json_pack("{s:o,s:o}", "Titles", ps_titles(&f), "Processes", rows));
-}
-
-static void ask(struct http_request *req, const struct agent_api *a,
-                void (*fn)(struct http_request *req, const char *name, void *arg))
-{
-    if (fn == NULL)
-        http_reply_error(req, 501, "%s is not supported by swarmd", http_path(req));
-    else
-        fn(req, http_arg(req, "id"), a->arg);
-}
-
-static void on_attach(struct http_request *req, void *arg)
-{
-    const struct agent_api *a = arg;
-
-    ask(req, a, a->ops->container_attach);
-}
-
-static void on_archive(struct http_request *req, void *arg)
-{
-    const struct agent_api *a = arg;
-
-    ask(req, a, a->ops->container_archive);
-}
-
-static void on_export(struct http_request *req, void *arg)
-{
-    const struct agent_api *a = arg;
-
-    ask(req, a, a->ops->container_export);
 }
 
 int api_terminal_size(const struct http_request *req, unsigned *rows, unsigned *cols,
@@ -109,7 +78,7 @@ static void on_resize(struct http_request *req, void *arg)
     int r = api_terminal_size(req, &rows, &cols, &err);
 
     if (r == 0)
-        r = api_container_find(arg, http_arg(req, "id"), &c, &err);
+        r = node_container_find(arg, http_arg(req, "id"), &c, &err);
     if (r == 0 && c.container == NULL)
         r = sw_err_set(&err, SW_E_CONFLICT, "Container %s is not running", c.id);
     if (r == 0)
@@ -124,21 +93,8 @@ static void on_resize(struct http_request *req, void *arg)
     http_reply_empty(req, 200);
 }
 
-static void on_changes(struct http_request *req, void *arg)
-{
-    const struct agent_api *a = arg;
-
-    ask(req, a, a->ops->container_changes);
-}
-
 static const struct http_route routes[] = {
     { "GET", "/containers/{id}/top", on_top, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/containers/{id}/attach", on_attach, HTTP_BODY_WHOLE, 0 },
-    { "GET", "/containers/{id}/attach/ws", on_attach, HTTP_BODY_WHOLE, 0 },
     { "POST", "/containers/{id}/resize", on_resize, HTTP_BODY_WHOLE, 0 },
-    { "GET", "/containers/{id}/archive", on_archive, HTTP_BODY_WHOLE, 0 },
-    { "PUT", "/containers/{id}/archive", on_archive, HTTP_BODY_STREAM, 0 },
-    { "GET", "/containers/{id}/export", on_export, HTTP_BODY_WHOLE, 0 },
-    { "GET", "/containers/{id}/changes", on_changes, HTTP_BODY_WHOLE, 0 },
 };
-const struct api_table api_inside = { routes, SW_ARRAY_LEN(routes) };
+const struct api_table api_top_resize = { routes, SW_ARRAY_LEN(routes) };

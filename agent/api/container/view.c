@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * view.c - every container of this node as one kind of thing, whoever wants it. */
-#include "agent/api/node_priv.h"
+#include "agent/api/api_priv.h"
 #include "agent/container/standalone.h"
 #include "common/base/alloc.h"
 
@@ -98,7 +98,7 @@ static void standalone_one(void *arg, const struct standalone *p)
     v->fn(v->arg, &b);
 }
 
-bool node_standalone(const struct agent_api_node *n, const char *id,
+bool node_standalone(const struct agent_api *n, const char *id,
                      void (*visit)(void *arg, const struct container_view *b), void *arg)
 {
     struct visit v = { visit, arg };
@@ -109,8 +109,8 @@ bool node_standalone(const struct agent_api_node *n, const char *id,
     return p != NULL;
 }
 
-void node_each(const struct agent_api_node *n,
-               void (*visit)(void *arg, const struct container_view *b), void *arg)
+void node_each(const struct agent_api *n, void (*visit)(void *arg, const struct container_view *b),
+               void *arg)
 {
     struct visit v = { visit, arg };
 

@@ -5,7 +5,7 @@
 
 #include "agent/api/create/codec.h"
 
-struct agent_api_node;
+struct agent_api;
 
 /** create_limits() - Memory, CpuShares, ...; what is 0 stays as it is. */
 int create_limits(Swarm__V1__ContainerConfig *s, const json_t *host, struct sw_err *err);
@@ -27,20 +27,18 @@ struct container_host;
  */
 int create_host_support(json_t *host, const struct container_host *machine, json_t *warnings,
                         struct sw_err *err);
-struct agent_api_node;
 /** create_others_named() - "container:web" of HostConfig's modes becomes "container:<id>". */
-int create_others_named(const struct agent_api_node *n, json_t *host, struct sw_err *err);
+int create_others_named(const struct agent_api *n, json_t *host, struct sw_err *err);
 /** create_hostname() - that of the container whose network it shares. */
-int create_hostname(const struct agent_api_node *n, Swarm__V1__ContainerConfig *s,
-                    struct sw_err *err);
+int create_hostname(const struct agent_api *n, Swarm__V1__ContainerConfig *s, struct sw_err *err);
 /** create_mounts() - Binds, Tmpfs and Volumes, beside the Mounts that are there. */
 int create_mounts(Swarm__V1__ContainerSpec *c, const json_t *config, const json_t *host,
                   struct sw_err *err);
 /** create_mounts_sort() - what is mounted inside another one comes after it. */
 void create_mounts_sort(Swarm__V1__ContainerSpec *c);
 /** create_volumes_from() - VolumesFrom: volumes_from.c. Return: 0; SW_E_NOT_FOUND; SW_E_INVALID. */
-int create_volumes_from(const struct agent_api_node *n, const json_t *host,
-                        Swarm__V1__ContainerSpec *to, struct sw_err *err);
+int create_volumes_from(const struct agent_api *n, const json_t *host, Swarm__V1__ContainerSpec *to,
+                        struct sw_err *err);
 /** create_network_name() - "bridge" for "default" and "", "host" for its id. */
 const char *create_network_name(const char *name);
 /** create_endpoint() - how it is on a network. @settings: EndpointSettings, may be NULL. @out:

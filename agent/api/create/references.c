@@ -18,8 +18,7 @@ static int no_memory(struct sw_err *err)
 /* ---- names become ids: a container may be called otherwise later ----------------------------- */
 
 /* As Docker: whose network it is, is looked up again when it starts. */
-static int name_one(const struct agent_api_node *n, json_t *host, const char *member,
-                    struct sw_err *err)
+static int name_one(const struct agent_api *n, json_t *host, const char *member, struct sw_err *err)
 {
     json_t *mode = docker_json_get(host, member);
     const char *name = create_other(json_string_value(mode));
@@ -36,7 +35,7 @@ static int name_one(const struct agent_api_node *n, json_t *host, const char *me
     return json_string_set(mode, text) < 0 ? no_memory(err) : 0;
 }
 
-int create_others_named(const struct agent_api_node *n, json_t *host, struct sw_err *err)
+int create_others_named(const struct agent_api *n, json_t *host, struct sw_err *err)
 {
     int r = name_one(n, host, "NetworkMode", err);
 
@@ -48,7 +47,7 @@ int create_others_named(const struct agent_api_node *n, json_t *host, struct sw_
 /* ---- the name that goes with a network ------------------------------------------------------- */
 
 struct naming {
-    const struct agent_api_node *n;
+    const struct agent_api *n;
     Swarm__V1__ContainerSpec *to;
     const char *id;
     bool failed;
@@ -68,8 +67,7 @@ static void name_as(void *arg, const struct container_view *b)
         pb_set_string(&t->to->hostname, own[0] != '\0' ? own : (node ? t->n->hostname : id)) < 0;
 }
 
-int create_hostname(const struct agent_api_node *n, Swarm__V1__ContainerConfig *s,
-                    struct sw_err *err)
+int create_hostname(const struct agent_api *n, Swarm__V1__ContainerConfig *s, struct sw_err *err)
 {
     struct naming t = { .n = n, .to = s->container, .id = s->options->network_of };
 

@@ -19,7 +19,7 @@
 #define UNNAMED_CHARS 64 /* agent/container/spec/spec_mounts.c */
 
 struct taking {
-    const struct agent_api_node *n;
+    const struct agent_api *n;
     const char *id;
     Swarm__V1__ContainerSpec *to;
     bool read_only;
@@ -95,7 +95,7 @@ static void visit(void *arg, const struct container_view *b)
 }
 
 /* "name[:mode]" */
-static int take_all(const struct agent_api_node *n, const char *text, Swarm__V1__ContainerSpec *to,
+static int take_all(const struct agent_api *n, const char *text, Swarm__V1__ContainerSpec *to,
                     struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(text);
@@ -134,7 +134,7 @@ static void visit_owner(void *arg, const struct container_view *b)
 
 /* docker compose names what the container before had without a name, as inspect shows it; then that one
  * goes. */
-static void take_unnamed(const struct agent_api_node *n, Swarm__V1__ContainerSpec *to)
+static void take_unnamed(const struct agent_api *n, Swarm__V1__ContainerSpec *to)
 {
     for (size_t i = 0; i < to->n_mounts; i++) {
         Swarm__V1__Mount *m = to->mounts[i];
@@ -146,8 +146,8 @@ static void take_unnamed(const struct agent_api_node *n, Swarm__V1__ContainerSpe
     }
 }
 
-int create_volumes_from(const struct agent_api_node *n, const json_t *host,
-                        Swarm__V1__ContainerSpec *to, struct sw_err *err)
+int create_volumes_from(const struct agent_api *n, const json_t *host, Swarm__V1__ContainerSpec *to,
+                        struct sw_err *err)
 {
     const json_t *v;
     size_t i;

@@ -10,8 +10,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/api/node_priv.h"
+#include "agent/api/api_priv.h"
 #include "agent/build/build.h"
+#include "agent/buildkit/buildkit.h"
 #include "agent/registry/registry.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
@@ -332,7 +333,7 @@ static int read_options(const struct http_request *req, struct build_options *o,
     return r == 0 ? read_tags(req, tags, &o->n_tags, err) : r;
 }
 
-void node_build(struct http_request *req, void *arg)
+static void build_classic(struct http_request *req, void *arg)
 {
     static const struct build_events events = { .step = on_step,
                                                 .output = on_output,
@@ -340,7 +341,7 @@ void node_build(struct http_request *req, void *arg)
                                                 .drained = on_drained,
                                                 .ask = on_ask,
                                                 .done = on_done };
-    const struct agent_api_node *n = arg;
+    const struct agent_api *n = arg;
     struct image_ref *tags = sw_calloc(TAGS_MAX, sizeof(*tags));
     struct building *t = sw_calloc(1, sizeof(*t));
     const char *logins = http_header(req, "X-Registry-Config");
@@ -373,3 +374,45 @@ void node_build(struct http_request *req, void *arg)
     if (http_body_length(req) == 0)
         build_context_end(t->build);
 }
+
+/* ---- routes ---------------------------------------------------------------------------------- */
+
+static void on_build(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+    const char *version = http_query(req, "version");
+
+    if (version != NULL && strcmp(version, "2") == 0)
+        buildkit_build(a->buildkit, req);
+    else
+        build_classic(req, arg);
+}
+
+static void on_cancel(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+
+    buildkit_cancel(a->buildkit, req);
+}
+
+static void on_session(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+
+    buildkit_session(a->buildkit, req);
+}
+
+static void on_grpc(struct http_request *req, void *arg)
+{
+    const struct agent_api *a = arg;
+
+    buildkit_grpc(a->buildkit, req);
+}
+
+static const struct http_route routes[] = {
+    { "POST", "/build", on_build, HTTP_BODY_STREAM, 0 },
+    { "POST", "/build/cancel", on_cancel, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/session", on_session, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/grpc", on_grpc, HTTP_BODY_WHOLE, 0 },
+};
+const struct api_table api_build = { routes, SW_ARRAY_LEN(routes) };

@@ -4,7 +4,7 @@
  * Source: Engine API 1.44, BuildPrune and SystemDataUsage. */
 #include <errno.h>
 
-#include "agent/api/node_priv.h"
+#include "agent/api/api_priv.h"
 #include "agent/buildkit/buildkit.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
@@ -41,16 +41,15 @@ static void on_usage(void *arg, const struct build_record *v, size_t n)
     sw_free(t);
 }
 
-int node_build_cache(void (*done)(void *done_arg, json_t *list), void *done_arg, void *arg,
+int node_build_cache(const struct agent_api *n, void (*done)(void *arg, json_t *list), void *arg,
                      struct sw_err *err)
 {
-    const struct agent_api_node *n = arg;
     struct telling *t = sw_calloc(1, sizeof(*t));
     int r;
 
     if (t == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    *t = (struct telling){ done, done_arg };
+    *t = (struct telling){ done, arg };
     r = buildkit_usage(n->buildkit, on_usage, t, err);
     if (r < 0)
         sw_free(t);
@@ -96,10 +95,10 @@ static void on_pruned(void *arg, const struct build_record *v, size_t n)
     pruning_free(p);
 }
 
-void node_build_prune(struct http_request *req, void *arg)
+static void on_prune(struct http_request *req, void *arg)
 {
     static const char *const allowed[] = { "id", "type", "description", "until", NULL };
-    const struct agent_api_node *n = arg;
+    const struct agent_api *n = arg;
     struct pruning *p = sw_calloc(1, sizeof(*p));
     struct build_prune what = { .spare = spare, .done = on_pruned, .arg = p };
     int64_t keep = 0;
@@ -121,3 +120,8 @@ void node_build_prune(struct http_request *req, void *arg)
         http_reply_err(req, &err);
     }
 }
+
+static const struct http_route routes[] = {
+    { "POST", "/build/prune", on_prune, HTTP_BODY_WHOLE, 0 },
+};
+const struct api_table api_build_cache = { routes, SW_ARRAY_LEN(routes) };

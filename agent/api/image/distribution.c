@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "agent/api/api_priv.h"
+#include "agent/image/peer/locate.h"
 #include "agent/image/peer/peer.h"
 #include "agent/registry/registry.h"
 #include "common/base/alloc.h"
@@ -127,8 +128,7 @@ static void ask_nodes(struct asking *q)
     struct sw_err err = { .code = SW_E_NOT_FOUND };
 
     q->nodes_asked = true;
-    if (q->a->ops->distribution != NULL &&
-        q->a->ops->distribution(q->name, on_facts, q, q->a->arg, &err) == 0)
+    if (image_locate(q->a->swarm, q->name, on_facts, q, &err) == 0)
         return;
     q->nodes_answered = true;
     if (!q->registry_asked)
@@ -196,8 +196,14 @@ static bool may_be_outdated(const struct asking *q)
     const struct image *here;
     struct sw_err ignored;
 
-    return q->a->ops->image_digest != NULL && q->ref.digest[0] == '\0' && api_has_manager(q->a) &&
+    return q->ref.digest[0] == '\0' && api_has_manager(q->a) &&
            image_find(q->a->images, q->name, &here, &ignored) == 0;
+}
+
+static void on_digest(void *arg, const struct image_facts *facts, const char *why)
+{
+    (void)why;
+    begin(arg, facts != NULL ? facts->manifest : NULL);
 }
 
 static void on_distribution(struct http_request *req, void *arg)
@@ -218,7 +224,7 @@ static void on_distribution(struct http_request *req, void *arg)
     }
     q->req = req;
     (void)snprintf(q->name, sizeof(q->name), "%s", http_arg(req, "name"));
-    if (!may_be_outdated(q) || q->a->ops->image_digest(q->name, begin, q, q->a->arg) < 0)
+    if (!may_be_outdated(q) || image_locate_digest(q->a->swarm, q->name, on_digest, q, &err) < 0)
         begin(q, NULL);
 }
 

@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <string.h>
 
+#include "agent/api/api_priv.h"
 #include "agent/api/create/priv.h"
-#include "agent/api/node_priv.h"
 #include "agent/container/spec/spec.h"
 #include "agent/container/standalone.h"
 #include "agent/member/member.h"
@@ -14,7 +14,7 @@
 #include "proto/pb.h"
 
 /* Return: 0; SW_E_NOT_FOUND. */
-static int find_network(const struct agent_api_node *n, const char *name, struct ctr_network *out,
+static int find_network(const struct agent_api *n, const char *name, struct ctr_network *out,
                         struct sw_err *err)
 {
     const struct sw_predefined *p = sw_predefined_find(name);
@@ -35,7 +35,7 @@ static int find_network(const struct agent_api_node *n, const char *name, struct
     return 0;
 }
 
-static int find_ctr(const struct agent_api_node *n, const char *name, struct ctr **out,
+static int find_ctr(const struct agent_api *n, const char *name, struct ctr **out,
                     struct sw_err *err)
 {
     struct node_found c;
@@ -78,7 +78,7 @@ static void on_done(void *arg, const struct sw_err *err)
         http_reply_empty(arg, 200);
 }
 
-static int connect_it(struct http_request *req, const struct agent_api_node *n, const json_t *body,
+static int connect_it(struct http_request *req, const struct agent_api *n, const json_t *body,
                       struct sw_err *err)
 {
     const char *name = docker_json_str(body, "Container");
@@ -102,8 +102,8 @@ static int connect_it(struct http_request *req, const struct agent_api_node *n, 
     return r == 0 ? ctr_connect(b, &net, at, on_done, req, err) : r;
 }
 
-static int disconnect_it(struct http_request *req, const struct agent_api_node *n,
-                         const json_t *body, struct sw_err *err)
+static int disconnect_it(struct http_request *req, const struct agent_api *n, const json_t *body,
+                         struct sw_err *err)
 {
     const char *name = docker_json_str(body, "Container");
     struct ctr_network net;
@@ -124,9 +124,9 @@ static int disconnect_it(struct http_request *req, const struct agent_api_node *
     return ctr_disconnect(b, &net, on_done, req, err);
 }
 
-static void serve(struct http_request *req, const struct agent_api_node *n,
-                  int (*it)(struct http_request *req, const struct agent_api_node *n,
-                            const json_t *body, struct sw_err *err))
+static void serve(struct http_request *req, const struct agent_api *n,
+                  int (*it)(struct http_request *req, const struct agent_api *n, const json_t *body,
+                            struct sw_err *err))
 {
     struct sw_err err = { 0 };
     json_t *body = NULL;
@@ -139,12 +139,18 @@ static void serve(struct http_request *req, const struct agent_api_node *n,
         http_reply_err(req, &err);
 }
 
-void node_network_connect(struct http_request *req, void *arg)
+static void on_connect(struct http_request *req, void *arg)
 {
     serve(req, arg, connect_it);
 }
 
-void node_network_disconnect(struct http_request *req, void *arg)
+static void on_disconnect(struct http_request *req, void *arg)
 {
     serve(req, arg, disconnect_it);
 }
+
+static const struct http_route routes[] = {
+    { "POST", "/networks/{id}/connect", on_connect, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/networks/{id}/disconnect", on_disconnect, HTTP_BODY_WHOLE, 0 },
+};
+const struct api_table api_network_connect = { routes, SW_ARRAY_LEN(routes) };

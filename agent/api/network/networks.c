@@ -131,8 +131,8 @@ static json_t *known_list(const struct agent_api *a, const struct docker_filters
 {
     json_t *list = json_array();
 
-    if (a->ops->networks != NULL && docker_filters_match(f, "scope", "swarm")) {
-        json_t *theirs = a->ops->networks(a->arg);
+    if (docker_filters_match(f, "scope", "swarm")) {
+        json_t *theirs = node_networks(a);
         const json_t *n;
         size_t i;
 
@@ -189,7 +189,7 @@ static void on_list(struct http_request *req, void *arg)
 
 static json_t *workers_network(const struct agent_api *a, const char *name)
 {
-    json_t *all = a->ops->networks == NULL ? NULL : a->ops->networks(a->arg);
+    json_t *all = node_networks(a);
     json_t *found = NULL;
     json_t *n;
     size_t i;
@@ -224,7 +224,7 @@ static void on_managers_network(int status, const char *body, size_t len, const 
     if (n == NULL && err != NULL) {
         http_reply_error(w->req, 503, "the network is not known: %s", err->msg);
     } else if (json_is_object(n)) {
-        w->a->ops->network_members(n, w->a->arg);
+        node_network_members(w->a, n);
         http_reply_json(w->req, 200, json_incref(n));
     } else {
         http_reply(w->req, status, "application/json", body, len);
@@ -235,7 +235,7 @@ static void on_managers_network(int status, const char *body, size_t len, const 
 
 static void managers_network(struct http_request *req, struct agent_api *a)
 {
-    struct one_wait *w = a->ops->network_members != NULL ? sw_malloc(sizeof(*w)) : NULL;
+    struct one_wait *w = sw_malloc(sizeof(*w));
     struct http_daemon manager;
     struct sw_err err = { 0 };
 

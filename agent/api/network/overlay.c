@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/api/node_priv.h"
+#include "agent/api/api_priv.h"
 #include "agent/net/net.h"
 #include "common/base/alloc.h"
 
@@ -51,18 +51,18 @@ static void list_one(void *arg, const Swarm__V1__NetworkTable *t)
                        "Containers", "Options", options, "Labels"));
 }
 
-json_t *node_networks(void *arg)
+json_t *node_networks(const struct agent_api *a)
 {
     json_t *out = json_array();
 
-    net_tables(((const struct agent_api_node *)arg)->net, list_one, out);
+    net_tables(a->net, list_one, out);
     return out;
 }
 
 /* ---- who is on it here ----------------------------------------------------------------------- */
 
 struct members {
-    const struct agent_api_node *n;
+    const struct agent_api *n;
     const Swarm__V1__NetworkTable *t;
     json_t *out;
 };
@@ -115,10 +115,10 @@ static json_t *peers_json(const Swarm__V1__NetworkTable *t)
     return peers;
 }
 
-void node_network_members(json_t *network, void *arg)
+void node_network_members(const struct agent_api *a, json_t *network)
 {
     struct wanted w = { docker_json_str(network, "Id"), NULL };
-    struct members m = { .n = arg };
+    struct members m = { .n = a };
 
     if (w.id != NULL)
         net_tables(m.n->net, find_table, &w);

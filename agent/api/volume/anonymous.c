@@ -29,7 +29,7 @@ void api_volumes_unnamed(const struct agent_api *a,
                          bool (*visit)(void *arg, const json_t *volume, const char *user),
                          void *arg)
 {
-    json_t *containers = a->ops->containers != NULL ? a->ops->containers(true, a->arg) : NULL;
+    json_t *containers = node_containers(a, true);
     json_t *seen = json_object();
     const json_t *c;
     const json_t *m;

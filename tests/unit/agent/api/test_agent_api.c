@@ -11,8 +11,10 @@
 #include <cmocka.h>
 #include <uv.h>
 
-#include "agent/api/api.h"
+#include "agent/api/api_priv.h"
 #include "agent/image/disk.h"
+#include "agent/image/peer/locate.h"
+#include "agent/member/member.h"
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
@@ -20,12 +22,14 @@
 #include "common/http/server.h"
 #include "common/io/timer.h"
 
+typedef void located(void *arg, const struct image_facts *facts, const char *why);
+
 struct fixture {
     uv_loop_t loop;
     char dir[64];
     struct image_store *images;
-    struct agent_api *api;
-    struct agent_api_ops ops;
+    struct agent_api api;
+    struct image_swarm swarm;
     struct sw_err err;
 
     struct http_request *req;
@@ -39,10 +43,12 @@ struct fixture {
     char manager[96]; /* socket of a stand-in for the manager, "" when there is none */
     struct http_router *manager_router;
     struct http_server *manager_server;
+    bool in_swarm;
+    bool on_overlay; /* the network "front" is in use on this node */
     bool leave_force;
     char joined[64];
-    struct sw_timer peers; /* their answer of image_digest() */
-    void (*digest_done)(void *done_arg, const char *digest);
+    struct sw_timer peers; /* their answer of image_locate_digest() */
+    located *digest_done;
     void *digest_arg;
 };
 
@@ -91,8 +97,8 @@ static int ask(struct fixture *f, const char *method, const char *target, const 
     f->headers[0] = '\0';
     f->status = 0;
     f->ended = f->reading = false;
-    assert_int_equal(
-        http_exchange_new(&f->req, agent_api_router(f->api), &head, &exchange_ops, f, &f->err), 0);
+    assert_int_equal(http_exchange_new(&f->req, f->api.router, &head, &exchange_ops, f, &f->err),
+                     0);
     if (len > 0 && f->reading && !f->ended) {
         http_exchange_body(f->req, body, len);
         if (!f->ended)
@@ -121,72 +127,130 @@ static json_t *json(struct fixture *f)
     return v;
 }
 
-/* ---- the rest of the agent ------------------------------------------------------------------- */
+/* ---- the rest of the agent, replaced by --wrap ----------------------------------------------- */
 
-static const char *manager_socket(void *arg, struct sw_err *err)
-{
-    struct fixture *f = arg;
+#define FAKE(type, name, ...)                                                                      \
+    type __wrap_##name(__VA_ARGS__);                                                               \
+    type __wrap_##name(__VA_ARGS__)
 
-    if (f->manager[0] != '\0')
-        return f->manager;
-    sw_err_set(err, SW_E_UNAVAILABLE, "%s", AGENT_API_WORKER);
-    return NULL;
-}
+static struct fixture *current;
 
 static void start_manager(struct fixture *f);
 
-static bool manager_is_coming(void *arg, struct sw_err *err)
+FAKE(void, member_facts, const struct member *m, struct member_facts *out)
 {
-    (void)err;
-    if (++((struct fixture *)arg)->asked == 3)
-        start_manager(arg);
+    (void)m;
+    *out = (struct member_facts){ .belongs = current->in_swarm, .trouble = "" };
+    if (current->in_swarm)
+        strcpy(out->id, "n1");
+    if (current->manager[0] != '\0')
+        out->manager_socket = current->manager;
+}
+
+FAKE(bool, member_manager_is_expected, const struct member *m, struct sw_err *err)
+{
+    (void)m, (void)err;
+    if (++current->asked == 3)
+        start_manager(current);
     return true;
 }
 
-static void info(json_t *o, void *arg)
+FAKE(void, member_init, struct member *m, const json_t *body, member_answer *answer, void *arg)
 {
-    (void)arg;
-    json_object_set_new(o, "Containers", json_integer(2));
-    json_object_set_new(json_object_get(o, "Swarm"), "NodeID", json_string("n1"));
+    (void)m, (void)body;
+    answer(arg, "n1", NULL);
 }
 
-static void swarm_join(struct http_request *req, const json_t *body, void *arg)
+FAKE(void, member_join, struct member *m, const json_t *body, member_answer *answer, void *arg)
 {
-    struct fixture *f = arg;
-
-    snprintf(f->joined, sizeof(f->joined), "%s", docker_json_str(body, "JoinToken"));
-    http_reply_empty(req, 200);
+    (void)m;
+    snprintf(current->joined, sizeof(current->joined), "%s", docker_json_str(body, "JoinToken"));
+    answer(arg, "n1", NULL);
 }
 
-static void swarm_leave(struct http_request *req, bool force, void *arg)
+FAKE(void, member_leave, struct member *m, bool force, member_answer *answer, void *arg)
 {
-    ((struct fixture *)arg)->leave_force = force;
-    http_reply_error(req, 503, "This node is not part of a swarm");
+    const struct sw_err err = { SW_E_PRECONDITION, "This node is not part of a swarm" };
+
+    (void)m;
+    current->leave_force = force;
+    answer(arg, NULL, &err);
+}
+
+FAKE(void, node_each, const struct agent_api *a,
+     void (*visit)(void *arg, const struct container_view *c), void *arg)
+{
+    (void)a;
+    visit(arg, &(struct container_view){ .container_id = "abc", .name = "web", .running = true });
+    visit(arg, &(struct container_view){ .container_id = "def", .name = "old" });
+}
+
+FAKE(const char *, ctr_table_log_driver, const struct ctr_table *all)
+{
+    (void)all;
+    return "local";
+}
+
+FAKE(int, container_host_cgroup_version, const struct container_host *host)
+{
+    (void)host;
+    return 2;
+}
+
+FAKE(bool, container_host_has_apparmor, const struct container_host *host)
+{
+    (void)host;
+    return true;
+}
+
+FAKE(bool, container_host_remaps, const struct container_host *host)
+{
+    (void)host;
+    return true;
 }
 
 static void on_peers_answer(void *arg)
 {
     struct fixture *f = arg;
 
-    f->digest_done(f->digest_arg, "sha256:other");
+    f->digest_done(f->digest_arg, &(struct image_facts){ .manifest = "sha256:other" }, NULL);
 }
 
-static int image_digest(const char *name, void (*done)(void *done_arg, const char *digest),
-                        void *done_arg, void *arg)
+FAKE(int, image_locate_digest, const struct image_swarm *s, const char *name, located *done,
+     void *arg, struct sw_err *err)
 {
-    struct fixture *f = arg;
-
+    (void)s;
     if (strcmp(name, "there:1") != 0)
-        return SW_E_NOT_FOUND;
-    f->digest_done = done;
-    f->digest_arg = done_arg;
-    sw_timer_start(&f->peers, 0);
+        return sw_err_set(err, SW_E_NOT_FOUND, "no such name");
+    current->digest_done = done;
+    current->digest_arg = arg;
+    sw_timer_start(&current->peers, 0);
     return 0;
 }
 
-static void network_members(json_t *network, void *arg)
+FAKE(int, image_locate, const struct image_swarm *s, const char *name, located *done, void *arg,
+     struct sw_err *err)
 {
-    (void)arg;
+    (void)s, (void)name, (void)done, (void)arg;
+    current->asked++;
+    return sw_err_set(err, SW_E_NOT_FOUND, "no swarm");
+}
+
+FAKE(void, image_names_given, struct image_names *all, const char *name)
+{
+    (void)all, (void)name;
+}
+
+FAKE(json_t *, node_networks, const struct agent_api *a)
+{
+    (void)a;
+    return current->on_overlay ? json_pack("[{s:s, s:s}]", "Name", "front", "Id", "xyz")
+                               : json_array();
+}
+
+FAKE(void, node_network_members, const struct agent_api *a, json_t *network)
+{
+    (void)a;
     (void)json_object_set_new(network, "Containers", json_pack("{s:{}}", "abc"));
 }
 
@@ -219,12 +283,6 @@ static void manager_fails(struct http_request *req, void *arg)
 {
     (void)arg;
     http_reply_error(req, 500, "The swarm does not have a leader.");
-}
-
-static json_t *known_networks(void *arg)
-{
-    (void)arg;
-    return json_pack("[{s:s, s:s}]", "Name", "front", "Id", "xyz");
 }
 
 static void manager_network(struct http_request *req, void *arg)
@@ -265,9 +323,8 @@ static int setup(void **state)
 {
     struct fixture *f = test_calloc(1, sizeof(*f));
     struct image_store_options images = { 0 };
-    struct agent_api_options opt = { 0 };
 
-    *state = f;
+    *state = current = f;
     strcpy(f->dir, "/tmp/swarm-test-api-XXXXXX");
     if (mkdtemp(f->dir) == NULL)
         return -1;
@@ -278,14 +335,13 @@ static int setup(void **state)
         return -1;
     if (sw_timer_init(&f->peers, &f->loop, on_peers_answer, f, &f->err) < 0)
         return -1;
-    f->ops.manager_socket = manager_socket;
-    opt.loop = &f->loop;
-    opt.images = f->images;
-    opt.ops = &f->ops;
-    opt.arg = f;
-    opt.version = "0.1.0";
-    opt.data_dir = f->dir;
-    return agent_api_new(&f->api, &opt, &f->err);
+    f->api = (struct agent_api){ .loop = &f->loop,
+                                 .version = "0.1.0",
+                                 .hostname = "node1",
+                                 .state_dir = f->dir,
+                                 .images = f->images,
+                                 .swarm = &f->swarm };
+    return agent_api_init(&f->api, &f->err);
 }
 
 static int teardown(void **state)
@@ -298,7 +354,7 @@ static int teardown(void **state)
     image_store_close(f->images, NULL, NULL);
     uv_run(&f->loop, UV_RUN_DEFAULT);
     http_router_free(f->manager_router);
-    agent_api_free(f->api);
+    agent_api_fini(&f->api);
     sw_buf_fini(&f->body);
     assert_int_equal(uv_loop_close(&f->loop), 0);
     disk_remove_tree(f->dir, &err);
@@ -345,15 +401,25 @@ static void info_merges_three_sources(void **state)
     struct fixture *f = *state;
     json_t *v, *swarm;
 
-    f->ops.info = info;
+    f->api.labels = (const char *[]){ "zone=a" };
+    f->api.warnings = (const char *[]){ "no swap" };
+    f->api.n_labels = f->api.n_warnings = 1;
     assert_int_equal(get(f, "/info"), 200);
     v = json(f);
     swarm = json_object_get(v, "Swarm");
     assert_string_equal(json_string_value(json_object_get(swarm, "LocalNodeState")), "inactive");
-    assert_string_equal(json_string_value(json_object_get(swarm, "NodeID")), "n1");
     assert_true(json_is_null(json_object_get(swarm, "RemoteManagers")));
     assert_int_equal(json_integer_value(json_object_get(v, "Containers")), 2);
     json_decref(v);
+    assert_non_null(strstr(text(f), "\"ContainersRunning\":1,"));
+    assert_non_null(strstr(text(f), "\"LoggingDriver\":\"local\""));
+    assert_non_null(strstr(text(f), "\"Name\":\"node1\""));
+    assert_non_null(strstr(text(f), "\"CgroupVersion\":\"2\""));
+    assert_non_null(strstr(text(f), "\"Labels\":[\"zone=a\"]"));
+    assert_non_null(
+        strstr(text(f), "[\"name=apparmor\",\"name=seccomp,profile=default\",\"name=userns\"]"));
+    assert_non_null(strstr(text(f), "\"Warnings\":[\"WARNING: no swap\"]"));
+    f->in_swarm = true;
     start_manager(f);
     assert_int_equal(get(f, "/info"), 200);
     v = json(f);
@@ -371,6 +437,9 @@ static void swarm_routes_need_a_manager(void **state)
     };
     struct fixture *f = *state;
 
+    assert_int_equal(get(f, "/swarm"), 503);
+    assert_non_null(strstr(text(f), "connect this node to swarm"));
+    f->in_swarm = true;
     for (size_t i = 0; i < SW_ARRAY_LEN(targets); i++) {
         assert_int_equal(get(f, targets[i]), 503);
         assert_non_null(strstr(text(f), "Worker nodes can't be used to view or modify"));
@@ -389,7 +458,6 @@ static void info_waits_for_a_manager_that_is_coming(void **state)
     struct fixture *f = *state;
 
     snprintf(f->manager, sizeof(f->manager), "%s/manager.sock", f->dir);
-    f->ops.manager_is_coming = manager_is_coming;
     assert_int_equal(get(f, "/info"), 200);
     assert_non_null(strstr(text(f), "\"Managers\":1"));
 }
@@ -411,7 +479,6 @@ static void a_services_image_is_looked_up_on_the_way(void **state)
     struct fixture *f = *state;
 
     start_manager(f);
-    f->ops.image_digest = image_digest;
     for (size_t i = 0; i < SW_ARRAY_LEN(rows); i++) {
         char want[256];
 
@@ -419,15 +486,6 @@ static void a_services_image_is_looked_up_on_the_way(void **state)
         assert_int_equal(ask(f, "POST", rows[i].target, rows[i].body, strlen(rows[i].body)), 201);
         assert_string_equal(text(f), want);
     }
-}
-
-static int no_nodes(const char *name,
-                    void (*done)(void *, const struct image_facts *, const char *), void *done_arg,
-                    void *arg, struct sw_err *err)
-{
-    (void)name, (void)done, (void)done_arg;
-    ((struct fixture *)arg)->asked++;
-    return sw_err_set(err, SW_E_NOT_FOUND, "no swarm");
 }
 
 /* All clients leave when swarmd stops, and the leader's answer fails after the store has closed. */
@@ -440,13 +498,11 @@ static void nothing_is_looked_up_for_a_client_that_has_left(void **state)
     if (geteuid() != 0)
         skip(); /* needs root to confine the archive reader */
     start_manager(f);
-    f->ops.image_digest = image_digest;
-    f->ops.distribution = no_nodes;
     assert_int_equal(ask(f, "POST", "/images/create?fromSrc=-&repo=there:1", empty_tar, 1024), 200);
     assert_int_equal(get(f, head.target), 404);
     assert_int_equal(f->asked, 1);
-    assert_int_equal(
-        http_exchange_new(&f->req, agent_api_router(f->api), &head, &exchange_ops, f, &f->err), 0);
+    assert_int_equal(http_exchange_new(&f->req, f->api.router, &head, &exchange_ops, f, &f->err),
+                     0);
     assert_true(sw_timer_is_running(&f->peers));
     http_exchange_gone(f->req);
     while (sw_timer_is_running(&f->peers))
@@ -458,9 +514,8 @@ static void joining_and_leaving_are_the_nodes(void **state)
 {
     struct fixture *f = *state;
 
-    assert_int_equal(ask(f, "POST", "/swarm/init", "{}", 2), 501);
-    f->ops.swarm_join = swarm_join;
-    f->ops.swarm_leave = swarm_leave;
+    assert_int_equal(ask(f, "POST", "/swarm/init", "{}", 2), 200);
+    assert_string_equal(text(f), "\"n1\"\n");
     assert_int_equal(ask(f, "POST", "/swarm/join", "{\"JoinToken\":\"t\"}", 17), 200);
     assert_string_equal(f->joined, "t");
     assert_int_equal(ask(f, "POST", "/swarm/join", "{", 1), 400);
@@ -475,8 +530,7 @@ static void networks_are_listed_without_a_leader(void **state)
     struct fixture *f = *state;
     json_t *v;
 
-    f->ops.networks = known_networks;
-    f->ops.network_members = network_members;
+    f->on_overlay = true;
     start_manager_with(f, leaderless_routes, SW_ARRAY_LEN(leaderless_routes));
     assert_int_equal(get(f, "/networks"), 200);
     v = json(f);
@@ -515,7 +569,6 @@ static void networks_are_merged(void **state)
         ask(f, "POST", "/networks/create", "{\"name\":\"x\",\"Driver\":\"overlay\"}", 31), 201);
     assert_string_equal(text(f), "POST /networks/create {\"name\":\"x\",\"Driver\":\"overlay\"}");
     /* Which containers are on one is this node's to say. */
-    f->ops.network_members = network_members;
     assert_int_equal(get(f, "/networks/one"), 200);
     assert_string_equal(text(f), "{\"Id\":\"xyz\",\"Containers\":{\"abc\":{}}}\n");
     assert_int_equal(get(f, "/networks/host"), 200);
@@ -530,7 +583,6 @@ static void what_is_known_but_absent_names_itself(void **state)
         const char *method, *target, *what;
     } cases[] = {
         { "PUT", "/volumes/x", "updating cluster volumes" },
-        { "GET", "/containers/x/stats", "container stats" },
         { "POST", "/plugins/pull", "plugins" },
     };
     struct fixture *f = *state;

@@ -19,7 +19,7 @@
 static struct {
     uv_loop_t loop;
     struct event_log *log;
-    struct agent_api *api;
+    struct agent_api api;
     struct http_request *req; /* NULL: it is finished */
     enum http_end how;
     int status;
@@ -68,7 +68,7 @@ static void ask(const char *query)
     (void)snprintf(target, sizeof(target), "/v1.44/events%s", query);
     sw_buf_clear(&t.got);
     t.status = 0;
-    assert_int_equal(http_exchange_new(&req, agent_api_router(t.api), &head, &ops, NULL, &err), 0);
+    assert_int_equal(http_exchange_new(&req, t.api.router, &head, &ops, NULL, &err), 0);
     t.req = req;
 }
 
@@ -76,16 +76,15 @@ static void ask(const char *query)
 
 static int setup(void **state)
 {
-    static const struct agent_api_ops ops = { 0 };
-    struct agent_api_options o = { .loop = &t.loop, .ops = &ops, .version = "1", .data_dir = "/" };
     struct sw_err err;
 
     (void)state;
     memset(&t, 0, sizeof(t));
     assert_int_equal(uv_loop_init(&t.loop), 0);
     assert_int_equal(event_log_new(&t.log, sw_now_ns, &err), 0);
-    o.events = t.log;
-    return agent_api_new(&t.api, &o, &err);
+    t.api =
+        (struct agent_api){ .loop = &t.loop, .version = "1", .state_dir = "/", .events = t.log };
+    return agent_api_init(&t.api, &err);
 }
 
 static int teardown(void **state)
@@ -94,7 +93,7 @@ static int teardown(void **state)
     event_log_free(t.log); /* cuts off who listens */
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&t.loop), 0);
-    agent_api_free(t.api);
+    agent_api_fini(&t.api);
     sw_buf_fini(&t.got);
     return 0;
 }

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 #include <uv.h>
 
-#include "agent/api/api.h"
+#include "agent/api/api_priv.h"
 #include "agent/image/disk.h"
 #include "common/base/macro.h"
 #include "tests/unit/manager/api/answer.h"
@@ -19,17 +19,18 @@ static struct {
     uv_loop_t loop;
     char dir[64];
     struct image_store *images;
-    struct agent_api *api;
+    struct agent_api api;
 } t;
 
-static json_t *containers(bool all, void *arg)
+json_t *__wrap_node_containers(const struct agent_api *a, bool all);
+json_t *__wrap_node_containers(const struct agent_api *a, bool all)
 {
     json_t *list = json_pack("[{s:s, s:[s], s:s, s:s, s:{s:s}, s:[{s:i, s:i, s:s}]}]", "Id",
                              "abc123", "Names", "/web.1.x", "State", "running", "Image",
                              "web:1@sha256:12", "Labels", "com.docker.swarm.task.id", "t", "Ports",
                              "PrivatePort", 80, "PublicPort", 8080, "Type", "tcp");
 
-    (void)arg;
+    (void)a;
     if (all)
         json_array_append_new(list, json_pack("{s:s, s:[s], s:s, s:s, s:{}, s:s}", "Id", "def456",
                                               "Names", "/old", "State", "exited", "Image", "db:1",
@@ -37,11 +38,27 @@ static json_t *containers(bool all, void *arg)
     return list;
 }
 
+/* Inspect finds no container. */
+void __wrap_node_each(const struct agent_api *a,
+                      void (*visit)(void *arg, const struct container_view *c), void *arg);
+void __wrap_node_each(const struct agent_api *a,
+                      void (*visit)(void *arg, const struct container_view *c), void *arg)
+{
+    (void)a, (void)visit, (void)arg;
+}
+
+bool __wrap_node_standalone(const struct agent_api *a, const char *id,
+                            void (*visit)(void *arg, const struct container_view *c), void *arg);
+bool __wrap_node_standalone(const struct agent_api *a, const char *id,
+                            void (*visit)(void *arg, const struct container_view *c), void *arg)
+{
+    (void)a, (void)id, (void)visit, (void)arg;
+    return false;
+}
+
 static int setup(void **state)
 {
-    static const struct agent_api_ops ops = { .containers = containers };
     struct image_store_options images = { .dir = t.dir, .unpack_path = "/nosuch" };
-    struct agent_api_options o = { .loop = &t.loop, .ops = &ops, .version = "1", .data_dir = "/" };
     struct sw_err err;
 
     (void)state;
@@ -49,8 +66,9 @@ static int setup(void **state)
     assert_non_null(mkdtemp(t.dir));
     assert_int_equal(uv_loop_init(&t.loop), 0);
     assert_int_equal(image_store_open(&t.images, &t.loop, &images, &err), 0);
-    o.images = t.images;
-    return agent_api_new(&t.api, &o, &err);
+    t.api =
+        (struct agent_api){ .loop = &t.loop, .version = "1", .state_dir = "/", .images = t.images };
+    return agent_api_init(&t.api, &err);
 }
 
 static int teardown(void **state)
@@ -60,7 +78,7 @@ static int teardown(void **state)
     (void)state;
     image_store_close(t.images, NULL, NULL);
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);
-    agent_api_free(t.api);
+    agent_api_fini(&t.api);
     assert_int_equal(uv_loop_close(&t.loop), 0);
     disk_remove_tree(t.dir, &err);
     return 0;
@@ -101,17 +119,17 @@ static void containers_are_filtered(void **state)
     for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
         json_t *v;
 
-        answer_ask(&a, agent_api_router(t.api), "GET", cases[i].target, NULL);
+        answer_ask(&a, t.api.router, "GET", cases[i].target, NULL);
         assert_int_equal(a.status, 200);
         v = json_loadb((const char *)a.body.data, a.body.len, 0, NULL);
         assert_int_equal(json_array_size(v), cases[i].n);
         json_decref(v);
         sw_buf_fini(&a.body);
     }
-    answer_ask(&a, agent_api_router(t.api), "GET",
-               "/containers/json?filters=%7B%22foo%22%3A%5B%22x%22%5D%7D", NULL);
+    answer_ask(&a, t.api.router, "GET", "/containers/json?filters=%7B%22foo%22%3A%5B%22x%22%5D%7D",
+               NULL);
     answer_is(&a, 400, "Invalid filter 'foo'");
-    answer_ask(&a, agent_api_router(t.api), "GET", "/containers/nosuch/json", NULL);
+    answer_ask(&a, t.api.router, "GET", "/containers/nosuch/json", NULL);
     answer_is(&a, 404, "No such container: nosuch");
 }
 

@@ -9,7 +9,6 @@
 
 #include "agent/api/api_priv.h"
 #include "agent/api/container/detach_keys.h"
-#include "agent/api/node_priv.h"
 #include "common/base/macro.h"
 #include "tests/unit/manager/api/answer.h"
 
@@ -74,9 +73,12 @@ static void only_the_keys_are_held_back(void **state)
 
 /* ---- requests ---- */
 
-static int find(const char *name, struct node_found *out, void *arg, struct sw_err *err)
+int __wrap_node_container_find(const struct agent_api *a, const char *name, struct node_found *out,
+                               struct sw_err *err);
+int __wrap_node_container_find(const struct agent_api *a, const char *name, struct node_found *out,
+                               struct sw_err *err)
 {
-    (void)arg;
+    (void)a;
     if (strcmp(name, "dead") != 0)
         return sw_err_set(err, SW_E_NOT_FOUND, "No such container: %s", name);
     memset(out, 0, sizeof(*out));
@@ -109,20 +111,18 @@ static void refusals_are_dockers(void **state)
         { "POST", "/containers/dead/resize?h=1&w=1", NULL, 409, "Container d1d1 is not running" },
         { "POST", "/containers/dead/resize?h=65536&w=1", NULL, 400, "between 0 and 65535" },
     };
-    static const struct agent_api_ops ops = { .container_find = find };
-    struct agent_api_options o = { .ops = &ops, .version = "1", .data_dir = "/" };
-    struct agent_api *api;
+    struct agent_api api = { .version = "1", .state_dir = "/" };
     struct sw_err err;
 
     (void)state;
-    assert_int_equal(agent_api_new(&api, &o, &err), 0);
+    assert_int_equal(agent_api_init(&api, &err), 0);
     for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
         struct answer a;
 
-        answer_ask(&a, agent_api_router(api), cases[i].method, cases[i].target, cases[i].body);
+        answer_ask(&a, api.router, cases[i].method, cases[i].target, cases[i].body);
         answer_is(&a, cases[i].status, cases[i].text);
     }
-    agent_api_free(api);
+    agent_api_fini(&api);
 }
 
 int main(void)

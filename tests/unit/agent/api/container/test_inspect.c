@@ -8,7 +8,7 @@
 #include <cmocka.h>
 #include <jansson.h>
 
-#include "agent/api/node_priv.h"
+#include "agent/api/api_priv.h"
 #include "agent/image/image.h"
 #include "agent/net/local.h"
 #include "common/base/macro.h"
@@ -18,9 +18,9 @@
 #define S       SW_NS_PER_S
 #define NOW     TEST_REAL_NS
 
-static const struct agent_api_node node = { .hostname = "node1",
-                                            .state_dir = "/v",
-                                            .images = (struct image_store *)(uintptr_t)16 };
+static const struct agent_api node = { .hostname = "node1",
+                                       .state_dir = "/v",
+                                       .images = (struct image_store *)(uintptr_t)16 };
 static struct net_result *on_networks; /* NULL: it is on none */
 
 static struct {
@@ -54,14 +54,14 @@ void image_config_free(struct image_config *c)
     (void)c;
 }
 
-void node_each(const struct agent_api_node *n,
-               void (*visit)(void *arg, const struct container_view *b), void *arg)
+void node_each(const struct agent_api *n, void (*visit)(void *arg, const struct container_view *b),
+               void *arg)
 {
     assert_ptr_equal(n, &node);
     visit(arg, &t.ctr);
 }
 
-bool node_standalone(const struct agent_api_node *n, const char *id,
+bool node_standalone(const struct agent_api *n, const char *id,
                      void (*visit)(void *arg, const struct container_view *b), void *arg)
 {
     (void)n;
@@ -155,10 +155,10 @@ static void its_status_says_since_when(void **state)
         t.ctr.restarting = rows[i].restarting;
         t.ctr.exit_code = rows[i].code;
         t.ctr.health = rows[i].health;
-        list = node_containers(true, (void *)(uintptr_t)&node);
+        list = node_containers(&node, true);
         assert_string_equal(text(json_array_get(list, 0), "Status"), rows[i].want);
         json_decref(list);
-        list = node_containers(false, (void *)(uintptr_t)&node);
+        list = node_containers(&node, false);
         assert_int_equal(json_array_size(list), rows[i].running || rows[i].restarting);
         json_decref(list);
     }
@@ -169,7 +169,7 @@ static json_t *inspect(void)
     struct sw_err err;
     json_t *o = NULL;
 
-    assert_int_equal(node_container_inspect("web", &o, (void *)(uintptr_t)&node, &err), 0);
+    assert_int_equal(node_container_inspect(&node, "web", &o, &err), 0);
     return o;
 }
 

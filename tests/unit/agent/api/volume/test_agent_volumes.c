@@ -11,7 +11,7 @@
 #include <cmocka.h>
 #include <uv.h>
 
-#include "agent/api/api.h"
+#include "agent/api/api_priv.h"
 #include "agent/image/disk.h"
 #include "agent/volume/volume.h"
 #include "common/base/macro.h"
@@ -25,7 +25,7 @@ static struct {
     char dir[64];
     struct image_store *images;
     struct volumes *volumes;
-    struct agent_api *api;
+    struct agent_api api;
 } t;
 
 static bool users(void *arg, const char *name, void (*seen)(void *seen_arg, const char *id),
@@ -37,19 +37,29 @@ static bool users(void *arg, const char *name, void (*seen)(void *seen_arg, cons
     return true;
 }
 
-static json_t *containers(bool all, void *arg)
+json_t *__wrap_node_containers(const struct agent_api *a, bool all);
+json_t *__wrap_node_containers(const struct agent_api *a, bool all)
 {
-    (void)arg;
+    (void)a;
     assert_true(all);
     return json_pack("[{s:s, s:s}]", "Id", "abc", "ImageID", "sha256:1");
 }
 
+/* The build cache is empty. */
+int __wrap_node_build_cache(const struct agent_api *a, void (*done)(void *arg, json_t *list),
+                            void *arg, struct sw_err *err);
+int __wrap_node_build_cache(const struct agent_api *a, void (*done)(void *arg, json_t *list),
+                            void *arg, struct sw_err *err)
+{
+    (void)a, (void)err;
+    done(arg, json_array());
+    return 0;
+}
+
 static int setup(void **state)
 {
-    static const struct agent_api_ops ops = { .containers = containers };
     struct image_store_options images = { .unpack_path = "/nosuch" };
     struct volumes_options volumes = { .loop = &t.loop, .users = users };
-    struct agent_api_options o = { .loop = &t.loop, .ops = &ops, .version = "1" };
     char dir[96];
     struct sw_err err;
 
@@ -63,10 +73,12 @@ static int setup(void **state)
     (void)snprintf(dir, sizeof(dir), "%s/volumes", t.dir);
     volumes.dir = dir;
     assert_int_equal(volumes_new(&t.volumes, &volumes, &err), 0);
-    o.data_dir = t.dir;
-    o.images = t.images;
-    o.volumes = t.volumes;
-    return agent_api_new(&t.api, &o, &err);
+    t.api = (struct agent_api){ .loop = &t.loop,
+                                .version = "1",
+                                .state_dir = t.dir,
+                                .images = t.images,
+                                .volumes = t.volumes };
+    return agent_api_init(&t.api, &err);
 }
 
 static int teardown(void **state)
@@ -77,7 +89,7 @@ static int teardown(void **state)
     volumes_free(t.volumes);
     image_store_close(t.images, NULL, NULL);
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);
-    agent_api_free(t.api);
+    agent_api_fini(&t.api);
     assert_int_equal(uv_loop_close(&t.loop), 0);
     disk_remove_tree(t.dir, &err);
     return 0;
@@ -99,7 +111,7 @@ static json_t *ask(const char *method, const char *target, const char *body, int
     struct answer a;
     json_t *v;
 
-    answer_ask(&a, agent_api_router(t.api), method, target, body);
+    answer_ask(&a, t.api.router, method, target, body);
     while (a.status == 0)
         (void)uv_run(&t.loop, UV_RUN_ONCE);
     assert_int_equal(a.status, status);
