@@ -15,7 +15,7 @@ static const struct api_table *const tables[] = {
     &api_distribution,    &api_build,   &api_build_cache, &api_containers, &api_lifecycle,
     &api_container_prune, &api_commit,  &api_logs_stats,  &api_attach,     &api_archive,
     &api_top_resize,      &api_execs,   &api_services,    &api_swarm,      &api_networks,
-    &api_network_connect, &api_volumes, &api_usage,       &api_events,     &api_absent,
+    &api_network_connect, &api_volumes, &api_system_df,   &api_events,     &api_absent,
 };
 
 int agent_api_init(struct agent_api *a, struct sw_err *err)

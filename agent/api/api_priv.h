@@ -20,8 +20,8 @@ struct api_table {
 extern const struct api_table api_system, api_images, api_transfer, api_registry, api_search,
     api_distribution, api_build, api_build_cache, api_containers, api_lifecycle,
     api_container_prune, api_commit, api_logs_stats, api_attach, api_archive, api_top_resize,
-    api_execs, api_services, api_swarm, api_networks, api_network_connect, api_volumes, api_usage,
-    api_events, api_absent;
+    api_execs, api_services, api_swarm, api_networks, api_network_connect, api_volumes,
+    api_system_df, api_events, api_absent;
 
 /** api_proxy() - pass on to the manager, or refuse as docker does. A http_handler. */
 void api_proxy(struct http_request *req, void *arg);
@@ -49,11 +49,11 @@ void api_reply_sized(struct http_request *req, const struct agent_api *a, json_t
 
 /** api_volume() - one as of GET /volumes. */
 json_t *api_volume(const struct volume *v);
-/** api_volumes_unnamed() - those that go with their containers, as of GET /volumes, each with one that
+/** api_anonymous_volumes_each() - those that go with their containers, as of GET /volumes, each with one that
  * has it, until @visit says false. Borrowed for the call. */
-void api_volumes_unnamed(const struct agent_api *a,
-                         bool (*visit)(void *arg, const json_t *volume, const char *user),
-                         void *arg);
+void api_anonymous_volumes_each(const struct agent_api *a,
+                                bool (*visit)(void *arg, const json_t *volume, const char *user),
+                                void *arg);
 
 /** api_container_event() - emit an event for the container @id, if it still exists. */
 void api_container_event(const struct agent_api *a, const char *id, const char *action,
@@ -75,9 +75,9 @@ json_t *execs_of(const struct execs *all, const char *container_id);
 /** api_names() - new array of image names as docker shows them. */
 json_t *api_names(char *const *full, size_t n);
 
-/** api_image_given() - a user of this manager has given @name, perhaps to the image that had it.
+/** api_image_tagged() - a user of this manager has given @name, perhaps to the image that had it.
  * @written: the store has told of that change already. Does nothing on other nodes. */
-void api_image_given(const struct agent_api *a, const char *name, bool written);
+void api_image_tagged(const struct agent_api *a, const char *name, bool written);
 
 /* ---- view.c ---- */
 
@@ -103,23 +103,23 @@ struct container_view { /* a container as clients see it; borrowed for the call 
     Swarm__V1__PortConfig *const *ports; /* of this node, as they were chosen */
     size_t n_ports;
 };
-/** node_each() - all that have been made, the oldest first among their kind. */
-void node_each(const struct agent_api *n, void (*visit)(void *arg, const struct container_view *b),
-               void *arg);
-/** node_standalone() - the same for one alone, by its whole id. Return: false: it is none that people run
+/** container_view_each() - all that have been made, the oldest first among their kind. */
+void container_view_each(const struct agent_api *n,
+                         void (*visit)(void *arg, const struct container_view *b), void *arg);
+/** container_view_standalone() - the same for one alone, by its whole id. Return: false: it is none that people run
  * by hand. */
-bool node_standalone(const struct agent_api *n, const char *id,
-                     void (*visit)(void *arg, const struct container_view *b), void *arg);
+bool container_view_standalone(const struct agent_api *n, const char *id,
+                               void (*visit)(void *arg, const struct container_view *b), void *arg);
 
 /* ---- inspect.c: containers as docker ps and docker inspect show them ---- */
 
-/** node_containers() - Return: a new array, as of GET /containers/json, unfiltered but for @all. */
-json_t *node_containers(const struct agent_api *a, bool all);
-/** node_container_inspect() - @name: ID, unique ID prefix or name. Return: 0 and a new object;
+/** api_container_list() - Return: a new array, as of GET /containers/json, unfiltered but for @all. */
+json_t *api_container_list(const struct agent_api *a, bool all);
+/** api_container_inspect() - @name: ID, unique ID prefix or name. Return: 0 and a new object;
  * SW_E_NOT_FOUND. */
-int node_container_inspect(const struct agent_api *a, const char *name, json_t **out,
-                           struct sw_err *err);
-struct node_found { /* one container by id, unique prefix or name */
+int api_container_inspect(const struct agent_api *a, const char *name, json_t **out,
+                          struct sw_err *err);
+struct container_ref { /* one container by id, unique prefix or name */
     char id[CONTAINER_ID_CHARS + 1];
     char name[300];
     char bundle[512];
@@ -127,22 +127,22 @@ struct node_found { /* one container by id, unique prefix or name */
     bool tty;
     bool standalone; /* run by hand; else a task's */
 };
-int node_container_find(const struct agent_api *n, const char *name, struct node_found *out,
-                        struct sw_err *err);
+int api_container_find(const struct agent_api *n, const char *name, struct container_ref *out,
+                       struct sw_err *err);
 
 /* ---- build_cache.c ---- */
 
-/** node_build_cache() - list the build cache as in GET /system/df. @done: called once, later; it owns
+/** api_build_cache_list() - list the build cache as in GET /system/df. @done: called once, later; it owns
  * @list. Return: 0; < 0: @done is not called. */
-int node_build_cache(const struct agent_api *a, void (*done)(void *arg, json_t *list), void *arg,
-                     struct sw_err *err);
+int api_build_cache_list(const struct agent_api *a, void (*done)(void *arg, json_t *list),
+                         void *arg, struct sw_err *err);
 
 /* ---- overlay.c ---- */
 
-/** node_networks() - Return: a new array of the overlay networks in use here, as in GET /networks. */
-json_t *node_networks(const struct agent_api *a);
-/** node_network_members() - add this node's containers on @network, and the peer nodes, to the
+/** api_overlay_list() - Return: a new array of the overlay networks in use here, as in GET /networks. */
+json_t *api_overlay_list(const struct agent_api *a);
+/** api_overlay_add_members() - add this node's containers on @network, and the peer nodes, to the
  * manager's response to GET /networks/{id}. */
-void node_network_members(const struct agent_api *a, json_t *network);
+void api_overlay_add_members(const struct agent_api *a, json_t *network);
 
 #endif

@@ -85,7 +85,7 @@ static void on_post(struct http_request *req, void *arg)
     json_decref(body);
 }
 
-void api_image_given(const struct agent_api *a, const char *name, bool written)
+void api_image_tagged(const struct agent_api *a, const char *name, bool written)
 {
     if (!api_has_manager(a))
         return;

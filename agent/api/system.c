@@ -232,7 +232,7 @@ static json_t *make_info(const struct agent_api *a)
     struct member_facts f;
 
     member_facts(a->member, &f);
-    node_each(a, count, &c);
+    container_view_each(a, count, &c);
     sw_rfc3339(sw_now_ns(), now);
     set(info, "ID", json_string(a->id));
     set(info, "Containers", json_integer(c.total));

@@ -203,7 +203,7 @@ static void on_usage(struct http_request *req, void *arg)
     u->req = req;
     u->types = types;
     if ((types & (CONTAINERS | IMAGES)) != 0) {
-        u->containers = node_containers(a, true);
+        u->containers = api_container_list(a, true);
         u->images = api_images_usage(a, req, u->containers);
     }
     u->answer = json_pack("{s:I, s:O?, s:n, s:n, s:o}", "LayersSize",
@@ -213,11 +213,11 @@ static void on_usage(struct http_request *req, void *arg)
     http_on_close(req, on_client_left, u);
     if ((types & BUILD_CACHE) == 0)
         then_volumes(u);
-    else if (node_build_cache(a, on_build_cache, u, &err) < 0)
+    else if (api_build_cache_list(a, on_build_cache, u, &err) < 0)
         refuse(u, &err);
 }
 
 static const struct http_route routes[] = {
     { "GET", "/system/df", on_usage, HTTP_BODY_WHOLE, 0 },
 };
-const struct api_table api_usage = { routes, SW_ARRAY_LEN(routes) };
+const struct api_table api_system_df = { routes, SW_ARRAY_LEN(routes) };

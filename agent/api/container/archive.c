@@ -176,10 +176,10 @@ static void take_files(struct transfer *t, struct archive_found *f)
 /* Return: NULL: none. */
 static const struct ctr *find_ctr(const struct agent_api *n, const char *name, struct sw_err *err)
 {
-    struct node_found c = { 0 };
+    struct container_ref c = { 0 };
     const struct ctr *b;
 
-    if (node_container_find(n, name, &c, err) < 0)
+    if (api_container_find(n, name, &c, err) < 0)
         return NULL;
     b = ctr_table_find(n->ctr_table, c.id);
     if (b == NULL)

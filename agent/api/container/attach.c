@@ -110,11 +110,11 @@ static void on_start(struct ctr_client *w, struct container *c)
 
 static void join_or_wait(struct attach *t)
 {
-    struct node_found c = { 0 };
+    struct container_ref c = { 0 };
     struct sw_err err;
     struct ctr *b;
 
-    if (!t->stream || node_container_find(t->n, t->id, &c, &err) < 0) {
+    if (!t->stream || api_container_find(t->n, t->id, &c, &err) < 0) {
         attach_end(t);
         return;
     }
@@ -202,7 +202,7 @@ static bool stdin_is_once(const struct agent_api *n, const char *id)
 {
     struct sw_err ignored;
     json_t *o = NULL;
-    bool once = node_container_inspect(n, id, &o, &ignored) == 0 &&
+    bool once = api_container_inspect(n, id, &o, &ignored) == 0 &&
                 json_is_true(json_object_get(json_object_get(o, "Config"), "StdinOnce"));
 
     json_decref(o);
@@ -210,9 +210,9 @@ static bool stdin_is_once(const struct agent_api *n, const char *id)
 }
 
 static int check(const struct agent_api *n, struct http_request *req, const char *name,
-                 struct node_found *c, struct console_options *o, struct sw_err *err)
+                 struct container_ref *c, struct console_options *o, struct sw_err *err)
 {
-    if (node_container_find(n, name, c, err) < 0)
+    if (api_container_find(n, name, c, err) < 0)
         return err->code;
     if (c->container != NULL && container_is_paused(c->container))
         return sw_err_set(err, SW_E_CONFLICT,
@@ -233,7 +233,7 @@ static void on_attach(struct http_request *req, void *arg)
     const struct agent_api *n = arg;
     struct attach *t = sw_calloc(1, sizeof(*t));
     struct console_options o = { 0 };
-    struct node_found c = { 0 };
+    struct container_ref c = { 0 };
     struct sw_err err;
     int r =
         t == NULL ? sw_err_set(&err, -ENOMEM, "out of memory") : check(n, req, name, &c, &o, &err);

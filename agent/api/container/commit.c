@@ -35,10 +35,10 @@ static void commit_free(struct commit *t)
 static void thaw(void *arg)
 {
     struct commit *t = arg;
-    struct node_found c = { 0 };
+    struct container_ref c = { 0 };
     struct sw_err ignored;
 
-    if (t->paused && node_container_find(t->n, t->id, &c, &ignored) == 0 && c.container != NULL &&
+    if (t->paused && api_container_find(t->n, t->id, &c, &ignored) == 0 && c.container != NULL &&
         container_pause(c.container, false, NULL, NULL, &ignored) == 0)
         ctr_emit_event(ctr_table_find(t->n->ctr_table, t->id), "unpause", NULL, 0);
     t->paused = false;
@@ -215,7 +215,7 @@ static int begin_image(struct commit *t, const json_t *asked, struct sw_err *err
     int r = read_name(t->req, &ref, &what, err);
 
     if (r == 0)
-        r = node_container_inspect(t->n, t->id, &container, err);
+        r = api_container_inspect(t->n, t->id, &container, err);
     if (r < 0)
         return r;
     while (what.n_changes < CHANGES_MAX &&
@@ -247,14 +247,14 @@ static int read_body(const struct http_request *req, json_t **out, struct sw_err
     return strncmp(body, "null", 4) == 0 ? 0 : http_body_json(req, true, out, err);
 }
 
-static int begin(struct commit *t, struct node_found *c, struct sw_err *err)
+static int begin(struct commit *t, struct container_ref *c, struct sw_err *err)
 {
     const char *name = http_query(t->req, "container");
     json_t *asked = NULL;
     int r = read_body(t->req, &asked, err);
 
     if (r == 0)
-        r = node_container_find(t->n, name != NULL ? name : "", c, err);
+        r = api_container_find(t->n, name != NULL ? name : "", c, err);
     if (r == 0) {
         memcpy(t->id, c->id, sizeof(t->id));
         t->upper = sw_asprintf("%s/upper", c->bundle);
@@ -268,7 +268,7 @@ static int begin(struct commit *t, struct node_found *c, struct sw_err *err)
 static void on_commit(struct http_request *req, void *arg)
 {
     struct commit *t = sw_calloc(1, sizeof(*t));
-    struct node_found c = { 0 };
+    struct container_ref c = { 0 };
     struct sw_err err;
 
     if (t == NULL) {

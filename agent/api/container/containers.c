@@ -283,7 +283,7 @@ static void on_list(struct http_request *req, void *arg)
     int r = query_read(&q, req, &err);
 
     if (r == 0) {
-        all = node_containers(a, q.all || q.place);
+        all = api_container_list(a, q.all || q.place);
         r = select_from(a, &q, all, out, &err);
     }
     docker_filters_free(q.f);
@@ -303,7 +303,7 @@ static void on_inspect(struct http_request *req, void *arg)
     struct sw_err err = { 0 };
     json_t *o = NULL;
 
-    if (node_container_inspect(a, id, &o, &err) < 0)
+    if (api_container_inspect(a, id, &o, &err) < 0)
         http_reply_err(req, &err);
     else {
         (void)json_object_set_new(o, "ExecIDs", execs_of(a->execs, str(o, "Id")));

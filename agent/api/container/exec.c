@@ -180,10 +180,10 @@ static int check(const json_t *body, struct sw_err *err)
 }
 
 /* Return: it runs and is not paused. */
-static int find_running(const struct agent_api *a, const char *name, struct node_found *c,
+static int find_running(const struct agent_api *a, const char *name, struct container_ref *c,
                         struct sw_err *err)
 {
-    int r = node_container_find(a, name, c, err);
+    int r = api_container_find(a, name, c, err);
 
     if (r < 0)
         return r;
@@ -200,7 +200,7 @@ static void on_create(struct http_request *req, void *arg)
     const struct agent_api *a = arg;
     uint8_t id[EXEC_ID_BYTES];
     struct detach_keys keys;
-    struct node_found c;
+    struct container_ref c;
     struct sw_err err = { 0 };
     json_t *body = NULL;
     struct exec *x;
@@ -466,7 +466,7 @@ static void on_start(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
     struct exec *x = find_or_refuse(a, req);
-    struct node_found c;
+    struct container_ref c;
     struct sw_err err;
     json_t *how = NULL;
 
@@ -526,12 +526,12 @@ static void on_inspect(struct http_request *req, void *arg)
     const struct exec *x = find_or_refuse(a, req);
     const char *given;
     char *keys;
-    struct node_found c;
+    struct container_ref c;
     struct sw_err err;
 
     if (x == NULL)
         return;
-    if (node_container_find(a, x->container_id, &c, &err) < 0) {
+    if (api_container_find(a, x->container_id, &c, &err) < 0) {
         http_reply_error(req, 404, "No such exec instance: %s", x->id);
         return;
     }

@@ -252,12 +252,12 @@ static void list_one(void *arg, const struct container_view *t)
     spec_free(s);
 }
 
-json_t *node_containers(const struct agent_api *n, bool all)
+json_t *api_container_list(const struct agent_api *n, bool all)
 {
     struct listing l = { .out = json_array(), .all = all };
 
     inspect_ctx_init(&l.inspect_ctx, n);
-    node_each(n, list_one, &l);
+    container_view_each(n, list_one, &l);
     image_config_free(l.inspect_ctx.image);
     return l.out;
 }
@@ -271,7 +271,7 @@ struct search {
     void (*visit)(struct search *s, const struct container_view *t);
     const struct agent_api *n;
     json_t *json;
-    struct node_found *at;
+    struct container_ref *at;
 };
 
 static void search_one(void *arg, const struct container_view *t)
@@ -288,11 +288,11 @@ static void search_one(void *arg, const struct container_view *t)
 static int search(struct search *s, const char *name, struct sw_err *err)
 {
     s->what = name[0] == '/' ? name + 1 : name;
-    if (!node_standalone(s->n, s->what, search_one, s))
-        node_each(s->n, search_one, s);
+    if (!container_view_standalone(s->n, s->what, search_one, s))
+        container_view_each(s->n, search_one, s);
     s->len = strlen(s->what);
     if (s->found == 0 && s->len > 0)
-        node_each(s->n, search_one, s);
+        container_view_each(s->n, search_one, s);
     if (s->found > 1)
         return sw_err_set(err, SW_E_INVALID, "Multiple IDs found with provided prefix: %s", name);
     return s->found == 1 ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "No such container: %s", name);
@@ -386,8 +386,8 @@ static void inspect_one(struct search *s, const struct container_view *t)
     image_config_free(m.image);
 }
 
-int node_container_inspect(const struct agent_api *n, const char *name, json_t **out,
-                           struct sw_err *err)
+int api_container_inspect(const struct agent_api *n, const char *name, json_t **out,
+                          struct sw_err *err)
 {
     struct search s = { .n = n, .visit = inspect_one };
     int r = search(&s, name, err);
@@ -411,8 +411,8 @@ static void find_one(struct search *s, const struct container_view *t)
     s->at->standalone = t->standalone;
 }
 
-int node_container_find(const struct agent_api *n, const char *name, struct node_found *out,
-                        struct sw_err *err)
+int api_container_find(const struct agent_api *n, const char *name, struct container_ref *out,
+                       struct sw_err *err)
 {
     struct search s = { .n = n, .visit = find_one, .at = out };
 

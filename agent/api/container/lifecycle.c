@@ -22,10 +22,10 @@
 static struct standalone *find(struct http_request *req, const struct agent_api *n)
 {
     const char *name = http_arg(req, "id");
-    struct node_found c;
+    struct container_ref c;
     struct sw_err err;
 
-    if (node_container_find(n, name, &c, &err) == 0) {
+    if (api_container_find(n, name, &c, &err) == 0) {
         if (c.standalone)
             return standalone_find(n->standalone_table, c.id);
         (void)sw_err_set(&err, SW_E_CONFLICT,
@@ -95,7 +95,7 @@ static int decode(const struct agent_api *n, json_t *body, const struct image_co
                   json_t *warnings, Swarm__V1__ContainerConfig **out, struct sw_err *err)
 {
     json_t *host = docker_json_get(body, "HostConfig");
-    int r = create_others_named(n, host, err);
+    int r = create_resolve_references(n, host, err);
 
     if (r == 0)
         r = create_host_support(host, n->host, warnings, err);
@@ -271,9 +271,9 @@ static void on_kill(struct http_request *req, void *arg)
     const char *name = http_arg(req, "id");
     const char *text = http_query(req, "signal");
     int signo = text != NULL && text[0] != '\0' ? sw_signal(text) : SIGKILL;
-    struct node_found c;
+    struct container_ref c;
     struct sw_err err;
-    int r = node_container_find(n, name, &c, &err);
+    int r = api_container_find(n, name, &c, &err);
 
     if (r < 0)
         (void)sw_err_wrap(&err, "Cannot kill container: %s", name);
@@ -330,7 +330,7 @@ static void on_waiter_gone(struct http_request *req, void *arg)
 }
 
 /* What it ended with last, or was not started with. */
-static int code_of(const struct agent_api *n, const struct node_found *c)
+static int code_of(const struct agent_api *n, const struct container_ref *c)
 {
     struct ctr_info i;
 
@@ -346,7 +346,7 @@ static void on_wait(struct http_request *req, void *arg)
     const struct agent_api *n = arg;
     const char *text = http_query(req, "condition");
     struct waiting *v;
-    struct node_found c;
+    struct container_ref c;
     struct sw_err err;
     unsigned until = 0;
 
@@ -357,7 +357,7 @@ static void on_wait(struct http_request *req, void *arg)
         http_reply_error(req, 400, "invalid condition: \"%s\"", text);
         return;
     }
-    if (node_container_find(n, http_arg(req, "id"), &c, &err) < 0) {
+    if (api_container_find(n, http_arg(req, "id"), &c, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }
@@ -408,9 +408,9 @@ static void on_frozen(int status, void *data)
 static void freeze(struct http_request *req, const struct agent_api *n, bool pause)
 {
     struct freezing *f = sw_calloc(1, sizeof(*f));
-    struct node_found c;
+    struct container_ref c;
     struct sw_err err;
-    int r = f != NULL ? node_container_find(n, http_arg(req, "id"), &c, &err)
+    int r = f != NULL ? api_container_find(n, http_arg(req, "id"), &c, &err)
                       : sw_err_set(&err, -ENOMEM, "out of memory");
 
     if (r == 0 && c.container == NULL)

@@ -110,14 +110,14 @@ static void on_logs(struct http_request *req, void *arg)
     const struct agent_api *n = arg;
     struct reading *r = sw_calloc(1, sizeof(*r));
     struct container_log_options o;
-    struct node_found c = { 0 };
+    struct container_ref c = { 0 };
     struct sw_err err;
     int rc = r == NULL ? sw_err_set(&err, -ENOMEM, "out of memory") : 0;
 
     if (rc == 0)
         rc = docker_log_query(req, &r->q, &err);
     if (rc == 0)
-        rc = node_container_find(n, name, &c, &err);
+        rc = api_container_find(n, name, &c, &err);
     if (rc == 0)
         rc = check_readable(n, c.id, &err);
     if (rc == 0) {
@@ -294,12 +294,12 @@ static void on_counters(void *arg, const struct net_counters *n, size_t count)
 /* Return: false when the container does not run. */
 static bool take(struct watch *w)
 {
-    struct node_found c = { 0 };
+    struct container_ref c = { 0 };
     struct sw_err err;
 
     w->before = w->now;
     memset(&w->now, 0, sizeof(w->now));
-    if (node_container_find(w->n, w->id, &c, &err) < 0 || c.container == NULL ||
+    if (api_container_find(w->n, w->id, &c, &err) < 0 || c.container == NULL ||
         container_stats(c.container, &w->now.c, &err) < 0)
         return false;
     w->now.at_ns = sw_now_ns();
@@ -334,11 +334,11 @@ static void on_stats(struct http_request *req, void *arg)
 {
     const char *name = http_arg(req, "id");
     const struct agent_api *n = arg;
-    struct node_found c = { 0 };
+    struct container_ref c = { 0 };
     struct sw_err err;
     struct watch *w;
 
-    if (node_container_find(n, name, &c, &err) < 0) {
+    if (api_container_find(n, name, &c, &err) < 0) {
         http_reply_err(req, &err);
         return;
     }

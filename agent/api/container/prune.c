@@ -72,7 +72,7 @@ static bool is_wanted(const struct prune *p, const json_t *c)
 
 static void prune_all(struct prune *p)
 {
-    json_t *all = node_containers(p->n, true);
+    json_t *all = api_container_list(p->n, true);
     const json_t *c;
     size_t i;
 

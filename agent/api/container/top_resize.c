@@ -21,14 +21,14 @@ static void on_top(struct http_request *req, void *arg)
     SW_CLEANUP(sw_free_ptr) pid_t *pids = NULL;
     struct ps_world world;
     struct ps_format f;
-    struct node_found c = { 0 };
+    struct container_ref c = { 0 };
     struct sw_err err;
     json_t *rows;
     size_t n = 0;
     int r = ps_parse(&f, http_query(req, "ps_args"), &err);
 
     if (r == 0)
-        r = node_container_find(arg, http_arg(req, "id"), &c, &err);
+        r = api_container_find(arg, http_arg(req, "id"), &c, &err);
     if (r == 0 && c.container == NULL)
         r = sw_err_set(&err, SW_E_CONFLICT, "Container %s is not running", c.id);
     if (r == 0)
@@ -71,14 +71,14 @@ static void on_resize(struct http_request *req, void *arg)
     char height[12];
     char width[12];
     const struct event_attribute more[] = { { "height", height }, { "width", width } };
-    struct node_found c = { 0 };
+    struct container_ref c = { 0 };
     struct sw_err err;
     unsigned rows = 0;
     unsigned cols = 0;
     int r = api_terminal_size(req, &rows, &cols, &err);
 
     if (r == 0)
-        r = node_container_find(arg, http_arg(req, "id"), &c, &err);
+        r = api_container_find(arg, http_arg(req, "id"), &c, &err);
     if (r == 0 && c.container == NULL)
         r = sw_err_set(&err, SW_E_CONFLICT, "Container %s is not running", c.id);
     if (r == 0)

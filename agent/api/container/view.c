@@ -98,8 +98,8 @@ static void standalone_one(void *arg, const struct standalone *p)
     v->fn(v->arg, &b);
 }
 
-bool node_standalone(const struct agent_api *n, const char *id,
-                     void (*visit)(void *arg, const struct container_view *b), void *arg)
+bool container_view_standalone(const struct agent_api *n, const char *id,
+                               void (*visit)(void *arg, const struct container_view *b), void *arg)
 {
     struct visit v = { visit, arg };
     const struct standalone *p = standalone_find(n->standalone_table, id);
@@ -109,8 +109,8 @@ bool node_standalone(const struct agent_api *n, const char *id,
     return p != NULL;
 }
 
-void node_each(const struct agent_api *n, void (*visit)(void *arg, const struct container_view *b),
-               void *arg)
+void container_view_each(const struct agent_api *n,
+                         void (*visit)(void *arg, const struct container_view *b), void *arg)
 {
     struct visit v = { visit, arg };
 

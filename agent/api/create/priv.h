@@ -27,8 +27,8 @@ struct container_host;
  */
 int create_host_support(json_t *host, const struct container_host *machine, json_t *warnings,
                         struct sw_err *err);
-/** create_others_named() - "container:web" of HostConfig's modes becomes "container:<id>". */
-int create_others_named(const struct agent_api *n, json_t *host, struct sw_err *err);
+/** create_resolve_references() - "container:web" of HostConfig's modes becomes "container:<id>". */
+int create_resolve_references(const struct agent_api *n, json_t *host, struct sw_err *err);
 /** create_hostname() - that of the container whose network it shares. */
 int create_hostname(const struct agent_api *n, Swarm__V1__ContainerConfig *s, struct sw_err *err);
 /** create_mounts() - Binds, Tmpfs and Volumes, beside the Mounts that are there. */

@@ -22,12 +22,12 @@ static int name_one(const struct agent_api *n, json_t *host, const char *member,
 {
     json_t *mode = docker_json_get(host, member);
     const char *name = create_other(json_string_value(mode));
-    struct node_found found;
+    struct container_ref found;
     char text[CONTAINER_ID_CHARS + sizeof("container:")];
 
     if (name == NULL || name[0] == '\0')
         return 0;
-    if (node_container_find(n, name, &found, err) < 0)
+    if (api_container_find(n, name, &found, err) < 0)
         return strcmp(member, "NetworkMode") == 0
                    ? 0
                    : sw_err_set(err, SW_E_INVALID, "No such container: %s", name);
@@ -35,7 +35,7 @@ static int name_one(const struct agent_api *n, json_t *host, const char *member,
     return json_string_set(mode, text) < 0 ? no_memory(err) : 0;
 }
 
-int create_others_named(const struct agent_api *n, json_t *host, struct sw_err *err)
+int create_resolve_references(const struct agent_api *n, json_t *host, struct sw_err *err)
 {
     int r = name_one(n, host, "NetworkMode", err);
 
@@ -72,6 +72,6 @@ int create_hostname(const struct agent_api *n, Swarm__V1__ContainerConfig *s, st
     struct naming t = { .n = n, .to = s->container, .id = s->options->network_of };
 
     if (t.id[0] != '\0')
-        node_each(n, name_as, &t);
+        container_view_each(n, name_as, &t);
     return t.failed ? no_memory(err) : 0;
 }

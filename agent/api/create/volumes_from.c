@@ -101,7 +101,7 @@ static int take_all(const struct agent_api *n, const char *text, Swarm__V1__Cont
     SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(text);
     char *mode = name != NULL ? strchr(name, ':') : NULL;
     struct taking t = { .n = n, .to = to, .err = err };
-    struct node_found c;
+    struct container_ref c;
 
     if (name == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
@@ -111,10 +111,10 @@ static int take_all(const struct agent_api *n, const char *text, Swarm__V1__Cont
     if (mode != NULL && !t.read_only && strcmp(mode, "rw") != 0 && strcmp(mode, "z") != 0 &&
         strcmp(mode, "Z") != 0)
         return sw_err_set(err, SW_E_INVALID, "invalid mode: %s", mode);
-    if (node_container_find(n, name, &c, err) < 0)
+    if (api_container_find(n, name, &c, err) < 0)
         return err->code = SW_E_INVALID; /* of "not found" clients think that the image is */
     t.id = c.id;
-    node_each(n, visit, &t);
+    container_view_each(n, visit, &t);
     return t.result;
 }
 
@@ -142,7 +142,7 @@ static void take_unnamed(const struct agent_api *n, Swarm__V1__ContainerSpec *to
         if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->volume_of[0] == '\0' &&
             strlen(m->source) == UNNAMED_CHARS &&
             strspn(m->source, "0123456789abcdef") == UNNAMED_CHARS)
-            node_each(n, visit_owner, m);
+            container_view_each(n, visit_owner, m);
     }
 }
 

@@ -41,8 +41,8 @@ static void on_usage(void *arg, const struct build_record *v, size_t n)
     sw_free(t);
 }
 
-int node_build_cache(const struct agent_api *n, void (*done)(void *arg, json_t *list), void *arg,
-                     struct sw_err *err)
+int api_build_cache_list(const struct agent_api *n, void (*done)(void *arg, json_t *list),
+                         void *arg, struct sw_err *err)
 {
     struct telling *t = sw_calloc(1, sizeof(*t));
     int r;

@@ -435,7 +435,7 @@ static void on_tag(struct http_request *req, void *arg)
         return;
     }
     image_ref_full(&ref, name);
-    api_image_given(a, name, false);
+    api_image_tagged(a, name, false);
 }
 
 static json_t *removed_json(const struct image_removed *r)

@@ -33,7 +33,7 @@ static void on_done(const struct sw_err *err, void *arg)
     struct moving *m = arg;
 
     if (err == NULL && m->pulls != NULL)
-        api_image_given(m->pulls, m->name, true);
+        api_image_tagged(m->pulls, m->name, true);
     if (err != NULL && !m->begun) {
         http_reply_err(m->req, err);
     } else {

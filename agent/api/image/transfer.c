@@ -30,7 +30,7 @@ static void on_line(const char *text, void *arg)
         SW_CLEANUP(sw_free_ptr) char *name = sw_strndup(rest, strcspn(rest, "\n"));
 
         if (name != NULL)
-            api_image_given(t->loads, name, false);
+            api_image_tagged(t->loads, name, false);
     }
     json_array_append_new(t->lines, json_pack("{s:s}", t->import ? "status" : "stream", text));
 }

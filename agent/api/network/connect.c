@@ -38,8 +38,8 @@ static int find_network(const struct agent_api *n, const char *name, struct ctr_
 static int find_ctr(const struct agent_api *n, const char *name, struct ctr **out,
                     struct sw_err *err)
 {
-    struct node_found c;
-    int r = node_container_find(n, name, &c, err);
+    struct container_ref c;
+    int r = api_container_find(n, name, &c, err);
 
     if (r == 0 && !c.standalone)
         r = sw_err_set(err, SW_E_CONFLICT,

@@ -132,7 +132,7 @@ static json_t *known_list(const struct agent_api *a, const struct docker_filters
     json_t *list = json_array();
 
     if (docker_filters_match(f, "scope", "swarm")) {
-        json_t *theirs = node_networks(a);
+        json_t *theirs = api_overlay_list(a);
         const json_t *n;
         size_t i;
 
@@ -189,7 +189,7 @@ static void on_list(struct http_request *req, void *arg)
 
 static json_t *workers_network(const struct agent_api *a, const char *name)
 {
-    json_t *all = node_networks(a);
+    json_t *all = api_overlay_list(a);
     json_t *found = NULL;
     json_t *n;
     size_t i;
@@ -224,7 +224,7 @@ static void on_managers_network(int status, const char *body, size_t len, const 
     if (n == NULL && err != NULL) {
         http_reply_error(w->req, 503, "the network is not known: %s", err->msg);
     } else if (json_is_object(n)) {
-        node_network_members(w->a, n);
+        api_overlay_add_members(w->a, n);
         http_reply_json(w->req, 200, json_incref(n));
     } else {
         http_reply(w->req, status, "application/json", body, len);

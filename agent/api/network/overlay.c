@@ -51,7 +51,7 @@ static void list_one(void *arg, const Swarm__V1__NetworkTable *t)
                        "Containers", "Options", options, "Labels"));
 }
 
-json_t *node_networks(const struct agent_api *a)
+json_t *api_overlay_list(const struct agent_api *a)
 {
     json_t *out = json_array();
 
@@ -115,7 +115,7 @@ static json_t *peers_json(const Swarm__V1__NetworkTable *t)
     return peers;
 }
 
-void node_network_members(const struct agent_api *a, json_t *network)
+void api_overlay_add_members(const struct agent_api *a, json_t *network)
 {
     struct wanted w = { docker_json_str(network, "Id"), NULL };
     struct members m = { .n = a };
@@ -126,7 +126,7 @@ void node_network_members(const struct agent_api *a, json_t *network)
         return; /* no task on it here */
     m.t = w.t;
     m.out = json_object();
-    node_each(m.n, add_member, &m);
+    container_view_each(m.n, add_member, &m);
     (void)json_object_set_new(network, "Containers", m.out);
     (void)json_object_set_new(network, "Peers", peers_json(w.t));
 }

@@ -25,11 +25,11 @@ static json_t *volume_json(const json_t *c, const json_t *mount)
                      "Name", text(mount, "Name"), "Options", "Scope", "local");
 }
 
-void api_volumes_unnamed(const struct agent_api *a,
-                         bool (*visit)(void *arg, const json_t *volume, const char *user),
-                         void *arg)
+void api_anonymous_volumes_each(const struct agent_api *a,
+                                bool (*visit)(void *arg, const json_t *volume, const char *user),
+                                void *arg)
 {
-    json_t *containers = node_containers(a, true);
+    json_t *containers = api_container_list(a, true);
     json_t *seen = json_object();
     const json_t *c;
     const json_t *m;

@@ -136,7 +136,7 @@ static void on_list(struct http_request *req, void *arg)
             (void)json_array_append_new(list, api_volume(v));
     }
     if (asked == 0 || !dangling)
-        api_volumes_unnamed(a, list_unnamed, &(struct listing){ f, list });
+        api_anonymous_volumes_each(a, list_unnamed, &(struct listing){ f, list });
     docker_filters_free(f);
     http_reply_json(req, 200, json_pack("{s:o, s:n}", "Volumes", list, "Warnings"));
 }
@@ -149,7 +149,7 @@ static void on_inspect(struct http_request *req, void *arg)
     struct search s = { .name = name };
 
     if (v == NULL)
-        api_volumes_unnamed(a, search_one, &s);
+        api_anonymous_volumes_each(a, search_one, &s);
     if (v == NULL && s.found == NULL)
         http_reply_error(req, 404, "get %s: no such volume", name);
     else
@@ -249,7 +249,7 @@ static void on_delete(struct http_request *req, void *arg)
     struct sw_err err = { 0 };
 
     if (volume_find(a->volumes, s.name) == NULL)
-        api_volumes_unnamed(a, search_one, &s);
+        api_anonymous_volumes_each(a, search_one, &s);
     json_decref(s.found);
     if (s.found != NULL)
         http_reply_error(req, 409, "remove %s: volume is in use - [%s]", s.name, s.user);

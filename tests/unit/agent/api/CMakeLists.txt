@@ -3,19 +3,19 @@ target_compile_definitions(test_agent_api PRIVATE SWARM_UNPACK="$<TARGET_FILE:sw
 add_dependencies(test_agent_api swarm-unpack)
 target_link_options(test_agent_api PRIVATE
     -Wl,--wrap=member_facts,--wrap=member_manager_is_expected,--wrap=member_init,--wrap=member_join,--wrap=member_leave
-    -Wl,--wrap=node_each,--wrap=ctr_table_log_driver,--wrap=container_host_cgroup_version
+    -Wl,--wrap=container_view_each,--wrap=ctr_table_log_driver,--wrap=container_host_cgroup_version
     -Wl,--wrap=container_host_has_apparmor,--wrap=container_host_remaps
     -Wl,--wrap=image_locate,--wrap=image_locate_digest,--wrap=image_names_given
-    -Wl,--wrap=node_networks,--wrap=node_network_members)
+    -Wl,--wrap=api_overlay_list,--wrap=api_overlay_add_members)
 swarm_test(test_agent_containers SOURCES container/test_agent_containers.c ../../manager/api/answer.c USES agent_api)
-target_link_options(test_agent_containers PRIVATE -Wl,--wrap=node_containers,--wrap=node_each,--wrap=node_standalone)
+target_link_options(test_agent_containers PRIVATE -Wl,--wrap=api_container_list,--wrap=container_view_each,--wrap=container_view_standalone)
 swarm_test(test_agent_events SOURCES test_events.c USES agent_api agent_event)
 swarm_test(test_agent_exec SOURCES container/test_agent_exec.c ../../manager/api/answer.c USES agent_api)
-target_link_options(test_agent_exec PRIVATE -Wl,--wrap=node_container_find)
+target_link_options(test_agent_exec PRIVATE -Wl,--wrap=api_container_find)
 swarm_test(test_ps SOURCES container/test_ps.c USES agent_api)
 swarm_test(test_archive_path SOURCES container/test_archive_path.c USES agent_api)
 swarm_test(test_agent_volumes SOURCES volume/test_agent_volumes.c ../../manager/api/answer.c USES agent_api)
-target_link_options(test_agent_volumes PRIVATE -Wl,--wrap=node_containers,--wrap=node_build_cache)
+target_link_options(test_agent_volumes PRIVATE -Wl,--wrap=api_container_list,--wrap=api_build_cache_list)
 swarm_test(test_create_codec SOURCES create/test_create_codec.c USES agent_api)
 swarm_test(test_inspect_defaults SOURCES container/test_inspect_defaults.c USES agent_api)
 swarm_test(test_engine_id SOURCES test_engine_id.c USES agent_api)

@@ -177,7 +177,7 @@ FAKE(void, member_leave, struct member *m, bool force, member_answer *answer, vo
     answer(arg, NULL, &err);
 }
 
-FAKE(void, node_each, const struct agent_api *a,
+FAKE(void, container_view_each, const struct agent_api *a,
      void (*visit)(void *arg, const struct container_view *c), void *arg)
 {
     (void)a;
@@ -241,14 +241,14 @@ FAKE(void, image_names_given, struct image_names *all, const char *name)
     (void)all, (void)name;
 }
 
-FAKE(json_t *, node_networks, const struct agent_api *a)
+FAKE(json_t *, api_overlay_list, const struct agent_api *a)
 {
     (void)a;
     return current->on_overlay ? json_pack("[{s:s, s:s}]", "Name", "front", "Id", "xyz")
                                : json_array();
 }
 
-FAKE(void, node_network_members, const struct agent_api *a, json_t *network)
+FAKE(void, api_overlay_add_members, const struct agent_api *a, json_t *network)
 {
     (void)a;
     (void)json_object_set_new(network, "Containers", json_pack("{s:{}}", "abc"));

@@ -22,8 +22,8 @@ static struct {
     struct agent_api api;
 } t;
 
-json_t *__wrap_node_containers(const struct agent_api *a, bool all);
-json_t *__wrap_node_containers(const struct agent_api *a, bool all)
+json_t *__wrap_api_container_list(const struct agent_api *a, bool all);
+json_t *__wrap_api_container_list(const struct agent_api *a, bool all)
 {
     json_t *list = json_pack("[{s:s, s:[s], s:s, s:s, s:{s:s}, s:[{s:i, s:i, s:s}]}]", "Id",
                              "abc123", "Names", "/web.1.x", "State", "running", "Image",
@@ -39,18 +39,21 @@ json_t *__wrap_node_containers(const struct agent_api *a, bool all)
 }
 
 /* Inspect finds no container. */
-void __wrap_node_each(const struct agent_api *a,
-                      void (*visit)(void *arg, const struct container_view *c), void *arg);
-void __wrap_node_each(const struct agent_api *a,
-                      void (*visit)(void *arg, const struct container_view *c), void *arg)
+void __wrap_container_view_each(const struct agent_api *a,
+                                void (*visit)(void *arg, const struct container_view *c),
+                                void *arg);
+void __wrap_container_view_each(const struct agent_api *a,
+                                void (*visit)(void *arg, const struct container_view *c), void *arg)
 {
     (void)a, (void)visit, (void)arg;
 }
 
-bool __wrap_node_standalone(const struct agent_api *a, const char *id,
-                            void (*visit)(void *arg, const struct container_view *c), void *arg);
-bool __wrap_node_standalone(const struct agent_api *a, const char *id,
-                            void (*visit)(void *arg, const struct container_view *c), void *arg)
+bool __wrap_container_view_standalone(const struct agent_api *a, const char *id,
+                                      void (*visit)(void *arg, const struct container_view *c),
+                                      void *arg);
+bool __wrap_container_view_standalone(const struct agent_api *a, const char *id,
+                                      void (*visit)(void *arg, const struct container_view *c),
+                                      void *arg)
 {
     (void)a, (void)id, (void)visit, (void)arg;
     return false;

@@ -73,10 +73,10 @@ static void only_the_keys_are_held_back(void **state)
 
 /* ---- requests ---- */
 
-int __wrap_node_container_find(const struct agent_api *a, const char *name, struct node_found *out,
-                               struct sw_err *err);
-int __wrap_node_container_find(const struct agent_api *a, const char *name, struct node_found *out,
-                               struct sw_err *err)
+int __wrap_api_container_find(const struct agent_api *a, const char *name,
+                              struct container_ref *out, struct sw_err *err);
+int __wrap_api_container_find(const struct agent_api *a, const char *name,
+                              struct container_ref *out, struct sw_err *err)
 {
     (void)a;
     if (strcmp(name, "dead") != 0)

@@ -54,15 +54,15 @@ void image_config_free(struct image_config *c)
     (void)c;
 }
 
-void node_each(const struct agent_api *n, void (*visit)(void *arg, const struct container_view *b),
-               void *arg)
+void container_view_each(const struct agent_api *n,
+                         void (*visit)(void *arg, const struct container_view *b), void *arg)
 {
     assert_ptr_equal(n, &node);
     visit(arg, &t.ctr);
 }
 
-bool node_standalone(const struct agent_api *n, const char *id,
-                     void (*visit)(void *arg, const struct container_view *b), void *arg)
+bool container_view_standalone(const struct agent_api *n, const char *id,
+                               void (*visit)(void *arg, const struct container_view *b), void *arg)
 {
     (void)n;
     (void)id;
@@ -155,10 +155,10 @@ static void its_status_says_since_when(void **state)
         t.ctr.restarting = rows[i].restarting;
         t.ctr.exit_code = rows[i].code;
         t.ctr.health = rows[i].health;
-        list = node_containers(&node, true);
+        list = api_container_list(&node, true);
         assert_string_equal(text(json_array_get(list, 0), "Status"), rows[i].want);
         json_decref(list);
-        list = node_containers(&node, false);
+        list = api_container_list(&node, false);
         assert_int_equal(json_array_size(list), rows[i].running || rows[i].restarting);
         json_decref(list);
     }
@@ -169,7 +169,7 @@ static json_t *inspect(void)
     struct sw_err err;
     json_t *o = NULL;
 
-    assert_int_equal(node_container_inspect(&node, "web", &o, &err), 0);
+    assert_int_equal(api_container_inspect(&node, "web", &o, &err), 0);
     return o;
 }
 

@@ -37,8 +37,8 @@ static bool users(void *arg, const char *name, void (*seen)(void *seen_arg, cons
     return true;
 }
 
-json_t *__wrap_node_containers(const struct agent_api *a, bool all);
-json_t *__wrap_node_containers(const struct agent_api *a, bool all)
+json_t *__wrap_api_container_list(const struct agent_api *a, bool all);
+json_t *__wrap_api_container_list(const struct agent_api *a, bool all)
 {
     (void)a;
     assert_true(all);
@@ -46,10 +46,10 @@ json_t *__wrap_node_containers(const struct agent_api *a, bool all)
 }
 
 /* The build cache is empty. */
-int __wrap_node_build_cache(const struct agent_api *a, void (*done)(void *arg, json_t *list),
-                            void *arg, struct sw_err *err);
-int __wrap_node_build_cache(const struct agent_api *a, void (*done)(void *arg, json_t *list),
-                            void *arg, struct sw_err *err)
+int __wrap_api_build_cache_list(const struct agent_api *a, void (*done)(void *arg, json_t *list),
+                                void *arg, struct sw_err *err);
+int __wrap_api_build_cache_list(const struct agent_api *a, void (*done)(void *arg, json_t *list),
+                                void *arg, struct sw_err *err)
 {
     (void)a, (void)err;
     done(arg, json_array());
