@@ -13,7 +13,8 @@ int store_name(struct image_store *s, struct image *img, const char *full, struc
                struct sw_err *err)
 {
     *loser = NULL;
-    if (strncmp(image_name_familiar(full), "sha256:", 7) == 0) /* would be taken for an id */
+    /* it would be mistaken for an image ID */
+    if (strncmp(image_name_familiar(full), "sha256:", 7) == 0)
         return sw_err_set(err, SW_E_INVALID,
                           "refusing to create an ambiguous tag using digest algorithm as name");
     if (strings_add(&img->names, &img->n_names, full) < 0)

@@ -8,7 +8,7 @@
 #include "agent/dockerfile/expand.h"
 #include "common/base/alloc.h"
 
-/* Known variables are those that the image has by now. */
+/* Collects the variables for expansion: the image's environment so far. */
 static int env_of(const json_t *image, struct sw_strs *out)
 {
     const json_t *env = json_object_get(json_object_get(image, "config"), "Env");
@@ -27,7 +27,7 @@ static int apply(json_t *image, const char *change, bool *cmd_set, struct sw_err
     SW_CLEANUP(sw_strs_fini) struct sw_strs env = { 0 };
     const struct expand x = { &env, '\\', 0 };
     struct instruction written = { 0 };
-    struct instruction meant = { 0 };
+    struct instruction expanded = { 0 };
     int r = instruction_read(change, '\\', &written, err);
 
     if (r == 0 && written.text[0] != '\0') {
@@ -35,14 +35,14 @@ static int apply(json_t *image, const char *change, bool *cmd_set, struct sw_err
         if (r == 0 && env_of(image, &env) < 0)
             r = sw_err_set(err, -ENOMEM, "apply changes");
         if (r == 0)
-            r = instruction_expand(&written, &x, &meant, err);
+            r = instruction_expand(&written, &x, &expanded, err);
         if (r == 0)
-            r = config_change(image, &meant, cmd_set, err);
+            r = config_change(image, &expanded, cmd_set, err);
         if (r == SW_E_UNSUPPORTED || (r == SW_E_INVALID && written.kind == INSTRUCTION_UNKNOWN))
             r = sw_err_set(err, SW_E_INVALID, "%.80s is not a valid change command", written.word);
     }
     instruction_fini(&written);
-    instruction_fini(&meant);
+    instruction_fini(&expanded);
     return r;
 }
 
@@ -54,7 +54,8 @@ int changes_apply(json_t *config, const char *const *changes, size_t n, struct s
 
     for (size_t i = 0; r == 0 && i < n; i++)
         r = apply(image, changes[i], &cmd_set, err);
-    if (r == 0 && json_object_get(image, "config") != config) { /* a change makes a new one */
+    /* config_change() replaces the object */
+    if (r == 0 && json_object_get(image, "config") != config) {
         (void)json_object_clear(config);
         if (json_object_update(config, json_object_get(image, "config")) < 0)
             r = sw_err_set(err, -ENOMEM, "apply changes");

@@ -35,7 +35,7 @@ int child_spawn(const char *path, char *const env[], int socket, pid_t *pid)
     }
     (void)posix_spawn_file_actions_adddup2(&fa, socket, 0);
     (void)posix_spawn_file_actions_addopen(&fa, 1, "/dev/null", O_RDWR, 0);
-    if (!SW_SANITIZED) /* which reports on 2 */
+    if (!SW_SANITIZED) /* sanitizers report on stderr */
         (void)posix_spawn_file_actions_addopen(&fa, 2, "/dev/null", O_RDWR, 0);
     (void)sigfillset(&set);
     (void)posix_spawnattr_setsigdefault(&at, &set);
@@ -67,7 +67,7 @@ int child_open(struct child *c, const char *path, struct sw_err *err)
     return 0;
 }
 
-/* Its tar is taken by somebody who may do so for ever. */
+/* These jobs write a tar to a client, which may read it arbitrarily slowly. */
 static bool takes_time(const struct child_job *job)
 {
     return job->job == UNPACK_PACK || job->job == UNPACK_COPY_OUT;

@@ -28,19 +28,20 @@ struct child {
 
 struct child_job {
     enum unpack_job job;
-    int in;          /* read from here; the caller keeps it. COPY_OUT: the folder */
-    int out;         /* PACK, COPY_OUT: the tar goes there; COPY_IN: the folder. Kept, too */
-    int root;        /* COPY_IN: the container's; UNPACK_DIFF: its list; kept */
-    const char *dir; /* all it sees; exists. NULL: of COPY_* */
-    uint32_t flags, uid, gid, mode; /* the rest is COPY_*'s: unpack.h */
+    int in;   /* input, borrowed. COPY_OUT: the source directory */
+    int out;  /* PACK, COPY_OUT: the output tar. COPY_IN: the destination directory. Borrowed */
+    int root; /* COPY_IN: the container's root. UNPACK_DIFF: the opaque list. Borrowed */
+    const char *dir; /* the job's root directory, which must exist; NULL for COPY_* */
+    uint32_t flags, uid, gid, mode; /* this and the following are for COPY_*: see unpack.h */
     const char *name, *as;          /* NULL: "" */
     struct userns_map ids;
     struct image_limits limits;
     int silence_ms; /* 0: CHILD_SILENCE_MS */
 };
 
-/** child_spawn() - start @path with @socket as standard input and no other descriptor of ours. @env:
- * as environ(7). Return: 0 or an errno. */
+/** child_spawn() - start @path with @socket as its standard input and no other inherited
+ * descriptor. @env is as in environ(7).
+ * Return: 0, or a positive errno. */
 int child_spawn(const char *path, char *const env[], int socket, pid_t *pid);
 /** child_open() - start the program @path. It ends with the thread that calls. */
 int child_open(struct child *c, const char *path, struct sw_err *err);

@@ -128,9 +128,10 @@ static int take_config(struct image_config *c, const json_t *o)
     return r == 0 ? take_health(&c->health, json_object_get(o, "Healthcheck")) : r;
 }
 
-/* overlayfs takes no folder twice, but images have the same layer several times: the empty one of
- * commands that write nothing. What is above hides all of it below. */
-static bool comes_again(const struct image *img, size_t i)
+/* overlayfs rejects a directory that occurs twice, but an image may repeat a layer, typically the
+ * empty layer of commands that write nothing. Only the highest occurrence is needed, since it hides
+ * all of the lower one. */
+static bool is_repeated_above(const struct image *img, size_t i)
 {
     for (size_t k = i + 1; k < img->n_layers; k++) {
         if (strcmp(img->layers[i].digest, img->layers[k].digest) == 0)
@@ -147,7 +148,7 @@ static int take_layers(struct image_config *c, const struct image_store *s, cons
     for (size_t i = 0; i < img->n_layers; i++) {
         char path[DISK_PATH_MAX];
 
-        if (comes_again(img, i))
+        if (is_repeated_above(img, i))
             continue;
         disk_layer_path(s->dir, img->layers[i].digest, path, sizeof(path));
         c->lower[c->n_lower] = sw_asprintf("%s/fs", path);

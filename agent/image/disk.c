@@ -23,8 +23,8 @@ int disk_remove_tree(const char *path, struct sw_err *err)
     return sw_remove_tree(path, err);
 }
 
-/* A write that has failed is told to one syncfs(), and to no descriptor that is opened after that. So
- * what the one ahead has heard waits for the next disk_sync(). */
+/* The kernel reports a failed writeback to one syncfs() only, and not to descriptors opened
+ * afterwards. So an error seen by the background sync is saved for the next disk_sync(). */
 static pthread_mutex_t ahead_lock = PTHREAD_MUTEX_INITIALIZER;
 static int ahead_errno; /* under the lock */
 static atomic_bool syncing;
@@ -43,7 +43,7 @@ int disk_sync(const char *path, struct sw_err *err)
     return failed != 0 ? sw_err_errno(err, failed, "sync '%s'", path) : 0;
 }
 
-static void *sync_aside(void *arg)
+static void *sync_thread(void *arg)
 {
     const int fd = (int)(intptr_t)arg;
 
@@ -64,7 +64,7 @@ void disk_sync_ahead(const char *path)
     if (atomic_exchange(&syncing, true))
         return;
     fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd >= 0 && pthread_create(&thread, NULL, sync_aside, (void *)(intptr_t)fd) == 0) {
+    if (fd >= 0 && pthread_create(&thread, NULL, sync_thread, (void *)(intptr_t)fd) == 0) {
         (void)pthread_detach(thread);
         return;
     }

@@ -14,8 +14,8 @@
 int disk_remove_tree(const char *path, struct sw_err *err);
 /** disk_sync() - everything written below @path is on disk. syscalls: syncfs */
 int disk_sync(const char *path, struct sw_err *err);
-/** disk_sync_ahead() - begin that and return at once, unless it has begun already: a later disk_sync()
- * finds less to do, and tells what has failed. */
+/** disk_sync_ahead() - start a sync in the background, unless one is running. A later disk_sync()
+ * then has less to do, and reports any error. */
 void disk_sync_ahead(const char *path);
 bool disk_exists(const char *path);
 /** disk_blob_path() - "<dir>/blobs/sha256/<hex>" into @out. */

@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * events.c - events of images, as dockerd tells them. Source: moby daemon/images/image_events.go. */
+ * events.c - image events, as dockerd emits them. Source: moby daemon/images/image_events.go. */
 #include <stdio.h>
 #include <string.h>
 
 #include "agent/image/store.h"
 #include "common/base/alloc.h"
 
-/* Its labels, each cut at the '=': the texts are the config's own. */
+/* Converts the labels to attributes by splitting them in place at "=". @out points into @c. */
 static size_t labels_of(struct image_config *c, struct event_attribute *out)
 {
     for (size_t i = 0; i < c->n_labels; i++) {

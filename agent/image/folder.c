@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * folder.c - a layer of overlayfs that nobody needs any more becomes one of the store's: it is packed
- * once, for its digest and for others, and then taken over as it is. */
+ * folder.c - turn an overlayfs upper directory that is no longer mounted into a layer of the store.
+ *
+ * The directory is packed once, to get the blob and its digest. It is then moved into the store as
+ * the unpacked layer, so it need not be extracted again. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -14,10 +16,10 @@
 #include "common/base/fd.h"
 #include "common/io/file.h"
 
-/* The files of a larger layer go to the disk while they are packed, not when the build waits for that. */
+/* Above this size the sync starts during packing, so that the build waits less for it later. */
 #define LARGE_BYTES ((uint64_t)1 << 20)
 
-/* The tar that swarm-unpack writes. */
+/* Reads the tar that swarm-unpack writes into the blob @b. */
 static int read_tar(struct stage *s, int from, struct staged_blob *b, struct sw_err *err)
 {
     const struct frame_wait wait = { s->cancel_fd, -1 };
@@ -67,16 +69,18 @@ static int pack(struct stage *s, int dir, int opaque, struct staged_blob *b,
     return r == 0 ? child_wait(&s->child, s->cancel_fd, err) : r;
 }
 
-/* Who cancels removes the layer next: what was taken before that is whole. */
-static int check_whole(const struct stage *s, struct sw_err *err)
+/* After canceling, the caller deletes the directory. If there has been no cancellation yet, what
+ * was packed and moved is complete. */
+static int check_not_canceled(const struct stage *s, struct sw_err *err)
 {
     struct pollfd p = { .fd = s->cancel_fd, .events = POLLIN };
 
     return poll(&p, 1, 0) > 0 ? sw_err_set(err, SW_E_CANCELED, "canceled") : 0;
 }
 
-/* As unpacking makes it: what a command did to "/" itself is no part of a layer. */
-static void be_root(int dir)
+/* Gives the root the owner and mode that unpacking would: changes to "/" are not part of a
+ * layer. */
+static void reset_root(int dir)
 {
     (void)!fchown(dir, 0, 0);
     (void)fchmod(dir, 0755);
@@ -89,7 +93,7 @@ int stage_folder(struct stage *s, const char *upper, int (*opaque_of)(int dir, s
     struct frame_totals totals = { 0 };
     SW_CLEANUP(sw_close_ptr) int opaque = -1;
     SW_CLEANUP(sw_close_ptr) int dir = -1;
-    int r = sw_dir_make(upper, 0755, err); /* a command that was never started has none */
+    int r = sw_dir_make(upper, 0755, err); /* missing if the command never started */
 
     if (r < 0)
         return r;
@@ -107,9 +111,9 @@ int stage_folder(struct stage *s, const char *upper, int (*opaque_of)(int dir, s
     sw_close_ptr(&b->fd);
     if (r < 0 || stage_layer_is_there(s, b->digest, &meta))
         return r;
-    be_root(dir);
+    reset_root(dir);
     meta.bytes = totals.bytes;
     strcpy(meta.diff_id, b->digest);
     r = stage_layer_take(s, b->digest, upper, &meta, err);
-    return r == 0 ? check_whole(s, err) : r;
+    return r == 0 ? check_not_canceled(s, err) : r;
 }

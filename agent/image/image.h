@@ -5,7 +5,7 @@
  *   blobs/sha256/<hex>  manifests, configs and layers, each verified against its name
  *   layer/<hex>/        a layer unpacked for overlayfs, named by the digest of its blob
  *   index.json          images and names, replaced atomically: what it does not list is garbage
- *   partial/<hex>       layers from a registry that are not complete, for the next try
+ *   partial/<hex>       incomplete layer downloads, which the next pull resumes
  *   tmp/                work in progress, emptied at open
  *   empty/              stays so: all that readers of archives see
  * Blobs and layers are complete and on disk before index.json names them, so a crash at any point
@@ -39,7 +39,7 @@ struct image_store_options {
     const char *dir;         /* copied; made when missing */
     const char *unpack_path; /* the program swarm-unpack; copied */
     struct image_limits limits;
-    struct event_log *events; /* borrowed; NULL: nobody hears what happens to images */
+    struct event_log *events; /* borrowed; NULL: no events are emitted */
     /** in_use() - the container that uses the image @id ("sha256:..."), NULL when none does. May
      * itself be NULL. @running: filled, whether that container runs. */
     const char *(*in_use)(const char *id, bool *running, void *arg);
@@ -62,7 +62,8 @@ int image_store_open(struct image_store **out, struct uv_loop_s *loop,
 /** image_store_close() - cancel what is under way, then @done (may be NULL), on the loop. */
 void image_store_close(struct image_store *s, void (*done)(void *arg), void *arg);
 
-/** image_unpackers() - for who works beside the store. Borrowed. */
+/** image_unpackers() - the store's pool of swarm-unpack processes, for use by other modules.
+ * Borrowed. */
 struct unpackers *image_unpackers(const struct image_store *s);
 
 /* ---- what is there ------------------------------------------------------------------------- */
@@ -90,11 +91,11 @@ struct image {
     size_t n_layers;
     char **names; /* "docker.io/library/web:1", sorted */
     size_t n_names;
-    char *step;     /* of a build, whose result it is: its key; NULL: of none */
-    char **digests; /* "docker.io/library/web@sha256:..": manifests, and indexes it is in */
+    char *step;     /* cache key of the build step that produced it, or NULL */
+    char **digests; /* "docker.io/library/web@sha256:..": its manifests and their indexes */
     size_t n_digests;
-    bool pulled; /* a registry has it, or had */
-    bool result; /* of a build: somebody has been told its id */
+    bool pulled; /* it was pulled from or pushed to a registry */
+    bool result; /* it was returned to a client as the result of a build */
 };
 
 size_t image_count(const struct image_store *s);
@@ -106,11 +107,12 @@ const struct image *image_at(const struct image_store *s, size_t i); /* newest f
 int image_find(const struct image_store *s, const char *what, const struct image **out,
                struct sw_err *err);
 uint64_t image_size(const struct image *img); /* unpacked, all layers */
-/** image_by_step() - the newest one that a build made at this step. NULL: there is none. */
+/** image_by_step() - the newest image with the build cache key @key, or NULL. */
 const struct image *image_by_step(const struct image_store *s, const char *key);
-/** image_is_used() - by a container. */
+/** image_is_used() - whether a container uses the image. */
 bool image_is_used(const struct image_store *s, const struct image *img);
-/** image_is_step() - it is there for later builds only: nobody gave it a name or knows its id. */
+/** image_is_step() - whether the image exists only as build cache: it has no tag and was never
+ * returned as a build result. */
 bool image_is_step(const struct image *img);
 
 /* What a container needs to know of its image; see the OCI image specification, config.md. */
@@ -139,7 +141,7 @@ struct image_config {
     char **volumes; /* "/data" */
     size_t n_volumes;
     struct image_health health;
-    char **shell; /* "SHELL" of its Dockerfile */
+    char **shell; /* set by the SHELL instruction */
     size_t n_shell;
     char **lower; /* layer folders, absolute, lowest first: rootfs_options.lower */
     size_t n_lower;
@@ -164,7 +166,7 @@ int image_config_json(const struct image_store *s, const struct image *img, char
  */
 typedef void image_done(const struct sw_err *err, void *arg);
 
-/** image_is_named() - the image @id has the name @ref already. */
+/** image_is_named() - whether the image @id already has the tag @ref. */
 bool image_is_named(const struct image_store *s, const char *id, const struct image_ref *ref);
 /** image_tag() - give the image @what the name @ref as well. Return: 0: @done follows; < 0: not. */
 int image_tag(struct image_store *s, const char *what, const struct image_ref *ref,
@@ -224,31 +226,33 @@ struct image_import {
     const char *message;         /* NULL: none; copied */
     const char *const *changes;  /* "CMD [\"sh\"]", ...; copied */
     size_t n_changes;
-    const char *parent; /* id of the image that the tar is a layer on; NULL: none. All are copied */
-    const char *platform;            /* "linux/arm/v7"; NULL, "": this machine's, or the parent's */
-    const char *config;              /* JSON: what the changes are made to; NULL: nothing */
+    /* ID of the image that the tar is a layer on, or NULL. All strings are copied. */
+    const char *parent;
+    const char *platform; /* "linux/arm/v7"; NULL or "": that of the parent or this machine */
+    const char *config;   /* JSON that @changes are applied to; NULL: an empty config */
     const char *author, *created_by; /* NULL: unknown */
-    const char
-        *document;    /* JSON: all that the image says but for its new layer, in place of the four
-                             above; NULL: none. Copied, as is: */
-    const char *step; /* image.step */
-    bool no_layer;    /* nothing follows: it has the parent's files */
-    /** upper - or: a layer of overlayfs that nobody needs any more, and which becomes the image's.
-     * Copied. opaque() - its folders that hide those below, as UNPACK_DIFF wants them; on a thread */
+    /* The complete configuration as JSON, except for the new layer. If it is not NULL, it replaces
+     * the four fields above. */
+    const char *document;
+    const char *step; /* build cache key; see image.step */
+    bool no_layer;    /* there is no input; the image has only the parent's layers */
+    /** upper - instead of a tar: an unmounted overlayfs upper directory, which is moved into the
+     * store as the new layer. opaque() lists its opaque directories for UNPACK_DIFF, and runs on
+     * the operation's thread. */
     const char *upper;
     int (*opaque)(int upper, struct sw_err *err);
-    bool later; /* done() does not wait for the disk: image_settle() or another change does */
+    bool later; /* done() does not wait for the sync; image_settle() or the next change does */
 };
-/** image_import() - make an image of a tar: a whole root file system, or one more layer. Return: 0;
- * SW_E_INVALID: changes; SW_E_NOT_FOUND: the parent. */
+/** image_import() - create an image from a tar that is a root file system or an additional layer.
+ * Return: 0; SW_E_INVALID for bad changes; SW_E_NOT_FOUND if the parent does not exist. */
 int image_import(struct image_store *s, struct image_op **out, const struct image_import *what,
                  const struct image_op_cb *cb, void *arg, struct sw_err *err);
 
-/** image_told() - @id is a build's result, which stays until somebody removes it. Durable as what
- * image_settle() is for. */
+/** image_told() - mark @id as the result of a build, so that it is not evicted with the build
+ * cache. The mark is made durable by image_settle(). */
 void image_told(struct image_store *s, const char *id);
-/** image_settle() - images that were to be durable later are now. Return: 1: there is none; 0: @done
- * follows; < 0. */
+/** image_settle() - make the images that were imported with @later durable.
+ * Return: 1 if there are none; 0, and @done runs later; < 0. */
 int image_settle(struct image_store *s, image_done *done, void *arg, struct sw_err *err);
 
 #define IMAGE_INPUT_HIGH ((size_t)512 << 10)
@@ -300,7 +304,8 @@ struct image_ingest; /* opaque, ingest.c */
 struct image_ingest_options {
     char manifest[IMAGE_DIGEST_LEN + 1];
     uint64_t manifest_size;
-    char index[IMAGE_DIGEST_LEN + 1]; /* that must have the manifest for this machine; "": none */
+    /* an index that must select @manifest for this machine, or "" */
+    char index[IMAGE_DIGEST_LEN + 1];
     uint64_t index_size;
     const struct image_ref *ref; /* the name it gets, may be NULL; copied */
     struct image_source source;  /* copied */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * import.c - an image from a tar: a root file system, or one more layer on another image. */
+ * import.c - create an image from a tar: a root file system, or a new layer on another image. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,7 +17,7 @@
 struct import {
     char *name;                  /* full reference, "" for none */
     json_t *root;                /* the image's config; lacks the new layer */
-    struct manifest_desc *items; /* the parent's layers, and room for one more */
+    struct manifest_desc *items; /* the parent's layers, with space for one more */
     size_t n_lower;
     char *step;
     char *upper;
@@ -58,7 +58,7 @@ static int read_layer(struct image_op *op, struct stage *s, struct staged_blob *
     return r == 0 ? child_wait(&s->child, s->cancel_fd, err) : r;
 }
 
-/* @layer: NULL: there is no new one. */
+/* @layer is NULL if no layer is added. */
 static char *make_config(const struct import *p, const struct staged_blob *layer)
 {
     json_t *layers = json_object_get(json_object_get(p->root, "rootfs"), "diff_ids");
@@ -87,7 +87,8 @@ static int make_image(struct image_op *op, struct stage *s, const struct staged_
     struct manifest m = { .media_type = docker_manifest,
                           .items = p->items,
                           .n_items = p->n_lower + (layer != NULL) };
-    const struct staged_blob *layers[MANIFEST_LAYERS_MAX] = { NULL }; /* the store has the others */
+    /* the others are in the store */
+    const struct staged_blob *layers[MANIFEST_LAYERS_MAX] = { NULL };
     struct stage_image what = { &m, manifest_blob.digest, 0, &facts, layers };
     struct image *img = NULL;
     size_t len = 0;
@@ -145,7 +146,7 @@ static int import_run(struct image_op *op, struct stage *stage, struct sw_err *e
     return r == 0 ? make_image(op, stage, &layer, err) : r;
 }
 
-/* @platform: NULL: this machine's. */
+/* A NULL @platform means this machine's. */
 static int fresh_root(const char *platform, json_t **out, struct sw_err *err)
 {
     struct platform is;
@@ -163,12 +164,12 @@ static int fresh_root(const char *platform, json_t **out, struct sw_err *err)
     return *out != NULL ? 0 : sw_err_set(err, -ENOMEM, "import image");
 }
 
-/* What the new image has of the one below. */
+/* Copies the configuration and the layers that the new image inherits from its parent. */
 static int take_parent(const struct image_store *s, const char *id, struct import *p,
                        struct sw_err *err)
 {
-    static const char *const its_own[] = { "author",           "comment", "container",
-                                           "container_config", "id",      "parent" };
+    static const char *const not_inherited[] = { "author",           "comment", "container",
+                                                 "container_config", "id",      "parent" };
     SW_CLEANUP(sw_free_ptr) char *text = NULL;
     const struct image *img = NULL;
     size_t len = 0;
@@ -184,8 +185,8 @@ static int take_parent(const struct image_store *s, const char *id, struct impor
     p->root = json_loadb(text, len, 0, NULL);
     if (!json_is_array(json_object_get(json_object_get(p->root, "rootfs"), "diff_ids")))
         return sw_err_set(err, SW_E_CORRUPT, "the config of image %s is damaged", img->id);
-    for (size_t i = 0; i < sizeof(its_own) / sizeof(its_own[0]); i++)
-        (void)json_object_del(p->root, its_own[i]);
+    for (size_t i = 0; i < sizeof(not_inherited) / sizeof(not_inherited[0]); i++)
+        (void)json_object_del(p->root, not_inherited[i]);
     if (!json_is_array(json_object_get(p->root, "history")))
         (void)json_object_set_new(p->root, "history", json_array());
     for (; p->n_lower < img->n_layers; p->n_lower++) {

@@ -77,7 +77,8 @@ static int add(struct image_op *op, struct stage *s, const struct manifest *m,
     return r == 0 ? op_found(op, img, &in->name, in->name != NULL, err) : r;
 }
 
-/* Whoever asks for an index gets one manifest of it, and believes nobody which. */
+/* When an image is requested by the digest of an index, the peer chooses a manifest. The peer is
+ * not trusted, so the index is fetched and the choice is verified. */
 static int check_index(struct image_op *op, struct stage *s, struct sw_err *err)
 {
     const struct image_ingest *in = op->params;
@@ -97,7 +98,7 @@ static int check_index(struct image_op *op, struct stage *s, struct sw_err *err)
     if (r == 0 && index.is_index)
         d = manifest_choose(&index, &here);
     if (r == 0 && (d == NULL || strcmp(d->digest, in->opt.manifest) != 0))
-        r = sw_err_set(err, SW_E_NOT_FOUND, "the node's image is for other machines");
+        r = sw_err_set(err, SW_E_NOT_FOUND, "the other node's image is for a different platform");
     return r;
 }
 

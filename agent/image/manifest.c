@@ -254,7 +254,7 @@ int config_facts_parse(struct config_facts *out, const char *json, size_t len, s
 {
     struct config_facts f = { 0 };
     json_t *root = load(json, len, "image config", err);
-    /* null: no layers, as Go writes an empty list */
+    /* Go encodes an empty list as null. */
     const json_t *ids = json_object_get(json_object_get(root, "rootfs"), "diff_ids");
     int r = 0;
 

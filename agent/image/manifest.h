@@ -33,7 +33,7 @@ struct manifest_desc {
     char *name; /* annotation that names the image, NULL */
     char *os;   /* platform, NULL when not given */
     char *architecture;
-    char *variant; /* of that, NULL when not given */
+    char *variant; /* CPU variant, NULL when not given */
 };
 
 /* Either a manifest (config and layers) or an index (manifests). */
@@ -48,7 +48,7 @@ struct manifest {
 /** manifest_parse() - Return: 0; SW_E_INVALID naming what is wrong; -ENOMEM. */
 int manifest_parse(struct manifest *out, const char *json, size_t len, struct sw_err *err);
 void manifest_fini(struct manifest *m);
-/** manifest_choose() - the entry of an index that fits @want best; NULL when there is none. */
+/** manifest_choose() - the entry of an index that best matches @want, or NULL if none does. */
 const struct manifest_desc *manifest_choose(const struct manifest *index,
                                             const struct platform *want);
 

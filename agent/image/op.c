@@ -15,8 +15,8 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 
-/* Operations of a kind at once; others wait with their input unread. Tasks wait for fetches, and
- * those for no client that is slow to send, nor for a registry that does not answer. */
+/* Concurrent operations per kind; further ones wait with their input unread. Tasks wait for fetches
+ * from peers, so those must not queue behind a slow client or an unresponsive registry. */
 #define THREADS_MAX 3
 
 struct op_write {
@@ -260,7 +260,7 @@ void op_start(struct image_op *op)
         return;
     op->state = OP_RUNNING;
     op->lent = op->later && unpackers_take(s->unpackers, &op->child, &op->err) == 0;
-    op->err.code = 0; /* else the thread starts one, if it needs any */
+    op->err.code = 0; /* on failure the thread starts its own if needed */
     s->ops_running++;
     if (uv_thread_create(&op->thread, op_thread, op) == 0)
         return;
@@ -322,7 +322,7 @@ static int merge_names(struct image_op *op, struct image *img, const struct op_i
     return 0;
 }
 
-static void tell_added(const struct image_op *op, const struct image *img, const struct op_image *f)
+static void emit_added(const struct image_op *op, const struct image *img, const struct op_image *f)
 {
     const char *name = f->n_names > 0 ? image_name_familiar(f->names[0]) : img->id;
     struct image_ref ref;
@@ -349,7 +349,7 @@ static int merge(struct image_op *op)
         r = merge_names(op, img, f);
         if (r < 0)
             return r;
-        tell_added(op, img, f);
+        emit_added(op, img, f);
         log_info("image added image=%s layers=%zu names=%zu", img->id, img->n_layers, f->n_names);
     }
     return 0;
@@ -370,7 +370,8 @@ static void on_thread_end(struct image_op *op)
     }
     if (op->lent)
         unpackers_back(s->unpackers, &op->child);
-    /* what was staged and not needed in the end; steps of a build wait for each other */
+    /* Sweep what was staged but not used. Successful build steps skip this, because the next step
+     * would have to wait for the sweep. */
     s->sweep_wanted |= !op->later || op->err.code != 0 || op->cb == NULL;
     s->sweep_partial = s->sweep_partial || op->err.code == -ENOSPC;
     if (op->err.code == 0 && op->cb != NULL)

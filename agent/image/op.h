@@ -17,11 +17,11 @@
 
 enum op_state { OP_QUEUED, OP_RUNNING, OP_COMMITTING, OP_ENDED };
 enum op_event { OP_EVENT_NONE = 0, OP_EVENT_FETCH = 1, OP_EVENT_END = 2, OP_EVENT_TOLD = 3 };
-/* Those of one kind wait for each other, never for the others. */
+/* Each kind has its own limit of threads, so operations wait only for others of the same kind. */
 enum op_kind {
-    OP_CLIENT,   /* a client sends it */
-    OP_PEER,     /* another node does */
-    OP_REGISTRY, /* somebody else does */
+    OP_CLIENT,   /* the data comes from a client */
+    OP_PEER,     /* from another node */
+    OP_REGISTRY, /* from or to a registry */
 };
 
 /* What the thread found. */
@@ -42,9 +42,9 @@ struct image_op {
     uv_pipe_t in;
     bool in_closed;
     bool fetching;                        /* the source sends a blob */
-    bool changed;                         /* a name stands for another image than before */
-    bool later;                           /* as of struct image_import */
-    void (*on_told)(struct image_op *op); /* after op_tell(); NULL: nobody cares */
+    bool changed;                         /* a tag now refers to a different image */
+    bool later;                           /* see struct image_import */
+    void (*on_told)(struct image_op *op); /* runs after op_tell(); may be NULL */
     uv_async_t async;
     uv_thread_t thread;
     unsigned open_handles;
@@ -60,7 +60,7 @@ struct image_op {
     struct op_image *found;
     size_t n_found;
     struct sw_err err;
-    struct child child; /* of the store's unpackers, when @lent */
+    struct child child; /* borrowed from the store's unpackers if @lent is set */
     bool lent;
     struct sw_err fetch_err; /* set by the loop before it closes the pipe */
     char fetch_digest[IMAGE_DIGEST_LEN + 1];
@@ -74,8 +74,8 @@ struct op_options {
     const struct image_op_cb *cb;
     void *arg;
     enum op_kind kind;
-    void (*on_told)(struct image_op *op); /* after op_tell(); NULL: nobody cares */
-    bool later;                           /* as of struct image_import */
+    void (*on_told)(struct image_op *op); /* runs after op_tell(); may be NULL */
+    bool later;                           /* see struct image_import */
 };
 int op_new(struct image_store *s, struct image_op **out, const struct op_options *opt,
            struct sw_err *err);
@@ -89,7 +89,8 @@ int op_found(struct image_op *op, struct image *image, char *const *names, size_
 int op_fetch(struct image_op *op, struct stage *stage, const char *digest, uint64_t size,
              struct staged_blob *b, struct sw_err *err);
 
-/** op_tell() - have on_told() called on the loop, soon, once for several. Any thread of it. */
+/** op_tell() - schedule on_told() on the loop. Several calls may be coalesced. Any thread of the
+ * operation may call it. */
 void op_tell(struct image_op *op);
 
 /* load.c, import.c: on the thread */

@@ -13,7 +13,7 @@ struct shared {
     const struct parallel_job *job;
     atomic_size_t next;
     atomic_bool failed;
-    struct sw_err err; /* of the first that failed */
+    struct sw_err err; /* the first error */
 };
 
 struct lane {

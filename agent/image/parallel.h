@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * parallel.h - the parts of one operation, several at once. */
+ * parallel.h - run the parts of one operation on up to IMAGE_LANES threads, called lanes. */
 #ifndef SWARM_AGENT_IMAGE_PARALLEL_H
 #define SWARM_AGENT_IMAGE_PARALLEL_H
 
@@ -8,15 +8,15 @@
 #include "common/base/err.h"
 
 struct parallel_job {
-    size_t n; /* parts */
-    /** run() - part @i, on the thread of @lane, which is below IMAGE_LANES. Return: 0 or < 0. */
+    size_t n; /* number of parts */
+    /** run() - process part @i on the thread of @lane. Return: 0 or < 0. */
     int (*run)(void *arg, unsigned lane, size_t i, struct sw_err *err);
-    void (*end)(void *arg, unsigned lane); /* last on that thread; may be NULL */
+    void (*end)(void *arg, unsigned lane); /* the last call on each thread; may be NULL */
     void *arg;
-    int cancel_fd; /* eventfd: set when a part fails, so that the others end */
+    int cancel_fd; /* eventfd that is signaled when a part fails, to stop the others */
 };
 
-/** parallel_run() - blocks. Return: 0; the first failure. */
+/** parallel_run() - blocks until all threads have ended. Return: 0, or the first error. */
 int parallel_run(const struct parallel_job *job, struct sw_err *err);
 
 #endif

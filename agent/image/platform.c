@@ -8,7 +8,7 @@
 #include "common/base/macro.h"
 
 static const struct {
-    const char *machine; /* uname's and other names */
+    const char *machine; /* as in uname(2), or another common alias */
     const char *arch;
     const char *variant;
 } names[] = {
@@ -73,7 +73,8 @@ int platform_parse(struct platform *out, const char *text, struct sw_err *err)
     return 0;
 }
 
-/* Of "v7"; what is not said is the oldest that people still build for. */
+/* The number in a variant such as "v7", or -1. No variant means the architecture's usual
+ * baseline. */
 static int level(const char *arch, const char *variant)
 {
     if (variant == NULL || *variant == '\0')
@@ -90,7 +91,7 @@ int platform_fit(const struct platform *want, const char *os, const char *arch, 
         return -1;
     have = level(arch, variant);
     most = level(arch, want->variant);
-    if (have < 0 || most < 0) /* of another kind than "v7": the same or none */
+    if (have < 0 || most < 0) /* variants without a number must match exactly */
         return variant != NULL && strcmp(want->variant, variant) == 0 ? 0 : -1;
     return have <= most ? most - have : -1;
 }

@@ -20,7 +20,7 @@
 #define BAR_WIDTH  50
 #define TAKE_BYTES 65536
 #define ID_CHARS   12
-#define LINE_BYTES 4096 /* PIPE_BUF: arrives as one piece */
+#define LINE_BYTES 4096 /* PIPE_BUF, so that each write is atomic */
 
 int progress_open(struct progress *p, struct sw_err *err)
 {
@@ -66,7 +66,7 @@ static bool wait_for_room(const struct progress *p)
     return r > 0 && fds[1].revents == 0 && (fds[0].revents & (POLLERR | POLLNVAL)) == 0;
 }
 
-/* @o: stolen. */
+/* Takes ownership of @o. Unless @must is set, the line is dropped when the pipe is full. */
 static void put(const struct progress *p, json_t *o, bool must)
 {
     char *text = o == NULL ? NULL : json_dumps(o, JSON_COMPACT);
@@ -84,7 +84,7 @@ static void put(const struct progress *p, json_t *o, bool must)
         if (p->op != NULL)
             op_tell(p->op);
     }
-    free(text); /* jansson's */
+    free(text); /* allocated by jansson */
 }
 
 void progress_line(const struct progress *p, const char *id, const char *status)
@@ -113,7 +113,7 @@ void progress_aux(const struct progress *p, const char *tag, const char *digest,
         true);
 }
 
-/* Four digits and a unit, as Go's units.HumanSize. */
+/* Four significant digits and a unit, like Go's units.HumanSize. */
 static void human(uint64_t bytes, char out[24])
 {
     static const char *const units[] = { "B", "kB", "MB", "GB", "TB", "PB" };

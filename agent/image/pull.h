@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * pull.h - inside of a pull (private to agent/image). */
+ * pull.h - internals of a pull; private to agent/image. */
 #ifndef SWARM_AGENT_IMAGE_PULL_H
 #define SWARM_AGENT_IMAGE_PULL_H
 
@@ -14,16 +14,16 @@ struct pull_layers {
     const struct progress *say;
     const struct manifest *manifest;
     const struct config_facts *facts;
-    bool known; /* the image is here: if its layers are, too, there is nothing to tell */
+    bool known; /* the config is already stored; if the layers are too, print nothing */
 };
 
-/** pull_layers() - have all layers unpacked, several at once, while they come. @blobs: one for each,
- * filled with what the store lacks; @layers: points into it. */
+/** pull_layers() - download and unpack the missing layers in parallel. @blobs has one slot per
+ * layer and receives the downloaded ones; the entries of @layers are set to point to those. */
 int pull_layers(const struct pull_layers *p, struct staged_blob *blobs,
                 const struct staged_blob **layers, struct sw_err *err);
-/** pull_blob_is_there() - in the store, or already got by this operation. */
+/** pull_blob_is_there() - whether the blob is in the store or already staged by this operation. */
 bool pull_blob_is_there(const struct stage *s, const char *digest);
-/** pull_blob() - a small one, into memory. Digest and size are checked. */
+/** pull_blob() - download a small blob into memory, verifying its digest and size. */
 int pull_blob(const struct image_remote *from, const struct manifest_desc *d, struct sw_buf *out,
               struct sw_err *err);
 

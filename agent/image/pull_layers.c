@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * pull_layers.c - the layers of an image that is pulled, several at once.
+ * pull_layers.c - download and unpack the layers of an image in parallel.
  *
- * How it works: each lane takes the next layer that is missing. One thread of it gets the blob,
- * writes it to partial/<hex>, hashes it and passes it on to the other, which has it unpacked
- * meanwhile; neither counts before digest and size are right. What is in the file already, from a
- * pull that was interrupted, goes the same way first, and only the rest is asked for. Files in
- * partial/ are removed by the sweep alone, so several pulls may share them. */
+ * How it works: each lane takes the next missing layer and uses two threads. One downloads the
+ * blob, writes it to partial/<hex>, hashes it and pipes it to the other, which has swarm-unpack
+ * extract it at the same time. The result is used only if digest and size are correct. Data left in
+ * the file by an interrupted pull is replayed first, and only the rest is requested. Only the sweep
+ * removes files from partial/, so concurrent pulls can share them. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -23,23 +23,23 @@
 #include "common/base/id.h"
 #include "common/base/macro.h"
 
-#define PIECE      65536
-#define LOCKED_MS  100 /* another pull gets the same layer */
-#define WORDS_SIZE "the layer is larger than the manifest says"
+#define PIECE         65536
+#define LOCKED_MS     100 /* poll interval while another pull holds the layer */
+#define MSG_TOO_LARGE "the layer is larger than the manifest says"
 
 struct job {
     const struct pull_layers *p;
-    bool *missing;        /* one a layer */
-    struct stage *stages; /* one a lane */
+    bool *missing;        /* one per layer */
+    struct stage *stages; /* one per lane */
 };
 
-/* A blob on its way. */
+/* The download of one blob. */
 struct feed {
     const struct pull_layers *p;
     unsigned lane;
     const struct manifest_desc *blob;
     int file;
-    int out; /* to who unpacks it; -1: nobody, or no more */
+    int out; /* pipe to the unpacker; -1 if there is none or it has closed */
     uint64_t size;
     struct sw_sha256 hash;
     struct progress_bar bar;
@@ -66,9 +66,9 @@ static bool layer_is_there(const struct stage *s, const char *digest)
     return pull_blob_is_there(s, digest) && stage_layer_is_there(s, digest, &meta);
 }
 
-/* ---- getting a blob -------------------------------------------------------------------------- */
+/* ---- downloading a blob ---------------------------------------------------------------------- */
 
-/* Who unpacks may have seen enough: the rest is wanted for the digest all the same. */
+/* The unpacker may stop at the end of the tar, but the digest needs the rest of the blob too. */
 static void pass_on(struct feed *f, const void *data, size_t n)
 {
     sw_sha256_add(&f->hash, data, n);
@@ -84,7 +84,7 @@ static int on_data(void *arg, const void *data, size_t n, struct sw_err *err)
     int r;
 
     if (n > f->blob->size - f->size)
-        return sw_err_set(err, SW_E_INVALID, WORDS_SIZE);
+        return sw_err_set(err, SW_E_INVALID, MSG_TOO_LARGE);
     if (!room_is_left(f->file))
         return sw_err_set(err, -ENOSPC, ROOM_NONE);
     r = sw_write_all(f->file, data, n);
@@ -94,7 +94,7 @@ static int on_data(void *arg, const void *data, size_t n, struct sw_err *err)
     return 0;
 }
 
-static int feed_known(struct feed *f, struct sw_err *err)
+static int feed_partial(struct feed *f, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) uint8_t *piece = sw_malloc(PIECE);
     struct stat st;
@@ -121,7 +121,7 @@ static int feed_check(struct feed *f, struct sw_err *err)
     sw_hex(sha256, sizeof(sha256), digest + 7);
     if (f->size == f->blob->size && strcmp(digest, f->blob->digest) == 0)
         return 0;
-    (void)!ftruncate(f->file, 0); /* it would be taken for a beginning */
+    (void)!ftruncate(f->file, 0); /* otherwise the next pull would resume from bad data */
     return f->size != f->blob->size
                ? sw_err_set(err, SW_E_INVALID, "%s has %llu bytes, the manifest says %llu",
                             f->blob->digest, (unsigned long long)f->size,
@@ -135,7 +135,7 @@ static void feed_run(void *arg)
 {
     struct feed *f = arg;
     const struct pull_layers *p = f->p;
-    int r = feed_known(f, &f->err);
+    int r = feed_partial(f, &f->err);
 
     if (r == 0 && f->size < f->blob->size)
         r = p->from->blob(p->from->arg, f->lane, f->blob->digest, f->blob->size, f->size, on_data,
@@ -149,7 +149,8 @@ static void feed_run(void *arg)
 
 /* ---- one layer ------------------------------------------------------------------------------- */
 
-/* Only one pull at a time gets a blob. Return: descriptor, at the beginning. */
+/* Opens and locks the partial file, so that one pull at a time downloads a blob. Returns its
+ * descriptor, at offset 0. */
 static int open_partial(const struct stage *s, const char *digest, struct sw_err *err)
 {
     struct pollfd canceled = { s->cancel_fd, POLLIN, 0 };
@@ -187,7 +188,7 @@ static int unpack_meanwhile(struct stage *s, struct feed *f, const char *diff_id
     r = stage_layer_stream(s, f->blob->digest, ends[0], diff_id, err);
     (void)close(ends[0]);
     if (r < 0)
-        child_close(&s->child); /* lets go of the pipe */
+        child_close(&s->child); /* closes its end of the pipe, which unblocks the download */
     (void)uv_thread_join(&thread);
     return r;
 }
@@ -215,7 +216,8 @@ static int get_layer(void *arg, unsigned lane, size_t i, struct sw_err *err)
         feed_run(&f);
     else
         r = unpack_meanwhile(s, &f, p->facts->diff_ids[i], err);
-    if (f.err.code != 0 && f.err.code != SW_E_CANCELED) { /* the reason for what the other says */
+    /* A download error takes precedence, since it is the cause of any unpacking error. */
+    if (f.err.code != 0 && f.err.code != SW_E_CANCELED) {
         *err = f.err;
         r = err->code;
     } else if (r == 0 && f.err.code != 0) {
@@ -223,18 +225,18 @@ static int get_layer(void *arg, unsigned lane, size_t i, struct sw_err *err)
     }
     if (r == 0)
         progress_step(p->say, d->digest, "Pull complete");
-    else if (r != SW_E_CANCELED && !room_is_left(file)) /* whoever noticed it */
+    else if (r != SW_E_CANCELED && !room_is_left(file)) /* a full disk, whichever side noticed it */
         r = sw_err_set(err, -ENOSPC, ROOM_NONE);
     return r;
 }
 
-/* ---- all of them ----------------------------------------------------------------------------- */
+/* ---- all layers ------------------------------------------------------------------------------ */
 
 static void end_lane(void *arg, unsigned lane)
 {
     const struct job *j = arg;
 
-    child_close(&j->stages[lane].child); /* it would end with this thread anyway */
+    child_close(&j->stages[lane].child); /* it would die with this thread anyway */
 }
 
 static bool same_as_before(const struct manifest *m, size_t i)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * push.c - images of the store on their way to a registry, on the thread of the operation.
+ * push.c - push images from the store to a registry, on the operation's thread.
  *
- * What is to be sent is copied when the push begins; while an operation runs nothing is swept, so
- * the blobs stay. */
+ * The description of each image is copied when the push begins. Its blobs remain on disk, because
+ * the store is not swept while an operation runs. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -16,12 +16,12 @@
 #include "agent/image/push.h"
 #include "common/base/alloc.h"
 
-struct sending { /* an image */
+struct sending { /* one image to push */
     char tag[IMAGE_TAG_MAX + 1];
     char type[128];
     struct push_part manifest;
-    struct push_part index; /* that it came with; digest "": none */
-    bool whole;             /* which went along */
+    struct push_part index; /* the index that it was pulled with; digest "" if none */
+    bool whole;             /* the index was pushed too */
     struct push_part config;
     struct push_part *layers; /* lowest first */
     size_t n_layers;
@@ -61,9 +61,9 @@ static void on_sent(void *arg, uint64_t bytes)
     progress_bar(arg, bytes);
 }
 
-/* @said: filled: what happened, for the client. */
+/* @status receives the status text for the client. */
 static int send_part(const struct push *p, const struct stage *s, unsigned lane,
-                     const struct push_part *what, char said[IMAGE_NAME_MAX + 32],
+                     const struct push_part *what, char status[IMAGE_NAME_MAX + 32],
                      struct sw_err *err)
 {
     struct progress_bar bar = { &p->say, what->shown, "Pushing", what->size, 0 };
@@ -79,9 +79,9 @@ static int send_part(const struct push *p, const struct stage *s, unsigned lane,
         r = fd < 0 ? fd : p->to.send(p->to.arg, lane, &out, &mounted, err);
     }
     if (mounted)
-        (void)snprintf(said, IMAGE_NAME_MAX + 32, "Mounted from %s", what->mount);
+        (void)snprintf(status, IMAGE_NAME_MAX + 32, "Mounted from %s", what->mount);
     else
-        (void)snprintf(said, IMAGE_NAME_MAX + 32, "%s", has ? "Layer already exists" : "Pushed");
+        (void)snprintf(status, IMAGE_NAME_MAX + 32, "%s", has ? "Layer already exists" : "Pushed");
     return r;
 }
 
@@ -89,15 +89,15 @@ static int send_layer(void *arg, unsigned lane, size_t i, struct sw_err *err)
 {
     const struct layers *l = arg;
     const struct push_part *what = &l->image->layers[l->image->n_layers - 1 - i];
-    char said[IMAGE_NAME_MAX + 32];
-    int r = send_part(l->p, l->stage, lane, what, said, err);
+    char status[IMAGE_NAME_MAX + 32];
+    int r = send_part(l->p, l->stage, lane, what, status, err);
 
     if (r == 0)
-        progress_step(&l->p->say, what->shown, said);
+        progress_step(&l->p->say, what->shown, status);
     return r;
 }
 
-/* @what: a tag, or its digest. */
+/* @what is a tag or the manifest's digest. */
 static int send_manifest(const struct push *p, const struct stage *s, const struct sending *image,
                          const char *what, struct sw_err *err)
 {
@@ -116,9 +116,10 @@ static int send_documents(const struct push *p, const struct stage *s, struct se
         if (r == 0)
             r = push_index(&p->to, s->dir, &image->index, image->tag, err);
         if (r == PUSH_ALONE)
-            progress_line(&p->say, NULL,
-                          "Other platforms of this image are neither here nor in the registry: "
-                          "this one is pushed alone");
+            progress_line(
+                &p->say, NULL,
+                "Other platforms of this image are neither on this node nor in the registry: "
+                "only this platform is pushed");
     }
     image->whole = r == 0;
     return r == PUSH_ALONE ? send_manifest(p, s, image, image->tag, err) : r;
@@ -172,7 +173,7 @@ static int push_run(struct image_op *op, struct stage *s, struct sw_err *err)
     return r;
 }
 
-/* ---- what is to be sent: on the loop --------------------------------------------------------- */
+/* ---- selecting the images, on the loop ------------------------------------------------------- */
 
 static bool same_registry(const char *a, const char *b)
 {
@@ -181,7 +182,8 @@ static bool same_registry(const char *a, const char *b)
     return n == strcspn(b, "/") && strncmp(a, b, n) == 0;
 }
 
-/* Another repository there that an image with this layer came from, or went to. */
+/* Finds a source for a cross-repository mount: another repository of the same registry that an
+ * image with this layer was pulled from or pushed to. */
 static void find_mount(const struct image_store *s, const struct image_ref *ref,
                        struct push_part *layer)
 {
@@ -268,8 +270,8 @@ static void on_told(struct image_op *op)
     progress_take(&p->say, p->cb->on_lines, p->arg);
 }
 
-/* The registry has it now: by that digest it can be had from there. */
-static void remember(const struct push *p)
+/* Records the repository digest of each pushed image, by which it can now be pulled. */
+static void record_digests(const struct push *p)
 {
     struct image_store *s = p->op->store;
     struct sw_err err;
@@ -295,7 +297,7 @@ static void on_done(const struct sw_err *err, void *arg)
     struct push *p = arg;
 
     if (err == NULL)
-        remember(p);
+        record_digests(p);
     on_told(p->op);
     p->cb->on_done(err, p->arg);
 }

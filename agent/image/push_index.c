@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * push_index.c - an image for several platforms leaves as the index that it came with.
+ * push_index.c - push a multi-platform image with the index that it was pulled with.
  *
- * Of the others this node has nothing: the registry has them, or takes them from the repository that
- * the image came from. Otherwise its own manifest goes alone. */
+ * This node has only its own platform. The other manifests must already be in the target
+ * repository, or be copied there from the repository that the image came from. If that fails, only
+ * this platform's manifest is pushed. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>

@@ -326,7 +326,7 @@ bool stage_layer_is_there(const struct stage *s, const char *digest, struct disk
     disk_layer_path(s->dir, digest, path, sizeof(path));
     if (disk_layer_meta_read(path, meta, &absent) == 0)
         return true;
-    stage_path(s, digest + 7, path, sizeof(path)); /* once before in this image */
+    stage_path(s, digest + 7, path, sizeof(path)); /* it may be staged already */
     return disk_layer_meta_read(path, meta, &absent) == 0;
 }
 

@@ -78,31 +78,34 @@ const char *stage_blob_media_type(struct stage *s, const struct staged_blob *b);
 int stage_layer(struct stage *s, const char *digest, const struct staged_blob *b,
                 const char *diff_id, uint64_t *bytes, struct sw_err *err);
 
-/** stage_layer_is_there() - unpacked, in the store or by this operation. @bytes: as above. */
+/** stage_layer_is_there() - whether the layer is unpacked, in the store or in this stage. If so,
+ * @meta is filled. */
 bool stage_layer_is_there(const struct stage *s, const char *digest, struct disk_layer_meta *meta);
-/** stage_layer_stream() - the same from @in, a pipe on which the blob arrives. Whoever writes there
- * checks @digest. */
+/** stage_layer_stream() - like stage_layer(), but reads the blob from the pipe @in. The writer must
+ * verify @digest. */
 int stage_layer_stream(struct stage *s, const char *digest, int in, const char *diff_id,
                        struct sw_err *err);
-/** stage_lane() - a thread's own way into the stage @main, to be joined before that is committed.
- * Only stage_layer(), stage_layer_stream() and stage_join() are for it. */
+/** stage_lane() - initialize @lane for use by another thread of the stage @main. Call stage_join()
+ * before @main is committed. Only stage_layer(), stage_layer_stream() and stage_join() accept a
+ * lane. */
 void stage_lane(struct stage *lane, const struct stage *main);
 int stage_join(struct stage *main, struct stage *lane, struct sw_err *err);
-/** stage_blob_adopt() - the file @path, whose content was checked, becomes a blob of the stage as
- * well; it stays where it is. */
+/** stage_blob_adopt() - hard-link the already verified file @path into the stage as a blob. */
 int stage_blob_adopt(struct stage *s, struct staged_blob *b, const char *path, const char *digest,
                      uint64_t size, struct sw_err *err);
 
-/** stage_layer_take() - the folder @fs is what the layer's tar unpacks to, and is moved. One on another
- * file system stays, and the layer is to be unpacked. Return: 0; -errno. */
+/** stage_layer_take() - move the directory @fs into the stage as the unpacked layer @digest. If it
+ * is on another file system it is left alone, and the layer must be unpacked as usual.
+ * Return: 0; -errno. */
 int stage_layer_take(struct stage *s, const char *digest, const char *fs,
                      const struct disk_layer_meta *meta, struct sw_err *err);
-/** stage_folder() - a layer of overlayfs, which nobody needs any more, as a layer of an image.
- * @opaque_of: as of struct image_import. @b: filled: its tar. folder.c */
+/** stage_folder() - stage an unmounted overlayfs upper directory as a layer (folder.c). @opaque_of
+ * is as in struct image_import. @b receives the layer's tar. */
 int stage_folder(struct stage *s, const char *upper, int (*opaque_of)(int dir, struct sw_err *err),
                  struct staged_blob *b, struct sw_err *err);
 
-/** stage_commit() - @later: the next write of the index makes it durable. */
+/** stage_commit() - move everything into the store. With @later, the sync is left to the next write
+ * of the index. */
 int stage_commit(struct stage *s, bool later, struct sw_err *err);
 
 /** stage_image() - an image of known manifest and config; its layers' blobs are kept and unpacked.
@@ -116,7 +119,7 @@ struct stage_image {
 };
 int stage_image(struct stage *s, const struct stage_image *what, struct image **out,
                 struct sw_err *err);
-/** stage_layers() - unpack what stage_image() needs, several at once if that is quicker. */
+/** stage_layers() - unpack the layers for stage_image() in parallel, if that is worthwhile. */
 int stage_layers(struct stage *s, const struct stage_image *what, struct sw_err *err);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * stage_layers.c - the layers of an image whose blobs are here, unpacked side by side. */
+ * stage_layers.c - unpack the layers of an image in parallel when their blobs are already on
+ * disk. */
 #include <errno.h>
 #include <string.h>
 
@@ -8,13 +9,13 @@
 #include "agent/image/stage.h"
 #include "common/base/alloc.h"
 
-#define WORTH_BYTES                                                                                \
-    ((uint64_t)4 << 20) /* of blobs: below that it is quicker than more programs start */
+/* Below this total blob size, starting more swarm-unpack processes costs more than it saves. */
+#define WORTH_BYTES ((uint64_t)4 << 20)
 
 struct unpacking {
     const struct stage_image *what;
     struct stage *lanes;
-    bool *missing; /* one a layer */
+    bool *missing; /* one per layer */
 };
 
 static int unpack_one(void *arg, unsigned lane, size_t i, struct sw_err *err)
@@ -33,10 +34,10 @@ static void end_lane(void *arg, unsigned lane)
 {
     const struct unpacking *u = arg;
 
-    child_close(&u->lanes[lane].child); /* it would end with this thread anyway */
+    child_close(&u->lanes[lane].child); /* it would die with this thread anyway */
 }
 
-/* Return: whether they are worth it. */
+/* Fills @missing, and returns whether unpacking in parallel is worthwhile. */
 static bool find_missing(const struct stage *s, const struct manifest *m, bool *missing)
 {
     struct disk_layer_meta meta;
@@ -70,7 +71,7 @@ int stage_layers(struct stage *s, const struct stage_image *what, struct sw_err 
     if (missing == NULL || lanes == NULL)
         return sw_err_set(err, -ENOMEM, "unpack layers");
     if (!find_missing(s, what->manifest, missing))
-        return 0; /* stage_image() does it by itself */
+        return 0; /* stage_image() unpacks them one by one */
     for (unsigned i = 0; i < IMAGE_LANES; i++)
         stage_lane(&lanes[i], s);
     r = parallel_run(&job, err);

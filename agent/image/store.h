@@ -27,8 +27,8 @@ struct image_store {
     struct sw_list saves; /* struct image_save under way: they read blobs, so nothing is swept */
     unsigned ops_running;
 
-    bool unwritten; /* there are images that the next write makes durable: image_settle() */
-    bool unsynced;  /* the write under way is to do so */
+    bool unwritten; /* some images are not durable until the next write; see image_settle() */
+    bool unsynced;  /* the current write must sync them first */
     bool dirty;     /* the index in memory is newer than what was last handed to the writer */
     bool stuck;     /* the last write failed; it is tried again with the next change, after a sweep,
                    which makes room, and at the end */
@@ -40,7 +40,7 @@ struct image_store {
     struct sw_err write_err;
 
     bool sweep_wanted;
-    bool sweep_partial; /* also what waits for a pull to go on: its room is needed */
+    bool sweep_partial; /* also remove partial downloads, because the disk is full */
     bool sweeping;
     uv_work_t sweep_work;
     struct sweep *sweep;
@@ -69,14 +69,16 @@ void store_drop(struct image_store *s, struct image *img);
 /** store_name() - give @img the name @full, taking it from whoever has it. @loser: that one. */
 int store_name(struct image_store *s, struct image *img, const char *full, struct image **loser,
                struct sw_err *err);
-/** store_add_digest() - "name@sha256:..": of its manifest, or of an index that has it. */
+/** store_add_digest() - add "name@sha256:..", the digest of the image's manifest or of an index
+ * that lists it. */
 int store_add_digest(struct image *img, const char *full, struct sw_err *err);
 bool strings_remove(char **v, size_t *n, const char *s);
 int strings_add(char ***v, size_t *n, const char *s); /* sorted, once; 0 or -ENOMEM */
 void strings_free(char **v, size_t n);
 
-/* events.c: events */
-/** store_emit() - what happened to @img. @id: NULL: its own. @name: of the image in the event. */
+/* events.c */
+/** store_emit() - emit the event @action for @img. @id defaults to the image ID; @name is the
+ * event's "name" attribute. */
 void store_emit(const struct image_store *s, const struct image *img, const char *action,
                 const char *id, const char *name);
 void store_emit_prune(const struct image_store *s, uint64_t bytes);

@@ -23,7 +23,7 @@ struct sweep {
     char (*names)[IMAGE_DIGEST_LEN + 1];
     size_t n;
     unsigned removed;
-    time_t patience_s; /* with what a pull had got when it was interrupted */
+    time_t partial_ttl_s; /* how long partial downloads are kept */
     struct sw_err err;
 };
 
@@ -82,7 +82,7 @@ static void sweep_folder(struct sweep *w, const char *kind)
     closedir(d);
 }
 
-/* It waits for the next one. */
+/* Removes old partial downloads. Newer ones are kept for the next pull to resume. */
 static void sweep_partial(struct sweep *w)
 {
     char path[DISK_PATH_MAX];
@@ -96,8 +96,9 @@ static void sweep_partial(struct sweep *w)
         return;
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         snprintf(path, sizeof(path), "%s/partial/%s", w->dir, e->d_name);
-        if (e->d_name[0] != '.' && (sw_strmap_get(&w->keep, e->d_name) != NULL ||
-                                    (lstat(path, &st) == 0 && now - st.st_mtime >= w->patience_s)))
+        if (e->d_name[0] != '.' &&
+            (sw_strmap_get(&w->keep, e->d_name) != NULL ||
+             (lstat(path, &st) == 0 && now - st.st_mtime >= w->partial_ttl_s)))
             disk_remove_tree(path, &w->err);
     }
     closedir(d);
@@ -151,7 +152,7 @@ bool sweep_start(struct image_store *s)
     s->sweep_wanted = false; /* also when memory is short: the next removal tries again */
     if (w == NULL)
         return false;
-    w->patience_s = s->sweep_partial ? 0 : PARTIAL_S;
+    w->partial_ttl_s = s->sweep_partial ? 0 : PARTIAL_S;
     s->sweep_partial = false;
     for (size_t i = 0; i < s->n_images; i++)
         n += 2 + s->images[i]->n_layers + s->images[i]->n_digests;
@@ -167,7 +168,7 @@ bool sweep_start(struct image_store *s)
             r = keep(w, img->manifest);
         for (size_t k = 0; r == 0 && k < img->n_layers; k++)
             r = keep(w, img->layers[k].digest);
-        for (size_t k = 0; r == 0 && k < img->n_digests; k++) { /* of indexes */
+        for (size_t k = 0; r == 0 && k < img->n_digests; k++) { /* indexes */
             const char *at = strchr(img->digests[k], '@');
 
             if (at != NULL && image_digest_is_valid(at + 1))

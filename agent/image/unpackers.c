@@ -13,7 +13,7 @@ struct unpackers {
     char *program;
     struct child waiting[WAITING_MAX];
     unsigned n;
-    unsigned out; /* with threads */
+    unsigned out; /* processes in use by threads */
     bool ended;
     struct sw_timer timer;
 };

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * unpackers.h - runs of swarm-unpack that wait for more work.
+ * unpackers.h - a pool of idle swarm-unpack processes.
  *
- * To start one takes longer than a small job, and a build has a handful for each step. They end some
- * seconds after the last job. All on the loop. */
+ * Starting the program takes longer than a small job, and a build runs several jobs per step. Idle
+ * processes end a few seconds after the last job. Use the pool on the loop thread only. */
 #ifndef SWARM_AGENT_IMAGE_UNPACKERS_H
 #define SWARM_AGENT_IMAGE_UNPACKERS_H
 
@@ -11,14 +11,17 @@
 struct unpackers; /* opaque */
 struct uv_loop_s;
 
-/** unpackers_new() - @program: copied. Return: 0; -ENOMEM. */
+/** unpackers_new() - @program is copied. Return: 0; -ENOMEM. */
 int unpackers_new(struct unpackers **out, struct uv_loop_s *loop, const char *program,
                   struct sw_err *err);
-/** unpackers_free() - those that wait end; it stays in memory for those that are out. NULL is fine. */
+/** unpackers_free() - end the idle processes. The pool itself is freed once all others have been
+ * returned. Accepts NULL. */
 void unpackers_free(struct unpackers *u);
-/** unpackers_take() - for a thread, until unpackers_back(). Return: 0; -errno. */
+/** unpackers_take() - take or start a process for a thread, until unpackers_back().
+ * Return: 0; -errno. */
 int unpackers_take(struct unpackers *u, struct child *out, struct sw_err *err);
-/** unpackers_back() - @c: its last job went well; CHILD_INIT when the thread has closed it. */
+/** unpackers_back() - return @c after a successful job, or as CHILD_INIT if the thread has closed
+ * it. */
 void unpackers_back(struct unpackers *u, struct child *c);
 
 #endif

@@ -12,13 +12,14 @@
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
 
-#define LOCATE_MS   5000
-#define AGAIN_MS    20
-#define PATIENCE_NS (5 * SW_NS_PER_S) /* more than a session waits between two tries */
+#define LOCATE_MS      5000
+#define AGAIN_MS       20
+#define RETRY_LIMIT_NS (5 * SW_NS_PER_S) /* longer than a session's delay between reconnects */
 
 typedef void reply_fn(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg);
 
-/* @reference: filled: full, as nodes report it. Return: as ask_leader(). */
+/* Sends the LOCATE call, and stores the fully qualified name in @reference.
+ * Return: as ask_leader(). */
 static int ask_where(const struct image_swarm *s, struct image_ref *ref,
                      char reference[IMAGE_REF_MAX + 32], reply_fn *done, void *arg,
                      struct sw_err *err)
@@ -37,7 +38,7 @@ static int ask_where(const struct image_swarm *s, struct image_ref *ref,
     return s->ask_leader(s->arg, &call, err);
 }
 
-/* What peers are asked for: @reference with the digest that it means. Return: false: none is named. */
+/* Writes @reference pinned to the leader's digest to @out. Returns false if there is no digest. */
 static bool pin(const char *reference, const Swarm__V1__LocateImageReply *r,
                 char out[IMAGE_REF_MAX + 32])
 {
@@ -66,14 +67,14 @@ int image_locate_key(const char *reference, char out[IMAGE_REF_MAX + 32], struct
     return 0;
 }
 
-/* ---- get it ---------------------------------------------------------------------------------- */
+/* ---- fetching an image ----------------------------------------------------------------------- */
 
 struct fetch {
     const struct image_swarm *swarm;
     void (*done)(void *done_arg, const struct sw_err *err);
     void *done_arg;
     char reference[IMAGE_REF_MAX + 32];
-    char pinned[IMAGE_REF_MAX + 32]; /* "": it comes with its name */
+    char pinned[IMAGE_REF_MAX + 32]; /* "" if the image is fetched by its tag */
     bool *on_workers;
     struct sw_timer later;
     struct sw_err err;
@@ -103,7 +104,7 @@ static void on_named(const struct sw_err *err, void *arg)
     fetch_end(f, &local);
 }
 
-/* A name that a user gave here meanwhile stays. */
+/* Tags the fetched image, unless a user has created that tag locally in the meantime. */
 static void on_fetched(const struct sw_err *err, void *arg)
 {
     struct fetch *f = arg;
@@ -132,8 +133,8 @@ static void no_such_image(struct fetch *f, const Swarm__V1__LocateImageReply *r)
         (void)sw_err_set(&f->err, SW_E_NOT_FOUND, "No such image: %s", name);
 }
 
-/* No manager could be asked: that passes, and says nothing of the image or this node. Unless there
- * is no other node. */
+/* Failing to reach a manager is temporary and says nothing about the image, hence -EAGAIN.
+ * SW_E_NOT_FOUND means that there is no other node to ask. */
 static void not_located(struct fetch *f, const struct sw_err *err)
 {
     if (err->code == SW_E_NOT_FOUND) {
@@ -196,19 +197,19 @@ void image_locate_and_fetch(const struct image_swarm *s, const char *reference, 
             return;
         not_located(f, &err);
     }
-    sw_timer_start(&f->later, 0); /* never inside the call */
+    sw_timer_start(&f->later, 0); /* done() must not run within this call */
 }
 
-/* ---- ask what it is -------------------------------------------------------------------------- */
+/* ---- looking up a tag ------------------------------------------------------------------------ */
 
 struct asking {
     const struct image_swarm *swarm;
     struct image_ref ref;
     char reference[IMAGE_REF_MAX + 32];
-    char pinned[IMAGE_REF_MAX + 32]; /* "": the leader named no digest */
+    char pinned[IMAGE_REF_MAX + 32]; /* "" if the leader returned no digest */
     bool digest_only;
     struct sw_timer again;
-    int64_t give_up_ns; /* monotonic; 0: it has not waited yet */
+    int64_t give_up_ns; /* monotonic; 0 before the first retry */
     void (*done)(void *done_arg, const struct image_facts *facts, const char *why);
     void *done_arg;
 };
@@ -220,38 +221,39 @@ static void asking_end(struct asking *q, const struct image_facts *facts, const 
     sw_free(q);
 }
 
-/* Return: false: it has waited long enough. */
-static bool wait_a_little(struct asking *q)
+/* Schedules a retry. Returns false once the time limit has passed. */
+static bool schedule_retry(struct asking *q)
 {
     if (q->give_up_ns == 0)
-        q->give_up_ns = sw_mono_ns() + PATIENCE_NS;
+        q->give_up_ns = sw_mono_ns() + RETRY_LIMIT_NS;
     if (sw_mono_ns() >= q->give_up_ns)
         return false;
     sw_timer_start(&q->again, AGAIN_MS);
     return true;
 }
 
-/* A manager finds the next leader sooner than its node's session does. Without an answer, a service
- * would be given this node's image, which may be an old one. Return: false: @err is the answer. */
+/* After an election, the manager knows the new leader before this node's session does. Without a
+ * retry, a service would be pinned to the local image, which may be outdated. Returns false if @err
+ * is final. */
 static bool ask_later(struct asking *q, const struct sw_err *err)
 {
-    return q->digest_only && err->code != SW_E_NOT_FOUND && wait_a_little(q);
+    return q->digest_only && err->code != SW_E_NOT_FOUND && schedule_retry(q);
 }
 
-/* Whatever a peer says, the digest is the leader's. */
+/* The digest always comes from the leader, whatever the peer reports. */
 static void on_facts(const struct image_facts *facts, const struct sw_err *err, void *arg)
 {
     struct asking *q = arg;
-    struct image_facts believed;
+    struct image_facts trusted;
 
     if (facts == NULL) {
         asking_end(q, NULL, err->code == SW_E_NOT_FOUND ? "no node of the swarm has it" : err->msg);
         return;
     }
-    believed = *facts;
+    trusted = *facts;
     if (q->pinned[0] != '\0')
-        believed.manifest = strchr(q->pinned, '@') + 1;
-    asking_end(q, &believed, NULL);
+        trusted.manifest = strchr(q->pinned, '@') + 1;
+    asking_end(q, &trusted, NULL);
 }
 
 static void on_located(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
@@ -290,7 +292,7 @@ static int ask_now(struct asking *q, struct sw_err *err)
 {
     int r;
 
-    if (q->swarm->is_telling(q->swarm->arg) && wait_a_little(q))
+    if (q->swarm->is_telling(q->swarm->arg) && schedule_retry(q))
         return 0;
     r = ask_where(q->swarm, &q->ref, q->reference, on_located, q, err);
     return r < 0 && ask_later(q, err) ? 0 : r;

@@ -10,11 +10,11 @@
 #include "common/base/time.h"
 #include "proto/pb.h"
 
-#define LISTED_MAX 12000 /* of the newest images: more than the swarm keeps, and fits a message */
+#define LISTED_MAX 12000 /* newest first; more than the swarm stores, yet fits in one message */
 
 struct note {
     char digest[IMAGE_DIGEST_LEN + 1];
-    int64_t given_ns; /* 0: taken over */
+    int64_t given_ns; /* 0 if the tag was copied from the swarm */
     bool listed;
     char name[];
 };
@@ -31,7 +31,7 @@ int image_names_new(struct image_names **out, const struct image_store *images, 
     struct image_names *all = sw_calloc(1, sizeof(*all) + strlen(engine) + 1);
 
     if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "keep names of images");
+        return sw_err_set(err, -ENOMEM, "track image tags");
     all->images = images;
     sw_map_init(&all->notes);
     strcpy(all->engine, engine);

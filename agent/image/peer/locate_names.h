@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * locate_names.h - this node's names of images, as a manager tells them to the leader.
+ * locate_names.h - the list of image tags that a manager node reports to the leader.
  *
- * The leader sees by itself that a name is new, gone, or has another image. What it can't see is
- * kept here, in memory: that a user gave a name again to the image that had it, which is to win over
- * what another manager gave meanwhile, and that a name was only taken over, which is not.
- * One loop thread. */
+ * By comparing reports, the leader sees when a tag is added, removed or moved to another image. Two
+ * facts are not visible that way, and are kept here in memory. A user may set a tag again on the
+ * image that already has it; this must override a tag set on another manager in the meantime. And a
+ * tag may merely have been copied from the swarm; this must not override anything. Use it on the
+ * loop thread only. */
 #ifndef SWARM_AGENT_IMAGE_PEER_LOCATE_NAMES_H
 #define SWARM_AGENT_IMAGE_PEER_LOCATE_NAMES_H
 
@@ -13,17 +14,19 @@
 
 struct image_names; /* opaque */
 
-/** image_names_new() - @images: borrowed. @engine: its id, copied. Return: 0; -ENOMEM. */
+/** image_names_new() - @images is borrowed; @engine, the engine ID, is copied.
+ * Return: 0; -ENOMEM. */
 int image_names_new(struct image_names **out, const struct image_store *images, const char *engine,
                     struct sw_err *err);
 void image_names_free(struct image_names *all);
 
-/** image_names_given(), image_names_taken_over() - an image here has just got @name, from a user or
- * from the swarm. Without memory that is forgotten. */
+/** image_names_given(), image_names_taken_over() - record that a local image has just received the
+ * tag @name from a user, or from the swarm. If memory runs out, nothing is recorded. */
 void image_names_given(struct image_names *all, const char *name);
 void image_names_taken_over(struct image_names *all, const char *name);
 
-/** image_names_list() - @arg: the names. Return: pb_free(); NULL: memory is gone. */
+/** image_names_list() - build the report; @arg is the struct image_names.
+ * Return: a message for pb_free(); NULL if out of memory. */
 Swarm__V1__ImageNames *image_names_list(void *arg);
 
 #endif

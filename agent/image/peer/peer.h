@@ -22,7 +22,7 @@ struct image_fetcher; /* opaque, peer_fetch.c */
 
 /**
  * image_fetcher_new() - @s and @loop are borrowed
- * @identity: a reference is taken; NULL, in tests: "unix:" addresses work, and only those
+ * @identity: a reference is taken. Tests pass NULL, which allows only "unix:" addresses.
  */
 int image_fetcher_new(struct image_fetcher **out, struct uv_loop_s *loop, struct image_store *s,
                       struct sw_identity *identity, struct sw_err *err);

@@ -160,7 +160,7 @@ static void dial(struct question *q)
 
     while (q->next < q->n_addresses) {
         const char *address = q->addresses[q->next++];
-        bool local = q->f->identity == NULL; /* never by the address: a worker wrote that */
+        bool local = q->f->identity == NULL; /* not from the address, which a worker supplies */
         struct sw_rpc_dial d = { .loop = q->f->loop,
                                  .address = address,
                                  .purpose = local ? SW_RPC_UNIX : SW_RPC_NODE,

@@ -410,7 +410,7 @@ static void transfer_dial(struct transfer *t)
 {
     while (t->next < t->n_addresses) {
         const char *address = t->addresses[t->next++];
-        bool local = t->f->identity == NULL; /* never by the address: a worker wrote that */
+        bool local = t->f->identity == NULL; /* not from the address, which a worker supplies */
         struct sw_rpc_dial dial = { .loop = t->f->loop,
                                     .address = address,
                                     .purpose = local ? SW_RPC_UNIX : SW_RPC_NODE,

@@ -50,7 +50,7 @@ static void reply_image(struct sw_rpc_stream *stream, const struct image *img, u
     sw_rpc_reply_msg(stream, &reply.base);
 }
 
-/* Bytes of the index that a reference names by its digest; 0: it names the image itself. */
+/* If @reference has the digest of an index, returns the size of that index. Otherwise returns 0. */
 static uint64_t index_of(const struct image_store *s, const char *reference,
                          const struct image *img)
 {

@@ -372,7 +372,7 @@ static void a_blob_above_8_gib_fits_into_an_archive(void **state)
     assert_int_equal(frame_write(f->in[1], FRAME_DATA, more, FRAME_MAX), 0);
     for (ssize_t n = 1; n > 0 && got < sizeof(tar); got += (size_t)n)
         n = read(out[0], tar + got, sizeof(tar) - got);
-    assert_int_equal(tar[156], 'x'); /* a header in front of the file's */
+    assert_int_equal(tar[156], 'x'); /* a pax extended header comes first */
     assert_non_null(strstr(tar + 512, " size=9663676416\n"));
     close(out[0]);
 }

@@ -10,13 +10,13 @@
 
 #include <cmocka.h>
 
-static atomic_int untold; /* errno of a write that has failed */
+static atomic_int pending_errno; /* errno of a failed write that has not been reported yet */
 static sem_t synced;
 
-/* As the kernel: once an error has been told, descriptors that are opened later don't hear of it. */
+/* Like the kernel, reports a writeback error only once. */
 int syncfs(int fd)
 {
-    const int failed = atomic_exchange(&untold, 0);
+    const int failed = atomic_exchange(&pending_errno, 0);
 
     (void)fd;
     (void)sem_post(&synced);
@@ -24,13 +24,13 @@ int syncfs(int fd)
     return failed != 0 ? -1 : 0;
 }
 
-static void a_write_that_failed_ahead_fails_the_next_sync(void **state)
+static void background_sync_error_fails_the_next_sync(void **state)
 {
     struct sw_err err;
 
     (void)state;
     assert_int_equal(sem_init(&synced, 0, 0), 0);
-    untold = EIO;
+    pending_errno = EIO;
     disk_sync_ahead("/");
     assert_int_equal(sem_wait(&synced), 0);
     assert_int_equal(disk_sync("/", &err), -EIO);
@@ -40,7 +40,7 @@ static void a_write_that_failed_ahead_fails_the_next_sync(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_write_that_failed_ahead_fails_the_next_sync),
+        cmocka_unit_test(background_sync_error_fails_the_next_sync),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -177,8 +177,9 @@ static void a_wrong_diff_id_is_told(void **state)
     free(config.p);
 }
 
-/* Large enough that they are unpacked side by side; in the end one has a wrong name. */
-static void large_layers_are_all_there(void **state)
+/* The layers are large enough to be unpacked in parallel. In the second load, one has a wrong
+ * digest. */
+static void large_layers_are_unpacked_in_parallel_and_verified(void **state)
 {
     enum { LAYERS = 3, BYTES = 2 << 20 };
     static const char *const names[LAYERS] = { "a", "b", "c" };
@@ -211,7 +212,7 @@ static void large_layers_are_all_there(void **state)
     config = image_json(layers, LAYERS, "{}");
     layers[2].p[600] ^= 1;
     for (int i = 0; i < 2; i++)
-        layers[i].p[600] ^= 1; /* new ones, as their names say */
+        layers[i].p[600] ^= 1; /* new layers that match their digests */
     assert_int_equal(load(f, docker_archive(layers, LAYERS, config.p, "[\"big:2\"]", PLAIN)),
                      SW_E_INVALID);
     assert_non_null(strstr(f->err.msg, ": digest mismatch: expected sha256:"));
@@ -305,7 +306,7 @@ static struct bytes joined(struct bytes a, struct bytes b)
     return both;
 }
 
-static void what_unpacks_beyond_all_measure_is_refused(void **state)
+static void decompression_bomb_is_rejected(void **state)
 {
     static char zeros[12 << 20];
     const struct entry small = { 'f', "small", "x", 0, 0 };
@@ -320,7 +321,7 @@ static void what_unpacks_beyond_all_measure_is_refused(void **state)
     assert_non_null(strstr(f->err.msg, "unpacks to more than 1100 times its size"));
     assert_int_equal(load(f, make_tar(&large, 1, ZSTD)), SW_E_INVALID);
     assert_non_null(strstr(f->err.msg, "unpacks to more than 1100 times its size"));
-    /* behind the end of the tar */
+    /* data after the end of the tar counts too */
     assert_int_equal(load_packed(f, joined(make_tar(&small, 1, PLAIN), make_tar(&large, 1, PLAIN)),
                                  joined(make_tar(&small, 1, ZSTD), make_tar(&large, 1, ZSTD))),
                      SW_E_INVALID);
@@ -338,11 +339,11 @@ int main(void)
         T(entries_that_lead_out_are_refused_by_name),
         T(links_cannot_be_written_through),
         T(a_wrong_diff_id_is_told),
-        T(large_layers_are_all_there),
+        T(large_layers_are_unpacked_in_parallel_and_verified),
         T(what_is_no_image_is_refused),
         T(limits_hold),
         T(the_last_of_a_disk_is_not_for_images),
-        T(what_unpacks_beyond_all_measure_is_refused),
+        T(decompression_bomb_is_rejected),
     };
 
     if (geteuid() != 0) {

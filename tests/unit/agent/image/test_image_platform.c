@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Platforms, and the lines that tell of progress. */
+ * Tests platform names and the format of progress bars. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -11,7 +11,7 @@
 #include "agent/image/progress.h"
 #include "common/base/macro.h"
 
-static void platforms_have_the_names_of_oci(void **state)
+static void platforms_are_normalized_to_oci_names(void **state)
 {
     static const char *const cases[][2] = {
         { "linux/amd64", "linux/amd64" },     { "linux/x86_64", "linux/amd64" },
@@ -54,7 +54,7 @@ static void older_variants_run_on_newer_machines(void **state)
     assert_int_equal(platform_fit(&amd64, "unknown", "unknown", NULL), -1);
 }
 
-static void progress_looks_as_in_docker(void **state)
+static void progress_bar_matches_dockers_format(void **state)
 {
     char text[128];
 
@@ -71,9 +71,9 @@ static void progress_looks_as_in_docker(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(platforms_have_the_names_of_oci),
+        cmocka_unit_test(platforms_are_normalized_to_oci_names),
         cmocka_unit_test(older_variants_run_on_newer_machines),
-        cmocka_unit_test(progress_looks_as_in_docker),
+        cmocka_unit_test(progress_bar_matches_dockers_format),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -349,7 +349,7 @@ static void on_any_facts(const struct image_facts *facts, const struct sw_err *e
     on_done(facts != NULL ? NULL : err, arg);
 }
 
-static void a_node_takes_no_socket_file_for_a_peer(void **state)
+static void unix_socket_is_rejected_as_a_peer_address(void **state)
 {
     struct fixture *f = *state;
     const char *addresses[] = { f->address };
@@ -381,7 +381,7 @@ int main(void)
         T(a_question_names_the_digest_and_fetches_nothing),
         T(a_damaged_blob_is_not_taken),
         T(fetches_can_be_canceled_at_any_time),
-        T(a_node_takes_no_socket_file_for_a_peer),
+        T(unix_socket_is_rejected_as_a_peer_address),
     };
 
     if (geteuid() != 0) {
