@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * describe.c - what a name stands for in its registry: digest and platforms. */
+ * describe.c - resolve an image reference in its registry to a digest and a list of platforms. */
 #include <errno.h>
 #include <string.h>
 
@@ -38,9 +38,9 @@ static json_t *platform_json(const char *os, const char *arch, const char *varia
     return o;
 }
 
-/* Of an image for one kind of machine its config says which. */
-static int add_own(const struct registry_query *a, struct run *run, const struct manifest *m,
-                   json_t *list, struct sw_err *err)
+/* A single-platform image has its platform in its config, so that blob is fetched. */
+static int add_config_platform(const struct registry_query *a, struct run *run,
+                               const struct manifest *m, json_t *list, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     SW_CLEANUP(config_facts_fini) struct config_facts facts = { 0 };
@@ -88,26 +88,26 @@ int describe_run(const struct registry_query *a, struct run *run, json_t **answe
                                       .take = on_text,
                                       .arg = &text };
     json_t *platforms = json_array();
-    json_t *said = NULL;
+    json_t *reply = NULL;
     const char *type;
     char digest[IMAGE_DIGEST_LEN + 1];
-    int r = helper_client_call(run, &o, &said, err);
+    int r = helper_client_call(run, &o, &reply, err);
 
     if (r == 0)
         r = manifest_parse(&m, sw_buf_str(&text), text.len, err);
     if (r == 0 && m.is_index)
         add_listed(&m, platforms);
     else if (r == 0)
-        r = add_own(a, run, &m, platforms, err);
+        r = add_config_platform(a, run, &m, platforms, err);
     if (r == 0) {
         digest_of(&text, digest);
         type = m.media_type[0] != '\0' ? m.media_type
-                                       : json_string_value(json_object_get(said, "type"));
+                                       : json_string_value(json_object_get(reply, "type"));
         *answer = json_pack("{s:{s:s, s:s, s:I}, s:O}", "Descriptor", "mediaType",
                             type != NULL ? type : "", "digest", digest, "size",
                             (json_int_t)text.len, "Platforms", platforms);
     }
     json_decref(platforms);
-    json_decref(said);
+    json_decref(reply);
     return r;
 }

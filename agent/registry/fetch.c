@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * fetch.c - an image for a task or a build, with no client to tell of it. */
+ * fetch.c - pull an image for a task or a build, without a client to report progress to. */
 #include <errno.h>
 
 #include "agent/registry/registry.h"

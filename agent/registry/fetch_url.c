@@ -15,12 +15,12 @@
 #include "common/base/id.h"
 #include "common/crypto/secret.h"
 
-#define ROOM_EVERY ((size_t)4 << 20)
+#define SPACE_CHECK_BYTES ((size_t)4 << 20)
 
 struct file {
     int fd;
     struct sw_sha256 sum;
-    size_t unasked; /* bytes since we looked whether there is room */
+    size_t unchecked; /* bytes since the last check of free space */
 };
 
 static int on_data(void *arg, const void *data, size_t n, struct sw_err *err)
@@ -28,9 +28,9 @@ static int on_data(void *arg, const void *data, size_t n, struct sw_err *err)
     struct file *f = arg;
     int r;
 
-    f->unasked += n;
-    if (f->unasked > ROOM_EVERY) {
-        f->unasked = 0;
+    f->unchecked += n;
+    if (f->unchecked > SPACE_CHECK_BYTES) {
+        f->unchecked = 0;
         if (!room_is_left(f->fd))
             return sw_err_set(err, -ENOSPC, ROOM_NONE);
     }
@@ -57,7 +57,7 @@ static int fetch_url_file(const struct registry_query *a, struct run *run, json_
     int fd =
         path != NULL ? open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600) : -1;
     struct file f = { .fd = fd };
-    struct timespec times[2] = { { 0 } }; /* a file without a time is as old as can be */
+    struct timespec times[2] = { { 0 } }; /* the epoch, unless the server sends a time */
     const struct helper_request o = { .request =
                                           json_pack("{s:s, s:s}", "do", "get", "what", a->what),
                                       .file = -1,
@@ -75,7 +75,8 @@ static int fetch_url_file(const struct registry_query *a, struct run *run, json_
         return r;
     add_digest(&f, *answer);
     times[0].tv_sec = times[1].tv_sec = json_integer_value(json_object_get(*answer, "modified"));
-    return futimens(fd, times) < 0 ? sw_err_errno(err, errno, "give a file its time") : 0;
+    return futimens(fd, times) < 0 ? sw_err_errno(err, errno, "set the time of a downloaded file")
+                                   : 0;
 }
 
 static int fetch_url_repository(const struct registry_query *a, struct run *run, json_t **answer,

@@ -1,25 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0
- * fetch_url.h - files from a web server or a git repository into a folder, for builds. */
+ * fetch_url.h - download a file or clone a git repository into a directory, for builds. */
 #ifndef SWARM_AGENT_REGISTRY_FETCH_URL_H
 #define SWARM_AGENT_REGISTRY_FETCH_URL_H
 
 #include "agent/registry/registry.h"
 
-#define FETCH_URL_MS   1800000 /* at most */
+#define FETCH_URL_MS   1800000 /* deadline for the whole download */
 #define FETCH_URL_FILE "file"
 
 struct registry_fetch_url { /* all copied */
-    const char *address;    /* "https://host/a.tgz"; of a repository without its "#ref:folder" */
-    const char *ref; /* branch, tag or commit; "": its main branch. NULL: it is no repository */
-    const char *dir; /* exists, and is empty */
+    const char *address;    /* "https://host/a.tgz"; for a repository, without "#ref:folder" */
+    const char *ref; /* branch, tag or commit; "": the default branch; NULL: not a repository */
+    const char *dir; /* must exist and be empty */
 };
 
-/**
- * registry_fetch_url() - in @dir are then: the one file, named FETCH_URL_FILE, with the time that the server
- * gives it; or the repository with its ".git", all nobody's
+/** registry_fetch_url() - start a download
  *
- * The answer: {"digest": "sha256:..", "type": media type}, or {"commit": ..}. Return: 0; -ENOMEM.
- */
+ * A file is saved in @what->dir as FETCH_URL_FILE, with the server's Last-Modified time, and the
+ * answer is {"digest": "sha256:..", "type": media type}. A repository is checked out there with
+ * its ".git", owned by the user nobody, and the answer is {"commit": ..}.
+ *
+ * Return: 0; -ENOMEM; -EAGAIN. */
 int registry_fetch_url(struct registry_query **out, const struct registry_settings *s,
                        struct uv_loop_s *loop, const struct registry_fetch_url *what,
                        registry_answer *done, void *arg, struct sw_err *err);

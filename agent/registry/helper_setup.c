@@ -35,7 +35,7 @@ void setup_host(const char *server, char out[IMAGE_NAME_MAX + 1])
         (void)snprintf(out, IMAGE_NAME_MAX + 1, "docker.io");
 }
 
-/* Clients send "{}" when they have none. */
+/* Clients without credentials send "{}". */
 int setup_auth(const char *text, json_t **out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) uint8_t *json = NULL;

@@ -23,7 +23,7 @@ static void ask(void *arg)
     (void)uv_async_send(&a->ended);
 }
 
-static void ask_free(struct registry_query *a)
+static void query_free(struct registry_query *a)
 {
     json_decref(a->setup);
     json_decref(a->answer);
@@ -39,7 +39,7 @@ static void on_closed(uv_handle_t *h)
     struct registry_query *a = h->data;
 
     if (--a->open_handles == 0)
-        ask_free(a);
+        query_free(a);
 }
 
 static void close_all(struct registry_query *a)
@@ -67,7 +67,7 @@ static void stop(struct registry_query *a)
     (void)!write(a->cancel_fd, &one, sizeof(one));
 }
 
-static void on_late(uv_timer_t *t)
+static void on_deadline(uv_timer_t *t)
 {
     struct registry_query *a = t->data;
 
@@ -87,7 +87,7 @@ int registry_query_start(struct registry_query *a, struct uv_loop_s *loop, uint6
     a->cancel_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     if (a->cancel_fd < 0 || a->program == NULL || a->setup == NULL || a->repo == NULL ||
         a->what == NULL) {
-        ask_free(a);
+        query_free(a);
         return sw_err_set(err, -ENOMEM, "ask a registry");
     }
     a->ended.data = a;
@@ -95,7 +95,7 @@ int registry_query_start(struct registry_query *a, struct uv_loop_s *loop, uint6
     a->open_handles = 2;
     (void)uv_async_init(loop, &a->ended, on_ended);
     (void)uv_timer_init(loop, &a->deadline);
-    (void)uv_timer_start(&a->deadline, on_late, deadline_ms, 0);
+    (void)uv_timer_start(&a->deadline, on_deadline, deadline_ms, 0);
     if (uv_thread_create(&a->thread, ask, a) == 0)
         return 0;
     close_all(a);
@@ -142,7 +142,7 @@ int registry_login(struct registry_query **out, const struct registry_settings *
     return r;
 }
 
-/* ---- what a name stands for ------------------------------------------------------------------ */
+/* ---- describe -------------------------------------------------------------------------------- */
 
 int registry_describe(struct registry_query **out, const struct registry_settings *s,
                       struct uv_loop_s *loop, const struct image_ref *ref, const char *auth,

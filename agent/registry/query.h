@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * query.h - one question to a registry, on a thread of its own (private to agent/registry). */
+ * query.h - run one registry query (login, describe, search, download) on its own thread, with a
+ * deadline. Private to agent/registry. */
 #ifndef SWARM_AGENT_REGISTRY_QUERY_H
 #define SWARM_AGENT_REGISTRY_QUERY_H
 
@@ -13,27 +14,30 @@ struct registry_query {
     uv_async_t ended;
     uv_timer_t deadline;
     unsigned open_handles;
+    /* the deadline has expired */
     bool late;
     char *program;
     json_t *setup;
     int cancel_fd;
     char *repo; /* "library/web" */
-    char *what; /* tag or digest; what is searched for */
+    char *what; /* tag or digest, search term, or URL */
     unsigned limit;
-    /** run() - on the thread. @answer: returned. */
+    /** run() - runs on the thread, and sets @answer to a new reference. */
     int (*run)(const struct registry_query *a, struct run *run, json_t **answer,
                struct sw_err *err);
     json_t *answer;
-    registry_answer *done; /* NULL: canceled */
+    registry_answer *done; /* NULL after cancellation */
     void *arg;
     struct sw_err err;
 };
 
-/** registry_query_start() - @a: filled; its texts may be missing: memory is gone. Freed on failure. */
+/** registry_query_start() - start the query @a, which is freed on failure. A NULL string in @a
+ * stands for a failed allocation.
+ * Return: 0; -ENOMEM; -EAGAIN. */
 int registry_query_start(struct registry_query *a, struct uv_loop_s *loop, uint64_t deadline_ms,
                          struct sw_err *err);
 
-/** describe_run() - what a name stands for, as of GET /distribution. */
+/** describe_run() - resolve a reference; the answer has the format of GET /distribution. */
 int describe_run(const struct registry_query *a, struct run *run, json_t **answer,
                  struct sw_err *err);
 

@@ -11,7 +11,7 @@ static const char *skip(const char *p)
     return p + strspn(p, " \t,");
 }
 
-/* A token. Return: behind it. */
+/* Reads a token (RFC 9110). Returns the rest of the string. */
 static const char *take_word(const char *p, char out[WORD_MAX])
 {
     size_t n = strcspn(p, " \t,=\"");
@@ -21,7 +21,8 @@ static const char *take_word(const char *p, char out[WORD_MAX])
     return p + n;
 }
 
-/* A token or a quoted string. @out: "" when it is too long. Return: behind it; NULL: no end. */
+/* Reads a token or a quoted string; @out is "" if it is too long. Returns the rest of the string,
+ * or NULL if the closing quote is missing. */
 static const char *take_value(const char *p, char out[CHALLENGE_TEXT_MAX])
 {
     bool quoted = *p == '"';
@@ -48,18 +49,18 @@ void challenge_add(struct challenge *c, const char *header)
     while (p != NULL && *p != '\0') {
         char value[CHALLENGE_TEXT_MAX];
         char word[WORD_MAX];
-        const char *behind = take_word(p, word);
+        const char *rest = take_word(p, word);
 
-        if (behind == p)
+        if (rest == p)
             return;
-        if (*behind != '=') { /* a scheme */
+        if (*rest != '=') { /* a scheme */
             bearer = strcasecmp(word, "Bearer") == 0;
             c->bearer = c->bearer || bearer;
             c->basic = c->basic || strcasecmp(word, "Basic") == 0;
-            p = skip(behind);
+            p = skip(rest);
             continue;
         }
-        p = take_value(behind + 1, value);
+        p = take_value(rest + 1, value);
         if (p == NULL)
             return;
         if (bearer && strcasecmp(word, "realm") == 0)

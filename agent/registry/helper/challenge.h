@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * challenge.h - what a registry wants to see before it answers. Pure.
+ * challenge.h - parse a registry's WWW-Authenticate challenge. No I/O.
  *
  * Source: RFC 9110 section 11.6.1 (WWW-Authenticate), distribution docs/spec/auth/token.md. */
 #ifndef SWARM_AGENT_REGISTRY_HELPER_CHALLENGE_H
@@ -12,13 +12,13 @@
 struct challenge {
     bool basic;
     bool bearer;
-    char realm[CHALLENGE_TEXT_MAX]; /* of the bearer: where tokens are */
+    char realm[CHALLENGE_TEXT_MAX]; /* Bearer: the URL of the token server */
     char service[CHALLENGE_TEXT_MAX];
     char scope[CHALLENGE_TEXT_MAX];
 };
 
-/** challenge_add() - one more header's value; what is malformed or too long counts as not there.
- * @c: zero at first. */
+/** challenge_add() - add the value of one header to @c, which must start out zeroed. Malformed or
+ * overlong parameters are ignored. */
 void challenge_add(struct challenge *c, const char *header);
 
 #endif

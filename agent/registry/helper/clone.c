@@ -25,9 +25,9 @@
 #define OUTPUT_MAX ((size_t)64 << 10)
 #define NO_GIT     127
 
-/* git starts other programs, which would go on after its end. The first process of a namespace takes all
- * others along. */
-static int be_first(struct sw_err *err)
+/* git starts other programs, which could outlive it. When PID 1 of a PID namespace exits, the
+ * kernel kills all other processes in it. */
+static int become_pid1(struct sw_err *err)
 {
     int status = 0;
     pid_t pid = -1;
@@ -46,13 +46,13 @@ int clone_prepare(const char *dir, uid_t owner, struct sw_err *err)
     if (chown(dir, owner, owner) < 0 || unshare(CLONE_NEWNS) < 0 ||
         mount(NULL, "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
         mount(dir, "/tmp", NULL, MS_BIND, NULL) < 0 || chdir("/tmp") < 0)
-        return sw_err_errno(err, errno, "prepare a folder for git");
-    return be_first(err);
+        return sw_err_errno(err, errno, "prepare a directory for git");
+    return become_pid1(err);
 }
 
-/* ---- a run of git ----------------------------------------------------------------------------- */
+/* ---- running git ----------------------------------------------------------------------------- */
 
-/* After fork(2), in a program with threads. */
+/* Runs between fork(2) and exec in a threaded program, so it must not allocate or take locks. */
 _Noreturn static void become_git(const char *const argv[], char *const env[], int out)
 {
     int none = open("/dev/null", O_RDONLY);
@@ -71,8 +71,9 @@ static bool has_room(void)
     return room_is_left(dir);
 }
 
-/* What it prints, and a sign of life for swarmd meanwhile. Return: 0; SW_E_CANCELED; -ENOSPC. */
-static int listen_to(const struct lane *l, int out, struct sw_buf *text, struct sw_err *err)
+/* Collects git's output, and sends keepalive frames to swarmd meanwhile.
+ * Return: 0; SW_E_CANCELED; -ENOSPC. */
+static int read_output(const struct lane *l, int out, struct sw_buf *text, struct sw_err *err)
 {
     char block[4096];
     ssize_t n = 1;
@@ -89,14 +90,14 @@ static int listen_to(const struct lane *l, int out, struct sw_buf *text, struct 
         }
         n = read(out, block, sizeof(block));
         if (n < 0 && errno != EINTR)
-            return sw_err_errno(err, errno, "read what git says");
+            return sw_err_errno(err, errno, "read the output of git");
         if (n > 0 && text->len < OUTPUT_MAX)
             sw_buf_add(text, block, (size_t)n);
     }
     return 0;
 }
 
-/* Its last line says why. */
+/* The last line of git's output gives the reason. */
 static int git_failed(struct sw_buf *text, int status, struct sw_err *err)
 {
     const char *s = sw_buf_str(text);
@@ -116,7 +117,7 @@ static int git_failed(struct sw_buf *text, int status, struct sw_err *err)
 static int git(const struct lane *l, const char *const argv[], struct sw_buf *text,
                struct sw_err *err)
 {
-    /* no questions, no configuration of the machine's, no other programs */
+    /* No prompts, no system configuration, and only the standard transports. */
     static const char *const own[] = { "PATH=/usr/local/bin:/usr/bin:/bin",
                                        "HOME=/tmp",
                                        "LC_ALL=C",
@@ -147,7 +148,7 @@ static int git(const struct lane *l, const char *const argv[], struct sw_buf *te
     if (pid == 0)
         become_git(argv, env, ends[1]);
     (void)close(ends[1]);
-    r = pid < 0 ? sw_err_errno(err, errno, "start git") : listen_to(l, out, text, err);
+    r = pid < 0 ? sw_err_errno(err, errno, "start git") : read_output(l, out, text, err);
     if (pid > 0 && r < 0)
         (void)kill(pid, SIGKILL);
     while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
@@ -157,7 +158,7 @@ static int git(const struct lane *l, const char *const argv[], struct sw_buf *te
     return r == 0 && status != 0 ? git_failed(text, status, err) : r;
 }
 
-/* ---- a repository ----------------------------------------------------------------------------- */
+/* ---- fetching a ref -------------------------------------------------------------------------- */
 
 static bool is_commit(const char *ref)
 {
@@ -166,7 +167,8 @@ static bool is_commit(const char *ref)
     return n >= 7 && strspn(ref, "0123456789abcdef") == n;
 }
 
-/* One commit is enough; a server may have to give more before it lets go of one that has no name. */
+/* Tries a shallow fetch of @ref first. A server may refuse to send a commit by its ID; then all
+ * branches and tags are fetched. */
 static int get(const struct lane *l, const char *url, const char *ref, struct sw_buf *text,
                struct sw_err *err)
 {
@@ -187,7 +189,7 @@ static int get(const struct lane *l, const char *url, const char *ref, struct sw
     int r = git(l, one, text, err);
 
     if (r == SW_E_UNAVAILABLE && !is_commit(ref) && strstr(sw_buf_str(text), "shallow") != NULL)
-        r = git(l, same, text, err); /* a server that is no program */
+        r = git(l, same, text, err); /* a "dumb" HTTP server has no shallow fetch */
     if (r == 0)
         return git(l, take, text, err);
     if (r != SW_E_UNAVAILABLE || !is_commit(ref))
@@ -208,7 +210,7 @@ int clone_repository(struct lane *l, const struct request *o, json_t *out, struc
     int r;
 
     if (*ref == '-' || *o->what == '-')
-        return sw_err_set(err, SW_E_INVALID, "no repository: %s#%s", o->what, ref);
+        return sw_err_set(err, SW_E_INVALID, "invalid repository or ref: %s#%s", o->what, ref);
     r = git(l, init, &text, err);
     if (r == 0)
         r = git(l, origin, &text, err);

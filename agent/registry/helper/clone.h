@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * clone.h - git repositories, by the program git.
+ * clone.h - clone git repositories by running git.
  *
- * It writes into one folder, and sees it as /tmp: in a mount namespace of its own, since the folder
- * lies where only root may go. */
+ * git writes into one directory. Only root can reach that directory by its real path, so it is
+ * bind-mounted on /tmp in a private mount namespace. */
 #ifndef SWARM_AGENT_REGISTRY_HELPER_CLONE_H
 #define SWARM_AGENT_REGISTRY_HELPER_CLONE_H
 
@@ -10,10 +10,11 @@
 
 #include "common/base/err.h"
 
-#define CLONE_FILE_BYTES (8ull << 30) /* the largest file that may come */
+#define CLONE_FILE_BYTES (8ull << 30) /* size limit for each file */
 
-/** clone_prepare() - still as root, and without threads: @dir becomes /tmp and the working directory, and
- * @owner's. Goes on in a new process, with which all that git starts ends; this one waits for it.
+/** clone_prepare() - give @dir to @owner, mount it on /tmp and change into it. Call it as root,
+ * before any thread is created. It returns in a child process that is PID 1 of a new PID
+ * namespace, so everything that git starts ends with it. The parent waits for the child and exits.
  * syscalls: unshare, mount */
 int clone_prepare(const char *dir, uid_t owner, struct sw_err *err);
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * copy.c - a manifest with all it names, from one repository of a registry to another.
+ * copy.c - copy a manifest and its blobs from one repository of a registry to another.
  *
- * No bytes of layers pass through us. Source: OCI distribution specification 1.1, "Mounting a blob
- * from another repository". */
+ * The blobs are mounted by the registry, so no layer data is transferred. Source: OCI distribution
+ * specification 1.1, "Mounting a blob from another repository". */
 #include <errno.h>
 #include <string.h>
 
@@ -22,7 +22,7 @@ static int on_text(void *arg, const void *data, size_t n)
     return 0;
 }
 
-/* @document: NULL: only whether it is there. @type: filled. */
+/* With a NULL @document, only checks that the manifest exists. @type receives its media type. */
 static int get(struct lane *l, const struct request *o, const char *repo, const char *from,
                struct sw_buf *document, char type[256], struct sw_err *err)
 {
@@ -65,11 +65,12 @@ static int mount(struct lane *l, const struct request *o, const json_t *blob, co
 {
     const char *digest = json_string_value(json_object_get(blob, "digest"));
     char where[HTTP_URL_MAX];
-    int r = digest == NULL ? sw_err_set(err, SW_E_PROTOCOL, "a manifest names no blob")
-                           : upload_begin(l, o->repo, digest, from, where, err);
+    int r = digest == NULL
+                ? sw_err_set(err, SW_E_PROTOCOL, "a manifest has a blob without a digest")
+                : upload_begin(l, o->repo, digest, from, where, err);
 
     return r == 0 && where[0] != '\0'
-               ? sw_err_set(err, SW_E_NOT_FOUND, "the registry does not take %s from %s", digest,
+               ? sw_err_set(err, SW_E_NOT_FOUND, "the registry cannot mount %s from %s", digest,
                             from)
                : r;
 }
@@ -86,14 +87,14 @@ int copy_manifest(struct lane *l, const struct request *o, json_t *out, struct s
     (void)out;
     if (r != SW_E_NOT_FOUND || from == NULL || *from == '\0')
         return r;
-    lane_forget(l); /* the token must allow for both */
+    lane_forget(l); /* the token must cover both repositories */
     r = get(l, o, from, from, &text, type, err);
     if (r < 0)
         return r;
     document = json_loadb(sw_buf_str(&text), text.len, 0, NULL);
     layers = json_object_get(document, "layers");
     if (!json_is_array(layers))
-        r = sw_err_set(err, SW_E_PROTOCOL, "%s is no manifest of an image", o->what);
+        r = sw_err_set(err, SW_E_PROTOCOL, "%s is not an image manifest", o->what);
     if (r == 0)
         r = mount(l, o, json_object_get(document, "config"), from, err);
     for (size_t i = 0; r == 0 && i < json_array_size(layers); i++)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * download.c - a file from any web server. */
+ * download.c - download a file from any web server, for ADD and remote build contexts. */
 #include <string.h>
 
 #include "agent/registry/helper/retry.h"

@@ -19,7 +19,7 @@
 #define HUB_HOST "registry-1.docker.io"
 #define FILE_MAX ((size_t)1 << 20)
 
-/* ---- files: still as root -------------------------------------------------------------------- */
+/* ---- reading the configuration, as root ------------------------------------------------------ */
 
 static bool ends_in(const char *name, const char *end)
 {
@@ -46,7 +46,7 @@ static int read_pair(const char *dir, const char *cert, struct endpoint *e, stru
     int r;
 
     if (e->cert.len > 0)
-        return 0; /* one is shown */
+        return 0; /* only the first one is used */
     (void)snprintf(name, sizeof(name), "%.255s.key", key != NULL ? key : "");
     r = read_part(dir, cert, &e->cert, err);
     if (r == 0)
@@ -87,7 +87,7 @@ static int add_end(struct endpoints *s, const char *config, const char *url, boo
     while (n > 0 && url[n - 1] == '/')
         n--;
     if (strncmp(url, "https://", 8) != 0 && strncmp(url, "http://", 7) != 0)
-        return sw_err_set(err, SW_E_INVALID, "registry mirror '%.200s' is no http address", url);
+        return sw_err_set(err, SW_E_INVALID, "registry mirror '%.200s' is not an HTTP(S) URL", url);
     if (s->n_ends == ENDPOINTS_MAX - 2 && mirror)
         return sw_err_set(err, SW_E_INVALID, "more than %d registry mirrors", ENDPOINTS_MAX - 2);
     if (n >= sizeof(e->url))
@@ -121,7 +121,8 @@ static void add_insecure(struct endpoints *s, const json_t *list)
     }
 }
 
-/* libcurl reads these; a process's own environment comes first, as with dockerd. */
+/* libcurl reads the lower-case variables. As with dockerd, the environment overrides
+ * daemon.json. */
 static void set_proxies(struct endpoints *s, const json_t *proxies)
 {
     static const char *const names[][3] = {
@@ -174,7 +175,7 @@ static void take_auth(struct endpoints *s, const json_t *auth)
     s->token = text_of(auth, "registrytoken");
 }
 
-/* Any server: what is said of registries does not count. */
+/* For an ordinary web server, only the proxy settings apply. */
 static int open_web(struct endpoints *s, const char *address, const char *config,
                     struct sw_err *err)
 {
@@ -190,23 +191,23 @@ static int open_web(struct endpoints *s, const char *address, const char *config
     if (r == 0)
         (void)snprintf(s->ends[0].url, sizeof(s->ends[0].url), "%.*s", n, address);
     s->n_ends = 1;
-    s->http_client = true;
+    s->web_server = true;
     return r;
 }
 
 int endpoints_open(struct endpoints *s, const json_t *setup, struct sw_err *err)
 {
-    const char *http_client = json_string_value(json_object_get(setup, "web"));
+    const char *address = json_string_value(json_object_get(setup, "web"));
     const char *host = json_string_value(json_object_get(setup, "registry"));
     const char *config = json_string_value(json_object_get(setup, "config"));
     char url[ENDPOINTS_HOST_MAX + 16];
     json_t *daemon = NULL;
     int r;
 
-    if (http_client != NULL && config != NULL)
-        return open_web(s, http_client, config, err);
+    if (address != NULL && config != NULL)
+        return open_web(s, address, config, err);
     if (host == NULL || config == NULL || strlen(host) >= sizeof(s->host))
-        return sw_err_set(err, SW_E_INVALID, "no registry is named");
+        return sw_err_set(err, SW_E_INVALID, "the setup message has no registry");
     strcpy(s->host, host);
     r = read_daemon(config, &daemon, err);
     if (r == 0)
@@ -222,7 +223,7 @@ int endpoints_open(struct endpoints *s, const json_t *setup, struct sw_err *err)
     return r == 0 ? add_end(s, config, url, false, err) : r;
 }
 
-/* ---- addresses: without rights --------------------------------------------------------------- */
+/* ---- insecure registries, after dropping privileges ------------------------------------------ */
 
 static struct sw_ip address_of(const struct sockaddr *sa)
 {
@@ -246,10 +247,11 @@ static bool is_within(const struct addrinfo *all, struct sw_prefix p)
     return false;
 }
 
-/* By name, with or without its port, or by address. The machine itself always is. */
+/* An entry matches by name, with or without the port, or by address. Loopback is always
+ * insecure. */
 static bool is_insecure(const struct endpoints *s, const char *authority)
 {
-    static const char *const own[] = { "127.0.0.0/8", "::1/128" };
+    static const char *const loopback[] = { "127.0.0.0/8", "::1/128" };
     const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
     size_t len = authority[0] == '[' ? strcspn(authority, "]") : strcspn(authority, ":/");
     SW_CLEANUP(sw_free_ptr)
@@ -262,8 +264,8 @@ static bool is_insecure(const struct endpoints *s, const char *authority)
         return false;
     if (getaddrinfo(name, NULL, &hints, &all) != 0)
         all = NULL;
-    for (size_t i = 0; i < SW_ARRAY_LEN(own); i++)
-        found = found || (sw_prefix_parse(own[i], &p) && is_within(all, p));
+    for (size_t i = 0; i < SW_ARRAY_LEN(loopback); i++)
+        found = found || (sw_prefix_parse(loopback[i], &p) && is_within(all, p));
     for (const char *line = sw_buf_str(&s->insecure); !found && *line != '\0';) {
         char entry[ENDPOINTS_HOST_MAX];
         size_t n = strcspn(line, "\n");
@@ -283,14 +285,14 @@ int endpoints_settle(struct endpoints *s, struct sw_err *err)
     struct endpoint *last = &s->ends[s->n_ends - 1];
     char plain[sizeof(last->url)];
 
-    if (s->http_client)
+    if (s->web_server)
         return 0;
     for (size_t i = 0; i < s->n_ends; i++)
         s->ends[i].insecure = is_insecure(s, strstr(s->ends[i].url, "://") + 3);
     if (!last->insecure)
         return 0;
     if (s->no_proxy == NULL)
-        return sw_err_set(err, -ENOMEM, "settings of registries");
+        return sw_err_set(err, -ENOMEM, "read the registry settings");
     (void)snprintf(plain, sizeof(plain), "http%s", last->url + strlen("https"));
     last[1] = (struct endpoint){ .insecure = true };
     strcpy(last[1].url, plain);

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * endpoints.h - a registry: where it may answer, whom to trust there, who we are.
+ * endpoints.h - the endpoints of a registry (mirrors, HTTPS, plain HTTP), their TLS settings, and
+ * the credentials.
  *
- * Settings are Docker's own, in "config" of the first order (/etc/docker): daemon.json's
- * "registry-mirrors", "insecure-registries" and "proxies", certs.d/HOST:PORT/{*.crt,*.cert,*.key};
- * and swarmd's. Read once, as root, then never changed: all lanes share it. */
+ * The settings come from swarmd's setup message and from Docker's configuration directory ("config"
+ * in that message, normally /etc/docker): "registry-mirrors", "insecure-registries" and "proxies"
+ * in daemon.json, and certs.d/HOST:PORT/{*.crt,*.cert,*.key}. They are read once, as root, and
+ * never change afterwards, so all lanes share them. */
 #ifndef SWARM_AGENT_REGISTRY_HELPER_ENDPOINTS_H
 #define SWARM_AGENT_REGISTRY_HELPER_ENDPOINTS_H
 
@@ -19,32 +21,33 @@
 #define ENDPOINTS_HOST_MAX 280
 
 struct endpoint {
-    char url[512];      /* "https://registry.example:5000", no slash at its end */
-    bool mirror;        /* of others: gets no credentials, and may fail in any way */
-    bool insecure;      /* its certificate may be anybody's */
-    struct sw_buf ca;   /* PEM, beside the system's; empty: none */
-    struct sw_buf cert; /* PEM, for those who want to know their clients; empty: none */
+    char url[512];      /* "https://registry.example:5000", without a trailing slash */
+    bool mirror;        /* gets no credentials, and is skipped after any failure */
+    bool insecure;      /* its certificate is not verified */
+    struct sw_buf ca;   /* PEM, trusted in addition to the system's CAs; may be empty */
+    struct sw_buf cert; /* PEM client certificate; may be empty */
     struct sw_buf key;
 };
 
 struct endpoints {
-    char host[ENDPOINTS_HOST_MAX];       /* as names have it: "docker.io" */
+    char host[ENDPOINTS_HOST_MAX];       /* as in image references: "docker.io" */
     struct endpoint ends[ENDPOINTS_MAX]; /* tried in this order */
     size_t n_ends;
     struct sw_buf insecure; /* "10.0.0.0/8\n", "host:5000\n" */
-    char *user;             /* NULL: nobody */
+    char *user;             /* NULL: anonymous */
     char *password;
     char *identity; /* a refresh token, instead of a password */
-    char *token;    /* for the registry itself */
+    char *token;    /* a bearer token to send directly to the registry */
     char *no_proxy;
-    bool http_client; /* it is no registry */
+    bool web_server; /* an ordinary web server, not a registry */
 };
 
-/** endpoints_open() - Return: 0; SW_E_INVALID for settings that are none; -errno; -ENOMEM. The process
- * ends with what was made. */
+/** endpoints_open() - read the settings. @s is never freed; it lasts as long as the process.
+ * Return: 0; SW_E_INVALID for invalid settings; -errno. */
 int endpoints_open(struct endpoints *s, const json_t *setup, struct sw_err *err);
-/** endpoints_settle() - what needs the network: may it be spoken to without certificate, or in clear?
- * After the rights are gone. */
+/** endpoints_settle() - decide which endpoints are insecure, and add the plain HTTP fallback. This
+ * needs DNS, so call it after dropping privileges.
+ * Return: 0; -ENOMEM. */
 int endpoints_settle(struct endpoints *s, struct sw_err *err);
 
 #endif

@@ -17,13 +17,13 @@
 
 #define REFUSAL_MAX ((size_t)64 << 10)
 #define CONNECT_MS  15000L
-#define STALL_S     30L /* without a byte */
+#define STALL_S     30L /* timeout without any data */
 #define HOPS_MAX    5
 
 int http_client_init(struct http_client *w, struct sw_err *err)
 {
     w->easy = curl_easy_init();
-    return w->easy != NULL ? 0 : sw_err_set(err, -ENOMEM, "speak to a registry");
+    return w->easy != NULL ? 0 : sw_err_set(err, -ENOMEM, "create an HTTP client");
 }
 
 void http_client_fini(struct http_client *w)
@@ -37,7 +37,7 @@ struct exchange {
     bool stopped; /* by take() or alive() */
 };
 
-/* ---- what libcurl calls ---------------------------------------------------------------------- */
+/* ---- libcurl callbacks ----------------------------------------------------------------------- */
 
 static size_t on_data(char *data, size_t one, size_t n, void *arg)
 {
@@ -51,13 +51,13 @@ static size_t on_data(char *data, size_t one, size_t n, void *arg)
         return x->stopped ? CURL_WRITEFUNC_ERROR : n;
     }
     if (c->refusal.len + n > REFUSAL_MAX)
-        return CURL_WRITEFUNC_ERROR; /* enough to know why */
+        return CURL_WRITEFUNC_ERROR; /* enough for the error message */
     sw_buf_add(&c->refusal, data, n);
     return n;
 }
 
-/* Without a way back: a chunk that breaks off may have arrived in part, and must not be sent again as
- * a whole before the registry was asked. */
+/* There is deliberately no seek callback, so libcurl cannot resend. Part of an interrupted chunk
+ * may have arrived, and the registry must be asked for its offset first. */
 static size_t on_upload(char *to, size_t one, size_t n, void *arg)
 {
     struct exchange *x = arg;
@@ -90,7 +90,8 @@ static void set_blob(CURL *h, CURLoption option, const struct sw_buf *b)
         (void)curl_easy_setopt(h, option, &blob);
 }
 
-/* The system's authorities count as well: libcurl looks them up in their folder. */
+/* The system's CAs remain trusted, since libcurl still searches their directory. The client
+ * certificate is sent only if the server is @known, that is, the endpoint itself. */
 static void set_trust(CURL *h, const struct endpoint *e, bool known)
 {
     if (e->insecure) {
@@ -156,7 +157,7 @@ static void set_call(CURL *h, struct exchange *x)
     (void)curl_easy_setopt(h, CURLOPT_NOPROGRESS, 0L);
 }
 
-static void set_manners(CURL *h, const struct endpoints *s, const char *url, char *why)
+static void set_common_options(CURL *h, const struct endpoints *s, const char *url, char *why)
 {
     SW_CLEANUP(sw_free_ptr) char *agent = sw_asprintf("swarm/%s", sw_version);
 
@@ -172,7 +173,7 @@ static void set_manners(CURL *h, const struct endpoints *s, const char *url, cha
     (void)curl_easy_setopt(h, CURLOPT_ERRORBUFFER, why);
 }
 
-/* ---- its answer ------------------------------------------------------------------------------ */
+/* ---- the response ---------------------------------------------------------------------------- */
 
 static const char *header(CURL *h, const char *name, size_t nth)
 {
@@ -182,7 +183,7 @@ static const char *header(CURL *h, const char *name, size_t nth)
                                                                                  : NULL;
 }
 
-/* An address relative to the one that was asked. */
+/* Resolves @where relative to the URL @base. */
 static void resolve(const char *base, const char *where, char out[HTTP_URL_MAX])
 {
     CURLU *u = curl_url();
@@ -197,7 +198,8 @@ static void resolve(const char *base, const char *where, char out[HTTP_URL_MAX])
     curl_url_cleanup(u);
 }
 
-/* "0-99": a hundred bytes; but "0-0": none. Some write "bytes=" before it. */
+/* In an upload's Range header, "0-99" means 100 bytes, but "0-0" means none. Some registries prefix
+ * it with "bytes=". */
 static uint64_t received(const char *range)
 {
     const char *last = strchr(range, '-');
@@ -242,7 +244,7 @@ static void read_headers(CURL *h, const char *url, struct http_client_call *c)
 static int no_answer(struct http_client_call *c, CURL *h, const char *url, CURLcode code,
                      const char *why, struct sw_err *err)
 {
-    long tunnel = 0; /* a proxy's answer */
+    long tunnel = 0; /* the proxy's status for CONNECT */
 
     (void)curl_easy_getinfo(h, CURLINFO_HTTP_CONNECTCODE, &tunnel);
     c->no_answer = code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST ||
@@ -262,7 +264,7 @@ static int hop(struct http_client *w, const struct endpoints *s, const struct en
     CURLcode code;
 
     curl_easy_reset(w->easy);
-    set_manners(w->easy, s, url, why);
+    set_common_options(w->easy, s, url, why);
     set_trust(w->easy, e, http_same_server(url, e->url));
     set_call(w->easy, &x);
     (void)curl_easy_setopt(w->easy, CURLOPT_HTTPHEADER, list);
@@ -324,7 +326,7 @@ int http_client_send(struct http_client *w, const struct endpoints *s, const str
     char url[HTTP_URL_MAX];
 
     if (strlen(c->url) >= sizeof(url))
-        return sw_err_set(err, SW_E_PROTOCOL, "an address of the registry is too long");
+        return sw_err_set(err, SW_E_PROTOCOL, "a registry URL is too long");
     strcpy(url, c->url);
     c->no_answer = false;
     c->elsewhere = false;
@@ -334,10 +336,10 @@ int http_client_send(struct http_client *w, const struct endpoints *s, const str
         if (r < 0 || !is_redirect(c))
             return r;
         if (strncmp(url, "https:", 6) == 0 && strncmp(c->where, "https:", 6) != 0 && !e->insecure)
-            return sw_err_set(err, SW_E_PROTOCOL, "the registry points from https to %s",
+            return sw_err_set(err, SW_E_PROTOCOL, "the registry redirects from https to %s",
                               sw_shown_url(c->where).s);
         c->elsewhere = c->elsewhere || !http_same_server(url, c->where);
         strcpy(url, c->where);
     }
-    return sw_err_set(err, SW_E_PROTOCOL, "the registry points from one place to the next");
+    return sw_err_set(err, SW_E_PROTOCOL, "too many redirects from the registry");
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * http.h - one question to a web server and its answer, redirects followed.
+ * http.h - one HTTP request and its response, with redirects followed.
  *
- * Who we are is told to the server that was asked, never to one it points to: neither the
- * authorization nor the client certificate goes along when scheme, host or port change. */
+ * Credentials go only to the server that was asked. When a redirect changes the scheme, host or
+ * port, neither the Authorization header nor the client certificate is sent. */
 #ifndef SWARM_AGENT_REGISTRY_HELPER_HTTP_H
 #define SWARM_AGENT_REGISTRY_HELPER_HTTP_H
 
@@ -18,52 +18,52 @@
 #define HTTP_URL_MAX 8192
 
 struct http_client {
-    void *easy; /* libcurl's handle: keeps connections */
+    void *easy; /* libcurl's handle, which keeps connections open */
 };
 
 struct http_client_call {
     const char *method; /* "GET" */
     const char *url;
-    const char *authorization;     /* "Bearer ..", for the server of @url alone; NULL: none */
+    const char *authorization;     /* "Bearer ..", only for the server of @url; may be NULL */
     const char *accept;            /* NULL: anything */
-    const char *type;              /* of what is sent */
-    uint64_t from;                 /* of the body that is wanted: bytes to leave out */
-    const char *form;              /* POST: what is sent, NULL: nothing */
-    int file;                      /* PUT, PATCH: what is sent; -1: nothing */
-    uint64_t file_from, file_size; /* of that */
-    bool ranged;                   /* and is told which bytes these are */
-    /** take() - a piece of a good answer. Return: 0; < 0: no more. */
+    const char *type;              /* Content-Type of the request body */
+    uint64_t from;                 /* offset for a Range request; 0: the whole body */
+    const char *form;              /* the request body as a string, or NULL */
+    int file;                      /* PUT, PATCH: the request body as a file, or -1 */
+    uint64_t file_from, file_size; /* the part of that file to send */
+    bool ranged;                   /* send Content-Range with it */
+    /** take() - receives the body of a 2xx response in pieces. Return: 0; < 0 to abort. */
     int (*take)(void *arg, const void *data, size_t n);
-    /** alive() - called now and then. Return: 0; < 0: give up. */
+    /** alive() - called periodically. Return: 0; < 0 to abort. */
     int (*alive)(void *arg);
     void *arg;
 
-    uint64_t sent;      /* of the file, so far */
-    long status;        /* filled from here on */
-    int64_t modified_s; /* since 1970; 0: not said */
+    uint64_t sent;      /* bytes of the file sent so far */
+    long status;        /* this and the following fields describe the response */
+    int64_t modified_s; /* Last-Modified in seconds since 1970; 0 if absent */
     char media_type[256];
     char digest[128];
-    char where[HTTP_URL_MAX]; /* Location, absolute; Link's next page */
-    long retry_after_s;       /* -1: not said */
-    uint64_t received;        /* of an upload, so far; 0: nothing, or not said */
+    char where[HTTP_URL_MAX]; /* absolute URL from Location, or the next page from Link */
+    long retry_after_s;       /* -1 if absent */
+    uint64_t received;        /* bytes of an upload that the server has; 0 if none or unknown */
     struct challenge challenge;
-    struct sw_buf refusal; /* the beginning of an answer that is none of 2xx; sw_buf_fini() */
-    bool elsewhere;        /* it came from another server than was asked */
-    bool no_answer;        /* could not be reached, or did not speak this protocol */
+    struct sw_buf refusal; /* start of the body of a non-2xx response; needs sw_buf_fini() */
+    bool elsewhere;        /* a redirect led to another server */
+    bool no_answer;        /* the server was unreachable or did not speak this protocol */
 };
 
 int http_client_init(struct http_client *w, struct sw_err *err);
 void http_client_fini(struct http_client *w);
 /**
- * http_client_send() - blocks until the answer is complete
- * @e: whom to trust
+ * http_client_send() - send the request and block until the response is complete
+ * @e: provides the TLS settings
  *
- * Return: 0, whatever the status; SW_E_UNAVAILABLE when there is none or it breaks off;
- * SW_E_CANCELED after take() or alive(); SW_E_PROTOCOL for redirects that are not followed.
+ * Return: 0 for any HTTP status; SW_E_UNAVAILABLE if there is no response or it is cut short;
+ * SW_E_CANCELED if take() or alive() aborted; SW_E_PROTOCOL for a redirect that is not followed.
  */
 int http_client_send(struct http_client *w, const struct endpoints *s, const struct endpoint *e,
                      struct http_client_call *c, struct sw_err *err);
-/** http_same_server() - scheme, host and port of two addresses are the same. */
+/** http_same_server() - whether two URLs have the same scheme, host and port. */
 bool http_same_server(const char *a, const char *b);
 
 #endif

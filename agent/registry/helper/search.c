@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * search.c - which images a registry has that people may want.
+ * search.c - `docker search`.
  *
- * Docker Hub and some others answer /v1/search; of the rest many list their repositories, whose names
- * are looked through here. Source: moby registry/search.go; distribution docs/spec/api.md
+ * Docker Hub and some other registries implement /v1/search. For the rest, the repository catalog
+ * is fetched and filtered here. Source: moby registry/search.go; distribution docs/spec/api.md
  * ("Listing Repositories"). */
 #include <errno.h>
 #include <string.h>
@@ -29,7 +29,7 @@ static int on_text(void *arg, const void *data, size_t n)
     return 0;
 }
 
-/* @next: filled: where the next page is; "": this was the last. */
+/* @next receives the URL of the next page, or "" after the last one. */
 static int ask(struct lane *l, const char *path, json_t **out, char next[HTTP_URL_MAX],
                struct sw_err *err)
 {
@@ -47,10 +47,11 @@ static int ask(struct lane *l, const char *path, json_t **out, char next[HTTP_UR
     if (r < 0)
         return r;
     *out = json_loadb(sw_buf_str(&text), text.len, 0, NULL);
-    return *out != NULL ? 0 : sw_err_set(err, SW_E_PROTOCOL, "the registry's answer is no JSON");
+    return *out != NULL ? 0
+                        : sw_err_set(err, SW_E_PROTOCOL, "the registry's answer is not valid JSON");
 }
 
-static int tell(const struct lane *l, const json_t *found, struct sw_err *err)
+static int send_result(const struct lane *l, const json_t *found, struct sw_err *err)
 {
     char *text = json_dumps(found, JSON_COMPACT);
     int r =
@@ -59,7 +60,7 @@ static int tell(const struct lane *l, const json_t *found, struct sw_err *err)
             ? sw_err_set(err, SW_E_CANCELED, "canceled")
             : 0;
 
-    free(text); /* jansson's */
+    free(text); /* allocated by jansson */
     return r;
 }
 
@@ -75,12 +76,13 @@ static int by_index(struct lane *l, const struct request *o, struct sw_err *err)
     const json_t *results;
     int r;
 
-    while (hub && l->endpoints->ends[l->end].mirror) /* whose certificate may be anybody's */
+    /* avoid a mirror's TLS settings, which may be insecure */
+    while (hub && l->endpoints->ends[l->end].mirror)
         l->end++;
     r = ask(l, path, &answer, next, err);
     results = json_object_get(answer, "results");
     for (size_t i = 0; r == 0 && i < json_array_size(results); i++)
-        r = tell(l, json_array_get(results, i), err);
+        r = send_result(l, json_array_get(results, i), err);
     json_decref(answer);
     curl_free(term);
     return r;
@@ -108,7 +110,7 @@ static int by_catalog(struct lane *l, const struct request *o, struct sw_err *er
             if (one == NULL)
                 continue;
             found++;
-            r = tell(l, one, err);
+            r = send_result(l, one, err);
             json_decref(one);
         }
         json_decref(answer);
@@ -131,7 +133,7 @@ int search(struct lane *l, const struct request *o, json_t *out, struct sw_err *
         *err = why;
     else if (r < 0)
         (void)sw_err_set(err, SW_E_NOT_FOUND,
-                         "registry %s offers no search, and does not list what it has: %.250s",
+                         "registry %s supports neither search nor listing its repositories: %.250s",
                          l->endpoints->host, why.msg);
     return r == 0 ? 0 : err->code;
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * upload.c - blobs and manifests on their way to a registry.
+ * upload.c - upload blobs and manifests to a registry.
  *
- * Source: distribution docs/spec/api.md ("Pushing An Image"), OCI distribution specification 1.1. */
+ * Source: distribution docs/spec/api.md ("Pushing An Image"), OCI distribution specification
+ * 1.1. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,9 +12,9 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 
-#define CHUNK_BYTES ((uint64_t)64 << 20)
-#define RESUMES     3u /* without any progress */
-#define BEGINNINGS  3u
+#define CHUNK_BYTES     ((uint64_t)64 << 20)
+#define RESUMES         3u /* attempts without progress */
+#define UPLOAD_ATTEMPTS 3u
 
 int upload_has(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
@@ -44,11 +45,11 @@ int upload_begin(struct lane *l, const char *repo, const char *digest, const cha
                            .file = -1 };
     int r;
 
-    if (mounting) /* the token must allow for both */
+    if (mounting) /* the token must cover both repositories */
         lane_forget(l);
     r = path == NULL ? sw_err_set(err, -ENOMEM, "send a blob") : lane_ask(l, &c, err);
     if (r == 0 && c.http_client.status != 201 && c.http_client.where[0] == '\0')
-        r = sw_err_set(err, SW_E_PROTOCOL, "the registry does not say where blobs go");
+        r = sw_err_set(err, SW_E_PROTOCOL, "the registry returned no upload location");
     (void)snprintf(where, HTTP_URL_MAX, "%s",
                    c.http_client.status == 201 ? "" : c.http_client.where);
     lane_call_fini(&c);
@@ -61,7 +62,7 @@ static void follow(char where[HTTP_URL_MAX], const struct lane_call *c)
         (void)snprintf(where, HTTP_URL_MAX, "%s", c->http_client.where);
 }
 
-/* Bytes of one chunk need no range, and not every registry knows of them. */
+/* Content-Range is omitted if the blob fits in one chunk, because not all registries support it. */
 static int send_chunk(struct lane *l, const struct request *o, uint64_t from, uint64_t n,
                       char where[HTTP_URL_MAX], struct sw_err *err)
 {
@@ -100,8 +101,8 @@ static int finish(struct lane *l, const struct request *o, const char *where, st
     return r;
 }
 
-/* After a chunk that broke off: where to go on. Return: 0; < 0: the registry has given the upload up.
- */
+/* After an interrupted chunk, asks for the offset to resume at.
+ * Return: 0; < 0 if the registry has dropped the upload. */
 static int ask_received(struct lane *l, const struct request *o, uint64_t *at,
                         char where[HTTP_URL_MAX], struct sw_err *err)
 {
@@ -111,7 +112,8 @@ static int ask_received(struct lane *l, const struct request *o, uint64_t *at,
     int r = lane_ask(l, &c, err);
 
     if (r == 0 && c.http_client.received > o->size)
-        r = sw_err_set(err, SW_E_PROTOCOL, "the registry has more of a blob than there is");
+        r = sw_err_set(err, SW_E_PROTOCOL,
+                       "the registry reports an upload offset beyond the end of the blob");
     if (r == 0) {
         *at = c.http_client.received;
         follow(where, &c);
@@ -124,7 +126,7 @@ static int send_all(struct lane *l, const struct request *o, char where[HTTP_URL
                     struct sw_err *err)
 {
     uint64_t at = 0;
-    uint64_t best = 0; /* that the registry has had */
+    uint64_t best = 0; /* highest offset that the registry has confirmed */
 
     for (unsigned failed = 0; at < o->size;) {
         uint64_t n = SW_MIN(CHUNK_BYTES, o->size - at);
@@ -143,14 +145,14 @@ static int send_all(struct lane *l, const struct request *o, char where[HTTP_URL
     return finish(l, o, where, err);
 }
 
-/* A registry may give up an upload that broke off, as docker's own does: the blob begins anew. */
+/* A registry may drop an interrupted upload, as Docker's does. The blob is then uploaded again. */
 int upload_blob(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
     const char *mount = json_string_value(json_object_get(o->all, "mount"));
     char where[HTTP_URL_MAX];
     int r = SW_E_UNAVAILABLE;
 
-    for (unsigned i = 0; r == SW_E_UNAVAILABLE && i < BEGINNINGS; i++) {
+    for (unsigned i = 0; r == SW_E_UNAVAILABLE && i < UPLOAD_ATTEMPTS; i++) {
         r = upload_begin(l, o->repo, o->what, mount, where, err);
         (void)json_object_set_new(out, "mounted", json_boolean(r == 0 && where[0] == '\0'));
         if (r == 0 && where[0] != '\0')

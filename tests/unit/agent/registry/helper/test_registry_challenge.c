@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What registries ask for in WWW-Authenticate. */
+ * Tests the parser of WWW-Authenticate challenges. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -9,7 +9,7 @@
 
 #include "agent/registry/helper/challenge.h"
 
-static void a_bearer_challenge_says_where_tokens_are(void **state)
+static void bearer_challenge_yields_realm_service_and_scope(void **state)
 {
     struct challenge c = { .basic = false };
 
@@ -23,7 +23,7 @@ static void a_bearer_challenge_says_where_tokens_are(void **state)
     assert_string_equal(c.scope, "repository:a/b:pull,push");
 }
 
-static void schemes_may_share_a_header_or_not(void **state)
+static void schemes_can_be_in_one_header_or_several(void **state)
 {
     struct challenge one = { .basic = false };
     struct challenge two = { .basic = false };
@@ -39,7 +39,7 @@ static void schemes_may_share_a_header_or_not(void **state)
     assert_string_equal(two.realm, "https://a");
 }
 
-static void what_is_malformed_counts_as_not_there(void **state)
+static void malformed_parameters_are_ignored(void **state)
 {
     static const char *const bad[] = { "",    "=",         "\"", "Bearer realm=\"https://a",
                                        ",,,", "Digest x=1" };
@@ -67,9 +67,9 @@ static void what_is_malformed_counts_as_not_there(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_bearer_challenge_says_where_tokens_are),
-        cmocka_unit_test(schemes_may_share_a_header_or_not),
-        cmocka_unit_test(what_is_malformed_counts_as_not_there),
+        cmocka_unit_test(bearer_challenge_yields_realm_service_and_scope),
+        cmocka_unit_test(schemes_can_be_in_one_header_or_several),
+        cmocka_unit_test(malformed_parameters_are_ignored),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
