@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * pull.c - an image from a registry: manifest, config, layers, on the thread of its operation. */
+ * pull.c - pull an image from a registry: manifest, config and layers, on the operation's
+ * thread. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,13 +11,13 @@
 #include "common/base/macro.h"
 
 #define MEDIA_OCI_CONFIG "application/vnd.oci.image.config.v1+json"
-#define DEPTH_MAX        3 /* indexes in indexes */
+#define DEPTH_MAX        3 /* limit on nested indexes */
 
 struct pull {
     struct image_op *op;
     struct image_ref ref;
     struct platform want;
-    bool asked; /* for that platform, not only for what runs here */
+    bool asked; /* the platform was requested explicitly */
     struct image_remote from;
     const struct image_lines_cb *cb;
     void *arg;
@@ -44,7 +45,7 @@ static int on_small(void *arg, const void *data, size_t n, struct sw_err *err)
     const struct small *s = arg;
 
     if (s->out->len + n > s->max)
-        return sw_err_set(err, SW_E_INVALID, "it is larger than the manifest says");
+        return sw_err_set(err, SW_E_INVALID, "the blob is larger than the manifest says");
     sw_buf_add(s->out, data, n);
     return 0;
 }
@@ -68,7 +69,7 @@ int pull_blob(const struct image_remote *from, const struct manifest_desc *d, st
                             digest);
 }
 
-/* What an artifact that is no image has there is said by its name. */
+/* Rejects OCI artifacts that are not images, with their media type in the error. */
 static int check_type(const char *what, const char *type, const char *const *known, size_t n,
                       struct sw_err *err)
 {
@@ -100,7 +101,7 @@ struct found {
     struct sw_buf json;
     struct manifest manifest;
     char digest[IMAGE_DIGEST_LEN + 1];
-    char top[IMAGE_DIGEST_LEN + 1]; /* of the first document: what the name stands for */
+    char top[IMAGE_DIGEST_LEN + 1]; /* digest of the first document, which the tag refers to */
 };
 
 static void found_fini(struct found *f)
@@ -140,7 +141,7 @@ static int keep_document(struct stage *s, const struct sw_buf *json, struct sw_e
     return r == 0 ? stage_blob_keep(s, &b, err) : r;
 }
 
-/* Indexes are kept, so that other nodes can see that the manifest belongs to one. */
+/* Indexes are stored too, so that other nodes can verify that the manifest belongs to them. */
 static int get_manifest(const struct pull *p, struct stage *s, const char *what, struct found *f,
                         struct sw_err *err)
 {
@@ -176,7 +177,7 @@ static int check_platform(const struct pull *p, const struct config_facts *facts
         platform_fit(&p->want, facts->os, facts->architecture, facts->variant) >= 0)
         return 0;
     if (!p->asked && strcmp(facts->os, "linux") == 0)
-        return 0; /* whoever has only one kind gets that: binfmt_misc may run it */
+        return 0; /* accept another architecture: binfmt_misc may be able to run it */
     (void)snprintf(is.os, sizeof(is.os), "%s", facts->os);
     (void)snprintf(is.arch, sizeof(is.arch), "%s", facts->architecture);
     (void)snprintf(is.variant, sizeof(is.variant), "%s", facts->variant);
@@ -188,8 +189,8 @@ static int check_platform(const struct pull *p, const struct config_facts *facts
                       wanted, actual);
 }
 
-static int name_it(const struct pull *p, const struct found *f, const char *tag, struct image *img,
-                   struct sw_err *err)
+static int record_names(const struct pull *p, const struct found *f, const char *tag,
+                        struct image *img, struct sw_err *err)
 {
     char full[IMAGE_REF_MAX + 32];
     char **names = NULL;
@@ -234,7 +235,7 @@ static int get_parts(const struct pull *p, struct stage *s, const struct found *
     return r == 0 ? stage_image(s, &what, img, err) : r;
 }
 
-/* @tag: NULL: by its digest. */
+/* If @tag is NULL, pulls by digest. */
 static int pull_one(struct pull *p, struct stage *s, const char *tag, struct sw_err *err)
 {
     const char *what = tag != NULL ? tag : p->ref.digest;
@@ -257,7 +258,7 @@ static int pull_one(struct pull *p, struct stage *s, const char *tag, struct sw_
     if (r == 0)
         r = get_parts(p, s, &f, &facts, &img, err);
     if (r == 0)
-        r = name_it(p, &f, tag, img, err);
+        r = record_names(p, &f, tag, img, err);
     if (r == 0)
         r = keep_document(s, &config, err);
     if (r == 0)
@@ -285,7 +286,7 @@ static int pull_all(struct pull *p, struct stage *s, struct sw_err *err)
     return r;
 }
 
-/* In docker's words, which people search for. */
+/* Rewrites registry errors into Docker's messages, which users search for. */
 static int explain(const struct pull *p, int r, struct sw_err *err)
 {
     struct sw_err why = *err;
@@ -304,7 +305,7 @@ static int explain(const struct pull *p, int r, struct sw_err *err)
                           "pull access denied for %.150s, repository does not exist or may require "
                           "'docker login': %.200s",
                           name, why.msg);
-    if (r == SW_E_UNAUTHORIZED) /* which would have the client ask for a password */
+    if (r == SW_E_UNAUTHORIZED) /* status 401 would make the client prompt for a password */
         err->code = SW_E_INTERNAL;
     return err->code;
 }
@@ -342,7 +343,7 @@ static void on_done(const struct sw_err *err, void *arg)
     char full[IMAGE_REF_MAX + 32];
     char line[IMAGE_REF_MAX + 96];
 
-    on_told(p->op); /* makes room */
+    on_told(p->op); /* drain the pipe, so that the write below cannot block */
     p->say.op = NULL;
     image_ref_familiar(&p->ref, full);
     (void)snprintf(line, sizeof(line), "Status: %s for %s",
@@ -378,7 +379,7 @@ int image_pull(struct image_store *s, struct image_op **out, const struct image_
     p->from = what->from;
     p->ref = *what->ref;
     if (p->ref.digest[0] != '\0')
-        p->ref.tag[0] = '\0'; /* the digest decides */
+        p->ref.tag[0] = '\0'; /* the digest takes precedence */
     p->asked = what->platform != NULL && what->platform[0] != '\0';
     p->cb = cb;
     p->arg = arg;
@@ -392,7 +393,7 @@ int image_pull(struct image_store *s, struct image_op **out, const struct image_
     }
     r = op_new(s, &p->op, &opt, err);
     if (r < 0)
-        return r; /* and all is freed */
+        return r; /* op_new() has freed p */
     *out = p->op;
     return 0;
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * remote.h - images from and for places that are no nodes: what pull and push need of a registry.
+ * remote.h - pull and push, and the interface that they need from a registry.
  *
- * The functions block and are called on threads of the operation. Those with a @lane may run side by
- * side, one for each number below IMAGE_LANES; the others count as lane 0. */
+ * The functions of struct image_remote block and are called on the operation's threads. Those with
+ * a @lane may run concurrently, one per lane below IMAGE_LANES. The others use lane 0. */
 #ifndef SWARM_AGENT_IMAGE_REMOTE_H
 #define SWARM_AGENT_IMAGE_REMOTE_H
 
@@ -29,36 +29,38 @@ struct image_sending {
 };
 
 struct image_remote {
-    /** open() - before all others. @cancel_fd: readable when the operation is to end. */
+    /** open() - called first. @cancel_fd becomes readable when the operation is canceled. */
     int (*open)(void *arg, int cancel_fd, struct sw_err *err);
-    /** close() - after all others, on the same thread, also when open() failed. */
+    /** close() - called last, on the same thread as open(), even if that failed. */
     void (*close)(void *arg);
-    /** manifest() - @what: a tag or digest. @out: what came, not checked. */
+    /** manifest() - fetch the manifest @what, a tag or digest. @out is not verified. */
     int (*manifest)(void *arg, const char *what, struct sw_buf *out, char type[128],
                     struct sw_err *err);
-    /** tags() - @out: "1\0latest\0". */
+    /** tags() - list the repository's tags as "1\0latest\0". */
     int (*tags)(void *arg, struct sw_buf *out, struct sw_err *err);
-    /** blob() - from byte @from on. @take: Return: 0; < 0 with @err: no more. */
+    /** blob() - fetch a blob from byte offset @from. @take returns 0, or < 0 with @err to stop. */
     int (*blob)(void *arg, unsigned lane, const char *digest, uint64_t size, uint64_t from,
                 int (*take)(void *take_arg, const void *data, size_t n, struct sw_err *err),
                 void *take_arg, struct sw_err *err);
-    /** has() - @out: filled. */
+    /** has() - check whether the repository has a blob. */
     int (*has)(void *arg, unsigned lane, const char *digest, bool *out, struct sw_err *err);
-    /** send() - a blob that it lacks, from @file; or have it taken from the repository @mount, if
-     * that is not "". @sent: how far it is. @mounted: filled. */
+    /** send() - upload a blob from @what->file, calling @what->sent with the progress. If
+     * @what->mount is not "", try a cross-repository mount first; @mounted reports whether that
+     * worked. */
     int (*send)(void *arg, unsigned lane, const struct image_sending *what, bool *mounted,
                 struct sw_err *err);
-    /** copy() - a manifest with all it names, from the repository @from of the same place, unless it is
-     * there. @from: "": none. Return: 0; SW_E_NOT_FOUND and others: it can't be had there. */
+    /** copy() - make sure that the repository has a manifest and everything it refers to, copying
+     * them if necessary from the repository @from of the same registry ("" for none).
+     * Return: 0; SW_E_NOT_FOUND or another error if that is not possible. */
     int (*copy)(void *arg, const char *digest, const char *from, struct sw_err *err);
-    /** put() - a manifest. @what: the tag or digest it gets. */
+    /** put() - upload a manifest under @what, a tag or digest. */
     int (*put)(void *arg, const char *what, const char *type, int file, uint64_t size,
                struct sw_err *err);
-    void (*free)(void *arg); /* last; on the loop */
+    void (*free)(void *arg); /* the very last call; on the loop */
     void *arg;
 };
 
-/* Lines as docker's daemon writes them, any number at once; borrowed. */
+/* on_lines() receives any number of progress lines in dockerd's format; @text is borrowed. */
 struct image_lines_cb {
     void (*on_lines)(const char *text, size_t len, void *arg);
     void (*on_done)(const struct sw_err *err, void *arg); /* the last callback, unless canceled */
@@ -67,25 +69,30 @@ struct image_lines_cb {
 struct image_pull {
     const struct image_ref *ref; /* with neither tag nor digest: all tags; copied */
     const char *platform;        /* "linux/arm64", NULL: this machine's; copied */
-    struct image_remote from;    /* copied; freed also on failure */
+    struct image_remote from;    /* copied; its free() is called even on failure */
 };
 
 /**
- * image_pull() - get an image, or all of a name
- * @out: borrowed until on_done or image_op_cancel()
- * @cb:  borrowed, static
+ * image_pull() - pull one image, or all tags of a repository
+ * @out: borrowed until on_done() or image_op_cancel()
+ * @cb:  must be static
  *
- * What was there before an interruption is not fetched again. Return: 0; SW_E_INVALID; -ENOMEM.
+ * Data from an interrupted pull is not downloaded again.
+ *
+ * Return: 0; SW_E_INVALID; -ENOMEM.
  */
 int image_pull(struct image_store *s, struct image_op **out, const struct image_pull *what,
                const struct image_lines_cb *cb, void *arg, struct sw_err *err);
 
 /**
- * image_push() - send an image, or all that have the name
- * @ref:  without a tag: all of them
- * @to:   copied; freed also on failure
+ * image_push() - push one image, or all tags of a repository
+ * @ref: without a tag, all tags are pushed
+ * @to:  copied; its free() is called even on failure
  *
- * Manifests leave as they came. Return: 0; SW_E_NOT_FOUND with docker's text; -ENOMEM.
+ * Manifests are sent unchanged, so their digests are preserved. If no image matches, on_done()
+ * receives SW_E_NOT_FOUND with Docker's message.
+ *
+ * Return: 0; -errno.
  */
 int image_push(struct image_store *s, struct image_op **out, const struct image_ref *ref,
                const struct image_remote *to, const struct image_lines_cb *cb, void *arg,

@@ -18,7 +18,7 @@
 #include "common/base/macro.h"
 #include "common/io/unixsock.h"
 
-/* Where certificates and proxies may be said: all that the program gets of our environment. */
+/* The proxy variables are the only part of the environment that the program inherits. */
 static void fill_env(char *env[])
 {
     static const char *const names[] = { "http_proxy=",  "HTTP_PROXY=", "https_proxy=",
@@ -42,9 +42,9 @@ static int send_json(int socket, const json_t *o, const int *fds, size_t n, stru
                                              : sw_unix_send(socket, &message, 1, fds, n);
 
     if (text != NULL)
-        explicit_bzero(text, len); /* credentials may be in it */
-    free(text);                    /* jansson's */
-    return r < 0 ? sw_err_errno(err, (int)-r, "give an order to swarm-registry") : 0;
+        explicit_bzero(text, len); /* it may contain credentials */
+    free(text);                    /* allocated by jansson */
+    return r < 0 ? sw_err_errno(err, (int)-r, "send a request to swarm-registry") : 0;
 }
 
 int helper_client_open(struct run *r, const char *path, const json_t *setup, int cancel_fd,
@@ -92,12 +92,12 @@ static int open_lane(struct run *r, unsigned lane, struct sw_err *err)
     if (r->lanes[lane] >= 0)
         return 0;
     if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) < 0)
-        return sw_err_errno(err, errno, "give an order to swarm-registry");
+        return sw_err_errno(err, errno, "send a request to swarm-registry");
     n = sw_unix_send(r->socket, &message, 1, &ends[1], 1);
     (void)close(ends[1]);
     if (n < 0) {
         (void)close(ends[0]);
-        return sw_err_errno(err, (int)-n, "give an order to swarm-registry");
+        return sw_err_errno(err, (int)-n, "send a request to swarm-registry");
     }
     r->lanes[lane] = ends[0];
     return 0;
@@ -113,7 +113,7 @@ static long pull_error(long code, const char *registry_code)
     return strcasecmp(registry_code, "DENIED") == 0 ? IMAGE_E_DENIED : code;
 }
 
-/* "-10001 manifest unknown: ..\0MANIFEST_UNKNOWN" */
+/* Parses an ERROR frame, such as "-10001 manifest unknown: ..\0MANIFEST_UNKNOWN" */
 static int take_error(const struct frame *f, const struct helper_request *o, struct sw_err *err)
 {
     const char *text = (const char *)f->payload;
@@ -159,7 +159,7 @@ int helper_client_call(struct run *r, const struct helper_request *o, json_t **o
     int rc = open_lane(r, o->lane, err);
 
     if (rc == 0 && (f == NULL || pipe2(report, O_CLOEXEC) < 0))
-        rc = sw_err_errno(err, f == NULL ? ENOMEM : errno, "give an order to swarm-registry");
+        rc = sw_err_errno(err, f == NULL ? ENOMEM : errno, "send a request to swarm-registry");
     if (rc == 0) {
         const int fds[] = { report[1], o->file };
 

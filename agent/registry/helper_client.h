@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * helper_client.h - a run of swarm-registry, for one operation with one registry.
+ * helper_client.h - start swarm-registry for one operation, and send requests to it.
  *
- * The program ends with the thread that started it. Everything blocks: for threads of operations. */
+ * The process dies with the thread that started it. All functions block, so call them on the
+ * operation's threads. */
 #ifndef SWARM_AGENT_REGISTRY_HELPER_CLIENT_H
 #define SWARM_AGENT_REGISTRY_HELPER_CLIENT_H
 
@@ -14,30 +15,35 @@
 #include "common/base/err.h"
 
 struct run {
-    pid_t pid; /* 0: does not run */
+    pid_t pid; /* 0 if it is not running */
     int socket;
-    int lanes[REGISTRY_CHANNELS]; /* each for one thread at a time; -1: not needed so far */
+    /* sockets, each used by one thread at a time; -1 until first needed */
+    int lanes[REGISTRY_CHANNELS];
     int cancel_fd;
-    json_t *pass; /* what the first answer told, for all that come later; then constant */
+    /* endpoint and token from the first reply, sent with later requests; then constant */
+    json_t *pass;
 };
 
-/** helper_client_open() - @path: the program. @setup: protocol.h's first message. @cancel_fd: borrowed. */
+/** helper_client_open() - start the program @path and send it the @setup message (protocol.h).
+ * @cancel_fd is borrowed.
+ * Return: 0; -errno. */
 int helper_client_open(struct run *r, const char *path, const json_t *setup, int cancel_fd,
                        struct sw_err *err);
-/** helper_client_close() - end the program and whatever it does. Fine after a helper_client_open() that failed. */
+/** helper_client_close() - kill the process. Safe after a failed helper_client_open(). */
 void helper_client_close(struct run *r);
 
 struct helper_request {
     unsigned lane;
-    json_t *request; /* stolen */
-    int file;        /* to be sent, -1: none */
-    /** take() - what comes, in pieces; may be NULL. Return: 0; < 0 with @err. */
+    json_t *request; /* owned */
+    int file;        /* file to upload, or -1 */
+    /** take() - receives the data in pieces; may be NULL. Return: 0; < 0 with @err. */
     int (*take)(void *arg, const void *data, size_t n, struct sw_err *err);
     void *arg;
     bool pull; /* return the codes of enum image_remote_error where they apply */
 };
-/** helper_client_call() - @out: what the program says in the end, json_decref(); may be NULL. Return: 0; the
- * program's code and words; SW_E_CANCELED; SW_E_PROTOCOL. */
+/** helper_client_call() - send one request and wait for its result. @out, unless it is NULL,
+ * receives the final object; release it with json_decref().
+ * Return: 0; the error that swarm-registry reported; SW_E_CANCELED; SW_E_PROTOCOL. */
 int helper_client_call(struct run *r, const struct helper_request *o, json_t **out,
                        struct sw_err *err);
 

@@ -1,43 +1,45 @@
 /* SPDX-License-Identifier: Apache-2.0
- * protocol.h - what swarmd tells swarm-registry, and what it gets back.
+ * protocol.h - the protocol between swarmd and swarm-registry.
  *
- * All messages are JSON on sockets (SOCK_SEQPACKET). The first on the program's standard input says
- * which registry it is about:
+ * All messages are JSON on SOCK_SEQPACKET sockets. The first message on the program's standard
+ * input is the setup. It names the registry:
  *
  *   {"registry": "localhost:5000", "config": "/etc/docker", "mirrors": ["http://.."],
  *    "insecure": ["10.0.0.0/8"], "auth": {"username": .., "password": .., "identitytoken": ..,
  *    "registrytoken": ..}}
  *
- * Or that it is about none: {"config": .., "web": address, "clone": folder for a repository}
+ * For a download or a clone it is {"config": .., "web": URL, "clone": directory for git}.
  *
- * Each later one brings a descriptor, a lane: orders on it are done one after the other, those of
- * several lanes side by side. With an order comes the pipe for its report, and for an upload the
- * file as well:
+ * Each later message on standard input carries a socket, called a lane. The requests on one lane
+ * are executed in order, and different lanes run in parallel. A request carries the pipe for its
+ * report and, for an upload, the file:
  *
  *   {"do": "manifest", "repo": "library/web", "what": "1.2" or a digest, "pass": ..}
  *   {"do": "tags", "repo": ..}
  *   {"do": "blob", "repo": .., "what": digest, "size": bytes, "from": offset, "pass": ..}
  *   {"do": "login"}
- *   {"do": "search", "what": a part of names, "size": at most}: objects of /v1/search, each with a 0 behind
+ *   {"do": "search", "what": term, "size": limit}: yields NUL-terminated objects of /v1/search
  *   {"do": "has", "repo": .., "what": digest, "pass": ..}
- *   {"do": "upload", "repo": .., "what": digest, "size": bytes, "mount": repository or "", "pass": ..}
- *   {"do": "copy", "repo": .., "what": digest of a manifest, "from": repository or "", "pass": ..}
+ *   {"do": "upload", "repo": .., "what": digest, "size": bytes, "mount": repo or "", "pass": ..}
+ *   {"do": "copy", "repo": .., "what": digest of a manifest, "from": repo or "", "pass": ..}
  *   {"do": "put", "repo": .., "what": tag or digest, "type": media type, "size": bytes, "pass": ..}
- *   {"do": "get", "what": address}
- *   {"do": "clone", "what": address, "repo": branch, tag, commit or ""}
+ *   {"do": "get", "what": URL}
+ *   {"do": "clone", "what": URL, "repo": branch, tag, commit or ""}
  *
- * A report is frames (agent/unpack/frame.h): ALIVE, DATA (of an upload: the bytes sent so far, in
- * decimal), then DONE with an object, or ERROR with an enum sw_err_code in decimal, a space and the
- * message. A zero byte and the registry's own error code (MANIFEST_UNKNOWN) may follow the message.
- * DONE's "pass" spares other lanes what this one has found out: where the registry answers, and the
- * token it wants. */
+ * A report consists of frames (agent/unpack/frame.h): any number of ALIVE and DATA, and then DONE
+ * or ERROR. During an upload, DATA is the number of bytes sent so far, in decimal. DONE carries an
+ * object. ERROR carries an enum sw_err_code in decimal, a space and the message. A zero byte and
+ * the registry's own error code (MANIFEST_UNKNOWN) may follow the message.
+ *
+ * The "pass" member of DONE holds the working endpoint and the authorization. swarmd adds it to
+ * later requests, so that other lanes need not find the endpoint and authenticate again. */
 #ifndef SWARM_AGENT_REGISTRY_PROTOCOL_H
 #define SWARM_AGENT_REGISTRY_PROTOCOL_H
 
-#define REGISTRY_REQUEST_MAX 65536u /* bytes of a message */
-#define REGISTRY_CHANNELS    4u     /* at most */
+#define REGISTRY_REQUEST_MAX 65536u /* size limit of a message in bytes */
+#define REGISTRY_CHANNELS    4u     /* maximum number of lanes */
 
-#define REGISTRY_ALIVE_MS   5000  /* at least one frame in this time */
-#define REGISTRY_SILENCE_MS 90000 /* after that swarmd gives the program up */
+#define REGISTRY_ALIVE_MS   5000  /* swarm-registry sends a frame at least this often */
+#define REGISTRY_SILENCE_MS 90000 /* swarmd gives up after this long without a frame */
 
 #endif

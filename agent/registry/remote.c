@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * remote.c - a registry as agent/image sees it: each call is an order to swarm-registry. */
+ * remote.c - implements struct image_remote for agent/image; each call is a request to
+ * swarm-registry. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -111,7 +112,7 @@ static int on_sent(void *arg, const void *data, size_t n, struct sw_err *err)
     const struct image_sending *what = arg;
 
     (void)n, (void)err;
-    what->sent(what->arg, strtoull(data, NULL, 10)); /* frames are terminated */
+    what->sent(what->arg, strtoull(data, NULL, 10)); /* frame payloads are NUL-terminated */
     return 0;
 }
 

@@ -104,7 +104,7 @@ def test_an_image_for_several_platforms_is_pushed_as_it_came(lab, registry, tmp_
         lab.docker("pull", "localhost:5000/staging:1")
         lab.docker("tag", "localhost:5000/staging:1", "localhost:5009/app:1")
         out = lab.docker("push", "localhost:5009/app:1").stdout
-        assert "this one is pushed alone" in out and f"1: digest: {entries[0]['digest']} size: " in out
+        assert "only this platform is pushed" in out and f"1: digest: {entries[0]['digest']} size: " in out
     finally:
         other.end()
 
@@ -118,7 +118,7 @@ def test_a_registry_is_searched_as_far_as_it_can_be(lab, registry, tmp_path):
     odd = Odd(lab, 5008)
     try:
         r = lab.docker("search", "localhost:5008/redis", check=False)
-        assert "registry localhost:5008 offers no search, and does not list what it has" in r.stderr, r.stderr
+        assert "registry localhost:5008 supports neither search nor listing its repositories" in r.stderr, r.stderr
         odd.answer = lambda h: h.path.startswith("/v1/search?q=redis") and not h.reply(200, json.dumps({"results": [
             {"name": "a/redis", "description": "Fast", "star_count": 3, "is_official": True}]}).encode())
         found = lab.docker("search", "localhost:5008/redis").stdout.splitlines()[1].split()

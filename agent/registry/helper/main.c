@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * main.c - swarm-registry: speaks to one registry while something is pulled or pushed.
+ * main.c - swarm-registry: the HTTP client for one pull, push or query of one registry.
  *
- * It reads the settings as root, which keys may need, and then gives up all rights before the first
- * byte goes out: what strangers send is read by nobody. */
+ * It reads its settings as root, because client keys may be readable only by root. It then drops
+ * all privileges before it uses the network, so untrusted responses are parsed as the user
+ * nobody. */
 #include <errno.h>
 #include <pthread.h>
 #include <signal.h>
@@ -25,15 +26,15 @@
 #include "common/io/unixsock.h"
 
 static const char usage[] = "Usage: swarm-registry [OPTION]\n\n"
-                            "Speaks to a registry, without rights, while an image is pulled or "
-                            "pushed. Started by swarmd, which\n"
-                            "gives its orders by a socket as standard input.\n\n"
+                            "Connects to a registry, without privileges, while an image is pulled "
+                            "or pushed. It is started by\n"
+                            "swarmd, which sends requests over a socket on standard input.\n\n"
                             "Options:\n"
                             "  -h, --help                  Print this help and exit\n"
                             "      --version               Print the version and exit\n";
 
 static struct endpoints endpoints;
-static struct sw_err wrong; /* with the settings: every order is told */
+static struct sw_err setup_err; /* an error in the settings; returned for every request */
 
 static void refuse_all(int socket)
 {
@@ -42,7 +43,7 @@ static void refuse_all(int socket)
     char words[SW_ERR_MSG_MAX + 16];
     size_t n = 0;
 
-    (void)snprintf(words, sizeof(words), "%d %s", wrong.code, wrong.msg);
+    (void)snprintf(words, sizeof(words), "%d %s", setup_err.code, setup_err.msg);
     while (sw_unix_recv(socket, text, sizeof(text), fds, &n) > 0) {
         if (n > 0)
             (void)frame_write(fds[0], FRAME_ERROR, words, strlen(words));
@@ -56,7 +57,7 @@ static void *on_lane(void *arg)
 {
     int socket = (int)(intptr_t)arg;
 
-    if (wrong.code != 0)
+    if (setup_err.code != 0)
         refuse_all(socket);
     else
         serve_lane(&endpoints, socket);
@@ -81,14 +82,14 @@ static int set_up(const char *text, size_t n)
 
     if (setup == NULL)
         return -1;
-    if (endpoints_open(&endpoints, setup, &wrong) == 0 && folder != NULL)
-        (void)clone_prepare(folder, SW_NOBODY, &wrong);
+    if (endpoints_open(&endpoints, setup, &setup_err) == 0 && folder != NULL)
+        (void)clone_prepare(folder, SW_NOBODY, &setup_err);
     git = folder != NULL;
     json_decref(setup);
     if (registry_confine(git ? CLONE_FILE_BYTES : 0, &err) < 0)
         return -1;
-    if (wrong.code == 0)
-        (void)endpoints_settle(&endpoints, &wrong);
+    if (setup_err.code == 0)
+        (void)endpoints_settle(&endpoints, &setup_err);
     return 0;
 }
 
@@ -100,7 +101,7 @@ static int serve(void)
     ssize_t r = sw_unix_recv(0, text, sizeof(text), fds, &n);
 
     if (r == -ENOTSOCK)
-        (void)fputs("swarm-registry: standard input is no socket: swarmd starts this program\n"
+        (void)fputs("swarm-registry: standard input is not a socket: swarmd starts this program\n"
                     "See 'swarm-registry --help'.\n",
                     stderr);
     if (r <= 0)
@@ -113,7 +114,7 @@ static int serve(void)
         for (size_t i = 0; i < n; i++)
             if (start_lane(fds[i]) < 0)
                 return 1;
-    return 0; /* with all that is under way: nobody waits for it */
+    return 0; /* exiting also ends the lanes; swarmd is not waiting for them */
 }
 
 int main(int argc, char **argv)
@@ -128,7 +129,7 @@ int main(int argc, char **argv)
         return 0;
     }
     if (argc > 1) {
-        (void)fputs("swarm-registry: wants no arguments\n"
+        (void)fputs("swarm-registry: takes no arguments\n"
                     "See 'swarm-registry --help'.\n",
                     stderr);
         return 2;

@@ -21,7 +21,7 @@
 #define SENT_MS       100
 #define WAIT_FIRST_MS 300
 #define WAIT_MAX_MS   15000
-#define WAIT_ASKED_S  60 /* a registry that wants more is told of instead */
+#define WAIT_ASKED_S  60 /* a longer Retry-After fails the request instead */
 
 void lane_call_fini(struct lane_call *c)
 {
@@ -36,10 +36,10 @@ void lane_forget(struct lane *l)
     l->pass = NULL;
 }
 
-/* ---- refusals -------------------------------------------------------------------------------- */
+/* ---- error responses ------------------------------------------------------------------------- */
 
-/* MANIFEST_UNKNOWN -> "manifest unknown", as docker writes it. */
-static void words_of(const char *code, char out[64])
+/* MANIFEST_UNKNOWN -> "manifest unknown", as Docker prints it. */
+static void format_code(const char *code, char out[64])
 {
     size_t n = 0;
 
@@ -62,7 +62,8 @@ static int code_of(long status)
     }
 }
 
-/* Another server's words may be about what only we can reach: they stay here. */
+/* After a redirect to another server the body is not shown, because it could reveal the content of
+ * a service that only this node can reach. */
 int refusal_err(struct lane *l, const struct http_client_call *c, struct sw_err *err)
 {
     json_t *o = c->elsewhere ? NULL : json_loadb(sw_buf_str(&c->refusal), c->refusal.len, 0, NULL);
@@ -74,7 +75,7 @@ int refusal_err(struct lane *l, const struct http_client_call *c, struct sw_err 
 
     (void)snprintf(l->error_code, sizeof(l->error_code), "%s", code != NULL ? code : "");
     if (code != NULL)
-        words_of(code, words);
+        format_code(code, words);
     if (words[0] != '\0')
         (void)sw_err_set(err, r, "%s: %.300s", words, message != NULL ? message : words);
     else
@@ -84,20 +85,20 @@ int refusal_err(struct lane *l, const struct http_client_call *c, struct sw_err 
     return r;
 }
 
-/* ---- again and again ------------------------------------------------------------------------- */
+/* ---- retries --------------------------------------------------------------------------------- */
 
 struct asking {
     struct lane *lane;
     struct lane_call *call;
-    uint64_t got;  /* bytes of the body, those before @from included */
-    uint64_t skip; /* of this answer: it began too early */
-    bool begun;    /* this answer was looked at */
+    uint64_t got;  /* offset in the body, including @from */
+    uint64_t skip; /* bytes to discard because the server ignored Range */
+    bool begun;    /* the current response has delivered data */
     struct sw_backoff pause;
     unsigned tries;
-    bool introduced; /* the registry knows who asks */
+    bool auth_tried; /* authentication has been attempted */
 };
 
-static int tell_alive(struct lane *l)
+static int report_alive(struct lane *l)
 {
     int64_t now = sw_mono_ns();
 
@@ -107,8 +108,8 @@ static int tell_alive(struct lane *l)
     return frame_write(l->report, FRAME_ALIVE, NULL, 0);
 }
 
-/* Of an upload: how much of the file is gone. */
-static int tell_sent(struct lane *l, const struct lane_call *c)
+/* Reports the progress of an upload. */
+static int report_sent(struct lane *l, const struct lane_call *c)
 {
     int64_t now = sw_mono_ns();
     char text[32];
@@ -125,7 +126,7 @@ static int on_alive(void *arg)
 {
     const struct asking *a = arg;
 
-    return a->call->file >= 0 ? tell_sent(a->lane, a->call) : tell_alive(a->lane);
+    return a->call->file >= 0 ? report_sent(a->lane, a->call) : report_alive(a->lane);
 }
 
 static int on_take(void *arg, const void *data, size_t n)
@@ -134,7 +135,7 @@ static int on_take(void *arg, const void *data, size_t n)
     const char *p = data;
     size_t drop;
 
-    if (!a->begun) { /* a server may not know of ranges, and begins from the start */
+    if (!a->begun) { /* a server without Range support starts at byte 0 */
         a->begun = true;
         a->skip = a->call->http_client.status == 206 ? 0 : a->got;
     }
@@ -154,7 +155,7 @@ static int pause_ms(struct asking *a, uint64_t ms, struct sw_err *err)
     while (sw_mono_ns() < end) {
         const struct timespec t = { 0, 50 * SW_NS_PER_MS };
 
-        if (tell_alive(a->lane) < 0)
+        if (report_alive(a->lane) < 0)
             return sw_err_set(err, SW_E_CANCELED, "canceled");
         (void)nanosleep(&t, NULL);
     }
@@ -171,7 +172,7 @@ static int ask_once(struct asking *a, struct sw_err *err)
     int r;
 
     if (snprintf(url, sizeof(url), "%s%s", absolute ? "" : e->url, c->path) >= (int)sizeof(url))
-        return sw_err_set(err, SW_E_PROTOCOL, "an address of the registry is too long");
+        return sw_err_set(err, SW_E_PROTOCOL, "a registry URL is too long");
     c->http_client.method = c->method;
     c->http_client.url = url;
     c->http_client.accept = c->accept;
@@ -200,7 +201,7 @@ static int ask_once(struct asking *a, struct sw_err *err)
     return r;
 }
 
-/* Return: whether somebody else can be asked. */
+/* Switches to the next endpoint. Returns false if that is not allowed or there is none. */
 static bool next_end(struct asking *a)
 {
     struct lane *l = a->lane;
@@ -210,13 +211,13 @@ static bool next_end(struct asking *a)
     l->end++;
     l->answered = false;
     lane_forget(l);
-    a->introduced = false;
+    a->auth_tried = false;
     a->tries = 0;
     return true;
 }
 
-/* Return: 0: once more; < 0: that was it. */
-static int after(struct asking *a, int r, struct sw_err *err)
+/* Handles a failed attempt. Return: 0 to try again; < 0 to give up. */
+static int handle_failure(struct asking *a, int r, struct sw_err *err)
 {
     const struct http_client_call *w = &a->call->http_client;
     struct sw_err why = *err;
@@ -224,8 +225,8 @@ static int after(struct asking *a, int r, struct sw_err *err)
 
     if (r == SW_E_CANCELED)
         return r;
-    if (w->status == 401 && !a->introduced && !w->elsewhere) {
-        a->introduced = true;
+    if (w->status == 401 && !a->auth_tried && !w->elsewhere) {
+        a->auth_tried = true;
         if (token_get(a->lane, a->call, err) == 0)
             return 0;
         r = err->code;
@@ -256,7 +257,7 @@ int lane_ask(struct lane *l, struct lane_call *c, struct sw_err *err)
         r = ask_once(&a, err);
         if (r == 0)
             return 0;
-        r = after(&a, r, err);
+        r = handle_failure(&a, r, err);
     } while (r == 0);
     return r;
 }

@@ -19,7 +19,7 @@
 
 struct pass_on {
     struct lane *lane;
-    uint64_t left; /* of what may come */
+    uint64_t left; /* bytes until the size limit */
 };
 
 static int on_piece(void *arg, const void *data, size_t n)
@@ -49,7 +49,7 @@ static int too_large(const struct pass_on *p, uint64_t limit, const char *what, 
                : err->code;
 }
 
-/* ---- orders ---------------------------------------------------------------------------------- */
+/* ---- requests -------------------------------------------------------------------------------- */
 
 static int do_manifest(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
@@ -105,11 +105,13 @@ static int on_text(void *arg, const void *data, size_t n)
     return 0;
 }
 
-static int tell_tags(struct lane *l, const struct sw_buf *text, struct sw_err *err)
+static int send_tags(struct lane *l, const struct sw_buf *text, struct sw_err *err)
 {
     json_t *o = json_loadb(sw_buf_str(text), text->len, 0, NULL);
     const json_t *tags = json_object_get(o, "tags");
-    int r = o != NULL ? 0 : sw_err_set(err, SW_E_PROTOCOL, "the registry's list of tags is none");
+    int r = o != NULL
+                ? 0
+                : sw_err_set(err, SW_E_PROTOCOL, "the registry's list of tags is not valid JSON");
 
     for (size_t i = 0; r == 0 && i < json_array_size(tags); i++) {
         const char *tag = json_string_value(json_array_get(tags, i));
@@ -121,7 +123,7 @@ static int tell_tags(struct lane *l, const struct sw_buf *text, struct sw_err *e
     return r;
 }
 
-/* Page by page; the registry says where the next one is. */
+/* The list is paginated; the Link header gives the next page. */
 static int do_tags(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
     char path[HTTP_URL_MAX];
@@ -141,7 +143,7 @@ static int do_tags(struct lane *l, const struct request *o, json_t *out, struct 
 
         r = lane_ask(l, &c, err);
         if (r == 0)
-            r = tell_tags(l, &text, err);
+            r = send_tags(l, &text, err);
         lane_call_fini(&c);
         (void)snprintf(path, sizeof(path), "%s",
                        http_same_server(c.http_client.where, l->endpoints->ends[l->end].url)
@@ -151,8 +153,7 @@ static int do_tags(struct lane *l, const struct request *o, json_t *out, struct 
     return r;
 }
 
-/* Does the registry take these credentials? A token that is good for later may come instead of
- * them. */
+/* Checks the credentials. The server may issue a refresh token to be stored instead of them. */
 static int do_login(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
     char *refresh = NULL;
@@ -171,16 +172,16 @@ static int do_login(struct lane *l, const struct request *o, json_t *out, struct
 static const struct {
     const char *name;
     int (*run)(struct lane *l, const struct request *o, json_t *out, struct sw_err *err);
-} orders[] = {
+} handlers[] = {
     { "manifest", do_manifest },   { "blob", do_blob },       { "tags", do_tags },
     { "login", do_login },         { "has", upload_has },     { "upload", upload_blob },
     { "put", upload_manifest },    { "copy", copy_manifest }, { "search", search },
     { "clone", clone_repository }, { "get", download_file },
 };
 
-/* ---- their way ------------------------------------------------------------------------------- */
+/* ---- dispatch -------------------------------------------------------------------------------- */
 
-/* What another lane has found out. */
+/* Adopts the endpoint and authorization that another lane has established. */
 static void take_pass(struct lane *l, const json_t *pass)
 {
     const char *text = json_string_value(json_object_get(pass, "authorization"));
@@ -210,10 +211,10 @@ static int run(struct lane *l, const json_t *all, int file, json_t *out, struct 
                          .file = file };
 
     take_pass(l, json_object_get(all, "pass"));
-    for (size_t i = 0; name != NULL && i < SW_ARRAY_LEN(orders); i++)
-        if (strcmp(orders[i].name, name) == 0)
-            return orders[i].run(l, &o, out, err);
-    return sw_err_set(err, SW_E_PROTOCOL, "no such order");
+    for (size_t i = 0; name != NULL && i < SW_ARRAY_LEN(handlers); i++)
+        if (strcmp(handlers[i].name, name) == 0)
+            return handlers[i].run(l, &o, out, err);
+    return sw_err_set(err, SW_E_PROTOCOL, "unknown request");
 }
 
 static void report(const struct lane *l, int r, json_t *out, const struct sw_err *err)
@@ -231,7 +232,7 @@ static void report(const struct lane *l, int r, json_t *out, const struct sw_err
     json = json_dumps(out, JSON_COMPACT);
     if (json != NULL)
         (void)frame_write(l->report, FRAME_DONE, json, strlen(json));
-    free(json); /* jansson's */
+    free(json); /* allocated by jansson */
 }
 
 static void serve(struct lane *l, const char *text, size_t n, int file)

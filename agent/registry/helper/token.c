@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * token.c - showing a registry who asks.
+ * token.c - authenticate to a registry, with Basic authentication or a bearer token.
  *
  * Source: distribution docs/spec/auth/{token,oauth}.md. */
 #include <errno.h>
@@ -15,7 +15,7 @@
 #include "common/rules/shown_url.h"
 
 #define TOKEN_MAX ((size_t)128 << 10)
-#define CLIENT_ID "docker" /* servers know this one */
+#define CLIENT_ID "docker" /* token servers recognize this ID */
 
 static void drop(char *secret)
 {
@@ -47,7 +47,7 @@ static void set_pass(struct lane *l, char *pass)
     l->pass = pass;
 }
 
-/* ---- the question to the place that has tokens ----------------------------------------------- */
+/* ---- the request to the token server --------------------------------------------------------- */
 
 static void add(struct sw_buf *to, const char *name, const char *value)
 {
@@ -102,7 +102,7 @@ static int read_token(struct lane *l, const struct sw_buf *text, char **refresh,
                                         "response");
 }
 
-/* A mirror is not told who we are. */
+/* For a mirror, the token is requested anonymously. */
 static int ask_token(struct lane *l, const struct lane_call *c, struct sw_err *err)
 {
     const struct endpoints *s = l->endpoints;
