@@ -47,7 +47,7 @@ static int name_next(struct stage_work *w, struct sw_err *err)
     while (b->named < b->o.n_tags && image_is_named(images, w->base, &b->tags[b->named]))
         b->named++;
     if (!b->o.no_image)
-        image_told(images, w->base);
+        image_mark_result(images, w->base);
     b->waiting++;
     if (b->named < b->o.n_tags)
         r = image_tag(images, w->base, &b->tags[b->named], on_named, b, err);

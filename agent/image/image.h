@@ -248,9 +248,9 @@ struct image_import {
 int image_import(struct image_store *s, struct image_op **out, const struct image_import *what,
                  const struct image_op_cb *cb, void *arg, struct sw_err *err);
 
-/** image_told() - mark @id as the result of a build, so that it is not evicted with the build
- * cache. The mark is made durable by image_settle(). */
-void image_told(struct image_store *s, const char *id);
+/** image_mark_result() - mark @id as the result of a build, so that it is not evicted with the
+ * build cache. The mark is made durable by image_settle(). */
+void image_mark_result(struct image_store *s, const char *id);
 /** image_settle() - make the images that were imported with @later durable.
  * Return: 1 if there are none; 0, and @done runs later; < 0. */
 int image_settle(struct image_store *s, image_done *done, void *arg, struct sw_err *err);

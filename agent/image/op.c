@@ -95,7 +95,7 @@ int op_new(struct image_store *s, struct image_op **out, const struct op_options
     op->arg = opt->arg;
     op->run = opt->run;
     op->kind = opt->kind;
-    op->on_told = opt->on_told;
+    op->on_notify = opt->on_notify;
     op->later = opt->later;
     op->params = opt->params;
     op->free_params = opt->free_params;
@@ -134,11 +134,11 @@ static void tell_loop(struct image_op *op, enum op_event event)
     uv_async_send(&op->async);
 }
 
-void op_tell(struct image_op *op)
+void op_notify(struct image_op *op)
 {
     int none = OP_EVENT_NONE;
 
-    (void)atomic_compare_exchange_strong(&op->event, &none, (int)OP_EVENT_TOLD);
+    (void)atomic_compare_exchange_strong(&op->event, &none, (int)OP_EVENT_NOTIFY);
     (void)uv_async_send(&op->async);
 }
 
@@ -394,8 +394,8 @@ static void on_event(uv_async_t *async)
         return;
     if (event == OP_EVENT_END) {
         on_thread_end(op);
-    } else if (event == OP_EVENT_TOLD && op->cb != NULL && op->on_told != NULL) {
-        op->on_told(op);
+    } else if (event == OP_EVENT_NOTIFY && op->cb != NULL && op->on_notify != NULL) {
+        op->on_notify(op);
     } else if (event == OP_EVENT_FETCH && op->cb != NULL && op->source != NULL) {
         op->fetching = op->fetch_size > 0;
         if (op->source->fetch(op->fetch_digest, op->fetch_size, op->source->arg, &op->fetch_err) <

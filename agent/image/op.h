@@ -16,7 +16,7 @@
 #include "agent/image/store.h"
 
 enum op_state { OP_QUEUED, OP_RUNNING, OP_COMMITTING, OP_ENDED };
-enum op_event { OP_EVENT_NONE = 0, OP_EVENT_FETCH = 1, OP_EVENT_END = 2, OP_EVENT_TOLD = 3 };
+enum op_event { OP_EVENT_NONE = 0, OP_EVENT_FETCH = 1, OP_EVENT_END = 2, OP_EVENT_NOTIFY = 3 };
 /* Each kind has its own limit of threads, so operations wait only for others of the same kind. */
 enum op_kind {
     OP_CLIENT,   /* the data comes from a client */
@@ -41,10 +41,10 @@ struct image_op {
     const struct image_source *source; /* of a fetch */
     uv_pipe_t in;
     bool in_closed;
-    bool fetching;                        /* the source sends a blob */
-    bool changed;                         /* a tag now refers to a different image */
-    bool later;                           /* see struct image_import */
-    void (*on_told)(struct image_op *op); /* runs after op_tell(); may be NULL */
+    bool fetching;                          /* the source sends a blob */
+    bool changed;                           /* a tag now refers to a different image */
+    bool later;                             /* see struct image_import */
+    void (*on_notify)(struct image_op *op); /* runs after op_notify(); may be NULL */
     uv_async_t async;
     uv_thread_t thread;
     unsigned open_handles;
@@ -74,8 +74,8 @@ struct op_options {
     const struct image_op_cb *cb;
     void *arg;
     enum op_kind kind;
-    void (*on_told)(struct image_op *op); /* runs after op_tell(); may be NULL */
-    bool later;                           /* see struct image_import */
+    void (*on_notify)(struct image_op *op); /* runs after op_notify(); may be NULL */
+    bool later;                             /* see struct image_import */
 };
 int op_new(struct image_store *s, struct image_op **out, const struct op_options *opt,
            struct sw_err *err);
@@ -89,9 +89,9 @@ int op_found(struct image_op *op, struct image *image, char *const *names, size_
 int op_fetch(struct image_op *op, struct stage *stage, const char *digest, uint64_t size,
              struct staged_blob *b, struct sw_err *err);
 
-/** op_tell() - schedule on_told() on the loop. Several calls may be coalesced. Any thread of the
- * operation may call it. */
-void op_tell(struct image_op *op);
+/** op_notify() - schedule on_notify() on the loop. Several calls may be coalesced. Any thread of
+ * the operation may call it. */
+void op_notify(struct image_op *op);
 
 /* load.c, import.c: on the thread */
 int load_run(struct image_op *op, struct stage *stage, struct sw_err *err);

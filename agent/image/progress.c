@@ -59,7 +59,7 @@ static bool wait_for_room(const struct progress *p)
     int r;
 
     if (p->op != NULL)
-        op_tell(p->op);
+        op_notify(p->op);
     do
         r = poll(fds, 2, -1);
     while (r < 0 && errno == EINTR);
@@ -82,7 +82,7 @@ static void put(const struct progress *p, json_t *o, bool must)
             r = write(p->in, line, n + 2);
         while (r < 0 && (errno == EINTR || (errno == EAGAIN && must && wait_for_room(p))));
         if (p->op != NULL)
-            op_tell(p->op);
+            op_notify(p->op);
     }
     free(text); /* allocated by jansson */
 }
@@ -144,9 +144,9 @@ void progress_bar(struct progress_bar *b, uint64_t current)
     char id[ID_CHARS + 1];
     char text[128];
 
-    if (now - b->told_ns < BAR_NS)
+    if (now - b->reported_ns < BAR_NS)
         return;
-    b->told_ns = now;
+    b->reported_ns = now;
     short_id(b->digest, id);
     progress_text(current, b->total, text);
     put(b->to,

@@ -44,7 +44,7 @@ struct progress_bar {
     const char *digest; /* borrowed */
     const char *status; /* "Downloading" */
     uint64_t total;
-    int64_t told_ns;
+    int64_t reported_ns;
 };
 void progress_bar(struct progress_bar *b, uint64_t current);
 

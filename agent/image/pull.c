@@ -330,7 +330,7 @@ static int pull_run(struct image_op *op, struct stage *s, struct sw_err *err)
 
 /* ---- on the loop ----------------------------------------------------------------------------- */
 
-static void on_told(struct image_op *op)
+static void on_notify(struct image_op *op)
 {
     struct pull *p = op->params;
 
@@ -343,14 +343,14 @@ static void on_done(const struct sw_err *err, void *arg)
     char full[IMAGE_REF_MAX + 32];
     char line[IMAGE_REF_MAX + 96];
 
-    on_told(p->op); /* drain the pipe, so that the write below cannot block */
+    on_notify(p->op); /* drain the pipe, so that the write below cannot block */
     p->say.op = NULL;
     image_ref_familiar(&p->ref, full);
     (void)snprintf(line, sizeof(line), "Status: %s for %s",
                    p->op->changed ? "Downloaded newer image" : "Image is up to date", full);
     if (err == NULL)
         progress_line(&p->say, NULL, line);
-    on_told(p->op);
+    on_notify(p->op);
     p->cb->on_done(err, p->arg);
 }
 
@@ -369,7 +369,7 @@ int image_pull(struct image_store *s, struct image_op **out, const struct image_
 {
     static const struct image_op_cb op_cb = { NULL, NULL, on_done };
     struct pull *p = sw_calloc(1, sizeof(*p));
-    struct op_options opt = { pull_run, p, pull_free, &op_cb, p, OP_REGISTRY, on_told, false };
+    struct op_options opt = { pull_run, p, pull_free, &op_cb, p, OP_REGISTRY, on_notify, false };
     int r;
 
     if (p == NULL) {

@@ -263,7 +263,7 @@ static int choose(struct push *p, const struct image_store *s, struct sw_err *er
 
 /* ---- on the loop ----------------------------------------------------------------------------- */
 
-static void on_told(struct image_op *op)
+static void on_notify(struct image_op *op)
 {
     struct push *p = op->params;
 
@@ -298,7 +298,7 @@ static void on_done(const struct sw_err *err, void *arg)
 
     if (err == NULL)
         record_digests(p);
-    on_told(p->op);
+    on_notify(p->op);
     p->cb->on_done(err, p->arg);
 }
 
@@ -320,7 +320,7 @@ int image_push(struct image_store *s, struct image_op **out, const struct image_
 {
     static const struct image_op_cb op_cb = { NULL, NULL, on_done };
     struct push *p = sw_calloc(1, sizeof(*p));
-    struct op_options opt = { push_run, p, push_free, &op_cb, p, OP_REGISTRY, on_told, false };
+    struct op_options opt = { push_run, p, push_free, &op_cb, p, OP_REGISTRY, on_notify, false };
     int r;
 
     if (p == NULL) {

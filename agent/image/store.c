@@ -342,7 +342,7 @@ int store_commit(struct image_store *s, image_done *done, void *arg, struct sw_e
     return 0;
 }
 
-void image_told(struct image_store *s, const char *id)
+void image_mark_result(struct image_store *s, const char *id)
 {
     struct image *img = store_by_id(s, id);
 

@@ -102,9 +102,9 @@ static int report_alive(struct lane *l)
 {
     int64_t now = sw_mono_ns();
 
-    if (now - l->told_ns < REGISTRY_ALIVE_MS * SW_NS_PER_MS)
+    if (now - l->reported_ns < REGISTRY_ALIVE_MS * SW_NS_PER_MS)
         return 0;
-    l->told_ns = now;
+    l->reported_ns = now;
     return frame_write(l->report, FRAME_ALIVE, NULL, 0);
 }
 
@@ -114,9 +114,9 @@ static int report_sent(struct lane *l, const struct lane_call *c)
     int64_t now = sw_mono_ns();
     char text[32];
 
-    if (now - l->told_ns < SENT_MS * SW_NS_PER_MS)
+    if (now - l->reported_ns < SENT_MS * SW_NS_PER_MS)
         return 0;
-    l->told_ns = now;
+    l->reported_ns = now;
     (void)snprintf(text, sizeof(text), "%llu",
                    (unsigned long long)(c->file_from + c->http_client.sent));
     return frame_write(l->report, FRAME_DATA, text, strlen(text));
@@ -144,7 +144,7 @@ static int on_take(void *arg, const void *data, size_t n)
     a->got += n - drop;
     a->tries = 0;
     sw_backoff_reset(&a->pause);
-    a->lane->told_ns = sw_mono_ns();
+    a->lane->reported_ns = sw_mono_ns();
     return n == drop || a->call->take == NULL ? 0 : a->call->take(a->call->arg, p + drop, n - drop);
 }
 

@@ -16,11 +16,11 @@
 struct lane {
     const struct endpoints *endpoints;
     struct http_client http_client;
-    size_t end;      /* index of the current endpoint */
-    bool answered;   /* that endpoint has responded */
-    char *pass;      /* value of the Authorization header, or NULL */
-    int report;      /* report pipe of the current request */
-    int64_t told_ns; /* time of the last write to it */
+    size_t end;          /* index of the current endpoint */
+    bool answered;       /* that endpoint has responded */
+    char *pass;          /* value of the Authorization header, or NULL */
+    int report;          /* report pipe of the current request */
+    int64_t reported_ns; /* time of the last write to it */
     /* errors[0].code of the registry's response that made the call fail; "" if there is none */
     char error_code[32];
 };

@@ -241,7 +241,7 @@ static void serve(struct lane *l, const char *text, size_t n, int file)
     json_t *out = json_object();
     struct sw_err err = { 0 };
 
-    l->told_ns = sw_mono_ns();
+    l->reported_ns = sw_mono_ns();
     l->error_code[0] = '\0';
     report(l, run(l, request, file, out, &err), out, &err);
     json_decref(out);
