@@ -113,8 +113,8 @@ def string_literals(top: pathlib.Path) -> str:
     literals = []
     for root in PRODUCT:
         for source in (top / root).rglob("*.[ch]"):
-            for run in filter(None, token.findall(source.read_text())):
-                literals.append("".join(re.findall(r'"((?:[^"\\]|\\.)*)"', run)).replace('\\"', '"'))
+            for found in token.finditer(source.read_text()):
+                literals.append("".join(re.findall(r'"((?:[^"\\]|\\.)*)"', found[1] or "")).replace('\\"', '"'))
     return "\n".join(literals)
 
 
