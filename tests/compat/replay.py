@@ -10,6 +10,7 @@ different here, and why: in the first line for all steps. That has the recording
 "lines" so many from a stream without end. What comes true "soon" is asked for again. "node" is who is asked, else 1;
 a node "joins" or is what "promotes", "kills" and "starts" say, and a service "runs". "{token}" has a wrong secret."""
 import io
+import itertools
 import json
 import os
 import re
@@ -49,6 +50,17 @@ def cases(name):
     for step in steps:
         found.setdefault(step.get("of") or list(found)[-1], []).append(step)
     return but["but"], found
+
+
+def play_up_to(lab, all_cases, case, play):
+    """A case needs the state that the cases before it left. Play those that this lab has not seen, then the case.
+    Returns what play(lab, steps) found wrong with the case."""
+    results = vars(lab).setdefault("played_cases", {})
+    for name in itertools.takewhile(lambda name: case not in results, all_cases):
+        if name not in results:
+            results[name] = ["the case raised an exception"]
+            results[name] = play(lab, all_cases[name])
+    return results[case]
 
 
 def tar_of(files):

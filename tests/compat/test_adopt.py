@@ -14,6 +14,7 @@ from conftest import make_lab, wait_for  # noqa: E402
 from boxed import make_images  # noqa: E402
 from builders import BUILD  # noqa: E402
 from dockerd import Dockerd  # noqa: E402
+from steps import step  # noqa: E402
 
 SWARM = os.path.join(BUILD, "bin/swarm")
 PAGE = r"""#!/bin/sh
@@ -134,6 +135,7 @@ def test_a_volume_comes_whole_even_after_half_a_copy(lab, old):
     assert "swarm-adopt" not in "".join(e.docker(w, "-a").stdout for e in (lab, old) for w in ("ps", "images"))
 
 
+@step()
 def test_what_runs_is_prepared_and_docker_goes_on(lab, old):
     before = all_of(old)
     lab.docker("swarm", "init", "--listen-addr", "0.0.0.0:2378")
@@ -149,6 +151,7 @@ def test_what_runs_is_prepared_and_docker_goes_on(lab, old):
     wait_for("Docker's page", lambda: lab.get(1, 4001) == "first\n")
 
 
+@step(test_what_runs_is_prepared_and_docker_goes_on)
 def test_the_switch_brings_what_was_written_last(lab, old):
     token = lab.api("GET", "/swarm")["JoinTokens"]["Worker"]
     assert visit(old) == [":2"]
@@ -171,12 +174,14 @@ def test_the_switch_brings_what_was_written_last(lab, old):
         wait_for("the stack's page", lambda: re.fullmatch(r"Hello hush \d+", lab.get(node, 4000, seconds=10) or ""), 60)
 
 
+@step(test_the_switch_brings_what_was_written_last)
 def test_one_more_run_changes_nothing(lab, old):
     before = all_of(lab)
     assert "There is nothing to copy" in adopt(lab, old, "-y", "--stop")
     assert all_of(lab) == before
 
 
+@step(test_the_switch_brings_what_was_written_last)
 def test_the_way_back_and_a_stack_that_is_removed_by_hand(lab, old):
     lab.docker("service", "rm", "hello_redis")
     wait_for("its volume", lambda: lab.docker("volume", "rm", "hello_data", check=False).returncode == 0, every=0.2)

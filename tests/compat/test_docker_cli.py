@@ -35,18 +35,30 @@ networks:
 
 
 @pytest.fixture(scope="module")
-def lab():
+def machines():
+    """Two nodes that start outside a swarm."""
     lab = make_lab("compat", 2, join=False)
     yield lab
     lab.down()
 
 
-def test_version_and_info(lab):
-    assert "1.44" in lab.docker("version").stdout
-    assert "Swarm: inactive" in lab.docker("info").stdout
+@pytest.fixture(scope="module")
+def lab(machines):
+    """The same nodes as a manager and a worker. The test of "swarm init" may have created the swarm already."""
+    if machines.api("GET", "/info")["Swarm"]["LocalNodeState"] == "inactive":
+        machines.docker("swarm", "init", "--advertise-addr", machines.ip(1))
+        token = machines.api("GET", "/swarm")["JoinTokens"]["Worker"]
+        machines.docker("swarm", "join", "--token", token, machines.ip(1), node=2)
+    return machines
 
 
-def test_swarm_init_prints_the_join_command_and_it_works(lab):
+def test_version_and_info(machines):
+    assert "1.44" in machines.docker("version").stdout
+    assert "Swarm: inactive" in machines.docker("info").stdout
+
+
+def test_swarm_init_prints_the_join_command_and_it_works(machines):
+    lab = machines
     out = lab.docker("swarm", "init", "--advertise-addr", "eth0", "--listen-addr", "0.0.0.0:2388",
                      "--task-history-limit", "7", "--cert-expiry", "48h", "--dispatcher-heartbeat", "3s").stdout
     assert out.startswith("Swarm initialized: current node (")
@@ -84,6 +96,7 @@ def test_the_root_is_rotated(lab):
 
 
 def test_a_service_from_create_to_rm(lab):
+    lab.docker("node", "update", "--label-add", "zone=a", "node2")
     out = lab.docker("service", "create", "--name", "one", "--replicas", "2", "--constraint",
                      "node.labels.zone == a", "--limit-memory", "64M", "--env", "A=1", "busybox:1",
                      "sleep", "100000", timeout=90)

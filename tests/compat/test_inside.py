@@ -35,6 +35,11 @@ def web(lab):
     return start(lab, "web", ["sh", "-c", "echo ready; exec sleep 100000"], Env=["A=1"], Hostname="h1")
 
 
+@pytest.fixture(scope="module")
+def shell(lab):
+    return start(lab, "shell", ["sh", "-c", "PS1='> ' exec sh"], OpenStdin=True, TTY=True)
+
+
 def start(lab, name, command, **more):
     """A service of one task. Return: its container's id."""
     spec = {"Name": name, "TaskTemplate": {"ContainerSpec": {"Image": "busybox:1", "Command": command, **more}}}
@@ -243,8 +248,7 @@ def test_attach_reads_on_and_types(lab):
     assert "got two" in lab.docker("logs", echo).stdout
 
 
-def test_attach_at_a_terminal(lab):
-    shell = start(lab, "shell", ["sh", "-c", "PS1='> ' exec sh"], OpenStdin=True, TTY=True)
+def test_attach_at_a_terminal(lab, shell):
     t = Terminal(lab, "attach", shell)
     t.type(b"stty size; echo e''nd\n")
     assert b"24 80" in t.read_until(b"end\r\n")
@@ -373,7 +377,7 @@ def test_what_clients_do_is_told(lab, web):
                    "top <no value>"]
 
 
-def test_our_own_client_does_the_same(lab, web):
+def test_our_own_client_does_the_same(lab, web, shell):
     def swarm(*args, stdin=None):
         r = subprocess.run([SWARM, "--host", "unix://" + lab.sock(1), *args], input=stdin, timeout=60, text=True,
                            capture_output=True)
@@ -391,7 +395,6 @@ def test_our_own_client_does_the_same(lab, web):
     wait_for("its size", lambda: "24 80" in size_of(t))
     t.type(b"exit 3\n")
     assert t.end() == 3
-    shell = lab.tasks("shell")[0]["Status"]["ContainerStatus"]["ContainerID"]
     t = Terminal(lab, "attach", shell, program=SWARM)
     assert "24 80" in size_of(t)
     t.type(b"\x10\x11")

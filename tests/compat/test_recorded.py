@@ -39,6 +39,7 @@ def lab():
     lab = make_lab("recorded", 1, join=False, images=())
     lab.init_answer = lab.api("POST", "/swarm/init", dict(INIT, AdvertiseAddr=lab.ip(1)))
     wait_for("the ingress network", lambda: "ingress" in ids(lab, "network"))
+    lab.created = {}
     yield lab
     lab.down()
 
@@ -88,10 +89,21 @@ def extras(sent, have, path=""):
     return []
 
 
+def create(lab, name):
+    """Post the body of a fixture, once for a lab, after those of a lower order. Returns the answer."""
+    if name not in lab.created:
+        fixture = FIXTURES[name]
+        for other in NAMES:
+            if FIXTURES[other]["order"] < fixture["order"]:
+                create(lab, other)
+        lab.created[name] = lab.api("POST", fixture["create"], filled(lab, fixture["body"]))
+    return lab.created[name]
+
+
 @pytest.mark.parametrize("name", NAMES)
 def test_what_was_recorded_comes_back(lab, name):
     fixture = FIXTURES[name]
-    made = lab.api("POST", fixture["create"], filled(lab, fixture["body"]))
+    made = create(lab, name)
     path = fixture["inspect"].format(id=made.get("ID") or made["Id"])
     want = filled(lab, fixture["shows"])
 

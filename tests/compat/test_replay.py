@@ -12,7 +12,7 @@ from conftest import make_lab  # noqa: E402
 from registries import Registry  # noqa: E402
 
 from boxed import make_images  # noqa: E402
-from replay import IMAGES, Call, arrange, cases, differences, is_known, joined, plain  # noqa: E402
+from replay import IMAGES, Call, arrange, cases, differences, is_known, joined, plain, play_up_to  # noqa: E402
 
 BUT, CASES = cases("replay.jsonl")
 
@@ -33,8 +33,8 @@ def lab(tmp_path_factory):
         lab.down()
 
 
-@pytest.mark.parametrize("case", CASES)
-def test_the_answer_is_dockers(lab, case):
+def play(lab, steps):
+    """Returns the differences from the recorded answers."""
     later, found, end = [], [], time.monotonic() + 40
 
     def judge(step, call):
@@ -48,7 +48,7 @@ def test_the_answer_is_dockers(lab, case):
         wrong = differences(joined(step["answer"]), have) if "answer" in step else []
         found.extend(f"{step['ask']}: {d}" for d in wrong if not is_known(d, {**BUT, **step.get("but", {})}))
 
-    for step in CASES[case]:
+    for step in steps:
         if arrange(lab, step):
             continue
         call = Call(lab, step)
@@ -65,4 +65,10 @@ def test_the_answer_is_dockers(lab, case):
         judge(step, call)
     for step, call in later:
         judge(step, call)
+    return found
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_the_answer_is_dockers(lab, case):
+    found = play_up_to(lab, CASES, case, play)
     assert not found, "\n".join(found)

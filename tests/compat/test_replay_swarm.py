@@ -17,7 +17,7 @@ from conftest import make_lab, wait_for  # noqa: E402
 from registries import Registry  # noqa: E402
 
 from boxed import make_images  # noqa: E402
-from replay import IMAGES, Call, arrange, cases, differences, is_known, joined, plain  # noqa: E402
+from replay import IMAGES, Call, arrange, cases, differences, is_known, joined, plain, play_up_to  # noqa: E402
 
 BUT, CASES = cases("replay-swarm.jsonl")
 BUT.update(cases("replay.jsonl")[0])
@@ -83,14 +83,20 @@ def ask(lab, step):
     return wrong + (unexplained(joined(step["answer"]), joined(plain(have)), but) if "answer" in step else [])
 
 
-@pytest.mark.parametrize("case", CASES)
-def test_the_answer_is_dockers(lab, case):
+def play(lab, steps):
+    """Returns the differences from the recorded answers."""
     found, end = [], time.monotonic() + PATIENCE
-    for step in CASES[case]:
+    for step in steps:
         if arrange(lab, step):
             continue
         again = step["ask"].startswith("GET") or "soon" in step
         while (wrong := ask(lab, step)) and (again or "out of sequence" in wrong[0]) and time.monotonic() < end:
             time.sleep(0.1)
         found += [f"{step['ask']}: {d}" for d in wrong]
+    return found
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_the_answer_is_dockers(lab, case):
+    found = play_up_to(lab, CASES, case, play)
     assert not found, "\n".join(found)

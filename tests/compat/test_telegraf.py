@@ -7,7 +7,7 @@ import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from beside import cpu_percent, memory_used, moment  # noqa: E402
-from conftest import make_lab  # noqa: E402
+from conftest import make_lab, wait_for  # noqa: E402
 
 
 @pytest.fixture(scope="module")
@@ -18,6 +18,7 @@ def lab():
         lab.docker("service", "create", "-d", "--name", "job", "--mode", "replicated-job", "busybox:1", "true")
         lab.docker("run", "-d", "--name", "busy", "-v", "data:/data", "busybox:1", "sh", "-c", "while :; do :; done")
         lab.wait_running("many", 2)
+        wait_for("the job completes", lambda: [t for t in lab.tasks("job") if t["Status"]["State"] == "complete"])
         yield lab
     finally:
         lab.down()

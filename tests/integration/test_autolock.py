@@ -7,6 +7,7 @@ import re
 import pytest
 
 from conftest import ApiError, make_lab, wait_for
+from steps import step
 
 KEY = re.compile(r"SWMKEY-1-[A-Za-z0-9+/]{43}")
 
@@ -83,6 +84,7 @@ def wait_applied(lab, node, mark):
         "TaskHistoryRetentionLimit": mark}, 60)
 
 
+@step()
 def test_a_locked_manager_says_so_and_its_tasks_run_on(lab):
     lab.key = KEY.search(lab.docker("swarm", "init", "--autolock", "--advertise-addr", lab.ip(1)).stdout).group()
     assert is_sealed(lab, 1)
@@ -108,6 +110,7 @@ def test_a_locked_manager_says_so_and_its_tasks_run_on(lab):
     assert task["ID"] in {t["ID"] for t in lab.wait_running("web", 2)} and lab.container_pid(task, 1) == pid
 
 
+@step(test_a_locked_manager_says_so_and_its_tasks_run_on)
 def test_swarmd_alone_restarts_without_the_key(lab):
     stop(lab, 1, ["swarmd"])
     lab.run("start", 1)
@@ -115,6 +118,7 @@ def test_swarmd_alone_restarts_without_the_key(lab):
     lab.wait_running("web", 3)
 
 
+@step(test_a_locked_manager_says_so_and_its_tasks_run_on)
 def test_a_key_that_nobody_has_seen_locks_nobody_out(lab):
     old = lab.key
     update_unseen(lab, "&rotateManagerUnlockKey=true")
@@ -133,6 +137,7 @@ def test_a_key_that_nobody_has_seen_locks_nobody_out(lab):
     unlock(lab, 1, lab.key)
 
 
+@step(test_a_locked_manager_says_so_and_its_tasks_run_on)
 def test_nothing_changes_while_the_keys_cannot_be_written(lab):
     wait_settled(lab, 1)
     in_the_way = f"/var/lib/swarm-lab/{lab.name}/1/manager/manager.pb.tmp"
@@ -145,6 +150,7 @@ def test_nothing_changes_while_the_keys_cannot_be_written(lab):
     assert lab.api("GET", "/configs/meanwhile") and lab.api("GET", "/swarm/unlockkey") == {"UnlockKey": lab.key}
 
 
+@step(test_a_locked_manager_says_so_and_its_tasks_run_on)
 def test_a_node_whose_manager_alone_is_locked_takes_tasks(lab):
     token = lab.api("GET", "/swarm")["JoinTokens"]["Manager"]
     for node in (2, 3):
@@ -161,6 +167,7 @@ def test_a_node_whose_manager_alone_is_locked_takes_tasks(lab):
 
 
 @pytest.mark.parametrize("trailing", [500, 1], ids=["by the log", "by a snapshot"])
+@step(test_a_node_whose_manager_alone_is_locked_takes_tasks)
 def test_a_manager_that_was_down_catches_up_with_all_keys(lab, trailing):
     wait_settled(lab, 3)
     lab.api("POST", f"/swarm/update?version={lab.api('GET', '/swarm')['Version']['Index']}",
@@ -184,6 +191,7 @@ def test_a_manager_that_was_down_catches_up_with_all_keys(lab, trailing):
     wait_applied(lab, 3, 5)
 
 
+@step(test_a_node_whose_manager_alone_is_locked_takes_tasks)
 def test_a_manager_that_goes_does_not_get_the_next_data_key(lab):
     generation = last(lab, 1, "data key changed")
     lab.docker("node", "demote", "node3")
@@ -195,6 +203,7 @@ def test_a_manager_that_goes_does_not_get_the_next_data_key(lab):
     assert swarm(lab, 3)["LocalNodeState"] == "active"
 
 
+@step(test_a_manager_that_goes_does_not_get_the_next_data_key)
 def test_without_the_key_one_leaves_and_the_other_goes_on_alone(lab):
     generation = last(lab, 1, "data key changed")
     wait_for("a session to lose", lambda: "Demote it first" in refused(lab, "POST", "/swarm/leave")[1])
@@ -208,6 +217,7 @@ def test_without_the_key_one_leaves_and_the_other_goes_on_alone(lab):
     wait_for("a new key", lambda: last(lab, 1, "data key changed") > generation)
 
 
+@step(test_a_locked_manager_says_so_and_its_tasks_run_on)
 def test_turned_off_it_starts_by_itself(lab):
     lab.docker("swarm", "update", "--autolock=false")
     restart(lab, 1)

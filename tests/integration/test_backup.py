@@ -8,6 +8,7 @@ import pytest
 
 import earlier
 from conftest import make_lab, wait_for
+from steps import step
 from writers import Writer
 
 KEY = re.compile(r"SWMKEY-1-[A-Za-z0-9+/]{43}")
@@ -47,6 +48,7 @@ def fetch(lab, task, url):
     return r.stdout
 
 
+@step()
 def test_a_follower_writes_one_while_the_swarm_is_busy(lab):
     lab.docker("swarm", "init", "--advertise-addr", lab.ip(1))
     for node, role in ((2, "Manager"), (3, "Worker")):
@@ -68,6 +70,7 @@ def test_a_follower_writes_one_while_the_swarm_is_busy(lab):
     assert not re.search(b"the secret|cellar|SQLite", (lab.folder / "good").read_bytes())
 
 
+@step(test_a_follower_writes_one_while_the_swarm_is_busy)
 def test_one_that_fails_leaves_the_earlier_file(lab):
     good = (lab.folder / "good").read_bytes()
     assert "not a swarm manager" in swarm(lab, 3, "backup", "--key-file", "key", "good", ok=False)
@@ -76,6 +79,7 @@ def test_one_that_fails_leaves_the_earlier_file(lab):
     assert (lab.folder / "good").read_bytes() == good and sorted(os.listdir(lab.folder)) == ["good", "key"]
 
 
+@step(test_a_follower_writes_one_while_the_swarm_is_busy)
 def test_a_damaged_or_foreign_file_changes_nothing(lab):
     good, key = (lab.folder / "good").read_bytes(), KEY.search((lab.folder / "key").read_text()).group()
     state = f"/var/lib/swarm-lab/{lab.name}/4"
@@ -96,6 +100,7 @@ def test_a_damaged_or_foreign_file_changes_nothing(lab):
     assert lab.api("GET", "/info", node=4)["Swarm"]["LocalNodeState"] == "inactive"
 
 
+@step(test_a_follower_writes_one_while_the_swarm_is_busy)
 def test_a_new_machine_goes_on_with_the_worker_that_is_left(lab):
     """The worker is ahead of the backup: it has later tasks, tables and keys."""
     swarm(lab, 1, "update", "--rotate-data-keys", "--autolock")
@@ -122,6 +127,7 @@ def test_a_new_machine_goes_on_with_the_worker_that_is_left(lab):
     assert lab.kept["ID"] in {t["ID"] for t in lab.wait_running("web", 3, 60, node=4)}
 
 
+@step(test_a_new_machine_goes_on_with_the_worker_that_is_left)
 def test_under_autolock_with_no_machine_left(lab):
     key = swarm(lab, 4, "update", "--autolock")
     data, then = swarm(lab, 4, "backup", "-"), objects(lab, 4)
@@ -139,6 +145,7 @@ def test_under_autolock_with_no_machine_left(lab):
     wait_for("an answer", lambda: lab.get(5, 8086, "/run/secrets/key") == "the secret")
 
 
+@step(test_under_autolock_with_no_machine_left)
 def test_a_manager_of_before_joins_again(lab):
     lab.run("start", 1)
     wait_for("it has left", lambda: lab.docker("swarm", "leave", "--force", check=False).returncode == 0, 60)

@@ -5,6 +5,7 @@ import time
 import pytest
 
 from conftest import ApiError, make_lab, wait_for
+from steps import step
 
 WRONG_SECRET = "0" * 24 + "1"
 
@@ -48,6 +49,7 @@ def test_a_node_alone_refuses_cluster_calls_and_says_what_to_do(lab):
     assert e.status == 503 and e.message.startswith("This node is not a swarm manager. Use")
 
 
+@step()
 def test_init_makes_a_leader(lab):
     node_id = init(lab)
     nodes = lab.nodes()
@@ -55,11 +57,13 @@ def test_init_makes_a_leader(lab):
     assert nodes[0]["ManagerStatus"]["Leader"] and nodes[0]["Status"]["State"] == "ready"
 
 
+@step(test_init_makes_a_leader)
 def test_init_twice_is_refused(lab):
     e = refused(lambda: init(lab))
     assert e.status == 503 and "already part of a swarm" in e.message
 
 
+@step(test_init_makes_a_leader)
 def test_a_wrong_secret_is_refused_and_nothing_is_left_half_joined(lab):
     token = tokens(lab)["Worker"]
     e = refused(lambda: join(lab, 2, token.rsplit("-", 1)[0] + "-" + WRONG_SECRET))
@@ -68,6 +72,7 @@ def test_a_wrong_secret_is_refused_and_nothing_is_left_half_joined(lab):
     assert len(lab.nodes()) == 1
 
 
+@step(test_init_makes_a_leader)
 def test_a_wrong_digest_is_refused_before_the_secret_is_sent(lab):
     parts = tokens(lab)["Worker"].split("-")
     parts[2] = "1" * 50
@@ -81,12 +86,14 @@ def test_no_token_at_all_is_refused(lab):
     assert state(lab, 2) == "inactive"
 
 
+@step(test_init_makes_a_leader)
 def test_an_unreachable_manager_is_named(lab):
     e = refused(lambda: join(lab, 2, tokens(lab)["Worker"], "192.168.150.99:2377"), limit=12)
     assert "192.168.150.99" in e.message
     assert state(lab, 2) == "inactive"
 
 
+@step(test_init_makes_a_leader)
 def test_workers_and_managers_join_by_their_tokens(lab):
     t = tokens(lab)
     join(lab, 2, t["Manager"])
@@ -96,20 +103,24 @@ def test_workers_and_managers_join_by_their_tokens(lab):
     assert all(n["Status"]["State"] == "ready" for n in lab.nodes())
 
 
+@step(test_workers_and_managers_join_by_their_tokens)
 def test_joining_twice_is_refused(lab):
     e = refused(lambda: join(lab, 3, tokens(lab)["Worker"]))
     assert e.status == 503 and "already part of a swarm" in e.message
 
 
+@step(test_workers_and_managers_join_by_their_tokens)
 def test_a_worker_says_that_it_is_one(lab):
     e = refused(lambda: lab.api("GET", "/nodes", node=3))
     assert e.status == 503 and "Worker nodes can't be used" in e.message
 
 
+@step(test_workers_and_managers_join_by_their_tokens)
 def test_a_follower_answers_like_the_leader(lab):
     assert {n["ID"] for n in lab.nodes(2)} == {n["ID"] for n in lab.nodes(1)}
 
 
+@step(test_workers_and_managers_join_by_their_tokens)
 def test_a_rotated_token_no_longer_admits(lab):
     old = tokens(lab)["Worker"]
     version = lab.api("GET", "/swarm")["Version"]["Index"]
@@ -126,6 +137,7 @@ def set_role(lab, number, role):
     lab.api("POST", f"/nodes/{n['ID']}/update?version={n['Version']['Index']}", n["Spec"])
 
 
+@step(test_a_rotated_token_no_longer_admits)
 def test_promotion_starts_a_manager(lab):
     set_role(lab, 3, "manager")
     wait_for("node 3 leads the API", lambda: len(lab.nodes(3)) == 4, 20)
@@ -134,6 +146,7 @@ def test_promotion_starts_a_manager(lab):
     ] == ["reachable"] * 3, 20)
 
 
+@step(test_promotion_starts_a_manager)
 def test_demotion_ends_it(lab):
     set_role(lab, 3, "worker")
     wait_for("node 3 is a worker again", lambda: all(
@@ -149,12 +162,14 @@ def test_demotion_ends_it(lab):
     wait_for("node 3 refuses manager calls", refuses, 20)
 
 
+@step(test_a_rotated_token_no_longer_admits)
 def test_a_ready_node_is_not_removed_without_force(lab):
     n = next(n for n in lab.nodes() if n["Description"]["Hostname"] == "node4")
     e = refused(lambda: lab.api("DELETE", f"/nodes/{n['ID']}"))
     assert "is not down and can't be removed" in e.message
 
 
+@step(test_a_rotated_token_no_longer_admits)
 def test_leaving_and_removal(lab):
     lab.api("POST", "/swarm/leave", node=4, timeout=40)
     assert state(lab, 4) == "inactive"
@@ -165,6 +180,7 @@ def test_leaving_and_removal(lab):
     assert len(lab.nodes()) == 3
 
 
+@step(test_workers_and_managers_join_by_their_tokens)
 def test_a_manager_leaves_only_by_force(lab):
     e = refused(lambda: lab.api("POST", "/swarm/leave", node=2))
     assert e.status == 503 and "--force" in e.message

@@ -19,16 +19,19 @@ rm "/run/$2.tar" """
 
 @pytest.fixture(scope="module")
 def lab():
+    """Node 2 has a small disk."""
     lab = make_lab("disk", 2, managers=1)
-    yield lab
-    lab.down()
+    try:
+        lab.run("kill", 2, "all")
+        lab.run("exec", 2, "--", "sh", "-c", SMALL_DISK, "sh", f"/var/lib/swarm-lab/{lab.name}/2", lab.name)
+        lab.run("start", 2)
+        yield lab
+    finally:
+        lab.down()
 
 
 def test_a_task_that_finds_no_room_is_rejected(lab):
     state = f"/var/lib/swarm-lab/{lab.name}/2"
-    lab.run("kill", 2, "all")
-    lab.run("exec", 2, "--", "sh", "-c", SMALL_DISK, "sh", state, lab.name)
-    lab.run("start", 2)
     on_2 = {"Placement": {"Constraints": ["node.hostname==node2"]}}
     lab.create("first", **on_2)
     lab.wait_running("first", 1)  # the image is there now
@@ -41,7 +44,6 @@ def test_a_task_that_finds_no_room_is_rejected(lab):
 
 
 def test_an_image_that_does_not_fit_leaves_nothing(lab, tmp_path):
-    """Node 2 has its small disk from the test before."""
     registry = Registry(lab, str(tmp_path), node=2)
     partial = f"/var/lib/swarm-lab/{lab.name}/2/image/partial"
     try:

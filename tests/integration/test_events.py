@@ -163,6 +163,8 @@ def test_since_until_and_filters(lab):
 
 
 def test_our_own_client_says_the_same(lab):
+    lab.docker("secret", "create", "compared", "-", stdin="x")
+    wait_for("its event", lambda: past(lab, "secret=compared", "type=secret"))
     env = dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1))
     until = f"{time.time():.9f}"
     for args in ([], ["--filter", "type=secret"], ["--filter", "event=create", "--format", "{{.Type}} {{.Actor.ID}}"]):

@@ -70,7 +70,9 @@ def notes(lab):
         return len(f.readlines())
 
 
-def create(lab):
+@pytest.fixture(scope="module")
+def noted(lab):
+    """The service "noted" on node 1. Returns the container ID of its task, by task ID."""
     spec = {"Image": "busybox:1", "Command": list(SERVICE), "StopSignal": "SIGUSR1"}
     lab.create("noted", Placement={"Constraints": ["node.hostname==node1"]},
                RestartPolicy={"Condition": "on-failure"}, ContainerSpec=spec)
@@ -79,8 +81,8 @@ def create(lab):
     return identity(lab.running("noted"))
 
 
-def test_a_stopped_machine_brings_its_tasks_back(lab):
-    before = create(lab)
+def test_a_stopped_machine_brings_its_tasks_back(lab, noted):
+    began = notes(lab)
     lab.run("kill", 1, "swarmd", "TERM")
     wait_for("swarmd's end", lambda: lab.pid("swarmd", 1) is None)
     stop_all(lab)
@@ -88,13 +90,12 @@ def test_a_stopped_machine_brings_its_tasks_back(lab):
     assert "swarm" not in lab.run("exec", 1, "--", "nft", "list", "tables")
     assert ": sw" not in lab.run("exec", 1, "--", "ip", "-o", "link")
     lab.run("start", 1)
-    wait_for("the second start", lambda: notes(lab) == 2)
-    wait_for("the same task", lambda: identity(lab.running("noted")) == before)
+    wait_for("another start", lambda: notes(lab) == began + 1)
+    wait_for("the same task", lambda: identity(lab.running("noted")) == noted)
     assert "bye" in lab.docker("service", "logs", "--raw", "noted").stdout
 
 
-def test_a_power_cut_does_as_well(lab):
-    before = identity(lab.running("noted"))
+def test_a_power_cut_does_as_well(lab, noted):
     began = notes(lab)
     lab.run("kill", 1, "all")
     with open("/proc/sys/kernel/random/boot_id", "rb") as f:
@@ -107,7 +108,7 @@ def test_a_power_cut_does_as_well(lab):
             f.write(spec.replace(boot, b"0" * len(boot)))  # another run of the machine
     lab.run("start", 1)
     wait_for("another start", lambda: notes(lab) == began + 1)
-    wait_for("the same task", lambda: identity(lab.running("noted")) == before)
+    wait_for("the same task", lambda: identity(lab.running("noted")) == noted)
 
 
 def test_newer_programs_take_over(lab):
@@ -127,18 +128,17 @@ def test_newer_programs_take_over(lab):
     wait_for("the same tasks", lambda: identity(lab.running("web")) == before)
 
 
-def test_a_full_disk_keeps_nobody_from_starting(lab):
-    before = identity(lab.running("noted"))
+def test_a_full_disk_keeps_nobody_from_starting(lab, noted):
     lab.run("kill", 1, "swarmd", "TERM")
     wait_for("swarmd's end", lambda: lab.pid("swarmd", 1) is None)
     stop_all(lab)
     lab.run("exec", 1, "--", "sh", "-c", SMALL_DISK, "sh", state(lab), lab.name)
     lab.run("start", 1)
-    wait_for("the same task", lambda: identity(lab.running("noted")) == before)
+    wait_for("the same task", lambda: identity(lab.running("noted")) == noted)
     lab.run("exec", 1, "--", "dd", "if=/dev/zero", f"of={state(lab)}/filler", "bs=4k", check=False)
     lab.run("kill", 1, "swarmd")
     lab.run("start", 1)
     assert "are free in" in lab.log(1)
     assert "overlayfs does not work" not in lab.log(1)
-    wait_for("the same task", lambda: identity(lab.running("noted")) == before)
+    wait_for("the same task", lambda: identity(lab.running("noted")) == noted)
     lab.run("exec", 1, "--", "rm", f"{state(lab)}/filler")

@@ -7,6 +7,7 @@ import subprocess
 import pytest
 
 from conftest import ApiError, make_lab, wait_for
+from steps import step
 
 FORCE = {"ListenAddr": "0.0.0.0:2377", "ForceNewCluster": True}
 
@@ -46,6 +47,7 @@ def test_one_that_just_started_looks_for_the_leader_first(lab):
     wait_for("it is back", lambda: lab.leader([1]), 15)
 
 
+@step()
 def test_a_new_cluster_keeps_everything(lab):
     lab.api("POST", "/networks/create", {"Name": "front", "Driver": "overlay"})
     lab.create("kept", replicas=4, networks=["front"])
@@ -66,6 +68,7 @@ def test_a_new_cluster_keeps_everything(lab):
     lab.wait_running("new", 2)
 
 
+@step(test_a_new_cluster_keeps_everything)
 def test_one_that_comes_back_stays_out_until_it_joins(lab):
     lab.run("start", 2)
     wait_for("it is told", lambda: "not a member" in lab.api("GET", "/info", node=2)["Swarm"]["Error"] or
@@ -78,6 +81,7 @@ def test_one_that_comes_back_stays_out_until_it_joins(lab):
         "node1": "ready", "node2": "ready", "node4": "ready"}, 30)
 
 
+@step(test_one_that_comes_back_stays_out_until_it_joins)
 def test_the_only_manager_may_do_it_too(lab):
     """As people do to change what it advertises. Nothing is lost by that either."""
     lab.run("kill", 2, "all")
@@ -91,6 +95,7 @@ def test_the_only_manager_may_do_it_too(lab):
     assert lab.service("kept")
 
 
+@step(test_the_only_manager_may_do_it_too)
 def test_a_manager_that_was_not_heard_of_yet_keeps_its_state(lab):
     """swarmd finds the manager process of its last run, which answers only after the order came."""
     def ordered():
@@ -108,6 +113,7 @@ def test_a_manager_that_was_not_heard_of_yet_keeps_its_state(lab):
     assert lab.service("kept")
 
 
+@step(test_a_new_cluster_keeps_everything)
 def test_a_worker_follows_a_manager_that_knows_less_than_itself(lab):
     """As one does that was behind the others, or whose state is an old copy."""
     def start(name):

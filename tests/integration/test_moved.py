@@ -3,6 +3,7 @@
 import pytest
 
 from conftest import ApiError, make_lab, wait_for
+from steps import step
 
 NEW = 103  # last number of node 3's new address
 
@@ -21,20 +22,22 @@ def manager_addr(lab, number, via):
     return None, None
 
 
-def move(lab, number, old, new):
-    lab.run("exec", number, "--", "ip", "addr", "del", f"{old}/24", "dev", "eth0")
+def move(lab, number, new):
+    lab.run("exec", number, "--", "ip", "-4", "addr", "flush", "dev", "eth0")
     lab.run("exec", number, "--", "ip", "addr", "add", f"{new}/24", "dev", "eth0")
 
 
+@step()
 def test_a_manager_that_moved_is_found(lab):
     lab.run("kill", 3, "all")
-    move(lab, 3, lab.ip(3), lab.ip(NEW))
+    move(lab, 3, lab.ip(NEW))
     lab.run("start", 3)
     for via in (1, 2, 3):
         wait_for(f"manager {via} knows where node 3 is",
                  lambda: manager_addr(lab, 3, via) == (lab.ip(NEW) + ":2377", "reachable"), 15)
 
 
+@step(test_a_manager_that_moved_is_found)
 def test_it_can_lead(lab):
     """The others dial it then, to hand over what they are asked, and workers do for their session."""
     while (leader := wait_for("a leader", lab.leader, 20)) != 3:
@@ -85,10 +88,11 @@ def test_an_address_can_be_chosen_while_the_manager_runs(lab):
                  lambda: manager_addr(lab, 2, via) == (lab.ip(102) + ":2377", "reachable"), 15)
 
 
+@step(test_a_manager_that_moved_is_found)
 def test_another_manager_gets_the_old_address(lab):
     """Node 4 is a worker, moves to where node 3 was, and becomes a manager there."""
     lab.run("kill", 4, "all")
-    move(lab, 4, lab.ip(4), lab.ip(3))
+    move(lab, 4, lab.ip(3))
     lab.run("start", 4)
 
     def promoted():
@@ -113,7 +117,7 @@ def test_two_that_moved_find_each_other(both):
     lab = both
     for n in (3, 2):
         lab.run("kill", n, "all")
-        move(lab, n, lab.ip(n), lab.ip(100 + n))
+        move(lab, n, lab.ip(100 + n))
     lab.run("start", 2)
     for _ in range(20):
         if wait_for("node 1 knows a leader", lambda: lab.leader([1]), 20) == 2:
@@ -142,7 +146,7 @@ def test_workers_find_the_only_manager(single):
     """They know nobody but it, and look for it where it was."""
     lab = single
     lab.run("kill", 1, "all")
-    move(lab, 1, lab.ip(1), lab.ip(101))
+    move(lab, 1, lab.ip(101))
     lab.run("start", 1)
     wait_for("all are there", lambda: ready(lab) == ["node1", "node2", "node3"], 60)
 
@@ -152,8 +156,8 @@ def test_a_worker_can_be_told_where_the_manager_is(single):
     lab = single
     lab.run("kill", 1, "all")
     lab.run("kill", 2, "all")
-    move(lab, 1, lab.ip(101), lab.ip(111))
-    move(lab, 2, lab.ip(2), lab.ip(102))
+    move(lab, 1, lab.ip(111))
+    move(lab, 2, lab.ip(102))
     lab.run("start", 1)
     lab.run("start", 2)
     error = wait_for("the worker says so", lambda: lab.api("GET", "/info", node=2)["Swarm"]["Error"], 20)

@@ -24,6 +24,7 @@ def lab():
     lab.wait_running("web", 3)
     lab.wait_running("redis", 1)
     lab.wait_running("probe", 1)
+    wait_for("the routing mesh", lambda: all("Visits: " in (lab.get(node, 8081) or "") for node in (1, 2, 3)))
     yield lab
     lab.down()
 

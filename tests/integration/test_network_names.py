@@ -22,6 +22,8 @@ def lab():
     lab.create("both", networks=["net1", "net2"], replicas=2)
     lab.wait_running("probe", 1)
     lab.wait_running("both", 2)
+    probe = pid_of(lab, "probe")
+    wait_for("the probe's node knows both tasks", lambda: len(ask(probe, "tasks.both")[1]) == 2)
     yield lab
     lab.down()
 
@@ -116,7 +118,7 @@ def test_a_service_on_two_networks_has_a_name_on_each(lab):
     v = vips(lab, "both")
     assert set(v) >= set(ids) and v[ids[0]] != v[ids[1]]
     probe = pid_of(lab, "probe")  # on net1 only: what is on net2 is no business of it
-    wait_for("its node knows both tasks", lambda: ask(probe, "tasks.both") == (NOERROR, addresses(lab, "both")), 10)
+    assert ask(probe, "tasks.both") == (NOERROR, addresses(lab, "both"))
     assert ask(probe, "both") == (NOERROR, [v[ids[0]]])
     assert ask(probe, "both.net1") == (NOERROR, [v[ids[0]]])
     assert ask(probe, "both.net2")[1] == []

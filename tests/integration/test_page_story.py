@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A bad day of a real swarm as its page tells it, and who is let in. The cases follow each other."""
+"""A bad day of a real swarm as its page tells it, and who is let in."""
 import contextlib
 import http.client
 import itertools
@@ -14,6 +14,7 @@ import pytest
 
 import browser as chromium
 from conftest import TOP, make_lab, wait_for
+from steps import step
 
 webdriver = pytest.importorskip("selenium.webdriver", reason="python3-selenium is not installed")
 SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
@@ -91,6 +92,7 @@ def test_a_request_that_never_ends_loses_its_place_and_a_viewer_does_not(lab):
         assert any(b"later" in line for line in itertools.islice(viewer.makefile("rb"), 200))
 
 
+@step()
 def test_a_service_crashes_again_and_again(lab, chrome):
     show(chrome, 2)
     lab.create("crasher", command=("sh", "-c", "echo starting; echo no database >&2; sleep 0.3; exit 3"))
@@ -102,6 +104,7 @@ def test_a_service_crashes_again_and_again(lab, chrome):
     assert chrome.focused() == "crasher.1"
 
 
+@step(test_a_service_crashes_again_and_again)
 def test_its_output_is_only_where_it_was_asked_for(lab, chrome):
     show(chrome, 1)
     chrome.click(".problem[data-show^=replica]")
@@ -116,7 +119,9 @@ def test_its_output_is_only_where_it_was_asked_for(lab, chrome):
     wait_for("all is well", lambda: chrome.driver.title == "swarm")
 
 
+@step()
 def test_an_update_pauses(lab, chrome):
+    show(chrome, 1)
     lab.create("shop_api", replicas=2, RestartPolicy={"Condition": "none"})
     lab.wait_running("shop_api", 2)
     lab.update("shop_api", lambda s: s["TaskTemplate"]["ContainerSpec"].update(Command=["/misspelt"]))
@@ -125,6 +130,7 @@ def test_an_update_pauses(lab, chrome):
     lab.api("DELETE", "/services/shop_api")
 
 
+@step()
 def test_a_node_loses_its_power_and_comes_back(lab, chrome):
     show(chrome, 2)
     lab.create("web", replicas=8)
@@ -140,6 +146,7 @@ def test_a_node_loses_its_power_and_comes_back(lab, chrome):
     wait_for("all is well", lambda: not chrome.texts(".problem"))
 
 
+@step(test_its_output_is_only_where_it_was_asked_for, test_an_update_pauses, test_a_node_loses_its_power_and_comes_back)
 def test_the_last_hour_has_it_all(lab, chrome):
     spans = json.loads(get(1, "/state.json")[1])["spans"]
     assert {(s["kind"], s.get("name")) for s in spans} >= {

@@ -12,6 +12,7 @@ import time
 import pytest
 
 from conftest import LAB, ApiError, make_lab, wait_for
+from steps import step
 
 ROUNDS = 12
 SEED = int(os.environ.get("SWARM_TEST_SEED", "7"))
@@ -198,6 +199,7 @@ def test_requests_wait_for_the_manager(lab, died):
     lab.api("DELETE", "/services/first-after-" + died)
 
 
+@step()
 def test_killed_at_any_moment_it_finds_every_task_again(lab):
     chance = random.Random(SEED)
     lab.create("steady", replicas=2)
@@ -217,6 +219,7 @@ def test_killed_at_any_moment_it_finds_every_task_again(lab):
     assert pids(lab, "steady") == steady, "a task was touched"
 
 
+@step(test_killed_at_any_moment_it_finds_every_task_again)
 def test_afterwards_nothing_is_left(lab):
     assert cgroups(lab) and bundles(lab) and shims(lab)
     for name in ("steady", "busy"):

@@ -9,6 +9,7 @@ import subprocess
 import pytest
 
 from conftest import make_lab, wait_for
+from steps import step
 from task_files import QUICK, inside, swarm, wait_content
 
 SECRET = "perplexing-walrus-of-" + os.urandom(8).hex()
@@ -66,6 +67,7 @@ def on_disk(lab, node, *words):
     return r.stdout.split()
 
 
+@step()
 def test_a_task_has_its_secrets_and_configs_and_no_disk_has_them(lab):
     lab.docker("secret", "create", "key", "-", stdin=SECRET)
     lab.docker("config", "create", "--template-driver", "golang", "app", "-", stdin=CONFIG)
@@ -84,6 +86,7 @@ def test_a_task_has_its_secrets_and_configs_and_no_disk_has_them(lab):
     assert on_disk(lab, 2) == []
 
 
+@step(test_a_task_has_its_secrets_and_configs_and_no_disk_has_them)
 def test_a_task_that_goes_on_after_a_power_cut_has_them_again(lab):
     before = {t["ID"] for t in lab.running("user")}
     lab.run("kill", 2, "all")
@@ -102,6 +105,7 @@ def test_a_task_that_goes_on_after_a_power_cut_has_them_again(lab):
     assert on_disk(lab, 2) == []
 
 
+@step(test_a_task_has_its_secrets_and_configs_and_no_disk_has_them)
 def test_a_secret_in_use_stays(lab):
     r = lab.docker("secret", "rm", "key", check=False)
     assert "secret 'key' is in use by the following service: user" in r.stderr

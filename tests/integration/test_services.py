@@ -5,6 +5,7 @@ import resource
 
 import pytest
 
+import cgroups
 from conftest import make_lab, wait_for
 
 
@@ -66,14 +67,17 @@ def test_replicas_spread_over_nodes_and_an_image_of_one_node_reaches_all(lab):
     lab.create("spread", replicas=6)
     assert spread(lab, lab.wait_running("spread", 6)) == [2, 2, 2]
     assert sorted(t["Slot"] for t in lab.running("spread")) == [1, 2, 3, 4, 5, 6]
+    remove(lab, "spread")
 
 
 def test_scaling_up_and_down(lab):
-    lab.update("spread", lambda s: s["Mode"]["Replicated"].update(Replicas=9))
-    lab.wait_running("spread", 9)
-    lab.update("spread", lambda s: s["Mode"]["Replicated"].update(Replicas=2))
-    lab.wait_running("spread", 2)
-    remove(lab, "spread")
+    lab.create("scaled", replicas=1)
+    lab.wait_running("scaled", 1)
+    lab.update("scaled", lambda s: s["Mode"]["Replicated"].update(Replicas=9))
+    lab.wait_running("scaled", 9)
+    lab.update("scaled", lambda s: s["Mode"]["Replicated"].update(Replicas=2))
+    lab.wait_running("scaled", 2)
+    remove(lab, "scaled")
 
 
 def test_a_global_service_runs_once_on_each_node(lab):
@@ -131,16 +135,7 @@ def test_limits_reach_the_control_group(lab):
     t = lab.wait_running("limited", 1)[0]
     n = lab.number_of(t["NodeID"])
     pid = lab.container_pid(t, n)
-    groups = dict(line.strip().split(":")[1:] for line in open(f"/proc/{pid}/cgroup"))
-    mem = next(v for k, v in groups.items() if "memory" in k.split(","))
-    with open(f"/sys/fs/cgroup/memory{mem}/memory.limit_in_bytes") as f:
-        assert int(f.read()) == 64 << 20
-    pids = next(v for k, v in groups.items() if "pids" in k.split(","))
-    with open(f"/sys/fs/cgroup/pids{pids}/pids.max") as f:
-        assert int(f.read()) == 40
-    cpu = next(v for k, v in groups.items() if "cpu" in k.split(","))
-    with open(f"/sys/fs/cgroup/cpu{cpu}/cpu.cfs_quota_us") as f:
-        assert int(f.read()) == 50000
+    assert cgroups.limits(pid) == {"memory_bytes": 64 << 20, "pids": 40, "cpu_quota_us": 50000, "cpu_period_us": 100000}
     remove(lab, "limited")
 
 

@@ -48,15 +48,20 @@ def answers_everywhere(lab):
                  lambda: seen.add(lab.get(node, PORT)) or len(seen - {None}) == 2)
 
 
-def test_the_lan_keeps_its_addresses(lab):
-    assert ingress(lab) == "10.0.1.0/24"
+@pytest.fixture(scope="module")
+def web(lab):
+    """A service with one task on each node and a published port."""
     lab.create("web", replicas=2, ports=[(PORT, 80)], command=SERVE)
     lab.wait_running("web", 2)
     answers_everywhere(lab)
+
+
+def test_the_lan_keeps_its_addresses(lab, web):
+    assert ingress(lab) == "10.0.1.0/24"
     assert "local" not in lab.run("exec", 1, "--", "ip", "route", "get", "10.0.0.2")
 
 
-def test_the_ingress_network_can_have_another_subnet(lab):
+def test_the_ingress_network_can_have_another_subnet(lab, web):
     refused = lab.docker("network", "rm", "ingress", stdin="y\n", check=False)
     assert refused.returncode != 0 and "because service" in refused.stderr
     lab.api("DELETE", "/services/web")
@@ -71,14 +76,14 @@ def test_the_ingress_network_can_have_another_subnet(lab):
     assert "mtu 1300" in lab.run("exec", 1, "--", "ip", "link", "show", "swgw")
 
 
-def test_a_reloaded_firewall_costs_nothing(lab):
+def test_a_reloaded_firewall_costs_nothing(lab, web):
     """"systemctl reload nftables" reads a file that begins so."""
     lab.run("exec", 1, "--", "nft", "flush ruleset")
     wait_for("the port again", lambda: lab.get(1, PORT))
     assert "somebody removed our firewall rules" in lab.log(1)
 
 
-def test_nobody_is_led_to_a_dead_node_though_no_manager_can_tell(lab):
+def test_nobody_is_led_to_a_dead_node_though_no_manager_can_tell(lab, web):
     own = [t for t in lab.running("web") if lab.number_of(t["NodeID"]) == 1]
     assert len(own) == 1
     lab.run("kill", 2, "all")

@@ -9,6 +9,7 @@ import pytest
 import browser as chromium
 import page_server
 from conftest import make_lab, wait_for
+from steps import step
 
 webdriver = pytest.importorskip("selenium.webdriver", reason="python3-selenium is not installed")
 NODES = (1, 2, 3)
@@ -71,6 +72,7 @@ def test_the_real_server_guards_the_page_as_the_tests_one_does(lab):
     assert request(1, "GET", "/events", Sec_Fetch_Site="cross-site", Sec_Fetch_Mode="cors")[0] == 403
 
 
+@step()
 def test_tasks_appear_and_disappear_by_themselves(lab, chrome):
     chrome.open(url(2))
     lab.create("seen", replicas=3, ports=[(8091, 80)],
@@ -85,6 +87,7 @@ def test_tasks_appear_and_disappear_by_themselves(lab, chrome):
     wait_for("one card", lambda: len(cards(chrome, "seen.")) == 1, 20)
 
 
+@step(test_tasks_appear_and_disappear_by_themselves)
 def test_a_page_opened_afterwards_knows_what_happened(lab, chrome):
     lab.wait_running("seen", 1)
     for node in NODES:
@@ -135,7 +138,7 @@ def test_the_stream_sends_a_change_not_the_cluster(lab):
     r = c.getresponse()
     assert r.readline() == b"event: state\n"
     state = r.readline()
-    assert len(json.loads(state[6:])["tasks"]) >= 21
+    assert len(json.loads(state[6:])["tasks"]) >= 20
     lab.update("crowd", lambda s: s["Mode"]["Replicated"].update(Replicas=19))
     for line in iter(r.readline, b""):
         change = json.loads(line[6:]) if line.startswith(b"data: ") else {}

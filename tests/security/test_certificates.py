@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tokens, node keys and roots in the life of one cluster: three managers, two workers. In this order."""
+"""Tokens, node keys and roots in the life of one cluster: three managers, two workers."""
 import os
 import pathlib
 import re
@@ -11,6 +11,7 @@ import pytest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from conftest import make_lab, wait_for  # noqa: E402
 from earlier import TODAYS  # noqa: E402
+from steps import step  # noqa: E402
 
 
 @pytest.fixture(scope="module")
@@ -73,6 +74,7 @@ def test_every_certificate_lasts_as_long_as_init_said(lab):
         assert field(body, 9) - field(body, 8) == 49 * 3600 * 10**9  # one hour back, for slow clocks
 
 
+@step()
 def test_a_token_comes_from_a_file_or_from_standard_input(lab, tmp_path):
     def join(node, *args, **kw):
         return swarm(lab, "join", *args, lab.ip(2), node=node, **kw)
@@ -93,6 +95,7 @@ def test_an_external_ca_is_refused_by_name(lab):
     assert "an external CA is not supported" in swarm(lab, "ca", "--rotate", *option)
 
 
+@step(test_a_token_comes_from_a_file_or_from_standard_input)
 def test_a_rotation_waits_for_a_manager_that_is_down_but_for_no_worker(lab, tmp_path):
     old_root, old_token = swarm(lab, "ca"), token(lab)
     for node in (3, 4):
@@ -117,6 +120,7 @@ def test_a_rotation_waits_for_a_manager_that_is_down_but_for_no_worker(lab, tmp_
     assert swarm(lab, "ca") != old_root
 
 
+@step(test_a_rotation_waits_for_a_manager_that_is_down_but_for_no_worker)
 def test_a_worker_comes_back_after_two_rotations(lab):
     wait_for("the others", lambda: [n["Status"]["State"] for n in lab.nodes()].count("ready") == 4, 90)
     said = swarm(lab, "ca", "--rotate")
@@ -128,6 +132,7 @@ def test_a_worker_comes_back_after_two_rotations(lab):
     wait_for("an image from another node, and the overlay", lambda: lab.get(5, 8082, "/passwd"), 90)
 
 
+@step(test_a_worker_comes_back_after_two_rotations)
 def test_a_new_role_gives_new_keys_and_the_old_ones_end(lab):
     before = identity(lab, 5).read_bytes()
     lab.docker("node", "promote", "node5")
@@ -141,6 +146,7 @@ def test_a_new_role_gives_new_keys_and_the_old_ones_end(lab):
     wait_for("the refusal", lambda: "has a newer key" in lab.api("GET", "/info", node=5)["Swarm"]["Error"], 90)
 
 
+@step(test_a_new_role_gives_new_keys_and_the_old_ones_end)
 def test_nodes_remember_a_removed_manager_and_it_can_join_anew(lab):
     node_id = field(field(field(identity(lab, 5).read_bytes(), 4), 1), 3)
     lab.docker("node", "rm", "--force", "node5")
@@ -150,6 +156,7 @@ def test_nodes_remember_a_removed_manager_and_it_can_join_anew(lab):
     settled(lab)
 
 
+@step(test_nodes_remember_a_removed_manager_and_it_can_join_anew)
 def test_no_log_and_no_worker_tells_a_token(lab):
     for node in range(1, 6):
         assert "SWMTKN" not in lab.log(node)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The keys of a fresh cluster that has used nothing else which raises its feature level. In this order."""
+"""The keys of a fresh cluster that has used nothing else which raises its feature level."""
 import os
 import pathlib
 import sys
@@ -8,6 +8,7 @@ import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from conftest import make_lab, wait_for  # noqa: E402
+from steps import step  # noqa: E402
 
 
 @pytest.fixture(scope="module")
@@ -54,6 +55,7 @@ def test_a_demotion_gives_a_new_data_key_and_ends_the_nodes_key(lab):
     wait_for("the refusal", lambda: "has a newer key" in lab.api("GET", "/info", node=3)["Swarm"]["Error"], 90)
 
 
+@step()
 def test_an_unlock_key_that_changed_while_swarmd_was_down_ends_the_nodes_key(lab):
     lab.docker("swarm", "update", "--autolock")
     wait_for("sealed and renewed", lambda: is_sealed(lab, 2) and renewals(lab, 2) == 1, 60)
@@ -64,6 +66,7 @@ def test_an_unlock_key_that_changed_while_swarmd_was_down_ends_the_nodes_key(lab
     wait_for("another renewal", lambda: renewals(lab, 2) == 2, 60)
 
 
+@step(test_an_unlock_key_that_changed_while_swarmd_was_down_ends_the_nodes_key)
 def test_a_damaged_manager_file_unseals_nothing(lab):
     state(lab, 2, "manager/manager.pb").write_bytes(b"\xff")
     stop(lab, 2, "swarm-manager")
