@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Today's docker, with buildx and compose: those of this machine, else from conda-forge, once for a build folder."""
+"""Finds the third-party clients that tests use, or installs them into the build directory from conda-forge and npm.
+
+A client that is missing and cannot be installed fails the tests that need it."""
 import fcntl
 import json
 import os
@@ -16,6 +18,8 @@ PLUGINS = ["/usr/local/lib/docker/cli-plugins", "/usr/local/libexec/docker/cli-p
 PACKAGES = {"docker": "docker-cli", "docker-buildx": "docker-buildx", "docker-compose": "docker-compose"}
 # conda-forge's builds of buildx tell no version, and later ones of compose refuse to bake with such a one.
 TOOLS = ("act=0.2.87", "traefik=3", "docker-compose=2.40.1")
+NODE_MAJOR = 20  # Testcontainers needs it; Debian 12 has Node.js 18
+FAILED_INSTALLS: dict[str, str] = {}  # the error by directory name, so that only one test waits for a timeout
 
 
 def said(*command):
@@ -46,25 +50,37 @@ def find(name, is_right=is_current):
 
 
 def find_version2():
-    """A docker with BuildKit's client inside, as Debian 12 has it; skips where there is none."""
+    """A docker with BuildKit's client inside, as Debian 12 has it."""
     path = find("docker", lambda p: 18 <= major(p) < 23)
     if path is None:
-        pytest.skip("no docker of 18.09 to 20.10 here")
+        pytest.fail("no docker client of version 18.09 to 20.10: install Debian's package docker.io", pytrace=False)
     return path
 
 
-def installed(name, command):
-    """A folder below the build folder, filled once by command(folder); skips with the reason where that fails."""
+def install(command, env):
+    """Returns why the command failed, or None."""
+    try:
+        r = subprocess.run(command, env=env, timeout=600, text=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+                           stderr=subprocess.STDOUT, check=False)
+    except FileNotFoundError:
+        return f"{command[0]} is not installed (see tests/README.md)"
+    except subprocess.TimeoutExpired as e:
+        return str(e)
+    return f"{' '.join(command)}: exit status {r.returncode}\n{r.stdout[-2000:]}" if r.returncode != 0 else None
+
+
+def installed(name, command, env=None):
+    """A directory below the build directory, filled once by command(directory)."""
     folder = os.path.join(BUILD, name)
-    with open(folder + ".lock", "w") as lock:  # tests run side by side
+    with open(folder + ".lock", "w") as lock:  # tests run in parallel
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not os.path.exists(folder):
             new = folder + ".new"
             shutil.rmtree(new, ignore_errors=True)
-            try:
-                subprocess.run(command(new), timeout=600, capture_output=True, check=True, stdin=subprocess.DEVNULL)
-            except (OSError, subprocess.SubprocessError) as e:
-                pytest.skip(f"{name} can't be installed: {e} {(getattr(e, 'stderr', None) or b'')[-300:]!r}")
+            error = FAILED_INSTALLS.get(name) or install(command(new), env)
+            if error:
+                FAILED_INSTALLS[name] = error
+                pytest.fail(f"cannot install {folder}: {error}", pytrace=False)
             os.rename(new, folder)
     return folder
 
@@ -75,10 +91,20 @@ def from_conda(name, *packages):
                                         *packages]) + "/bin"
 
 
+def node():
+    """The path of Node.js, with npm beside it: that of this machine if it is recent enough, else conda-forge's."""
+    def is_right(path):
+        version = said(path, "--version").removeprefix("v").split(".")[0]
+        return version.isdigit() and int(version) >= NODE_MAJOR and os.path.exists(os.path.dirname(path) + "/npm")
+
+    return find("node", is_right) or from_conda("nodejs", f"nodejs={NODE_MAJOR}") + "/node"
+
+
 def from_npm(name, *packages):
     """Return: their node_modules."""
+    env = dict(os.environ, PATH=os.path.dirname(node()) + os.pathsep + os.environ["PATH"])
     return installed(name, lambda new: ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix",
-                                        new, *packages]) + "/node_modules"
+                                        new, *packages], env) + "/node_modules"
 
 
 def tool(name):
@@ -123,12 +149,12 @@ class Clients:
 
 
 def find_clients(config, compose=None):
-    """Clients, with another compose if one is given; skips with the reason where there are none."""
+    """Clients, with another compose if one is given."""
     programs = {name: find(name) for name in PACKAGES}
     if None in programs.values():
         from_conda("clients", *PACKAGES.values())
         programs = {name: find(name) for name in PACKAGES}
     missing = [name for name, path in programs.items() if path is None]
     if missing:
-        pytest.skip(f"no current {', '.join(missing)} here")
+        pytest.fail(f"conda-forge provided no current {', '.join(missing)}", pytrace=False)
     return Clients(str(config), {**programs, "docker-compose": compose or programs["docker-compose"]})

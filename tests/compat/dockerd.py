@@ -15,7 +15,7 @@ class Dockerd(Lab):
 
     def __init__(self, lab):
         if not os.path.exists(PROGRAM):
-            pytest.skip("Debian's docker.io is not installed")
+            pytest.fail("Debian's package docker.io is not installed", pytrace=False)
         self.folder = f"/var/lib/swarm-lab/{lab.name}/docker"
         os.mkdir(self.folder)
         with open(self.folder + "/daemon.json", "w") as f:

@@ -11,7 +11,7 @@ import pytest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../integration"))
-from builders import from_npm  # noqa: E402
+from builders import from_npm, node  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 
 LIBRARY = "@grpc/grpc-js@1.14.7"
@@ -36,7 +36,7 @@ class Client:
     def __init__(self, lab, library, folder):
         self.heard = []
         folder.mkdir()
-        self.process = subprocess.Popen(["node", os.path.join(HERE, "buildx.js"), lab.sock(1), str(folder)], text=True,
+        self.process = subprocess.Popen([node(), os.path.join(HERE, "buildx.js"), lab.sock(1), str(folder)], text=True,
                                         env=dict(os.environ, NODE_PATH=library), stdin=subprocess.PIPE,
                                         stdout=subprocess.PIPE)
         self.reader = threading.Thread(target=self.read)

@@ -3,7 +3,6 @@
 import json
 import os
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -151,7 +150,7 @@ def make(request, lab, tmp_path_factory):
     else:
         old = find("docker-compose", lambda path: "version 1." in said(path, "--version"))
         if old is None:
-            pytest.skip("Debian's docker-compose is not installed")
+            pytest.fail("Debian's package docker-compose is not installed", pytrace=False)
         program, config = [old], str(folder / "config")
     return lambda name: Compose(lab, program, config, folder / (name + "-" + request.param.replace(".", "")),
                                 **env)
@@ -248,7 +247,6 @@ def test_an_interrupt_ends_it_in_good_order(make):
     assert project.is_gone()
 
 
-@pytest.mark.skipif(not shutil.which("docker-registry"), reason="docker-registry is not installed")
 def test_pull(make, lab, tmp_path):
     project = make("pull")
     (project.folder / "compose.yaml").write_text(PULLED)
@@ -281,10 +279,9 @@ def test_up_builds_by_bake(lab, tmp_path):
         project.run("down", "-v", "-t", "1")
 
 
+@pytest.mark.parametrize("make", ["today"], indirect=True)  # docker-compose 1.29 does not know these keys
 def test_what_only_todays_files_say(make, lab):
     project = make("many")
-    if project.is_old:
-        pytest.skip("1.29 does not know these words")
     (project.folder / "compose.yaml").write_text(MANY)
     try:
         project.run("up", "-d")

@@ -3,12 +3,11 @@
 import os
 import sys
 
+import docker
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from conftest import make_lab  # noqa: E402
-
-docker = pytest.importorskip("docker", reason="needs Debian's python3-docker")
 
 
 @pytest.fixture(scope="module")

@@ -7,12 +7,11 @@ import tarfile
 import threading
 import time
 
+import docker
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from conftest import make_lab, wait_for  # noqa: E402
-
-docker = pytest.importorskip("docker", reason="needs Debian's python3-docker")
 
 BUSYBOX = "busybox:1"
 

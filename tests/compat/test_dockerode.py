@@ -7,7 +7,7 @@ import sys
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from builders import node_clients  # noqa: E402
+from builders import node, node_clients  # noqa: E402
 from conftest import make_lab  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -22,6 +22,6 @@ def lab():
 
 @pytest.mark.parametrize("part", ["containers", "streams", "networks", "volumes", "events"])
 def test_its_calls(lab, part):
-    r = subprocess.run(["node", HERE + "/dockerode.js", lab.sock(1), part], text=True, capture_output=True, timeout=90,
+    r = subprocess.run([node(), HERE + "/dockerode.js", lab.sock(1), part], text=True, capture_output=True, timeout=90,
                        env={"PATH": os.environ["PATH"], "NODE_PATH": node_clients()})
     assert (r.returncode, r.stdout) == (0, "done\n"), r.stderr

@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Prometheus finds services, tasks, nodes and containers."""
 import os
-import shutil
 import sys
 
 import pytest
@@ -34,8 +33,6 @@ def lab():
 @pytest.fixture(scope="module")
 def targets(lab, tmp_path_factory):
     """By role, what it knows of each: found by the program itself."""
-    if not shutil.which("prometheus"):
-        pytest.skip("prometheus is not installed")
     folder = tmp_path_factory.mktemp("prometheus")
     host = f"host: 'unix://{lab.sock(1)}', refresh_interval: 1s"
     jobs = [f"  - {{job_name: {role}, dockerswarm_sd_configs: [{{{host}, role: {role}}}]}}\n" for role in ROLES]

@@ -125,7 +125,6 @@ def test_the_builder_and_what_is_refused(swarm):
         assert why in swarm(*words.split(), ends=1).stderr
 
 
-@pytest.mark.skipif(not shutil.which("docker-registry"), reason="docker-registry is not installed")
 @pytest.mark.parametrize("port, config, who", [(5010, {}, SWARM), (5011, {"credsStore": "ours"}, SWARM),
                                                (5012, {"credHelpers": {"localhost:5012": "ours"}}, "docker")],
                          ids=["file", "store", "stock"])

@@ -3,14 +3,13 @@
 
 Its reaper is an image of Docker Hub. One of that name does the same here, by the socket that it is given."""
 import os
-import shutil
 import sys
 
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from boxed import make_images  # noqa: E402
-from builders import node_clients  # noqa: E402
+from builders import node, node_clients  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -38,12 +37,13 @@ def test_a_job_starts_what_it_needs_and_the_reaper_removes_it(lab):
     modules = node_clients()
     make_images(lab, {"reap": REAP}, {"testcontainers/ryuk:0.14.0": ("CMD echo Started; nc -l -p 8080 -e /reap",)},
                 programs=["socat"])
-    node = os.path.realpath(shutil.which("node"))
-    mounts = [f"{path}:{path}:ro" for path in ("/usr", "/lib", "/lib64", HERE, modules) if os.path.exists(path)]
-    mounts += [node + ":/node:ro", lab.sock(1) + ":/var/run/docker.sock"]
+    program = os.path.realpath(node())
+    prefix = os.path.dirname(os.path.dirname(program))  # has its libraries
+    mounts = [f"{path}:{path}:ro" for path in {"/usr", "/lib", "/lib64", prefix, HERE, modules} if os.path.exists(path)]
+    mounts.append(lab.sock(1) + ":/var/run/docker.sock")
     env = ["NODE_PATH=" + modules, "DOCKER_HOST=unix:///var/run/docker.sock", "PATH=/bin",
            "TESTCONTAINERS_DOCKER_SOCKET_OVERRIDE=" + lab.sock(1)]  # a lab's node has it there
-    job = lab.docker("run", "--rm", *("-v" + m for m in mounts), *("-e" + e for e in env), "busybox:1", "/node",
+    job = lab.docker("run", "--rm", *("-v" + m for m in mounts), *("-e" + e for e in env), "busybox:1", program,
                      HERE + "/testcontainers.js", timeout=180)
     assert job.stdout == "done\n"
     wait_for("the reaper's work", lambda: lab.api("GET", "/containers/json") == [])

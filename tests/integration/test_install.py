@@ -109,8 +109,6 @@ UNITS = {
 
 
 def test_the_units_are_valid(tmp_path):
-    if not shutil.which("systemd-analyze"):
-        pytest.skip("systemd-analyze is not installed")
     for name, needs in UNITS.items():
         unit = open(os.path.join(TOP, "deploy/systemd", name)).read()
         for need in needs:
@@ -127,8 +125,6 @@ def test_the_units_are_valid(tmp_path):
 @pytest.fixture(scope="module")
 def deb(tmp_path_factory):
     """The package of the programs that are built already."""
-    if not shutil.which("dh"):
-        pytest.skip("debhelper is not installed")
     out = tmp_path_factory.mktemp("deb")
     path = run(f"{TOP}/deploy/package", "--build", BUILD, "--out", str(out)).splitlines()[-1]
     assert os.path.dirname(path) == str(out)
@@ -198,8 +194,6 @@ def test_apt_never_takes_debians_swarm_for_ours(deb):
 
 
 def test_lintian_has_nothing_to_say(deb, link):
-    if not shutil.which("lintian"):
-        pytest.skip("lintian is not installed")
     # What nobody configured is the maintainer's address: the last commit's author's.
     # A build of what is not committed has a long version.
     out = run("lintian", "--allow-root", "--suppress-tags", "bogus-mail-host,package-has-long-file-name",

@@ -21,10 +21,7 @@ from overlay_lab import InNamespace, Lab, addr_of, ns_argv, sh  # noqa: E402
 
 PROGRAM = os.path.join(os.environ.get("SWARM_BUILD", os.path.join(ROOT, "build")), "bin",
                        "swarm-netd")
-pytestmark = [
-    pytest.mark.skipif(os.geteuid() != 0, reason="needs root for network namespaces"),
-    pytest.mark.skipif(not os.path.exists(PROGRAM), reason="swarm-netd is not built"),
-]
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root for network namespaces")
 
 
 @pytest.fixture

@@ -16,10 +16,7 @@ from overlay_lab import InNamespace, Lab, Netd  # noqa: E402
 
 PROGRAM = os.path.join(os.environ.get("SWARM_BUILD", os.path.join(ROOT, "build")), "bin",
                        "swarm-netd")
-pytestmark = [
-    pytest.mark.skipif(os.geteuid() != 0, reason="needs root for network namespaces"),
-    pytest.mark.skipif(not os.path.exists(PROGRAM), reason="swarm-netd is not built"),
-]
+pytestmark = pytest.mark.skipif(os.geteuid() != 0, reason="needs root for network namespaces")
 A, PTR, AAAA = 1, 12, 28
 NOERROR, SERVFAIL, NXDOMAIN = 0, 2, 3
 

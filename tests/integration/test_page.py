@@ -5,12 +5,11 @@ import re
 import shlex
 
 import pytest
+from selenium import webdriver
 
 import browser as chromium
 import page_server as ps
 from conftest import wait_for
-
-webdriver = pytest.importorskip("selenium.webdriver", reason="python3-selenium is not installed")
 
 
 @pytest.fixture(scope="module")

@@ -11,12 +11,12 @@ import subprocess
 import time
 
 import pytest
+from selenium import webdriver
 
 import browser as chromium
 from conftest import TOP, make_lab, wait_for
 from steps import step
 
-webdriver = pytest.importorskip("selenium.webdriver", reason="python3-selenium is not installed")
 SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 PASSWORD = "open-sesame"
 PORTS = {}  # of this machine, by the node they lead to

@@ -10,11 +10,10 @@ import types
 import urllib.parse
 
 import pytest
+from selenium import webdriver
 
 import browser as chromium
 import page_server as ps
-
-webdriver = pytest.importorskip("selenium.webdriver", reason="python3-selenium is not installed")
 
 HEIGHTS = {390: 844, 1366: 768, 2560: 1440}
 SCHEMES = ("light", "dark")

@@ -5,13 +5,13 @@ import http.client
 import json
 
 import pytest
+from selenium import webdriver
 
 import browser as chromium
 import page_server
 from conftest import make_lab, wait_for
 from steps import step
 
-webdriver = pytest.importorskip("selenium.webdriver", reason="python3-selenium is not installed")
 NODES = (1, 2, 3)
 PORTS = {}  # of this machine, by the node they lead to
 
