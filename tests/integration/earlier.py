@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: Apache-2.0
-"""The programs of an earlier version, built from this repository's history, and a cluster as they make it.
+"""Builds the programs of earlier versions from the git history, and creates a cluster with them.
 
-  earlier.py FOLDER     write FOLDER/state-COMMIT.tar.xz: what such a node leaves on disk, for test_upgrade.py"""
+  earlier.py COMMIT FOLDER     write FOLDER/state-COMMIT.tar.xz, the state directory of a node, for test_upgrade.py"""
 import io
 import json
 import os
@@ -15,10 +15,13 @@ import time
 from conftest import Lab, wait_for
 from own_names import TOP, own_folder
 
-COMMIT = "2f81214"
+FIRST = "2f81214"  # has no standalone containers, autolock or certificate rotation
+COMMITS = (FIRST, "7a342ee")  # the versions from which an upgrade is tested
 PROGRAMS = ("swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack")
 TODAYS = os.path.realpath(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")))
 STATE = "t1-state"  # the lab in which the state was written; its name is part of paths on disk
+STANDALONE_FILES = (("restarting", "/named/file"), ("restarting", "/anonymous/file"), ("restarting", "/file"),
+                    ("stopped", "/file"))
 
 # Waits until it is told to end: a whole image of 600 bytes. What pid 1 does not handle, the kernel keeps from it.
 PAUSE = """
@@ -44,14 +47,15 @@ def git(*args):
                           stdin=subprocess.DEVNULL)
 
 
-def build(folder):
-    """The programs of COMMIT, in folder/bin. Not optimised: that halves the time; what ccache knows takes seconds."""
+def build(commit, folder):
+    """Builds the programs of a commit into folder/bin, without optimization or debug information to save time."""
     source = os.path.join(folder, "source")
     env = dict(os.environ, CCACHE_BASEDIR=source, CCACHE_NOHASHDIR="1")
     ccache = ["-DCMAKE_C_COMPILER_LAUNCHER=ccache"] if shutil.which("ccache") else []
     git("clone", "--quiet", "--shared", "--no-checkout", TOP, source).check_returncode()
-    for command in (["git", "checkout", "--quiet", COMMIT],
-                    ["cmake", "-S", ".", "-B", "build", "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug", *ccache],
+    for command in (["git", "checkout", "--quiet", commit],
+                    ["cmake", "-S", ".", "-B", "build", "-G", "Ninja", "-DCMAKE_BUILD_TYPE=Debug",
+                     "-DCMAKE_C_FLAGS_DEBUG=-O0", "-DBUILD_TESTING=OFF", *ccache],
                     ["ninja", "-C", "build", *PROGRAMS]):
         r = subprocess.run(command, cwd=source, env=env, timeout=900, stdin=subprocess.DEVNULL, capture_output=True,
                            text=True)
@@ -59,7 +63,7 @@ def build(folder):
     os.mkdir(os.path.join(folder, "bin"))
     for p in PROGRAMS:
         shutil.move(f"{source}/build/bin/{p}", f"{folder}/bin/{p}")
-    for p in set(os.listdir(TODAYS)) - set(PROGRAMS):  # the lab asks for them, the earlier version does not
+    for p in set(os.listdir(TODAYS)) - set(PROGRAMS):  # the lab requires them; the tests do not depend on them
         shutil.copy2(f"{TODAYS}/{p}", f"{folder}/bin/{p}")
     shutil.rmtree(source)
     os.chmod(folder, 0o755)  # the manager's user starts one
@@ -100,6 +104,29 @@ def fill(lab):
         f.write("written before")
 
 
+def fill_standalone(lab):
+    """Containers of "docker run", running and not, with a bridge network, an overlay network and volumes."""
+    lab.docker("network", "create", "--subnet", "10.45.0.0/24", "--label", "of=before", "local")
+    lab.docker("network", "create", "-d", "overlay", "--attachable", "attachable")
+    lab.docker("run", "-d", "--name", "restarting", "--restart", "always", "--network", "local", "--ip", "10.45.0.9",
+               "--network-alias", "alias", "-p", "8071:80", "-v", "named:/named", "-v", "/anonymous", "-m", "64m",
+               "-e", "A=b", "-l", "of=before", "pause:1")
+    lab.docker("run", "-d", "--name", "stopped", "--restart", "unless-stopped", "--network", "attachable", "pause:1")
+    lab.docker("create", "--name", "created", "--volumes-from", "restarting:ro", "pause:1")
+    for name, path in STANDALONE_FILES:
+        with open(f"/proc/{lab.api('GET', f'/containers/{name}/json')['State']['Pid']}/root{path}", "w") as f:
+            f.write("written before")
+    lab.docker("stop", "stopped")
+
+
+def seen_standalone(lab):
+    """What the API shows of those containers, without what a restart changes."""
+    found = {name: lab.api("GET", f"/containers/{name}/json") for name in ("restarting", "stopped", "created")}
+    kept = ("Id", "Image", "Config", "HostConfig", "Mounts")
+    return {name: {"Running": c["State"]["Status"] == "running", **{k: c[k] for k in kept}}
+            for name, c in found.items()}
+
+
 def seen(lab):
     """What the API shows, without what changes by itself."""
     out = {}
@@ -112,28 +139,32 @@ def seen(lab):
     return out
 
 
-def write_state(folder):
+def write_state(commit, folder):
     lab = Lab("state")
     assert lab.name == STATE, "another run is at work beside this one"
     programs = own_folder("earlier")
     state = f"/var/lib/swarm-lab/{STATE}/1"
     try:
-        lab.env["SWARM_BIN"] = build(programs)
+        lab.env["SWARM_BIN"] = build(commit, programs)
         lab.up(1)
         fill(lab)
+        standalone = {}
+        if commit != FIRST:
+            fill_standalone(lab)
+            standalone["standalone"] = seen_standalone(lab)
         with open(state + "/seen.json", "w") as f:
-            json.dump({"now": int(time.time()), **seen(lab)}, f)
+            json.dump({"now": int(time.time()), **seen(lab), **standalone}, f)
         for program in ("swarmd", "swarm-manager"):
             lab.run("kill", 1, program, "TERM")
             wait_for("its end", lambda: lab.pid(program, 1) is None)
         lab.run("kill", 1, "all")
         os.unlink(state + "/manager/raft/reserve")
         subprocess.run(["tar", "-C", state, "--xattrs", "--xattrs-include=trusted.*", "-cJf",
-                        f"{folder}/state-{COMMIT}.tar.xz", "."], check=True, timeout=60)
+                        f"{folder}/state-{commit}.tar.xz", "."], check=True, timeout=60)
     finally:
         lab.down()
         shutil.rmtree(programs)
 
 
 if __name__ == "__main__":
-    write_state(sys.argv[1])
+    write_state(*sys.argv[1:3])

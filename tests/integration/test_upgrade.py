@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Today's programs take over from an earlier version: what it left on disk, and the tasks that it started."""
+import contextlib
+import functools
 import json
 import os
 import shutil
@@ -14,7 +16,7 @@ from conftest import TOP, Lab, wait_for
 from own_names import own_folder
 from writers import Writer
 
-STATE = os.path.join(TOP, f"tests/integration/states/state-{earlier.COMMIT}.tar.xz")
+STATES = os.path.join(TOP, "tests/integration/states")
 
 
 def missing(then, now, path=""):
@@ -34,13 +36,13 @@ def missing(then, now, path=""):
 
 # ---- what it left on disk --------------------------------------------------------------------------
 
-def unpack(lab):
+def unpack(lab, commit):
     """In place of the node's state. What names the lab of then, names this one: paths and a control group."""
     state = f"/var/lib/swarm-lab/{lab.name}/1"
     shutil.rmtree(state)
     os.mkdir(state)
-    subprocess.run(["tar", "-C", state, "--xattrs", "--xattrs-include=trusted.*", "-xJf", STATE], check=True,
-                   timeout=60, stdin=subprocess.DEVNULL)
+    subprocess.run(["tar", "-C", state, "--xattrs", "--xattrs-include=trusted.*", "-xJf",
+                    f"{STATES}/state-{commit}.tar.xz"], check=True, timeout=60, stdin=subprocess.DEVNULL)
     for folder, _, files in os.walk(state):
         for path in (os.path.join(folder, f) for f in files):
             with open(path, "rb") as f:
@@ -53,14 +55,14 @@ def unpack(lab):
 
 
 @pytest.fixture
-def opened():
+def opened(commit):
     lab = Lab("state")
     lab.name = lab.env["LAB"] = lab.name[:len(earlier.STATE)]  # "t10-stat": lengths are on disk, too
     clocks = Clocks(lab)
     try:
         lab.up(1, join=False)
         lab.run("kill", 1, "all")
-        then = unpack(lab)
+        then = unpack(lab, commit)
         clocks.start(1, then.pop("now") + 60 - int(time.time()))  # its certificates end after 90 days
         yield lab, then
     finally:
@@ -68,8 +70,25 @@ def opened():
         shutil.rmtree(clocks.dir)
 
 
-def test_a_state_directory_opens_whole(opened):
+def check_standalone_state(lab, then):
+    wait_for("the restart policy", lambda: earlier.seen_standalone(lab)["restarting"]["Running"])
+    assert missing(then, earlier.seen_standalone(lab)) == []
+    network = lab.api("GET", "/containers/restarting/json")["NetworkSettings"]
+    assert network["Networks"]["local"]["IPAddress"] == "10.45.0.9"
+    assert network["Ports"]["80/tcp"][0]["HostPort"] == "8071"
+    wait_for("the manager", lab.nodes)
+    lab.docker("start", "stopped", "created")
+    for name, path in (*earlier.STANDALONE_FILES, ("created", "/anonymous/file")):
+        with open(f"/proc/{lab.api('GET', f'/containers/{name}/json')['State']['Pid']}/root{path}") as f:
+            assert f.read() == "written before"
+    lab.docker("stop", "stopped", "created")
+
+
+@pytest.mark.parametrize("commit", earlier.COMMITS)
+def test_a_state_directory_opens_whole(opened, commit):
     lab, then = opened
+    if commit != earlier.FIRST:
+        check_standalone_state(lab, then.pop("standalone"))
     wait_for("new tasks, as those of then ended with the machine",
              lambda: len({t["ID"] for t in lab.running("steady")} - set(then["tasks"])) == 2)
     assert missing(then, earlier.seen(lab)) == []
@@ -85,19 +104,23 @@ def test_a_state_directory_opens_whole(opened):
 # ---- its tasks -------------------------------------------------------------------------------------
 
 @pytest.fixture(scope="module")
-def programs():
-    if earlier.git("cat-file", "-e", earlier.COMMIT + "^{commit}").returncode != 0:
-        pytest.skip(f"this clone has no history back to {earlier.COMMIT}")
-    folder = own_folder("earlier")
-    try:
-        yield earlier.build(folder)
-    finally:
-        shutil.rmtree(folder)
+def build():
+    """build(commit) returns the directory with the programs of that commit, and builds them once."""
+    with contextlib.ExitStack() as cleanup:
+        @functools.cache
+        def build(commit):
+            if earlier.git("cat-file", "-e", commit + "^{commit}").returncode != 0:
+                pytest.skip(f"this clone has no history back to {commit}")
+            folder = own_folder("earlier")
+            cleanup.callback(shutil.rmtree, folder)
+            return earlier.build(commit, folder)
+        yield build
 
 
 @pytest.fixture
-def cluster(programs):
+def cluster(build, commit):
     """Two nodes with the earlier programs, in a folder where today's can take their places."""
+    programs = build(commit)
     lab = Lab("upgrade")
     try:
         lab.bin = lab.env["SWARM_BIN"] = shutil.copytree(programs, programs + "-both")
@@ -136,15 +159,30 @@ def answers(lab):
         for t in lab.running("web"))
 
 
-def test_no_task_is_lost_when_newer_programs_take_over(cluster):
+def check_standalone_container(lab):
+    """Its shim is still that of the earlier version."""
+    assert lab.get(1, 8087, "/hostname") == "standalone\n"
+    assert lab.docker("logs", "standalone").stdout == "started\n"
+    assert lab.docker("exec", "standalone", "wget", "-qO-", "http://web/hostname").stdout
+    lab.docker("restart", "-t", "0", "standalone")
+    wait_for("its log goes on", lambda: lab.docker("logs", "standalone").stdout == "started\n" * 2)
+    wait_for("its port", lambda: lab.get(1, 8087, "/hostname"))
+    lab.docker("rm", "-f", "standalone")
+
+
+@pytest.mark.parametrize("commit", earlier.COMMITS)
+def test_no_task_is_lost_when_newer_programs_take_over(cluster, commit):
     lab = cluster
-    lab.api("POST", "/networks/create", {"Name": "inner", "Driver": "overlay"})
+    lab.api("POST", "/networks/create", {"Name": "inner", "Driver": "overlay", "Attachable": commit != earlier.FIRST})
     lab.create("web", replicas=4, networks=["inner"], ports=[(8086, 80)], ContainerSpec={
         "Image": "busybox:1", "Command": ["httpd", "-f", "-p", "80", "-h", "/etc"], "StopSignal": "SIGKILL"})
     lab.wait_running("web", 4)
     wait_for("answers", lambda: answers(lab))
+    if commit != earlier.FIRST:
+        lab.docker("run", "-d", "--name", "standalone", "-h", "standalone", "--network", "inner", "-p", "8087:80",
+                   "busybox:1", "sh", "-c", "echo started; exec httpd -f -h /etc")
     before, times = identity(lab), started(lab)
-    assert len(before) == len(times) == 4
+    assert len(before) == 4 and len(times) == (4 if commit == earlier.FIRST else 5)
     lab.docker("tag", "busybox:1", "early:1")
     install(earlier.TODAYS, lab.bin)
     old = {(p, node): lab.pid(p, node) for p in ("swarm-manager", "swarm-netd") for node in (1, 2)}
@@ -154,7 +192,7 @@ def test_no_task_is_lost_when_newer_programs_take_over(cluster):
         lab.run("start", node)
         wait_for("answers", lambda: answers(lab), 60)
         assert identity(lab) == before
-        if node == 1:  # the other one could not follow
+        if node == 1 and commit == earlier.FIRST:  # the other one could not follow
             wait_for("a refusal that names it", lambda: "node2" in lab.docker(
                 "swarm", "ca", "--rotate", "--detach", check=False).stderr, 60)
     for (p, node), pid in old.items():  # swarmd looks for a newer swarm-netd three times a minute
@@ -163,6 +201,8 @@ def test_no_task_is_lost_when_newer_programs_take_over(cluster):
     assert identity(lab) == before
     assert started(lab) == times
     wait_for("both nodes", lambda: [n["Status"]["State"] for n in lab.nodes()] == ["ready"] * 2)
+    if commit != earlier.FIRST:
+        check_standalone_container(lab)
     root = lab.docker("swarm", "ca").stdout
     lab.docker("swarm", "ca", "--rotate")
     assert lab.docker("swarm", "ca").stdout != root
@@ -182,8 +222,9 @@ def test_no_task_is_lost_when_newer_programs_take_over(cluster):
 # ---- three managers, one after the other -----------------------------------------------------------
 
 @pytest.fixture
-def lab(programs):
+def lab(build):
     """Three managers and a worker, each with the earlier programs in a folder of its own."""
+    programs = build(earlier.FIRST)
     lab = Lab("rolling")
     try:
         lab.env["SWARM_BIN"] = lab.bin = programs
