@@ -1,0 +1,342 @@
+#!/usr/bin/python3
+# SPDX-License-Identifier: Apache-2.0
+"""Writes the seed inputs of a fuzzer: those of corpus/NAME/, and the binary ones that a function here builds.
+
+  seeds.py NAME DIRECTORY     for fuzz_NAME.c; fails if the fuzzer has no seeds
+
+Each function has the name of its fuzzer and follows the input format in that fuzzer's source."""
+import gzip
+import io
+import ipaddress
+import re
+import struct
+import subprocess
+import sys
+import tarfile
+from pathlib import Path
+from typing import Callable, Iterator
+
+HERE = Path(__file__).resolve().parent
+PROTO = HERE.parent.parent / "proto"
+Seeds = Iterator[bytes]
+GENERATORS: dict[str, Callable[[], Seeds]] = {}
+ID, KEY, SIGNATURE = b"n" * 16, b"k" * 32, b"s" * 64
+
+
+def generator(function: Callable[[], Seeds]) -> Callable[[], Seeds]:
+    GENERATORS[function.__name__] = function
+    return function
+
+
+# ---- encodings ----
+
+def protobuf(message: str, text: str) -> bytes:
+    """Encodes a message that is given in protobuf's text format."""
+    files = [str(path.relative_to(PROTO)) for path in PROTO.rglob("*.proto")]
+    name = message if "." in message else f"swarm.v1.{message}"
+    return subprocess.run(["protoc", f"--encode={name}", *files], cwd=PROTO, input=text.encode(),
+                          stdout=subprocess.PIPE, check=True, timeout=60).stdout
+
+
+def quoted(data: bytes) -> str:
+    """A value of a bytes field in the text format."""
+    return '"' + "".join(f"\\x{byte:02x}" for byte in data) + '"'
+
+
+def prefixed(length_format: str, *parts: bytes) -> bytes:
+    """Each part, preceded by its length in that format of the struct module."""
+    return b"".join(struct.pack(length_format, len(part)) + part for part in parts)
+
+
+def tar(tar_format: int) -> bytes:
+    """A directory, a file, a symbolic link and a hard link, of which one needs an extended header."""
+    out = io.BytesIO()
+    with tarfile.open(fileobj=out, mode="w", format=tar_format) as archive:
+        for name, kind, link, data in (("d", tarfile.DIRTYPE, "", b""), ("d/f", tarfile.REGTYPE, "", b"text"),
+                                       ("d/" + "l" * 120, tarfile.SYMTYPE, "f", b""),
+                                       ("h", tarfile.LNKTYPE, "d/f", b"")):
+            entry = tarfile.TarInfo(name)
+            entry.type, entry.linkname, entry.size = kind, link, len(data)
+            archive.addfile(entry, io.BytesIO(data))
+        length = out.tell() + 2 * tarfile.BLOCKSIZE
+    return out.getvalue()[:length]  # without the padding to a whole record
+
+
+def checksum(data: bytes) -> bytes:
+    """RFC 1071"""
+    total = sum(int.from_bytes(data[i:i + 2].ljust(2, b"\0"), "big") for i in range(0, len(data), 2))
+    return struct.pack(">H", -total % 0xffff)
+
+
+def ethernet(protocol: int, payload: bytes, sequence: int = 0, ipv6: bool = False) -> bytes:
+    """A TCP (6) or UDP (17) frame from 10.90.0.1, which the fuzzers know as a peer's container, to 10.90.0.2."""
+    hosts = [ipaddress.ip_address(f"10.90.0.{n}").packed for n in (1, 2)]
+    addresses = b"".join(b"\xfd".ljust(12, b"\0") + host if ipv6 else host for host in hosts)
+    if protocol == 6:
+        before, after = struct.pack(">HHIIBBH", 40000, 80, sequence, 1, 5 << 4, 0x10, 512), bytes(2) + payload
+    else:
+        before, after = struct.pack(">HHH", 40000, 53, 8 + len(payload)), payload
+    length = len(before) + 2 + len(after)
+    segment = before + checksum(addresses + struct.pack(">HH", protocol, length) + before + after) + after
+    if ipv6:
+        header = b"\x86\xdd" + struct.pack(">IHBB", 6 << 28, length, protocol, 64)
+    else:
+        start = struct.pack(">BBHHHBB", 0x45, 0, 20 + length, sequence // 100, 0x4000, 64, protocol)
+        header = b"\x08\x00" + start + checksum(start + addresses)
+    return b"\x02\x42" + hosts[1] + b"\x02\x42" + hosts[0] + header + addresses + segment
+
+
+def root_record() -> bytes:
+    return protobuf("RootRecord", f"version: 1 cluster_id: {quoted(ID)} public_key: {quoted(KEY)} created_ns: 1")
+
+
+def certificate() -> bytes:
+    """It is well-formed, but its signature is not valid."""
+    body = protobuf("CertBody", f"""version: 1 cluster_id: {quoted(ID)} node_id: {quoted(ID)} role: CERT_WORKER
+        public_key: {quoted(KEY)} static_key: {quoted(KEY)} issuer: {quoted(KEY)} serial: 1
+        not_before_ns: 1600000000000000000 not_after_ns: 1800000000000000000""")
+    return protobuf("Cert", f"body: {quoted(body)} signature: {quoted(SIGNATURE)}")
+
+
+def identity() -> bytes:
+    return protobuf("IdentityFile", f"""version: 1 sign_seed: {quoted(KEY)} static_secret: {quoted(KEY)}
+        certificate: {quoted(certificate())} roots: {quoted(root_record())}""")
+
+
+def sealed_snapshot() -> bytes:
+    """See common/crypto/seal.h."""
+    return b"Z\1\0\0" + b"\1\1\1\1" + bytes(24) + prefixed(">I", bytes(40))
+
+
+# ---- fuzzers ----
+
+@generator
+def buildkit_packets() -> Seeds:
+    def stat(path: bytes, mode: int, link: bytes = b"") -> bytes:
+        """A Packet with a Stat of tonistiigi/fsutil: path (1), Go's file mode (2), link name (7)."""
+        varint = bytes(mode >> shift & 0x7f | (0x80 if shift < 28 else 0) for shift in range(0, 35, 7))
+        return b"\x12" + prefixed("B", b"\x0a" + prefixed("B", path) + b"\x10" + varint + b"\x3a" + prefixed("B", link))
+
+    directory, symlink = 1 << 31, 1 << 27
+    yield prefixed("<H", stat(b"d", directory | 0o755), stat(b"d/f", 0o644), stat(b"d/l", symlink | 0o777, b"f"),
+                   stat(b"h", 0o644, b"d/f"))
+
+
+@generator
+def cli_compose() -> Seeds:
+    yield (HERE / "corpus/cli_compose/stack.yml").read_bytes() + b"\0\0\0services: {web: {ports: ['1:2'], user: a}}\n"
+    yield "services: {web: {image: web}}\n".encode("utf-16")
+
+
+@generator
+def cli_project() -> Seeds:
+    other = b"\0\0\0services: {db: {image: db, ports: ['1:2']}}\n"
+    for first in (b"include: [other.yml]\n", b"services: {db: {extends: {file: other.yml, service: db}}}\n"):
+        yield first + other
+        yield first + other + b"\n"  # with an even length, the second file is also merged as an override
+
+
+@generator
+def cli_frames() -> Seeds:
+    yield b"\x05" + b"".join(struct.pack(">B3x", stream) + prefixed(">I", b"a line\n") for stream in (1, 2, 1, 3))
+
+
+@generator
+def cli_tar() -> Seeds:
+    yield b"\x40" + tar(tarfile.PAX_FORMAT)
+    yield b"\xff" + tar(tarfile.GNU_FORMAT)
+
+
+@generator
+def crypto_decode() -> Seeds:
+    body = protobuf("CertRequestBody", f"public_key: {quoted(KEY)} static_key: {quoted(KEY)}")
+    request = protobuf("CertRequest", f"body: {quoted(body)} signature: {quoted(SIGNATURE)}")
+    for encoded in (root_record(), certificate(), request, identity(), bytes(100)):  # zeros keep the succession valid
+        yield b"\1" + encoded
+    yield b"\2" + b"S\1\0\0" + b"\1\1\1\1" + bytes(24 + 8 + 16)
+    yield b"\2" + sealed_snapshot()
+    yield b"\2" + ID + b"\0\0\0\1" + KEY  # a key ring
+
+
+@generator
+def grpc() -> Seeds:
+    def frame(kind: int, flags: int, stream: int, payload: bytes = b"") -> bytes:
+        return bytes((kind, flags, stream)) + prefixed("B", payload)
+
+    reset, ping, goaway, window, request, response, message = 3, 6, 7, 8, 10, 11, 12
+    yield (b"\0\x10" + frame(request, 0, 1) + frame(message, 0, 1, b"\0echo") + frame(ping, 0, 0, bytes(8))
+           + frame(request, 0, 3) + frame(reset, 0, 3, b"\0\0\0\x08") + frame(message, 1, 1, b"\0last"))
+    yield (b"\1\x03" + frame(window, 0, 0, b"\0\1\0\0") + frame(1, 4, 1, b"\x88") + frame(message, 0, 1, b"\0echo")
+           + frame(response, 1, 3) + frame(goaway, 0, 0, bytes(8)))
+
+
+@generator
+def image_frame() -> Seeds:
+    frames = ((b"R", b""), (b"F", struct.pack("<Q", 4) + b"d/f"), (b"D", b"text"), (b"E", b""), (b"L", b"h\0d/f"),
+              (b"O", b"d"), (b"Z", KEY + struct.pack("<QQ", 4, 2)), (b"X", b"an error"))
+    yield b"".join(kind + prefixed("<I", payload) for kind, payload in frames)
+
+
+@generator
+def manager_keys() -> Seeds:
+    yield sealed_snapshot()
+
+
+@generator
+def member_files() -> Seeds:
+    yield identity()
+
+
+@generator
+def netd_cut() -> Seeds:
+    for gso_type, protocol, ipv6 in ((0, 6, False), (1, 6, False), (4, 6, True), (5, 17, False)):
+        start = 54 if ipv6 else 34
+        size, checksum_offset = (20, 16) if protocol == 6 else (8, 6)
+        virtio = struct.pack("=BBHHHH", 1, gso_type, start + size, 100, start, checksum_offset)
+        yield virtio + ethernet(protocol, bytes(350), ipv6=ipv6)
+
+
+@generator
+def netd_dns() -> Seeds:
+    edns = b"\0" + struct.pack(">HHIH", 41, 1232, 0, 0)
+    for name, kind in (("web", 1), ("tasks.web.backend", 1), ("db", 28), ("11.0.90.10.in-addr.arpa", 12),
+                       ("example.test", 1)):
+        question = prefixed("B", *name.encode().split(b"."), b"") + struct.pack(">HH", kind, 1)
+        query = struct.pack(">6H", 7, 0x0100, 1, 0, 0, 1) + question + edns
+        yield query + b"\xff\xff" + struct.pack(">6H", 7, 0x8180, 1, 0, 0, 0) + question
+
+
+@generator
+def netd_merge() -> Seeds:
+    for protocol, ipv6 in ((6, False), (6, True), (17, False)):
+        frames = [ethernet(protocol, bytes(100), 100 * n, ipv6) for n in range(3)]
+        for partial in (0, 0x8000):
+            yield b"".join(struct.pack(">H", partial | len(frame)) + frame for frame in frames)
+
+
+@generator
+def netd_peer() -> Seeds:
+    frames = [ethernet(6, bytes(100), 100 * n) for n in range(2)]
+    yield b"\0" + ethernet(17, b"text")
+    yield b"\1" + frames[0]
+    yield b"\2" + b"".join(frames) + struct.pack(">HHB", *map(len, frames), 2)  # several frames in one packet
+
+
+@generator
+def netd_rx() -> Seeds:
+    packet = struct.pack("<BBHIQ", 1, 0, 0, 0x41414141, 1) + bytes(84)  # has the index of the key, and a wrong tag
+    yield b"\0" + packet
+    yield bytes([len(packet) // 4]) + packet * 3
+
+
+@generator
+def netd_tx() -> Seeds:
+    def frame(peer: int, network: int, length: int, kind: int) -> bytes:
+        return struct.pack(">BHBBB", network * 10 + peer, length - 18, kind, 0, 0)
+
+    yield frame(0, 0, 66, 65) * 4 + frame(0, 0, 1432, 1) * 3  # acknowledgements, then full segments
+    yield b"".join(frame(peer, peer % 3, 200, 64) for peer in range(10)) + frame(1, 1, 60000, 0)
+
+
+@generator
+def raft_message() -> Seeds:
+    configuration = (b"\1" + struct.pack("<QQ", 1, 7) + b"192.0.2.1:2377\0" + b"\1").ljust(40, b"\0")
+    yield configuration
+    yield b"SCE1" + struct.pack("<IQQ", 8, 5, 99) + b"an entry"
+    yield protobuf("RaftFrame", f"""address: "192.0.2.1:2377" chunk {{ term: 2 last_index: 9 last_term: 2
+        configuration_index: 1 configuration: {quoted(configuration)} total: 8 data: "part" }}""")
+
+
+@generator
+def rpc_frames() -> Seeds:
+    def frame(stream: int, kind: int, payload: bytes = b"", flags: int = 0) -> bytes:
+        return struct.pack(">IBBxx", stream, kind, flags) + prefixed(">I", payload)
+
+    open_, data, end, reset, window, ping, goaway = 1, 2, 3, 5, 6, 7, 10  # common/rpc/frame.h
+    more, last = 1, 2
+    status = protobuf("RpcStatus", 'code: -125 message: "canceled"')
+    stream = frame(1, open_, protobuf("RpcOpen", "method: 1")) + frame(1, data, b"one ", more) + frame(1, data, b"two")
+    yield b"\0" + stream + frame(1, window, b"\0\0\0\1") + frame(1, end) + frame(0, ping)
+    yield b"\0" + stream + frame(1, reset, status) + frame(0, goaway, status)
+    yield b"\0" + frame(1, open_, protobuf("RpcOpen", "method: 2 deadline_ms: 1000")) + frame(1, data, b"call", last)
+
+
+@generator
+def rpc_handshake() -> Seeds:
+    hello = protobuf("RpcHello", f"certificate: {quoted(certificate())} roots: {quoted(root_record())}")
+    for mode in (4, 5, 6, 7):
+        yield bytes([mode]) + hello
+    yield b"\0" + prefixed("B", b"swarm\1\1" + KEY, bytes(64))
+    yield b"\1" + prefixed("B", KEY + bytes(64))
+
+
+@generator
+def rules_ignore() -> Seeds:
+    yield b"**/*.log\nbuild\n!build/keep/**\n\0build/keep/a.log"
+
+
+@generator
+def sandbox_subid() -> Seeds:
+    yield b"\0" + b"# comment\ndockremap:100000:65536\na:200000:65536\nb:300000:65536\n"
+
+
+@generator
+def sandbox_user() -> Seeds:
+    passwd = b"root:x:0:0:root:/root:/bin/sh\napp:x:1000:1000::/home/app:/bin/sh\n"
+    yield prefixed("B", passwd) + b"root:x:0:\nwheel:x:10:root,app\napp:x:1000:\n"
+
+
+@generator
+def sandbox_wire() -> Seeds:
+    requests = ("hello {}", "stop { signo: 15 grace_ms: 10 }", 'exec { id: 1 argv: "sh" env: "A=1" tty: true }')
+    yield prefixed("<I", *(protobuf("ShimRequest", text) for text in requests))
+    line = b"a line\n"
+    yield b"".join(struct.pack("<2sBBIq", b"Sl", stream, 4, len(line), 1) + line + struct.pack("<I", len(line))
+                   for stream in (1, 2))
+
+
+@generator
+def unpack_archive() -> Seeds:
+    entries = prefixed("B", b"d/f", b"0", b"", b"text", b"d/l", b"2", b"../d/f", b"", b"h", b"1", b"d/f", b"",
+                       b"pax", b"x", b"", b"12 path=a/b\n", b"short", b"0", b"", b"")
+    yield b"\1" + entries
+    yield b"\2" + entries
+    yield b"\x40" + gzip.compress(tar(tarfile.GNU_FORMAT), mtime=0)
+    yield b"\x42" + tar(tarfile.PAX_FORMAT)
+
+
+@generator
+def view_patch() -> Seeds:
+    def description(last_image: int) -> bytes:
+        images = " ".join(f'images: "web:{n}@sha256:{str(n) * 64}"' for n in (1, 2, 3, last_image))
+        return protobuf("NodeDescription", f'hostname: "node1" os: "linux" resources {{ nano_cpus: 2 }} {images}')
+
+    before = description(4)
+    yield before + description(5)  # the fuzzer splits its input in the middle
+    patch = 'node { field: 1 count: 1 } description { field: 11 from: 1 count: 2 } description { fresh: "\\n\\1a" }'
+    short = protobuf("NodePatch", patch)
+    padding = len(before) - len(short)  # filled by repeating the field "key"
+    yield before + short + b"\x08\x81\x00" * (padding % 2) + b"\x08\x01" * (padding // 2 - padding % 2)
+
+
+def corpus(name: str) -> Seeds:
+    for path in sorted((HERE / "corpus" / name).glob("*")):
+        if path.suffix == ".lines":
+            yield from path.read_bytes().splitlines()
+        elif message := re.match(rb"# proto-message: (\S+)\n", path.read_bytes()):
+            yield protobuf(message[1].decode(), path.read_text())
+        else:
+            yield path.read_bytes()
+
+
+def main(name: str, directory: str) -> None:
+    seeds = [*corpus(name), *(GENERATORS[name]() if name in GENERATORS else ())]
+    if not seeds:
+        sys.exit(f"fuzz_{name} has no seeds: add files to tests/fuzz/corpus/{name}/ or a function to seeds.py")
+    Path(directory).mkdir(parents=True, exist_ok=True)
+    for number, seed in enumerate(seeds):
+        (Path(directory) / f"seed-{number}").write_bytes(seed)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
