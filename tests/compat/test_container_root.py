@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """The overlay that is a container's root: its mount options, and which thread unmounts it."""
 import os
-import shutil
 import subprocess
 import sys
 
@@ -50,8 +49,6 @@ def test_root_of_a_build_step_is_volatile(lab, tmp_path):
 
 def test_event_loop_does_not_unmount_the_root_after_cp(lab, tmp_path):
     """The last close() unmounts the overlay and syncs a file system, which can take seconds."""
-    if shutil.which("strace") is None:
-        pytest.skip("strace is not installed")
     lab.docker("run", "--name", "stopped", "busybox:1", "sh", "-c", "mkdir /marked; echo a >/marked/file")
     pid = lab.pid("swarmd", 1)
     trace = tmp_path / "trace"
