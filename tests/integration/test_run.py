@@ -16,7 +16,8 @@ class Folder:
         self.path = path
         for name in ("tests", "deploy"):
             (path / name).mkdir()
-        shutil.copy(os.path.join(TOP, "tests/run"), path / "tests/run")
+        for name in ("tests/run", "tests/summary"):
+            shutil.copy(os.path.join(TOP, name), path / name)
         self.script("deploy/packages", "exit 0")
 
     def script(self, name, text):
@@ -41,6 +42,66 @@ def test_it_counts_what_the_layers_report(folder):
     folder.script("tests/clang", "echo '<testsuite><testcase/><testcase><skipped/></testcase></testsuite>' >$1")
     out, code = folder.run("clang")
     assert out.endswith("\n1 passed, 0 failed, 1 skipped\n") and code == 0
+
+
+def test_skip_is_shown_with_its_reason(folder):
+    folder.script("tests/clang", """echo '<testsuite><testcase name="a"><skipped message="no IPv6"/></testcase>'>$1
+echo '</testsuite>' >>$1""")
+    assert "\nskipped clang: a: no IPv6\n" in folder.run("clang")[0]
+
+
+UNIT_PROJECT = f"""cmake_minimum_required(VERSION 3.18)
+project(units C)
+enable_testing()
+find_package(PkgConfig)
+pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
+include({TOP}/.cmake/SwarmTargets.cmake)
+add_library(swarm_base INTERFACE)
+add_subdirectory({TOP}/tests/lib lib EXCLUDE_FROM_ALL)
+"""
+UNIT_CASES = """#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+#include <cmocka.h>
+void passes(void **state) { printf("%5000s\\n", "more than CTest keeps by default"); }
+void skips(void **state) { skip(); /* no such device */ }
+void returns(void **state) { puts("skipped: needs iptables"); }
+void fails(void **state) { fail(); }
+void exits(void **state) { exit(0); }
+void hangs(void **state) { sleep(30); }
+#define T cmocka_unit_test
+#define RUN(...) cmocka_run_group_tests(((const struct CMUnitTest[]){ __VA_ARGS__ }), NULL, NULL)
+"""
+UNIT_MAINS = {
+    "mixed": "return RUN(T(passes), T(skips), T(returns));",
+    "early": 'puts("skipped: needs root"); return 0;',
+    "code77": 'puts("skipped: needs whiteouts"); return 77;',
+    "plain": "return 0;",
+    "failing": "return RUN(T(fails), T(passes));",
+    "leaking": "RUN(T(passes)); return 23;",  # as LeakSanitizer ends a program
+    "crashing": 'puts("skipped: needs root"); fflush(stdout); abort();',
+    "exiting": "return RUN(T(exits), T(passes));",
+    "hanging": "return RUN(T(hangs));",
+}
+
+
+def test_unit_tests_are_counted_by_case(folder):
+    project = UNIT_PROJECT
+    for name, main in UNIT_MAINS.items():
+        (folder.path / f"{name}.c").write_text(f"{UNIT_CASES}int main(void) {{ {main} }}\n")
+        project += f"swarm_test({name} SOURCES {name}.c)\n"
+    (folder.path / "CMakeLists.txt").write_text(project + "set_tests_properties(hanging PROPERTIES TIMEOUT 2)\n")
+    out, code = folder.run("unit")
+    assert "==== summary" in out, out
+    *lines, total = out.split("==== summary")[1].splitlines()[1:]
+    assert {line.split(" (")[0] for line in lines if line.startswith("skipped")} == {
+        "skipped unit: mixed skips: no such device", "skipped unit: mixed returns: needs iptables",
+        "skipped unit: early: needs root", "skipped unit: code77: needs whiteouts"}
+    assert {line.split(": ")[1] for line in lines if line.startswith("FAILED")} == {
+        "failing fails", "leaking", "crashing", "exiting exits", "hanging hangs"}
+    assert (total, code) == ("4 passed, 5 failed, 4 skipped", 1)
 
 
 def test_a_report_cut_short_is_a_failure(folder):
@@ -68,7 +129,7 @@ def test_interrupted_it_waits_until_what_runs_has_cleaned_up(folder, how):
                                  "touch started\nwhile :; do sleep 0.05; done")
     p = folder.start("clang", "fuzz")
     wait_for("the layer", (folder.path / "started").exists)
-    assert "another one is at work" in folder.run("clang")[0]
+    assert "another tests/run is running" in folder.run("clang")[0]
     p.send_signal(how)
     out = p.communicate(timeout=30)[0]
     assert p.returncode == 130 and "interrupted" in out and "fuzz" not in out
