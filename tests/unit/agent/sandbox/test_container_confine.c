@@ -16,6 +16,12 @@
 
 #include "tests/unit/agent/sandbox/box.h"
 
+/* The init process starts the command first, and only then drops its capabilities, executes itself
+ * again and sets its name. A script that inspects process 1 must wait for that. */
+#define WAIT_FOR_INIT                                                                              \
+    "for i in $(seq 1000); do grep -q swarm-init /proc/1/comm && "                                 \
+    "grep -q swarm-init /proc/1/cmdline && break; sleep 0.01; done; "
+
 static int setup(void **state)
 {
     struct box *b = box_new();
@@ -296,7 +302,8 @@ static void init_keeps_no_capabilities_for_a_user(void **state)
     struct container_spec spec;
     const char *argv[4];
 
-    box_sh(b, &spec, argv, "grep -E 'CapPrm|CapEff' /proc/1/status; cat /proc/1/comm");
+    box_sh(b, &spec, argv,
+           WAIT_FOR_INIT "grep -E 'CapPrm|CapEff' /proc/1/status; cat /proc/1/comm");
     spec.init = true;
     spec.user = "app";
     assert_int_equal(box_run(b, &spec), 0);
@@ -428,7 +435,7 @@ static void the_shim_cannot_be_overwritten_from_inside(void **state)
     (void)box_run(b, &spec);
     box_forget(b);
     /* process 1 is the shim's program all its life here, and the attacker may do anything */
-    box_sh(b, &spec, argv, "readlink /proc/1/exe; probe open-write /proc/1/exe");
+    box_sh(b, &spec, argv, WAIT_FOR_INIT "readlink /proc/1/exe; probe open-write /proc/1/exe");
     spec.init = true;
     spec.cap_add = add;
     spec.seccomp = CONTAINER_SECCOMP_UNCONFINED;
@@ -553,7 +560,7 @@ static void nothing_of_the_host_is_named_inside(void **state)
     const char *argv[4];
 
     /* bind mounts show where they come from in mountinfo, as everywhere; the root must not */
-    box_sh(b, &spec, argv, "cat /proc/mounts; cat /proc/1/cmdline");
+    box_sh(b, &spec, argv, WAIT_FOR_INIT "cat /proc/mounts; cat /proc/1/cmdline");
     spec.init = true;
     spec.hostname_file = "";
     assert_int_equal(box_run(b, &spec), 0);

@@ -133,10 +133,8 @@ static void check_privileges(void)
 static void process_keeps_only_the_named_capabilities(void **state)
 {
     (void)state;
-    if (geteuid() != 0) {
-        print_message("needs root\n");
-        skip();
-    }
+    if (geteuid() != 0)
+        skip(); /* needs root */
     assert_int_equal(in_child(check_privileges), 0);
 }
 

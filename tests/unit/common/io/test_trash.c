@@ -148,7 +148,7 @@ static void another_file_system_is_refused(void **state)
     struct stat there;
 
     if (mkdtemp(path) == NULL)
-        skip();
+        skip(); /* needs /dev/shm as a second file system */
     assert_int_equal(sw_trash_new(&f->t, f->trash, "", TRASH_MAX, &f->err), 0);
     assert_int_equal(stat(f->trash, &here), 0);
     assert_int_equal(stat(path, &there), 0);

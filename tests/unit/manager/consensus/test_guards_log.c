@@ -73,7 +73,7 @@ static void an_unfit_file_system_is_not_written_to(void **state)
     cluster_fini(&cl);
     assert_true(WIFEXITED(status));
     if (WEXITSTATUS(status) == 77)
-        skip();
+        skip(); /* needs a mount namespace with a ramfs */
     assert_int_equal(WEXITSTATUS(status), 0);
 }
 

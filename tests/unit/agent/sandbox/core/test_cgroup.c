@@ -322,7 +322,7 @@ static void join_and_leave_for_real(const char *root)
     int n;
 
     if (cgroup_init(&cg, root, own_parent("/sub"), ID, &err) != 0)
-        skip();            /* not mounted here */
+        skip();            /* the cgroup hierarchy is not mounted */
     if (cg.version == 2) { /* beside version 1 it has no controllers */
         const struct container_resources none = { 0 };
 
@@ -383,7 +383,7 @@ static void a_left_over_group_is_made_anew(void **state)
 
     (void)state;
     if (geteuid() != 0 || cgroup_init(&cg, unified_root(), own_parent(""), ID, &err) != 0)
-        skip(); /* no version 2 here */
+        skip(); /* needs root and cgroup v2 */
     assert_int_equal(cgroup_create(&cg, &none, &err), 0);
     assert_int_equal(cgroup_kill(&cg), 0);
     assert_true(cgroup_freeze(&cg, true, &err) >= 0);
@@ -411,7 +411,7 @@ static void groups_inside_are_removed_too(void **state)
 
     (void)state;
     if (geteuid() != 0)
-        skip();
+        skip(); /* needs root */
     assert_int_equal(cgroup_init(&cg, CGROUP_ROOT, own_parent(""), ID, &err), 0);
     assert_int_equal(cgroup_create(&cg, &none, &err), 0);
     for (unsigned i = 0; i < CGROUP_CONTROLLERS; i++) {
@@ -432,7 +432,7 @@ static void the_machines_own_hierarchies_work(void **state)
 {
     (void)state;
     if (geteuid() != 0)
-        skip();
+        skip(); /* needs root */
     join_and_leave_for_real(CGROUP_ROOT);
 }
 
@@ -440,7 +440,7 @@ static void the_unified_hierarchy_works(void **state)
 {
     (void)state;
     if (geteuid() != 0 || access(CGROUP_ROOT "/unified/cgroup.controllers", F_OK) != 0)
-        skip(); /* not hybrid: the test before has seen all there is */
+        skip(); /* needs root and a hybrid cgroup hierarchy */
     join_and_leave_for_real(CGROUP_ROOT "/unified");
 }
 
@@ -457,7 +457,7 @@ static void the_device_program_decides(void **state)
 
     (void)state;
     if (geteuid() != 0 || cgroup_init(&cg, unified_root(), own_parent(""), ID, &err) != 0)
-        skip(); /* no version 2 here */
+        skip(); /* needs root and cgroup v2 */
     assert_int_equal(cgroup_create(&cg, &none, &err), 0);
     assert_int_equal(cgroup_devices(&cg, bad, &err), SW_E_INVALID);
     if (cgroup_devices(&cg, rules, &err) != 0)
