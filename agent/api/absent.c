@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * absent.c - what API 1.44 knows and this node does not serve: 501 that names it, or the small
- * answer that lets a client go on. The last table: whatever is served elsewhere was found before.
+ * absent.c - routes of API 1.44 that this node does not implement.
  *
- * Source: docker-api/v1.44.yaml's list of paths. */
+ * They return a 501 that names the feature, or a minimal response that lets the client continue.
+ * This table is the last one, so it matches only what no other file serves.
+ *
+ * Source: the paths in the OpenAPI specification of the Docker Engine API, version 1.44. */
 #include <stdio.h>
 #include <string.h>
 

@@ -21,7 +21,7 @@ struct http_server;
 
 #define AGENT_API_GROUP "swarm-users" /* the default group of the socket; it need not exist */
 
-/* Refusals that clients match on. */
+/* Clients match on these messages, which are Docker's. */
 #define AGENT_API_NO_SWARM                                                                         \
     "This node is not a swarm manager. Use \"docker swarm init\" or \"docker swarm join\" to "     \
     "connect this node to swarm and try again."

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * api_priv.h - shared by the files of agent/api. One table of routes per file. */
+ * api_priv.h - declarations shared by the files of agent/api. Each file that implements routes
+ * exports them as one struct api_table. */
 #ifndef SWARM_AGENT_API_API_PRIV_H
 #define SWARM_AGENT_API_API_PRIV_H
 
@@ -23,34 +24,38 @@ extern const struct api_table api_system, api_images, api_transfer, api_registry
     api_execs, api_services, api_swarm, api_networks, api_network_connect, api_volumes,
     api_system_df, api_events, api_absent;
 
-/** api_proxy() - pass on to the manager, or refuse as docker does. A http_handler. */
+/** api_proxy() - an http_handler that forwards the request to the manager on this node, or refuses
+ * it with Docker's message if there is none. */
 void api_proxy(struct http_request *req, void *arg);
-/** api_has_manager() - does this node have one to ask? */
+/** api_has_manager() - whether this node has a manager that requests can be forwarded to. */
 bool api_has_manager(const struct agent_api *a);
-/** api_manager() - how to reach it; one that is starting is waited for. Return: false with @err. */
+/** api_manager() - get the address of this node's manager. Calls made with @out wait for a manager
+ * that is still starting. Return: false with SW_E_UNAVAILABLE in @err if there is none or it is
+ * locked. */
 bool api_manager(const struct agent_api *a, struct http_daemon *out, struct sw_err *err);
 
-/** api_pull() - POST /images/create of an image that a registry has. */
+/** api_pull() - handle POST /images/create when it pulls from a registry. */
 void api_pull(struct http_request *req, const struct agent_api *a);
-/** api_images_usage() - all images as of GET /images/json, with what they share and how many of
- * @containers (as of GET /containers/json) use each. */
+/** api_images_usage() - list all images as in GET /images/json, with their shared size and the
+ * number of @containers (from api_container_list()) that use each. Return: a new array. */
 json_t *api_images_usage(const struct agent_api *a, const struct http_request *req,
                          const json_t *containers);
-/* sizes.c */
-/** api_sizes_start() - count what each of @containers (as of GET /containers/json) has written; as
- * sw_sizes_start(). */
+/* ---- sizes.c ---- */
+/** api_sizes_start() - measure the writable layer of each of @containers (from
+ * api_container_list()). The callback and the errors are those of sw_sizes_start(). */
 int api_sizes_start(struct sw_sizes **out, const struct agent_api *a, const json_t *containers,
                     void (*done)(void *arg, const uint64_t *bytes), void *arg, struct sw_err *err);
-/** api_sizes_put() - SizeRw and SizeRootFs of each. */
+/** api_sizes_put() - set SizeRw and SizeRootFs of each container from the measured @bytes. */
 void api_sizes_put(const struct agent_api *a, json_t *containers, const uint64_t *bytes);
-/** api_reply_sized() - 200 with @answer, owned: one container or a list; with size=1 as soon as
- * their sizes are counted. */
+/** api_reply_sized() - reply 200 with @answer (owned), which is one container or a list. With
+ * size=1 in the query, the sizes are measured and added first. */
 void api_reply_sized(struct http_request *req, const struct agent_api *a, json_t *answer);
 
-/** api_volume() - one as of GET /volumes. */
+/** api_volume() - Return: a new object for @v, as in GET /volumes. */
 json_t *api_volume(const struct volume *v);
-/** api_anonymous_volumes_each() - those that go with their containers, as of GET /volumes, each with one that
- * has it, until @visit says false. Borrowed for the call. */
+/** api_anonymous_volumes_each() - visit the anonymous volumes until @visit returns false. @volume
+ * is as in GET /volumes and @user is the ID of a container that mounts it; both are borrowed for
+ * the call. */
 void api_anonymous_volumes_each(const struct agent_api *a,
                                 bool (*visit)(void *arg, const json_t *volume, const char *user),
                                 void *arg);
@@ -59,74 +64,85 @@ void api_anonymous_volumes_each(const struct agent_api *a,
 void api_container_event(const struct agent_api *a, const char *id, const char *action,
                          const struct event_attribute *more, size_t n);
 
-/** api_terminal_size() - h and w of a resize. Return: 0; SW_E_INVALID. */
+/** api_terminal_size() - parse the query parameters h and w of a resize request. Return: 0;
+ * SW_E_INVALID. */
 int api_terminal_size(const struct http_request *req, unsigned *rows, unsigned *cols,
                       struct sw_err *err);
 
-/* ---- exec.c: processes that clients start in containers ---- */
+/* ---- exec.c: the table of exec instances ---- */
 
 struct execs; /* opaque */
-/** execs_new() - @a: borrowed, not looked at before a request. */
+/** execs_new() - @a: borrowed, not used before the first request. Return: NULL if out of memory;
+ * release with execs_free(). */
 struct execs *execs_new(const struct agent_api *a);
 void execs_free(struct execs *all);
-/** execs_of() - ids of those that run in a container. Return: new array, or null. */
+/** execs_of() - Return: a new array of the IDs of a container's running execs, or JSON null if
+ * there are none. */
 json_t *execs_of(const struct execs *all, const char *container_id);
 
-/** api_names() - new array of image names as docker shows them. */
+/** api_names() - Return: a new array of the image names in Docker's short form ("web:1"). */
 json_t *api_names(char *const *full, size_t n);
 
-/** api_image_tagged() - a user of this manager has given @name, perhaps to the image that had it.
- * @written: the store has told of that change already. Does nothing on other nodes. */
+/**
+ * api_image_tagged() - record that a user has assigned the image name @name on this node, even if
+ * the image already had it. Does nothing unless this node is a manager.
+ * @written: the image store has already reported the change, so the node's description is sent
+ *           again
+ */
 void api_image_tagged(const struct agent_api *a, const char *name, bool written);
 
 /* ---- view.c ---- */
 
 struct container_view { /* a container as clients see it; borrowed for the call */
     const Swarm__V1__ContainerConfig *spec;
-    bool standalone; /* run by hand; else a task's */
+    bool standalone; /* false: it belongs to a task */
     const char *name, *container_id, *image_id, *bundle;
     const char *state;       /* "created", "running", "paused", "restarting", "exited" */
-    bool running;            /* also while it is paused */
-    bool paused, restarting; /* its node starts it again in a moment */
-    unsigned restarts;       /* by its node */
-    int exit_code;           /* of the last end */
-    const char *error;       /* why it could not be started; "": it could */
+    bool running;            /* also true while it is paused */
+    bool paused, restarting; /* restarting: the node is about to restart it */
+    unsigned restarts;       /* restarts made by this node */
+    int exit_code;           /* of the last exit */
+    const char *error;       /* why it failed to start, or the task's error; "" if none */
     bool oom_killed;
-    struct container *container; /* NULL: none, or it has ended and is forgotten */
+    struct container *container; /* NULL if it has no sandbox, or no longer */
     int64_t created_ns, started_ns, finished_ns;
-    const char *health; /* "starting", "healthy", "unhealthy", also of a dead one; NULL: no check */
-    unsigned health_failures;       /* in a row */
-    const struct ctr_probe *probes; /* the last ones, oldest first */
+    /* "starting", "healthy" or "unhealthy", also after the exit; NULL without a health check */
+    const char *health;
+    unsigned health_failures;       /* consecutive failed probes */
+    const struct ctr_probe *probes; /* the most recent probes, oldest first */
     size_t n_probes;
-    Swarm__V1__PortConfig *const *asked; /* to publish, also by the mesh */
+    Swarm__V1__PortConfig *const *asked; /* ports to publish, including ingress ports */
     size_t n_asked;
-    Swarm__V1__PortConfig *const *ports; /* of this node, as they were chosen */
+    Swarm__V1__PortConfig *const *ports; /* host ports that were actually bound */
     size_t n_ports;
 };
-/** container_view_each() - all that have been made, the oldest first among their kind. */
+/** container_view_each() - visit every created container: those of tasks, then the standalone ones,
+ * each oldest first. */
 void container_view_each(const struct agent_api *n,
                          void (*visit)(void *arg, const struct container_view *b), void *arg);
-/** container_view_standalone() - the same for one alone, by its whole id. Return: false: it is none that people run
- * by hand. */
+/** container_view_standalone() - visit the standalone container with the full ID @id. Return: false
+ * if there is none. */
 bool container_view_standalone(const struct agent_api *n, const char *id,
                                void (*visit)(void *arg, const struct container_view *b), void *arg);
 
 /* ---- inspect.c: containers as docker ps and docker inspect show them ---- */
 
-/** api_container_list() - Return: a new array, as of GET /containers/json, unfiltered but for @all. */
+/** api_container_list() - Return: a new array as in GET /containers/json, newest first. Stopped
+ * containers are included only with @all; no other filter is applied. */
 json_t *api_container_list(const struct agent_api *a, bool all);
 /** api_container_inspect() - @name: ID, unique ID prefix or name. Return: 0 and a new object;
- * SW_E_NOT_FOUND. */
+ * SW_E_NOT_FOUND; SW_E_INVALID for an ambiguous prefix. */
 int api_container_inspect(const struct agent_api *a, const char *name, json_t **out,
                           struct sw_err *err);
-struct container_ref { /* one container by id, unique prefix or name */
+struct container_ref { /* the result of api_container_find() */
     char id[CONTAINER_ID_CHARS + 1];
     char name[300];
     char bundle[512];
-    struct container *container; /* borrowed until the loop's next turn; NULL: it has ended */
+    struct container *container; /* borrowed until the next loop iteration; NULL if not running */
     bool tty;
-    bool standalone; /* run by hand; else a task's */
+    bool standalone; /* false: it belongs to a task */
 };
+/** api_container_find() - look up a container. @name and errors: see api_container_inspect(). */
 int api_container_find(const struct agent_api *n, const char *name, struct container_ref *out,
                        struct sw_err *err);
 

@@ -24,5 +24,5 @@ void engine_id(const char *dir, char out[SW_ID_CHARS + 1])
     sw_id_random(&id);
     sw_id_format(&id, out);
     if (path != NULL && sw_file_write(path, out, SW_ID_CHARS, 0644, &err) < 0)
-        log_warn("this engine has another id after a restart: %s", err.msg);
+        log_warn("cannot store the engine id, so it will change at the next restart: %s", err.msg);
 }

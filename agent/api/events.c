@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * events.c - GET /events: what happened since a time, then what happens, until another time.
+ * events.c - GET /events: replays the stored events from `since`, then streams new ones up to
+ * `until`.
  *
  * Source: moby daemon/server/router/system (getEvents), api/types/events. */
 #include <errno.h>
@@ -18,7 +19,7 @@ struct listener {
     struct event_reader *reader;
     struct docker_filters *filters;
     struct sw_timer until;
-    bool over; /* it only gets what waits for it */
+    bool over; /* `until` has passed; only the queued events remain to be sent */
 };
 
 /* ---- one event ------------------------------------------------------------------------------- */
@@ -29,7 +30,7 @@ static void set_text(json_t *o, const char *key, const char *value)
         (void)json_object_set_new(o, key, json_string(value));
 }
 
-/* "status", "id" and "from" are how it was before API 1.22; docker-compose 1 still reads them. */
+/* "status", "id" and "from" are the format before API 1.22. docker-compose 1 still reads them. */
 static json_t *event_json(const struct event *e)
 {
     bool container = strcmp(e->type, "container") == 0;
@@ -55,7 +56,7 @@ static json_t *event_json(const struct event *e)
     return o;
 }
 
-/* ---- whoever listens ------------------------------------------------------------------------- */
+/* ---- listeners ---- */
 
 static void listener_free(struct listener *l)
 {
@@ -82,7 +83,7 @@ static void on_ended(void *arg)
 
     l->reader = NULL;
     listener_free(l);
-    http_abort(req); /* so that it does not look complete */
+    http_abort(req); /* a stream that was cut off must not look complete */
 }
 
 static void on_gone(struct http_request *req, void *arg)
@@ -118,10 +119,10 @@ static void on_until(void *arg)
     end_if_over(l);
 }
 
-/* ---- what it asks ---------------------------------------------------------------------------- */
+/* ---- the request ---- */
 
-/* "1136073845.000000001" as the docker client sends it, or RFC 3339. 0 is a time, too: since then is
- * all that is kept. @out: 0: none is given. */
+/* Parses "1136073845.000000001", as the Docker client sends it, or RFC 3339. @out is 0 if the
+ * parameter is absent. An explicit 0 becomes 1 ns, so that since=0 replays all stored events. */
 static int query_time(const struct http_request *req, const char *name, int64_t *out,
                       struct sw_err *err)
 {

@@ -4,8 +4,9 @@
  * Docker's client pins an image to the digest that its name stands for. Others, and that client
  * with --no-resolve-image, send the bare name, and nodes may hold different images under it. So the
  * digest is looked up here, as of now, and travels beside the specification: every node runs that
- * one, while the specification stays as it was written. The swarm's word goes before this node's
- * own image: the name may have been given anew on another manager. */
+ * one, while the specification stays as it was written. The cluster's table of names takes
+ * precedence over this node's image, because the name may have been reassigned on another
+ * manager. */
 #include <string.h>
 
 #include "agent/api/api_priv.h"
@@ -16,7 +17,7 @@
 struct posting {
     const struct agent_api *a;
     struct http_request *req;
-    char here[IMAGE_DIGEST_LEN + 1]; /* what the name means on this node; "": nothing */
+    char here[IMAGE_DIGEST_LEN + 1]; /* the digest of the local image with that name; "" if none */
 };
 
 static void pass_on(struct http_request *req, const struct agent_api *a, const char *digest)

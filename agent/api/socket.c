@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * socket.c - the API's socket, and who may use it. */
+ * socket.c - creates the API's Unix socket and sets its group. */
 #include <errno.h>
 #include <grp.h>
 #include <stdio.h>
@@ -9,9 +9,10 @@
 #include "common/http/server.h"
 #include "common/log/log.h"
 
-/* The name service would load its modules for good, a third of a megabyte, to say that there is no
- * such group: the usual one is a group of this machine, or none. */
-static gid_t own_group(const char *name)
+/* Reads /etc/group directly. getgrnam() would load the NSS modules permanently, about a third of a
+ * megabyte, just to find that the default group does not exist. That group is either local or
+ * absent. */
+static gid_t local_group(const char *name)
 {
     const struct group *g;
     gid_t gid = (gid_t)-1;
@@ -26,7 +27,7 @@ static gid_t own_group(const char *name)
     return gid;
 }
 
-/* Return: 0 with (gid_t)-1 when there is no such group and nobody asked for it. */
+/* Return: 0 with (gid_t)-1 if no group is wanted or the default group does not exist. */
 static int find_group(const char *name, gid_t *out, struct sw_err *err)
 {
     const struct group *g;
@@ -35,7 +36,7 @@ static int find_group(const char *name, gid_t *out, struct sw_err *err)
     if (name == NULL || name[0] == '\0')
         return 0;
     if (strcmp(name, AGENT_API_GROUP) == 0) {
-        *out = own_group(name);
+        *out = local_group(name);
         if (*out == (gid_t)-1)
             log_info("only root may use the API: there is no group " AGENT_API_GROUP);
         return 0;

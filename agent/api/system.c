@@ -171,12 +171,12 @@ static void count(void *arg, const struct container_view *t)
         c->stopped++;
 }
 
-static json_t *trouble(const struct member_facts *f)
+static json_t *error_text(const struct member_facts *f)
 {
     if (!f->stranded)
         return json_string(f->trouble);
-    return json_sprintf("%s%sno manager of this swarm answers. If they have all moved and don't "
-                        "find this node either, tell it where one is: swarm join HOST:%d",
+    return json_sprintf("%s%sno manager of this swarm answers. If all managers have changed their "
+                        "addresses and cannot reach this node, run: swarm join HOST:%d",
                         f->trouble, f->trouble[0] != '\0' ? "; " : "", MEMBER_MANAGER_PORT);
 }
 
@@ -190,7 +190,7 @@ static json_t *swarm_info(const struct member_facts *f)
     set(s, "NodeAddr", json_string(f->host));
     set(s, "LocalNodeState", json_string(f->locked ? "locked" : state));
     set(s, "ControlAvailable", json_false());
-    set(s, "Error", trouble(f));
+    set(s, "Error", error_text(f));
     if (f->belongs) {
         json_t *remote = json_array();
 
@@ -267,7 +267,8 @@ static json_t *make_info(const struct agent_api *a)
     set(info, "DefaultRuntime", json_string("swarm-shim"));
     set(info, "Swarm", swarm_info(&f));
     set(info, "Isolation", json_string(""));
-    set(info, "InitBinary", json_string("docker-init")); /* by that word clients know docker */
+    /* clients recognize Docker by this value */
+    set(info, "InitBinary", json_string("docker-init"));
     set(info, "ContainerdCommit", json_pack("{s:s, s:s}", "ID", "", "Expected", ""));
     set(info, "RuncCommit", json_pack("{s:s, s:s}", "ID", "", "Expected", ""));
     set(info, "InitCommit", json_pack("{s:s, s:s}", "ID", "", "Expected", ""));

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * system_df.c - /system/df: how much of the disk is whose.
+ * system_df.c - GET /system/df: disk usage of images, containers, volumes and the build cache.
  *
- * Images know their sizes; what builds have left, volumes, and what containers have written are
- * counted meanwhile, one after the other. */
+ * Image sizes are already known. The build cache, the volumes and the containers' writable layers
+ * are measured asynchronously, in that order. */
 #include <string.h>
 
 #include "agent/api/api_priv.h"
@@ -15,7 +15,7 @@ struct usage {
     const struct agent_api *a;
     struct http_request *req;
     unsigned types;
-    json_t *containers; /* all, as of GET /containers/json */
+    json_t *containers; /* all containers, as in GET /containers/json */
     json_t *images;
     json_t *answer;
     struct sw_sizes *counting;
@@ -57,7 +57,7 @@ static void on_client_left(struct http_request *req, void *arg)
     struct usage *u = arg;
 
     if (u->counting == NULL)
-        return; /* others are: that comes to an end by itself */
+        return; /* the other measurements cannot be canceled; their callbacks free @u */
     sw_sizes_cancel(u->counting);
     usage_free(u);
     http_abort(req);
@@ -111,7 +111,7 @@ static void on_volumes(void *arg, const struct volume_size *v, size_t n)
     then_containers(u);
 }
 
-/* ---- what builds have left ------------------------------------------------------------------- */
+/* ---- build cache ---- */
 
 static void then_volumes(struct usage *u)
 {
@@ -131,9 +131,9 @@ static void on_build_cache(void *arg, json_t *list)
     then_volumes(u);
 }
 
-/* ---- all ------------------------------------------------------------------------------------- */
+/* ---- the request ---- */
 
-/* Layers that several images have count once. */
+/* A layer that several images share is counted once. */
 static json_int_t layers_bytes(const struct agent_api *a)
 {
     struct sw_map seen;

@@ -99,7 +99,7 @@ def test_an_image_that_a_node_has_does_not_wait_for_a_silent_registry(lab):
         r = subprocess.run([SWARM, "service", "create", "-d", "--name", "silent", name, "/busybox", "sleep", "1000"],
                            capture_output=True, text=True, timeout=60,
                            env=dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1)))
-        assert f"{name} is taken as another node has it: its registry does not answer\n" in r.stderr, r
+        assert f"using the image {name} from another node: its registry does not respond\n" in r.stderr, r
         lab.wait_running("silent", 1)
         assert "@sha256:" in lab.service("silent")["Spec"]["TaskTemplate"]["ContainerSpec"]["Image"]
         assert not held.is_set()

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * archive.c - docker cp, both ways, and docker export.
+ * archive.c - docker cp in both directions, docker export and docker diff.
  *
- *   look for the files (archive_stat.h) -> the tar passes (container/copy.h) -> answer
+ *   resolve the path (archive_stat.h) -> stream the tar (agent/container/copy.h) -> reply
  *
- * What a container has mounted may not answer: neither step touches it from the loop. */
+ * A file system mounted in a container may hang, so neither step accesses it on the loop thread. */
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,15 +18,16 @@
 #include "common/json/base64.h"
 #include "common/log/log.h"
 
-#define INPUT_HIGH ((size_t)512 << 10) /* no more is read from the client above this */
+/* reading from the client pauses above this many queued bytes */
+#define INPUT_HIGH ((size_t)512 << 10)
 
 struct transfer {
     struct http_request *req;
     const struct agent_api *node;
     enum archive_for what;
-    struct sw_thread_job *look; /* NULL: it is over */
+    struct sw_thread_job *stat_job; /* NULL once the path is resolved */
     struct copy *copy;
-    int lease; /* of struct archive_found */
+    int lease; /* taken from struct archive_found */
 };
 
 static void transfer_free(struct transfer *t)
@@ -39,8 +40,8 @@ static void on_gone(struct http_request *req, void *arg)
 {
     struct transfer *t = arg;
 
-    if (t->look != NULL)
-        sw_thread_job_cancel(t->look);
+    if (t->stat_job != NULL)
+        sw_thread_job_cancel(t->stat_job);
     else
         copy_cancel(t->copy);
     http_abort(req);
@@ -53,7 +54,7 @@ static void refuse(struct transfer *t, const struct sw_err *err)
     transfer_free(t);
 }
 
-/* ---- out ------------------------------------------------------------------------------------- */
+/* ---- from the container ---- */
 
 static void out_data(void *arg, const void *p, size_t len)
 {
@@ -70,8 +71,8 @@ static void out_done(void *arg, const struct sw_err *err)
     if (err == NULL) {
         http_stream_end(t->req);
     } else {
-        log_warn("files not copied from a container: %s", err->msg);
-        http_abort(t->req); /* an archive that is cut off must not look complete */
+        log_warn("cannot copy files from a container: %s", err->msg);
+        http_abort(t->req); /* a truncated archive must not look complete */
     }
     transfer_free(t);
 }
@@ -117,7 +118,7 @@ static void send_files(struct transfer *t, struct archive_found *f)
     http_stream_start(t->req, 200, whole ? "application/octet-stream" : "application/x-tar");
 }
 
-/* ---- in -------------------------------------------------------------------------------------- */
+/* ---- into the container ---- */
 
 static void in_drained(void *arg)
 {
@@ -173,7 +174,7 @@ static void take_files(struct transfer *t, struct archive_found *f)
 
 /* ---- the request ----------------------------------------------------------------------------- */
 
-/* Return: NULL: none. */
+/* Return: NULL with @err if there is no such container. */
 static const struct ctr *find_ctr(const struct agent_api *n, const char *name, struct sw_err *err)
 {
     struct container_ref c = { 0 };
@@ -187,7 +188,7 @@ static const struct ctr *find_ctr(const struct agent_api *n, const char *name, s
     return b;
 }
 
-static void tell(const struct transfer *t)
+static void emit_event(const struct transfer *t)
 {
     static const char *const actions[] = { [ARCHIVE_FROM] = "archive-path",
                                            [ARCHIVE_INTO] = "extract-to-dir",
@@ -204,7 +205,7 @@ static void on_found(void *arg, void *data, const struct sw_err *err)
     struct archive_found *f = data;
     struct transfer *t = arg;
 
-    t->look = NULL;
+    t->stat_job = NULL;
     if (err != NULL) {
         refuse(t, err);
         return;
@@ -217,7 +218,7 @@ static void on_found(void *arg, void *data, const struct sw_err *err)
         return;
     }
     t->lease = sw_steal_fd(&f->lease);
-    tell(t);
+    emit_event(t);
     if (t->what == ARCHIVE_INTO)
         take_files(t, f);
     else
@@ -236,7 +237,7 @@ static void begin(struct http_request *req, const struct agent_api *n, const cha
         return;
     }
     *t = (struct transfer){ .req = req, .node = n, .what = what, .lease = -1 };
-    if (b == NULL || archive_stat(&t->look, n->loop, b, what, http_query(req, "path"), name,
+    if (b == NULL || archive_stat(&t->stat_job, n->loop, b, what, http_query(req, "path"), name,
                                   on_found, t, &err) < 0)
         refuse(t, &err);
     else
@@ -259,7 +260,7 @@ static void on_archive(struct http_request *req, void *arg)
         begin(req, arg, name, strcmp(http_method(req), "PUT") == 0 ? ARCHIVE_INTO : ARCHIVE_FROM);
 }
 
-/* ---- what it has changed --------------------------------------------------------------------- */
+/* ---- docker diff ---- */
 
 static void on_changes_listed(void *arg, const struct changes *c, const struct sw_err *err)
 {

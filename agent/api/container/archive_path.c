@@ -9,7 +9,7 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
-/* "/a/../b//./c" to "/b/c"; "/" of the root */
+/* Normalizes a path lexically: "/a/../b//./c" becomes "/b/c". The root stays "/". */
 static bool clean(const char *path, char out[PATH_MAX])
 {
     size_t len = 0;
@@ -53,7 +53,7 @@ bool archive_path_read(struct archive_path *out, const char *path)
         return false;
     name = strrchr(out->folder, '/') + 1;
     (void)snprintf(out->as, sizeof(out->as), "%s", dot ? "." : name);
-    if (dot || ends_with(path, "/") || *name == '\0') { /* a link to a folder is followed */
+    if (dot || ends_with(path, "/") || *name == '\0') { /* follows a symlink to a directory */
         strcpy(out->name, ".");
         return true;
     }
@@ -62,7 +62,7 @@ bool archive_path_read(struct archive_path *out, const char *path)
     return true;
 }
 
-/* Go has the kind of a file in the upper bits. */
+/* Go's os.FileMode keeps the file type in the upper bits. */
 static uint32_t go_mode(mode_t m)
 {
     uint32_t mode = m & 0777;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * archive_path.h - which file of a container docker cp means, and what it is told of it. */
+ * archive_path.h - interprets the path argument of docker cp and builds the stat header for it. */
 #ifndef SWARM_AGENT_API_CONTAINER_ARCHIVE_PATH_H
 #define SWARM_AGENT_API_CONTAINER_ARCHIVE_PATH_H
 
@@ -9,17 +9,17 @@
 #include <sys/stat.h>
 
 struct archive_path {
-    char folder[PATH_MAX];   /* where to look for it: "/a" of "/a/b", "/a/b" of "/a/b/" */
-    char name[NAME_MAX + 1]; /* there: "b"; "." of "/a/b/" */
-    char as[NAME_MAX + 1];   /* what an archive calls it: "b"; "." of "/a/b/."; "" of the root */
+    char folder[PATH_MAX];   /* the directory to open: "/a" for "/a/b", "/a/b" for "/a/b/" */
+    char name[NAME_MAX + 1]; /* the entry in it: "b" for "/a/b", "." for "/a/b/" */
+    char as[NAME_MAX + 1];   /* its name in the archive: "b"; "." for "/a/b/."; "" for "/" */
 };
 
-/** archive_path_read() - @path: as the client has it: relative is below "/", ".." goes by the text.
- * Return: false: it is too long. Pure. */
+/** archive_path_read() - split the client's @path. A relative path starts at "/", and ".." is
+ * resolved lexically. Does no I/O. Return: false if the path is too long. */
 bool archive_path_read(struct archive_path *out, const char *path);
 
-/** archive_path_stat() - as X-Docker-Container-Path-Stat has it. @target: of a symbolic link, else
- * "". Return: new object. */
+/** archive_path_stat() - build the JSON for the header X-Docker-Container-Path-Stat. @target: the
+ * target of a symbolic link, otherwise "". Return: a new object. */
 json_t *archive_path_stat(const char *as, const struct stat *st, const char *target);
 
 #endif

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A path is looked up once, as the container sees it (inroot.h); from then on only descriptors
- * count. */
+ * A path is resolved once, inside the container's root (inroot.h). After that only file descriptors
+ * are used. */
 #include "agent/api/container/archive_stat.h"
 
 #include <errno.h>
@@ -15,18 +15,18 @@
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 
-#define LOOK_MS 20000
+#define LOOKUP_TIMEOUT_MS 20000
 
-struct look {
-    struct archive_found found; /* first: what done() is given */
+struct lookup {
+    struct archive_found found; /* must be first: done() receives this pointer */
     enum archive_for what;
     struct ctr_files *files;
     char *path, *name;
 };
 
-static void look_free(void *data)
+static void lookup_free(void *data)
 {
-    struct look *k = data;
+    struct lookup *k = data;
 
     container_root_close((const int[]){ k->found.dir, k->found.root, k->found.lease }, 3);
     ctr_files_free(k->files);
@@ -37,7 +37,7 @@ static void look_free(void *data)
 
 /* ---- the thread ------------------------------------------------------------------------------ */
 
-static int not_there(const struct look *k, int r, struct sw_err *err)
+static int path_error(const struct lookup *k, int r, struct sw_err *err)
 {
     if (r == -ENOENT || r == -ENOTDIR)
         return sw_err_set(err, SW_E_NOT_FOUND, "Could not find the file %s in container %s",
@@ -45,7 +45,7 @@ static int not_there(const struct look *k, int r, struct sw_err *err)
     return sw_err_errno(err, -r, "%s", k->path);
 }
 
-/* Where a link leads, as the container sees it. */
+/* Finds the target of a symbolic link as the container sees it. */
 static void link_target(int root, struct archive_found *f)
 {
     SW_CLEANUP(sw_free_ptr) char *whole = sw_asprintf("%s/%s", f->at.folder, f->at.name);
@@ -57,27 +57,27 @@ static void link_target(int root, struct archive_found *f)
         (void)snprintf(self, sizeof(self), "/proc/self/fd/%d", fd);
         n = readlink(self, f->target, sizeof(f->target) - 1);
     }
-    if (n < 0) /* it leads nowhere */
+    if (n < 0) /* a dangling link */
         n = readlinkat(f->dir, f->at.name, f->target, sizeof(f->target) - 1);
     f->target[n > 0 ? n : 0] = '\0';
 }
 
-static int find_file(struct look *k, int root, struct sw_err *err)
+static int find_file(struct lookup *k, int root, struct sw_err *err)
 {
     struct archive_found *f = &k->found;
 
     f->dir = inroot_open(root, f->at.folder, O_PATH | O_DIRECTORY, 0);
     if (f->dir < 0)
-        return not_there(k, f->dir, err);
+        return path_error(k, f->dir, err);
     if (fstatat(f->dir, f->at.name, &f->st, AT_SYMLINK_NOFOLLOW) < 0)
-        return not_there(k, -errno, err);
+        return path_error(k, -errno, err);
     if (S_ISLNK(f->st.st_mode))
         link_target(root, f);
     return 0;
 }
 
-/* The folder to write to. */
-static int find_folder(struct look *k, const struct ctr_root *root, struct sw_err *err)
+/* Opens the directory to extract into. */
+static int find_folder(struct lookup *k, const struct ctr_root *root, struct sw_err *err)
 {
     struct archive_path *p = &k->found.at;
     struct statvfs fs = { 0 };
@@ -85,7 +85,7 @@ static int find_folder(struct look *k, const struct ctr_root *root, struct sw_er
     struct stat top;
     int dir;
 
-    if (strcmp(p->name, ".") != 0) { /* a link to a folder will do */
+    if (strcmp(p->name, ".") != 0) { /* a symlink to a directory is accepted */
         size_t len = strlen(p->folder);
 
         (void)snprintf(p->folder + len, sizeof(p->folder) - len, "/%s", p->name);
@@ -94,7 +94,7 @@ static int find_folder(struct look *k, const struct ctr_root *root, struct sw_er
     if (dir == -ENOTDIR)
         return sw_err_set(err, SW_E_INVALID, "extraction point is not a directory");
     if (dir < 0)
-        return not_there(k, dir, err);
+        return path_error(k, dir, err);
     if (fstatvfs(dir, &fs) == 0 && fstat(dir, &at) == 0 && fstat(root->fd, &top) == 0) {
         bool of_image = at.st_dev == top.st_dev;
 
@@ -105,9 +105,9 @@ static int find_folder(struct look *k, const struct ctr_root *root, struct sw_er
     return 0;
 }
 
-static int look(void *data, struct sw_err *err)
+static int lookup(void *data, struct sw_err *err)
 {
-    struct look *k = data;
+    struct lookup *k = data;
     struct ctr_root root = { .fd = -1 };
     int r = ctr_files_open(k->files, &root, err);
 
@@ -137,14 +137,14 @@ int archive_stat(struct sw_thread_job **out, struct uv_loop_s *loop, const struc
                  void (*done)(void *arg, void *found, const struct sw_err *err), void *arg,
                  struct sw_err *err)
 {
-    struct look *k = sw_calloc(1, sizeof(*k));
-    const struct sw_thread_job_ops job = { .work = look,
+    struct lookup *k = sw_calloc(1, sizeof(*k));
+    const struct sw_thread_job_ops job = { .work = lookup,
                                            .done = done,
-                                           .free = look_free,
+                                           .free = lookup_free,
                                            .data = k,
                                            .arg = arg,
-                                           .deadline_ms = LOOK_MS,
-                                           .what = "look into the container" };
+                                           .deadline_ms = LOOKUP_TIMEOUT_MS,
+                                           .what = "resolve a path in the container" };
     int r;
 
     if (k == NULL)
@@ -156,12 +156,12 @@ int archive_stat(struct sw_thread_job **out, struct uv_loop_s *loop, const struc
     if (k->path == NULL || k->name == NULL)
         r = sw_err_set(err, -ENOMEM, "out of memory");
     else if (what != ARCHIVE_WHOLE && !archive_path_read(&k->found.at, path))
-        r = not_there(k, -ENAMETOOLONG, err);
+        r = path_error(k, -ENAMETOOLONG, err);
     else
         r = ctr_files_new(&k->files, b, err);
     if (r == 0)
         r = sw_thread_job_start(out, loop, &job, err);
     if (r < 0)
-        look_free(k);
+        lookup_free(k);
     return r;
 }

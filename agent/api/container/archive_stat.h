@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * archive_stat.h - finds the files that docker cp means, away from the loop: what is mounted in a
- * container may not answer. */
+ * archive_stat.h - resolves the path of docker cp on a thread of its own, because a file system
+ * mounted in the container may hang. */
 #ifndef SWARM_AGENT_API_CONTAINER_ARCHIVE_STAT_H
 #define SWARM_AGENT_API_CONTAINER_ARCHIVE_STAT_H
 
@@ -13,21 +13,24 @@ struct ctr;
 enum archive_for { ARCHIVE_FROM, ARCHIVE_INTO, ARCHIVE_WHOLE };
 
 struct archive_found {
-    int dir;                /* the folder; take it, or it is closed */
-    int root;               /* ARCHIVE_INTO: the container's; the same */
-    int lease;              /* likewise; held while the files are used. -1: none */
-    struct archive_path at; /* ARCHIVE_FROM: in @dir */
-    struct stat st;         /* of it */
-    char target[PATH_MAX];  /* of a link, as the container sees it; else "" */
-    uint32_t uid, gid;      /* whom the container runs as */
-    struct userns_map ids;  /* of its user namespace */
+    int dir;                /* the directory; closed unless the callback takes it */
+    int root;               /* ARCHIVE_INTO: the container's root; closed likewise */
+    int lease;              /* hold it while the files are in use; closed likewise; -1 if none */
+    struct archive_path at; /* ARCHIVE_FROM: the entry in @dir */
+    struct stat st;         /* of that entry */
+    char target[PATH_MAX];  /* symlink target as the container sees it, or "" */
+    uint32_t uid, gid;      /* the container's user */
+    struct userns_map ids;  /* the ID mapping of its user namespace */
 };
 
 /**
- * archive_stat() - once, and @done comes from the loop
- * @path: as the client has it; not for ARCHIVE_WHOLE. @name: what he calls the container
- * @done: @found: borrowed; NULL with @err: SW_E_NOT_FOUND, SW_E_FORBIDDEN, SW_E_DEADLINE ...
- * Return: 0; < 0: @done does not come.
+ * archive_stat() - resolve @path in the container's file system
+ * @path: as sent by the client; unused for ARCHIVE_WHOLE
+ * @name: the client's name for the container, for error messages
+ * @done: called once, on the loop. @found is a borrowed struct archive_found, or NULL with @err:
+ *        SW_E_NOT_FOUND, SW_E_FORBIDDEN, SW_E_DEADLINE and others
+ *
+ * Return: 0; < 0: @done is not called.
  */
 int archive_stat(struct sw_thread_job **out, struct uv_loop_s *loop, const struct ctr *b,
                  enum archive_for what, const char *path, const char *name,

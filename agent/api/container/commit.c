@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * commit.c - POST /commit: an image of what a container has changed.
+ * commit.c - POST /commit: creates an image from a container's writable layer.
  *
- *   [PAUSING, a running one] -> LOOKING for its layer -> PACKING: a tar of that, which the image
- *   store reads -> thawed -> answered when the image is on the disk
+ *   [pause, if it is running] -> open the layer -> stream it as a tar into the image store
+ *   -> unpause -> reply when the image is on disk
  *
  * Source: moby daemon/commit.go, image/image.go (NewChildImage). */
 #include <stdlib.h>
@@ -18,11 +18,11 @@
 #define CHANGES_MAX 128
 
 struct commit {
-    struct http_request *req; /* NULL: answered, or the client has left */
+    struct http_request *req; /* NULL after the reply, or if the client has disconnected */
     const struct agent_api *n;
     char id[CONTAINER_ID_CHARS + 1];
     char *upper;
-    bool pausing, paused; /* by us */
+    bool pausing, paused; /* by this commit */
     struct commit *commit;
 };
 
@@ -44,7 +44,7 @@ static void thaw(void *arg)
     t->paused = false;
 }
 
-/* Whatever is still under way is given up: nobody waits for it. */
+/* Cancels whatever is still in progress. */
 static void stop(struct commit *t)
 {
     t->req = NULL;
@@ -52,7 +52,7 @@ static void stop(struct commit *t)
         commit_cancel(t->commit);
     t->commit = NULL;
     if (t->pausing)
-        return; /* on_paused() ends it */
+        return; /* on_paused() calls this again */
     thaw(t);
     commit_free(t);
 }
@@ -71,7 +71,7 @@ static void on_gone(struct http_request *req, void *arg)
     stop(arg);
 }
 
-static void on_kept(void *arg, const char *image, const struct sw_err *err)
+static void on_committed(void *arg, const char *image, const struct sw_err *err)
 {
     struct commit *t = arg;
     const char *comment = http_query(t->req, "comment");
@@ -104,16 +104,16 @@ static void on_paused(int status, void *data)
 
     t->pausing = false;
     t->paused = status == 0;
-    if (t->req != NULL) { /* one that has ended meanwhile has a layer, too */
+    if (t->req != NULL) { /* if the container has exited meanwhile, its layer is still there */
         pack(t);
         return;
     }
     stop(t);
 }
 
-/* ---- what the image says --------------------------------------------------------------------- */
+/* ---- the image configuration ---- */
 
-/* Variables that the client does not name stay. */
+/* Keeps the variables in @from that the client did not set. */
 static void merge_env(json_t *own, const json_t *from)
 {
     const json_t *v;
@@ -138,14 +138,14 @@ static void merge_env(json_t *own, const json_t *from)
     }
 }
 
-static bool says_something(const json_t *v)
+static bool is_set(const json_t *v)
 {
     return (json_is_array(v) && json_array_size(v) > 0) ||
            (json_is_object(v) && json_object_size(v) > 0) || json_string_length(v) > 0;
 }
 
-/* What the container was run with, unless the client has something else. */
-static json_t *config_of(const json_t *container, const json_t *asked)
+/* The container's configuration, overridden by the one in the request. */
+static json_t *config_of(const json_t *container, const json_t *overrides)
 {
     static const char *const keys[] = { "Cmd",    "Entrypoint", "Env",         "ExposedPorts",
                                         "Labels", "OnBuild",    "Shell",       "StopSignal",
@@ -154,10 +154,10 @@ static json_t *config_of(const json_t *container, const json_t *asked)
 
     for (size_t i = 0; i < SW_ARRAY_LEN(keys); i++) {
         json_t *from = json_object_get(container, keys[i]);
-        json_t *own = json_object_get(asked, keys[i]);
+        json_t *own = json_object_get(overrides, keys[i]);
 
-        if (!says_something(own)) {
-            if (says_something(from))
+        if (!is_set(own)) {
+            if (is_set(from))
                 (void)json_object_set(out, keys[i], from);
             continue;
         }
@@ -170,7 +170,7 @@ static json_t *config_of(const json_t *container, const json_t *asked)
     return out;
 }
 
-static char *words(const json_t *list)
+static char *join_args(const json_t *list)
 {
     struct sw_buf b = SW_BUF_INIT;
     const json_t *v;
@@ -199,10 +199,10 @@ static int read_name(const struct http_request *req, struct image_ref *ref,
     return r;
 }
 
-/* The image store waits for the tar from here on. */
-static int begin_image(struct commit *t, const json_t *asked, struct sw_err *err)
+/* Starts the import. The image store then waits for the tar stream. */
+static int begin_image(struct commit *t, const json_t *overrides, struct sw_err *err)
 {
-    const struct commit_events events = { thaw, on_kept, t };
+    const struct commit_events events = { thaw, on_committed, t };
     const char *changes[CHANGES_MAX];
     SW_CLEANUP(sw_free_ptr) char *created_by = NULL;
     struct image_import what = { .changes = changes,
@@ -221,9 +221,9 @@ static int begin_image(struct commit *t, const json_t *asked, struct sw_err *err
     while (what.n_changes < CHANGES_MAX &&
            (changes[what.n_changes] = http_query_nth(t->req, "changes", what.n_changes)) != NULL)
         what.n_changes++;
-    config = config_of(json_object_get(container, "Config"), asked);
+    config = config_of(json_object_get(container, "Config"), overrides);
     text = json_dumps(config, JSON_COMPACT);
-    created_by = words(json_object_get(json_object_get(container, "Config"), "Cmd"));
+    created_by = join_args(json_object_get(json_object_get(container, "Config"), "Cmd"));
     what.parent = json_string_value(json_object_get(container, "Image"));
     what.config = text;
     what.created_by = created_by;
@@ -235,9 +235,9 @@ static int begin_image(struct commit *t, const json_t *asked, struct sw_err *err
     return r;
 }
 
-/* ---- the question ---------------------------------------------------------------------------- */
+/* ---- the request ---- */
 
-/* The client sends "null" when it has no wishes. */
+/* The client sends "null" if it overrides nothing. */
 static int read_body(const struct http_request *req, json_t **out, struct sw_err *err)
 {
     size_t len;
@@ -250,18 +250,18 @@ static int read_body(const struct http_request *req, json_t **out, struct sw_err
 static int begin(struct commit *t, struct container_ref *c, struct sw_err *err)
 {
     const char *name = http_query(t->req, "container");
-    json_t *asked = NULL;
-    int r = read_body(t->req, &asked, err);
+    json_t *overrides = NULL;
+    int r = read_body(t->req, &overrides, err);
 
     if (r == 0)
         r = api_container_find(t->n, name != NULL ? name : "", c, err);
     if (r == 0) {
         memcpy(t->id, c->id, sizeof(t->id));
         t->upper = sw_asprintf("%s/upper", c->bundle);
-        r = t->upper != NULL ? begin_image(t, asked, err)
+        r = t->upper != NULL ? begin_image(t, overrides, err)
                              : sw_err_set(err, SW_E_INTERNAL, "out of memory");
     }
-    json_decref(asked);
+    json_decref(overrides);
     return r;
 }
 

@@ -59,8 +59,8 @@ static bool is_task_matches(const struct docker_filters *f, const json_t *labels
     return want == (json_object_get(labels, "com.docker.swarm.task.id") != NULL);
 }
 
-/* "web", "web:1", "web@sha256:..", an id or its beginning: the image that is called so now, or was
- * when the container was made ("web:1@sha256:..."). */
+/* A value is "web", "web:1", "web@sha256:..", an ID or an ID prefix. It matches the image that has
+ * this name now, or had it when the container was created ("web:1@sha256:..."). */
 static bool ancestor_matches(const struct agent_api *a, const struct docker_filters *f,
                              const json_t *c)
 {
@@ -149,7 +149,7 @@ static bool port_fits(const char *want, int64_t port, const char *type)
     return port >= first && port <= last && strcmp(*want == '/' ? want + 1 : "tcp", type) == 0;
 }
 
-/* @member: "PrivatePort" is what it exposes, "PublicPort" what it publishes on this node. */
+/* @member: "PrivatePort" for exposed ports, "PublicPort" for those published on this node. */
 static bool port_matches(const struct docker_filters *f, const char *key, const char *member,
                          const json_t *c)
 {
@@ -167,9 +167,9 @@ static bool port_matches(const struct docker_filters *f, const char *key, const 
     return n == 0;
 }
 
-/* Where in @all, newest first, the container is that a filter names. Return: 0, @out is @absent
- * when the filter is not given; SW_E_NOT_FOUND. */
-static int place_of(const struct docker_filters *f, const char *key, const json_t *all,
+/* Finds the index in @all (newest first) of the container that the filter @key names. Return: 0,
+ * with @absent in @out if the filter is not given; SW_E_NOT_FOUND. */
+static int index_of(const struct docker_filters *f, const char *key, const json_t *all,
                     size_t absent, size_t *out, struct sw_err *err)
 {
     size_t n;
@@ -210,8 +210,8 @@ static bool matches(const struct agent_api *a, const struct docker_filters *f, c
 struct query {
     struct docker_filters *f;
     int64_t limit;
-    bool all;   /* also those that do not run */
-    bool place; /* one of them may be named: "before", "since" */
+    bool all;      /* include stopped containers */
+    bool relative; /* "before" or "since" is given and may name a stopped container */
 };
 
 static int query_read(struct query *q, const struct http_request *req, struct sw_err *err)
@@ -234,7 +234,7 @@ static int query_read(struct query *q, const struct http_request *req, struct sw
     docker_filters_get(q->f, "exited", &n_exited);
     docker_filters_get(q->f, "before", &n_before);
     docker_filters_get(q->f, "since", &n_since);
-    q->place = n_before + n_since > 0;
+    q->relative = n_before + n_since > 0;
     q->all = http_query_bool(req, "all", false) || n_status > 0 || n_exited > 0 || q->limit > 0;
     return 0;
 }
@@ -252,14 +252,14 @@ static bool is_up(const json_t *c)
 static int select_from(const struct agent_api *a, const struct query *q, const json_t *all,
                        json_t *out, struct sw_err *err)
 {
-    size_t newest = SIZE_MAX; /* one behind it comes first */
-    size_t oldest = SIZE_MAX; /* the last is one before it */
+    size_t newest = SIZE_MAX; /* the result starts after this index */
+    size_t oldest = SIZE_MAX; /* the result ends before this index */
     const json_t *c;
     size_t i;
-    int r = place_of(q->f, "since", all, json_array_size(all), &oldest, err);
+    int r = index_of(q->f, "since", all, json_array_size(all), &oldest, err);
 
     if (r == 0)
-        r = place_of(q->f, "before", all, SIZE_MAX, &newest, err);
+        r = index_of(q->f, "before", all, SIZE_MAX, &newest, err);
     if (r < 0)
         return r;
     json_array_foreach(all, i, c)
@@ -283,7 +283,7 @@ static void on_list(struct http_request *req, void *arg)
     int r = query_read(&q, req, &err);
 
     if (r == 0) {
-        all = api_container_list(a, q.all || q.place);
+        all = api_container_list(a, q.all || q.relative);
         r = select_from(a, &q, all, out, &err);
     }
     docker_filters_free(q.f);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * inspect.c - containers as the Engine API shows them: GET /containers/json and
- * /containers/{id}/json. Shapes: recordings of a real daemon. */
+ * inspect.c - the responses to GET /containers/json and GET /containers/{id}/json, and the lookup
+ * of a container by name or ID. The JSON follows recorded responses of dockerd. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
@@ -84,7 +84,7 @@ static void bind_port(json_t *o, const Swarm__V1__PortConfig *p)
         (void)json_array_append_new(at, json_pack("{s:s,s:s}", "HostIp", "::", "HostPort", port));
 }
 
-static bool is_shut_in(const struct net_result *r)
+static bool is_internal_only(const struct net_result *r)
 {
     for (size_t i = 0; r != NULL && i < r->n_ifaces; i++)
         if (r->ifaces[i].dead_end == 0)
@@ -92,7 +92,8 @@ static bool is_shut_in(const struct net_result *r)
     return r != NULL && r->n_ports == 0;
 }
 
-/* On interfaces of its own that lead somewhere, and while it has them. */
+/* Ports are shown only for a running container with its own network namespace that is not confined
+ * to internal networks. */
 static bool has_ports(const struct inspect_ctx *m, const struct container_view *t)
 {
     Swarm__V1__NetworkAttachment__Kind kind = spec_network(t->spec);
@@ -101,10 +102,10 @@ static bool has_ports(const struct inspect_ctx *m, const struct container_view *
     return t->running && kind != SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST &&
            kind != SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE &&
            (o == NULL || o->network_of[0] == '\0') &&
-           !is_shut_in(net_result_of(m->n->net, t->container_id));
+           !is_internal_only(net_result_of(m->n->net, t->container_id));
 }
 
-/* What the image exposes, what was asked for, and the node's own ports for it:
+/* Lists the ports exposed by the image or the request, with the host ports bound to them:
  * {"80/tcp":[{"HostIp":"0.0.0.0","HostPort":"8080"}],"99/tcp":null} */
 static json_t *bound_ports(const struct inspect_ctx *m, const struct container_view *t)
 {
@@ -207,17 +208,17 @@ static void add_health(json_t *o, const struct container_view *t, bool log)
     (void)json_object_set_new(o, "Health", h);
 }
 
-static json_int_t made_at(const json_t *o)
+static json_int_t created_at(const json_t *o)
 {
     return json_integer_value(json_object_get(o, "Created"));
 }
 
-/* Newest first. */
+/* Keeps the list sorted, newest first. */
 static void insert(json_t *list, json_t *o)
 {
     size_t i = 0;
 
-    while (i < json_array_size(list) && made_at(json_array_get(list, i)) > made_at(o))
+    while (i < json_array_size(list) && created_at(json_array_get(list, i)) > created_at(o))
         i++;
     (void)json_array_insert_new(list, i, o);
 }
@@ -262,11 +263,11 @@ json_t *api_container_list(const struct agent_api *n, bool all)
     return l.out;
 }
 
-/* ---- one ------------------------------------------------------------------------------------- */
+/* ---- lookup and inspect ---- */
 
 struct search {
     const char *what;
-    size_t len; /* of the beginning of an id; 0: all of it, or the name */
+    size_t len; /* length of the ID prefix; 0: match the full ID or the name */
     unsigned found;
     void (*visit)(struct search *s, const struct container_view *t);
     const struct agent_api *n;
@@ -327,10 +328,10 @@ static void set_path(json_t *o, const char *key, const struct container_view *t,
 static json_t *apparmor_json(const struct container_view *t)
 {
     struct container_isolation given;
-    struct sw_err unmade;
+    struct sw_err ignored;
 
-    return json_string(container_isolation_of(t->bundle, &given, &unmade) == 0 ? given.apparmor
-                                                                               : "");
+    return json_string(container_isolation_of(t->bundle, &given, &ignored) == 0 ? given.apparmor
+                                                                                : "");
 }
 
 static void add_task_mounts(json_t *host, const Swarm__V1__ContainerSpec *c)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * inspect.h - what a container was made from; for inspect.c. */
+ * inspect.h - builders for the parts of the response to docker inspect; used by inspect.c. */
 #ifndef SWARM_AGENT_API_CONTAINER_INSPECT_H
 #define SWARM_AGENT_API_CONTAINER_INSPECT_H
 
@@ -8,40 +8,45 @@
 #include "agent/api/api_priv.h"
 #include "agent/container/spec/spec.h"
 
-struct inspect_ctx { /* for one request: tasks of a service share their image */
+struct inspect_ctx { /* lives for one request; caches the image, which tasks of a service share */
     const struct agent_api *n;
     struct image_config *image;
 };
 
 void inspect_ctx_init(struct inspect_ctx *m, const struct agent_api *n);
-/** inspect_ctx_from() - Return: as it was started, spec_free(); NULL when its image is gone.
- * m->image is that image afterwards, image_config_free() at the end. */
+/** inspect_ctx_from() - rebuild the specification that the container was started with. Afterwards
+ * m->image is its image; release the last one with image_config_free(). Return: release with
+ * spec_free(); NULL if the image is gone. */
 struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view *t);
 
-/** inspect_args() - what the user asked for; NULL: nothing is known. */
+/** inspect_args() - Return: the specification as the user gave it, borrowed; NULL if unknown. */
 const Swarm__V1__ContainerSpec *inspect_args(const struct container_view *t);
 json_t *inspect_labels(const struct image_config *image, const struct container_view *t);
 json_t *inspect_strings(const char *const *v); /* NULL-terminated */
 
-/** inspect_network_mode() - "host", "none", or "default": on networks of ours. */
+/** inspect_network_mode() - Return: "host", "none", the first network of a standalone container, or
+ * "default". Borrowed. */
 const char *inspect_network_mode(const struct container_view *t);
-/* "Config" and "HostConfig". @c: NULL when the image is gone. */
+/* These return new objects for "Config" and "HostConfig". @c: NULL if the image is gone. */
 json_t *inspect_config(const struct inspect_ctx *m, const struct container_view *t,
                        const struct container_spec *c);
 json_t *inspect_host_config(const struct container_view *t, const struct container_spec *c);
-/** inspect_as_requested() - members of "Config" and "HostConfig" as the client put them. */
+/** inspect_as_requested() - overlay "Config" and "HostConfig" with the values from the create
+ * request. */
 void inspect_as_requested(json_t *inspected, const Swarm__V1__StandaloneOptions *o);
 
 /* ---- inspect_mounts.c ---- */
 
-/** inspect_mounts() - Mounts. @c: NULL when the image is gone: none. */
+/** inspect_mounts() - Return: a new array for "Mounts", empty if @c is NULL because the image is
+ * gone. */
 json_t *inspect_mounts(const struct container_view *t, const struct container_spec *c);
 
 /* ---- inspect_networks.c ---- */
 
-/** inspect_networks() - NetworkSettings.Networks. */
+/** inspect_networks() - Return: a new object for NetworkSettings.Networks. */
 json_t *inspect_networks(const struct agent_api *n, const struct container_view *t);
-/** inspect_bridge_settings() - what NetworkSettings says of the node's bridge beside that. */
+/** inspect_bridge_settings() - fill in the top-level fields of NetworkSettings, which repeat the
+ * endpoint on the default bridge. */
 void inspect_bridge_settings(json_t *settings);
 
 #endif

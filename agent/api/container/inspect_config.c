@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * inspect_config.c - what a container was made from. What a task's specification leaves to
- * its image is worked out as it was for the start. */
+ * inspect_config.c - "Config" and "HostConfig" of docker inspect. Values that the specification
+ * leaves to the image are computed again as they were for the start. */
 #include <stdio.h>
 #include <string.h>
 
@@ -33,7 +33,6 @@ void inspect_ctx_init(struct inspect_ctx *m, const struct agent_api *n)
     *m = (struct inspect_ctx){ .n = n };
 }
 
-/* Return: as it was started, spec_free(); NULL when its image is gone. */
 struct spec *inspect_ctx_from(struct inspect_ctx *m, const struct container_view *t)
 {
     SW_CLEANUP(sw_free_ptr) char *volumes = sw_asprintf("%s/volumes", m->n->state_dir);
@@ -65,7 +64,7 @@ json_t *inspect_strings(const char *const *v)
     return a;
 }
 
-/* PATH is put before the others when nobody gave one; "NAME" alone takes one of the image away. */
+/* The default PATH is prepended if none is set. A bare "NAME" unsets a variable of the image. */
 static json_t *environment(const char *const *env, const Swarm__V1__ContainerSpec *w)
 {
     json_t *a = inspect_strings(env);
@@ -203,7 +202,7 @@ json_t *inspect_host_config(const struct container_view *t, const struct contain
         c != NULL && c->resources.pids > 0 ? json_integer(c->resources.pids) : json_null());
 }
 
-/* What the image adds is shown with it. */
+/* Whether the field is shown merged with the image's value. */
 static bool is_merged(const char *key)
 {
     static const char *const merged[] = { "Env",  "Labels",     "Healthcheck",
@@ -216,8 +215,8 @@ static bool is_merged(const char *key)
     return false;
 }
 
-/* What the client left to us. */
-static bool says_nothing(const json_t *v)
+/* Whether the client left the field at its zero value. */
+static bool is_unset(const json_t *v)
 {
     if (json_is_string(v))
         return json_string_length(v) == 0;
@@ -225,18 +224,18 @@ static bool says_nothing(const json_t *v)
            json_object_size(v) == 0;
 }
 
-static void show(json_t *in, const char *member, ProtobufCBinaryData text, bool all)
+static void apply_request(json_t *in, const char *member, ProtobufCBinaryData text, bool all)
 {
-    json_t *asked = json_loadb((const char *)text.data, text.len, 0, NULL);
+    json_t *requested = json_loadb((const char *)text.data, text.len, 0, NULL);
     json_t *o = json_object_get(in, member);
     const char *key;
     json_t *v;
 
-    json_object_foreach(asked, key, v)
+    json_object_foreach(requested, key, v)
     {
         if (strcmp(key, "LogConfig") == 0)
-            continue; /* the node's default was filled in */
-        if (says_nothing(v) && json_object_get(o, key) != NULL)
+            continue; /* the stored value already includes the node's default */
+        if (is_unset(v) && json_object_get(o, key) != NULL)
             continue;
         if (all || !is_merged(key))
             (void)json_object_set(o, key, v);
@@ -245,7 +244,7 @@ static void show(json_t *in, const char *member, ProtobufCBinaryData text, bool 
         else if (strcmp(key, "Volumes") == 0)
             (void)json_object_update_missing(json_object_get(o, key), v);
     }
-    json_decref(asked);
+    json_decref(requested);
 }
 
 static void show_ports(json_t *in)
@@ -261,8 +260,8 @@ static void show_ports(json_t *in)
     json_decref(exposed);
 }
 
-/* "db:database" of the container "web": "/db:/web/database"; on other networks than the node's bridge
- * they are those of the network. */
+/* Rewrites the link "db:database" of the container "web" as "/db:/web/database". On networks other
+ * than the default bridge, links are shown with the network instead. */
 static void show_links(json_t *in)
 {
     json_t *host = json_object_get(in, "HostConfig");
@@ -286,7 +285,8 @@ static void show_links(json_t *in)
     }
 }
 
-/* Whoever says nothing of swap gets as much of it as memory: agent/sandbox/core/cgroup_v1.c. */
+/* Without MemorySwap, a container gets as much swap as memory; see
+ * agent/sandbox/core/cgroup_v1.c. */
 static void show_swap(json_t *host)
 {
     int64_t memory = docker_json_int(host, "Memory", 0);
@@ -297,8 +297,8 @@ static void show_swap(json_t *host)
 
 void inspect_as_requested(json_t *inspected, const Swarm__V1__StandaloneOptions *o)
 {
-    show(inspected, "Config", o->config, false);
-    show(inspected, "HostConfig", o->host_config, true);
+    apply_request(inspected, "Config", o->config, false);
+    apply_request(inspected, "HostConfig", o->host_config, true);
     show_ports(inspected);
     show_links(inspected);
     show_swap(json_object_get(inspected, "HostConfig"));

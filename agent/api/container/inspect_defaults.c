@@ -25,7 +25,7 @@ static const char *const lists[] = {
     "DnsSearch",
     "Ulimits",
 };
-static const char *const nothing[] = {
+static const char *const nulls[] = {
     "DeviceCgroupRules", "DeviceRequests", "ExtraHosts",  "GroupAdd", "Links",
     "MemorySwappiness",  "SecurityOpt",    "VolumesFrom",
 };
@@ -48,7 +48,7 @@ void inspect_defaults_add(json_t *host)
     add(host, texts, SW_ARRAY_LEN(texts), json_string(""));
     add(host, numbers, SW_ARRAY_LEN(numbers), json_integer(0));
     add(host, lists, SW_ARRAY_LEN(lists), json_array());
-    add(host, nothing, SW_ARRAY_LEN(nothing), json_null());
+    add(host, nulls, SW_ARRAY_LEN(nulls), json_null());
     add(host, no, SW_ARRAY_LEN(no), json_false());
     add(host, sizes, SW_ARRAY_LEN(sizes), json_pack("[i,i]", 0, 0));
     if (driver != NULL && driver[0] == '\0')

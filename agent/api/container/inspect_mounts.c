@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * inspect_mounts.c - what a container has mounted, as docker inspect shows it.
+ * inspect_mounts.c - "Mounts" of docker inspect.
  *
  * Source of the modes: moby daemon/volumes_unix.go, setBindModeIfNull(). */
 #include <string.h>
@@ -19,7 +19,8 @@ static json_t *volume_name(const char *path)
     return end != NULL ? json_stringn(start, (size_t)(end - start)) : json_string(path);
 }
 
-/* "data:/data:ro" of HostConfig.Binds: "ro". Return: NULL: @target is of none. */
+/* Returns "ro" for the entry "data:/data:ro" of HostConfig.Binds, or NULL if no entry mounts at
+ * @target. */
 static const char *mode_of_bind(const json_t *host, const char *target)
 {
     const json_t *binds = docker_json_get(host, "Binds");
@@ -37,7 +38,7 @@ static const char *mode_of_bind(const json_t *host, const char *target)
     return NULL;
 }
 
-static bool is_asked(const json_t *host, const char *target)
+static bool is_in_host_mounts(const json_t *host, const char *target)
 {
     const json_t *v;
     size_t i;
@@ -52,8 +53,8 @@ static bool is_asked(const json_t *host, const char *target)
     return false;
 }
 
-/* The words that came with it; Docker gives volumes with a name "z" when there are none. @m: NULL: it
- * is of the image. */
+/* Returns the options given with the mount. Docker shows "z" for a named volume that has none. @m
+ * is NULL for a volume that the image declares. */
 static const char *mode(const struct container_view *t, const json_t *host,
                         const Swarm__V1__Mount *m)
 {
@@ -62,7 +63,7 @@ static const char *mode(const struct container_view *t, const json_t *host,
     if (given != NULL && given[0] != '\0')
         return given;
     return m != NULL && m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
-                   (given != NULL || !t->standalone || is_asked(host, m->target))
+                   (given != NULL || !t->standalone || is_in_host_mounts(host, m->target))
                ? "z"
                : "";
 }
@@ -92,7 +93,7 @@ static json_t *mount_json(size_t type, const struct container_mount *at, const c
 
 json_t *inspect_mounts(const struct container_view *t, const struct container_spec *c)
 {
-    /* as it was made: here volumes have the options that are theirs */
+    /* the stored specification, in which volumes carry their own options */
     const Swarm__V1__ContainerSpec *w = t->spec->container;
     const Swarm__V1__StandaloneOptions *asked = t->spec->options;
     json_t *host = asked != NULL ? json_loadb((const char *)asked->host_config.data,
@@ -101,12 +102,13 @@ json_t *inspect_mounts(const struct container_view *t, const struct container_sp
     json_t *out = json_array();
 
     for (size_t i = 0; c != NULL && i < c->mounts_len; i++) {
-        const Swarm__V1__Mount *m = i < w->n_mounts ? w->mounts[i] : NULL; /* else the image's */
+        /* NULL: a volume of the image */
+        const Swarm__V1__Mount *m = i < w->n_mounts ? w->mounts[i] : NULL;
         size_t type = m != NULL ? (size_t)m->type : SWARM__V1__MOUNT__TYPE__VOLUME;
         json_t *o = mount_json(type, &c->mounts[i], mode(t, host, m), m);
 
         if (m != NULL && docker_json_get(docker_json_get(host, "Tmpfs"), m->target) != NULL)
-            json_decref(o); /* docker run --tmpfs: only there */
+            json_decref(o); /* docker run --tmpfs appears only in HostConfig.Tmpfs */
         else if (o != NULL)
             (void)json_array_append_new(out, o);
     }

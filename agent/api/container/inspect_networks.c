@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * inspect_networks.c - on which networks a container is, as docker inspect shows it. */
+ * inspect_networks.c - "NetworkSettings" of docker inspect. */
 #include <stdio.h>
 #include <string.h>
 
@@ -37,7 +37,7 @@ static void add_name(json_t *list, const char *name)
         (void)json_array_append_new(list, json_string(name));
 }
 
-/* Its short id and its own hostname are some, too, once it was started. */
+/* Once the container has been started, its short ID and its hostname are aliases too. */
 static json_t *aliases_json(const struct container_view *t, const A *at)
 {
     json_t *list = codec_strings(at->n_aliases, at->aliases);
@@ -83,7 +83,7 @@ static json_t *ipam_json(const A *at)
     return json_null();
 }
 
-/* @i: NULL: it does not run. @at: NULL: nothing was asked for. */
+/* @i: NULL if the container is not running. @at: NULL if the request had no endpoint settings. */
 static json_t *endpoint_json(const struct container_view *t, const char *network_id, const A *at,
                              const struct net_iface *i)
 {
@@ -119,7 +119,7 @@ static const struct net_iface *iface_on(const struct net_result *r, uint64_t net
     return NULL;
 }
 
-/* ---- of one that people run by hand ---------------------------------------------------------- */
+/* ---- standalone containers ---- */
 
 static void put_bridge(json_t *o, const struct container_view *t, const A *at,
                        const struct net_result *r)
@@ -129,8 +129,8 @@ static void put_bridge(json_t *o, const struct container_view *t, const A *at,
     (void)json_object_set_new(o, own->name, endpoint_json(t, own->id, at, iface_on(r, 0)));
 }
 
-static void put_asked(json_t *o, const struct agent_api *n, const struct container_view *t,
-                      const A *at, const struct net_result *r)
+static void put_requested(json_t *o, const struct agent_api *n, const struct container_view *t,
+                          const A *at, const struct net_result *r)
 {
     const Swarm__V1__NetworkTable *table;
 
@@ -144,9 +144,9 @@ static void put_asked(json_t *o, const struct agent_api *n, const struct contain
                                             table != NULL ? iface_on(r, table->key) : NULL));
 }
 
-/* ---- of a task ------------------------------------------------------------------------------- */
+/* ---- tasks ---- */
 
-static const A *asked_for(const struct container_view *t, uint64_t network)
+static const A *attachment_of(const struct container_view *t, uint64_t network)
 {
     for (size_t i = 0; i < t->spec->n_networks; i++)
         if (t->spec->networks[i]->network == network)
@@ -154,9 +154,10 @@ static const A *asked_for(const struct container_view *t, uint64_t network)
     return NULL;
 }
 
-/* By name. The node's own bridge counts when there is nothing else, as docker's default one. */
-static void put_found(json_t *o, const struct agent_api *n, const struct container_view *t,
-                      const struct net_result *r)
+/* Adds the endpoints by network name. The node's bridge is shown, as Docker's default bridge, only
+ * if there is no other network. */
+static void put_task_endpoints(json_t *o, const struct agent_api *n, const struct container_view *t,
+                               const struct net_result *r)
 {
     for (size_t i = 0; r != NULL && i < r->n_ifaces; i++) {
         const Swarm__V1__NetworkTable *table = net_table_of(n->net, r->ifaces[i].network);
@@ -164,7 +165,7 @@ static void put_found(json_t *o, const struct agent_api *n, const struct contain
         if (table != NULL)
             (void)json_object_set_new(
                 o, table->name,
-                endpoint_json(t, table->id, asked_for(t, table->key), &r->ifaces[i]));
+                endpoint_json(t, table->id, attachment_of(t, table->key), &r->ifaces[i]));
         else if (r->ifaces[i].network == 0 && json_object_size(o) == 0)
             put_bridge(o, t, NULL, r);
     }
@@ -180,10 +181,10 @@ json_t *inspect_networks(const struct agent_api *n, const struct container_view 
         (void)json_object_set_new(o, own->name, endpoint_json(t, own->id, NULL, NULL));
         (void)json_object_set_new(json_object_get(o, own->name), "NetworkID", json_string(own->id));
     } else if (!t->standalone) {
-        put_found(o, n, t, r);
+        put_task_endpoints(o, n, t, r);
     } else {
         for (size_t i = 0; i < t->spec->n_networks; i++)
-            put_asked(o, n, t, t->spec->networks[i], r);
+            put_requested(o, n, t, t->spec->networks[i], r);
         if (t->spec->n_networks == 0 && !t->spec->options->parted)
             put_bridge(o, t, NULL, r);
     }

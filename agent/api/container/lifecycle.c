@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * lifecycle.c - the life of containers that people run by hand: POST /containers/create to DELETE.
+ * lifecycle.c - create, start, stop, restart, kill, wait, pause, rename, update and remove for
+ * standalone containers.
  *
- * A task's container is its managers' business: it can be signalled and paused, not started,
- * renamed or removed. */
+ * The container of a task is controlled by the managers. Clients can signal, pause and wait for it,
+ * but not start, stop, rename, update or remove it. */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -18,7 +19,8 @@
 #include "common/rules/signal_name.h"
 #include "proto/pb.h"
 
-/* Return: NULL: replied. */
+/* Finds the standalone container that the request names. Return: NULL after replying with an
+ * error. */
 static struct standalone *find(struct http_request *req, const struct agent_api *n)
 {
     const char *name = http_arg(req, "id");
@@ -29,7 +31,7 @@ static struct standalone *find(struct http_request *req, const struct agent_api 
         if (c.standalone)
             return standalone_find(n->standalone_table, c.id);
         (void)sw_err_set(&err, SW_E_CONFLICT,
-                         "container %s belongs to a service, which looks after it: change that",
+                         "container %s belongs to a service: update or remove the service instead",
                          name);
     }
     http_reply_err(req, &err);
@@ -44,7 +46,7 @@ static void reply(void *arg, const struct sw_err *err)
         http_reply_empty(arg, 204);
 }
 
-static void order(struct http_request *req, struct standalone *p, struct standalone_request *o)
+static void submit(struct http_request *req, struct standalone *p, struct standalone_request *o)
 {
     struct sw_err err;
 
@@ -60,7 +62,7 @@ static void order(struct http_request *req, struct standalone *p, struct standal
 struct creation {
     struct http_request *req;
     json_t *warnings;
-    char image[256]; /* "": this node had it */
+    char image[256]; /* the image's name if this node lacks it, otherwise "" */
 };
 
 static void creation_free(struct creation *c)
@@ -133,7 +135,8 @@ static int create(struct http_request *req, const struct agent_api *n, json_t *b
     return r;
 }
 
-/* "linux/arm64": an image for another machine is none, so that the client looks for the right one. */
+/* An image for another @platform ("linux/arm64") is reported as not found, so that the client pulls
+ * the right one. */
 static int check_platform(const struct agent_api *n, const char *platform, const char *name,
                           struct sw_err *err)
 {
@@ -142,7 +145,7 @@ static int check_platform(const struct agent_api *n, const char *platform, const
     size_t len;
 
     if (platform == NULL || platform[0] == '\0' || image_find(n->images, name, &img, err) < 0)
-        return 0; /* told later */
+        return 0; /* a missing image is reported later */
     (void)snprintf(actual, sizeof(actual), "linux/%s", img->architecture);
     len = strlen(actual);
     return platform[5] == '\0' || (strncmp(platform, actual, len) == 0 &&
@@ -177,7 +180,8 @@ static void on_create(struct http_request *req, void *arg)
 
 /* ---- start, stop ----------------------------------------------------------------------------- */
 
-/* The client makes its exit code of the text: 127 of "not found", 126 of "permission denied". */
+/* The client derives its exit code from the message: 127 for "not found", 126 for "permission
+ * denied". */
 static void on_started(void *arg, const struct sw_err *err)
 {
     if (err != NULL && err->code == -ENOEXEC)
@@ -196,7 +200,7 @@ static void on_start(struct http_request *req, void *arg)
     size_t len;
 
     (void)http_body(req, &len);
-    if (len > 2 && http_api_version(req) >= 124) { /* "{}" says nothing */
+    if (len > 2 && http_api_version(req) >= 124) { /* "{}" is treated as an empty body */
         http_reply_error(req, 400,
                          "starting container with non-empty request body was deprecated since API "
                          "v1.22 and removed in v1.24");
@@ -208,10 +212,10 @@ static void on_start(struct http_request *req, void *arg)
     }
     p = find(req, arg);
     if (p != NULL)
-        order(req, p, &o);
+        submit(req, p, &o);
 }
 
-/* "t" and "signal" of stop and restart. */
+/* Parses the query parameters "t" and "signal" of stop and restart. */
 static int read_stop(const struct http_request *req, struct standalone_request *o,
                      struct sw_err *err)
 {
@@ -230,7 +234,8 @@ static int read_stop(const struct http_request *req, struct standalone_request *
     return o->signo != 0 ? 0 : sw_err_set(err, SW_E_INVALID, "Invalid signal: %s", signal);
 }
 
-static void end(struct http_request *req, const struct agent_api *n, enum standalone_action what)
+static void stop_or_restart(struct http_request *req, const struct agent_api *n,
+                            enum standalone_action what)
 {
     struct standalone_request o = { .what = what };
     struct sw_err err;
@@ -244,20 +249,21 @@ static void end(struct http_request *req, const struct agent_api *n, enum standa
         o.done = on_started;
     p = find(req, n);
     if (p != NULL)
-        order(req, p, &o);
+        submit(req, p, &o);
 }
 
 static void on_stop(struct http_request *req, void *arg)
 {
-    end(req, arg, STANDALONE_STOP);
+    stop_or_restart(req, arg, STANDALONE_STOP);
 }
 
 static void on_restart(struct http_request *req, void *arg)
 {
-    end(req, arg, STANDALONE_RESTART);
+    stop_or_restart(req, arg, STANDALONE_RESTART);
 }
 
-/* It is over when the process is: docker kill and docker rm follow each other. */
+/* Replies only when the process has exited, because clients send docker rm right after docker
+ * kill. */
 static int kill_standalone(struct http_request *req, struct standalone *p, struct sw_err *err)
 {
     struct standalone_request o = { .what = STANDALONE_STOP, .done = reply, .arg = req };
@@ -303,20 +309,20 @@ struct waiting {
     struct http_request *req;
 };
 
-static void tell_code(struct http_request *req, int code)
+static void reply_exit_code(struct http_request *req, int code)
 {
     (void)http_stream_json(req, json_pack("{s:i}", "StatusCode", code));
     http_stream_end(req);
 }
 
-static void on_over(struct ctr_wait *w, int code)
+static void on_wait_done(struct ctr_wait *w, int code)
 {
     struct waiting *v = sw_container_of(w, struct waiting, wait);
 
     if (code < 0)
         http_abort(v->req);
     else
-        tell_code(v->req, code);
+        reply_exit_code(v->req, code);
     sw_free(v);
 }
 
@@ -329,8 +335,8 @@ static void on_waiter_gone(struct http_request *req, void *arg)
     sw_free(v);
 }
 
-/* What it ended with last, or was not started with. */
-static int code_of(const struct agent_api *n, const struct container_ref *c)
+/* Returns the last exit code, or the code of a failed start. */
+static int exit_code_of(const struct agent_api *n, const struct container_ref *c)
 {
     struct ctr_info i;
 
@@ -368,11 +374,12 @@ static void on_wait(struct http_request *req, void *arg)
     }
     v->req = req;
     v->wait.until = (enum ctr_until)until;
-    v->wait.done = on_over;
-    http_stream_start(req, 200, "application/json"); /* clients start it when they see this */
+    v->wait.done = on_wait_done;
+    /* clients start the container once they see the headers */
+    http_stream_start(req, 200, "application/json");
     if (!ctr_wait(ctr_table_find(n->ctr_table, c.id), &v->wait)) {
         sw_free(v);
-        tell_code(req, code_of(n, &c));
+        reply_exit_code(req, exit_code_of(n, &c));
         return;
     }
     http_on_close(req, on_waiter_gone, v);
@@ -395,7 +402,7 @@ static void on_frozen(int status, void *data)
     if (status == -ESRCH) { /* it ended, or is being stopped */
         http_reply_error(f->req, 409, "Container %s is not running", f->id);
     } else if (status < 0) {
-        http_reply_error(f->req, 500, "the kernel does not freeze or thaw it: %s",
+        http_reply_error(f->req, 500, "cannot change the container's freezer state: %s",
                          strerror(-status));
     } else {
         if (b != NULL)
@@ -439,7 +446,7 @@ static void on_unpause(struct http_request *req, void *arg)
     freeze(req, arg, false);
 }
 
-/* ---- change ---------------------------------------------------------------------------------- */
+/* ---- rename, update ---- */
 
 static Swarm__V1__ContainerConfig *copy_of(const struct standalone *p)
 {
@@ -482,7 +489,7 @@ static void on_rename(struct http_request *req, void *arg)
     reply(req, r < 0 ? &err : NULL);
 }
 
-/* What is 0 stays as it is. */
+/* A value of 0 leaves that limit unchanged. */
 static struct container_resources limits_of(const Swarm__V1__ContainerConfig *s)
 {
     const Swarm__V1__ResourceRequirements *rr = s->resources;
@@ -566,7 +573,7 @@ static void on_delete(struct http_request *req, void *arg)
     }
     p = find(req, arg);
     if (p != NULL)
-        order(req, p, &o);
+        submit(req, p, &o);
 }
 
 static const struct http_route routes[] = {

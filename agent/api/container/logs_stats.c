@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * logs_stats.c - GET /containers/{id}/logs and /stats: what comes in pieces. */
+ * logs_stats.c - the streaming routes GET /containers/{id}/logs and GET /containers/{id}/stats. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -43,7 +43,7 @@ static size_t write_entry(struct reading *r, const struct container_log_entry *e
 
     if (r->q.timestamps && begins)
         sw_rfc3339_fixed(e->ns, time);
-    /* without attributes, too, clients cut at the space behind them */
+    /* with details, clients split at the space after the attributes even if there are none */
     (void)snprintf(prefix, sizeof(prefix), "%s%s%s%s", time, time[0] != '\0' ? " " : "",
                    r->q.details && begins ? attributes : "", r->q.details && begins ? " " : "");
     return docker_log_write(r->req, e->stream == CONTAINER_STDERR ? 2 : 1, r->tty, prefix, e->p,
@@ -96,7 +96,7 @@ static char *log_attributes_of(const struct agent_api *n, const char *id)
     return b != NULL ? ctr_log_attributes(b) : NULL;
 }
 
-/* Of a container that keeps its log here, in whatever form it goes elsewhere. */
+/* Fails if the container's log driver keeps no local copy to read. */
 static int check_readable(const struct agent_api *n, const char *id, struct sw_err *err)
 {
     const struct ctr *b = ctr_table_find(n->ctr_table, id);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * prune.c - POST /containers/prune. Tasks' containers stay: their managers keep them for
- * `docker service ps`. */
+ * prune.c - POST /containers/prune. The containers of tasks are not pruned: the managers keep them
+ * for `docker service ps`. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,10 +14,10 @@ struct prune {
     struct http_request *req;
     const struct agent_api *n;
     struct docker_filters *f;
-    int64_t until_ns; /* made before */
+    int64_t until_ns; /* only containers created before this time */
     json_t *deleted;
-    size_t open;
-    bool told; /* to all of them */
+    size_t pending;
+    bool all_requested; /* every removal has been requested */
 };
 
 struct pruned {
@@ -25,9 +25,9 @@ struct pruned {
     char id[CONTAINER_ID_CHARS + 1];
 };
 
-static void prune_over(struct prune *p)
+static void finish_if_done(struct prune *p)
 {
-    if (!p->told || p->open > 0)
+    if (!p->all_requested || p->pending > 0)
         return;
     http_reply_json(
         p->req, 200,
@@ -47,8 +47,8 @@ static void on_pruned(void *arg, const struct sw_err *err)
     if (err == NULL)
         (void)json_array_append_new(p->deleted, json_string(one->id));
     sw_free(one);
-    p->open--;
-    prune_over(p);
+    p->pending--;
+    finish_if_done(p);
 }
 
 static const char *label_of(const void *labels, const char *name)
@@ -90,13 +90,13 @@ static void prune_all(struct prune *p)
         q->of = p;
         (void)snprintf(q->id, sizeof(q->id), "%s", id);
         if (standalone_request(one, &o, &err) == 0)
-            p->open++;
+            p->pending++;
         else
             sw_free(q);
     }
     json_decref(all);
-    p->told = true;
-    prune_over(p);
+    p->all_requested = true;
+    finish_if_done(p);
 }
 
 static void on_prune(struct http_request *req, void *arg)

@@ -19,7 +19,7 @@
 #include "common/base/time.h"
 #include "common/io/file.h"
 
-#define TEXT_MAX    128       /* of a column, except the command's */
+#define TEXT_MAX    128       /* size of a column other than the command line */
 #define COMMAND_MAX (1 << 20) /* bytes of a command line that are read */
 
 struct process {
@@ -42,7 +42,7 @@ struct ps_column {
     void (*show)(const struct process *p, char out[TEXT_MAX]); /* NULL: the command line */
 };
 
-/* ---- what /proc tells ---- */
+/* ---- reading /proc ---- */
 
 static bool read_stat(struct process *p)
 {
@@ -56,7 +56,7 @@ static bool read_stat(struct process *p)
     if (sw_file_read(path, 4096, &text, &ignored) != 0)
         return false;
     from = strchr(sw_buf_str(&text), '(');
-    to = strrchr(sw_buf_str(&text), ')'); /* a name may have one, too */
+    to = strrchr(sw_buf_str(&text), ')'); /* the name itself may contain a parenthesis */
     if (from == NULL || to == NULL || to < from)
         return false;
     (void)snprintf(p->comm, sizeof(p->comm), "%.*s", (int)(to - from - 1), from + 1);
@@ -85,7 +85,7 @@ static bool read_status(struct process *p)
     locked = strstr(sw_buf_str(&text), "\nVmLck:");
     if (locked != NULL)
         (void)sscanf(locked, "\nVmLck: %lu", &p->locked_kib);
-    /* the second is the effective one */
+    /* the second number is the effective ID */
     return uid != NULL && gid != NULL && sscanf(uid, "\nUid: %*u %u", &p->uid) == 1 &&
            sscanf(gid, "\nGid: %*u %u", &p->gid) == 1;
 }
@@ -132,7 +132,7 @@ static void show_gid(const struct process *p, char out[TEXT_MAX])
     put(out, "%u", p->gid);
 }
 
-/* As this machine calls the user, which need not be the name inside. */
+/* Shows the user's name on the host, which may differ from the name in the container. */
 static void show_user(const struct process *p, char out[TEXT_MAX])
 {
     FILE *f = fopen(p->w->passwd, "re");
@@ -158,7 +158,7 @@ static uint64_t age_s(const struct process *p)
     return p->w->up_s > start ? p->w->up_s - start : 0;
 }
 
-/* In tenths. */
+/* In tenths of a percent. */
 static uint64_t cpu_share(const struct process *p)
 {
     uint64_t age = age_s(p);
@@ -261,16 +261,17 @@ static struct tm local(int64_t s)
     return tm;
 }
 
-static struct tm began(const struct process *p)
+static struct tm start_time(const struct process *p)
 {
     return local(p->w->now_s - (int64_t)age_s(p));
 }
 
-/* The time of today, else the day, else the year. */
+/* Shows the time for a process started today, the date for one started this year, and otherwise the
+ * year. */
 static void show_stime(const struct process *p, char out[TEXT_MAX])
 {
     struct tm now = local(p->w->now_s);
-    struct tm then = began(p);
+    struct tm then = start_time(p);
 
     if (now.tm_year != then.tm_year)
         (void)strftime(out, TEXT_MAX, "%Y", &then);
@@ -282,7 +283,7 @@ static void show_stime(const struct process *p, char out[TEXT_MAX])
 
 static void show_lstart(const struct process *p, char out[TEXT_MAX])
 {
-    struct tm then = began(p);
+    struct tm then = start_time(p);
 
     (void)strftime(out, TEXT_MAX, "%a %b %e %H:%M:%S %Y", &then);
 }
@@ -405,26 +406,27 @@ static int add_columns(struct ps_format *f, const char *list, struct sw_err *err
     }
 }
 
-struct wanted {
-    bool full, user; /* -f, u */
-    bool jobs;       /* BSD's form of the short list: x */
-    bool lists;      /* the next word is one of columns */
+struct ps_flags {
+    bool full, user;     /* -f, u */
+    bool bsd;            /* a or x: the BSD default columns */
+    bool columns_follow; /* the next argument is a list of columns */
 };
 
-/* The letters of one word: "-ef", "aux". */
-static int read_letters(struct ps_format *f, const char *word, struct wanted *w, struct sw_err *err)
+/* Parses the option letters of one argument, such as "-ef" or "aux". */
+static int read_letters(struct ps_format *f, const char *word, struct ps_flags *w,
+                        struct sw_err *err)
 {
     bool unix_style = *word == '-';
     const char *s = unix_style ? word + 1 : word;
 
-    /* "-aux" is a common slip, which ps forgives */
+    /* ps accepts "-aux" as "aux" */
     if (unix_style && strcmp(s, "aux") == 0)
         unix_style = false;
     for (; *s != '\0'; s++) {
         if (*s == 'o') {
             if (s[1] != '\0')
                 return add_columns(f, s + 1, err);
-            w->lists = true;
+            w->columns_follow = true;
             return 0;
         }
         if (*s == 'f' && unix_style)
@@ -432,7 +434,7 @@ static int read_letters(struct ps_format *f, const char *word, struct wanted *w,
         else if (*s == 'u' && !unix_style)
             w->user = true;
         else if ((*s == 'x' || *s == 'a') && !unix_style)
-            w->jobs = true;
+            w->bsd = true;
         else if (strchr(unix_style ? "eAadw" : "w", *s) == NULL)
             return sw_err_set(err, SW_E_INVALID,
                               "ps: option \"%c\" of \"%.100s\" is not supported by swarmd", *s,
@@ -441,16 +443,16 @@ static int read_letters(struct ps_format *f, const char *word, struct wanted *w,
     return 0;
 }
 
-static int read_word(struct ps_format *f, const char *word, struct wanted *w, struct sw_err *err)
+static int read_word(struct ps_format *f, const char *word, struct ps_flags *w, struct sw_err *err)
 {
     static const char format[] = "--format";
 
-    if (w->lists) {
-        w->lists = false;
+    if (w->columns_follow) {
+        w->columns_follow = false;
         return add_columns(f, word, err);
     }
     if (strcmp(word, format) == 0) {
-        w->lists = true;
+        w->columns_follow = true;
         return 0;
     }
     if (strncmp(word, format, sizeof(format) - 1) == 0 && word[sizeof(format) - 1] == '=')
@@ -461,7 +463,7 @@ static int read_word(struct ps_format *f, const char *word, struct wanted *w, st
 int ps_parse(struct ps_format *out, const char *args, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(args != NULL && *args != '\0' ? args : "-ef");
-    struct wanted w = { 0 };
+    struct ps_flags w = { 0 };
     char *rest = NULL;
     int r = copy == NULL ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
 
@@ -471,7 +473,7 @@ int ps_parse(struct ps_format *out, const char *args, struct sw_err *err)
         r = read_word(out, word, &w, err);
     if (r < 0)
         return r;
-    if (w.lists)
+    if (w.columns_follow)
         return sw_err_set(err, SW_E_INVALID, "ps: a list of columns must follow -o");
     if (out->n > 0)
         return 0;
@@ -481,9 +483,9 @@ int ps_parse(struct ps_format *out, const char *args, struct sw_err *err)
         return r;
     }
     return add_columns(out,
-                       w.user   ? "user,pid,pcpu,pmem,vsz,rss,tname,stat,start_time,bsdtime,command"
-                       : w.jobs ? "pid,tname,stat,bsdtime,command"
-                                : "pid,tname,time,ucmd",
+                       w.user  ? "user,pid,pcpu,pmem,vsz,rss,tname,stat,start_time,bsdtime,command"
+                       : w.bsd ? "pid,tname,stat,bsdtime,command"
+                               : "pid,tname,time,ucmd",
                        err);
 }
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * ps.h - processes as ps(1) shows them, read from /proc, for docker top.
+ * ps.h - formats processes from /proc as ps(1) does, for docker top.
  *
- * Columns, titles and forms are those of procps; what it can show and we can't is refused. */
+ * Columns, titles and formats are those of procps. Options and columns that are not implemented are
+ * refused. */
 #ifndef SWARM_AGENT_API_CONTAINER_PS_H
 #define SWARM_AGENT_API_CONTAINER_PS_H
 
@@ -20,27 +21,28 @@ struct ps_format {
 };
 
 /**
- * ps_parse() - the options of ps(1), which say what to show of each process
- * @args: "-ef", "aux", "-o pid,args"; NULL or "": "-ef". Those that choose processes are taken and
- *        change nothing
- * Return: 0; SW_E_INVALID, which names the one that isn't known.
+ * ps_parse() - parse the options of ps(1) into a list of columns
+ * @args: "-ef", "aux" or "-o pid,args"; NULL or "" means "-ef". Options that select processes are
+ *        accepted and ignored
+ *
+ * Return: 0; SW_E_INVALID, naming the unknown option or column.
  */
 int ps_parse(struct ps_format *out, const char *args, struct sw_err *err);
 
 /** ps_titles() - Return: new array. */
 json_t *ps_titles(const struct ps_format *f);
 
-struct ps_world {       /* the machine that the processes are on */
+struct ps_world {       /* facts about the host */
     const char *proc;   /* "/proc" */
     const char *passwd; /* "/etc/passwd" */
-    int64_t now_s;      /* since 1970 */
-    uint64_t up_s;      /* since the machine's start */
+    int64_t now_s;      /* Unix time */
+    uint64_t up_s;      /* uptime */
     uint64_t memory_kib;
-    unsigned ticks; /* of its clock in a second */
+    unsigned ticks; /* clock ticks per second */
 };
-/** ps_world_now() - this machine. */
+/** ps_world_now() - fill in @w for this host. */
 void ps_world_now(struct ps_world *w);
-/** ps_row() - Return: new array of strings; NULL: there is no such process any more. */
+/** ps_row() - Return: a new array of strings; NULL if the process no longer exists. */
 json_t *ps_row(const struct ps_format *f, const struct ps_world *w, pid_t pid);
 
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * sizes.c - what containers have written: docker ps --size, docker inspect --size, system/df. */
+ * sizes.c - the size of containers' writable layers, for docker ps --size, docker inspect --size
+ * and docker system df. */
 #include <string.h>
 
 #include "agent/api/api_priv.h"
@@ -12,7 +13,7 @@ static const char *text(const json_t *o, const char *key)
     return s == NULL ? "" : s;
 }
 
-/* What each has written is beside its record: containers/ID/upper. */
+/* The writable layer is containers/ID/upper in the state directory. */
 int api_sizes_start(struct sw_sizes **out, const struct agent_api *a, const json_t *containers,
                     void (*done)(void *arg, const uint64_t *bytes), void *arg, struct sw_err *err)
 {
@@ -40,26 +41,26 @@ void api_sizes_put(const struct agent_api *a, json_t *containers, const uint64_t
 
     json_array_foreach(containers, i, c)
     {
-        const char *id = text(c, "ImageID"); /* of a list */
+        const char *id = text(c, "ImageID"); /* only list entries have this field */
         const struct image *img = NULL;
         struct sw_err ignored;
         uint64_t whole = bytes[i];
 
         if (image_find(a->images, *id != '\0' ? id : text(c, "Image"), &img, &ignored) == 0)
             whole += image_size(img);
-        if (bytes[i] > 0 || *id == '\0') /* a list leaves out what is 0 */
+        if (bytes[i] > 0 || *id == '\0') /* list entries omit a size of 0 */
             (void)json_object_set_new(c, "SizeRw", json_integer((json_int_t)bytes[i]));
         (void)json_object_set_new(c, "SizeRootFs", json_integer((json_int_t)whole));
     }
 }
 
-/* ---- an answer that waits for them ----------------------------------------------------------- */
+/* ---- a reply that waits for the sizes ---- */
 
 struct sized {
     const struct agent_api *a;
     struct http_request *req;
     json_t *answer;
-    json_t *containers; /* that, or what has it as its only member */
+    json_t *containers; /* @answer if it is a list, otherwise a list that holds it */
     struct sw_sizes *counting;
 };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * top_resize.c - what goes on in a container: its processes, its terminal. */
+ * top_resize.c - GET /containers/{id}/top and POST /containers/{id}/resize. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -44,7 +44,7 @@ static void on_top(struct http_request *req, void *arg)
     for (size_t i = 0; pids != NULL && i < n; i++) {
         json_t *row = ps_row(&f, &world, pids[i]);
 
-        if (row != NULL) /* it has not ended meanwhile */
+        if (row != NULL) /* NULL if the process has exited meanwhile */
             (void)json_array_append_new(rows, row);
     }
     api_container_event(arg, c.id, "top", NULL, 0);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * view.c - every container of this node as one kind of thing, whoever wants it. */
+ * view.c - presents the containers of tasks and standalone containers alike, as struct
+ * container_view. */
 #include "agent/api/api_priv.h"
 #include "agent/container/standalone.h"
 #include "common/base/alloc.h"

@@ -36,8 +36,8 @@ static int add_string(size_t *n, char ***list, char *text, struct sw_err *err)
 
 /* ---- Config ---------------------------------------------------------------------------------- */
 
-/* A text stands for a list of one. */
-static int read_words(size_t *n, char ***list, const json_t *v, struct sw_err *err)
+/* A single string is accepted as a list of one, as by Docker's StrSlice. */
+static int read_str_slice(size_t *n, char ***list, const json_t *v, struct sw_err *err)
 {
     if (json_is_string(v))
         return add_string(n, list, sw_strdup(json_string_value(v)), err);
@@ -58,14 +58,14 @@ static int read_cmd(void *msg, const json_t *v, struct sw_err *err)
 {
     C *c = msg;
 
-    return read_words(&c->n_args, &c->args, v, err);
+    return read_str_slice(&c->n_args, &c->args, v, err);
 }
 
 static int read_entrypoint(void *msg, const json_t *v, struct sw_err *err)
 {
     C *c = msg;
 
-    return read_words(&c->n_command, &c->command, v, err);
+    return read_str_slice(&c->n_command, &c->command, v, err);
 }
 
 static int read_stop_timeout(void *msg, const json_t *v, struct sw_err *err)
@@ -110,9 +110,10 @@ static const struct codec_field config_option_fields[] = {
 static const struct codec codec_config_options =
     CODEC("Config", swarm__v1__standalone_options__descriptor, config_option_fields);
 
-/* ---- HostConfig: what a service's container has, too ----------------------------------------- */
+/* ---- HostConfig: fields shared with services ---- */
 
-/* "web:10.0.0.9"; "web:host-gateway" is this node's address, which agent/net puts in. */
+/* An entry is "web:10.0.0.9" or "web:host-gateway". agent/net replaces host-gateway with this
+ * node's address. */
 static int read_hosts(void *msg, const json_t *v, struct sw_err *err)
 {
     C *c = msg;
@@ -170,7 +171,7 @@ static const struct codec_field log_fields[] = {
 static const struct codec codec_log =
     CODEC("LogConfig", swarm__v1__log_driver__descriptor, log_fields);
 
-/* ---- HostConfig: what only a plain container has --------------------------------------------- */
+/* ---- HostConfig: fields of standalone containers only ---- */
 
 static int read_size(void *msg, const json_t *v, struct sw_err *err)
 {
@@ -183,7 +184,8 @@ static int read_size(void *msg, const json_t *v, struct sw_err *err)
     return 0;
 }
 
-/* An empty list, not none: --security-opt systempaths=unconfined */
+/* --security-opt systempaths=unconfined sends an empty list instead of null. Other lists are
+ * refused. */
 static int read_masked(void *msg, const json_t *v, struct sw_err *err)
 {
     if (json_array_size(v) > 0)
@@ -247,7 +249,7 @@ static int read_storage(void *msg, const json_t *v, struct sw_err *err)
     return 0;
 }
 
-/* For other runtimes; here they are only shown again. */
+/* Annotations are meant for other runtimes. Here they are only validated and shown by inspect. */
 static int read_annotations(void *msg, const json_t *v, struct sw_err *err)
 {
     const char *key;
@@ -324,7 +326,7 @@ static int check_auto_remove(const Swarm__V1__ContainerConfig *s, struct sw_err 
                : 0;
 }
 
-/* ---- all of it ------------------------------------------------------------------------------- */
+/* ---- the whole request ---- */
 
 static Swarm__V1__ContainerConfig *empty(void)
 {
@@ -348,7 +350,8 @@ static Swarm__V1__ContainerConfig *empty(void)
     return NULL;
 }
 
-/* --entrypoint "": the image's is left out, and what is given is the whole command. */
+/* With --entrypoint "", the image's entrypoint is dropped and the arguments are the whole
+ * command. */
 static void drop_empty_entrypoint(C *c)
 {
     if (c->n_command != 1 || c->command[0][0] != '\0')
@@ -373,7 +376,7 @@ static int read_config(Swarm__V1__ContainerConfig *s, const json_t *body, struct
     return r;
 }
 
-/* Members that no row stands for. */
+/* Checks the types of the fields that the codec tables do not check. */
 static int check_types(const json_t *host, struct sw_err *err)
 {
     static const struct {
@@ -421,8 +424,8 @@ static int read_host(Swarm__V1__ContainerConfig *s, const json_t *config, const 
     return r == 0 ? read_restart(s->restart, docker_json_get(host, "RestartPolicy"), err) : r;
 }
 
-/* To show it again. */
-static int keep(ProtobufCBinaryData *out, const json_t *o, struct sw_err *err)
+/* Stores the JSON of the request so that inspect can show it. */
+static int store_json(ProtobufCBinaryData *out, const json_t *o, struct sw_err *err)
 {
     char *text = json_dumps(o, JSON_COMPACT);
     int r = text != NULL ? pb_set_bytes(out, text, strlen(text)) : -ENOMEM;
@@ -431,20 +434,20 @@ static int keep(ProtobufCBinaryData *out, const json_t *o, struct sw_err *err)
     return r < 0 ? no_memory(err) : 0;
 }
 
-static int keep_both(Swarm__V1__ContainerConfig *s, const json_t *body, const json_t *host,
-                     struct sw_err *err)
+static int store_request(Swarm__V1__ContainerConfig *s, const json_t *body, const json_t *host,
+                         struct sw_err *err)
 {
     json_t *config = json_copy((json_t *)(uintptr_t)body);
     int r;
 
     (void)json_object_del(config, "HostConfig");
     (void)json_object_del(config, "NetworkingConfig");
-    r = keep(&s->options->config, config, err);
+    r = store_json(&s->options->config, config, err);
     json_decref(config);
-    return r == 0 ? keep(&s->options->host_config, host, err) : r;
+    return r == 0 ? store_json(&s->options->host_config, host, err) : r;
 }
 
-/* ---- what Docker calls nonsense -------------------------------------------------------------- */
+/* ---- validation, with Docker's messages ---- */
 
 static int check_capabilities(char *const *names, size_t n, const char *member, struct sw_err *err)
 {
@@ -527,7 +530,7 @@ int create_decode(Swarm__V1__ContainerConfig **out, const json_t *body,
     if (r == 0)
         r = check_auto_remove(s, err);
     if (r == 0)
-        r = keep_both(s, body, host, err);
+        r = store_request(s, body, host, err);
     json_decref(nothing);
     if (r < 0)
         return r;
@@ -557,7 +560,7 @@ int update_decode(Swarm__V1__ContainerConfig *s, const json_t *body, struct sw_e
             (void)json_object_set(host, key, v);
     }
     if (r == 0)
-        r = keep(&s->options->host_config, host, err);
+        r = store_json(&s->options->host_config, host, err);
     json_decref(host);
     return r;
 }

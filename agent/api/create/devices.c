@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * devices.c - devices that a container gets, and how much of the node's disks. */
+ * devices.c - docker run --device, --gpus and the block I/O limits per device. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -18,7 +18,7 @@ static const struct codec_field device_fields[] = {
 static const struct codec codec_device =
     CODEC("DeviceMapping", swarm__v1__container_device__descriptor, device_fields);
 
-/* ---- disks ----------------------------------------------------------------------------------- */
+/* ---- block I/O limits ---- */
 
 static const struct codec_field weight_fields[] = {
     F(Swarm__V1__ContainerBlockLimit, device, "Path", CODEC_STRING),
@@ -69,9 +69,9 @@ READ_BLOCK(read_write_bps, WRITE_BPS)
 READ_BLOCK(read_read_iops, READ_IOPS)
 READ_BLOCK(read_write_iops, WRITE_IOPS)
 
-/* ---- what a vendor's runtime would bring ----------------------------------------------------- */
+/* ---- device requests (--gpus), which need a vendor's runtime and are refused ---- */
 
-/* "[[gpu]]", as Go prints it */
+/* Formats the capabilities as Go does: "[[gpu]]". */
 static void capabilities_text(const json_t *v, char *out, size_t room)
 {
     size_t used = (size_t)snprintf(out, room, "[");
@@ -110,7 +110,7 @@ static int read_requests(void *msg, const json_t *v, struct sw_err *err)
                       driver != NULL ? driver : "", capabilities);
 }
 
-/* ---- all of it; an update can't change it ---------------------------------------------------- */
+/* ---- the fields; docker update cannot change them ---- */
 
 static const struct codec_field fields[] = {
     F_MSGS(O, devices, "Devices", codec_device),

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * endpoint.c - how a container is on one network: EndpointSettings. */
+ * endpoint.c - decodes EndpointSettings, a container's settings for one network. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -84,7 +84,7 @@ static Swarm__V1__NetworkAttachment__Kind kind_of(const char *name)
                                        : SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY;
 }
 
-static int check_own(const A *a, struct sw_err *err)
+static int check_predefined(const A *a, struct sw_err *err)
 {
     if (a->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY)
         return 0;
@@ -110,7 +110,7 @@ int create_endpoint(Swarm__V1__NetworkAttachment **out, const char *network, con
     if (r < 0)
         return r;
     a->kind = kind_of(name);
-    r = check_own(a, err);
+    r = check_predefined(a, err);
     if (r == 0 && a->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__OVERLAY &&
         pb_set_string(&a->name, name) < 0)
         r = no_memory(err);

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * host_support.c - what is asked for and this machine does not have. Source: moby
- * daemon/daemon_unix.go, verifyPlatformContainerResources(). */
+ * host_support.c - checks the requested resources against this host's kernel, CPUs and memory
+ * nodes.
+ *
+ * Source: moby daemon/daemon_unix.go, verifyPlatformContainerResources(). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,7 +45,7 @@ static void discard(json_t *host, const struct container_host *machine, json_t *
     static const struct {
         enum container_feature feature;
         const char *member;
-        const char *says;
+        const char *warning;
     } limits[] = {
         { CONTAINER_HAS_BLOCK_WEIGHT, "BlkioWeight",
           "Your kernel does not support Block I/O weight or the cgroup is not mounted. Weight "
@@ -62,7 +64,7 @@ static void discard(json_t *host, const struct container_host *machine, json_t *
         if (!is_wanted(host, limits[i].member) || container_host_has(machine, limits[i].feature))
             continue;
         drop(host, limits[i].member);
-        (void)json_array_append_new(warnings, json_string(limits[i].says));
+        (void)json_array_append_new(warnings, json_string(limits[i].warning));
     }
 }
 
@@ -81,7 +83,8 @@ static void warn(const json_t *host, json_t *warnings)
             warnings, json_string("Published ports are discarded when using host network mode"));
 }
 
-/* "0-1,4": is every number of @list in @have? Return: 1; 0; -1: it is no such list. */
+/* Checks that every number of the cpuset @list ("0-1,4") is in @have. Return: 1 if so, 0 if not, -1
+ * if @list is malformed. */
 static int is_within(const char *list, const char *have)
 {
     while (*list != '\0') {
@@ -153,7 +156,7 @@ int create_host_support(json_t *host, const struct container_host *machine, json
     if (r == 0)
         r = check_set(host, "CpusetMems", "mems", "memory nodes", "/sys/devices/system/node/online",
                       err);
-    if (docker_json_int(host, "MemorySwappiness", 0) == -1) /* the kernel's */
+    if (docker_json_int(host, "MemorySwappiness", 0) == -1) /* the kernel's default */
         drop(host, "MemorySwappiness");
     if (r == 0)
         discard(host, machine, warnings);

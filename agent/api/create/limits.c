@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * limits.c - what a container may use: part of HostConfig, and of an update. */
+ * limits.c - decodes the resource limits in HostConfig and in the body of docker update. */
 #include <errno.h>
 #include <string.h>
 
@@ -8,13 +8,13 @@
 #include "common/json/table.h"
 #include "proto/pb.h"
 
-#define MEMORY_MIN        (6 << 20) /* bytes, as Docker's */
+#define MEMORY_MIN        (6 << 20) /* bytes; Docker's minimum */
 #define CGROUP_PARENT_MAX 120
 
 typedef Swarm__V1__StandaloneOptions O;
 typedef Swarm__V1__Resources R;
 
-/* -1: the kernel's */
+/* -1 selects the kernel's default. */
 static int read_swappiness(void *msg, const json_t *v, struct sw_err *err)
 {
     json_int_t percent = json_integer_value(v);
@@ -36,7 +36,7 @@ static int read_swappiness(void *msg, const json_t *v, struct sw_err *err)
     return 0;
 }
 
-/* "/limits/web": below the root of each hierarchy */
+/* The path ("/limits/web") is relative to the root of each cgroup hierarchy. */
 static int read_cgroup_parent(void *msg, const json_t *v, struct sw_err *err)
 {
     const char *path = json_string_value(v);
@@ -91,7 +91,8 @@ static const struct codec_field reservation_fields[] = {
 static const struct codec codec_reservations =
     CODEC("Resources", swarm__v1__resources__descriptor, reservation_fields);
 
-/* @total: of memory and swap; -1: no limit; 0: as it was, with @was bytes of memory. */
+/* @total: MemorySwap, the limit on memory plus swap. -1 is unlimited. 0 keeps the previous total,
+ *         which was set when the memory limit was @was bytes. */
 static int read_swap(Swarm__V1__ResourceRequirements *rr, int64_t total, int64_t was,
                      struct sw_err *err)
 {
@@ -121,7 +122,7 @@ static int read_swap(Swarm__V1__ResourceRequirements *rr, int64_t total, int64_t
     return 0;
 }
 
-/* What Docker says is out of range; the kernel would only say that it is invalid. */
+/* Checks the ranges with Docker's messages. The kernel would only report EINVAL. */
 static int check(const Swarm__V1__ResourceRequirements *rr, const O *o, struct sw_err *err)
 {
     int64_t memory = rr->limits->memory_bytes;

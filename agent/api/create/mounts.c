@@ -36,10 +36,10 @@ static int add(Swarm__V1__ContainerSpec *c, Swarm__V1__Mount__Type type, const c
     return 0;
 }
 
-/* "ro,Z": labels are SELinux's, which is not asked here. */
+/* Parses options such as "ro,Z". The SELinux relabeling options are accepted and ignored. */
 static int read_mode(Swarm__V1__Mount *m, char *mode, struct sw_err *err)
 {
-    static const char *const nothing[] = { "rw", "z", "Z", "consistent", "cached", "delegated" };
+    static const char *const ignored[] = { "rw", "z", "Z", "consistent", "cached", "delegated" };
     static const char *const propagations[] = { "private", "rprivate", "shared",
                                                 "rshared", "slave",    "rslave" };
     char *next = NULL;
@@ -49,8 +49,8 @@ static int read_mode(Swarm__V1__Mount *m, char *mode, struct sw_err *err)
 
         m->read_only |= strcmp(word, "ro") == 0;
         m->volume_nocopy |= strcmp(word, "nocopy") == 0;
-        for (size_t i = 0; i < SW_ARRAY_LEN(nothing); i++)
-            known |= strcmp(word, nothing[i]) == 0;
+        for (size_t i = 0; i < SW_ARRAY_LEN(ignored); i++)
+            known |= strcmp(word, ignored[i]) == 0;
         for (size_t i = 0; i < SW_ARRAY_LEN(propagations); i++) {
             if (strcmp(word, propagations[i]) != 0)
                 continue;
@@ -109,7 +109,7 @@ static int bind(Swarm__V1__ContainerSpec *c, const char *text, struct sw_err *er
     return mode != NULL ? read_mode(m, mode, err) : 0;
 }
 
-/* Clients name them in any order. */
+/* Clients list mounts in any order, but a parent must be mounted before its children. */
 void create_mounts_sort(Swarm__V1__ContainerSpec *c)
 {
     for (size_t i = 1; i < c->n_mounts; i++) {
@@ -138,13 +138,14 @@ int create_mounts(Swarm__V1__ContainerSpec *c, const json_t *config, const json_
     if (r < 0)
         return r;
     for (i = 0; i < c->n_mounts; i++)
-        if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__IMAGE) /* builds have them */
+        if (c->mounts[i]->type == SWARM__V1__MOUNT__TYPE__IMAGE) /* only builds use image mounts */
             return sw_err_set(err, SW_E_UNSUPPORTED,
                               "mounts of type image are not supported by swarmd");
     json_array_foreach(docker_json_get(host, "Binds"), i, v)
     {
-        r = json_is_string(v) ? bind(c, json_string_value(v), err)
-                              : sw_err_set(err, SW_E_INVALID, "HostConfig.Binds has to be texts");
+        r = json_is_string(v)
+                ? bind(c, json_string_value(v), err)
+                : sw_err_set(err, SW_E_INVALID, "HostConfig.Binds must be an array of strings");
         if (r < 0)
             return r;
     }

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * namespaces.c - which namespaces are the node's, another container's or its own, and what does
- * not go together with that. Source: moby runconfig/hostconfig_unix.go. */
+ * namespaces.c - decodes the namespace modes (private, host or container:NAME) and refuses options
+ * that conflict with them. Source: moby runconfig/hostconfig_unix.go. */
 #include <errno.h>
 #include <string.h>
 
@@ -22,7 +22,8 @@ static bool is(const json_t *v, const char *mode)
     return json_is_string(v) && strcmp(json_string_value(v), mode) == 0;
 }
 
-/* @other: NULL: nobody else's can be had. @what: as Docker says that it is no good. */
+/* @other: receives the container of "container:NAME"; NULL if this namespace cannot be shared.
+ *         @what: the start of Docker's error message. */
 static int check_mode(const json_t *v, char **other, const char *what, struct sw_err *err)
 {
     const char *mode = json_string_value(v);
@@ -91,7 +92,7 @@ static const struct codec_field fields[] = {
 static const struct codec codec =
     CODEC("HostConfig", swarm__v1__standalone_options__descriptor, fields);
 
-/* ---- what does not go together --------------------------------------------------------------- */
+/* ---- conflicting options ---- */
 
 static bool has(const json_t *of, const char *key)
 {
@@ -109,8 +110,8 @@ static int check(const json_t *config, const json_t *host, struct sw_err *err)
     bool node = mode != NULL && strcmp(mode, "host") == 0;
     const char *uts = docker_json_str(host, "UTSMode");
     const struct {
-        bool wrong;
-        const char *says;
+        bool violated;
+        const char *message;
     } rules[] = {
         { container != NULL && container[0] == '\0',
           "Invalid network mode: invalid container format container:<name|id>" },
@@ -135,8 +136,8 @@ static int check(const json_t *config, const json_t *host, struct sw_err *err)
     };
 
     for (size_t i = 0; i < sizeof(rules) / sizeof(rules[0]); i++)
-        if (rules[i].wrong)
-            return sw_err_set(err, SW_E_INVALID, "%s", rules[i].says);
+        if (rules[i].violated)
+            return sw_err_set(err, SW_E_INVALID, "%s", rules[i].message);
     return 0;
 }
 

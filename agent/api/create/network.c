@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * network.c - on which network a container is, and what it publishes on its node. */
+ * network.c - decodes a container's networks and published ports. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +18,7 @@ static int no_memory(struct sw_err *err)
 
 /* ---- networks -------------------------------------------------------------------------------- */
 
-/* Any other than the node's own are looked up when it starts, and may come later. */
+/* User-defined networks are resolved when the container starts, so they need not exist yet. */
 static int join(Swarm__V1__ContainerConfig *s, const char *name, const json_t *settings,
                 struct sw_err *err)
 {
@@ -33,7 +33,7 @@ static int join(Swarm__V1__ContainerConfig *s, const char *name, const json_t *s
     return r;
 }
 
-/* What it would get anyway needs no word. */
+/* An attachment to the default bridge without settings is implied and is not stored. */
 static void drop_default(Swarm__V1__ContainerConfig *s)
 {
     const Swarm__V1__NetworkAttachment *a = s->n_networks == 1 ? s->networks[0] : NULL;
@@ -43,14 +43,15 @@ static void drop_default(Swarm__V1__ContainerConfig *s)
         pb_free(s->networks[--s->n_networks]);
 }
 
-struct wishes {
-    const char *main;    /* the network that NetworkMode names */
-    const json_t *links; /* HostConfig.Links: of the node's bridge; other networks have their own */
-    const char *mac;     /* Config.MacAddress: newer clients say it of the endpoint */
+struct network_request {
+    const char *main;    /* the network named by NetworkMode */
+    const json_t *links; /* HostConfig.Links; applies only to the default bridge */
+    const char *mac;     /* Config.MacAddress; newer clients set it per endpoint */
 };
 
 /* Return: new reference. */
-static json_t *settings_of(const char *network, const json_t *given, const struct wishes *w)
+static json_t *settings_of(const char *network, const json_t *given,
+                           const struct network_request *w)
 {
     json_t *o = json_is_object(given) ? json_copy((json_t *)(uintptr_t)given) : json_object();
     const char *mac = docker_json_str(o, "MacAddress");
@@ -65,7 +66,7 @@ static json_t *settings_of(const char *network, const json_t *given, const struc
 }
 
 static int join_as(Swarm__V1__ContainerConfig *s, const char *network, const json_t *given,
-                   const struct wishes *w, struct sw_err *err)
+                   const struct network_request *w, struct sw_err *err)
 {
     json_t *settings = settings_of(network, given, w);
     int r = join(s, network, settings, err);
@@ -74,7 +75,7 @@ static int join_as(Swarm__V1__ContainerConfig *s, const char *network, const jso
     return r;
 }
 
-static bool is_apart(const Swarm__V1__ContainerConfig *s)
+static bool is_host_or_none(const Swarm__V1__ContainerConfig *s)
 {
     for (size_t i = 0; i < s->n_networks; i++)
         if (s->networks[i]->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST ||
@@ -83,17 +84,17 @@ static bool is_apart(const Swarm__V1__ContainerConfig *s)
     return false;
 }
 
-/* The node's own bridge is what a container without any network gets. */
-static int join_all(Swarm__V1__ContainerConfig *s, const json_t *endpoints, const struct wishes *w,
-                    struct sw_err *err)
+/* A container that names no network is attached to the default bridge. */
+static int join_all(Swarm__V1__ContainerConfig *s, const json_t *endpoints,
+                    const struct network_request *w, struct sw_err *err)
 {
-    /* Whoever names networks and no mode wants no others. */
+    /* If networks are listed and NetworkMode is the default, the bridge is not added. */
     bool found = json_object_size(endpoints) > 0 && strcmp(w->main, "bridge") == 0;
     const char *name;
     json_t *e;
     int r = 0;
 
-    if (create_other(w->main) != NULL) /* that one's */
+    if (create_other(w->main) != NULL) /* shares another container's network */
         return pb_set_string(&s->options->network_of, create_other(w->main)) < 0 ? no_memory(err)
                                                                                  : 0;
     json_object_foreach((json_t *)(uintptr_t)endpoints, name, e)
@@ -107,7 +108,7 @@ static int join_all(Swarm__V1__ContainerConfig *s, const json_t *endpoints, cons
     if (r == 0 && !found)
         r = join_as(s, w->main, NULL, w, err);
     drop_default(s);
-    if (r == 0 && s->n_networks > 1 && is_apart(s))
+    if (r == 0 && s->n_networks > 1 && is_host_or_none(s))
         r = sw_err_set(err, SW_E_INVALID,
                        "conflicting options: cannot attach both user-defined and non-user-defined "
                        "network-modes");
@@ -136,7 +137,7 @@ static int read_port(const char *text, Swarm__V1__PortConfig *p, struct sw_err *
     return sw_err_set(err, SW_E_INVALID, "invalid port specification: \"%s\"", text);
 }
 
-/* "8080", "8000-8010", "": any */
+/* Parses a host port: "8080", "8000-8010", or "" for any free port. */
 static int read_published(const char *text, Swarm__V1__PortConfig *p, struct sw_err *err)
 {
     char *end;
@@ -249,8 +250,9 @@ int create_network(Swarm__V1__ContainerConfig *s, const json_t *body,
     const char *mode = docker_json_bool(body, "NetworkDisabled", false)
                            ? "none"
                            : docker_json_str(host, "NetworkMode");
-    const struct wishes w = { create_network_name(mode != NULL ? mode : ""),
-                              docker_json_get(host, "Links"), docker_json_str(body, "MacAddress") };
+    const struct network_request w = { create_network_name(mode != NULL ? mode : ""),
+                                       docker_json_get(host, "Links"),
+                                       docker_json_str(body, "MacAddress") };
     bool all = docker_json_bool(host, "PublishAllPorts", false);
     int r = docker_json_check(body, "ExposedPorts", JSON_OBJECT, "Config.ExposedPorts", err);
 
@@ -262,8 +264,8 @@ int create_network(Swarm__V1__ContainerConfig *s, const json_t *body,
         r = join_all(s, docker_json_get(networking, "EndpointsConfig"), &w, err);
     if (r == 0)
         r = read_exposed(s, docker_json_get(body, "ExposedPorts"), err);
-    if (r == 0 && is_apart(s))
-        return 0; /* a network without ports of its own: docker leaves them out, too */
+    if (r == 0 && is_host_or_none(s))
+        return 0; /* Docker also ignores published ports with "host" and "none" */
     if (r == 0)
         r = read_bindings(s, docker_json_get(host, "PortBindings"), err);
     if (r == 0 && all && image == NULL)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * priv.h - parts of codec.c with files of their own. */
+ * priv.h - the steps of decoding a create request, each in its own file. Unless noted, they return
+ * 0 or the errors of create_decode(). */
 #ifndef SWARM_AGENT_API_CREATE_PRIV_H
 #define SWARM_AGENT_API_CREATE_PRIV_H
 
@@ -7,45 +8,54 @@
 
 struct agent_api;
 
-/** create_limits() - Memory, CpuShares, ...; what is 0 stays as it is. */
+/** create_limits() - decode Memory, CpuShares and the other limits. A value of 0 changes
+ * nothing. */
 int create_limits(Swarm__V1__ContainerConfig *s, const json_t *host, struct sw_err *err);
-/** create_devices() - Devices, DeviceRequests and how much of which disk; an update can't. */
+/** create_devices() - decode Devices, DeviceRequests and the block I/O limits per device. */
 int create_devices(Swarm__V1__StandaloneOptions *o, const json_t *host, struct sw_err *err);
-/** create_namespaces() - PidMode, IpcMode, ..., and what does not go together with them. */
+/** create_namespaces() - decode PidMode, IpcMode and the other modes, and refuse conflicting
+ * options. */
 int create_namespaces(Swarm__V1__StandaloneOptions *o, const json_t *config, const json_t *host,
                       struct sw_err *err);
-/** create_other() - "web" of the mode "container:web", else NULL. */
+/** create_other() - Return: "web" for the mode "container:web", otherwise NULL. */
 const char *create_other(const char *mode);
-/** create_security() - codec_field.read of SecurityOpt. @msg: a ContainerSpec. */
+/** create_security() - the codec_field.read function for SecurityOpt. @msg: a ContainerSpec. */
 int create_security(void *msg, const json_t *v, struct sw_err *err);
 struct container_host;
 /**
- * create_host_support() - what this machine can't do, and does not have
- * @host:     HostConfig, or the body of an update; what Docker discards is removed from it
- * @warnings: what it says of that
- * Return: 0; SW_E_INVALID: more processors than there are.
+ * create_host_support() - check the requested resources against this host
+ * @host:     HostConfig or the body of an update; settings that the kernel lacks are set to null,
+ *            as Docker discards them
+ * @warnings: receives Docker's warnings
+ *
+ * Return: 0; SW_E_INVALID if the request names CPUs or memory nodes that the host does not have.
  */
 int create_host_support(json_t *host, const struct container_host *machine, json_t *warnings,
                         struct sw_err *err);
-/** create_resolve_references() - "container:web" of HostConfig's modes becomes "container:<id>". */
+/** create_resolve_references() - replace "container:web" in the modes of @host with
+ * "container:<id>". */
 int create_resolve_references(const struct agent_api *n, json_t *host, struct sw_err *err);
-/** create_hostname() - that of the container whose network it shares. */
+/** create_hostname() - if the container shares another's network, give it that container's
+ * hostname. */
 int create_hostname(const struct agent_api *n, Swarm__V1__ContainerConfig *s, struct sw_err *err);
-/** create_mounts() - Binds, Tmpfs and Volumes, beside the Mounts that are there. */
+/** create_mounts() - add Binds, Tmpfs and Volumes to the mounts already decoded from Mounts. */
 int create_mounts(Swarm__V1__ContainerSpec *c, const json_t *config, const json_t *host,
                   struct sw_err *err);
-/** create_mounts_sort() - what is mounted inside another one comes after it. */
+/** create_mounts_sort() - sort the mounts so that a parent comes before those nested in it. */
 void create_mounts_sort(Swarm__V1__ContainerSpec *c);
-/** create_volumes_from() - VolumesFrom: volumes_from.c. Return: 0; SW_E_NOT_FOUND; SW_E_INVALID. */
+/** create_volumes_from() - add the mounts of the containers in VolumesFrom. Return: 0;
+ * SW_E_NOT_FOUND; SW_E_INVALID. */
 int create_volumes_from(const struct agent_api *n, const json_t *host, Swarm__V1__ContainerSpec *to,
                         struct sw_err *err);
-/** create_network_name() - "bridge" for "default" and "", "host" for its id. */
+/** create_network_name() - Return: "bridge" for "default" and "", the name for the ID of a
+ * predefined network, otherwise @name. */
 const char *create_network_name(const char *name);
-/** create_endpoint() - how it is on a network. @settings: EndpointSettings, may be NULL. @out:
- * pb_free(). Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED; -ENOMEM. */
+/** create_endpoint() - decode the attachment to @network. @settings: EndpointSettings, may be NULL.
+ * @out: returned; release with pb_free(). Return: 0; SW_E_INVALID; SW_E_UNSUPPORTED; -ENOMEM. */
 int create_endpoint(Swarm__V1__NetworkAttachment **out, const char *network, const json_t *settings,
                     struct sw_err *err);
-/** create_network() - NetworkMode, EndpointsConfig, PortBindings, ExposedPorts, PublishAllPorts. */
+/** create_network() - decode NetworkMode, EndpointsConfig, PortBindings, ExposedPorts and
+ * PublishAllPorts. */
 int create_network(Swarm__V1__ContainerConfig *s, const json_t *body,
                    const struct image_config *image, struct sw_err *err);
 

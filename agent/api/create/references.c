@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * references.c - other containers that a request names: whose namespaces it wants. */
+ * references.c - resolves the containers whose namespaces a create request shares
+ * (container:NAME). */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -15,10 +16,12 @@ static int no_memory(struct sw_err *err)
     return sw_err_set(err, -ENOMEM, "out of memory");
 }
 
-/* ---- names become ids: a container may be called otherwise later ----------------------------- */
+/* ---- names are replaced by IDs, because a container can be renamed ---- */
 
-/* As Docker: whose network it is, is looked up again when it starts. */
-static int name_one(const struct agent_api *n, json_t *host, const char *member, struct sw_err *err)
+/* As in Docker, an unknown container in NetworkMode is not an error yet; it is looked up again at
+ * start. */
+static int resolve_mode(const struct agent_api *n, json_t *host, const char *member,
+                        struct sw_err *err)
 {
     json_t *mode = docker_json_get(host, member);
     const char *name = create_other(json_string_value(mode));
@@ -37,25 +40,25 @@ static int name_one(const struct agent_api *n, json_t *host, const char *member,
 
 int create_resolve_references(const struct agent_api *n, json_t *host, struct sw_err *err)
 {
-    int r = name_one(n, host, "NetworkMode", err);
+    int r = resolve_mode(n, host, "NetworkMode", err);
 
     if (r == 0)
-        r = name_one(n, host, "PidMode", err);
-    return r == 0 ? name_one(n, host, "IpcMode", err) : r;
+        r = resolve_mode(n, host, "PidMode", err);
+    return r == 0 ? resolve_mode(n, host, "IpcMode", err) : r;
 }
 
-/* ---- the name that goes with a network ------------------------------------------------------- */
+/* ---- the hostname of a shared network namespace ---- */
 
-struct naming {
+struct hostname_search {
     const struct agent_api *n;
     Swarm__V1__ContainerSpec *to;
     const char *id;
     bool failed;
 };
 
-static void name_as(void *arg, const struct container_view *b)
+static void copy_hostname(void *arg, const struct container_view *b)
 {
-    struct naming *t = arg;
+    struct hostname_search *t = arg;
     const char *own = b->spec->container->hostname;
     bool node = spec_network(b->spec) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST;
     char id[13];
@@ -69,9 +72,9 @@ static void name_as(void *arg, const struct container_view *b)
 
 int create_hostname(const struct agent_api *n, Swarm__V1__ContainerConfig *s, struct sw_err *err)
 {
-    struct naming t = { .n = n, .to = s->container, .id = s->options->network_of };
+    struct hostname_search t = { .n = n, .to = s->container, .id = s->options->network_of };
 
     if (t.id[0] != '\0')
-        container_view_each(n, name_as, &t);
+        container_view_each(n, copy_hostname, &t);
     return t.failed ? no_memory(err) : 0;
 }

@@ -43,32 +43,32 @@ static int read_apparmor(Swarm__V1__Privileges *p, const char *profile, struct s
     return mode == NULL || pb_set_string(&p->apparmor_mode, mode) < 0 ? no_memory(err) : 0;
 }
 
-/* "name=value", formerly "name:value". @n: of its parts, as Docker counts them. */
-static int read_word(Swarm__V1__Privileges *p, const char *word, struct sw_err *err)
+/* Parses "name=value" or the older "name:value". The numbers in the messages are Docker's. */
+static int read_option(Swarm__V1__Privileges *p, const char *option, struct sw_err *err)
 {
-    size_t len = strcspn(word, strchr(word, '=') != NULL ? "=" : ":");
-    const char *value = word[len] != '\0' ? word + len + 1 : "";
+    size_t len = strcspn(option, strchr(option, '=') != NULL ? "=" : ":");
+    const char *value = option[len] != '\0' ? option + len + 1 : "";
 
-#define IS(name) (len == sizeof(name) - 1 && memcmp(word, name, len) == 0)
+#define IS(name) (len == sizeof(name) - 1 && memcmp(option, name, len) == 0)
     if (IS("no-new-privileges")) {
-        if (word[len] == '\0' || strcmp(value, "true") == 0)
+        if (option[len] == '\0' || strcmp(value, "true") == 0)
             p->no_new_privileges = true;
         else if (strcmp(value, "false") != 0)
-            return sw_err_set(err, SW_E_INVALID, "invalid --security-opt 2: \"%s\"", word);
+            return sw_err_set(err, SW_E_INVALID, "invalid --security-opt 2: \"%s\"", option);
         return 0;
     }
-    if (word[len] == '\0')
-        return sw_err_set(err, SW_E_INVALID, "invalid --security-opt 1: \"%s\"", word);
+    if (option[len] == '\0')
+        return sw_err_set(err, SW_E_INVALID, "invalid --security-opt 1: \"%s\"", option);
     if (IS("seccomp"))
         return read_seccomp(p, value, err);
     if (IS("apparmor"))
         return read_apparmor(p, value, err);
     if (IS("label") && strcmp(value, "disable") == 0)
-        return 0; /* as every container is */
+        return 0; /* no container has an SELinux label anyway */
     if (IS("label"))
-        return codec_refuse(NULL, word, err);
+        return codec_refuse(NULL, option, err);
 #undef IS
-    return sw_err_set(err, SW_E_INVALID, "invalid --security-opt 2: \"%s\"", word);
+    return sw_err_set(err, SW_E_INVALID, "invalid --security-opt 2: \"%s\"", option);
 }
 
 int create_security(void *msg, const json_t *v, struct sw_err *err)
@@ -76,15 +76,15 @@ int create_security(void *msg, const json_t *v, struct sw_err *err)
     Swarm__V1__ContainerSpec *c = msg;
 
     for (size_t i = 0; i < json_array_size(v); i++) {
-        const char *word = json_string_value(json_array_get(v, i));
+        const char *option = json_string_value(json_array_get(v, i));
 
-        if (word == NULL)
+        if (option == NULL)
             return codec_type_error(json_array_get(v, i), NULL, "string", err);
         if (c->privileges == NULL)
             c->privileges = pb_new(&swarm__v1__privileges__descriptor);
         if (c->privileges == NULL)
             return no_memory(err);
-        if (read_word(c->privileges, word, err) < 0)
+        if (read_option(c->privileges, option, err) < 0)
             return err->code;
     }
     return 0;

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volumes_from.c - docker run --volumes-from: what other containers have mounted; and what one that
- * takes another's place has of it.
+ * volumes_from.c - docker run --volumes-from, and anonymous volumes that a recreated container
+ * takes over from its predecessor.
  *
- * Source: moby daemon/volumes.go (registerMountPoints): what the new one has itself comes first, and
- * file systems in memory are nobody else's. A volume without a name belongs to its container, and to
- * the next one that has it when that goes: agent/container/share.c. */
+ * The new container's own mounts take precedence, and tmpfs mounts are not inherited. An anonymous
+ * volume belongs to its container; when that is removed, it passes to the next container that
+ * mounts it (agent/container/share.c).
+ *
+ * Source: moby daemon/volumes.go (registerMountPoints). */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -16,9 +18,9 @@
 #include "common/json/member.h"
 #include "proto/pb.h"
 
-#define UNNAMED_CHARS 64 /* agent/container/spec/spec_mounts.c */
+#define ANONYMOUS_NAME_CHARS 64 /* see agent/container/spec/spec_mounts.c */
 
-struct taking {
+struct inheritance {
     const struct agent_api *n;
     const char *id;
     Swarm__V1__ContainerSpec *to;
@@ -35,8 +37,8 @@ static bool is_taken(const Swarm__V1__ContainerSpec *c, const char *target)
     return false;
 }
 
-/* It is called as its folder: ".../volumes/NAME/_data". */
-static int name_it(Swarm__V1__Mount *mine, const struct container_mount *m, const char *owner)
+/* An anonymous volume is named after its directory, ".../volumes/NAME/_data". */
+static int set_anonymous(Swarm__V1__Mount *mine, const struct container_mount *m, const char *owner)
 {
     const char *end = strrchr(m->source, '/');
     const char *start = end;
@@ -53,17 +55,18 @@ static int name_it(Swarm__V1__Mount *mine, const struct container_mount *m, cons
                : 0;
 }
 
-/* @from: as it was asked for; NULL: its image did. */
-static int take(struct taking *t, const struct container_mount *m, const Swarm__V1__Mount *from)
+/* @from: the mount as it was requested; NULL for a volume that the image declares. */
+static int inherit_mount(struct inheritance *t, const struct container_mount *m,
+                         const Swarm__V1__Mount *from)
 {
-    bool unnamed =
+    bool anonymous =
         from == NULL || (from->type == SWARM__V1__MOUNT__TYPE__VOLUME && from->source[0] == '\0');
     Swarm__V1__Mount *mine;
 
     if (m->type == CONTAINER_MOUNT_TMPFS || is_taken(t->to, m->target))
         return 0;
-    mine = unnamed ? pb_new(&swarm__v1__mount__descriptor) : pb_clone(from);
-    if (mine == NULL || (unnamed && name_it(mine, m, t->id) < 0) ||
+    mine = anonymous ? pb_new(&swarm__v1__mount__descriptor) : pb_clone(from);
+    if (mine == NULL || (anonymous && set_anonymous(mine, m, t->id) < 0) ||
         pb_add(&t->to->n_mounts, &t->to->mounts, mine) < 0) {
         pb_free(mine);
         return sw_err_set(t->err, -ENOMEM, "out of memory");
@@ -75,8 +78,8 @@ static int take(struct taking *t, const struct container_mount *m, const Swarm__
 
 static void visit(void *arg, const struct container_view *b)
 {
-    struct taking *t = arg;
-    const Swarm__V1__ContainerSpec *asked = b->spec->container;
+    struct inheritance *t = arg;
+    const Swarm__V1__ContainerSpec *requested = b->spec->container;
     const struct container_spec *c;
     struct spec *s;
     struct inspect_ctx m;
@@ -86,21 +89,23 @@ static void visit(void *arg, const struct container_view *b)
     inspect_ctx_init(&m, t->n);
     s = inspect_ctx_from(&m, b);
     c = s != NULL ? spec_container(s) : NULL;
-    t->result =
-        c != NULL ? 0 : sw_err_set(t->err, SW_E_NOT_FOUND, "the image of %s is gone", t->id);
+    t->result = c != NULL ? 0
+                          : sw_err_set(t->err, SW_E_NOT_FOUND,
+                                       "the image of container %s no longer exists", t->id);
     for (size_t i = 0; t->result == 0 && i < c->mounts_len; i++)
-        t->result = take(t, &c->mounts[i], i < asked->n_mounts ? asked->mounts[i] : NULL);
+        t->result =
+            inherit_mount(t, &c->mounts[i], i < requested->n_mounts ? requested->mounts[i] : NULL);
     spec_free(s);
     image_config_free(m.image);
 }
 
 /* "name[:mode]" */
-static int take_all(const struct agent_api *n, const char *text, Swarm__V1__ContainerSpec *to,
-                    struct sw_err *err)
+static int inherit_from(const struct agent_api *n, const char *text, Swarm__V1__ContainerSpec *to,
+                        struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *name = sw_strdup(text);
     char *mode = name != NULL ? strchr(name, ':') : NULL;
-    struct taking t = { .n = n, .to = to, .err = err };
+    struct inheritance t = { .n = n, .to = to, .err = err };
     struct container_ref c;
 
     if (name == NULL)
@@ -112,15 +117,15 @@ static int take_all(const struct agent_api *n, const char *text, Swarm__V1__Cont
         strcmp(mode, "Z") != 0)
         return sw_err_set(err, SW_E_INVALID, "invalid mode: %s", mode);
     if (api_container_find(n, name, &c, err) < 0)
-        return err->code = SW_E_INVALID; /* of "not found" clients think that the image is */
+        return err->code = SW_E_INVALID; /* clients take a 404 to mean that the image is missing */
     t.id = c.id;
     container_view_each(n, visit, &t);
     return t.result;
 }
 
-/* ---- a container that is made anew ----------------------------------------------------------- */
+/* ---- recreated containers ---- */
 
-/* A folder of @b's is called as the volume. */
+/* Records @b as the owner if its bundle has a directory with the volume's name. */
 static void visit_owner(void *arg, const struct container_view *b)
 {
     Swarm__V1__Mount *m = arg;
@@ -132,16 +137,16 @@ static void visit_owner(void *arg, const struct container_view *b)
     (void)pb_set_string(&m->volume_of, b->container_id);
 }
 
-/* docker compose names what the container before had without a name, as inspect shows it; then that one
- * goes. */
-static void take_unnamed(const struct agent_api *n, Swarm__V1__ContainerSpec *to)
+/* When docker compose recreates a container, it mounts the old one's anonymous volumes by the names
+ * that inspect shows, and then removes the old container. */
+static void find_anonymous_owners(const struct agent_api *n, Swarm__V1__ContainerSpec *to)
 {
     for (size_t i = 0; i < to->n_mounts; i++) {
         Swarm__V1__Mount *m = to->mounts[i];
 
         if (m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->volume_of[0] == '\0' &&
-            strlen(m->source) == UNNAMED_CHARS &&
-            strspn(m->source, "0123456789abcdef") == UNNAMED_CHARS)
+            strlen(m->source) == ANONYMOUS_NAME_CHARS &&
+            strspn(m->source, "0123456789abcdef") == ANONYMOUS_NAME_CHARS)
             container_view_each(n, visit_owner, m);
     }
 }
@@ -157,11 +162,12 @@ int create_volumes_from(const struct agent_api *n, const json_t *host, Swarm__V1
     {
         if (r == 0)
             r = json_is_string(v)
-                    ? take_all(n, json_string_value(v), to, err)
-                    : sw_err_set(err, SW_E_INVALID, "HostConfig.VolumesFrom has to be texts");
+                    ? inherit_from(n, json_string_value(v), to, err)
+                    : sw_err_set(err, SW_E_INVALID,
+                                 "HostConfig.VolumesFrom must be an array of strings");
     }
     if (r == 0)
-        take_unnamed(n, to);
+        find_anonymous_owners(n, to);
     if (r == 0)
         create_mounts_sort(to);
     return r;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * build.c - POST /build: the classic builder's door to agent/build.
+ * build.c - the build routes. POST /build with the classic builder's protocol is translated here
+ * for agent/build; BuildKit's requests are passed to agent/buildkit.
  *
- * The client sends the context as a tar and reads lines of JSON. What is wrong before the first
- * line is a plain refusal; later it is the last line, with status 200.
+ * A classic client sends the context as a tar and reads lines of JSON. An error before the first
+ * line gets an HTTP error status. A later one is sent as the last line of the 200 response.
  *
  * Source: Engine API 1.44, ImageBuild; docker-cli's image build. */
 #include <errno.h>
@@ -27,14 +28,14 @@ struct building {
     struct http_request *req;
     struct build *build;
     char *logins;       /* X-Registry-Config */
-    struct sw_buf rest; /* of a letter that output ended within */
+    struct sw_buf rest; /* an incomplete UTF-8 character at the end of the last output */
     struct image_ref *tags;
     size_t n_tags;
-    bool started; /* the answer */
+    bool started; /* the response has begun */
     bool quiet;
 };
 
-/* ---- what the client hears ------------------------------------------------------------------- */
+/* ---- the response ---- */
 
 static size_t send_line(struct building *t, json_t *line)
 {
@@ -44,7 +45,7 @@ static size_t send_line(struct building *t, json_t *line)
     return http_stream_json(t->req, line);
 }
 
-/* Whole letters; what is none becomes U+FFFD. */
+/* Sends only complete UTF-8 characters. Invalid bytes become U+FFFD. */
 static void send_text(struct building *t, const char *text, size_t len)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf in = t->rest;
@@ -72,9 +73,10 @@ static void send_text(struct building *t, const char *text, size_t len)
         build_pause(t->build, true); /* the client is slower than the command */
 }
 
-static void say(struct building *t, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+static void send_format(struct building *t, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
 
-static void say(struct building *t, const char *fmt, ...)
+static void send_format(struct building *t, const char *fmt, ...)
 {
     char text[1024];
     va_list ap;
@@ -98,15 +100,16 @@ static void on_step(void *arg, const struct build_step *s, enum build_step_state
     if (s->at == 0)
         return;
     if (state == STEP_STARTED)
-        say(t, "Step %u/%u : %s\n", s->at, s->all, s->text);
+        send_format(t, "Step %u/%u : %s\n", s->at, s->all, s->text);
     else if (state == STEP_RUNNING)
-        say(t, " ---> Running in %.12s\n", s->container);
+        send_format(t, " ---> Running in %.12s\n", s->container);
     else if (state == STEP_CACHED)
-        say(t, " ---> Using cache\n");
+        send_format(t, " ---> Using cache\n");
     if (s->image != NULL)
-        say(t, " ---> %.12s\n", s->image + strlen("sha256:"));
+        send_format(t, " ---> %.12s\n", s->image + strlen("sha256:"));
     if (s->triggers > 0)
-        say(t, "# Executing %zu build trigger%s\n", s->triggers, s->triggers > 1 ? "s" : "");
+        send_format(t, "# Executing %zu build trigger%s\n", s->triggers,
+                    s->triggers > 1 ? "s" : "");
 }
 
 static void on_output(void *arg, unsigned step, int stream, const void *p, size_t len)
@@ -121,11 +124,11 @@ static void on_output(void *arg, unsigned step, int stream, const void *p, size_
 
 static void on_warning(void *arg, const char *text, unsigned line)
 {
-    if (line == 0) /* build checks are BuildKit's */
-        say(arg, "%s\n", text);
+    if (line == 0) /* warnings with a line are build checks, which only BuildKit shows */
+        send_format(arg, "%s\n", text);
 }
 
-static void on_taken(struct http_request *req, void *arg)
+static void on_output_sent(struct http_request *req, void *arg)
 {
     (void)req;
     build_pause(((struct building *)arg)->build, false);
@@ -154,14 +157,14 @@ static void building_free(struct building *t)
     sw_free(t);
 }
 
-static void tell_names(struct building *t, const char *image)
+static void report_success(struct building *t, const char *image)
 {
     char name[IMAGE_REF_MAX + 32];
 
-    say(t, "Successfully built %.12s\n", image + strlen("sha256:"));
+    send_format(t, "Successfully built %.12s\n", image + strlen("sha256:"));
     for (size_t i = 0; i < t->n_tags; i++) {
         image_ref_familiar(&t->tags[i], name);
-        say(t, "Successfully tagged %s\n", name);
+        send_format(t, "Successfully tagged %s\n", name);
     }
 }
 
@@ -181,7 +184,7 @@ static void on_done(void *arg, const char *image, const struct sw_err *err, int 
             (void)json_object_set_new(detail, "code", json_integer(code));
         send_line(t, json_pack("{s:o, s:s}", "errorDetail", detail, "error", err->msg));
     } else {
-        tell_names(t, image);
+        report_success(t, image);
         send_line(t, json_pack("{s:{s:s}}", "aux", "ID", image));
         if (t->quiet)
             send_line(t, json_pack("{s:s+}", "stream", image, "\n"));
@@ -214,9 +217,9 @@ static void on_body(struct http_request *req, const void *data, size_t len, void
         http_body_pause(req);
 }
 
-/* ---- what the client wants ------------------------------------------------------------------- */
+/* ---- the options ---- */
 
-/* {"NAME":"value"}; null: the client has no value for it. */
+/* Parses {"NAME":"value"}. Entries with a null value are skipped. */
 static int read_pairs(const struct http_request *req, const char *name, struct sw_strs *out,
                       struct sw_err *err)
 {
@@ -228,7 +231,7 @@ static int read_pairs(const struct http_request *req, const char *name, struct s
 
     if (o == NULL || (!json_is_object(o) && !json_is_null(o))) {
         json_decref(o);
-        return sw_err_set(err, SW_E_INVALID, "%s: not a JSON object of texts", name);
+        return sw_err_set(err, SW_E_INVALID, "%s: must be a JSON object with string values", name);
     }
     json_object_foreach(o, key, value)
     {
@@ -250,13 +253,13 @@ static bool is_among(const char *words, const char *word)
     return false;
 }
 
-/* Taken and not done is the worst answer. */
-static int refuse_unknown(const struct http_request *req, struct sw_err *err)
+/* Refuses the options that are not implemented, instead of silently ignoring them. */
+static int refuse_unsupported(const struct http_request *req, struct sw_err *err)
 {
     const char *platform = http_query(req, "platform");
     static const struct {
         const char *name;
-        const char *fine; /* values that ask for no more than is done, with blanks between */
+        const char *accepted; /* space-separated values that are accepted */
     } others[] = {
         { "cpuperiod", "0" },
         { "cpuquota", "0" },
@@ -267,14 +270,14 @@ static int refuse_unknown(const struct http_request *req, struct sw_err *err)
         { "memswap", "0" },
         { "ulimits", "null []" },
         { "outputs", "null []" },
-        { "networkmode", "default bridge host none" }, /* a network by its name */
+        { "networkmode", "default bridge host none" }, /* other networks are not supported */
         { "securityopt", "null []" },
     };
 
     for (size_t i = 0; i < SW_ARRAY_LEN(others); i++) {
         const char *value = http_query(req, others[i].name);
 
-        if (value != NULL && *value != '\0' && !is_among(others[i].fine, value))
+        if (value != NULL && *value != '\0' && !is_among(others[i].accepted, value))
             return sw_err_set(err, SW_E_UNSUPPORTED, "%s of a build is not supported by swarmd",
                               others[i].name);
     }
@@ -307,7 +310,7 @@ static int read_options(const struct http_request *req, struct build_options *o,
                         struct image_ref *tags, struct sw_err *err)
 {
     const char *host;
-    int r = refuse_unknown(req, err);
+    int r = refuse_unsupported(req, err);
 
     o->dockerfile = http_query(req, "dockerfile");
     o->remote = http_query(req, "remote");
@@ -369,7 +372,7 @@ static void build_classic(struct http_request *req, void *arg)
         return;
     }
     http_on_close(req, on_gone, t);
-    http_on_drain(req, on_taken, t);
+    http_on_drain(req, on_output_sent, t);
     http_on_body(req, on_body, t);
     if (http_body_length(req) == 0)
         build_context_end(t->build);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * build_cache.c - what builds leave for the next ones: told, and pruned.
+ * build_cache.c - lists and prunes the build cache.
  *
  * Source: Engine API 1.44, BuildPrune and SystemDataUsage. */
 #include <errno.h>
@@ -12,7 +12,7 @@
 
 /* ---- GET /system/df -------------------------------------------------------------------------- */
 
-struct telling {
+struct listing {
     void (*done)(void *arg, json_t *list);
     void *arg;
 };
@@ -32,7 +32,7 @@ static json_t *record_json(const struct build_record *r)
 
 static void on_usage(void *arg, const struct build_record *v, size_t n)
 {
-    struct telling *t = arg;
+    struct listing *t = arg;
     json_t *list = json_array();
 
     for (size_t i = 0; i < n; i++)
@@ -44,12 +44,12 @@ static void on_usage(void *arg, const struct build_record *v, size_t n)
 int api_build_cache_list(const struct agent_api *n, void (*done)(void *arg, json_t *list),
                          void *arg, struct sw_err *err)
 {
-    struct telling *t = sw_calloc(1, sizeof(*t));
+    struct listing *t = sw_calloc(1, sizeof(*t));
     int r;
 
     if (t == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    *t = (struct telling){ done, arg };
+    *t = (struct listing){ done, arg };
     r = buildkit_usage(n->buildkit, on_usage, t, err);
     if (r < 0)
         sw_free(t);

@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
- * distribution.c - GET /distribution: which digest does a name stand for?
+ * distribution.c - GET /distribution/{name}/json: resolves an image name to a digest.
  *
- * How it works: a registry knows best what its tag means today, and is asked when the name has one in
- * it, or when the image here came from one. Whoever has only names of his own, loaded or imported,
- * waits for no registry; for a bare name that this node lacks, other nodes are asked before
- * docker.io. What this node or another has is found out at the same time: a registry that fails, or
- * is silent for PATIENCE_MS, leaves it to that, and the answer says so. On a manager
- * the image here counts only if the name was not given to another one elsewhere since. */
+ * How it works: the registry is authoritative for its tags. It is queried if the name includes a
+ * registry host or the local image was pulled. Images that were only loaded or imported never wait
+ * for a registry. For a bare name that this node lacks, the other nodes are queried before
+ * docker.io.
+ *
+ * The image on this or another node is looked up in parallel. If the registry fails or does not
+ * reply within REGISTRY_WAIT_MS, that image is used and the response carries a warning. On a
+ * manager, the local image is used only if the name has not since been assigned to a different
+ * image elsewhere. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,44 +22,44 @@
 #include "common/io/timer.h"
 #include "common/log/log.h"
 
-#define HUB         "docker.io/"
-#define PATIENCE_MS 2000
+#define HUB              "docker.io/"
+#define REGISTRY_WAIT_MS 2000
 
-struct asking {
+struct lookup {
     const struct agent_api *a;
-    struct http_request *req; /* NULL: answered */
+    struct http_request *req; /* NULL after the reply */
     struct image_ref ref;
-    char name[IMAGE_REF_MAX + 32];   /* as it was asked for */
-    char why[SW_ERR_MSG_MAX];        /* the first that did not know */
-    struct registry_query *registry; /* under way */
+    char name[IMAGE_REF_MAX + 32];   /* as the client sent it */
+    char why[SW_ERR_MSG_MAX];        /* the first error */
+    struct registry_query *registry; /* NULL unless a query is in progress */
     bool registry_asked;
     bool nodes_asked;
     bool nodes_answered;
-    json_t *known; /* what a node has: the answer, if the registry gives none */
-    struct sw_timer patience;
+    json_t *known; /* a node's image: the reply if the registry gives none */
+    struct sw_timer registry_wait;
 };
 
-/* Other nodes' answer can't be called off. */
-static void free_if_over(struct asking *q)
+/* A query to the other nodes cannot be canceled, so @q lives until it completes. */
+static void free_if_done(struct lookup *q)
 {
     if (q->req != NULL || (q->nodes_asked && !q->nodes_answered))
         return;
-    sw_timer_fini(&q->patience);
+    sw_timer_fini(&q->registry_wait);
     json_decref(q->known);
     sw_free(q);
 }
 
-static void reply(struct asking *q, json_t *answer)
+static void reply(struct lookup *q, json_t *answer)
 {
     http_reply_json(q->req, 200, answer);
     q->req = NULL;
     if (q->registry != NULL)
         registry_ask_cancel(q->registry);
     q->registry = NULL;
-    sw_timer_stop(&q->patience);
+    sw_timer_stop(&q->registry_wait);
 }
 
-static void note(struct asking *q, const char *why)
+static void keep_first_error(struct lookup *q, const char *why)
 {
     if (q->why[0] == '\0')
         (void)snprintf(q->why, sizeof(q->why), "%s", why);
@@ -70,11 +73,11 @@ static json_t *describe(const char *digest, const char *media_type, uint64_t siz
                      architecture, "os", os);
 }
 
-static void reply_known(struct asking *q)
+static void reply_known(struct lookup *q)
 {
-    const char *why = q->why[0] != '\0' ? q->why : "its registry does not answer";
+    const char *why = q->why[0] != '\0' ? q->why : "its registry does not respond";
     SW_CLEANUP(sw_free_ptr)
-    char *text = sw_asprintf("%s is taken as %s node has it: %s", q->name,
+    char *text = sw_asprintf("using the image %s from %s node: %s", q->name,
                              q->nodes_asked ? "another" : "this", why);
 
     if (q->registry_asked && text != NULL) {
@@ -84,21 +87,21 @@ static void reply_known(struct asking *q)
     reply(q, json_incref(q->known));
 }
 
-static void go_on(struct asking *q);
+static void advance(struct lookup *q);
 
 static void on_described(void *arg, const json_t *answer, const struct sw_err *err)
 {
-    struct asking *q = arg;
+    struct lookup *q = arg;
 
     q->registry = NULL;
     if (answer != NULL)
         reply(q, json_deep_copy(answer));
     else
-        note(q, err->msg);
-    go_on(q);
+        keep_first_error(q, err->msg);
+    advance(q);
 }
 
-static void ask_registry(struct asking *q)
+static void ask_registry(struct lookup *q)
 {
     struct sw_err err;
 
@@ -107,23 +110,23 @@ static void ask_registry(struct asking *q)
                           http_header(q->req, "X-Registry-Auth"), on_described, q, &err) == 0)
         return;
     q->registry = NULL;
-    note(q, err.msg);
+    keep_first_error(q, err.msg);
 }
 
 static void on_facts(void *arg, const struct image_facts *f, const char *why)
 {
-    struct asking *q = arg;
+    struct lookup *q = arg;
 
     q->nodes_answered = true;
     if (f != NULL)
         q->known =
             describe(f->manifest, f->manifest_type, f->manifest_size, f->os, f->architecture);
     else if (!q->registry_asked)
-        note(q, why);
-    go_on(q);
+        keep_first_error(q, why);
+    advance(q);
 }
 
-static void ask_nodes(struct asking *q)
+static void ask_nodes(struct lookup *q)
 {
     struct sw_err err = { .code = SW_E_NOT_FOUND };
 
@@ -132,15 +135,15 @@ static void ask_nodes(struct asking *q)
         return;
     q->nodes_answered = true;
     if (!q->registry_asked)
-        note(q, err.code == SW_E_NOT_FOUND ? "this node has no such image" : err.msg);
+        keep_first_error(q, err.code == SW_E_NOT_FOUND ? "this node has no such image" : err.msg);
 }
 
-/* After anything that happened. */
-static void go_on(struct asking *q)
+/* Decides the next step. Called after every event. */
+static void advance(struct lookup *q)
 {
     if (q->req != NULL && q->registry != NULL) {
-        if (q->known != NULL && !sw_timer_is_running(&q->patience))
-            sw_timer_start(&q->patience, PATIENCE_MS);
+        if (q->known != NULL && !sw_timer_is_running(&q->registry_wait))
+            sw_timer_start(&q->registry_wait, REGISTRY_WAIT_MS);
         return;
     }
     if (q->req != NULL && q->known != NULL) {
@@ -148,34 +151,34 @@ static void go_on(struct asking *q)
     } else if (q->req != NULL && q->nodes_answered && !q->registry_asked &&
                q->a->registry != NULL) {
         ask_registry(q);
-        go_on(q);
+        advance(q);
         return;
     } else if (q->req != NULL && q->nodes_answered) {
         http_reply_error(q->req, 404, "manifest unknown: %s: %s", q->name, q->why);
         q->req = NULL;
     }
-    free_if_over(q);
+    free_if_done(q);
 }
 
-static void on_impatient(void *arg)
+static void on_registry_timeout(void *arg)
 {
-    struct asking *q = arg;
+    struct lookup *q = arg;
 
     reply_known(q);
-    free_if_over(q);
+    free_if_done(q);
 }
 
-/* @digest: what the name means in the swarm; NULL: what it does here. */
+/* @digest: the name's digest in the cluster; NULL: the local image is current. */
 static void begin(void *arg, const char *digest)
 {
-    struct asking *q = arg;
+    struct lookup *q = arg;
     bool hub = strncmp(q->ref.name, HUB, strlen(HUB)) == 0;
     const struct image *here = NULL;
     struct sw_err ignored;
 
-    if (http_is_gone(q->req)) { /* swarmd may be stopping, and the store closed */
+    if (http_is_gone(q->req)) { /* swarmd may be stopping and have closed the image store */
         http_abort(sw_steal(q->req));
-        free_if_over(q);
+        free_if_done(q);
         return;
     }
     if (image_find(q->a->images, q->name, &here, &ignored) < 0 ||
@@ -188,10 +191,10 @@ static void begin(void *arg, const char *digest)
                             here->architecture);
     else
         ask_nodes(q);
-    go_on(q);
+    advance(q);
 }
 
-static bool may_be_outdated(const struct asking *q)
+static bool may_be_outdated(const struct lookup *q)
 {
     const struct image *here;
     struct sw_err ignored;
@@ -208,14 +211,14 @@ static void on_digest(void *arg, const struct image_facts *facts, const char *wh
 
 static void on_distribution(struct http_request *req, void *arg)
 {
-    struct asking *q = sw_calloc(1, sizeof(*q));
+    struct lookup *q = sw_calloc(1, sizeof(*q));
     struct sw_err err = { 0 };
     int r = q == NULL ? sw_err_set(&err, -ENOMEM, "out of memory")
                       : image_ref_parse(&q->ref, http_arg(req, "name"), &err);
 
     if (r == 0) {
         q->a = arg;
-        r = sw_timer_init(&q->patience, q->a->loop, on_impatient, q, &err);
+        r = sw_timer_init(&q->registry_wait, q->a->loop, on_registry_timeout, q, &err);
     }
     if (r < 0) {
         sw_free(q);

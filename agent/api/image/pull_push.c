@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * pull_push.c - what needs a registry: pull, push, login. */
+ * pull_push.c - docker pull, docker push and docker login. */
 #include <errno.h>
 #include <string.h>
 
@@ -9,17 +9,17 @@
 
 /* ---- pull ------------------------------------------------------------------------------------ */
 
-struct moving { /* a pull or push, while its client waits */
+struct transfer { /* a pull or push in progress */
     struct http_request *req;
     struct image_op *op;
-    bool begun;                    /* the answer */
-    const struct agent_api *pulls; /* NULL: a push, or no single tag */
-    char name[IMAGE_REF_MAX + 32]; /* of a pull */
+    bool begun;                    /* the response has begun */
+    const struct agent_api *pulls; /* set only for the pull of a single tag */
+    char name[IMAGE_REF_MAX + 32]; /* the name being pulled */
 };
 
 static void on_lines(const char *text, size_t len, void *arg)
 {
-    struct moving *m = arg;
+    struct transfer *m = arg;
 
     if (!m->begun)
         http_stream_start(m->req, 200, "application/json");
@@ -27,10 +27,11 @@ static void on_lines(const char *text, size_t len, void *arg)
     (void)http_stream_write(m->req, text, len);
 }
 
-/* A failure before the first line has a status of its own; later it is the last object. */
+/* An error before the first line gets an HTTP error status. A later one is sent as the last JSON
+ * object. */
 static void on_done(const struct sw_err *err, void *arg)
 {
-    struct moving *m = arg;
+    struct transfer *m = arg;
 
     if (err == NULL && m->pulls != NULL)
         api_image_tagged(m->pulls, m->name, true);
@@ -47,16 +48,16 @@ static void on_done(const struct sw_err *err, void *arg)
 
 static void on_gone(struct http_request *req, void *arg)
 {
-    struct moving *m = arg;
+    struct transfer *m = arg;
 
     image_op_cancel(m->op);
     sw_free(m);
     http_abort(req);
 }
 
-static const struct image_lines_cb moving_cb = { on_lines, on_done };
+static const struct image_lines_cb transfer_cb = { on_lines, on_done };
 
-/* @tag: a digest, too. Some clients put a colon behind a name of which they want all tags. */
+/* @tag may also be a digest. Some clients send "name:" to pull all tags. */
 static int read_ref(const char *name, const char *tag, struct image_ref *out, struct sw_err *err)
 {
     size_t n = strlen(name);
@@ -78,7 +79,7 @@ void api_pull(struct http_request *req, const struct agent_api *a)
     const char *name = http_query(req, "fromImage");
     struct image_ref ref;
     struct image_pull what = { .ref = &ref, .platform = http_query(req, "platform") };
-    struct moving *m = sw_calloc(1, sizeof(*m));
+    struct transfer *m = sw_calloc(1, sizeof(*m));
     struct sw_err err = { 0 };
     int r = m == NULL ? sw_err_set(&err, -ENOMEM, "out of memory")
                       : read_ref(name != NULL ? name : "", http_query(req, "tag"), &ref, &err);
@@ -90,7 +91,7 @@ void api_pull(struct http_request *req, const struct agent_api *a)
         m->req = req;
         m->pulls = ref.tag[0] != '\0' && ref.digest[0] == '\0' ? a : NULL;
         image_ref_full(&ref, m->name);
-        r = image_pull(a->images, &m->op, &what, &moving_cb, m, &err);
+        r = image_pull(a->images, &m->op, &what, &transfer_cb, m, &err);
     }
     if (r < 0) {
         sw_free(m);
@@ -107,7 +108,7 @@ static void on_push(struct http_request *req, void *arg)
     const struct agent_api *a = arg;
     struct image_remote to;
     struct image_ref ref;
-    struct moving *m = sw_calloc(1, sizeof(*m));
+    struct transfer *m = sw_calloc(1, sizeof(*m));
     struct sw_err err = { 0 };
     int r = m == NULL ? sw_err_set(&err, -ENOMEM, "out of memory")
                       : read_ref(http_arg(req, "name"), http_query(req, "tag"), &ref, &err);
@@ -118,7 +119,7 @@ static void on_push(struct http_request *req, void *arg)
         r = registry_remote(&to, a->registry, &ref, http_header(req, "X-Registry-Auth"), &err);
     if (r == 0) {
         m->req = req;
-        r = image_push(a->images, &m->op, &ref, &to, &moving_cb, m, &err);
+        r = image_push(a->images, &m->op, &ref, &to, &transfer_cb, m, &err);
     }
     if (r < 0) {
         sw_free(m);
@@ -130,14 +131,14 @@ static void on_push(struct http_request *req, void *arg)
 
 /* ---- login ----------------------------------------------------------------------------------- */
 
-struct entering {
+struct login_wait {
     struct http_request *req;
     struct registry_query *login;
 };
 
 static void on_login(void *arg, const json_t *answer, const struct sw_err *err)
 {
-    struct entering *e = arg;
+    struct login_wait *e = arg;
 
     if (err != NULL)
         http_reply_err(e->req, err);
@@ -151,7 +152,7 @@ static void on_login(void *arg, const json_t *answer, const struct sw_err *err)
 
 static void on_left(struct http_request *req, void *arg)
 {
-    struct entering *e = arg;
+    struct login_wait *e = arg;
 
     registry_ask_cancel(e->login);
     sw_free(e);
@@ -161,7 +162,7 @@ static void on_left(struct http_request *req, void *arg)
 static void on_auth(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
-    struct entering *e = sw_calloc(1, sizeof(*e));
+    struct login_wait *e = sw_calloc(1, sizeof(*e));
     struct sw_err err = { 0 };
     size_t len;
     int r = e == NULL ? sw_err_set(&err, -ENOMEM, "out of memory")

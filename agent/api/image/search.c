@@ -16,10 +16,11 @@ struct searching {
     struct http_request *req;
     struct registry_query *ask;
     struct docker_filters *f;
-    char host[IMAGE_NAME_MAX + 1]; /* of the term, with a slash; "": Docker Hub */
+    /* the term's registry, with a trailing slash; "" for Docker Hub */
+    char host[IMAGE_NAME_MAX + 1];
     bool only_official, official;
     bool only_automated, automated;
-    json_int_t stars; /* at least */
+    json_int_t stars; /* minimum */
 };
 
 static void searching_free(struct searching *s)
@@ -73,7 +74,8 @@ static void on_gone(struct http_request *req, void *arg)
     http_abort(req);
 }
 
-/* As in an image's name: "localhost:5000/web" is looked for there. Return: what is. */
+/* Splits off the registry as in an image name: "localhost:5000/web" is searched on localhost:5000.
+ * Return: the rest of @term. */
 static const char *split(const char *term, char host[IMAGE_NAME_MAX + 1])
 {
     size_t n = strcspn(term, "/");
@@ -130,7 +132,7 @@ static void on_search(struct http_request *req, void *arg)
     }
     s->req = req;
     if (term == NULL || *term == '\0')
-        r = sw_err_set(&err, SW_E_INVALID, "what is to be searched for?");
+        r = sw_err_set(&err, SW_E_INVALID, "a search term is required");
     else if (most < 0 || most > LIMIT_MAX)
         r = sw_err_set(&err, SW_E_INVALID, "Limit %ld is outside the range of [1, %d]", most,
                        LIMIT_MAX);

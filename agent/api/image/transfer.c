@@ -10,7 +10,7 @@
 #define CHANGES_MAX 128
 #define SAVE_MAX    256
 
-#define LOADED "Loaded image: " /* a name follows: Docker's clients read it so, too */
+#define LOADED "Loaded image: " /* followed by a name; Docker's clients parse this line too */
 
 struct transfer {
     struct http_request *req;
@@ -18,7 +18,7 @@ struct transfer {
     json_t *lines; /* for the answer, which starts when the upload is complete */
     bool import;
     bool ended;                    /* the client's body */
-    const struct agent_api *loads; /* NULL: an import */
+    const struct agent_api *loads; /* NULL for an import */
 };
 
 static void on_line(const char *text, void *arg)

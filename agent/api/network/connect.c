@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * connect.c - POST /networks/{id}/connect and /disconnect, for containers that people run by
- * hand. */
+ * connect.c - POST /networks/{id}/connect and /disconnect, for standalone containers. */
 #include <errno.h>
 #include <string.h>
 
@@ -29,7 +28,8 @@ static int find_network(const struct agent_api *n, const char *name, struct ctr_
         *out =
             (struct ctr_network){ t->name, t->id, t->local != NULL ? t->local->driver : "overlay" };
     else if (f.belongs)
-        *out = (struct ctr_network){ name, name, "overlay" }; /* if the managers know it */
+        /* the managers decide whether it exists */
+        *out = (struct ctr_network){ name, name, "overlay" };
     else
         return sw_err_set(err, SW_E_NOT_FOUND, "network %s not found", name);
     return 0;
@@ -43,15 +43,16 @@ static int find_ctr(const struct agent_api *n, const char *name, struct ctr **ou
 
     if (r == 0 && !c.standalone)
         r = sw_err_set(err, SW_E_CONFLICT,
-                       "container %s belongs to a service, which looks after it: change that",
+                       "container %s belongs to a service: update or remove the service instead",
                        name);
     if (r == 0)
         *out = standalone_ctr(standalone_find(n->standalone_table, c.id));
     return r;
 }
 
-/* In the node's network, or in none. */
-static int check_apart(const struct ctr_info *i, const struct ctr_network *net, struct sw_err *err)
+/* The modes host, none and container:NAME exclude all other networks. */
+static int check_exclusive_mode(const struct ctr_info *i, const struct ctr_network *net,
+                                struct sw_err *err)
 {
     Swarm__V1__NetworkAttachment__Kind kind = spec_network(i->spec);
 
@@ -78,8 +79,8 @@ static void on_done(void *arg, const struct sw_err *err)
         http_reply_empty(arg, 200);
 }
 
-static int connect_it(struct http_request *req, const struct agent_api *n, const json_t *body,
-                      struct sw_err *err)
+static int connect_container(struct http_request *req, const struct agent_api *n,
+                             const json_t *body, struct sw_err *err)
 {
     const char *name = docker_json_str(body, "Container");
     Swarm__V1__NetworkAttachment *at = NULL;
@@ -93,7 +94,7 @@ static int connect_it(struct http_request *req, const struct agent_api *n, const
     if (r < 0)
         return r;
     ctr_get_info(b, &i);
-    r = check_apart(&i, &net, err);
+    r = check_exclusive_mode(&i, &net, err);
     if (r == 0 && i.stage == CTR_RUNNING && ctr_is_connected(i.spec, &net))
         r = sw_err_set(err, SW_E_FORBIDDEN, "endpoint with name %s already exists in network %s",
                        i.spec->name, net.name);
@@ -102,8 +103,8 @@ static int connect_it(struct http_request *req, const struct agent_api *n, const
     return r == 0 ? ctr_connect(b, &net, at, on_done, req, err) : r;
 }
 
-static int disconnect_it(struct http_request *req, const struct agent_api *n, const json_t *body,
-                         struct sw_err *err)
+static int disconnect_container(struct http_request *req, const struct agent_api *n,
+                                const json_t *body, struct sw_err *err)
 {
     const char *name = docker_json_str(body, "Container");
     struct ctr_network net;
@@ -117,7 +118,7 @@ static int disconnect_it(struct http_request *req, const struct agent_api *n, co
         return r;
     ctr_get_info(b, &i);
     if (spec_network(i.spec) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST)
-        return check_apart(&i, &net, err);
+        return check_exclusive_mode(&i, &net, err);
     if (!ctr_is_connected(i.spec, &net))
         return sw_err_set(err, SW_E_INTERNAL, "container %s is not connected to %snetwork %s", i.id,
                           i.stage == CTR_RUNNING ? "" : "the ", net.name);
@@ -141,12 +142,12 @@ static void serve(struct http_request *req, const struct agent_api *n,
 
 static void on_connect(struct http_request *req, void *arg)
 {
-    serve(req, arg, connect_it);
+    serve(req, arg, connect_container);
 }
 
 static void on_disconnect(struct http_request *req, void *arg)
 {
-    serve(req, arg, disconnect_it);
+    serve(req, arg, disconnect_container);
 }
 
 static const struct http_route routes[] = {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * local.c - networks that were made on this node: from JSON and to JSON, made and removed. */
+ * local.c - converts local networks from and to JSON, and creates and removes them. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +12,7 @@
 #include "common/json/table.h"
 #include "proto/pb.h"
 
-/* ---- words ----------------------------------------------------------------------------------- */
+/* ---- JSON fields ---- */
 
 typedef Swarm__V1__LocalSubnet S;
 static const struct codec_field subnet_fields[] = {
@@ -68,7 +68,7 @@ static const struct codec_field table_fields[] = {
 static const struct codec codec_table =
     CODEC("NetworkCreateRequest", swarm__v1__network_table__descriptor, table_fields);
 
-/* ---- shown ----------------------------------------------------------------------------------- */
+/* ---- list and inspect ---- */
 
 static void add_member(void *arg, const struct net_local_member *m)
 {
@@ -152,24 +152,24 @@ json_t *network_local_list(const struct net *net)
     return l.out;
 }
 
-#define SURE_ID_LEN 8
+#define UNAMBIGUOUS_PREFIX_LEN 8
 
 const Swarm__V1__NetworkTable *network_local_named(const struct agent_api *a, const char *name)
 {
     const Swarm__V1__NetworkTable *t = a->net != NULL ? net_local_find(a->net, name) : NULL;
 
-    if (t == NULL || strcmp(t->name, name) == 0 || strlen(name) >= SURE_ID_LEN ||
+    if (t == NULL || strcmp(t->name, name) == 0 || strlen(name) >= UNAMBIGUOUS_PREFIX_LEN ||
         !api_has_manager(a))
         return t;
     return NULL;
 }
 
-/* ---- made and removed ------------------------------------------------------------------------ */
+/* ---- create and remove ---- */
 
-struct order {
+struct pending {
     struct http_request *req;
     struct event_log *events;
-    char id[80], name[256], driver[16]; /* of one that is removed */
+    char id[80], name[256], driver[16]; /* copied before a removal, for the event */
 };
 
 void network_local_emit(struct event_log *events, const char *action, const char *id,
@@ -187,7 +187,7 @@ void network_local_emit(struct event_log *events, const char *action, const char
 
 static void on_created(void *arg, const Swarm__V1__NetworkTable *t, const struct sw_err *err)
 {
-    struct order *o = arg;
+    struct pending *o = arg;
 
     if (err != NULL) {
         http_reply_err(o->req, err);
@@ -217,7 +217,7 @@ static int decode(const json_t *body, Swarm__V1__NetworkTable **out, struct sw_e
 
 void network_local_create(struct http_request *req, const struct agent_api *a, const json_t *body)
 {
-    struct order *o = sw_calloc(1, sizeof(*o));
+    struct pending *o = sw_calloc(1, sizeof(*o));
     Swarm__V1__NetworkTable *t = NULL;
     struct sw_err err;
     int r = o != NULL ? decode(body, &t, &err) : sw_err_set(&err, -ENOMEM, "out of memory");
@@ -235,7 +235,7 @@ void network_local_create(struct http_request *req, const struct agent_api *a, c
 
 static void on_removed(void *arg, const Swarm__V1__NetworkTable *t, const struct sw_err *err)
 {
-    struct order *o = arg;
+    struct pending *o = arg;
 
     (void)t;
     if (err != NULL) {
@@ -250,7 +250,7 @@ static void on_removed(void *arg, const Swarm__V1__NetworkTable *t, const struct
 void network_local_remove(struct http_request *req, const struct agent_api *a,
                           const Swarm__V1__NetworkTable *t)
 {
-    struct order *o = sw_calloc(1, sizeof(*o));
+    struct pending *o = sw_calloc(1, sizeof(*o));
     struct sw_err err;
     int r;
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * local.h - networks that were made on this node, as the Engine API has them. */
+ * local.h - the Engine API for local networks: those created on this node, as opposed to the
+ * swarm's overlays. */
 #ifndef SWARM_AGENT_API_NETWORK_LOCAL_H
 #define SWARM_AGENT_API_NETWORK_LOCAL_H
 
@@ -8,22 +9,25 @@
 
 struct net;
 
-/** network_local_json() - as of GET /networks/{id}; in lists without who is on it. */
+/** network_local_json() - Return: a new object as in GET /networks/{id}. @members: include the
+ * attached containers, which lists omit. */
 json_t *network_local_json(const struct net *net, const Swarm__V1__NetworkTable *t, bool members);
-/** network_local_bridge() - add to the node's bridge what there is to know of it. */
+/** network_local_bridge() - add the subnet, the options and, with @members, the containers of the
+ * default bridge to @o. */
 void network_local_bridge(const struct net *net, json_t *o, bool members);
-/** network_local_list() - a new array of all. @net: NULL: none. */
+/** network_local_list() - Return: a new array of all local networks; empty if @net is NULL. */
 json_t *network_local_list(const struct net *net);
 
-/** network_local_named() - by name, id, or the beginning of an id; where there are managers to ask, too, a
- * short one may be a name of theirs. Return: NULL: none; borrowed until the loop's next turn. */
+/** network_local_named() - find a local network by name, ID or ID prefix. On a manager a short
+ * prefix does not match, because it may be the name of a swarm network. Return: borrowed until the
+ * next loop iteration; NULL if there is none. */
 const Swarm__V1__NetworkTable *network_local_named(const struct agent_api *a, const char *name);
 
-/** network_local_create(), network_local_remove() - finish @req, now or later. */
+/** network_local_create(), network_local_remove() - both reply to @req, at once or later. */
 void network_local_create(struct http_request *req, const struct agent_api *a, const json_t *body);
 void network_local_remove(struct http_request *req, const struct agent_api *a,
                           const Swarm__V1__NetworkTable *t);
-/** network_local_emit() - an event: "create", "destroy". */
+/** network_local_emit() - emit the network event @action, "create" or "destroy". */
 void network_local_emit(struct event_log *events, const char *action, const char *id,
                         const char *name, const char *driver);
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * networks.c - this node's three networks, those that were made on it and the swarm's, as one. */
+ * networks.c - /networks: merges the three predefined networks, the local networks and the swarm's
+ * networks. */
 #include <string.h>
 
 #include "agent/api/api_priv.h"
@@ -32,7 +33,7 @@ static const char *no_label(const void *labels, const char *name)
     return NULL;
 }
 
-/* "dangling": not in use; a node's own networks never count as that. */
+/* "dangling" selects unused networks. The predefined networks are never dangling. */
 static bool is_wanted_in_use(const struct docker_filters *f)
 {
     struct sw_err ignored;
@@ -56,7 +57,7 @@ static bool local_matches(const struct docker_filters *f, const struct sw_predef
 struct list_wait {
     struct http_request *req;
     json_t *list;
-    json_t *known; /* of the swarm's, to this node: for when no manager answers */
+    json_t *known; /* the swarm networks in use here, in case no manager responds */
 };
 
 static void list_wait_free(struct list_wait *w)
@@ -76,8 +77,9 @@ static void on_managers_list(int status, const char *body, size_t len, const str
         http_reply(w->req, status, "application/json", body, len);
     } else {
         if (theirs == NULL)
-            http_set_header(w->req, "Warning",
-                            "199 swarm \"no manager answers: only networks this node is on\"");
+            http_set_header(
+                w->req, "Warning",
+                "199 swarm \"no manager responds: only networks in use on this node are listed\"");
         json_array_extend(w->list, theirs != NULL ? theirs : w->known);
         http_reply_json(w->req, 200, json_incref(w->list));
     }
@@ -90,7 +92,8 @@ static const char *label_of(const void *labels, const char *name)
     return json_string_value(json_object_get(labels, name));
 }
 
-static bool made_matches(const struct agent_api *a, const struct docker_filters *f, const json_t *n)
+static bool custom_matches(const struct agent_api *a, const struct docker_filters *f,
+                           const json_t *n)
 {
     const char *id = json_string_value(json_object_get(n, "Id"));
     const Swarm__V1__NetworkTable *t = net_local_find(a->net, id);
@@ -119,14 +122,14 @@ static json_t *local_list(const struct agent_api *a, const struct docker_filters
             json_array_append_new(list, local_json(a, &sw_predefined[i], false));
     json_array_foreach(made, i, n)
     {
-        if (made_matches(a, f, n))
+        if (custom_matches(a, f, n))
             json_array_append(list, n);
     }
     json_decref(made);
     return list;
 }
 
-/* The swarm's networks that this node takes part in. */
+/* Lists the swarm networks in use on this node. */
 static json_t *known_list(const struct agent_api *a, const struct docker_filters *f)
 {
     json_t *list = json_array();
@@ -303,13 +306,14 @@ struct create_wait {
     json_t *body;
 };
 
-/* Without an answer the name is free as far as anybody knows. */
+/* If the manager does not respond, the name is assumed to be free. */
 static void on_same_name(int status, const char *body, size_t len, const struct sw_err *err,
                          void *arg)
 {
     struct create_wait *w = arg;
     json_t *found = err == NULL && status == 200 ? json_loadb(body, len, 0, NULL) : NULL;
-    const char *has = docker_json_str(found, "Name"); /* it may be one whose id begins so */
+    /* the manager may have matched an ID prefix */
+    const char *has = docker_json_str(found, "Name");
     const char *name = docker_json_str(w->body, "Name");
 
     if (has != NULL && name != NULL && strcmp(has, name) == 0)
@@ -321,7 +325,7 @@ static void on_same_name(int status, const char *body, size_t len, const struct 
     sw_free(w);
 }
 
-/* On a manager the swarm's networks have the same names to choose from. */
+/* On a manager, a local network must not take the name of a swarm network. */
 static void create_here(struct http_request *req, const struct agent_api *a, json_t *body,
                         const char *name)
 {
@@ -368,7 +372,7 @@ static void on_create(struct http_request *req, void *arg)
     else if (a->net != NULL)
         create_here(req, a, body, name != NULL ? name : "");
     else
-        http_reply_error(req, 501, "no networks can be made on this node");
+        http_reply_error(req, 501, "local networks cannot be created on this node");
     json_decref(body);
 }
 

@@ -59,7 +59,7 @@ json_t *api_overlay_list(const struct agent_api *a)
     return out;
 }
 
-/* ---- who is on it here ----------------------------------------------------------------------- */
+/* ---- containers and peers ---- */
 
 struct members {
     const struct agent_api *n;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * prune.c - POST /networks/prune: first this node's, then, on a manager, the swarm's.
+ * prune.c - POST /networks/prune: removes the unused local networks and then, on a manager, the
+ * unused swarm networks.
  *
- * Which of the swarm's are in use its managers know: all are asked to go, one after the other, and
- * those that may not stay. */
+ * Only the managers know which swarm networks are in use. So each matching one gets a DELETE in
+ * turn, and those that the manager refuses to remove stay. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,9 +19,9 @@ struct prune {
     struct http_request *req;
     const struct agent_api *a;
     struct docker_filters *f;
-    int64_t until_ns; /* made before */
+    int64_t until_ns; /* only networks created before this time */
     json_t *deleted;  /* names */
-    json_t *left;     /* of this node, then of the swarm */
+    json_t *left;     /* the candidates: first the local networks, then the swarm's */
     size_t at;
     struct http_call *call;
     int status;
@@ -71,7 +72,7 @@ static void add_deleted(struct prune *p)
     (void)json_array_append(p->deleted, json_object_get(n, "Name"));
 }
 
-/* ---- the swarm's ----------------------------------------------------------------------------- */
+/* ---- swarm networks ---- */
 
 static void next_of_swarm(struct prune *p);
 
@@ -100,7 +101,7 @@ static void on_end(struct http_call *c, const struct sw_err *err, void *arg)
     next_of_swarm(p);
 }
 
-/* Return: false: it is not asked to go. */
+/* Return: false if no removal was started. */
 static bool remove_from_swarm(struct prune *p, const json_t *n)
 {
     static const struct http_call_ops ops = { on_head, on_body, NULL, on_end };
@@ -146,7 +147,7 @@ static void ask_swarm(struct prune *p)
         finish(p);
 }
 
-/* ---- this node's ----------------------------------------------------------------------------- */
+/* ---- local networks ---- */
 
 static void next_of_node(struct prune *p);
 

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * anonymous.c - volumes without a name: while a container has one it lies among that one's files,
- * is looked up there, and listed beside the others. */
+ * anonymous.c - anonymous volumes. They are stored in their container's directory, not by
+ * agent/volume, so they are found through the containers' mounts and listed with the named
+ * volumes. */
 #include <string.h>
 
 #include "agent/api/api_priv.h"
@@ -14,7 +15,7 @@ static const char *text(const json_t *o, const char *name)
     return s != NULL ? s : "";
 }
 
-/* @c: as of GET /containers/json */
+/* @c: an entry of GET /containers/json */
 static json_t *volume_json(const json_t *c, const json_t *mount)
 {
     char created[SW_RFC3339_MAX];

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volumes.c - /volumes: this node's, by agent/volume. */
+ * volumes.c - /volumes: the volumes of this node, which agent/volume stores. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -11,7 +11,7 @@
 #include "common/base/time.h"
 #include "proto/pb.h"
 
-/* ---- one as JSON ----------------------------------------------------------------------------- */
+/* ---- JSON ---- */
 
 static json_t *labels_json(Swarm__V1__Label *const *labels, size_t n)
 {
@@ -48,7 +48,7 @@ static const char *label_of(const void *volume, const char *name)
     return NULL;
 }
 
-/* The name itself, or an expression that fits a part of it. */
+/* A filter value is the exact name or a regular expression that matches part of it. */
 static bool name_matches(const struct docker_filters *f, const char *name)
 {
     size_t n;
@@ -79,7 +79,7 @@ static const char *label_in(const void *volume, const char *name)
     return json_string_value(json_object_get(json_object_get(volume, "Labels"), name));
 }
 
-static bool list_unnamed(void *arg, const json_t *v, const char *user)
+static bool list_anonymous(void *arg, const json_t *v, const char *user)
 {
     const struct listing *l = arg;
 
@@ -136,7 +136,7 @@ static void on_list(struct http_request *req, void *arg)
             (void)json_array_append_new(list, api_volume(v));
     }
     if (asked == 0 || !dangling)
-        api_anonymous_volumes_each(a, list_unnamed, &(struct listing){ f, list });
+        api_anonymous_volumes_each(a, list_anonymous, &(struct listing){ f, list });
     docker_filters_free(f);
     http_reply_json(req, 200, json_pack("{s:o, s:n}", "Volumes", list, "Warnings"));
 }
@@ -177,7 +177,7 @@ static int add_label(const char *key, const char *value, size_t *n, Swarm__V1__L
     return 0;
 }
 
-/* {"a":"b"}; what was added stays there on failure. */
+/* Parses {"a":"b"}. On failure, the caller must still free the labels already added. */
 static int read_labels(const json_t *body, const char *key, size_t *n, Swarm__V1__Label ***out,
                        struct sw_err *err)
 {
@@ -262,7 +262,7 @@ static void on_delete(struct http_request *req, void *arg)
 struct prune {
     struct http_request *req;
     struct docker_filters *f;
-    bool all; /* also those that somebody named */
+    bool all; /* also prune named volumes */
 };
 
 static void prune_free(struct prune *p)
@@ -311,7 +311,7 @@ static void on_prune(struct http_request *req, void *arg)
     }
     p->req = req;
     r = docker_filters_of(&p->f, req, allowed, &err);
-    if (r == 0) /* before 1.42 there was no difference */
+    if (r == 0) /* before API 1.42, named volumes were pruned by default */
         r = docker_filters_bool(p->f, "all", http_api_version(req) < 142, &p->all, &err);
     if (r == 0)
         r = volumes_prune(a->volumes, prune_wants, on_pruned, p, &err);

@@ -47,7 +47,7 @@ struct fixture {
     bool on_overlay; /* the network "front" is in use on this node */
     bool leave_force;
     char joined[64];
-    struct sw_timer peers; /* their answer of image_locate_digest() */
+    struct sw_timer peers; /* delays the result of image_locate_digest() */
     located *digest_done;
     void *digest_arg;
 };
@@ -488,8 +488,9 @@ static void a_services_image_is_looked_up_on_the_way(void **state)
     }
 }
 
-/* All clients leave when swarmd stops, and the leader's answer fails after the store has closed. */
-static void nothing_is_looked_up_for_a_client_that_has_left(void **state)
+/* When swarmd stops, all clients disconnect, and the call to the leader fails after the image store
+ * has closed. */
+static void lookup_stops_when_the_client_disconnects(void **state)
 {
     static const char empty_tar[1024];
     struct http_exchange_head head = { .method = "GET", .target = "/distribution/there:1/json" };
@@ -524,7 +525,8 @@ static void joining_and_leaving_are_the_nodes(void **state)
     assert_string_equal(text(f), "{\"message\":\"This node is not part of a swarm\"}\n");
 }
 
-/* The node's own networks need no manager, nor do those that its containers are on. */
+/* The node's own networks, and the overlays that its containers use, are listed without the
+ * manager. */
 static void networks_are_listed_without_a_leader(void **state)
 {
     struct fixture *f = *state;
@@ -568,7 +570,7 @@ static void networks_are_merged(void **state)
     assert_int_equal(
         ask(f, "POST", "/networks/create", "{\"name\":\"x\",\"Driver\":\"overlay\"}", 31), 201);
     assert_string_equal(text(f), "POST /networks/create {\"name\":\"x\",\"Driver\":\"overlay\"}");
-    /* Which containers are on one is this node's to say. */
+    /* The node adds its own containers to the manager's response. */
     assert_int_equal(get(f, "/networks/one"), 200);
     assert_string_equal(text(f), "{\"Id\":\"xyz\",\"Containers\":{\"abc\":{}}}\n");
     assert_int_equal(get(f, "/networks/host"), 200);
@@ -638,7 +640,7 @@ int main(void)
         T(swarm_routes_need_a_manager),
         T(info_waits_for_a_manager_that_is_coming),
         T(a_services_image_is_looked_up_on_the_way),
-        T(nothing_is_looked_up_for_a_client_that_has_left),
+        T(lookup_stops_when_the_client_disconnects),
         T(joining_and_leaving_are_the_nodes),
         T(networks_are_merged),
         T(networks_are_listed_without_a_leader),

@@ -28,7 +28,7 @@ static int teardown(void **state)
     return disk_remove_tree(dir, &err);
 }
 
-static void it_is_the_same_after_a_restart(void **state)
+static void id_survives_a_restart(void **state)
 {
     char first[SW_ID_CHARS + 1];
     char second[SW_ID_CHARS + 1];
@@ -41,7 +41,7 @@ static void it_is_the_same_after_a_restart(void **state)
     assert_string_equal(first, second);
 }
 
-static void a_file_with_something_else_is_replaced(void **state)
+static void invalid_id_file_is_replaced(void **state)
 {
     char path[96];
     char first[SW_ID_CHARS + 1];
@@ -61,8 +61,8 @@ static void a_file_with_something_else_is_replaced(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(it_is_the_same_after_a_restart, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_file_with_something_else_is_replaced, setup, teardown),
+        cmocka_unit_test_setup_teardown(id_survives_a_restart, setup, teardown),
+        cmocka_unit_test_setup_teardown(invalid_id_file_is_replaced, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * GET /events: what is asked for, how it is said, and clients that don't read. */
+ * GET /events: query parameters, the JSON format, and slow clients. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -20,11 +20,11 @@ static struct {
     uv_loop_t loop;
     struct event_log *log;
     struct agent_api api;
-    struct http_request *req; /* NULL: it is finished */
+    struct http_request *req; /* NULL once the response has ended */
     enum http_end how;
     int status;
     struct sw_buf got;
-    size_t unsent; /* what the client's connection says */
+    size_t unsent; /* the backlog that the fake connection reports */
 } t;
 
 /* ---- the client ------------------------------------------------------------------------------ */
@@ -90,7 +90,7 @@ static int setup(void **state)
 static int teardown(void **state)
 {
     (void)state;
-    event_log_free(t.log); /* cuts off who listens */
+    event_log_free(t.log); /* disconnects the remaining listeners */
     (void)uv_run(&t.loop, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&t.loop), 0);
     agent_api_fini(&t.api);
@@ -98,7 +98,7 @@ static int teardown(void **state)
     return 0;
 }
 
-static void happens(const char *type, const char *action, int64_t time_ns)
+static void emit(const char *type, const char *action, int64_t time_ns)
 {
     const struct event_attribute a[] = { { "image", "web:1" }, { "name", "web" } };
 
@@ -110,8 +110,8 @@ static void happens(const char *type, const char *action, int64_t time_ns)
                                        .time_ns = time_ns });
 }
 
-/* "start die " */
-static void heard(const char *want)
+/* Checks the actions received since the last call, such as "start die ". */
+static void assert_actions(const char *want)
 {
     char text[1024] = "";
     const char *p = sw_buf_str(&t.got);
@@ -125,12 +125,12 @@ static void heard(const char *want)
     sw_buf_clear(&t.got);
 }
 
-static void an_event_has_dockers_members_old_and_new(void **state)
+static void event_has_dockers_current_and_legacy_fields(void **state)
 {
     (void)state;
-    happens("container", "start", 1500000001500000002);
-    happens("image", "tag", 1500000001500000003);
-    happens("network", "connect", 1500000001500000004);
+    emit("container", "start", 1500000001500000002);
+    emit("image", "tag", 1500000001500000003);
+    emit("network", "connect", 1500000001500000004);
     ask("?since=1500000001&until=1500000002");
     assert_null(t.req);
     assert_int_equal(t.how, HTTP_END_OK);
@@ -165,20 +165,20 @@ static void times_are_seconds_fractions_or_dates(void **state)
     };
 
     (void)state;
-    happens("x", "a", 1500000001000000000);
-    happens("x", "b", 1500000002000000000);
-    happens("x", "c", 1500000002000000001);
+    emit("x", "a", 1500000001000000000);
+    emit("x", "b", 1500000002000000000);
+    emit("x", "c", 1500000002000000001);
     for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
         ask(cases[i].query);
         assert_null(t.req);
-        heard(cases[i].want);
+        assert_actions(cases[i].want);
     }
     ask("?since=0");
-    heard("a b c ");
+    assert_actions("a b c ");
     http_exchange_gone(t.req);
 }
 
-static void what_is_no_time_or_filter_is_refused(void **state)
+static void invalid_times_and_filters_are_refused(void **state)
 {
     static const struct {
         const char *query, *text;
@@ -202,7 +202,7 @@ static void what_is_no_time_or_filter_is_refused(void **state)
     assert_int_equal(event_readers(t.log), 0);
 }
 
-static void the_answer_begins_at_once_and_ends_at_until(void **state)
+static void response_starts_at_once_and_ends_at_until(void **state)
 {
     char query[64];
 
@@ -211,62 +211,62 @@ static void the_answer_begins_at_once_and_ends_at_until(void **state)
     ask(query);
     assert_int_equal(t.status, 200);
     assert_non_null(t.req);
-    happens("x", "a", 0);
-    heard("a ");
-    (void)uv_run(&t.loop, UV_RUN_DEFAULT); /* the timer is all there is */
+    emit("x", "a", 0);
+    assert_actions("a ");
+    (void)uv_run(&t.loop, UV_RUN_DEFAULT); /* the timer is the only active handle */
     assert_null(t.req);
     assert_int_equal(t.how, HTTP_END_OK);
     assert_int_equal(event_readers(t.log), 0);
 }
 
-static void filters_hold_for_past_and_future(void **state)
+static void filters_apply_to_stored_and_new_events(void **state)
 {
     (void)state;
-    happens("container", "start", 0);
-    happens("image", "tag", 0);
+    emit("container", "start", 0);
+    emit("image", "tag", 0);
     ask("?since=1&filters=%7B%22type%22%3A%5B%22image%22%5D%7D");
-    heard("tag ");
-    happens("container", "die", 0);
-    happens("image", "untag", 0);
-    heard("untag ");
+    assert_actions("tag ");
+    emit("container", "die", 0);
+    emit("image", "untag", 0);
+    assert_actions("untag ");
     http_exchange_gone(t.req);
     assert_int_equal(event_readers(t.log), 0);
 }
 
-static void a_client_that_does_not_read_is_cut_off(void **state)
+static void client_that_does_not_read_is_disconnected(void **state)
 {
     (void)state;
     ask("");
     t.unsent = HTTP_STREAM_HIGH + 1;
-    happens("x", "a", 0);
-    heard("a ");
-    happens("x", "b", 0);
-    heard(""); /* it waits */
+    emit("x", "a", 0);
+    assert_actions("a ");
+    emit("x", "b", 0);
+    assert_actions(""); /* queued */
     t.unsent = 0;
     http_exchange_drained(t.req);
-    heard("b ");
+    assert_actions("b ");
     t.unsent = HTTP_STREAM_HIGH + 1;
     for (int i = 0; i < 1 + 1024; i++)
-        happens("x", "c", 0);
+        emit("x", "c", 0);
     assert_non_null(t.req);
-    happens("x", "c", 0);
+    emit("x", "c", 0);
     assert_null(t.req);
     assert_int_not_equal(t.how, HTTP_END_OK);
 }
 
-/* Even when it reads slower than the time passes. */
-static void what_was_before_until_is_sent_whole(void **state)
+/* This holds even if `until` passes before a slow client has read them. */
+static void all_events_before_until_are_sent(void **state)
 {
     (void)state;
-    happens("x", "a", 1500000001000000000);
-    happens("x", "b", 1500000001000000001);
+    emit("x", "a", 1500000001000000000);
+    emit("x", "b", 1500000001000000001);
     t.unsent = HTTP_STREAM_HIGH + 1;
     ask("?until=1500000002");
-    heard("a ");
+    assert_actions("a ");
     assert_non_null(t.req);
     t.unsent = 0;
     http_exchange_drained(t.req);
-    heard("b ");
+    assert_actions("b ");
     assert_null(t.req);
     assert_int_equal(t.how, HTTP_END_OK);
 }
@@ -276,10 +276,13 @@ static void what_was_before_until_is_sent_whole(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(an_event_has_dockers_members_old_and_new), T(times_are_seconds_fractions_or_dates),
-        T(what_is_no_time_or_filter_is_refused),     T(the_answer_begins_at_once_and_ends_at_until),
-        T(filters_hold_for_past_and_future),         T(a_client_that_does_not_read_is_cut_off),
-        T(what_was_before_until_is_sent_whole),
+        T(event_has_dockers_current_and_legacy_fields),
+        T(times_are_seconds_fractions_or_dates),
+        T(invalid_times_and_filters_are_refused),
+        T(response_starts_at_once_and_ends_at_until),
+        T(filters_apply_to_stored_and_new_events),
+        T(client_that_does_not_read_is_disconnected),
+        T(all_events_before_until_are_sent),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

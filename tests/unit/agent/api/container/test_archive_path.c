@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * docker cp: which file a path means, and what the client is told of it. */
+ * docker cp: how a path is split, and the stat header for it. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
@@ -9,7 +9,7 @@
 #include "agent/api/container/archive_path.h"
 #include "common/base/macro.h"
 
-static void a_path_is_read_as_docker_does(void **state)
+static void paths_are_split_as_by_docker(void **state)
 {
     static const struct {
         const char *path, *folder, *name, *as;
@@ -45,8 +45,8 @@ static void a_path_is_read_as_docker_does(void **state)
     assert_false(archive_path_read(&(struct archive_path){ 0 }, deep));
 }
 
-/* Recorded: docker cp of a folder with mode 0755. */
-static void a_file_is_told_in_go_s_modes(void **state)
+/* The first value was recorded from docker cp of a directory with mode 0755. */
+static void stat_header_uses_go_file_modes(void **state)
 {
     static const struct {
         mode_t mode;
@@ -72,8 +72,8 @@ static void a_file_is_told_in_go_s_modes(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_path_is_read_as_docker_does),
-        cmocka_unit_test(a_file_is_told_in_go_s_modes),
+        cmocka_unit_test(paths_are_split_as_by_docker),
+        cmocka_unit_test(stat_header_uses_go_file_modes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -21,7 +21,7 @@
 static const struct agent_api node = { .hostname = "node1",
                                        .state_dir = "/v",
                                        .images = (struct image_store *)(uintptr_t)16 };
-static struct net_result *on_networks; /* NULL: it is on none */
+static struct net_result *on_networks; /* NULL: the container is on no network */
 
 static struct {
     struct container_view ctr;
@@ -30,7 +30,7 @@ static struct {
     Swarm__V1__StandaloneOptions options;
 } t;
 
-/* ---- in place of the node's modules ---------------------------------------------------------- */
+/* ---- fakes for the node's modules ---- */
 
 static struct image_config image = { .id = "sha256:1",
                                      .cmd = (char *[]){ TEXT("serve"), TEXT("-v") },
@@ -127,8 +127,8 @@ static const char *text(const json_t *o, const char *key)
     return s != NULL ? s : "(none)";
 }
 
-/* Began two hours ago, ended five minutes ago. */
-static void its_status_says_since_when(void **state)
+/* The container started two hours ago and, where it has exited, did so five minutes ago. */
+static void status_shows_the_state_and_its_duration(void **state)
 {
     static const struct {
         bool started, running, paused, restarting;
@@ -173,7 +173,7 @@ static json_t *inspect(void)
     return o;
 }
 
-static void inspect_tells_its_times_and_its_end(void **state)
+static void inspect_shows_times_and_exit_status(void **state)
 {
     const json_t *s;
     json_t *o;
@@ -201,7 +201,7 @@ static void inspect_tells_its_times_and_its_end(void **state)
     json_decref(o);
 }
 
-static void inspect_tells_its_addresses_and_ports(void **state)
+static void inspect_shows_addresses_and_ports(void **state)
 {
     Swarm__V1__PortConfig udp = SWARM__V1__PORT_CONFIG__INIT;
     Swarm__V1__PortConfig tcp = SWARM__V1__PORT_CONFIG__INIT;
@@ -246,10 +246,10 @@ static void inspect_tells_its_addresses_and_ports(void **state)
     json_decref(o);
 }
 
-/* "-v data:/data -v /etc:/e:ro -v cache:/c:rw --mount type=volume,src=more,dst=/m --tmpfs /t -v /anon
- * --mount type=image,src=sha256:1,dst=/i -e GONE --link db --network lan" of an image with a volume of
- * its own. */
-static void inspect_tells_what_was_asked_for(void **state)
+/* The request is "-v data:/data -v /etc:/e:ro -v cache:/c:rw --mount type=volume,src=more,dst=/m
+ * --tmpfs /t -v /anon --mount type=image,src=sha256:1,dst=/i -e GONE --link db --network lan", and
+ * the image declares a volume. */
+static void inspect_shows_the_requested_configuration(void **state)
 {
     static char config[] = "{\"Volumes\":{\"/anon\":{}},\"StopSignal\":\"\"}";
     static char host[] = "{\"Binds\":[\"data:/data\",\"/etc:/e:ro\",\"cache:/c:rw\"],"
@@ -322,10 +322,10 @@ static void inspect_tells_what_was_asked_for(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(its_status_says_since_when, setup),
-        cmocka_unit_test_setup(inspect_tells_its_times_and_its_end, setup),
-        cmocka_unit_test_setup(inspect_tells_its_addresses_and_ports, setup),
-        cmocka_unit_test_setup(inspect_tells_what_was_asked_for, setup),
+        cmocka_unit_test_setup(status_shows_the_state_and_its_duration, setup),
+        cmocka_unit_test_setup(inspect_shows_times_and_exit_status, setup),
+        cmocka_unit_test_setup(inspect_shows_addresses_and_ports, setup),
+        cmocka_unit_test_setup(inspect_shows_the_requested_configuration, setup),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

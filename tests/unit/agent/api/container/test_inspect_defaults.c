@@ -8,7 +8,7 @@
 
 #include "agent/api/container/inspect_defaults.h"
 
-static void becomes(const char *host, const char *member, const char *want)
+static void assert_field(const char *host, const char *member, const char *want)
 {
     json_t *have = json_loads(host, 0, NULL);
     json_t *value = json_loads(want, JSON_DECODE_ANY, NULL);
@@ -20,37 +20,37 @@ static void becomes(const char *host, const char *member, const char *want)
     json_decref(value);
 }
 
-static void what_nobody_asked_for_is_there(void **state)
+static void missing_fields_get_defaults(void **state)
 {
     (void)state;
-    becomes("{}", "PidMode", "\"\"");
-    becomes("{}", "CpuShares", "0");
-    becomes("{}", "Devices", "[]");
-    becomes("{}", "Links", "null");
-    becomes("{}", "PublishAllPorts", "false");
+    assert_field("{}", "PidMode", "\"\"");
+    assert_field("{}", "CpuShares", "0");
+    assert_field("{}", "Devices", "[]");
+    assert_field("{}", "Links", "null");
+    assert_field("{}", "PublishAllPorts", "false");
 }
 
-static void what_somebody_asked_for_stays(void **state)
+static void given_fields_are_kept(void **state)
 {
     (void)state;
-    becomes("{\"PidMode\":\"host\"}", "PidMode", "\"host\"");
-    becomes("{\"CpuShares\":7}", "CpuShares", "7");
-    becomes("{\"LogConfig\":{\"Type\":\"none\"}}", "LogConfig", "{\"Type\":\"none\"}");
+    assert_field("{\"PidMode\":\"host\"}", "PidMode", "\"host\"");
+    assert_field("{\"CpuShares\":7}", "CpuShares", "7");
+    assert_field("{\"LogConfig\":{\"Type\":\"none\"}}", "LogConfig", "{\"Type\":\"none\"}");
 }
 
-static void a_log_driver_has_a_name(void **state)
+static void empty_log_driver_is_shown_as_json_file(void **state)
 {
     (void)state;
-    becomes("{\"LogConfig\":{\"Type\":\"\",\"Config\":{}}}", "LogConfig",
-            "{\"Type\":\"json-file\",\"Config\":{}}");
+    assert_field("{\"LogConfig\":{\"Type\":\"\",\"Config\":{}}}", "LogConfig",
+                 "{\"Type\":\"json-file\",\"Config\":{}}");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_nobody_asked_for_is_there),
-        cmocka_unit_test(what_somebody_asked_for_stays),
-        cmocka_unit_test(a_log_driver_has_a_name),
+        cmocka_unit_test(missing_fields_get_defaults),
+        cmocka_unit_test(given_fields_are_kept),
+        cmocka_unit_test(empty_log_driver_is_shown_as_json_file),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

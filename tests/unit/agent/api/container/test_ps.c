@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * docker top: what ps(1) would show of a machine whose /proc is written here by hand. */
+ * docker top: the output matches ps(1), for a fake /proc that the test writes. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -39,7 +39,7 @@ static int setup(void **state)
     (void)snprintf(path, sizeof(path), "%s/7", dir);
     assert_int_equal(mkdir(path, 0755), 0);
     PUT("passwd", "root:x:0:0::/:/bin/sh\nlong-named:x:33:33::/:/bin/sh\n");
-    /* started 100 s after the machine, 25 s of processor time, a terminal */
+    /* started 100 s after boot, has used 25 s of CPU time, has a terminal */
     PUT("7/stat", "7 (a ) b) S 1 7 7 34817 7 4194560 1 0 0 0 1500 1000 0 0 20 0 3 0 10000 8192000 "
                   "250 0 0");
     PUT("7/status", "Name:\ta\nUid:\t0\t33\t0\t0\nGid:\t0\t34\t0\t0\nVmLck:\t       0 kB\n");
@@ -90,7 +90,7 @@ static void shows(const char *args, const char *titles, const char *want)
     }
 }
 
-static void processes_look_as_from_ps(void **state)
+static void output_matches_ps(void **state)
 {
     (void)state;
     assert_int_equal(setenv("TZ", "UTC", 1), 0);
@@ -104,7 +104,7 @@ static void processes_look_as_from_ps(void **state)
     shows("-e", "PID|TTY|TIME|CMD", "7|pts/1|00:00:25|a ) b");
 }
 
-static void what_ps_knows_alone_is_refused_by_name(void **state)
+static void unsupported_options_and_columns_are_refused_by_name(void **state)
 {
     static const struct {
         const char *args, *text;
@@ -128,8 +128,8 @@ static void what_ps_knows_alone_is_refused_by_name(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(processes_look_as_from_ps),
-        cmocka_unit_test(what_ps_knows_alone_is_refused_by_name),
+        cmocka_unit_test(output_matches_ps),
+        cmocka_unit_test(unsupported_options_and_columns_are_refused_by_name),
     };
 
     return cmocka_run_group_tests(tests, setup, teardown);

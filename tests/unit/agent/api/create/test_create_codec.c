@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What docker run asks for: each option reaches the sandbox, or is refused by name. */
+ * Each option of docker run either reaches the sandbox's specification or is refused by name. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -56,7 +56,7 @@ static int decode(const char *config, const char *host)
     return r;
 }
 
-static const struct container_spec *made(const char *config, const char *host)
+static const struct container_spec *build_spec(const char *config, const char *host)
 {
     struct spec_input in = { .image = &image,
                              .node_hostname = "n",
@@ -73,65 +73,66 @@ static const struct container_spec *made(const char *config, const char *host)
     return t.c;
 }
 
-static void what_to_run(void **state)
+static void process_options_are_decoded(void **state)
 {
     (void)state;
-    assert_string_equal(made("\"Cmd\":[\"a\",\"b\"]", "")->argv[0], "/entry");
+    assert_string_equal(build_spec("\"Cmd\":[\"a\",\"b\"]", "")->argv[0], "/entry");
     assert_string_equal(t.c->argv[2], "b");
-    assert_string_equal(made("\"Entrypoint\":[\"\"],\"Cmd\":\"sh\"", "")->argv[0], "sh");
-    assert_string_equal(made("\"Entrypoint\":\"/x\"", "")->argv[0], "/x");
+    assert_string_equal(build_spec("\"Entrypoint\":[\"\"],\"Cmd\":\"sh\"", "")->argv[0], "sh");
+    assert_string_equal(build_spec("\"Entrypoint\":\"/x\"", "")->argv[0], "/x");
     assert_null(t.c->argv[1]);
-    assert_string_equal(made("\"Env\":[\"A=1\"]", "")->env[0], "A=1");
-    assert_string_equal(made("\"User\":\"5:6\"", "")->user, "5:6");
-    assert_string_equal(made("\"WorkingDir\":\"/w\"", "")->cwd, "/w");
-    assert_string_equal(made("\"Hostname\":\"h\",\"Domainname\":\"d\"", "")->hostname, "h");
+    assert_string_equal(build_spec("\"Env\":[\"A=1\"]", "")->env[0], "A=1");
+    assert_string_equal(build_spec("\"User\":\"5:6\"", "")->user, "5:6");
+    assert_string_equal(build_spec("\"WorkingDir\":\"/w\"", "")->cwd, "/w");
+    assert_string_equal(build_spec("\"Hostname\":\"h\",\"Domainname\":\"d\"", "")->hostname, "h");
     assert_string_equal(t.c->domainname, "d");
-    assert_true(made("\"Tty\":true,\"OpenStdin\":true", "\"ConsoleSize\":[24,80]")->tty);
+    assert_true(build_spec("\"Tty\":true,\"OpenStdin\":true", "\"ConsoleSize\":[24,80]")->tty);
     assert_true(t.c->open_stdin && t.c->tty_rows == 24 && t.c->tty_cols == 80);
-    assert_int_equal(made("\"StopSignal\":\"INT\",\"StopTimeout\":3", "")->stop_signal, 2);
+    assert_int_equal(build_spec("\"StopSignal\":\"INT\",\"StopTimeout\":3", "")->stop_signal, 2);
     assert_int_equal(t.c->stop_grace_ms, 3000);
     assert_int_equal(decode("\"StopSignal\":\"SIGNONE\"", ""), SW_E_INVALID);
     assert_non_null(strstr(t.err.msg, "SIGNONE"));
 }
 
-static void how_it_is_confined(void **state)
+static void security_options_are_decoded(void **state)
 {
     (void)state;
-    assert_true(made("", "\"ReadonlyRootfs\":true")->read_only);
-    assert_true(made("", "\"Privileged\":true")->privileged);
-    assert_true(made("", "\"Init\":true")->init);
-    assert_string_equal(made("", "\"CapAdd\":[\"NET_ADMIN\"]")->cap_add[0], "NET_ADMIN");
-    assert_string_equal(made("", "\"CapDrop\":[\"ALL\"]")->cap_drop[0], "ALL");
-    assert_string_equal(made("", "\"GroupAdd\":[\"9\"]")->groups[0], "9");
-    assert_true(made("", "\"SecurityOpt\":[\"no-new-privileges\"]")->no_new_privs);
-    assert_int_equal(made("", "\"SecurityOpt\":[\"seccomp=unconfined\"]")->seccomp,
+    assert_true(build_spec("", "\"ReadonlyRootfs\":true")->read_only);
+    assert_true(build_spec("", "\"Privileged\":true")->privileged);
+    assert_true(build_spec("", "\"Init\":true")->init);
+    assert_string_equal(build_spec("", "\"CapAdd\":[\"NET_ADMIN\"]")->cap_add[0], "NET_ADMIN");
+    assert_string_equal(build_spec("", "\"CapDrop\":[\"ALL\"]")->cap_drop[0], "ALL");
+    assert_string_equal(build_spec("", "\"GroupAdd\":[\"9\"]")->groups[0], "9");
+    assert_true(build_spec("", "\"SecurityOpt\":[\"no-new-privileges\"]")->no_new_privs);
+    assert_int_equal(build_spec("", "\"SecurityOpt\":[\"seccomp=unconfined\"]")->seccomp,
                      CONTAINER_SECCOMP_UNCONFINED);
-    assert_true(made("", "\"MaskedPaths\":[]")->unmask);
-    assert_false(made("", "\"MaskedPaths\":null")->unmask);
+    assert_true(build_spec("", "\"MaskedPaths\":[]")->unmask);
+    assert_false(build_spec("", "\"MaskedPaths\":null")->unmask);
     assert_string_equal(
-        made("", "\"Devices\":[{\"PathOnHost\":\"/dev/fuse\",\"PathInContainer\":\"/f\","
-                 "\"CgroupPermissions\":\"r\"}]")
+        build_spec("", "\"Devices\":[{\"PathOnHost\":\"/dev/fuse\",\"PathInContainer\":\"/f\","
+                       "\"CgroupPermissions\":\"r\"}]")
             ->devices[0]
             .source,
         "/dev/fuse");
     assert_string_equal(t.c->devices[0].target, "/f");
     assert_string_equal(t.c->devices[0].permissions, "r");
-    assert_string_equal(made("", "\"DeviceCgroupRules\":[\"c 1:3 r\"]")->device_rules[0],
+    assert_string_equal(build_spec("", "\"DeviceCgroupRules\":[\"c 1:3 r\"]")->device_rules[0],
                         "c 1:3 r");
-    assert_int_equal(made("", "\"PidMode\":\"host\"")->pid_ns, CONTAINER_NS_HOST);
-    assert_int_equal(made("", "\"IpcMode\":\"host\"")->ipc_ns, CONTAINER_NS_HOST);
-    assert_int_equal(made("", "\"UTSMode\":\"host\"")->uts_ns, CONTAINER_NS_HOST);
-    assert_int_equal(made("", "\"CgroupnsMode\":\"host\"")->cgroup_ns, CONTAINER_NS_HOST);
+    assert_int_equal(build_spec("", "\"PidMode\":\"host\"")->pid_ns, CONTAINER_NS_HOST);
+    assert_int_equal(build_spec("", "\"IpcMode\":\"host\"")->ipc_ns, CONTAINER_NS_HOST);
+    assert_int_equal(build_spec("", "\"UTSMode\":\"host\"")->uts_ns, CONTAINER_NS_HOST);
+    assert_int_equal(build_spec("", "\"CgroupnsMode\":\"host\"")->cgroup_ns, CONTAINER_NS_HOST);
 }
 
-static void what_it_may_use(void **state)
+static void resource_limits_are_decoded(void **state)
 {
     const struct container_resources *r;
 
     (void)state;
-    r = &made("", "\"Memory\":67108864,\"MemorySwap\":134217728,\"MemoryReservation\":8388608,"
-                  "\"NanoCpus\":500000000,\"PidsLimit\":50,\"CpuShares\":7,\"CpusetCpus\":\"0\","
-                  "\"CpusetMems\":\"0-0\"")
+    r = &build_spec("",
+                    "\"Memory\":67108864,\"MemorySwap\":134217728,\"MemoryReservation\":8388608,"
+                    "\"NanoCpus\":500000000,\"PidsLimit\":50,\"CpuShares\":7,\"CpusetCpus\":\"0\","
+                    "\"CpusetMems\":\"0-0\"")
              ->resources;
     assert_int_equal(r->memory_bytes, 67108864);
     assert_int_equal(r->memory_swap_bytes, 134217728);
@@ -141,8 +142,8 @@ static void what_it_may_use(void **state)
     assert_int_equal(r->cpu_shares, 7);
     assert_string_equal(r->cpuset_cpus, "0");
     assert_string_equal(r->cpuset_mems, "0-0");
-    r = &made("", "\"BlkioWeight\":50,\"MemorySwappiness\":0,\"OomKillDisable\":true,"
-                  "\"BlkioDeviceWriteIOps\":[{\"Path\":\"/dev/x\",\"Rate\":9}]")
+    r = &build_spec("", "\"BlkioWeight\":50,\"MemorySwappiness\":0,\"OomKillDisable\":true,"
+                        "\"BlkioDeviceWriteIOps\":[{\"Path\":\"/dev/x\",\"Rate\":9}]")
              ->resources;
     assert_int_equal(r->block_weight, 50);
     assert_true(r->swappiness_set && r->swappiness == 0 && r->oom_kill_disable);
@@ -150,28 +151,31 @@ static void what_it_may_use(void **state)
     assert_int_equal(r->block_limits[0].what, CONTAINER_BLOCK_WRITE_IOPS);
     assert_string_equal(r->block_limits[0].device, "/dev/x");
     assert_int_equal(r->block_limits[0].value, 9);
-    assert_string_equal(made("", "\"CgroupParent\":\"/a/b\"")->cgroup_parent, "a/b");
-    r = &made("", "\"CpuPeriod\":50000,\"CpuQuota\":25000")->resources;
+    assert_string_equal(build_spec("", "\"CgroupParent\":\"/a/b\"")->cgroup_parent, "a/b");
+    r = &build_spec("", "\"CpuPeriod\":50000,\"CpuQuota\":25000")->resources;
     assert_int_equal(r->cpu_period_us, 50000);
     assert_int_equal(r->cpu_quota_us, 25000);
-    assert_int_equal(made("", "\"ShmSize\":1048576")->shm_bytes, 1048576);
+    assert_int_equal(build_spec("", "\"ShmSize\":1048576")->shm_bytes, 1048576);
+    assert_int_equal(build_spec("", "\"Ulimits\":[{\"Name\":\"nofile\",\"Soft\":1,\"Hard\":2}]")
+                         ->ulimits[0]
+                         .hard,
+                     2);
+    assert_string_equal(
+        build_spec("", "\"Sysctls\":{\"net.core.somaxconn\":\"99\"}")->sysctls[0].value, "99");
+    assert_int_equal(build_spec("", "\"OomScoreAdj\":5")->oom_score_adj, 5);
     assert_int_equal(
-        made("", "\"Ulimits\":[{\"Name\":\"nofile\",\"Soft\":1,\"Hard\":2}]")->ulimits[0].hard, 2);
-    assert_string_equal(made("", "\"Sysctls\":{\"net.core.somaxconn\":\"99\"}")->sysctls[0].value,
-                        "99");
-    assert_int_equal(made("", "\"OomScoreAdj\":5")->oom_score_adj, 5);
-    assert_int_equal(
-        made("", "\"LogConfig\":{\"Type\":\"json-file\",\"Config\":{\"max-size\":\"1m\"}}")
+        build_spec("", "\"LogConfig\":{\"Type\":\"json-file\",\"Config\":{\"max-size\":\"1m\"}}")
             ->log_bytes,
         1048576);
 }
 
-static void what_is_mounted(void **state)
+static void mounts_are_decoded_and_sorted(void **state)
 {
     (void)state;
-    (void)made("\"Volumes\":{\"/anon\":{}}",
-               "\"Binds\":[\"/etc:/x:ro\",\"vol1:/data\"],\"Tmpfs\":{\"/scratch\":\"size=1m\"},"
-               "\"Mounts\":[{\"Type\":\"bind\",\"Source\":\"/usr\",\"Target\":\"/u\"}]");
+    (void)build_spec(
+        "\"Volumes\":{\"/anon\":{}}",
+        "\"Binds\":[\"/etc:/x:ro\",\"vol1:/data\"],\"Tmpfs\":{\"/scratch\":\"size=1m\"},"
+        "\"Mounts\":[{\"Type\":\"bind\",\"Source\":\"/usr\",\"Target\":\"/u\"}]");
     assert_int_equal(t.c->mounts_len, 5);
     assert_string_equal(t.c->mounts[0].source, "/usr");
     assert_string_equal(t.c->mounts[1].source, "/etc");
@@ -180,15 +184,17 @@ static void what_is_mounted(void **state)
     assert_true(t.c->mounts[2].copy_up && !t.c->mounts[2].read_only);
     assert_string_equal(t.c->mounts[3].tmpfs_options, "size=1m");
     assert_string_equal(t.c->mounts[4].target, "/anon");
-    assert_string_equal(made("", "\"Binds\":[\"/a:/d/sub\",\"/b:/d\"]")->mounts[0].target, "/d");
+    assert_string_equal(build_spec("", "\"Binds\":[\"/a:/d/sub\",\"/b:/d\"]")->mounts[0].target,
+                        "/d");
 }
 
-static void where_it_is_on_the_network(void **state)
+static void networks_and_ports_are_decoded(void **state)
 {
     (void)state;
-    (void)made("\"ExposedPorts\":{\"99/tcp\":{}}",
-               "\"NetworkMode\":\"default\",\"PublishAllPorts\":true,\"PortBindings\":{\"53/udp\":"
-               "[{\"HostIp\":\"127.0.0.1\",\"HostPort\":\"9053\"}]}");
+    (void)build_spec(
+        "\"ExposedPorts\":{\"99/tcp\":{}}",
+        "\"NetworkMode\":\"default\",\"PublishAllPorts\":true,\"PortBindings\":{\"53/udp\":"
+        "[{\"HostIp\":\"127.0.0.1\",\"HostPort\":\"9053\"}]}");
     assert_int_equal(t.ctr->n_networks, 0);
     assert_int_equal(t.ctr->n_ports, 3);
     assert_int_equal(t.ctr->ports[0]->target, 53);
@@ -198,51 +204,54 @@ static void where_it_is_on_the_network(void **state)
     assert_int_equal(t.ctr->ports[1]->target, 99);
     assert_int_equal(t.ctr->ports[2]->target, 80);
     /* a name server's image exposes 53 for both */
-    (void)made("\"ExposedPorts\":{\"53/tcp\":{},\"53/udp\":{}}",
-               "\"PublishAllPorts\":true,\"PortBindings\":{\"53/udp\":[{\"HostPort\":\"53\"}]}");
+    (void)build_spec(
+        "\"ExposedPorts\":{\"53/tcp\":{},\"53/udp\":{}}",
+        "\"PublishAllPorts\":true,\"PortBindings\":{\"53/udp\":[{\"HostPort\":\"53\"}]}");
     assert_int_equal(t.ctr->n_ports, 3);
     assert_int_equal(t.ctr->ports[1]->target, 53);
     assert_int_equal(t.ctr->ports[1]->protocol, SWARM__V1__PORT_CONFIG__PROTOCOL__TCP);
     assert_int_equal(t.ctr->ports[1]->published, 0);
-    assert_int_equal(made("", "\"NetworkMode\":\"host\"")->net_ns, CONTAINER_NS_HOST);
-    (void)made("",
-               "\"PortBindings\":{\"80/tcp\":[{\"HostPort\":\"8000-8010\",\"HostIp\":\"::1\"}]}");
+    assert_int_equal(build_spec("", "\"NetworkMode\":\"host\"")->net_ns, CONTAINER_NS_HOST);
+    (void)build_spec(
+        "", "\"PortBindings\":{\"80/tcp\":[{\"HostPort\":\"8000-8010\",\"HostIp\":\"::1\"}]}");
     assert_int_equal(t.ctr->ports[0]->published, 8000);
     assert_int_equal(t.ctr->ports[0]->published_last, 8010);
     assert_string_equal(t.ctr->ports[0]->host_ip, "::1");
-    (void)made("", "\"NetworkMode\":\"container:5\",\"IpcMode\":\"container:6\"");
+    (void)build_spec("", "\"NetworkMode\":\"container:5\",\"IpcMode\":\"container:6\"");
     assert_string_equal(t.ctr->options->network_of, "5");
     assert_string_equal(t.ctr->options->ipc_of, "6");
-    (void)made("", "\"NetworkMode\":\"none\"");
+    (void)build_spec("", "\"NetworkMode\":\"none\"");
     assert_int_equal(t.ctr->networks[0]->kind, SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE);
-    (void)made("", "\"NetworkMode\":\"lan\"");
+    (void)build_spec("", "\"NetworkMode\":\"lan\"");
     assert_int_equal(t.ctr->n_networks, 1);
     assert_string_equal(t.ctr->networks[0]->name, "lan");
-    (void)made("", "\"Dns\":[\"8.8.8.8\"],\"DnsSearch\":[\"x\"],\"ExtraHosts\":[\"h9:10.0.0.9\"]");
+    (void)build_spec(
+        "", "\"Dns\":[\"8.8.8.8\"],\"DnsSearch\":[\"x\"],\"ExtraHosts\":[\"h9:10.0.0.9\"]");
     assert_string_equal(t.ctr->container->dns->nameservers[0], "8.8.8.8");
     assert_string_equal(t.ctr->container->dns->search[0], "x");
     assert_string_equal(t.ctr->container->hosts[0], "10.0.0.9 h9");
 }
 
-static void how_long_it_lives(void **state)
+static void health_check_and_restart_policy_are_decoded(void **state)
 {
     (void)state;
-    (void)made("\"Healthcheck\":{\"Test\":[\"CMD-SHELL\",\"true\"],\"Interval\":2000000000}",
-               "\"RestartPolicy\":{\"Name\":\"on-failure\",\"MaximumRetryCount\":2}");
+    (void)build_spec("\"Healthcheck\":{\"Test\":[\"CMD-SHELL\",\"true\"],\"Interval\":2000000000}",
+                     "\"RestartPolicy\":{\"Name\":\"on-failure\",\"MaximumRetryCount\":2}");
     assert_int_equal(t.ctr->restart->when, SWARM__V1__CONTAINER_RESTART__WHEN__ON_FAILURE);
     assert_int_equal(t.ctr->restart->max_attempts, 2);
     assert_int_equal(t.ctr->container->health->interval_ns, 2000000000);
-    (void)made("", "\"AutoRemove\":true,\"RestartPolicy\":{\"Name\":\"no\"}");
+    (void)build_spec("", "\"AutoRemove\":true,\"RestartPolicy\":{\"Name\":\"no\"}");
     assert_true(t.ctr->options->auto_remove);
 }
 
-/* "docker run --annotation a=b": for runtimes that know it; ours keeps it to be shown. */
+/* "docker run --annotation a=b" is meant for other runtimes. It is stored only so that inspect
+ * shows it. */
 static void annotations_are_kept(void **state)
 {
     json_t *shown;
 
     (void)state;
-    (void)made("", "\"Annotations\":{\"a\":\"b\"}");
+    (void)build_spec("", "\"Annotations\":{\"a\":\"b\"}");
     shown = json_loadb((const char *)t.ctr->options->host_config.data,
                        t.ctr->options->host_config.len, 0, NULL);
     assert_string_equal(
@@ -250,12 +259,12 @@ static void annotations_are_kept(void **state)
     json_decref(shown);
 }
 
-static void the_rest_is_refused_by_name(void **state)
+static void invalid_and_unsupported_options_are_refused_by_name(void **state)
 {
     static const struct {
         const char *host;
         int code;
-        const char *says;
+        const char *message;
     } cases[] = {
         { "\"NetworkMode\":\"container:\"", SW_E_INVALID, "container:<name|id>" },
         { "\"NetworkMode\":\"container:x\",\"Dns\":[\"1.1.1.1\"]", SW_E_INVALID,
@@ -307,10 +316,10 @@ static void the_rest_is_refused_by_name(void **state)
     for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
         int r = decode("", cases[i].host);
 
-        if (r != cases[i].code || strstr(t.err.msg, cases[i].says) == NULL)
+        if (r != cases[i].code || strstr(t.err.msg, cases[i].message) == NULL)
             fail_msg("%s: %d %s", cases[i].host, r, t.err.msg);
     }
-    /* what clients write out without having been told */
+    /* zero values that clients send by default are accepted */
     assert_int_equal(
         decode("\"OnBuild\":null,\"Domainname\":\"\"",
                "\"MemorySwappiness\":-1,\"ConsoleSize\":[0,0],\"BlkioWeightDevice\":[],"
@@ -318,12 +327,12 @@ static void the_rest_is_refused_by_name(void **state)
         0);
 }
 
-/* The last value on either side is taken. */
-static void limits_are_where_docker_has_them(void **state)
+/* Each bound is accepted, and the next value beyond it is refused. */
+static void limits_have_dockers_ranges(void **state)
 {
     static const struct {
         const char *name;
-        long long least, most; /* 0: there is none */
+        long long least, most; /* 0: no upper bound */
     } limits[] = {
         { "Memory", 6 << 20, 0 },    { "MemoryReservation", 6 << 20, 0 },
         { "BlkioWeight", 10, 1000 }, { "CpuPeriod", 1000, 1000000 },
@@ -341,7 +350,7 @@ static void limits_are_where_docker_has_them(void **state)
             int r;
 
             if (tried[k] <= 0 && k == 1)
-                continue; /* 0 and -1 stand for none */
+                continue; /* 0 and -1 mean unset */
             (void)snprintf(host, sizeof(host), "\"%s\":%lld", limits[i].name, tried[k]);
             r = decode("", host);
             if (r != (k % 2 == 0 ? 0 : SW_E_INVALID))
@@ -350,14 +359,14 @@ static void limits_are_where_docker_has_them(void **state)
     }
 }
 
-static void an_update_changes_what_it_names(void **state)
+static void update_changes_only_the_given_fields(void **state)
 {
     json_t *shown;
     json_t *body = json_loads(
         "{\"Memory\":0,\"PidsLimit\":9,\"RestartPolicy\":{\"Name\":\"always\"}}", 0, NULL);
 
     (void)state;
-    (void)made("", "\"Memory\":67108864,\"PidsLimit\":5");
+    (void)build_spec("", "\"Memory\":67108864,\"PidsLimit\":5");
     assert_int_equal(update_decode(t.ctr, body, &t.err), 0);
     assert_int_equal(t.ctr->resources->limits->memory_bytes, 67108864);
     assert_int_equal(t.ctr->resources->limits->pids, 9);
@@ -369,13 +378,13 @@ static void an_update_changes_what_it_names(void **state)
     json_decref(body);
 }
 
-static void an_update_of_the_memory_leaves_the_sum_with_swap(void **state)
+static void memory_update_keeps_the_total_of_memory_and_swap(void **state)
 {
     json_t *more = json_loads("{\"Memory\":83886080}", 0, NULL);
     json_t *too_much = json_loads("{\"Memory\":209715200}", 0, NULL);
 
     (void)state;
-    (void)made("", "\"Memory\":67108864,\"MemorySwap\":134217728");
+    (void)build_spec("", "\"Memory\":67108864,\"MemorySwap\":134217728");
     assert_int_equal(update_decode(t.ctr, more, &t.err), 0);
     assert_int_equal(t.ctr->resources->limits->memory_bytes, 83886080);
     assert_int_equal(t.ctr->resources->swap_bytes->value, 134217728 - 83886080);
@@ -394,17 +403,17 @@ static int teardown(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(what_to_run, teardown),
-        cmocka_unit_test_teardown(how_it_is_confined, teardown),
-        cmocka_unit_test_teardown(what_it_may_use, teardown),
-        cmocka_unit_test_teardown(what_is_mounted, teardown),
-        cmocka_unit_test_teardown(where_it_is_on_the_network, teardown),
-        cmocka_unit_test_teardown(how_long_it_lives, teardown),
+        cmocka_unit_test_teardown(process_options_are_decoded, teardown),
+        cmocka_unit_test_teardown(security_options_are_decoded, teardown),
+        cmocka_unit_test_teardown(resource_limits_are_decoded, teardown),
+        cmocka_unit_test_teardown(mounts_are_decoded_and_sorted, teardown),
+        cmocka_unit_test_teardown(networks_and_ports_are_decoded, teardown),
+        cmocka_unit_test_teardown(health_check_and_restart_policy_are_decoded, teardown),
         cmocka_unit_test_teardown(annotations_are_kept, teardown),
-        cmocka_unit_test_teardown(the_rest_is_refused_by_name, teardown),
-        cmocka_unit_test_teardown(limits_are_where_docker_has_them, teardown),
-        cmocka_unit_test_teardown(an_update_changes_what_it_names, teardown),
-        cmocka_unit_test_teardown(an_update_of_the_memory_leaves_the_sum_with_swap, teardown),
+        cmocka_unit_test_teardown(invalid_and_unsupported_options_are_refused_by_name, teardown),
+        cmocka_unit_test_teardown(limits_have_dockers_ranges, teardown),
+        cmocka_unit_test_teardown(update_changes_only_the_given_fields, teardown),
+        cmocka_unit_test_teardown(memory_update_keeps_the_total_of_memory_and_swap, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

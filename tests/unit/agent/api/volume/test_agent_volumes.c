@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * /volumes and /system/df: shapes, codes and texts of a real daemon. */
+ * /volumes and /system/df return the JSON, status codes and messages of dockerd. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -120,8 +120,8 @@ static json_t *ask(const char *method, const char *target, const char *body, int
     return v;
 }
 
-static void says(const char *method, const char *target, const char *body, int status,
-                 const char *message)
+static void assert_error(const char *method, const char *target, const char *body, int status,
+                         const char *message)
 {
     json_t *v = ask(method, target, body, status);
 
@@ -129,7 +129,7 @@ static void says(const char *method, const char *target, const char *body, int s
     json_decref(v);
 }
 
-static void one_is_shown_as_docker_does(void **state)
+static void volume_json_matches_dockers(void **state)
 {
     static const char *const nulls[] = { "Labels", "Options" };
     char want[128];
@@ -161,31 +161,33 @@ static void one_is_shown_as_docker_does(void **state)
     json_decref(v);
 }
 
-static void refusals_are_dockers(void **state)
+static void invalid_requests_get_dockers_errors(void **state)
 {
     (void)state;
-    says(CREATE("{\"Name\":\"v9\",\"Driver\":\"nodrv\"}"), 404,
-         "create v9: error looking up volume plugin nodrv: plugin \"nodrv\" not found");
-    says(CREATE("{\"Name\":\"a/b\"}"), 400,
-         "create a/b: \"a/b\" includes invalid characters for a local volume name, only "
-         "\"[a-zA-Z0-9][a-zA-Z0-9_.-]\" are allowed. If you intended to pass a host directory, use "
-         "absolute path");
-    says(CREATE("{\"Name\":\"v\",\"ClusterVolumeSpec\":{}}"), 501,
-         "cluster volumes (ClusterVolumeSpec) are not supported by swarmd");
+    assert_error(CREATE("{\"Name\":\"v9\",\"Driver\":\"nodrv\"}"), 404,
+                 "create v9: error looking up volume plugin nodrv: plugin \"nodrv\" not found");
+    assert_error(
+        CREATE("{\"Name\":\"a/b\"}"), 400,
+        "create a/b: \"a/b\" includes invalid characters for a local volume name, only "
+        "\"[a-zA-Z0-9][a-zA-Z0-9_.-]\" are allowed. If you intended to pass a host directory, use "
+        "absolute path");
+    assert_error(CREATE("{\"Name\":\"v\",\"ClusterVolumeSpec\":{}}"), 501,
+                 "cluster volumes (ClusterVolumeSpec) are not supported by swarmd");
     json_decref(ask(CREATE("{\"Name\":7}"), 400));
     json_decref(ask(CREATE("{\"Labels\":{\"a\":7}}"), 400));
     json_decref(ask(CREATE("[]"), 400));
-    says("GET", "/volumes/nosuch", NULL, 404, "get nosuch: no such volume");
-    says("DELETE", "/volumes/nosuch", NULL, 404, "get nosuch: no such volume");
+    assert_error("GET", "/volumes/nosuch", NULL, 404, "get nosuch: no such volume");
+    assert_error("DELETE", "/volumes/nosuch", NULL, 404, "get nosuch: no such volume");
     json_decref(ask("DELETE", "/volumes/nosuch?force=1", NULL, 204));
     json_decref(ask(CREATE("{\"Name\":\"used\"}"), 201));
-    says("DELETE", "/volumes/used?force=1", NULL, 409, "remove used: volume is in use - [abc]");
-    says("GET", "/system/df?type=disk", NULL, 400, "unknown object type: disk");
-    says("GET", "/volumes?filters=%7B%22size%22%3A%5B%221%22%5D%7D", NULL, 400,
-         "Invalid filter 'size'");
+    assert_error("DELETE", "/volumes/used?force=1", NULL, 409,
+                 "remove used: volume is in use - [abc]");
+    assert_error("GET", "/system/df?type=disk", NULL, 400, "unknown object type: disk");
+    assert_error("GET", "/volumes?filters=%7B%22size%22%3A%5B%221%22%5D%7D", NULL, 400,
+                 "Invalid filter 'size'");
 }
 
-static void they_are_filtered(void **state)
+static void volumes_are_filtered(void **state)
 {
     static const struct {
         const char *key, *value;
@@ -214,7 +216,7 @@ static void they_are_filtered(void **state)
     }
 }
 
-/* Return: how many went. */
+/* Return: the number of volumes removed. */
 static size_t prune(const char *version, const char *filters, json_int_t bytes)
 {
     char target[128];
@@ -230,7 +232,7 @@ static size_t prune(const char *version, const char *filters, json_int_t bytes)
     return n;
 }
 
-static void pruning_spares_what_has_a_name_a_user_or_the_wrong_label(void **state)
+static void prune_keeps_named_used_and_filtered_volumes(void **state)
 {
     (void)state;
     json_decref(ask(CREATE("{\"Name\":\"used\"}"), 201));
@@ -248,7 +250,7 @@ static void pruning_spares_what_has_a_name_a_user_or_the_wrong_label(void **stat
     assert_int_equal(volumes_count(t.volumes), 1);
 }
 
-static void the_disks_usage_is_told_by_owner(void **state)
+static void disk_usage_is_reported_by_type(void **state)
 {
     json_t *v;
     const json_t *one;
@@ -261,7 +263,7 @@ static void the_disks_usage_is_told_by_owner(void **state)
     put("containers/abc/upper/etc/file", "123");
     v = ask("GET", "/system/df", NULL, 200);
     assert_int_equal(json_array_size(json_object_get(v, "Volumes")),
-                     1); /* the other is elsewhere */
+                     1); /* the tmpfs volume is not stored on this disk */
     one = json_object_get(json_array_get(json_object_get(v, "Volumes"), 0), "UsageData");
     assert_int_equal(json_integer_value(json_object_get(one, "Size")), 7);
     assert_int_equal(json_integer_value(json_object_get(one, "RefCount")), 1);
@@ -282,11 +284,9 @@ int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        T(one_is_shown_as_docker_does),
-        T(refusals_are_dockers),
-        T(they_are_filtered),
-        T(pruning_spares_what_has_a_name_a_user_or_the_wrong_label),
-        T(the_disks_usage_is_told_by_owner),
+        T(volume_json_matches_dockers),    T(invalid_requests_get_dockers_errors),
+        T(volumes_are_filtered),           T(prune_keeps_named_used_and_filtered_volumes),
+        T(disk_usage_is_reported_by_type),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
