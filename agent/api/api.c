@@ -11,11 +11,12 @@
 /* The first route that matches is taken, so the order matters where patterns overlap: api_services
  * comes before the wildcards of api_swarm, and api_absent comes last. */
 static const struct api_table *const tables[] = {
-    &api_system,          &api_images,  &api_transfer,    &api_registry,   &api_search,
-    &api_distribution,    &api_build,   &api_build_cache, &api_containers, &api_lifecycle,
-    &api_container_prune, &api_commit,  &api_logs_stats,  &api_attach,     &api_archive,
-    &api_top_resize,      &api_execs,   &api_services,    &api_swarm,      &api_networks,
-    &api_network_connect, &api_volumes, &api_system_df,   &api_events,     &api_absent,
+    &api_system,          &api_images,        &api_transfer,    &api_registry,   &api_search,
+    &api_distribution,    &api_build,         &api_build_cache, &api_containers, &api_lifecycle,
+    &api_container_prune, &api_commit,        &api_logs_stats,  &api_attach,     &api_archive,
+    &api_top_resize,      &api_execs,         &api_services,    &api_swarm,      &api_networks,
+    &api_network_connect, &api_network_prune, &api_volumes,     &api_system_df,  &api_events,
+    &api_absent,
 };
 
 int agent_api_init(struct agent_api *a, struct sw_err *err)

@@ -21,8 +21,8 @@ struct api_table {
 extern const struct api_table api_system, api_images, api_transfer, api_registry, api_search,
     api_distribution, api_build, api_build_cache, api_containers, api_lifecycle,
     api_container_prune, api_commit, api_logs_stats, api_attach, api_archive, api_top_resize,
-    api_execs, api_services, api_swarm, api_networks, api_network_connect, api_volumes,
-    api_system_df, api_events, api_absent;
+    api_execs, api_services, api_swarm, api_networks, api_network_connect, api_network_prune,
+    api_volumes, api_system_df, api_events, api_absent;
 
 /** api_proxy() - an http_handler that forwards the request to the manager on this node, or refuses
  * it with Docker's message if there is none. */

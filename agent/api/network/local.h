@@ -31,7 +31,4 @@ void network_local_remove(struct http_request *req, const struct agent_api *a,
 void network_local_emit(struct event_log *events, const char *action, const char *id,
                         const char *name, const char *driver);
 
-/** network_prune() - a http_handler; @arg: struct agent_api */
-void network_prune(struct http_request *req, void *arg);
-
 #endif

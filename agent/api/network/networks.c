@@ -379,7 +379,6 @@ static void on_create(struct http_request *req, void *arg)
 static const struct http_route routes[] = {
     { "GET", "/networks", on_list, HTTP_BODY_WHOLE, 0 },
     { "POST", "/networks/create", on_create, HTTP_BODY_WHOLE, 0 },
-    { "POST", "/networks/prune", network_prune, HTTP_BODY_WHOLE, 0 },
     { "GET", "/networks/{id}", on_inspect, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/networks/{id}", on_delete, HTTP_BODY_WHOLE, 0 },
 };

@@ -180,7 +180,7 @@ static void next_of_node(struct prune *p)
     ask_swarm(p);
 }
 
-void network_prune(struct http_request *req, void *arg)
+static void on_prune(struct http_request *req, void *arg)
 {
     static const char *const allowed[] = { "until", "label", "label!", NULL };
     struct prune *p = sw_calloc(1, sizeof(*p));
@@ -203,3 +203,8 @@ void network_prune(struct http_request *req, void *arg)
     p->left = network_local_list(p->a->net);
     next_of_node(p);
 }
+
+static const struct http_route routes[] = {
+    { "POST", "/networks/prune", on_prune, HTTP_BODY_WHOLE, 0 },
+};
+const struct api_table api_network_prune = { routes, SW_ARRAY_LEN(routes) };
