@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * adopt.c - after a restart of swarmd: find the containers of before.
+ * adopt.c - adoption: finding the state of the recorded containers after a restart of swarmd.
  *
- *   rows of the node's file -> container_adopt() each -> every one has told what it is
- *     -> net_readopt() of the living -> sweep of what nobody knows -> their owners go on
+ * The steps are: container_adopt() for each record; wait until every shim has reported a state;
+ * net_readopt() for the living containers; remove sandboxes and bundles without a record; call
+ * done().
  *
- * Nobody hears of a container before all of that: it then begins with what is true. */
+ * Owners get no callbacks during adoption, so they begin with the final stages. */
 #include <dirent.h>
 #include <errno.h>
 #include <signal.h>
@@ -17,20 +18,22 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 
-#define SETTLE_MS 3000 /* so long shims may take to answer, without a word about it */
-#define QUIET_MS  50 /* a container that runs says so at once: what says no more is only created */
+#define SETTLE_MS 3000 /* how long shims may take to answer before a warning is logged */
+/* A shim reports "started" right after "created". If nothing follows within this time, the
+ * container has not been started. */
+#define QUIET_MS 50
 /* A shim that says nothing, perhaps because a disk takes no log for a while, is waited for: not
  * longer than the managers wait for the node, nor than an order does that came meanwhile. */
 #define SILENT_MS 5000
 
 struct adoption {
-    struct ctr_table *all; /* NULL: they are freed, and only net_readopt() is waited for */
+    struct ctr_table *all; /* NULL if the table was freed while net_readopt() was pending */
     struct sw_timer settle;
     size_t n;
     int64_t began_ns;
     bool late; /* SETTLE_MS are over */
     bool over;
-    bool readopting; /* net_readopt()'s last callback has not come yet */
+    bool readopting; /* net_readopt() has not called done() yet */
     void (*done)(void *arg);
     void *arg;
 };
@@ -48,7 +51,7 @@ void adoption_free(struct ctr_table *all)
         sw_free(a);
 }
 
-/* ---- what nobody knows ----------------------------------------------------------------------- */
+/* ---- sandboxes and bundles without a record -------------------------------------------------- */
 
 static bool is_known(const char *id, void *data)
 {
@@ -102,7 +105,7 @@ static void sweep(struct ctr_table *all)
     sweep_bundles(all);
 }
 
-/* ---- the end --------------------------------------------------------------------------------- */
+/* ---- completion ------------------------------------------------------------------------------ */
 
 static void finish_network(struct ctr *ctr)
 {
@@ -143,7 +146,8 @@ static void finish(void *arg)
             ctr_log_forward_found(ctr);
         if (ctr->stage == CTR_RUNNING)
             ctr_health_start(ctr);
-        else if (ctr->stage == CTR_DEAD || ctr->stage == CTR_PREPARED) /* it was about to start */
+        /* A PREPARED container may have been in the middle of a restart. */
+        else if (ctr->stage == CTR_DEAD || ctr->stage == CTR_PREPARED)
             ctr_restart_ended(ctr, true);
     }
     sweep(all);
@@ -184,7 +188,7 @@ static bool has_network(const struct ctr *ctr)
            (!spec->ports_at_start || (ctr->record->n_ports > 0 && spec->restart == NULL));
 }
 
-/* What net_attach() was told, with the ports that were chosen then. */
+/* Lists the networks to adopt, with the ports that were chosen when they were attached. */
 static int living(struct ctr_table *all, struct ctr_attach *out, struct net_attach *list, size_t *n)
 {
     *n = 0;
@@ -336,7 +340,8 @@ static void adopt_one(struct ctr *ctr)
     mark_lost(ctr);
 }
 
-/* Its owner does not know it: an older version ran meanwhile, and removed or replaced it. */
+/* A container is unclaimed if it belonged to a build step, or if an older version of swarmd has
+ * removed or replaced its task. */
 static void drop_unclaimed(struct ctr_table *all)
 {
     sw_list_each_safe(l, &all->list)
@@ -354,7 +359,7 @@ static void drop_unclaimed(struct ctr_table *all)
 void ctr_table_start(struct ctr_table *all, bool complete, void (*done)(void *arg), void *arg)
 {
     struct adoption *a = sw_calloc(1, sizeof(*a));
-    bool asked = false; /* a shim, which answers later */
+    bool asked = false; /* some shim has yet to answer */
     struct sw_err err;
 
     if (a == NULL || sw_timer_init(&a->settle, all->o.loop, on_settle, a, &err) < 0) {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * attach.c - a container's network: what was asked for, in the words of agent/net. */
+ * attach.c - translates a container's network configuration for agent/net, and attaches and
+ * detaches it. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +13,7 @@
 #include "common/base/ip.h"
 #include "proto/pb.h"
 
-/* ---- what net wants to know ------------------------------------------------------------------ */
+/* ---- the argument of net_attach() ------------------------------------------------------------ */
 
 static enum net_proto to_net(Swarm__V1__PortConfig__Protocol p)
 {
@@ -28,7 +29,7 @@ static Swarm__V1__PortConfig__Protocol from_net(enum net_proto p)
                                          : SWARM__V1__PORT_CONFIG__PROTOCOL__TCP);
 }
 
-/* "02:42:ac:11:00:02", "": 0 */
+/* Parses "02:42:ac:11:00:02". An empty text gives zeroes. */
 static void read_mac(const char *text, uint8_t out[6])
 {
     memset(out, 0, 6);
@@ -48,7 +49,7 @@ static void add_networks(const Swarm__V1__ContainerConfig *s, struct ctr_attach 
         const Swarm__V1__NetworkAttachment *at = s->networks[i];
 
         if (at->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__BRIDGE) {
-            out->a.egress = NET_EGRESS_ALWAYS; /* all there is to that network */
+            out->a.egress = NET_EGRESS_ALWAYS; /* the default bridge is the egress interface */
             out->a.bridge = standalone;
             read_mac(at->mac, out->a.mac);
             continue;
@@ -67,7 +68,7 @@ static void add_networks(const Swarm__V1__ContainerConfig *s, struct ctr_attach 
     out->a.attachments = out->nets;
 }
 
-/* @host_addr: of those that name none; 0: all of the node. */
+/* @host_addr: default for ports that specify no host address; 0 means all addresses. */
 static void add_ports(const Swarm__V1__ContainerConfig *s, uint32_t host_addr,
                       struct ctr_attach *out)
 {
@@ -291,8 +292,8 @@ bool ctr_shares_network(const struct ctr *ctr)
     return o != NULL && o->network_of[0] != '\0';
 }
 
-/* In the node's network, another container's or none: nothing is made, and published ports are the
- * program's own. */
+/* In the modes host, container: and none, only /etc/hosts and /etc/resolv.conf are written. No
+ * ports are published. */
 static void attach_apart(struct ctr *ctr, const struct net_attach *a)
 {
     bool host = spec_network(ctr_spec(ctr)) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST;

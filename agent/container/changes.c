@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Source: kernel Documentation/filesystems/overlayfs.rst; moby pkg/archive/changes.go: a folder
- * counts as modified when something in it has come or gone, or when it itself has changed. */
+ * changes.c - compares a writable overlayfs layer with the layers below it.
+ *
+ * A directory is reported as modified if an entry was added to it or removed from it, or if its own
+ * metadata changed. Source: kernel Documentation/filesystems/overlayfs.rst; moby
+ * pkg/archive/changes.go. */
 #include "agent/container/changes.h"
 
 #include <dirent.h>
@@ -24,7 +27,7 @@
 #define LAYERS_MAX 128
 #define DEPTH_MAX  400
 
-/* One folder as the image has it: a descriptor of each layer that has a part in it, highest first. */
+/* A directory of the image: one descriptor for each layer that contributes to it, highest first. */
 struct merged {
     int fd[LAYERS_MAX];
     size_t n;
@@ -48,7 +51,7 @@ static bool is_opaque(int fd)
     return fgetxattr(fd, "trusted.overlay.opaque", &v, 1) == 1 && v == 'y';
 }
 
-/* @name in the image. @inside: filled when it is a folder. Return: false: there is none. */
+/* Looks up @name in the image. @inside: filled if it is a directory. Return: whether it exists. */
 static bool look_up(const struct merged *in, const char *name, struct stat *st,
                     struct merged *inside)
 {
@@ -101,11 +104,11 @@ static bool same_folder(const struct stat *a, const struct stat *b)
 }
 
 static int compare(struct changes *c, int upper, const struct merged *image, const char *path,
-                   bool told, unsigned depth);
+                   bool listed, unsigned depth);
 
-/* @told: its folder is in the list. */
+/* @listed: whether @folder is in the list of changes already. */
 static int compare_one(struct changes *c, int upper, const struct merged *image, const char *folder,
-                       const char *name, bool *told, unsigned depth)
+                       const char *name, bool *listed, unsigned depth)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/%s", folder, name);
     SW_CLEANUP(sw_close_ptr) int fd = -1;
@@ -113,24 +116,24 @@ static int compare_one(struct changes *c, int upper, const struct merged *image,
     struct stat now;
     struct stat was = { 0 };
     bool existed;
-    bool tells;
+    bool changed;
     int r = path == NULL || inside == NULL ? -ENOMEM : 0;
 
     if (r < 0 || fstatat(upper, name, &now, AT_SYMLINK_NOFOLLOW) < 0) {
         sw_free(inside);
-        return r; /* or it has gone just now */
+        return r; /* or the entry was just removed */
     }
     existed = look_up(image, name, &was, inside);
     if (!existed && is_whiteout(&now)) {
         sw_free(inside);
         return 0;
     }
-    tells = !(existed && S_ISDIR(now.st_mode) && S_ISDIR(was.st_mode) && same_folder(&now, &was));
-    if ((!existed || is_whiteout(&now)) && !*told && *folder != '\0') {
+    changed = !(existed && S_ISDIR(now.st_mode) && S_ISDIR(was.st_mode) && same_folder(&now, &was));
+    if ((!existed || is_whiteout(&now)) && !*listed && *folder != '\0') {
         r = add(c, folder, CHANGE_MODIFIED);
-        *told = true;
+        *listed = true;
     }
-    if (r == 0 && tells)
+    if (r == 0 && changed)
         r = add(c, path,
                 is_whiteout(&now) ? CHANGE_DELETED
                 : existed         ? CHANGE_MODIFIED
@@ -138,9 +141,9 @@ static int compare_one(struct changes *c, int upper, const struct merged *image,
     if (r == 0 && S_ISDIR(now.st_mode) && depth < DEPTH_MAX) {
         fd = openat(upper, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
         if (fd >= 0 && is_opaque(fd))
-            merged_close(inside); /* another folder of that name */
+            merged_close(inside); /* it replaces the image's directory */
         if (fd >= 0)
-            r = compare(c, fd, inside, path, tells, depth + 1);
+            r = compare(c, fd, inside, path, changed, depth + 1);
     }
     merged_close(inside);
     sw_free(inside);
@@ -148,7 +151,7 @@ static int compare_one(struct changes *c, int upper, const struct merged *image,
 }
 
 static int compare(struct changes *c, int upper, const struct merged *image, const char *path,
-                   bool told, unsigned depth)
+                   bool listed, unsigned depth)
 {
     int fd = fcntl(upper, F_DUPFD_CLOEXEC, 3);
     DIR *list = fd >= 0 ? fdopendir(fd) : NULL;
@@ -163,7 +166,7 @@ static int compare(struct changes *c, int upper, const struct merged *image, con
     }
     while (r == 0 && (d = readdir(list)) != NULL)
         if (strcmp(d->d_name, ".") != 0 && strcmp(d->d_name, "..") != 0)
-            r = compare_one(c, upper, image, path, d->d_name, &told, depth);
+            r = compare_one(c, upper, image, path, d->d_name, &listed, depth);
     (void)closedir(list);
     return r;
 }
@@ -220,7 +223,7 @@ void changes_fini(struct changes *c)
     *c = (struct changes){ 0 };
 }
 
-/* ---- folders in the place of others ---------------------------------------------------------- */
+/* ---- opaque directories ---------------------------------------------------------------------- */
 
 static bool has_reference(int folder, const char *name)
 {

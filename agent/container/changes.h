@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * changes.h - what a container has changed of its image: docker diff.
+ * changes.h - the differences between a container's file system and its image (docker diff).
  *
- * Reads the container's own layer, in which overlayfs keeps whole files, and looks each of them up
- * in the image's. Blocks: for a thread. */
+ * Reads the writable layer, in which overlayfs keeps whole files, and looks each entry up in the
+ * image's layers. These functions block, so they must not run on the loop. */
 #ifndef SWARM_AGENT_CONTAINER_CHANGES_H
 #define SWARM_AGENT_CONTAINER_CHANGES_H
 
@@ -17,20 +17,20 @@ struct change {
     enum change_kind kind;
 };
 
-struct changes { /* in the order of their paths */
+struct changes { /* sorted by path */
     struct change *list;
     size_t n, cap;
 };
 
-/** changes_find() - @lower: the image's layers, lowest first, NULL-terminated; @upper: may not be
- * there yet. Return: 0, changes_fini(); -errno. */
+/** changes_find() - @out: release with changes_fini(). @lower: the image's layers, lowest first,
+ * NULL-terminated. @upper: the writable layer, which need not exist yet. Return: 0; -errno. */
 int changes_find(struct changes *out, const char *const *lower, const char *upper,
                  struct sw_err *err);
 void changes_fini(struct changes *c);
 
-/** changes_opaque() - the folders of @upper that hide those of the image, as UNPACK_DIFF wants them
- * listed. Return: descriptor; SW_E_CONFLICT if @upper cannot be packed because it refers to lower
- * layers (rootfs_features.h); -errno. */
+/** changes_opaque() - list the opaque directories of @upper in the format of UNPACK_DIFF. Return: a
+ * memfd, which the caller closes; SW_E_CONFLICT if @upper cannot be packed because it refers to
+ * lower layers (rootfs_features.h); -errno. */
 int changes_opaque(int upper, struct sw_err *err);
 
 #endif

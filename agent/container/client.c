@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * client.c - who wants to be connected to a process before there is one: docker run, start -a. */
+ * client.c - clients that attach to a container's stdio before it starts: docker run, docker start
+ * -a. */
 #include "agent/container/ctr_priv.h"
 
 void ctr_client_wait(struct ctr *ctr, struct ctr_client *w)

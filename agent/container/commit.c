@@ -14,12 +14,12 @@
 #include "common/io/file.h"
 #include "common/io/thread_job.h"
 
-#define LOOK_MS 60000 /* it reads all folders */
+#define SCAN_MS 60000 /* the scan reads every directory of the layer */
 
 struct commit {
     struct uv_loop_s *loop;
     struct unpackers *unpackers;
-    struct sw_thread_job *look;
+    struct sw_thread_job *scan;
     struct copy *copy;
     struct image_op *op;
     struct commit_events events;
@@ -28,8 +28,8 @@ struct commit {
 
 void commit_cancel(struct commit *k)
 {
-    if (k->look != NULL)
-        sw_thread_job_cancel(k->look);
+    if (k->scan != NULL)
+        sw_thread_job_cancel(k->scan);
     if (k->copy != NULL)
         copy_cancel(k->copy);
     if (k->op != NULL)
@@ -137,7 +137,7 @@ static void on_layer(void *arg, void *data, const struct sw_err *err)
     struct copy_options o = { .loop = k->loop, .unpackers = k->unpackers, .flags = UNPACK_DIFF };
     struct sw_err local;
 
-    k->look = NULL;
+    k->scan = NULL;
     if (err != NULL) {
         fail(k, err);
         return;
@@ -156,15 +156,15 @@ int commit_layer(struct commit *k, const char *upper, struct sw_err *err)
                                            .free = layer_free,
                                            .data = l,
                                            .arg = k,
-                                           .deadline_ms = LOOK_MS,
+                                           .deadline_ms = SCAN_MS,
                                            .what = "read a container's layer" };
     int r;
 
     if (l == NULL)
-        return sw_err_set(err, -ENOMEM, "keep a layer");
+        return sw_err_set(err, -ENOMEM, "commit a layer");
     *l = (struct layer){ sw_strdup(upper), -1, -1 };
-    r = l->path != NULL ? sw_thread_job_start(&k->look, k->loop, &job, err)
-                        : sw_err_set(err, -ENOMEM, "keep a layer");
+    r = l->path != NULL ? sw_thread_job_start(&k->scan, k->loop, &job, err)
+                        : sw_err_set(err, -ENOMEM, "commit a layer");
     if (r < 0)
         layer_free(l);
     return r;
@@ -178,7 +178,7 @@ int commit_start(struct commit **out, struct uv_loop_s *loop, struct image_store
     struct commit *k = sw_calloc(1, sizeof(*k));
 
     if (k == NULL)
-        return sw_err_set(err, -ENOMEM, "keep an image");
+        return sw_err_set(err, -ENOMEM, "commit an image");
     *k = (struct commit){ .loop = loop, .unpackers = image_unpackers(images), .events = *events };
     if (image_import(images, &k->op, what, &cb, k, err) < 0) {
         sw_free(k);

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * commit.h - what a container, or a step of a build, has changed becomes an image.
+ * commit.h - turns the writable layer of a container or build step into an image (docker commit).
  *
- *   LOOKING into its layer, on a thread -> PACKING: a tar of that, which the image store reads ->
- *   done() when the image is on the disk */
+ * A thread scans the layer for opaque directories. swarm-unpack then packs it as a tar stream,
+ * which the image store imports. done() is called when the image is on the disk. */
 #ifndef SWARM_AGENT_CONTAINER_COMMIT_H
 #define SWARM_AGENT_CONTAINER_COMMIT_H
 
@@ -14,20 +14,22 @@ struct commit; /* opaque */
 struct uv_loop_s;
 
 struct commit_events {
-    void (*packed)(void *arg); /* the layer may change again; may be NULL */
-    /** done() - once, the last; the keep is gone. @image: its id, NULL with @err. */
+    void (*packed)(void *arg); /* the layer has been read and may change again; may be NULL */
+    /** done() - called once and last; the commit has been freed. @image: the new image's id, or
+     * NULL with @err. */
     void (*done)(void *arg, const char *image, const struct sw_err *err);
     void *arg;
 };
 
-/** commit_start() - @loop, @images: borrowed until done(); @events: copied. Return: 0; as
- * image_import(). */
+/** commit_start() - @out: valid until done() or commit_cancel(). @loop, @images: borrowed until
+ * then. @events: copied. Return: as image_import(). */
 int commit_start(struct commit **out, struct uv_loop_s *loop, struct image_store *images,
                  const struct image_import *what, const struct commit_events *events,
                  struct sw_err *err);
-/** commit_layer() - @upper: a layer of overlayfs that rests until packed(); copied. To follow, unless
- * what->no_layer. Return: 0; < 0: commit_cancel() is to follow. */
+/** commit_layer() - supply the layer; must follow commit_start() unless what->no_layer is set.
+ * @upper: copied; an overlayfs upper directory that must not change until packed(). Return: 0; <
+ * 0, after which the caller calls commit_cancel(). */
 int commit_layer(struct commit *k, const char *upper, struct sw_err *err);
-void commit_cancel(struct commit *k); /* no event follows */
+void commit_cancel(struct commit *k); /* frees it; no callback follows */
 
 #endif

@@ -14,15 +14,15 @@
 #include "common/base/macro.h"
 
 struct copy {
-    uv_pipe_t tar; /* our end */
+    uv_pipe_t tar; /* our end of the pipe */
     uv_async_t async;
     unsigned open_handles;
     bool tar_ended, tar_closed, thread_ended;
     struct copy_events events;
-    bool told; /* or canceled */
+    bool finished; /* done() was called, or the copy was cancelled */
     struct unpackers *unpackers;
 
-    /* the thread's, while it runs */
+    /* These belong to the thread while it runs. */
     uv_thread_t thread;
     struct child child;
     char *name, *as;
@@ -45,7 +45,7 @@ static int run(struct copy *c, struct child *child, struct sw_err *err)
     int r =
         f != NULL ? child_start(child, &c->job, err) : sw_err_set(err, -ENOMEM, "out of memory");
 
-    /* these ends are the program's alone now: both sides see each other go */
+    /* Close our copy of the child's end of the pipe, so that each side sees end-of-file. */
     sw_close_ptr(c->job.job == UNPACK_COPY_IN ? &c->job.in : &c->job.out);
     while (r == 0) {
         r = child_read(child, c->cancel_fd, f, err);
@@ -100,12 +100,12 @@ static void close_tar(struct copy *c)
     uv_close((uv_handle_t *)&c->tar, on_closed);
 }
 
-/* Its last word has come, and all of the tar. */
-static void settle(struct copy *c)
+/* Reports the result once the child has exited and the whole archive has been read. */
+static void finish_if_done(struct copy *c)
 {
-    if (!c->thread_ended || c->told || (c->result == 0 && !c->tar_ended))
+    if (!c->thread_ended || c->finished || (c->result == 0 && !c->tar_ended))
         return;
-    c->told = true;
+    c->finished = true;
     close_tar(c);
     c->events.done(c->events.arg, c->result < 0 ? &c->err : NULL);
 }
@@ -118,7 +118,7 @@ static void on_thread_end(uv_async_t *async)
     c->thread_ended = true;
     unpackers_back(c->unpackers, &c->child);
     uv_close((uv_handle_t *)&c->async, on_closed);
-    settle(c);
+    finish_if_done(c);
 }
 
 static void on_alloc(uv_handle_t *h, size_t suggested, uv_buf_t *buf)
@@ -134,7 +134,7 @@ static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
 {
     struct copy *c = s->data;
 
-    if (n == 0 || c->told)
+    if (n == 0 || c->finished)
         return;
     if (n > 0) {
         c->events.data(c->events.arg, buf->base, (size_t)n);
@@ -142,16 +142,16 @@ static void on_read(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
     }
     (void)uv_read_stop(s);
     c->tar_ended = true;
-    settle(c);
+    finish_if_done(c);
 }
 
 static void on_written(uv_write_t *req, int status)
 {
     struct copy *c = req->data;
 
-    (void)status; /* a reader that ended early says why in its result */
+    (void)status; /* if the child exited early, its result says why */
     sw_free(sw_container_of(req, struct writing, req));
-    if (!c->told && uv_stream_get_write_queue_size((uv_stream_t *)&c->tar) == 0)
+    if (!c->finished && uv_stream_get_write_queue_size((uv_stream_t *)&c->tar) == 0)
         c->events.drained(c->events.arg);
 }
 
@@ -189,7 +189,8 @@ void copy_write_end(struct copy *c)
 
     if (req != NULL) {
         req->data = c;
-        if (uv_shutdown(req, (uv_stream_t *)&c->tar, on_shutdown) == 0) /* behind what is queued */
+        /* after the queued writes */
+        if (uv_shutdown(req, (uv_stream_t *)&c->tar, on_shutdown) == 0)
             return;
         sw_free(req);
     }
@@ -210,10 +211,10 @@ void copy_cancel(struct copy *c)
 {
     uint64_t one = 1;
 
-    c->told = true;
+    c->finished = true;
     close_tar(c);
     if (!c->thread_ended && write(c->cancel_fd, &one, sizeof(one)) < 0)
-        return; /* it ends with its pipe, then */
+        return; /* the child then exits because its pipe is closed */
 }
 
 /* ---- start ----------------------------------------------------------------------------------- */
@@ -262,9 +263,9 @@ static int watch(struct copy *c, const struct copy_options *o, int ours, struct 
             return 0;
         unpackers_back(o->unpackers, &c->child);
     }
-    c->told = true;
+    c->finished = true;
     close_tar(c);
-    uv_close((uv_handle_t *)&c->async, on_closed); /* which frees it */
+    uv_close((uv_handle_t *)&c->async, on_closed); /* on_closed() frees @c */
     return sw_err_set(err, r, "copy files: %s", uv_strerror(r));
 }
 
@@ -282,7 +283,7 @@ int copy_start(struct copy **out, const struct copy_options *o, const struct cop
     c->events = *events;
     c->unpackers = o->unpackers;
     c->cancel_fd = -1;
-    c->tar_ended = o->in; /* there is none to read */
+    c->tar_ended = o->in; /* there is no archive to read */
     c->job = (struct child_job){
         .job = o->in ? UNPACK_COPY_IN : UNPACK_COPY_OUT,
         .in = o->in ? -1 : o->dir,

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * copy.h - files out of a container and into it, as a tar.
+ * copy.h - copies files into or out of a container as a tar stream (docker cp, export, commit).
  *
- * swarm-unpack does it: only the container's files are in its reach. A thread of ours waits for it,
- * the tar passes through the loop. */
+ * swarm-unpack does the work, confined to the container's files. A thread of swarmd waits for it,
+ * and the tar stream passes through the loop. */
 #ifndef SWARM_AGENT_CONTAINER_COPY_H
 #define SWARM_AGENT_CONTAINER_COPY_H
 
@@ -20,20 +20,21 @@ struct uv_loop_s;
 struct copy_options {
     struct uv_loop_s *loop;      /* borrowed */
     struct unpackers *unpackers; /* image_unpackers(); borrowed until the loop ends */
-    bool in;                     /* a tar into @dir; else one of it */
-    int dir;                     /* folder; owned, also on failure */
-    int root;       /* in: of the container; UNPACK_DIFF, UNPACK_WITHOUT: the list; owned,
-                               too. -1 */
+    bool in;                     /* true: extract into @dir; false: archive from @dir */
+    int dir;                     /* a directory; owned, also on failure */
+    /* the container's root if @in; the list of paths with UNPACK_DIFF or UNPACK_WITHOUT; otherwise
+     * -1. Owned like @dir. */
+    int root;
     uint32_t flags; /* enum unpack_flags */
     uint32_t uid, gid, mode;
-    struct userns_map ids; /* as of struct unpack_order */
-    const char *name, *as; /* out: as of struct unpack_order */
+    struct userns_map ids; /* see agent/unpack/unpack.h */
+    const char *name, *as; /* when archiving; see agent/unpack/unpack.h */
 };
 
 struct copy_events {
-    void (*data)(void *arg, const void *p, size_t len); /* out: more of the tar */
-    void (*drained)(void *arg);                         /* in: what was written is taken */
-    /** done() - once, the last; the copy is gone. @err: NULL: all of it is there. */
+    void (*data)(void *arg, const void *p, size_t len); /* the next part of the archive */
+    void (*drained)(void *arg); /* everything from copy_write() has been consumed */
+    /** done() - called once and last; the copy is freed. @err: NULL on success. */
     void (*done)(void *arg, const struct sw_err *err);
     void *arg;
 };
@@ -41,11 +42,12 @@ struct copy_events {
 /** copy_start() - @out: valid until done() or copy_cancel(). @events: copied. Return: 0, -errno. */
 int copy_start(struct copy **out, const struct copy_options *o, const struct copy_events *events,
                struct sw_err *err);
-/** copy_write() - more of the tar; copied. Return: bytes that wait. */
+/** copy_write() - send the next part of the archive. @p: copied. Return: the number of bytes
+ * queued. */
 size_t copy_write(struct copy *c, const void *p, size_t len);
 void copy_write_end(struct copy *c);
-void copy_pause(struct copy *c, bool pause); /* data() */
-/** copy_cancel() - no event follows; what has been copied stays. */
+void copy_pause(struct copy *c, bool pause); /* suspends or resumes data() */
+/** copy_cancel() - no callback follows. Files that were already copied stay. */
 void copy_cancel(struct copy *c);
 
 #endif

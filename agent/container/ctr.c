@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * ctr.c - one container: its answers, its row, its end. */
+ * ctr.c - allocation of a container, its database record and its getters. */
 #include "agent/container/ctr_priv.h"
 
 #include <errno.h>
@@ -93,13 +93,13 @@ struct ctr *ctr_import(struct ctr_table *all, const char *id, Swarm__V1__Contain
     struct ctr *ctr = ctr_from_record(all, id, r);
 
     if (ctr != NULL)
-        (void)ctr_save(ctr); /* else it is imported again next time */
+        (void)ctr_save(ctr); /* on failure, the next swarmd imports it again */
     return ctr;
 }
 
 void ctr_claim(struct ctr *ctr, const struct ctr_ops *ops, void *arg)
 {
-    ctr_drop_files(ctr); /* they are the former owner's */
+    ctr_drop_files(ctr); /* they belong to the previous owner */
     ctr->ops = ops != NULL ? ops : &nobody;
     ctr->arg = arg;
 }
@@ -159,7 +159,7 @@ int ctr_update_config(struct ctr *ctr, Swarm__V1__ContainerConfig *spec)
     return 0;
 }
 
-/* ---- what there is to know ------------------------------------------------------------------- */
+/* ---- getters --------------------------------------------------------------------------------- */
 
 char *ctr_bundle(const struct ctr *ctr)
 {
@@ -218,7 +218,8 @@ int ctr_log_readable(const struct ctr *ctr, struct sw_err *err)
     return log_driver_readable(ctr_spec(ctr)->log_driver, err);
 }
 
-/* Its environment is that which it was started with. */
+/* The options env and env-regex refer to the process's environment, so the sandbox's specification
+ * is built again. */
 char *ctr_log_attributes(const struct ctr *ctr)
 {
     SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(ctr);

@@ -1,15 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
- * ctr.h - the containers of this node, whoever wants them.
+ * ctr.h - all containers of this node: those of tasks, standalone containers and build steps.
  *
  * A struct ctr is what Docker calls a container: a sandbox (struct container of agent/sandbox) with
- * its image, volumes, networks, health check and database record. Its owner (a task, a standalone
- * container or a build step) requests one operation at a time, and each operation is answered
- * exactly once through ctr_ops.done(). There are two exceptions to "one at a time": ctr_stop()
- * cancels a prepare or a start, and ctr_remove() cancels any operation. The cancelled operation is
- * answered first, with SW_E_CANCELED or with its result. state.c has the state machine.
+ * its image, volumes, networks, health check and database record. Its owner requests one operation
+ * at a time, and each operation is answered exactly once through ctr_ops.done(). There are two
+ * exceptions to "one at a time": ctr_stop() cancels a prepare or a start, and ctr_remove() cancels
+ * any operation. The cancelled operation is answered first, with SW_E_CANCELED or with its result.
+ * state.c has the state machine.
  *
  * Containers outlive swarmd. ctr_table_new() loads their records, the owners take theirs with
- * ctr_claim(), and ctr_table_start() adopts them, which means finding out the state of each.
+ * ctr_claim(), and ctr_table_start() adopts them, which means finding out the state of each. No
+ * operation may be requested for a loaded container before adoption is complete.
  *
  * All functions run on the loop thread unless their comment says otherwise. */
 #ifndef SWARM_AGENT_CONTAINER_CTR_H
@@ -29,8 +30,8 @@ struct image_store;
 struct net;
 struct sqlite3;
 struct volumes;
-struct ctr_table; /* all of a node; opaque */
-struct ctr;       /* one; opaque */
+struct ctr_table; /* all containers of a node; opaque */
+struct ctr;       /* opaque */
 
 enum ctr_stage {
     CTR_IDLE,           /* there is no sandbox */
@@ -50,196 +51,218 @@ enum ctr_stage {
     CTR_STAGES
 };
 
-/* ---- all of them ----------------------------------------------------------------------------- */
+/* ---- the table of containers ----------------------------------------------------------------- */
 
 struct ctr_table_options {
     struct uv_loop_s *loop; /* all borrowed */
     struct container_host *host;
     struct image_store *images;
     struct net *net;
-    struct volumes *volumes;  /* NULL: those that are named are plain directories */
-    struct event_log *events; /* NULL: nobody hears what happens to containers */
+    struct volumes *volumes;  /* NULL: named volumes are plain directories */
+    struct event_log *events; /* NULL: no events are emitted */
     const char *data_dir;     /* containers/, volumes/ and worker.db in it; copied */
     const char *hostname;     /* of the node; copied */
-    const char *logger_path;  /* the program swarm-logger; NULL: no log leaves the node. Copied */
-    const Swarm__V1__LogDriver *log_driver; /* of who names none; NULL: json-file. Copied */
+    const char *logger_path;  /* path of swarm-logger; copied. NULL: logs are not forwarded */
+    /* default for containers that specify no log driver; copied. NULL: json-file */
+    const Swarm__V1__LogDriver *log_driver;
     struct ctr_defaults defaults;
     /** fetch_image() - get an image from a node that has it. @done: once, never inside the call.
      * @done_arg goes with it. */
     void (*fetch_image)(void *arg, const char *reference,
                         void (*done)(void *done_arg, const struct sw_err *err), void *done_arg);
-    /** pull_image() - the same, or from its registry, as ctr_ops.pulls_for says. */
+    /** pull_image() - like fetch_image(), but falls back to the image's registry. @task is the
+     * result of ctr_ops.pull_task(). */
     void (*pull_image)(void *arg, const char *reference, uint64_t task,
                        void (*done)(void *done_arg, const struct sw_err *err), void *done_arg);
     void *arg;
 };
 
-/** ctr_table_new() - know those of before; none is touched yet. Return: 0; SW_E_CORRUPT; -errno. */
+/** ctr_table_new() - open the database and load the container records. No sandbox is contacted yet.
+ * @out: returned; release with ctr_table_free(). Return: 0; SW_E_CORRUPT; -errno. */
 int ctr_table_new(struct ctr_table **out, const struct ctr_table_options *o, struct sw_err *err);
-/** ctr_table_free() - forget; containers live on. */
+/** ctr_table_free() - release the memory. The containers keep running, and pending operations are
+ * not answered. */
 void ctr_table_free(struct ctr_table *all);
 
 /**
- * ctr_table_start() - find the containers of before again; once, after all owners have claimed theirs
- * @complete: false: an owner can't tell all of its own, so what nobody knows is left alone. Else it
- *            is ended and removed, and so is what has an owner that did not claim it
- * @done:     once, on the loop, when each of them is in the stage that is true
+ * ctr_table_start() - adopt the loaded containers; call once, after all owners have claimed theirs
+ * @complete: whether every owner could read all of its records. If so, unknown sandboxes and the
+ *            containers that their owner did not claim are killed and removed. If not, they are
+ *            left alone.
+ * @done:     called once, on the loop, when the stage of every container is known
  */
 void ctr_table_start(struct ctr_table *all, bool complete, void (*done)(void *arg), void *arg);
 
-/** ctr_table_db() - the node's file, for its owners' tables: node_db_prepare(). Borrowed. */
+/** ctr_table_db() - the node's database, in which owners keep their own tables (db.h). Borrowed. */
 struct sqlite3 *ctr_table_db(const struct ctr_table *all);
 
-/** ctr_table_log_driver() - that of containers that name none. Borrowed. */
+/** ctr_table_log_driver() - the name of the default log driver. Borrowed. */
 const char *ctr_table_log_driver(const struct ctr_table *all);
-/** ctr_table_check_log() - a log driver as a client wants it, with the node's default filled in. Return: 0;
- * SW_E_INVALID in dockerd's words; -ENOMEM. */
+/** ctr_table_check_log() - fill in the node's default log driver in @spec and validate the result.
+ * Return: 0; SW_E_INVALID with dockerd's message; -ENOMEM. */
 int ctr_table_check_log(const struct ctr_table *all, Swarm__V1__ContainerConfig *spec,
                         struct sw_err *err);
 
-/** ctr_table_find() - by its whole id; NULL: there is none. */
+/** ctr_table_find() - the container with the full id @id, or NULL. */
 struct ctr *ctr_table_find(const struct ctr_table *all, const char *id);
 
-/** ctr_table_find_by_name() - whoever wants it, also one that is only being made. NULL: there is none. */
+/** ctr_table_find_by_name() - the container called @name, or NULL. It may belong to any owner and
+ * may not have been created yet. */
 struct ctr *ctr_table_find_by_name(const struct ctr_table *all, const char *name);
-/** ctr_table_each() - those of an owner, as of ContainerConfig.owner. @visit gives no orders. */
+/** ctr_table_each() - visit the containers whose ContainerConfig.owner is @owner. @visit must not
+ * request operations. */
 void ctr_table_each(const struct ctr_table *all, const char *owner,
                     void (*visit)(void *arg, struct ctr *ctr), void *arg);
 
-/** ctr_table_image_user() - a container that uses the image @id, NULL: none has it. Knows those of
- * before a restart at once. @running: filled, whether one of them runs. Borrowed until the next
- * turn of the loop. */
+/** ctr_table_image_user() - the id of a container that uses the image @id, or NULL. Borrowed until
+ * the next loop iteration. It also works before adoption is complete. @running: set if such a
+ * container is running or may be about to. */
 const char *ctr_table_image_user(const struct ctr_table *all, const char *id, bool *running);
 
-/** ctr_table_volume_users() - tell @seen the id of each container that has the volume @name mounted, or
- * will. Return: false: the rows of some can't be read, nobody knows theirs. */
+/** ctr_table_volume_users() - call @seen with the id of each container that is configured to mount
+ * the volume @name. Return: false if the list may be incomplete because records are unreadable. */
 bool ctr_table_volume_users(const struct ctr_table *all, const char *name,
                             void (*seen)(void *seen_arg, const char *id), void *seen_arg);
 
-/* ---- one ------------------------------------------------------------------------------------- */
+/* ---- one container --------------------------------------------------------------------------- */
 
 enum ctr_op { CTR_PREPARE, CTR_START, CTR_STOP, CTR_REMOVE };
 
 #define CTR_NO_FILES 1
 
-/* What its owner hears: on the loop, never inside an order, and free to give the next one. Each may
- * be NULL. */
+/* The callbacks of an owner; each may be NULL. Those up to broken() run on the loop, never inside a
+ * call that requests an operation, and may request the next operation. */
 struct ctr_ops {
-    /** done() - answers an order. @err: NULL: it is done. After CTR_REMOVE there is no container. */
+    /** done() - @op has completed. @err: NULL on success; a stop and a removal always succeed.
+     * After CTR_REMOVE the container has been freed. */
     void (*done)(void *arg, enum ctr_op op, const struct sw_err *err);
-    /** ended() - its process has, by itself or by ctr_stop(). Borrowed. */
+    /** ended() - the process has exited, by itself or because of ctr_stop(). An exit during a
+     * prepare or start fails that operation instead. @exit: borrowed. */
     void (*ended)(void *arg, const struct container_exit *exit);
-    /** health() - the first success of its health check, or that it is unhealthy. */
+    /** health() - the health check has succeeded for the first time, or the container is
+     * unhealthy. */
     void (*health)(void *arg, bool healthy);
-    /** broken() - it lives, and is of no use any more. */
+    /** broken() - the container is running but unusable, because its network is lost. */
     void (*broken)(void *arg, const char *why);
-    /** ports() - it has its network now, with these ports of the node. Borrowed. */
+    /** ports() - the network is attached, with these published ports. @ports: borrowed. Must not
+     * request operations. */
     void (*ports)(void *arg, Swarm__V1__PortConfig *const *ports, size_t n);
 
-    /* The next ones are called inside ctr_prepare() or from the loop, and give no orders. */
+    /* The following are called inside ctr_prepare() or from the loop and must not request
+     * operations. */
 
-    /** named() - it is about to be made. Return: 0; < 0: it is not. */
+    /** creating() - the sandbox is about to be created for the first time, so the owner should save
+     * the ids. Return: 0; < 0 fails the prepare operation. */
     int (*named)(void *arg, const char *id, const char *image_id, struct sw_err *err);
-    /** ask_files() - get what it shall have in memory only, then call ctr_files_ready(). Return: 0;
-     * CTR_NO_FILES; < 0. */
+    /** ask_files() - begin to fetch the in-memory files (secrets and configs). Return: 0, and
+     * ctr_files_ready() must follow; CTR_NO_FILES if there are none; < 0. */
     int (*ask_files)(void *arg, struct sw_err *err);
-    /** files() - they are there; borrowed until drop_files(). */
+    /** files() - the fetched files; borrowed until drop_files(). */
     const struct container_file *(*files)(void *arg, size_t *n);
-    /** drop_files() - wipe them, or stop asking. */
+    /** drop_files() - wipe the files, or cancel fetching them. */
     void (*drop_files)(void *arg);
-    /** pulls_for() - the task whose image comes from its registry when no node has it; NULL: a client
-     * pulls it. */
+    /** pull_task() - the key of the task for which a missing image may be pulled from its registry.
+     * If this callback is NULL, images are only fetched from other nodes. */
     uint64_t (*pulls_for)(void *arg);
 };
 
-/** ctr_new() - one that nothing is made of yet. @spec: owned, also on failure. @ops: borrowed.
- * Return: NULL when memory is gone. */
+/** ctr_new() - allocate a container in the stage CTR_IDLE. It is freed by ctr_remove() or with the
+ * table. @spec: owned, also on failure. @ops: borrowed. Return: NULL if there is no memory. */
 struct ctr *ctr_new(struct ctr_table *all, Swarm__V1__ContainerConfig *spec,
                     const struct ctr_ops *ops, void *arg);
-/** ctr_claim() - @ops, borrowed, hears of it from now on; NULL: nobody does. */
+/** ctr_claim() - become the owner. @ops: borrowed; NULL gives up ownership. */
 void ctr_claim(struct ctr *ctr, const struct ctr_ops *ops, void *arg);
-/** ctr_import() - before ctr_table_start(): a container whose row an earlier version kept elsewhere.
- * @r: owned, also on failure. Return: NULL when memory is gone. */
+/** ctr_import() - add a container that an earlier version recorded only in the table of tasks. Call
+ * before ctr_table_start(). @r: owned, also on failure. Return: NULL if there is no memory. */
 struct ctr *ctr_import(struct ctr_table *all, const char *id, Swarm__V1__ContainerRecord *r);
 
-/** ctr_prepare() - image, files, container, network; idempotent. */
+/** ctr_prepare() - fetch the image and the files, create the sandbox and attach the network.
+ * Succeeds at once in CTR_PREPARED, and fails in any other stage but CTR_IDLE. */
 void ctr_prepare(struct ctr *ctr);
-/** ctr_start() - PREPARED only. */
+/** ctr_start() - let the process execute. Fails unless the stage is CTR_PREPARED. */
 void ctr_start(struct ctr *ctr);
-/** ctr_stop() - take it out of discovery, send the stop signal, kill after @grace_ms. */
+/** ctr_stop() - send the stop signal, and SIGKILL after @grace_ms; disables the restart policy. A
+ * task with networks is first given a moment to leave service discovery. It is answered when no
+ * process is left, and must not be called again before that. */
 void ctr_stop(struct ctr *ctr, int64_t grace_ms);
 /** ctr_remove() - kill the container and remove everything that was created for it. Legal in every
  * stage once adoption is over, but only once. */
 void ctr_remove(struct ctr *ctr);
-/** ctr_keep_volumes() - just before ctr_remove(): its volumes without a name shall outlive it. No
- * order: done at once. @own: false: only those that other containers have left to it.
- * Return: 0; -errno: one would be lost with it. */
+/** ctr_keep_volumes() - move the anonymous volumes out of the bundle, so that they survive the
+ * ctr_remove() that follows. Synchronous. @own: false keeps only those inherited from other
+ * containers. Return: 0; -errno if a volume would be lost. */
 int ctr_keep_volumes(const struct ctr *ctr, bool own, struct sw_err *err);
-/** ctr_disable_restart() - whatever ends it now: its node does not start it again. */
+/** ctr_disable_restart() - suspend the restart policy until the container is started again. */
 void ctr_disable_restart(struct ctr *ctr);
-/** ctr_update_config() - its name, limits and restart policy, or what else counts from the next start on.
- * @spec: owned, also on failure. Return: 0; < 0: it can't be kept, and stays as it was. */
+/** ctr_update_config() - replace and save the configuration. A new name and restart policy take
+ * effect at once, the rest at the next start. @spec: owned, also on failure. Return: 0; < 0 if it
+ * cannot be saved, in which case nothing has changed. */
 int ctr_update_config(struct ctr *ctr, Swarm__V1__ContainerConfig *spec);
 struct ctr_network { /* borrowed */
     const char *name, *id, *driver;
 };
-/** ctr_is_connected() - "bridge" or one by its name or id. Of one that belongs to no service. */
+/** ctr_is_connected() - whether a standalone container is configured for the network @n. */
 bool ctr_is_connected(const Swarm__V1__ContainerConfig *s, const struct ctr_network *n);
 /**
- * ctr_connect() - be on one more network from now on, and after each start
- * @at:   owned, also on failure; one that it had for that network is replaced
- * @done: once, perhaps inside the call; @err: NULL: it is so
- * Return: 0; -ENOMEM: @done is not called.
+ * ctr_connect() - connect a standalone container to a network, now and at every later start
+ * @n:    copied
+ * @at:   owned, also on failure; replaces an existing attachment to that network
+ * @done: called once, possibly inside this call; @err is NULL on success
+ *
+ * Return: 0; -ENOMEM, in which case @done is not called.
  */
 int ctr_connect(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkAttachment *at,
                 void (*done)(void *arg, const struct sw_err *err), void *arg, struct sw_err *err);
-/** ctr_disconnect() - leave one. */
+/** ctr_disconnect() - the reverse of ctr_connect(), with the same rules. */
 int ctr_disconnect(struct ctr *ctr, const struct ctr_network *n,
                    void (*done)(void *arg, const struct sw_err *err), void *arg,
                    struct sw_err *err);
 
-/** ctr_reset() - a dead one: ctr_prepare() makes it again, from what it has written. */
+/** ctr_reset() - let the next ctr_prepare() create a new sandbox with the same image and writable
+ * layer. Synchronous; only in CTR_DEAD or CTR_IDLE with no operation in progress. */
 void ctr_reset(struct ctr *ctr);
 
-/** ctr_depends_on_others() - does it want namespaces or addresses of other containers? It is made for
- * each start anew then: they have to run. */
+/** ctr_depends_on_others() - whether it shares namespaces with other containers or links to them.
+ * Its sandbox is then created again for each start, because the others must be running. */
 bool ctr_depends_on_others(const Swarm__V1__ContainerConfig *s);
 
-/** ctr_files_ready() - after ask_files(), from a later turn. @err: a code of 0, or why not. */
+/** ctr_files_ready() - the result of ask_files(), from a later loop iteration. @err: code 0 on
+ * success. */
 void ctr_files_ready(struct ctr *ctr, const struct sw_err *err);
 
-/* What a health check found. */
+/* The result of one run of the health check. */
 struct ctr_probe {
     int64_t start_ns, end_ns;
-    int exit_code; /* 0: healthy; -1: it took too long */
-    char *output;  /* its first 4 KiB, valid UTF-8 */
+    int exit_code; /* 0: healthy; -1: timed out or could not be run */
+    char *output;  /* the first 4 KiB, as valid UTF-8 */
 };
 
-struct ctr_info { /* borrowed until the next turn of the loop */
+struct ctr_info { /* pointers are borrowed until the next loop iteration */
     const Swarm__V1__ContainerConfig *spec;
-    const char *id;       /* it has it before it is made */
+    const char *id;       /* "" until just before the sandbox is first created */
     const char *image_id; /* "" before it is known */
     enum ctr_stage stage;
-    struct container *container; /* NULL: none, or it has ended and is forgotten */
+    struct container *container; /* the sandbox, which may be dead; or NULL */
     int pid;
-    int64_t created_ns; /* 0: it was not made */
+    int64_t created_ns; /* 0 if no sandbox was ever created */
     int64_t started_ns, finished_ns;
-    const struct container_exit *exit;   /* of a dead one */
-    bool restarting;                     /* its node is about to start it again, or does */
-    unsigned restarts;                   /* so often it has */
-    Swarm__V1__PortConfig *const *ports; /* of the node, as they were chosen */
+    const struct container_exit *exit; /* the last exit */
+    bool restarting;   /* the restart policy has scheduled or is carrying out a restart */
+    unsigned restarts; /* by the restart policy, since the last start by a client */
+    Swarm__V1__PortConfig *const *ports; /* published ports, with the numbers that were chosen */
     size_t n_ports;
-    const char *health; /* "starting", "healthy", "unhealthy", also of a dead one; NULL: no check */
+    /* "starting", "healthy" or "unhealthy", kept after the exit; NULL without a health check */
+    const char *health;
     unsigned health_failures;       /* in a row */
-    const struct ctr_probe *probes; /* the last ones, oldest first */
+    const struct ctr_probe *probes; /* the latest results, oldest first */
     size_t n_probes;
 };
 void ctr_get_info(const struct ctr *ctr, struct ctr_info *out);
 
-struct ctr_client { /* of its stdio; the caller's until joined() or ctr_client_end() */
+struct ctr_client { /* waits to attach to stdio; borrowed until joined() or ctr_client_end() */
     struct sw_list link;
-    /** joined() - its next process is about to start: attach now, and it misses nothing. Gives no
-     * orders. @c: NULL: the container is being forgotten. */
+    /** joined() - the next process is about to start, and a client that attaches now misses no
+     * output. Must not request operations. @c: NULL if the container is being freed. */
     void (*joined)(struct ctr_client *w, struct container *c);
 };
 void ctr_client_wait(struct ctr *ctr, struct ctr_client *w);
@@ -247,61 +270,68 @@ void ctr_client_end(struct ctr_client *w);
 
 enum ctr_until { CTR_NOT_RUNNING, CTR_NEXT_EXIT, CTR_REMOVED };
 
-struct ctr_wait { /* the caller's, until done() or ctr_wait_end() */
+struct ctr_wait { /* borrowed until done() or ctr_wait_end() */
     struct sw_list link;
     enum ctr_until until;
-    /** done() - once, never inside ctr_wait(); gives no orders. @code: -1: the node agent ends. */
+    /** done() - called once, never inside ctr_wait(); must not request operations. @code: the exit
+     * code, or -1 if swarmd is exiting. */
     void (*done)(struct ctr_wait *w, int code);
 };
-/** ctr_wait() - Return: false: it is so already, and done() is not called. */
+/** ctr_wait() - wait for @w->until. Return: false if that holds already; done() is not called
+ * then. */
 bool ctr_wait(struct ctr *ctr, struct ctr_wait *w);
 void ctr_wait_end(struct ctr_wait *w);
 
 struct ctr_root {
-    int fd;    /* O_PATH, the caller's. Paths below it go by inroot.h alone */
-    int lease; /* the caller's, to be closed when it has done with the files; -1: none */
+    int fd;    /* O_PATH; the caller closes it. Resolve paths below it with inroot.h only */
+    int lease; /* the caller closes it when it has finished with the files; -1: none */
     bool read_only;
-    uint32_t uid, gid;     /* whom it runs as; 0 when unknown */
-    struct userns_map ids; /* owners below @fd are the node's side of these */
+    uint32_t uid, gid;     /* the container's user; 0 if unknown */
+    struct userns_map ids; /* maps the container's ids to the owners on disk */
 };
-/* Its files, whether it runs or not. One that rests must not be started while they are open. */
+/* Access to the root file system of a running or stopped container. A stopped container must not be
+ * started while its files are open. */
 struct ctr_files;
-/** ctr_files_new() - Return: 0; SW_E_NOT_FOUND: its image is gone; -errno. */
+/** ctr_files_new() - @out: returned; release with ctr_files_free(). Return: 0; SW_E_NOT_FOUND if
+ * the image has been removed; -errno. */
 int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, struct sw_err *err);
-/** ctr_files_open() - once, on any thread but the loop's: what is mounted there may not answer.
- * Return: 0; -errno. */
+/** ctr_files_open() - open the root directory, once. Call it on a thread other than the loop's,
+ * because a mounted file server may hang. Return: 0; -errno. */
 int ctr_files_open(struct ctr_files *f, struct ctr_root *out, struct sw_err *err);
 void ctr_files_free(struct ctr_files *f); /* on any thread */
 
 struct changes;
-/** ctr_changes() - what it has changed of its image: changes.h. @done: once, later; @c: borrowed, NULL
- * with @err. Return: 0; < 0: @done is not called. */
+/** ctr_changes() - compare the writable layer with the image (changes.h). @done: called once,
+ * later, with @c borrowed, or NULL and @err. Return: 0; < 0, in which case @done is not called. */
 int ctr_changes(const struct ctr *ctr,
                 void (*done)(void *arg, const struct changes *c, const struct sw_err *err),
                 void *arg, struct sw_err *err);
 
 struct event_attribute;
-/** ctr_emit_event() - what a client does with it: "attach", "exec_die". @more: borrowed. */
+/** ctr_emit_event() - emit a container event such as "attach" or "exec_die". @more: further
+ * attributes; borrowed. */
 void ctr_emit_event(const struct ctr *ctr, const char *action, const struct event_attribute *more,
                     size_t n);
-/** ctr_emit_kill() - tell that it was sent a signal; 0: its stop signal. */
+/** ctr_emit_kill() - emit the event "kill". @signo: 0 for the container's stop signal. */
 void ctr_emit_kill(const struct ctr *ctr, int signo);
 
-/** ctr_allow_routing() - net_let_route() for the network that it has or shares. NULL is fine. */
+/** ctr_allow_routing() - exempt the network namespace that the container has or shares from
+ * anti-spoofing (net_let_route()). @ctr may be NULL. */
 void ctr_allow_routing(const struct ctr *ctr);
 
-/** ctr_exit_reason() - what an exit status does not say, or NULL. */
+/** ctr_exit_reason() - a static text that explains the exit beyond its code, or NULL. */
 const char *ctr_exit_reason(const struct container_exit *exit);
 
-/** ctr_bundle() - its directory. Return: sw_free(); NULL: memory is gone. */
+/** ctr_bundle() - the path of the container's directory. Release with sw_free(); NULL if there is
+ * no memory. */
 char *ctr_bundle(const struct ctr *ctr);
-/** ctr_log_open() - as container_log_open(). */
+/** ctr_log_open() - container_log_open() for this container's bundle. */
 int ctr_log_open(const struct ctr *ctr, struct container_log **out,
                  const struct container_log_options *o, struct sw_err *err);
-/** ctr_log_readable() - log_driver_readable(). */
+/** ctr_log_readable() - log_driver_readable() for this container's log driver. */
 int ctr_log_readable(const struct ctr *ctr, struct sw_err *err);
-/** ctr_log_attributes() - what its log options show with each line: log_attributes(). Return:
- * sw_free(); NULL: memory is gone. */
+/** ctr_log_attributes() - log_attributes() for this container. Release with sw_free(); NULL if
+ * there is no memory. */
 char *ctr_log_attributes(const struct ctr *ctr);
 
 #endif

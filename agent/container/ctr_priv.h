@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * ctr_priv.h - what the files of ctr.h share. Private to the folder. */
+ * ctr_priv.h - struct ctr, and the functions shared by the files that implement ctr.h. Private to
+ * the folder. */
 #ifndef SWARM_AGENT_CONTAINER_CTR_PRIV_H
 #define SWARM_AGENT_CONTAINER_CTR_PRIV_H
 
@@ -67,13 +68,13 @@ struct ctr_table {
     struct ctr_table_options o;
     char *data_dir, *hostname;
     Swarm__V1__LogDriver *log_driver; /* NULL: json-file */
-    char *logger;                     /* the program; NULL: no log leaves the node */
+    char *logger;                     /* path of swarm-logger; NULL: logs are not forwarded */
     sqlite3 *file;
     struct records records;
-    bool incomplete; /* rows can't be read: nothing may be swept */
+    bool incomplete; /* some records are unreadable, so unknown sandboxes must not be removed */
     struct sw_list list;
-    struct sw_map by_id;       /* those that have one */
-    struct adoption *adoption; /* ctr_table_start() is not done */
+    struct sw_map by_id;       /* the containers that have an id */
+    struct adoption *adoption; /* set while ctr_table_start() is in progress */
 };
 
 static inline const Swarm__V1__ContainerConfig *ctr_spec(const struct ctr *ctr)
@@ -102,15 +103,18 @@ void ctr_unref(struct ctr *ctr);
 /* ctr.c */
 /** ctr_is_claimed() - whether the container has an owner. */
 bool ctr_is_claimed(const struct ctr *ctr);
-/** ctr_from_record() - one of before, as its row has it. @r: owned. Return: NULL when memory is gone. */
+/** ctr_from_record() - add a container that is to be adopted. @r: owned, also on failure. Return:
+ * NULL if there is no memory. */
 struct ctr *ctr_from_record(struct ctr_table *all, const char *id, Swarm__V1__ContainerRecord *r);
-/** ctr_set_id() - this is its id, once and for all. Copied. Return: 0; -ENOMEM. */
+/** ctr_set_id() - set the id, once. @id: copied. Return: 0; -ENOMEM. */
 int ctr_set_id(struct ctr *ctr, const char *id);
+/** ctr_free() - release everything in memory and drop the table's reference. The sandbox and the
+ * record are left alone. */
 void ctr_free(struct ctr *ctr);
-/** ctr_save() - its row. Return: 0; < 0: the disk is full, say. */
+/** ctr_save() - write the record to the database. Return: 0; < 0, for example on a full disk. */
 int ctr_save(struct ctr *ctr);
-/** ctr_created_at() - when the container in @bundle was made: its specification is written once, so
- * this is the same after a restart. Return: ns, 0: there is none. */
+/** ctr_created_at() - the modification time of the sandbox's specification in @bundle, which
+ * survives a restart of swarmd. Return: ns; 0 if there is none. */
 int64_t ctr_created_at(const char *bundle);
 
 /* ops.c */
@@ -127,7 +131,7 @@ struct container_events ctr_sandbox_events(struct ctr *ctr);
 
 /* prepare.c */
 struct spec;
-/** ctr_make_volumes() - the folders that its mounts need. */
+/** ctr_make_volumes() - create the volumes and directories that the mounts of @s need. */
 int ctr_make_volumes(const struct ctr *ctr, const struct spec *s, struct sw_err *err);
 void ctr_drop_files(struct ctr *ctr);
 void ctr_drop_fetch(struct ctr *ctr);
@@ -136,34 +140,40 @@ void ctr_drop_fetch(struct ctr *ctr);
 bool ctr_cancel_inputs(struct ctr *ctr);
 
 /* attach.c */
-struct ctr_attach { /* what net wants to know; arrays are sw_free()d by ctr_attach_fini() */
+/* the argument of net_attach() with its arrays; release with ctr_attach_fini() */
+struct ctr_attach {
     struct net_attach a;
     struct net_attachment *nets;
     struct net_port *ports;
-    const char **hosts; /* those of the specification, and the next ones */
+    const char **hosts; /* the configured extra hosts, followed by @lines */
     char **lines;
 };
+/** ctr_attach_spec() - describe the configured networks and ports. Return: 0; -ENOMEM. */
 int ctr_attach_spec(const struct ctr *ctr, struct ctr_attach *out);
-/** ctr_attach_current() - the same, with the ports that were chosen back then. */
+/** ctr_attach_current() - like ctr_attach_spec(), with the port numbers chosen earlier. The sandbox
+ * must exist. */
 int ctr_attach_current(struct ctr *ctr, struct ctr_attach *out);
 void ctr_attach_fini(struct ctr_attach *a);
-/** ctr_attach_as() - of one that lives, as if it had the specification @s. */
+/** ctr_attach_as() - like ctr_attach_current(), for the configuration @s. */
 int ctr_attach_as(struct ctr *ctr, const Swarm__V1__ContainerConfig *s, struct ctr_attach *out);
-/** ctr_attach() - the answer is to the order under way, as of ctr_fail(). */
+/** ctr_attach() - attach the network, then continue or fail the prepare or start in progress. */
 void ctr_attach(struct ctr *ctr);
 /** ctr_detach() - remove the network, or cancel attaching it. Does nothing if there is none. */
 void ctr_detach(struct ctr *ctr);
 /** ctr_write_net_files() - replace the container's /etc/hosts and /etc/resolv.conf. */
 int ctr_write_net_files(const struct ctr *ctr, const char *hosts, const char *resolv_conf,
                         struct sw_err *err);
-/** ctr_save_ports() - those of @n in its row: the next node agent must take over the same. */
+/** ctr_save_ports() - record the published ports of @n, so that the next swarmd adopts the same
+ * ones, and report them to the owner. */
 void ctr_save_ports(struct ctr *ctr, const struct net_result *n);
-/** ctr_has_no_interfaces() - it has no interfaces of ours: nothing to attach or to take over. */
+/** ctr_has_no_interfaces() - whether the network mode is host, none or container:, in which there
+ * is nothing to attach or adopt. */
 bool ctr_has_no_interfaces(const struct ctr *ctr);
-/** ctr_shares_network() - it is in that of another container. */
+/** ctr_shares_network() - whether the network mode is container:. */
 bool ctr_shares_network(const struct ctr *ctr);
 
-/* health.c: probe loop of a running container. What it found stays until ctr_health_free(). */
+/* health.c: the health check of a running container. Its results are kept until
+ * ctr_health_free(). */
 void ctr_health_start(struct ctr *ctr);
 void ctr_health_stop(struct ctr *ctr);
 void ctr_health_free(struct ctr *ctr);
@@ -173,19 +183,25 @@ void ctr_health_get_info(const struct ctr *ctr, struct ctr_info *out);
 bool ctr_is_router(const Swarm__V1__ContainerConfig *s);
 
 /* share.c */
-/** ctr_join_namespaces() - the namespaces that it shares with containers which run now. */
+/** ctr_join_namespaces() - set the namespaces in @c that are shared with other containers. Return:
+ * 0; SW_E_NOT_FOUND; SW_E_CONFLICT if one is not running or does not share. */
 int ctr_join_namespaces(const struct ctr *ctr, struct container_spec *c, struct sw_err *err);
-/** ctr_network_owner() - whose network it shares, as ctr_shares_network() says; NULL: that is gone. */
+/** ctr_network_owner() - the container named by the network mode container:, or NULL if it has been
+ * removed. */
 const struct ctr *ctr_network_owner(const struct ctr *ctr);
-/** ctr_read_shared_file() - of the container whose network it shares: "hosts". Return: sw_free(); NULL. */
+/** ctr_read_shared_file() - the file @name, such as "hosts", from the bundle of
+ * ctr_network_owner(). Release with sw_free(); NULL on failure. */
 char *ctr_read_shared_file(const struct ctr *ctr, const char *name);
-/** ctr_transfer_volumes() - before its files go: those without a name that others have, too. */
+/** ctr_transfer_volumes() - before the bundle is removed, move each anonymous volume that another
+ * container uses into that container's bundle. */
 void ctr_transfer_volumes(const struct ctr *ctr);
-/** ctr_find_volumes() - after a restart: those that moved before that was written down. */
+/** ctr_find_volumes() - repair the record if swarmd exited between moving a volume and saving its
+ * new location. */
 void ctr_find_volumes(struct ctr *ctr);
 
 /* client.c */
-/** ctr_clients_notify() - @c: about to start; NULL: @ctr ends. */
+/** ctr_clients_notify() - call the waiting clients. @c: the sandbox that is about to start; NULL if
+ * @ctr is being freed. */
 void ctr_clients_notify(struct ctr *ctr, struct container *c);
 
 /* wait.c */
@@ -194,17 +210,20 @@ void ctr_wake(struct ctr *ctr, enum ctr_until reached, int code);
 /** ctr_wake_if_stopped() - complete the waits for CTR_NOT_RUNNING if a restart was abandoned. */
 void ctr_wake_if_stopped(struct ctr *ctr);
 
-/* restart.c: its node starts it again. */
+/* restart.c */
 /** ctr_enable_restart() - record that the container was started, so that its policy applies. */
 void ctr_enable_restart(struct ctr *ctr);
-/** ctr_restart_ended() - its process has. @found: while no agent was there, or after a halt. */
+/** ctr_restart_ended() - schedule a restart if the policy wants one. @adopted: the container was
+ * found stopped during adoption. */
 void ctr_restart_ended(struct ctr *ctr, bool found);
-/** ctr_restart_in_progress() - the orders to prepare and to start are its own. */
+/** ctr_restart_in_progress() - whether the prepare or start in progress belongs to the restart
+ * policy rather than to the owner. */
 bool ctr_restart_in_progress(const struct ctr *ctr);
 void ctr_restart_completed(struct ctr *ctr, enum ctr_op op, const struct sw_err *err);
 void ctr_restart_stop(struct ctr *ctr);
 void ctr_restart_get_info(const struct ctr *ctr, struct ctr_info *out);
-/** ctr_restart_reset() - its owner starts it: what came before does not count. */
+/** ctr_restart_reset() - reset the restart count and the back-off if the owner starts the
+ * container. */
 void ctr_restart_reset(struct ctr *ctr);
 void ctr_restart_free(struct ctr *ctr);
 
@@ -212,43 +231,47 @@ void ctr_restart_free(struct ctr *ctr);
 void ctr_rejoin_start(struct ctr *ctr);
 void ctr_rejoin_stop(struct ctr *ctr);
 
-/* log_forward.c: a log that leaves the node. Without such a driver they do nothing. */
-/** ctr_log_forward_prepare() - what is said of it there, into its bundle. Return: 0, -errno. */
+/* log_forward.c: these do nothing unless the log driver forwards to a server. */
+/** ctr_log_forward_prepare() - write the log's destination and metadata into the bundle. Return: 0;
+ * -errno. */
 int ctr_log_forward_prepare(const struct ctr *ctr, const struct spec *spec,
                             const struct image_config *image, struct sw_err *err);
-void ctr_log_forward_start(struct ctr *ctr); /* it runs */
-/** ctr_log_forward_found() - after a restart of the node agent: it runs, or has ended meanwhile. */
+void ctr_log_forward_start(struct ctr *ctr); /* when the container has started */
+/** ctr_log_forward_resume() - after adoption, forward what the previous swarm-logger has not
+ * sent. */
 void ctr_log_forward_found(struct ctr *ctr);
-/** ctr_log_forward_rest() - it has ended and shall be removed. Return: true: @then is called in a moment;
- * false: there is nothing to wait for. */
+/** ctr_log_forward_drain() - before a removal, wait briefly for the rest of the log to be sent.
+ * Return: true if @then will be called; false if there is nothing to wait for. */
 bool ctr_log_forward_rest(struct ctr *ctr, void (*then)(struct ctr *ctr));
 void ctr_log_forward_free(struct ctr *ctr);
 
-/* events.c: events */
-/** ctr_emit_action() - "create", "start", ... */
+/* events.c */
+/** ctr_emit_action() - emit a container event without further attributes, such as "start". */
 void ctr_emit_action(const struct ctr *ctr, const char *action);
-void ctr_emit_stop_signal(const struct ctr *ctr); /* it was sent its stop signal */
-void ctr_emit_die(const struct ctr *ctr);         /* as b->exit tells; nothing when it never ran */
-/** ctr_emit_network_events() - its networks are there; or it leaves them: before they go. */
+void ctr_emit_stop_signal(const struct ctr *ctr); /* "kill", unless the grace period is 0 */
+void ctr_emit_die(const struct ctr *ctr); /* from ctr->exit; nothing if the process never ran */
+/** ctr_emit_network_events() - emit "connect" after attaching, or "disconnect" before detaching,
+ * for each network. */
 void ctr_emit_network_events(const struct ctr *ctr, bool joined);
 
 void ctr_emit_network_event(const struct ctr *ctr, bool joined, const struct ctr_network *n);
 
 /* links.c */
-/** ctr_links_check() - can it start with its links? Return: 0; SW_E_NOT_FOUND; SW_E_INTERNAL. */
+/** ctr_links_check() - check that the linked containers are running. Return: 0; SW_E_NOT_FOUND;
+ * SW_E_INTERNAL. */
 int ctr_links_check(const struct ctr *ctr, struct sw_err *err);
-/** ctr_links_env() - append the variables that tell @ctr of those it is linked to. */
+/** ctr_links_env() - append the environment variables that describe the linked containers. */
 void ctr_links_env(const struct ctr *ctr, struct sw_strs *out);
-/** ctr_has_links() - on the node's bridge. */
+/** ctr_has_links() - whether there are links on the default bridge. */
 bool ctr_has_links(const Swarm__V1__ContainerConfig *s);
-/** ctr_links_add() - to the lines of @out's hosts file. Return: 0; -ENOMEM. */
+/** ctr_links_add() - add the linked containers to the extra hosts in @out. Return: 0; -ENOMEM. */
 int ctr_links_add(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
                   struct ctr_attach *out);
 
-/* join.c */
+/* connect.c */
 /** ctr_connects_resume() - begin the next queued connect or disconnect, if one may run now. */
 void ctr_connects_resume(struct ctr *ctr);
-void ctr_connects_cancel(struct ctr *ctr); /* @ctr is being freed */
+void ctr_connects_cancel(struct ctr *ctr); /* when @ctr is freed */
 
 /* adopt.c */
 /* Events of the sandbox during adoption. ctr_adopt_started() returns false if the event comes too

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * ctr_table.c - all containers of a node: their places on the disk, and who is where. */
+ * ctr_table.c - the table of all containers of a node: state directories, loading and lookups. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -141,7 +141,7 @@ void ctr_table_each(const struct ctr_table *all, const char *owner,
     }
 }
 
-/* Or will: it may be found again, or is about to be made again. */
+/* True also for a container that is being adopted or restarted. */
 static bool runs(const struct ctr *ctr)
 {
     return ctr->work == CTR_WORK_ADOPT || ctr->stage == CTR_RUNNING ||

@@ -13,7 +13,7 @@
 #include "proto/pb.h"
 
 static const char settings[] =
-    /* exclusive: without a file of shared memory, for which a full disk has no room */
+    /* With exclusive locking, WAL needs no shared-memory file, which a full disk would refuse. */
     "PRAGMA locking_mode=EXCLUSIVE; PRAGMA journal_mode=WAL; PRAGMA synchronous=NORMAL; PRAGMA "
     "busy_timeout=2000;";
 
@@ -23,8 +23,8 @@ int node_db_failed(sqlite3 *sql, struct sw_err *err, const char *what)
                       sql != NULL ? sqlite3_errmsg(sql) : "no memory");
 }
 
-/* Specifications hold environment variables, hence passwords. Further files of SQLite take after
- * the first; an earlier version may have left open ones. */
+/* Records contain environment variables, and therefore passwords. SQLite gives new -wal and -shm
+ * files the mode of the database, but an earlier version may have left readable ones. */
 static int make_private(const char *path)
 {
     static const char *const more[] = { "-wal", "-shm" };

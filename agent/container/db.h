@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * db.h - the local file of a node (SQLite, WAL): whoever keeps something there has a table of his
- * own in it, and writes with these. */
+ * db.h - the node's SQLite database (worker.db, in WAL mode). Each module that stores something
+ * there has its own table and uses these helpers. */
 #ifndef SWARM_AGENT_CONTAINER_DB_H
 #define SWARM_AGENT_CONTAINER_DB_H
 
@@ -9,26 +9,28 @@
 
 #include "common/base/err.h"
 
-/** node_db_open() - @out: returned, node_db_close(). Nobody else can open it meanwhile. Return: 0;
- * SW_E_CORRUPT; -errno. */
+/** node_db_open() - open it with an exclusive lock. @out: returned; release with node_db_close().
+ * Return: 0; SW_E_CORRUPT; -errno. */
 int node_db_open(sqlite3 **out, const char *path, struct sw_err *err);
-/** node_db_close() - its statements must have been finalized; NULL is fine. */
+/** node_db_close() - all statements must have been finalized. @sql may be NULL. */
 void node_db_close(sqlite3 *sql);
 
 struct node_db_statement {
-    sqlite3_stmt **out; /* sqlite3_finalize() */
+    sqlite3_stmt **out; /* returned; release with sqlite3_finalize() */
     const char *text;
 };
-/** node_db_prepare() - make the @table, then the statements. Return: 0; SW_E_CORRUPT. */
+/** node_db_prepare() - execute the SQL in @table, then prepare the statements. Return: 0;
+ * SW_E_CORRUPT. */
 int node_db_prepare(sqlite3 *sql, const char *table, const struct node_db_statement *s, size_t n,
                     struct sw_err *err);
 
-/** node_db_bind() - a message as the parameter @at. Return: 0; < 0: memory is gone. */
+/** node_db_bind() - bind a packed protobuf message to the parameter @at. Return: 0; < 0 if there is
+ * no memory. */
 int node_db_bind(sqlite3_stmt *s, int at, const void *msg);
-/** node_db_run() - a statement that changes something; its parameters are forgotten. Return: 0; < 0,
- * which is logged. */
+/** node_db_run() - execute a statement that returns no rows, and clear its parameters. Return: 0; <
+ * 0, after logging the error. */
 int node_db_run(sqlite3_stmt *s);
-/** node_db_failed() - Return: SW_E_CORRUPT, with SQLite's reason. */
+/** node_db_failed() - fill @err with SQLite's last error. Return: SW_E_CORRUPT. */
 int node_db_failed(sqlite3 *sql, struct sw_err *err, const char *what);
 
 #endif

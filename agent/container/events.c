@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * events.c - events of containers and of the networks they join, as dockerd tells them: with the
- * container's labels, its image and its name. Source: moby daemon/events.go. */
+ * events.c - container events, and the connect and disconnect events of networks. As in dockerd, a
+ * container event has the labels, image and name as attributes. Source: moby daemon/events.go. */
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,7 +17,7 @@
 
 struct attributes {
     struct event_attribute *list;
-    char **names; /* of labels: copies */
+    char **names; /* copies of the label keys */
     size_t n, room;
 };
 
@@ -126,11 +126,11 @@ void ctr_emit_kill(const struct ctr *ctr, int signo)
 
 void ctr_emit_stop_signal(const struct ctr *ctr)
 {
-    if (ctr->grace_ms != 0) /* else it is killed at once, which is told with its death */
+    if (ctr->grace_ms != 0) /* otherwise ctr_emit_die() reports the SIGKILL */
         ctr_emit_kill(ctr, 0);
 }
 
-/* Its grace was over: the shim sent the last signal by itself. */
+/* Whether the shim sent SIGKILL at the end of the grace period. */
 static bool was_killed(const struct ctr *ctr, const struct image_config *image)
 {
     return ctr->stopping && ctr->exit.signal == SIGKILL && !ctr->exit.oom_killed &&

@@ -30,13 +30,13 @@ struct ctr_health {
     struct container_exec *exec;
     bool timed_out;
     bool succeeded; /* at least once */
-    bool stopped;   /* only its findings are left */
+    bool stopped;   /* the timers are released, and only the results are kept */
     unsigned failures;
     int64_t began_ns;
     int64_t interval_ns, timeout_ns, start_period_ns, start_interval_ns;
     unsigned retries;
     char **argv;
-    int64_t probed_ns; /* CLOCK_REALTIME at which the present probe began */
+    int64_t probed_ns; /* CLOCK_REALTIME at which the current probe began */
     struct sw_buf output;
     struct ctr_probe log[PROBES_KEPT]; /* oldest first */
     size_t n_log;
@@ -59,9 +59,9 @@ void ctr_health_get_info(const struct ctr *ctr, struct ctr_info *out)
     out->n_probes = h->n_log;
 }
 
-/* ---- what it found --------------------------------------------------------------------------- */
+/* ---- results --------------------------------------------------------------------------------- */
 
-/* Whatever a program prints is shown as JSON, which has no other letters. */
+/* Replaces invalid UTF-8 with '?', because the output is shown in JSON. */
 static char *readable(const struct sw_buf *buf)
 {
     char *text = sw_strndup(buf->len > 0 ? (const char *)buf->data : "", buf->len);
@@ -75,7 +75,7 @@ static char *readable(const struct sw_buf *buf)
     return text;
 }
 
-/* @why: instead of what it printed, or NULL. */
+/* @why: recorded instead of the probe's output, unless NULL. */
 static void note(struct ctr_health *h, int exit_code, const char *why)
 {
     struct ctr_probe p = { h->probed_ns, sw_now_ns(), exit_code, NULL };
@@ -127,7 +127,7 @@ static void verdict(struct ctr_health *h, bool ok)
     if (strcmp(was, status(h)) != 0)
         ctr_emit_action(h->ctr, action);
     if (ops->health != NULL && (first || h->failures >= h->retries))
-        ops->health(h->ctr->arg, ok); /* may end the probe loop */
+        ops->health(h->ctr->arg, ok); /* may stop the health check */
 }
 
 static void probe_over(struct ctr_health *h, bool ok)
@@ -221,7 +221,7 @@ static void configure(struct ctr_health *h, const struct probe_config *c)
     h->retries = c->retries > 0 ? (unsigned)c->retries : DEFAULT_RETRIES;
 }
 
-/* Its own check, or its image's. @image: NULL when it is gone since. */
+/* Merges the container's health check with the image's. @image: NULL if it has been removed. */
 static void begin(struct ctr *ctr, const struct image_config *image)
 {
     struct probe_config c;

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * join.c - a container that belongs to no service joins networks and leaves them, one after the other.
+ * connect.c - docker network connect and disconnect for standalone containers.
  *
- *   runs:   net_change() --done--> its specification, its hosts file, an event
- *   rests:  its specification alone: the next start does the rest */
+ * Changes are queued and applied one at a time. For a container with a network, net_change() runs
+ * first, and then the configuration, /etc/hosts and /etc/resolv.conf are updated and an event is
+ * emitted. For any other container only the configuration changes, and the next start applies
+ * it. */
 #include <errno.h>
 #include <string.h>
 
@@ -12,10 +14,10 @@
 #include "proto/pb.h"
 
 struct ctr_connect {
-    struct sw_list link; /* ctr.connects; the first one is under way */
+    struct sw_list link; /* ctr.connects */
     struct ctr *ctr;
-    struct ctr_network net;           /* texts are owned */
-    Swarm__V1__NetworkAttachment *at; /* NULL: it leaves */
+    struct ctr_network net;           /* the strings are owned */
+    Swarm__V1__NetworkAttachment *at; /* NULL for a disconnect */
     bool in_progress;                 /* net_change() has not called back yet */
     void (*done)(void *arg, const struct sw_err *err);
     void *arg;
@@ -30,7 +32,7 @@ static void join_free(struct ctr_connect *j)
     sw_free(j);
 }
 
-/* ---- what it is on --------------------------------------------------------------------------- */
+/* ---- the list of networks in the configuration ----------------------------------------------- */
 
 static bool is_bridge(const struct ctr_network *n)
 {
@@ -102,7 +104,7 @@ static Swarm__V1__ContainerConfig *changed_config(const struct ctr_connect *j)
     return sw_steal(s);
 }
 
-/* ---- doing it -------------------------------------------------------------------------------- */
+/* ---- the queue ------------------------------------------------------------------------------- */
 
 static void finish(struct ctr_connect *j, const struct sw_err *err)
 {

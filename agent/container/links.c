@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * links.c - docker run --link on the node's bridge, which has no names: lines of the hosts file,
- * and variables (link_env.h).
+ * links.c - docker run --link on the default bridge, which has no DNS: entries in /etc/hosts, and
+ * environment variables (link_env.h).
  *
- * They are as the addresses were at the start; on networks that people make the resolver knows
- * better. Source: moby daemon/container_operations_unix.go, setupLinkedContainers(). */
+ * Both hold the addresses at the time of the start. On user-defined networks the resolver handles
+ * links instead. Source: moby daemon/container_operations_unix.go, setupLinkedContainers(). */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -20,7 +20,7 @@ static const Swarm__V1__NetworkAttachment *on_bridge(const Swarm__V1__ContainerC
     return NULL;
 }
 
-/* "db:database", "/db" */
+/* Finds the container of a link such as "db:database" or "/db". */
 static const struct ctr *target(const struct ctr *ctr, const char *link, const char **alias)
 {
     char name[256];
@@ -89,7 +89,8 @@ void ctr_links_env(const struct ctr *ctr, struct sw_strs *out)
     }
 }
 
-/* Alias, host name, and the container's name where that is another. */
+/* The address, followed by the alias, the host name and, if it differs from the alias, the
+ * container's name. */
 static char *hosts_line(const struct ctr *to, const char *alias, uint32_t addr)
 {
     const Swarm__V1__ContainerConfig *s = ctr_spec(to);

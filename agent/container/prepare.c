@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * prepare.c - file servers, image, files, container: everything before the network. */
+ * prepare.c - the prepare operation up to the creation of the sandbox: looking up file servers,
+ * fetching the image, and getting the owner's in-memory files. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -13,9 +14,9 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-/* ---- container ------------------------------------------------------------------------------- */
+/* ---- the sandbox ----------------------------------------------------------------------------- */
 
-/* Those without a name are in the bundle. */
+/* Anonymous volumes are directories in the bundle. */
 int ctr_make_volumes(const struct ctr *ctr, const struct spec *s, struct sw_err *err)
 {
     const char *const *dirs;
@@ -29,7 +30,8 @@ int ctr_make_volumes(const struct ctr *ctr, const struct spec *s, struct sw_err 
     return r;
 }
 
-/* What is not kept would be swept at the next start of the node agent. */
+/* The record is written before the sandbox is created, because the next swarmd removes a sandbox
+ * that has none. */
 static int keep(struct ctr *ctr, const char *image_id, struct sw_err *err)
 {
     if (ctr->reused)
@@ -104,7 +106,7 @@ static int create(struct ctr *ctr, const struct image_config *image, struct sw_e
     return r;
 }
 
-/* ---- files of the owner ---------------------------------------------------------------------- */
+/* ---- the owner's files ----------------------------------------------------------------------- */
 
 static void with_image(struct ctr *ctr, bool may_fetch);
 
@@ -133,7 +135,7 @@ void ctr_files_ready(struct ctr *ctr, const struct sw_err *err)
     resume(ctr, err);
 }
 
-/* Return: 0, ctr_files_ready() goes on; CTR_NO_FILES; < 0. */
+/* Return: 0 if ctr_files_ready() will continue the operation; CTR_NO_FILES; < 0. */
 static int ask_files(struct ctr *ctr, struct sw_err *err)
 {
     int r = CTR_NO_FILES;
@@ -150,7 +152,7 @@ static int ask_files(struct ctr *ctr, struct sw_err *err)
 /* ---- image ----------------------------------------------------------------------------------- */
 
 struct ctr_fetch {
-    struct ctr *ctr; /* NULL: nobody waits any more */
+    struct ctr *ctr; /* NULL if the fetch was cancelled */
 };
 
 void ctr_drop_fetch(struct ctr *ctr)
@@ -190,8 +192,8 @@ static void fetch(struct ctr *ctr, const char *image, const struct sw_err *why)
         ctr->all->o.fetch_image(ctr->all->o.arg, image, on_fetched, f);
 }
 
-/* What to run: the image by its digest where that is known, its name otherwise. What the container
- * has changed belongs to the image it was made of, whatever its name is now. */
+/* The image reference, with its digest if that is known. A reused container keeps the image id that
+ * its writable layer is based on, even if the tag has moved. */
 static char *image_wanted(const struct ctr *ctr)
 {
     const Swarm__V1__ContainerSpec *c = ctr_spec(ctr)->container;
@@ -216,7 +218,7 @@ static void with_image(struct ctr *ctr, bool may_fetch)
     }
     if (r == 0)
         r = ask_files(ctr, &err);
-    if (r != 0) { /* nothing is waited for */
+    if (r != 0) { /* not waiting for files */
         if (r == CTR_NO_FILES)
             r = create(ctr, config, &err);
         ctr_drop_files(ctr);
@@ -272,7 +274,7 @@ void ctr_prepare(struct ctr *ctr)
         return;
     }
     if (ctr->stage != CTR_IDLE) {
-        err = ctr->err; /* a half-made container is not tried again: its owner makes another */
+        err = ctr->err; /* a failed sandbox is not retried; its owner replaces it */
         if (err.code == 0)
             (void)sw_err_set(&err, SW_E_INTERNAL, "the container could not be prepared");
         err.code = SW_E_INTERNAL;

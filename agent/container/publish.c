@@ -13,7 +13,8 @@
 
 #define BACKLOG 1024
 
-/* Where published ports lead to: the interface with the way out. 0: there is none. */
+/* The address that published ports forward to: that of the interface with the default route, or
+ * 0. */
 static uint32_t address_of(const struct net_result *r)
 {
     for (size_t i = 0; i < r->n_ifaces; i++)
@@ -46,7 +47,7 @@ static bool is_ip6(const struct net_port *p)
     return p->family != NET_IP4 && p->host_addr == 0 && p->proto != NET_SCTP;
 }
 
-/* A node without IPv6 is no reason to fail, unless one of its addresses was asked for. */
+/* A node without IPv6 is not an error, unless the port asks for an IPv6 address. */
 static int listen_all(const struct net_result *r, int *fds, struct sw_err *err)
 {
     char ip[INET6_ADDRSTRLEN];
@@ -114,6 +115,6 @@ bool publish_is_dual_stack(const struct net_port *p)
 
     if (p->family != NET_BOTH || p->host_addr != 0 || p->proto == NET_SCTP)
         return false;
-    fd = listen_at(&anywhere); /* is there any IPv6 here? */
+    fd = listen_at(&anywhere); /* tests whether the node has IPv6 */
     return fd >= 0;
 }

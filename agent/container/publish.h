@@ -1,19 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0
- * publish.h - published ports on IPv6 addresses of the node; agent/net has the others. */
+ * publish.h - publishes ports on the node's IPv6 addresses, through a proxy in the container's
+ * shim. agent/net publishes them on IPv4 with DNAT. */
 #ifndef SWARM_AGENT_CONTAINER_PUBLISH_H
 #define SWARM_AGENT_CONTAINER_PUBLISH_H
 
 #include "agent/net/net.h"
 #include "agent/sandbox/container.h"
 
-/** publish_ip6() - listen there, and have the container's shim answer. Return: 0; SW_E_CONFLICT: a
- * port is taken, in Docker's words; -errno. */
+/** publish_ip6() - bind the sockets and pass them to the shim. Return: 0; SW_E_CONFLICT with
+ * Docker's message if a port is in use; -errno. */
 int publish_ip6(struct container *c, const struct net_result *r, struct sw_err *err);
-/** publish_moved() - the container has another address now. */
+/** publish_moved() - point the proxy at the container's new address. */
 void publish_moved(struct container *c, const struct net_result *r);
-/** publish_end() - a container that has not started gives its ports back. */
+/** publish_end() - make the shim close the sockets of a container that has not started. */
 void publish_end(struct container *c);
-/** publish_is_dual_stack() - one that names no address: does the node have IPv6, too? */
+/** publish_is_dual_stack() - whether @p is published on all addresses and the node has IPv6. */
 bool publish_is_dual_stack(const struct net_port *p);
 
 #endif

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * record.h - a row in the node's file for each container. Private to the folder. */
+ * record.h - the table "containers" of the node's database, with one record for each container.
+ * Private to the folder. */
 #ifndef SWARM_AGENT_CONTAINER_RECORD_H
 #define SWARM_AGENT_CONTAINER_RECORD_H
 
 #include "agent/container/db.h"
 #include "swarm/v1/container.pb-c.h"
 
-struct records { /* zeroed: closed */
+struct records { /* a zeroed struct is closed */
     sqlite3 *sql;
     sqlite3_stmt *put, *erase, *all;
 };
@@ -14,10 +15,11 @@ struct records { /* zeroed: closed */
 /** records_open() - @sql: borrowed. Return: 0; SW_E_CORRUPT. */
 int records_open(struct records *r, sqlite3 *sql, struct sw_err *err);
 void records_close(struct records *r);
-/** records_put() - in place of an earlier one. Return: 0; < 0: the disk is full, say. */
+/** records_put() - insert or replace a record. Return: 0; < 0, for example on a full disk. */
 int records_put(struct records *r, const char *id, const Swarm__V1__ContainerRecord *record);
 int records_erase(struct records *r, const char *id);
-/** records_each() - @record: owned by the visitor. Return: 0; SW_E_CORRUPT: some can't be read. */
+/** records_each() - visit the readable records. @record: owned by the visitor. Return: 0;
+ * SW_E_CORRUPT if some are unreadable. */
 int records_each(struct records *r,
                  void (*visit)(void *arg, const char *id, Swarm__V1__ContainerRecord *record),
                  void *arg, struct sw_err *err);

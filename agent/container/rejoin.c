@@ -1,12 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * rejoin.c - a living container whose network could not be taken over after a restart.
+ * rejoin.c - attaches a running container again if net_readopt() could not adopt its network.
  *
- *   taking over failed --> a new attach --done--> as before
- *          ^                    |
- *          \--- pause, failed --/--- failed TRIES times --> its owner is told that it is broken
- *
- * What was left of its interfaces is gone by then: "running" would be said of something that nobody
- * reaches. Mostly a new attach does: the managers' tables are here again, unlike at the start. */
+ * The remains of its interfaces have been removed by then, so it would be reported as running but
+ * be unreachable. A new attach usually works, because the managers have sent the network tables in
+ * the meantime. After TRIES failures the owner's broken() is called. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -56,7 +53,7 @@ static void succeeded(struct ctr *ctr, const struct net_result *r)
     if (container_set_hosts(ctr->container, r->hosts, &local) < 0)
         log_warn("hosts of container=%.12s: %s", ctr->id, local.msg);
     publish_moved(ctr->container, r);
-    ctr_save_ports(ctr, r); /* another program may have taken one that was chosen at random */
+    ctr_save_ports(ctr, r); /* a randomly chosen port may have been taken and replaced */
     log_info("network made anew container=%.12s", ctr->id);
     ctr_rejoin_stop(ctr);
 }
@@ -89,7 +86,7 @@ static void on_next(void *arg)
     }
     a.a.again = true;
     for (size_t i = 0; i < a.a.n_ports; i++)
-        a.ports[i].held = true; /* by its shim, which lives */
+        a.ports[i].held = true; /* the shim still listens on the IPv6 sockets */
     if (net_attach(ctr->all->o.net, &a.a, on_attached, ctr, &err) == 0) {
         ctr->network = CTR_NETWORK_ATTACHING;
         ctr_ref(ctr);
@@ -107,7 +104,7 @@ void ctr_rejoin_start(struct ctr *ctr)
     if (j == NULL || sw_timer_init(&j->next, ctr->all->o.loop, on_next, ctr, &err) < 0) {
         sw_free(j);
         log_error("no memory for the network of container=%.12s: it is stopped", ctr->id);
-        (void)container_stop(ctr->container, 0, -1, &err); /* its owner makes another */
+        (void)container_stop(ctr->container, 0, -1, &err); /* its owner replaces it */
         return;
     }
     ctr->rejoin = j;

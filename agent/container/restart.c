@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * restart.c - a container that is started again by its node, as its specification wants it.
+ * restart.c - restart policies (docker run --restart).
  *
- *   ended --wanted--> pause --> made again --> prepared --> started
- *                       ^           |              |
- *                       \-- failed -/--------------/
+ *   exit --policy applies--> delay --> reset, prepare --> start
+ *                              ^             |              |
+ *                              '-- failure --'--------------'
  *
- * The pause is doubled each time, and short again once it has run for a while. What its owner
- * ordered is answered to him, these orders are not. Tasks have no such wish: their managers replace
+ * The delay doubles each time and is reset once the container has run for STEADY_NS. The owner gets
+ * no answers for these operations. Tasks have no restart policy here, because the managers replace
  * them. Source: moby restartmanager/restartmanager.go, daemon/daemon.go (restore). */
 #include <signal.h>
 
@@ -49,7 +49,8 @@ void ctr_disable_restart(struct ctr *ctr)
     ctr_wake_if_stopped(ctr);
 }
 
-/* @found: it is looked at after a restart of the node agent. */
+/* @adopted: swarmd has just restarted, and then "always" also applies to a container that a client
+ *           stopped. */
 static bool is_wanted(const struct ctr *ctr, bool found)
 {
     const Swarm__V1__ContainerRestart *r = ctr_spec(ctr)->restart;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * root.c - the files of a container from outside, whether it runs or not. */
+ * root.c - access to the root file system of a running or stopped container, for cp, export and
+ * diff. */
 #include <errno.h>
 #include <unistd.h>
 #include <uv.h>
@@ -13,9 +14,10 @@
 #include "common/io/file.h"
 #include "proto/pb.h"
 
-struct made { /* what a container is made from, as its image and its specification have it */
+struct made { /* the sandbox's specification, rebuilt from the configuration and the image */
     char *bundle, *volumes;
-    Swarm__V1__ContainerConfig *ctr; /* it may be gone before who looks at its files */
+    /* a copy, because the container may be removed in the meantime */
+    Swarm__V1__ContainerConfig *ctr;
     struct image_config *image;
     struct spec *spec;
 };
@@ -52,11 +54,11 @@ static int make(const struct ctr *ctr, struct made *m, struct sw_err *err)
     return r == 0 ? spec_build(&m->spec, &in, err) : r;
 }
 
-/* ---- its files ------------------------------------------------------------------------------- */
+/* ---- the root directory ---------------------------------------------------------------------- */
 
 struct ctr_files {
     struct made made;
-    int root; /* of one that runs; -1 */
+    int root; /* of a running container, or -1 */
     struct container_isolation isolation;
 };
 
@@ -118,7 +120,7 @@ int ctr_files_open(struct ctr_files *f, struct ctr_root *out, struct sw_err *err
     return 0;
 }
 
-/* ---- what it has changed --------------------------------------------------------------------- */
+/* ---- docker diff ----------------------------------------------------------------------------- */
 
 struct comparison {
     uv_work_t work;

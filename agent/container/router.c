@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * router.c - who may send under addresses that were not given to it: net_attach.router. */
+ * router.c - decides which containers are routers, which may send packets from other source
+ * addresses than their own and are exempt from anti-spoofing (net_attach.router). */
 #include <linux/capability.h>
 #include <string.h>
 #include <strings.h>
@@ -7,7 +8,7 @@
 #include "agent/container/ctr_priv.h"
 #include "agent/sandbox/core/caps.h"
 
-#define SHARE_DEPTH_MAX 16 /* names can be changed until they lead in a circle */
+#define SHARE_DEPTH_MAX 16 /* renaming containers can make the references circular */
 
 static bool turns_forwarding_on(const Swarm__V1__Label *sysctl)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * share.c - what a container has from others: namespaces while both run, and volumes without a name,
- * which stay when their first owner goes. */
+ * share.c - resources shared between containers: network, PID and IPC namespaces, and anonymous
+ * volumes (--volumes-from), which must survive the removal of the container that created them. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -33,8 +33,8 @@ static struct ctr *other(const struct ctr *ctr, const char *id)
     return found != NULL ? found : ctr_table_find_by_name(ctr->all, id);
 }
 
-/* Whose network is the node's, perhaps by way of others, has none to give: @ctr is on the node's then, and
- * may not change its parameters. */
+/* If @of uses the host's network namespace, directly or through other containers, a container that
+ * joins it is in host mode too and must not change network sysctls. */
 static bool has_nodes_network(const struct ctr *of)
 {
     char path[64];
@@ -46,10 +46,10 @@ static bool has_nodes_network(const struct ctr *of)
            theirs.st_dev == ours.st_dev && theirs.st_ino == ours.st_ino;
 }
 
-/* What is said of one that does not run, before and behind its id. */
+/* Docker's message for a container that is not running: the text before and after its id. */
 typedef const char *const refusal[2];
 
-/* Return: the container @id, whose namespace it is; NULL: @err says why not. */
+/* Return: the container @id, whose namespace is joined; NULL with @err filled. */
 static const struct ctr *join(const struct ctr *ctr, const char *id, refusal words,
                               enum container_ns *ns, pid_t *pid, struct sw_err *err)
 {
@@ -103,7 +103,7 @@ int ctr_join_namespaces(const struct ctr *ctr, struct container_spec *c, struct 
     const Swarm__V1__StandaloneOptions *o = ctr_spec(ctr)->options;
 
     if (!ctr->reused || o == NULL)
-        return 0; /* it is made once more before it starts: standalone.c */
+        return 0; /* standalone.c creates the sandbox again before the start */
     if (o->network_of[0] != '\0' && join_network(ctr, o->network_of, c, err) < 0)
         return err->code;
     if (o->pid_of[0] != '\0' && join(ctr, o->pid_of, words, &c->pid_ns, &c->pid_pid, err) == NULL)
@@ -153,8 +153,8 @@ static void tell_owner(struct ctr *ctr, const char *was, const char *volume, con
     (void)ctr_save(ctr);
 }
 
-/* Its next owner is the first who has it, too; who has it mounted notices nothing.
- * Return: false: it is where it was. */
+/* Moves a volume into the bundle of the first other container that uses it. Existing mounts are not
+ * affected by the rename. Return: whether it was moved. */
 static bool leave(const struct ctr *ctr, const char *volume)
 {
     const char *dir = ctr->all->data_dir;
@@ -225,8 +225,8 @@ void ctr_find_volumes(struct ctr *ctr)
         (void)ctr_save(ctr);
 }
 
-/* @node: takes those that no other container has; NULL: they stay in the bundle.
- * @own: as of ctr_keep_volumes(). */
+/* @node: receives the volumes that no other container uses; with NULL they stay in the bundle.
+ *        @own: see ctr_keep_volumes(). */
 static int leave_all(const struct ctr *ctr, struct volumes *node, bool own, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * standalone.c - orders of many clients for one container, in a row.
+ * standalone.c - a queue of client requests for each standalone container.
+ *
+ * Each request is a job, which runs these operations of ctr.h one after the other:
  *
  *   create:   prepare
- *   start:    [revive, prepare,] start
+ *   start:    [reset, prepare,] start
  *   stop:     stop
- *   restart:  [stop,] revive, prepare, start
- *   remove:   [stop,] remove
- *
- * Each word is an order to its container, which answers before the next one. */
+ *   restart:  [stop,] reset, prepare, start
+ *   remove:   [stop,] remove */
 #include "agent/container/standalone.h"
 
 #include <errno.h>
@@ -25,22 +25,23 @@
 struct job {
     struct sw_list link;
     struct standalone_request o;
-    void (*created)(void *arg, const char *id, const struct sw_err *err); /* it is being made */
-    bool by_signal; /* stopped by a signal that is not its own: ctr_ops.ended answers */
+    void (*created)(void *arg, const char *id, const struct sw_err *err); /* set for a create job */
+    /* stopping with the client's signal, without ctr_stop(); ctr_ops.ended continues the job */
+    bool by_signal;
 };
 
 struct standalone {
     struct sw_list link;
     struct standalone_table *all;
     struct ctr *ctr;
-    struct sw_list jobs;   /* the first one is under way while @busy */
-    struct sw_timer turn;  /* the next job, never inside standalone_request() */
-    struct sw_timer limit; /* of its end, which somebody waits for */
-    int64_t limit_ns;      /* when that is, by sw_mono_ns() */
+    struct sw_list jobs;   /* the first is in progress while @busy */
+    struct sw_timer turn;  /* runs the next job from the loop */
+    struct sw_timer limit; /* deadline for the exit that a job waits for */
+    int64_t limit_ns;      /* that deadline, by sw_mono_ns() */
     bool busy;
-    bool stopping;     /* its container owes the answer to ctr_stop() */
-    int code;          /* of its last end */
-    struct sw_err why; /* it was not made or started */
+    bool stopping;     /* ctr_stop() has not been answered yet */
+    int code;          /* of the last exit */
+    struct sw_err why; /* why the last create or start failed */
 };
 
 struct standalone_table {
@@ -50,7 +51,7 @@ struct standalone_table {
     bool ready;
 };
 
-/* ---- what it is ------------------------------------------------------------------------------ */
+/* ---- state ----------------------------------------------------------------------------------- */
 
 static struct ctr_info tell(const struct standalone *p)
 {
@@ -117,7 +118,7 @@ static void finish(struct standalone *p, const struct sw_err *err)
     if (j->o.what == STANDALONE_RESTART && err == NULL)
         ctr_emit_event(p->ctr, "restart", NULL, 0);
     p->busy = false;
-    sw_timer_stop(&p->limit); /* another order's is its own */
+    sw_timer_stop(&p->limit); /* the next job sets its own deadline */
     sw_list_del(&j->link);
     sw_timer_start(&p->turn, 0);
     answer(j, tell(p).id, err);
@@ -142,13 +143,13 @@ static void forget(struct standalone *p, const struct sw_err *err)
     sw_free(p);
 }
 
-/* ---- an end that does not come --------------------------------------------------------------- */
+/* ---- processes that survive SIGKILL ---------------------------------------------------------- */
 
-/* What the kernel lets go at all is gone so soon after SIGKILL; dockerd's 10 s and 2 s more. */
+/* How long to wait for the exit after SIGKILL: dockerd's 10 s, and 2 s more. */
 #define KILLED_MS    12000
 #define OWN_GRACE_MS 10000
 
-/* Of two the shorter one counts. */
+/* The earlier of two deadlines applies. */
 static void set_limit(struct standalone *p, int64_t grace_ms)
 {
     const Swarm__V1__ContainerSpec *c = tell(p).spec->container;
@@ -165,7 +166,8 @@ static void set_limit(struct standalone *p, int64_t grace_ms)
     sw_timer_start(&p->limit, (uint64_t)(grace_ms + KILLED_MS));
 }
 
-/* It waits in the kernel, where no signal is heard. Whoever tries again kills it again. */
+/* The process is in uninterruptible sleep. The job fails, and a later request sends SIGKILL
+ * again. */
 static void on_limit(void *arg)
 {
     static const char *const words[] = { "start", "stop", "restart", "remove" };
@@ -195,7 +197,7 @@ static void stop_ctr(struct standalone *p, int64_t grace_ms)
     p->stopping = true;
 }
 
-/* ---- each job -------------------------------------------------------------------------------- */
+/* ---- running a job --------------------------------------------------------------------------- */
 
 static void begin_start(struct standalone *p)
 {
@@ -204,7 +206,7 @@ static void begin_start(struct standalone *p)
     p->why = (struct sw_err){ 0 };
     if (i.stage == CTR_PREPARED && !ctr_depends_on_others(i.spec)) {
         ctr_start(p->ctr);
-    } else if (i.stage == CTR_PREPARED || i.stage == CTR_BROKEN) { /* its container goes first */
+    } else if (i.stage == CTR_PREPARED || i.stage == CTR_BROKEN) { /* needs a new sandbox */
         stop_ctr(p, 0);
     } else {
         ctr_reset(p->ctr);
@@ -227,7 +229,7 @@ static void begin_stop(struct standalone *p, struct job *j)
     if (j->by_signal)
         ctr_emit_kill(p->ctr, j->o.signo);
     else
-        stop_ctr(p, 0); /* it is dead already */
+        stop_ctr(p, 0); /* the signal was not sent */
 }
 
 static void begin_remove(struct standalone *p, const struct job *j)
@@ -249,7 +251,7 @@ static void run(struct standalone *p, struct job *j)
     case STANDALONE_START:
         if (running && tell(p).container != NULL && container_is_paused(tell(p).container))
             refuse(p, SW_E_CONFLICT, "cannot start a paused container, try unpause instead");
-        else if (running) /* or its node is about to start it, or does */
+        else if (running) /* or restarting */
             refuse(p, SW_E_NOT_MODIFIED, "it runs");
         else
             begin_start(p);
@@ -287,7 +289,7 @@ static void on_turn(void *arg)
     struct standalone *p = arg;
 
     if (p->busy || !p->all->ready || sw_list_empty(&p->jobs) ||
-        (p->stopping && !standalone_is_running(p))) /* the container is about to answer */
+        (p->stopping && !standalone_is_running(p))) /* the answer to ctr_stop() is still to come */
         return;
     p->busy = true;
     run(p, first(p));
@@ -333,7 +335,7 @@ static void remove_later(struct standalone *p)
         log_error("no memory to remove container=%.12s", tell(p).id);
 }
 
-/* ---- what its container says ----------------------------------------------------------------------- */
+/* ---- callbacks of the container -------------------------------------------------------------- */
 
 static void on_stopped(struct standalone *p, const struct job *j)
 {
@@ -346,7 +348,7 @@ static void on_stopped(struct standalone *p, const struct job *j)
         begin_start(p);
 }
 
-/* There is no container any more. */
+/* p->ctr has been freed. */
 static void on_removed(struct standalone *p)
 {
     struct job *j = first(p);
@@ -434,7 +436,7 @@ static void on_ended(void *arg, const struct container_exit *exit)
 
 static const struct ctr_ops ops = { .done = on_done, .ended = on_ended };
 
-/* ---- all of them ----------------------------------------------------------------------------- */
+/* ---- the table ------------------------------------------------------------------------------- */
 
 static struct standalone *make(struct standalone_table *all)
 {
@@ -533,7 +535,7 @@ struct standalone *standalone_find(const struct standalone_table *all, const cha
     return NULL;
 }
 
-/* ---- a new one, and its name ----------------------------------------------------------------- */
+/* ---- create and rename ----------------------------------------------------------------------- */
 
 static int name_it(const struct standalone_table *all, Swarm__V1__ContainerConfig *spec,
                    struct sw_err *err)

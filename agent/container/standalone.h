@@ -1,50 +1,54 @@
 /* SPDX-License-Identifier: Apache-2.0
- * standalone.h - containers that people run by hand: docker run. They belong to no service.
+ * standalone.h - standalone containers: those of "docker run", which belong to no service.
  *
- * Many clients may give orders to one container at a time; its container takes one after the other. So
- * each order waits for the one before, but for a container that is being stopped: whoever has less
- * patience is heard at once. */
+ * Many clients may send requests for one container at the same time, but ctr.h takes one operation
+ * at a time, so the requests are queued. The exception is a container that is being stopped: a
+ * shorter grace period in a later request takes effect at once. */
 #ifndef SWARM_AGENT_CONTAINER_STANDALONE_H
 #define SWARM_AGENT_CONTAINER_STANDALONE_H
 
 #include "agent/container/ctr.h"
 
-struct standalone_table; /* all of a node; opaque */
-struct standalone;       /* one; opaque */
+struct standalone_table; /* all standalone containers of a node; opaque */
+struct standalone;       /* opaque */
 
-/** standalone_table_new() - claim those of before, before ctr_table_start(). @loop, @ctr_table: borrowed. Return: 0,
- * -ENOMEM. */
+/** standalone_table_new() - claim the loaded standalone containers; call before ctr_table_start().
+ * @loop, @ctr_table: borrowed. Return: 0; -ENOMEM. */
 int standalone_table_new(struct standalone_table **out, struct uv_loop_s *loop,
                          struct ctr_table *ctr_table, struct sw_err *err);
-/** standalone_table_ready() - ctr_table_start() is done: orders that came meanwhile are carried out. */
+/** standalone_table_ready() - adoption is complete, so queued requests may run. */
 void standalone_table_ready(struct standalone_table *all);
-/** standalone_table_free() - forget; containers live on. Who waits for an answer gets SW_E_UNAVAILABLE. */
+/** standalone_table_free() - release the memory; the containers keep running. Pending requests fail
+ * with SW_E_UNAVAILABLE. */
 void standalone_table_free(struct standalone_table *all);
 
-/** standalone_find() - by its whole id; NULL: it is none of them. Valid until the loop's next turn. */
+/** standalone_find() - the standalone container with the full id @id, or NULL. Valid until the next
+ * loop iteration. */
 struct standalone *standalone_find(const struct standalone_table *all, const char *id);
 struct ctr *standalone_ctr(const struct standalone *p);
-/** standalone_table_each() - @visit gives no orders. */
+/** standalone_table_each() - @visit must not make requests. */
 void standalone_table_each(const struct standalone_table *all,
                            void (*visit)(void *arg, const struct standalone *p), void *arg);
-/** standalone_exit_code() - with which it ended last, or was not started. */
+/** standalone_exit_code() - the code of the last exit or failed start. */
 int standalone_exit_code(const struct standalone *p);
-/** standalone_error() - why it could not be started, "": it could. */
+/** standalone_error() - why the last start failed, or "". */
 const char *standalone_error(const struct standalone *p);
-bool standalone_is_running(
-    const struct standalone *p); /* also when its node starts it again in a moment */
+/** standalone_is_running() - true also while the restart policy is restarting it. */
+bool standalone_is_running(const struct standalone *p);
 
 /**
- * standalone_create() - make one; it waits to be started
- * @spec: owned, also on failure; without a name it gets one
- * @done: once, never inside the call; @id: NULL with @err
- * Return: 0; SW_E_CONFLICT: the name is taken; SW_E_INVALID: it can't be one; -ENOMEM.
+ * standalone_create() - create a container without starting it
+ * @spec: owned, also on failure; a name is generated if it has none
+ * @done: called once, never inside this call, with either @id or @err
+ *
+ * Return: 0; SW_E_CONFLICT if the name is in use; SW_E_INVALID for a bad name or log driver;
+ * -ENOMEM.
  */
 int standalone_create(struct standalone_table *all, Swarm__V1__ContainerConfig *spec,
                       void (*done)(void *arg, const char *id, const struct sw_err *err), void *arg,
                       struct sw_err *err);
-/** standalone_change() - another name, other limits or wishes; as ctr_update_config(). Return: as standalone_create().
- */
+/** standalone_change() - ctr_update_config(), with a check of a new name. Return: 0; SW_E_CONFLICT;
+ * SW_E_INVALID; SW_E_INTERNAL if it cannot be saved. */
 int standalone_change(struct standalone *p, Swarm__V1__ContainerConfig *spec, struct sw_err *err);
 
 enum standalone_action { STANDALONE_START, STANDALONE_STOP, STANDALONE_RESTART, STANDALONE_REMOVE };
@@ -53,16 +57,18 @@ enum standalone_action { STANDALONE_START, STANDALONE_STOP, STANDALONE_RESTART, 
 
 struct standalone_request {
     enum standalone_action what;
-    int signo;        /* 0: its stop signal */
-    int64_t grace_ms; /* -1: its own; 0 kills; at most STANDALONE_FOREVER_MS */
-    bool force;       /* STANDALONE_REMOVE: also a running one */
-    bool volumes;     /* STANDALONE_REMOVE: also its volumes without a name */
-    /** done() - once, never inside standalone_request(). @err: NULL: it is done; SW_E_NOT_MODIFIED: it was
-     * so; SW_E_CONFLICT; SW_E_INTERNAL: it does not end, though it was killed ... May be NULL. */
+    int signo; /* 0: the container's stop signal */
+    /* -1: the container's default; 0 kills at once; at most STANDALONE_FOREVER_MS */
+    int64_t grace_ms;
+    bool force;   /* STANDALONE_REMOVE: kill it if it is running */
+    bool volumes; /* STANDALONE_REMOVE: remove its anonymous volumes too */
+    /** done() - called once, never inside standalone_request(); may be NULL. @err: NULL on success;
+     * SW_E_NOT_MODIFIED if it was in that state already; SW_E_CONFLICT; SW_E_INTERNAL if it
+     * survives SIGKILL; or the error of a failed start. */
     void (*done)(void *arg, const struct sw_err *err);
     void *arg;
 };
-/** standalone_request() - @o: copied. Return: 0, -ENOMEM. */
+/** standalone_request() - queue a request. @o: copied. Return: 0; -ENOMEM. */
 int standalone_request(struct standalone *p, const struct standalone_request *o,
                        struct sw_err *err);
 

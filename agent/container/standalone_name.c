@@ -7,17 +7,17 @@
 #include "common/base/id.h"
 #include "common/base/macro.h"
 
-static bool is_plain_letter(char c)
+static bool is_alphanumeric(char c)
 {
     return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
 }
 
-static bool is_good(const char *name)
+static bool is_valid(const char *name)
 {
-    if (!is_plain_letter(name[0]) || name[1] == '\0')
+    if (!is_alphanumeric(name[0]) || name[1] == '\0')
         return false;
     for (const char *p = name; *p != '\0'; p++)
-        if (!is_plain_letter(*p) && strchr("_.-", *p) == NULL)
+        if (!is_alphanumeric(*p) && strchr("_.-", *p) == NULL)
             return false;
     return true;
 }
@@ -27,7 +27,7 @@ int standalone_name_check(const struct ctr_table *all, const char *name, struct 
     const struct ctr *ctr;
     struct ctr_info i;
 
-    if (!is_good(name))
+    if (!is_valid(name))
         return sw_err_set(err, SW_E_INVALID,
                           "Invalid container name (%s), only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed",
                           name);
@@ -44,28 +44,29 @@ int standalone_name_check(const struct ctr_table *all, const char *name, struct 
 
 void standalone_name_make(const struct ctr_table *all, char out[STANDALONE_NAME_MAX])
 {
-    static const char *const kinds[] = { "amber", "brisk",  "calm",   "clear", "eager", "early",
-                                         "fair",  "fresh",  "gentle", "green", "keen",  "kind",
-                                         "light", "lucky",  "merry",  "mild",  "neat",  "nimble",
-                                         "plain", "proud",  "quick",  "quiet", "ready", "ripe",
-                                         "sharp", "silver", "smart",  "solid", "sunny", "swift",
-                                         "warm",  "wise" };
-    static const char *const things[] = {
+    static const char *const adjectives[] = {
+        "amber",  "brisk",  "calm",  "clear", "eager", "early", "fair",  "fresh",
+        "gentle", "green",  "keen",  "kind",  "light", "lucky", "merry", "mild",
+        "neat",   "nimble", "plain", "proud", "quick", "quiet", "ready", "ripe",
+        "sharp",  "silver", "smart", "solid", "sunny", "swift", "warm",  "wise"
+    };
+    static const char *const nouns[] = {
         "acorn", "badger", "beaver", "birch",   "brook", "cedar",   "cloud",  "clover",
         "crane", "dune",   "falcon", "fern",    "finch", "harbor",  "hazel",  "heron",
         "lark",  "linden", "maple",  "meadow",  "otter", "pebble",  "pine",   "raven",
         "reed",  "river",  "robin",  "sparrow", "stone", "thistle", "willow", "wren"
     };
-    uint8_t dice[4];
+    uint8_t random[4];
 
     do {
         int n;
 
-        sw_random(dice, sizeof(dice));
-        n = snprintf(out, STANDALONE_NAME_MAX, "%s_%s", kinds[dice[0] % SW_ARRAY_LEN(kinds)],
-                     things[dice[1] % SW_ARRAY_LEN(things)]);
-        if (ctr_table_find_by_name(all, out) != NULL) /* there are a thousand of them */
+        sw_random(random, sizeof(random));
+        n = snprintf(out, STANDALONE_NAME_MAX, "%s_%s",
+                     adjectives[random[0] % SW_ARRAY_LEN(adjectives)],
+                     nouns[random[1] % SW_ARRAY_LEN(nouns)]);
+        if (ctr_table_find_by_name(all, out) != NULL) /* there are only 1024 combinations */
             (void)snprintf(out + n, (size_t)(STANDALONE_NAME_MAX - n), "_%u",
-                           dice[2] * 256u + dice[3]);
+                           random[2] * 256u + random[3]);
     } while (ctr_table_find_by_name(all, out) != NULL);
 }

@@ -12,11 +12,12 @@
 #include "common/base/macro.h"
 #include "common/io/timer.h"
 
-/* For all of a container's. A resolver asks each name server twice, for 5 s. */
+/* For all lookups of one container. The resolver tries each name server twice, for 5 s each
+ * time. */
 #define PATIENCE_MS 30000
 #define AGAIN_MS    500
 
-/* ---- what a volume says ---------------------------------------------------------------------- */
+/* ---- volume options -------------------------------------------------------------------------- */
 
 static const char *option(const Swarm__V1__Mount *m, const char *key)
 {
@@ -69,7 +70,7 @@ char *volume_servers_options(const Swarm__V1__Mount *m, const char *address)
     const char *o = option(m, "o");
     const char *at = address_of(o);
 
-    if (at == NULL) /* //server/share */
+    if (at == NULL) /* a cifs device, //server/share */
         return sw_asprintf("%s%saddr=%s", o, o[0] != '\0' ? "," : "", address);
     return sw_asprintf("%.*s%s%s", (int)(at - o), o, address, at + strcspn(at, ","));
 }
@@ -83,7 +84,7 @@ struct server {
 
 struct servers {
     uv_getaddrinfo_t req;
-    bool asking; /* the request is the loop's: it frees the struct */
+    bool asking; /* a request is pending, and its callback frees the struct if need be */
     bool freed;
     struct sw_timer limit;
     struct sw_timer again;
@@ -130,7 +131,7 @@ static void finish(struct servers *s, const struct sw_err *err)
     sw_timer_stop(&s->again);
     s->done = NULL;
     if (done != NULL)
-        done(s->arg, err); /* may free it */
+        done(s->arg, err); /* may free @s */
 }
 
 static void on_limit(void *arg)
@@ -145,7 +146,7 @@ static void on_limit(void *arg)
     finish(s, &err);
 }
 
-/* As Docker's: one of IPv4 if there is any. */
+/* Prefers an IPv4 address, as Docker does. */
 static void keep_address(struct server *v, const struct addrinfo *list)
 {
     for (const struct addrinfo *ai = list; ai != NULL; ai = ai->ai_next) {
@@ -183,9 +184,9 @@ static void on_answer(uv_getaddrinfo_t *req, int status, struct addrinfo *list)
         return;
     }
     if (s->done == NULL)
-        return; /* too late */
+        return; /* the deadline has passed */
     if (status == UV_EAI_AGAIN) {
-        /* as after a boot, when there is no way to a name server yet */
+        /* This happens after a boot, before a name server is reachable. */
         sw_timer_start(&s->again, AGAIN_MS);
         return;
     }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * wait.c - who waits for its end: docker wait. */
+ * wait.c - docker wait: waiting for a container to stop, exit or be removed. */
 #include "agent/container/ctr_priv.h"
 
 static bool is_stopped(const struct ctr *ctr)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * adopt.c - after a restart of swarmd: tasks take their containers, and go on from what has become
- * of those. No machine exists before that is known. */
+ * adopt.c - restores the tasks after a restart of swarmd. Each task claims its container, and its
+ * state machine is created only when adoption has found the container's stage. */
 #include <errno.h>
 
 #include "agent/worker/unit.h"
@@ -15,7 +15,7 @@ struct reading {
 
 /* ---- containers ------------------------------------------------------------------------------ */
 
-/* Versions before there were rows for containers have what is needed in the task's. */
+/* Versions without the table "containers" kept everything that is needed in the task's row. */
 static Swarm__V1__ContainerRecord *record_of(const struct unit *u, const char *image_id)
 {
     const Swarm__V1__TaskStatus *s = u->old_status;
@@ -24,7 +24,8 @@ static Swarm__V1__ContainerRecord *record_of(const struct unit *u, const char *i
     struct template_node node = unit_node(u->w);
     struct sw_err err;
 
-    /* A label of its service may have gone since that a placeholder asks for. */
+    /* A template may refer to a service label that has since been removed. It is then left
+     * unexpanded. */
     if (r == NULL || pb_set_string(&r->image, image_id) < 0 ||
         (translate_task(&r->spec, u->old_task, &node, &err) < 0 &&
          translate_task(&r->spec, u->old_task, NULL, &err) < 0))
@@ -40,7 +41,7 @@ static Swarm__V1__ContainerRecord *record_of(const struct unit *u, const char *i
     return sw_steal(r);
 }
 
-static int take_ctr(struct unit *u, const char *id, const char *image_id)
+static int claim_ctr(struct unit *u, const char *id, const char *image_id)
 {
     Swarm__V1__ContainerRecord *r;
     struct ctr_info info;
@@ -73,20 +74,20 @@ static void visit(void *arg, Swarm__V1__AssignedTask *t, Swarm__V1__TaskStatus *
     u->old_task = t;
     u->signals_due = t->signals_due;
     u->old_status = s;
-    if (container_id[0] != '\0' && take_ctr(u, container_id, image_id) < 0) {
+    if (container_id[0] != '\0' && claim_ctr(u, container_id, image_id) < 0) {
         r->complete = false;
         unit_free(u);
     }
 }
 
-/* ---- machines -------------------------------------------------------------------------------- */
+/* ---- state machines -------------------------------------------------------------------------- */
 
 static bool has_ended(const struct unit *u)
 {
     return u->old_status != NULL && u->old_status->state > SWARM__V1__TASK_STATE__TASK_RUNNING;
 }
 
-static void look_at_ctr(struct unit *u, const struct ctr_info *i, struct task_adopt *out)
+static void describe_ctr(struct unit *u, const struct ctr_info *i, struct task_adopt *out)
 {
     if (i->stage == CTR_PREPARED) {
         out->found = TASK_FOUND_PREPARED;
@@ -104,14 +105,14 @@ static void look_at_ctr(struct unit *u, const struct ctr_info *i, struct task_ad
     }
 }
 
-static void make_machine(struct unit *u)
+static void restore_task(struct unit *u)
 {
     struct task_adopt adopt = { .found = TASK_FOUND_NOTHING, .status = u->old_status };
     struct ctr_info i;
 
     if (u->ctr != NULL) {
         ctr_get_info(u->ctr, &i);
-        look_at_ctr(u, &i, &adopt);
+        describe_ctr(u, &i, &adopt);
     }
     u->task = task_new(u->old_task, &unit_ops, u, &adopt);
     if (u->task == NULL) {
@@ -125,11 +126,11 @@ static void make_machine(struct unit *u)
     u->old_status = NULL;
 }
 
-static void on_found(void *arg)
+static void on_adopted(void *arg)
 {
     struct worker *w = arg;
 
-    sw_list_each_safe(l, &w->units) make_machine(sw_list_entry(l, struct unit, link));
+    sw_list_each_safe(l, &w->units) restore_task(sw_list_entry(l, struct unit, link));
     w->started = true;
     /* All stopping tasks must be known before any task starts. */
     sw_list_each(l, &w->units) volume_wait_update(sw_list_entry(l, struct unit, link));
@@ -149,8 +150,8 @@ void adopt_all(struct worker *w)
     struct sw_err err;
 
     if (db_each(&w->db, visit, &r, &err) < 0) {
-        log_error("%s; containers that are not known by it are left alone", err.msg);
+        log_error("%s; unknown containers are left alone", err.msg);
         r.complete = false;
     }
-    ctr_table_start(w->o.ctr_table, r.complete, on_found, w);
+    ctr_table_start(w->o.ctr_table, r.complete, on_adopted, w);
 }

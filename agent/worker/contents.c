@@ -12,17 +12,17 @@
 #include "common/rules/limit.h"
 #include "proto/pb.h"
 
-#define AGAIN_MS 500
-#define MODE     0444 /* when none is given */
+#define RETRY_MS     500
+#define DEFAULT_MODE 0444 /* default file mode */
 
 struct item {
     bool config;
-    const char *name;                  /* of the secret or config; all of the task */
-    const Swarm__V1__FileTarget *file; /* where and whose */
+    const char *name;                  /* of the secret or config; borrowed from the task */
+    const Swarm__V1__FileTarget *file; /* path, owner and mode */
     uint64_t key;
     bool golang;
-    struct locked_buf data; /* as the managers have it */
-    struct locked_buf full; /* with its placeholders filled in */
+    struct locked_buf data; /* as received from the managers */
+    struct locked_buf full; /* with templates expanded */
     char *target;
 };
 
@@ -33,10 +33,10 @@ struct contents {
     struct item *items;
     struct container_file *files;
     size_t n;
-    size_t at;   /* the one that is asked for */
-    char **env;  /* n_env of the task, filled in; for env "NAME" */
-    bool asking; /* the answer has not come yet */
-    bool freed;  /* only that is waited for */
+    size_t at;   /* index of the item being fetched */
+    char **env;  /* the task's environment with templates expanded, for {{env "NAME"}} */
+    bool asking; /* a request is pending */
+    bool freed;  /* contents_free() was called while a request was pending */
 };
 
 bool contents_wanted(const Swarm__V1__AssignedTask *t)
@@ -53,7 +53,7 @@ void contents_free(struct contents *c)
     sw_timer_fini(&c->next);
     c->freed = true;
     if (c->asking)
-        return; /* the answer frees it */
+        return; /* on_answer() frees it */
     for (size_t i = 0; c->items != NULL && i < c->n; i++) {
         locked_buf_free(&c->items[i].data);
         locked_buf_free(&c->items[i].full);
@@ -73,7 +73,7 @@ static const char *kind(const struct item *it)
     return it->config ? "config" : "secret";
 }
 
-/* ---- placeholders in contents ---- */
+/* ---- templates in contents ---- */
 
 static struct sw_template_data find_env(const struct contents *c, const char *name, size_t n)
 {
@@ -84,7 +84,8 @@ static struct sw_template_data find_env(const struct contents *c, const char *na
     return (struct sw_template_data){ NULL, 0 };
 }
 
-/* By its target in the container, as in Docker, or by its own name. */
+/* {{secret "x"}} and {{config "x"}} match the target in the container, as in Docker, or else the
+ * name. */
 static struct sw_template_data call(const void *arg, const char *function, const char *name,
                                     size_t n)
 {
@@ -146,7 +147,7 @@ static int fill(struct contents *c, struct item *it, struct sw_err *err)
     return r < 0 ? sw_err_wrap(err, "%s '%s'", kind(it), it->name) : 0;
 }
 
-/* ---- asking ---- */
+/* ---- fetching ---- */
 
 static void end(struct contents *c, const struct sw_err *err)
 {
@@ -171,7 +172,7 @@ static void finish(struct contents *c)
     end(c, &err);
 }
 
-/* What another try, or another manager, would not change. */
+/* Errors that neither a retry nor another manager would change. */
 static bool is_final(int code)
 {
     return code == SW_E_PERMISSION || code == SW_E_NOT_FOUND || code == SW_E_UNSUPPORTED ||
@@ -201,8 +202,8 @@ static void on_answer(void *arg, const Swarm__V1__ContentReply *reply, const str
     if (why.code == SW_E_UNSUPPORTED)
         (void)sw_err_set(&why, SW_E_UNSUPPORTED, "the managers' version does not hand it out yet");
     if (!is_final(why.code)) {
-        log_debug("%s=%s not had yet: %s", kind(it), it->name, why.msg);
-        sw_timer_start(&c->next, AGAIN_MS);
+        log_debug("%s=%s not fetched yet: %s", kind(it), it->name, why.msg);
+        sw_timer_start(&c->next, RETRY_MS);
         return;
     }
     (void)sw_err_wrap(&why, "%s '%s'", kind(it), it->name);
@@ -227,10 +228,10 @@ static void on_next(void *arg)
     if (w->ask_content(w->arg, &req, on_answer, c, &err) == 0)
         return;
     c->asking = false;
-    sw_timer_start(&c->next, AGAIN_MS);
+    sw_timer_start(&c->next, RETRY_MS);
 }
 
-/* ---- where they go ---- */
+/* ---- file targets ---- */
 
 static int parse_id(const char *text, const char *what, uint32_t *out, struct sw_err *err)
 {
@@ -248,7 +249,7 @@ static int parse_id(const char *text, const char *what, uint32_t *out, struct sw
     return 0;
 }
 
-static int place(struct item *it, struct container_file *f, struct sw_err *err)
+static int set_target(struct item *it, struct container_file *f, struct sw_err *err)
 {
     const char *name;
 
@@ -260,7 +261,7 @@ static int place(struct item *it, struct container_file *f, struct sw_err *err)
     if (it->target == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
     f->target = it->target;
-    f->mode = it->file->mode != 0 ? it->file->mode : MODE;
+    f->mode = it->file->mode != 0 ? it->file->mode : DEFAULT_MODE;
     return parse_id(it->file->uid, "UID", &f->uid, err) < 0 ||
                    parse_id(it->file->gid, "GID", &f->gid, err) < 0
                ? err->code
@@ -280,14 +281,14 @@ static int list(struct contents *c, struct sw_err *err)
                                           .file = s->secrets[i]->file,
                                           .key = s->secrets[i]->key };
     for (size_t i = 0; i < s->n_configs; i++) {
-        if (!s->configs[i]->runtime) /* for the engine, not for the container */
+        if (!s->configs[i]->runtime) /* a runtime config is for the engine, not for the container */
             c->items[c->n++] = (struct item){ .config = true,
                                               .name = s->configs[i]->name,
                                               .file = s->configs[i]->file,
                                               .key = s->configs[i]->key };
     }
     for (size_t i = 0; i < c->n; i++) {
-        if (place(&c->items[i], &c->files[i], err) < 0)
+        if (set_target(&c->items[i], &c->files[i], err) < 0)
             return sw_err_wrap(err, "%s '%s'", kind(&c->items[i]), c->items[i].name);
     }
     return 0;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * db.h - assigned tasks in the node's file: their last status, their containers. Private. */
+ * db.h - the table "tasks" of the node's database: each assigned task with its last status and its
+ * container. Private to the folder. */
 #ifndef SWARM_AGENT_WORKER_DB_H
 #define SWARM_AGENT_WORKER_DB_H
 

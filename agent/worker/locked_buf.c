@@ -14,13 +14,14 @@ int locked_buf_new(struct locked_buf *h, const void *bytes, size_t len, struct s
     *h = (struct locked_buf){ NULL, len };
     if (len == 0)
         return 0;
-    /* pages of its own: a lock is not counted, and would end with that of a neighbour */
+    /* It gets its own pages, because locks do not nest: unlocking a neighbour on the same page
+     * would unlock it too. */
     p = mmap(NULL, len, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
     if (p == MAP_FAILED) {
         h->len = 0;
         return sw_err_set(err, -ENOMEM, "out of memory");
     }
-    (void)mlock(p, len); /* where the kernel allows it */
+    (void)mlock(p, len); /* best effort */
     (void)madvise(p, len, MADV_DONTDUMP);
     if (bytes != NULL)
         memcpy(p, bytes, len);

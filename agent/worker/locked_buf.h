@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * locked_buf.h - bytes that are not swapped, not in a core file, and wiped at the end. */
+ * locked_buf.h - a buffer for secrets that is not swapped, is excluded from core dumps, and is
+ * wiped when freed. */
 #ifndef SWARM_AGENT_WORKER_LOCKED_BUF_H
 #define SWARM_AGENT_WORKER_LOCKED_BUF_H
 
@@ -7,7 +8,7 @@
 
 #include "common/base/err.h"
 
-struct locked_buf { /* zeroed: nothing */
+struct locked_buf { /* a zeroed struct is empty */
     void *p;
     size_t len;
 };

@@ -13,7 +13,7 @@ struct log_tail {
     struct sw_timer deadline;
     log_tail_done *done;
     void *arg;
-    bool mid_line; /* the beginning of the first line was pushed out */
+    bool mid_line; /* the beginning of the first line was dropped */
     size_t len;
     char text[LOG_TAIL_BYTES + 1];
 };
@@ -40,14 +40,14 @@ static void finish(void *arg)
     container_log_close(sw_steal(w->log));
     sw_timer_stop(&w->deadline);
     sw_text_repair(w->text);
-    /* A line that was cut is left out, unless it is most of what there is. */
+    /* A truncated first line is omitted, unless it is more than half of the text. */
     w->done(w->arg, end != NULL && end - w->text < LOG_TAIL_BYTES / 2 ? end + 1 : w->text);
 }
 
 static void on_batch(struct container_log *log, int status,
                      const struct container_log_entry *entries, size_t n, void *arg)
 {
-    (void)status; /* what could be read will do */
+    (void)status; /* after an error, use what was read */
     for (size_t i = 0; i < n; i++)
         append(arg, entries[i].p, entries[i].len);
     if (n > 0)

@@ -10,7 +10,7 @@ struct reader {
     struct worker *w;
     struct sw_rpc_stream *stream;
     struct container_log *log;
-    char *attributes; /* NULL: not asked for */
+    char *attributes; /* NULL unless details were requested */
     bool waiting;     /* for credit */
 };
 

@@ -20,7 +20,7 @@ struct policy {
     const char *path;
     struct sw_opt_list binds, read_only_binds, volume_types, capabilities, log_drivers;
     bool host_network, unconfined;
-    uint64_t caps; /* those named, and those that every container has */
+    uint64_t caps; /* the listed capabilities and the default ones */
 };
 
 /* ---- the file -------------------------------------------------------------------------------- */
@@ -40,7 +40,7 @@ static const struct sw_opt rows[] = {
     ROW("unconfined", SW_OPT_FLAG, unconfined),
 };
 
-/* Return: 0: there is no such name. */
+/* Return: the capability bits, or 0 for an unknown name. */
 static uint64_t caps_of(const char *name)
 {
     const int cap = caps_parse(name);
@@ -55,12 +55,12 @@ static int parse(struct policy *p, struct sw_buf *text, struct sw_err *err)
                                          .rows = rows,
                                          .n_rows = SW_ARRAY_LEN(rows) };
     struct sw_conf_sources from = { .file_name = p->path };
-    char *no_words[2] = { NULL };
+    char *no_args[2] = { NULL };
 
     if (sw_text_clean(text, err) < 0)
         return sw_err_wrap(err, "%s", p->path);
     from.file_text = (char *)text->data;
-    if (sw_conf_load(&conf, &from, 1, no_words, p, NULL, err) < 0)
+    if (sw_conf_load(&conf, &from, 1, no_args, p, NULL, err) < 0)
         return err->code;
     p->caps = caps_default;
     for (size_t i = 0; i < p->capabilities.n; i++) {
@@ -74,7 +74,7 @@ static int parse(struct policy *p, struct sw_buf *text, struct sw_err *err)
     return 0;
 }
 
-/* ---- a container ----------------------------------------------------------------------------- */
+/* ---- checking a container -------------------------------------------------------------------- */
 
 static int refuse(const struct policy *p, const char *name, const char *value, struct sw_err *err)
 {
@@ -90,7 +90,7 @@ static bool has_word(const struct sw_opt_list *list, const char *word)
     return false;
 }
 
-static size_t without_end_slashes(const char *path)
+static size_t length_without_trailing_slashes(const char *path)
 {
     size_t n = strlen(path);
 
@@ -99,13 +99,15 @@ static size_t without_end_slashes(const char *path)
     return n;
 }
 
-/* That very path, nothing below it: there one task could leave a link to "/" for the next. */
+/* Matches the exact path and nothing below it, because one task could leave a symbolic link to "/"
+ * there for the next. */
 static bool has_path(const struct sw_opt_list *list, const char *path)
 {
-    const size_t n = without_end_slashes(path);
+    const size_t n = length_without_trailing_slashes(path);
 
     for (size_t i = 0; i < list->n; i++)
-        if (without_end_slashes(list->items[i]) == n && memcmp(list->items[i], path, n) == 0)
+        if (length_without_trailing_slashes(list->items[i]) == n &&
+            memcmp(list->items[i], path, n) == 0)
             return true;
     return false;
 }
@@ -117,8 +119,8 @@ static int check_bind(const struct policy *p, const char *path, bool read_only, 
     return refuse(p, read_only ? "bind-read-only" : "bind", path, err);
 }
 
-/* A volume keeps its options for whoever names it later, and may be written to then. Of an option that
- * is there twice, both count. */
+/* A volume keeps its options, and a later task may mount it read-write, so a bind device is checked
+ * as writable. If an option occurs twice, both values are checked. */
 static int check_volume(const struct policy *p, const Swarm__V1__Mount *m, struct sw_err *err)
 {
     bool binds = false;
@@ -149,7 +151,8 @@ static int check_mount(const struct policy *p, const Swarm__V1__Mount *m, struct
         return check_volume(p, m, err);
     if (m->type == SWARM__V1__MOUNT__TYPE__TMPFS && m->tmpfs_options[0] == '\0')
         return 0;
-    /* What builds and "docker run" have for themselves; no honest manager sends it. */
+    /* The other kinds are for builds and standalone containers. A correct manager never sends
+     * them. */
     return sw_err_set(err, SW_E_INVALID, "refused by this node's policy: the kind of mount at %s",
                       m->target);
 }
@@ -172,8 +175,8 @@ static bool is_confined(const Swarm__V1__ContainerConfig *ctr)
     return p == NULL || (is_default(p->seccomp_mode) && is_default(p->apparmor_mode));
 }
 
-/* A driver that sends can write to any socket of the node. Options without a driver go to the node's
- * own, which "syslog-address" would turn elsewhere. */
+/* A forwarding driver can write to any socket of the node. Option names are checked too: without a
+ * driver they apply to the node's default, which "syslog-address" would redirect. */
 static int check_log(const struct policy *p, const Swarm__V1__LogDriver *d, struct sw_err *err)
 {
     char driver[32];

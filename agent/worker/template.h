@@ -12,7 +12,8 @@ struct template_node {
 };
 
 #define TEMPLATE_SLOT 24 /* bytes */
-/** template_values() - all borrowed from the arguments. @slot: filled, and in @out, too. */
+/** template_values() - fill @out with strings borrowed from the arguments. @slot: buffer for the
+ * slot number, which @out refers to. */
 void template_values(struct sw_template *out, char slot[TEMPLATE_SLOT],
                      const Swarm__V1__AssignedTask *t, const struct template_node *node);
 /** template_expand() - @out: sw_free(). Return: as sw_template_expand(). */

@@ -20,7 +20,7 @@ static int no_memory(struct sw_err *err)
     return sw_err_set(err, -ENOMEM, "out of memory");
 }
 
-/* ---- placeholders ---------------------------------------------------------------------------- */
+/* ---- templates ------------------------------------------------------------------------------- */
 
 static int fill(const struct translation *t, char **text)
 {
@@ -42,7 +42,7 @@ static int fill_mount(const struct translation *t, Swarm__V1__Mount *m)
 
     if (fill(t, &m->target) < 0 || (named && fill(t, &m->source) < 0))
         return t->err->code;
-    if (named && m->source[0] == '\0') /* it must not become one without name */
+    if (named && m->source[0] == '\0') /* it must not turn into an anonymous volume */
         return sw_err_set(t->err, SW_E_INVALID, "the name of the volume at %s is empty", m->target);
     return 0;
 }
@@ -58,7 +58,7 @@ static int fill_all(const struct translation *t, Swarm__V1__ContainerSpec *c)
     return r;
 }
 
-/* ---- what a manager knows of it -------------------------------------------------------------- */
+/* ---- labels and variables from the task ------------------------------------------------------ */
 
 static int add_env(Swarm__V1__ContainerSpec *c, const Swarm__V1__GenericResource *g)
 {
@@ -83,7 +83,7 @@ static int add_label(Swarm__V1__ContainerSpec *c, const char *key, const char *v
     return -ENOMEM;
 }
 
-/* Who puts it on the service instead of its containers means the same. */
+/* The label is accepted on the service as well as on its containers. */
 static int inherit_userns(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerSpec *c)
 {
     for (size_t i = 0; i < c->n_labels; i++)
@@ -95,7 +95,7 @@ static int inherit_userns(const Swarm__V1__AssignedTask *t, Swarm__V1__Container
     return 0;
 }
 
-static int add_own(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerSpec *c)
+static int add_task_metadata(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerSpec *c)
 {
     const char *const labels[][2] = {
         { "com.docker.swarm.task", "" },
@@ -114,7 +114,8 @@ static int add_own(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerSpec *c
     return r;
 }
 
-/* What they hold is asked for when the container is made, and kept nowhere. */
+/* Secrets and configs are fetched separately (contents.h) and are not part of the container's
+ * record. */
 static void drop_references(Swarm__V1__ContainerSpec *c)
 {
     while (c->n_secrets > 0)
@@ -139,7 +140,7 @@ static int copy_networks(const Swarm__V1__AssignedTask *t, Swarm__V1__ContainerC
         void *copy;
 
         if (t->ports[i]->mode != SWARM__V1__PORT_CONFIG__MODE__HOST)
-            continue; /* the mesh has them */
+            continue; /* published by the routing mesh */
         copy = pb_clone(t->ports[i]);
         if (copy == NULL || pb_add(&b->n_ports, &b->ports, copy) < 0) {
             pb_free(copy);
@@ -179,7 +180,7 @@ int translate_task(Swarm__V1__ContainerConfig **out, const Swarm__V1__AssignedTa
         return no_memory(err);
     if (fill_all(&tr, b->container) < 0)
         return err->code;
-    if (add_own(t, b->container) < 0)
+    if (add_task_metadata(t, b->container) < 0)
         return no_memory(err);
     *out = sw_steal(b);
     return 0;

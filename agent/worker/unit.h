@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * unit.h - one task of this node: its machine, and the container that is made for it. Private to
- * the folder. */
+ * unit.h - a unit is one task of this node: its state machine and its container. Private to the
+ * folder. */
 #ifndef SWARM_AGENT_WORKER_UNIT_H
 #define SWARM_AGENT_WORKER_UNIT_H
 
@@ -22,18 +22,18 @@ struct unit {
     struct sw_list link; /* worker.units */
     struct worker *w;
     uint64_t key;
-    struct task *task;           /* NULL until its container is found again */
-    struct ctr *ctr;             /* NULL: nothing was ordered for it yet, or it is removed */
-    struct contents *contents;   /* until the container is made; NULL: none */
-    struct log_tail *words;      /* while they are read; the machine waits for its stop */
-    struct contents *reloading;  /* new ones for a container that runs; NULL: none */
-    struct volume_user *volumes; /* NULL: it writes to no named volume */
-    uint64_t signals_due;        /* as of AssignedTask */
-    struct sw_timer step;        /* when the machine wants to be called again */
-    struct sw_timer answer;      /* to orders that came to no container */
-    unsigned unanswered;         /* those: SW_BIT() of enum ctr_op */
-    struct sw_err refusal;       /* why there is none */
-    /* of before a restart, until there is a machine */
+    struct task *task;           /* NULL until adoption is complete */
+    struct ctr *ctr;             /* NULL before the first prepare and after the removal */
+    struct contents *contents;   /* secrets and configs, until the sandbox is created; or NULL */
+    struct log_tail *words;      /* set while the log is read, which delays task_on_stopped() */
+    struct contents *reloading;  /* new secrets and configs for an existing sandbox, or NULL */
+    struct volume_user *volumes; /* NULL if it writes to no named volume */
+    uint64_t signals_due;        /* see AssignedTask.signals_due */
+    struct sw_timer step;        /* calls task_step() at the time it asked for */
+    struct sw_timer answer;      /* answers operations on a task without a container */
+    unsigned unanswered;         /* SW_BIT() of each such enum ctr_op */
+    struct sw_err refusal;       /* why no container could be allocated */
+    /* Loaded from the database, and kept until @task is created. */
     Swarm__V1__AssignedTask *old_task;
     Swarm__V1__TaskStatus *old_status;
 };
@@ -48,7 +48,7 @@ struct worker {
     struct sw_map volumes; /* by name; see volume_wait.c */
     uint64_t volume_seq;   /* orders the stops and starts of tasks with volumes */
     bool started;
-    Swarm__V1__Assignments *waiting; /* came before the start was done */
+    Swarm__V1__Assignments *waiting; /* received before adoption was complete */
     void (*start_done)(void *arg);
     void *start_arg;
     void (*forget_done)(void *arg);
@@ -57,25 +57,29 @@ struct worker {
 };
 
 struct unit *unit_new(struct worker *w, uint64_t key);
-/* unit_run() - let the machine act; frees the unit when its task is gone. */
+/* unit_run() - run the task's state machine. Frees the unit if the task is gone. */
 void unit_run(struct unit *u);
 void unit_free(struct unit *u);
-/* unit_answer() - in a later turn, to an order that needs no container. */
+/* unit_answer() - complete @op in a later loop iteration, for a task without a container. */
 void unit_answer(struct unit *u, enum ctr_op order);
-/* unit_node() - this node, for placeholders; borrowed from the worker. */
+/* unit_node() - this node's values for templates; borrowed from the worker. */
 struct template_node unit_node(const struct worker *w);
-/* unit_save() - its task, to the node's file. */
+/* unit_save() - write the task to the database. */
 void unit_save(struct unit *u);
-/* unit_ask_contents() - contents_new() for its task; @done gets the unit. */
+/* unit_ask_contents() - contents_new() for the unit's task. The argument of @done is the unit. */
 int unit_ask_contents(struct unit *u, struct contents **out,
                       void (*done)(void *arg, const struct sw_err *err), struct sw_err *err);
 
-/* unit_reload.c: note what @next changes, before it is taken; begin with what is due; forget that. */
+/* unit_reload.c */
+/** unit_note_revisions() - before task_update(), record the signals that new revisions of secrets
+ * and configs in @next call for. */
 void unit_note_revisions(struct unit *u, const Swarm__V1__AssignedTask *next);
+/** unit_reload() - begin fetching the new contents, if a reload is due and possible. */
 void unit_reload(struct unit *u);
+/** unit_reloaded() - mark the reload as no longer due. */
 void unit_reloaded(struct unit *u);
 
-/* unit_exec.c: the machine's orders, and what its container tells. */
+/* unit_exec.c */
 extern const struct task_exec_ops unit_ops;
 extern const struct ctr_ops unit_ctr_ops;
 

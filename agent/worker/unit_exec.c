@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * unit_exec.c - the orders of a task's machine become orders to its container, and what that tells
- * becomes events of the machine. */
+ * unit_exec.c - the executor of a task (agent/task/exec.h). It passes the state machine's
+ * operations to the container, and the container's callbacks back to the state machine. */
 #include <errno.h>
 
 #include "agent/worker/policy.h"
@@ -8,7 +8,7 @@
 #include "common/base/time.h"
 #include "proto/pb.h"
 
-/* ---- orders ---------------------------------------------------------------------------------- */
+/* ---- operations ------------------------------------------------------------------------------ */
 
 static int make_ctr(struct unit *u, struct sw_err *err)
 {
@@ -39,7 +39,7 @@ static void prepare(void *arg, struct task *t)
 static void start(void *arg, struct task *t)
 {
     (void)t;
-    ctr_start(((struct unit *)arg)->ctr); /* it is prepared */
+    ctr_start(((struct unit *)arg)->ctr); /* a prepare has succeeded, so there is a container */
 }
 
 static void stop(void *arg, struct task *t, int64_t grace_ns)
@@ -75,7 +75,7 @@ static void report(void *arg, struct task *t, const Swarm__V1__TaskStatus *statu
 
 const struct task_exec_ops unit_ops = { prepare, start, stop, remove_ctr, report };
 
-/* ---- what the container tells ---------------------------------------------------------------- */
+/* ---- events of the container ----------------------------------------------------------------- */
 
 static void on_started(struct unit *u, int result, const struct sw_err *err)
 {
@@ -161,9 +161,9 @@ static void on_ports(void *arg, Swarm__V1__PortConfig *const *ports, size_t n)
     (void)task_set_container(u->task, i.id, ports, n);
 }
 
-/* ---- what it asks for ------------------------------------------------------------------------ */
+/* ---- requests of the container --------------------------------------------------------------- */
 
-static int on_named(void *arg, const char *id, const char *image_id, struct sw_err *err)
+static int on_creating(void *arg, const char *id, const char *image_id, struct sw_err *err)
 {
     struct unit *u = arg;
 
@@ -183,7 +183,7 @@ static int ask_files(void *arg, struct sw_err *err)
 
     if (!contents_wanted(task_assigned(u->task)))
         return CTR_NO_FILES;
-    unit_reloaded(u); /* it starts with the newest */
+    unit_reloaded(u); /* a new sandbox gets the latest contents anyway */
     return unit_ask_contents(u, &u->contents, on_contents, err);
 }
 
@@ -205,5 +205,5 @@ static uint64_t pulls_for(void *arg)
     return ((struct unit *)arg)->key;
 }
 
-const struct ctr_ops unit_ctr_ops = { on_done,  on_ended,  on_health, on_broken,  on_ports,
-                                      on_named, ask_files, files,     drop_files, pulls_for };
+const struct ctr_ops unit_ctr_ops = { on_done,     on_ended,  on_health, on_broken,  on_ports,
+                                      on_creating, ask_files, files,     drop_files, pulls_for };

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * unit_reload.c - new content of a secret or config for a task that runs on.
+ * unit_reload.c - delivers a new revision of a secret or config to a running task.
  *
- * How it works. The managers send the task again, and a reference in it names another revision and
- * a signal. That signal is due from then on, also across a restart of swarmd. Once the task runs,
- * all its contents are asked for, since templates quote each other; the files are rewritten and the
- * signal is sent. When that fails the task runs on and its status says why: all tasks of a service
- * get here at the same moment, and must not end together. */
+ * The managers send the task again, with a reference that names the new revision and a signal. The
+ * signal is recorded as due, which survives a restart of swarmd. Once the task is running, all of
+ * its contents are fetched, because templates can include each other. The files are then rewritten
+ * and the signal is sent. If that fails, the task keeps running and its status shows the error: all
+ * tasks of a service reload at the same time and must not fail together. */
 #include "agent/sandbox/files.h"
 #include "agent/worker/unit.h"
 #include "common/base/alloc.h"
@@ -38,7 +38,7 @@ void unit_note_revisions(struct unit *u, const Swarm__V1__AssignedTask *next)
     for (size_t i = 0; i < was->n_configs && i < is->n_configs; i++)
         due |= signal_for(was->configs[i]->revision, is->configs[i]->revision);
     if (due != 0)
-        contents_free(sw_steal(u->reloading)); /* what it has got so far is old */
+        contents_free(sw_steal(u->reloading)); /* what was fetched so far is outdated */
     u->signals_due |= due;
 }
 
@@ -51,13 +51,15 @@ void unit_reloaded(struct unit *u)
     unit_save(u);
 }
 
-/* Prepared, and held back by a delay or by the task before it: it needs the files and no signal. */
-static bool waits(const struct unit *u)
+/* A task that is prepared but waits for a delay or for its predecessor needs the files but no
+ * signal. */
+static bool is_waiting_to_start(const struct unit *u)
 {
     return task_status(u->task)->state == SWARM__V1__TASK_STATE__TASK_READY;
 }
 
-/* NULL: not now. A task that is not healthy yet may be waiting for just this content. */
+/* Return: the sandbox to reload, or NULL if there is none now. Health is ignored, because an
+ * unhealthy task may need exactly this content. */
 static struct container *receiver(const struct unit *u)
 {
     struct ctr_info i;
@@ -65,7 +67,7 @@ static struct container *receiver(const struct unit *u)
     if (u->ctr == NULL || task_assigned(u->task)->desired > SWARM__V1__TASK_STATE__TASK_COMPLETE)
         return NULL;
     ctr_get_info(u->ctr, &i);
-    return i.stage == (waits(u) ? CTR_PREPARED : CTR_RUNNING) ? i.container : NULL;
+    return i.stage == (is_waiting_to_start(u) ? CTR_PREPARED : CTR_RUNNING) ? i.container : NULL;
 }
 
 static int deliver(struct unit *u, struct container *c, struct sw_err *err)
@@ -75,7 +77,7 @@ static int deliver(struct unit *u, struct container *c, struct sw_err *err)
 
     if (files_rewrite(c, files, n, err) < 0)
         return err->code;
-    for (uint32_t signo = 1; !waits(u) && signo <= SW_SIGNAL_MAX; signo++) {
+    for (uint32_t signo = 1; !is_waiting_to_start(u) && signo <= SW_SIGNAL_MAX; signo++) {
         if ((u->signals_due & bit_of(signo)) == 0)
             continue;
         if (container_signal(c, (int)signo, err) < 0)
@@ -85,7 +87,7 @@ static int deliver(struct unit *u, struct container *c, struct sw_err *err)
     return 0;
 }
 
-static void give_up(struct unit *u, struct sw_err *why)
+static void report_failure(struct unit *u, struct sw_err *why)
 {
     (void)sw_err_wrap(why, "files not updated");
     log_warn("task=%s: %s", task_assigned(u->task)->id, why->msg);
@@ -101,7 +103,7 @@ static void on_contents(void *arg, const struct sw_err *err)
     if (c != NULL && why.code == 0 && deliver(u, c, &why) == 0)
         task_on_trouble(u->task, "");
     else if (c != NULL)
-        give_up(u, &why);
+        report_failure(u, &why);
     unit_reloaded(u);
     unit_run(u);
 }
@@ -115,5 +117,5 @@ void unit_reload(struct unit *u)
     if (receiver(u) == NULL)
         contents_free(sw_steal(u->reloading));
     else if (u->reloading == NULL && unit_ask_contents(u, &u->reloading, on_contents, &err) < 0)
-        give_up(u, &err);
+        report_failure(u, &err);
 }

@@ -193,7 +193,7 @@ void worker_forget_all(struct worker *w, uint64_t limit_ms, void (*done)(void *a
 
 /* ---- lists ----------------------------------------------------------------------------------- */
 
-static void tell(const struct unit *u, struct worker_task *t)
+static void describe_container(const struct unit *u, struct worker_task *t)
 {
     struct ctr_info i;
 
@@ -202,8 +202,8 @@ static void tell(const struct unit *u, struct worker_task *t)
         return;
     ctr_get_info(u->ctr, &i);
     t->spec = i.spec;
-    if (i.created_ns !=
-        0) /* it has its id before it is made, and a task that is rejected keeps that */
+    /* A rejected task may have an id without ever having had a sandbox. */
+    if (i.created_ns != 0)
         t->container_id = i.id;
     t->image_id = i.image_id;
     t->container = i.container;
@@ -229,7 +229,7 @@ void worker_each(struct worker *w, void (*visit)(void *arg, const struct worker_
             continue;
         t.assigned = task_assigned(u->task);
         t.status = task_status(u->task);
-        tell(u, &t);
+        describe_container(u, &t);
         visit(arg, &t);
     }
 }

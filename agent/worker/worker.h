@@ -19,12 +19,12 @@ struct worker_options {
     struct uv_loop_s *loop;      /* all borrowed */
     struct ctr_table *ctr_table; /* must outlive the worker */
     const char *hostname;        /* of the node, for templates; copied */
-    const char *policy;          /* file of policy.h, borrowed; NULL: none */
+    const char *policy;          /* path of the node's policy (policy.h), borrowed; or NULL */
     /** report() - a task's status changed; @status is borrowed. */
     void (*report)(void *arg, uint64_t task, const Swarm__V1__TaskStatus *status);
-    /** ask_content() - what a secret or config of a task holds. @done: once, never inside the call;
-     * @reply is borrowed, and wiped afterwards; @err has a code of 0 when there is one.
-     * Return: 0; < 0: no manager can be asked now, and @done is not called. */
+    /** ask_content() - request the content of a task's secret or config. @done: called once, never
+     * inside this call. On success @err has the code 0, and @reply is borrowed and wiped
+     * afterwards. Return: 0; < 0 if no manager is reachable, in which case @done is not called. */
     int (*ask_content)(void *arg, const Swarm__V1__ContentRequest *req,
                        void (*done)(void *done_arg, const Swarm__V1__ContentReply *reply,
                                     const struct sw_err *err),
@@ -32,14 +32,14 @@ struct worker_options {
     void *arg;
 };
 
-/** worker_new() - open its table in the node's file. Return: 0; SW_E_CORRUPT; -errno. */
+/** worker_new() - open the table of tasks in the node's database. @out: returned; release with
+ * worker_free(). Return: 0; SW_E_CORRUPT; -errno. */
 int worker_new(struct worker **out, const struct worker_options *o, struct sw_err *err);
 /** worker_free() - forget; containers live on. */
 void worker_free(struct worker *w);
 
-/** worker_start() - find the containers of before again, ctr_table_start(), then go on with their
- * tasks.
- * @done: once, on the loop; assignments are taken from then on (earlier ones wait). */
+/** worker_start() - load the tasks, adopt all containers with ctr_table_start(), and resume the
+ * tasks. @done: called once, on the loop. Assignments that arrive earlier wait until then. */
 void worker_start(struct worker *w, void (*done)(void *arg), void *arg);
 
 /** worker_assign() - what the managers want; complete or a change. Borrowed. */
@@ -57,17 +57,16 @@ void worker_on_logs(struct sw_rpc_stream *s, void *arg);
 struct worker_task {
     const Swarm__V1__AssignedTask *assigned;
     const Swarm__V1__TaskStatus *status;
-    const Swarm__V1__ContainerConfig
-        *spec;                /* what its container was asked to be; NULL before there is one */
-    const char *container_id; /* "" before there is one */
-    const char *image_id;     /* "" before it is known */
+    const Swarm__V1__ContainerConfig *spec; /* of its container; NULL before there is one */
+    const char *container_id;               /* "" before there is one */
+    const char *image_id;                   /* "" before it is known */
     const char *bundle;
     struct container *container; /* NULL: none, or it has ended and is forgotten */
     int64_t created_ns, started_ns, finished_ns;
-    bool oom_killed;    /* it has exited, and the OOM killer killed one of its processes */
-    const char *health; /* "starting", "healthy", "unhealthy", also of a dead one; NULL: no check */
-    unsigned health_failures;       /* in a row */
-    const struct ctr_probe *probes; /* the last ones, oldest first */
+    bool oom_killed;          /* it has exited, and the OOM killer killed one of its processes */
+    const char *health;       /* as in struct ctr_info */
+    unsigned health_failures; /* in a row */
+    const struct ctr_probe *probes; /* the latest results, oldest first */
     size_t n_probes;
 };
 void worker_each(struct worker *w, void (*visit)(void *arg, const struct worker_task *t),

@@ -9,7 +9,7 @@
 #include "agent/container/spec/spec_priv.h"
 #include "agent/sandbox/core/ulimit.h"
 
-/* -1 is no limit. Return: what follows the number; NULL: there is none. */
+/* -1 means unlimited. Return: the text after the number; NULL if there is no valid number. */
 static const char *read_limit(const char *text, int64_t *out)
 {
     char *end;

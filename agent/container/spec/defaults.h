@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * defaults.h - what this node gives containers that do not ask for something else. Pure.
+ * defaults.h - the node's default settings for containers. Pure.
  *
- * They are put in at each start and are no part of a container's record, so a change of the node's
- * options reaches old containers, too. */
+ * They are applied at each start and are not stored in a container's record, so a change of the
+ * node's options also affects existing containers. */
 #ifndef SWARM_AGENT_CONTAINER_SPEC_DEFAULTS_H
 #define SWARM_AGENT_CONTAINER_SPEC_DEFAULTS_H
 
@@ -11,18 +11,19 @@
 #include "agent/net/net.h"
 #include "agent/sandbox/container.h"
 
-struct ctr_defaults {                              /* {0}: none */
-    struct net_dns dns;                            /* borrowed */
-    uint32_t host_addr;                            /* of ports published from the node's bridge */
-    struct container_ulimit ulimits[RLIM_NLIMITS]; /* by resource; without a name: none */
+struct ctr_defaults {   /* zeroed: no defaults */
+    struct net_dns dns; /* borrowed */
+    uint32_t host_addr; /* for ports published from the default bridge */
+    /* indexed by resource; unset if the name is NULL */
+    struct container_ulimit ulimits[RLIM_NLIMITS];
     int64_t shm_bytes;
     bool init;
     bool no_new_privileges;
 };
 
-/** ctr_defaults_set_ulimit() - "nofile=1024:4096", "core=-1". Return: 0; SW_E_INVALID. */
+/** ctr_defaults_set_ulimit() - parse "nofile=1024:4096" or "core=-1". Return: 0; SW_E_INVALID. */
 int ctr_defaults_set_ulimit(struct ctr_defaults *d, const char *text, struct sw_err *err);
-/** ctr_defaults_dns() - fill those of @dns' lists that are empty; it then borrows as @d does. */
+/** ctr_defaults_dns() - fill the empty lists of @dns with the defaults, which stay borrowed. */
 void ctr_defaults_dns(const struct ctr_defaults *d, struct net_dns *dns);
 
 #endif

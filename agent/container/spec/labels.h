@@ -8,8 +8,9 @@
 #include "agent/image/image.h"
 #include "swarm/v1/container.pb-c.h"
 
-/** labels_each() - the image's, then its own; a later one replaces one of the same name. @image:
- * NULL when it is gone. @key has @n bytes, all borrowed. */
+/** labels_each() - visit the image's labels and then the container's; a later label overrides one
+ * with the same key. @image: NULL if it has been removed. @key is @n bytes long and not
+ * NUL-terminated; all arguments of @visit are borrowed. */
 void labels_each(const struct image_config *image, const Swarm__V1__ContainerConfig *b,
                  void (*visit)(void *arg, const char *key, size_t n, const char *value), void *arg);
 

@@ -14,7 +14,7 @@ struct writer {
     struct sw_strs *out;
     char prefix[256];
     struct sw_ip_text addr;
-    unsigned long first; /* rank of the port that PREFIX_PORT names */
+    unsigned long first; /* rank of the lowest port so far, which PREFIX_PORT names */
 };
 
 static void to_variable(char *name)

@@ -9,15 +9,15 @@
 #include "swarm/v1/container.pb-c.h"
 
 struct link_env {     /* all borrowed */
-    const char *from; /* name of the container that gets them */
+    const char *from; /* name of the container that gets the variables */
     const char *alias;
     const Swarm__V1__ContainerConfig *to;
     const struct image_config *image; /* of @to */
     uint32_t addr;                    /* of @to */
 };
 
-/** link_env_add() - append "NAME=value"; of two with one name the later counts. A failure sticks
- * to @out. */
+/** link_env_add() - append "NAME=value" entries; a later one overrides an earlier one of the same
+ * name. Check for a lack of memory with sw_strs_failed(). */
 void link_env_add(const struct link_env *l, struct sw_strs *out);
 
 #endif

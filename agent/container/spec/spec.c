@@ -137,7 +137,7 @@ static int build_limits(struct spec *s, const struct spec_input *in, struct sw_e
         s->c.resources.memory_bytes = rr->limits->memory_bytes;
         s->c.resources.pids = rr->limits->pids;
     }
-    if (rr != NULL && rr->swap_bytes != NULL) /* -1: as much as there is */
+    if (rr != NULL && rr->swap_bytes != NULL) /* -1: unlimited */
         s->c.resources.memory_swap_bytes =
             rr->swap_bytes->value < 0 ? -1 : s->c.resources.memory_bytes + rr->swap_bytes->value;
     if (rr != NULL && rr->reservations != NULL)
@@ -162,7 +162,7 @@ static int build_limits(struct spec *s, const struct spec_input *in, struct sw_e
     return 0;
 }
 
-/* The image's labels have no say: it could let itself out. */
+/* The image's labels are ignored, because an image must not be able to turn off remapping. */
 static int build_userns(struct spec *s, const Swarm__V1__ContainerSpec *c, struct sw_err *err)
 {
     for (size_t i = 0; i < c->n_labels; i++) {
@@ -244,7 +244,7 @@ static int build_process(struct spec *s, const struct spec_input *in, struct sw_
     s->c.stop_grace_ms = c->stop_grace_ns != NULL ? c->stop_grace_ns->value / 1000000 : -1;
     if (spec_network(in->ctr) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST) {
         s->c.net_ns = CONTAINER_NS_HOST;
-        s->c.hostname = in->node_hostname; /* by which the others know those interfaces */
+        s->c.hostname = in->node_hostname; /* the name that belongs to the host's interfaces */
     }
     if (c->hostname[0] != '\0')
         s->c.hostname = c->hostname;

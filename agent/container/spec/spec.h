@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * spec.h - what was asked for and its image to what the sandbox makes. Pure, apart from naming
- * paths. Source: SwarmKit/moby executor/container. */
+ * spec.h - builds the sandbox's specification from a container's configuration and its image. Pure,
+ * apart from naming paths. Source: SwarmKit/moby executor/container. */
 #ifndef SWARM_AGENT_CONTAINER_SPEC_SPEC_H
 #define SWARM_AGENT_CONTAINER_SPEC_SPEC_H
 
@@ -10,9 +10,10 @@
 #include "agent/sandbox/container.h"
 #include "swarm/v1/container.pb-c.h"
 
-/* A container's label, "remap" or "host": services have no other word for a user namespace. */
+/* A container label with the value "remap" or "host". A service has no field for the user
+ * namespace. */
 #define SPEC_USERNS_LABEL "swarm.userns"
-/* Privileges.apparmor_mode of a container that names a profile: this, and the name. */
+/* Prefix of Privileges.apparmor_mode, followed by the name of an AppArmor profile. */
 #define SPEC_APPARMOR_NAMED "profile:"
 
 struct spec; /* owns everything struct container_spec borrows */
@@ -22,12 +23,13 @@ struct spec_input {
     const struct image_config *image;
     const char *node_hostname;
     const char *container_id;
-    const char *bundle;                  /* containers/<id> */
-    const char *volumes_dir;             /* volumes/ */
-    const struct servers *servers;       /* looked up before; NULL: options stay as they are */
-    const struct image_store *images;    /* for mounts of another image's files */
+    const char *bundle;      /* containers/<id> */
+    const char *volumes_dir; /* volumes/ */
+    /* resolved file servers; NULL leaves the mount options unchanged */
+    const struct servers *servers;
+    const struct image_store *images;    /* for mounts of type image */
     const struct ctr_defaults *defaults; /* NULL: none */
-    char *const *link_env; /* what its links tell it, with NULL at the end; NULL: nothing */
+    char *const *link_env;               /* variables from --link, NULL-terminated; may be NULL */
 };
 
 /** spec_build() - @out: spec_free(). Return: 0; SW_E_INVALID with the reason; -ENOMEM. */
@@ -37,7 +39,7 @@ const struct container_spec *spec_container(const struct spec *s);
 /** spec_volumes() - named volumes it uses: their directories must exist before the create. */
 size_t spec_volumes(const struct spec *s, const char *const **dirs);
 
-/** spec_network() - HOST or NONE: the container has no interfaces of ours; else OVERLAY. */
+/** spec_network() - HOST or NONE for those network modes, and OVERLAY for any other. */
 Swarm__V1__NetworkAttachment__Kind spec_network(const Swarm__V1__ContainerConfig *b);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * spec_mounts.c - what a container has mounted. */
+ * spec_mounts.c - the mounts of a container: binds, tmpfs, volumes and images. */
 #include <errno.h>
 #include <string.h>
 
@@ -23,7 +23,7 @@ static bool volume_name_is_good(const char *s)
     return true;
 }
 
-/* Nobody keeps it: whoever asks later what the container has must get the same. */
+/* The name is not stored, so it is derived from the container id and the target. */
 static const char *anonymous_name(struct spec *s, const struct spec_input *in, const char *target)
 {
     struct sw_sha256 hash;
@@ -56,8 +56,8 @@ static bool has_word(const char *list, const char *word)
     return false;
 }
 
-/* A volume with options of its own: type, o and device are those of mount(8). Every node that runs
- * the task has the same files then, if the device is a server's. */
+/* A volume with the options type, o and device, as for mount(8). If the device is on a file server,
+ * every node that runs the task sees the same files. */
 static int mount_device(struct spec *s, const struct spec_input *in, const Swarm__V1__Mount *m,
                         struct container_mount *out, struct sw_err *err)
 {
@@ -71,7 +71,8 @@ static int mount_device(struct spec *s, const struct spec_input *in, const Swarm
     if (has_word(o, "bind") || has_word(o, "rbind")) {
         out->type = CONTAINER_MOUNT_BIND;
         out->non_recursive = !has_word(o, "rbind");
-        if (has_word(o, "ro")) { /* the volume itself, not this container's view of it */
+        /* the volume itself is read-only, so nothing can be copied into it */
+        if (has_word(o, "ro")) {
             out->read_only = true;
             out->copy_up = false;
         }
@@ -85,7 +86,8 @@ static int mount_device(struct spec *s, const struct spec_input *in, const Swarm
     return s->failed ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
 }
 
-/* Where volumes without a name are: its own, or those of the container it has this one from. */
+/* The directory of anonymous volumes: in this container's bundle, or in that of the container that
+ * owns the volume (--volumes-from). */
 static char *folder_of(const struct spec_input *in, const Swarm__V1__Mount *m)
 {
     const char *end = strrchr(in->bundle, '/');
@@ -103,7 +105,7 @@ static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm
     const char *name = m->source;
     const char *dir;
 
-    if (name[0] == '\0' || m->volume_of[0] != '\0') /* goes with its container */
+    if (name[0] == '\0' || m->volume_of[0] != '\0') /* an anonymous volume */
         volumes = own;
     if (name[0] == '\0')
         name = anonymous_name(s, in, out->target);
@@ -130,7 +132,7 @@ static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm
     return 0;
 }
 
-/* All that it mounts are folders of the builder's, none that a user has named. */
+/* A build step mounts only directories of the builder, never a path from the user. */
 static bool is_build_step(const struct spec_input *in)
 {
     return strcmp(in->ctr->owner, "build") == 0;
@@ -146,14 +148,15 @@ static const char *const *keep_layers(struct spec *s, char *const *from, size_t 
     return layers;
 }
 
-/* What is written there is the container's own, unless it says where else to keep it. */
+/* Writes go to a layer in the container's bundle, unless the option "upper" names another
+ * directory. */
 static int mount_image(struct spec *s, const struct spec_input *in, const Swarm__V1__Mount *m,
                        struct container_mount *out, struct sw_err *err)
 {
     const char *upper = option(m, "upper");
     struct image_config *image = NULL;
 
-    if (is_build_step(in) && m->source[0] == '/') /* a folder as the only layer */
+    if (is_build_step(in) && m->source[0] == '/') /* a directory as the only layer */
         out->layers = keep_layers(s, &m->source, 1);
     else if (image_resolve(in->images, m->source, &image, err) == 0)
         out->layers = keep_layers(s, image->lower, image->n_lower);

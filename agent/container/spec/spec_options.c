@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * spec_options.c - what services have no words for: a container of its own is asked for it. */
+ * spec_options.c - the options that only standalone containers and build steps have
+ * (StandaloneOptions). */
 #include "agent/container/spec/spec_priv.h"
 #include "common/base/alloc.h"
 
@@ -40,7 +41,7 @@ static void add_block_limits(struct spec *s, const Swarm__V1__StandaloneOptions 
     }
     for (size_t i = 0; i < o->n_block_limits; i++)
         s->block_limits[i] = (struct container_block_limit){
-            (enum container_block)o->block_limits[i]->what, /* the same, in the same order */
+            (enum container_block)o->block_limits[i]->what, /* both enums have the same values */
             o->block_limits[i]->device, o->block_limits[i]->value
         };
     s->c.resources.block_weight = o->block_weight;
@@ -83,6 +84,6 @@ void spec_options(struct spec *s, const struct spec_input *in)
     r->oom_kill_disable = o->oom_kill_disable;
     s->c.cgroup_parent = or_null(o->cgroup_parent);
     add_block_limits(s, o);
-    if (o->host_uts) /* by which the others know this machine */
+    if (o->host_uts) /* it shares the node's host name */
         s->c.hostname = in->node_hostname;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * docker diff: layers as overlayfs leaves them, written by hand. Whiteouts need root. */
+ * docker diff, on hand-made layers in the format of overlayfs. Creating whiteouts needs root. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -20,7 +20,8 @@
 
 static char dir[] = "/tmp/swarm-test-changes-XXXXXX";
 
-/* "low/etc/" is a folder, "top/-gone" a whiteout, all else a file. All have one time. */
+/* "low/etc/" makes a directory, "top/-gone" a whiteout, and anything else a file. All get the same
+ * modification time. */
 static void make(const char *name)
 {
     const struct timespec old[2] = { { 1000, 0 }, { 1000, 0 } };
@@ -60,7 +61,8 @@ static void every_kind_of_change_is_found(void **state)
         "top/etc/a", "top/etc/b",  "top/bin/",     "top/bin/-x",    "top/new/",
         "top/new/n", "top/usr/",   "top/usr/lib/", "top/usr/lib/f", "top/-never",
     };
-    /* b was deleted by the image itself, so it is new; usr and usr/lib only lead to f */
+    /* The image itself deleted b, so it counts as added. usr and usr/lib are only the parents of
+     * f. */
     static const struct {
         const char *path;
         enum change_kind kind;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A container that no task asked for: its orders, step by step, and what its owner hears. */
+ * The operations of ctr.h, step by step, and the callbacks that the owner gets. */
 #include <stdio.h>
 #include <string.h>
 
@@ -11,12 +11,12 @@ static struct {
     struct ctr *ctr;
     char heard[512]; /* "prepared, started, exit 3, " */
     bool named;
-    bool refuses; /* the owner can't keep its name */
+    bool refuses; /* the owner cannot save the container's id */
     bool has_files;
     unsigned dropped;
 } own;
 
-static void hear(const char *what)
+static void record(const char *what)
 {
     assert_true(strlen(own.heard) + strlen(what) + 3 < sizeof(own.heard));
     strcat(strcat(own.heard, what), ", ");
@@ -34,10 +34,10 @@ static void on_done(void *arg, enum ctr_op order, const struct sw_err *err)
 
     (void)arg;
     if (err != NULL)
-        hear("not");
-    hear(names[order]);
+        record("not");
+    record(names[order]);
     if (err != NULL)
-        hear(err->msg);
+        record(err->msg);
     if (order == CTR_REMOVE)
         own.ctr = NULL;
 }
@@ -48,7 +48,7 @@ static void on_ended(void *arg, const struct container_exit *exit)
 
     (void)arg;
     (void)snprintf(text, sizeof(text), "exit %d", exit->code);
-    hear(text);
+    record(text);
 }
 
 static void on_ports(void *arg, Swarm__V1__PortConfig *const *ports, size_t n)
@@ -58,11 +58,11 @@ static void on_ports(void *arg, Swarm__V1__PortConfig *const *ports, size_t n)
     (void)arg;
     for (size_t i = 0; i < n; i++) {
         (void)snprintf(text, sizeof(text), "port %u", ports[i]->published);
-        hear(text);
+        record(text);
     }
 }
 
-static int on_named(void *arg, const char *id, const char *image_id, struct sw_err *err)
+static int on_creating(void *arg, const char *id, const char *image_id, struct sw_err *err)
 {
     (void)arg;
     assert_int_equal(strlen(id), CONTAINER_ID_CHARS);
@@ -82,7 +82,7 @@ static const struct container_file *files(void *arg, size_t *n)
 {
     (void)arg;
     *n = 0;
-    hear("files");
+    record("files");
     return NULL;
 }
 
@@ -95,7 +95,7 @@ static void drop_files(void *arg)
 static const struct ctr_ops ops = { .done = on_done,
                                     .ended = on_ended,
                                     .ports = on_ports,
-                                    .named = on_named,
+                                    .named = on_creating,
                                     .ask_files = ask_files,
                                     .files = files,
                                     .drop_files = drop_files };
@@ -129,7 +129,7 @@ static enum ctr_stage stage(void)
     return i.stage;
 }
 
-static void it_is_prepared_started_stopped_and_removed(void **state)
+static void container_is_prepared_started_stopped_and_removed(void **state)
 {
     struct world *w = begin(state);
     struct ctr_info i;
@@ -164,7 +164,7 @@ static void it_is_prepared_started_stopped_and_removed(void **state)
     assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
 }
 
-static void given_up_while_its_image_comes_it_is_never_made(void **state)
+static void stop_during_the_image_fetch_creates_no_sandbox(void **state)
 {
     struct world *w = begin(state);
 
@@ -175,7 +175,7 @@ static void given_up_while_its_image_comes_it_is_never_made(void **state)
     ctr_stop(own.ctr, 0);
     test_clock_pass(0);
     heard("not, prepared, stopped before it was prepared, stopped, ");
-    world_settle(w); /* the image comes all the same */
+    world_settle(w); /* the fetch completes anyway */
     world_ordered(w, "");
     ctr_remove(own.ctr);
     world_settle(w);
@@ -183,7 +183,7 @@ static void given_up_while_its_image_comes_it_is_never_made(void **state)
     assert_false(own.named);
 }
 
-static void given_up_while_it_is_made_it_ends_before_its_start(void **state)
+static void stop_during_creation_ends_the_sandbox_unstarted(void **state)
 {
     struct world *w = begin(state);
 
@@ -199,7 +199,7 @@ static void given_up_while_it_is_made_it_ends_before_its_start(void **state)
     heard("exit 143, stopped, ");
 }
 
-static void its_files_are_held_until_it_has_them(void **state)
+static void files_are_held_until_the_sandbox_is_created(void **state)
 {
     static const struct sw_err none = { 0 };
     struct world *w = begin(state);
@@ -216,7 +216,7 @@ static void its_files_are_held_until_it_has_them(void **state)
     heard("port 32768, prepared, ");
 }
 
-static void who_gives_up_holds_no_files(void **state)
+static void stop_drops_the_files(void **state)
 {
     struct world *w = begin(state);
 
@@ -228,8 +228,8 @@ static void who_gives_up_holds_no_files(void **state)
     heard("not, prepared, stopped before it was prepared, stopped, ");
 }
 
-/* A full disk: after a restart nobody would know whose it is. */
-static void one_that_its_owner_can_not_keep_is_not_made(void **state)
+/* As on a full disk. After a restart of swarmd, the container would have no owner. */
+static void no_sandbox_is_created_if_the_owner_cannot_save_the_id(void **state)
 {
     struct world *w = begin(state);
 
@@ -240,7 +240,7 @@ static void one_that_its_owner_can_not_keep_is_not_made(void **state)
     world_ordered(w, "");
 }
 
-static void a_dead_one_is_made_again_from_its_files(void **state)
+static void dead_container_is_created_again_after_a_reset(void **state)
 {
     struct world *w = begin(state);
 
@@ -260,7 +260,7 @@ static void a_dead_one_is_made_again_from_its_files(void **state)
     heard("port 32768, prepared, started, ");
 }
 
-static void one_that_ends_before_it_runs_could_not_be_started(void **state)
+static void exit_during_the_start_fails_the_start(void **state)
 {
     struct world *w = begin(state);
 
@@ -274,7 +274,7 @@ static void one_that_ends_before_it_runs_could_not_be_started(void **state)
     heard("removed, ");
 }
 
-static void nobody_has_to_listen(void **state)
+static void container_works_without_an_owner(void **state)
 {
     struct world *w = begin(state);
 
@@ -294,15 +294,15 @@ static void nobody_has_to_listen(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WORLD_CASE(it_is_prepared_started_stopped_and_removed),
-        WORLD_CASE(given_up_while_its_image_comes_it_is_never_made),
-        WORLD_CASE(given_up_while_it_is_made_it_ends_before_its_start),
-        WORLD_CASE(its_files_are_held_until_it_has_them),
-        WORLD_CASE(who_gives_up_holds_no_files),
-        WORLD_CASE(one_that_its_owner_can_not_keep_is_not_made),
-        WORLD_CASE(a_dead_one_is_made_again_from_its_files),
-        WORLD_CASE(one_that_ends_before_it_runs_could_not_be_started),
-        WORLD_CASE(nobody_has_to_listen),
+        WORLD_CASE(container_is_prepared_started_stopped_and_removed),
+        WORLD_CASE(stop_during_the_image_fetch_creates_no_sandbox),
+        WORLD_CASE(stop_during_creation_ends_the_sandbox_unstarted),
+        WORLD_CASE(files_are_held_until_the_sandbox_is_created),
+        WORLD_CASE(stop_drops_the_files),
+        WORLD_CASE(no_sandbox_is_created_if_the_owner_cannot_save_the_id),
+        WORLD_CASE(dead_container_is_created_again_after_a_reset),
+        WORLD_CASE(exit_during_the_start_fails_the_start),
+        WORLD_CASE(container_works_without_an_owner),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What is told of a container's life, in dockerd's words. */
+ * The events of a container's life cycle, with dockerd's names and attributes. */
 #include <stdio.h>
 #include <string.h>
 
@@ -107,7 +107,7 @@ static void run(struct world *w)
     heard("start, ");
 }
 
-static void one_that_is_stopped(void **state)
+static void stop_emits_kill_die_and_stop(void **state)
 {
     struct world *w = begin(state);
 
@@ -122,7 +122,7 @@ static void one_that_is_stopped(void **state)
 }
 
 /* docker kill, docker rm -f */
-static void one_that_gets_no_grace_gets_no_stop_signal(void **state)
+static void stop_without_a_grace_period_emits_no_stop_signal(void **state)
 {
     struct world *w = begin(state);
 
@@ -135,7 +135,7 @@ static void one_that_gets_no_grace_gets_no_stop_signal(void **state)
     end(w);
 }
 
-static void one_that_ends_by_itself_and_is_made_again(void **state)
+static void restart_emits_no_second_create(void **state)
 {
     struct world *w = begin(state);
 
@@ -151,7 +151,7 @@ static void one_that_ends_by_itself_and_is_made_again(void **state)
     end(w);
 }
 
-static void one_that_never_ran_is_not_said_to_die(void **state)
+static void container_that_never_ran_emits_no_die(void **state)
 {
     struct world *w = begin(state);
 
@@ -170,10 +170,10 @@ static void one_that_never_ran_is_not_said_to_die(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WORLD_CASE(one_that_is_stopped),
-        WORLD_CASE(one_that_gets_no_grace_gets_no_stop_signal),
-        WORLD_CASE(one_that_ends_by_itself_and_is_made_again),
-        WORLD_CASE(one_that_never_ran_is_not_said_to_die),
+        WORLD_CASE(stop_emits_kill_die_and_stop),
+        WORLD_CASE(stop_without_a_grace_period_emits_no_stop_signal),
+        WORLD_CASE(restart_emits_no_second_create),
+        WORLD_CASE(container_that_never_ran_emits_no_die),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

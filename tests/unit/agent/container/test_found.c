@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The node agent starts again, perhaps as another version: whose container is whose, and which is
- * nobody's. */
+ * Adoption after a restart of swarmd, also across versions: which owner gets which container, and
+ * which containers are removed. */
 #include <sqlite3.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 #include "proto/pb.h"
 #include "tests/unit/agent/worker/world.h"
 
-static const struct ctr_ops deaf = { 0 };
+static const struct ctr_ops no_callbacks = { 0 };
 
 static struct ctr *make(struct world *w, const char *owner, bool start)
 {
@@ -21,7 +21,7 @@ static struct ctr *make(struct world *w, const char *owner, bool start)
     s->container = pb_new(&swarm__v1__container_spec__descriptor);
     assert_non_null(s->container);
     assert_int_equal(pb_set_string(&s->owner, owner), 0);
-    ctr = ctr_new(w->ctr_table, s, &deaf, NULL);
+    ctr = ctr_new(w->ctr_table, s, &no_callbacks, NULL);
     assert_non_null(ctr);
     ctr_prepare(ctr);
     world_settle(w);
@@ -43,7 +43,8 @@ static void publish(struct world *w)
     w->task.n_ports = 1;
 }
 
-/* While no agent runs. @want: the first column of the last row; NULL: none is read. */
+/* Runs a statement while swarmd is down. @want: the expected first column of the first row; NULL if
+ * there is no result. */
 static void sql(const struct world *w, const char *text, const char *want)
 {
     sqlite3_stmt *s = NULL;
@@ -68,11 +69,11 @@ static void restart(struct world *w, const char *text)
         sql(w, text, NULL);
     world_begin(w);
     world_settle(w);
-    test_clock_pass(100); /* what was only prepared says no more */
+    test_clock_pass(100); /* adoption waits a moment for containers that are only created */
     world_settle(w);
 }
 
-static void look(const struct world *w, size_t i, enum ctr_stage stage, int exit_code)
+static void expect_stage(const struct world *w, size_t i, enum ctr_stage stage, int exit_code)
 {
     const struct ctr *ctr = ctr_table_find(w->ctr_table, w->body[i].id);
     struct ctr_info info;
@@ -84,7 +85,7 @@ static void look(const struct world *w, size_t i, enum ctr_stage stage, int exit
     assert_string_equal(info.image_id, "sha256:1");
 }
 
-static void the_nodes_own_are_all_kept(void **state)
+static void standalone_containers_are_adopted_in_every_stage(void **state)
 {
     struct world *w = *state;
 
@@ -96,13 +97,13 @@ static void the_nodes_own_are_all_kept(void **state)
     w->body[3].removed = true;
     restart(w, NULL);
     world_ordered(w, "readopt, readopt, ");
-    look(w, 0, CTR_RUNNING, 0);
-    look(w, 1, CTR_PREPARED, 0);
-    look(w, 2, CTR_DEAD, 3);
-    look(w, 3, CTR_DEAD, CONTAINER_EXIT_LOST);
+    expect_stage(w, 0, CTR_RUNNING, 0);
+    expect_stage(w, 1, CTR_PREPARED, 0);
+    expect_stage(w, 2, CTR_DEAD, 3);
+    expect_stage(w, 3, CTR_DEAD, CONTAINER_EXIT_LOST);
 }
 
-static void one_that_is_removed_is_not_found_again(void **state)
+static void removed_container_is_not_adopted(void **state)
 {
     struct world *w = *state;
 
@@ -113,8 +114,8 @@ static void one_that_is_removed_is_not_found_again(void **state)
     assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
 }
 
-/* With --restart always it would run again, without its files. */
-static void nor_is_one_whose_removal_was_under_way(void **state)
+/* With --restart always it would be started again without its files. */
+static void container_whose_removal_was_interrupted_is_not_adopted(void **state)
 {
     struct world *w = *state;
 
@@ -124,7 +125,7 @@ static void nor_is_one_whose_removal_was_under_way(void **state)
     assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
 }
 
-static void a_tasks_container_goes_to_its_task(void **state)
+static void task_claims_its_container(void **state)
 {
     struct world *w = *state;
 
@@ -132,16 +133,16 @@ static void a_tasks_container_goes_to_its_task(void **state)
     (void)make(w, "", true);
     restart(w, NULL);
     world_told(w, "");
-    look(w, 0, CTR_RUNNING, 0);
-    look(w, 1, CTR_RUNNING, 0);
+    expect_stage(w, 0, CTR_RUNNING, 0);
+    expect_stage(w, 1, CTR_RUNNING, 0);
     world_assign(w, STATE(SHUTDOWN));
     world_settle(w);
     world_told(w, "SHUTDOWN, ");
-    look(w, 0, CTR_DEAD, 143);
-    look(w, 1, CTR_RUNNING, 0);
+    expect_stage(w, 0, CTR_DEAD, 143);
+    expect_stage(w, 1, CTR_RUNNING, 0);
 }
 
-static void one_that_its_owner_does_not_know_is_ended(void **state)
+static void unclaimed_container_is_killed_and_removed(void **state)
 {
     struct world *w = *state;
 
@@ -153,7 +154,7 @@ static void one_that_its_owner_does_not_know_is_ended(void **state)
     world_ordered(w, "");
 }
 
-static void an_agent_that_ends_while_it_looks_for_them_does_no_harm(void **state)
+static void swarmd_may_exit_during_adoption(void **state)
 {
     struct world *w = *state;
 
@@ -164,16 +165,16 @@ static void an_agent_that_ends_while_it_looks_for_them_does_no_harm(void **state
     world_begin(w);
     test_clock_pass(0);
     world_answer(w);
-    world_end(w); /* the network has not */
+    world_end(w); /* net_readopt() has not completed */
     assert_int_equal(w->begun, 1);
     world_begin(w);
     world_settle(w);
     assert_int_equal(w->begun, 2);
-    look(w, 0, CTR_RUNNING, 0);
+    expect_stage(w, 0, CTR_RUNNING, 0);
 }
 
-/* Its network was lost, and another program is quicker. */
-static void a_port_that_has_moved_is_known_to_the_next_agent(void **state)
+/* Its network was lost, and another program has taken its port. */
+static void changed_port_is_saved_for_the_next_swarmd(void **state)
 {
     struct world *w = *state;
 
@@ -194,25 +195,25 @@ static void a_port_that_has_moved_is_known_to_the_next_agent(void **state)
 
 /* ---- other versions -------------------------------------------------------------------------- */
 
-/* Those up to now had tasks only. */
-static void a_file_without_containers_has_them_in_its_tasks(void **state)
+/* Earlier versions had only the table of tasks. */
+static void containers_are_imported_from_an_older_database(void **state)
 {
     struct world *w = *state;
 
     publish(w);
     (void)world_run(w);
-    for (unsigned i = 0; i < 2; i++) { /* the second time from the new row */
+    for (unsigned i = 0; i < 2; i++) { /* the second time, the new record is used */
         restart(w, i == 0 ? "DROP TABLE containers" : NULL);
         world_ordered(w, "readopt 6/32768->80, ");
         world_told(w, "");
-        look(w, 0, CTR_RUNNING, 0);
+        expect_stage(w, 0, CTR_RUNNING, 0);
     }
     world_assign(w, STATE(SHUTDOWN));
     world_settle(w);
     world_told(w, "SHUTDOWN, ");
 }
 
-static void what_ended_before_the_newer_version_came_is_told(void **state)
+static void exit_before_the_upgrade_is_reported(void **state)
 {
     struct world *w = *state;
     struct world_body *body = world_run(w);
@@ -237,8 +238,8 @@ static void an_older_version_finds_the_container_of_each_task(void **state)
     world_begin(w);
 }
 
-/* It knows no rows of containers: what it changed is in its tasks. */
-static void what_an_older_version_replaced_is_gone(void **state)
+/* An older version does not know the table of containers and updates only the tasks. */
+static void container_replaced_by_an_older_version_is_removed(void **state)
 {
     struct world *w = *state;
     struct world_body *body = &w->body[1];
@@ -252,11 +253,11 @@ static void what_an_older_version_replaced_is_gone(void **state)
     world_ordered(w, "readopt, sweep, remove, ");
     world_told(w, "");
     assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
-    look(w, 1, CTR_RUNNING, 0);
+    expect_stage(w, 1, CTR_RUNNING, 0);
 }
 
-/* Better too many than one too few. */
-static void as_long_as_a_row_can_not_be_read_nothing_is_swept(void **state)
+/* Leaving an unknown container running is safer than killing a wanted one. */
+static void nothing_is_removed_while_a_record_is_unreadable(void **state)
 {
     static const char *const broken[] = { "UPDATE tasks SET assigned = x'ffff'",
                                           "UPDATE containers SET record = x'ffff'" };
@@ -275,18 +276,18 @@ static void as_long_as_a_row_can_not_be_read_nothing_is_swept(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WORLD_CASE(the_nodes_own_are_all_kept),
-        WORLD_CASE(one_that_is_removed_is_not_found_again),
-        WORLD_CASE(nor_is_one_whose_removal_was_under_way),
-        WORLD_CASE(a_tasks_container_goes_to_its_task),
-        WORLD_CASE(one_that_its_owner_does_not_know_is_ended),
-        WORLD_CASE(an_agent_that_ends_while_it_looks_for_them_does_no_harm),
-        WORLD_CASE(a_port_that_has_moved_is_known_to_the_next_agent),
-        WORLD_CASE(a_file_without_containers_has_them_in_its_tasks),
-        WORLD_CASE(what_ended_before_the_newer_version_came_is_told),
+        WORLD_CASE(standalone_containers_are_adopted_in_every_stage),
+        WORLD_CASE(removed_container_is_not_adopted),
+        WORLD_CASE(container_whose_removal_was_interrupted_is_not_adopted),
+        WORLD_CASE(task_claims_its_container),
+        WORLD_CASE(unclaimed_container_is_killed_and_removed),
+        WORLD_CASE(swarmd_may_exit_during_adoption),
+        WORLD_CASE(changed_port_is_saved_for_the_next_swarmd),
+        WORLD_CASE(containers_are_imported_from_an_older_database),
+        WORLD_CASE(exit_before_the_upgrade_is_reported),
         WORLD_CASE(an_older_version_finds_the_container_of_each_task),
-        WORLD_CASE(what_an_older_version_replaced_is_gone),
-        WORLD_CASE(as_long_as_a_row_can_not_be_read_nothing_is_swept),
+        WORLD_CASE(container_replaced_by_an_older_version_is_removed),
+        WORLD_CASE(nothing_is_removed_while_a_record_is_unreadable),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

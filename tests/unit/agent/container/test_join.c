@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A resting container joins networks and leaves them: what its next start will find. */
+ * Connecting a stopped container to networks and disconnecting it changes the configuration for its
+ * next start. */
 #include <string.h>
 
 #include "agent/container/ctr.h"
@@ -24,7 +25,7 @@ static Swarm__V1__NetworkAttachment *named(const char *name)
     return a;
 }
 
-static struct ctr *resting(struct world *w)
+static struct ctr *stopped_container(struct world *w)
 {
     static const struct ctr_ops ops = { 0 };
     Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
@@ -50,9 +51,9 @@ static void expect(const struct ctr *ctr, const char *want)
     assert_string_equal(have, want);
 }
 
-static void without_a_word_it_is_on_the_nodes_bridge_until_it_leaves(void **state)
+static void container_is_on_the_default_bridge_until_it_is_disconnected(void **state)
 {
-    struct ctr *ctr = resting(*state);
+    struct ctr *ctr = stopped_container(*state);
     struct sw_err err;
     unsigned done = 0;
 
@@ -68,9 +69,9 @@ static void without_a_word_it_is_on_the_nodes_bridge_until_it_leaves(void **stat
     assert_int_equal(done, 4);
 }
 
-static void one_that_is_named_by_its_id_is_the_same(void **state)
+static void network_id_and_name_mean_the_same_attachment(void **state)
 {
-    struct ctr *ctr = resting(*state);
+    struct ctr *ctr = stopped_container(*state);
     struct ctr_info i;
     struct sw_err err;
     unsigned done = 0;
@@ -86,8 +87,8 @@ static void one_that_is_named_by_its_id_is_the_same(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WORLD_CASE(without_a_word_it_is_on_the_nodes_bridge_until_it_leaves),
-        WORLD_CASE(one_that_is_named_by_its_id_is_the_same),
+        WORLD_CASE(container_is_on_the_default_bridge_until_it_is_disconnected),
+        WORLD_CASE(network_id_and_name_mean_the_same_attachment),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Published ports on IPv6 addresses: opened here, kept by the container's shim. */
+ * Published ports on IPv6 addresses: swarmd binds the sockets and passes them to the shim. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -19,8 +19,8 @@
 #define CONTAINER_ADDR 0x0a000105
 
 static struct {
-    char given[256]; /* "tcp 80, udp 53, " to the shim */
-    int refuse;      /* the next of them */
+    char given[256]; /* passed to the shim: "tcp 80, udp 53, " */
+    int refuse;      /* the error for the next call */
 } f;
 
 int container_proxy(struct container *c, int fd, const struct container_port *to,
@@ -49,7 +49,7 @@ static size_t open_files(void)
     return n;
 }
 
-/* Somebody else's. Return: fd, -1: this machine has no IPv6. */
+/* Binds a port as another program would. Return: the socket; -1 if this machine has no IPv6. */
 static int take_port(uint16_t *port)
 {
     struct sockaddr_in6 sa = { .sin6_family = AF_INET6, .sin6_addr = IN6ADDR_LOOPBACK_INIT };
@@ -66,7 +66,7 @@ static int take_port(uint16_t *port)
     return fd;
 }
 
-/* On ::1, where any free port will do. */
+/* A free port on ::1. */
 static struct net_port at_loopback(enum net_proto proto, uint16_t target)
 {
     return (struct net_port){
@@ -115,8 +115,8 @@ static void each_port_goes_to_the_shim_with_its_own_target(void **state)
     assert_string_equal(f.given, "moved 0, ");
 }
 
-/* Else the ports that were free would stay taken as long as this program runs. */
-static void of_a_failure_nothing_is_left(void **state)
+/* Otherwise the ports that were bound would stay in use until swarmd exits. */
+static void failure_closes_all_sockets(void **state)
 {
     struct net_port ports[] = { at_loopback(NET_TCP, 80), at_loopback(NET_UDP, 53),
                                 at_loopback(NET_TCP, 81) };
@@ -141,7 +141,7 @@ static void of_a_failure_nothing_is_left(void **state)
     (void)close(other);
 }
 
-static void without_a_way_out_there_is_nothing_to_publish(void **state)
+static void nothing_is_published_without_a_default_route(void **state)
 {
     struct net_port ports[] = { at_loopback(NET_TCP, 80) };
     struct net_result r = result_of(ports, 1);
@@ -158,8 +158,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup(each_port_goes_to_the_shim_with_its_own_target, setup),
-        cmocka_unit_test_setup(of_a_failure_nothing_is_left, setup),
-        cmocka_unit_test_setup(without_a_way_out_there_is_nothing_to_publish, setup),
+        cmocka_unit_test_setup(failure_closes_all_sockets, setup),
+        cmocka_unit_test_setup(nothing_is_published_without_a_default_route, setup),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

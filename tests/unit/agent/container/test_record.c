@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Rows of containers: what is written is there after a restart, and one bad row hides no other. */
+ * Container records survive reopening the database, and an unreadable record does not hide the
+ * others. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -80,7 +81,7 @@ static void visit(void *arg, const char *id, Swarm__V1__ContainerRecord *record)
     pb_free(record);
 }
 
-static void the_last_word_of_each_is_kept(void **state)
+static void latest_record_of_each_container_is_kept(void **state)
 {
     struct fixture *f = *state;
 
@@ -95,7 +96,7 @@ static void the_last_word_of_each_is_kept(void **state)
     assert_string_equal(f->seen, "a:shop, b:db, ");
 }
 
-static void what_can_not_be_read_is_told_and_hides_no_other(void **state)
+static void unreadable_record_is_reported_and_the_others_are_read(void **state)
 {
     struct fixture *f = *state;
 
@@ -116,8 +117,8 @@ int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        T(the_last_word_of_each_is_kept),
-        T(what_can_not_be_read_is_told_and_hides_no_other),
+        T(latest_record_of_each_container_is_kept),
+        T(unreadable_record_is_reported_and_the_others_are_read),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

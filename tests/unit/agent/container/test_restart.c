@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Containers that their node starts again, as docker run --restart asks for. */
+ * Restart policies (docker run --restart). */
 #include <stdio.h>
 #include <string.h>
 
@@ -22,7 +22,7 @@ static void on_done(void *arg, enum ctr_op op, const struct sw_err *err)
 
 static const struct ctr_ops ops = { .done = on_done };
 
-/* One that runs. */
+/* Return: a running container. */
 static struct ctr *begin(struct world *w, Swarm__V1__ContainerRestart__When when,
                          uint32_t max_attempts)
 {
@@ -35,7 +35,7 @@ static struct ctr *begin(struct world *w, Swarm__V1__ContainerRestart__When when
     assert_true(s->container != NULL && s->restart != NULL);
     s->restart->when = when;
     s->restart->max_attempts = max_attempts;
-    s->ports_at_start = true; /* as of all that people run by hand */
+    s->ports_at_start = true; /* as for every standalone container */
     ctr = ctr_new(w->ctr_table, s, &ops, NULL);
     assert_non_null(ctr);
     ctr_prepare(ctr);
@@ -52,7 +52,7 @@ static void ends(struct world *w, int code)
     world_exit(&w->body[0], code);
 }
 
-/* What is ordered @ms after its end, and not before. */
+/* Expects the calls in @want exactly @ms after the exit. */
 static void follows(struct world *w, uint64_t ms, const char *want)
 {
     test_clock_pass(ms - 1);
@@ -73,7 +73,7 @@ static void restart_agent(struct world *w)
     world_settle(w);
 }
 
-static void each_time_it_waits_longer_until_it_has_run_for_a_while(void **state)
+static void delay_doubles_and_is_reset_by_a_long_run(void **state)
 {
     struct world *w = *state;
 
@@ -87,10 +87,10 @@ static void each_time_it_waits_longer_until_it_has_run_for_a_while(void **state)
     test_clock_pass(10000);
     ends(w, 0);
     follows(w, 100, again);
-    assert_int_equal(answers, 0); /* nobody ordered it */
+    assert_int_equal(answers, 0); /* the owner requested none of these operations */
 }
 
-static void after_a_success_it_is_not_wanted_again(void **state)
+static void on_failure_does_not_restart_after_a_success(void **state)
 {
     struct world *w = *state;
 
@@ -102,7 +102,7 @@ static void after_a_success_it_is_not_wanted_again(void **state)
     world_ordered(w, "detach, ");
 }
 
-static void it_is_tried_as_often_as_asked_for(void **state)
+static void on_failure_stops_at_the_maximum_count(void **state)
 {
     struct world *w = *state;
 
@@ -118,7 +118,7 @@ static void it_is_tried_as_often_as_asked_for(void **state)
     world_ordered(w, "");
 }
 
-static void how_often_it_was_started_again_is_known_to_the_next_agent(void **state)
+static void restart_count_survives_a_restart_of_swarmd(void **state)
 {
     struct world *w = *state;
     struct ctr *ctr = begin(w, WHEN(ON_FAILURE), 2);
@@ -136,12 +136,12 @@ static void how_often_it_was_started_again_is_known_to_the_next_agent(void **sta
     w->orders[0] = '\0';
     ends(w, 3);
     follows(w, 100, again);
-    ends(w, 3); /* twice is enough */
+    ends(w, 3); /* the limit of two is reached */
     test_clock_pass(60000);
     world_ordered(w, "detach, ");
 }
 
-static void who_stops_it_means_it(void **state)
+static void stopped_container_is_not_restarted(void **state)
 {
     struct world *w = *state;
     struct ctr *ctr = begin(w, WHEN(ALWAYS), 0);
@@ -153,7 +153,7 @@ static void who_stops_it_means_it(void **state)
     world_ordered(w, "stop 0 0, detach, ");
 }
 
-static void a_stop_between_two_starts_ends_it(void **state)
+static void stop_during_the_delay_cancels_the_restart(void **state)
 {
     struct world *w = *state;
     struct ctr *ctr = begin(w, WHEN(ALWAYS), 0);
@@ -165,7 +165,7 @@ static void a_stop_between_two_starts_ends_it(void **state)
     world_ordered(w, "detach, ");
 }
 
-static void one_that_is_removed_between_two_starts_is_gone(void **state)
+static void removal_during_the_delay_cancels_the_restart(void **state)
 {
     struct world *w = *state;
     struct ctr *ctr = begin(w, WHEN(ALWAYS), 0);
@@ -178,7 +178,7 @@ static void one_that_is_removed_between_two_starts_is_gone(void **state)
     world_ordered(w, "detach, remove, ");
 }
 
-static void a_stop_while_it_is_made_again_ends_it(void **state)
+static void stop_during_creation_cancels_the_restart(void **state)
 {
     struct world *w = *state;
     struct ctr *ctr = begin(w, WHEN(ALWAYS), 0);
@@ -193,7 +193,7 @@ static void a_stop_while_it_is_made_again_ends_it(void **state)
     world_ordered(w, "stop 0 0, ");
 }
 
-static void one_that_can_not_be_started_is_tried_again(void **state)
+static void failed_restart_is_retried(void **state)
 {
     struct world *w = *state;
 
@@ -208,7 +208,7 @@ static void one_that_can_not_be_started_is_tried_again(void **state)
 }
 
 /* "port is already allocated" */
-static void one_without_a_network_is_tried_again_as_it_is(void **state)
+static void failed_attach_is_retried_with_the_same_sandbox(void **state)
 {
     struct world *w = *state;
 
@@ -223,7 +223,7 @@ static void one_without_a_network_is_tried_again_as_it_is(void **state)
     world_ordered(w, "attach, start, ");
 }
 
-static void what_ended_without_an_agent_is_started_when_one_is_there(void **state)
+static void exit_while_swarmd_was_down_causes_a_restart(void **state)
 {
     struct world *w = *state;
 
@@ -234,8 +234,8 @@ static void what_ended_without_an_agent_is_started_when_one_is_there(void **stat
     world_ordered(w, "create again, attach, start, ");
 }
 
-/* Else it is refused: "attached already". */
-static void one_that_ends_while_its_network_is_taken_over_gets_another(void **state)
+/* Without a detach, the new attach would be refused as a duplicate. */
+static void exit_during_network_adoption_detaches_before_the_restart(void **state)
 {
     struct world *w = *state;
 
@@ -255,7 +255,7 @@ static void one_that_ends_while_its_network_is_taken_over_gets_another(void **st
     world_ordered(w, "create again, attach, start, ");
 }
 
-static void nor_is_one_forgotten_that_was_just_being_started_again(void **state)
+static void interrupted_restart_is_resumed_by_the_next_swarmd(void **state)
 {
     static const Swarm__V1__ContainerRestart__When when[] = { WHEN(ALWAYS), WHEN(ON_FAILURE) };
     struct world *w = *state;
@@ -268,7 +268,7 @@ static void nor_is_one_forgotten_that_was_just_being_started_again(void **state)
         world_answer(w);
         world_ordered(w, "detach, create again, attach, ");
         restart_agent(w);
-        assert_true(w->body[0].ports_back); /* it gets them with its next network */
+        assert_true(w->body[0].ports_back); /* the next attach binds them again */
         test_clock_pass(100);
         world_settle(w);
         world_ordered(w, "attach, start, ");
@@ -280,7 +280,7 @@ static void nor_is_one_forgotten_that_was_just_being_started_again(void **state)
     }
 }
 
-static void what_was_stopped_stays_so_unless_it_is_always_wanted(void **state)
+static void only_always_restarts_a_stopped_container_after_adoption(void **state)
 {
     struct world *w = *state;
 
@@ -297,7 +297,7 @@ static void what_was_stopped_stays_so_unless_it_is_always_wanted(void **state)
     world_ordered(w, "create again, attach, start, ");
 }
 
-static void one_that_was_never_started_is_not_by_itself(void **state)
+static void container_that_was_never_started_is_not_restarted(void **state)
 {
     struct world *w = *state;
     Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
@@ -310,13 +310,14 @@ static void one_that_was_never_started_is_not_by_itself(void **state)
     ctr_prepare(ctr_new(w->ctr_table, s, &ops, NULL));
     world_settle(w);
     world_end(w);
-    ends(w, 137); /* a halt */
+    ends(w, 137); /* as by a shutdown of the node */
     restart_agent(w);
     world_ordered(w, "");
 }
 
-/* "docker run -d --restart always -p 80:80 web", and the port is taken: its user runs another. */
-static void nor_is_one_that_could_not_be_started(void **state)
+/* "docker run -d --restart always -p 80:80 web" fails because the port is in use, and the user runs
+ * another container instead. */
+static void container_whose_first_start_failed_is_not_restarted(void **state)
 {
     struct world *w = *state;
     Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
@@ -335,7 +336,7 @@ static void nor_is_one_that_could_not_be_started(void **state)
     ctr_start(ctr);
     world_fail(w, SW_E_CONFLICT, "the port is taken");
     world_end(w);
-    ends(w, 137); /* a halt */
+    ends(w, 137); /* as by a shutdown of the node */
     restart_agent(w);
     test_clock_pass(60000);
     world_settle(w);
@@ -345,22 +346,22 @@ static void nor_is_one_that_could_not_be_started(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WORLD_CASE(each_time_it_waits_longer_until_it_has_run_for_a_while),
-        WORLD_CASE(after_a_success_it_is_not_wanted_again),
-        WORLD_CASE(it_is_tried_as_often_as_asked_for),
-        WORLD_CASE(how_often_it_was_started_again_is_known_to_the_next_agent),
-        WORLD_CASE(who_stops_it_means_it),
-        WORLD_CASE(a_stop_between_two_starts_ends_it),
-        WORLD_CASE(one_that_is_removed_between_two_starts_is_gone),
-        WORLD_CASE(a_stop_while_it_is_made_again_ends_it),
-        WORLD_CASE(one_that_can_not_be_started_is_tried_again),
-        WORLD_CASE(one_without_a_network_is_tried_again_as_it_is),
-        WORLD_CASE(what_ended_without_an_agent_is_started_when_one_is_there),
-        WORLD_CASE(one_that_ends_while_its_network_is_taken_over_gets_another),
-        WORLD_CASE(nor_is_one_forgotten_that_was_just_being_started_again),
-        WORLD_CASE(what_was_stopped_stays_so_unless_it_is_always_wanted),
-        WORLD_CASE(one_that_was_never_started_is_not_by_itself),
-        WORLD_CASE(nor_is_one_that_could_not_be_started),
+        WORLD_CASE(delay_doubles_and_is_reset_by_a_long_run),
+        WORLD_CASE(on_failure_does_not_restart_after_a_success),
+        WORLD_CASE(on_failure_stops_at_the_maximum_count),
+        WORLD_CASE(restart_count_survives_a_restart_of_swarmd),
+        WORLD_CASE(stopped_container_is_not_restarted),
+        WORLD_CASE(stop_during_the_delay_cancels_the_restart),
+        WORLD_CASE(removal_during_the_delay_cancels_the_restart),
+        WORLD_CASE(stop_during_creation_cancels_the_restart),
+        WORLD_CASE(failed_restart_is_retried),
+        WORLD_CASE(failed_attach_is_retried_with_the_same_sandbox),
+        WORLD_CASE(exit_while_swarmd_was_down_causes_a_restart),
+        WORLD_CASE(exit_during_network_adoption_detaches_before_the_restart),
+        WORLD_CASE(interrupted_restart_is_resumed_by_the_next_swarmd),
+        WORLD_CASE(only_always_restarts_a_stopped_container_after_adoption),
+        WORLD_CASE(container_that_was_never_started_is_not_restarted),
+        WORLD_CASE(container_whose_first_start_failed_is_not_restarted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

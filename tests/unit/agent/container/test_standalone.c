@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Containers that people run by hand: many clients, one container. */
+ * Standalone containers: the queue of requests from many clients. */
 #include <stdio.h>
 #include <string.h>
 
@@ -13,7 +13,7 @@ static struct {
     char heard[512]; /* "done, not modified, exit 3, " */
 } t;
 
-static void hear(const char *what)
+static void record(const char *what)
 {
     assert_true(strlen(t.heard) + strlen(what) + 3 < sizeof(t.heard));
     strcat(strcat(t.heard, what), ", ");
@@ -29,13 +29,13 @@ static void on_created(void *arg, const char *id, const struct sw_err *err)
 {
     (void)arg;
     (void)snprintf(t.id, sizeof(t.id), "%s", id != NULL ? id : "");
-    hear(err == NULL ? "created" : err->msg);
+    record(err == NULL ? "created" : err->msg);
 }
 
 static void on_done(void *arg, const struct sw_err *err)
 {
     (void)arg;
-    hear(err == NULL ? "done" : (err->code == SW_E_NOT_MODIFIED ? "not modified" : err->msg));
+    record(err == NULL ? "done" : (err->code == SW_E_NOT_MODIFIED ? "not modified" : err->msg));
 }
 
 static void on_over(struct ctr_wait *w, int code)
@@ -44,7 +44,7 @@ static void on_over(struct ctr_wait *w, int code)
 
     (void)w;
     (void)snprintf(text, sizeof(text), "exit %d", code);
-    hear(text);
+    record(text);
 }
 
 static Swarm__V1__ContainerConfig *spec(const char *name)
@@ -75,7 +75,7 @@ static void create(struct world *w, Swarm__V1__ContainerConfig *s)
     world_ordered(w, "create, ");
 }
 
-static void order(enum standalone_action what, bool force)
+static void request(enum standalone_action what, bool force)
 {
     const struct standalone_request o = {
         .what = what, .grace_ms = 5000, .force = force, .done = on_done
@@ -93,71 +93,71 @@ static int teardown(void **state)
 }
 #define CASE(f) cmocka_unit_test_setup_teardown(f, world_setup, teardown)
 
-static void it_lives_as_it_is_told(void **state)
+static void requests_run_in_order(void **state)
 {
     struct world *w = *state;
 
     create(w, spec("web"));
-    order(STANDALONE_START, false);
-    order(STANDALONE_START, false);
-    order(STANDALONE_REMOVE, false);
+    request(STANDALONE_START, false);
+    request(STANDALONE_START, false);
+    request(STANDALONE_REMOVE, false);
     world_settle(w);
     assert_non_null(strstr(t.heard, "done, not modified, You cannot remove a running container "));
     t.heard[0] = '\0';
     world_ordered(w, "attach, start, ");
-    order(STANDALONE_RESTART, false);
+    request(STANDALONE_RESTART, false);
     world_settle(w);
     heard("done, ");
     world_ordered(w, "stop 0 5000, detach, create again, attach, start, ");
-    order(STANDALONE_STOP, false);
-    order(STANDALONE_STOP, false);
-    order(STANDALONE_REMOVE, false);
+    request(STANDALONE_STOP, false);
+    request(STANDALONE_STOP, false);
+    request(STANDALONE_REMOVE, false);
     world_settle(w);
     heard("done, not modified, done, ");
     world_ordered(w, "stop 0 5000, detach, remove, ");
     assert_null(standalone_find(t.standalone_table, t.id));
 }
 
-static void who_has_less_patience_is_heard_at_once(void **state)
+static void shorter_grace_period_takes_effect_at_once(void **state)
 {
     struct world *w = *state;
 
     create(w, spec(""));
-    order(STANDALONE_START, false);
+    request(STANDALONE_START, false);
     world_settle(w);
-    order(STANDALONE_STOP, false);
+    request(STANDALONE_STOP, false);
     test_clock_pass(0);
     world_ordered(w, "attach, start, stop 0 5000, ");
-    order(STANDALONE_REMOVE, true);
+    request(STANDALONE_REMOVE, true);
     world_ordered(w, "stop 0 0, ");
     world_settle(w);
     heard("done, done, done, ");
     world_ordered(w, "detach, remove, ");
 }
 
-/* A process in an uninterruptible wait: nobody waits for it for ever, and it is told once it ends. */
-static void who_kills_what_does_not_end_hears_so(void **state)
+/* A process in uninterruptible sleep. Requests time out, and work again once it has exited. */
+static void request_times_out_if_the_process_survives_sigkill(void **state)
 {
     struct world *w = *state;
 
     create(w, spec("stuck"));
-    order(STANDALONE_START, false);
+    request(STANDALONE_START, false);
     world_settle(w);
     heard("done, ");
-    order(STANDALONE_STOP, false);
+    request(STANDALONE_STOP, false);
     test_clock_pass(16000);
     heard("");
     test_clock_pass(2000);
     heard(
         "cannot stop container: stuck: tried to kill it, but it does not end: its process waits in "
         "the kernel, as for a disk or a file server, ");
-    order(STANDALONE_START, false);
-    order(STANDALONE_REMOVE, true);
+    request(STANDALONE_START, false);
+    request(STANDALONE_REMOVE, true);
     test_clock_pass(12001);
     assert_non_null(strstr(t.heard, "not modified, cannot remove container: stuck: "));
     t.heard[0] = '\0';
     world_ordered(w, "attach, start, stop 0 5000, stop 0 0, ");
-    order(STANDALONE_REMOVE, true);
+    request(STANDALONE_REMOVE, true);
     test_clock_pass(0);
     world_settle(w);
     heard("done, ");
@@ -165,7 +165,7 @@ static void who_kills_what_does_not_end_hears_so(void **state)
     assert_null(standalone_find(t.standalone_table, t.id));
 }
 
-static void of_two_limits_the_nearer_one_counts(void **state)
+static void earlier_of_two_deadlines_applies(void **state)
 {
     const struct standalone_request patient = { .what = STANDALONE_STOP,
                                                 .grace_ms = 60000,
@@ -174,10 +174,10 @@ static void of_two_limits_the_nearer_one_counts(void **state)
     struct sw_err err;
 
     create(w, spec("stuck"));
-    order(STANDALONE_START, false);
+    request(STANDALONE_START, false);
     world_settle(w);
     heard("done, ");
-    order(STANDALONE_STOP, false); /* 5 s */
+    request(STANDALONE_STOP, false); /* 5 s */
     test_clock_pass(0);
     assert_int_equal(standalone_request(standalone_find(t.standalone_table, t.id), &patient, &err),
                      0);
@@ -188,8 +188,8 @@ static void of_two_limits_the_nearer_one_counts(void **state)
     world_settle(w);
 }
 
-/* "docker restart" of what was run with --rm: it goes with its own end, not with this one. */
-static void one_that_goes_by_itself_stays_when_it_is_restarted(void **state)
+/* The exit caused by "docker restart" does not trigger --rm. */
+static void auto_remove_does_not_apply_to_a_restart(void **state)
 {
     struct world *w = *state;
     struct standalone_request term = {
@@ -200,8 +200,8 @@ static void one_that_goes_by_itself_stays_when_it_is_restarted(void **state)
 
     s->options->auto_remove = true;
     create(w, s);
-    order(STANDALONE_START, false);
-    order(STANDALONE_RESTART, false);
+    request(STANDALONE_START, false);
+    request(STANDALONE_RESTART, false);
     world_settle(w);
     heard("done, done, ");
     world_ordered(w, "attach, start, stop 0 5000, detach, create again, attach, start, ");
@@ -216,19 +216,19 @@ static void one_that_goes_by_itself_stays_when_it_is_restarted(void **state)
     assert_null(standalone_find(t.standalone_table, t.id));
 }
 
-static void one_that_its_node_starts_again_is_not_started_twice(void **state)
+static void start_during_an_automatic_restart_is_not_modified(void **state)
 {
     struct world *w = *state;
     Swarm__V1__ContainerConfig *s = spec("loops");
 
     s->restart->when = SWARM__V1__CONTAINER_RESTART__WHEN__ALWAYS;
     create(w, s);
-    order(STANDALONE_START, false);
+    request(STANDALONE_START, false);
     world_settle(w);
     world_exit(&w->body[0], 1);
     test_clock_pass(100);
     world_ordered(w, "attach, start, detach, create again, ");
-    order(STANDALONE_START, false);
+    request(STANDALONE_START, false);
     test_clock_pass(0);
     world_ordered(w, "");
     world_settle(w);
@@ -236,7 +236,7 @@ static void one_that_its_node_starts_again_is_not_started_twice(void **state)
     world_ordered(w, "attach, start, ");
 }
 
-static void who_waits_hears_of_its_end_and_of_its_removal(void **state)
+static void wait_reports_the_exit_and_the_removal(void **state)
 {
     struct world *w = *state;
     struct ctr_wait now = { .until = CTR_NOT_RUNNING, .done = on_over };
@@ -249,7 +249,7 @@ static void who_waits_hears_of_its_end_and_of_its_removal(void **state)
     assert_false(ctr_wait(standalone_ctr(standalone_find(t.standalone_table, t.id)), &now));
     assert_true(ctr_wait(standalone_ctr(standalone_find(t.standalone_table, t.id)), &next));
     assert_true(ctr_wait(standalone_ctr(standalone_find(t.standalone_table, t.id)), &gone));
-    order(STANDALONE_START, false);
+    request(STANDALONE_START, false);
     world_settle(w);
     heard("done, ");
     world_exit(&w->body[0], 3);
@@ -259,8 +259,8 @@ static void who_waits_hears_of_its_end_and_of_its_removal(void **state)
     assert_null(standalone_find(t.standalone_table, t.id));
 }
 
-/* "docker wait" between two starts: it has not ended for good. */
-static void who_waits_for_one_that_is_started_again_goes_on_waiting(void **state)
+/* "docker wait" during the restart delay waits for the next exit. */
+static void wait_on_a_restarting_container_lasts_until_the_next_exit(void **state)
 {
     struct world *w = *state;
     struct ctr_wait now = { .until = CTR_NOT_RUNNING, .done = on_over };
@@ -268,7 +268,7 @@ static void who_waits_for_one_that_is_started_again_goes_on_waiting(void **state
 
     s->restart->when = SWARM__V1__CONTAINER_RESTART__WHEN__ALWAYS;
     create(w, s);
-    order(STANDALONE_START, false);
+    request(STANDALONE_START, false);
     world_settle(w);
     world_exit(&w->body[0], 1);
     heard("done, ");
@@ -280,7 +280,7 @@ static void who_waits_for_one_that_is_started_again_goes_on_waiting(void **state
     heard("exit 5, ");
 }
 
-static void what_can_not_be_started_says_why_and_may_go(void **state)
+static void failed_start_reports_its_error_and_triggers_auto_remove(void **state)
 {
     struct world *w = *state;
     struct ctr_wait gone = { .until = CTR_REMOVED, .done = on_over };
@@ -289,7 +289,7 @@ static void what_can_not_be_started_says_why_and_may_go(void **state)
     s->options->auto_remove = true;
     create(w, s);
     assert_true(ctr_wait(standalone_ctr(standalone_find(t.standalone_table, t.id)), &gone));
-    order(STANDALONE_START, false);
+    request(STANDALONE_START, false);
     test_clock_pass(0);
     world_answer(w); /* attach */
     world_fail(w, SW_E_INVALID, "exec: \"x\": executable file not found in $PATH");
@@ -297,7 +297,7 @@ static void what_can_not_be_started_says_why_and_may_go(void **state)
     heard("exec: \"x\": executable file not found in $PATH, exit 127, ");
 }
 
-static void names_are_unique_and_made_up(void **state)
+static void names_are_validated_unique_and_generated(void **state)
 {
     struct world *w = *state;
     struct sw_err err;
@@ -314,13 +314,13 @@ static void names_are_unique_and_made_up(void **state)
     assert_non_null(strchr(i.spec->name, '_'));
 }
 
-static void they_are_known_again(void **state)
+static void requests_wait_until_adoption_is_complete(void **state)
 {
     struct world *w = *state;
     struct sw_err err;
 
     create(w, spec("web"));
-    order(STANDALONE_START, false);
+    request(STANDALONE_START, false);
     world_settle(w);
     standalone_table_free(t.standalone_table);
     world_end(w);
@@ -329,7 +329,7 @@ static void they_are_known_again(void **state)
     world_begin(w);
     assert_int_equal(standalone_table_new(&t.standalone_table, NULL, w->ctr_table, &err), 0);
     heard("done, ");
-    order(STANDALONE_START, false); /* before it is known what became of it */
+    request(STANDALONE_START, false); /* before adoption is complete */
     world_settle(w);
     heard("");
     standalone_table_ready(t.standalone_table);
@@ -342,17 +342,17 @@ static void they_are_known_again(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        CASE(it_lives_as_it_is_told),
-        CASE(who_has_less_patience_is_heard_at_once),
-        CASE(who_kills_what_does_not_end_hears_so),
-        CASE(of_two_limits_the_nearer_one_counts),
-        CASE(one_that_goes_by_itself_stays_when_it_is_restarted),
-        CASE(one_that_its_node_starts_again_is_not_started_twice),
-        CASE(who_waits_hears_of_its_end_and_of_its_removal),
-        CASE(who_waits_for_one_that_is_started_again_goes_on_waiting),
-        CASE(what_can_not_be_started_says_why_and_may_go),
-        CASE(names_are_unique_and_made_up),
-        CASE(they_are_known_again),
+        CASE(requests_run_in_order),
+        CASE(shorter_grace_period_takes_effect_at_once),
+        CASE(request_times_out_if_the_process_survives_sigkill),
+        CASE(earlier_of_two_deadlines_applies),
+        CASE(auto_remove_does_not_apply_to_a_restart),
+        CASE(start_during_an_automatic_restart_is_not_modified),
+        CASE(wait_reports_the_exit_and_the_removal),
+        CASE(wait_on_a_restarting_container_lasts_until_the_next_exit),
+        CASE(failed_start_reports_its_error_and_triggers_auto_remove),
+        CASE(names_are_validated_unique_and_generated),
+        CASE(requests_wait_until_adoption_is_complete),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

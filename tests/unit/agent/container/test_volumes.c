@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Containers and the volumes that they name. */
+ * Named and anonymous volumes of containers. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -13,7 +13,7 @@
 #include "proto/pb.h"
 #include "tests/unit/agent/worker/world.h"
 
-static uv_loop_t loop; /* of what is removed in the background */
+static uv_loop_t loop; /* for removals in the background */
 static const struct ctr_ops nobody;
 
 static bool users(void *arg, const char *name, void (*seen)(void *seen_arg, const char *id),
@@ -71,7 +71,7 @@ static struct ctr *run(struct world *w, const char *name)
     return ctr;
 }
 
-static void one_is_made_with_its_first_container_and_held_by_each(void **state)
+static void named_volume_is_created_on_first_use_and_held_by_each_user(void **state)
 {
     struct world *w = begin(state);
     struct ctr *first = run(w, "data");
@@ -92,7 +92,7 @@ static void one_is_made_with_its_first_container_and_held_by_each(void **state)
 }
 
 /* "docker volume create --opt type=tmpfs --opt device=tmpfs --opt o=size=1m fast" */
-static void one_that_was_made_with_options_is_mounted_with_them(void **state)
+static void volume_is_mounted_with_the_options_it_was_created_with(void **state)
 {
     static const char *const words[][2] = { { "type", "tmpfs" },
                                             { "device", "tmpfs" },
@@ -116,11 +116,13 @@ static void one_that_was_made_with_options_is_mounted_with_them(void **state)
     end(w);
 }
 
-/* ---- those without a name: docker run --volumes-from ------------------------------------------ */
+/* ---- anonymous volumes: docker run --volumes-from
+ * ---------------------------------------------- */
 
 #define UNNAMED "0123456789abcdef"
 
-/* Has the volume UNNAMED of the container @owner; NULL: its own. */
+/* Creates a container that uses the volume UNNAMED of the container @owner, or its own if that is
+ * NULL. */
 static struct ctr *share(struct world *w, const char *owner)
 {
     Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
@@ -173,7 +175,7 @@ static const char *owner_of(const struct world *w, unsigned i)
     return info.spec->container->mounts[0]->volume_of;
 }
 
-static void one_without_a_name_stays_with_who_has_it_too(void **state)
+static void anonymous_volume_moves_to_a_container_that_shares_it(void **state)
 {
     struct world *w = *state;
     struct ctr *first = share(w, NULL);
@@ -187,7 +189,7 @@ static void one_without_a_name_stays_with_who_has_it_too(void **state)
     for (int i = 0; i < 2; i++) {
         assert_string_equal(owner_of(w, 1), w->body[1].id);
         assert_string_equal(owner_of(w, 2), w->body[1].id);
-        world_end(w); /* it is known to the next agent, too */
+        world_end(w); /* the new location survives a restart of swarmd */
         world_begin(w);
         world_settle(w);
     }
@@ -199,8 +201,8 @@ static void one_without_a_name_stays_with_who_has_it_too(void **state)
     assert_string_equal(owner_of(w, 2), w->body[2].id);
 }
 
-/* Its files are somewhere else already, and two rows still name the container that is gone. */
-static void one_that_had_just_moved_when_the_agent_ended_is_found(void **state)
+/* The volume has been moved, but two records still name its previous owner. */
+static void volume_moved_just_before_a_crash_is_found(void **state)
 {
     struct world *w = *state;
     char from[256];
@@ -220,8 +222,8 @@ static void one_that_had_just_moved_when_the_agent_ended_is_found(void **state)
     assert_string_equal(owner_of(w, 2), w->body[1].id);
 }
 
-/* "docker compose down": all of them go, at any moment of each other's end. */
-static void none_is_left_to_one_that_goes_itself(void **state)
+/* "docker compose down" removes all containers, and the removals overlap in any way. */
+static void volume_does_not_move_to_a_container_being_removed(void **state)
 {
     struct world *w = *state;
 
@@ -236,7 +238,7 @@ static void none_is_left_to_one_that_goes_itself(void **state)
         (void)share(w, w->body[0].id);
         ctr_remove(second);
         if (late == 1)
-            world_answer_now(w); /* its files are gone, and nobody was told yet */
+            world_answer_now(w); /* its files are gone, but the removal is not answered yet */
         ctr_remove(first);
         world_settle(w);
         assert_true(has_file(w, 2));
@@ -249,11 +251,11 @@ static void none_is_left_to_one_that_goes_itself(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WORLD_CASE(one_is_made_with_its_first_container_and_held_by_each),
-        WORLD_CASE(one_that_was_made_with_options_is_mounted_with_them),
-        WORLD_CASE(one_without_a_name_stays_with_who_has_it_too),
-        WORLD_CASE(one_that_had_just_moved_when_the_agent_ended_is_found),
-        WORLD_CASE(none_is_left_to_one_that_goes_itself),
+        WORLD_CASE(named_volume_is_created_on_first_use_and_held_by_each_user),
+        WORLD_CASE(volume_is_mounted_with_the_options_it_was_created_with),
+        WORLD_CASE(anonymous_volume_moves_to_a_container_that_shares_it),
+        WORLD_CASE(volume_moved_just_before_a_crash_is_found),
+        WORLD_CASE(volume_does_not_move_to_a_container_being_removed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * machine.h - a task's machine, its orders written down instead of carried out. */
+ * machine.h - a task's state machine with an executor that only records the operations. */
 #ifndef SWARM_TESTS_UNIT_AGENT_TASK_MACHINE_H
 #define SWARM_TESTS_UNIT_AGENT_TASK_MACHINE_H
 

@@ -392,8 +392,8 @@ static void without_records_an_ended_task_is_only_removed(void **state)
     assert_string_equal(f->orders, "r");
 }
 
-/* The machine was stopped: exit status and restart policy have no say in that. */
-static void what_a_halt_ended_runs_again_as_the_same_task(void **state)
+/* The node was shut down, so neither the exit code nor the restart policy applies. */
+static void interrupted_task_runs_again_as_the_same_task(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__TaskStatus s = SWARM__V1__TASK_STATUS__INIT;
@@ -404,7 +404,7 @@ static void what_a_halt_ended_runs_again_as_the_same_task(void **state)
     begin(f, STATE(RUNNING), &a);
     assert_string_equal(f->orders, ""); /* its replacement may run elsewhere */
     f->now += 1000 * MS;
-    desire(f, STATE(RUNNING)); /* the managers want it as before */
+    desire(f, STATE(RUNNING)); /* the managers still want it running */
     assert_string_equal(f->orders, "p");
     prepared(f);
     assert_string_equal(f->orders, "ps");
@@ -414,7 +414,7 @@ static void what_a_halt_ended_runs_again_as_the_same_task(void **state)
     assert_false(task_status(f->t)->has_exit_code);
 }
 
-static void what_a_halt_ended_stays_so_when_it_was_replaced(void **state)
+static void interrupted_task_that_was_replaced_stays_stopped(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__TaskStatus s = SWARM__V1__TASK_STATUS__INIT;
@@ -430,7 +430,7 @@ static void what_a_halt_ended_stays_so_when_it_was_replaced(void **state)
     assert_string_equal(f->states, "SHUTDOWN ");
 }
 
-static void without_managers_a_halt_is_over_after_a_while(void **state)
+static void interrupted_task_starts_without_managers_after_a_timeout(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__TaskStatus s = SWARM__V1__TASK_STATUS__INIT;
@@ -483,9 +483,9 @@ int main(void)
         T(a_stop_that_ended_while_the_agent_was_away_is_no_failure),
         T(without_records_a_started_task_is_not_started_again),
         T(without_records_an_ended_task_is_only_removed),
-        T(what_a_halt_ended_runs_again_as_the_same_task),
-        T(what_a_halt_ended_stays_so_when_it_was_replaced),
-        T(without_managers_a_halt_is_over_after_a_while),
+        T(interrupted_task_runs_again_as_the_same_task),
+        T(interrupted_task_that_was_replaced_stays_stopped),
+        T(interrupted_task_starts_without_managers_after_a_timeout),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

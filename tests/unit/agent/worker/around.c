@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * around.c - in place of agent/image and agent/net. */
+ * fake_net.c - fakes of agent/image and agent/net. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -54,7 +54,7 @@ static const struct net_result no_ports = { .resolv_conf = TEXT("resolv.conf"),
                                             .hosts = TEXT("hosts") };
 static const struct sw_err canceled = { .code = SW_E_CANCELED, .msg = "detached" };
 
-static void add_words(char *text, size_t cap, const char *const *words, size_t n)
+static void append_all(char *text, size_t cap, const char *const *words, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
         assert_true(strlen(text) + strlen(words[i]) + 2 < cap);
@@ -76,11 +76,11 @@ static void note_attach(const char *what, const struct net_attach *a)
         n += snprintf(text + n, sizeof(text) - (size_t)n, " %d/%u->%u", a->ports[i].proto,
                       a->ports[i].published, a->ports[i].target);
     if (a->hostname != NULL)
-        add_words(text, sizeof(text), (const char *const[]){ "as", a->hostname }, 2);
-    add_words(text, sizeof(text), a->dns.servers, a->dns.n_servers);
-    add_words(text, sizeof(text), a->dns.search, a->dns.n_search);
-    add_words(text, sizeof(text), a->dns.options, a->dns.n_options);
-    add_words(text, sizeof(text), a->hosts, a->n_hosts);
+        append_all(text, sizeof(text), (const char *const[]){ "as", a->hostname }, 2);
+    append_all(text, sizeof(text), a->dns.servers, a->dns.n_servers);
+    append_all(text, sizeof(text), a->dns.search, a->dns.n_search);
+    append_all(text, sizeof(text), a->dns.options, a->dns.n_options);
+    append_all(text, sizeof(text), a->hosts, a->n_hosts);
     note(text);
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * order.h - what the worker has ordered and was not answered yet. Private to world.c and around.c.
- */
+ * pending.h - the asynchronous requests that the fakes have not completed. Private to world.c and
+ * fake_net.c. */
 #ifndef SWARM_TESTS_UNIT_AGENT_WORKER_ORDER_H
 #define SWARM_TESTS_UNIT_AGENT_WORKER_ORDER_H
 
@@ -9,7 +9,7 @@
 
 enum kind { FETCH, CREATE, ATTACH, START, STOP, REMOVE, ADOPT, READOPT, CHANGE };
 
-struct order { /* waits for its answer */
+struct order {
     struct order *next;
     enum kind kind;
     struct container *c;
@@ -20,21 +20,21 @@ struct order { /* waits for its answer */
     void (*each)(void *arg, const char *id, const struct net_result *r, const struct sw_err *err);
     void (*done)(void *arg);
     void *arg;
-    struct net_port port; /* the first host-mode one */
+    struct net_port port; /* the first host-mode port */
     bool kills;           /* a stop with SIGKILL */
     size_t n_networks;
     uint64_t readopted; /* one bit for each index in world.body */
 };
 
-/* ordered() - add one; note(): write it down for the test. */
+/* pending_add() - queue a request. record_call() - append to world.calls. */
 struct order *ordered(enum kind kind, struct container *c, const char *id);
 void note(const char *text);
-struct world_body *body_of(const char *id); /* NULL: there is none */
+struct world_body *body_of(const char *id); /* NULL if there is none */
 
 /* is_refused() - consume world.refuse_next; fills @err if it was set. */
 bool is_refused(struct sw_err *err);
 
-/* around.c */
+/* fake_net.c */
 void answer_change(const struct order *o, const struct sw_err *err);
 void answer_readopt(const struct order *o, const struct sw_err *err);
 void answer_attach(const struct order *o, const struct sw_err *err);

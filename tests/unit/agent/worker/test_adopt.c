@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The node agent starts again: its containers are found, and their tasks go on from what is true.
- */
+ * Tasks after a restart of swarmd: each continues from the state in which its container is
+ * found. */
 #include <stdio.h>
 #include <string.h>
 
@@ -28,7 +28,7 @@ static void restart(struct world *w)
     world_begin(w);
 }
 
-static void a_running_task_goes_on_with_the_port_that_was_chosen(void **state)
+static void running_task_keeps_its_published_port(void **state)
 {
     struct world *w = *state;
 
@@ -46,7 +46,7 @@ static void a_running_task_goes_on_with_the_port_that_was_chosen(void **state)
     world_ordered(w, "stop 0 10000, ");
 }
 
-static void what_ended_meanwhile_is_told(void **state)
+static void exit_while_swarmd_was_down_is_reported(void **state)
 {
     struct world *w = *state;
     struct world_body *b = world_run(w);
@@ -61,7 +61,7 @@ static void what_ended_meanwhile_is_told(void **state)
     assert_string_equal(w->why, "task: non-zero exit (3)");
 }
 
-static void what_is_not_there_any_more_has_failed(void **state)
+static void task_without_its_sandbox_fails(void **state)
 {
     struct world *w = *state;
 
@@ -72,7 +72,7 @@ static void what_is_not_there_any_more_has_failed(void **state)
     assert_string_equal(w->why, "task: non-zero exit (255)");
 }
 
-static void a_prepared_container_is_started_not_made_again(void **state)
+static void prepared_container_is_started_without_being_created_again(void **state)
 {
     struct world *w = *state;
 
@@ -81,7 +81,7 @@ static void a_prepared_container_is_started_not_made_again(void **state)
     restart(w);
     test_clock_pass(0);
     world_answer(w);
-    assert_int_equal(w->begun, 0); /* it may still say that it runs */
+    assert_int_equal(w->begun, 0); /* the shim may still report a start */
     test_clock_pass(50);
     world_settle(w);
     assert_int_equal(w->begun, 1);
@@ -92,7 +92,7 @@ static void a_prepared_container_is_started_not_made_again(void **state)
     world_told(w, "STARTING, RUNNING, ");
 }
 
-static void assignments_wait_until_all_are_found(void **state)
+static void assignments_wait_until_adoption_is_complete(void **state)
 {
     struct world *w = *state;
 
@@ -105,7 +105,7 @@ static void assignments_wait_until_all_are_found(void **state)
     world_told(w, "SHUTDOWN, ");
 }
 
-/* It may hang on a disk. Beside its replacement it must not run. */
+/* The shim may be blocked on a disk. Its container must not run beside a replacement. */
 static void a_shim_that_does_not_answer_is_waited_for_and_then_killed(void **state)
 {
     struct world *w = *state;
@@ -118,13 +118,13 @@ static void a_shim_that_does_not_answer_is_waited_for_and_then_killed(void **sta
     assert_int_equal(w->begun, 0);
     test_clock_pass(1);
     world_ordered(w, "stop 9 0, ");
-    w->is_silent = false; /* says now that it runs, which was decided */
+    w->is_silent = false; /* it answers too late */
     world_settle(w);
     assert_int_equal(w->begun, 1);
     world_told(w, "FAILED, ");
 }
 
-static void a_shim_that_answers_late_has_lost_nothing(void **state)
+static void shim_that_answers_late_keeps_its_container(void **state)
 {
     struct world *w = *state;
 
@@ -137,7 +137,7 @@ static void a_shim_that_answers_late_has_lost_nothing(void **state)
     world_told(w, "");
 }
 
-static void what_nobody_knows_is_removed(void **state)
+static void sandbox_without_a_record_is_removed(void **state)
 {
     struct world *w = *state;
     struct world_body *b = &w->body[1];
@@ -157,7 +157,7 @@ static void what_nobody_knows_is_removed(void **state)
     assert_false(w->body[0].removed);
 }
 
-static void what_was_removed_is_not_looked_for(void **state)
+static void removed_task_is_not_restored(void **state)
 {
     struct world *w = *state;
     Swarm__V1__Assignments a = SWARM__V1__ASSIGNMENTS__INIT;
@@ -174,7 +174,7 @@ static void what_was_removed_is_not_looked_for(void **state)
     world_told(w, "");
 }
 
-static void halt(struct world *w, struct world_body *b)
+static void shut_down_node(struct world *w, struct world_body *b)
 {
     world_end(w);
     world_exit(b, 137);
@@ -185,12 +185,12 @@ static void halt(struct world *w, struct world_body *b)
 }
 
 /* The managers may have replaced it meanwhile. */
-static void what_a_halt_ended_runs_again_once_it_is_wanted(void **state)
+static void interrupted_task_runs_again_when_it_is_assigned(void **state)
 {
     struct world *w = *state;
 
     publish(w, 0);
-    halt(w, world_run(w));
+    shut_down_node(w, world_run(w));
     test_clock_pass(29000);
     world_ordered(w, "");
     world_told(w, "");
@@ -201,16 +201,16 @@ static void what_a_halt_ended_runs_again_once_it_is_wanted(void **state)
     assert_int_equal(w->n_bodies, 1);
 }
 
-static void what_a_halt_ended_runs_again_without_managers_a_while_later(void **state)
+static void interrupted_task_runs_again_without_managers_after_a_timeout(void **state)
 {
     struct world *w = *state;
 
-    halt(w, world_run(w));
+    shut_down_node(w, world_run(w));
     test_clock_pass(31000);
     world_ordered(w, "create again, ");
 }
 
-static void a_lost_network_is_made_anew(void **state)
+static void lost_network_is_attached_again(void **state)
 {
     struct world *w = *state;
 
@@ -230,7 +230,7 @@ static void a_lost_network_is_made_anew(void **state)
     world_told(w, "");
 }
 
-static void without_a_network_it_does_not_count_as_running(void **state)
+static void task_fails_if_its_network_cannot_be_attached_again(void **state)
 {
     struct world *w = *state;
 
@@ -248,18 +248,18 @@ static void without_a_network_it_does_not_count_as_running(void **state)
 }
 
 /* systemctl restart twice, or right after the machine has started. */
-static void an_end_while_it_still_looks_is_an_end(void **state)
+static void swarmd_may_exit_during_adoption(void **state)
 {
     struct world *w = *state;
 
     (void)world_run(w);
     restart(w);
-    world_answer(w); /* the shim's */
+    world_answer(w); /* the shim answers */
     test_clock_pass(1000);
     world_ordered(w, "readopt, ");
-    restart(w); /* the network answers the one that has ended */
+    restart(w); /* net_readopt() completes after the table was freed */
     assert_int_equal(w->begun, 0);
-    world_end(w); /* nothing is known yet */
+    world_end(w); /* before any shim has answered */
     world_begin(w);
     world_settle(w);
     assert_int_equal(w->begun, 1);
@@ -267,7 +267,7 @@ static void an_end_while_it_still_looks_is_an_end(void **state)
     world_told(w, "RUNNING, ");
 }
 
-static void an_image_may_come_after_the_end(void **state)
+static void image_fetch_may_complete_after_the_worker_is_freed(void **state)
 {
     struct world *w = *state;
 
@@ -281,21 +281,21 @@ static void an_image_may_come_after_the_end(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        WORLD_CASE(a_running_task_goes_on_with_the_port_that_was_chosen),
-        WORLD_CASE(what_ended_meanwhile_is_told),
-        WORLD_CASE(what_is_not_there_any_more_has_failed),
-        WORLD_CASE(a_prepared_container_is_started_not_made_again),
-        WORLD_CASE(assignments_wait_until_all_are_found),
+        WORLD_CASE(running_task_keeps_its_published_port),
+        WORLD_CASE(exit_while_swarmd_was_down_is_reported),
+        WORLD_CASE(task_without_its_sandbox_fails),
+        WORLD_CASE(prepared_container_is_started_without_being_created_again),
+        WORLD_CASE(assignments_wait_until_adoption_is_complete),
         WORLD_CASE(a_shim_that_does_not_answer_is_waited_for_and_then_killed),
-        WORLD_CASE(a_shim_that_answers_late_has_lost_nothing),
-        WORLD_CASE(what_nobody_knows_is_removed),
-        WORLD_CASE(what_was_removed_is_not_looked_for),
-        WORLD_CASE(what_a_halt_ended_runs_again_once_it_is_wanted),
-        WORLD_CASE(what_a_halt_ended_runs_again_without_managers_a_while_later),
-        WORLD_CASE(a_lost_network_is_made_anew),
-        WORLD_CASE(without_a_network_it_does_not_count_as_running),
-        WORLD_CASE(an_end_while_it_still_looks_is_an_end),
-        WORLD_CASE(an_image_may_come_after_the_end),
+        WORLD_CASE(shim_that_answers_late_keeps_its_container),
+        WORLD_CASE(sandbox_without_a_record_is_removed),
+        WORLD_CASE(removed_task_is_not_restored),
+        WORLD_CASE(interrupted_task_runs_again_when_it_is_assigned),
+        WORLD_CASE(interrupted_task_runs_again_without_managers_after_a_timeout),
+        WORLD_CASE(lost_network_is_attached_again),
+        WORLD_CASE(task_fails_if_its_network_cannot_be_attached_again),
+        WORLD_CASE(swarmd_may_exit_during_adoption),
+        WORLD_CASE(image_fetch_may_complete_after_the_worker_is_freed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What a task's secrets and configs hold, with managers that answer, refuse, or are away. */
+ * Fetching a task's secrets and configs from managers that answer, refuse or are unreachable. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -27,11 +27,11 @@ struct fixture {
     Swarm__V1__ConfigReference *configs[1];
     char *env[2];
     /* the managers */
-    bool slow;     /* they answer when the test says so */
-    unsigned away; /* so many times nobody can be asked */
-    int refusal;   /* code; 0: none */
+    bool slow;     /* answers wait until the test sends them */
+    unsigned away; /* the number of requests that find no manager */
+    int refusal;   /* an error code, or 0 */
     const char *data[2];
-    const char *driver; /* of the config */
+    const char *driver; /* the config's template driver */
     unsigned asked;
     void (*answer)(void *, const Swarm__V1__ContentReply *, const struct sw_err *);
     void *answer_arg;
@@ -58,7 +58,8 @@ static void on_reply(uv_timer_t *t)
     if (f->refusal != 0)
         (void)sw_err_set(&err, f->refusal, "no");
     f->answer(f->answer_arg, f->refusal != 0 ? NULL : &r, &err);
-    memset(data, 'x', sizeof(data)); /* as it is wiped: nobody may point there */
+    /* the real reply is wiped too, so no pointer to it may be kept */
+    memset(data, 'x', sizeof(data));
 }
 
 static int ask(void *arg, const Swarm__V1__ContentRequest *req,
@@ -176,7 +177,7 @@ static void is(const struct container_file *file, const char *target, const char
     assert_memory_equal(file->data, data, strlen(data));
 }
 
-static void each_is_asked_for_once_and_becomes_a_file(void **state)
+static void each_item_is_fetched_once_and_becomes_a_file(void **state)
 {
     struct fixture *f = *state;
     const struct container_file *files;
@@ -195,7 +196,7 @@ static void each_is_asked_for_once_and_becomes_a_file(void **state)
     assert_int_equal(files[1].gid, 44);
 }
 
-static void placeholders_are_filled_in_where_asked_for(void **state)
+static void templates_are_expanded_only_with_a_template_driver(void **state)
 {
     struct fixture *f = *state;
     size_t n;
@@ -206,7 +207,7 @@ static void placeholders_are_filled_in_where_asked_for(void **state)
     is(&contents_files(f->c, &n)[1], "/etc/app.conf", "a=hidden fast-2");
 }
 
-static void an_unknown_placeholder_is_named_without_what_is_around_it(void **state)
+static void template_error_does_not_reveal_the_content(void **state)
 {
     struct fixture *f = *state;
 
@@ -217,7 +218,7 @@ static void an_unknown_placeholder_is_named_without_what_is_around_it(void **sta
     assert_string_equal(f->err.msg, "config 'app.conf': no value for \"secret \"nosuch\"\"");
 }
 
-static void managers_that_are_away_are_waited_for(void **state)
+static void fetch_is_retried_while_no_manager_is_reachable(void **state)
 {
     struct fixture *f = *state;
 
@@ -227,7 +228,7 @@ static void managers_that_are_away_are_waited_for(void **state)
     assert_int_equal(f->asked, 2);
 }
 
-static void a_refusal_is_the_tasks_reason(void **state)
+static void refusal_becomes_the_error_of_the_task(void **state)
 {
     struct fixture *f = *state;
 
@@ -237,7 +238,7 @@ static void a_refusal_is_the_tasks_reason(void **state)
     assert_string_equal(f->err.msg, "secret 'db.1': no");
 }
 
-static void older_managers_are_named(void **state)
+static void error_names_the_managers_version_if_it_is_too_old(void **state)
 {
     struct fixture *f = *state;
 
@@ -247,7 +248,7 @@ static void older_managers_are_named(void **state)
                         "secret 'db.1': the managers' version does not hand it out yet");
 }
 
-static void an_owner_that_is_no_number_is_refused(void **state)
+static void file_owner_that_is_not_a_number_is_refused(void **state)
 {
     struct fixture *f = *state;
 
@@ -256,7 +257,7 @@ static void an_owner_that_is_no_number_is_refused(void **state)
     assert_string_equal(f->err.msg, "config 'app.conf': invalid UID \"www\": must be a number");
 }
 
-static void it_may_be_given_up_while_it_asks(void **state)
+static void fetch_can_be_cancelled_while_a_request_is_pending(void **state)
 {
     struct fixture *f = *state;
 
@@ -267,7 +268,7 @@ static void it_may_be_given_up_while_it_asks(void **state)
     contents_free(f->c);
     f->c = NULL;
     (void)uv_timer_start(&f->reply, on_reply, 0, 0);
-    (void)uv_run(&f->loop, UV_RUN_DEFAULT); /* the answer comes, and nobody is told */
+    (void)uv_run(&f->loop, UV_RUN_DEFAULT); /* the answer arrives, and done() is not called */
     assert_false(f->done);
 }
 
@@ -275,14 +276,14 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
-        T(each_is_asked_for_once_and_becomes_a_file),
-        T(placeholders_are_filled_in_where_asked_for),
-        T(an_unknown_placeholder_is_named_without_what_is_around_it),
-        T(managers_that_are_away_are_waited_for),
-        T(a_refusal_is_the_tasks_reason),
-        T(older_managers_are_named),
-        T(an_owner_that_is_no_number_is_refused),
-        T(it_may_be_given_up_while_it_asks),
+        T(each_item_is_fetched_once_and_becomes_a_file),
+        T(templates_are_expanded_only_with_a_template_driver),
+        T(template_error_does_not_reveal_the_content),
+        T(fetch_is_retried_while_no_manager_is_reachable),
+        T(refusal_becomes_the_error_of_the_task),
+        T(error_names_the_managers_version_if_it_is_too_old),
+        T(file_owner_that_is_not_a_number_is_refused),
+        T(fetch_can_be_cancelled_while_a_request_is_pending),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A running container is asked how it is, and its task goes by the answer. */
+ * Health checks, and how their results change the state of a task. */
 #include <string.h>
 
 #include "tests/unit/agent/worker/world.h"
@@ -7,7 +7,7 @@
 static char *check[] = { TEXT("CMD"), TEXT("check") };
 static Swarm__V1__HealthConfig health;
 
-/* A check every 2 s that may take 1 s; the second failure in a row counts. */
+/* A check with an interval of 2 s, a timeout of 1 s and 2 retries. */
 static struct world *begin(void **state)
 {
     struct world *w = *state;
@@ -22,7 +22,7 @@ static struct world *begin(void **state)
     return w;
 }
 
-/* The next one, after the pause between two. */
+/* Lets the interval pass and completes the next probe. */
 static void probe(struct world *w, uint64_t pause_ms, int code)
 {
     test_clock_pass(pause_ms - 1);
@@ -65,7 +65,7 @@ static void only_failures_in_a_row_count(void **state)
     world_ordered(w, "detach, ");
 }
 
-static void while_it_starts_failures_do_not_count(void **state)
+static void failures_in_the_start_period_do_not_count(void **state)
 {
     struct world *w = begin(state);
 
@@ -80,7 +80,7 @@ static void while_it_starts_failures_do_not_count(void **state)
     world_ordered(w, "stop 0 10000, ");
 }
 
-static void after_a_success_the_start_is_over(void **state)
+static void first_success_ends_the_start_period(void **state)
 {
     struct world *w = begin(state);
 
@@ -92,7 +92,7 @@ static void after_a_success_the_start_is_over(void **state)
     world_ordered(w, "stop 0 10000, ");
 }
 
-static void nothing_given_is_dockers_defaults(void **state)
+static void unset_values_have_dockers_defaults(void **state)
 {
     struct world *w = begin(state);
 
@@ -105,7 +105,7 @@ static void nothing_given_is_dockers_defaults(void **state)
     world_ordered(w, "");
     test_clock_pass(1);
     world_ordered(w, "signal 9, ");
-    world_probe(w, 0, ""); /* all the same: it came too late */
+    world_probe(w, 0, ""); /* a success after the timeout is still a failure */
     world_ordered(w, "");
     probe(w, 30000, 1);
     world_ordered(w, "stop 0 10000, ");
@@ -132,7 +132,7 @@ static void look_at(void *arg, const struct worker_task *t)
     }
 }
 
-static void the_last_five_findings_are_kept(void **state)
+static void last_five_results_are_kept(void **state)
 {
     struct world *w = begin(state);
     struct found f;
@@ -165,7 +165,7 @@ static void the_last_five_findings_are_kept(void **state)
     assert_string_equal(f.health, "unhealthy");
 }
 
-static void who_is_told_to_stop_is_asked_no_more(void **state)
+static void stopping_container_is_not_probed(void **state)
 {
     struct world *w = begin(state);
 
@@ -198,11 +198,11 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WORLD_CASE(a_task_runs_once_it_is_healthy),
         WORLD_CASE(only_failures_in_a_row_count),
-        WORLD_CASE(while_it_starts_failures_do_not_count),
-        WORLD_CASE(after_a_success_the_start_is_over),
-        WORLD_CASE(nothing_given_is_dockers_defaults),
-        WORLD_CASE(the_last_five_findings_are_kept),
-        WORLD_CASE(who_is_told_to_stop_is_asked_no_more),
+        WORLD_CASE(failures_in_the_start_period_do_not_count),
+        WORLD_CASE(first_success_ends_the_start_period),
+        WORLD_CASE(unset_values_have_dockers_defaults),
+        WORLD_CASE(last_five_results_are_kept),
+        WORLD_CASE(stopping_container_is_not_probed),
         WORLD_CASE(the_check_goes_on_after_a_restart_of_the_agent),
     };
 

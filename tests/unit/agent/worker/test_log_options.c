@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The log options of real compose files: taken, and shown by `logs --details`. */
+ * Log options from real compose files: their validation, and what `logs --details` shows. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -78,7 +78,7 @@ static void option(const char *key, const char *value)
     add(f.options, f.option_list, &f.log.n_options, key, value);
 }
 
-/* As its worker makes it: release with pb_free(). */
+/* The configuration that the worker would build. Release with pb_free(). */
 static Swarm__V1__ContainerConfig *ctr(void)
 {
     Swarm__V1__ContainerConfig *b = NULL;
@@ -133,7 +133,7 @@ static void a_tag_names_the_container(void **state)
     shows("tag=debian%2Fx");
 }
 
-static void what_saves_space_or_never_waits_is_taken(void **state)
+static void compression_and_buffer_options_are_accepted(void **state)
 {
     (void)state;
     option("compress", "true");
@@ -144,7 +144,7 @@ static void what_saves_space_or_never_waits_is_taken(void **state)
     assert_int_equal(f.out.log_bytes, 10 << 20);
 }
 
-static void what_is_wrong_is_named(void **state)
+static void error_names_the_invalid_option(void **state)
 {
     static const char *const wrong[][3] = {
         { "tag", "{{.Nam}}", "log option tag: \".Nam\" is not known in \"{{.Nam}}\"" },
@@ -183,7 +183,7 @@ static const char *value_of(const Swarm__V1__LogDriver *d, const char *key)
     return "";
 }
 
-static void a_nodes_default_is_for_who_names_none_or_the_same(void **state)
+static void node_default_applies_without_a_driver_or_with_the_same_one(void **state)
 {
     static const char *const options[] = { "tag=a=b", "syslog-address=udp://logs" };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__LogDriver *def = NULL;
@@ -193,7 +193,7 @@ static void a_nodes_default_is_for_who_names_none_or_the_same(void **state)
     (void)state;
     assert_int_equal(log_driver_parse("syslog", options, 2, &def, &f.err), 0);
     assert_int_equal(log_driver_settle(&none, NULL), 0);
-    assert_null(none); /* as in an older version's rows */
+    assert_null(none); /* as in the records of an older version */
     assert_int_equal(log_driver_settle(&none, def), 0);
     assert_true(pb_equal(none, def));
     assert_string_equal(value_of(none, "tag"), "a=b");
@@ -209,7 +209,7 @@ static void a_nodes_default_is_for_who_names_none_or_the_same(void **state)
     assert_int_equal(none->n_options, 2);
 }
 
-static void a_bad_default_is_named(void **state)
+static void invalid_node_default_is_refused(void **state)
 {
     static const char *const options[] = { "tag" };
     Swarm__V1__LogDriver *def = NULL;
@@ -221,7 +221,7 @@ static void a_bad_default_is_named(void **state)
     assert_null(def);
 }
 
-static void only_what_is_kept_can_be_read(void **state)
+static void log_is_readable_only_if_it_is_stored_locally(void **state)
 {
     (void)state;
     assert_int_equal(log_driver_readable(NULL, &f.err), 0);
@@ -234,7 +234,7 @@ static void only_what_is_kept_can_be_read(void **state)
     assert_string_equal(f.err.msg, "configured logging driver does not support reading");
 }
 
-static void a_server_is_told_who_speaks(void **state)
+static void log_target_describes_the_container(void **state)
 {
     static const char *const argv[] = { "sh", "-c", "x", NULL };
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *b = NULL;
@@ -262,7 +262,7 @@ static void a_server_is_told_who_speaks(void **state)
     assert_string_equal(t->driver->name, "syslog");
     assert_int_equal(t->created_ns, 5);
     assert_int_equal(t->n_extra, 2);
-    assert_string_equal(t->extra[0]->value, "a,b=c"); /* by name, as it is */
+    assert_string_equal(t->extra[0]->value, "a,b=c"); /* sorted by name, and not encoded */
     assert_string_equal(t->extra[1]->value, "debian");
     pb_free(t);
     pb_free(b);
@@ -278,13 +278,13 @@ int main(void)
         cmocka_unit_test_setup(names_and_patterns_choose_labels_and_variables, setup),
         cmocka_unit_test_setup(a_label_of_the_swarm_can_be_chosen, setup),
         cmocka_unit_test_setup(a_tag_names_the_container, setup),
-        cmocka_unit_test_setup(what_saves_space_or_never_waits_is_taken, setup),
-        cmocka_unit_test_setup(what_is_wrong_is_named, setup),
+        cmocka_unit_test_setup(compression_and_buffer_options_are_accepted, setup),
+        cmocka_unit_test_setup(error_names_the_invalid_option, setup),
         cmocka_unit_test_setup(a_long_value_is_left_out, setup),
-        cmocka_unit_test_setup(a_nodes_default_is_for_who_names_none_or_the_same, setup),
-        cmocka_unit_test_setup(a_bad_default_is_named, setup),
-        cmocka_unit_test_setup(only_what_is_kept_can_be_read, setup),
-        cmocka_unit_test_setup(a_server_is_told_who_speaks, setup),
+        cmocka_unit_test_setup(node_default_applies_without_a_driver_or_with_the_same_one, setup),
+        cmocka_unit_test_setup(invalid_node_default_is_refused, setup),
+        cmocka_unit_test_setup(log_is_readable_only_if_it_is_stored_locally, setup),
+        cmocka_unit_test_setup(log_target_describes_the_container, setup),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What the status of a task that has ended says of why. */
+ * The last lines of the log in the status of a failed task. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -45,7 +45,7 @@ static void whole_lines_are_kept_that_fit_a_kilobyte(void **state)
     assert_memory_equal(w->output, "11 ", 3);
 }
 
-static void of_one_long_line_the_end_is_kept(void **state)
+static void long_line_is_cut_at_its_beginning(void **state)
 {
     struct world *w = *state;
     char line[5002];
@@ -57,7 +57,7 @@ static void of_one_long_line_the_end_is_kept(void **state)
     assert_string_equal(w->output + 1020, "end\n");
 }
 
-static void a_slow_disk_holds_the_status_back_for_a_second(void **state)
+static void slow_disk_delays_the_status_by_at_most_a_second(void **state)
 {
     struct world *w = *state;
 
@@ -67,7 +67,7 @@ static void a_slow_disk_holds_the_status_back_for_a_second(void **state)
     assert_null(w->log);
 }
 
-static void what_ends_well_keeps_its_output_to_itself(void **state)
+static void successful_task_reports_no_output(void **state)
 {
     struct world *w = *state;
 
@@ -76,7 +76,7 @@ static void what_ends_well_keeps_its_output_to_itself(void **state)
     assert_null(w->log);
 }
 
-static void a_halt_is_told_and_does_not_excuse_the_next_failure(void **state)
+static void interruption_is_reported_and_cleared_by_the_next_failure(void **state)
 {
     struct world *w = *state;
     struct world_body *b = world_run(w);
@@ -100,10 +100,10 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WORLD_CASE(a_failure_comes_with_the_last_lines_as_text),
         WORLD_CASE(whole_lines_are_kept_that_fit_a_kilobyte),
-        WORLD_CASE(of_one_long_line_the_end_is_kept),
-        WORLD_CASE(a_slow_disk_holds_the_status_back_for_a_second),
-        WORLD_CASE(what_ends_well_keeps_its_output_to_itself),
-        WORLD_CASE(a_halt_is_told_and_does_not_excuse_the_next_failure),
+        WORLD_CASE(long_line_is_cut_at_its_beginning),
+        WORLD_CASE(slow_disk_delays_the_status_by_at_most_a_second),
+        WORLD_CASE(successful_task_reports_no_output),
+        WORLD_CASE(interruption_is_reported_and_cleared_by_the_next_failure),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A manager reads a task's log: what it asks for reaches the log, what is read reaches it. */
+ * A manager reads a task's log: its options reach the log reader, and the lines reach the
+ * manager. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -18,11 +19,11 @@ static struct {
     void *reader;
     struct container_log_options asked;
     void (*batch)(struct container_log *log, int status, const struct container_log_entry *entries,
-                  size_t n, void *data); /* NULL: nothing is read */
+                  size_t n, void *data); /* NULL: no read is pending */
     void *batch_arg;
     bool closed, ended;
     int failed;
-    int full; /* what sending returns */
+    int full; /* the result of sending */
     Swarm__V1__LogsChunk *sent;
 } f;
 
@@ -30,7 +31,7 @@ static struct {
 #define CTR    ((struct ctr *)(void *)&f.unit)
 #define STREAM ((struct sw_rpc_stream *)(void *)&f.cb)
 
-/* ---- in place of the container and the stream ------------------------------------------------ */
+/* ---- fakes of the container and the stream --------------------------------------------------- */
 
 char *ctr_log_attributes(const struct ctr *b)
 {
@@ -134,7 +135,7 @@ static int teardown(void **state)
 
 /* ---- tests ----------------------------------------------------------------------------------- */
 
-static void all_that_is_asked_for_reaches_the_log(void **state)
+static void all_options_reach_the_log_reader(void **state)
 {
     Swarm__V1__LogsRequest q = SWARM__V1__LOGS_REQUEST__INIT;
 
@@ -189,8 +190,8 @@ static void lines_come_with_their_stream_and_time(void **state)
     assert_true(f.closed && !f.ended);
 }
 
-/* Else a log of gigabytes would be in this node's memory. */
-static void a_manager_that_does_not_read_is_waited_for(void **state)
+/* Otherwise a log of several gigabytes would be buffered in this node's memory. */
+static void reading_pauses_while_the_manager_does_not_read(void **state)
 {
     static const struct container_log_entry line = { .p = (const uint8_t *)"x", .len = 1 };
     Swarm__V1__LogsRequest q = SWARM__V1__LOGS_REQUEST__INIT;
@@ -221,9 +222,9 @@ int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        T(all_that_is_asked_for_reaches_the_log),
+        T(all_options_reach_the_log_reader),
         T(lines_come_with_their_stream_and_time),
-        T(a_manager_that_does_not_read_is_waited_for),
+        T(reading_pauses_while_the_manager_does_not_read),
         T(a_task_of_another_node_is_not_found),
     };
 

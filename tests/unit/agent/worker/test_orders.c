@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What the managers want of a task, and what the worker does for it, step by step. */
+ * Assignments from the managers, and the steps that the worker takes for them. */
 #include "tests/unit/agent/worker/world.h"
 
 static void a_task_is_prepared_started_stopped_and_removed(void **state)
@@ -31,7 +31,7 @@ static void a_task_is_prepared_started_stopped_and_removed(void **state)
     world_ordered(w, "remove, ");
 }
 
-static void the_grace_period_is_the_services(void **state)
+static void stop_uses_the_grace_period_of_the_service(void **state)
 {
     struct world *w = *state;
     Swarm__V1__OptionalInt64 grace = SWARM__V1__OPTIONAL_INT64__INIT;
@@ -43,8 +43,8 @@ static void the_grace_period_is_the_services(void **state)
     world_ordered(w, "stop 0 2500, ");
 }
 
-/* The other nodes hear first that it takes no new connections. */
-static void what_has_a_network_is_stopped_a_moment_later(void **state)
+/* The delay lets the other nodes stop sending it new connections. */
+static void task_with_a_network_is_drained_before_the_stop_signal(void **state)
 {
     struct world *w = *state;
     Swarm__V1__NetworkAttachment front = SWARM__V1__NETWORK_ATTACHMENT__INIT;
@@ -63,7 +63,7 @@ static void what_has_a_network_is_stopped_a_moment_later(void **state)
     world_ordered(w, "stop 0 10000, ");
 }
 
-static void what_is_in_the_nodes_own_network_is_attached_to_nothing(void **state)
+static void task_on_the_host_network_is_not_attached(void **state)
 {
     struct world *w = *state;
     Swarm__V1__NetworkAttachment own = SWARM__V1__NETWORK_ATTACHMENT__INIT;
@@ -79,12 +79,12 @@ static void what_is_in_the_nodes_own_network_is_attached_to_nothing(void **state
     world_end(w);
     world_begin(w);
     world_settle(w);
-    world_ordered(w, ""); /* nor is there anything to take over */
+    world_ordered(w, ""); /* there is no network to adopt */
     world_assign(w, STATE(SHUTDOWN));
     world_ordered(w, "stop 0 10000, ");
 }
 
-/* It has the node's bridge, as a service without networks. */
+/* It gets the default bridge, like a service without networks. */
 static void the_network_bridge_has_no_interface_of_its_own(void **state)
 {
     struct world *w = *state;
@@ -99,7 +99,7 @@ static void the_network_bridge_has_no_interface_of_its_own(void **state)
     world_ordered(w, "create, attach, start, ");
 }
 
-static void the_network_hears_of_names_and_resolvers(void **state)
+static void attach_gets_the_host_names_and_dns_settings(void **state)
 {
     struct world *w = *state;
     Swarm__V1__DnsConfig dns = SWARM__V1__DNS_CONFIG__INIT;
@@ -120,7 +120,7 @@ static void the_network_hears_of_names_and_resolvers(void **state)
     world_ordered(w, "create, attach as web-3 192.0.2.53 example.org ndots:2 192.0.2.1 db, ");
 }
 
-static void a_stop_waits_for_the_order_under_way(void **state)
+static void stop_waits_for_the_operation_in_progress(void **state)
 {
     struct world *w = *state;
 
@@ -134,7 +134,7 @@ static void a_stop_waits_for_the_order_under_way(void **state)
     world_told(w, "PREPARING, SHUTDOWN, ");
 }
 
-static void what_a_complete_list_leaves_out_is_removed(void **state)
+static void task_missing_from_a_complete_assignment_is_removed(void **state)
 {
     struct world *w = *state;
     Swarm__V1__Assignments a = SWARM__V1__ASSIGNMENTS__INIT;
@@ -146,7 +146,7 @@ static void what_a_complete_list_leaves_out_is_removed(void **state)
     a.n_tasks = 1;
     a.removed = (uint64_t[]){ 99 };
     a.n_removed = 1;
-    worker_assign(w->worker, &a); /* a change */
+    worker_assign(w->worker, &a); /* an incremental update */
     world_settle(w);
     world_ordered(w, "");
     a.complete = true;
@@ -157,7 +157,7 @@ static void what_a_complete_list_leaves_out_is_removed(void **state)
     assert_false(w->body[1].removed);
 }
 
-static void a_port_of_the_node_is_taken_when_its_predecessor_has_ended(void **state)
+static void in_place_task_binds_its_host_port_at_the_start(void **state)
 {
     struct world *w = *state;
     Swarm__V1__PortConfig mesh = SWARM__V1__PORT_CONFIG__INIT;
@@ -180,7 +180,7 @@ static void a_port_of_the_node_is_taken_when_its_predecessor_has_ended(void **st
     world_told(w, "STARTING, RUNNING, ");
 }
 
-static void an_image_that_is_not_here_comes_from_another_node(void **state)
+static void missing_image_is_fetched_from_another_node(void **state)
 {
     struct world *w = *state;
 
@@ -216,7 +216,7 @@ static void an_image_is_fetched_once(void **state)
     assert_string_equal(w->why, "no such image: web:1");
 }
 
-static void how_a_process_ended_is_told(void **state)
+static void exit_code_is_reported(void **state)
 {
     struct world *w = *state;
 
@@ -232,7 +232,7 @@ static void how_a_process_ended_is_told(void **state)
     assert_int_equal(w->told_ns, TEST_REAL_NS + SW_NS_PER_S);
 }
 
-static void what_cannot_be_made_or_started_says_why(void **state)
+static void failure_to_prepare_or_start_is_reported_with_its_error(void **state)
 {
     struct world *w = *state;
 
@@ -256,8 +256,8 @@ static void what_cannot_be_made_or_started_says_why(void **state)
     assert_string_equal(w->why, "exec: \"x\": not found");
 }
 
-/* Else the one that replaces it finds the port taken as long as this one is listed. */
-static void what_did_not_start_gives_its_network_back(void **state)
+/* Otherwise its replacement would find the port in use until this task is removed. */
+static void failed_start_detaches_the_network(void **state)
 {
     struct world *w = *state;
 
@@ -268,7 +268,7 @@ static void what_did_not_start_gives_its_network_back(void **state)
     world_ordered(w, "create, attach, start, detach, ");
 }
 
-static void a_new_session_hears_every_status_again(void **state)
+static void every_status_is_reported_again_to_a_new_session(void **state)
 {
     struct world *w = *state;
 
@@ -285,7 +285,7 @@ static void on_left(void *arg)
     ((struct world *)arg)->left++;
 }
 
-static void who_leaves_the_swarm_ends_its_tasks_first(void **state)
+static void leaving_the_swarm_removes_the_tasks_first(void **state)
 {
     struct world *w = *state;
 
@@ -303,7 +303,7 @@ static void who_leaves_the_swarm_ends_its_tasks_first(void **state)
     assert_int_equal(w->left, 1);
 }
 
-static void who_leaves_the_swarm_does_not_wait_for_ever(void **state)
+static void leaving_the_swarm_has_a_deadline(void **state)
 {
     struct world *w = *state;
 
@@ -313,7 +313,7 @@ static void who_leaves_the_swarm_does_not_wait_for_ever(void **state)
     assert_int_equal(w->left, 1);
 }
 
-static void look_at_one(void *arg, const struct worker_task *t)
+static void check_listed_task(void *arg, const struct worker_task *t)
 {
     struct world *w = arg;
 
@@ -326,19 +326,19 @@ static void look_at_one(void *arg, const struct worker_task *t)
     w->left++;
 }
 
-static void lists_have_the_container_and_its_times(void **state)
+static void listing_has_the_container_and_its_times(void **state)
 {
     struct world *w = *state;
     bool running = false;
 
     test_clock_pass(1000);
     (void)world_run(w);
-    worker_each(w->worker, look_at_one, w);
+    worker_each(w->worker, check_listed_task, w);
     assert_string_equal(ctr_table_image_user(w->ctr_table, "sha256:1", &running), w->body[0].id);
     assert_true(running);
     test_clock_pass(1000);
     world_exit(&w->body[0], 0);
-    worker_each(w->worker, look_at_one, w);
+    worker_each(w->worker, check_listed_task, w);
     assert_int_equal(w->left, 2);
     assert_string_equal(ctr_table_image_user(w->ctr_table, "sha256:1", &running), w->body[0].id);
     assert_false(running);
@@ -348,23 +348,23 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         WORLD_CASE(a_task_is_prepared_started_stopped_and_removed),
-        WORLD_CASE(the_grace_period_is_the_services),
-        WORLD_CASE(what_has_a_network_is_stopped_a_moment_later),
-        WORLD_CASE(what_is_in_the_nodes_own_network_is_attached_to_nothing),
+        WORLD_CASE(stop_uses_the_grace_period_of_the_service),
+        WORLD_CASE(task_with_a_network_is_drained_before_the_stop_signal),
+        WORLD_CASE(task_on_the_host_network_is_not_attached),
         WORLD_CASE(the_network_bridge_has_no_interface_of_its_own),
-        WORLD_CASE(the_network_hears_of_names_and_resolvers),
-        WORLD_CASE(a_stop_waits_for_the_order_under_way),
-        WORLD_CASE(what_a_complete_list_leaves_out_is_removed),
-        WORLD_CASE(a_port_of_the_node_is_taken_when_its_predecessor_has_ended),
-        WORLD_CASE(an_image_that_is_not_here_comes_from_another_node),
+        WORLD_CASE(attach_gets_the_host_names_and_dns_settings),
+        WORLD_CASE(stop_waits_for_the_operation_in_progress),
+        WORLD_CASE(task_missing_from_a_complete_assignment_is_removed),
+        WORLD_CASE(in_place_task_binds_its_host_port_at_the_start),
+        WORLD_CASE(missing_image_is_fetched_from_another_node),
         WORLD_CASE(an_image_is_fetched_once),
-        WORLD_CASE(how_a_process_ended_is_told),
-        WORLD_CASE(what_cannot_be_made_or_started_says_why),
-        WORLD_CASE(what_did_not_start_gives_its_network_back),
-        WORLD_CASE(a_new_session_hears_every_status_again),
-        WORLD_CASE(who_leaves_the_swarm_ends_its_tasks_first),
-        WORLD_CASE(who_leaves_the_swarm_does_not_wait_for_ever),
-        WORLD_CASE(lists_have_the_container_and_its_times),
+        WORLD_CASE(exit_code_is_reported),
+        WORLD_CASE(failure_to_prepare_or_start_is_reported_with_its_error),
+        WORLD_CASE(failed_start_detaches_the_network),
+        WORLD_CASE(every_status_is_reported_again_to_a_new_session),
+        WORLD_CASE(leaving_the_swarm_removes_the_tasks_first),
+        WORLD_CASE(leaving_the_swarm_has_a_deadline),
+        WORLD_CASE(listing_has_the_container_and_its_times),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What a service asks for reaches its container: each option, in place of the image's. */
+ * Each option of a service reaches the sandbox and overrides the image's setting. */
 #include <setjmp.h>
 #include <signal.h>
 #include <stdarg.h>
@@ -82,7 +82,7 @@ static const struct container_spec *built(struct fixture *f)
     return spec_container(f->out);
 }
 
-/* @want: words with a blank after each. */
+/* @want: the items, each followed by a space. */
 static void assert_list(const char *const *list, const char *want)
 {
     char all[256] = "";
@@ -92,7 +92,7 @@ static void assert_list(const char *const *list, const char *want)
     assert_string_equal(all, want);
 }
 
-static void what_the_service_leaves_out_is_the_images(void **state)
+static void image_supplies_what_the_service_does_not_set(void **state)
 {
     const struct container_spec *c = built(*state);
 
@@ -234,7 +234,7 @@ static void the_container_is_limited_as_the_service_says(void **state)
     assert_int_equal(c->oom_score_adj, -500);
 }
 
-static void mounts_have_what_the_service_says(void **state)
+static void mounts_have_the_options_of_the_service(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__Mount bind = SWARM__V1__MOUNT__INIT;
@@ -284,12 +284,12 @@ int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        T(what_the_service_leaves_out_is_the_images),
+        T(image_supplies_what_the_service_does_not_set),
         T(a_command_replaces_the_entrypoint_and_arguments_only_the_arguments),
         T(the_process_runs_as_the_service_says),
         T(the_container_is_confined_as_the_service_says),
         T(the_container_is_limited_as_the_service_says),
-        T(mounts_have_what_the_service_says),
+        T(mounts_have_the_options_of_the_service),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A task becomes an order for a container that nobody needs a manager to read. */
+ * An assigned task becomes a self-contained container configuration. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -63,7 +63,7 @@ static int translate(void)
     return translate_task(&f.out, &f.task, &node, &f.err);
 }
 
-static void it_is_called_as_the_task_and_belongs_to_it(void **state)
+static void container_has_the_name_and_key_of_its_task(void **state)
 {
     static const char *const labels[][2] = { { "com.docker.swarm.task", "" },
                                              { "com.docker.swarm.task.id", "t1" },
@@ -111,7 +111,7 @@ static void placeholders_are_filled_in(void **state)
     assert_string_equal(f.out->container->mounts[1]->source, "data-3");
 }
 
-static void one_without_value_is_named(void **state)
+static void error_names_the_placeholder_without_a_value(void **state)
 {
     (void)state;
     f.container.hostname = TEXT("{{.Service.Labels.zone}}");
@@ -121,8 +121,8 @@ static void one_without_value_is_named(void **state)
     assert_string_equal(f.out->container->hostname, "{{.Service.Labels.zone}}");
 }
 
-/* Else its data would go with the container. */
-static void a_volumes_name_does_not_vanish(void **state)
+/* Otherwise it would be an anonymous volume, which is removed with the container. */
+static void volume_name_that_expands_to_nothing_is_refused(void **state)
 {
     Swarm__V1__Mount volume = SWARM__V1__MOUNT__INIT;
 
@@ -137,7 +137,7 @@ static void a_volumes_name_does_not_vanish(void **state)
     assert_string_equal(f.err.msg, "the name of the volume at /data is empty");
 }
 
-static void reserved_resources_are_told_in_the_environment(void **state)
+static void reserved_resources_appear_in_the_environment(void **state)
 {
     Swarm__V1__GenericResource gpu = SWARM__V1__GENERIC_RESOURCE__INIT;
     Swarm__V1__GenericResource ssd = SWARM__V1__GENERIC_RESOURCE__INIT;
@@ -155,7 +155,7 @@ static void reserved_resources_are_told_in_the_environment(void **state)
     assert_string_equal(f.out->container->env[1], "DOCKER_RESOURCE_ssd=2");
 }
 
-static void only_ports_of_the_node_are_the_containers(void **state)
+static void container_gets_only_the_host_mode_ports(void **state)
 {
     Swarm__V1__PortConfig mesh = SWARM__V1__PORT_CONFIG__INIT;
     Swarm__V1__PortConfig host = SWARM__V1__PORT_CONFIG__INIT;
@@ -169,7 +169,7 @@ static void only_ports_of_the_node_are_the_containers(void **state)
     f.task.in_place = true;
     assert_int_equal(translate(), 0);
     assert_int_equal(f.out->n_ports, 0);
-    assert_false(f.out->ports_at_start); /* there is none to wait for */
+    assert_false(f.out->ports_at_start); /* there is no host port to wait for */
     f.task.n_ports = 2;
     assert_int_equal(translate(), 0);
     assert_int_equal(f.out->n_ports, 1);
@@ -177,7 +177,7 @@ static void only_ports_of_the_node_are_the_containers(void **state)
     assert_true(f.out->ports_at_start);
 }
 
-static void what_leads_to_secrets_stays_with_the_task(void **state)
+static void references_to_secrets_and_configs_are_dropped(void **state)
 {
     Swarm__V1__SecretReference secret = SWARM__V1__SECRET_REFERENCE__INIT;
     Swarm__V1__ConfigReference config = SWARM__V1__CONFIG_REFERENCE__INIT;
@@ -195,13 +195,13 @@ int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        T(it_is_called_as_the_task_and_belongs_to_it),
+        T(container_has_the_name_and_key_of_its_task),
         T(placeholders_are_filled_in),
-        T(one_without_value_is_named),
-        T(a_volumes_name_does_not_vanish),
-        T(reserved_resources_are_told_in_the_environment),
-        T(only_ports_of_the_node_are_the_containers),
-        T(what_leads_to_secrets_stays_with_the_task),
+        T(error_names_the_placeholder_without_a_value),
+        T(volume_name_that_expands_to_nothing_is_refused),
+        T(reserved_resources_appear_in_the_environment),
+        T(container_gets_only_the_host_mode_ports),
+        T(references_to_secrets_and_configs_are_dropped),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Volumes on a file server that is named: looked up on the node, before the container is made. */
+ * The file servers of volumes are looked up in DNS before the sandbox is created. */
 #include <arpa/inet.h>
 #include <netdb.h>
 #include <stdio.h>
@@ -12,7 +12,7 @@
 #include "common/base/macro.h"
 #include "tests/unit/agent/worker/world.h"
 
-/* ---- in place of the resolver ---------------------------------------------------------------- */
+/* ---- a fake resolver ------------------------------------------------------------------------- */
 
 static struct {
     uv_getaddrinfo_t *req;
@@ -36,7 +36,7 @@ int uv_getaddrinfo(uv_loop_t *loop, uv_getaddrinfo_t *req, uv_getaddrinfo_cb cb,
 int uv_cancel(uv_req_t *req)
 {
     assert_ptr_equal(req, asked.req);
-    return UV_EBUSY; /* it runs: the callback comes all the same */
+    return UV_EBUSY; /* the lookup is running, so its callback still comes */
 }
 
 void uv_freeaddrinfo(struct addrinfo *ai)
@@ -44,7 +44,8 @@ void uv_freeaddrinfo(struct addrinfo *ai)
     (void)ai;
 }
 
-/* The one question there must be. @v4 NULL: only an address of IPv6, or @status. */
+/* Answers the pending lookup, which must be for @name. @v4: NULL for only an IPv6 address, or for
+ * the error @status. */
 static void resolver_says(const char *name, int status, const char *v4)
 {
     struct sockaddr_in in = { .sin_family = AF_INET };
@@ -95,12 +96,12 @@ static Swarm__V1__Mount *volume(struct volume *v, const char *type, const char *
     return &v->m;
 }
 
-static void which_server_a_volume_names(void **state)
+static void server_name_is_found_in_the_volume_options(void **state)
 {
     static const struct {
         const char *type, *o, *device;
         const char *name; /* NULL: none */
-        const char *with; /* options with 10.0.0.9 for it */
+        const char *with; /* the options with 10.0.0.9 as its address */
     } cases[] = {
         { "nfs", "addr=nas.example.com,rw", ":/a", "nas.example.com", "addr=10.0.0.9,rw" },
         { "nfs", "nfsvers=4,addr=nas", ":/a", "nas", "nfsvers=4,addr=10.0.0.9" },
@@ -142,7 +143,7 @@ static void run(struct world *w, struct volume *v, size_t n)
     world_assign(w, STATE(RUNNING));
 }
 
-static void each_is_looked_up_once_before_the_container_is_made(void **state)
+static void each_server_is_looked_up_once_before_creation(void **state)
 {
     struct world *w = *state;
     struct volume v[3];
@@ -152,14 +153,14 @@ static void each_is_looked_up_once_before_the_container_is_made(void **state)
     (void)volume(&v[2], "nfs", "addr=old", ":/c");
     run(w, v, 3);
     world_ordered(w, "");
-    resolver_says("nas", 0, "10.0.0.9"); /* of two addresses, the one Docker takes */
+    resolver_says("nas", 0, "10.0.0.9"); /* Docker prefers IPv4 too */
     world_ordered(w, "");
     resolver_says("old", 0, NULL);
     world_ordered(w, "create, ");
     assert_string_equal(w->mounted, "addr=10.0.0.9,ro");
 }
 
-static void who_is_not_found_is_named(void **state)
+static void error_names_the_server_that_was_not_found(void **state)
 {
     struct world *w = *state;
     struct volume v;
@@ -174,7 +175,7 @@ static void who_is_not_found_is_named(void **state)
                                 "unknown node or service");
 }
 
-static void a_silent_resolver_is_not_waited_for(void **state)
+static void lookup_times_out_if_the_resolver_is_silent(void **state)
 {
     struct world *w = *state;
     struct volume v;
@@ -191,8 +192,8 @@ static void a_silent_resolver_is_not_waited_for(void **state)
     world_ordered(w, "");
 }
 
-/* After a power cut the node may be up before its name server is. */
-static void a_name_server_that_is_not_there_yet_is_asked_again(void **state)
+/* After a power failure, the node may be up before its name server. */
+static void lookup_is_retried_after_a_temporary_failure(void **state)
 {
     struct world *w = *state;
     struct volume v;
@@ -207,7 +208,7 @@ static void a_name_server_that_is_not_there_yet_is_asked_again(void **state)
     assert_string_equal(w->mounted, "addr=10.0.0.9");
 }
 
-static void a_task_that_is_stopped_meanwhile_is_not_made(void **state)
+static void task_stopped_during_the_lookup_gets_no_sandbox(void **state)
 {
     struct world *w = *state;
     struct volume v;
@@ -227,12 +228,12 @@ static void a_task_that_is_stopped_meanwhile_is_not_made(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(which_server_a_volume_names),
-        WORLD_CASE(each_is_looked_up_once_before_the_container_is_made),
-        WORLD_CASE(who_is_not_found_is_named),
-        WORLD_CASE(a_silent_resolver_is_not_waited_for),
-        WORLD_CASE(a_name_server_that_is_not_there_yet_is_asked_again),
-        WORLD_CASE(a_task_that_is_stopped_meanwhile_is_not_made),
+        cmocka_unit_test(server_name_is_found_in_the_volume_options),
+        WORLD_CASE(each_server_is_looked_up_once_before_creation),
+        WORLD_CASE(error_names_the_server_that_was_not_found),
+        WORLD_CASE(lookup_times_out_if_the_resolver_is_silent),
+        WORLD_CASE(lookup_is_retried_after_a_temporary_failure),
+        WORLD_CASE(task_stopped_during_the_lookup_gets_no_sandbox),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

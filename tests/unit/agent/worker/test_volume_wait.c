@@ -42,7 +42,7 @@ static void task_init(struct test_task *t, uint64_t key, uint64_t service, uint6
     t->mount.target = t->target;
 }
 
-/* Answers every order except stops: a container ignores its stop signal until world_exit(). */
+/* Completes every request except stops: a container ignores its stop signal until world_exit(). */
 static void settle(void)
 {
     for (test_clock_pass(0); world.open != NULL; test_clock_pass(0)) {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The folders of containers, and what is known before a restart is over. */
+ * The directories of containers, and the lookups that work before adoption is complete. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * world.c - in place of agent/sandbox, and what a test does with it. */
+ * world.c - the fake of agent/sandbox, and the functions with which a test drives the fakes. */
 #include "tests/unit/agent/worker/world.h"
 
 #include <errno.h>
@@ -15,7 +15,7 @@
 
 struct container {
     struct world_body *body;
-    enum container_state state; /* as far as it has been told */
+    enum container_state state; /* as reported through the events */
     struct container_events ev;
 };
 
@@ -274,7 +274,7 @@ int container_host_sweep(struct container_host *host, bool (*known)(const char *
     return 0;
 }
 
-static void tell_exit(struct container *c)
+static void report_exit(struct container *c)
 {
     struct container_exit exit = c->body->exit;
 
@@ -282,11 +282,11 @@ static void tell_exit(struct container *c)
     c->ev.exited(c, &exit, c->ev.data); /* may free it */
 }
 
-/* The order in which the shim tells it. */
-static void tell_adopted(struct container *c)
+/* Reports the state in the same order as a real shim. */
+static void report_adopted(struct container *c)
 {
     if (c->body->state == CONTAINER_DEAD) {
-        tell_exit(c);
+        report_exit(c);
         return;
     }
     if (c->body->state == CONTAINER_CREATING) /* the shim has finished that in the meantime */
@@ -409,10 +409,10 @@ static void answer_container(struct order *o, const struct sw_err *err)
         c->state = c->body->state = CONTAINER_RUNNING;
         c->ev.started(c, c->body->pid, sw_now_ns(), c->ev.data);
     } else if (o->kind == ADOPT) {
-        tell_adopted(c);
+        report_adopted(c);
     } else if (c->body->state != CONTAINER_DEAD) {
         end(c->body, 143, 15);
-        tell_exit(c);
+        report_exit(c);
     }
 }
 
@@ -434,7 +434,7 @@ static void answer(struct order *o, const struct sw_err *err)
     }
 }
 
-/* Return: false when nothing waits for an answer that can come. */
+/* Return: false if no request can be completed. */
 static bool answer_first(struct world *w, const struct sw_err *err)
 {
     struct order **p = &w->open;
@@ -520,7 +520,7 @@ void world_exit_now(struct world_body *b, int code)
 {
     end(b, code, 0);
     if (b->handle != NULL)
-        tell_exit(b->handle);
+        report_exit(b->handle);
 }
 
 void world_exit(struct world_body *b, int code)
@@ -578,7 +578,7 @@ void world_end(struct world *w)
     w->worker = NULL;
     ctr_table_free(w->ctr_table);
     w->ctr_table = NULL;
-    world_settle(w); /* some callbacks are waited for */
+    world_settle(w); /* runs the callbacks that outlive the table */
     for (size_t i = 0; i < w->n_bodies; i++)
         if (w->body[i].network != WORLD_DETACHED)
             w->body[i].network = WORLD_ORPHANED;
