@@ -91,7 +91,7 @@ static void on_swept(unsigned ended, void *data)
 {
     (void)data;
     if (ended > 0)
-        log_info("containers nobody knows were ended count=%u", ended);
+        log_info("killed containers that have no record count=%u", ended);
 }
 
 static void sweep(struct ctr_table *all)
@@ -218,7 +218,7 @@ static void readopt_network(struct adoption *a)
     (void)sw_err_set(&err, -ENOMEM, "adopt networks");
     if (attach == NULL || list == NULL || living(a->all, attach, list, &n) < 0 ||
         net_readopt(a->all->o.net, list, n, on_each, finish, a, &err) < 0) {
-        log_error("networks of running containers not taken over: %s", err.msg);
+        log_error("cannot adopt the networks of running containers: %s", err.msg);
         finish(a);
     }
     for (size_t i = 0; i < n; i++)
@@ -336,7 +336,7 @@ static void adopt_one(struct ctr *ctr)
             return;
     }
     if (err.code != SW_E_NOT_FOUND)
-        log_warn("container=%.12s not found again: %s", ctr->id, err.msg);
+        log_warn("container=%.12s cannot be adopted: %s", ctr->id, err.msg);
     mark_lost(ctr);
 }
 
@@ -363,7 +363,7 @@ void ctr_table_start(struct ctr_table *all, bool complete, void (*done)(void *ar
     struct sw_err err;
 
     if (a == NULL || sw_timer_init(&a->settle, all->o.loop, on_settle, a, &err) < 0) {
-        log_error("no memory to find containers again");
+        log_error("no memory to adopt containers");
         sw_free(a);
         return;
     }
@@ -384,7 +384,7 @@ void ctr_table_start(struct ctr_table *all, bool complete, void (*done)(void *ar
         a->n++;
     }
     if (a->n > 0)
-        log_info("finding containers again count=%zu", a->n);
+        log_info("adopting containers count=%zu", a->n);
     sw_timer_start(&a->settle, asked ? SETTLE_MS : 0);
     /* Created-only containers tell nothing more: what settles them is the timer. */
 }

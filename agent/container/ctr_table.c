@@ -36,7 +36,7 @@ static int open_file(struct ctr_table *all, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/worker.db", all->data_dir);
     int r = path != NULL ? node_db_open(&all->file, path, err)
-                         : sw_err_set(err, -ENOMEM, "open the node's file");
+                         : sw_err_set(err, -ENOMEM, "open the worker database");
 
     return r == 0 ? records_open(&all->records, all->file, err) : r;
 }
@@ -48,7 +48,7 @@ int ctr_table_new(struct ctr_table **out, const struct ctr_table_options *o, str
     int r = 0;
 
     if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "know the containers");
+        return sw_err_set(err, -ENOMEM, "load the containers");
     all->o = *o;
     sw_list_init(&all->list);
     sw_map_init(&all->by_id);
@@ -59,7 +59,7 @@ int ctr_table_new(struct ctr_table **out, const struct ctr_table_options *o, str
     if (all->data_dir == NULL || all->hostname == NULL ||
         (o->logger_path != NULL && all->logger == NULL) ||
         (o->log_driver != NULL && all->log_driver == NULL))
-        r = sw_err_set(err, -ENOMEM, "know the containers");
+        r = sw_err_set(err, -ENOMEM, "load the containers");
     if (r == 0)
         r = make_private(o->data_dir, "containers", err);
     if (r == 0)
@@ -71,7 +71,7 @@ int ctr_table_new(struct ctr_table **out, const struct ctr_table_options *o, str
         return r;
     }
     if (records_each(&all->records, remember, all, &unread) < 0) {
-        log_error("%s; what is not known is left alone", unread.msg);
+        log_error("%s; unknown containers are left alone", unread.msg);
         all->incomplete = true;
     }
     *out = all;

@@ -55,7 +55,7 @@ void ctr_start(struct ctr *ctr)
 
     ctr_restart_reset(ctr);
     if (ctr->stage != CTR_PREPARED || ctr->stopping) {
-        (void)sw_err_set(&err, SW_E_INTERNAL, "the container is not there any more");
+        (void)sw_err_set(&err, SW_E_INTERNAL, "the container is not prepared or has exited");
         ctr_answer(ctr, CTR_START, &err);
         return;
     }

@@ -33,7 +33,7 @@ static void failed(struct ctr *ctr, const struct sw_err *err)
 {
     char why[SW_ERR_MSG_MAX];
 
-    log_warn("network of container=%.12s not taken over: %s", ctr->id, err->msg);
+    log_warn("network of container=%.12s cannot be attached again: %s", ctr->id, err->msg);
     if (++ctr->rejoin->tries < TRIES) {
         sw_timer_start(&ctr->rejoin->next, PAUSE_MS);
         return;
@@ -54,7 +54,7 @@ static void succeeded(struct ctr *ctr, const struct net_result *r)
         log_warn("hosts of container=%.12s: %s", ctr->id, local.msg);
     publish_moved(ctr->container, r);
     ctr_save_ports(ctr, r); /* a randomly chosen port may have been taken and replaced */
-    log_info("network made anew container=%.12s", ctr->id);
+    log_info("network attached again container=%.12s", ctr->id);
     ctr_rejoin_stop(ctr);
 }
 

@@ -258,7 +258,8 @@ void ctr_transfer_volumes(const struct ctr *ctr)
     struct sw_err err;
 
     if (ctr->id[0] != '\0' && leave_all(ctr, NULL, false, &err) < 0)
-        log_warn("volumes not left to others: container=%.12s error=\"%s\"", ctr->id, err.msg);
+        log_warn("cannot move shared anonymous volumes: container=%.12s error=\"%s\"", ctr->id,
+                 err.msg);
 }
 
 int ctr_keep_volumes(const struct ctr *ctr, bool own, struct sw_err *err)

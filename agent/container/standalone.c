@@ -178,8 +178,8 @@ static void on_limit(void *arg)
     if (j == NULL)
         return;
     (void)sw_err_set(&err, SW_E_INTERNAL,
-                     "cannot %s container: %s: tried to kill it, but it does not end: its process "
-                     "waits in the kernel, as for a disk or a file server",
+                     "cannot %s container: %s: tried to kill it, but it does not exit: its process "
+                     "is blocked in the kernel, for example on a disk or a file server",
                      words[j->o.what], tell(p).spec->name);
     finish(p, &err);
 }
@@ -252,7 +252,7 @@ static void run(struct standalone *p, struct job *j)
         if (running && tell(p).container != NULL && container_is_paused(tell(p).container))
             refuse(p, SW_E_CONFLICT, "cannot start a paused container, try unpause instead");
         else if (running) /* or restarting */
-            refuse(p, SW_E_NOT_MODIFIED, "it runs");
+            refuse(p, SW_E_NOT_MODIFIED, "the container is already running");
         else
             begin_start(p);
         return;
@@ -260,7 +260,7 @@ static void run(struct standalone *p, struct job *j)
         if (running)
             begin_stop(p, j);
         else
-            refuse(p, SW_E_NOT_MODIFIED, "it does not run");
+            refuse(p, SW_E_NOT_MODIFIED, "the container is not running");
         return;
     case STANDALONE_RESTART:
         if (running)
@@ -461,7 +461,7 @@ static void claim(void *arg, struct ctr *ctr)
     struct standalone *p = make(arg);
 
     if (p == NULL) {
-        log_error("no memory to know a container again");
+        log_error("no memory to claim a standalone container");
         return;
     }
     p->ctr = ctr;
@@ -474,7 +474,7 @@ int standalone_table_new(struct standalone_table **out, struct uv_loop_s *loop,
     struct standalone_table *all = sw_calloc(1, sizeof(*all));
 
     if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "know the containers");
+        return sw_err_set(err, -ENOMEM, "load the containers");
     all->loop = loop;
     all->ctr_table = ctr_table;
     sw_list_init(&all->list);
@@ -504,7 +504,7 @@ void standalone_table_free(struct standalone_table *all)
 
     if (all == NULL)
         return;
-    (void)sw_err_set(&err, SW_E_UNAVAILABLE, "the node agent ends");
+    (void)sw_err_set(&err, SW_E_UNAVAILABLE, "the node agent is shutting down");
     sw_list_each_safe(l, &all->list)
     {
         struct standalone *p = sw_list_entry(l, struct standalone, link);

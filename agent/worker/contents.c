@@ -200,7 +200,7 @@ static void on_answer(void *arg, const Swarm__V1__ContentReply *reply, const str
         return;
     }
     if (why.code == SW_E_UNSUPPORTED)
-        (void)sw_err_set(&why, SW_E_UNSUPPORTED, "the managers' version does not hand it out yet");
+        (void)sw_err_set(&why, SW_E_UNSUPPORTED, "the managers' version is too old to send it");
     if (!is_final(why.code)) {
         log_debug("%s=%s not fetched yet: %s", kind(it), it->name, why.msg);
         sw_timer_start(&c->next, RETRY_MS);

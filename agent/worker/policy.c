@@ -67,7 +67,7 @@ static int parse(struct policy *p, struct sw_buf *text, struct sw_err *err)
         const char *name = p->capabilities.items[i];
 
         if (caps_of(name) == 0)
-            return sw_err_set(err, SW_E_INVALID, "%s: \"capability = %s\": there is no such one",
+            return sw_err_set(err, SW_E_INVALID, "%s: \"capability = %s\": unknown capability",
                               p->path, name);
         p->caps |= caps_of(name);
     }
@@ -153,8 +153,8 @@ static int check_mount(const struct policy *p, const Swarm__V1__Mount *m, struct
         return 0;
     /* The other kinds are for builds and standalone containers. A correct manager never sends
      * them. */
-    return sw_err_set(err, SW_E_INVALID, "refused by this node's policy: the kind of mount at %s",
-                      m->target);
+    return sw_err_set(err, SW_E_INVALID,
+                      "refused by this node's policy: unsupported mount type at %s", m->target);
 }
 
 static bool is_default(const char *mode)

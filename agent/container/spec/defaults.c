@@ -35,7 +35,7 @@ int ctr_defaults_set_ulimit(struct ctr_defaults *d, const char *text, struct sw_
     (void)snprintf(name, sizeof(name), "%.*s", (int)n, text);
     resource = ulimit_resource(name);
     if (resource < 0)
-        return sw_err_set(err, SW_E_INVALID, "there is no limit \"%s\"", name);
+        return sw_err_set(err, SW_E_INVALID, "unknown ulimit \"%s\"", name);
     if ((uint64_t)soft > (uint64_t)hard)
         return sw_err_set(err, SW_E_INVALID, "\"%s\": the soft limit is above the hard one", text);
     d->ulimits[resource] = (struct container_ulimit){ ulimit_name((uint32_t)resource), soft, hard };

@@ -148,9 +148,8 @@ static void request_times_out_if_the_process_survives_sigkill(void **state)
     test_clock_pass(16000);
     heard("");
     test_clock_pass(2000);
-    heard(
-        "cannot stop container: stuck: tried to kill it, but it does not end: its process waits in "
-        "the kernel, as for a disk or a file server, ");
+    heard("cannot stop container: stuck: tried to kill it, but it does not exit: its process is "
+          "blocked in the kernel, for example on a disk or a file server, ");
     request(STANDALONE_START, false);
     request(STANDALONE_REMOVE, true);
     test_clock_pass(12001);

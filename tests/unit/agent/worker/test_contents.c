@@ -244,8 +244,7 @@ static void error_names_the_managers_version_if_it_is_too_old(void **state)
 
     f->refusal = SW_E_UNSUPPORTED;
     get(f);
-    assert_string_equal(f->err.msg,
-                        "secret 'db.1': the managers' version does not hand it out yet");
+    assert_string_equal(f->err.msg, "secret 'db.1': the managers' version is too old to send it");
 }
 
 static void file_owner_that_is_not_a_number_is_refused(void **state)
