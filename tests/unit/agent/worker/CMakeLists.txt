@@ -6,9 +6,9 @@ swarm_test(test_worker_log_options SOURCES test_log_options.c USES agent_worker)
 swarm_test(test_worker_translate SOURCES test_translate.c USES agent_worker)
 swarm_test(test_worker SOURCES test_worker.c USES agent_worker)
 
-# Against a sandbox, a network and clocks of their own: in place of the libraries' files.
-foreach(t adopt health log_tail orders volume_servers volume_wait)
-    swarm_test(test_worker_${t} SOURCES test_${t}.c world.c around.c USES agent_worker test_lib)
+# world.c and fake_net.c take the place of the sandbox, network and image libraries.
+foreach(t adopt health log_tail assignments volume_servers volume_wait)
+    swarm_test(test_worker_${t} SOURCES test_${t}.c world.c fake_net.c USES agent_worker test_lib)
     swarm_test_clock(test_worker_${t})
 endforeach()
 swarm_test(test_worker_logs SOURCES test_logs.c ${CMAKE_SOURCE_DIR}/agent/worker/logs.c

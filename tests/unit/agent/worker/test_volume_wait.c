@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/unit/agent/worker/order.h"
+#include "tests/unit/agent/worker/pending.h"
 
 #define GRACE_MS 10000 /* the default */
 #define KILL_MS  5000

@@ -11,7 +11,7 @@
 
 #include "common/io/file.h"
 #include "common/io/remove.h"
-#include "tests/unit/agent/worker/order.h"
+#include "tests/unit/agent/worker/pending.h"
 
 struct container {
     struct world_body *body;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * pending.h - the asynchronous requests that the fakes have not completed. Private to world.c and
  * fake_net.c. */
-#ifndef SWARM_TESTS_UNIT_AGENT_WORKER_ORDER_H
-#define SWARM_TESTS_UNIT_AGENT_WORKER_ORDER_H
+#ifndef SWARM_TESTS_UNIT_AGENT_WORKER_PENDING_H
+#define SWARM_TESTS_UNIT_AGENT_WORKER_PENDING_H
 
 #include "agent/net/net.h"
 #include "tests/unit/agent/worker/world.h"

@@ -7,7 +7,7 @@
 #include "agent/image/image.h"
 #include "agent/net/hosts.h"
 #include "common/base/alloc.h"
-#include "tests/unit/agent/worker/order.h"
+#include "tests/unit/agent/worker/pending.h"
 
 /* ---- images ---------------------------------------------------------------------------------- */
 
