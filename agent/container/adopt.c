@@ -27,26 +27,26 @@
 #define SILENT_MS 5000
 
 struct adoption {
-    struct ctr_table *all; /* NULL if the table was freed while net_readopt() was pending */
+    struct ctr_table *table; /* NULL if the table was freed while net_readopt() was pending */
     struct sw_timer settle;
     size_t n;
     int64_t began_ns;
     bool late; /* SETTLE_MS are over */
-    bool over;
+    bool finalized;
     bool readopting; /* net_readopt() has not called done() yet */
     void (*done)(void *arg);
     void *arg;
 };
 
-void adoption_free(struct ctr_table *all)
+void adoption_free(struct ctr_table *table)
 {
-    struct adoption *a = all->adoption;
+    struct adoption *a = table->adoption;
 
     if (a == NULL)
         return;
     sw_timer_fini(&a->settle);
-    all->adoption = NULL;
-    a->all = NULL;
+    table->adoption = NULL;
+    a->table = NULL;
     if (!a->readopting)
         sw_free(a);
 }
@@ -58,7 +58,7 @@ static bool is_known(const char *id, void *data)
     return ctr_table_find(data, id) != NULL;
 }
 
-static void on_rubbish_removed(int status, const struct sw_err *err, void *data)
+static void on_orphan_removed(int status, const struct sw_err *err, void *data)
 {
     (void)status;
     (void)err;
@@ -66,9 +66,9 @@ static void on_rubbish_removed(int status, const struct sw_err *err, void *data)
 }
 
 /* Directories that no row mentions: a crash between making one and writing its row. */
-static void sweep_bundles(struct ctr_table *all)
+static void sweep_bundles(struct ctr_table *table)
 {
-    SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/containers", all->data_dir);
+    SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/containers", table->data_dir);
     DIR *d = dir != NULL ? opendir(dir) : NULL;
     const struct dirent *e;
 
@@ -76,11 +76,11 @@ static void sweep_bundles(struct ctr_table *all)
         SW_CLEANUP(sw_free_ptr) char *bundle = NULL;
         struct sw_err err;
 
-        if (strlen(e->d_name) != CONTAINER_ID_CHARS || is_known(e->d_name, all))
+        if (strlen(e->d_name) != CONTAINER_ID_CHARS || is_known(e->d_name, table))
             continue;
         bundle = sw_asprintf("%s/%s", dir, e->d_name);
         if (bundle != NULL &&
-            container_remove(all->o.host, e->d_name, bundle, on_rubbish_removed, NULL, &err) < 0)
+            container_remove(table->o.host, e->d_name, bundle, on_orphan_removed, NULL, &err) < 0)
             log_warn("left-over container=%.12s: %s", e->d_name, err.msg);
     }
     if (d != NULL)
@@ -94,15 +94,15 @@ static void on_swept(unsigned ended, void *data)
         log_info("killed containers that have no record count=%u", ended);
 }
 
-static void sweep(struct ctr_table *all)
+static void sweep(struct ctr_table *table)
 {
     struct sw_err err;
 
-    if (all->incomplete)
+    if (table->incomplete)
         return;
-    if (container_host_sweep(all->o.host, is_known, on_swept, all, &err) < 0)
+    if (container_host_sweep(table->o.host, is_known, on_swept, table, &err) < 0)
         log_warn("sweep of containers: %s", err.msg);
-    sweep_bundles(all);
+    sweep_bundles(table);
 }
 
 /* ---- completion ------------------------------------------------------------------------------ */
@@ -112,7 +112,7 @@ static void finish_network(struct ctr *ctr)
     if (ctr->stage == CTR_DEAD && ctr->network != CTR_NETWORK_NONE) {
         /* It exited during net_readopt(). Adoption emits no events, so this is not ctr_detach(). */
         ctr->network = CTR_NETWORK_NONE;
-        net_detach(ctr->all->o.net, ctr->id, NULL, NULL);
+        net_detach(ctr->table->o.net, ctr->id, NULL, NULL);
     } else if (ctr->stage == CTR_RUNNING && ctr->network == CTR_NETWORK_LOST) {
         ctr_rejoin_start(ctr);
     } else if (ctr->stage == CTR_PREPARED && ctr->network != CTR_NETWORK_ATTACHED) {
@@ -123,16 +123,16 @@ static void finish_network(struct ctr *ctr)
 static void finish(void *arg)
 {
     struct adoption *a = arg;
-    struct ctr_table *all = a->all;
+    struct ctr_table *table = a->table;
     void (*done)(void *arg) = a->done;
     void *done_arg = a->arg;
 
     a->readopting = false;
-    if (all == NULL) {
+    if (table == NULL) {
         sw_free(a);
         return;
     }
-    sw_list_each(l, &all->list)
+    sw_list_each(l, &table->list)
     {
         struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
@@ -143,15 +143,15 @@ static void finish(void *arg)
         finish_network(ctr);
         ctr_connects_resume(ctr);
         if (ctr->stage == CTR_RUNNING || ctr->stage == CTR_DEAD)
-            ctr_log_forward_found(ctr);
+            ctr_log_forward_resume(ctr);
         if (ctr->stage == CTR_RUNNING)
             ctr_health_start(ctr);
         /* A PREPARED container may have been in the middle of a restart. */
         else if (ctr->stage == CTR_DEAD || ctr->stage == CTR_PREPARED)
             ctr_restart_ended(ctr, true);
     }
-    sweep(all);
-    adoption_free(all);
+    sweep(table);
+    adoption_free(table);
     done(done_arg);
 }
 
@@ -161,7 +161,7 @@ static void on_each(void *arg, const char *container_id, const struct net_result
                     const struct sw_err *err)
 {
     struct adoption *a = arg;
-    struct ctr *ctr = a->all != NULL ? ctr_table_find(a->all, container_id) : NULL;
+    struct ctr *ctr = a->table != NULL ? ctr_table_find(a->table, container_id) : NULL;
     struct sw_err local;
 
     if (ctr == NULL)
@@ -189,10 +189,11 @@ static bool has_network(const struct ctr *ctr)
 }
 
 /* Lists the networks to adopt, with the ports that were chosen when they were attached. */
-static int living(struct ctr_table *all, struct ctr_attach *out, struct net_attach *list, size_t *n)
+static int list_networks(struct ctr_table *table, struct ctr_attach *out, struct net_attach *list,
+                         size_t *n)
 {
     *n = 0;
-    sw_list_each(l, &all->list)
+    sw_list_each(l, &table->list)
     {
         struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
@@ -216,8 +217,8 @@ static void readopt_network(struct adoption *a)
 
     a->readopting = true;
     (void)sw_err_set(&err, -ENOMEM, "adopt networks");
-    if (attach == NULL || list == NULL || living(a->all, attach, list, &n) < 0 ||
-        net_readopt(a->all->o.net, list, n, on_each, finish, a, &err) < 0) {
+    if (attach == NULL || list == NULL || list_networks(a->table, attach, list, &n) < 0 ||
+        net_readopt(a->table->o.net, list, n, on_each, finish, a, &err) < 0) {
         log_error("cannot adopt the networks of running containers: %s", err.msg);
         finish(a);
     }
@@ -236,7 +237,7 @@ static void mark_lost(struct ctr *ctr)
 }
 
 /* Makes the stage final. */
-static void judge(struct ctr *ctr)
+static void finalize_stage(struct ctr *ctr)
 {
     struct sw_err err;
 
@@ -253,18 +254,18 @@ static void judge(struct ctr *ctr)
         ctr->network = CTR_NETWORK_ATTACHED;
 }
 
-static void look(struct adoption *a, bool give_up)
+static void try_finalize(struct adoption *a, bool timed_out)
 {
-    if (a->over)
+    if (a->finalized)
         return;
-    sw_list_each(l, &a->all->list)
+    sw_list_each(l, &a->table->list)
     {
-        if (!give_up && sw_list_entry(l, struct ctr, link)->stage == CTR_ADOPTING)
+        if (!timed_out && sw_list_entry(l, struct ctr, link)->stage == CTR_ADOPTING)
             return;
     }
-    a->over = true;
+    a->finalized = true;
     sw_timer_stop(&a->settle);
-    sw_list_each(l, &a->all->list) judge(sw_list_entry(l, struct ctr, link));
+    sw_list_each(l, &a->table->list) finalize_stage(sw_list_entry(l, struct ctr, link));
     readopt_network(a);
 }
 
@@ -274,7 +275,7 @@ static void on_settle(void *arg)
     int64_t left_ms = SETTLE_MS - (sw_mono_ns() - a->began_ns) / SW_NS_PER_MS;
     size_t silent = 0;
 
-    sw_list_each(l, &a->all->list)
+    sw_list_each(l, &a->table->list)
     {
         struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
@@ -293,7 +294,7 @@ static void on_settle(void *arg)
     }
     a->late = true;
     if (silent == 0) {
-        look(a, true);
+        try_finalize(a, true);
         return;
     }
     log_warn("shims that do not answer yet count=%zu", silent);
@@ -302,17 +303,17 @@ static void on_settle(void *arg)
 
 void ctr_adopt_created(struct ctr *ctr)
 {
-    sw_timer_start(&ctr->all->adoption->settle, QUIET_MS);
+    sw_timer_start(&ctr->table->adoption->settle, QUIET_MS);
 }
 
 bool ctr_adopt_started(struct ctr *ctr)
 {
-    struct adoption *a = ctr->all->adoption;
+    struct adoption *a = ctr->table->adoption;
 
-    if (a->over)
+    if (a->finalized)
         return false;
     ctr_go(ctr, CTR_RUNNING);
-    look(a, false);
+    try_finalize(a, false);
     return true;
 }
 
@@ -320,7 +321,7 @@ void ctr_adopt_ended(struct ctr *ctr)
 {
     if (ctr->stage != CTR_DEAD)
         ctr_go(ctr, CTR_DEAD);
-    look(ctr->all->adoption, false);
+    try_finalize(ctr->table->adoption, false);
 }
 
 static void adopt_one(struct ctr *ctr)
@@ -332,7 +333,7 @@ static void adopt_one(struct ctr *ctr)
     (void)sw_err_set(&err, -ENOMEM, "out of memory");
     if (bundle != NULL) {
         ctr->created_ns = ctr_created_at(bundle);
-        if (container_adopt(&ctr->container, ctr->all->o.host, ctr->id, bundle, &e, &err) == 0)
+        if (container_adopt(&ctr->container, ctr->table->o.host, ctr->id, bundle, &e, &err) == 0)
             return;
     }
     if (err.code != SW_E_NOT_FOUND)
@@ -342,49 +343,49 @@ static void adopt_one(struct ctr *ctr)
 
 /* A container is unclaimed if it belonged to a build step, or if an older version of swarmd has
  * removed or replaced its task. */
-static void drop_unclaimed(struct ctr_table *all)
+static void drop_unclaimed(struct ctr_table *table)
 {
-    sw_list_each_safe(l, &all->list)
+    sw_list_each_safe(l, &table->list)
     {
         struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
         if (ctr_is_claimed(ctr) || ctr_spec(ctr)->owner[0] == '\0')
             continue;
-        if (!all->incomplete)
-            (void)records_erase(&all->records, ctr->id);
+        if (!table->incomplete)
+            (void)records_erase(&table->records, ctr->id);
         ctr_free(ctr);
     }
 }
 
-void ctr_table_start(struct ctr_table *all, bool complete, void (*done)(void *arg), void *arg)
+void ctr_table_start(struct ctr_table *table, bool complete, void (*done)(void *arg), void *arg)
 {
     struct adoption *a = sw_calloc(1, sizeof(*a));
-    bool asked = false; /* some shim has yet to answer */
+    bool waiting = false; /* some shim has yet to answer */
     struct sw_err err;
 
-    if (a == NULL || sw_timer_init(&a->settle, all->o.loop, on_settle, a, &err) < 0) {
+    if (a == NULL || sw_timer_init(&a->settle, table->o.loop, on_settle, a, &err) < 0) {
         log_error("no memory to adopt containers");
         sw_free(a);
         return;
     }
-    a->all = all;
+    a->table = table;
     a->done = done;
     a->arg = arg;
     a->began_ns = sw_mono_ns();
-    all->adoption = a;
-    all->incomplete |= !complete;
-    drop_unclaimed(all);
-    sw_list_each(l, &all->list)
+    table->adoption = a;
+    table->incomplete |= !complete;
+    drop_unclaimed(table);
+    sw_list_each(l, &table->list)
     {
         struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
         ctr_find_volumes(ctr);
         adopt_one(ctr);
-        asked |= ctr->stage == CTR_ADOPTING;
+        waiting |= ctr->stage == CTR_ADOPTING;
         a->n++;
     }
     if (a->n > 0)
         log_info("adopting containers count=%zu", a->n);
-    sw_timer_start(&a->settle, asked ? SETTLE_MS : 0);
+    sw_timer_start(&a->settle, waiting ? SETTLE_MS : 0);
     /* Created-only containers tell nothing more: what settles them is the timer. */
 }

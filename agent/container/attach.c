@@ -116,7 +116,7 @@ static int attach_of(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
     out->a.task = s->key;
     out->a.router = ctr_is_router(s);
     add_networks(s, out);
-    add_ports(s, out->a.bridge ? ctr->all->o.defaults.host_addr : 0, out);
+    add_ports(s, out->a.bridge ? ctr->table->o.defaults.host_addr : 0, out);
     /* The name the container sees: what it looks up to find its own address. */
     if (c->hostname[0] != '\0')
         out->a.hostname = c->hostname;
@@ -130,7 +130,7 @@ static int attach_of(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
                               (const char *const *)c->dns->search,      c->dns->n_search,
                               (const char *const *)c->dns->options,     c->dns->n_options };
     }
-    ctr_defaults_dns(&ctr->all->o.defaults, &out->a.dns);
+    ctr_defaults_dns(&ctr->table->o.defaults, &out->a.dns);
     out->a.hosts = (const char *const *)c->hosts;
     out->a.n_hosts = c->n_hosts;
     if (s->owner[0] != '\0' || ctr_links_add(ctr, s, out) == 0)
@@ -233,7 +233,7 @@ void ctr_detach(struct ctr *ctr)
     ctr_rejoin_stop(ctr);
     if (was != CTR_NETWORK_ATTACHING)
         ctr_emit_network_events(ctr, false);
-    net_detach(ctr->all->o.net, ctr->id, NULL, NULL);
+    net_detach(ctr->table->o.net, ctr->id, NULL, NULL);
 }
 
 static void attached(struct ctr *ctr, const struct sw_err *err)
@@ -294,7 +294,7 @@ bool ctr_shares_network(const struct ctr *ctr)
 
 /* In the modes host, container: and none, only /etc/hosts and /etc/resolv.conf are written. No
  * ports are published. */
-static void attach_apart(struct ctr *ctr, const struct net_attach *a)
+static void attach_without_interfaces(struct ctr *ctr, const struct net_attach *a)
 {
     bool host = spec_network(ctr_spec(ctr)) == SWARM__V1__NETWORK_ATTACHMENT__KIND__HOST;
     SW_CLEANUP(sw_free_ptr)
@@ -342,8 +342,8 @@ void ctr_attach(struct ctr *ctr)
     if (a.a.router && ctr_shares_network(ctr))
         ctr_allow_routing(ctr);
     if (ctr_has_no_interfaces(ctr)) {
-        attach_apart(ctr, &a.a);
-    } else if (net_attach(ctr->all->o.net, &a.a, on_attached, ctr, &err) < 0) {
+        attach_without_interfaces(ctr, &a.a);
+    } else if (net_attach(ctr->table->o.net, &a.a, on_attached, ctr, &err) < 0) {
         ctr_fail(ctr, &err);
     } else {
         ctr->network = CTR_NETWORK_ATTACHING;

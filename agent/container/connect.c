@@ -23,7 +23,7 @@ struct ctr_connect {
     void *arg;
 };
 
-static void join_free(struct ctr_connect *j)
+static void connect_free(struct ctr_connect *j)
 {
     sw_free((void *)(uintptr_t)j->net.name);
     sw_free((void *)(uintptr_t)j->net.id);
@@ -39,7 +39,7 @@ static bool is_bridge(const struct ctr_network *n)
     return strcmp(n->name, "bridge") == 0;
 }
 
-static bool is_it(const Swarm__V1__NetworkAttachment *a, const struct ctr_network *n)
+static bool is_attachment_to(const Swarm__V1__NetworkAttachment *a, const struct ctr_network *n)
 {
     if (a->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__BRIDGE)
         return is_bridge(n);
@@ -52,7 +52,7 @@ bool ctr_is_connected(const Swarm__V1__ContainerConfig *s, const struct ctr_netw
     if (s->n_networks == 0)
         return is_bridge(n) && !s->options->parted;
     for (size_t i = 0; i < s->n_networks; i++)
-        if (is_it(s->networks[i], n))
+        if (is_attachment_to(s->networks[i], n))
             return true;
     return false;
 }
@@ -69,12 +69,12 @@ static int add_bridge(Swarm__V1__ContainerConfig *s)
     return 0;
 }
 
-static void drop(Swarm__V1__ContainerConfig *s, const struct ctr_network *n)
+static void drop_attachment(Swarm__V1__ContainerConfig *s, const struct ctr_network *n)
 {
     size_t kept = 0;
 
     for (size_t i = 0; i < s->n_networks; i++) {
-        if (is_it(s->networks[i], n))
+        if (is_attachment_to(s->networks[i], n))
             pb_free(s->networks[i]);
         else
             s->networks[kept++] = s->networks[i];
@@ -91,7 +91,7 @@ static Swarm__V1__ContainerConfig *changed_config(const struct ctr_connect *j)
     /* An empty list means the default bridge, unless the container was disconnected from it. */
     if (s == NULL || (s->n_networks == 0 && !s->options->parted && add_bridge(s) < 0))
         return NULL;
-    drop(s, &j->net);
+    drop_attachment(s, &j->net);
     if (j->at != NULL) {
         void *copy = pb_clone(j->at);
 
@@ -112,7 +112,7 @@ static void finish(struct ctr_connect *j, const struct sw_err *err)
 
     sw_list_del(&j->link);
     j->done(j->arg, err != NULL && err->code != 0 ? err : NULL);
-    join_free(j);
+    connect_free(j);
     ctr_connects_resume(ctr);
 }
 
@@ -159,14 +159,14 @@ static void begin(struct ctr_connect *j)
     struct ctr_attach a;
     struct sw_err err;
 
-    if (net_result_of(ctr->all->o.net, ctr->id) == NULL) {
+    if (net_result_of(ctr->table->o.net, ctr->id) == NULL) {
         save(j, NULL);
         return;
     }
     (void)sw_err_set(&err, -ENOMEM, "out of memory");
     spec = changed_config(j);
     if (spec != NULL && ctr_attach_as(ctr, spec, &a) == 0) {
-        j->in_progress = net_change(ctr->all->o.net, &a.a, on_changed, j, &err) == 0;
+        j->in_progress = net_change(ctr->table->o.net, &a.a, on_changed, j, &err) == 0;
         ctr_attach_fini(&a);
     }
     if (j->in_progress)
@@ -200,7 +200,7 @@ static int add(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkA
     }
     if (j == NULL || j->net.name == NULL || j->net.id == NULL || j->net.driver == NULL) {
         if (j != NULL)
-            join_free(j);
+            connect_free(j);
         else
             pb_free(at);
         return sw_err_set(err, -ENOMEM, "out of memory");
@@ -238,6 +238,6 @@ void ctr_connects_cancel(struct ctr *ctr)
             continue; /* on_changed() completes it */
         sw_list_del(&j->link);
         j->done(j->arg, &err);
-        join_free(j);
+        connect_free(j);
     }
 }

@@ -14,11 +14,11 @@
 #include "common/base/time.h"
 #include "proto/pb.h"
 
-static const struct ctr_ops nobody = { 0 };
+static const struct ctr_ops no_owner = { 0 };
 
 /* ---- life ------------------------------------------------------------------------------------ */
 
-static struct ctr *make(struct ctr_table *all, Swarm__V1__ContainerRecord *record)
+static struct ctr *ctr_alloc(struct ctr_table *table, Swarm__V1__ContainerRecord *record)
 {
     struct ctr *ctr = record != NULL ? sw_calloc(1, sizeof(*ctr)) : NULL;
     struct sw_err err;
@@ -27,24 +27,24 @@ static struct ctr *make(struct ctr_table *all, Swarm__V1__ContainerRecord *recor
         pb_free(record);
         return NULL;
     }
-    ctr->all = all;
+    ctr->table = table;
     ctr->record = record;
-    ctr->ops = &nobody;
+    ctr->ops = &no_owner;
     ctr->refs = 1;
     sw_list_init(&ctr->link);
     sw_list_init(&ctr->clients);
     sw_list_init(&ctr->waiting);
     sw_list_init(&ctr->connects);
-    if (sw_timer_init(&ctr->answer, all->o.loop, ctr_on_answer, ctr, &err) < 0 ||
-        sw_timer_init(&ctr->stop_delay, all->o.loop, ctr_send_stop, ctr, &err) < 0) {
+    if (sw_timer_init(&ctr->answer, table->o.loop, ctr_on_answer, ctr, &err) < 0 ||
+        sw_timer_init(&ctr->stop_delay, table->o.loop, ctr_send_stop, ctr, &err) < 0) {
         ctr_free(ctr);
         return NULL;
     }
-    sw_list_push_back(&all->list, &ctr->link);
+    sw_list_push_back(&table->list, &ctr->link);
     return ctr;
 }
 
-struct ctr *ctr_new(struct ctr_table *all, Swarm__V1__ContainerConfig *spec,
+struct ctr *ctr_new(struct ctr_table *table, Swarm__V1__ContainerConfig *spec,
                     const struct ctr_ops *ops, void *arg)
 {
     Swarm__V1__ContainerRecord *record = pb_new(&swarm__v1__container_record__descriptor);
@@ -54,11 +54,11 @@ struct ctr *ctr_new(struct ctr_table *all, Swarm__V1__ContainerConfig *spec,
         record->spec = spec;
     else
         pb_free(spec);
-    if (record != NULL && log_driver_settle(&spec->log_driver, all->log_driver) < 0) {
+    if (record != NULL && log_driver_apply_default(&spec->log_driver, table->log_driver) < 0) {
         pb_free(record);
         return NULL;
     }
-    ctr = make(all, record);
+    ctr = ctr_alloc(table, record);
     if (ctr != NULL)
         ctr_claim(ctr, ops, arg);
     return ctr;
@@ -67,15 +67,15 @@ struct ctr *ctr_new(struct ctr_table *all, Swarm__V1__ContainerConfig *spec,
 int ctr_set_id(struct ctr *ctr, const char *id)
 {
     (void)snprintf(ctr->id, sizeof(ctr->id), "%s", id);
-    if (sw_strmap_put(&ctr->all->by_id, ctr->id, ctr) == 0)
+    if (sw_strmap_put(&ctr->table->by_id, ctr->id, ctr) == 0)
         return 0;
     ctr->id[0] = '\0';
     return -ENOMEM;
 }
 
-struct ctr *ctr_from_record(struct ctr_table *all, const char *id, Swarm__V1__ContainerRecord *r)
+struct ctr *ctr_from_record(struct ctr_table *table, const char *id, Swarm__V1__ContainerRecord *r)
 {
-    struct ctr *ctr = make(all, r);
+    struct ctr *ctr = ctr_alloc(table, r);
 
     if (ctr == NULL)
         return NULL;
@@ -88,9 +88,9 @@ struct ctr *ctr_from_record(struct ctr_table *all, const char *id, Swarm__V1__Co
     return ctr;
 }
 
-struct ctr *ctr_import(struct ctr_table *all, const char *id, Swarm__V1__ContainerRecord *r)
+struct ctr *ctr_import(struct ctr_table *table, const char *id, Swarm__V1__ContainerRecord *r)
 {
-    struct ctr *ctr = ctr_from_record(all, id, r);
+    struct ctr *ctr = ctr_from_record(table, id, r);
 
     if (ctr != NULL)
         (void)ctr_save(ctr); /* on failure, the next swarmd imports it again */
@@ -100,13 +100,13 @@ struct ctr *ctr_import(struct ctr_table *all, const char *id, Swarm__V1__Contain
 void ctr_claim(struct ctr *ctr, const struct ctr_ops *ops, void *arg)
 {
     ctr_drop_files(ctr); /* they belong to the previous owner */
-    ctr->ops = ops != NULL ? ops : &nobody;
+    ctr->ops = ops != NULL ? ops : &no_owner;
     ctr->arg = arg;
 }
 
 bool ctr_is_claimed(const struct ctr *ctr)
 {
-    return ctr->ops != &nobody;
+    return ctr->ops != &no_owner;
 }
 
 void ctr_free(struct ctr *ctr)
@@ -127,8 +127,8 @@ void ctr_free(struct ctr *ctr)
         container_free(ctr->container);
     ctr->container = NULL;
     sw_list_del(&ctr->link);
-    if (sw_strmap_get(&ctr->all->by_id, ctr->id) == ctr)
-        (void)sw_strmap_del(&ctr->all->by_id, ctr->id);
+    if (sw_strmap_get(&ctr->table->by_id, ctr->id) == ctr)
+        (void)sw_strmap_del(&ctr->table->by_id, ctr->id);
     volume_servers_free(ctr->servers);
     ctr->servers = NULL;
     pb_free(ctr->record);
@@ -140,7 +140,7 @@ int ctr_save(struct ctr *ctr)
 {
     if (ctr->stage == CTR_REMOVING)
         return 0; /* the record may be erased already and must not come back */
-    return records_put(&ctr->all->records, ctr->id, ctr->record);
+    return records_put(&ctr->table->records, ctr->id, ctr->record);
 }
 
 int ctr_update_config(struct ctr *ctr, Swarm__V1__ContainerConfig *spec)
@@ -154,7 +154,7 @@ int ctr_update_config(struct ctr *ctr, Swarm__V1__ContainerConfig *spec)
         return -1;
     }
     if (strcmp(was->name, spec->name) != 0)
-        net_rename(ctr->all->o.net, ctr->id, spec->name);
+        net_rename(ctr->table->o.net, ctr->id, spec->name);
     pb_free(was);
     return 0;
 }
@@ -163,7 +163,7 @@ int ctr_update_config(struct ctr *ctr, Swarm__V1__ContainerConfig *spec)
 
 char *ctr_bundle(const struct ctr *ctr)
 {
-    return sw_asprintf("%s/containers/%s", ctr->all->data_dir, ctr->id);
+    return sw_asprintf("%s/containers/%s", ctr->table->data_dir, ctr->id);
 }
 
 int64_t ctr_created_at(const char *bundle)
@@ -210,7 +210,7 @@ int ctr_log_open(const struct ctr *ctr, struct container_log **out,
 
     if (bundle == NULL)
         return sw_err_set(err, -ENOMEM, "open a log");
-    return container_log_open(out, ctr->all->o.host, bundle, o, err);
+    return container_log_open(out, ctr->table->o.host, bundle, o, err);
 }
 
 int ctr_log_readable(const struct ctr *ctr, struct sw_err *err)
@@ -231,14 +231,14 @@ char *ctr_log_attributes(const struct ctr *ctr)
     char *text;
 
     if (log != NULL && log->n_options > 0 && bundle != NULL &&
-        image_resolve(ctr->all->o.images, ctr->record->image, &image, &ignored) == 0) {
+        image_resolve(ctr->table->o.images, ctr->record->image, &image, &ignored) == 0) {
         struct spec_input in = { .ctr = ctr_spec(ctr),
                                  .image = image,
-                                 .node_hostname = ctr->all->hostname,
+                                 .node_hostname = ctr->table->hostname,
                                  .container_id = ctr->id,
                                  .bundle = bundle,
-                                 .volumes_dir = ctr->all->data_dir,
-                                 .images = ctr->all->o.images };
+                                 .volumes_dir = ctr->table->data_dir,
+                                 .images = ctr->table->o.images };
 
         source.image = image;
         if (spec_build(&spec, &in, &ignored) == 0)

@@ -82,7 +82,7 @@ struct ctr_table_options {
 int ctr_table_new(struct ctr_table **out, const struct ctr_table_options *o, struct sw_err *err);
 /** ctr_table_free() - release the memory. The containers keep running, and pending operations are
  * not answered. */
-void ctr_table_free(struct ctr_table *all);
+void ctr_table_free(struct ctr_table *table);
 
 /**
  * ctr_table_start() - adopt the loaded containers; call once, after all owners have claimed theirs
@@ -91,37 +91,37 @@ void ctr_table_free(struct ctr_table *all);
  *            left alone.
  * @done:     called once, on the loop, when the stage of every container is known
  */
-void ctr_table_start(struct ctr_table *all, bool complete, void (*done)(void *arg), void *arg);
+void ctr_table_start(struct ctr_table *table, bool complete, void (*done)(void *arg), void *arg);
 
 /** ctr_table_db() - the node's database, in which owners keep their own tables (db.h). Borrowed. */
-struct sqlite3 *ctr_table_db(const struct ctr_table *all);
+struct sqlite3 *ctr_table_db(const struct ctr_table *table);
 
 /** ctr_table_log_driver() - the name of the default log driver. Borrowed. */
-const char *ctr_table_log_driver(const struct ctr_table *all);
+const char *ctr_table_log_driver(const struct ctr_table *table);
 /** ctr_table_check_log() - fill in the node's default log driver in @spec and validate the result.
  * Return: 0; SW_E_INVALID with dockerd's message; -ENOMEM. */
-int ctr_table_check_log(const struct ctr_table *all, Swarm__V1__ContainerConfig *spec,
+int ctr_table_check_log(const struct ctr_table *table, Swarm__V1__ContainerConfig *spec,
                         struct sw_err *err);
 
 /** ctr_table_find() - the container with the full id @id, or NULL. */
-struct ctr *ctr_table_find(const struct ctr_table *all, const char *id);
+struct ctr *ctr_table_find(const struct ctr_table *table, const char *id);
 
 /** ctr_table_find_by_name() - the container called @name, or NULL. It may belong to any owner and
  * may not have been created yet. */
-struct ctr *ctr_table_find_by_name(const struct ctr_table *all, const char *name);
+struct ctr *ctr_table_find_by_name(const struct ctr_table *table, const char *name);
 /** ctr_table_each() - visit the containers whose ContainerConfig.owner is @owner. @visit must not
  * request operations. */
-void ctr_table_each(const struct ctr_table *all, const char *owner,
+void ctr_table_each(const struct ctr_table *table, const char *owner,
                     void (*visit)(void *arg, struct ctr *ctr), void *arg);
 
 /** ctr_table_image_user() - the id of a container that uses the image @id, or NULL. Borrowed until
  * the next loop iteration. It also works before adoption is complete. @running: set if such a
  * container is running or may be about to. */
-const char *ctr_table_image_user(const struct ctr_table *all, const char *id, bool *running);
+const char *ctr_table_image_user(const struct ctr_table *table, const char *id, bool *running);
 
 /** ctr_table_volume_users() - call @seen with the id of each container that is configured to mount
  * the volume @name. Return: false if the list may be incomplete because records are unreadable. */
-bool ctr_table_volume_users(const struct ctr_table *all, const char *name,
+bool ctr_table_volume_users(const struct ctr_table *table, const char *name,
                             void (*seen)(void *seen_arg, const char *id), void *seen_arg);
 
 /* ---- one container --------------------------------------------------------------------------- */
@@ -153,7 +153,7 @@ struct ctr_ops {
 
     /** creating() - the sandbox is about to be created for the first time, so the owner should save
      * the ids. Return: 0; < 0 fails the prepare operation. */
-    int (*named)(void *arg, const char *id, const char *image_id, struct sw_err *err);
+    int (*creating)(void *arg, const char *id, const char *image_id, struct sw_err *err);
     /** ask_files() - begin to fetch the in-memory files (secrets and configs). Return: 0, and
      * ctr_files_ready() must follow; CTR_NO_FILES if there are none; < 0. */
     int (*ask_files)(void *arg, struct sw_err *err);
@@ -163,18 +163,18 @@ struct ctr_ops {
     void (*drop_files)(void *arg);
     /** pull_task() - the key of the task for which a missing image may be pulled from its registry.
      * If this callback is NULL, images are only fetched from other nodes. */
-    uint64_t (*pulls_for)(void *arg);
+    uint64_t (*pull_task)(void *arg);
 };
 
 /** ctr_new() - allocate a container in the stage CTR_IDLE. It is freed by ctr_remove() or with the
  * table. @spec: owned, also on failure. @ops: borrowed. Return: NULL if there is no memory. */
-struct ctr *ctr_new(struct ctr_table *all, Swarm__V1__ContainerConfig *spec,
+struct ctr *ctr_new(struct ctr_table *table, Swarm__V1__ContainerConfig *spec,
                     const struct ctr_ops *ops, void *arg);
 /** ctr_claim() - become the owner. @ops: borrowed; NULL gives up ownership. */
 void ctr_claim(struct ctr *ctr, const struct ctr_ops *ops, void *arg);
 /** ctr_import() - add a container that an earlier version recorded only in the table of tasks. Call
  * before ctr_table_start(). @r: owned, also on failure. Return: NULL if there is no memory. */
-struct ctr *ctr_import(struct ctr_table *all, const char *id, Swarm__V1__ContainerRecord *r);
+struct ctr *ctr_import(struct ctr_table *table, const char *id, Swarm__V1__ContainerRecord *r);
 
 /** ctr_prepare() - fetch the image and the files, create the sandbox and attach the network.
  * Succeeds at once in CTR_PREPARED, and fails in any other stage but CTR_IDLE. */

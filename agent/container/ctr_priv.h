@@ -28,7 +28,7 @@ enum ctr_network_state {
 
 struct ctr {
     struct sw_list link; /* ctr_table.list */
-    struct ctr_table *all;
+    struct ctr_table *table;
     const struct ctr_ops *ops; /* never NULL */
     void *arg;
     Swarm__V1__ContainerRecord *record; /* saved once the container has an id */
@@ -53,15 +53,15 @@ struct ctr {
     int pid;
     int64_t created_ns, started_ns, finished_ns;
     struct container_exit exit;
-    struct ctr_fetch *fetch;          /* the image fetch in progress, or NULL */
-    struct servers *servers;          /* NULL if no volume names a file server */
-    struct ctr_health *health;        /* NULL without a health check */
-    struct ctr_restart *restart;      /* NULL until the restart policy first applies */
-    struct ctr_rejoin *rejoin;        /* NULL unless a lost network is being attached again */
-    struct ctr_log_forwarder *sender; /* NULL unless the log is forwarded to a server */
-    struct sw_list clients;           /* struct ctr_client */
-    struct sw_list waiting;           /* struct ctr_wait */
-    struct sw_list connects;          /* struct ctr_connect */
+    struct ctr_fetch *fetch;             /* the image fetch in progress, or NULL */
+    struct servers *servers;             /* NULL if no volume names a file server */
+    struct ctr_health *health;           /* NULL without a health check */
+    struct ctr_restart *restart;         /* NULL until the restart policy first applies */
+    struct ctr_rejoin *rejoin;           /* NULL unless a lost network is being attached again */
+    struct ctr_log_forwarder *forwarder; /* NULL unless the log is forwarded to a server */
+    struct sw_list clients;              /* struct ctr_client */
+    struct sw_list waiting;              /* struct ctr_wait */
+    struct sw_list connects;             /* struct ctr_connect */
 };
 
 struct ctr_table {
@@ -105,7 +105,7 @@ void ctr_unref(struct ctr *ctr);
 bool ctr_is_claimed(const struct ctr *ctr);
 /** ctr_from_record() - add a container that is to be adopted. @r: owned, also on failure. Return:
  * NULL if there is no memory. */
-struct ctr *ctr_from_record(struct ctr_table *all, const char *id, Swarm__V1__ContainerRecord *r);
+struct ctr *ctr_from_record(struct ctr_table *table, const char *id, Swarm__V1__ContainerRecord *r);
 /** ctr_set_id() - set the id, once. @id: copied. Return: 0; -ENOMEM. */
 int ctr_set_id(struct ctr *ctr, const char *id);
 /** ctr_free() - release everything in memory and drop the table's reference. The sandbox and the
@@ -215,7 +215,7 @@ void ctr_wake_if_stopped(struct ctr *ctr);
 void ctr_enable_restart(struct ctr *ctr);
 /** ctr_restart_ended() - schedule a restart if the policy wants one. @adopted: the container was
  * found stopped during adoption. */
-void ctr_restart_ended(struct ctr *ctr, bool found);
+void ctr_restart_ended(struct ctr *ctr, bool adopted);
 /** ctr_restart_in_progress() - whether the prepare or start in progress belongs to the restart
  * policy rather than to the owner. */
 bool ctr_restart_in_progress(const struct ctr *ctr);
@@ -239,10 +239,10 @@ int ctr_log_forward_prepare(const struct ctr *ctr, const struct spec *spec,
 void ctr_log_forward_start(struct ctr *ctr); /* when the container has started */
 /** ctr_log_forward_resume() - after adoption, forward what the previous swarm-logger has not
  * sent. */
-void ctr_log_forward_found(struct ctr *ctr);
+void ctr_log_forward_resume(struct ctr *ctr);
 /** ctr_log_forward_drain() - before a removal, wait briefly for the rest of the log to be sent.
  * Return: true if @then will be called; false if there is nothing to wait for. */
-bool ctr_log_forward_rest(struct ctr *ctr, void (*then)(struct ctr *ctr));
+bool ctr_log_forward_drain(struct ctr *ctr, void (*then)(struct ctr *ctr));
 void ctr_log_forward_free(struct ctr *ctr);
 
 /* events.c */
@@ -252,9 +252,9 @@ void ctr_emit_stop_signal(const struct ctr *ctr); /* "kill", unless the grace pe
 void ctr_emit_die(const struct ctr *ctr); /* from ctr->exit; nothing if the process never ran */
 /** ctr_emit_network_events() - emit "connect" after attaching, or "disconnect" before detaching,
  * for each network. */
-void ctr_emit_network_events(const struct ctr *ctr, bool joined);
+void ctr_emit_network_events(const struct ctr *ctr, bool connected);
 
-void ctr_emit_network_event(const struct ctr *ctr, bool joined, const struct ctr_network *n);
+void ctr_emit_network_event(const struct ctr *ctr, bool connected, const struct ctr_network *n);
 
 /* links.c */
 /** ctr_links_check() - check that the linked containers are running. Return: 0; SW_E_NOT_FOUND;
@@ -279,6 +279,6 @@ void ctr_connects_cancel(struct ctr *ctr); /* when @ctr is freed */
 void ctr_adopt_created(struct ctr *ctr);
 bool ctr_adopt_started(struct ctr *ctr);
 void ctr_adopt_ended(struct ctr *ctr);
-void adoption_free(struct ctr_table *all);
+void adoption_free(struct ctr_table *table);
 
 #endif

@@ -24,102 +24,102 @@ static int make_private(const char *data_dir, const char *name, struct sw_err *e
     return r;
 }
 
-static void remember(void *arg, const char *id, Swarm__V1__ContainerRecord *record)
+static void load_record(void *arg, const char *id, Swarm__V1__ContainerRecord *record)
 {
-    struct ctr_table *all = arg;
+    struct ctr_table *table = arg;
 
-    if (ctr_from_record(all, id, record) == NULL)
-        all->incomplete = true;
+    if (ctr_from_record(table, id, record) == NULL)
+        table->incomplete = true;
 }
 
-static int open_file(struct ctr_table *all, struct sw_err *err)
+static int open_db(struct ctr_table *table, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/worker.db", all->data_dir);
-    int r = path != NULL ? node_db_open(&all->file, path, err)
+    SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/worker.db", table->data_dir);
+    int r = path != NULL ? node_db_open(&table->file, path, err)
                          : sw_err_set(err, -ENOMEM, "open the worker database");
 
-    return r == 0 ? records_open(&all->records, all->file, err) : r;
+    return r == 0 ? records_open(&table->records, table->file, err) : r;
 }
 
 int ctr_table_new(struct ctr_table **out, const struct ctr_table_options *o, struct sw_err *err)
 {
-    struct ctr_table *all = sw_calloc(1, sizeof(*all));
+    struct ctr_table *table = sw_calloc(1, sizeof(*table));
     struct sw_err unread;
     int r = 0;
 
-    if (all == NULL)
+    if (table == NULL)
         return sw_err_set(err, -ENOMEM, "load the containers");
-    all->o = *o;
-    sw_list_init(&all->list);
-    sw_map_init(&all->by_id);
-    all->data_dir = sw_strdup(o->data_dir);
-    all->hostname = sw_strdup(o->hostname);
-    all->log_driver = o->log_driver != NULL ? pb_clone(o->log_driver) : NULL;
-    all->logger = o->logger_path != NULL ? sw_strdup(o->logger_path) : NULL;
-    if (all->data_dir == NULL || all->hostname == NULL ||
-        (o->logger_path != NULL && all->logger == NULL) ||
-        (o->log_driver != NULL && all->log_driver == NULL))
+    table->o = *o;
+    sw_list_init(&table->list);
+    sw_map_init(&table->by_id);
+    table->data_dir = sw_strdup(o->data_dir);
+    table->hostname = sw_strdup(o->hostname);
+    table->log_driver = o->log_driver != NULL ? pb_clone(o->log_driver) : NULL;
+    table->logger = o->logger_path != NULL ? sw_strdup(o->logger_path) : NULL;
+    if (table->data_dir == NULL || table->hostname == NULL ||
+        (o->logger_path != NULL && table->logger == NULL) ||
+        (o->log_driver != NULL && table->log_driver == NULL))
         r = sw_err_set(err, -ENOMEM, "load the containers");
     if (r == 0)
         r = make_private(o->data_dir, "containers", err);
     if (r == 0)
         r = make_private(o->data_dir, "volumes", err);
     if (r == 0)
-        r = open_file(all, err);
+        r = open_db(table, err);
     if (r < 0) {
-        ctr_table_free(all);
+        ctr_table_free(table);
         return r;
     }
-    if (records_each(&all->records, remember, all, &unread) < 0) {
+    if (records_each(&table->records, load_record, table, &unread) < 0) {
         log_error("%s; unknown containers are left alone", unread.msg);
-        all->incomplete = true;
+        table->incomplete = true;
     }
-    *out = all;
+    *out = table;
     return 0;
 }
 
-void ctr_table_free(struct ctr_table *all)
+void ctr_table_free(struct ctr_table *table)
 {
-    if (all == NULL)
+    if (table == NULL)
         return;
-    adoption_free(all);
-    sw_list_each_safe(l, &all->list) ctr_free(sw_list_entry(l, struct ctr, link));
-    sw_map_fini(&all->by_id);
-    records_close(&all->records);
-    node_db_close(all->file);
-    sw_free(all->data_dir);
-    sw_free(all->hostname);
-    sw_free(all->logger);
-    pb_free(all->log_driver);
-    sw_free(all);
+    adoption_free(table);
+    sw_list_each_safe(l, &table->list) ctr_free(sw_list_entry(l, struct ctr, link));
+    sw_map_fini(&table->by_id);
+    records_close(&table->records);
+    node_db_close(table->file);
+    sw_free(table->data_dir);
+    sw_free(table->hostname);
+    sw_free(table->logger);
+    pb_free(table->log_driver);
+    sw_free(table);
 }
 
-struct sqlite3 *ctr_table_db(const struct ctr_table *all)
+struct sqlite3 *ctr_table_db(const struct ctr_table *table)
 {
-    return all->file;
+    return table->file;
 }
 
-const char *ctr_table_log_driver(const struct ctr_table *all)
+const char *ctr_table_log_driver(const struct ctr_table *table)
 {
-    return all->log_driver != NULL ? all->log_driver->name : "json-file";
+    return table->log_driver != NULL ? table->log_driver->name : "json-file";
 }
 
-int ctr_table_check_log(const struct ctr_table *all, Swarm__V1__ContainerConfig *spec,
+int ctr_table_check_log(const struct ctr_table *table, Swarm__V1__ContainerConfig *spec,
                         struct sw_err *err)
 {
-    if (log_driver_settle(&spec->log_driver, all->log_driver) < 0)
+    if (log_driver_apply_default(&spec->log_driver, table->log_driver) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
     return log_driver_check(spec->log_driver, err);
 }
 
-struct ctr *ctr_table_find(const struct ctr_table *all, const char *id)
+struct ctr *ctr_table_find(const struct ctr_table *table, const char *id)
 {
-    return sw_strmap_get(&all->by_id, id);
+    return sw_strmap_get(&table->by_id, id);
 }
 
-struct ctr *ctr_table_find_by_name(const struct ctr_table *all, const char *name)
+struct ctr *ctr_table_find_by_name(const struct ctr_table *table, const char *name)
 {
-    sw_list_each(l, &all->list)
+    sw_list_each(l, &table->list)
     {
         struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
@@ -129,10 +129,10 @@ struct ctr *ctr_table_find_by_name(const struct ctr_table *all, const char *name
     return NULL;
 }
 
-void ctr_table_each(const struct ctr_table *all, const char *owner,
+void ctr_table_each(const struct ctr_table *table, const char *owner,
                     void (*visit)(void *arg, struct ctr *ctr), void *arg)
 {
-    sw_list_each(l, &all->list)
+    sw_list_each(l, &table->list)
     {
         struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
@@ -142,25 +142,25 @@ void ctr_table_each(const struct ctr_table *all, const char *owner,
 }
 
 /* True also for a container that is being adopted or restarted. */
-static bool runs(const struct ctr *ctr)
+static bool is_or_may_be_running(const struct ctr *ctr)
 {
     return ctr->work == CTR_WORK_ADOPT || ctr->stage == CTR_RUNNING ||
            (ctr->reused && ctr->stage < CTR_RUNNING);
 }
 
-const char *ctr_table_image_user(const struct ctr_table *all, const char *id, bool *running)
+const char *ctr_table_image_user(const struct ctr_table *table, const char *id, bool *running)
 {
     const char *user = NULL;
 
     *running = false;
-    sw_list_each(l, &all->list)
+    sw_list_each(l, &table->list)
     {
         const struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
         if (ctr->id[0] == '\0' || strcmp(ctr->record->image, id) != 0)
             continue;
         user = ctr->id;
-        *running |= runs(ctr);
+        *running |= is_or_may_be_running(ctr);
     }
     return user;
 }
@@ -174,15 +174,15 @@ static bool has_volume(const Swarm__V1__ContainerSpec *c, const char *name)
     return false;
 }
 
-bool ctr_table_volume_users(const struct ctr_table *all, const char *name,
+bool ctr_table_volume_users(const struct ctr_table *table, const char *name,
                             void (*seen)(void *seen_arg, const char *id), void *seen_arg)
 {
-    sw_list_each(l, &all->list)
+    sw_list_each(l, &table->list)
     {
         const struct ctr *ctr = sw_list_entry(l, struct ctr, link);
 
         if (ctr->id[0] != '\0' && has_volume(ctr_spec(ctr)->container, name))
             seen(seen_arg, ctr->id);
     }
-    return !all->incomplete;
+    return !table->incomplete;
 }

@@ -18,7 +18,7 @@
 struct attributes {
     struct event_attribute *list;
     char **names; /* copies of the label keys */
-    size_t n, room;
+    size_t n, capacity;
 };
 
 static void count_label(void *arg, const char *key, size_t n, const char *value)
@@ -26,7 +26,7 @@ static void count_label(void *arg, const char *key, size_t n, const char *value)
     (void)key;
     (void)n;
     (void)value;
-    ((struct attributes *)arg)->room++;
+    ((struct attributes *)arg)->capacity++;
 }
 
 static void add_label(void *arg, const char *key, size_t n, const char *value)
@@ -40,16 +40,16 @@ static void add_label(void *arg, const char *key, size_t n, const char *value)
     a->n++;
 }
 
-static void tell(const struct ctr *ctr, const struct image_config *image, const char *action,
+static void emit(const struct ctr *ctr, const struct image_config *image, const char *action,
                  const struct event_attribute *more, size_t n_more)
 {
     struct event e = { .type = "container", .action = action, .id = ctr->id };
-    struct attributes a = { .room = 0 };
+    struct attributes a = { .capacity = 0 };
     size_t n_labels;
 
     labels_each(image, ctr_spec(ctr), count_label, &a);
-    a.list = sw_calloc(a.room + n_more + 2, sizeof(*a.list));
-    a.names = sw_calloc(a.room + 1, sizeof(*a.names));
+    a.list = sw_calloc(a.capacity + n_more + 2, sizeof(*a.list));
+    a.names = sw_calloc(a.capacity + 1, sizeof(*a.names));
     if (a.list != NULL && a.names != NULL) {
         labels_each(image, ctr_spec(ctr), add_label, &a);
         n_labels = a.n;
@@ -59,7 +59,7 @@ static void tell(const struct ctr *ctr, const struct image_config *image, const 
         a.list[a.n++] = (struct event_attribute){ "name", ctr_spec(ctr)->name };
         e.attributes = a.list;
         e.n_attributes = a.n;
-        event_emit(ctr->all->o.events, &e);
+        event_emit(ctr->table->o.events, &e);
         while (n_labels > 0)
             sw_free(a.names[--n_labels]);
     }
@@ -72,8 +72,8 @@ static struct image_config *image_of(const struct ctr *ctr)
     struct image_config *image = NULL;
     struct sw_err ignored;
 
-    return image_resolve(ctr->all->o.images, ctr->record->image, &image, &ignored) == 0 ? image
-                                                                                        : NULL;
+    return image_resolve(ctr->table->o.images, ctr->record->image, &image, &ignored) == 0 ? image
+                                                                                          : NULL;
 }
 
 void ctr_emit_event(const struct ctr *ctr, const char *action, const struct event_attribute *more,
@@ -81,10 +81,10 @@ void ctr_emit_event(const struct ctr *ctr, const char *action, const struct even
 {
     struct image_config *image;
 
-    if (ctr->all->o.events == NULL)
+    if (ctr->table->o.events == NULL)
         return;
     image = image_of(ctr);
-    tell(ctr, image, action, more, n);
+    emit(ctr, image, action, more, n);
     image_config_free(image);
 }
 
@@ -104,23 +104,23 @@ static int stop_signal(const struct ctr *ctr, const struct image_config *image)
     return signo != 0 ? signo : SIGTERM;
 }
 
-static void tell_signal(const struct ctr *ctr, const struct image_config *image, int signo)
+static void emit_kill(const struct ctr *ctr, const struct image_config *image, int signo)
 {
     char number[12];
     const struct event_attribute signal = { "signal", number };
 
     (void)snprintf(number, sizeof(number), "%d", signo);
-    tell(ctr, image, "kill", &signal, 1);
+    emit(ctr, image, "kill", &signal, 1);
 }
 
 void ctr_emit_kill(const struct ctr *ctr, int signo)
 {
     struct image_config *image;
 
-    if (ctr->all->o.events == NULL)
+    if (ctr->table->o.events == NULL)
         return;
     image = image_of(ctr);
-    tell_signal(ctr, image, signo != 0 ? signo : stop_signal(ctr, image));
+    emit_kill(ctr, image, signo != 0 ? signo : stop_signal(ctr, image));
     image_config_free(image);
 }
 
@@ -144,38 +144,38 @@ void ctr_emit_die(const struct ctr *ctr)
     const struct event_attribute more[] = { { "execDuration", seconds }, { "exitCode", code } };
     struct image_config *image;
 
-    if (ctr->all->o.events == NULL || !ctr->exit.started)
+    if (ctr->table->o.events == NULL || !ctr->exit.started)
         return;
     image = image_of(ctr);
     (void)snprintf(code, sizeof(code), "%d", ctr->exit.code);
     (void)snprintf(seconds, sizeof(seconds), "%lld",
                    (long long)((ctr->exit.finished_ns - ctr->exit.started_ns) / SW_NS_PER_S));
     if (ctr->exit.oom_killed)
-        tell(ctr, image, "oom", NULL, 0);
+        emit(ctr, image, "oom", NULL, 0);
     if (was_killed(ctr, image))
-        tell_signal(ctr, image, SIGKILL);
-    tell(ctr, image, "die", more, SW_ARRAY_LEN(more));
+        emit_kill(ctr, image, SIGKILL);
+    emit(ctr, image, "die", more, SW_ARRAY_LEN(more));
     image_config_free(image);
 }
 
 /* ---- networks -------------------------------------------------------------------------------- */
 
-static void tell_network(const struct ctr *ctr, bool joined, const char *id, const char *name,
+static void emit_network(const struct ctr *ctr, bool connected, const char *id, const char *name,
                          const char *driver)
 {
     const struct event_attribute a[] = { { "container", ctr->id },
                                          { "name", name },
                                          { "type", driver } };
     struct event e = { .type = "network",
-                       .action = joined ? "connect" : "disconnect",
+                       .action = connected ? "connect" : "disconnect",
                        .id = id,
                        .attributes = a,
                        .n_attributes = SW_ARRAY_LEN(a) };
 
-    event_emit(ctr->all->o.events, &e);
+    event_emit(ctr->table->o.events, &e);
 }
 
-static const char *own_network(const struct ctr *ctr)
+static const char *predefined_network(const struct ctr *ctr)
 {
     Swarm__V1__NetworkAttachment__Kind kind = spec_network(ctr_spec(ctr));
 
@@ -184,31 +184,32 @@ static const char *own_network(const struct ctr *ctr)
     return kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__NONE ? "none" : "bridge";
 }
 
-void ctr_emit_network_event(const struct ctr *ctr, bool joined, const struct ctr_network *n)
+void ctr_emit_network_event(const struct ctr *ctr, bool connected, const struct ctr_network *n)
 {
-    if (ctr->all->o.events != NULL)
-        tell_network(ctr, joined, n->id, n->name, n->driver);
+    if (ctr->table->o.events != NULL)
+        emit_network(ctr, connected, n->id, n->name, n->driver);
 }
 
-void ctr_emit_network_events(const struct ctr *ctr, bool joined)
+void ctr_emit_network_events(const struct ctr *ctr, bool connected)
 {
     const struct net_result *r;
     const struct sw_predefined *own;
     size_t n = 0;
 
-    if (ctr->all->o.events == NULL)
+    if (ctr->table->o.events == NULL)
         return;
-    r = net_result_of(ctr->all->o.net, ctr->id);
+    r = net_result_of(ctr->table->o.net, ctr->id);
     for (size_t i = 0; r != NULL && i < r->n_ifaces; i++) {
-        const Swarm__V1__NetworkTable *t = net_table_of(ctr->all->o.net, r->ifaces[i].network);
+        const Swarm__V1__NetworkTable *t = net_table_of(ctr->table->o.net, r->ifaces[i].network);
 
         if (t == NULL)
             continue;
-        tell_network(ctr, joined, t->id, t->name, t->local != NULL ? t->local->driver : "overlay");
+        emit_network(ctr, connected, t->id, t->name,
+                     t->local != NULL ? t->local->driver : "overlay");
         n++;
     }
     if (n > 0 || (r == NULL && !ctr_has_no_interfaces(ctr)) || ctr_shares_network(ctr))
         return;
-    own = sw_predefined_find(own_network(ctr));
-    tell_network(ctr, joined, own->id, own->name, own->driver);
+    own = sw_predefined_find(predefined_network(ctr));
+    emit_network(ctr, connected, own->id, own->name, own->driver);
 }

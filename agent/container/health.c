@@ -62,7 +62,7 @@ void ctr_health_get_info(const struct ctr *ctr, struct ctr_info *out)
 /* ---- results --------------------------------------------------------------------------------- */
 
 /* Replaces invalid UTF-8 with '?', because the output is shown in JSON. */
-static char *readable(const struct sw_buf *buf)
+static char *valid_utf8(const struct sw_buf *buf)
 {
     char *text = sw_strndup(buf->len > 0 ? (const char *)buf->data : "", buf->len);
     size_t n;
@@ -76,11 +76,11 @@ static char *readable(const struct sw_buf *buf)
 }
 
 /* @why: recorded instead of the probe's output, unless NULL. */
-static void note(struct ctr_health *h, int exit_code, const char *why)
+static void record_result(struct ctr_health *h, int exit_code, const char *why)
 {
     struct ctr_probe p = { h->probed_ns, sw_now_ns(), exit_code, NULL };
 
-    p.output = why != NULL ? sw_strdup(why) : readable(&h->output);
+    p.output = why != NULL ? sw_strdup(why) : valid_utf8(&h->output);
     if (h->n_log == PROBES_KEPT) {
         sw_free(h->log[0].output);
         memmove(&h->log[0], &h->log[1], sizeof(h->log) - sizeof(h->log[0]));
@@ -109,7 +109,7 @@ static void schedule(struct ctr_health *h)
                    (uint64_t)((starting ? h->start_interval_ns : h->interval_ns) / SW_NS_PER_MS));
 }
 
-static void verdict(struct ctr_health *h, bool ok)
+static void update_status(struct ctr_health *h, bool ok)
 {
     const struct ctr_ops *ops = h->ctr->ops;
     const char *was = status(h);
@@ -137,13 +137,13 @@ static void probe_over(struct ctr_health *h, bool ok)
     h->exec = NULL;
     if (h->ctr->container == NULL || container_state(h->ctr->container) == CONTAINER_DEAD)
         return; /* ended with its container, which tells that itself in a moment */
-    verdict(h, ok && !h->timed_out);
+    update_status(h, ok && !h->timed_out);
 }
 
 static void on_failed(struct container_exec *x, int exit_code, const struct sw_err *err, void *data)
 {
     (void)x;
-    note(data, exit_code, err->msg);
+    record_result(data, exit_code, err->msg);
     probe_over(data, false);
 }
 
@@ -155,7 +155,7 @@ static void on_exited(struct container_exec *x, int exit_code, void *data)
     (void)x;
     (void)snprintf(late, sizeof(late), "Health check exceeded timeout (%gs)",
                    (double)h->timeout_ns / (double)SW_NS_PER_S);
-    note(h, h->timed_out ? -1 : exit_code, h->timed_out ? late : NULL);
+    record_result(h, h->timed_out ? -1 : exit_code, h->timed_out ? late : NULL);
     probe_over(h, exit_code == 0);
 }
 
@@ -185,8 +185,8 @@ static void on_next(void *arg)
     sw_buf_clear(&h->output);
     if (container_exec(&h->exec, h->ctr->container, &o, &e, &err) < 0) {
         h->exec = NULL;
-        note(h, -1, err.msg);
-        verdict(h, false);
+        record_result(h, -1, err.msg);
+        update_status(h, false);
         return;
     }
     sw_timer_start(&h->timeout, (uint64_t)(h->timeout_ns / SW_NS_PER_MS));
@@ -238,8 +238,8 @@ static void begin(struct ctr *ctr, const struct image_config *image)
         return;
     }
     h->argv = argv;
-    if (sw_timer_init(&h->next, ctr->all->o.loop, on_next, h, &err) < 0 ||
-        sw_timer_init(&h->timeout, ctr->all->o.loop, on_timeout, h, &err) < 0) {
+    if (sw_timer_init(&h->next, ctr->table->o.loop, on_next, h, &err) < 0 ||
+        sw_timer_init(&h->timeout, ctr->table->o.loop, on_timeout, h, &err) < 0) {
         health_free(h);
         return;
     }
@@ -257,7 +257,7 @@ void ctr_health_start(struct ctr *ctr)
 
     if (ctr->health != NULL)
         return;
-    if (image_resolve(ctr->all->o.images, ctr->record->image, &image, &ignored) < 0)
+    if (image_resolve(ctr->table->o.images, ctr->record->image, &image, &ignored) < 0)
         image = NULL;
     begin(ctr, image);
     image_config_free(image);

@@ -29,13 +29,13 @@ static const struct ctr *target(const struct ctr *ctr, const char *link, const c
     link += link[0] == '/';
     (void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(link, ":"), link);
     *alias = strchr(link, ':') != NULL ? strchr(link, ':') + 1 : link;
-    found = ctr_table_find_by_name(ctr->all, name);
-    return found != NULL ? found : ctr_table_find(ctr->all, name);
+    found = ctr_table_find_by_name(ctr->table, name);
+    return found != NULL ? found : ctr_table_find(ctr->table, name);
 }
 
 static uint32_t address(const struct ctr *ctr)
 {
-    const struct net_result *r = ctr != NULL ? net_result_of(ctr->all->o.net, ctr->id) : NULL;
+    const struct net_result *r = ctr != NULL ? net_result_of(ctr->table->o.net, ctr->id) : NULL;
 
     for (size_t i = 0; r != NULL && i < r->n_ifaces; i++)
         if (r->ifaces[i].network == 0)
@@ -80,7 +80,7 @@ void ctr_links_env(const struct ctr *ctr, struct sw_strs *out)
 
         l.addr = address(to);
         if (l.addr == 0 ||
-            image_resolve(ctr->all->o.images, to->record->image, &image, &ignored) < 0)
+            image_resolve(ctr->table->o.images, to->record->image, &image, &ignored) < 0)
             continue;
         l.to = ctr_spec(to);
         l.image = image;

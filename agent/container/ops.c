@@ -285,10 +285,10 @@ static void remove_files(struct ctr *ctr)
     }
     ctr_transfer_volumes(ctr);
     /* The record goes first: the next swarmd removes a bundle that has no record. */
-    (void)records_erase(&ctr->all->records, ctr->id);
+    (void)records_erase(&ctr->table->records, ctr->id);
     (void)sw_err_set(&err, -ENOMEM, "out of memory");
     if (bundle != NULL &&
-        container_remove(ctr->all->o.host, ctr->id, bundle, on_removed, ctr, &err) == 0) {
+        container_remove(ctr->table->o.host, ctr->id, bundle, on_removed, ctr, &err) == 0) {
         ctr_ref(ctr);
         return;
     }
@@ -309,7 +309,7 @@ void ctr_remove(struct ctr *ctr)
         (void)sw_err_set(&err, SW_E_CANCELED, "the container is being removed");
         ctr_complete(ctr, &err);
     }
-    if (!ctr_log_forward_rest(ctr, remove_files))
+    if (!ctr_log_forward_drain(ctr, remove_files))
         remove_files(ctr);
 }
 

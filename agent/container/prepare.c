@@ -23,8 +23,8 @@ int ctr_make_volumes(const struct ctr *ctr, const struct spec *s, struct sw_err 
     size_t n = spec_volumes(s, &dirs);
     int r = 0;
 
-    if (ctr->all->o.volumes != NULL)
-        r = volumes_provide(ctr->all->o.volumes, ctr_spec(ctr)->container, err);
+    if (ctr->table->o.volumes != NULL)
+        r = volumes_provide(ctr->table->o.volumes, ctr_spec(ctr)->container, err);
     for (size_t i = 0; r == 0 && i < n; i++)
         r = sw_dir_make(dirs[i], 0755, err);
     return r;
@@ -32,7 +32,7 @@ int ctr_make_volumes(const struct ctr *ctr, const struct spec *s, struct sw_err 
 
 /* The record is written before the sandbox is created, because the next swarmd removes a sandbox
  * that has none. */
-static int keep(struct ctr *ctr, const char *image_id, struct sw_err *err)
+static int save_record(struct ctr *ctr, const char *image_id, struct sw_err *err)
 {
     if (ctr->reused)
         return 0;
@@ -40,11 +40,11 @@ static int keep(struct ctr *ctr, const char *image_id, struct sw_err *err)
         return sw_err_set(err, -ENOMEM, "create a container");
     if (ctr_save(ctr) < 0)
         return sw_err_set(err, SW_E_INTERNAL, "the worker's database can't be written");
-    return ctr->ops->named != NULL ? ctr->ops->named(ctr->arg, ctr->id, image_id, err) : 0;
+    return ctr->ops->creating != NULL ? ctr->ops->creating(ctr->arg, ctr->id, image_id, err) : 0;
 }
 
-static int hand_over(struct ctr *ctr, const struct spec *spec, const char *bundle,
-                     struct sw_err *err)
+static int create_sandbox(struct ctr *ctr, const struct spec *spec, const char *bundle,
+                          struct sw_err *err)
 {
     struct container_events events = ctr_sandbox_events(ctr);
     struct container_spec c = *spec_container(spec);
@@ -54,7 +54,7 @@ static int hand_over(struct ctr *ctr, const struct spec *spec, const char *bundl
         return err->code;
     if (ctr->holds_files)
         c.files = ctr->ops->files(ctr->arg, &c.files_len);
-    r = container_create(&ctr->container, ctr->all->o.host, &c, &events, err);
+    r = container_create(&ctr->container, ctr->table->o.host, &c, &events, err);
     ctr_go(ctr, r < 0 ? CTR_DEAD : CTR_CREATING);
     if (r == 0)
         ctr->created_ns = ctr_created_at(bundle);
@@ -64,24 +64,24 @@ static int hand_over(struct ctr *ctr, const struct spec *spec, const char *bundl
 static int create(struct ctr *ctr, const struct image_config *image, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *bundle = NULL;
-    SW_CLEANUP(sw_free_ptr) char *volumes = sw_asprintf("%s/volumes", ctr->all->data_dir);
+    SW_CLEANUP(sw_free_ptr) char *volumes = sw_asprintf("%s/volumes", ctr->table->data_dir);
     SW_CLEANUP(sw_strs_fini) struct sw_strs link_env = { 0 };
     struct spec_input in = { .ctr = ctr_spec(ctr),
                              .image = image,
-                             .node_hostname = ctr->all->hostname,
+                             .node_hostname = ctr->table->hostname,
                              .container_id = ctr->id,
                              .volumes_dir = volumes,
                              .servers = ctr->servers,
-                             .images = ctr->all->o.images,
-                             .defaults = &ctr->all->o.defaults };
+                             .images = ctr->table->o.images,
+                             .defaults = &ctr->table->o.defaults };
     struct spec *spec = NULL;
     char id[CONTAINER_ID_CHARS + 1];
-    uint8_t dice[CONTAINER_ID_CHARS / 2];
+    uint8_t random[CONTAINER_ID_CHARS / 2];
     int r;
 
     if (ctr->id[0] == '\0') {
-        sw_random(dice, sizeof(dice));
-        sw_hex(dice, sizeof(dice), id);
+        sw_random(random, sizeof(random));
+        sw_hex(random, sizeof(random), id);
         if (ctr_set_id(ctr, id) < 0)
             return sw_err_set(err, -ENOMEM, "create a container");
     }
@@ -97,11 +97,11 @@ static int create(struct ctr *ctr, const struct image_config *image, struct sw_e
     if (r == 0)
         r = ctr_make_volumes(ctr, spec, err);
     if (r == 0)
-        r = keep(ctr, image->id, err);
+        r = save_record(ctr, image->id, err);
     if (r == 0)
         r = ctr_log_forward_prepare(ctr, spec, image, err);
     if (r == 0)
-        r = hand_over(ctr, spec, bundle, err);
+        r = create_sandbox(ctr, spec, bundle, err);
     spec_free(spec);
     return r;
 }
@@ -185,11 +185,11 @@ static void fetch(struct ctr *ctr, const char *image, const struct sw_err *why)
     f->ctr = ctr;
     ctr->fetch = f;
     ctr_go(ctr, CTR_FETCHING);
-    if (ctr->ops->pulls_for != NULL && ctr->all->o.pull_image != NULL)
-        ctr->all->o.pull_image(ctr->all->o.arg, image, ctr->ops->pulls_for(ctr->arg), on_fetched,
-                               f);
+    if (ctr->ops->pull_task != NULL && ctr->table->o.pull_image != NULL)
+        ctr->table->o.pull_image(ctr->table->o.arg, image, ctr->ops->pull_task(ctr->arg),
+                                 on_fetched, f);
     else
-        ctr->all->o.fetch_image(ctr->all->o.arg, image, on_fetched, f);
+        ctr->table->o.fetch_image(ctr->table->o.arg, image, on_fetched, f);
 }
 
 /* The image reference, with its digest if that is known. A reused container keeps the image id that
@@ -209,7 +209,7 @@ static void with_image(struct ctr *ctr, bool may_fetch)
     SW_CLEANUP(sw_free_ptr) char *image = image_wanted(ctr);
     struct image_config *config = NULL;
     struct sw_err err;
-    int r = image != NULL ? image_resolve(ctr->all->o.images, image, &config, &err)
+    int r = image != NULL ? image_resolve(ctr->table->o.images, image, &config, &err)
                           : sw_err_set(&err, -ENOMEM, "out of memory");
 
     if (r == SW_E_NOT_FOUND && may_fetch && !ctr->reused) {
@@ -237,13 +237,13 @@ static void on_servers(void *arg, const struct sw_err *err)
 
 static void with_servers(struct ctr *ctr)
 {
-    struct volumes *volumes = ctr->all->o.volumes;
+    struct volumes *volumes = ctr->table->o.volumes;
     struct sw_err err;
 
     volume_servers_free(ctr->servers);
     ctr->servers = NULL;
     if ((volumes != NULL && volumes_settle(volumes, ctr->record->spec->container, &err) < 0) ||
-        volume_servers_find(&ctr->servers, ctr->all->o.loop, ctr_spec(ctr)->container, on_servers,
+        volume_servers_find(&ctr->servers, ctr->table->o.loop, ctr_spec(ctr)->container, on_servers,
                             ctr, &err) < 0)
         ctr_fail(ctr, &err);
     else if (ctr->servers != NULL)

@@ -87,7 +87,7 @@ static void on_next(void *arg)
     a.a.again = true;
     for (size_t i = 0; i < a.a.n_ports; i++)
         a.ports[i].held = true; /* the shim still listens on the IPv6 sockets */
-    if (net_attach(ctr->all->o.net, &a.a, on_attached, ctr, &err) == 0) {
+    if (net_attach(ctr->table->o.net, &a.a, on_attached, ctr, &err) == 0) {
         ctr->network = CTR_NETWORK_ATTACHING;
         ctr_ref(ctr);
     } else {
@@ -101,7 +101,7 @@ void ctr_rejoin_start(struct ctr *ctr)
     struct ctr_rejoin *j = sw_calloc(1, sizeof(*j));
     struct sw_err err;
 
-    if (j == NULL || sw_timer_init(&j->next, ctr->all->o.loop, on_next, ctr, &err) < 0) {
+    if (j == NULL || sw_timer_init(&j->next, ctr->table->o.loop, on_next, ctr, &err) < 0) {
         sw_free(j);
         log_error("no memory for the network of container=%.12s: it is stopped", ctr->id);
         (void)container_stop(ctr->container, 0, -1, &err); /* its owner replaces it */

@@ -20,8 +20,8 @@
 #define STEADY_NS  (10 * SW_NS_PER_S)
 
 struct ctr_restart {
-    struct sw_timer pause;
-    uint64_t pause_ms;
+    struct sw_timer delay;
+    uint64_t delay_ms;
     bool in_progress;
 };
 
@@ -51,7 +51,7 @@ void ctr_disable_restart(struct ctr *ctr)
 
 /* @adopted: swarmd has just restarted, and then "always" also applies to a container that a client
  *           stopped. */
-static bool is_wanted(const struct ctr *ctr, bool found)
+static bool is_wanted(const struct ctr *ctr, bool adopted)
 {
     const Swarm__V1__ContainerRestart *r = ctr_spec(ctr)->restart;
 
@@ -59,7 +59,7 @@ static bool is_wanted(const struct ctr *ctr, bool found)
         return false;
     switch (r->when) {
     case SWARM__V1__CONTAINER_RESTART__WHEN__ALWAYS:
-        return found || !ctr->record->stopped;
+        return adopted || !ctr->record->stopped;
     case SWARM__V1__CONTAINER_RESTART__WHEN__UNLESS_STOPPED:
         return !ctr->record->stopped;
     case SWARM__V1__CONTAINER_RESTART__WHEN__ON_FAILURE:
@@ -72,20 +72,20 @@ static bool is_wanted(const struct ctr *ctr, bool found)
     return false;
 }
 
-static void pause_first(struct ctr_restart *r)
+static void schedule(struct ctr_restart *r)
 {
-    sw_timer_start(&r->pause, r->pause_ms);
-    r->pause_ms = SW_MIN(2 * r->pause_ms, LONGEST_MS);
+    sw_timer_start(&r->delay, r->delay_ms);
+    r->delay_ms = SW_MIN(2 * r->delay_ms, LONGEST_MS);
 }
 
-static void on_pause(void *arg)
+static void on_delay(void *arg)
 {
     struct ctr *ctr = arg;
     struct sw_err ignored;
 
     if (ctr->stage == CTR_BROKEN) { /* its sandbox has to exit before another is created */
         (void)container_stop(ctr->container, SIGKILL, 0, &ignored);
-        pause_first(ctr->restart);
+        schedule(ctr->restart);
         return;
     }
     ctr->record->restarts++;
@@ -104,26 +104,26 @@ static struct ctr_restart *restart_new(struct ctr *ctr)
     struct ctr_restart *r = sw_calloc(1, sizeof(*r));
     struct sw_err err;
 
-    if (r == NULL || sw_timer_init(&r->pause, ctr->all->o.loop, on_pause, ctr, &err) < 0) {
+    if (r == NULL || sw_timer_init(&r->delay, ctr->table->o.loop, on_delay, ctr, &err) < 0) {
         log_error("no memory to start container=%.12s again", ctr->id);
         sw_free(r);
         return NULL;
     }
-    r->pause_ms = FIRST_MS;
+    r->delay_ms = FIRST_MS;
     return r;
 }
 
-void ctr_restart_ended(struct ctr *ctr, bool found)
+void ctr_restart_ended(struct ctr *ctr, bool adopted)
 {
-    if (!is_wanted(ctr, found))
+    if (!is_wanted(ctr, adopted))
         return;
     if (ctr->restart == NULL)
         ctr->restart = restart_new(ctr);
     if (ctr->restart == NULL)
         return;
     if (ctr->finished_ns - ctr->started_ns >= STEADY_NS)
-        ctr->restart->pause_ms = FIRST_MS;
-    pause_first(ctr->restart);
+        ctr->restart->delay_ms = FIRST_MS;
+    schedule(ctr->restart);
 }
 
 bool ctr_restart_in_progress(const struct ctr *ctr)
@@ -143,7 +143,7 @@ void ctr_restart_completed(struct ctr *ctr, enum ctr_op op, const struct sw_err 
     if (!canceled && err != NULL) {
         log_warn("container=%.12s not started again: %s", ctr->id, err->msg);
         if (is_wanted(ctr, false))
-            pause_first(ctr->restart);
+            schedule(ctr->restart);
     }
     ctr_wake_if_stopped(ctr);
 }
@@ -152,7 +152,7 @@ void ctr_restart_get_info(const struct ctr *ctr, struct ctr_info *out)
 {
     const struct ctr_restart *r = ctr->restart;
 
-    out->restarting = r != NULL && (r->in_progress || sw_timer_is_running(&r->pause));
+    out->restarting = r != NULL && (r->in_progress || sw_timer_is_running(&r->delay));
     out->restarts = ctr->record->restarts;
 }
 
@@ -165,20 +165,20 @@ void ctr_restart_reset(struct ctr *ctr)
         (void)ctr_save(ctr);
     }
     if (ctr->restart != NULL)
-        ctr->restart->pause_ms = FIRST_MS;
+        ctr->restart->delay_ms = FIRST_MS;
 }
 
 void ctr_restart_stop(struct ctr *ctr)
 {
     if (ctr->restart != NULL)
-        sw_timer_stop(&ctr->restart->pause);
+        sw_timer_stop(&ctr->restart->delay);
 }
 
 void ctr_restart_free(struct ctr *ctr)
 {
     if (ctr->restart == NULL)
         return;
-    sw_timer_fini(&ctr->restart->pause);
+    sw_timer_fini(&ctr->restart->delay);
     sw_free(ctr->restart);
     ctr->restart = NULL;
 }

@@ -14,7 +14,7 @@
 #include "common/io/file.h"
 #include "proto/pb.h"
 
-struct made { /* the sandbox's specification, rebuilt from the configuration and the image */
+struct built { /* the sandbox's specification, rebuilt from the configuration and the image */
     char *bundle, *volumes;
     /* a copy, because the container may be removed in the meantime */
     Swarm__V1__ContainerConfig *ctr;
@@ -22,7 +22,7 @@ struct made { /* the sandbox's specification, rebuilt from the configuration and
     struct spec *spec;
 };
 
-static void made_fini(struct made *m)
+static void built_fini(struct built *m)
 {
     spec_free(m->spec);
     image_config_free(m->image);
@@ -31,21 +31,21 @@ static void made_fini(struct made *m)
     sw_free(m->volumes);
 }
 
-static int make(const struct ctr *ctr, struct made *m, struct sw_err *err)
+static int build(const struct ctr *ctr, struct built *m, struct sw_err *err)
 {
-    struct spec_input in = { .node_hostname = ctr->all->hostname,
+    struct spec_input in = { .node_hostname = ctr->table->hostname,
                              .container_id = ctr->id,
-                             .images = ctr->all->o.images };
+                             .images = ctr->table->o.images };
     const char *image = ctr->record->image;
     int r;
 
-    *m = (struct made){ .bundle = ctr_bundle(ctr),
-                        .volumes = sw_asprintf("%s/volumes", ctr->all->data_dir),
-                        .ctr = pb_clone(ctr_spec(ctr)) };
+    *m = (struct built){ .bundle = ctr_bundle(ctr),
+                         .volumes = sw_asprintf("%s/volumes", ctr->table->data_dir),
+                         .ctr = pb_clone(ctr_spec(ctr)) };
     if (m->bundle == NULL || m->volumes == NULL || m->ctr == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
     in.ctr = m->ctr;
-    r = image_resolve(ctr->all->o.images,
+    r = image_resolve(ctr->table->o.images,
                       image != NULL && *image != '\0' ? image : in.ctr->container->image, &m->image,
                       err);
     in.image = m->image;
@@ -57,7 +57,7 @@ static int make(const struct ctr *ctr, struct made *m, struct sw_err *err)
 /* ---- the root directory ---------------------------------------------------------------------- */
 
 struct ctr_files {
-    struct made made;
+    struct built built;
     int root; /* of a running container, or -1 */
     struct container_isolation isolation;
 };
@@ -67,29 +67,30 @@ void ctr_files_free(struct ctr_files *f)
     if (f == NULL)
         return;
     container_root_close(&f->root, 1);
-    made_fini(&f->made);
+    built_fini(&f->built);
     sw_free(f);
 }
 
 int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, struct sw_err *err)
 {
     struct ctr_files *f = sw_calloc(1, sizeof(*f));
-    bool rests = ctr->container == NULL || container_pid(ctr->container) == 0;
+    bool stopped = ctr->container == NULL || container_pid(ctr->container) == 0;
     int r;
 
     if (f == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
     f->root = -1;
-    r = make(ctr, &f->made, err);
-    if (r == 0 && rests) /* it may never have been started */
-        r = sw_dir_make(f->made.bundle, 0700, err);
-    if (r == 0 && rests)
-        r = ctr_make_volumes(ctr, f->made.spec, err);
-    if (r == 0 && rests)
-        r = container_ids(ctr->all->o.host, spec_container(f->made.spec), &f->isolation.ids, err);
-    if (r == 0 && !rests)
-        r = container_isolation_of(f->made.bundle, &f->isolation, err);
-    if (r == 0 && !rests)
+    r = build(ctr, &f->built, err);
+    if (r == 0 && stopped) /* it may never have been started */
+        r = sw_dir_make(f->built.bundle, 0700, err);
+    if (r == 0 && stopped)
+        r = ctr_make_volumes(ctr, f->built.spec, err);
+    if (r == 0 && stopped)
+        r = container_ids(ctr->table->o.host, spec_container(f->built.spec), &f->isolation.ids,
+                          err);
+    if (r == 0 && !stopped)
+        r = container_isolation_of(f->built.bundle, &f->isolation, err);
+    if (r == 0 && !stopped)
         r = f->root = container_root_open(ctr->container, err);
     if (r < 0) {
         ctr_files_free(f);
@@ -101,7 +102,7 @@ int ctr_files_new(struct ctr_files **out, const struct ctr *ctr, struct sw_err *
 
 int ctr_files_open(struct ctr_files *f, struct ctr_root *out, struct sw_err *err)
 {
-    const struct container_spec *s = spec_container(f->made.spec);
+    const struct container_spec *s = spec_container(f->built.spec);
     int lease = -1;
     int fd = f->root >= 0 ? sw_steal_fd(&f->root)
                           : container_root_mount(s, &f->isolation.ids, &lease, err);
@@ -124,7 +125,7 @@ int ctr_files_open(struct ctr_files *f, struct ctr_root *out, struct sw_err *err
 
 struct comparison {
     uv_work_t work;
-    struct made made;
+    struct built built;
     struct changes found;
     int result;
     struct sw_err err;
@@ -135,7 +136,7 @@ struct comparison {
 static void compare(uv_work_t *work)
 {
     struct comparison *c = sw_container_of(work, struct comparison, work);
-    const struct container_spec *s = spec_container(c->made.spec);
+    const struct container_spec *s = spec_container(c->built.spec);
 
     c->result = changes_find(&c->found, s->lower, s->upper, &c->err);
 }
@@ -147,7 +148,7 @@ static void on_compared(uv_work_t *work, int status)
     (void)status;
     c->done(c->arg, c->result < 0 ? NULL : &c->found, c->result < 0 ? &c->err : NULL);
     changes_fini(&c->found);
-    made_fini(&c->made);
+    built_fini(&c->built);
     sw_free(c);
 }
 
@@ -156,15 +157,15 @@ int ctr_changes(const struct ctr *ctr,
                 void *arg, struct sw_err *err)
 {
     struct comparison *c = sw_calloc(1, sizeof(*c));
-    int r = c == NULL ? sw_err_set(err, -ENOMEM, "out of memory") : make(ctr, &c->made, err);
+    int r = c == NULL ? sw_err_set(err, -ENOMEM, "out of memory") : build(ctr, &c->built, err);
 
     if (r < 0) {
         if (c != NULL)
-            made_fini(&c->made);
+            built_fini(&c->built);
         sw_free(c);
         return r;
     }
     c->done = done;
     c->arg = arg;
-    return uv_queue_work(ctr->all->o.loop, &c->work, compare, on_compared);
+    return uv_queue_work(ctr->table->o.loop, &c->work, compare, on_compared);
 }

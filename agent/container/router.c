@@ -36,5 +36,5 @@ void ctr_allow_routing(const struct ctr *ctr)
     for (int i = 0; ctr != NULL && ctr_shares_network(ctr) && i < SHARE_DEPTH_MAX; i++)
         ctr = ctr_network_owner(ctr);
     if (ctr != NULL)
-        net_let_route(ctr->all->o.net, ctr->id);
+        net_let_route(ctr->table->o.net, ctr->id);
 }

@@ -26,16 +26,16 @@ bool ctr_depends_on_others(const Swarm__V1__ContainerConfig *s)
                                               o->ipc_of[0] != '\0'));
 }
 
-static struct ctr *other(const struct ctr *ctr, const char *id)
+static struct ctr *find_other(const struct ctr *ctr, const char *id)
 {
-    struct ctr *found = ctr_table_find(ctr->all, id);
+    struct ctr *found = ctr_table_find(ctr->table, id);
 
-    return found != NULL ? found : ctr_table_find_by_name(ctr->all, id);
+    return found != NULL ? found : ctr_table_find_by_name(ctr->table, id);
 }
 
 /* If @of uses the host's network namespace, directly or through other containers, a container that
  * joins it is in host mode too and must not change network sysctls. */
-static bool has_nodes_network(const struct ctr *of)
+static bool uses_host_network(const struct ctr *of)
 {
     char path[64];
     struct stat theirs;
@@ -47,20 +47,20 @@ static bool has_nodes_network(const struct ctr *of)
 }
 
 /* Docker's message for a container that is not running: the text before and after its id. */
-typedef const char *const refusal[2];
+typedef const char *const not_running_message[2];
 
 /* Return: the container @id, whose namespace is joined; NULL with @err filled. */
-static const struct ctr *join(const struct ctr *ctr, const char *id, refusal words,
+static const struct ctr *join(const struct ctr *ctr, const char *id, not_running_message message,
                               enum container_ns *ns, pid_t *pid, struct sw_err *err)
 {
-    const struct ctr *of = other(ctr, id);
+    const struct ctr *of = find_other(ctr, id);
 
     if (of == NULL) {
         (void)sw_err_set(err, SW_E_NOT_FOUND, "No such container: %s", id);
         return NULL;
     }
     if (of->stage != CTR_RUNNING) {
-        (void)sw_err_set(err, SW_E_CONFLICT, "%s%s%s", words[0], of->id, words[1]);
+        (void)sw_err_set(err, SW_E_CONFLICT, "%s%s%s", message[0], of->id, message[1]);
         return NULL;
     }
     *ns = CONTAINER_NS_JOIN;
@@ -71,12 +71,12 @@ static const struct ctr *join(const struct ctr *ctr, const char *id, refusal wor
 static int join_network(const struct ctr *ctr, const char *id, struct container_spec *c,
                         struct sw_err *err)
 {
-    static refusal words = { "cannot join network of a non running container: ", "" };
-    const struct ctr *of = join(ctr, id, words, &c->net_ns, &c->net_pid, err);
+    static not_running_message message = { "cannot join network of a non running container: ", "" };
+    const struct ctr *of = join(ctr, id, message, &c->net_ns, &c->net_pid, err);
 
     if (of == NULL)
         return err->code;
-    if (has_nodes_network(of))
+    if (uses_host_network(of))
         c->net_ns = CONTAINER_NS_HOST;
     return 0;
 }
@@ -84,8 +84,8 @@ static int join_network(const struct ctr *ctr, const char *id, struct container_
 static int join_ipc(const struct ctr *ctr, const char *id, struct container_spec *c,
                     struct sw_err *err)
 {
-    static refusal words = { "container ", " is not running" };
-    const struct ctr *of = join(ctr, id, words, &c->ipc_ns, &c->ipc_pid, err);
+    static not_running_message message = { "container ", " is not running" };
+    const struct ctr *of = join(ctr, id, message, &c->ipc_ns, &c->ipc_pid, err);
     const Swarm__V1__StandaloneOptions *theirs = of != NULL ? ctr_spec(of)->options : NULL;
 
     if (theirs != NULL && theirs->ipc_shareable)
@@ -98,22 +98,22 @@ static int join_ipc(const struct ctr *ctr, const char *id, struct container_spec
 
 int ctr_join_namespaces(const struct ctr *ctr, struct container_spec *c, struct sw_err *err)
 {
-    static refusal words = { "cannot join PID of a non running container: container ",
-                             " is not running" };
+    static not_running_message message = { "cannot join PID of a non running container: container ",
+                                           " is not running" };
     const Swarm__V1__StandaloneOptions *o = ctr_spec(ctr)->options;
 
     if (!ctr->reused || o == NULL)
         return 0; /* standalone.c creates the sandbox again before the start */
     if (o->network_of[0] != '\0' && join_network(ctr, o->network_of, c, err) < 0)
         return err->code;
-    if (o->pid_of[0] != '\0' && join(ctr, o->pid_of, words, &c->pid_ns, &c->pid_pid, err) == NULL)
+    if (o->pid_of[0] != '\0' && join(ctr, o->pid_of, message, &c->pid_ns, &c->pid_pid, err) == NULL)
         return err->code;
     return o->ipc_of[0] != '\0' ? join_ipc(ctr, o->ipc_of, c, err) : 0;
 }
 
 const struct ctr *ctr_network_owner(const struct ctr *ctr)
 {
-    return other(ctr, ctr_spec(ctr)->options->network_of);
+    return find_other(ctr, ctr_spec(ctr)->options->network_of);
 }
 
 char *ctr_read_shared_file(const struct ctr *ctr, const char *name)
@@ -132,7 +132,7 @@ char *ctr_read_shared_file(const struct ctr *ctr, const char *name)
 
 /* ---- volumes --------------------------------------------------------------------------------- */
 
-static bool has(const struct ctr *ctr, const char *owner, const char *volume)
+static bool uses_volume(const struct ctr *ctr, const char *owner, const char *volume)
 {
     const Swarm__V1__ContainerSpec *c = ctr_spec(ctr)->container;
 
@@ -143,7 +143,8 @@ static bool has(const struct ctr *ctr, const char *owner, const char *volume)
     return false;
 }
 
-static void tell_owner(struct ctr *ctr, const char *was, const char *volume, const char *owner)
+static void set_volume_owner(struct ctr *ctr, const char *was, const char *volume,
+                             const char *owner)
 {
     const Swarm__V1__ContainerSpec *c = ctr_spec(ctr)->container;
 
@@ -155,48 +156,48 @@ static void tell_owner(struct ctr *ctr, const char *was, const char *volume, con
 
 /* Moves a volume into the bundle of the first other container that uses it. Existing mounts are not
  * affected by the rename. Return: whether it was moved. */
-static bool leave(const struct ctr *ctr, const char *volume)
+static bool transfer_volume(const struct ctr *ctr, const char *volume)
 {
-    const char *dir = ctr->all->data_dir;
+    const char *dir = ctr->table->data_dir;
     SW_CLEANUP(sw_free_ptr) char *from = NULL;
     SW_CLEANUP(sw_free_ptr) char *folder = NULL;
     SW_CLEANUP(sw_free_ptr) char *to = NULL;
-    const char *heir = NULL;
+    const char *new_owner = NULL;
     struct sw_err err;
 
-    sw_list_each(l, &ctr->all->list)
+    sw_list_each(l, &ctr->table->list)
     {
         const struct ctr *h = sw_list_entry(l, struct ctr, link);
 
-        if (heir == NULL && h != ctr && h->id[0] != '\0' && h->stage != CTR_REMOVING &&
-            has(h, ctr->id, volume))
-            heir = h->id;
+        if (new_owner == NULL && h != ctr && h->id[0] != '\0' && h->stage != CTR_REMOVING &&
+            uses_volume(h, ctr->id, volume))
+            new_owner = h->id;
     }
-    if (heir == NULL)
+    if (new_owner == NULL)
         return false;
     from = sw_asprintf("%s/containers/%s/volumes/%s", dir, ctr->id, volume);
-    folder = sw_asprintf("%s/containers/%s/volumes", dir, heir);
-    to = sw_asprintf("%s/containers/%s/volumes/%s", dir, heir, volume);
+    folder = sw_asprintf("%s/containers/%s/volumes", dir, new_owner);
+    to = sw_asprintf("%s/containers/%s/volumes/%s", dir, new_owner, volume);
     if (from == NULL || folder == NULL || to == NULL || sw_dir_make(folder, 0755, &err) < 0 ||
         rename(from, to) < 0) {
         log_warn("volume=%.12s of container=%.12s not kept for container=%.12s: %s", volume,
-                 ctr->id, heir, strerror(errno));
+                 ctr->id, new_owner, strerror(errno));
         return false;
     }
-    sw_list_each(l, &ctr->all->list)
+    sw_list_each(l, &ctr->table->list)
     {
         struct ctr *h = sw_list_entry(l, struct ctr, link);
 
-        if (h != ctr && has(h, ctr->id, volume))
-            tell_owner(h, ctr->id, volume, heir);
+        if (h != ctr && uses_volume(h, ctr->id, volume))
+            set_volume_owner(h, ctr->id, volume, new_owner);
     }
     return true;
 }
 
-static bool is_there(const struct ctr *ctr, const char *owner, const char *volume)
+static bool volume_exists(const struct ctr *ctr, const char *owner, const char *volume)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *path = sw_asprintf("%s/containers/%s/volumes/%s", ctr->all->data_dir, owner, volume);
+    char *path = sw_asprintf("%s/containers/%s/volumes/%s", ctr->table->data_dir, owner, volume);
 
     return path == NULL || access(path, F_OK) == 0;
 }
@@ -209,13 +210,13 @@ void ctr_find_volumes(struct ctr *ctr)
     for (size_t i = 0; i < c->n_mounts; i++) {
         Swarm__V1__Mount *m = c->mounts[i];
 
-        if (m->volume_of[0] == '\0' || is_there(ctr, m->volume_of, m->source))
+        if (m->volume_of[0] == '\0' || volume_exists(ctr, m->volume_of, m->source))
             continue;
-        sw_list_each(l, &ctr->all->list)
+        sw_list_each(l, &ctr->table->list)
         {
             const struct ctr *h = sw_list_entry(l, struct ctr, link);
 
-            if (h->id[0] == '\0' || !is_there(ctr, h->id, m->source))
+            if (h->id[0] == '\0' || !volume_exists(ctr, h->id, m->source))
                 continue;
             found |= pb_set_string(&m->volume_of, h->id) == 0;
             break;
@@ -227,10 +228,10 @@ void ctr_find_volumes(struct ctr *ctr)
 
 /* @node: receives the volumes that no other container uses; with NULL they stay in the bundle.
  *        @own: see ctr_keep_volumes(). */
-static int leave_all(const struct ctr *ctr, struct volumes *node, bool own, struct sw_err *err)
+static int transfer_all(const struct ctr *ctr, struct volumes *node, bool own, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr)
-    char *path = sw_asprintf("%s/containers/%s/volumes", ctr->all->data_dir, ctr->id);
+    char *path = sw_asprintf("%s/containers/%s/volumes", ctr->table->data_dir, ctr->id);
     const struct dirent *e;
     DIR *d;
     int r = 0;
@@ -243,8 +244,8 @@ static int leave_all(const struct ctr *ctr, struct volumes *node, bool own, stru
     while (r == 0 && (e = readdir(d)) != NULL) {
         SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/%s", path, e->d_name);
 
-        if (e->d_name[0] == '.' || leave(ctr, e->d_name) || node == NULL ||
-            (!own && !has(ctr, ctr->id, e->d_name)))
+        if (e->d_name[0] == '.' || transfer_volume(ctr, e->d_name) || node == NULL ||
+            (!own && !uses_volume(ctr, ctr->id, e->d_name)))
             continue;
         r = dir != NULL ? volume_take(node, e->d_name, dir, err)
                         : sw_err_set(err, -ENOMEM, "out of memory");
@@ -257,14 +258,14 @@ void ctr_transfer_volumes(const struct ctr *ctr)
 {
     struct sw_err err;
 
-    if (ctr->id[0] != '\0' && leave_all(ctr, NULL, false, &err) < 0)
+    if (ctr->id[0] != '\0' && transfer_all(ctr, NULL, false, &err) < 0)
         log_warn("cannot move shared anonymous volumes: container=%.12s error=\"%s\"", ctr->id,
                  err.msg);
 }
 
 int ctr_keep_volumes(const struct ctr *ctr, bool own, struct sw_err *err)
 {
-    if (ctr->id[0] != '\0' && leave_all(ctr, ctr->all->o.volumes, own, err) < 0)
+    if (ctr->id[0] != '\0' && transfer_all(ctr, ctr->table->o.volumes, own, err) < 0)
         return sw_err_wrap(err, "cannot keep an anonymous volume of %s (\"rm -v\" removes both)",
                            ctr_spec(ctr)->name);
     return 0;

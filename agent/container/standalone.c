@@ -32,16 +32,16 @@ struct job {
 
 struct standalone {
     struct sw_list link;
-    struct standalone_table *all;
+    struct standalone_table *table;
     struct ctr *ctr;
-    struct sw_list jobs;   /* the first is in progress while @busy */
-    struct sw_timer turn;  /* runs the next job from the loop */
-    struct sw_timer limit; /* deadline for the exit that a job waits for */
-    int64_t limit_ns;      /* that deadline, by sw_mono_ns() */
+    struct sw_list jobs;      /* the first is in progress while @busy */
+    struct sw_timer next_job; /* runs the next job from the loop */
+    struct sw_timer deadline; /* deadline for the exit that a job waits for */
+    int64_t deadline_ns;      /* that deadline, by sw_mono_ns() */
     bool busy;
-    bool stopping;     /* ctr_stop() has not been answered yet */
-    int code;          /* of the last exit */
-    struct sw_err why; /* why the last create or start failed */
+    bool stopping;       /* ctr_stop() has not been answered yet */
+    int code;            /* of the last exit */
+    struct sw_err error; /* why the last create or start failed */
 };
 
 struct standalone_table {
@@ -53,7 +53,7 @@ struct standalone_table {
 
 /* ---- state ----------------------------------------------------------------------------------- */
 
-static struct ctr_info tell(const struct standalone *p)
+static struct ctr_info get_info(const struct standalone *p)
 {
     struct ctr_info i;
 
@@ -63,7 +63,7 @@ static struct ctr_info tell(const struct standalone *p)
 
 bool standalone_is_running(const struct standalone *p)
 {
-    const struct ctr_info i = tell(p);
+    const struct ctr_info i = get_info(p);
 
     return i.stage == CTR_RUNNING || i.restarting;
 }
@@ -75,7 +75,7 @@ struct ctr *standalone_ctr(const struct standalone *p)
 
 const char *standalone_error(const struct standalone *p)
 {
-    return p->why.msg;
+    return p->error.msg;
 }
 
 int standalone_exit_code(const struct standalone *p)
@@ -83,9 +83,9 @@ int standalone_exit_code(const struct standalone *p)
     return p->code;
 }
 
-static bool goes_by_itself(const struct standalone *p)
+static bool has_auto_remove(const struct standalone *p)
 {
-    const struct ctr_info i = tell(p);
+    const struct ctr_info i = get_info(p);
 
     return i.spec->options != NULL && i.spec->options->auto_remove;
 }
@@ -97,7 +97,7 @@ static struct job *first(const struct standalone *p)
     return sw_list_entry(p->jobs.next, struct job, link);
 }
 
-static struct job *present(const struct standalone *p)
+static struct job *current_job(const struct standalone *p)
 {
     return p->busy ? first(p) : NULL;
 }
@@ -118,10 +118,10 @@ static void finish(struct standalone *p, const struct sw_err *err)
     if (j->o.what == STANDALONE_RESTART && err == NULL)
         ctr_emit_event(p->ctr, "restart", NULL, 0);
     p->busy = false;
-    sw_timer_stop(&p->limit); /* the next job sets its own deadline */
+    sw_timer_stop(&p->deadline); /* the next job sets its own deadline */
     sw_list_del(&j->link);
-    sw_timer_start(&p->turn, 0);
-    answer(j, tell(p).id, err);
+    sw_timer_start(&p->next_job, 0);
+    answer(j, get_info(p).id, err);
 }
 
 static void refuse(struct standalone *p, int code, const char *text)
@@ -132,13 +132,13 @@ static void refuse(struct standalone *p, int code, const char *text)
     finish(p, &err);
 }
 
-static void forget(struct standalone *p, const struct sw_err *err)
+static void standalone_free(struct standalone *p, const struct sw_err *err)
 {
     for (struct sw_list *l = sw_list_pop_front(&p->jobs); l != NULL;
          l = sw_list_pop_front(&p->jobs))
         answer(sw_list_entry(l, struct job, link), NULL, err);
-    sw_timer_fini(&p->turn);
-    sw_timer_fini(&p->limit);
+    sw_timer_fini(&p->next_job);
+    sw_timer_fini(&p->deadline);
     sw_list_del(&p->link);
     sw_free(p);
 }
@@ -146,33 +146,34 @@ static void forget(struct standalone *p, const struct sw_err *err)
 /* ---- processes that survive SIGKILL ---------------------------------------------------------- */
 
 /* How long to wait for the exit after SIGKILL: dockerd's 10 s, and 2 s more. */
-#define KILLED_MS    12000
-#define OWN_GRACE_MS 10000
+#define KILL_WAIT_MS     12000
+#define DEFAULT_GRACE_MS 10000
 
 /* The earlier of two deadlines applies. */
-static void set_limit(struct standalone *p, int64_t grace_ms)
+static void set_deadline(struct standalone *p, int64_t grace_ms)
 {
-    const Swarm__V1__ContainerSpec *c = tell(p).spec->container;
+    const Swarm__V1__ContainerSpec *c = get_info(p).spec->container;
     int64_t at;
 
     if (grace_ms < 0)
-        grace_ms = c->stop_grace_ns != NULL ? c->stop_grace_ns->value / SW_NS_PER_MS : OWN_GRACE_MS;
+        grace_ms =
+            c->stop_grace_ns != NULL ? c->stop_grace_ns->value / SW_NS_PER_MS : DEFAULT_GRACE_MS;
     if (grace_ms >= STANDALONE_FOREVER_MS)
         return;
-    at = sw_mono_ns() + (grace_ms + KILLED_MS) * SW_NS_PER_MS;
-    if (sw_timer_is_running(&p->limit) && p->limit_ns <= at)
+    at = sw_mono_ns() + (grace_ms + KILL_WAIT_MS) * SW_NS_PER_MS;
+    if (sw_timer_is_running(&p->deadline) && p->deadline_ns <= at)
         return;
-    p->limit_ns = at;
-    sw_timer_start(&p->limit, (uint64_t)(grace_ms + KILLED_MS));
+    p->deadline_ns = at;
+    sw_timer_start(&p->deadline, (uint64_t)(grace_ms + KILL_WAIT_MS));
 }
 
 /* The process is in uninterruptible sleep. The job fails, and a later request sends SIGKILL
  * again. */
-static void on_limit(void *arg)
+static void on_deadline(void *arg)
 {
-    static const char *const words[] = { "start", "stop", "restart", "remove" };
+    static const char *const verbs[] = { "start", "stop", "restart", "remove" };
     struct standalone *p = arg;
-    const struct job *j = present(p);
+    const struct job *j = current_job(p);
     struct sw_err err;
 
     if (j == NULL)
@@ -180,16 +181,16 @@ static void on_limit(void *arg)
     (void)sw_err_set(&err, SW_E_INTERNAL,
                      "cannot %s container: %s: tried to kill it, but it does not exit: its process "
                      "is blocked in the kernel, for example on a disk or a file server",
-                     words[j->o.what], tell(p).spec->name);
+                     verbs[j->o.what], get_info(p).spec->name);
     finish(p, &err);
 }
 
 static void stop_ctr(struct standalone *p, int64_t grace_ms)
 {
-    const struct ctr_info i = tell(p);
+    const struct ctr_info i = get_info(p);
     struct sw_err ignored;
 
-    set_limit(p, grace_ms);
+    set_deadline(p, grace_ms);
     if (!p->stopping)
         ctr_stop(p->ctr, grace_ms);
     else if (i.container != NULL)
@@ -201,9 +202,9 @@ static void stop_ctr(struct standalone *p, int64_t grace_ms)
 
 static void begin_start(struct standalone *p)
 {
-    const struct ctr_info i = tell(p);
+    const struct ctr_info i = get_info(p);
 
-    p->why = (struct sw_err){ 0 };
+    p->error = (struct sw_err){ 0 };
     if (i.stage == CTR_PREPARED && !ctr_depends_on_others(i.spec)) {
         ctr_start(p->ctr);
     } else if (i.stage == CTR_PREPARED || i.stage == CTR_BROKEN) { /* needs a new sandbox */
@@ -216,14 +217,14 @@ static void begin_start(struct standalone *p)
 
 static void begin_stop(struct standalone *p, struct job *j)
 {
-    const struct ctr_info i = tell(p);
+    const struct ctr_info i = get_info(p);
     struct sw_err err;
 
     if (j->o.signo == 0 || i.container == NULL || i.stage != CTR_RUNNING) {
         stop_ctr(p, j->o.grace_ms);
         return;
     }
-    set_limit(p, j->o.grace_ms);
+    set_deadline(p, j->o.grace_ms);
     ctr_disable_restart(p->ctr);
     j->by_signal = container_stop(i.container, j->o.signo, j->o.grace_ms, &err) == 0;
     if (j->by_signal)
@@ -236,7 +237,7 @@ static void begin_remove(struct standalone *p, const struct job *j)
 {
     struct sw_err err;
 
-    if (!j->o.volumes && ctr_keep_volumes(p->ctr, !goes_by_itself(p), &err) < 0)
+    if (!j->o.volumes && ctr_keep_volumes(p->ctr, !has_auto_remove(p), &err) < 0)
         finish(p, &err);
     else
         ctr_remove(p->ctr);
@@ -249,7 +250,7 @@ static void run(struct standalone *p, struct job *j)
 
     switch (j->o.what) {
     case STANDALONE_START:
-        if (running && tell(p).container != NULL && container_is_paused(tell(p).container))
+        if (running && get_info(p).container != NULL && container_is_paused(get_info(p).container))
             refuse(p, SW_E_CONFLICT, "cannot start a paused container, try unpause instead");
         else if (running) /* or restarting */
             refuse(p, SW_E_NOT_MODIFIED, "the container is already running");
@@ -273,7 +274,7 @@ static void run(struct standalone *p, struct job *j)
             (void)snprintf(text, sizeof(text),
                            "You cannot remove a running container %s. Stop the container before "
                            "attempting removal or force remove",
-                           tell(p).id);
+                           get_info(p).id);
             refuse(p, SW_E_CONFLICT, text);
         } else if (running) {
             stop_ctr(p, 0);
@@ -284,11 +285,11 @@ static void run(struct standalone *p, struct job *j)
     }
 }
 
-static void on_turn(void *arg)
+static void on_next_job(void *arg)
 {
     struct standalone *p = arg;
 
-    if (p->busy || !p->all->ready || sw_list_empty(&p->jobs) ||
+    if (p->busy || !p->table->ready || sw_list_empty(&p->jobs) ||
         (p->stopping && !standalone_is_running(p))) /* the answer to ctr_stop() is still to come */
         return;
     p->busy = true;
@@ -303,14 +304,14 @@ static struct job *add(struct standalone *p, const struct standalone_request *o)
         return NULL;
     j->o = *o;
     sw_list_push_back(&p->jobs, &j->link);
-    sw_timer_start(&p->turn, 0);
+    sw_timer_start(&p->next_job, 0);
     return j;
 }
 
 int standalone_request(struct standalone *p, const struct standalone_request *o, struct sw_err *err)
 {
-    const struct job *j = present(p);
-    const struct ctr_info i = tell(p);
+    const struct job *j = current_job(p);
+    const struct ctr_info i = get_info(p);
     struct sw_err ignored;
 
     if (add(p, o) == NULL)
@@ -321,7 +322,7 @@ int standalone_request(struct standalone *p, const struct standalone_request *o,
         (o->what == STANDALONE_STOP || (o->what == STANDALONE_REMOVE && o->force))) {
         int64_t grace_ms = o->what == STANDALONE_STOP ? o->grace_ms : 0;
 
-        set_limit(p, grace_ms);
+        set_deadline(p, grace_ms);
         (void)container_stop(i.container, o->signo, grace_ms, &ignored);
     }
     return 0;
@@ -332,14 +333,14 @@ static void remove_later(struct standalone *p)
     const struct standalone_request o = { .what = STANDALONE_REMOVE, .force = true };
 
     if (add(p, &o) == NULL)
-        log_error("no memory to remove container=%.12s", tell(p).id);
+        log_error("no memory to remove container=%.12s", get_info(p).id);
 }
 
 /* ---- callbacks of the container -------------------------------------------------------------- */
 
 static void on_stopped(struct standalone *p, const struct job *j)
 {
-    sw_timer_stop(&p->limit);
+    sw_timer_stop(&p->deadline);
     if (j->o.what == STANDALONE_REMOVE)
         begin_remove(p, j);
     else if (j->o.what == STANDALONE_STOP)
@@ -356,22 +357,22 @@ static void on_removed(struct standalone *p)
 
     sw_list_del(&p->link);
     sw_list_del(&j->link);
-    answer(j, NULL, j->created != NULL ? &p->why : NULL);
+    answer(j, NULL, j->created != NULL ? &p->error : NULL);
     (void)sw_err_set(&gone, SW_E_NOT_FOUND, "No such container");
-    forget(p, &gone);
+    standalone_free(p, &gone);
 }
 
 static void on_started(struct standalone *p, const struct sw_err *err)
 {
     if (err != NULL) {
-        int code = tell(p).exit->code;
+        int code = get_info(p).exit->code;
 
-        p->why = *err;
+        p->error = *err;
         p->code = code != 0 ? code : 128;
-        if (goes_by_itself(p))
+        if (has_auto_remove(p))
             remove_later(p);
     }
-    finish(p, err != NULL ? &p->why : NULL);
+    finish(p, err != NULL ? &p->error : NULL);
 }
 
 static void on_prepared(struct standalone *p, const struct job *j, const struct sw_err *err)
@@ -383,7 +384,7 @@ static void on_prepared(struct standalone *p, const struct job *j, const struct 
     } else if (err == NULL) {
         finish(p, NULL);
     } else {
-        p->why = *err;
+        p->error = *err;
         ctr_remove(p->ctr);
     }
 }
@@ -391,12 +392,12 @@ static void on_prepared(struct standalone *p, const struct job *j, const struct 
 static void on_done(void *arg, enum ctr_op op, const struct sw_err *err)
 {
     struct standalone *p = arg;
-    const struct job *j = present(p);
+    const struct job *j = current_job(p);
 
     if (op == CTR_STOP)
         p->stopping = false;
     if (j == NULL) {
-        sw_timer_start(&p->turn, 0);
+        sw_timer_start(&p->next_job, 0);
         return;
     }
     switch (op) {
@@ -418,14 +419,14 @@ static void on_done(void *arg, enum ctr_op op, const struct sw_err *err)
 static void on_ended(void *arg, const struct container_exit *exit)
 {
     struct standalone *p = arg;
-    struct job *j = present(p);
+    struct job *j = current_job(p);
     /* A restart that has started the container again is not waiting for this exit. */
-    bool again = j != NULL && j->o.what == STANDALONE_RESTART && (j->by_signal || p->stopping);
+    bool restarting = j != NULL && j->o.what == STANDALONE_RESTART && (j->by_signal || p->stopping);
 
     if (!exit->started)
         return;
     p->code = exit->code;
-    if (goes_by_itself(p) && !again && (j == NULL || j->o.what != STANDALONE_REMOVE))
+    if (has_auto_remove(p) && !restarting && (j == NULL || j->o.what != STANDALONE_REMOVE))
         remove_later(p);
     if (j != NULL && j->by_signal) {
         j->by_signal = false;
@@ -438,27 +439,27 @@ static const struct ctr_ops ops = { .done = on_done, .ended = on_ended };
 
 /* ---- the table ------------------------------------------------------------------------------- */
 
-static struct standalone *make(struct standalone_table *all)
+static struct standalone *standalone_new(struct standalone_table *table)
 {
     struct standalone *p = sw_calloc(1, sizeof(*p));
     struct sw_err err;
 
-    if (p == NULL || sw_timer_init(&p->turn, all->loop, on_turn, p, &err) < 0 ||
-        sw_timer_init(&p->limit, all->loop, on_limit, p, &err) < 0) {
+    if (p == NULL || sw_timer_init(&p->next_job, table->loop, on_next_job, p, &err) < 0 ||
+        sw_timer_init(&p->deadline, table->loop, on_deadline, p, &err) < 0) {
         if (p != NULL)
-            sw_timer_fini(&p->turn);
+            sw_timer_fini(&p->next_job);
         sw_free(p);
         return NULL;
     }
-    p->all = all;
+    p->table = table;
     sw_list_init(&p->jobs);
-    sw_list_push_back(&all->list, &p->link);
+    sw_list_push_back(&table->list, &p->link);
     return p;
 }
 
 static void claim(void *arg, struct ctr *ctr)
 {
-    struct standalone *p = make(arg);
+    struct standalone *p = standalone_new(arg);
 
     if (p == NULL) {
         log_error("no memory to claim a standalone container");
@@ -471,61 +472,61 @@ static void claim(void *arg, struct ctr *ctr)
 int standalone_table_new(struct standalone_table **out, struct uv_loop_s *loop,
                          struct ctr_table *ctr_table, struct sw_err *err)
 {
-    struct standalone_table *all = sw_calloc(1, sizeof(*all));
+    struct standalone_table *table = sw_calloc(1, sizeof(*table));
 
-    if (all == NULL)
+    if (table == NULL)
         return sw_err_set(err, -ENOMEM, "load the containers");
-    all->loop = loop;
-    all->ctr_table = ctr_table;
-    sw_list_init(&all->list);
-    ctr_table_each(ctr_table, "", claim, all);
-    *out = all;
+    table->loop = loop;
+    table->ctr_table = ctr_table;
+    sw_list_init(&table->list);
+    ctr_table_each(ctr_table, "", claim, table);
+    *out = table;
     return 0;
 }
 
-void standalone_table_ready(struct standalone_table *all)
+void standalone_table_ready(struct standalone_table *table)
 {
-    all->ready = true;
-    sw_list_each(l, &all->list)
+    table->ready = true;
+    sw_list_each(l, &table->list)
     {
         struct standalone *p = sw_list_entry(l, struct standalone, link);
-        const struct ctr_info i = tell(p);
+        const struct ctr_info i = get_info(p);
 
         p->code = i.exit->code;
-        if (i.stage == CTR_DEAD && (i.exit->started || i.exit->lost) && goes_by_itself(p))
+        if (i.stage == CTR_DEAD && (i.exit->started || i.exit->lost) && has_auto_remove(p))
             remove_later(p);
-        sw_timer_start(&p->turn, 0);
+        sw_timer_start(&p->next_job, 0);
     }
 }
 
-void standalone_table_free(struct standalone_table *all)
+void standalone_table_free(struct standalone_table *table)
 {
     struct sw_err err;
 
-    if (all == NULL)
+    if (table == NULL)
         return;
     (void)sw_err_set(&err, SW_E_UNAVAILABLE, "the node agent is shutting down");
-    sw_list_each_safe(l, &all->list)
+    sw_list_each_safe(l, &table->list)
     {
         struct standalone *p = sw_list_entry(l, struct standalone, link);
 
         ctr_claim(p->ctr, NULL, NULL);
-        forget(p, &err);
+        standalone_free(p, &err);
     }
-    sw_free(all);
+    sw_free(table);
 }
 
-void standalone_table_each(const struct standalone_table *all,
+void standalone_table_each(const struct standalone_table *table,
                            void (*visit)(void *arg, const struct standalone *p), void *arg)
 {
-    sw_list_each(l, &all->list) visit(arg, sw_list_entry(l, struct standalone, link));
+    sw_list_each(l, &table->list) visit(arg, sw_list_entry(l, struct standalone, link));
 }
 
-struct standalone *standalone_find(const struct standalone_table *all, const char *id)
+struct standalone *standalone_find(const struct standalone_table *table, const char *id)
 {
-    const struct ctr *ctr = ctr_table_find(all->ctr_table, id);
+    const struct ctr *ctr = ctr_table_find(table->ctr_table, id);
 
-    sw_list_each(l, &all->list)
+    sw_list_each(l, &table->list)
     {
         struct standalone *p = sw_list_entry(l, struct standalone, link);
 
@@ -537,43 +538,43 @@ struct standalone *standalone_find(const struct standalone_table *all, const cha
 
 /* ---- create and rename ----------------------------------------------------------------------- */
 
-static int name_it(const struct standalone_table *all, Swarm__V1__ContainerConfig *spec,
-                   struct sw_err *err)
+static int check_or_make_name(const struct standalone_table *table,
+                              Swarm__V1__ContainerConfig *spec, struct sw_err *err)
 {
     char made[STANDALONE_NAME_MAX];
 
     if (spec->name[0] != '\0')
-        return standalone_name_check(all->ctr_table, spec->name, err);
-    standalone_name_make(all->ctr_table, made);
+        return standalone_name_check(table->ctr_table, spec->name, err);
+    standalone_name_make(table->ctr_table, made);
     return pb_set_string(&spec->name, made) < 0 ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
 }
 
-int standalone_create(struct standalone_table *all, Swarm__V1__ContainerConfig *spec,
+int standalone_create(struct standalone_table *table, Swarm__V1__ContainerConfig *spec,
                       void (*done)(void *arg, const char *id, const struct sw_err *err), void *arg,
                       struct sw_err *err)
 {
     struct standalone *p = NULL;
     struct job *j = NULL;
-    int r = name_it(all, spec, err);
+    int r = check_or_make_name(table, spec, err);
 
     if (r == 0)
-        r = ctr_table_check_log(all->ctr_table, spec, err);
+        r = ctr_table_check_log(table->ctr_table, spec, err);
     if (r < 0) {
         pb_free(spec);
         return r;
     }
-    p = make(all);
+    p = standalone_new(table);
     j = p != NULL ? sw_calloc(1, sizeof(*j)) : NULL;
     if (j == NULL)
         pb_free(spec);
     else
-        p->ctr = ctr_new(all->ctr_table, spec, &ops, p);
+        p->ctr = ctr_new(table->ctr_table, spec, &ops, p);
     (void)sw_err_set(err, -ENOMEM, "create a container");
     if (p == NULL)
         return err->code;
     if (j == NULL || p->ctr == NULL) {
         sw_free(j);
-        forget(p, err);
+        standalone_free(p, err);
         return err->code;
     }
     j->created = done;
@@ -586,9 +587,10 @@ int standalone_create(struct standalone_table *all, Swarm__V1__ContainerConfig *
 
 int standalone_change(struct standalone *p, Swarm__V1__ContainerConfig *spec, struct sw_err *err)
 {
-    const char *was = tell(p).spec->name;
-    int r = strcmp(was, spec->name) != 0 ? standalone_name_check(p->all->ctr_table, spec->name, err)
-                                         : 0;
+    const char *was = get_info(p).spec->name;
+    int r = strcmp(was, spec->name) != 0
+                ? standalone_name_check(p->table->ctr_table, spec->name, err)
+                : 0;
 
     if (r < 0) {
         pb_free(spec);

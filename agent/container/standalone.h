@@ -17,17 +17,17 @@ struct standalone;       /* opaque */
 int standalone_table_new(struct standalone_table **out, struct uv_loop_s *loop,
                          struct ctr_table *ctr_table, struct sw_err *err);
 /** standalone_table_ready() - adoption is complete, so queued requests may run. */
-void standalone_table_ready(struct standalone_table *all);
+void standalone_table_ready(struct standalone_table *table);
 /** standalone_table_free() - release the memory; the containers keep running. Pending requests fail
  * with SW_E_UNAVAILABLE. */
-void standalone_table_free(struct standalone_table *all);
+void standalone_table_free(struct standalone_table *table);
 
 /** standalone_find() - the standalone container with the full id @id, or NULL. Valid until the next
  * loop iteration. */
-struct standalone *standalone_find(const struct standalone_table *all, const char *id);
+struct standalone *standalone_find(const struct standalone_table *table, const char *id);
 struct ctr *standalone_ctr(const struct standalone *p);
 /** standalone_table_each() - @visit must not make requests. */
-void standalone_table_each(const struct standalone_table *all,
+void standalone_table_each(const struct standalone_table *table,
                            void (*visit)(void *arg, const struct standalone *p), void *arg);
 /** standalone_exit_code() - the code of the last exit or failed start. */
 int standalone_exit_code(const struct standalone *p);
@@ -44,7 +44,7 @@ bool standalone_is_running(const struct standalone *p);
  * Return: 0; SW_E_CONFLICT if the name is in use; SW_E_INVALID for a bad name or log driver;
  * -ENOMEM.
  */
-int standalone_create(struct standalone_table *all, Swarm__V1__ContainerConfig *spec,
+int standalone_create(struct standalone_table *table, Swarm__V1__ContainerConfig *spec,
                       void (*done)(void *arg, const char *id, const struct sw_err *err), void *arg,
                       struct sw_err *err);
 /** standalone_change() - ctr_update_config(), with a check of a new name. Return: 0; SW_E_CONFLICT;

@@ -22,7 +22,7 @@ static bool is_valid(const char *name)
     return true;
 }
 
-int standalone_name_check(const struct ctr_table *all, const char *name, struct sw_err *err)
+int standalone_name_check(const struct ctr_table *table, const char *name, struct sw_err *err)
 {
     const struct ctr *ctr;
     struct ctr_info i;
@@ -31,7 +31,7 @@ int standalone_name_check(const struct ctr_table *all, const char *name, struct 
         return sw_err_set(err, SW_E_INVALID,
                           "Invalid container name (%s), only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed",
                           name);
-    ctr = ctr_table_find_by_name(all, name);
+    ctr = ctr_table_find_by_name(table, name);
     if (ctr == NULL)
         return 0;
     ctr_get_info(ctr, &i);
@@ -42,7 +42,7 @@ int standalone_name_check(const struct ctr_table *all, const char *name, struct 
         name, i.id);
 }
 
-void standalone_name_make(const struct ctr_table *all, char out[STANDALONE_NAME_MAX])
+void standalone_name_make(const struct ctr_table *table, char out[STANDALONE_NAME_MAX])
 {
     static const char *const adjectives[] = {
         "amber",  "brisk",  "calm",  "clear", "eager", "early", "fair",  "fresh",
@@ -65,8 +65,8 @@ void standalone_name_make(const struct ctr_table *all, char out[STANDALONE_NAME_
         n = snprintf(out, STANDALONE_NAME_MAX, "%s_%s",
                      adjectives[random[0] % SW_ARRAY_LEN(adjectives)],
                      nouns[random[1] % SW_ARRAY_LEN(nouns)]);
-        if (ctr_table_find_by_name(all, out) != NULL) /* there are only 1024 combinations */
+        if (ctr_table_find_by_name(table, out) != NULL) /* there are only 1024 combinations */
             (void)snprintf(out + n, (size_t)(STANDALONE_NAME_MAX - n), "_%u",
                            random[2] * 256u + random[3]);
-    } while (ctr_table_find_by_name(all, out) != NULL);
+    } while (ctr_table_find_by_name(table, out) != NULL);
 }

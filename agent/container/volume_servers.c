@@ -14,8 +14,8 @@
 
 /* For all lookups of one container. The resolver tries each name server twice, for 5 s each
  * time. */
-#define PATIENCE_MS 30000
-#define AGAIN_MS    500
+#define DEADLINE_MS 30000
+#define RETRY_MS    500
 
 /* ---- volume options -------------------------------------------------------------------------- */
 
@@ -87,7 +87,7 @@ struct servers {
     bool asking; /* a request is pending, and its callback frees the struct if need be */
     bool freed;
     struct sw_timer limit;
-    struct sw_timer again;
+    struct sw_timer retry;
     struct uv_loop_s *loop;
     void (*done)(void *arg, const struct sw_err *err);
     void *arg;
@@ -106,7 +106,7 @@ void volume_servers_free(struct servers *s)
     if (s == NULL)
         return;
     sw_timer_fini(&s->limit);
-    sw_timer_fini(&s->again);
+    sw_timer_fini(&s->retry);
     s->freed = true;
     if (s->asking)
         (void)uv_cancel((uv_req_t *)&s->req);
@@ -128,7 +128,7 @@ static void finish(struct servers *s, const struct sw_err *err)
     void (*done)(void *arg, const struct sw_err *err) = s->done;
 
     sw_timer_stop(&s->limit);
-    sw_timer_stop(&s->again);
+    sw_timer_stop(&s->retry);
     s->done = NULL;
     if (done != NULL)
         done(s->arg, err); /* may free @s */
@@ -142,7 +142,7 @@ static void on_limit(void *arg)
     (void)sw_err_set(&err, -ETIMEDOUT,
                      "the server \"%s\" of a volume can't be looked up: no name server answered "
                      "this node within %d s",
-                     s->v[s->found].name, PATIENCE_MS / 1000);
+                     s->v[s->found].name, DEADLINE_MS / 1000);
     finish(s, &err);
 }
 
@@ -161,7 +161,7 @@ static void keep_address(struct server *v, const struct addrinfo *list)
 
 static int ask(struct servers *s, struct sw_err *err);
 
-static void on_again(void *arg)
+static void on_retry(void *arg)
 {
     struct sw_err err;
 
@@ -187,7 +187,7 @@ static void on_answer(uv_getaddrinfo_t *req, int status, struct addrinfo *list)
         return; /* the deadline has passed */
     if (status == UV_EAI_AGAIN) {
         /* This happens after a boot, before a name server is reachable. */
-        sw_timer_start(&s->again, AGAIN_MS);
+        sw_timer_start(&s->retry, RETRY_MS);
         return;
     }
     if (v->address[0] == '\0')
@@ -249,14 +249,14 @@ int volume_servers_find(struct servers **out, struct uv_loop_s *loop,
     if (s->n > 0)
         r = sw_timer_init(&s->limit, loop, on_limit, s, err);
     if (r == 0 && s->n > 0)
-        r = sw_timer_init(&s->again, loop, on_again, s, err);
+        r = sw_timer_init(&s->retry, loop, on_retry, s, err);
     if (r == 0 && s->n > 0)
         r = ask(s, err);
     if (r < 0 || s->n == 0) {
         volume_servers_free(s);
         return r;
     }
-    sw_timer_start(&s->limit, PATIENCE_MS);
+    sw_timer_start(&s->limit, DEADLINE_MS);
     *out = s;
     return 0;
 }

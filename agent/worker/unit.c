@@ -14,21 +14,21 @@ static void on_step(void *arg)
 static void on_answer(void *arg)
 {
     struct unit *u = arg;
-    unsigned orders = u->unanswered;
+    unsigned ops = u->unanswered;
 
     u->unanswered = 0;
-    if ((orders & SW_BIT(CTR_PREPARE)) != 0)
+    if ((ops & SW_BIT(CTR_PREPARE)) != 0)
         task_on_prepared(u->task, u->refusal.code, &u->refusal);
-    if ((orders & SW_BIT(CTR_STOP)) != 0)
+    if ((ops & SW_BIT(CTR_STOP)) != 0)
         task_on_stopped(u->task, 0, NULL);
-    if ((orders & SW_BIT(CTR_REMOVE)) != 0)
+    if ((ops & SW_BIT(CTR_REMOVE)) != 0)
         task_on_removed(u->task, 0, NULL);
     unit_run(u);
 }
 
-void unit_answer(struct unit *u, enum ctr_op order)
+void unit_answer(struct unit *u, enum ctr_op op)
 {
-    u->unanswered |= SW_BIT(order);
+    u->unanswered |= SW_BIT(op);
     sw_timer_start(&u->answer, 0);
 }
 
@@ -86,7 +86,7 @@ void unit_free(struct unit *u)
         ctr_claim(u->ctr, NULL, NULL);
     volume_wait_remove(u);
     contents_free(u->contents);
-    log_tail_free(u->words);
+    log_tail_free(u->log_tail);
     contents_free(u->reloading);
     sw_timer_fini(&u->step);
     sw_timer_fini(&u->answer);

@@ -25,7 +25,7 @@ struct unit {
     struct task *task;           /* NULL until adoption is complete */
     struct ctr *ctr;             /* NULL before the first prepare and after the removal */
     struct contents *contents;   /* secrets and configs, until the sandbox is created; or NULL */
-    struct log_tail *words;      /* set while the log is read, which delays task_on_stopped() */
+    struct log_tail *log_tail;   /* set while the log is read, which delays task_on_stopped() */
     struct contents *reloading;  /* new secrets and configs for an existing sandbox, or NULL */
     struct volume_user *volumes; /* NULL if it writes to no named volume */
     uint64_t signals_due;        /* see AssignedTask.signals_due */
@@ -61,7 +61,7 @@ struct unit *unit_new(struct worker *w, uint64_t key);
 void unit_run(struct unit *u);
 void unit_free(struct unit *u);
 /* unit_answer() - complete @op in a later loop iteration, for a task without a container. */
-void unit_answer(struct unit *u, enum ctr_op order);
+void unit_answer(struct unit *u, enum ctr_op op);
 /* unit_node() - this node's values for templates; borrowed from the worker. */
 struct template_node unit_node(const struct worker *w);
 /* unit_save() - write the task to the database. */

@@ -90,26 +90,26 @@ static void on_log_tail(void *arg, const char *text)
     struct unit *u = arg;
 
     task_set_output(u->task, text);
-    log_tail_free(u->words);
-    u->words = NULL;
+    log_tail_free(u->log_tail);
+    u->log_tail = NULL;
     task_on_stopped(u->task, 0, NULL);
     unit_run(u);
 }
 
 static void on_stopped(struct unit *u, int result, const struct sw_err *err)
 {
-    if (result == 0 && u->words == NULL && task_is_failing(u->task))
-        u->words = log_tail_read(u->w->o.loop, u->ctr, on_log_tail, u);
-    if (u->words == NULL)
+    if (result == 0 && u->log_tail == NULL && task_is_failing(u->task))
+        u->log_tail = log_tail_read(u->w->o.loop, u->ctr, on_log_tail, u);
+    if (u->log_tail == NULL)
         task_on_stopped(u->task, result, err);
 }
 
-static void on_done(void *arg, enum ctr_op order, const struct sw_err *err)
+static void on_done(void *arg, enum ctr_op op, const struct sw_err *err)
 {
     struct unit *u = arg;
     int result = err != NULL ? err->code : 0;
 
-    switch (order) {
+    switch (op) {
     case CTR_PREPARE:
         task_on_prepared(u->task, result, err);
         break;
@@ -200,10 +200,10 @@ static void drop_files(void *arg)
     u->contents = NULL;
 }
 
-static uint64_t pulls_for(void *arg)
+static uint64_t pull_task(void *arg)
 {
     return ((struct unit *)arg)->key;
 }
 
 const struct ctr_ops unit_ctr_ops = { on_done,     on_ended,  on_health, on_broken,  on_ports,
-                                      on_creating, ask_files, files,     drop_files, pulls_for };
+                                      on_creating, ask_files, files,     drop_files, pull_task };

@@ -19,7 +19,7 @@ static bool has_option(const Swarm__V1__LogDriver *d, const char *key)
 }
 
 /* Source: moby daemon/container.go, mergeAndVerifyLogConfig(). */
-int log_driver_settle(Swarm__V1__LogDriver **d, const Swarm__V1__LogDriver *def)
+int log_driver_apply_default(Swarm__V1__LogDriver **d, const Swarm__V1__LogDriver *def)
 {
     if (*d == NULL && def != NULL) {
         *d = pb_clone(def);

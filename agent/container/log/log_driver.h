@@ -15,7 +15,7 @@ int log_driver_parse(const char *name, const char *const *options, size_t n,
 /** log_driver_apply_default() - use the node's default @def (NULL: json-file) if @d names no
  * driver, and add the default's options if it names the same driver. @d: points to an owned
  * message or NULL. Return: 0; -ENOMEM. */
-int log_driver_settle(Swarm__V1__LogDriver **d, const Swarm__V1__LogDriver *def);
+int log_driver_apply_default(Swarm__V1__LogDriver **d, const Swarm__V1__LogDriver *def);
 /** log_driver_check() - validate a client's choice. @d may be NULL. Return: 0; SW_E_INVALID with
  * dockerd's message; -ENOMEM. */
 int log_driver_check(const Swarm__V1__LogDriver *d, struct sw_err *err);

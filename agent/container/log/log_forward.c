@@ -32,55 +32,55 @@ static const struct sw_restart_policy policy = { .first_ms = 500,
                                                  .stable_ms = 60000 };
 
 struct ctr_log_forwarder {
-    struct ctr *b;
-    struct sw_helper *process;      /* NULL: none runs */
-    int stop;                       /* its standard input: closing it makes the process exit */
-    struct sw_restart restart;      /* during a removal, its timer is the deadline for the flush */
-    void (*removed)(struct ctr *b); /* continues the removal; NULL: none is waiting */
+    struct ctr *ctr;
+    struct sw_helper *process; /* NULL: none runs */
+    int stop;                  /* its standard input: closing it makes the process exit */
+    struct sw_restart restart; /* during a removal, its timer is the deadline for the flush */
+    void (*removed)(struct ctr *ctr); /* continues the removal; NULL: none is waiting */
 };
 
 static void start(struct ctr_log_forwarder *s);
 
-static bool sends(const struct ctr *b)
+static bool sends(const struct ctr *ctr)
 {
-    const Swarm__V1__LogDriver *d = ctr_spec(b)->log_driver;
+    const Swarm__V1__LogDriver *d = ctr_spec(ctr)->log_driver;
 
-    return d != NULL && sw_log_driver_sends(d->name) && b->all->logger != NULL;
+    return d != NULL && sw_log_driver_sends(d->name) && ctr->table->logger != NULL;
 }
 
-static char *target_path(const struct ctr *b)
+static char *target_path(const struct ctr *ctr)
 {
-    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(b);
+    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(ctr);
 
     return bundle != NULL ? sw_asprintf("%s/" WIRE_LOG_TO, bundle) : NULL;
 }
 
 /* ---- the log target -------------------------------------------------------------------------- */
 
-int ctr_log_forward_prepare(const struct ctr *b, const struct spec *spec,
+int ctr_log_forward_prepare(const struct ctr *ctr, const struct spec *spec,
                             const struct image_config *image, struct sw_err *err)
 {
     const struct container_spec *c = spec_container(spec);
-    const struct log_source source = { .ctr = ctr_spec(b),
+    const struct log_source source = { .ctr = ctr_spec(ctr),
                                        .image = image,
                                        .env = c->env,
                                        .argv = c->argv,
-                                       .container_id = b->id,
-                                       .hostname = b->all->hostname,
+                                       .container_id = ctr->id,
+                                       .hostname = ctr->table->hostname,
                                        .created_ns =
-                                           b->created_ns != 0 ? b->created_ns : sw_now_ns() };
+                                           ctr->created_ns != 0 ? ctr->created_ns : sw_now_ns() };
     SW_CLEANUP(sw_buf_fini) struct sw_buf bytes = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *path = NULL;
     SW_CLEANUP(sw_close_ptr) int fd = -1;
     Swarm__V1__LogTarget *t;
     int r;
 
-    if (!sends(b))
+    if (!sends(ctr))
         return 0;
     t = log_target(&source);
     r = t != NULL ? pb_pack(t, &bytes) : -ENOMEM;
     pb_free(t);
-    path = target_path(b);
+    path = target_path(ctr);
     if (r < 0 || path == NULL)
         return sw_err_set(err, -ENOMEM, "prepare a log");
     fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
@@ -92,9 +92,9 @@ int ctr_log_forward_prepare(const struct ctr *b, const struct spec *spec,
 
 /* Without the target file, the next swarmd starts no logger for this container. The file is written
  * again when the container is started again. */
-static void all_is_sent(struct ctr *b)
+static void all_is_sent(struct ctr *ctr)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = b->stage == CTR_DEAD ? target_path(b) : NULL;
+    SW_CLEANUP(sw_free_ptr) char *path = ctr->stage == CTR_DEAD ? target_path(ctr) : NULL;
 
     if (path != NULL)
         (void)unlink(path);
@@ -102,11 +102,11 @@ static void all_is_sent(struct ctr *b)
 
 static void continue_removal(struct ctr_log_forwarder *s)
 {
-    void (*removed)(struct ctr * b) = s->removed;
-    struct ctr *b = s->b;
+    void (*removed)(struct ctr * ctr) = s->removed;
+    struct ctr *ctr = s->ctr;
 
-    ctr_log_forward_free(b);
-    removed(b);
+    ctr_log_forward_free(ctr);
+    removed(ctr);
 }
 
 static void on_logger_exit(void *arg, int64_t status, int sig)
@@ -115,7 +115,7 @@ static void on_logger_exit(void *arg, int64_t status, int sig)
 
     sw_close_ptr(&s->stop);
     if (status != 0 || sig != 0)
-        log_warn("swarm-logger ended container=%.12s status=%lld signal=%d", s->b->id,
+        log_warn("swarm-logger ended container=%.12s status=%lld signal=%d", s->ctr->id,
                  (long long)status, sig);
     if (s->removed != NULL) {
         continue_removal(s);
@@ -123,19 +123,19 @@ static void on_logger_exit(void *arg, int64_t status, int sig)
         (void)sw_restart_later(&s->restart);
     } else {
         sw_backoff_reset(&s->restart.backoff);
-        if (s->b->stage == CTR_RUNNING) /* restarted meanwhile */
+        if (s->ctr->stage == CTR_RUNNING) /* restarted meanwhile */
             start(s);
         else
-            all_is_sent(s->b);
+            all_is_sent(s->ctr);
     }
 }
 
 static int spawn(struct ctr_log_forwarder *s, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(s->b);
-    const char *argv[] = { s->b->all->logger, bundle, NULL };
+    SW_CLEANUP(sw_free_ptr) char *bundle = ctr_bundle(s->ctr);
+    const char *argv[] = { s->ctr->table->logger, bundle, NULL };
     struct sw_helper_options o = {
-        .loop = s->b->all->o.loop, .argv = argv, .on_exit = on_logger_exit, .arg = s
+        .loop = s->ctr->table->o.loop, .argv = argv, .on_exit = on_logger_exit, .arg = s
     };
     int ends[2];
     int r;
@@ -163,7 +163,7 @@ static void start(struct ctr_log_forwarder *s)
         sw_restart_started(&s->restart);
         return;
     }
-    log_error("log of container=%.12s is not sent: %s", s->b->id, err.msg);
+    log_error("log of container=%.12s is not sent: %s", s->ctr->id, err.msg);
     (void)sw_restart_later(&s->restart);
 }
 
@@ -175,44 +175,45 @@ static void on_timer(void *arg)
         start(s);
         return;
     }
-    log_warn("container removed before all of its log was sent container=%.12s", s->b->id);
+    log_warn("container removed before all of its log was sent container=%.12s", s->ctr->id);
     continue_removal(s);
 }
 
 /* ---- for the container ----------------------------------------------------------------------------- */
 
-void ctr_log_forward_start(struct ctr *b)
+void ctr_log_forward_start(struct ctr *ctr)
 {
     struct sw_err err;
 
-    if (!sends(b))
+    if (!sends(ctr))
         return;
-    if (b->sender == NULL) {
-        b->sender = sw_calloc(1, sizeof(*b->sender));
-        if (b->sender == NULL || sw_restart_init(&b->sender->restart, b->all->o.loop, &policy,
-                                                 on_timer, b->sender, &err) < 0) {
-            log_error("no memory to send the log of container=%.12s", b->id);
-            sw_free(b->sender);
-            b->sender = NULL;
+    if (ctr->forwarder == NULL) {
+        ctr->forwarder = sw_calloc(1, sizeof(*ctr->forwarder));
+        if (ctr->forwarder == NULL ||
+            sw_restart_init(&ctr->forwarder->restart, ctr->table->o.loop, &policy, on_timer,
+                            ctr->forwarder, &err) < 0) {
+            log_error("no memory to send the log of container=%.12s", ctr->id);
+            sw_free(ctr->forwarder);
+            ctr->forwarder = NULL;
             return;
         }
-        b->sender->b = b;
-        b->sender->stop = -1;
+        ctr->forwarder->ctr = ctr;
+        ctr->forwarder->stop = -1;
     }
-    start(b->sender);
+    start(ctr->forwarder);
 }
 
-void ctr_log_forward_found(struct ctr *b)
+void ctr_log_forward_resume(struct ctr *ctr)
 {
-    SW_CLEANUP(sw_free_ptr) char *path = sends(b) ? target_path(b) : NULL;
+    SW_CLEANUP(sw_free_ptr) char *path = sends(ctr) ? target_path(ctr) : NULL;
 
     if (path != NULL && access(path, F_OK) == 0)
-        ctr_log_forward_start(b);
+        ctr_log_forward_start(ctr);
 }
 
-bool ctr_log_forward_rest(struct ctr *b, void (*then)(struct ctr *b))
+bool ctr_log_forward_drain(struct ctr *ctr, void (*then)(struct ctr *ctr))
 {
-    struct ctr_log_forwarder *s = b->sender;
+    struct ctr_log_forwarder *s = ctr->forwarder;
 
     if (s == NULL || s->process == NULL)
         return false;
@@ -221,13 +222,13 @@ bool ctr_log_forward_rest(struct ctr *b, void (*then)(struct ctr *b))
     return true;
 }
 
-void ctr_log_forward_free(struct ctr *b)
+void ctr_log_forward_free(struct ctr *ctr)
 {
-    struct ctr_log_forwarder *s = b->sender;
+    struct ctr_log_forwarder *s = ctr->forwarder;
 
     if (s == NULL)
         return;
-    b->sender = NULL;
+    ctr->forwarder = NULL;
     sw_helper_detach(s->process);
     sw_close_ptr(&s->stop);
     sw_timer_fini(&s->restart.timer);

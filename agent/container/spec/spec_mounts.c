@@ -9,15 +9,15 @@
 #include "common/base/macro.h"
 #include "common/crypto/secret.h"
 
-static bool volume_name_is_good(const char *s)
+static bool is_valid_volume_name(const char *s)
 {
     if (strlen(s) < 2 || strlen(s) > 200)
         return false;
     for (const char *p = s; *p != '\0'; p++) {
-        bool plain =
+        bool alphanumeric =
             (*p >= '0' && *p <= '9') || (*p >= 'a' && *p <= 'z') || (*p >= 'A' && *p <= 'Z');
 
-        if (!plain && (p == s || strchr("_.-", *p) == NULL))
+        if (!alphanumeric && (p == s || strchr("_.-", *p) == NULL))
             return false;
     }
     return true;
@@ -46,7 +46,7 @@ static const char *option(const Swarm__V1__Mount *m, const char *key)
     return "";
 }
 
-static bool has_word(const char *list, const char *word)
+static bool has_option(const char *list, const char *word)
 {
     size_t n = strlen(word);
 
@@ -68,11 +68,11 @@ static int mount_device(struct spec *s, const struct spec_input *in, const Swarm
         volume_servers_name(m, server) ? volume_servers_address(in->servers, server) : NULL;
 
     out->source = option(m, "device");
-    if (has_word(o, "bind") || has_word(o, "rbind")) {
+    if (has_option(o, "bind") || has_option(o, "rbind")) {
         out->type = CONTAINER_MOUNT_BIND;
-        out->non_recursive = !has_word(o, "rbind");
+        out->non_recursive = !has_option(o, "rbind");
         /* the volume itself is read-only, so nothing can be copied into it */
-        if (has_word(o, "ro")) {
+        if (has_option(o, "ro")) {
             out->read_only = true;
             out->copy_up = false;
         }
@@ -88,7 +88,7 @@ static int mount_device(struct spec *s, const struct spec_input *in, const Swarm
 
 /* The directory of anonymous volumes: in this container's bundle, or in that of the container that
  * owns the volume (--volumes-from). */
-static char *folder_of(const struct spec_input *in, const Swarm__V1__Mount *m)
+static char *anonymous_volumes_dir(const struct spec_input *in, const Swarm__V1__Mount *m)
 {
     const char *end = strrchr(in->bundle, '/');
 
@@ -100,7 +100,7 @@ static char *folder_of(const struct spec_input *in, const Swarm__V1__Mount *m)
 static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm__V1__Mount *m,
                         struct container_mount *out, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *own = folder_of(in, m);
+    SW_CLEANUP(sw_free_ptr) char *own = anonymous_volumes_dir(in, m);
     const char *volumes = in->volumes_dir;
     const char *name = m->source;
     const char *dir;
@@ -111,7 +111,7 @@ static int mount_volume(struct spec *s, const struct spec_input *in, const Swarm
         name = anonymous_name(s, in, out->target);
     if (name == NULL || own == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    if (!volume_name_is_good(name))
+    if (!is_valid_volume_name(name))
         return sw_err_set(err, SW_E_INVALID,
                           "create %s: \"%s\" includes invalid characters for a local volume name, "
                           "only \"[a-zA-Z0-9][a-zA-Z0-9_.-]\" are allowed. If you intended to pass "

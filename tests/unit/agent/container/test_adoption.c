@@ -64,7 +64,7 @@ static void sql(const struct world *w, const char *text, const char *want)
 static void restart(struct world *w, const char *text)
 {
     world_end(w);
-    w->orders[0] = w->told[0] = '\0';
+    w->calls[0] = w->states[0] = '\0';
     if (text != NULL)
         sql(w, text, NULL);
     world_begin(w);
@@ -75,7 +75,7 @@ static void restart(struct world *w, const char *text)
 
 static void expect_stage(const struct world *w, size_t i, enum ctr_stage stage, int exit_code)
 {
-    const struct ctr *ctr = ctr_table_find(w->ctr_table, w->body[i].id);
+    const struct ctr *ctr = ctr_table_find(w->ctr_table, w->sandbox[i].id);
     struct ctr_info info;
 
     assert_non_null(ctr);
@@ -93,10 +93,10 @@ static void standalone_containers_are_adopted_in_every_stage(void **state)
     (void)make(w, "", false);
     (void)make(w, "", true);
     (void)make(w, "", true);
-    world_exit(&w->body[2], 3);
-    w->body[3].removed = true;
+    world_exit(&w->sandbox[2], 3);
+    w->sandbox[3].removed = true;
     restart(w, NULL);
-    world_ordered(w, "readopt, readopt, ");
+    world_expect_calls(w, "readopt, readopt, ");
     expect_stage(w, 0, CTR_RUNNING, 0);
     expect_stage(w, 1, CTR_PREPARED, 0);
     expect_stage(w, 2, CTR_DEAD, 3);
@@ -110,8 +110,8 @@ static void removed_container_is_not_adopted(void **state)
     ctr_remove(make(w, "", false));
     world_settle(w);
     restart(w, NULL);
-    world_ordered(w, "");
-    assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
+    world_expect_calls(w, "");
+    assert_null(ctr_table_find(w->ctr_table, w->sandbox[0].id));
 }
 
 /* With --restart always it would be started again without its files. */
@@ -121,8 +121,8 @@ static void container_whose_removal_was_interrupted_is_not_adopted(void **state)
 
     ctr_remove(make(w, "", false));
     restart(w, NULL);
-    world_ordered(w, "");
-    assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
+    world_expect_calls(w, "");
+    assert_null(ctr_table_find(w->ctr_table, w->sandbox[0].id));
 }
 
 static void task_claims_its_container(void **state)
@@ -132,12 +132,12 @@ static void task_claims_its_container(void **state)
     (void)world_run(w);
     (void)make(w, "", true);
     restart(w, NULL);
-    world_told(w, "");
+    world_expect_states(w, "");
     expect_stage(w, 0, CTR_RUNNING, 0);
     expect_stage(w, 1, CTR_RUNNING, 0);
     world_assign(w, STATE(SHUTDOWN));
     world_settle(w);
-    world_told(w, "SHUTDOWN, ");
+    world_expect_states(w, "SHUTDOWN, ");
     expect_stage(w, 0, CTR_DEAD, 143);
     expect_stage(w, 1, CTR_RUNNING, 0);
 }
@@ -148,10 +148,10 @@ static void unclaimed_container_is_killed_and_removed(void **state)
 
     (void)make(w, "task", true);
     restart(w, NULL);
-    world_ordered(w, "sweep, remove, ");
-    assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
+    world_expect_calls(w, "sweep, remove, ");
+    assert_null(ctr_table_find(w->ctr_table, w->sandbox[0].id));
     restart(w, NULL);
-    world_ordered(w, "");
+    world_expect_calls(w, "");
 }
 
 static void swarmd_may_exit_during_adoption(void **state)
@@ -181,16 +181,16 @@ static void changed_port_is_saved_for_the_next_swarmd(void **state)
     publish(w);
     (void)world_run(w);
     world_end(w);
-    w->orders[0] = '\0';
+    w->calls[0] = '\0';
     w->taken_by_others = 32768;
     world_begin(w);
     test_clock_pass(0);
     world_answer(w);
     world_fail(w, SW_E_NOT_FOUND, "its interface is gone");
     world_settle(w);
-    world_ordered(w, "readopt 6/32768->80, attach again 6/32768->80, ");
+    world_expect_calls(w, "readopt 6/32768->80, attach again 6/32768->80, ");
     restart(w, NULL);
-    world_ordered(w, "readopt 6/32769->80, ");
+    world_expect_calls(w, "readopt 6/32769->80, ");
 }
 
 /* ---- other versions -------------------------------------------------------------------------- */
@@ -204,26 +204,26 @@ static void containers_are_imported_from_an_older_database(void **state)
     (void)world_run(w);
     for (unsigned i = 0; i < 2; i++) { /* the second time, the new record is used */
         restart(w, i == 0 ? "DROP TABLE containers" : NULL);
-        world_ordered(w, "readopt 6/32768->80, ");
-        world_told(w, "");
+        world_expect_calls(w, "readopt 6/32768->80, ");
+        world_expect_states(w, "");
         expect_stage(w, 0, CTR_RUNNING, 0);
     }
     world_assign(w, STATE(SHUTDOWN));
     world_settle(w);
-    world_told(w, "SHUTDOWN, ");
+    world_expect_states(w, "SHUTDOWN, ");
 }
 
 static void exit_before_the_upgrade_is_reported(void **state)
 {
     struct world *w = *state;
-    struct world_body *body = world_run(w);
+    struct world_sandbox *sandbox = world_run(w);
 
     world_end(w);
-    world_exit(body, 3);
+    world_exit(sandbox, 3);
     sql(w, "DROP TABLE containers", NULL);
     world_begin(w);
     world_settle(w);
-    world_told(w, "FAILED, ");
+    world_expect_states(w, "FAILED, ");
     assert_int_equal(w->exit_code, 3);
 }
 
@@ -233,7 +233,7 @@ static void an_older_version_finds_the_container_of_each_task(void **state)
 
     (void)world_run(w);
     world_end(w);
-    sql(w, "SELECT container FROM tasks WHERE key = 7", w->body[0].id);
+    sql(w, "SELECT container FROM tasks WHERE key = 7", w->sandbox[0].id);
     sql(w, "SELECT image FROM tasks WHERE key = 7", "sha256:1");
     world_begin(w);
 }
@@ -242,17 +242,17 @@ static void an_older_version_finds_the_container_of_each_task(void **state)
 static void container_replaced_by_an_older_version_is_removed(void **state)
 {
     struct world *w = *state;
-    struct world_body *body = &w->body[1];
+    struct world_sandbox *sandbox = &w->sandbox[1];
 
     (void)world_run(w);
-    *body = w->body[0];
-    body->handle = NULL;
-    memset(body->id, 'f', CONTAINER_ID_CHARS);
-    w->n_bodies++;
+    *sandbox = w->sandbox[0];
+    sandbox->handle = NULL;
+    memset(sandbox->id, 'f', CONTAINER_ID_CHARS);
+    w->n_sandboxes++;
     restart(w, "UPDATE tasks SET container = replace(hex(zeroblob(32)), '0', 'f')");
-    world_ordered(w, "readopt, sweep, remove, ");
-    world_told(w, "");
-    assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
+    world_expect_calls(w, "readopt, sweep, remove, ");
+    world_expect_states(w, "");
+    assert_null(ctr_table_find(w->ctr_table, w->sandbox[0].id));
     expect_stage(w, 1, CTR_RUNNING, 0);
 }
 
@@ -267,9 +267,9 @@ static void nothing_is_removed_while_a_record_is_unreadable(void **state)
     (void)make(w, "", true);
     for (unsigned i = 0; i < 2; i++) {
         restart(w, broken[i]);
-        assert_int_equal(w->body[0].state, CONTAINER_RUNNING);
-        assert_int_equal(w->body[1].state, CONTAINER_RUNNING);
-        assert_false(w->body[0].removed || w->body[1].removed);
+        assert_int_equal(w->sandbox[0].state, CONTAINER_RUNNING);
+        assert_int_equal(w->sandbox[1].state, CONTAINER_RUNNING);
+        assert_false(w->sandbox[0].removed || w->sandbox[1].removed);
     }
 }
 

@@ -9,8 +9,8 @@
 
 static struct {
     struct ctr *ctr;
-    char heard[512]; /* "prepared, started, exit 3, " */
-    bool named;
+    char answers[512]; /* "prepared, started, exit 3, " */
+    bool creating;
     bool refuses; /* the owner cannot save the container's id */
     bool has_files;
     unsigned dropped;
@@ -18,14 +18,14 @@ static struct {
 
 static void record(const char *what)
 {
-    assert_true(strlen(own.heard) + strlen(what) + 3 < sizeof(own.heard));
-    strcat(strcat(own.heard, what), ", ");
+    assert_true(strlen(own.answers) + strlen(what) + 3 < sizeof(own.answers));
+    strcat(strcat(own.answers, what), ", ");
 }
 
-static void heard(const char *want)
+static void expect_answers(const char *want)
 {
-    assert_string_equal(own.heard, want);
-    own.heard[0] = '\0';
+    assert_string_equal(own.answers, want);
+    own.answers[0] = '\0';
 }
 
 static void on_done(void *arg, enum ctr_op order, const struct sw_err *err)
@@ -67,7 +67,7 @@ static int on_creating(void *arg, const char *id, const char *image_id, struct s
     (void)arg;
     assert_int_equal(strlen(id), CONTAINER_ID_CHARS);
     assert_string_equal(image_id, "sha256:1");
-    own.named = true;
+    own.creating = true;
     return own.refuses ? sw_err_set(err, SW_E_INTERNAL, "no room") : 0;
 }
 
@@ -95,7 +95,7 @@ static void drop_files(void *arg)
 static const struct ctr_ops ops = { .done = on_done,
                                     .ended = on_ended,
                                     .ports = on_ports,
-                                    .named = on_creating,
+                                    .creating = on_creating,
                                     .ask_files = ask_files,
                                     .files = files,
                                     .drop_files = drop_files };
@@ -135,33 +135,33 @@ static void container_is_prepared_started_stopped_and_removed(void **state)
     struct ctr_info i;
 
     ctr_prepare(own.ctr);
-    world_ordered(w, "create, ");
-    assert_true(own.named);
+    world_expect_calls(w, "create, ");
+    assert_true(own.creating);
     world_answer(w);
-    world_ordered(w, "attach 6/0->80, ");
-    heard("");
+    world_expect_calls(w, "attach 6/0->80, ");
+    expect_answers("");
     world_answer(w);
-    heard("port 32768, prepared, ");
+    expect_answers("port 32768, prepared, ");
     assert_int_equal(stage(), CTR_PREPARED);
     ctr_start(own.ctr);
-    world_ordered(w, "start, ");
+    world_expect_calls(w, "start, ");
     world_answer(w);
-    heard("started, ");
+    expect_answers("started, ");
     ctr_get_info(own.ctr, &i);
     assert_int_equal(i.stage, CTR_RUNNING);
-    assert_int_equal(i.pid, w->body[0].pid);
+    assert_int_equal(i.pid, w->sandbox[0].pid);
     assert_string_equal(i.spec->name, "web");
-    assert_ptr_equal(ctr_table_find(w->ctr_table, w->body[0].id), own.ctr);
+    assert_ptr_equal(ctr_table_find(w->ctr_table, w->sandbox[0].id), own.ctr);
     ctr_stop(own.ctr, 1500);
-    world_ordered(w, "stop 0 1500, ");
+    world_expect_calls(w, "stop 0 1500, ");
     world_settle(w);
-    heard("exit 143, stopped, ");
-    world_ordered(w, "detach, ");
+    expect_answers("exit 143, stopped, ");
+    world_expect_calls(w, "detach, ");
     ctr_remove(own.ctr);
     world_settle(w);
-    heard("removed, ");
-    world_ordered(w, "remove, ");
-    assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
+    expect_answers("removed, ");
+    world_expect_calls(w, "remove, ");
+    assert_null(ctr_table_find(w->ctr_table, w->sandbox[0].id));
 }
 
 static void stop_during_the_image_fetch_creates_no_sandbox(void **state)
@@ -170,17 +170,17 @@ static void stop_during_the_image_fetch_creates_no_sandbox(void **state)
 
     w->no_image = true;
     ctr_prepare(own.ctr);
-    world_ordered(w, "fetch web:1, ");
+    world_expect_calls(w, "fetch web:1, ");
     assert_int_equal(stage(), CTR_FETCHING);
     ctr_stop(own.ctr, 0);
     test_clock_pass(0);
-    heard("not, prepared, stopped before it was prepared, stopped, ");
+    expect_answers("not, prepared, stopped before it was prepared, stopped, ");
     world_settle(w); /* the fetch completes anyway */
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     ctr_remove(own.ctr);
     world_settle(w);
-    heard("removed, ");
-    assert_false(own.named);
+    expect_answers("removed, ");
+    assert_false(own.creating);
 }
 
 static void stop_during_creation_ends_the_sandbox_unstarted(void **state)
@@ -190,13 +190,13 @@ static void stop_during_creation_ends_the_sandbox_unstarted(void **state)
     ctr_prepare(own.ctr);
     ctr_stop(own.ctr, 0);
     test_clock_pass(0);
-    heard("");
-    world_ordered(w, "create, ");
+    expect_answers("");
+    world_expect_calls(w, "create, ");
     world_answer(w);
-    heard("not, prepared, stopped before it was prepared, ");
-    world_ordered(w, "stop 0 0, ");
+    expect_answers("not, prepared, stopped before it was prepared, ");
+    world_expect_calls(w, "stop 0 0, ");
     world_settle(w);
-    heard("exit 143, stopped, ");
+    expect_answers("exit 143, stopped, ");
 }
 
 static void files_are_held_until_the_sandbox_is_created(void **state)
@@ -207,13 +207,13 @@ static void files_are_held_until_the_sandbox_is_created(void **state)
     own.has_files = true;
     ctr_prepare(own.ctr);
     world_settle(w);
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     assert_int_equal(own.dropped, 0);
     ctr_files_ready(own.ctr, &none);
-    heard("files, ");
+    expect_answers("files, ");
     assert_int_equal(own.dropped, 1);
     world_settle(w);
-    heard("port 32768, prepared, ");
+    expect_answers("port 32768, prepared, ");
 }
 
 static void stop_drops_the_files(void **state)
@@ -225,7 +225,7 @@ static void stop_drops_the_files(void **state)
     ctr_stop(own.ctr, 0);
     assert_int_equal(own.dropped, 1);
     world_settle(w);
-    heard("not, prepared, stopped before it was prepared, stopped, ");
+    expect_answers("not, prepared, stopped before it was prepared, stopped, ");
 }
 
 /* As on a full disk. After a restart of swarmd, the container would have no owner. */
@@ -236,8 +236,8 @@ static void no_sandbox_is_created_if_the_owner_cannot_save_the_id(void **state)
     own.refuses = true;
     ctr_prepare(own.ctr);
     world_settle(w);
-    heard("not, prepared, no room, ");
-    world_ordered(w, "");
+    expect_answers("not, prepared, no room, ");
+    world_expect_calls(w, "");
 }
 
 static void dead_container_is_created_again_after_a_reset(void **state)
@@ -248,16 +248,16 @@ static void dead_container_is_created_again_after_a_reset(void **state)
     world_settle(w);
     ctr_start(own.ctr);
     world_settle(w);
-    world_exit(&w->body[0], 3);
-    heard("port 32768, prepared, started, exit 3, ");
-    w->orders[0] = '\0';
+    world_exit(&w->sandbox[0], 3);
+    expect_answers("port 32768, prepared, started, exit 3, ");
+    w->calls[0] = '\0';
     ctr_reset(own.ctr);
     ctr_prepare(own.ctr);
     world_settle(w);
     ctr_start(own.ctr);
     world_settle(w);
-    world_ordered(w, "create again, attach 6/32768->80, start, ");
-    heard("port 32768, prepared, started, ");
+    world_expect_calls(w, "create again, attach 6/32768->80, start, ");
+    expect_answers("port 32768, prepared, started, ");
 }
 
 static void exit_during_the_start_fails_the_start(void **state)
@@ -267,11 +267,12 @@ static void exit_during_the_start_fails_the_start(void **state)
     ctr_prepare(own.ctr);
     world_settle(w);
     ctr_start(own.ctr);
-    world_exit(&w->body[0], 137);
-    heard("port 32768, prepared, not, started, the container ended before it was started, ");
+    world_exit(&w->sandbox[0], 137);
+    expect_answers(
+        "port 32768, prepared, not, started, the container ended before it was started, ");
     ctr_remove(own.ctr);
     world_settle(w);
-    heard("removed, ");
+    expect_answers("removed, ");
 }
 
 static void container_works_without_an_owner(void **state)
@@ -283,12 +284,12 @@ static void container_works_without_an_owner(void **state)
     world_settle(w);
     ctr_start(own.ctr);
     world_settle(w);
-    world_exit(&w->body[0], 0);
+    world_exit(&w->sandbox[0], 0);
     assert_int_equal(stage(), CTR_DEAD);
     ctr_remove(own.ctr);
     world_settle(w);
-    assert_null(ctr_table_find(w->ctr_table, w->body[0].id));
-    heard("");
+    assert_null(ctr_table_find(w->ctr_table, w->sandbox[0].id));
+    expect_answers("");
 }
 
 int main(void)

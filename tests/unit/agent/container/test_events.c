@@ -49,7 +49,7 @@ static void on_ended(void *arg)
     (void)arg;
 }
 
-static void heard(const char *want)
+static void expect_events(const char *want)
 {
     assert_string_equal(t.got, want);
     t.got[0] = '\0';
@@ -101,10 +101,10 @@ static void run(struct world *w)
 {
     ctr_prepare(t.ctr);
     world_settle(w);
-    heard("create, ");
+    expect_events("create, ");
     ctr_start(t.ctr);
     world_settle(w);
-    heard("start, ");
+    expect_events("start, ");
 }
 
 static void stop_emits_kill_die_and_stop(void **state)
@@ -114,10 +114,10 @@ static void stop_emits_kill_die_and_stop(void **state)
     run(w);
     ctr_stop(t.ctr, 1500);
     world_settle(w);
-    heard("kill signal=2, die exitCode=143, stop, ");
+    expect_events("kill signal=2, die exitCode=143, stop, ");
     ctr_remove(t.ctr);
     world_settle(w);
-    heard("destroy, ");
+    expect_events("destroy, ");
     end(w);
 }
 
@@ -129,9 +129,9 @@ static void stop_without_a_grace_period_emits_no_stop_signal(void **state)
     run(w);
     ctr_stop(t.ctr, 0);
     test_clock_pass(0);
-    heard("");
+    expect_events("");
     world_settle(w);
-    heard("die exitCode=143, stop, ");
+    expect_events("die exitCode=143, stop, ");
     end(w);
 }
 
@@ -140,14 +140,14 @@ static void restart_emits_no_second_create(void **state)
     struct world *w = begin(state);
 
     run(w);
-    world_exit(&w->body[0], 3);
-    heard("die exitCode=3, ");
+    world_exit(&w->sandbox[0], 3);
+    expect_events("die exitCode=3, ");
     ctr_reset(t.ctr);
     ctr_prepare(t.ctr);
     world_settle(w);
     ctr_start(t.ctr);
     world_settle(w);
-    heard("start, ");
+    expect_events("start, ");
     end(w);
 }
 
@@ -157,13 +157,13 @@ static void container_that_never_ran_emits_no_die(void **state)
 
     ctr_prepare(t.ctr);
     world_settle(w);
-    heard("create, ");
+    expect_events("create, ");
     ctr_stop(t.ctr, 0);
     world_settle(w);
-    heard("");
+    expect_events("");
     ctr_remove(t.ctr);
     world_settle(w);
-    heard("destroy, ");
+    expect_events("destroy, ");
     end(w);
 }
 

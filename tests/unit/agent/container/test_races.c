@@ -36,7 +36,7 @@ static void on_wait_over(struct ctr_wait *w, int code)
 
 static struct ctr *the_ctr(void)
 {
-    return ctr_table_find(world.ctr_table, world.body[0].id);
+    return ctr_table_find(world.ctr_table, world.sandbox[0].id);
 }
 
 static struct ctr_info info(void)
@@ -52,7 +52,8 @@ static void request(enum standalone_action what, int signo)
     const struct standalone_request r = { .what = what, .signo = signo, .done = on_done };
     struct sw_err err;
 
-    assert_int_equal(standalone_request(standalone_find(t.table, world.body[0].id), &r, &err), 0);
+    assert_int_equal(standalone_request(standalone_find(t.table, world.sandbox[0].id), &r, &err),
+                     0);
     test_clock_pass(0);
 }
 
@@ -104,7 +105,7 @@ static void restart_swarmd(void)
     if (world.open != NULL)
         world_answer(&world);
     test_clock_pass(50);
-    world.orders[0] = world.told[0] = '\0';
+    world.calls[0] = world.states[0] = '\0';
 }
 
 static int teardown(void **state)
@@ -143,7 +144,7 @@ static void stop_that_cannot_be_sent_is_retried(void **state)
     test_clock_pass(1000);
     world_settle(w);
     assert_int_equal(t.succeeded, 2);
-    assert_int_equal(w->body[0].state, CONTAINER_DEAD);
+    assert_int_equal(w->sandbox[0].state, CONTAINER_DEAD);
 }
 
 /* ---- network connect ------------------------------------------------------------------------- */
@@ -156,7 +157,7 @@ static void network_connected_during_the_start_is_attached(void **state)
     connect_to_lan();
     world_settle(w);
     assert_int_equal(t.succeeded, 2);
-    assert_int_equal(w->body[0].n_networks, 1);
+    assert_int_equal(w->sandbox[0].n_networks, 1);
 }
 
 static void network_connected_during_adoption_is_attached(void **state)
@@ -168,7 +169,7 @@ static void network_connected_during_adoption_is_attached(void **state)
     restart_swarmd();
     connect_to_lan();
     world_settle(w);
-    assert_int_equal(w->body[0].n_networks, 1);
+    assert_int_equal(w->sandbox[0].n_networks, 1);
 }
 
 static void rename_during_a_connect_is_kept(void **state)
@@ -191,7 +192,7 @@ static void wait_ends_when_a_restarting_container_is_stopped(void **state)
 
     start_container(true, false);
     world_settle(w);
-    world_exit(&w->body[0], 1);
+    world_exit(&w->sandbox[0], 1);
     assert_true(ctr_wait(the_ctr(), &wait));
     request(STANDALONE_STOP, 0);
     assert_int_equal(t.waits_over, 1);
@@ -207,9 +208,9 @@ static void restart_with_a_signal_after_a_timed_out_stop_starts_once(void **stat
     test_clock_pass(12000);
     assert_int_equal(t.failed, 1);
     request(STANDALONE_RESTART, SIGINT);
-    w->orders[0] = '\0';
+    w->calls[0] = '\0';
     world_settle(w);
-    world_ordered(w, "detach, create again, attach, start, ");
+    world_expect_calls(w, "detach, create again, attach, start, ");
     assert_int_equal(t.succeeded, 2);
 }
 
@@ -223,9 +224,9 @@ static void auto_remove_applies_to_an_exit_right_after_a_restart(void **state)
     for (unsigned i = 0; i < 3; i++) /* stop, create, attach */
         world_answer(w);
     world_answer_now(w);
-    world_exit(&w->body[0], 0);
+    world_exit(&w->sandbox[0], 0);
     world_settle(w);
-    assert_true(w->body[0].removed);
+    assert_true(w->sandbox[0].removed);
 }
 
 /* ---- restarts of swarmd ---------------------------------------------------------------------- */
@@ -255,8 +256,8 @@ static void container_that_starts_after_its_adoption_is_killed(void **state)
     struct world *w = *state;
 
     adopt_during_the_start(w);
-    world_start_late(&w->body[0], &(struct sw_err){ 0 });
-    world_ordered(w, "stop 9 0, ");
+    world_start_late(&w->sandbox[0], &(struct sw_err){ 0 });
+    world_expect_calls(w, "stop 9 0, ");
     world_settle(w);
     assert_int_equal(info().stage, CTR_DEAD);
 }
@@ -272,10 +273,10 @@ static void late_failure_of_an_earlier_start_fails_the_start_in_progress(void **
     t.failed = 0;
     request(STANDALONE_START, 0);
     (void)sw_err_set(&err, SW_E_INVALID, "exec: not found");
-    world_start_late(&w->body[0], &err);
+    world_start_late(&w->sandbox[0], &err);
     world_settle(w);
     assert_int_equal(t.failed, 1);
-    assert_int_equal(w->body[0].network, WORLD_DETACHED);
+    assert_int_equal(w->sandbox[0].network, WORLD_DETACHED);
 }
 
 /* The fake sandbox refuses to start a container without these files. */
@@ -285,7 +286,7 @@ static void task_adopted_before_its_attach_ended_gets_hosts_and_resolv_conf(void
 
     for (unsigned created = 0; created < 2; created++) {
         w->task.key++;
-        w->n_bodies = 0;
+        w->n_sandboxes = 0;
         world_assign(w, STATE(RUNNING));
         if (created)
             world_answer(w);

@@ -62,7 +62,7 @@ static struct {
     uint64_t last_task;
     unsigned created; /* containers so far */
     unsigned n_calls;
-    unsigned answers[STEPS + WORLD_BODIES]; /* for each standalone request and network change */
+    unsigned answers[STEPS + WORLD_SANDBOXES]; /* for each standalone request and network change */
     struct ctr_wait wait;
     struct ctr *waited_for;
     struct lookup lookups[LOOKUPS_MAX];
@@ -226,7 +226,7 @@ static Swarm__V1__ContainerConfig *random_config(const char *owner)
 
 static bool may_create(void)
 {
-    return t.created < WORLD_BODIES - SLOTS;
+    return t.created < WORLD_SANDBOXES - SLOTS;
 }
 
 /* ---- direct callers -------------------------------------------------------------------------- */
@@ -343,7 +343,7 @@ static void on_wait_over(struct ctr_wait *w, int code)
 }
 
 struct standalones {
-    struct ctr *v[WORLD_BODIES];
+    struct ctr *v[WORLD_SANDBOXES];
     size_t n;
 };
 
@@ -486,19 +486,19 @@ static void step_task(struct assignment *task)
 
 /* ---- the node -------------------------------------------------------------------------------- */
 
-static bool is_alive(const struct world_body *b)
+static bool is_alive(const struct world_sandbox *b)
 {
     return b != NULL && b->state != CONTAINER_DEAD;
 }
 
-static struct world_body *random_living(void)
+static struct world_sandbox *random_living(void)
 {
-    struct world_body *living[WORLD_BODIES];
+    struct world_sandbox *living[WORLD_SANDBOXES];
     size_t n = 0;
 
-    for (size_t i = 0; i < world.n_bodies; i++)
-        if (is_alive(&world.body[i]))
-            living[n++] = &world.body[i];
+    for (size_t i = 0; i < world.n_sandboxes; i++)
+        if (is_alive(&world.sandbox[i]))
+            living[n++] = &world.sandbox[i];
     return n > 0 ? living[below(n)] : NULL;
 }
 
@@ -534,8 +534,8 @@ static void restart_swarmd(void)
     const bool reboot = one_in(6);
 
     stop_swarmd();
-    for (size_t i = 0; i < world.n_bodies; i++) {
-        struct world_body *b = &world.body[i];
+    for (size_t i = 0; i < world.n_sandboxes; i++) {
+        struct world_sandbox *b = &world.sandbox[i];
 
         if (is_alive(b) && (reboot || one_in(8))) {
             world_exit_now(b, (int)below(2));
@@ -549,7 +549,7 @@ static void restart_swarmd(void)
 /* After every step. */
 static void check_step(void)
 {
-    world.orders[0] = world.told[0] = '\0';
+    world.calls[0] = world.states[0] = '\0';
     if (world.begun > 0 && !t.adopted) {
         t.adopted = true;
         standalone_table_ready(t.standalone);
@@ -611,7 +611,7 @@ static void check_task(void *arg, const struct worker_task *task)
     assert_true(runs == (task->status->state == STATE(RUNNING)));
 }
 
-static void check_container(const struct ctr *ctr, const struct world_body *b)
+static void check_container(const struct ctr *ctr, const struct world_sandbox *b)
 {
     const Swarm__V1__ContainerConfig *s = ctr_spec(ctr);
     const enum container_state state = b != NULL ? b->state : CONTAINER_DEAD;
@@ -646,8 +646,8 @@ static void check_settled(void)
         assert_int_equal(t.owner[i].open, 0);
     if (t.waited_for != NULL && t.wait.until == CTR_NOT_RUNNING)
         assert_int_equal(t.waited_for->stage, CTR_RUNNING);
-    for (size_t i = 0; i < world.n_bodies; i++) {
-        const struct world_body *b = &world.body[i];
+    for (size_t i = 0; i < world.n_sandboxes; i++) {
+        const struct world_sandbox *b = &world.sandbox[i];
         const struct ctr *ctr = ctr_table_find(world.ctr_table, b->id);
 
         assert_true((ctr == NULL) == b->removed);
@@ -684,7 +684,7 @@ static void step(void)
 {
     static const unsigned pauses_ms[] = { 50, 100, 250, 1000, 4000, 14000 };
     const unsigned what = below(200);
-    struct world_body *b = random_living();
+    struct world_sandbox *b = random_living();
 
     if (what < 62)
         world_answer_nth(&world, below(16), outcome());

@@ -42,14 +42,14 @@ static struct ctr *begin(struct world *w, Swarm__V1__ContainerRestart__When when
     world_settle(w);
     ctr_start(ctr);
     world_settle(w);
-    w->orders[0] = '\0';
+    w->calls[0] = '\0';
     answers = 0;
     return ctr;
 }
 
 static void ends(struct world *w, int code)
 {
-    world_exit(&w->body[0], code);
+    world_exit(&w->sandbox[0], code);
 }
 
 /* Expects the calls in @want exactly @ms after the exit. */
@@ -57,16 +57,16 @@ static void follows(struct world *w, uint64_t ms, const char *want)
 {
     test_clock_pass(ms - 1);
     world_settle(w);
-    world_ordered(w, "detach, ");
+    world_expect_calls(w, "detach, ");
     test_clock_pass(1);
     world_settle(w);
-    world_ordered(w, want + strlen("detach, "));
+    world_expect_calls(w, want + strlen("detach, "));
 }
 
 static void restart_agent(struct world *w)
 {
     world_end(w);
-    w->orders[0] = '\0';
+    w->calls[0] = '\0';
     world_begin(w);
     world_settle(w);
     test_clock_pass(100);
@@ -99,7 +99,7 @@ static void on_failure_does_not_restart_after_a_success(void **state)
     follows(w, 100, again);
     ends(w, 0);
     test_clock_pass(60000);
-    world_ordered(w, "detach, ");
+    world_expect_calls(w, "detach, ");
 }
 
 static void on_failure_stops_at_the_maximum_count(void **state)
@@ -113,9 +113,9 @@ static void on_failure_stops_at_the_maximum_count(void **state)
     follows(w, 200, again);
     ends(w, 3);
     test_clock_pass(60000);
-    world_ordered(w, "detach, ");
+    world_expect_calls(w, "detach, ");
     restart_agent(w);
-    world_ordered(w, "");
+    world_expect_calls(w, "");
 }
 
 static void restart_count_survives_a_restart_of_swarmd(void **state)
@@ -133,12 +133,12 @@ static void restart_count_survives_a_restart_of_swarmd(void **state)
     restart_agent(w);
     ctr_get_info(ctr_table_find(w->ctr_table, id), &i);
     assert_int_equal(i.restarts, 1);
-    w->orders[0] = '\0';
+    w->calls[0] = '\0';
     ends(w, 3);
     follows(w, 100, again);
     ends(w, 3); /* the limit of two is reached */
     test_clock_pass(60000);
-    world_ordered(w, "detach, ");
+    world_expect_calls(w, "detach, ");
 }
 
 static void stopped_container_is_not_restarted(void **state)
@@ -150,7 +150,7 @@ static void stopped_container_is_not_restarted(void **state)
     world_settle(w);
     assert_int_equal(answers, 1);
     test_clock_pass(60000);
-    world_ordered(w, "stop 0 0, detach, ");
+    world_expect_calls(w, "stop 0 0, detach, ");
 }
 
 static void stop_during_the_delay_cancels_the_restart(void **state)
@@ -162,7 +162,7 @@ static void stop_during_the_delay_cancels_the_restart(void **state)
     ctr_stop(ctr, 0);
     test_clock_pass(60000);
     assert_int_equal(answers, 1);
-    world_ordered(w, "detach, ");
+    world_expect_calls(w, "detach, ");
 }
 
 static void removal_during_the_delay_cancels_the_restart(void **state)
@@ -175,7 +175,7 @@ static void removal_during_the_delay_cancels_the_restart(void **state)
     world_settle(w);
     test_clock_pass(60000);
     assert_int_equal(answers, 1);
-    world_ordered(w, "detach, remove, ");
+    world_expect_calls(w, "detach, remove, ");
 }
 
 static void stop_during_creation_cancels_the_restart(void **state)
@@ -185,12 +185,12 @@ static void stop_during_creation_cancels_the_restart(void **state)
 
     ends(w, 1);
     test_clock_pass(100);
-    world_ordered(w, "detach, create again, ");
+    world_expect_calls(w, "detach, create again, ");
     ctr_stop(ctr, 0);
     world_settle(w);
     test_clock_pass(60000);
     assert_int_equal(answers, 1);
-    world_ordered(w, "stop 0 0, ");
+    world_expect_calls(w, "stop 0 0, ");
 }
 
 static void failed_restart_is_retried(void **state)
@@ -201,10 +201,10 @@ static void failed_restart_is_retried(void **state)
     ends(w, 1);
     test_clock_pass(100);
     world_fail(w, SW_E_INVALID, "no such user");
-    w->orders[0] = '\0';
+    w->calls[0] = '\0';
     test_clock_pass(200);
     world_settle(w);
-    world_ordered(w, "create again, attach, start, ");
+    world_expect_calls(w, "create again, attach, start, ");
 }
 
 /* "port is already allocated" */
@@ -216,11 +216,11 @@ static void failed_attach_is_retried_with_the_same_sandbox(void **state)
     ends(w, 1);
     test_clock_pass(100);
     world_answer(w);
-    world_ordered(w, "detach, create again, attach, ");
+    world_expect_calls(w, "detach, create again, attach, ");
     world_fail(w, SW_E_CONFLICT, "the port is taken");
     test_clock_pass(200);
     world_settle(w);
-    world_ordered(w, "attach, start, ");
+    world_expect_calls(w, "attach, start, ");
 }
 
 static void exit_while_swarmd_was_down_causes_a_restart(void **state)
@@ -231,7 +231,7 @@ static void exit_while_swarmd_was_down_causes_a_restart(void **state)
     world_end(w);
     ends(w, 137);
     restart_agent(w);
-    world_ordered(w, "create again, attach, start, ");
+    world_expect_calls(w, "create again, attach, start, ");
 }
 
 /* Without a detach, the new attach would be refused as a duplicate. */
@@ -241,18 +241,18 @@ static void exit_during_network_adoption_detaches_before_the_restart(void **stat
 
     (void)begin(w, WHEN(ALWAYS), 0);
     world_end(w);
-    w->orders[0] = '\0';
+    w->calls[0] = '\0';
     world_begin(w);
     test_clock_pass(0);
     world_answer(w);
-    world_ordered(w, "readopt, ");
+    world_expect_calls(w, "readopt, ");
     ends(w, 1);
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     world_settle(w);
-    world_ordered(w, "detach, ");
+    world_expect_calls(w, "detach, ");
     test_clock_pass(100);
     world_settle(w);
-    world_ordered(w, "create again, attach, start, ");
+    world_expect_calls(w, "create again, attach, start, ");
 }
 
 static void interrupted_restart_is_resumed_by_the_next_swarmd(void **state)
@@ -261,22 +261,22 @@ static void interrupted_restart_is_resumed_by_the_next_swarmd(void **state)
     struct world *w = *state;
 
     for (unsigned i = 0; i < 2; i++) {
-        w->n_bodies = 0;
+        w->n_sandboxes = 0;
         (void)begin(w, when[i], 0);
         ends(w, 1);
         test_clock_pass(100);
         world_answer(w);
-        world_ordered(w, "detach, create again, attach, ");
+        world_expect_calls(w, "detach, create again, attach, ");
         restart_agent(w);
-        assert_true(w->body[0].ports_back); /* the next attach binds them again */
+        assert_true(w->sandbox[0].ports_closed); /* the next attach binds them again */
         test_clock_pass(100);
         world_settle(w);
-        world_ordered(w, "attach, start, ");
-        ctr_stop(ctr_table_find(w->ctr_table, w->body[0].id), 0);
+        world_expect_calls(w, "attach, start, ");
+        ctr_stop(ctr_table_find(w->ctr_table, w->sandbox[0].id), 0);
         world_settle(w);
-        ctr_remove(ctr_table_find(w->ctr_table, w->body[0].id));
+        ctr_remove(ctr_table_find(w->ctr_table, w->sandbox[0].id));
         world_settle(w);
-        w->orders[0] = '\0';
+        w->calls[0] = '\0';
     }
 }
 
@@ -287,14 +287,14 @@ static void only_always_restarts_a_stopped_container_after_adoption(void **state
     ctr_stop(begin(w, WHEN(UNLESS_STOPPED), 0), 0);
     world_settle(w);
     restart_agent(w);
-    world_ordered(w, "");
-    ctr_remove(ctr_table_find(w->ctr_table, w->body[0].id));
+    world_expect_calls(w, "");
+    ctr_remove(ctr_table_find(w->ctr_table, w->sandbox[0].id));
     world_settle(w);
-    w->n_bodies = 0;
+    w->n_sandboxes = 0;
     ctr_stop(begin(w, WHEN(ALWAYS), 0), 0);
     world_settle(w);
     restart_agent(w);
-    world_ordered(w, "create again, attach, start, ");
+    world_expect_calls(w, "create again, attach, start, ");
 }
 
 static void container_that_was_never_started_is_not_restarted(void **state)
@@ -312,7 +312,7 @@ static void container_that_was_never_started_is_not_restarted(void **state)
     world_end(w);
     ends(w, 137); /* as by a shutdown of the node */
     restart_agent(w);
-    world_ordered(w, "");
+    world_expect_calls(w, "");
 }
 
 /* "docker run -d --restart always -p 80:80 web" fails because the port is in use, and the user runs
@@ -340,7 +340,7 @@ static void container_whose_first_start_failed_is_not_restarted(void **state)
     restart_agent(w);
     test_clock_pass(60000);
     world_settle(w);
-    world_ordered(w, "");
+    world_expect_calls(w, "");
 }
 
 int main(void)

@@ -10,19 +10,19 @@
 static struct {
     struct standalone_table *standalone_table;
     char id[CONTAINER_ID_CHARS + 1];
-    char heard[512]; /* "done, not modified, exit 3, " */
+    char answers[512]; /* "done, not modified, exit 3, " */
 } t;
 
 static void record(const char *what)
 {
-    assert_true(strlen(t.heard) + strlen(what) + 3 < sizeof(t.heard));
-    strcat(strcat(t.heard, what), ", ");
+    assert_true(strlen(t.answers) + strlen(what) + 3 < sizeof(t.answers));
+    strcat(strcat(t.answers, what), ", ");
 }
 
-static void heard(const char *want)
+static void expect_answers(const char *want)
 {
-    assert_string_equal(t.heard, want);
-    t.heard[0] = '\0';
+    assert_string_equal(t.answers, want);
+    t.answers[0] = '\0';
 }
 
 static void on_created(void *arg, const char *id, const struct sw_err *err)
@@ -71,8 +71,8 @@ static void create(struct world *w, Swarm__V1__ContainerConfig *s)
     }
     assert_int_equal(standalone_create(t.standalone_table, s, on_created, NULL, &err), 0);
     world_settle(w);
-    heard("created, ");
-    world_ordered(w, "create, ");
+    expect_answers("created, ");
+    world_expect_calls(w, "create, ");
 }
 
 static void request(enum standalone_action what, bool force)
@@ -102,19 +102,20 @@ static void requests_run_in_order(void **state)
     request(STANDALONE_START, false);
     request(STANDALONE_REMOVE, false);
     world_settle(w);
-    assert_non_null(strstr(t.heard, "done, not modified, You cannot remove a running container "));
-    t.heard[0] = '\0';
-    world_ordered(w, "attach, start, ");
+    assert_non_null(
+        strstr(t.answers, "done, not modified, You cannot remove a running container "));
+    t.answers[0] = '\0';
+    world_expect_calls(w, "attach, start, ");
     request(STANDALONE_RESTART, false);
     world_settle(w);
-    heard("done, ");
-    world_ordered(w, "stop 0 5000, detach, create again, attach, start, ");
+    expect_answers("done, ");
+    world_expect_calls(w, "stop 0 5000, detach, create again, attach, start, ");
     request(STANDALONE_STOP, false);
     request(STANDALONE_STOP, false);
     request(STANDALONE_REMOVE, false);
     world_settle(w);
-    heard("done, not modified, done, ");
-    world_ordered(w, "stop 0 5000, detach, remove, ");
+    expect_answers("done, not modified, done, ");
+    world_expect_calls(w, "stop 0 5000, detach, remove, ");
     assert_null(standalone_find(t.standalone_table, t.id));
 }
 
@@ -127,12 +128,12 @@ static void shorter_grace_period_takes_effect_at_once(void **state)
     world_settle(w);
     request(STANDALONE_STOP, false);
     test_clock_pass(0);
-    world_ordered(w, "attach, start, stop 0 5000, ");
+    world_expect_calls(w, "attach, start, stop 0 5000, ");
     request(STANDALONE_REMOVE, true);
-    world_ordered(w, "stop 0 0, ");
+    world_expect_calls(w, "stop 0 0, ");
     world_settle(w);
-    heard("done, done, done, ");
-    world_ordered(w, "detach, remove, ");
+    expect_answers("done, done, done, ");
+    world_expect_calls(w, "detach, remove, ");
 }
 
 /* A process in uninterruptible sleep. Requests time out, and work again once it has exited. */
@@ -143,24 +144,25 @@ static void request_times_out_if_the_process_survives_sigkill(void **state)
     create(w, spec("stuck"));
     request(STANDALONE_START, false);
     world_settle(w);
-    heard("done, ");
+    expect_answers("done, ");
     request(STANDALONE_STOP, false);
     test_clock_pass(16000);
-    heard("");
+    expect_answers("");
     test_clock_pass(2000);
-    heard("cannot stop container: stuck: tried to kill it, but it does not exit: its process is "
-          "blocked in the kernel, for example on a disk or a file server, ");
+    expect_answers(
+        "cannot stop container: stuck: tried to kill it, but it does not exit: its process is "
+        "blocked in the kernel, for example on a disk or a file server, ");
     request(STANDALONE_START, false);
     request(STANDALONE_REMOVE, true);
     test_clock_pass(12001);
-    assert_non_null(strstr(t.heard, "not modified, cannot remove container: stuck: "));
-    t.heard[0] = '\0';
-    world_ordered(w, "attach, start, stop 0 5000, stop 0 0, ");
+    assert_non_null(strstr(t.answers, "not modified, cannot remove container: stuck: "));
+    t.answers[0] = '\0';
+    world_expect_calls(w, "attach, start, stop 0 5000, stop 0 0, ");
     request(STANDALONE_REMOVE, true);
     test_clock_pass(0);
     world_settle(w);
-    heard("done, ");
-    world_ordered(w, "stop 0 0, detach, remove, ");
+    expect_answers("done, ");
+    world_expect_calls(w, "stop 0 0, detach, remove, ");
     assert_null(standalone_find(t.standalone_table, t.id));
 }
 
@@ -175,15 +177,15 @@ static void earlier_of_two_deadlines_applies(void **state)
     create(w, spec("stuck"));
     request(STANDALONE_START, false);
     world_settle(w);
-    heard("done, ");
+    expect_answers("done, ");
     request(STANDALONE_STOP, false); /* 5 s */
     test_clock_pass(0);
     assert_int_equal(standalone_request(standalone_find(t.standalone_table, t.id), &patient, &err),
                      0);
     test_clock_pass(16999);
-    heard("");
+    expect_answers("");
     test_clock_pass(1);
-    assert_non_null(strstr(t.heard, "cannot stop container: stuck: "));
+    assert_non_null(strstr(t.answers, "cannot stop container: stuck: "));
     world_settle(w);
 }
 
@@ -202,16 +204,16 @@ static void auto_remove_does_not_apply_to_a_restart(void **state)
     request(STANDALONE_START, false);
     request(STANDALONE_RESTART, false);
     world_settle(w);
-    heard("done, done, ");
-    world_ordered(w, "attach, start, stop 0 5000, detach, create again, attach, start, ");
+    expect_answers("done, done, ");
+    world_expect_calls(w, "attach, start, stop 0 5000, detach, create again, attach, start, ");
     assert_int_equal(standalone_request(standalone_find(t.standalone_table, t.id), &term, &err), 0);
     world_settle(w);
-    heard("done, ");
-    world_ordered(w, "stop 15 5000, detach, create again, attach, start, ");
+    expect_answers("done, ");
+    world_expect_calls(w, "stop 15 5000, detach, create again, attach, start, ");
     assert_non_null(standalone_find(t.standalone_table, t.id));
-    world_exit(&w->body[0], 0);
+    world_exit(&w->sandbox[0], 0);
     world_settle(w);
-    world_ordered(w, "detach, remove, ");
+    world_expect_calls(w, "detach, remove, ");
     assert_null(standalone_find(t.standalone_table, t.id));
 }
 
@@ -224,15 +226,15 @@ static void start_during_an_automatic_restart_is_not_modified(void **state)
     create(w, s);
     request(STANDALONE_START, false);
     world_settle(w);
-    world_exit(&w->body[0], 1);
+    world_exit(&w->sandbox[0], 1);
     test_clock_pass(100);
-    world_ordered(w, "attach, start, detach, create again, ");
+    world_expect_calls(w, "attach, start, detach, create again, ");
     request(STANDALONE_START, false);
     test_clock_pass(0);
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     world_settle(w);
-    heard("done, not modified, ");
-    world_ordered(w, "attach, start, ");
+    expect_answers("done, not modified, ");
+    world_expect_calls(w, "attach, start, ");
 }
 
 static void wait_reports_the_exit_and_the_removal(void **state)
@@ -250,11 +252,11 @@ static void wait_reports_the_exit_and_the_removal(void **state)
     assert_true(ctr_wait(standalone_ctr(standalone_find(t.standalone_table, t.id)), &gone));
     request(STANDALONE_START, false);
     world_settle(w);
-    heard("done, ");
-    world_exit(&w->body[0], 3);
-    heard("exit 3, ");
+    expect_answers("done, ");
+    world_exit(&w->sandbox[0], 3);
+    expect_answers("exit 3, ");
     world_settle(w);
-    heard("exit 3, ");
+    expect_answers("exit 3, ");
     assert_null(standalone_find(t.standalone_table, t.id));
 }
 
@@ -269,14 +271,14 @@ static void wait_on_a_restarting_container_lasts_until_the_next_exit(void **stat
     create(w, s);
     request(STANDALONE_START, false);
     world_settle(w);
-    world_exit(&w->body[0], 1);
-    heard("done, ");
+    world_exit(&w->sandbox[0], 1);
+    expect_answers("done, ");
     assert_true(ctr_wait(standalone_ctr(standalone_find(t.standalone_table, t.id)), &now));
     test_clock_pass(100);
     world_settle(w);
-    heard("");
-    world_exit(&w->body[0], 5);
-    heard("exit 5, ");
+    expect_answers("");
+    world_exit(&w->sandbox[0], 5);
+    expect_answers("exit 5, ");
 }
 
 static void failed_start_reports_its_error_and_triggers_auto_remove(void **state)
@@ -293,7 +295,7 @@ static void failed_start_reports_its_error_and_triggers_auto_remove(void **state
     world_answer(w); /* attach */
     world_fail(w, SW_E_INVALID, "exec: \"x\": executable file not found in $PATH");
     world_settle(w);
-    heard("exec: \"x\": executable file not found in $PATH, exit 127, ");
+    expect_answers("exec: \"x\": executable file not found in $PATH, exit 127, ");
 }
 
 static void names_are_validated_unique_and_generated(void **state)
@@ -323,19 +325,19 @@ static void requests_wait_until_adoption_is_complete(void **state)
     world_settle(w);
     standalone_table_free(t.standalone_table);
     world_end(w);
-    world_exit(&w->body[0], 4);
-    w->orders[0] = '\0';
+    world_exit(&w->sandbox[0], 4);
+    w->calls[0] = '\0';
     world_begin(w);
     assert_int_equal(standalone_table_new(&t.standalone_table, NULL, w->ctr_table, &err), 0);
-    heard("done, ");
+    expect_answers("done, ");
     request(STANDALONE_START, false); /* before adoption is complete */
     world_settle(w);
-    heard("");
+    expect_answers("");
     standalone_table_ready(t.standalone_table);
     assert_int_equal(standalone_exit_code(standalone_find(t.standalone_table, t.id)), 4);
     world_settle(w);
-    heard("done, ");
-    world_ordered(w, "create again, attach, start, ");
+    expect_answers("done, ");
+    world_expect_calls(w, "create again, attach, start, ");
 }
 
 int main(void)

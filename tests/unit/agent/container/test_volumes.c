@@ -82,8 +82,8 @@ static void named_volume_is_created_on_first_use_and_held_by_each_user(void **st
     ctr_remove(first);
     world_settle(w);
     assert_int_equal(volume_remove(w->volumes, "data", false, &err), SW_E_CONFLICT);
-    assert_non_null(strstr(err.msg, w->body[1].id));
-    assert_null(strstr(err.msg, w->body[0].id));
+    assert_non_null(strstr(err.msg, w->sandbox[1].id));
+    assert_null(strstr(err.msg, w->sandbox[0].id));
     assert_int_equal(volume_remove(w->volumes, "other", true, &err), 0);
     ctr_remove(second);
     world_settle(w);
@@ -149,7 +149,7 @@ static const char *in_bundle(const struct world *w, unsigned i, const char *name
 {
     static char path[256];
 
-    (void)snprintf(path, sizeof(path), "%s/containers/%s/%s", w->dir, w->body[i].id, name);
+    (void)snprintf(path, sizeof(path), "%s/containers/%s/%s", w->dir, w->sandbox[i].id, name);
     return path;
 }
 
@@ -171,7 +171,7 @@ static const char *owner_of(const struct world *w, unsigned i)
 {
     struct ctr_info info;
 
-    ctr_get_info(ctr_table_find(w->ctr_table, w->body[i].id), &info);
+    ctr_get_info(ctr_table_find(w->ctr_table, w->sandbox[i].id), &info);
     return info.spec->container->mounts[0]->volume_of;
 }
 
@@ -181,24 +181,24 @@ static void anonymous_volume_moves_to_a_container_that_shares_it(void **state)
     struct ctr *first = share(w, NULL);
 
     put_file(w, 0);
-    (void)share(w, w->body[0].id);
-    (void)share(w, w->body[0].id);
+    (void)share(w, w->sandbox[0].id);
+    (void)share(w, w->sandbox[0].id);
     ctr_remove(first);
     world_settle(w);
     assert_true(has_file(w, 1));
     for (int i = 0; i < 2; i++) {
-        assert_string_equal(owner_of(w, 1), w->body[1].id);
-        assert_string_equal(owner_of(w, 2), w->body[1].id);
+        assert_string_equal(owner_of(w, 1), w->sandbox[1].id);
+        assert_string_equal(owner_of(w, 2), w->sandbox[1].id);
         world_end(w); /* the new location survives a restart of swarmd */
         world_begin(w);
         world_settle(w);
     }
     test_clock_pass(100); /* adoption waits a moment for containers that are only created */
     world_settle(w);
-    ctr_remove(ctr_table_find(w->ctr_table, w->body[1].id));
+    ctr_remove(ctr_table_find(w->ctr_table, w->sandbox[1].id));
     world_settle(w);
     assert_true(has_file(w, 2));
-    assert_string_equal(owner_of(w, 2), w->body[2].id);
+    assert_string_equal(owner_of(w, 2), w->sandbox[2].id);
 }
 
 /* The volume has been moved, but two records still name its previous owner. */
@@ -209,8 +209,8 @@ static void volume_moved_just_before_a_crash_is_found(void **state)
 
     (void)share(w, NULL);
     put_file(w, 0);
-    (void)share(w, w->body[0].id);
-    (void)share(w, w->body[0].id);
+    (void)share(w, w->sandbox[0].id);
+    (void)share(w, w->sandbox[0].id);
     world_end(w);
     (void)snprintf(from, sizeof(from), "%s", in_bundle(w, 0, "volumes/" UNNAMED));
     assert_int_equal(mkdir(in_bundle(w, 1, "volumes"), 0755), 0);
@@ -218,8 +218,8 @@ static void volume_moved_just_before_a_crash_is_found(void **state)
     world_begin(w);
     world_settle(w);
     assert_true(has_file(w, 1));
-    assert_string_equal(owner_of(w, 1), w->body[1].id);
-    assert_string_equal(owner_of(w, 2), w->body[1].id);
+    assert_string_equal(owner_of(w, 1), w->sandbox[1].id);
+    assert_string_equal(owner_of(w, 2), w->sandbox[1].id);
 }
 
 /* "docker compose down" removes all containers, and the removals overlap in any way. */
@@ -231,19 +231,19 @@ static void volume_does_not_move_to_a_container_being_removed(void **state)
         struct ctr *first;
         struct ctr *second;
 
-        w->n_bodies = 0;
+        w->n_sandboxes = 0;
         first = share(w, NULL);
         put_file(w, 0);
-        second = share(w, w->body[0].id);
-        (void)share(w, w->body[0].id);
+        second = share(w, w->sandbox[0].id);
+        (void)share(w, w->sandbox[0].id);
         ctr_remove(second);
         if (late == 1)
             world_answer_now(w); /* its files are gone, but the removal is not answered yet */
         ctr_remove(first);
         world_settle(w);
         assert_true(has_file(w, 2));
-        assert_string_equal(owner_of(w, 2), w->body[2].id);
-        ctr_remove(ctr_table_find(w->ctr_table, w->body[2].id));
+        assert_string_equal(owner_of(w, 2), w->sandbox[2].id);
+        ctr_remove(ctr_table_find(w->ctr_table, w->sandbox[2].id));
         world_settle(w);
     }
 }

@@ -39,11 +39,11 @@ void fetch_image(void *arg, const char *reference,
                  void (*done)(void *done_arg, const struct sw_err *err), void *done_arg)
 {
     char text[128];
-    struct order *o = ordered(FETCH, NULL, "");
+    struct pending *o = pending_add(FETCH, NULL, "");
 
     (void)arg;
     (void)snprintf(text, sizeof(text), "fetch %s", reference);
-    note(text);
+    record_call(text);
     o->fetched = done;
     o->arg = done_arg;
 }
@@ -62,9 +62,9 @@ static void append_all(char *text, size_t cap, const char *const *words, size_t 
     }
 }
 
-static void note_attach(const char *what, const struct net_attach *a)
+static void record_attach(const char *what, const struct net_attach *a)
 {
-    const struct world_body *b = body_of(a->container_id);
+    const struct world_sandbox *b = sandbox_of(a->container_id);
     char text[256];
     int n = snprintf(text, sizeof(text), "%s", what);
 
@@ -81,14 +81,14 @@ static void note_attach(const char *what, const struct net_attach *a)
     append_all(text, sizeof(text), a->dns.search, a->dns.n_search);
     append_all(text, sizeof(text), a->dns.options, a->dns.n_options);
     append_all(text, sizeof(text), a->hosts, a->n_hosts);
-    note(text);
+    record_call(text);
 }
 
 int net_attach(struct net *net, const struct net_attach *a, net_attach_cb cb, void *arg,
                struct sw_err *err)
 {
-    struct world_body *b = body_of(a->container_id);
-    struct order *o;
+    struct world_sandbox *b = sandbox_of(a->container_id);
+    struct pending *o;
 
     (void)net;
     if (is_refused(err))
@@ -96,8 +96,8 @@ int net_attach(struct net *net, const struct net_attach *a, net_attach_cb cb, vo
     assert_true(b->network == WORLD_DETACHED || b->network == WORLD_ORPHANED);
     b->network = WORLD_ATTACHING;
     b->n_networks = a->n_attachments;
-    o = ordered(ATTACH, NULL, a->container_id);
-    note_attach(a->again ? "attach again" : "attach", a);
+    o = pending_add(ATTACH, NULL, a->container_id);
+    record_attach(a->again ? "attach again" : "attach", a);
     o->attached = cb;
     o->arg = arg;
     if (a->n_ports > 0)
@@ -108,7 +108,7 @@ int net_attach(struct net *net, const struct net_attach *a, net_attach_cb cb, vo
 char *hosts_own_file(const struct net_attach *a, const char *node_file)
 {
     (void)a;
-    note(node_file != NULL ? "the node's files" : "files");
+    record_call(node_file != NULL ? "the node's files" : "files");
     return sw_strdup("hosts");
 }
 
@@ -122,14 +122,14 @@ char *hosts_own_resolv_conf(const struct net_dns *dns, const char *node_file)
 /* Like the real one, this calls the callback of an attach in progress before it returns. */
 void net_detach(struct net *net, const char *container_id, void (*done)(void *arg), void *arg)
 {
-    struct world_body *b = body_of(container_id);
-    struct order **p = &world.open;
-    struct order *o;
+    struct world_sandbox *b = sandbox_of(container_id);
+    struct pending **p = &world.open;
+    struct pending *o;
 
     (void)net;
     (void)arg;
     assert_null(done);
-    note("detach");
+    record_call("detach");
     if (b != NULL)
         b->network = WORLD_DETACHED;
     while (*p != NULL && ((*p)->kind != ATTACH || strcmp((*p)->id, container_id) != 0))
@@ -144,7 +144,7 @@ void net_detach(struct net *net, const char *container_id, void (*done)(void *ar
 
 const struct net_result *net_result_of(const struct net *net, const char *container_id)
 {
-    const struct world_body *b = body_of(container_id);
+    const struct world_sandbox *b = sandbox_of(container_id);
 
     (void)net;
     return world.has_net_results && b != NULL && b->network == WORLD_ATTACHED ? &no_ports : NULL;
@@ -166,21 +166,21 @@ void net_let_route(struct net *net, const char *container_id)
 int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb, void *arg,
                struct sw_err *err)
 {
-    struct order *o;
+    struct pending *o;
 
     if (net_result_of(net, a->container_id) == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "container %s is not attached", a->container_id);
-    note("change");
-    o = ordered(CHANGE, NULL, a->container_id);
+    record_call("change");
+    o = pending_add(CHANGE, NULL, a->container_id);
     o->attached = cb;
     o->arg = arg;
     o->n_networks = a->n_attachments;
     return 0;
 }
 
-void answer_change(const struct order *o, const struct sw_err *err)
+void answer_change(const struct pending *o, const struct sw_err *err)
 {
-    struct world_body *b = body_of(o->id);
+    struct world_sandbox *b = sandbox_of(o->id);
 
     if (b->network != WORLD_ATTACHED)
         err = &canceled;
@@ -201,34 +201,34 @@ int net_readopt(struct net *net, const struct net_attach *list, size_t n,
                              const struct sw_err *err),
                 void (*done)(void *arg), void *arg, struct sw_err *err)
 {
-    struct order *o = ordered(READOPT, NULL, "");
+    struct pending *o = pending_add(READOPT, NULL, "");
 
     (void)net;
     (void)err;
     for (size_t i = 0; i < n; i++) {
-        struct world_body *b = body_of(list[i].container_id);
+        struct world_sandbox *b = sandbox_of(list[i].container_id);
 
-        note_attach("readopt", &list[i]);
-        o->readopted |= UINT64_C(1) << (b - world.body);
+        record_attach("readopt", &list[i]);
+        o->readopted |= UINT64_C(1) << (b - world.sandbox);
         b->n_networks = list[i].n_attachments;
         if (b->network == WORLD_ORPHANED)
             b->network = WORLD_ATTACHING;
     }
-    for (size_t i = 0; i < world.n_bodies; i++)
-        if (world.body[i].network == WORLD_ORPHANED)
-            world.body[i].network = WORLD_DETACHED;
+    for (size_t i = 0; i < world.n_sandboxes; i++)
+        if (world.sandbox[i].network == WORLD_ORPHANED)
+            world.sandbox[i].network = WORLD_DETACHED;
     o->each = each;
     o->done = done;
     o->arg = arg;
     return 0;
 }
 
-void answer_readopt(const struct order *o, const struct sw_err *err)
+void answer_readopt(const struct pending *o, const struct sw_err *err)
 {
     static const struct sw_err missing = { .code = SW_E_NOT_FOUND, .msg = "no interface" };
 
-    for (size_t i = 0; i < world.n_bodies; i++) {
-        struct world_body *b = &world.body[i];
+    for (size_t i = 0; i < world.n_sandboxes; i++) {
+        struct world_sandbox *b = &world.sandbox[i];
         const struct sw_err *result = b->network == WORLD_ATTACHING ? err : &missing;
 
         if ((o->readopted & UINT64_C(1) << i) == 0)
@@ -239,7 +239,7 @@ void answer_readopt(const struct order *o, const struct sw_err *err)
     o->done(o->arg);
 }
 
-void answer_attach(const struct order *o, const struct sw_err *err)
+void answer_attach(const struct pending *o, const struct sw_err *err)
 {
     struct net_port port = o->port;
     struct net_result r = no_ports;
@@ -250,6 +250,6 @@ void answer_attach(const struct order *o, const struct sw_err *err)
         port.published++;
     r.ports = &port;
     r.n_ports = port.target != 0;
-    body_of(o->id)->network = err->code == 0 ? WORLD_ATTACHED : WORLD_DETACHED;
+    sandbox_of(o->id)->network = err->code == 0 ? WORLD_ATTACHED : WORLD_DETACHED;
     o->attached(o->arg, err->code == 0 ? &r : NULL, err);
 }

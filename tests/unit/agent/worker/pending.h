@@ -9,8 +9,8 @@
 
 enum kind { FETCH, CREATE, ATTACH, START, STOP, REMOVE, ADOPT, READOPT, CHANGE };
 
-struct order {
-    struct order *next;
+struct pending {
+    struct pending *next;
     enum kind kind;
     struct container *c;
     char id[CONTAINER_ID_CHARS + 1];
@@ -23,21 +23,21 @@ struct order {
     struct net_port port; /* the first host-mode port */
     bool kills;           /* a stop with SIGKILL */
     size_t n_networks;
-    uint64_t readopted; /* one bit for each index in world.body */
+    uint64_t readopted; /* one bit for each index in world.sandbox */
 };
 
 /* pending_add() - queue a request. record_call() - append to world.calls. */
-struct order *ordered(enum kind kind, struct container *c, const char *id);
-void note(const char *text);
-struct world_body *body_of(const char *id); /* NULL if there is none */
+struct pending *pending_add(enum kind kind, struct container *c, const char *id);
+void record_call(const char *text);
+struct world_sandbox *sandbox_of(const char *id); /* NULL if there is none */
 
 /* is_refused() - consume world.refuse_next; fills @err if it was set. */
 bool is_refused(struct sw_err *err);
 
 /* fake_net.c */
-void answer_change(const struct order *o, const struct sw_err *err);
-void answer_readopt(const struct order *o, const struct sw_err *err);
-void answer_attach(const struct order *o, const struct sw_err *err);
+void answer_change(const struct pending *o, const struct sw_err *err);
+void answer_readopt(const struct pending *o, const struct sw_err *err);
+void answer_attach(const struct pending *o, const struct sw_err *err);
 void fetch_image(void *arg, const char *reference,
                  void (*done)(void *done_arg, const struct sw_err *err), void *done_arg);
 

@@ -23,7 +23,7 @@ static void publish(struct world *w, uint32_t published)
 static void restart(struct world *w)
 {
     world_end(w);
-    w->orders[0] = w->told[0] = '\0';
+    w->calls[0] = w->states[0] = '\0';
     w->begun = 0;
     world_begin(w);
 }
@@ -37,26 +37,26 @@ static void running_task_keeps_its_published_port(void **state)
     restart(w);
     world_settle(w);
     assert_int_equal(w->begun, 1);
-    world_ordered(w, "readopt 6/32768->80, ");
-    world_told(w, "");
+    world_expect_calls(w, "readopt 6/32768->80, ");
+    world_expect_states(w, "");
     worker_report_all(w->worker);
-    world_told(w, "RUNNING, ");
-    assert_int_equal(w->told_ns, TEST_REAL_NS);
+    world_expect_states(w, "RUNNING, ");
+    assert_int_equal(w->reported_ns, TEST_REAL_NS);
     world_assign(w, STATE(SHUTDOWN));
-    world_ordered(w, "stop 0 10000, ");
+    world_expect_calls(w, "stop 0 10000, ");
 }
 
 static void exit_while_swarmd_was_down_is_reported(void **state)
 {
     struct world *w = *state;
-    struct world_body *b = world_run(w);
+    struct world_sandbox *b = world_run(w);
 
     world_end(w);
     test_clock_pass(1000);
     world_exit(b, 3);
     world_begin(w);
     world_settle(w);
-    world_told(w, "FAILED, ");
+    world_expect_states(w, "FAILED, ");
     assert_int_equal(w->exit_code, 3);
     assert_string_equal(w->why, "task: non-zero exit (3)");
 }
@@ -68,7 +68,7 @@ static void task_without_its_sandbox_fails(void **state)
     world_run(w)->removed = true;
     restart(w);
     world_settle(w);
-    world_told(w, "FAILED, ");
+    world_expect_states(w, "FAILED, ");
     assert_string_equal(w->why, "task: non-zero exit (255)");
 }
 
@@ -85,11 +85,11 @@ static void prepared_container_is_started_without_being_created_again(void **sta
     test_clock_pass(50);
     world_settle(w);
     assert_int_equal(w->begun, 1);
-    world_ordered(w, "readopt, ");
+    world_expect_calls(w, "readopt, ");
     world_assign(w, STATE(RUNNING));
     world_settle(w);
-    world_ordered(w, "start, ");
-    world_told(w, "STARTING, RUNNING, ");
+    world_expect_calls(w, "start, ");
+    world_expect_states(w, "STARTING, RUNNING, ");
 }
 
 static void assignments_wait_until_adoption_is_complete(void **state)
@@ -99,10 +99,10 @@ static void assignments_wait_until_adoption_is_complete(void **state)
     (void)world_run(w);
     restart(w);
     world_assign(w, STATE(SHUTDOWN));
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     world_settle(w);
-    world_ordered(w, "readopt, stop 0 10000, detach, ");
-    world_told(w, "SHUTDOWN, ");
+    world_expect_calls(w, "readopt, stop 0 10000, detach, ");
+    world_expect_states(w, "SHUTDOWN, ");
 }
 
 /* The shim may be blocked on a disk. Its container must not run beside a replacement. */
@@ -114,14 +114,14 @@ static void a_shim_that_does_not_answer_is_waited_for_and_then_killed(void **sta
     restart(w);
     w->is_silent = true;
     test_clock_pass(7999);
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     assert_int_equal(w->begun, 0);
     test_clock_pass(1);
-    world_ordered(w, "stop 9 0, ");
+    world_expect_calls(w, "stop 9 0, ");
     w->is_silent = false; /* it answers too late */
     world_settle(w);
     assert_int_equal(w->begun, 1);
-    world_told(w, "FAILED, ");
+    world_expect_states(w, "FAILED, ");
 }
 
 static void shim_that_answers_late_keeps_its_container(void **state)
@@ -133,28 +133,28 @@ static void shim_that_answers_late_keeps_its_container(void **state)
     test_clock_pass(7000);
     world_settle(w);
     assert_int_equal(w->begun, 1);
-    world_ordered(w, "readopt, ");
-    world_told(w, "");
+    world_expect_calls(w, "readopt, ");
+    world_expect_states(w, "");
 }
 
 static void sandbox_without_a_record_is_removed(void **state)
 {
     struct world *w = *state;
-    struct world_body *b = &w->body[1];
+    struct world_sandbox *b = &w->sandbox[1];
     char path[256];
     struct sw_err err;
 
     (void)world_run(w);
     memset(b->id, 'f', CONTAINER_ID_CHARS);
     b->state = CONTAINER_RUNNING;
-    w->n_bodies++;
+    w->n_sandboxes++;
     (void)snprintf(path, sizeof(path), "%s/containers/%.64s", w->dir, b->id);
     assert_int_equal(sw_dir_make(path, 0700, &err), 0);
     restart(w);
     world_settle(w);
-    world_ordered(w, "readopt, sweep, remove, ");
+    world_expect_calls(w, "readopt, sweep, remove, ");
     assert_true(b->removed);
-    assert_false(w->body[0].removed);
+    assert_false(w->sandbox[0].removed);
 }
 
 static void removed_task_is_not_restored(void **state)
@@ -169,17 +169,17 @@ static void removed_task_is_not_restored(void **state)
     world_settle(w);
     restart(w);
     world_settle(w);
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     worker_report_all(w->worker);
-    world_told(w, "");
+    world_expect_states(w, "");
 }
 
-static void shut_down_node(struct world *w, struct world_body *b)
+static void shut_down_node(struct world *w, struct world_sandbox *b)
 {
     world_end(w);
     world_exit(b, 137);
     b->exit.interrupted = true;
-    w->orders[0] = '\0';
+    w->calls[0] = '\0';
     world_begin(w);
     world_settle(w);
 }
@@ -192,13 +192,13 @@ static void interrupted_task_runs_again_when_it_is_assigned(void **state)
     publish(w, 0);
     shut_down_node(w, world_run(w));
     test_clock_pass(29000);
-    world_ordered(w, "");
-    world_told(w, "");
+    world_expect_calls(w, "");
+    world_expect_states(w, "");
     world_assign(w, STATE(RUNNING));
     world_settle(w);
-    world_ordered(w, "create again, attach 6/32768->80, start, ");
-    world_told(w, "RUNNING, ");
-    assert_int_equal(w->n_bodies, 1);
+    world_expect_calls(w, "create again, attach 6/32768->80, start, ");
+    world_expect_states(w, "RUNNING, ");
+    assert_int_equal(w->n_sandboxes, 1);
 }
 
 static void interrupted_task_runs_again_without_managers_after_a_timeout(void **state)
@@ -207,7 +207,7 @@ static void interrupted_task_runs_again_without_managers_after_a_timeout(void **
 
     shut_down_node(w, world_run(w));
     test_clock_pass(31000);
-    world_ordered(w, "create again, ");
+    world_expect_calls(w, "create again, ");
 }
 
 static void lost_network_is_attached_again(void **state)
@@ -217,17 +217,17 @@ static void lost_network_is_attached_again(void **state)
     (void)world_run(w);
     restart(w);
     world_answer(w);
-    world_ordered(w, "readopt, ");
+    world_expect_calls(w, "readopt, ");
     world_fail(w, SW_E_NOT_FOUND, "no table");
-    world_ordered(w, "attach again, ");
+    world_expect_calls(w, "attach again, ");
     world_fail(w, SW_E_NOT_FOUND, "no table");
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     test_clock_pass(1000);
-    world_ordered(w, "attach again, ");
+    world_expect_calls(w, "attach again, ");
     world_settle(w);
     test_clock_pass(10000);
-    world_ordered(w, "");
-    world_told(w, "");
+    world_expect_calls(w, "");
+    world_expect_states(w, "");
 }
 
 static void task_fails_if_its_network_cannot_be_attached_again(void **state)
@@ -241,9 +241,9 @@ static void task_fails_if_its_network_cannot_be_attached_again(void **state)
         world_fail(w, SW_E_NOT_FOUND, "no table");
         test_clock_pass(1000);
     }
-    world_ordered(w, "readopt, attach again, attach again, attach again, stop 0 10000, ");
+    world_expect_calls(w, "readopt, attach again, attach again, attach again, stop 0 10000, ");
     world_settle(w);
-    world_told(w, "FAILED, ");
+    world_expect_states(w, "FAILED, ");
     assert_string_equal(w->why, "network lost when the node agent restarted: no table");
 }
 
@@ -256,7 +256,7 @@ static void swarmd_may_exit_during_adoption(void **state)
     restart(w);
     world_answer(w); /* the shim answers */
     test_clock_pass(1000);
-    world_ordered(w, "readopt, ");
+    world_expect_calls(w, "readopt, ");
     restart(w); /* net_readopt() completes after the table was freed */
     assert_int_equal(w->begun, 0);
     world_end(w); /* before any shim has answered */
@@ -264,7 +264,7 @@ static void swarmd_may_exit_during_adoption(void **state)
     world_settle(w);
     assert_int_equal(w->begun, 1);
     worker_report_all(w->worker);
-    world_told(w, "RUNNING, ");
+    world_expect_states(w, "RUNNING, ");
 }
 
 static void image_fetch_may_complete_after_the_worker_is_freed(void **state)

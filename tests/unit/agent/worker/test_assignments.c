@@ -8,27 +8,27 @@ static void a_task_is_prepared_started_stopped_and_removed(void **state)
     Swarm__V1__Assignments a = SWARM__V1__ASSIGNMENTS__INIT;
 
     world_assign(w, STATE(READY));
-    world_ordered(w, "create, ");
+    world_expect_calls(w, "create, ");
     world_answer(w);
-    world_ordered(w, "attach, ");
+    world_expect_calls(w, "attach, ");
     world_answer(w);
-    world_ordered(w, "");
-    world_told(w, "PREPARING, READY, ");
+    world_expect_calls(w, "");
+    world_expect_states(w, "PREPARING, READY, ");
     world_assign(w, STATE(RUNNING));
-    world_ordered(w, "start, ");
-    world_told(w, "STARTING, ");
+    world_expect_calls(w, "start, ");
+    world_expect_states(w, "STARTING, ");
     world_answer(w);
-    world_told(w, "RUNNING, ");
-    assert_int_equal(w->told_ns, TEST_REAL_NS);
+    world_expect_states(w, "RUNNING, ");
+    assert_int_equal(w->reported_ns, TEST_REAL_NS);
     world_assign(w, STATE(SHUTDOWN));
-    world_ordered(w, "stop 0 10000, ");
+    world_expect_calls(w, "stop 0 10000, ");
     world_answer(w);
-    world_ordered(w, "detach, ");
-    world_told(w, "SHUTDOWN, ");
+    world_expect_calls(w, "detach, ");
+    world_expect_states(w, "SHUTDOWN, ");
     a.removed = (uint64_t[]){ w->task.key };
     a.n_removed = 1;
     worker_assign(w->worker, &a);
-    world_ordered(w, "remove, ");
+    world_expect_calls(w, "remove, ");
 }
 
 static void stop_uses_the_grace_period_of_the_service(void **state)
@@ -40,7 +40,7 @@ static void stop_uses_the_grace_period_of_the_service(void **state)
     w->container.stop_grace_ns = &grace;
     (void)world_run(w);
     world_assign(w, STATE(SHUTDOWN));
-    world_ordered(w, "stop 0 2500, ");
+    world_expect_calls(w, "stop 0 2500, ");
 }
 
 /* The delay lets the other nodes stop sending it new connections. */
@@ -55,12 +55,12 @@ static void task_with_a_network_is_drained_before_the_stop_signal(void **state)
     w->task.n_networks = 1;
     world_assign(w, STATE(RUNNING));
     world_settle(w);
-    world_ordered(w, "create, attach 5:a000102, start, ");
+    world_expect_calls(w, "create, attach 5:a000102, start, ");
     world_assign(w, STATE(SHUTDOWN));
     test_clock_pass(249);
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     test_clock_pass(1);
-    world_ordered(w, "stop 0 10000, ");
+    world_expect_calls(w, "stop 0 10000, ");
 }
 
 static void task_on_the_host_network_is_not_attached(void **state)
@@ -74,14 +74,14 @@ static void task_on_the_host_network_is_not_attached(void **state)
     w->task.n_networks = 1;
     world_assign(w, STATE(RUNNING));
     world_settle(w);
-    world_ordered(w, "create, the node's files, start, ");
-    world_told(w, "PREPARING, STARTING, RUNNING, ");
+    world_expect_calls(w, "create, the node's files, start, ");
+    world_expect_states(w, "PREPARING, STARTING, RUNNING, ");
     world_end(w);
     world_begin(w);
     world_settle(w);
-    world_ordered(w, ""); /* there is no network to adopt */
+    world_expect_calls(w, ""); /* there is no network to adopt */
     world_assign(w, STATE(SHUTDOWN));
-    world_ordered(w, "stop 0 10000, ");
+    world_expect_calls(w, "stop 0 10000, ");
 }
 
 /* It gets the default bridge, like a service without networks. */
@@ -96,7 +96,7 @@ static void the_network_bridge_has_no_interface_of_its_own(void **state)
     w->task.n_networks = 1;
     world_assign(w, STATE(RUNNING));
     world_settle(w);
-    world_ordered(w, "create, attach, start, ");
+    world_expect_calls(w, "create, attach, start, ");
 }
 
 static void attach_gets_the_host_names_and_dns_settings(void **state)
@@ -117,7 +117,7 @@ static void attach_gets_the_host_names_and_dns_settings(void **state)
     w->task.slot = 3;
     world_assign(w, STATE(RUNNING));
     world_answer(w);
-    world_ordered(w, "create, attach as web-3 192.0.2.53 example.org ndots:2 192.0.2.1 db, ");
+    world_expect_calls(w, "create, attach as web-3 192.0.2.53 example.org ndots:2 192.0.2.1 db, ");
 }
 
 static void stop_waits_for_the_operation_in_progress(void **state)
@@ -125,13 +125,13 @@ static void stop_waits_for_the_operation_in_progress(void **state)
     struct world *w = *state;
 
     world_assign(w, STATE(RUNNING));
-    world_ordered(w, "create, ");
+    world_expect_calls(w, "create, ");
     world_assign(w, STATE(SHUTDOWN));
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     world_answer(w);
-    world_ordered(w, "stop 0 10000, ");
+    world_expect_calls(w, "stop 0 10000, ");
     world_settle(w);
-    world_told(w, "PREPARING, SHUTDOWN, ");
+    world_expect_states(w, "PREPARING, SHUTDOWN, ");
 }
 
 static void task_missing_from_a_complete_assignment_is_removed(void **state)
@@ -148,13 +148,13 @@ static void task_missing_from_a_complete_assignment_is_removed(void **state)
     a.n_removed = 1;
     worker_assign(w->worker, &a); /* an incremental update */
     world_settle(w);
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     a.complete = true;
     worker_assign(w->worker, &a);
     world_settle(w);
-    world_ordered(w, "stop 0 10000, detach, remove, ");
-    assert_true(w->body[0].removed);
-    assert_false(w->body[1].removed);
+    world_expect_calls(w, "stop 0 10000, detach, remove, ");
+    assert_true(w->sandbox[0].removed);
+    assert_false(w->sandbox[1].removed);
 }
 
 static void in_place_task_binds_its_host_port_at_the_start(void **state)
@@ -172,12 +172,12 @@ static void in_place_task_binds_its_host_port_at_the_start(void **state)
     w->task.in_place = true;
     world_assign(w, STATE(READY));
     world_settle(w);
-    world_ordered(w, "create, ");
-    world_told(w, "PREPARING, READY, ");
+    world_expect_calls(w, "create, ");
+    world_expect_states(w, "PREPARING, READY, ");
     world_assign(w, STATE(RUNNING));
     world_settle(w);
-    world_ordered(w, "attach 6/8080->80, start, ");
-    world_told(w, "STARTING, RUNNING, ");
+    world_expect_calls(w, "attach 6/8080->80, start, ");
+    world_expect_states(w, "STARTING, RUNNING, ");
 }
 
 static void missing_image_is_fetched_from_another_node(void **state)
@@ -188,18 +188,18 @@ static void missing_image_is_fetched_from_another_node(void **state)
     w->container.image_digest = TEXT("sha256:aa");
     w->no_image = true;
     world_assign(w, STATE(RUNNING));
-    world_ordered(w, "fetch web:1@sha256:aa, ");
+    world_expect_calls(w, "fetch web:1@sha256:aa, ");
     world_answer(w);
-    world_ordered(w, "create, ");
+    world_expect_calls(w, "create, ");
     w->no_image = true;
     w->task.key = 8;
     world_settle(w);
-    world_told(w, "PREPARING, STARTING, RUNNING, ");
-    w->orders[0] = '\0';
+    world_expect_states(w, "PREPARING, STARTING, RUNNING, ");
+    w->calls[0] = '\0';
     world_assign(w, STATE(RUNNING));
-    world_ordered(w, "fetch web:1@sha256:aa, ");
+    world_expect_calls(w, "fetch web:1@sha256:aa, ");
     world_fail(w, SW_E_NOT_FOUND, "no node has it");
-    world_told(w, "PREPARING, REJECTED, ");
+    world_expect_states(w, "PREPARING, REJECTED, ");
     assert_string_equal(w->why, "no node has it");
 }
 
@@ -208,11 +208,11 @@ static void an_image_is_fetched_once(void **state)
     struct world *w = *state;
 
     w->container.image = TEXT("web:1");
-    w->no_image = w->in_vain = true;
+    w->no_image = w->fetch_brings_nothing = true;
     world_assign(w, STATE(RUNNING));
     world_settle(w);
-    world_ordered(w, "fetch web:1, ");
-    world_told(w, "PREPARING, REJECTED, ");
+    world_expect_calls(w, "fetch web:1, ");
+    world_expect_states(w, "PREPARING, REJECTED, ");
     assert_string_equal(w->why, "no such image: web:1");
 }
 
@@ -221,15 +221,15 @@ static void exit_code_is_reported(void **state)
     struct world *w = *state;
 
     world_exit(world_run(w), 0);
-    world_told(w, "COMPLETE, ");
+    world_expect_states(w, "COMPLETE, ");
     assert_string_equal(w->why, "");
     w->task.key = 8;
     test_clock_pass(1000);
     world_exit(world_run(w), 3);
-    world_told(w, "FAILED, ");
+    world_expect_states(w, "FAILED, ");
     assert_int_equal(w->exit_code, 3);
     assert_string_equal(w->why, "task: non-zero exit (3)");
-    assert_int_equal(w->told_ns, TEST_REAL_NS + SW_NS_PER_S);
+    assert_int_equal(w->reported_ns, TEST_REAL_NS + SW_NS_PER_S);
 }
 
 static void failure_to_prepare_or_start_is_reported_with_its_error(void **state)
@@ -238,21 +238,21 @@ static void failure_to_prepare_or_start_is_reported_with_its_error(void **state)
 
     world_assign(w, STATE(RUNNING));
     world_fail(w, SW_E_INVALID, "no such user: www");
-    world_told(w, "PREPARING, REJECTED, ");
+    world_expect_states(w, "PREPARING, REJECTED, ");
     assert_string_equal(w->why, "no such user: www");
     w->task.key = 8;
     world_assign(w, STATE(RUNNING));
     world_answer(w);
     world_fail(w, SW_E_CONFLICT, "port 80 is taken");
     world_settle(w);
-    world_told(w, "PREPARING, REJECTED, ");
+    world_expect_states(w, "PREPARING, REJECTED, ");
     assert_string_equal(w->why, "port 80 is taken");
     w->task.key = 9;
     world_assign(w, STATE(RUNNING));
     world_answer(w);
     world_answer(w);
     world_fail(w, SW_E_INVALID, "exec: \"x\": not found");
-    world_told(w, "PREPARING, STARTING, FAILED, ");
+    world_expect_states(w, "PREPARING, STARTING, FAILED, ");
     assert_string_equal(w->why, "exec: \"x\": not found");
 }
 
@@ -265,7 +265,7 @@ static void failed_start_detaches_the_network(void **state)
     world_answer(w);
     world_answer(w);
     world_fail(w, SW_E_INVALID, "exec: \"x\": not found");
-    world_ordered(w, "create, attach, start, detach, ");
+    world_expect_calls(w, "create, attach, start, detach, ");
 }
 
 static void every_status_is_reported_again_to_a_new_session(void **state)
@@ -275,9 +275,9 @@ static void every_status_is_reported_again_to_a_new_session(void **state)
     (void)world_run(w);
     w->task.key = 8;
     world_exit(world_run(w), 0);
-    w->told[0] = '\0';
+    w->states[0] = '\0';
     worker_report_all(w->worker);
-    world_told(w, "RUNNING, COMPLETE, ");
+    world_expect_states(w, "RUNNING, COMPLETE, ");
 }
 
 static void on_left(void *arg)
@@ -291,11 +291,11 @@ static void leaving_the_swarm_removes_the_tasks_first(void **state)
 
     (void)world_run(w);
     worker_forget_all(w->worker, 5000, on_left, w);
-    world_ordered(w, "stop 0 10000, ");
+    world_expect_calls(w, "stop 0 10000, ");
     test_clock_pass(4999);
     assert_int_equal(w->left, 0);
     world_answer(w);
-    world_ordered(w, "detach, remove, ");
+    world_expect_calls(w, "detach, remove, ");
     assert_int_equal(w->left, 0);
     world_answer(w);
     assert_int_equal(w->left, 1);
@@ -318,10 +318,10 @@ static void check_listed_task(void *arg, const struct worker_task *t)
     struct world *w = arg;
 
     assert_int_equal(t->assigned->key, 7);
-    assert_string_equal(t->container_id, w->body[0].id);
+    assert_string_equal(t->container_id, w->sandbox[0].id);
     assert_string_equal(t->image_id, "sha256:1");
     assert_int_equal(t->started_ns, TEST_REAL_NS + SW_NS_PER_S);
-    assert_int_equal(t->finished_ns, w->body[0].exit.finished_ns);
+    assert_int_equal(t->finished_ns, w->sandbox[0].exit.finished_ns);
     assert_null(t->health);
     w->left++;
 }
@@ -334,13 +334,13 @@ static void listing_has_the_container_and_its_times(void **state)
     test_clock_pass(1000);
     (void)world_run(w);
     worker_each(w->worker, check_listed_task, w);
-    assert_string_equal(ctr_table_image_user(w->ctr_table, "sha256:1", &running), w->body[0].id);
+    assert_string_equal(ctr_table_image_user(w->ctr_table, "sha256:1", &running), w->sandbox[0].id);
     assert_true(running);
     test_clock_pass(1000);
-    world_exit(&w->body[0], 0);
+    world_exit(&w->sandbox[0], 0);
     worker_each(w->worker, check_listed_task, w);
     assert_int_equal(w->left, 2);
-    assert_string_equal(ctr_table_image_user(w->ctr_table, "sha256:1", &running), w->body[0].id);
+    assert_string_equal(ctr_table_image_user(w->ctr_table, "sha256:1", &running), w->sandbox[0].id);
     assert_false(running);
 }
 

@@ -26,9 +26,9 @@ static struct world *begin(void **state)
 static void probe(struct world *w, uint64_t pause_ms, int code)
 {
     test_clock_pass(pause_ms - 1);
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     test_clock_pass(1);
-    world_ordered(w, "probe check, ");
+    world_expect_calls(w, "probe check, ");
     world_probe(w, code, "said\n");
 }
 
@@ -38,12 +38,12 @@ static void a_task_runs_once_it_is_healthy(void **state)
 
     world_assign(w, STATE(RUNNING));
     world_settle(w);
-    world_ordered(w, "create, attach, start, ");
-    world_told(w, "PREPARING, STARTING, ");
+    world_expect_calls(w, "create, attach, start, ");
+    world_expect_states(w, "PREPARING, STARTING, ");
     probe(w, 2000, 1);
-    world_told(w, "");
+    world_expect_states(w, "");
     probe(w, 2000, 0);
-    world_told(w, "RUNNING, ");
+    world_expect_states(w, "RUNNING, ");
 }
 
 static void only_failures_in_a_row_count(void **state)
@@ -55,14 +55,14 @@ static void only_failures_in_a_row_count(void **state)
         probe(w, 2000, 0);
         probe(w, 2000, 1);
     }
-    world_told(w, "RUNNING, ");
+    world_expect_states(w, "RUNNING, ");
     probe(w, 2000, 1);
-    world_ordered(w, "stop 0 10000, ");
+    world_expect_calls(w, "stop 0 10000, ");
     world_settle(w);
-    world_told(w, "FAILED, ");
+    world_expect_states(w, "FAILED, ");
     assert_string_equal(w->why, "task: unhealthy container");
     test_clock_pass(10000);
-    world_ordered(w, "detach, ");
+    world_expect_calls(w, "detach, ");
 }
 
 static void failures_in_the_start_period_do_not_count(void **state)
@@ -75,9 +75,9 @@ static void failures_in_the_start_period_do_not_count(void **state)
     for (unsigned i = 0; i < 3; i++)
         probe(w, 3000, 1);
     probe(w, 3000, 1); /* 12 s after the start */
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     probe(w, 2000, 1);
-    world_ordered(w, "stop 0 10000, ");
+    world_expect_calls(w, "stop 0 10000, ");
 }
 
 static void first_success_ends_the_start_period(void **state)
@@ -89,7 +89,7 @@ static void first_success_ends_the_start_period(void **state)
     probe(w, 5000, 0);
     probe(w, 2000, 1);
     probe(w, 2000, 1);
-    world_ordered(w, "stop 0 10000, ");
+    world_expect_calls(w, "stop 0 10000, ");
 }
 
 static void unset_values_have_dockers_defaults(void **state)
@@ -100,15 +100,15 @@ static void unset_values_have_dockers_defaults(void **state)
     (void)world_run(w);
     probe(w, 30000, 1);
     test_clock_pass(30000);
-    world_ordered(w, "probe check, ");
+    world_expect_calls(w, "probe check, ");
     test_clock_pass(29999);
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     test_clock_pass(1);
-    world_ordered(w, "signal 9, ");
+    world_expect_calls(w, "signal 9, ");
     world_probe(w, 0, ""); /* a success after the timeout is still a failure */
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     probe(w, 30000, 1);
-    world_ordered(w, "stop 0 10000, ");
+    world_expect_calls(w, "stop 0 10000, ");
 }
 
 struct found {
@@ -159,7 +159,7 @@ static void last_five_results_are_kept(void **state)
     assert_int_equal(f.probe[4].start_ns, TEST_REAL_NS + 14 * SW_NS_PER_S);
     assert_int_equal(f.probe[4].end_ns, TEST_REAL_NS + 15 * SW_NS_PER_S);
     assert_string_equal(f.output[4], "Health check exceeded timeout (1s)");
-    w->orders[0] = '\0';
+    w->calls[0] = '\0';
     probe(w, 2000, 1);
     worker_each(w->worker, look_at, &f);
     assert_string_equal(f.health, "unhealthy");
@@ -171,10 +171,10 @@ static void stopping_container_is_not_probed(void **state)
 
     (void)world_run(w);
     test_clock_pass(2000);
-    world_ordered(w, "probe check, ");
+    world_expect_calls(w, "probe check, ");
     world_assign(w, STATE(SHUTDOWN));
     test_clock_pass(9000);
-    world_ordered(w, "stop 0 10000, ");
+    world_expect_calls(w, "stop 0 10000, ");
 }
 
 static void the_check_goes_on_after_a_restart_of_the_agent(void **state)
@@ -184,13 +184,13 @@ static void the_check_goes_on_after_a_restart_of_the_agent(void **state)
     (void)world_run(w);
     probe(w, 2000, 0);
     world_end(w);
-    w->orders[0] = w->told[0] = '\0';
+    w->calls[0] = w->states[0] = '\0';
     world_begin(w);
     world_settle(w);
-    world_ordered(w, "readopt, ");
+    world_expect_calls(w, "readopt, ");
     probe(w, 2000, 1);
     probe(w, 2000, 1);
-    world_ordered(w, "stop 0 10000, ");
+    world_expect_calls(w, "stop 0 10000, ");
 }
 
 int main(void)

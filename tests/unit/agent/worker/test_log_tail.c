@@ -24,9 +24,9 @@ static void a_failure_comes_with_the_last_lines_as_text(void **state)
     end_with(w, 3);
     world_log(w, "starting\n");
     world_log(w, "no \xff here\n");
-    world_told(w, "");
+    world_expect_states(w, "");
     world_log(w, NULL);
-    world_told(w, "FAILED, ");
+    world_expect_states(w, "FAILED, ");
     assert_string_equal(w->output, "starting\nno ? here\n");
 }
 
@@ -63,7 +63,7 @@ static void slow_disk_delays_the_status_by_at_most_a_second(void **state)
 
     end_with(w, 3);
     test_clock_pass(1000);
-    world_told(w, "FAILED, ");
+    world_expect_states(w, "FAILED, ");
     assert_null(w->log);
 }
 
@@ -72,14 +72,14 @@ static void successful_task_reports_no_output(void **state)
     struct world *w = *state;
 
     end_with(w, 0);
-    world_told(w, "COMPLETE, ");
+    world_expect_states(w, "COMPLETE, ");
     assert_null(w->log);
 }
 
 static void interruption_is_reported_and_cleared_by_the_next_failure(void **state)
 {
     struct world *w = *state;
-    struct world_body *b = world_run(w);
+    struct world_sandbox *b = world_run(w);
 
     world_end(w);
     world_exit(b, 255);
@@ -89,7 +89,7 @@ static void interruption_is_reported_and_cleared_by_the_next_failure(void **stat
     world_assign(w, STATE(RUNNING));
     world_settle(w);
     assert_true(w->interrupted);
-    world_exit(&w->body[w->n_bodies - 1], 3);
+    world_exit(&w->sandbox[w->n_sandboxes - 1], 3);
     world_settle(w);
     assert_int_equal(w->exit_code, 3);
     assert_false(w->interrupted);

@@ -152,11 +152,11 @@ static void each_server_is_looked_up_once_before_creation(void **state)
     (void)volume(&v[1], "nfs", "addr=nas", ":/b");
     (void)volume(&v[2], "nfs", "addr=old", ":/c");
     run(w, v, 3);
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     resolver_says("nas", 0, "10.0.0.9"); /* Docker prefers IPv4 too */
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     resolver_says("old", 0, NULL);
-    world_ordered(w, "create, ");
+    world_expect_calls(w, "create, ");
     assert_string_equal(w->mounted, "addr=10.0.0.9,ro");
 }
 
@@ -169,8 +169,8 @@ static void error_names_the_server_that_was_not_found(void **state)
     run(w, &v, 1);
     resolver_says("nas", UV_EAI_NONAME, NULL);
     world_settle(w);
-    world_ordered(w, "");
-    world_told(w, "PREPARING, REJECTED, ");
+    world_expect_calls(w, "");
+    world_expect_states(w, "PREPARING, REJECTED, ");
     assert_string_equal(w->why, "the server \"nas\" of a volume can't be looked up on this node: "
                                 "unknown node or service");
 }
@@ -183,13 +183,13 @@ static void lookup_times_out_if_the_resolver_is_silent(void **state)
     (void)volume(&v, "nfs", "addr=nas", ":/a");
     run(w, &v, 1);
     test_clock_pass(29999);
-    world_told(w, "PREPARING, ");
+    world_expect_states(w, "PREPARING, ");
     test_clock_pass(1);
-    world_told(w, "REJECTED, ");
+    world_expect_states(w, "REJECTED, ");
     assert_non_null(strstr(w->why, "\"nas\""));
     resolver_says("nas", 0, "10.0.0.9");
     world_settle(w);
-    world_ordered(w, "");
+    world_expect_calls(w, "");
 }
 
 /* After a power failure, the node may be up before its name server. */
@@ -201,10 +201,10 @@ static void lookup_is_retried_after_a_temporary_failure(void **state)
     (void)volume(&v, "nfs", "addr=nas", ":/a");
     run(w, &v, 1);
     resolver_says("nas", UV_EAI_AGAIN, NULL);
-    world_told(w, "PREPARING, ");
+    world_expect_states(w, "PREPARING, ");
     test_clock_pass(500);
     resolver_says("nas", 0, "10.0.0.9");
-    world_ordered(w, "create, ");
+    world_expect_calls(w, "create, ");
     assert_string_equal(w->mounted, "addr=10.0.0.9");
 }
 
@@ -217,10 +217,10 @@ static void task_stopped_during_the_lookup_gets_no_sandbox(void **state)
     run(w, &v, 1);
     world_assign(w, STATE(SHUTDOWN));
     world_settle(w);
-    world_told(w, "PREPARING, SHUTDOWN, ");
+    world_expect_states(w, "PREPARING, SHUTDOWN, ");
     world_end(w); /* before the answer */
     resolver_says("nas", 0, "10.0.0.9");
-    world_ordered(w, "");
+    world_expect_calls(w, "");
     world_begin(w);
     world_settle(w);
 }

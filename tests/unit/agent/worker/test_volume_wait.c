@@ -16,7 +16,7 @@ struct test_task {
     Swarm__V1__Mount mount;
     Swarm__V1__Mount *mounts[1];
     char name[32], volume[32], target[8];
-    struct world_body *body;
+    struct world_sandbox *sandbox;
 };
 
 static void task_init(struct test_task *t, uint64_t key, uint64_t service, uint64_t slot)
@@ -46,7 +46,7 @@ static void task_init(struct test_task *t, uint64_t key, uint64_t service, uint6
 static void settle(void)
 {
     for (test_clock_pass(0); world.open != NULL; test_clock_pass(0)) {
-        struct order *o = world.open;
+        struct pending *o = world.open;
 
         if (o->kind == STOP) {
             world.open = o->next;
@@ -72,8 +72,8 @@ static void assign(struct test_task *t, Swarm__V1__TaskState desired)
     a.n_tasks = 1;
     worker_assign(world.worker, &a);
     settle();
-    if (t->body == NULL)
-        t->body = &world.body[world.n_bodies - 1];
+    if (t->sandbox == NULL)
+        t->sandbox = &world.sandbox[world.n_sandboxes - 1];
     pass(1);
 }
 
@@ -85,13 +85,13 @@ static void add_task(struct test_task *t, uint64_t key, uint64_t service, uint64
 
 static void exit_task(struct test_task *t)
 {
-    world_exit(t->body, 0);
+    world_exit(t->sandbox, 0);
     pass(1);
 }
 
 static bool is_running(const struct test_task *t)
 {
-    return t->body->state == CONTAINER_RUNNING;
+    return t->sandbox->state == CONTAINER_RUNNING;
 }
 
 static void restart_swarmd(void)
@@ -109,11 +109,11 @@ static void new_service_waits_for_the_task_of_a_removed_one(void **state)
 
     add_task(&old, 1, 100, 1);
     assign(&old, STATE(REMOVE));
-    w->told[0] = '\0';
+    w->states[0] = '\0';
     add_task(&next, 2, 200, 1);
     pass(GRACE_MS - 100);
     assert_false(is_running(&next));
-    world_told(w, "PREPARING, READY, ");
+    world_expect_states(w, "PREPARING, READY, ");
     assert_string_equal(w->why, "waiting for volume data: task task1 is still stopping");
     exit_task(&old);
     assert_true(is_running(&next));
@@ -213,12 +213,12 @@ static void waiting_task_can_be_stopped(void **state)
     add_task(&old, 1, 100, 1);
     assign(&old, STATE(REMOVE));
     add_task(&next, 2, 200, 1);
-    w->orders[0] = w->told[0] = '\0';
+    w->calls[0] = w->states[0] = '\0';
     assign(&next, STATE(REMOVE));
     exit_task(&next);
-    world_told(w, "SHUTDOWN, ");
+    world_expect_states(w, "SHUTDOWN, ");
     exit_task(&old);
-    assert_null(strstr(w->orders, "start"));
+    assert_null(strstr(w->calls, "start"));
 }
 
 static void read_only_mounts_and_other_volumes_do_not_wait(void **state)

@@ -14,7 +14,7 @@
 #include "tests/unit/agent/worker/pending.h"
 
 struct container {
-    struct world_body *body;
+    struct world_sandbox *sandbox;
     enum container_state state; /* as reported through the events */
     struct container_events ev;
 };
@@ -25,16 +25,16 @@ struct container_exec {
 
 struct world world;
 
-void note(const char *text)
+void record_call(const char *text)
 {
-    assert_true(strlen(world.orders) + strlen(text) + 3 < sizeof(world.orders));
-    strcat(strcat(world.orders, text), ", ");
+    assert_true(strlen(world.calls) + strlen(text) + 3 < sizeof(world.calls));
+    strcat(strcat(world.calls, text), ", ");
 }
 
-struct order *ordered(enum kind kind, struct container *c, const char *id)
+struct pending *pending_add(enum kind kind, struct container *c, const char *id)
 {
-    struct order *o = calloc(1, sizeof(*o));
-    struct order **last = &world.open;
+    struct pending *o = calloc(1, sizeof(*o));
+    struct pending **last = &world.open;
 
     assert_non_null(o);
     o->kind = kind;
@@ -46,11 +46,11 @@ struct order *ordered(enum kind kind, struct container *c, const char *id)
     return o;
 }
 
-struct world_body *body_of(const char *id)
+struct world_sandbox *sandbox_of(const char *id)
 {
-    for (size_t i = 0; i < world.n_bodies; i++)
-        if (strcmp(world.body[i].id, id) == 0)
-            return &world.body[i];
+    for (size_t i = 0; i < world.n_sandboxes; i++)
+        if (strcmp(world.sandbox[i].id, id) == 0)
+            return &world.sandbox[i];
     return NULL;
 }
 
@@ -70,12 +70,13 @@ void container_spec_init(struct container_spec *spec)
     *spec = (struct container_spec){ .stop_grace_ms = -1 };
 }
 
-static struct container *container_new(struct world_body *b, const struct container_events *events)
+static struct container *container_new(struct world_sandbox *b,
+                                       const struct container_events *events)
 {
     struct container *c = calloc(1, sizeof(*c));
 
     assert_non_null(c);
-    c->body = b;
+    c->sandbox = b;
     c->ev = *events;
     b->handle = c;
     return c;
@@ -85,7 +86,7 @@ int container_create(struct container **out, struct container_host *host,
                      const struct container_spec *spec, const struct container_events *events,
                      struct sw_err *err)
 {
-    struct world_body *b = body_of(spec->id);
+    struct world_sandbox *b = sandbox_of(spec->id);
     char path[256];
 
     (void)host;
@@ -98,17 +99,17 @@ int container_create(struct container **out, struct container_host *host,
     assert_string_equal(spec->bundle, path);
     strcat(path, "/spec.pb");
     assert_int_equal(sw_file_write(path, "", 0, 0600, err), 0);
-    note(b == NULL ? "create" : "create again");
+    record_call(b == NULL ? "create" : "create again");
     if (spec->mounts_len > 0 && spec->mounts[0].fs_options != NULL)
         (void)snprintf(world.mounted, sizeof(world.mounted), "%s", spec->mounts[0].fs_options);
     if (b == NULL) {
-        assert_true(world.n_bodies < WORLD_BODIES);
-        b = &world.body[world.n_bodies++];
+        assert_true(world.n_sandboxes < WORLD_SANDBOXES);
+        b = &world.sandbox[world.n_sandboxes++];
     }
-    *b = (struct world_body){ .pid = 1000 + (pid_t)world.n_bodies };
+    *b = (struct world_sandbox){ .pid = 1000 + (pid_t)world.n_sandboxes };
     (void)snprintf(b->id, sizeof(b->id), "%s", spec->id);
     *out = container_new(b, events);
-    (void)ordered(CREATE, *out, spec->id);
+    (void)pending_add(CREATE, *out, spec->id);
     return 0;
 }
 
@@ -119,29 +120,29 @@ int container_start(struct container *c, struct sw_err *err)
     if (c->state == CONTAINER_RUNNING) /* after world_start_late() */
         return sw_err_set(err, SW_E_CONFLICT, "it is running");
     assert_int_equal(c->state, CONTAINER_CREATED);
-    assert_true(c->body->hosts && c->body->resolv_conf);
-    note("start");
+    assert_true(c->sandbox->hosts && c->sandbox->resolv_conf);
+    record_call("start");
     c->state = CONTAINER_STARTING;
-    c->body->start_sent = true;
-    (void)ordered(START, c, c->body->id);
+    c->sandbox->start_sent = true;
+    (void)pending_add(START, c, c->sandbox->id);
     return 0;
 }
 
 int container_adopt(struct container **out, struct container_host *host, const char *id,
                     const char *bundle, const struct container_events *events, struct sw_err *err)
 {
-    struct world_body *b = body_of(id);
+    struct world_sandbox *b = sandbox_of(id);
 
     (void)host;
     (void)bundle;
     if (b == NULL || b->removed)
         return sw_err_set(err, SW_E_NOT_FOUND, "no container in '%s'", bundle);
     *out = container_new(b, events);
-    (void)ordered(ADOPT, *out, id);
+    (void)pending_add(ADOPT, *out, id);
     return 0;
 }
 
-static void end(struct world_body *b, int code, int signo)
+static void end(struct world_sandbox *b, int code, int signo)
 {
     b->exit = (struct container_exit){ .code = code,
                                        .signal = signo,
@@ -152,19 +153,19 @@ static void end(struct world_body *b, int code, int signo)
 
 void container_free(struct container *c)
 {
-    for (struct order **p = &world.open; *p != NULL;) {
-        struct order *o = *p;
+    for (struct pending **p = &world.open; *p != NULL;) {
+        struct pending *o = *p;
 
         if (o->c != c) {
             p = &o->next;
             continue;
         }
-        if (o->kills && c->body->state != CONTAINER_DEAD)
-            end(c->body, 137, SIGKILL); /* the shim still reads what was sent to it */
+        if (o->kills && c->sandbox->state != CONTAINER_DEAD)
+            end(c->sandbox, 137, SIGKILL); /* the shim still reads what was sent to it */
         *p = o->next;
         free(o);
     }
-    c->body->handle = NULL;
+    c->sandbox->handle = NULL;
     free(c);
 }
 
@@ -175,7 +176,7 @@ enum container_state container_state(const struct container *c)
 
 pid_t container_pid(const struct container *c)
 {
-    return c->state == CONTAINER_DEAD ? 0 : c->body->pid;
+    return c->state == CONTAINER_DEAD ? 0 : c->sandbox->pid;
 }
 
 int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_err *err)
@@ -187,8 +188,8 @@ int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_e
     if (signo == 0 && is_refused(err))
         return err->code;
     (void)snprintf(text, sizeof(text), "stop %d %lld", signo, (long long)grace_ms);
-    note(text);
-    ordered(STOP, c, c->body->id)->kills = signo == SIGKILL;
+    record_call(text);
+    pending_add(STOP, c, c->sandbox->id)->kills = signo == SIGKILL;
     return 0;
 }
 
@@ -205,7 +206,7 @@ int container_signal(struct container *c, int signo, struct sw_err *err)
     if (c->state == CONTAINER_DEAD)
         return sw_err_set(err, SW_E_CONFLICT, "it is dead");
     (void)snprintf(text, sizeof(text), "signal %d", signo);
-    note(text);
+    record_call(text);
     return 0;
 }
 
@@ -213,7 +214,7 @@ int container_proxy(struct container *c, int fd, const struct container_port *to
                     struct sw_err *err)
 {
     (void)err;
-    c->body->ports_back |= fd < 0 && to->addr == 0;
+    c->sandbox->ports_closed |= fd < 0 && to->addr == 0;
     return 0;
 }
 
@@ -221,7 +222,7 @@ int container_set_hosts(struct container *c, const char *text, struct sw_err *er
 {
     (void)err;
     assert_string_equal(text, "hosts");
-    c->body->hosts = true;
+    c->sandbox->hosts = true;
     return 0;
 }
 
@@ -229,7 +230,7 @@ int container_set_resolv_conf(struct container *c, const char *text, struct sw_e
 {
     (void)err;
     assert_string_equal(text, "resolv.conf");
-    c->body->resolv_conf = true;
+    c->sandbox->resolv_conf = true;
     return 0;
 }
 
@@ -237,13 +238,13 @@ int container_remove(struct container_host *host, const char *id, const char *bu
                      void (*done)(int status, const struct sw_err *err, void *data), void *data,
                      struct sw_err *err)
 {
-    struct order *o = ordered(REMOVE, NULL, id);
-    struct world_body *b = body_of(id);
+    struct pending *o = pending_add(REMOVE, NULL, id);
+    struct world_sandbox *b = sandbox_of(id);
 
     (void)host;
     assert_string_equal(bundle + strlen(bundle) - strlen(id), id);
     assert_int_equal(sw_remove_tree(bundle, err), 0);
-    note("remove");
+    record_call("remove");
     if (b != NULL) {
         assert_null(b->handle);
         b->removed = true;
@@ -261,12 +262,12 @@ int container_host_sweep(struct container_host *host, bool (*known)(const char *
 
     (void)host;
     (void)err;
-    for (size_t i = 0; i < world.n_bodies; i++) {
-        struct world_body *b = &world.body[i];
+    for (size_t i = 0; i < world.n_sandboxes; i++) {
+        struct world_sandbox *b = &world.sandbox[i];
 
         if (b->removed || b->state == CONTAINER_DEAD || known(b->id, data))
             continue;
-        note("sweep");
+        record_call("sweep");
         b->state = CONTAINER_DEAD;
         ended++;
     }
@@ -276,7 +277,7 @@ int container_host_sweep(struct container_host *host, bool (*known)(const char *
 
 static void report_exit(struct container *c)
 {
-    struct container_exit exit = c->body->exit;
+    struct container_exit exit = c->sandbox->exit;
 
     c->state = CONTAINER_DEAD;
     c->ev.exited(c, &exit, c->ev.data); /* may free it */
@@ -285,18 +286,18 @@ static void report_exit(struct container *c)
 /* Reports the state in the same order as a real shim. */
 static void report_adopted(struct container *c)
 {
-    if (c->body->state == CONTAINER_DEAD) {
+    if (c->sandbox->state == CONTAINER_DEAD) {
         report_exit(c);
         return;
     }
-    if (c->body->state == CONTAINER_CREATING) /* the shim has finished that in the meantime */
-        c->body->state = CONTAINER_CREATED;
+    if (c->sandbox->state == CONTAINER_CREATING) /* the shim has finished that in the meantime */
+        c->sandbox->state = CONTAINER_CREATED;
     c->state = CONTAINER_CREATED;
-    c->ev.created(c, c->body->pid, c->ev.data);
-    if (c->body->state != CONTAINER_RUNNING)
+    c->ev.created(c, c->sandbox->pid, c->ev.data);
+    if (c->sandbox->state != CONTAINER_RUNNING)
         return;
     c->state = CONTAINER_RUNNING;
-    c->ev.started(c, c->body->pid, TEST_REAL_NS, c->ev.data);
+    c->ev.started(c, c->sandbox->pid, TEST_REAL_NS, c->ev.data);
 }
 
 /* ---- health checks --------------------------------------------------------------------------- */
@@ -311,7 +312,7 @@ int container_exec(struct container_exec **out, struct container *c,
     assert_null(world.probe);
     assert_int_equal(c->state, CONTAINER_RUNNING);
     (void)snprintf(text, sizeof(text), "probe %s", opts->argv[0]);
-    note(text);
+    record_call(text);
     world.probe = calloc(1, sizeof(*world.probe));
     assert_non_null(world.probe);
     world.probe->ev = *events;
@@ -326,7 +327,7 @@ int container_exec_signal(struct container_exec *x, int signo, struct sw_err *er
     (void)err;
     assert_ptr_equal(x, world.probe);
     (void)snprintf(text, sizeof(text), "signal %d", signo);
-    note(text);
+    record_call(text);
     return 0;
 }
 
@@ -390,36 +391,36 @@ void world_log(struct world *w, const char *line)
 
 /* ---- answers --------------------------------------------------------------------------------- */
 
-static void answer_container(struct order *o, const struct sw_err *err)
+static void answer_container(struct pending *o, const struct sw_err *err)
 {
     struct container *c = o->c;
 
     if (c->state == CONTAINER_DEAD)
         return; /* it exited before the shim got to the request */
     if (o->kind == START)
-        c->body->start_sent = false;
+        c->sandbox->start_sent = false;
     if (err->code != 0) {
-        end(c->body, 127, 0);
+        end(c->sandbox, 127, 0);
         c->state = CONTAINER_DEAD;
         c->ev.failed(c, 127, err, c->ev.data);
     } else if (o->kind == CREATE) {
-        c->state = c->body->state = CONTAINER_CREATED;
-        c->ev.created(c, c->body->pid, c->ev.data);
+        c->state = c->sandbox->state = CONTAINER_CREATED;
+        c->ev.created(c, c->sandbox->pid, c->ev.data);
     } else if (o->kind == START) {
-        c->state = c->body->state = CONTAINER_RUNNING;
-        c->ev.started(c, c->body->pid, sw_now_ns(), c->ev.data);
+        c->state = c->sandbox->state = CONTAINER_RUNNING;
+        c->ev.started(c, c->sandbox->pid, sw_now_ns(), c->ev.data);
     } else if (o->kind == ADOPT) {
         report_adopted(c);
-    } else if (c->body->state != CONTAINER_DEAD) {
-        end(c->body, 143, 15);
+    } else if (c->sandbox->state != CONTAINER_DEAD) {
+        end(c->sandbox, 143, 15);
         report_exit(c);
     }
 }
 
-static void answer(struct order *o, const struct sw_err *err)
+static void answer(struct pending *o, const struct sw_err *err)
 {
     if (o->kind == FETCH) {
-        world.no_image &= err->code != 0 || world.in_vain;
+        world.no_image &= err->code != 0 || world.fetch_brings_nothing;
         o->fetched(o->arg, err);
     } else if (o->kind == ATTACH) {
         answer_attach(o, err);
@@ -437,8 +438,8 @@ static void answer(struct order *o, const struct sw_err *err)
 /* Return: false if no request can be completed. */
 static bool answer_first(struct world *w, const struct sw_err *err)
 {
-    struct order **p = &w->open;
-    struct order *o;
+    struct pending **p = &w->open;
+    struct pending *o;
 
     while (*p != NULL && (*p)->kind == ADOPT && w->is_silent)
         p = &(*p)->next;
@@ -461,11 +462,11 @@ void world_answer_now(struct world *w)
 void world_answer_nth(struct world *w, unsigned nth, const struct sw_err *err)
 {
     static const struct sw_err none = { 0 };
-    struct order **p = &w->open;
-    struct order *o = w->open;
+    struct pending **p = &w->open;
+    struct pending *o = w->open;
     unsigned n = 0;
 
-    for (const struct order *i = w->open; i != NULL; i = i->next)
+    for (const struct pending *i = w->open; i != NULL; i = i->next)
         n++;
     if (n == 0)
         return;
@@ -481,9 +482,9 @@ void world_answer_nth(struct world *w, unsigned nth, const struct sw_err *err)
     free(o);
 }
 
-void world_start_late(struct world_body *b, const struct sw_err *err)
+void world_start_late(struct world_sandbox *b, const struct sw_err *err)
 {
-    struct order o = { .kind = START, .c = b->handle };
+    struct pending o = { .kind = START, .c = b->handle };
 
     if (b->start_sent && b->state == CONTAINER_CREATED && o.c != NULL &&
         o.c->state == CONTAINER_CREATED)
@@ -516,14 +517,14 @@ void world_settle(struct world *w)
     } while (answer_first(w, &err));
 }
 
-void world_exit_now(struct world_body *b, int code)
+void world_exit_now(struct world_sandbox *b, int code)
 {
     end(b, code, 0);
     if (b->handle != NULL)
         report_exit(b->handle);
 }
 
-void world_exit(struct world_body *b, int code)
+void world_exit(struct world_sandbox *b, int code)
 {
     const bool is_watched = b->handle != NULL;
 
@@ -541,13 +542,13 @@ static void on_report(void *arg, uint64_t task, const Swarm__V1__TaskStatus *s)
     struct world *w = arg;
 
     assert_int_not_equal(task, 0);
-    assert_true(strlen(w->told) + strlen(v->name) < sizeof(w->told));
-    strcat(strcat(w->told, v->name + strlen("TASK_")), ", ");
+    assert_true(strlen(w->states) + strlen(v->name) < sizeof(w->states));
+    strcat(strcat(w->states, v->name + strlen("TASK_")), ", ");
     (void)snprintf(w->why, sizeof(w->why), "%s", s->err);
     (void)snprintf(w->output, sizeof(w->output), "%s", s->output);
     w->interrupted = s->interrupted;
     w->exit_code = s->exit_code;
-    w->told_ns = (int64_t)s->timestamp_ns;
+    w->reported_ns = (int64_t)s->timestamp_ns;
 }
 
 static void on_begun(void *arg)
@@ -579,9 +580,9 @@ void world_end(struct world *w)
     ctr_table_free(w->ctr_table);
     w->ctr_table = NULL;
     world_settle(w); /* runs the callbacks that outlive the table */
-    for (size_t i = 0; i < w->n_bodies; i++)
-        if (w->body[i].network != WORLD_DETACHED)
-            w->body[i].network = WORLD_ORPHANED;
+    for (size_t i = 0; i < w->n_sandboxes; i++)
+        if (w->sandbox[i].network != WORLD_DETACHED)
+            w->sandbox[i].network = WORLD_ORPHANED;
 }
 
 void world_assign(struct world *w, Swarm__V1__TaskState desired)
@@ -594,24 +595,24 @@ void world_assign(struct world *w, Swarm__V1__TaskState desired)
     worker_assign(w->worker, &a);
 }
 
-struct world_body *world_run(struct world *w)
+struct world_sandbox *world_run(struct world *w)
 {
     world_assign(w, STATE(RUNNING));
     world_settle(w);
-    w->orders[0] = w->told[0] = '\0';
-    return &w->body[w->n_bodies - 1];
+    w->calls[0] = w->states[0] = '\0';
+    return &w->sandbox[w->n_sandboxes - 1];
 }
 
-void world_ordered(struct world *w, const char *want)
+void world_expect_calls(struct world *w, const char *want)
 {
-    assert_string_equal(w->orders, want);
-    w->orders[0] = '\0';
+    assert_string_equal(w->calls, want);
+    w->calls[0] = '\0';
 }
 
-void world_told(struct world *w, const char *want)
+void world_expect_states(struct world *w, const char *want)
 {
-    assert_string_equal(w->told, want);
-    w->told[0] = '\0';
+    assert_string_equal(w->states, want);
+    w->states[0] = '\0';
 }
 
 int world_setup(void **state)

@@ -20,9 +20,9 @@
 #include "tests/lib/test_clock.h"
 #include "tests/lib/test_heap.h"
 
-#define STATE(x)     SWARM__V1__TASK_STATE__TASK_##x
-#define TEXT(s)      ((char[]){ s })
-#define WORLD_BODIES 64
+#define STATE(x)        SWARM__V1__TASK_STATE__TASK_##x
+#define TEXT(s)         ((char[]){ s })
+#define WORLD_SANDBOXES 64
 
 enum world_network {
     WORLD_DETACHED,
@@ -32,7 +32,7 @@ enum world_network {
 };
 
 /* A sandbox as the kernel sees it. It outlives the worker. */
-struct world_body {
+struct world_sandbox {
     char id[CONTAINER_ID_CHARS + 1];
     pid_t pid;
     enum container_state state;
@@ -42,7 +42,7 @@ struct world_body {
     bool start_sent; /* the shim has a start request that it has not carried out */
     enum world_network network;
     size_t n_networks;        /* attachments of the last net_attach() or net_change() */
-    bool ports_back;          /* its shim was asked to close its IPv6 sockets */
+    bool ports_closed;        /* its shim was asked to close its IPv6 sockets */
     struct container *handle; /* held by swarmd, or NULL */
 };
 
@@ -53,27 +53,27 @@ struct world {
     struct event_log *events; /* for the next world_begin(), or NULL */
     struct ctr_table *ctr_table;
     struct worker *worker;
-    char orders[2048]; /* "create, attach 5:10.0.0.2, start, " */
-    char told[512];    /* the reported states of all tasks: "PREPARING, READY, " */
-    char why[512];     /* the error of the last status */
-    int exit_code;     /* its exit code */
-    int64_t told_ns;   /* its timestamp */
-    char output[2048]; /* its log tail */
+    char calls[2048];    /* "create, attach 5:10.0.0.2, start, " */
+    char states[512];    /* the reported states of all tasks: "PREPARING, READY, " */
+    char why[512];       /* the error of the last status */
+    int exit_code;       /* its exit code */
+    int64_t reported_ns; /* its timestamp */
+    char output[2048];   /* its log tail */
     bool interrupted;
     bool has_log;
     struct container_log *log; /* the open log reader */
-    struct world_body body[WORLD_BODIES];
-    size_t n_bodies;
-    char mounted[128];        /* options of the last container's first file system */
-    uint16_t taken_by_others; /* a port that is in use; the next higher one is free */
-    bool no_image;            /* the image is missing and has to be fetched */
-    bool in_vain;             /* a successful fetch does not bring it either */
-    bool is_silent;           /* the shims do not answer container_adopt() */
-    bool has_net_results;     /* net_result_of() and net_change() work for attached containers */
-    bool refuse_next;         /* the next create, start, stop, attach or remove fails at once */
-    unsigned begun;           /* how often worker_start() has completed */
-    unsigned left;            /* how often worker_forget_all() has completed */
-    struct order *open;       /* the pending requests, oldest first */
+    struct world_sandbox sandbox[WORLD_SANDBOXES];
+    size_t n_sandboxes;
+    char mounted[128];         /* options of the last container's first file system */
+    uint16_t taken_by_others;  /* a port that is in use; the next higher one is free */
+    bool no_image;             /* the image is missing and has to be fetched */
+    bool fetch_brings_nothing; /* a successful fetch does not bring it either */
+    bool is_silent;            /* the shims do not answer container_adopt() */
+    bool has_net_results;      /* net_result_of() and net_change() work for attached containers */
+    bool refuse_next;          /* the next create, start, stop or attach fails at once */
+    unsigned begun;            /* how often worker_start() has completed */
+    unsigned left;             /* how often worker_forget_all() has completed */
+    struct pending *open;      /* the pending requests, oldest first */
     struct container_exec *probe; /* the running health check */
     /* one task, as the managers send it */
     Swarm__V1__AssignedTask task;
@@ -105,11 +105,11 @@ void world_answer_now(struct world *w);
  * an earlier one of the same sandbox. Timers do not fire. @err: code 0 for success. */
 void world_answer_nth(struct world *w, unsigned nth, const struct sw_err *err);
 /** world_exit_now() - like world_exit(), but timers do not fire. */
-void world_exit_now(struct world_body *b, int code);
+void world_exit_now(struct world_sandbox *b, int code);
 /** world_start_late() - the shim carries out, or fails, a start that a previous swarmd requested. */
-void world_start_late(struct world_body *b, const struct sw_err *err);
+void world_start_late(struct world_sandbox *b, const struct sw_err *err);
 /** world_exit() - the process of a sandbox exits by itself. */
-void world_exit(struct world_body *b, int code);
+void world_exit(struct world_sandbox *b, int code);
 /** world_log() - give the open log reader one line, or the end of the log if @line is NULL. */
 void world_log(struct world *w, const char *line);
 /** world_probe() - the running health check prints @text and exits. */
@@ -118,11 +118,11 @@ void world_probe(struct world *w, int code, const char *text);
 /** world_assign() - assign w->task with the desired state @desired. */
 void world_assign(struct world *w, Swarm__V1__TaskState desired);
 /** world_run() - bring w->task to RUNNING, and clear the recorded calls and states. */
-struct world_body *world_run(struct world *w);
+struct world_sandbox *world_run(struct world *w);
 
 /** world_expect_calls(), world_expect_states() - compare what was recorded with @want, and clear
  * it. */
-void world_ordered(struct world *w, const char *want);
-void world_told(struct world *w, const char *want);
+void world_expect_calls(struct world *w, const char *want);
+void world_expect_states(struct world *w, const char *want);
 
 #endif
