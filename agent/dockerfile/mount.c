@@ -11,6 +11,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "common/base/units.h"
 
 struct words { /* values that still need conversion; NULL if absent */
     char *type, *sharing, *size, *uid, *gid, *mode, *read_only, *writable, *required;
@@ -142,21 +143,10 @@ static int read_number(const char *text, int base, uint32_t max, const char *key
     return 0;
 }
 
-/* A size such as "64m". Units are powers of 1024. */
 static int read_size(const char *text, int64_t *out, struct sw_err *err)
 {
-    static const char units[] = "bkmgt";
-    char *end = NULL;
-    long long n = text != NULL ? strtoll(text, &end, 10) : 0;
-    const char *unit =
-        text != NULL && *end != '\0' ? strchr(units, tolower((unsigned char)*end)) : units;
-
-    if (text == NULL)
-        return 0;
-    if (!isdigit((unsigned char)*text) || unit == NULL || n > INT64_MAX >> (10 * (unit - units)) ||
-        (*end != '\0' && end[1] != '\0' && strcasecmp(end + 1, "b") != 0))
+    if (text != NULL && sw_size_parse(text, out) < 0)
         return sw_err_set(err, SW_E_INVALID, "invalid value for size: %s", text);
-    *out = n << (10 * (unit - units));
     return 0;
 }
 

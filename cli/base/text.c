@@ -11,6 +11,7 @@
 #include "common/base/macro.h"
 #include "common/base/text.h"
 #include "common/base/time.h"
+#include "common/base/units.h"
 
 int text_csv(const char *s, struct strv *out, struct sw_err *err)
 {
@@ -203,47 +204,27 @@ int text_duration(const char *s, int64_t *ns, struct sw_err *err)
     return sw_err_set(err, SW_E_INVALID, "time: invalid duration \"%s\"", s);
 }
 
-/* Exponent of 1024 for a size suffix, -1 when it is none. */
-static int size_unit(const char *suffix)
-{
-    static const char units[] = "kmgtp";
-    SW_CLEANUP(sw_free_ptr) char *l = text_lower(suffix);
-    const char *u;
-
-    if (*l == '\0' || strcmp(l, "b") == 0)
-        return 0;
-    u = strchr(units, *l);
-    if (u == NULL || (l[1] != '\0' && strcmp(l + 1, "b") != 0 && strcmp(l + 1, "ib") != 0))
-        return -1;
-    return (int)(u - units) + 1;
-}
-
 int text_bytes(const char *s, int64_t *bytes, struct sw_err *err)
 {
-    size_t n = strlen(s);
     SW_CLEANUP(sw_free_ptr) char *number = NULL;
-    const char *suffix;
+    size_t n = strlen(s);
+    int64_t size;
     double v;
-    int unit;
+    int r = sw_size_parse(s, &size);
 
+    if (r == 0) {
+        *bytes = size;
+        return 0;
+    }
+    /* Docker's message says whether the number or the suffix is wrong. */
     while (n > 0 && strchr("0123456789. ", s[n - 1]) == NULL)
         n--;
-    if (n == 0)
-        return sw_err_set(err, SW_E_INVALID, "invalid size: '%s'", s);
-    suffix = s + n;
-    number = cli_strndup(s, s[n - 1] == ' ' ? n - 1 : n);
-    if (text_float(number, &v, err) < 0)
+    number = cli_strndup(s, n > 0 && s[n - 1] == ' ' ? n - 1 : n);
+    if (n > 0 && text_float(number, &v, err) < 0)
         return err->code;
-    if (v < 0)
+    if (n == 0 || r == -ERANGE || *s == '-')
         return sw_err_set(err, SW_E_INVALID, "invalid size: '%s'", s);
-    unit = size_unit(suffix);
-    if (unit < 0)
-        return sw_err_set(err, SW_E_INVALID, "invalid suffix: '%s'", suffix);
-    v = ldexp(v, 10 * unit);
-    if (v >= 9223372036854775807.0)
-        return sw_err_set(err, SW_E_INVALID, "invalid size: '%s'", s);
-    *bytes = (int64_t)v;
-    return 0;
+    return sw_err_set(err, SW_E_INVALID, "invalid suffix: '%s'", s + n);
 }
 
 int text_cpus(const char *s, int64_t *nano, struct sw_err *err)

@@ -33,7 +33,7 @@ int text_duration(const char *s, int64_t *ns, struct sw_err *err);
 int text_bytes(const char *s, int64_t *bytes, struct sw_err *err);
 /** text_cpus() - "0.5" in billionths; more than nine decimals are an error. */
 int text_cpus(const char *s, int64_t *nano, struct sw_err *err);
-/** text_octal() - "0440", "440" or "0o440" as a file mode. */
+/** text_mode() - "0440", "440" or "0o440" as a file mode. */
 int text_mode(const char *s, uint32_t *mode, struct sw_err *err);
 
 /** text_is_remote() - whether @s is a URL or a Git repository rather than a local path. */

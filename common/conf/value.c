@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
  * From the text of one value to the member it belongs to. */
 #include <errno.h>
-#include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
 #include "common/base/time.h"
+#include "common/base/units.h"
 #include "common/conf/conf.h"
 
 static int parse_bool(const char *s, bool *out)
@@ -40,40 +40,6 @@ static int parse_int(const char *s, int64_t *out)
     if (errno != 0 || end == s || *end != '\0')
         return -1;
     *out = v;
-    return 0;
-}
-
-/* "512", "64k", "64kb", "64KiB", "1.5m": powers of 1024 as Docker has them. */
-static int parse_size(const char *s, int64_t *out)
-{
-    static const char units[] = "bkmgt";
-    double factor = 1;
-    double v;
-    char *end;
-
-    if (*s < '0' || *s > '9')
-        return -1;
-    v = strtod(s, &end);
-    if (*end != '\0') {
-        char unit = *end >= 'A' && *end <= 'Z' ? (char)(*end - 'A' + 'a') : *end;
-        const char *u = strchr(units, unit);
-
-        if (u == NULL)
-            return -1;
-        for (; u > units; u--)
-            factor *= 1024;
-        end++;
-        if (unit != 'b' && *end == 'i')
-            end++;
-        if (unit != 'b' && (*end == 'b' || *end == 'B'))
-            end++;
-        if (*end != '\0')
-            return -1;
-    }
-    v *= factor;
-    if (!(v < 9e18))
-        return -1;
-    *out = (int64_t)v;
     return 0;
 }
 
@@ -110,7 +76,7 @@ static int set_number(const struct sw_opt *row, const char *value, const char *f
     else if (row->type == SW_OPT_DURATION)
         ok = sw_duration_parse(value, &v);
     else
-        ok = parse_size(value, &v) == 0;
+        ok = sw_size_parse(value, &v) == 0;
     if (!ok)
         return sw_err_set(err, SW_E_INVALID, "%s: \"%s\" is not %s", from, value,
                           wanted[row->type]);

@@ -7,6 +7,7 @@
 
 #include "common/base/id.h"
 #include "common/base/time.h"
+#include "common/base/units.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -28,6 +29,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (!sw_rfc3339_parse(text, &back) || back != ns)
             abort();
     }
+    if (sw_size_parse(s, &back) == 0 && back < 0)
+        abort();
     if (sw_id_parse(s, &id)) {
         sw_id_format(&id, text);
         if (strcmp(text, s) != 0)

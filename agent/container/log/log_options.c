@@ -11,6 +11,7 @@
 #include "common/base/buf.h"
 #include "common/base/macro.h"
 #include "common/base/pattern.h"
+#include "common/base/units.h"
 #include "common/rules/log_driver.h"
 #include "proto/pb.h"
 
@@ -172,28 +173,15 @@ static int expand_tag(const struct log_source *src, const struct pairs *labels, 
 
 /* ---- what bounds the log, and what is wrong -------------------------------------------------- */
 
-/* "10m", "10 MB", "10MiB"; 0: as much as there is by default. @name: of the option. */
+/* Parses the value of the option @name. An empty or negative size gives 0, which selects the
+ * default; a size above LOG_BYTES_MAX is clamped. */
 static int read_size(const char *name, const char *text, uint64_t *out, struct sw_err *err)
 {
-    static const char units[] = "kmgtp";
-    char *end;
-    double n = strtod(text, &end);
-    const char *unit;
+    int64_t bytes = 0;
 
-    if (end == text && *text != '\0')
+    if (*text != '\0' && sw_size_parse(text, &bytes) == -EINVAL)
         return sw_err_set(err, SW_E_INVALID, "log option %s: \"%s\" is no size", name, text);
-    end += *end == ' ';
-    unit = *end != '\0' ? strchr(units, tolower((unsigned char)*end)) : NULL;
-    if (unit != NULL) {
-        for (const char *u = units; u <= unit; u++)
-            n *= 1024;
-        end++;
-        end += *end == 'i' || *end == 'I';
-    }
-    end += *end == 'b' || *end == 'B';
-    if (*end != '\0')
-        return sw_err_set(err, SW_E_INVALID, "log option %s: \"%s\" is no size", name, text);
-    *out = n > 0 ? (uint64_t)SW_MIN(n, LOG_BYTES_MAX) : 0;
+    *out = SW_MIN((uint64_t)bytes, (uint64_t)LOG_BYTES_MAX);
     return 0;
 }
 
