@@ -14,9 +14,9 @@
 
 #include "cli/client/config.h"
 #include "cli/client/frames.h"
-#include "cli/spec/keys.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
+#include "common/rules/detach_keys.h"
 
 struct running {
     struct cli *cli;
@@ -25,7 +25,7 @@ struct running {
     struct client *other; /* second connection, for resize and kill requests */
     struct sw_buf typed;  /* input that has not been sent yet */
     bool input_ended;
-    struct keys keys;
+    struct sw_detach_keys keys;
     bool detached; /* the user typed the detach keys */
     int signals;
 };
@@ -119,7 +119,7 @@ static void read_typed(struct running *r)
     ssize_t n = read(0, block, sizeof(block));
 
     if (n > 0 && r->s->tty)
-        r->detached = keys_filter(&r->keys, block, (size_t)n, &r->typed);
+        r->detached = sw_detach_keys_filter(&r->keys, (const uint8_t *)block, (size_t)n, &r->typed);
     else if (n > 0)
         sw_buf_add(&r->typed, block, (size_t)n);
     else if (n == 0 || errno != EINTR)
@@ -188,7 +188,7 @@ int terminal_run(struct cli *cli, const struct terminal *s, struct sw_err *err)
     bool raw = s->tty && s->in && tcgetattr(0, &was) == 0;
     int result;
 
-    if (keys_parse(s->keys != NULL ? s->keys : "", &r.keys, err) < 0)
+    if (sw_detach_keys_parse(&r.keys, s->keys, err) < 0)
         return err->code;
     terminal_hold_signals(s);
     r.signals = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK);

@@ -1,1 +1,1 @@
-swarm_library(cli_spec USES cli_base)
+swarm_library(cli_spec USES cli_base swarm_rules)

@@ -222,7 +222,7 @@ static int check(const struct agent_api *n, struct http_request *req, const char
                                    .out = http_query_bool(req, "stdout", false),
                                    .err = http_query_bool(req, "stderr", false),
                                    .websocket = strcmp(http_method(req), "GET") == 0 };
-    return c->tty ? detach_keys_parse(&o->keys, http_query(req, "detachKeys"), err) : 0;
+    return c->tty ? console_parse_keys(&o->keys, http_query(req, "detachKeys"), err) : 0;
 }
 
 static void on_attach(struct http_request *req, void *arg)

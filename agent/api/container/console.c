@@ -77,7 +77,7 @@ static bool take(struct console *c, const void *data, size_t len)
 
     if (!c->o.in)
         return true;
-    leaves = detach_keys_filter(&c->o.keys, data, len, &typed);
+    leaves = sw_detach_keys_filter(&c->o.keys, data, len, &typed);
     if (typed.len > 0)
         (void)c->ops->write(c->arg, typed.data, typed.len, &ignored);
     if (leaves)
@@ -206,4 +206,11 @@ void console_end(struct console *c)
         return;
     finish(c);
     sw_free(c);
+}
+
+int console_parse_keys(struct sw_detach_keys *k, const char *text, struct sw_err *err)
+{
+    if (sw_detach_keys_parse(k, text, err) < 0)
+        return sw_err_set(err, SW_E_INVALID, "Invalid detach keys (%s) provided", text);
+    return 0;
 }

@@ -7,9 +7,9 @@
 #ifndef SWARM_AGENT_API_CONTAINER_CONSOLE_H
 #define SWARM_AGENT_API_CONTAINER_CONSOLE_H
 
-#include "agent/api/container/detach_keys.h"
 #include "agent/sandbox/container.h"
 #include "common/http/http.h"
+#include "common/rules/detach_keys.h"
 
 struct console; /* opaque */
 
@@ -24,10 +24,10 @@ struct console_ops {
 };
 
 struct console_options {
-    bool raw;                /* the client expects no frames */
-    bool websocket;          /* ... but a handshake, and the frames of RFC 6455 */
-    bool in, out, err;       /* which streams it is connected to */
-    struct detach_keys keys; /* len 0: none */
+    bool raw;                   /* the client expects no frames */
+    bool websocket;             /* ... but a handshake, and the frames of RFC 6455 */
+    bool in, out, err;          /* which streams it is connected to */
+    struct sw_detach_keys keys; /* len 0: none */
 };
 
 /** console_new() - answer @req by 101 or 200 and stay connected. @ops: borrowed. Return: NULL when
@@ -40,5 +40,8 @@ void console_drained(struct console *c);
 /** console_end() - there is no more output; what was given is still sent. Frees it; left() does not
  * come. NULL is fine. */
 void console_end(struct console *c);
+
+/** console_parse_keys() - sw_detach_keys_parse() with dockerd's error message. */
+int console_parse_keys(struct sw_detach_keys *k, const char *text, struct sw_err *err);
 
 #endif

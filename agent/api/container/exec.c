@@ -31,7 +31,7 @@ struct exec {
     char id[2 * EXEC_ID_BYTES + 1];
     char container_id[CONTAINER_ID_CHARS + 1];
     json_t *asked; /* the body of its POST */
-    struct detach_keys keys;
+    struct sw_detach_keys keys;
     enum exec_state state;
     struct container_exec *process; /* RUNS */
     struct console *console;        /* RUNS; NULL: nobody looks */
@@ -199,7 +199,7 @@ static void on_create(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
     uint8_t id[EXEC_ID_BYTES];
-    struct detach_keys keys;
+    struct sw_detach_keys keys;
     struct container_ref c;
     struct sw_err err = { 0 };
     json_t *body = NULL;
@@ -209,7 +209,7 @@ static void on_create(struct http_request *req, void *arg)
     if (r == 0)
         r = check(body, &err);
     if (r == 0)
-        r = detach_keys_parse(&keys, docker_json_str(body, "DetachKeys"), &err);
+        r = console_parse_keys(&keys, docker_json_str(body, "DetachKeys"), &err);
     if (r == 0)
         r = find_running(a, http_arg(req, "id"), &c, &err);
     x = r == 0 ? sw_calloc(1, sizeof(*x)) : NULL;

@@ -6,8 +6,8 @@
 #include "cli/cmd/container/container_create.h"
 #include "cli/cmd/container/foreground.h"
 #include "cli/cmd/terminal.h"
-#include "cli/spec/keys.h"
 #include "common/base/macro.h"
+#include "common/rules/detach_keys.h"
 
 /* Derives the exit status from the daemon's error message, as Docker does: 127 if the command was
  * not found, 126 if it cannot be executed, and 125 otherwise. */
@@ -52,7 +52,7 @@ int container_run_run(struct cli *cli, const struct args *args, struct sw_err *e
     SW_CLEANUP(sw_free_ptr) char *keys = terminal_keys(args);
     struct foreground f = { .keys = keys, .auto_remove = args_bool(args, "rm") };
     json_auto_t *body = NULL;
-    struct keys scratch;
+    struct sw_detach_keys scratch;
     int status = 0;
     int r;
 
@@ -66,7 +66,8 @@ int container_run_run(struct cli *cli, const struct args *args, struct sw_err *e
     if (detach && args_set(args, "attach"))
         return sw_err_set(err, SW_E_INVALID,
                           "conflicting options: cannot specify both --attach and --detach");
-    if ((!detach && terminal_check(f.in, f.tty, err) < 0) || keys_parse(f.keys, &scratch, err) < 0)
+    if ((!detach && terminal_check(f.in, f.tty, err) < 0) ||
+        sw_detach_keys_parse(&scratch, f.keys, err) < 0)
         return err->code;
     if (container_create(cli, args, body, &id, err) < 0)
         return fail(cli, err);

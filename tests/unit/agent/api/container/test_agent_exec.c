@@ -8,68 +8,8 @@
 #include <cmocka.h>
 
 #include "agent/api/api_priv.h"
-#include "agent/api/container/detach_keys.h"
 #include "common/base/macro.h"
 #include "tests/unit/manager/api/answer.h"
-
-/* ---- detach keys ---- */
-
-static void keys_are_read_as_docker_writes_them(void **state)
-{
-    static const struct {
-        const char *text;
-        const char *keys;
-        size_t len;
-    } cases[] = {
-        { NULL, "\x10\x11", 2 },  { "", "\x10\x11", 2 },   { "ctrl-a,x", "\x01x", 2 },
-        { "ctrl-@", "\0", 1 },    { "ctrl-[", "\x1b", 1 }, { "ctrl-_,DEL", "\x1f\x7f", 2 },
-        { "ctrl-\\", "\x1c", 1 },
-    };
-    struct detach_keys k;
-    struct sw_err err;
-
-    (void)state;
-    for (size_t i = 0; i < SW_ARRAY_LEN(cases); i++) {
-        assert_int_equal(detach_keys_parse(&k, cases[i].text, &err), 0);
-        assert_int_equal(k.len, cases[i].len);
-        assert_memory_equal(k.keys, cases[i].keys, k.len);
-    }
-    assert_int_equal(detach_keys_parse(&k, "ctrl-1", &err), SW_E_INVALID);
-    assert_int_equal(detach_keys_parse(&k, "a,,b", &err), SW_E_INVALID);
-    assert_int_equal(detach_keys_parse(&k, "a,a,a,a,a,a,a,a,a,a,a,a,a,a,a,a,a", &err),
-                     SW_E_INVALID);
-}
-
-/* One byte at a time, as they are typed. */
-static bool type(struct detach_keys *k, const char *text, struct sw_buf *out)
-{
-    bool leaves = false;
-
-    for (; *text != '\0' && !leaves; text++)
-        leaves = detach_keys_filter(k, (const uint8_t *)text, 1, out);
-    return leaves;
-}
-
-static void only_the_keys_are_held_back(void **state)
-{
-    struct detach_keys k;
-    struct sw_buf out = SW_BUF_INIT;
-    struct sw_err err;
-
-    (void)state;
-    assert_int_equal(detach_keys_parse(&k, "a,a,b", &err), 0);
-    assert_false(type(&k, "xa", &out));
-    assert_string_equal(sw_buf_str(&out), "x");
-    assert_false(type(&k, "c", &out));
-    assert_string_equal(sw_buf_str(&out), "xac");
-    assert_true(type(&k, "aaab", &out)); /* the first a is none of them */
-    assert_string_equal(sw_buf_str(&out), "xaca");
-    sw_buf_clear(&out);
-    assert_int_equal(detach_keys_parse(&k, NULL, &err), 0);
-    assert_true(detach_keys_filter(&k, (const uint8_t *)"ls\n\x10\x11rest", 9, &out));
-    assert_string_equal(sw_buf_str(&out), "ls\n");
-    sw_buf_fini(&out);
-}
 
 /* ---- requests ---- */
 
@@ -128,8 +68,6 @@ static void refusals_are_dockers(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(keys_are_read_as_docker_writes_them),
-        cmocka_unit_test(only_the_keys_are_held_back),
         cmocka_unit_test(refusals_are_dockers),
     };
 
