@@ -3,9 +3,11 @@
 
 #include <errno.h>
 #include <fnmatch.h>
+#include <limits.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/macro.h"
 #include "common/base/text.h"
 
 #define DEPTH_MAX 512 /* path components; deeper paths are truncated */
@@ -20,24 +22,40 @@ struct sw_ignore {
     size_t n;
 };
 
+struct part { /* one path component; not NUL-terminated */
+    const char *s;
+    size_t len;
+};
+
 struct path {
-    char *copy;
-    const char *parts[DEPTH_MAX];
+    struct part parts[DEPTH_MAX];
     size_t n;
 };
 
-/* Splits and normalizes a path in place: "/a/./b/../c/" becomes "a", "c". */
-static void split(char *s, struct path *out)
+/* Splits and normalizes a path: "/a/./b/../c/" becomes "a", "c". @out points into @s, so matching
+ * needs no allocation and cannot fail. */
+static void split(const char *s, struct path *out)
 {
     out->n = 0;
-    for (char *part = strsep(&s, "/"); part != NULL; part = strsep(&s, "/")) {
-        if (*part == '\0' || strcmp(part, ".") == 0)
-            continue;
-        if (strcmp(part, "..") == 0)
+    for (s += strspn(s, "/"); *s != '\0'; s += strspn(s, "/")) {
+        size_t len = strcspn(s, "/");
+
+        if (len == 2 && s[0] == '.' && s[1] == '.')
             out->n -= out->n > 0;
-        else if (out->n < DEPTH_MAX)
-            out->parts[out->n++] = part;
+        else if ((len != 1 || s[0] != '.') && out->n < DEPTH_MAX)
+            out->parts[out->n++] = (struct part){ s, len };
+        s += len;
     }
+}
+
+static bool part_matches(const char *pattern, struct part part)
+{
+    char name[PATH_MAX];
+    size_t len = SW_MIN(part.len, sizeof(name) - 1);
+
+    memcpy(name, part.s, len);
+    name[len] = '\0';
+    return fnmatch(pattern, name, 0) == 0;
 }
 
 static int add(struct sw_ignore *g, char *line)
@@ -51,7 +69,7 @@ static int add(struct sw_ignore *g, char *line)
     v[g->n] = (struct pattern){ .negated = *line == '!' };
     split(sw_text_trim(line + (*line == '!')), &p);
     for (size_t i = 0; i < p.n; i++)
-        sw_strs_add(&v[g->n].parts, p.parts[i]);
+        sw_strs_add_n(&v[g->n].parts, p.parts[i].s, p.parts[i].len);
     return sw_strs_failed(&v[g->n++].parts) ? -ENOMEM : 0;
 }
 
@@ -100,7 +118,7 @@ static bool matches(const struct sw_strs *p, const struct path *path, size_t n)
         if (i < p->n && strcmp(p->v[i], "**") == 0) {
             deep = ++i;
             deep_at = at;
-        } else if (i < p->n && at < n && fnmatch(p->v[i], path->parts[at], 0) == 0) {
+        } else if (i < p->n && at < n && part_matches(p->v[i], path->parts[at])) {
             i++;
             at++;
         } else if (deep != SIZE_MAX && deep_at < n) {
@@ -115,13 +133,12 @@ static bool matches(const struct sw_strs *p, const struct path *path, size_t n)
 
 bool sw_ignore_has(const struct sw_ignore *g, const char *path)
 {
-    SW_CLEANUP(sw_free_ptr) char *copy = g != NULL ? sw_strdup(path) : NULL;
     struct path p;
     bool out = false;
 
-    if (copy == NULL)
+    if (g == NULL)
         return false;
-    split(copy, &p);
+    split(path, &p);
     for (size_t i = 0; i < g->n; i++) {
         bool hit = false;
 
@@ -137,18 +154,15 @@ bool sw_ignore_has(const struct sw_ignore *g, const char *path)
 
 bool sw_ignore_enters(const struct sw_ignore *g, const char *path)
 {
-    SW_CLEANUP(sw_free_ptr) char *copy = sw_strdup(path);
     struct path p;
 
-    if (copy == NULL)
-        return true;
-    split(copy, &p);
+    split(path, &p);
     for (size_t i = 0; i < g->n; i++) {
         const struct sw_strs *parts = &g->v[i].parts;
         size_t k = 0;
 
         while (g->v[i].negated && k < p.n && k < parts->n && strcmp(parts->v[k], "**") != 0 &&
-               fnmatch(parts->v[k], p.parts[k], 0) == 0)
+               part_matches(parts->v[k], p.parts[k]))
             k++;
         if (g->v[i].negated && (k == p.n || (k < parts->n && strcmp(parts->v[k], "**") == 0)))
             return true;
