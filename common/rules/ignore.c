@@ -116,6 +116,8 @@ static bool matches(const struct sw_strs *p, const struct path *path, size_t n)
 
     while (at < n || i < p->n) {
         if (i < p->n && strcmp(p->v[i], "**") == 0) {
+            if (i + 1 == p->n)
+                return at < n; /* a trailing "**" needs at least one component */
             deep = ++i;
             deep_at = at;
         } else if (i < p->n && at < n && part_matches(p->v[i], path->parts[at])) {

@@ -50,7 +50,8 @@ static void double_star_matches_any_depth(void **state)
     (void)state;
     check("**/*.go\n", "a.go\nx/y/b.go\n", "a.goo\n");
     check("a/**/z\n", "a/z\na/b/c/z\na/z/deep\n", "z\nb/a/z\n");
-    check("a/**\n", "a/b\na/b/c\n", "b\n");
+    check("a/**\n", "a/b\na/b/c\n", "a\nb\n");
+    check("**/tmp/**\n", "tmp/x\na/tmp/tmp\n", "tmp\na/tmp\n");
     check("**\n!keep/**/x\n", "a\nkeep/y\n", "keep/x\nkeep/a/x\n");
 }
 
