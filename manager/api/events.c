@@ -86,7 +86,11 @@ void api_on_events(struct http_request *req, void *arg)
     char lost[64];
     int64_t after;
 
-    if (f == NULL || http_query_int(req, "after", 0, &after, &err) < 0) {
+    if (f == NULL) {
+        http_reply_error(req, 500, "out of memory");
+        return;
+    }
+    if (http_query_int(req, "after", 0, &after, &err) < 0) {
         sw_free(f);
         http_reply_error(req, 400, "invalid value for \"after\"");
         return;
