@@ -1,14 +1,12 @@
 set(quick netd unpack)
-# Only folders that have sources become targets; the order is the order of dependence.
+# In order of dependence.
 foreach(dir event tls task dockerd dockerfile sandbox logger unpack image registry volume net netd shim session container build
             buildkit worker member api preflight)
-    if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
-        set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
-        if(dir IN_LIST quick)
-            set(SWARM_MODULE_OPTIONS)
-        endif()
-        add_subdirectory(${dir})
+    set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
+    if(dir IN_LIST quick)
+        set(SWARM_MODULE_OPTIONS)
     endif()
+    add_subdirectory(${dir})
 endforeach()
 
 swarm_program(swarmd

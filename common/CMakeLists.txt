@@ -1,11 +1,9 @@
 set(quick base rules crypto rpc)
-# Only folders that have sources become targets; the order is the order of dependence.
+# In order of dependence.
 foreach(dir base rules log conf confine io crypto http json rpc grpc)
-    if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
-        set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
-        if(dir IN_LIST quick)
-            set(SWARM_MODULE_OPTIONS)
-        endif()
-        add_subdirectory(${dir})
+    set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
+    if(dir IN_LIST quick)
+        set(SWARM_MODULE_OPTIONS)
     endif()
+    add_subdirectory(${dir})
 endforeach()

@@ -1,5 +1,3 @@
 foreach(dir lib unit sim fuzz bench)
-    if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/${dir}/CMakeLists.txt)
-        add_subdirectory(${dir})
-    endif()
+    add_subdirectory(${dir})
 endforeach()

@@ -341,11 +341,6 @@ void netd_keyring_liveness_again(struct netd_keyring *k)
     }
 }
 
-uint64_t netd_keyring_send_epoch(const struct netd_keyring *k)
-{
-    return k->send_epoch;
-}
-
 static void peer_stats(const struct peer *p, Swarm__V1__NetdPeerStats *s)
 {
     swarm__v1__netd_peer_stats__init(s);

@@ -82,7 +82,6 @@ unsigned netd_keyring_liveness(struct netd_keyring *k, int64_t now_ms,
 /** netd_keyring_liveness_again() - tell of all once more. */
 void netd_keyring_liveness_again(struct netd_keyring *k);
 
-uint64_t netd_keyring_send_epoch(const struct netd_keyring *k);
 /** netd_keyring_stats() - appends to @s, allocated with malloc() as protobuf-c frees it.
  * Return: 0, -ENOMEM. */
 int netd_keyring_stats(const struct netd_keyring *k, Swarm__V1__NetdStats *s);

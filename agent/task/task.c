@@ -216,11 +216,6 @@ const Swarm__V1__TaskStatus *task_status(const struct task *t)
     return t->status;
 }
 
-uint64_t task_key(const struct task *t)
-{
-    return t->assigned->key;
-}
-
 int task_update(struct task *t, const Swarm__V1__AssignedTask *assigned)
 {
     Swarm__V1__AssignedTask *next = pb_clone(assigned);

@@ -78,7 +78,6 @@ void task_free(struct task *t);
 
 const Swarm__V1__AssignedTask *task_assigned(const struct task *t);
 const Swarm__V1__TaskStatus *task_status(const struct task *t);
-uint64_t task_key(const struct task *t);
 
 /** task_update() - the manager sent the task again. Only a higher desired state and new addresses
  * count. @assigned: copied. Return: 0 or -ENOMEM. Call task_step() next. */

@@ -282,13 +282,6 @@ bool text_is_remote(const char *s)
     return strstr(s, "://") != NULL || text_prefix(s, "git@") || text_prefix(s, "github.com/");
 }
 
-bool text_is_ipv4(const char *s)
-{
-    struct sw_ip ip;
-
-    return sw_ip_parse(s, &ip) && ip.len == 4;
-}
-
 bool text_is_ip(const char *s)
 {
     struct sw_ip ip;

@@ -38,7 +38,6 @@ int text_mode(const char *s, uint32_t *mode, struct sw_err *err);
 
 /** text_is_remote() - whether @s is a URL or a Git repository rather than a local path. */
 bool text_is_remote(const char *s);
-bool text_is_ipv4(const char *s);
 bool text_is_ip(const char *s); /* either family, no zone, no brackets */
 
 #endif

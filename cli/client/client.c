@@ -71,11 +71,6 @@ const char *client_api_version(const struct client *c)
     return c->version != NULL ? c->version : CLIENT_API_VERSION;
 }
 
-const char *client_server_version(const struct client *c)
-{
-    return c->server_version;
-}
-
 const char *client_message(const struct client *c)
 {
     return c->message;

@@ -42,8 +42,6 @@ SW_DEFINE_CLEANUP(client_free, struct client *);
 /** client_negotiate() - ask _ping once. Return: 0; SW_E_UNAVAILABLE when nobody answers. */
 int client_negotiate(struct client *c, struct sw_err *err);
 const char *client_api_version(const struct client *c);
-/** client_server_version() - what the daemon offered, "" before the negotiation. */
-const char *client_server_version(const struct client *c);
 /** client_message() - the last error in full: sw_err holds its first SW_ERR_MSG_MAX bytes. */
 const char *client_message(const struct client *c);
 

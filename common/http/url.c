@@ -44,24 +44,6 @@ bool http_url_decode(char *s, bool plus_is_space)
     return true;
 }
 
-void http_url_encode(struct sw_buf *out, const char *s)
-{
-    static const char hex[] = "0123456789ABCDEF";
-
-    for (; *s != '\0'; s++) {
-        unsigned char c = (unsigned char)*s;
-
-        if ((c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
-            c == '-' || c == '.' || c == '_' || c == '~') {
-            sw_buf_putc(out, (char)c);
-        } else {
-            sw_buf_putc(out, '%');
-            sw_buf_putc(out, hex[c >> 4]);
-            sw_buf_putc(out, hex[c & 15]);
-        }
-    }
-}
-
 static int parse_params(struct http_url *u, char *query, struct sw_err *err)
 {
     size_t n = 1;

@@ -35,7 +35,5 @@ void http_url_fini(struct http_url *u);
 bool http_url_decode(char *s, bool plus_is_space);
 
 struct sw_buf;
-/** http_url_encode() - append @s with everything but unreserved characters escaped. */
-void http_url_encode(struct sw_buf *out, const char *s);
 
 #endif

@@ -169,8 +169,6 @@ void sw_rpc_stream_resume(struct sw_rpc_stream *s);
 
 struct sw_rpc_conn *sw_rpc_stream_conn(const struct sw_rpc_stream *s);
 const struct sw_rpc_peer *sw_rpc_stream_peer(const struct sw_rpc_stream *s);
-uint32_t sw_rpc_stream_method(const struct sw_rpc_stream *s);
-void *sw_rpc_stream_arg(const struct sw_rpc_stream *s);
 /** sw_rpc_stream_queued() - bytes accepted by send and not yet handed to the socket. */
 size_t sw_rpc_stream_queued(const struct sw_rpc_stream *s);
 

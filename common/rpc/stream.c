@@ -379,16 +379,6 @@ const struct sw_rpc_peer *sw_rpc_stream_peer(const struct sw_rpc_stream *s)
     return &s->conn->peer;
 }
 
-uint32_t sw_rpc_stream_method(const struct sw_rpc_stream *s)
-{
-    return s->method;
-}
-
-void *sw_rpc_stream_arg(const struct sw_rpc_stream *s)
-{
-    return s->arg;
-}
-
 size_t sw_rpc_stream_queued(const struct sw_rpc_stream *s)
 {
     return s->queued;

@@ -2,23 +2,9 @@
 #include "manager/dispatcher/hostname.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "common/base/template.h"
 #include "manager/dispatcher/assign.h"
-
-static const char *label(const void *arg, const char *key, size_t n)
-{
-    const Swarm__V1__Annotations *service = arg;
-
-    for (size_t i = 0; service != NULL && i < service->n_labels; i++) {
-        const char *have = service->labels[i]->key;
-
-        if (strlen(have) == n && memcmp(have, key, n) == 0)
-            return service->labels[i]->value;
-    }
-    return NULL;
-}
 
 int hostname_of_task(const struct view_task *t, char **out, struct sw_err *err)
 {
@@ -36,7 +22,7 @@ int hostname_of_task(const struct view_task *t, char **out, struct sw_err *err)
         .node_arch = node != NULL ? node->arch : "",
         .task_id = t->o->id,
         .task_name = name,
-        .label = label,
+        .label = view_label_n,
         .arg = service,
     };
 

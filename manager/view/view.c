@@ -152,11 +152,6 @@ const Swarm__V1__Secret *view_secret(const struct view *v, uint64_t key)
     return msg_of_kind(v, key, VIEW_SECRET);
 }
 
-const Swarm__V1__Config *view_config(const struct view *v, uint64_t key)
-{
-    return msg_of_kind(v, key, VIEW_CONFIG);
-}
-
 struct sw_list *view_list(const struct view *v, enum view_kind kind)
 {
     return (struct sw_list *)(uintptr_t)&v->objects[kind];

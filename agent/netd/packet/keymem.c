@@ -16,7 +16,6 @@ static struct {
     pthread_mutex_t lock;
     struct slot *free;
     size_t used;
-    bool unlocked;
 } km = { .lock = PTHREAD_MUTEX_INITIALIZER };
 
 /* Pages once mapped stay: the number of keys goes up and down with the cluster, not without end. */
@@ -27,8 +26,7 @@ static bool grow(void)
     if (p == MAP_FAILED)
         return false;
     (void)madvise(p, CHUNK, MADV_DONTDUMP);
-    if (mlock2(p, CHUNK, MLOCK_ONFAULT) != 0)
-        km.unlocked = true;
+    (void)mlock2(p, CHUNK, MLOCK_ONFAULT);
     for (size_t at = CHUNK / KEYMEM_SLOT * KEYMEM_SLOT; at >= KEYMEM_SLOT; at -= KEYMEM_SLOT) {
         struct slot *s = (struct slot *)(void *)(p + at - KEYMEM_SLOT);
 
@@ -75,14 +73,4 @@ size_t keymem_used(void)
     n = km.used;
     pthread_mutex_unlock(&km.lock);
     return n;
-}
-
-bool keymem_unlocked(void)
-{
-    bool b;
-
-    pthread_mutex_lock(&km.lock);
-    b = km.unlocked;
-    pthread_mutex_unlock(&km.lock);
-    return b;
 }

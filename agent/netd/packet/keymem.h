@@ -3,7 +3,7 @@
  *
  * Slots of one size, taken from pages of their own; wiped when they go back. Thread-safe. When the
  * limit on locked memory is reached slots are still given, unlocked: refusing would stop traffic,
- * and swap is the operator's to encrypt. keymem_unlocked() tells, main() logs it. */
+ * and swap is the operator's to encrypt. A failure to lock a page is not logged. */
 #ifndef SWARM_AGENT_NETD_PACKET_KEYMEM_H
 #define SWARM_AGENT_NETD_PACKET_KEYMEM_H
 
@@ -17,7 +17,6 @@
 void *keymem_get(void);
 /** keymem_put() - wipe and give back; NULL is legal. */
 void keymem_put(void *slot);
-size_t keymem_used(void);   /* slots out */
-bool keymem_unlocked(void); /* some page could not be locked */
+size_t keymem_used(void); /* slots out */
 
 #endif

@@ -63,11 +63,6 @@ const uint64_t caps_default =
     CAPS_BIT(CAP_SETFCAP) | CAPS_BIT(CAP_SETPCAP) | CAPS_BIT(CAP_NET_BIND_SERVICE) |
     CAPS_BIT(CAP_SYS_CHROOT) | CAPS_BIT(CAP_KILL) | CAPS_BIT(CAP_AUDIT_WRITE);
 
-const char *caps_name(unsigned cap)
-{
-    return cap < SW_ARRAY_LEN(names) ? names[cap] : NULL;
-}
-
 int caps_parse(const char *name)
 {
     if (strncasecmp(name, "CAP_", 4) == 0)

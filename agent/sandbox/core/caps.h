@@ -13,8 +13,6 @@
 
 extern const uint64_t caps_default; /* the 14 of Docker: Docker Engine API 1.44, HostConfig */
 
-/** caps_name() - "CAP_CHOWN", NULL beyond the last known. */
-const char *caps_name(unsigned cap);
 /** caps_parse() - "NET_ADMIN", "cap_net_admin". Return: number of the capability, or -1. */
 int caps_parse(const char *name);
 /** caps_available() - what this process may hand on: its bounding set. */
