@@ -55,6 +55,6 @@ json_t *api_names(char *const *full, size_t n)
     json_t *a = json_array();
 
     for (size_t i = 0; i < n; i++)
-        json_array_append_new(a, json_string(image_name_familiar(full[i])));
+        json_array_append_new(a, json_string(sw_image_name_familiar(full[i])));
     return a;
 }

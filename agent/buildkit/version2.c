@@ -119,7 +119,7 @@ static void on_done(void *arg, const char *image, const char *names,
 
         (void)http_stream_json(b->req,
                                json_pack("{s:s++}", "stream", "Successfully tagged ",
-                                         name != NULL ? image_name_familiar(name) : "", "\n"));
+                                         name != NULL ? sw_image_name_familiar(name) : "", "\n"));
         names += n + (names[n] == ',');
     }
     http_stream_end(b->req);

@@ -14,7 +14,7 @@ int store_name(struct image_store *s, struct image *img, const char *full, struc
 {
     *loser = NULL;
     /* it would be mistaken for an image ID */
-    if (strncmp(image_name_familiar(full), "sha256:", 7) == 0)
+    if (strncmp(sw_image_name_familiar(full), "sha256:", 7) == 0)
         return sw_err_set(err, SW_E_INVALID,
                           "refusing to create an ambiguous tag using digest algorithm as name");
     if (strings_add(&img->names, &img->n_names, full) < 0)
@@ -71,7 +71,7 @@ int image_tag(struct image_store *s, const char *what, const struct image_ref *r
     if (r == 0)
         r = store_commit(s, done, arg, err);
     if (r == 0)
-        store_emit(s, img, "tag", NULL, image_name_familiar(full));
+        store_emit(s, img, "tag", NULL, sw_image_name_familiar(full));
     return r;
 }
 
@@ -98,7 +98,7 @@ static int append(char ***v, size_t *n, const char *s)
 static int untag(const struct image_store *s, struct image *img, const char *full,
                  struct image_removed *out)
 {
-    int r = append(&out->untagged, &out->n_untagged, image_name_familiar(full));
+    int r = append(&out->untagged, &out->n_untagged, sw_image_name_familiar(full));
 
     if (r == 0 && !strings_remove(img->names, &img->n_names, full))
         strings_remove(img->digests, &img->n_digests, full);
@@ -162,7 +162,7 @@ static int check_in_use(const struct image_store *s, const struct image *img, co
         return sw_err_set(err, SW_E_CONFLICT,
                           "conflict: unable to remove repository reference \"%.200s\" (must force) "
                           "- container %.12s is using its referenced image %.12s",
-                          image_name_familiar(by_name), container, SHORT_ID(img->id));
+                          sw_image_name_familiar(by_name), container, SHORT_ID(img->id));
     if (by_name != NULL)
         return 0; /* the name goes, the image stays */
     return sw_err_set(

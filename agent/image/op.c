@@ -296,7 +296,7 @@ static bool is_in(char *const *v, size_t n, const char *s)
 static int merge_names(struct image_op *op, struct image *img, const struct op_image *f)
 {
     for (size_t i = 0; i < f->n_names; i++) {
-        const char *shown = image_name_familiar(f->names[i]);
+        const char *shown = sw_image_name_familiar(f->names[i]);
         bool digest = strchr(f->names[i], '@') != NULL;
         struct image *loser = NULL;
         int r;
@@ -324,7 +324,7 @@ static int merge_names(struct image_op *op, struct image *img, const struct op_i
 
 static void emit_added(const struct image_op *op, const struct image *img, const struct op_image *f)
 {
-    const char *name = f->n_names > 0 ? image_name_familiar(f->names[0]) : img->id;
+    const char *name = f->n_names > 0 ? sw_image_name_familiar(f->names[0]) : img->id;
     struct image_ref ref;
     struct sw_err ignored;
 
@@ -332,7 +332,7 @@ static void emit_added(const struct image_op *op, const struct image *img, const
         store_emit(op->store, img, op->show_id ? "import" : "load", NULL, img->id);
     else
         store_emit(op->store, img, "pull", name,
-                   image_ref_parse(&ref, name, &ignored) == 0 ? image_name_familiar(ref.name)
+                   image_ref_parse(&ref, name, &ignored) == 0 ? sw_image_name_familiar(ref.name)
                                                               : name);
 }
 

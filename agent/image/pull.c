@@ -291,7 +291,7 @@ static int explain(const struct pull *p, int r, struct sw_err *err)
 {
     struct sw_err why = *err;
     char full[IMAGE_REF_MAX + 32];
-    const char *name = image_name_familiar(p->ref.name);
+    const char *name = sw_image_name_familiar(p->ref.name);
 
     image_ref_familiar(&p->ref, full);
     if (r == IMAGE_E_MANIFEST_UNKNOWN)

@@ -165,7 +165,7 @@ static int push_run(struct image_op *op, struct stage *s, struct sw_err *err)
     progress_line(&p->say, NULL, line);
     if (p->n == 0)
         return sw_err_set(err, SW_E_NOT_FOUND, "An image does not exist locally with the tag: %s",
-                          image_name_familiar(p->ref.name));
+                          sw_image_name_familiar(p->ref.name));
     r = p->to.open(p->to.arg, op->cancel_fd, err);
     for (size_t i = 0; r == 0 && i < p->n; i++)
         r = send_image(p, s, &p->images[i], err);
@@ -286,8 +286,8 @@ static void record_digests(const struct push *p)
         if (img == NULL || store_add_digest(img, full, &err) < 0)
             continue;
         img->pulled = true;
-        (void)snprintf(full, sizeof(full), "%s:%s", image_name_familiar(p->ref.name), x->tag);
-        store_emit(s, img, "push", full, image_name_familiar(p->ref.name));
+        (void)snprintf(full, sizeof(full), "%s:%s", sw_image_name_familiar(p->ref.name), x->tag);
+        store_emit(s, img, "push", full, sw_image_name_familiar(p->ref.name));
     }
     (void)store_commit(s, NULL, NULL, &err);
 }

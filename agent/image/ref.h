@@ -10,9 +10,10 @@
 #include <stddef.h>
 
 #include "common/base/err.h"
+#include "common/rules/image_ref.h"
 
 #define IMAGE_NAME_MAX   255
-#define IMAGE_TAG_MAX    128
+#define IMAGE_TAG_MAX    SW_IMAGE_TAG_MAX
 #define IMAGE_DIGEST_LEN 71 /* "sha256:" and 64 hex digits */
 #define IMAGE_REF_MAX    (IMAGE_NAME_MAX + 1 + IMAGE_TAG_MAX + 1 + IMAGE_DIGEST_LEN + 1)
 
@@ -35,8 +36,6 @@ int image_ref_set_tag(struct image_ref *r, const char *tag, struct sw_err *err);
 void image_ref_full(const struct image_ref *r, char out[IMAGE_REF_MAX + 32]);
 /** image_ref_familiar() - "web:1[@sha256:..]". */
 void image_ref_familiar(const struct image_ref *r, char out[IMAGE_REF_MAX + 32]);
-/** image_name_familiar() - where the short form of a full name or reference starts. */
-const char *image_name_familiar(const char *name);
 
 /** image_digest_is_valid() - exactly "sha256:" and 64 lower-case hex digits. */
 bool image_digest_is_valid(const char *s);

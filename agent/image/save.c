@@ -121,7 +121,7 @@ static json_t *docker_row(const struct save_image *img)
     json_t *layers = json_array();
 
     for (size_t i = 0; i < img->n_names; i++)
-        json_array_append_new(tags, json_string(image_name_familiar(img->names[i])));
+        json_array_append_new(tags, json_string(sw_image_name_familiar(img->names[i])));
     for (size_t i = 0; i < img->n_layers; i++)
         json_array_append_new(layers, blob_name(img->layers[i]));
     return json_pack("{s:o, s:o, s:o}", "Config", blob_name(img->id), "RepoTags",

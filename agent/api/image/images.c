@@ -30,7 +30,7 @@ static const char *label_of(const void *config, const char *name)
 
 static bool matches_reference(const struct docker_filters *f, const char *full)
 {
-    const char *familiar = image_name_familiar(full);
+    const char *familiar = sw_image_name_familiar(full);
     char repo[IMAGE_REF_MAX];
     char *colon;
     size_t n;
@@ -134,7 +134,7 @@ static json_t *image_summary(const struct http_request *req, const struct image 
 
     for (size_t i = 0; i < img->n_names; i++)
         if (matches_reference(f, img->names[i]))
-            json_array_append_new(tags, json_string(image_name_familiar(img->names[i])));
+            json_array_append_new(tags, json_string(sw_image_name_familiar(img->names[i])));
     if (img->n_names == 0 && http_api_version(req) < 143) {
         json_array_append_new(tags, json_string("<none>:<none>"));
         if (img->n_digests == 0)

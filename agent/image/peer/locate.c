@@ -124,7 +124,7 @@ static void on_fetched(const struct sw_err *err, void *arg)
 
 static void no_such_image(struct fetch *f, const Swarm__V1__LocateImageReply *r)
 {
-    const char *name = image_name_familiar(f->reference);
+    const char *name = sw_image_name_familiar(f->reference);
 
     if (r->n_down > 0)
         (void)sw_err_set(&f->err, SW_E_NOT_FOUND,
@@ -139,10 +139,10 @@ static void not_located(struct fetch *f, const struct sw_err *err)
 {
     if (err->code == SW_E_NOT_FOUND) {
         (void)sw_err_set(&f->err, SW_E_NOT_FOUND, "No such image: %s",
-                         image_name_familiar(f->reference));
+                         sw_image_name_familiar(f->reference));
         return;
     }
-    (void)sw_err_set(&f->err, -EAGAIN, "locate image %s: %s", image_name_familiar(f->reference),
+    (void)sw_err_set(&f->err, -EAGAIN, "locate image %s: %s", sw_image_name_familiar(f->reference),
                      err->msg);
 }
 
@@ -156,7 +156,7 @@ static void on_located_fetch(const uint8_t *bytes, size_t len, const struct sw_e
     if (err != NULL) {
         if (err->code == SW_E_NOT_FOUND)
             (void)sw_err_set(&f->err, SW_E_NOT_FOUND, "No such image: %.160s (%.200s)",
-                             image_name_familiar(f->reference), err->msg);
+                             sw_image_name_familiar(f->reference), err->msg);
         else
             not_located(f, err);
         if (f->on_workers != NULL)

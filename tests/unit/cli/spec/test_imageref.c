@@ -19,6 +19,7 @@ static void tags(void **state)
         { "busybox:1", "busybox:1" },
         { "docker.io/library/busybox", "busybox:latest" },
         { "index.docker.io/library/busybox:2", "busybox:2" },
+        { "docker.io/a.b/c", "docker.io/a.b/c:latest" }, /* "a.b/c" is on another registry */
         { "user/app", "user/app:latest" },
         { "127.0.0.1:5000/web:1", "127.0.0.1:5000/web:1" },
         { "localhost/x", "localhost/x:latest" },
