@@ -11,10 +11,10 @@
 #include "agent/buildkit/session.h"
 #include "agent/image/ref.h"
 #include "common/base/alloc.h"
+#include "common/base/base64.h"
 #include "common/crypto/secret.h"
 #include "common/grpc/field.h"
 #include "common/grpc/grpc.h"
-#include "common/json/base64.h"
 
 #define HUB          "docker.io"
 #define HUB_REGISTRY "registry-1.docker.io" /* the host under which clients keep Hub credentials */

@@ -19,10 +19,10 @@
 #include "agent/buildkit/control_priv.h"
 #include "agent/buildkit/options.h"
 #include "common/base/alloc.h"
+#include "common/base/base64.h"
 #include "common/base/id.h"
 #include "common/base/macro.h"
 #include "common/io/timer.h"
-#include "common/json/base64.h"
 #include "proto/pb.h"
 
 #define KEEP_MS      10000             /* an idle job is freed after this time */

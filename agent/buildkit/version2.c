@@ -10,11 +10,11 @@
 #include "agent/buildkit/version2_refuse.h"
 #include "agent/image/ref.h"
 #include "common/base/alloc.h"
+#include "common/base/base64.h"
 #include "common/base/list.h"
 #include "common/base/macro.h"
 #include "common/http/docker.h"
 #include "common/io/timer.h"
-#include "common/json/base64.h"
 #include "proto/pb.h"
 
 struct version2 {

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/json/base64.h"
+#include "common/base/base64.h"
 
 static json_t *list_of(const char *const *v, size_t n)
 {

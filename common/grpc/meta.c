@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/base64.h"
 #include "common/grpc/priv.h"
-#include "common/json/base64.h"
 
 struct record {
     uint32_t key_len, len;

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/base64.h"
 #include "common/base/macro.h"
 #include "common/grpc/priv.h"
-#include "common/json/base64.h"
 
 static nghttp2_nv header(const char *key, const char *value, size_t len)
 {

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "common/base/base64.h"
 #include "common/base/macro.h"
 
 /* ---- the handshake --------------------------------------------------------------------------- */
@@ -68,32 +69,16 @@ static void sha1(const char *text, size_t len, uint8_t out[20])
         out[i] = (uint8_t)(h[i / 4] >> (24 - 8 * (i % 4)));
 }
 
-static void base64(const uint8_t digest[21], char out[WEBSOCKET_ACCEPT_MAX])
-{
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
-    for (size_t i = 0; i < 7; i++) {
-        const uint8_t *p = digest + 3 * i;
-
-        out[4 * i] = digits[p[0] >> 2];
-        out[4 * i + 1] = digits[(p[0] & 3) << 4 | p[1] >> 4];
-        out[4 * i + 2] = digits[(p[1] & 15) << 2 | p[2] >> 6];
-        out[4 * i + 3] = digits[p[2] & 63];
-    }
-    out[27] = '='; /* a 20-byte digest needs one padding character */
-    out[28] = '\0';
-}
-
 bool websocket_accept(const char *key, char out[WEBSOCKET_ACCEPT_MAX])
 {
-    uint8_t digest[21] = { 0 };
+    uint8_t digest[20];
     char text[64];
 
     if (key == NULL || strlen(key) != 24) /* base64 of 16 bytes */
         return false;
     (void)snprintf(text, sizeof(text), "%s258EAFA5-E914-47DA-95CA-C5AB0DC85B11", key);
     sha1(text, strlen(text), digest);
-    base64(digest, out);
+    sw_base64_format(digest, sizeof(digest), out);
     return true;
 }
 

@@ -8,8 +8,8 @@
 #include <strings.h>
 
 #include "common/base/alloc.h"
+#include "common/base/base64.h"
 #include "common/base/macro.h"
-#include "common/json/base64.h"
 #include "common/json/codec_priv.h"
 #include "common/json/member.h"
 #include "proto/pb.h"

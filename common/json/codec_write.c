@@ -3,7 +3,7 @@
 #include <errno.h>
 
 #include "common/base/alloc.h"
-#include "common/json/base64.h"
+#include "common/base/base64.h"
 #include "common/json/codec.h"
 #include "common/json/codec_priv.h"
 #include "swarm/v1/objects.pb-c.h"

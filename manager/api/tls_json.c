@@ -10,10 +10,10 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/base64.h"
 #include "common/base/buf.h"
 #include "common/base/macro.h"
 #include "common/crypto/secret.h"
-#include "common/json/base64.h"
 #include "manager/api/api_priv.h"
 #include "manager/leader/rotation.h"
 

@@ -4,9 +4,9 @@
 #include <string.h>
 #include <strings.h>
 
+#include "common/base/base64.h"
 #include "common/base/ip.h"
 #include "common/crypto/secret.h"
-#include "common/json/base64.h"
 
 /* Extracts the host from "name", "name:80" or "[::1]:80". Return: false if it is malformed. */
 static bool host_name(const char *host, char *out, size_t size)

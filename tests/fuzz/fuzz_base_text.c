@@ -5,9 +5,25 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "common/base/alloc.h"
+#include "common/base/base64.h"
 #include "common/base/id.h"
 #include "common/base/time.h"
 #include "common/base/units.h"
+
+static void check_base64(const char *s, const uint8_t *data, size_t size)
+{
+    SW_CLEANUP(sw_free_ptr) char *text = sw_base64_encode(data, size);
+    SW_CLEANUP(sw_free_ptr) uint8_t *any = NULL;
+    SW_CLEANUP(sw_free_ptr) uint8_t *back = NULL;
+    struct sw_err err;
+    size_t len;
+
+    (void)sw_base64_decode(s, &any, &len, &err);
+    if (sw_base64_decode(text, &back, &len, &err) < 0 || len != size ||
+        (len > 0 && memcmp(back, data, len) != 0))
+        abort();
+}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -36,6 +52,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         if (strcmp(text, s) != 0)
             abort();
     }
+    check_base64(s, data, size);
     free(s);
     return 0;
 }

@@ -15,7 +15,7 @@
 #include "agent/container/ctr.h"
 #include "agent/unpack/unpack.h"
 #include "common/base/alloc.h"
-#include "common/json/base64.h"
+#include "common/base/base64.h"
 #include "common/log/log.h"
 
 /* reading from the client pauses above this many queued bytes */

@@ -15,9 +15,9 @@
 #include "agent/container/ctr.h"
 #include "agent/event/event.h"
 #include "common/base/alloc.h"
+#include "common/base/base64.h"
 #include "common/base/id.h"
 #include "common/base/list.h"
-#include "common/json/base64.h"
 
 #define EXECS_IDLE     1000
 #define EXEC_ID_BYTES  32

@@ -10,8 +10,8 @@
 
 #include "agent/registry/helper/retry.h"
 #include "common/base/alloc.h"
+#include "common/base/base64.h"
 #include "common/crypto/secret.h"
-#include "common/json/base64.h"
 #include "common/rules/shown_url.h"
 
 #define TOKEN_MAX ((size_t)128 << 10)

@@ -15,9 +15,9 @@
 #include "agent/buildkit/filesync/files_kept.h"
 #include "agent/buildkit/ssh.h"
 #include "common/base/alloc.h"
+#include "common/base/base64.h"
 #include "common/grpc/field.h"
 #include "common/io/remove.h"
-#include "common/json/base64.h"
 #include "fake_client.h"
 
 struct fixture {

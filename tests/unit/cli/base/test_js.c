@@ -52,6 +52,7 @@ static void base64_both_ways(void **state)
         { "foo", "Zm9v" }, { "foob", "Zm9vYg==" }, { "s3cr3t", "czNjcjN0" }
     };
     struct sw_buf b = SW_BUF_INIT;
+    char *url;
 
     (void)state;
     for (size_t i = 0; i < 6; i++) {
@@ -64,6 +65,12 @@ static void base64_both_ways(void **state)
         sw_free(e);
     }
     assert_false(base64_decode("a*", &b));
+    sw_buf_clear(&b);
+    assert_true(base64_decode("Zm\n8=\n\n", &b));
+    assert_string_equal(sw_buf_str(&b), "fo");
+    url = base64_encode("\xfb\xff", 2, true);
+    assert_string_equal(url, "-_8=");
+    sw_free(url);
     sw_buf_fini(&b);
 }
 

@@ -1,3 +1,2 @@
 swarm_test(test_json_codec SOURCES test_codec.c USES swarm_json test_lib)
 swarm_test(test_json_member SOURCES test_member.c USES swarm_json)
-swarm_test(test_json_base64 SOURCES test_base64.c USES swarm_json)

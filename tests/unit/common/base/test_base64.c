@@ -7,8 +7,8 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
+#include "common/base/base64.h"
 #include "common/base/macro.h"
-#include "common/json/base64.h"
 
 /* RFC 4648, section 10. */
 static void encoding_matches_the_rfc_examples(void **state)
@@ -69,6 +69,19 @@ static void url_alphabet_without_padding_is_accepted(void **state)
     sw_free(p);
 }
 
+static void line_breaks_are_skipped(void **state)
+{
+    uint8_t *p = NULL;
+    struct sw_err err;
+    size_t len;
+
+    (void)state;
+    assert_int_equal(sw_base64_decode("Zm9v\r\nYmE\n=", &p, &len, &err), 0);
+    assert_int_equal(len, 5);
+    assert_memory_equal(p, "fooba", 5);
+    sw_free(p);
+}
+
 static void invalid_input_is_refused_with_its_offset(void **state)
 {
     static const struct {
@@ -99,6 +112,7 @@ int main(void)
         cmocka_unit_test(encoding_matches_the_rfc_examples),
         cmocka_unit_test(any_length_round_trips),
         cmocka_unit_test(url_alphabet_without_padding_is_accepted),
+        cmocka_unit_test(line_breaks_are_skipped),
         cmocka_unit_test(invalid_input_is_refused_with_its_offset),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
