@@ -65,9 +65,9 @@ struct task {
     bool healthy;
     bool unhealthy;
     bool blocked;         /* see task_block_start() */
-    bool held;            /* after a halt: nobody has said that it is still wanted */
-    bool again;           /* ... and not told yet that it runs again */
-    int64_t held_till_ns; /* 0: not known yet */
+    bool held;            /* interrupted, and waiting for the managers to assign it again */
+    bool again;           /* interrupted, and the new process has not been reported yet */
+    int64_t held_till_ns; /* end of that wait; 0 until the first task_step() */
     int64_t retry_ns;     /* no order before; 0: at once */
     int64_t backoff_ns;
     bool failed_once;             /* an answer asked for a retry: retry_ns is to be computed */
@@ -129,7 +129,7 @@ static void decide(struct task *t, Swarm__V1__TaskState state, const char *messa
         return;
     t->verdict = state;
     if (state != STATE(SHUTDOWN))
-        t->status->interrupted = false; /* it has a reason of its own */
+        t->status->interrupted = false; /* it has ended for a reason of its own */
     (void)snprintf(t->verdict_message, sizeof(t->verdict_message), "%s", message);
     (void)snprintf(t->verdict_err, sizeof(t->verdict_err), "%s", err);
 }
@@ -324,11 +324,11 @@ void task_on_broken(struct task *t, const char *why)
         decide(t, STATE(FAILED), "started", why);
 }
 
-void task_on_trouble(struct task *t, const char *what)
+void task_on_warning(struct task *t, const char *what)
 {
     if (!has_ended(t) && strcmp(t->status->err, what) != 0 &&
         pb_set_string(&t->status->err, what) == 0)
-        t->unreported = true; /* the time stays: it says since when the task runs */
+        t->unreported = true; /* keeps the timestamp, which says since when the task runs */
 }
 
 void task_on_exited(struct task *t, int exit_code, const char *why)
@@ -387,7 +387,7 @@ int task_set_container(struct task *t, const char *container_id,
 {
     if (pb_set_string(&t->status->container_id, container_id) < 0)
         return -ENOMEM;
-    while (t->status->n_host_ports > 0) /* of before the machine was stopped */
+    while (t->status->n_host_ports > 0) /* the ports from before an interruption */
         pb_free(t->status->host_ports[--t->status->n_host_ports]);
     for (size_t i = 0; i < n_ports; i++) {
         void *copy = pb_clone(ports[i]);
@@ -443,7 +443,7 @@ void task_block_start(struct task *t, const char *why)
 
 static void run(struct task *t)
 {
-    if (t->again && t->status->state == STATE(RUNNING)) { /* as before, in a new process */
+    if (t->again && t->status->state == STATE(RUNNING)) { /* the same state, with a new process */
         (void)pb_set_string(&t->status->err, "");
         t->status->timestamp_ns = 0;
         t->unreported = true;
@@ -538,7 +538,7 @@ static void lose_patience(struct task *t, int64_t now_ns)
         refuse(t, t->status->err);
 }
 
-/* Return: until when it is held, 0: it is not. */
+/* Return: the time until which an interrupted task waits for the managers, or 0. */
 static int64_t hold(struct task *t, int64_t now_ns)
 {
     if (t->held && t->held_till_ns == 0)

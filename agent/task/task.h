@@ -16,10 +16,10 @@
  * as well: another node may do better. The observed state never goes back; an ended task never
  * starts again.
  *
- * What ended because the machine was stopped did not end by itself: the task keeps its state, and
- * its container is prepared and started again (TASK_FOUND_INTERRUPTED). It waits until the managers send
- * the task again, as its replacement may run elsewhere; without managers it goes on alone after a
- * while.
+ * A task whose container was interrupted by a shutdown of the node has not failed. It keeps its
+ * state, and its container is prepared and started again (TASK_FOUND_INTERRUPTED). First it waits
+ * for the managers to assign it again, because a replacement may be running elsewhere. Without
+ * managers it continues after TASK_INTERRUPTED_NS.
  *
  * Once its object is gone (task_forget()) the container is stopped, then removed: task_is_gone().
  *
@@ -40,8 +40,8 @@ struct task; /* opaque */
 #define TASK_RETRY_FIRST_NS   (100 * 1000000ll) /* doubled each time */
 #define TASK_RETRY_LONGEST_NS (8 * 1000000000ll)
 #define TASK_PATIENCE_NS      (30 * 1000000000ll) /* preparing fails for so long: it is refused */
-#define TASK_INTERRUPTED_NS                                                                        \
-    (30 * 1000000000ll) /* after a halt: so long the managers are waited for */
+/* How long an interrupted task waits for the managers before it starts again. */
+#define TASK_INTERRUPTED_NS (30 * 1000000000ll)
 
 enum task_health { TASK_HEALTHY, TASK_UNHEALTHY };
 
@@ -51,15 +51,15 @@ enum task_found {
     TASK_FOUND_PREPARED,   /* container made, process not started */
     TASK_FOUND_STARTED,    /* process runs; @healthy in task_adopt() */
     TASK_FOUND_EXITED,     /* @exit_code */
-    TASK_FOUND_INTERRUPTED /* the machine was stopped, and the process with it */
+    TASK_FOUND_INTERRUPTED /* the process was ended by a shutdown of the node */
 };
 
 struct task_adopt {
     enum task_found found;
     bool healthy; /* or has no health check */
     int exit_code;
-    bool with_node;                      /* EXITED: all that could have told how was ended too */
-    const char *why;                     /* as of task_on_exited(); borrowed for the call */
+    bool with_node;  /* TASK_FOUND_EXITED: the shim was killed too, so the exit code is unknown */
+    const char *why; /* as of task_on_exited(); borrowed for the call */
     const Swarm__V1__TaskStatus *status; /* the last one reported; NULL: none. Copied */
 };
 
@@ -90,7 +90,8 @@ bool task_is_gone(const struct task *t);
 bool task_holds_resources(const struct task *t);
 /** task_is_ending() - it has ended, is being stopped, or will be stopped by the next task_step(). */
 bool task_is_ending(const struct task *t);
-/** task_is_about_to_start() - it is prepared and desired to run; the start is not ordered yet. */
+/** task_is_about_to_start() - it is prepared and desired to run, but start() has not been called
+ * yet. */
 bool task_is_about_to_start(const struct task *t);
 /** task_block_start() - keep a task that is about to start in READY, with @why as the error of its
  * status. @why: copied; NULL: it may start. Call task_step() next. */
@@ -118,14 +119,16 @@ void task_on_health(struct task *t, enum task_health health);
 /** task_on_broken() - the container is there and of no use any more: it is stopped, and its task
  * fails for this reason. @why: copied. */
 void task_on_broken(struct task *t, const char *why);
-/** task_on_trouble() - it runs on, with @what as its status' error; "": that is over. Copied. */
-void task_on_trouble(struct task *t, const char *what);
+/** task_on_warning() - set the error of the status without ending the task. @what: copied; ""
+ * clears it. */
+void task_on_warning(struct task *t, const char *what);
 /** task_on_exited() - the process ended, by itself or by stop(). @why: extra text such as "out of
  * memory", or NULL. */
 void task_on_exited(struct task *t, int exit_code, const char *why);
-/** task_is_failing() - its process has ended, and it will be FAILED once it is stopped. */
+/** task_is_failing() - its process has exited, and it will be reported as FAILED after the stop. */
 bool task_is_failing(const struct task *t);
-/** task_set_output() - its last lines, for that status. Copied; without memory there are none. */
+/** task_set_output() - put the last lines of the log into the status. @text: copied, or dropped if
+ * there is no memory. */
 void task_set_output(struct task *t, const char *text);
 void task_on_stopped(struct task *t, int result, const struct sw_err *err);
 void task_on_removed(struct task *t, int result, const struct sw_err *err);

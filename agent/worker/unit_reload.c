@@ -91,7 +91,7 @@ static void report_failure(struct unit *u, struct sw_err *why)
 {
     (void)sw_err_wrap(why, "files not updated");
     log_warn("task=%s: %s", task_assigned(u->task)->id, why->msg);
-    task_on_trouble(u->task, why->msg);
+    task_on_warning(u->task, why->msg);
 }
 
 static void on_contents(void *arg, const struct sw_err *err)
@@ -101,7 +101,7 @@ static void on_contents(void *arg, const struct sw_err *err)
     struct sw_err why = *err;
 
     if (c != NULL && why.code == 0 && deliver(u, c, &why) == 0)
-        task_on_trouble(u->task, "");
+        task_on_warning(u->task, "");
     else if (c != NULL)
         report_failure(u, &why);
     unit_reloaded(u);

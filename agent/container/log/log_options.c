@@ -15,11 +15,11 @@
 #include "common/rules/log_driver.h"
 #include "proto/pb.h"
 
-#define LOG_FILES_MAX 1000 /* each one is renamed when the log turns over */
+#define LOG_FILES_MAX 1000 /* each file is renamed when the log is rotated */
 #define LOG_BYTES_MAX 1e15
-#define CACHE_BYTES   (20u << 20) /* dockerd's, for logs that are sent away */
+#define CACHE_BYTES   (20u << 20) /* dockerd's default for the local copy of a forwarded log */
 #define CACHE_FILES   5
-#define EXTRA_MAX     16384 /* bytes of labels and variables that go with each line */
+#define EXTRA_MAX     16384 /* bytes of labels and variables sent with each line */
 
 struct pair { /* borrowed */
     const char *key;
@@ -171,7 +171,7 @@ static int expand_tag(const struct log_source *src, const struct pairs *labels, 
     return sw_buf_failed(b) ? sw_err_set(err, -ENOMEM, "out of memory") : 0;
 }
 
-/* ---- what bounds the log, and what is wrong -------------------------------------------------- */
+/* ---- size limits and validation -------------------------------------------------------------- */
 
 /* Parses the value of the option @name. An empty or negative size gives 0, which selects the
  * default; a size above LOG_BYTES_MAX is clamped. */
@@ -219,9 +219,9 @@ int log_options_read(const Swarm__V1__ContainerConfig *b, struct container_spec 
     return r < 0 ? r : expand_tag(&nothing, &none, &tag, err);
 }
 
-/* ---- what is shown with each line ------------------------------------------------------------ */
+/* ---- attributes of each line ----------------------------------------------------------------- */
 
-/* Those whose names are in the list @names, and those that match @pattern. */
+/* Selects the pairs whose key is in the comma-separated list @names or matches @pattern. */
 static void pick(struct pairs *out, const struct pairs *from, const char *names,
                  const char *pattern)
 {
@@ -259,7 +259,7 @@ static int by_key(const void *a, const void *b)
     return r != 0 ? r : (x->n > y->n) - (x->n < y->n);
 }
 
-/* As Go's url.QueryEscape(), which clients undo. */
+/* Encodes like Go's url.QueryEscape(), which clients decode. */
 static void escape(struct sw_buf *b, const char *s, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
@@ -295,7 +295,7 @@ static char *join(struct pairs *p)
     return sw_strdup(sw_buf_str(&all));
 }
 
-/* Labels and variables that the options name. @labels: filled with all. */
+/* Puts the labels and variables that the options select into @out, and all labels into @labels. */
 static void choose(const struct log_source *s, struct pairs *labels, struct pairs *out)
 {
     SW_CLEANUP(pairs_fini) struct pairs env = { 0 };
@@ -327,7 +327,7 @@ char *log_attributes(const struct log_source *s)
     return out.failed ? NULL : join(&out);
 }
 
-/* ---- what a server is told ------------------------------------------------------------------- */
+/* ---- metadata for log servers ---------------------------------------------------------------- */
 
 static int add_extra(Swarm__V1__LogTarget *t, struct pairs *p)
 {

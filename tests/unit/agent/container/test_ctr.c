@@ -28,17 +28,17 @@ static void expect_answers(const char *want)
     own.answers[0] = '\0';
 }
 
-static void on_done(void *arg, enum ctr_op order, const struct sw_err *err)
+static void on_done(void *arg, enum ctr_op op, const struct sw_err *err)
 {
     static const char *const names[] = { "prepared", "started", "stopped", "removed" };
 
     (void)arg;
     if (err != NULL)
         record("not");
-    record(names[order]);
+    record(names[op]);
     if (err != NULL)
         record(err->msg);
-    if (order == CTR_REMOVE)
+    if (op == CTR_REMOVE)
         own.ctr = NULL;
 }
 

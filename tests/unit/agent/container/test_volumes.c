@@ -14,7 +14,7 @@
 #include "tests/unit/agent/worker/world.h"
 
 static uv_loop_t loop; /* for removals in the background */
-static const struct ctr_ops nobody;
+static const struct ctr_ops no_callbacks;
 
 static bool users(void *arg, const char *name, void (*seen)(void *seen_arg, const char *id),
                   void *seen_arg)
@@ -64,7 +64,7 @@ static struct ctr *run(struct world *w, const char *name)
     assert_int_equal(pb_set_string(&m->source, name), 0);
     assert_int_equal(pb_set_string(&m->target, "/data"), 0);
     assert_int_equal(pb_add(&s->container->n_mounts, &s->container->mounts, m), 0);
-    ctr = ctr_new(w->ctr_table, s, &nobody, NULL);
+    ctr = ctr_new(w->ctr_table, s, &no_callbacks, NULL);
     assert_non_null(ctr);
     ctr_prepare(ctr);
     world_settle(w);
@@ -138,7 +138,7 @@ static struct ctr *share(struct world *w, const char *owner)
         assert_true(pb_set_string(&m->source, UNNAMED) == 0 &&
                     pb_set_string(&m->volume_of, owner) == 0);
     assert_int_equal(pb_add(&s->container->n_mounts, &s->container->mounts, m), 0);
-    ctr = ctr_new(w->ctr_table, s, &nobody, NULL);
+    ctr = ctr_new(w->ctr_table, s, &no_callbacks, NULL);
     assert_non_null(ctr);
     ctr_prepare(ctr);
     world_settle(w);
