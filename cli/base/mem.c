@@ -62,24 +62,13 @@ char *cli_take(struct sw_buf *b)
 
 void strv_take(struct strv *l, char *s)
 {
-    if (l->n == l->cap) {
-        l->cap = l->cap > 0 ? 2 * l->cap : 8;
-        l->v = cli_grow(l->v, l->cap * sizeof(*l->v));
-    }
-    l->v[l->n++] = s;
+    sw_strs_take(l, s);
+    (void)must(sw_strs_failed(l) ? NULL : l);
 }
 
 void strv_add(struct strv *l, const char *s)
 {
     strv_take(l, cli_strdup(s));
-}
-
-void strv_fini(struct strv *l)
-{
-    for (size_t i = 0; i < l->n; i++)
-        sw_free(l->v[i]);
-    sw_free(l->v);
-    *l = (struct strv){ 0 };
 }
 
 char *strv_join(const struct strv *l, const char *between)
@@ -89,22 +78,6 @@ char *strv_join(const struct strv *l, const char *between)
     for (size_t i = 0; i < l->n; i++)
         sw_buf_printf(&b, "%s%s", i > 0 ? between : "", l->v[i]);
     return cli_take(&b);
-}
-
-void strv_remove(struct strv *l, size_t i)
-{
-    sw_free(l->v[i]);
-    memmove(&l->v[i], &l->v[i + 1], (l->n - i - 1) * sizeof(*l->v));
-    l->n--;
-}
-
-bool strv_has(const struct strv *l, const char *s)
-{
-    for (size_t i = 0; i < l->n; i++) {
-        if (strcmp(l->v[i], s) == 0)
-            return true;
-    }
-    return false;
 }
 
 static int by_bytes(const void *a, const void *b)

@@ -12,6 +12,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/base/strs.h"
 
 void *cli_alloc(size_t n); /* zeroed */
 void *cli_grow(void *p, size_t n);
@@ -21,19 +22,17 @@ char *cli_printf(const char *fmt, ...) __attribute__((format(printf, 1, 2)));
 /** cli_take() - the text of @b, which is empty afterwards; returned, release with sw_free(). */
 char *cli_take(struct sw_buf *b);
 
-/* A growing list of owned strings; {0} is the empty list. */
-struct strv {
-    char **v;
-    size_t n, cap;
-};
+/* The client's list of strings is struct sw_strs. Append with strv_add() and strv_take(), which exit
+ * when memory runs out, so that callers need not check sw_strs_failed(). */
+#define strv        sw_strs
+#define strv_fini   sw_strs_fini
+#define strv_has    sw_strs_has
+#define strv_remove sw_strs_remove
 
 void strv_add(struct strv *l, const char *s); /* copied */
 void strv_take(struct strv *l, char *s);      /* owned */
-void strv_fini(struct strv *l);               /* SW_CLEANUP(strv_fini) works */
 /** strv_join() - join the strings with the separator @between. Release with sw_free(). */
 char *strv_join(const struct strv *l, const char *between);
-void strv_remove(struct strv *l, size_t i);
-bool strv_has(const struct strv *l, const char *s);
 void strv_sort(struct strv *l); /* by bytes */
 
 #endif

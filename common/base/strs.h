@@ -22,6 +22,14 @@ void sw_strs_add(struct sw_strs *l, const char *s);
 void sw_strs_add_n(struct sw_strs *l, const char *s, size_t n);
 /** sw_strs_take() - append @s, which is owned even on failure. NULL marks the list as failed. */
 void sw_strs_take(struct sw_strs *l, char *s);
+/** sw_strs_insert() - add a copy of @s to a sorted list, unless it is there already. A failure is
+ * not sticky, so this suits long-lived lists. Return: 0; -ENOMEM. */
+int sw_strs_insert(struct sw_strs *l, const char *s);
+/** sw_strs_remove() - free the string at the index @i and close the gap. */
+void sw_strs_remove(struct sw_strs *l, size_t i);
+/** sw_strs_index() - the index of the first string that equals @s; @l->n if there is none. */
+size_t sw_strs_index(const struct sw_strs *l, const char *s);
+bool sw_strs_has(const struct sw_strs *l, const char *s);
 /** sw_strs_fini() - free the strings and reset the list to {0}. Usable with SW_CLEANUP(). */
 void sw_strs_fini(struct sw_strs *l);
 /** sw_strs_failed() - true if an append ran out of memory. */
