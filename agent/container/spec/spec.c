@@ -14,46 +14,33 @@
 #include "common/base/macro.h"
 #include "common/rules/signal_name.h"
 
-void spec_push(struct spec *s, struct strings *l, const char *text)
+void spec_push(struct spec *s, struct sw_strs *l, const char *text)
 {
-    const char **v = sw_realloc(l->v, (l->n + 2) * sizeof(*v));
-
-    if (v == NULL || text == NULL) {
-        s->failed = true;
-        if (v != NULL)
-            l->v = v;
-        return;
-    }
-    l->v = v;
-    l->v[l->n++] = text;
-    l->v[l->n] = NULL;
+    sw_strs_add(l, text);
+    s->failed |= sw_strs_failed(l);
 }
 
 const char *spec_keep(struct spec *s, char *text)
 {
-    if (text != NULL)
-        spec_push(s, &s->owned, text);
-    else
-        s->failed = true;
-    return text;
+    sw_strs_take(&s->owned, text);
+    s->failed |= sw_strs_failed(&s->owned);
+    return sw_strs_failed(&s->owned) ? NULL : text;
 }
 
 void spec_free(struct spec *s)
 {
     if (s == NULL)
         return;
-    for (size_t i = 0; i < s->owned.n; i++)
-        sw_free((void *)(uintptr_t)s->owned.v[i]);
-    sw_free(s->owned.v);
-    sw_free(s->argv.v);
-    sw_free(s->env.v);
-    sw_free(s->lower.v);
-    sw_free(s->groups.v);
-    sw_free(s->cap_add.v);
-    sw_free(s->cap_drop.v);
-    sw_free(s->volumes.v);
-    sw_free(s->rules.v);
-    sw_free(s->folders.v);
+    sw_strs_fini(&s->owned);
+    sw_strs_fini(&s->argv);
+    sw_strs_fini(&s->env);
+    sw_strs_fini(&s->lower);
+    sw_strs_fini(&s->groups);
+    sw_strs_fini(&s->cap_add);
+    sw_strs_fini(&s->cap_drop);
+    sw_strs_fini(&s->volumes);
+    sw_strs_fini(&s->rules);
+    sw_strs_fini(&s->folders);
     sw_free(s->devices);
     sw_free(s->block_limits);
     sw_free(s->mounts);
@@ -97,16 +84,21 @@ static size_t name_len(const char *env)
 static void set_env(struct spec *s, const char *text)
 {
     size_t n = name_len(text);
+    char *copy;
 
     for (size_t i = 0; i < s->env.n; i++) {
         if (name_len(s->env.v[i]) != n || strncmp(s->env.v[i], text, n) != 0)
             continue;
-        if (text[n] == '=') {
-            s->env.v[i] = text;
+        if (text[n] != '=') {
+            sw_strs_remove(&s->env, i);
             return;
         }
-        memmove(&s->env.v[i], &s->env.v[i + 1], (s->env.n - i) * sizeof(s->env.v[0]));
-        s->env.n--;
+        copy = sw_strdup(text);
+        s->failed |= copy == NULL;
+        if (copy != NULL) {
+            sw_free(s->env.v[i]);
+            s->env.v[i] = copy;
+        }
         return;
     }
     if (text[n] == '=')
@@ -199,8 +191,8 @@ static void build_confinement(struct spec *s, const Swarm__V1__ContainerSpec *c)
         spec_push(s, &s->cap_add, c->cap_add[i]);
     for (size_t i = 0; i < c->n_cap_drop; i++)
         spec_push(s, &s->cap_drop, c->cap_drop[i]);
-    s->c.cap_add = s->cap_add.v;
-    s->c.cap_drop = s->cap_drop.v;
+    s->c.cap_add = spec_list(&s->cap_add);
+    s->c.cap_drop = spec_list(&s->cap_drop);
     if (p == NULL)
         return;
     s->c.apparmor = apparmor_of(p->apparmor_mode);
@@ -224,14 +216,14 @@ static int build_process(struct spec *s, const struct spec_input *in, struct sw_
     if (r < 0)
         return r;
     build_env(s, in);
-    s->c.argv = s->argv.v;
-    s->c.env = s->env.v;
+    s->c.argv = spec_list(&s->argv);
+    s->c.env = spec_list(&s->env);
     s->c.cwd =
         c->dir[0] != '\0' ? c->dir : (in->image->workdir[0] != '\0' ? in->image->workdir : NULL);
     s->c.user = c->user[0] != '\0' ? c->user : in->image->user;
     for (size_t i = 0; i < c->n_groups; i++)
         spec_push(s, &s->groups, c->groups[i]);
-    s->c.groups = s->groups.v;
+    s->c.groups = spec_list(&s->groups);
     s->c.tty = c->tty;
     s->c.open_stdin = c->open_stdin;
     s->c.init = c->init != NULL && c->init->value;
@@ -275,7 +267,7 @@ int spec_build(struct spec **out, const struct spec_input *in, struct sw_err *er
     s->c.bundle = in->bundle;
     for (size_t i = 0; i < in->image->n_lower; i++)
         spec_push(s, &s->lower, in->image->lower[i]);
-    s->c.lower = s->lower.v;
+    s->c.lower = spec_list(&s->lower);
     s->c.upper = spec_keep(s, sw_asprintf("%s/upper", in->bundle));
     s->c.work = spec_keep(s, sw_asprintf("%s/work", in->bundle));
     s->c.hosts = ""; /* both are written when the addresses are known */
@@ -312,6 +304,6 @@ const struct container_spec *spec_container(const struct spec *s)
 
 size_t spec_volumes(const struct spec *s, const char *const **dirs)
 {
-    *dirs = s->volumes.v;
+    *dirs = spec_list(&s->volumes);
     return s->volumes.n;
 }

@@ -142,8 +142,9 @@ static const char *const *keep_layers(struct spec *s, char *const *from, size_t 
 {
     const char **layers = sw_calloc(n + 1, sizeof(*layers));
 
-    (void)spec_keep(s, (char *)layers);
-    for (size_t i = 0; layers != NULL && i < n; i++)
+    if (spec_keep(s, (char *)layers) == NULL)
+        return NULL;
+    for (size_t i = 0; i < n; i++)
         layers[i] = spec_keep(s, sw_strdup(from[i]));
     return layers;
 }

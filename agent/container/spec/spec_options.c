@@ -24,7 +24,7 @@ static void add_devices(struct spec *s, const Swarm__V1__StandaloneOptions *o)
     s->c.devices_len = o->n_devices;
     for (size_t i = 0; i < o->n_device_rules; i++)
         spec_push(s, &s->rules, o->device_rules[i]);
-    s->c.device_rules = s->rules.v;
+    s->c.device_rules = spec_list(&s->rules);
 }
 
 static enum container_ns namespace_of(bool host)
@@ -72,7 +72,7 @@ void spec_options(struct spec *s, const struct spec_input *in)
     s->c.no_shm = o->no_shm;
     for (size_t i = 0; i < o->n_folders; i++)
         spec_push(s, &s->folders, o->folders[i]);
-    s->c.folders = s->folders.v;
+    s->c.folders = spec_list(&s->folders);
     s->c.cgroup_ns = namespace_of(o->host_cgroup);
     r->cpu_shares = (uint64_t)o->cpu_shares;
     r->cpu_period_us = (uint64_t)o->cpu_period_us;

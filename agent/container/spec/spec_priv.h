@@ -5,16 +5,12 @@
 #define SWARM_AGENT_CONTAINER_SPEC_SPEC_PRIV_H
 
 #include "agent/container/spec/spec.h"
-
-struct strings {
-    const char **v; /* NULL-terminated */
-    size_t n;
-};
+#include "common/base/strs.h"
 
 struct spec {
     struct container_spec c;
-    struct strings owned; /* allocated here and freed with the spec */
-    struct strings argv, env, lower, groups, cap_add, cap_drop, volumes, rules, folders;
+    struct sw_strs owned; /* allocated here and freed with the spec */
+    struct sw_strs argv, env, lower, groups, cap_add, cap_drop, volumes, rules, folders;
     struct container_mount *mounts;
     struct container_ulimit *ulimits;
     struct container_pair *sysctls;
@@ -23,9 +19,9 @@ struct spec {
     bool failed;
 };
 
-/** spec_push() - append @text to @l. Marks @s as failed if @text is NULL or there is no memory. */
-void spec_push(struct spec *s, struct strings *l, const char *text);
-/** spec_keep() - make @s the owner of @text. Return: @text. */
+/** spec_push() - append a copy of @text. If it is NULL or memory runs out, @s is marked as failed. */
+void spec_push(struct spec *s, struct sw_strs *l, const char *text);
+/** spec_keep() - hand @text over to @s. Return: @text; NULL if @s is now marked as failed. */
 const char *spec_keep(struct spec *s, char *text);
 /** spec_mounts() - fill s->c.mounts with the configured mounts, followed by the image's volumes. */
 int spec_mounts(struct spec *s, const struct spec_input *in, struct sw_err *err);
@@ -34,5 +30,11 @@ void spec_options(struct spec *s, const struct spec_input *in);
 /** spec_defaults() - apply the node's defaults, as the last step. @s->ulimits must have room for
  * RLIM_NLIMITS more entries. */
 void spec_defaults(struct spec *s, const struct spec_input *in);
+
+/** spec_list() - the NULL-terminated array of @l, or NULL if it is empty. */
+static inline const char *const *spec_list(const struct sw_strs *l)
+{
+    return (const char *const *)l->v;
+}
 
 #endif
