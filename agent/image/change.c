@@ -9,6 +9,16 @@
 #include "common/base/macro.h"
 #include "common/base/time.h"
 
+static bool remove_name(struct sw_strs *l, const char *name)
+{
+    size_t i = sw_strs_index(l, name);
+
+    if (i == l->n)
+        return false;
+    sw_strs_remove(l, i);
+    return true;
+}
+
 int store_name(struct image_store *s, struct image *img, const char *full, struct image **loser,
                struct sw_err *err)
 {
@@ -17,12 +27,12 @@ int store_name(struct image_store *s, struct image *img, const char *full, struc
     if (strncmp(sw_image_name_familiar(full), "sha256:", 7) == 0)
         return sw_err_set(err, SW_E_INVALID,
                           "refusing to create an ambiguous tag using digest algorithm as name");
-    if (strings_add(&img->names, &img->n_names, full) < 0)
+    if (sw_strs_insert(&img->names, full) < 0)
         return sw_err_set(err, -ENOMEM, "name image");
     for (size_t i = 0; i < s->n_images; i++) {
         struct image *other = s->images[i];
 
-        if (other != img && strings_remove(other->names, &other->n_names, full))
+        if (other != img && remove_name(&other->names, full))
             *loser = other;
     }
     img->tagged_ns = sw_now_ns();
@@ -31,9 +41,7 @@ int store_name(struct image_store *s, struct image *img, const char *full, struc
 
 int store_add_digest(struct image *img, const char *full, struct sw_err *err)
 {
-    return strings_add(&img->digests, &img->n_digests, full) < 0
-               ? sw_err_set(err, -ENOMEM, "name image")
-               : 0;
+    return sw_strs_insert(&img->digests, full) < 0 ? sw_err_set(err, -ENOMEM, "name image") : 0;
 }
 
 bool image_is_named(const struct image_store *s, const char *id, const struct image_ref *ref)
@@ -44,8 +52,8 @@ bool image_is_named(const struct image_store *s, const char *id, const struct im
 
     image_ref_default_tag(&named);
     image_ref_full(&named, full);
-    for (size_t i = 0; img != NULL && i < img->n_names; i++) {
-        if (strcmp(img->names[i], full) == 0)
+    for (size_t i = 0; img != NULL && i < img->names.n; i++) {
+        if (strcmp(img->names.v[i], full) == 0)
             return true;
     }
     return false;
@@ -79,29 +87,24 @@ int image_tag(struct image_store *s, const char *what, const struct image_ref *r
 
 void image_removed_fini(struct image_removed *r)
 {
-    strings_free(r->untagged, r->n_untagged);
-    strings_free(r->deleted, r->n_deleted);
+    sw_strs_fini(&r->untagged);
+    sw_strs_fini(&r->deleted);
     memset(r, 0, sizeof(*r));
 }
 
-static int append(char ***v, size_t *n, const char *s)
+static int append(struct sw_strs *l, const char *s)
 {
-    char **grown = sw_realloc(*v, (*n + 1) * sizeof(*grown));
-
-    if (grown == NULL)
-        return -ENOMEM;
-    *v = grown;
-    grown[*n] = sw_strdup(s);
-    return grown[*n] == NULL ? -ENOMEM : (++*n, 0);
+    sw_strs_add(l, s);
+    return sw_strs_failed(l) ? -ENOMEM : 0;
 }
 
 static int untag(const struct image_store *s, struct image *img, const char *full,
                  struct image_removed *out)
 {
-    int r = append(&out->untagged, &out->n_untagged, sw_image_name_familiar(full));
+    int r = append(&out->untagged, sw_image_name_familiar(full));
 
-    if (r == 0 && !strings_remove(img->names, &img->n_names, full))
-        strings_remove(img->digests, &img->n_digests, full);
+    if (r == 0 && !remove_name(&img->names, full))
+        remove_name(&img->digests, full);
     if (r == 0)
         store_emit(s, img, "untag", NULL, img->id);
     return r;
@@ -119,13 +122,13 @@ static bool layer_is_shared(const struct image_store *s, const struct image *img
 
 static int drop(struct image_store *s, struct image *img, struct image_removed *out)
 {
-    int r = append(&out->deleted, &out->n_deleted, img->id);
+    int r = append(&out->deleted, img->id);
 
     for (size_t i = img->n_layers; r == 0 && i-- > 0;) {
         if (layer_is_shared(s, img, img->layers[i].digest))
             continue;
         out->bytes += img->layers[i].disk_size;
-        r = append(&out->deleted, &out->n_deleted, img->layers[i].diff_id);
+        r = append(&out->deleted, img->layers[i].diff_id);
     }
     if (r == 0) {
         store_emit(s, img, "delete", NULL, img->id);
@@ -176,10 +179,10 @@ static int remove_names(const struct image_store *s, struct image *img, struct i
 {
     int r = 0;
 
-    while (r == 0 && img->n_names > 0)
-        r = untag(s, img, img->names[0], out);
-    while (r == 0 && img->n_digests > 0)
-        r = untag(s, img, img->digests[0], out);
+    while (r == 0 && img->names.n > 0)
+        r = untag(s, img, img->names.v[0], out);
+    while (r == 0 && img->digests.n > 0)
+        r = untag(s, img, img->digests.v[0], out);
     return r;
 }
 
@@ -187,14 +190,14 @@ static int remove_found(struct image_store *s, struct image *img, const char *by
                         struct image_removed *out, struct sw_err *err)
 {
     bool running;
-    bool last = img->n_names + (img->n_names == 0 ? img->n_digests : 0) <= 1;
+    bool last = img->names.n + (img->names.n == 0 ? img->digests.n : 0) <= 1;
     int r;
 
     if (by_name != NULL && !last) {
         r = untag(s, img, by_name, out);
         return r < 0 ? sw_err_set(err, r, "remove image") : 0;
     }
-    if (by_name == NULL && img->n_names > 1 && !force)
+    if (by_name == NULL && img->names.n > 1 && !force)
         return sw_err_set(err, SW_E_CONFLICT,
                           "conflict: unable to delete %.12s (must be forced) - image is referenced "
                           "in multiple repositories",
@@ -247,7 +250,7 @@ int image_prune(struct image_store *s, bool all, bool (*keep)(const struct image
     for (size_t i = s->n_images; r == 0 && i-- > 0;) {
         struct image *img = s->images[i];
 
-        if ((img->n_names > 0 && !all) || user_of(s, img, &running) != NULL ||
+        if ((img->names.n > 0 && !all) || user_of(s, img, &running) != NULL ||
             (keep != NULL && keep(img, keep_arg)))
             continue;
         r = remove_names(s, img, &removed);

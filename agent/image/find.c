@@ -51,8 +51,8 @@ static int find_ref(const struct image_store *s, struct image_ref *ref, struct i
     for (size_t i = 0; i < s->n_images; i++) {
         struct image *img = s->images[i];
 
-        if (has(img->names, img->n_names, full, by_name) ||
-            has(img->digests, img->n_digests, full, by_name) ||
+        if (has(img->names.v, img->names.n, full, by_name) ||
+            has(img->digests.v, img->digests.n, full, by_name) ||
             (ref->digest[0] != '\0' &&
              (strcmp(img->id, ref->digest) == 0 || strcmp(img->manifest, ref->digest) == 0))) {
             *out = img;
@@ -167,5 +167,5 @@ const struct image *image_by_step(const struct image_store *s, const char *key)
 
 bool image_is_step(const struct image *img)
 {
-    return img->step != NULL && img->n_names == 0 && !img->result;
+    return img->step != NULL && img->names.n == 0 && !img->result;
 }

@@ -22,6 +22,7 @@
 
 #include "agent/image/ref.h"
 #include "common/base/err.h"
+#include "common/base/strs.h"
 
 struct event_log;
 struct uv_loop_s;
@@ -89,13 +90,11 @@ struct image {
     char *os;
     struct image_layer *layers; /* lowest first */
     size_t n_layers;
-    char **names; /* "docker.io/library/web:1", sorted */
-    size_t n_names;
-    char *step;     /* cache key of the build step that produced it, or NULL */
-    char **digests; /* "docker.io/library/web@sha256:..": its manifests and their indexes */
-    size_t n_digests;
-    bool pulled; /* it was pulled from or pushed to a registry */
-    bool result; /* it was returned to a client as the result of a build */
+    struct sw_strs names;   /* "docker.io/library/web:1", sorted */
+    char *step;             /* cache key of the build step that produced it, or NULL */
+    struct sw_strs digests; /* "docker.io/library/web@sha256:..": its manifests and their indexes */
+    bool pulled;            /* it was pulled from or pushed to a registry */
+    bool result;            /* it was returned to a client as the result of a build */
 };
 
 size_t image_count(const struct image_store *s);
@@ -173,10 +172,8 @@ int image_tag(struct image_store *s, const char *what, const struct image_ref *r
               image_done *done, void *arg, struct sw_err *err);
 
 struct image_removed {
-    char **untagged; /* "web:1", "web@sha256:..": as docker shows them */
-    size_t n_untagged;
-    char **deleted; /* "sha256:...": the image, and layers that went with it */
-    size_t n_deleted;
+    struct sw_strs untagged; /* "web:1", "web@sha256:..": as docker shows them */
+    struct sw_strs deleted;  /* "sha256:...": the image, and layers that went with it */
     uint64_t bytes;
 };
 void image_removed_fini(struct image_removed *r);

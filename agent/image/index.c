@@ -40,8 +40,8 @@ static json_t *encode_image(const struct image *img)
         img->manifest_type, "manifestSize", (json_int_t)img->manifest_size, "configSize",
         (json_int_t)img->config_size, "created", (json_int_t)img->created_ns, "tagged",
         (json_int_t)img->tagged_ns, "arch", img->architecture, "os", img->os, "layers", layers,
-        "names", encode_strings(img->names, img->n_names), "digests",
-        encode_strings(img->digests, img->n_digests));
+        "names", encode_strings(img->names.v, img->names.n), "digests",
+        encode_strings(img->digests.v, img->digests.n));
 }
 
 char *index_encode(struct image *const *images, size_t n)
@@ -62,12 +62,12 @@ char *index_encode(struct image *const *images, size_t n)
     return out;
 }
 
-static int decode_strings(char ***out, size_t *n, const json_t *a)
+static int decode_strings(struct sw_strs *out, const json_t *a)
 {
     for (size_t i = 0; i < json_array_size(a); i++) {
         const char *s = json_string_value(json_array_get(a, i));
 
-        if (s == NULL || strings_add(out, n, s) < 0)
+        if (s == NULL || sw_strs_insert(out, s) < 0)
             return -1;
     }
     return 0;
@@ -130,9 +130,8 @@ static struct image *decode_image(json_t *o)
         img->pulled = json_is_true(json_object_get(o, "pulled"));
         img->result = json_is_true(json_object_get(o, "result"));
         if (img->manifest_type != NULL && img->architecture != NULL && img->os != NULL &&
-            decode_layers(img, layers) == 0 &&
-            decode_strings(&img->names, &img->n_names, names) == 0 &&
-            decode_strings(&img->digests, &img->n_digests, digests) == 0)
+            decode_layers(img, layers) == 0 && decode_strings(&img->names, names) == 0 &&
+            decode_strings(&img->digests, digests) == 0)
             return img;
     }
     image_free(img);

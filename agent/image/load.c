@@ -270,11 +270,11 @@ static int add_row_parts(struct load *l, struct parts *p, const struct archive_r
     m->config.media_type = sw_strdup(MEDIA_DOCKER_CONFIG);
     strcpy(m->config.digest, config->blob.digest);
     m->config.size = config->blob.size;
-    m->items = sw_calloc(row->n_layers + 1, sizeof(*m->items));
+    m->items = sw_calloc(row->layers.n + 1, sizeof(*m->items));
     if (m->media_type == NULL || m->config.media_type == NULL || m->items == NULL)
         return sw_err_set(err, -ENOMEM, "add image");
-    for (size_t i = 0; i < row->n_layers; i++) {
-        struct file *layer = need(l, row->layers[i], err);
+    for (size_t i = 0; i < row->layers.n; i++) {
+        struct file *layer = need(l, row->layers.v[i], err);
         struct manifest_desc *d = &m->items[i];
 
         if (layer == NULL)
@@ -310,18 +310,18 @@ static bool manifest_for_config(struct load *l, const struct manifest *index, co
     return false;
 }
 
-static int full_names(const struct archive_row *row, char ***names, size_t *n, struct sw_err *err)
+static int full_names(const struct archive_row *row, struct sw_strs *names, struct sw_err *err)
 {
-    for (size_t i = 0; i < row->n_tags; i++) {
+    for (size_t i = 0; i < row->tags.n; i++) {
         char full[IMAGE_REF_MAX + 32];
         struct image_ref ref;
-        int r = image_ref_parse(&ref, row->tags[i], err);
+        int r = image_ref_parse(&ref, row->tags.v[i], err);
 
         if (r < 0)
-            return sw_err_wrap(err, "invalid tag '%.200s'", row->tags[i]);
+            return sw_err_wrap(err, "invalid tag '%.200s'", row->tags.v[i]);
         image_ref_default_tag(&ref);
         image_ref_full(&ref, full);
-        if (strings_add(names, n, full) < 0)
+        if (sw_strs_insert(names, full) < 0)
             return sw_err_set(err, -ENOMEM, "add image");
     }
     return 0;
@@ -333,20 +333,18 @@ static int add_row(struct load *l, const struct archive_row *row, const struct m
     struct parts p = { .manifest = { 0 } };
     struct file *config = need(l, row->config, err);
     struct file *file = NULL;
-    char **names = NULL;
-    size_t n = 0;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     int r;
 
     if (config == NULL)
         return err->code;
-    r = full_names(row, &names, &n, err);
+    r = full_names(row, &names, err);
     if (r == 0 && manifest_for_config(l, index, config->blob.digest, &p, &file))
         r = add_manifest(l, &p, file, err);
     else if (r == 0)
         r = add_row_parts(l, &p, row, err);
     if (r == 0)
-        r = add_parts(l, &p, names, n, err);
-    strings_free(names, n);
+        r = add_parts(l, &p, names.v, names.n, err);
     manifest_fini(&p.manifest);
     config_facts_fini(&p.facts);
     return r;

@@ -157,38 +157,19 @@ const struct manifest_desc *manifest_choose(const struct manifest *index,
 
 /* ---- docker save's manifest.json ------------------------------------------------------------- */
 
-static void strings_free(char **v, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        sw_free(v[i]);
-    sw_free(v);
-}
-
-static int parse_strings(char ***out, size_t *n_out, const json_t *a, size_t max, const char *what,
+static int parse_strings(struct sw_strs *out, const json_t *a, size_t max, const char *what,
                          struct sw_err *err)
 {
-    size_t n = json_array_size(a);
-    char **v;
-
-    if (n > max)
+    if (json_array_size(a) > max)
         return sw_err_set(err, SW_E_INVALID, "manifest.json: more than %zu %s", max, what);
-    v = sw_calloc(n + 1, sizeof(*v));
-    for (size_t i = 0; v != NULL && i < n; i++) {
+    for (size_t i = 0; i < json_array_size(a); i++) {
         const char *s = json_string_value(json_array_get(a, i));
 
-        v[i] = sw_strdup(s);
-        if (v[i] == NULL) {
-            strings_free(v, i);
-            if (s == NULL)
-                return sw_err_set(err, SW_E_INVALID, "manifest.json: %s are not strings", what);
-            v = NULL;
-        }
+        if (s == NULL)
+            return sw_err_set(err, SW_E_INVALID, "manifest.json: %s are not strings", what);
+        sw_strs_add(out, s);
     }
-    if (v == NULL)
-        return sw_err_set(err, -ENOMEM, "read manifest.json");
-    *out = v;
-    *n_out = n;
-    return 0;
+    return sw_strs_failed(out) ? sw_err_set(err, -ENOMEM, "read manifest.json") : 0;
 }
 
 static int parse_row(struct archive_row *row, const json_t *o, struct sw_err *err)
@@ -201,11 +182,11 @@ static int parse_row(struct archive_row *row, const json_t *o, struct sw_err *er
     row->config = sw_strdup(config);
     if (row->config == NULL)
         return sw_err_set(err, -ENOMEM, "read manifest.json");
-    r = parse_strings(&row->tags, &row->n_tags, json_object_get(o, "RepoTags"), MANIFEST_IMAGES_MAX,
-                      "names", err);
+    r = parse_strings(&row->tags, json_object_get(o, "RepoTags"), MANIFEST_IMAGES_MAX, "names",
+                      err);
     if (r == 0)
-        r = parse_strings(&row->layers, &row->n_layers, json_object_get(o, "Layers"),
-                          MANIFEST_LAYERS_MAX, "layers", err);
+        r = parse_strings(&row->layers, json_object_get(o, "Layers"), MANIFEST_LAYERS_MAX, "layers",
+                          err);
     return r;
 }
 
@@ -242,8 +223,8 @@ void archive_rows_free(struct archive_row *rows, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
         sw_free(rows[i].config);
-        strings_free(rows[i].tags, rows[i].n_tags);
-        strings_free(rows[i].layers, rows[i].n_layers);
+        sw_strs_fini(&rows[i].tags);
+        sw_strs_fini(&rows[i].layers);
     }
     sw_free(rows);
 }

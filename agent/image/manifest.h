@@ -13,6 +13,7 @@
 #include "agent/image/platform.h"
 #include "agent/image/ref.h"
 #include "common/base/err.h"
+#include "common/base/strs.h"
 
 #define MANIFEST_LAYERS_MAX 127
 #define MANIFEST_IMAGES_MAX 1024
@@ -54,11 +55,9 @@ const struct manifest_desc *manifest_choose(const struct manifest *index,
 
 /* One row of docker save's manifest.json. */
 struct archive_row {
-    char *config; /* path in the archive */
-    char **tags;  /* "web:1" */
-    size_t n_tags;
-    char **layers; /* paths, lowest first */
-    size_t n_layers;
+    char *config;          /* path in the archive */
+    struct sw_strs tags;   /* "web:1" */
+    struct sw_strs layers; /* paths, lowest first */
 };
 
 int archive_rows_parse(struct archive_row **out, size_t *n, const char *json, size_t len,

@@ -32,7 +32,7 @@ static void found_free(struct image_op *op)
 {
     for (size_t i = 0; i < op->n_found; i++) {
         image_free(op->found[i].image);
-        strings_free(op->found[i].names, op->found[i].n_names);
+        sw_strs_fini(&op->found[i].names);
     }
     sw_free(op->found);
     op->found = NULL;
@@ -185,7 +185,7 @@ int op_found(struct image_op *op, struct image *image, char *const *names, size_
     f += op->n_found++;
     *f = (struct op_image){ .image = image };
     for (size_t i = 0; i < n_names; i++)
-        if (strings_add(&f->names, &f->n_names, names[i]) < 0)
+        if (sw_strs_insert(&f->names, names[i]) < 0)
             return sw_err_set(err, -ENOMEM, "add image");
     return 0;
 }
@@ -285,26 +285,18 @@ static void say(struct image_op *op, const char *fmt, ...)
     op->cb->on_line(line, op->arg);
 }
 
-static bool is_in(char *const *v, size_t n, const char *s)
-{
-    for (size_t i = 0; i < n; i++)
-        if (strcmp(v[i], s) == 0)
-            return true;
-    return false;
-}
-
 static int merge_names(struct image_op *op, struct image *img, const struct op_image *f)
 {
-    for (size_t i = 0; i < f->n_names; i++) {
-        const char *shown = sw_image_name_familiar(f->names[i]);
-        bool digest = strchr(f->names[i], '@') != NULL;
+    for (size_t i = 0; i < f->names.n; i++) {
+        const char *shown = sw_image_name_familiar(f->names.v[i]);
+        bool digest = strchr(f->names.v[i], '@') != NULL;
         struct image *loser = NULL;
         int r;
 
-        op->changed = op->changed || (!is_in(img->names, img->n_names, f->names[i]) &&
-                                      !is_in(img->digests, img->n_digests, f->names[i]));
-        r = digest ? store_add_digest(img, f->names[i], &op->err)
-                   : store_name(op->store, img, f->names[i], &loser, &op->err);
+        op->changed = op->changed || (!sw_strs_has(&img->names, f->names.v[i]) &&
+                                      !sw_strs_has(&img->digests, f->names.v[i]));
+        r = digest ? store_add_digest(img, f->names.v[i], &op->err)
+                   : store_name(op->store, img, f->names.v[i], &loser, &op->err);
 
         if (r < 0)
             return r;
@@ -317,14 +309,14 @@ static int merge_names(struct image_op *op, struct image *img, const struct op_i
     }
     if (op->show_id)
         say(op, "%s", img->id);
-    else if (f->n_names == 0)
+    else if (f->names.n == 0)
         say(op, "Loaded image ID: %s\n", img->id);
     return 0;
 }
 
 static void emit_added(const struct image_op *op, const struct image *img, const struct op_image *f)
 {
-    const char *name = f->n_names > 0 ? sw_image_name_familiar(f->names[0]) : img->id;
+    const char *name = f->names.n > 0 ? sw_image_name_familiar(f->names.v[0]) : img->id;
     struct image_ref ref;
     struct sw_err ignored;
 
@@ -350,7 +342,7 @@ static int merge(struct image_op *op)
         if (r < 0)
             return r;
         emit_added(op, img, f);
-        log_info("image added image=%s layers=%zu names=%zu", img->id, img->n_layers, f->n_names);
+        log_info("image added image=%s layers=%zu names=%zu", img->id, img->n_layers, f->names.n);
     }
     return 0;
 }

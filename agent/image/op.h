@@ -14,6 +14,7 @@
 
 #include "agent/image/stage.h"
 #include "agent/image/store.h"
+#include "common/base/strs.h"
 
 enum op_state { OP_QUEUED, OP_RUNNING, OP_COMMITTING, OP_ENDED };
 enum op_event { OP_EVENT_NONE = 0, OP_EVENT_FETCH = 1, OP_EVENT_END = 2, OP_EVENT_NOTIFY = 3 };
@@ -27,8 +28,7 @@ enum op_kind {
 /* What the thread found. */
 struct op_image {
     struct image *image;
-    char **names; /* full references */
-    size_t n_names;
+    struct sw_strs names; /* full references */
 };
 
 struct image_op {

@@ -193,24 +193,22 @@ static int record_names(const struct pull *p, const struct found *f, const char 
                         struct image *img, struct sw_err *err)
 {
     char full[IMAGE_REF_MAX + 32];
-    char **names = NULL;
-    size_t n = 0;
+    SW_CLEANUP(sw_strs_fini) struct sw_strs names = { 0 };
     int r = 0;
 
     if (tag != NULL) {
         (void)snprintf(full, sizeof(full), "%s:%s", p->ref.name, tag);
-        r = strings_add(&names, &n, full);
+        r = sw_strs_insert(&names, full);
     }
     (void)snprintf(full, sizeof(full), "%s@%s", p->ref.name, f->top);
     if (r == 0)
-        r = strings_add(&names, &n, full);
+        r = sw_strs_insert(&names, full);
     if (r < 0) {
         image_free(img);
         r = sw_err_set(err, r, "pull image");
     } else {
-        r = op_found(p->op, img, names, n, err);
+        r = op_found(p->op, img, names.v, names.n, err);
     }
-    strings_free(names, n);
     return r;
 }
 

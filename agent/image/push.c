@@ -193,8 +193,8 @@ static void find_mount(const struct image_store *s, const struct image_ref *ref,
 
         for (size_t k = 0; k < img->n_layers; k++)
             has = has || strcmp(img->layers[k].digest, layer->digest) == 0;
-        for (size_t k = 0; has && k < img->n_digests; k++) {
-            const char *from = img->digests[k];
+        for (size_t k = 0; has && k < img->digests.n; k++) {
+            const char *from = img->digests.v[k];
             size_t n = strcspn(from, "@");
 
             if (!same_registry(from, ref->name) ||
@@ -250,8 +250,8 @@ static int choose(struct push *p, const struct image_store *s, struct sw_err *er
     int r = 0;
 
     for (size_t i = 0; i < s->n_images; i++) {
-        for (size_t k = 0; r == 0 && k < s->images[i]->n_names; k++) {
-            const char *name = s->images[i]->names[k];
+        for (size_t k = 0; r == 0 && k < s->images[i]->names.n; k++) {
+            const char *name = s->images[i]->names.v[k];
 
             if (strncmp(name, p->ref.name, n) == 0 && name[n] == ':' &&
                 (p->ref.tag[0] == '\0' || strcmp(name + n + 1, p->ref.tag) == 0))

@@ -22,8 +22,8 @@ void push_find_index(const struct image *img, const struct image_ref *ref, struc
     size_t host = strcspn(ref->name, "/") + 1;
 
     out->digest[0] = '\0';
-    for (size_t i = 0; i < img->n_digests; i++) {
-        const char *from = img->digests[i];
+    for (size_t i = 0; i < img->digests.n; i++) {
+        const char *from = img->digests.v[i];
         size_t n = strcspn(from, "@");
         bool here = n == strlen(ref->name) && strncmp(from, ref->name, n) == 0;
 

@@ -20,16 +20,15 @@
 #include "agent/image/manifest.h"
 #include "agent/image/store.h"
 #include "common/base/alloc.h"
+#include "common/base/strs.h"
 
 struct save_image { /* what the thread knows of one */
     char id[IMAGE_DIGEST_LEN + 1];
     char manifest[IMAGE_DIGEST_LEN + 1];
     char *manifest_type;
     uint64_t manifest_size;
-    char **layers;
-    size_t n_layers;
-    char **names; /* full */
-    size_t n_names;
+    struct sw_strs layers;
+    struct sw_strs names; /* full */
 };
 
 struct image_save {
@@ -49,8 +48,7 @@ struct image_save {
     int files_fd; /* the thread's: files for the tar */
     struct save_image *images;
     size_t n_images;
-    char **written; /* digests of blobs that are in the archive */
-    size_t n_written;
+    struct sw_strs written; /* digests of blobs that are in the archive */
     struct sw_err err;
 };
 
@@ -68,12 +66,12 @@ static int save_blob(struct image_save *s, const char *digest, struct sw_err *er
     char path[IMAGE_DIGEST_LEN + 32];
     char block[65536];
     uint64_t size;
-    size_t before = s->n_written;
+    size_t before = s->written.n;
     int r;
 
-    if (strings_add(&s->written, &s->n_written, digest) < 0)
+    if (sw_strs_insert(&s->written, digest) < 0)
         return sw_err_set(err, -ENOMEM, "save image");
-    if (s->n_written == before)
+    if (s->written.n == before)
         return 0;
     fd = image_open_blob(s->store, digest, &size, err);
     if (fd < 0)
@@ -120,25 +118,25 @@ static json_t *docker_row(const struct save_image *img)
     json_t *tags = json_array();
     json_t *layers = json_array();
 
-    for (size_t i = 0; i < img->n_names; i++)
-        json_array_append_new(tags, json_string(sw_image_name_familiar(img->names[i])));
-    for (size_t i = 0; i < img->n_layers; i++)
-        json_array_append_new(layers, blob_name(img->layers[i]));
+    for (size_t i = 0; i < img->names.n; i++)
+        json_array_append_new(tags, json_string(sw_image_name_familiar(img->names.v[i])));
+    for (size_t i = 0; i < img->layers.n; i++)
+        json_array_append_new(layers, blob_name(img->layers.v[i]));
     return json_pack("{s:o, s:o, s:o}", "Config", blob_name(img->id), "RepoTags",
-                     img->n_names > 0 ? tags : (json_decref(tags), json_null()), "Layers", layers);
+                     img->names.n > 0 ? tags : (json_decref(tags), json_null()), "Layers", layers);
 }
 
 static void add_descs(json_t *list, const struct save_image *img)
 {
-    for (size_t i = 0; i < img->n_names || i == 0; i++) {
+    for (size_t i = 0; i < img->names.n || i == 0; i++) {
         json_t *d = json_pack("{s:s, s:s, s:I}", "mediaType", img->manifest_type, "digest",
                               img->manifest, "size", (json_int_t)img->manifest_size);
 
-        if (i < img->n_names)
+        if (i < img->names.n)
             json_object_set_new(d, "annotations",
-                                json_pack("{s:s, s:s}", "io.containerd.image.name", img->names[i],
+                                json_pack("{s:s, s:s}", "io.containerd.image.name", img->names.v[i],
                                           "org.opencontainers.image.ref.name",
-                                          strrchr(img->names[i], ':') + 1));
+                                          strrchr(img->names.v[i], ':') + 1));
         json_array_append_new(list, d);
     }
 }
@@ -153,8 +151,8 @@ static int save_images(struct image_save *s, struct sw_err *err)
         const struct save_image *img = &s->images[i];
 
         r = save_blob(s, img->id, err);
-        for (size_t k = 0; r == 0 && k < img->n_layers; k++)
-            r = save_blob(s, img->layers[k], err);
+        for (size_t k = 0; r == 0 && k < img->layers.n; k++)
+            r = save_blob(s, img->layers.v[k], err);
         if (r == 0)
             r = save_blob(s, img->manifest, err);
         json_array_append_new(rows, docker_row(img));
@@ -233,11 +231,11 @@ static void images_free(struct image_save *s)
 {
     for (size_t i = 0; i < s->n_images; i++) {
         sw_free(s->images[i].manifest_type);
-        strings_free(s->images[i].layers, s->images[i].n_layers);
-        strings_free(s->images[i].names, s->images[i].n_names);
+        sw_strs_fini(&s->images[i].layers);
+        sw_strs_fini(&s->images[i].names);
     }
     sw_free(s->images);
-    strings_free(s->written, s->n_written);
+    sw_strs_fini(&s->written);
 }
 
 static void on_closed(uv_handle_t *h)
@@ -348,16 +346,12 @@ static int copy_image(struct save_image *out, const struct image *img, const cha
     strcpy(out->manifest, img->manifest);
     out->manifest_size = img->manifest_size;
     out->manifest_type = sw_strdup(img->manifest_type);
-    out->layers = sw_calloc(img->n_layers + 1, sizeof(*out->layers));
-    if (out->manifest_type == NULL || out->layers == NULL)
+    for (size_t i = 0; i < img->n_layers; i++)
+        sw_strs_add(&out->layers, img->layers[i].digest);
+    if (out->manifest_type == NULL || sw_strs_failed(&out->layers))
         return -ENOMEM;
-    for (; out->n_layers < img->n_layers; out->n_layers++) {
-        out->layers[out->n_layers] = sw_strdup(img->layers[out->n_layers].digest);
-        if (out->layers[out->n_layers] == NULL)
-            return -ENOMEM;
-    }
     if (by_name != NULL && strchr(by_name, '@') == NULL)
-        r = strings_add(&out->names, &out->n_names, by_name);
+        r = sw_strs_insert(&out->names, by_name);
     return r;
 }
 
@@ -380,7 +374,7 @@ static int copy_images(struct image_save *s, const char *const *names, size_t n,
             s->n_images++;
             r = copy_image(&s->images[k], img, by_name);
         } else if (by_name != NULL && strchr(by_name, '@') == NULL) {
-            r = strings_add(&s->images[k].names, &s->images[k].n_names, by_name);
+            r = sw_strs_insert(&s->images[k].names, by_name);
         }
         if (r < 0)
             return sw_err_set(err, r, "save image");

@@ -24,51 +24,6 @@ struct waiter {
     void *arg;
 };
 
-/* ---- lists of strings ------------------------------------------------------------------------ */
-
-void strings_free(char **v, size_t n)
-{
-    for (size_t i = 0; i < n; i++)
-        sw_free(v[i]);
-    sw_free(v);
-}
-
-int strings_add(char ***v, size_t *n, const char *s)
-{
-    size_t at = 0;
-    char **grown;
-    char *copy;
-
-    while (at < *n && strcmp((*v)[at], s) < 0)
-        at++;
-    if (at < *n && strcmp((*v)[at], s) == 0)
-        return 0;
-    copy = sw_strdup(s);
-    grown = copy == NULL ? NULL : sw_realloc(*v, (*n + 1) * sizeof(**v));
-    if (grown == NULL) {
-        sw_free(copy);
-        return -ENOMEM;
-    }
-    *v = grown;
-    memmove(grown + at + 1, grown + at, (*n - at) * sizeof(*grown));
-    grown[at] = copy;
-    ++*n;
-    return 0;
-}
-
-bool strings_remove(char **v, size_t *n, const char *s)
-{
-    for (size_t i = 0; i < *n; i++) {
-        if (strcmp(v[i], s) != 0)
-            continue;
-        sw_free(v[i]);
-        memmove(v + i, v + i + 1, (*n - i - 1) * sizeof(*v));
-        --*n;
-        return true;
-    }
-    return false;
-}
-
 /* ---- images in memory ------------------------------------------------------------------------ */
 
 void image_free(struct image *img)
@@ -78,8 +33,8 @@ void image_free(struct image *img)
     for (size_t i = 0; i < img->n_layers; i++)
         sw_free(img->layers[i].media_type);
     sw_free(img->layers);
-    strings_free(img->names, img->n_names);
-    strings_free(img->digests, img->n_digests);
+    sw_strs_fini(&img->names);
+    sw_strs_fini(&img->digests);
     sw_free(img->step);
     sw_free(img->manifest_type);
     sw_free(img->architecture);

@@ -72,9 +72,6 @@ int store_name(struct image_store *s, struct image *img, const char *full, struc
 /** store_add_digest() - add "name@sha256:..", the digest of the image's manifest or of an index
  * that lists it. */
 int store_add_digest(struct image *img, const char *full, struct sw_err *err);
-bool strings_remove(char **v, size_t *n, const char *s);
-int strings_add(char ***v, size_t *n, const char *s); /* sorted, once; 0 or -ENOMEM */
-void strings_free(char **v, size_t n);
 
 /* events.c */
 /** store_emit() - emit the event @action for @img. @id defaults to the image ID; @name is the

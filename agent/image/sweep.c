@@ -155,7 +155,7 @@ bool sweep_start(struct image_store *s)
     w->partial_ttl_s = s->sweep_partial ? 0 : PARTIAL_S;
     s->sweep_partial = false;
     for (size_t i = 0; i < s->n_images; i++)
-        n += 2 + s->images[i]->n_layers + s->images[i]->n_digests;
+        n += 2 + s->images[i]->n_layers + s->images[i]->digests.n;
     sw_map_init(&w->keep);
     w->dir = sw_strdup(s->dir);
     w->names = sw_calloc(n + 1, sizeof(*w->names));
@@ -168,8 +168,8 @@ bool sweep_start(struct image_store *s)
             r = keep(w, img->manifest);
         for (size_t k = 0; r == 0 && k < img->n_layers; k++)
             r = keep(w, img->layers[k].digest);
-        for (size_t k = 0; r == 0 && k < img->n_digests; k++) { /* indexes */
-            const char *at = strchr(img->digests[k], '@');
+        for (size_t k = 0; r == 0 && k < img->digests.n; k++) { /* indexes */
+            const char *at = strchr(img->digests.v[k], '@');
 
             if (at != NULL && image_digest_is_valid(at + 1))
                 r = keep(w, at + 1);

@@ -49,10 +49,10 @@ static int add_images(const struct member *m, Swarm__V1__NodeDescription *d)
         const struct image *img = image_at(m->with.images, i);
         int r = add_image(d, img->manifest);
 
-        for (size_t k = 0; r == 0 && k < img->n_names; k++)
-            r = add_image(d, img->names[k]);
-        for (size_t k = 0; r == 0 && k < img->n_digests; k++) {
-            const char *at = strchr(img->digests[k], '@');
+        for (size_t k = 0; r == 0 && k < img->names.n; k++)
+            r = add_image(d, img->names.v[k]);
+        for (size_t k = 0; r == 0 && k < img->digests.n; k++) {
+            const char *at = strchr(img->digests.v[k], '@');
 
             if (at != NULL && strcmp(at + 1, img->manifest) != 0)
                 r = add_image(d, at + 1);

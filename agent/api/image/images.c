@@ -129,15 +129,15 @@ static json_t *image_summary(const struct http_request *req, const struct image 
 {
     json_t *labels = json_object_get(json_object_get(config, "config"), "Labels");
     json_t *tags = json_array();
-    json_t *digests = api_names(img->digests, img->n_digests);
+    json_t *digests = api_names(img->digests.v, img->digests.n);
     json_t *o;
 
-    for (size_t i = 0; i < img->n_names; i++)
-        if (matches_reference(f, img->names[i]))
-            json_array_append_new(tags, json_string(sw_image_name_familiar(img->names[i])));
-    if (img->n_names == 0 && http_api_version(req) < 143) {
+    for (size_t i = 0; i < img->names.n; i++)
+        if (matches_reference(f, img->names.v[i]))
+            json_array_append_new(tags, json_string(sw_image_name_familiar(img->names.v[i])));
+    if (img->names.n == 0 && http_api_version(req) < 143) {
         json_array_append_new(tags, json_string("<none>:<none>"));
-        if (img->n_digests == 0)
+        if (img->digests.n == 0)
             json_array_append_new(digests, json_string("<none>@<none>"));
     }
     o = json_pack("{s:i, s:I, s:s, s:O?, s:s, s:o, s:o, s:i, s:I}", "Containers", -1, "Created",
@@ -151,7 +151,7 @@ static json_t *image_summary(const struct http_request *req, const struct image 
 
 static bool list_has(const struct list_filter *l, const struct image *img, const json_t *config)
 {
-    bool named = img->n_names == 0;
+    bool named = img->names.n == 0;
     size_t n;
 
     docker_filters_get(l->f, "reference", &n);
@@ -159,11 +159,11 @@ static bool list_has(const struct list_filter *l, const struct image *img, const
         return false;
     if (image_is_step(img) && !l->all)
         return false;
-    if (l->has_dangling && l->dangling != (img->n_names == 0))
+    if (l->has_dangling && l->dangling != (img->names.n == 0))
         return false;
-    for (size_t i = 0; i < img->n_names; i++)
-        named = named || matches_reference(l->f, img->names[i]);
-    if (n > 0 && (img->n_names == 0 || !named))
+    for (size_t i = 0; i < img->names.n; i++)
+        named = named || matches_reference(l->f, img->names.v[i]);
+    if (n > 0 && (img->names.n == 0 || !named))
         return false;
     return docker_filters_labels(l->f, "label", label_of, config);
 }
@@ -281,8 +281,8 @@ static json_t *image_detail(const struct image *img, const json_t *config)
     sw_rfc3339(img->created_ns, created);
     sw_rfc3339(img->tagged_ns, tagged);
     o = json_pack("{s:s, s:o, s:o, s:s, s:s, s:s, s:o}", "Id", img->id, "RepoTags",
-                  api_names(img->names, img->n_names), "RepoDigests",
-                  api_names(img->digests, img->n_digests), "Parent", "", "Created", created,
+                  api_names(img->names.v, img->names.n), "RepoDigests",
+                  api_names(img->digests.v, img->digests.n), "Parent", "", "Created", created,
                   "Container", "", "ContainerConfig", full_config(NULL));
     json_object_set_new(o, "DockerVersion", text_of(config, "docker_version"));
     json_object_set_new(o, "Author", text_of(config, "author"));
@@ -338,11 +338,11 @@ static json_t *history_entry(const json_t *h, const struct image *img, size_t *l
         size = (json_int_t)img->layers[(*layer)++].disk_size;
     if (created != NULL && !sw_rfc3339_parse(created, &ns))
         ns = 0;
-    return json_pack("{s:s, s:I, s:s, s:o, s:I, s:s}", "Id", newest ? img->id : "<missing>",
-                     "Created", (json_int_t)(ns / SW_NS_PER_S), "CreatedBy", by == NULL ? "" : by,
-                     "Tags",
-                     newest && img->n_names > 0 ? api_names(img->names, img->n_names) : json_null(),
-                     "Size", size, "Comment", comment == NULL ? "" : comment);
+    return json_pack(
+        "{s:s, s:I, s:s, s:o, s:I, s:s}", "Id", newest ? img->id : "<missing>", "Created",
+        (json_int_t)(ns / SW_NS_PER_S), "CreatedBy", by == NULL ? "" : by, "Tags",
+        newest && img->names.n > 0 ? api_names(img->names.v, img->names.n) : json_null(), "Size",
+        size, "Comment", comment == NULL ? "" : comment);
 }
 
 static void on_history(struct http_request *req, void *arg)
@@ -442,10 +442,10 @@ static json_t *removed_json(const struct image_removed *r)
 {
     json_t *list = json_array();
 
-    for (size_t i = 0; i < r->n_untagged; i++)
-        json_array_append_new(list, json_pack("{s:s}", "Untagged", r->untagged[i]));
-    for (size_t i = 0; i < r->n_deleted; i++)
-        json_array_append_new(list, json_pack("{s:s}", "Deleted", r->deleted[i]));
+    for (size_t i = 0; i < r->untagged.n; i++)
+        json_array_append_new(list, json_pack("{s:s}", "Untagged", r->untagged.v[i]));
+    for (size_t i = 0; i < r->deleted.n; i++)
+        json_array_append_new(list, json_pack("{s:s}", "Deleted", r->deleted.v[i]));
     return list;
 }
 
@@ -522,7 +522,7 @@ static void on_prune(struct http_request *req, void *arg)
     }
     p->body =
         json_pack("{s:o, s:I}", "ImagesDeleted",
-                  removed.n_untagged + removed.n_deleted > 0 ? removed_json(&removed) : json_null(),
+                  removed.untagged.n + removed.deleted.n > 0 ? removed_json(&removed) : json_null(),
                   "SpaceReclaimed", (json_int_t)removed.bytes);
     image_removed_fini(&removed);
 }

@@ -122,8 +122,8 @@ Swarm__V1__ImageNames *image_names_list(void *arg)
     for (size_t i = 0; r == 0 && i < image_count(all->images); i++) {
         const struct image *img = image_at(all->images, i);
 
-        for (size_t k = 0; r == 0 && k < img->n_names && list->n_names < LISTED_MAX; k++)
-            r = add(all, img, img->names[k], list);
+        for (size_t k = 0; r == 0 && k < img->names.n && list->n_names < LISTED_MAX; k++)
+            r = add(all, img, img->names.v[k], list);
     }
     drop_unlisted(all);
     return r == 0 ? sw_steal(list) : NULL;

@@ -91,9 +91,9 @@ static void rows_of_docker_save_are_read(void **state)
     (void)state;
     assert_int_equal(archive_rows_parse(&rows, &n, text, strlen(text), &err), 0);
     assert_int_equal(n, 2);
-    assert_string_equal(rows[0].tags[1], "b:2");
-    assert_string_equal(rows[0].layers[0], "l/layer.tar");
-    assert_int_equal(rows[1].n_tags, 0);
+    assert_string_equal(rows[0].tags.v[1], "b:2");
+    assert_string_equal(rows[0].layers.v[0], "l/layer.tar");
+    assert_int_equal(rows[1].tags.n, 0);
     archive_rows_free(rows, n);
     for (size_t i = 0; i < SW_ARRAY_LEN(bad); i++)
         assert_int_equal(archive_rows_parse(&rows, &n, bad[i], strlen(bad[i]), &err), SW_E_INVALID);
@@ -129,8 +129,7 @@ static void the_index_survives_a_round_trip(void **state)
                          .config_size = 4,
                          .created_ns = 5,
                          .tagged_ns = 6,
-                         .n_layers = 1,
-                         .n_names = 1 };
+                         .n_layers = 1 };
     char *names[] = { sw_strdup("docker.io/library/a:1") };
     struct image *one = &img;
     struct image **back;
@@ -142,14 +141,14 @@ static void the_index_survives_a_round_trip(void **state)
     (void)state;
     layer.media_type = sw_strdup("t");
     img.layers = &layer;
-    img.names = names;
+    img.names = (struct sw_strs){ .v = names, .n = 1 };
     img.manifest_type = sw_strdup("m");
     img.architecture = sw_strdup("amd64");
     img.os = sw_strdup("linux");
     text = index_encode(&one, 1);
     assert_int_equal(index_decode(text, strlen(text), &back, &n, &err), 0);
     assert_int_equal(n, 1);
-    assert_string_equal(back[0]->names[0], "docker.io/library/a:1");
+    assert_string_equal(back[0]->names.v[0], "docker.io/library/a:1");
     again = index_encode(back, n);
     assert_string_equal(text, again);
     assert_int_equal(index_decode(text, strlen(text) - 2, &back, &n, &err), SW_E_CORRUPT);

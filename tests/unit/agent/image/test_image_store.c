@@ -142,9 +142,9 @@ static void names_move_and_go(void **state)
     /* By name: only the name while there are others. */
     assert_int_equal(image_remove(f->store, "web:1", false, &removed, on_done, f, &f->err), 0);
     wait_done(f);
-    assert_int_equal(removed.n_untagged, 1);
-    assert_string_equal(removed.untagged[0], "web:1");
-    assert_int_equal(removed.n_deleted, 0);
+    assert_int_equal(removed.untagged.n, 1);
+    assert_string_equal(removed.untagged.v[0], "web:1");
+    assert_int_equal(removed.deleted.n, 0);
     image_removed_fini(&removed);
     /* By id with two names: refused, forced it goes. */
     char id[80];
@@ -155,9 +155,9 @@ static void names_move_and_go(void **state)
     assert_non_null(strstr(f->err.msg, "image is referenced in multiple repositories"));
     assert_int_equal(image_remove(f->store, id, true, &removed, on_done, f, &f->err), 0);
     wait_done(f);
-    assert_int_equal(removed.n_untagged, 2);
-    assert_int_equal(removed.n_deleted, 3); /* and its two layers */
-    assert_string_equal(removed.deleted[0], id);
+    assert_int_equal(removed.untagged.n, 2);
+    assert_int_equal(removed.deleted.n, 3); /* and its two layers */
+    assert_string_equal(removed.deleted.v[0], id);
     image_removed_fini(&removed);
     assert_int_equal(image_count(f->store), 0);
     /* A name that is loaded anew leaves its old image. */
@@ -169,7 +169,7 @@ static void names_move_and_go(void **state)
     assert_int_equal(image_count(f->store), 2);
     assert_int_equal(image_prune(f->store, false, NULL, NULL, &removed, on_done, f, &f->err), 0);
     wait_done(f);
-    assert_int_equal(removed.n_deleted, 2);
+    assert_int_equal(removed.deleted.n, 2);
     image_removed_fini(&removed);
     assert_int_equal(image_count(f->store), 1);
 }
@@ -189,12 +189,12 @@ static void an_image_in_use_stays(void **state)
                                        "using its referenced image "));
     assert_int_equal(image_prune(f->store, true, NULL, NULL, &removed, on_done, f, &f->err), 0);
     wait_done(f);
-    assert_int_equal(removed.n_deleted, 0);
+    assert_int_equal(removed.deleted.n, 0);
     image_removed_fini(&removed);
     assert_int_equal(image_remove(f->store, "evil:1", true, &removed, on_done, f, &f->err), 0);
     wait_done(f);
-    assert_int_equal(removed.n_untagged, 1);
-    assert_int_equal(removed.n_deleted, 0);
+    assert_int_equal(removed.untagged.n, 1);
+    assert_int_equal(removed.deleted.n, 0);
     image_removed_fini(&removed);
     assert_int_equal(image_count(f->store), 1);
 }
@@ -300,7 +300,7 @@ static void what_is_saved_can_be_loaded_again(void **state)
     free(second.p);
     assert_int_equal(load(f, (struct bytes){ memcpy(malloc(first.n), first.p, first.n), first.n }),
                      0);
-    assert_int_equal(image_at(f->store, 0)->n_names, 2);
+    assert_int_equal(image_at(f->store, 0)->names.n, 2);
     assert_string_equal(image_at(f->store, 0)->manifest, manifest);
     second = save(f, both, 2);
     assert_int_equal(first.n, second.n);
