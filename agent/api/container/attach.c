@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * attach.c - POST /containers/{id}/attach, GET .../attach/ws: a client at the stdio of a container's
- * first process.
+ * attach.c - POST /containers/{id}/attach and GET .../attach/ws: connects a client to the stdio of
+ * a container's main process.
  *
- *   [the log, with logs=1] --> JOINED, when it runs
- *                          \-> waits for its start --> JOINED
+ *   [send the log, with logs=1] --> attached, if the container is running
+ *                               \-> wait for its start --> attached
  *
- * It may come before the process: what docker run types then is kept for it. The end of the output,
- * the client's leaving and the detach keys end this; the process goes on. */
+ * A client may attach before the process starts, as docker run does; its input is buffered until
+ * then. The session ends when the output ends, the client disconnects or the detach keys are typed.
+ * The process keeps running. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -20,14 +21,14 @@ struct attach {
     const struct agent_api *n;
     struct console *console;
     char id[CONTAINER_ID_CHARS + 1];
-    bool stream;               /* not only the log */
-    struct container_log *log; /* NULL: it has been read */
+    bool stream;               /* false: only the log is sent */
+    struct container_log *log; /* NULL once it has been read */
     struct ctr_client wait;
     bool waits;
     struct container_attach_options o;
-    struct container_stream *joined; /* NULL: not yet */
-    bool paused;                     /* the client has to take output first */
-    struct sw_buf early;             /* its input from before that */
+    struct container_stream *joined; /* NULL until attached */
+    bool paused;                     /* the client must read pending output first */
+    struct sw_buf early;             /* input received before attaching */
     bool input_ended;
 };
 
@@ -47,7 +48,7 @@ static void attach_end(struct attach *t)
     attach_free(t);
 }
 
-static void tell(const struct attach *t, const char *action)
+static void emit_event(const struct attach *t, const char *action)
 {
     const struct ctr *b = ctr_table_find(t->n->ctr_table, t->id);
 
@@ -77,7 +78,7 @@ static void on_end(struct container_stream *s, int status, void *data)
     attach_end(data);
 }
 
-/* Return: < 0: there is no such process. */
+/* Return: < 0 if the process is not running. */
 static int join(struct attach *t, struct container *c)
 {
     const struct container_stream_events ev = { on_output, on_drained, on_end, t };
@@ -95,7 +96,7 @@ static int join(struct attach *t, struct container *c)
     if (t->input_ended)
         container_stream_shutdown(t->joined);
     if (container_stream_queued(t->joined) == 0)
-        console_drained(t->console); /* the client may have been told to wait */
+        console_drained(t->console); /* reading from the client may have been paused */
     return 0;
 }
 
@@ -191,13 +192,13 @@ static void client_pause(void *arg, bool pause)
 
 static void client_left(void *arg)
 {
-    tell(arg, "detach");
+    emit_event(arg, "detach");
     attach_free(arg);
 }
 
-/* ---- the question ---- */
+/* ---- the request ---- */
 
-/* docker run -i: its input ends with the first client's. */
+/* StdinOnce (docker run -i): the container's stdin is closed when the first client's input ends. */
 static bool stdin_is_once(const struct agent_api *n, const char *id)
 {
     struct sw_err ignored;
@@ -258,7 +259,7 @@ static void on_attach(struct http_request *req, void *arg)
         attach_free(t);
         return;
     }
-    tell(t, "attach");
+    emit_event(t, "attach");
     if (t->log != NULL)
         container_log_next(t->log, on_entries, t);
     else

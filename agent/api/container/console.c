@@ -7,16 +7,16 @@
 #include "common/http/logs.h"
 #include "common/http/websocket.h"
 
-#define INPUT_HIGH (64u << 10) /* no more is read from the client above this */
+#define INPUT_HIGH (64u << 10) /* reading from the client pauses above this many queued bytes */
 
 struct console {
     struct http_request *req;
     struct console_options o;
     const struct console_ops *ops;
     void *arg;
-    bool full; /* the client has to take output first */
+    bool full; /* the client must read pending output first */
     struct websocket_reader frames;
-    uint8_t echo[125]; /* of a ping */
+    uint8_t echo[125]; /* the payload of a ping, to be sent back in the pong */
     size_t n_echo;
 };
 
@@ -57,7 +57,7 @@ static void on_gone(struct http_request *req, void *arg)
     leave(arg, true);
 }
 
-static void on_taken(struct http_request *req, void *arg)
+static void on_output_sent(struct http_request *req, void *arg)
 {
     struct console *c = arg;
 
@@ -68,8 +68,9 @@ static void on_taken(struct http_request *req, void *arg)
     c->ops->pause(c->arg, false);
 }
 
-/* Return: false: the client leaves, and the console is gone. */
-static bool take(struct console *c, const void *data, size_t len)
+/* Passes input to the process. Return: false if the client detached; the console has then been
+ * freed. */
+static bool write_input(struct console *c, const void *data, size_t len)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf typed = SW_BUF_INIT;
     struct sw_err ignored;
@@ -87,18 +88,18 @@ static bool take(struct console *c, const void *data, size_t len)
     return !leaves;
 }
 
-/* Return: as take(). */
-static bool take_piece(struct console *c, const struct websocket_piece *p)
+/* Return: as write_input(). */
+static bool handle_piece(struct console *c, const struct websocket_piece *p)
 {
     if (p->kind == WEBSOCKET_DATA)
-        return p->len == 0 || take(c, p->data, p->len);
+        return p->len == 0 || write_input(c, p->data, p->len);
     if (p->kind == WEBSOCKET_CLOSE && p->ends) {
         leave(c, false);
         return false;
     }
     if (p->kind != WEBSOCKET_PING)
         return true;
-    memcpy(c->echo + c->n_echo, p->data, p->len); /* at most 125 in all */
+    memcpy(c->echo + c->n_echo, p->data, p->len); /* a control frame has at most 125 bytes */
     c->n_echo += p->len;
     if (p->ends) {
         (void)send_frame(c, WEBSOCKET_PONG, c->echo, c->n_echo);
@@ -107,7 +108,7 @@ static bool take_piece(struct console *c, const struct websocket_piece *p)
     return true;
 }
 
-static void take_frames(struct console *c, const void *data, size_t len)
+static void read_frames(struct console *c, const void *data, size_t len)
 {
     SW_CLEANUP(sw_free_ptr) uint8_t *copy = sw_malloc(len);
     struct websocket_piece piece;
@@ -118,7 +119,7 @@ static void take_frames(struct console *c, const void *data, size_t len)
         memcpy(copy, data, len);
     while (r > 0) {
         r = websocket_read(&c->frames, &at, &len, &piece);
-        if (r > 0 && !take_piece(c, &piece))
+        if (r > 0 && !handle_piece(c, &piece))
             return;
     }
     if (r < 0)
@@ -131,21 +132,21 @@ static void on_input(struct http_request *req, const void *data, size_t len, voi
 
     (void)req;
     if (len > 0 && c->o.websocket)
-        take_frames(c, data, len);
+        read_frames(c, data, len);
     else if (len > 0)
-        (void)take(c, data, len);
+        (void)write_input(c, data, len);
     else if (c->o.in)
         c->ops->shutdown(c->arg);
 }
 
-/* Return: false: it is answered. */
-static bool shake_hands(struct http_request *req)
+/* Return: false after replying with an error. */
+static bool websocket_handshake(struct http_request *req)
 {
     char accept[WEBSOCKET_ACCEPT_MAX];
 
     if (!http_wants_upgrade(req) ||
         !websocket_accept(http_header(req, "Sec-WebSocket-Key"), accept)) {
-        http_reply_error(req, 400, "the client does not speak the WebSocket protocol");
+        http_reply_error(req, 400, "the request is not a valid WebSocket handshake");
         return false;
     }
     http_set_header(req, "Upgrade", "websocket");
@@ -162,7 +163,7 @@ struct console *console_new(struct http_request *req, const struct console_optio
         http_reply_error(req, 500, "out of memory");
         return NULL;
     }
-    if (o->websocket && !shake_hands(req)) {
+    if (o->websocket && !websocket_handshake(req)) {
         sw_free(c);
         return NULL;
     }
@@ -175,7 +176,7 @@ struct console *console_new(struct http_request *req, const struct console_optio
                          ? "application/vnd.docker.raw-stream"
                          : "application/vnd.docker.multiplexed-stream");
     http_on_close(req, on_gone, c);
-    http_on_drain(req, on_taken, c);
+    http_on_drain(req, on_output_sent, c);
     http_on_body(req, on_input, c);
     return c;
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * console.h - a client's connection to the stdio of a process: exec and attach.
+ * console.h - a client's hijacked connection to the stdio of a process, for exec and attach.
  *
- * It takes the request's connection over. Output goes out raw from a terminal, else in docker's
- * frames, or in those of a WebSocket; input comes in until the client half-closes. Neither side is read faster than the other
- * takes. The process is whoever's made the console: struct console_ops. */
+ * Output is sent raw for a terminal, otherwise in Docker's multiplexed frames, or in WebSocket
+ * frames. Input is read until the client half-closes the connection. Back-pressure applies in both
+ * directions. The creator of the console supplies the process through struct console_ops. */
 #ifndef SWARM_AGENT_API_CONTAINER_CONSOLE_H
 #define SWARM_AGENT_API_CONTAINER_CONSOLE_H
 
@@ -14,31 +14,33 @@
 struct console; /* opaque */
 
 struct console_ops {
-    /** write() - to the process. What it does not take any more is lost. */
+    /** write() - send input to the process. Input that it no longer accepts is dropped. */
     int (*write)(void *arg, const void *p, size_t len, struct sw_err *err);
-    size_t (*queued)(void *arg); /* bytes it has yet to take */
+    size_t (*queued)(void *arg); /* bytes of input that the process has not read yet */
     void (*shutdown)(void *arg); /* end of input */
     void (*pause)(void *arg, bool pause);
-    /** left() - the client went away or typed the detach keys: the console is gone. */
+    /** left() - the client disconnected or typed the detach keys. The console has been freed. */
     void (*left)(void *arg);
 };
 
 struct console_options {
-    bool raw;                   /* the client expects no frames */
-    bool websocket;             /* ... but a handshake, and the frames of RFC 6455 */
-    bool in, out, err;          /* which streams it is connected to */
+    bool raw;                   /* no multiplexing frames */
+    bool websocket;             /* WebSocket handshake and frames (RFC 6455) */
+    bool in, out, err;          /* the streams that the client attaches to */
     struct sw_detach_keys keys; /* len 0: none */
 };
 
-/** console_new() - answer @req by 101 or 200 and stay connected. @ops: borrowed. Return: NULL when
- * memory is gone, or the client speaks another protocol; @req is answered then. */
+/** console_new() - reply to @req with 101 or 200 and take over its connection. @ops: borrowed.
+ * Return: NULL if out of memory or the WebSocket handshake fails; an error reply has then been
+ * sent. */
 struct console *console_new(struct http_request *req, const struct console_options *o,
                             const struct console_ops *ops, void *arg);
 void console_output(struct console *c, enum container_stdio which, const void *p, size_t len);
-/** console_drained() - the process has taken its input. */
+/** console_drained() - the process has read its queued input, so reading from the client
+ * resumes. */
 void console_drained(struct console *c);
-/** console_end() - there is no more output; what was given is still sent. Frees it; left() does not
- * come. NULL is fine. */
+/** console_end() - send the remaining output, close the connection and free @c, which may be NULL.
+ * left() is not called. */
 void console_end(struct console *c);
 
 /** console_parse_keys() - sw_detach_keys_parse() with dockerd's error message. */

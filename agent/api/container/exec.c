@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * exec.c - docker exec: a further process in a container that runs.
+ * exec.c - docker exec: an additional process in a running container.
  *
- *   asked --POST start--> RUNS --it ends, or could not start--> ENDED
+ *   CREATED --POST start--> RUNNING --exit, or failure to start--> ENDED
  *
- * A client asks twice: first for a process, which gets an id, then that it starts, which connects
- * the client to it. The exit status is asked for afterwards, so those that have ended are known for
- * a while: the last EXECS_IDLE of all that do not run. */
+ * A client first creates an exec instance, which gets an ID, and then starts it, which attaches the
+ * client. It asks for the exit code afterwards, so instances that are not running are kept, up to
+ * the most recent EXECS_IDLE. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,30 +19,30 @@
 #include "common/base/id.h"
 #include "common/base/list.h"
 
-#define EXECS_IDLE     1000
-#define EXEC_ID_BYTES  32
-#define EXEC_WORDS_MAX 4096 /* of its command, and of its environment */
+#define EXECS_IDLE       1000
+#define EXEC_ID_BYTES    32
+#define EXEC_STRINGS_MAX 4096 /* limit on the entries of Cmd, and on those of Env */
 
-enum exec_state { EXEC_ASKED, EXEC_RUNS, EXEC_ENDED };
+enum exec_state { EXEC_CREATED, EXEC_RUNNING, EXEC_ENDED };
 
 struct exec {
     struct sw_list link;
     struct execs *all;
     char id[2 * EXEC_ID_BYTES + 1];
     char container_id[CONTAINER_ID_CHARS + 1];
-    json_t *asked; /* the body of its POST */
+    json_t *config; /* the body of the create request */
     struct sw_detach_keys keys;
     enum exec_state state;
-    struct container_exec *process; /* RUNS */
-    struct console *console;        /* RUNS; NULL: nobody looks */
-    struct http_request *detached;  /* waits to hear that it has started */
+    struct container_exec *process; /* only while running */
+    struct console *console;        /* only while running; NULL if no client is attached */
+    struct http_request *detached;  /* a start request with Detach that awaits its reply */
     int pid;
     int exit_code;
 };
 
 struct execs {
     const struct agent_api *a;
-    struct sw_list list; /* the last to change its state is the last */
+    struct sw_list list; /* ordered by when each was created or ended, oldest first */
     size_t idle;
 };
 
@@ -63,7 +63,7 @@ static void exec_free(struct exec *x)
 {
     sw_list_del(&x->link);
     container_exec_free(x->process);
-    json_decref(x->asked);
+    json_decref(x->config);
     sw_free(x);
 }
 
@@ -90,7 +90,7 @@ json_t *execs_of(const struct execs *all, const char *container_id)
     {
         const struct exec *x = exec_of(l);
 
-        if (x->state != EXEC_RUNS || strcmp(x->container_id, container_id) != 0)
+        if (x->state != EXEC_RUNNING || strcmp(x->container_id, container_id) != 0)
             continue;
         if (ids == NULL)
             ids = json_array();
@@ -99,8 +99,8 @@ json_t *execs_of(const struct execs *all, const char *container_id)
     return ids != NULL ? ids : json_null();
 }
 
-/* @code: -1: none */
-static void tell(const struct exec *x, const char *action, int code)
+/* @code: the exit code, or -1 for none */
+static void emit_event(const struct exec *x, const char *action, int code)
 {
     char status[12];
     const struct event_attribute more[] = { { "execID", x->id }, { "exitCode", status } };
@@ -110,23 +110,23 @@ static void tell(const struct exec *x, const char *action, int code)
 }
 
 /* "exec_start: sh -c true" */
-static void tell_command(const struct exec *x, const char *action)
+static void emit_command_event(const struct exec *x, const char *action)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     const json_t *word;
     size_t i;
 
     sw_buf_printf(&text, "%s:", action);
-    json_array_foreach(docker_json_get(x->asked, "Cmd"), i, word)
+    json_array_foreach(docker_json_get(x->config, "Cmd"), i, word)
     {
         sw_buf_putc(&text, ' ');
         sw_buf_puts(&text, json_string_value(word));
     }
-    tell(x, sw_buf_str(&text), -1);
+    emit_event(x, sw_buf_str(&text), -1);
 }
 
-/* @x does not run: the oldest of its kind is forgotten when there are too many. */
-static void rest(struct execs *all, struct exec *x)
+/* Records that @x is not running, and drops the oldest such instance if there are too many. */
+static void mark_idle(struct execs *all, struct exec *x)
 {
     sw_list_del(&x->link);
     sw_list_push_back(&all->list, &x->link);
@@ -134,7 +134,7 @@ static void rest(struct execs *all, struct exec *x)
         return;
     sw_list_each(l, &all->list)
     {
-        if (exec_of(l)->state == EXEC_RUNS)
+        if (exec_of(l)->state == EXEC_RUNNING)
             continue;
         exec_free(exec_of(l));
         all->idle--;
@@ -142,7 +142,7 @@ static void rest(struct execs *all, struct exec *x)
     }
 }
 
-/* ---- what is asked for ---- */
+/* ---- create ---- */
 
 static int check_strings(const json_t *body, const char *key, struct sw_err *err)
 {
@@ -153,8 +153,8 @@ static int check_strings(const json_t *body, const char *key, struct sw_err *err
     (void)snprintf(where, sizeof(where), "ExecConfig.%s", key);
     if (docker_json_check(body, key, JSON_ARRAY, where, err) < 0)
         return err->code;
-    if (json_array_size(docker_json_get(body, key)) > EXEC_WORDS_MAX)
-        return sw_err_set(err, SW_E_INVALID, "%s: more than %d strings", key, EXEC_WORDS_MAX);
+    if (json_array_size(docker_json_get(body, key)) > EXEC_STRINGS_MAX)
+        return sw_err_set(err, SW_E_INVALID, "%s: more than %d strings", key, EXEC_STRINGS_MAX);
     json_array_foreach(docker_json_get(body, key), i, v)
     {
         if (!json_is_string(v))
@@ -179,7 +179,7 @@ static int check(const json_t *body, struct sw_err *err)
     return 0;
 }
 
-/* Return: it runs and is not paused. */
+/* Return: 0 if the container is running and not paused. */
 static int find_running(const struct agent_api *a, const char *name, struct container_ref *c,
                         struct sw_err *err)
 {
@@ -224,15 +224,15 @@ static void on_create(struct http_request *req, void *arg)
     sw_hex(id, sizeof(id), x->id);
     memcpy(x->container_id, c.id, sizeof(x->container_id));
     x->all = a->execs;
-    x->asked = body;
+    x->config = body;
     x->keys = keys;
     sw_list_init(&x->link);
-    rest(a->execs, x);
-    tell_command(x, "exec_create");
+    mark_idle(a->execs, x);
+    emit_command_event(x, "exec_create");
     http_reply_json(req, 201, json_pack("{s:s}", "Id", x->id));
 }
 
-/* ---- its life ---- */
+/* ---- events of the process ---- */
 
 static void ended(struct exec *x, int exit_code)
 {
@@ -243,8 +243,8 @@ static void ended(struct exec *x, int exit_code)
     x->console = NULL;
     x->state = EXEC_ENDED;
     x->exit_code = exit_code;
-    rest(x->all, x);
-    tell(x, "exec_die", exit_code);
+    mark_idle(x->all, x);
+    emit_event(x, "exec_die", exit_code);
     console_end(console);
     container_exec_free(process);
 }
@@ -261,8 +261,8 @@ static void on_started(struct container_exec *process, pid_t pid, void *data)
         http_reply_empty(req, 200);
 }
 
-/* Who is connected reads the reason as output, as from docker. */
-static void tell_failure(struct exec *x, int exit_code, const struct sw_err *err)
+/* As with Docker, an attached client receives the error as output. */
+static void report_failure(struct exec *x, int exit_code, const struct sw_err *err)
 {
     struct http_request *req = x->detached;
     /* dockerd itself rejects an unknown user and a stopped container; runc reports the rest */
@@ -291,7 +291,7 @@ static void on_failed(struct container_exec *process, int exit_code, const struc
                       void *data)
 {
     (void)process;
-    tell_failure(data, exit_code, err);
+    report_failure(data, exit_code, err);
     ended(data, exit_code == CONTAINER_EXIT_NOT_FOUND ? exit_code : CONTAINER_EXIT_CANNOT);
 }
 
@@ -320,7 +320,7 @@ static void on_exited(struct container_exec *process, int exit_code, void *data)
     ended(data, exit_code);
 }
 
-/* ---- its client ---- */
+/* ---- the attached client ---- */
 
 static int client_write(void *arg, const void *p, size_t len, struct sw_err *err)
 {
@@ -345,13 +345,13 @@ static void client_pause(void *arg, bool pause)
         container_exec_pause(x->process, pause);
 }
 
-/* The process goes on, as with docker; its input ends unless that is a terminal. */
+/* As with Docker, the process keeps running. Its stdin is closed unless that is a terminal. */
 static void client_left(void *arg)
 {
     struct exec *x = arg;
 
     x->console = NULL;
-    tell(x, "exec_detach", -1);
+    emit_event(x, "exec_detach", -1);
     if (x->process != NULL)
         container_exec_shutdown(x->process);
 }
@@ -364,7 +364,7 @@ static void on_detached_gone(struct http_request *req, void *arg)
 
 /* ---- start ---- */
 
-/* [rows, columns] */
+/* ConsoleSize is [rows, columns]. */
 static void size_of(const json_t *body, struct container_exec_options *o)
 {
     const json_t *size = docker_json_get(body, "ConsoleSize");
@@ -375,7 +375,8 @@ static void size_of(const json_t *body, struct container_exec_options *o)
     o->tty_cols = (unsigned)json_integer_value(json_array_get(size, 1)) & 0xffff;
 }
 
-/* Return: NULL-terminated, sw_free(); its strings are borrowed. NULL: memory is gone. */
+/* Return: a NULL-terminated array of borrowed strings, to be released with sw_free(); NULL if out
+ * of memory. */
 static const char **strings(const json_t *list)
 {
     const char **v = sw_calloc(json_array_size(list) + 1, sizeof(*v));
@@ -387,7 +388,7 @@ static const char **strings(const json_t *list)
     return v;
 }
 
-static int run(struct exec *x, struct container *c, const json_t *how, bool detach,
+static int run(struct exec *x, struct container *c, const json_t *start_options, bool detach,
                struct sw_err *err)
 {
     static const struct container_exec_events events = { .started = on_started,
@@ -397,40 +398,41 @@ static int run(struct exec *x, struct container *c, const json_t *how, bool deta
                                                          .exited = on_exited };
     struct container_exec_events ev = events;
     const struct agent_api *a = x->all->a;
-    SW_CLEANUP(sw_free_ptr) const char **argv = strings(docker_json_get(x->asked, "Cmd"));
-    SW_CLEANUP(sw_free_ptr) const char **env = strings(docker_json_get(x->asked, "Env"));
+    SW_CLEANUP(sw_free_ptr) const char **argv = strings(docker_json_get(x->config, "Cmd"));
+    SW_CLEANUP(sw_free_ptr) const char **env = strings(docker_json_get(x->config, "Env"));
     struct container_exec_options o = {
         .argv = argv,
         .env = env,
-        .cwd = docker_json_str(x->asked, "WorkingDir"),
-        .user = docker_json_str(x->asked, "User"),
-        .tty = docker_json_bool(x->asked, "Tty", false),
-        .in = docker_json_bool(x->asked, "AttachStdin", false),
-        .privileged = docker_json_bool(x->asked, "Privileged", false),
+        .cwd = docker_json_str(x->config, "WorkingDir"),
+        .user = docker_json_str(x->config, "User"),
+        .tty = docker_json_bool(x->config, "Tty", false),
+        .in = docker_json_bool(x->config, "AttachStdin", false),
+        .privileged = docker_json_bool(x->config, "Privileged", false),
     };
 
     if (argv == NULL || env == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    /* a shell that is left alone with its terminal lives on */
+    /* a terminal is kept even when detached, so that a shell on it keeps running */
     o.discard = detach && !o.tty;
-    size_of(x->asked, &o);
-    size_of(how, &o);
+    size_of(x->config, &o);
+    size_of(start_options, &o);
     ev.data = x;
     if (o.privileged)
         ctr_allow_routing(ctr_table_find(a->ctr_table, x->container_id));
     return container_exec(&x->process, c, &o, &ev, err);
 }
 
-static void start(struct exec *x, struct http_request *req, struct container *c, const json_t *how)
+static void start(struct exec *x, struct http_request *req, struct container *c,
+                  const json_t *start_options)
 {
     static const struct console_ops ops = { client_write, client_queued, client_shutdown,
                                             client_pause, client_left };
-    bool detach = docker_json_bool(how, "Detach", false);
-    bool tty = docker_json_bool(x->asked, "Tty", false);
-    struct console_options o = { .raw = docker_json_bool(how, "Tty", false),
-                                 .in = docker_json_bool(x->asked, "AttachStdin", false),
-                                 .out = docker_json_bool(x->asked, "AttachStdout", false),
-                                 .err = docker_json_bool(x->asked, "AttachStderr", false) };
+    bool detach = docker_json_bool(start_options, "Detach", false);
+    bool tty = docker_json_bool(x->config, "Tty", false);
+    struct console_options o = { .raw = docker_json_bool(start_options, "Tty", false),
+                                 .in = docker_json_bool(x->config, "AttachStdin", false),
+                                 .out = docker_json_bool(x->config, "AttachStdout", false),
+                                 .err = docker_json_bool(x->config, "AttachStderr", false) };
     struct sw_err err;
 
     if (tty)
@@ -443,11 +445,11 @@ static void start(struct exec *x, struct http_request *req, struct container *c,
         if (x->console == NULL)
             return;
     }
-    x->state = EXEC_RUNS;
+    x->state = EXEC_RUNNING;
     x->all->idle--;
-    tell_command(x, "exec_start");
-    if (run(x, c, how, detach, &err) < 0) {
-        tell_failure(x, CONTAINER_EXIT_CANNOT, &err);
+    emit_command_event(x, "exec_start");
+    if (run(x, c, start_options, detach, &err) < 0) {
+        report_failure(x, CONTAINER_EXIT_CANNOT, &err);
         ended(x, CONTAINER_EXIT_CANNOT);
     }
 }
@@ -468,18 +470,19 @@ static void on_start(struct http_request *req, void *arg)
     struct exec *x = find_or_refuse(a, req);
     struct container_ref c;
     struct sw_err err;
-    json_t *how = NULL;
+    json_t *start_options = NULL;
 
     if (x == NULL)
         return;
-    if (http_body_json(req, true, &how, &err) < 0 || find_running(a, x->container_id, &c, &err) < 0)
+    if (http_body_json(req, true, &start_options, &err) < 0 ||
+        find_running(a, x->container_id, &c, &err) < 0)
         http_reply_err(req, &err);
-    else if (x->state != EXEC_ASKED)
+    else if (x->state != EXEC_CREATED)
         http_reply_error(req, 409, "Error: Exec command %s %s", x->id,
-                         x->state == EXEC_RUNS ? "is already running" : "has already run");
+                         x->state == EXEC_RUNNING ? "is already running" : "has already run");
     else
-        start(x, req, c.container, how);
-    json_decref(how);
+        start(x, req, c.container, start_options);
+    json_decref(start_options);
 }
 
 static void on_resize(struct http_request *req, void *arg)
@@ -503,18 +506,18 @@ static void on_resize(struct http_request *req, void *arg)
 
 /* ---- inspect ---- */
 
-static json_t *process_json(const json_t *asked)
+static json_t *process_json(const json_t *config)
 {
-    const json_t *cmd = docker_json_get(asked, "Cmd");
-    const char *user = docker_json_str(asked, "User");
+    const json_t *cmd = docker_json_get(config, "Cmd");
+    const char *user = docker_json_str(config, "User");
     json_t *arguments = json_array();
     json_t *o;
 
     for (size_t i = 1; i < json_array_size(cmd); i++)
         (void)json_array_append(arguments, json_array_get(cmd, i));
-    o = json_pack("{s:b,s:O,s:o,s:b}", "tty", docker_json_bool(asked, "Tty", false), "entrypoint",
+    o = json_pack("{s:b,s:O,s:o,s:b}", "tty", docker_json_bool(config, "Tty", false), "entrypoint",
                   json_array_get(cmd, 0), "arguments", arguments, "privileged",
-                  docker_json_bool(asked, "Privileged", false));
+                  docker_json_bool(config, "Privileged", false));
     if (user != NULL && *user != '\0')
         (void)json_object_set_new(o, "user", json_string(user));
     return o;
@@ -535,17 +538,18 @@ static void on_inspect(struct http_request *req, void *arg)
         http_reply_error(req, 404, "No such exec instance: %s", x->id);
         return;
     }
-    given = docker_json_str(x->asked, "DetachKeys");
+    given = docker_json_str(x->config, "DetachKeys");
     keys = sw_base64_encode(x->keys.keys, given != NULL && *given != '\0' ? x->keys.len : 0);
     http_reply_json(req, 200,
                     json_pack("{s:s,s:b,s:o,s:o,s:b,s:b,s:b,s:b,s:s,s:s*,s:i}", "ID", x->id,
-                              "Running", x->state == EXEC_RUNS, "ExitCode",
+                              "Running", x->state == EXEC_RUNNING, "ExitCode",
                               x->state == EXEC_ENDED ? json_integer(x->exit_code) : json_null(),
-                              "ProcessConfig", process_json(x->asked), "OpenStdin",
-                              docker_json_bool(x->asked, "AttachStdin", false), "OpenStderr",
-                              docker_json_bool(x->asked, "AttachStderr", false), "OpenStdout",
-                              docker_json_bool(x->asked, "AttachStdout", false), "CanRemove", false,
-                              "ContainerID", x->container_id, "DetachKeys", keys, "Pid", x->pid));
+                              "ProcessConfig", process_json(x->config), "OpenStdin",
+                              docker_json_bool(x->config, "AttachStdin", false), "OpenStderr",
+                              docker_json_bool(x->config, "AttachStderr", false), "OpenStdout",
+                              docker_json_bool(x->config, "AttachStdout", false), "CanRemove",
+                              false, "ContainerID", x->container_id, "DetachKeys", keys, "Pid",
+                              x->pid));
     sw_free(keys);
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * docker exec before there is a process: what is taken, and what is refused in docker's words. */
+ * Validation of exec, top and resize requests, with Docker's messages. No process is started. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -26,7 +26,7 @@ int __wrap_api_container_find(const struct agent_api *a, const char *name,
     return 0;
 }
 
-static void refusals_are_dockers(void **state)
+static void invalid_requests_get_dockers_errors(void **state)
 {
     static const struct {
         const char *method, *target, *body;
@@ -68,7 +68,7 @@ static void refusals_are_dockers(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(refusals_are_dockers),
+        cmocka_unit_test(invalid_requests_get_dockers_errors),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
