@@ -69,7 +69,7 @@ struct list_filter {
     int64_t since_ns;
     bool dangling;
     bool has_dangling;
-    bool all; /* also what builds keep for the next ones */
+    bool all; /* include the images that builds keep as cache */
 };
 
 static int list_filter_init(struct list_filter *l, const struct agent_api *a,
@@ -106,7 +106,7 @@ static bool has_layer(const struct image *img, const char *diff_id)
     return false;
 }
 
-/* Bytes of the layers that other images have as well. */
+/* Returns the size in bytes of the layers that other images share. */
 static json_int_t shared_size(const struct agent_api *a, const struct image *img)
 {
     uint64_t sum = 0;
@@ -260,7 +260,7 @@ static json_t *text_of(const json_t *config, const char *key)
     return json_string(s == NULL ? "" : s);
 }
 
-/* Its own, or that of its last step. */
+/* Returns the image's comment, or that of its last history entry. */
 static json_t *comment_of(const json_t *config)
 {
     const json_t *steps = json_object_get(config, "history");
