@@ -36,12 +36,12 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define TIDY_MS     2000  /* this long after the last change of a task or an image */
-#define CONNECTIONS 16384 /* "docker run" in the foreground has three */
+#define TIDY_MS     2000  /* delay of the heap trim after the last change of a task or image */
+#define CONNECTIONS 16384 /* an attached "docker run" uses three connections */
 
 struct agent {
     uv_loop_t *loop;
-    struct sw_timer tidy; /* what a burst of work took of the heap is given back */
+    struct sw_timer tidy; /* returns free heap memory to the kernel after a burst of work */
     struct sw_timer end;
     struct agent_options o;
     char hostname[256];
@@ -53,7 +53,7 @@ struct agent {
     struct image_store *images;
     char registry_program[512];
     struct registry_settings registry;
-    struct image_swarm swarm; /* the other nodes, as far as images go */
+    struct image_swarm swarm; /* access to the images of other nodes */
     struct puller puller;
     struct net *net;
     struct volumes *volumes;
@@ -68,7 +68,7 @@ struct agent {
     struct listeners *listeners;
 };
 
-/* ---- what the modules ask of each other; @arg: the agent ---- */
+/* ---- callbacks between the modules; @arg is the agent ---- */
 
 static void report(void *arg, uint64_t task, const Swarm__V1__TaskStatus *status)
 {
@@ -140,7 +140,7 @@ static const char *in_use(const char *id, bool *running, void *arg)
 
     *running = a->builds != NULL && builds_use(a->builds, id);
     if (*running)
-        return "of a build"; /* as one says it of a container */
+        return "of a build"; /* takes the place of a container's ID in the error message */
     return a->ctr_table != NULL ? ctr_table_image_user(a->ctr_table, id, running) : NULL;
 }
 
@@ -156,7 +156,7 @@ static void on_images_changed(void *arg)
 {
     struct agent *a = arg;
 
-    member_describe(a->member); /* other nodes may fetch what is new here */
+    member_describe(a->member); /* other nodes can now fetch the new images */
     sw_timer_start(&a->tidy, TIDY_MS);
 }
 
@@ -182,7 +182,7 @@ static void describe_again(void *arg)
         member_describe(a->member);
 }
 
-/* Of swarm-netd and swarm-manager. */
+/* swarm-netd and swarm-manager outlive swarmd, so they must leave the cgroup of its unit. */
 static void on_program_started(void *arg, int pid)
 {
     const struct agent *a = arg;
@@ -207,7 +207,7 @@ static void on_tidy(void *arg)
 
 static void on_end(void *arg);
 
-/* ---- building ---- */
+/* ---- start ---- */
 
 static int build_events(struct agent *a, struct sw_err *err)
 {
@@ -369,7 +369,8 @@ static int build_containers(struct agent *a, struct sw_err *err)
     return worker_new(&a->worker, &w, err);
 }
 
-/* Also a build from the cache wins a name back that another manager has given meanwhile. */
+/* Claim the tag in the cluster after every build. A cached build does not change the local tag, but
+ * another manager may have pointed the cluster's tag at another image since. */
 static void on_built(void *arg, const char *name)
 {
     struct agent *a = arg;
@@ -490,7 +491,7 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
     if (r == 0)
         r = build_api(a, err);
     if (r < 0) {
-        sw_free(a); /* the process ends: the rest goes with it */
+        sw_free(a); /* the process exits, which releases the modules */
         return r;
     }
     worker_start(a->worker, on_worker_started, a);
@@ -498,7 +499,7 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
     return 0;
 }
 
-/* ---- ending ---- */
+/* ---- shutdown ---- */
 
 static void on_end(void *arg)
 {
@@ -525,14 +526,15 @@ static void on_end(void *arg)
     image_store_close(a->images, NULL, NULL);
 }
 
-/* Requests hear first that their clients have left: what they do then asks the modules. The server
- * tells them in the loop's next turn, before a timer that is started after it. */
+/* Close the HTTP server before the modules, because handlers use them when they learn that their
+ * client is gone. The server notifies them in the next iteration of the loop, before a timer that
+ * is started afterwards fires. */
 void agent_stop(struct agent *a)
 {
     if (a->stopping)
         return;
     a->stopping = true;
-    log_info("node agent stopping; containers go on");
+    log_info("node agent stopping; containers keep running");
     listeners_close(a->listeners);
     http_server_close(a->http, NULL, NULL);
     sw_timer_start(&a->end, 0);

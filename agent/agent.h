@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * agent.h - the node agent: its modules and how they are joined.
+ * agent.h - the node agent: creates the modules of swarmd and connects them to each other.
  *
- * Images, containers and the local network serve from the start; membership in a swarm comes on top
- * of that (member/member.h). One loop. */
+ * Images, containers and local networks work from the start, with or without a swarm membership
+ * (member/member.h). All modules run on one event loop. */
 #ifndef SWARM_AGENT_AGENT_H
 #define SWARM_AGENT_AGENT_H
 
@@ -20,44 +20,49 @@ struct agent_options { /* all borrowed */
     const char *policy;
     const char *run_dir;
     const char *socket;       /* NULL: <run_dir>/swarm.sock */
-    const char *socket_group; /* may use the socket; NULL or "": root alone */
-    struct sw_opt_list hosts; /* where else the API is: tcp://, unix:// */
-    bool hosts_are_dockers;   /* a dockerd may have them: then swarmd does without */
-    bool tlsverify;           /* clients of tcp:// have to show a certificate */
+    const char *socket_group; /* group that may use the socket; NULL or "": only root */
+    struct sw_opt_list hosts; /* additional API addresses: tcp://, unix:// */
+    bool hosts_are_dockers;   /* they come from daemon.json: not fatal if in use */
+    bool tlsverify;           /* clients on tcp:// must present a certificate */
     const char *tlscacert;
     const char *tlscert;
     const char *tlskey;
-    const char *libexec_dir;     /* where the other programs are */
-    const char *manager_user;    /* NULL or "": as swarmd itself */
-    const char *visualizer_addr; /* "": none */
-    const char *advertise_addr;  /* of a node that has moved; NULL: see address_follow() */
-    const char *hostname;        /* NULL: the machine's */
-    const char *cgroup_parent;   /* of the containers; "swarm" */
+    const char *libexec_dir;     /* directory of the helper programs */
+    const char *manager_user;    /* NULL or "": the same user as swarmd */
+    const char *visualizer_addr; /* "": disabled */
+    const char *advertise_addr;  /* new address after a move; NULL: see address_follow() */
+    const char *hostname;        /* NULL: the machine's host name */
+    const char *cgroup_parent;   /* parent cgroup of containers, such as "swarm" */
     struct sw_opt_list visualizer_hosts;
     const char *visualizer_password_file;
     bool visualizer_output;
-    const char *userns_remap; /* whose subordinate ids they get; NULL: none */
+    const char *userns_remap; /* user whose subordinate IDs containers get; NULL: none */
     bool drop_link_local;     /* see net.h */
     const char *log_level;
-    const char *log_driver;      /* of containers that name none */
+    const char *log_driver;      /* default for containers that specify no log driver */
     const char *const *log_opts; /* "max-size=10m" */
     size_t n_log_opts;
-    const char *registry_config; /* Docker's settings: a folder */
+    const char *registry_config; /* directory with Docker's daemon.json and certs.d */
     struct sw_opt_list registry_mirrors;
     struct sw_opt_list insecure_registries;
-    int64_t build_cache;       /* bytes that builds leave for the next ones; 0: see build.h */
-    struct sw_opt_list labels; /* of the engine: "name=value" */
+    int64_t build_cache;       /* size limit of the build cache in bytes; 0: see build.h */
+    struct sw_opt_list labels; /* engine labels, "name=value" */
     struct ctr_defaults containers;
     struct net_defaults networks;
     const char *const *warnings; /* for "docker info" */
     size_t n_warnings;
 };
 
+/** agent_new() - create all modules, open the API sockets and begin to adopt existing containers.
+ *
+ * Return: 0; < 0, and the process must exit, because the modules created so far are not
+ * released. */
 int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o,
               struct sw_err *err);
-/** agent_stop() - end this process' part; containers, networks and the manager live on. */
+/** agent_stop() - shut down, so that the loop ends. Containers, networks and the manager keep
+ * running. */
 void agent_stop(struct agent *a);
-/** agent_renew() - read certificates again. */
+/** agent_renew() - reload the TLS certificate files of the API (SIGHUP). */
 void agent_renew(struct agent *a);
 void agent_free(struct agent *a); /* after the loop has ended */
 

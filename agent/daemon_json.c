@@ -14,10 +14,10 @@
 
 #define FILE_MAX_BYTES ((size_t)1 << 20)
 
-static struct sw_strs values; /* options point into them */
+static struct sw_strs values; /* the options point into these strings */
 static struct sw_strs warnings;
 
-struct heir {
+struct apply_ctx {
     struct options *o;
     char path[PATH_MAX];
 };
@@ -29,11 +29,11 @@ static void warn(char *text)
     sw_strs_take(&warnings, text);
 }
 
-static void leave(void *arg, const char *key, const char *why)
+static void ignore_setting(void *arg, const char *key, const char *why)
 {
-    const struct heir *h = arg;
+    const struct apply_ctx *h = arg;
 
-    warn(sw_asprintf("%s: \"%s\" is not taken: %s", h->path, key, why));
+    warn(sw_asprintf("%s: \"%s\" is ignored: %s", h->path, key, why));
 }
 
 static int set(struct options *o, const char *option, const char *value, struct sw_err *err)
@@ -52,9 +52,11 @@ static int set(struct options *o, const char *option, const char *value, struct 
     return sw_conf_set(sw_conf_find(&options_conf, option), values.v[values.n - 1], option, o, err);
 }
 
-static void take(void *arg, const struct dockerd_setting *s)
+/* Apply one key of the file completely or not at all. It is skipped without a warning if swarmd was
+ * given one of the options that it affects. */
+static void apply_setting(void *arg, const struct dockerd_setting *s)
 {
-    struct heir *h = arg;
+    struct apply_ctx *h = arg;
     const struct options before = *h->o;
     struct sw_err err;
     int r = 0;
@@ -67,14 +69,14 @@ static void take(void *arg, const struct dockerd_setting *s)
     if (r == 0 && options_settle(h->o, &err) == 0)
         return;
     *h->o = before;
-    leave(h, s->key, err.msg);
+    ignore_setting(h, s->key, err.msg);
 }
 
 void daemon_json_apply(struct options *o)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
-    struct heir h = { .o = o };
-    const struct dockerd_reader reader = { take, leave, &h };
+    struct apply_ctx h = { .o = o };
+    const struct dockerd_reader reader = { apply_setting, ignore_setting, &h };
     struct sw_err err;
     int r;
 
@@ -87,7 +89,7 @@ void daemon_json_apply(struct options *o)
     if (r == 0)
         r = dockerd_settings_read(sw_buf_str(&text), &reader, &err);
     if (r < 0)
-        warn(sw_asprintf("%s is not taken: %s", h.path, err.msg));
+        warn(sw_asprintf("%s is ignored: %s", h.path, err.msg));
     o->a.warnings = (const char *const *)warnings.v;
     o->a.n_warnings = warnings.n;
 }

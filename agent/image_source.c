@@ -16,22 +16,22 @@
 #include "common/io/timer.h"
 #include "proto/pb.h"
 
-#define AGAIN_MS  1000
-#define AGAIN_MAX 15 /* a new leader is found in that time */
+#define RETRY_MS  1000
+#define RETRY_MAX 15 /* enough retries for the election of a new leader */
 
 struct pull {
     const struct puller *by;
     char *reference;
-    uint64_t task;   /* 0: none */
-    char *auth;      /* of a build, or of the task's service */
-    bool on_workers; /* only they have that name */
-    char *pinned;    /* with the digest that its registry names */
+    uint64_t task;   /* 0 for a build */
+    char *auth;      /* registry credentials of the build or of the task's service */
+    bool on_workers; /* only workers have an image with this tag */
+    char *pinned;    /* @reference with the digest that the registry reported */
     void (*done)(void *done_arg, const struct sw_err *err);
     void *done_arg;
-    struct sw_err no_node; /* why none has it */
+    struct sw_err no_node; /* why no other node supplied the image */
     struct pull_slot *slot;
-    struct sw_timer again; /* when the leader went away while we waited */
-    unsigned lost;
+    struct sw_timer again; /* asks for a slot again after the leader was lost */
+    unsigned retries;
 };
 
 static void pull_free(struct pull *p)
@@ -52,7 +52,8 @@ static void pull_end(struct pull *p, const struct sw_err *err)
     pull_free(p);
 }
 
-/* A name with a registry in it is that one's business; of others people know what nodes say. */
+/* Does @reference name a registry other than Docker Hub? If so, the registry's error is the useful
+ * one. Other names are usually local builds, for which the user expects the cluster's error. */
 static bool names_registry(const char *reference)
 {
     struct image_ref ref;
@@ -78,21 +79,21 @@ static void on_pulled(void *arg, const struct sw_err *err)
     pull_end(p, &why);
 }
 
-static void on_moves(void *arg)
+static void on_progress(void *arg)
 {
     pull_slot_progress(((struct pull *)arg)->slot);
 }
 
 static void from_registry(struct pull *p)
 {
-    const struct registry_fetch what = { p->reference, p->auth, on_pulled, on_moves, p };
+    const struct registry_fetch what = { p->reference, p->auth, on_pulled, on_progress, p };
     struct sw_err ignored;
 
     if (registry_fetch(p->by->registry, p->by->images, &what, &ignored) < 0)
         pull_end(p, &p->no_node);
 }
 
-/* ---- a name that workers have: the registry says what it means, they send the layers ---- */
+/* ---- a tag that only workers have: the registry resolves it, the workers send the layers ---- */
 
 static void on_tagged(const struct sw_err *err, void *arg)
 {
@@ -118,7 +119,7 @@ static void on_described(void *arg, const json_t *answer, const struct sw_err *e
         json_string_value(json_object_get(json_object_get(answer, "Descriptor"), "digest"));
     struct pull *p = arg;
 
-    (void)err; /* a pull is more patient, and has the words for it */
+    (void)err; /* the pull that follows retries longer and reports its own error */
     p->pinned = digest != NULL ? sw_asprintf("%s@%s", p->reference, digest) : NULL;
     if (p->pinned != NULL)
         image_locate_and_fetch(p->by->swarm, p->pinned, NULL, on_pinned_fetched, p);
@@ -146,8 +147,10 @@ static void on_auth(void *arg, const Swarm__V1__ContentReply *reply, const struc
     ask_registry(p);
 }
 
-/* Nodes that can't be asked now may have it, and are asked again; a registry need not wait. */
-static void on_no_node(void *arg, const struct sw_err *err)
+/* Called with the result of the search on other nodes. If they are only temporarily unreachable,
+ * fail so that the caller retries, unless the reference names a registry, which is tried at
+ * once. */
+static void on_peer_result(void *arg, const struct sw_err *err)
 {
     struct pull *p = arg;
     Swarm__V1__ContentRequest req = SWARM__V1__CONTENT_REQUEST__INIT;
@@ -166,7 +169,7 @@ static void on_no_node(void *arg, const struct sw_err *err)
         ask_registry(p);
 }
 
-/* ---- its turn: a whole swarm that wants an image asks the registry about once ---- */
+/* ---- pull slots: nodes queue at the leader, so that the registry is asked about once ---- */
 
 static void request_slot(void *arg);
 
@@ -176,13 +179,14 @@ static void on_slot(void *arg, const struct sw_err *err)
 
     if (err->code != 0)
         p->slot = NULL;
-    if (err->code != 0 && err->code != SW_E_UNSUPPORTED && p->lost++ < AGAIN_MAX)
-        sw_timer_start(&p->again, AGAIN_MS);
+    if (err->code != 0 && err->code != SW_E_UNSUPPORTED && p->retries++ < RETRY_MAX)
+        sw_timer_start(&p->again, RETRY_MS);
     else
-        image_locate_and_fetch(p->by->swarm, p->reference, &p->on_workers, on_no_node, p);
+        image_locate_and_fetch(p->by->swarm, p->reference, &p->on_workers, on_peer_result, p);
 }
 
-/* Without a leader nobody waits, but who did before. */
+/* Without a leader the pull proceeds without a slot. Only a pull that was already queued waits for
+ * the next leader. */
 static void request_slot(void *arg)
 {
     struct pull *p = arg;
@@ -191,8 +195,8 @@ static void request_slot(void *arg)
     struct sw_err err = { 0 };
 
     if (s == NULL || image_locate_key(p->reference, key, &err) < 0 ||
-        (pull_slot_wait(&p->slot, s, key, on_slot, p, &err) < 0 && p->lost == 0))
-        image_locate_and_fetch(p->by->swarm, p->reference, &p->on_workers, on_no_node, p);
+        (pull_slot_wait(&p->slot, s, key, on_slot, p, &err) < 0 && p->retries == 0))
+        image_locate_and_fetch(p->by->swarm, p->reference, &p->on_workers, on_peer_result, p);
     else if (p->slot == NULL)
         on_slot(p, &err);
 }
@@ -219,7 +223,7 @@ void pull_for_task(const struct puller *by, const char *reference, uint64_t task
 {
     struct pull *p = pull_new(by, reference, NULL);
 
-    if (p == NULL) { /* without the registry, then */
+    if (p == NULL) { /* out of memory: try only the other nodes */
         image_locate_and_fetch(by->swarm, reference, NULL, done, arg);
         return;
     }

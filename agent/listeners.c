@@ -16,23 +16,23 @@
 #include "common/http/server.h"
 #include "common/log/log.h"
 
-#define PATIENCE_MS 2000
+#define BIND_WAIT_MS 2000
 
 struct listeners {
     uv_loop_t *loop;
     struct http_server *http;
     const struct agent_options *o;
-    int sockets[TLS_SOCKETS_MAX]; /* for swarm-tls, until it has them */
+    int sockets[TLS_SOCKETS_MAX]; /* owned until they are passed to the supervisor */
     size_t n_sockets;
-    struct tls_supervisor *tls_supervisor; /* NULL: no address with TLS */
+    struct tls_supervisor *tls_supervisor; /* NULL if no address uses TLS */
 };
 
-/* The swarm-tls of a swarmd that has just ended holds the address a moment longer. */
-static int bind_soon(int fd, const struct sockaddr_storage *a)
+/* After a restart of swarmd, the previous swarm-tls may hold the address for a moment. */
+static int bind_with_retry(int fd, const struct sockaddr_storage *a)
 {
     int r = bind(fd, (const struct sockaddr *)a, sizeof(*a));
 
-    for (int ms = 0; r < 0 && errno == EADDRINUSE && ms < PATIENCE_MS; ms += 20) {
+    for (int ms = 0; r < 0 && errno == EADDRINUSE && ms < BIND_WAIT_MS; ms += 20) {
         (void)usleep(20000);
         r = bind(fd, (const struct sockaddr *)a, sizeof(*a));
     }
@@ -49,7 +49,7 @@ static int listen_tcp(const char *text, const struct sw_hostport *at, struct sw_
         return err->code;
     fd = socket(a.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 ||
-        bind_soon(fd, &a) < 0 || listen(fd, SOMAXCONN) < 0)
+        bind_with_retry(fd, &a) < 0 || listen(fd, SOMAXCONN) < 0)
         return sw_err_errno(err, errno, "host: listen on %s", text);
     return sw_steal_fd(&fd);
 }
@@ -81,8 +81,9 @@ static int open_host(struct listeners *h, const char *text, const char *socket, 
         h->sockets[h->n_sockets++] = fd;
         return 0;
     }
-    log_warn("every program on this machine can be root by %s: --tlsverify asks for a certificate",
-             text);
+    log_warn(
+        "%s gives root access to every local program: use --tlsverify to require a certificate",
+        text);
     return http_server_listen_fd(h->http, fd, err);
 }
 
@@ -92,7 +93,7 @@ static void on_client(void *arg, int fd)
     struct sw_err err;
 
     if (http_server_adopt(h->http, fd, &err) < 0)
-        log_warn("client turned away: %s", err.msg);
+        log_warn("can't accept a client: %s", err.msg);
 }
 
 static int start_tls(struct listeners *h, struct sw_err *err)
@@ -136,7 +137,7 @@ int listeners_open(struct listeners **out, uv_loop_t *loop, struct http_server *
         listeners_close(h);
         if (!o->hosts_are_dockers)
             return r;
-        log_warn("%s/daemon.json: \"hosts\" is not taken: %s", o->registry_config, err->msg);
+        log_warn("%s/daemon.json: \"hosts\" is ignored: %s", o->registry_config, err->msg);
         return 0;
     }
     *out = h;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * listeners.h - where the API is besides its own socket: what --host names. */
+ * listeners.h - serve the API on the additional addresses given by --host. */
 #ifndef SWARM_AGENT_LISTENERS_H
 #define SWARM_AGENT_LISTENERS_H
 
@@ -9,17 +9,19 @@ struct listeners; /* opaque */
 struct http_server;
 
 /**
- * listeners_open() - listen at all of them
- * @out:    returned, release with listeners_close()
- * @http:   borrowed, must outlive it; listens on @socket already
+ * listeners_open() - listen on all --host addresses
+ * @out:    returned, unless there is nothing to listen on; release with listeners_close()
+ * @http:   borrowed, must outlive @out; already listens on @socket
  * @o:      borrowed
- * @socket: the API's own, which may be named once more
+ * @socket: path of the main API socket, which is skipped if --host names it too
  *
- * Return: 0; SW_E_INVALID: an address, or a file for TLS, in words; -errno.
+ * If the addresses come from daemon.json, a failure is only logged.
+ *
+ * Return: 0; SW_E_INVALID for a bad address or TLS file; -errno.
  */
 int listeners_open(struct listeners **out, uv_loop_t *loop, struct http_server *http,
                    const struct agent_options *o, const char *socket, struct sw_err *err);
-void listeners_renew(struct listeners *h); /* read the files for TLS again */
+void listeners_renew(struct listeners *h); /* reload the TLS files; NULL is legal */
 void listeners_close(struct listeners *h);
 
 #endif

@@ -31,11 +31,11 @@
 
 #define FILES        65536 /* each container takes three */
 #define LOCK_POLL_MS 50
-#define STOP_WAIT_MS 5000 /* --stop-all: for a swarmd that is ending */
+#define STOP_WAIT_MS 5000 /* how long --stop-all waits for a swarmd that is exiting */
 
-/* Two agents on one state directory would ruin each other's containers. @patience_ms: for one that
- * is just ending. */
-static int lock_state(const char *dir, int patience_ms, struct sw_err *err)
+/* Lock the state directory, because two agents would destroy each other's containers. Wait up to
+ * @wait_ms for a swarmd that is exiting. */
+static int lock_state(const char *dir, int wait_ms, struct sw_err *err)
 {
     char path[PATH_MAX];
     FILE *f;
@@ -46,9 +46,9 @@ static int lock_state(const char *dir, int patience_ms, struct sw_err *err)
     f = fopen(path, "we");
     if (f == NULL)
         return sw_err_errno(err, errno, "open %s", path);
-    while (flock(fileno(f), LOCK_EX | LOCK_NB) < 0 && (patience_ms -= LOCK_POLL_MS) >= 0)
+    while (flock(fileno(f), LOCK_EX | LOCK_NB) < 0 && (wait_ms -= LOCK_POLL_MS) >= 0)
         (void)usleep(LOCK_POLL_MS * 1000);
-    if (patience_ms < 0)
+    if (wait_ms < 0)
         return sw_err_set(err, SW_E_CONFLICT,
                           "another swarmd uses the state directory %s: end it, or give this one "
                           "another by --state-dir, --run-dir and --cgroup-parent",
@@ -77,8 +77,8 @@ static bool machine_will_do(const struct agent_options *o)
     return !report.fatal;
 }
 
-/* Return: false when an option of its own is wrong. */
-static bool complete(struct options *o)
+/* Validate the options and add daemon.json. Return: false if an option of swarmd is invalid. */
+static bool load_options(struct options *o)
 {
     struct sw_err err;
 
@@ -120,7 +120,7 @@ static int stop_all(const struct agent_options *o)
     if (lock_state(o->state_dir, STOP_WAIT_MS, &err) == 0 && agent_stop_all(o, &err) == 0)
         return 0;
     if (err.code == SW_E_CONFLICT)
-        (void)sw_err_set(&err, SW_E_CONFLICT, "swarmd still runs with %s: stop it first",
+        (void)sw_err_set(&err, SW_E_CONFLICT, "swarmd is still running with %s: stop it first",
                          o->state_dir);
     log_error("can't stop all: %s", err.msg);
     return 1;
@@ -140,7 +140,7 @@ int main(int argc, char **argv)
     if (!sw_conf_program(&options_conf, sw_version, argc, argv, &o, &status))
         return status;
     if (o.a.cgroup_parent == NULL)
-        o.a.cgroup_parent = getenv("SWARM_CGROUP"); /* set by our units */
+        o.a.cgroup_parent = getenv("SWARM_CGROUP"); /* set by the systemd units */
     if (o.a.cgroup_parent == NULL)
         o.a.cgroup_parent = "swarm";
     if (o.a.libexec_dir == NULL && readlink("/proc/self/exe", self, sizeof(self) - 1) > 0)
@@ -153,7 +153,7 @@ int main(int argc, char **argv)
     sw_fd_allow(FILES);
     if (o.stop_all)
         return stop_all(&o.a);
-    if (!complete(&o) || !machine_will_do(&o.a))
+    if (!load_options(&o) || !machine_will_do(&o.a))
         return 1;
     if (start(&o.a, &loop, &a, &err) < 0) {
         log_error("can't start: %s", err.msg);

@@ -12,7 +12,7 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define MTU_MIN 576 /* RFC 791: what every host takes */
+#define MTU_MIN 576 /* RFC 791: the datagram size that every host must accept */
 
 static const struct sw_opt rows[] = {
     { .name = "state-dir",
@@ -283,11 +283,12 @@ static int settle_containers(struct options *o, struct sw_err *err)
 
     for (size_t i = 0; i < o->dns.n; i++)
         if (!sw_ip_parse(o->dns.items[i], &ip))
-            return sw_err_set(err, SW_E_INVALID, "dns: \"%s\" is no address", o->dns.items[i]);
+            return sw_err_set(err, SW_E_INVALID, "dns: \"%s\" is not an IP address",
+                              o->dns.items[i]);
     d->dns = (struct net_dns){ o->dns.items,    o->dns.n,          o->dns_search.items,
                                o->dns_search.n, o->dns_opts.items, o->dns_opts.n };
     if (o->ip != NULL && (!sw_ip_parse(o->ip, &ip) || ip.len != 4))
-        return sw_err_set(err, SW_E_INVALID, "ip: \"%s\" is no IPv4 address", o->ip);
+        return sw_err_set(err, SW_E_INVALID, "ip: \"%s\" is not an IPv4 address", o->ip);
     d->host_addr = o->ip != NULL ? sw_ip4_number(ip) : 0;
     for (size_t i = 0; i < o->ulimits.n; i++)
         if (ctr_defaults_set_ulimit(d, o->ulimits.items[i], err) < 0)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * options.h - what swarmd can be told: by its command line, its environment and its file. */
+ * options.h - the options of swarmd, from the command line, the environment and swarmd.conf. */
 #ifndef SWARM_AGENT_OPTIONS_H
 #define SWARM_AGENT_OPTIONS_H
 
@@ -18,13 +18,15 @@ struct options {
     int64_t log_level;
     bool ip_forward_no_drop;
     bool stop_all;
-    uint64_t said;
+    uint64_t said; /* bit mask of the options that were given explicitly */
 };
 
 extern const struct sw_conf options_conf; /* fills a struct options */
 
-/** options_settle() - check what the table takes as mere text, and complete @o->a, which then
- * points into @o. May be called again. Return: 0; SW_E_INVALID, naming the option; -ENOMEM. */
+/** options_settle() - parse and validate the options that the table stores as plain strings, and
+ * complete @o->a, which then points into @o. May be called repeatedly.
+ *
+ * Return: 0; SW_E_INVALID, with the option's name in the message; -ENOMEM. */
 int options_settle(struct options *o, struct sw_err *err);
 
 #endif

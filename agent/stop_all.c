@@ -14,11 +14,11 @@
 #include "common/io/unixsock.h"
 #include "common/log/log.h"
 
-/* swarm-node.service waits a little longer (TimeoutStopSec=). */
+/* TimeoutStopSec= in swarm-node.service must be longer than these timeouts. */
 #define CONTAINERS_MS 300000
 #define PROGRAM_MS    10000
 
-/* End the program that listens at @path, the hard way if need be. */
+/* Stop the process that listens on @path with SIGTERM, or with SIGKILL after PROGRAM_MS. */
 static void end_listener(const char *path, const char *name)
 {
     SW_CLEANUP(sw_close_ptr) int fd = -1;
@@ -32,9 +32,9 @@ static void end_listener(const char *path, const char *name)
     process = p.fd = sw_unix_open_peer(fd);
     if (process < 0)
         return;
-    log_info("ending %s pid=%d", name, (int)cred.pid);
+    log_info("stopping %s pid=%d", name, (int)cred.pid);
     if (sw_process_signal(process, SIGTERM) == 0 && poll(&p, 1, PROGRAM_MS) == 0) {
-        log_warn("%s does not end: killed", name);
+        log_warn("%s did not stop in time: killing it", name);
         (void)sw_process_signal(process, SIGKILL);
         (void)poll(&p, 1, PROGRAM_MS);
     }
@@ -72,6 +72,6 @@ int agent_stop_all(const struct agent_options *o, struct sw_err *err)
         r = later.code;
     }
     if (r >= 0)
-        log_info("all that ran beside swarmd has ended containers=%d", r);
+        log_info("all containers and helper processes have stopped containers=%d", r);
     return r < 0 ? r : 0;
 }

@@ -1,16 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0
- * stop_all.h - "swarmd --stop-all": end what lives on while swarmd is stopped. */
+ * stop_all.h - "swarmd --stop-all": stop everything that keeps running after swarmd has exited. */
 #ifndef SWARM_AGENT_STOP_ALL_H
 #define SWARM_AGENT_STOP_ALL_H
 
 #include "agent/agent.h"
 
 /**
- * agent_stop_all() - containers, then swarm-manager and swarm-netd, then their networks and rules
- * @o: borrowed; the state directory must be locked
+ * agent_stop_all() - stop the containers, then swarm-manager and swarm-netd, then remove the
+ * networks and firewall rules
+ * @o: borrowed; the caller must hold the lock on the state directory
  *
- * State stays: the next swarmd starts the tasks again. Blocks, at most some five minutes.
- * Return: 0, or the first failure; all is tried.
+ * The state on disk is kept, so the next swarmd starts the tasks again. Blocks for up to about five
+ * minutes.
+ *
+ * Return: 0, or the first error; later steps run even after an error.
  */
 int agent_stop_all(const struct agent_options *o, struct sw_err *err);
 

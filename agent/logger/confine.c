@@ -9,11 +9,11 @@
 #include "common/confine/confine.h"
 
 static const struct sw_calls calls[] = {
-    { .names = "pwrite64" }, /* the saved offset, whose file is open already */
+    { .names = "pwrite64" }, /* for the saved position, whose file is already open */
     { 0 },
 };
 
-/* A socket that does not exist yet may turn out to be restricted. */
+/* A socket that does not exist yet counts as restricted, because it may be created that way. */
 static bool is_world_writable(const char *path)
 {
     struct stat st;

@@ -1,15 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
- * confine.h - what swarm-logger gives up before it reads a log or talks to a server. */
+ * confine.h - swarm-logger drops its privileges before it reads a log or contacts a server. */
 #ifndef SWARM_AGENT_LOGGER_CONFINE_H
 #define SWARM_AGENT_LOGGER_CONFINE_H
 
 #include "common/base/err.h"
 
 /**
- * logger_confine() - become nobody and load the seccomp filter
- * @socket_path: the server's Unix socket; NULL: the server is on the network
+ * logger_confine() - switch to the user nobody and load the seccomp filter
+ * @socket_path: the server's Unix socket; NULL if the server is on the network
  *
- * Afterwards the process can open files only for reading. Return: 0; -errno.
+ * Afterwards the process can open files only for reading.
+ *
+ * Return: 0; -errno.
  */
 int logger_confine(const char *socket_path, struct sw_err *err);
 

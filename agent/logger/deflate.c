@@ -6,7 +6,7 @@
 #include "common/base/alloc.h"
 
 #define WINDOW_BITS 15
-#define GZIP        16 /* added to it: that head */
+#define GZIP        16 /* added to the window bits to select the gzip header */
 #define MEMORY      8
 
 struct deflater {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * fluentd.c - the forward protocol, which Fluent Bit speaks, too: [tag, [[time, record], ...], option] in
- * MessagePack.
+ * fluentd.c - the Forward protocol of Fluentd and Fluent Bit. A batch is the MessagePack array
+ * [tag, [[time, record], ...], option].
  *
  * Sources: https://github.com/fluent/fluentd/wiki/Forward-Protocol-Specification-v1 (Forward Mode),
  * https://github.com/msgpack/msgpack/blob/master/spec.md, moby daemon/logger/fluentd/fluentd.go. */
@@ -115,7 +115,8 @@ static void wrap(struct format *f, struct sw_buf *out, size_t n, const char *chu
     *out = all;
 }
 
-/* Our own chunks are so short that there is one way to write them. */
+/* A chunk ID is short enough to have a single usual encoding, so the reply is compared byte for
+ * byte instead of being parsed. */
 int fluentd_ack(const uint8_t *p, size_t len, const char *chunk)
 {
     struct sw_buf want = SW_BUF_INIT;

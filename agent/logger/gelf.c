@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * gelf.c - Graylog's form: an object of JSON, by TCP with a zero byte behind it, by UDP compressed and in
- * pieces.
+ * gelf.c - the Graylog Extended Log Format (GELF). A message is a JSON object: terminated by a zero
+ * byte over TCP, compressed and split into chunks over UDP.
  *
  * Sources: https://go2docs.graylog.org (GELF 1.1), moby daemon/logger/gelf/gelf.go. */
 #include <stdlib.h>
@@ -9,8 +9,8 @@
 #include "agent/logger/format.h"
 #include "common/base/time.h"
 
-/* Length of the letter at @p, 0: it is none. RFC 3629 section 4. */
-static size_t letter(const unsigned char *p, size_t left)
+/* Length of the UTF-8 character at @p, or 0 if it is invalid (RFC 3629, section 4). */
+static size_t utf8_char_len(const unsigned char *p, size_t left)
 {
     size_t n = p[0] < 0x80 ? 1 : p[0] >= 0xf0 ? 4 : p[0] >= 0xe0 ? 3 : 2;
 
@@ -27,16 +27,16 @@ static size_t letter(const unsigned char *p, size_t left)
     return n;
 }
 
-/* In quotes; what is no UTF-8 becomes U+FFFD, a letter for each byte. */
+/* Append @s as a JSON string. Each byte that is not valid UTF-8 becomes U+FFFD. */
 static void put_json(struct sw_buf *out, const char *s, size_t len)
 {
     const unsigned char *p = (const unsigned char *)s;
-    size_t plain = 0; /* letters that need nothing, up to @i */
+    size_t plain = 0; /* start of the run of characters that need no escaping */
     size_t i = 0;
 
     sw_buf_putc(out, '"');
     while (i < len) {
-        size_t n = letter(p + i, len - i);
+        size_t n = utf8_char_len(p + i, len - i);
 
         if (n > 0 && p[i] >= ' ' && p[i] != '"' && p[i] != '\\') {
             i += n;

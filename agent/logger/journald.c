@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * journald.c - the journal's native protocol: a datagram of fields, as journalctl filters by them.
+ * journald.c - the native protocol of journald: one datagram per line, with the fields that dockerd
+ * sends, so that the same journalctl filters work.
  *
  * Sources: https://systemd.io/JOURNAL_NATIVE_PROTOCOL/, moby daemon/logger/journald/journald.go. */
 #include <ctype.h>
@@ -8,7 +9,7 @@
 #include "agent/logger/format.h"
 #include "common/base/time.h"
 
-/* A value with a new line in it is preceded by its length. */
+/* A value that contains a newline uses the binary form, in which its length precedes it. */
 static void put(struct sw_buf *out, const char *name, const char *value, size_t len)
 {
     uint8_t size[8];
@@ -31,7 +32,8 @@ static void put_text(struct sw_buf *out, const char *name, const char *value)
     put(out, name, value, strlen(value));
 }
 
-/* "com.example-1" to "COM_EXAMPLE_1"; the journal keeps names that begin with '_' to itself. */
+/* Convert a key such as "com.example-1" to "COM_EXAMPLE_1". Leading underscores are dropped,
+ * because journald reserves such names. */
 static void put_extra(struct sw_buf *out, const char *key, const char *value)
 {
     struct sw_buf name = SW_BUF_INIT;
@@ -40,7 +42,7 @@ static void put_extra(struct sw_buf *out, const char *key, const char *value)
         unsigned char c = (unsigned char)*p;
 
         if ((c & 0xc0) == 0x80)
-            continue; /* the rest of a letter */
+            continue; /* UTF-8 continuation byte */
         if (c < 0x80 && isalnum(c))
             sw_buf_putc(&name, (char)toupper(c));
         else if (name.len > 0)

@@ -41,7 +41,7 @@ void link_name(const struct link *l, char *out, size_t size)
                        l->to.port);
 }
 
-/* Return: 0: @fd is ready; -ETIMEDOUT; SW_E_CANCELED. */
+/* Return: 0 if @fd is ready; -ETIMEDOUT; SW_E_CANCELED. */
 static int await(const struct link *l, int fd, short events, int ms)
 {
     struct pollfd fds[] = { { .fd = l->stop, .events = POLLIN }, { .fd = fd, .events = events } };
@@ -62,7 +62,7 @@ int link_pause(const struct link *l, uint64_t ms)
 
 static int canceled(struct sw_err *err)
 {
-    return sw_err_set(err, SW_E_CANCELED, "the program ends");
+    return sw_err_set(err, SW_E_CANCELED, "shutting down");
 }
 
 /* ---- connecting ------------------------------------------------------------------------------ */
@@ -95,7 +95,7 @@ static int connect_socket(struct link *l, const char *path, int type)
     struct sockaddr_un to = { .sun_family = AF_UNIX };
 
     memcpy(to.sun_path, path,
-           strnlen(path, sizeof(to.sun_path) - 1)); /* sw_log_address() saw to it */
+           strnlen(path, sizeof(to.sun_path) - 1)); /* sw_log_address() has checked the length */
     return connect_to(l, AF_UNIX, type, (const struct sockaddr *)&to, sizeof(to));
 }
 
@@ -114,8 +114,8 @@ static int connect_host(struct link *l, int type, struct sw_err *err)
     return r == SW_E_CANCELED ? canceled(err) : r < 0 ? sw_err_errno(err, -r, "connect") : 0;
 }
 
-/* The node's own takes datagrams as a rule, but not always. */
-static int connect_node(struct link *l)
+/* /dev/log is usually a datagram socket, but some syslog daemons use a stream socket. */
+static int connect_local_syslog(struct link *l)
 {
     int r = connect_socket(l, NODE_SYSLOG, SOCK_DGRAM);
 
@@ -151,7 +151,7 @@ int link_open(struct link *l, struct sw_err *err)
     if (strcmp(s, "udp") == 0 || strcmp(s, "tcp") == 0)
         return connect_host(l, s[0] == 'u' ? SOCK_DGRAM : SOCK_STREAM, err);
     if (s[0] == '\0')
-        r = connect_node(l);
+        r = connect_local_syslog(l);
     else
         r = connect_socket(l, l->to.host, l->datagrams ? SOCK_DGRAM : SOCK_STREAM);
     return r == SW_E_CANCELED ? canceled(err) : r < 0 ? sw_err_errno(err, -r, "connect") : 0;
@@ -160,14 +160,14 @@ int link_open(struct link *l, struct sw_err *err)
 void link_close(struct link *l)
 {
     if (l->tls != NULL)
-        tls_close(l->tls); /* the descriptor is its own */
+        tls_close(l->tls); /* libcurl owns the descriptor */
     else if (l->fd >= 0)
         (void)close(l->fd);
     l->tls = NULL;
     l->fd = -1;
 }
 
-/* ---- bytes ----------------------------------------------------------------------------------- */
+/* ---- sending and receiving-------------------------------------------------------------------- */
 
 int link_send(struct link *l, const void *p, size_t n, struct sw_err *err)
 {

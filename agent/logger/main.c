@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * main.c - swarm-logger: read, encode, send, note the place.
+ * main.c - swarm-logger: read a container's log, encode it, send it, and save the position.
  *
- * How it works. One thread that may wait for a server, as it serves one container and the container does
- * not wait for it. A batch, up to BATCH_BYTES once encoded, is sent until the server has taken it, with
- * longer and longer pauses; only then the place moves on. So what a server misses while it is away
- * is what the files of the log have lost meanwhile. After a crash a batch may come twice.
+ * There is one thread, and it may block on the server, because it serves only one container and
+ * that container does not wait for it. A batch of about BATCH_BYTES of encoded lines is retried
+ * with exponential backoff until the server accepts it; only then does the position advance. During
+ * an outage, lines are therefore lost only if log rotation deletes them first. After a crash, some
+ * batches may be sent twice.
  *
- * Its standard input ends with swarmd: so does the program, and the next swarmd starts another. */
+ * The program exits when swarmd closes its standard input. The next swarmd starts a new one. */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -32,17 +33,17 @@
 #include "proto/pb.h"
 
 #define BATCH_BYTES  (128u << 10)
-#define SMALL_BYTES  (16u << 10) /* a batch that is kept while nothing comes */
+#define SMALL_BYTES  (16u << 10) /* a smaller batch buffer is kept while the log is idle */
 #define TARGET_MAX   (4u << 20)
-#define GATHER_MS    2    /* lines that come one by one are sent together */
-#define POLL_MS      1000 /* when inotify has no watches left */
-#define REST_MS      60000
+#define GATHER_MS    2     /* delay that collects consecutive lines into one batch */
+#define POLL_MS      1000  /* poll interval if no inotify watch is available */
+#define REST_MS      60000 /* poll interval with an inotify watch */
 #define FIRST_MS     200
 #define LONGEST_MS   30000
-#define KEEP_BATCHES 32 /* so many may come twice after a crash */
+#define KEEP_BATCHES 32 /* save the position at least this often; a crash repeats at most these */
 
 struct logger {
-    int dir;    /* bundle */
+    int dir;    /* the container's bundle directory */
     int change; /* inotify */
     int poll_ms;
     Swarm__V1__LogTarget *target;
@@ -51,19 +52,20 @@ struct logger {
     struct source source;
     struct link link;
     struct sw_backoff pause;
-    struct deflater *deflater; /* NULL: nothing is compressed */
+    struct deflater *deflater; /* NULL without compression */
     struct sw_buf batch;
-    struct sw_buf ends; /* size_t: where each line's message ends in @batch */
+    struct sw_buf ends; /* array of size_t: the end offset of each message in @batch */
     struct sw_buf datagram;
-    size_t sent;       /* messages of the batch */
-    unsigned batches;  /* since the place was noted */
-    int64_t away_ns;   /* since then the server does not answer; 0: it does */
-    uint64_t too_long; /* messages that no datagram can hold */
+    size_t sent;           /* messages of the batch that have been sent */
+    unsigned batches;      /* batches sent since the position was saved */
+    int64_t down_since_ns; /* when the server became unreachable; 0 if it is reachable */
+    uint64_t too_long;     /* messages dropped because they do not fit in a datagram */
 };
 
 static const char usage[] =
     "Usage: swarm-logger BUNDLE\n\n"
-    "Sends the log of one container, whose folder is BUNDLE, to a server. Started by swarmd.\n\n"
+    "Sends the log of the container with the bundle directory BUNDLE to a log server.\n"
+    "Started by swarmd.\n\n"
     "Options:\n"
     "  -h, --help                  Print this help and exit\n"
     "      --version               Print the version and exit\n";
@@ -83,7 +85,7 @@ static size_t end_of(const struct logger *g, size_t line)
     return end;
 }
 
-/* Return: as link_send(), but for what is too long: that is counted and left out. */
+/* Like link_send(), but a message that is too long is counted and dropped. */
 static int send_datagram(struct logger *g, const void *p, size_t n, struct sw_err *err)
 {
     int r = link_send(&g->link, p, n, err);
@@ -144,7 +146,7 @@ static int send_messages(struct logger *g, struct sw_err *err)
     return r;
 }
 
-/* One answer to all of a batch. */
+/* Wait for fluentd's acknowledgement, which covers the whole batch. */
 static int await_ack(struct logger *g, const char *chunk, struct sw_err *err)
 {
     uint8_t answer[64];
@@ -161,7 +163,7 @@ static int await_ack(struct logger *g, const char *chunk, struct sw_err *err)
         if (r > 0)
             return 0;
         if (r < 0 || len == sizeof(answer))
-            return sw_err_set(err, SW_E_PROTOCOL, "the server acknowledged something else");
+            return sw_err_set(err, SW_E_PROTOCOL, "unexpected acknowledgement from the server");
     }
 }
 
@@ -175,28 +177,28 @@ static int send_batch(struct logger *g, const char *chunk, struct sw_err *err)
     return r == 0 && g->format.ack ? await_ack(g, chunk, err) : r;
 }
 
-static void tell_away(struct logger *g, const struct sw_err *why)
+static void report_server_down(struct logger *g, const struct sw_err *why)
 {
     char name[SW_LOG_HOST_MAX + 32];
 
-    if (g->away_ns != 0)
+    if (g->down_since_ns != 0)
         return;
-    g->away_ns = sw_mono_ns();
+    g->down_since_ns = sw_mono_ns();
     link_name(&g->link, name, sizeof(name));
     log_warn("log server does not answer container=%.12s address=%s: %s", g->target->container_id,
              name, why->msg);
 }
 
-static void tell_back(struct logger *g)
+static void report_server_up(struct logger *g)
 {
-    if (g->away_ns != 0)
+    if (g->down_since_ns != 0)
         log_info("log server answers again container=%.12s after_s=%lld", g->target->container_id,
-                 (long long)((sw_mono_ns() - g->away_ns) / SW_NS_PER_S));
-    g->away_ns = 0;
+                 (long long)((sw_mono_ns() - g->down_since_ns) / SW_NS_PER_S));
+    g->down_since_ns = 0;
     sw_backoff_reset(&g->pause);
 }
 
-/* Return: 0: the server has it; SW_E_CANCELED. */
+/* Send the batch, with retries. Return: 0 once the server has it; SW_E_CANCELED. */
 static int deliver(struct logger *g)
 {
     uint8_t id[FORMAT_CHUNK_CHARS / 2];
@@ -212,13 +214,13 @@ static int deliver(struct logger *g)
         int r = send_batch(g, chunk, &err);
 
         if (r == 0) {
-            tell_back(g);
+            report_server_up(g);
             return 0;
         }
         if (r == SW_E_CANCELED)
             return r;
         link_close(&g->link);
-        tell_away(g, &err);
+        report_server_down(g, &err);
         if (link_pause(&g->link, sw_backoff_next(&g->pause, sw_random_unit())) < 0)
             return SW_E_CANCELED;
     }
@@ -237,17 +239,17 @@ static bool add_line(void *arg, const struct log_line *l)
     return g->batch.len < BATCH_BYTES;
 }
 
-static void tell_lost(struct logger *g)
+static void report_lost_bytes(struct logger *g)
 {
     if (g->source.lost > 0)
-        log_warn("log server took too little, and the log was overwritten container=%.12s "
+        log_warn("log was rotated away before it could be sent container=%.12s "
                  "lost_bytes=%llu",
                  g->target->container_id, (unsigned long long)g->source.lost);
     g->source.lost = 0;
 }
 
-/* There may be many of us, and most have nothing to do. */
-static void give_back(struct logger *g)
+/* A node may run many loggers, and most of them are idle, so return the memory. */
+static void release_buffers(struct logger *g)
 {
     if (g->batch.cap < SMALL_BYTES)
         return;
@@ -256,7 +258,7 @@ static void give_back(struct logger *g)
     sw_heap_trim();
 }
 
-/* Return: 0; SW_E_CANCELED: swarmd has ended. */
+/* Return: 0; SW_E_CANCELED if swarmd has exited. */
 static int wait_for_more(struct logger *g)
 {
     struct pollfd fds[] = { { .fd = g->link.stop, .events = POLLIN },
@@ -273,7 +275,7 @@ static int wait_for_more(struct logger *g)
     return 0;
 }
 
-/* Return: 0: all is sent, and nothing more will come; SW_E_CANCELED; < 0. */
+/* Return: 0 when the container has exited and its whole log is sent; SW_E_CANCELED; < 0. */
 static int run(struct logger *g, struct sw_err *err)
 {
     for (;;) {
@@ -282,7 +284,7 @@ static int run(struct logger *g, struct sw_err *err)
         sw_buf_clear(&g->batch);
         sw_buf_clear(&g->ends);
         r = source_read(&g->source, add_line, g, err);
-        tell_lost(g);
+        report_lost_bytes(g);
         if (r < 0)
             return r;
         if (sw_buf_failed(&g->batch) || sw_buf_failed(&g->ends))
@@ -297,13 +299,13 @@ static int run(struct logger *g, struct sw_err *err)
             return 0;
         if (r != 0)
             continue;
-        give_back(g);
+        release_buffers(g);
         if (wait_for_more(g) < 0)
             return SW_E_CANCELED;
     }
 }
 
-/* ---- beginning ------------------------------------------------------------------------------- */
+/* ---- start ----------------------------------------------------------------------------------- */
 
 static int read_target(struct logger *g, const char *bundle, struct sw_err *err)
 {
@@ -313,13 +315,12 @@ static int read_target(struct logger *g, const char *bundle, struct sw_err *err)
                          : sw_err_set(err, -ENOMEM, "read " WIRE_LOG_TO);
 
     if (r == SW_FILE_ABSENT)
-        return sw_err_set(err, SW_E_NOT_FOUND, "there is no %s", path);
+        return sw_err_set(err, SW_E_NOT_FOUND, "%s does not exist", path);
     if (r == 0)
         r = pb_unpack(&swarm__v1__log_target__descriptor, bytes.data, bytes.len, &g->target, err);
     if (r == 0)
         g->ops = format_find(g->target->driver != NULL ? g->target->driver->name : "");
-    return r == 0 && g->ops == NULL ? sw_err_set(err, SW_E_INVALID, "this driver does not send")
-                                    : r;
+    return r == 0 && g->ops == NULL ? sw_err_set(err, SW_E_INVALID, "log driver has no server") : r;
 }
 
 static int set_up_link(struct logger *g, struct sw_err *err)
@@ -337,7 +338,8 @@ static int set_up_link(struct logger *g, struct sw_err *err)
         return sw_err_set(err, -ENOMEM, "read options");
     for (size_t i = 0; i < d->n_options; i++) {
         o[i] = (struct sw_log_option){ d->options[i]->key, d->options[i]->value };
-        files.skip_verify |= strcmp(o[i].key, "syslog-tls-skip-verify") == 0; /* whatever it says */
+        /* the value is ignored */
+        files.skip_verify |= strcmp(o[i].key, "syslog-tls-skip-verify") == 0;
     }
     r = sw_log_address(d->name, o, d->n_options, &to, err);
     if (r == 0)
@@ -390,7 +392,7 @@ int main(int argc, char **argv)
         return 0;
     }
     if (argc != 2 || argv[1][0] == '-') {
-        (void)fputs("swarm-logger: wants a folder, and nothing else\n"
+        (void)fputs("swarm-logger: expected exactly one argument, a directory\n"
                     "See 'swarm-logger --help'.\n",
                     stderr);
         return 2;

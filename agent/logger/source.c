@@ -18,9 +18,9 @@
 #define BLOCK       (4 * (LOGFILE_DATA_MAX + 64))
 #define PLACE_CHARS 45
 
-/* ---- places ---------------------------------------------------------------------------------- */
+/* ---- position -------------------------------------------------------------------------------- */
 
-/* Return: false when the file has no record yet. */
+/* Return: false if the file has no record yet. */
 static bool first_record(int fd, struct logfile_head *h)
 {
     return pread(fd, h, sizeof(*h), 0) == sizeof(*h) && h->magic == LOGFILE_MAGIC;
@@ -33,14 +33,15 @@ static uint64_t size_of(int fd)
     return fstat(fd, &st) == 0 ? (uint64_t)st.st_size : 0;
 }
 
-/* How much was between two files that should follow each other. */
+/* If files were rotated away between the current one and the one with the counter @turn, count
+ * @size lost bytes for each. */
 static void count_lost(struct source *s, unsigned turn, uint64_t size)
 {
     if (s->turn != 0 && turn != 0 && turn != s->turn)
         s->lost += size * ((turn + 2 * LOGFILE_TURNS - s->turn - 1) % LOGFILE_TURNS);
 }
 
-static void enter(struct source *s, int fd)
+static void switch_file(struct source *s, int fd)
 {
     struct logfile_head h = { 0 };
 
@@ -54,7 +55,8 @@ static void enter(struct source *s, int fd)
     s->turn = LOGFILE_TURN(h.flags);
 }
 
-/* The file that was read last, or the oldest. Return: -ENOENT: there is none. */
+/* Open the file at the saved position, or else the oldest. Return: 0; -ENOENT if there is no
+ * log. */
 static int begin(struct source *s)
 {
     char text[PLACE_CHARS + 1] = "";
@@ -68,11 +70,11 @@ static int begin(struct source *s)
         return fd;
     if (pread(s->place, text, PLACE_CHARS, 0) != PLACE_CHARS ||
         sscanf(text, "%" SCNd64 " %" SCNu64 " %u", &ns, &at, &s->turn) != 3) {
-        if (!first_record(fd, &h)) { /* it is just being made */
+        if (!first_record(fd, &h)) { /* the file is just being created */
             (void)close(fd);
             return -ENOENT;
         }
-        enter(s, fd);
+        switch_file(s, fd);
         return 0;
     }
     next = fd;
@@ -83,18 +85,18 @@ static int begin(struct source *s)
             (void)close(next);
         next = younger;
     }
-    if (next < 0) { /* it is gone */
+    if (next < 0) { /* the saved file has been rotated away */
         uint64_t size = size_of(fd);
 
         if (first_record(fd, &h))
             count_lost(s, LOGFILE_TURN(h.flags), size);
         s->lost += size > at ? size - at : 0;
-        enter(s, fd);
+        switch_file(s, fd);
         return 0;
     }
     if (next != fd)
         (void)close(fd);
-    enter(s, next);
+    switch_file(s, next);
     s->at = at;
     s->kept = true;
     return 0;
@@ -128,7 +130,8 @@ void source_keep(struct source *s)
 {
     char text[PLACE_CHARS + 1];
 
-    /* A line that is not over is sent again from its begin, by whoever comes next. */
+    /* Do not save a position inside an unfinished line: the next reader must send all of its
+     * parts. */
     if (s->fd < 0 || s->kept || s->part[1].n > 0 || s->part[2].n > 0)
         return;
     (void)snprintf(text, sizeof(text), "%020" PRId64 " %020" PRIu64 " %02u\n", s->first_ns, s->at,
@@ -146,7 +149,7 @@ static void new_id(char out[FORMAT_ID_CHARS + 1])
     sw_hex(id, sizeof(id), out);
 }
 
-/* One record. Return: false when @line wants no more. */
+/* Split one record into lines. Return: false if @line asked to stop. */
 static bool split(struct source *s, const struct logfile_head *h, const char *p,
                   bool (*line)(void *arg, const struct log_line *l), void *arg)
 {
@@ -176,7 +179,7 @@ static bool split(struct source *s, const struct logfile_head *h, const char *p,
     return more;
 }
 
-/* Return: SOURCE_MORE; 0: there is no whole record behind @at. */
+/* Return: SOURCE_MORE; 0 if there is no complete record at s->at; -errno. */
 static int read_block(struct source *s, bool (*line)(void *arg, const struct log_line *l),
                       void *arg, struct sw_err *err)
 {
@@ -192,13 +195,13 @@ static int read_block(struct source *s, bool (*line)(void *arg, const struct log
         more = split(s, &h, (const char *)s->block + used + sizeof(h), line, arg);
         used += (size_t)len;
     }
-    s->at =
-        len < 0 ? size_of(s->fd) : s->at + used; /* damaged: the rest can't be told from noise */
+    /* After a damaged record the next one cannot be found, so skip the rest of the file. */
+    s->at = len < 0 ? size_of(s->fd) : s->at + used;
     s->kept &= used == 0;
     return used > 0 ? SOURCE_MORE : 0;
 }
 
-/* Return: -ENOENT: this is the youngest. */
+/* Move on to the next newer file. Return: 0; -ENOENT if the current file is the newest. */
 static int next_file(struct source *s)
 {
     struct logfile_head h;
@@ -206,7 +209,8 @@ static int next_file(struct source *s)
 
     if (fd < 0)
         return fd;
-    if (!s->looked || !first_record(fd, &h)) { /* more may have come before there was this one */
+    /* reread first: it may have grown before the rotation */
+    if (!s->looked || !first_record(fd, &h)) {
         (void)close(fd);
         if (s->looked)
             return -ENOENT;
@@ -214,7 +218,7 @@ static int next_file(struct source *s)
         return 0;
     }
     count_lost(s, LOGFILE_TURN(h.flags), size_of(s->fd));
-    enter(s, fd);
+    switch_file(s, fd);
     return 0;
 }
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * source.h - the log of a container from where the last reader left it. Blocking. */
+ * source.h - read a container's rotated log files, starting at the saved position. Blocking. */
 #ifndef SWARM_AGENT_LOGGER_SOURCE_H
 #define SWARM_AGENT_LOGGER_SOURCE_H
 
@@ -9,41 +9,43 @@
 #include "agent/logger/format.h"
 #include "agent/sandbox/core/logfile.h"
 
-#define SOURCE_PLACE "log.sent" /* in the bundle */
+#define SOURCE_PLACE "log.sent" /* file in the bundle that holds the position */
 
-#define SOURCE_MORE 1 /* there were lines */
-#define SOURCE_END  2 /* the container has ended, and all of its log is read */
+#define SOURCE_MORE 1 /* lines were read */
+#define SOURCE_END  2 /* the container has exited, and its whole log has been read */
 
 struct source {
-    int dir;          /* bundle; borrowed */
-    int place;        /* SOURCE_PLACE, locked: one reader at a time */
-    int fd;           /* -1: there is no log yet */
-    int64_t first_ns; /* of the file's first record: by this it is known again */
-    unsigned turn;
-    uint64_t at;
-    uint64_t
-        lost; /* bytes, about, that were overwritten before they were read; the caller's to clear */
-    bool looked; /* into this file again, since there is a younger one */
-    bool kept;   /* the place on disk is that of @at */
+    int dir;          /* the bundle directory; borrowed */
+    int place;        /* SOURCE_PLACE, locked so that there is only one reader */
+    int fd;           /* the current log file; -1 if there is none yet */
+    int64_t first_ns; /* time of its first record, which identifies it after a rotation */
+    unsigned turn;    /* its rotation counter, modulo LOGFILE_TURNS */
+    uint64_t at;      /* offset of the next record */
+    uint64_t lost;    /* estimate of the bytes rotated away unread; the caller resets it */
+    bool looked;      /* the file has been read again since a newer one appeared */
+    bool kept;        /* the saved position equals @at */
     uint8_t *block;
-    struct source_part { /* of the line that is going on, by stream */
+    struct source_part { /* the unfinished line of each stream */
         char id[FORMAT_ID_CHARS + 1];
-        unsigned n; /* 0: none is */
+        unsigned n; /* parts so far; 0 if there is no unfinished line */
     } part[3];
 };
 
-/** source_open() - waits until nobody else reads. Return: 0, -errno. */
+/** source_open() - open the log in the bundle @dir. Blocks while another reader has it open.
+ *
+ * Return: 0; -errno. */
 int source_open(struct source *s, int dir, struct sw_err *err);
 void source_close(struct source *s);
 
 /**
- * source_read() - the next lines
- * @line: called for each, and when it returns false for no more than those of the same record
- * Return: 0: there are none for now; SOURCE_MORE; SOURCE_END; -errno.
+ * source_read() - read the next lines
+ * @line: called for each line; if it returns false, reading stops at the end of the current record
+ *
+ * Return: 0 if there are no new lines; SOURCE_MORE; SOURCE_END; -errno.
  */
 int source_read(struct source *s, bool (*line)(void *arg, const struct log_line *l), void *arg,
                 struct sw_err *err);
-/** source_keep() - all that was read is sent: the next reader goes on from here. */
+/** source_keep() - save the position, after everything read so far has been sent. */
 void source_keep(struct source *s);
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * syslog.c - RFC 3164, RFC 5424, and the form of the C library's syslog(3) for the node's own.
+ * syslog.c - the syslog formats: RFC 3164, RFC 5424, and that of syslog(3) for the local daemon.
  *
- * As dockerd, the tag stands for the program and for the message's id, since rsyslog shows the
- * first. Source: moby daemon/logger/syslog/syslog.go, RackSec/srslog formatter.go. */
+ * As in dockerd, the tag is used as both APP-NAME and MSGID, because rsyslog displays the former.
+ * Sources: moby daemon/logger/syslog/syslog.go, RackSec/srslog formatter.go. */
 #include <string.h>
 #include <time.h>
 

@@ -12,7 +12,7 @@
 
 #define LIBRARY "libcurl.so.4"
 
-#undef curl_easy_setopt /* macros that check types, around functions of the same names */
+#undef curl_easy_setopt /* curl.h wraps these functions in type-checking macros */
 #undef curl_easy_getinfo
 
 static struct {
@@ -82,9 +82,9 @@ static void set_up(const struct tls *t, const char *url, const struct link_tls *
 int tls_open(struct tls **out, const char *host, const char *port, const struct link_tls *files,
              struct sw_err *err)
 {
-    bool six = strchr(host, ':') != NULL;
+    bool ipv6 = strchr(host, ':') != NULL;
     SW_CLEANUP(sw_free_ptr)
-    char *url = sw_asprintf("https://%s%s%s:%s", six ? "[" : "", host, six ? "]" : "", port);
+    char *url = sw_asprintf("https://%s%s%s:%s", ipv6 ? "[" : "", host, ipv6 ? "]" : "", port);
     struct tls *t;
     CURLcode r;
 
@@ -122,7 +122,7 @@ int tls_fd(const struct tls *t)
     return t->fd;
 }
 
-static ssize_t moved(CURLcode r, size_t n)
+static ssize_t io_result(CURLcode r, size_t n)
 {
     errno = r == CURLE_AGAIN ? EAGAIN : EIO;
     return r == CURLE_OK ? (ssize_t)n : -1;
@@ -133,7 +133,7 @@ ssize_t tls_send(struct tls *t, const void *p, size_t n)
     size_t done = 0;
     CURLcode r = curl.send(t->easy, p, n, &done);
 
-    return moved(r, done);
+    return io_result(r, done);
 }
 
 ssize_t tls_receive(struct tls *t, void *p, size_t size)
@@ -141,5 +141,5 @@ ssize_t tls_receive(struct tls *t, void *p, size_t size)
     size_t done = 0;
     CURLcode r = curl.recv(t->easy, p, size, &done);
 
-    return moved(r, done);
+    return io_result(r, done);
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * active.c - life as a member: the session, what comes down, the peers. */
+ * active.c - the node while it is in a swarm: passes the leader's session messages to the other
+ * modules, and serves other nodes on the peer port (7946). */
 #include <errno.h>
 #include <string.h>
 
@@ -12,9 +13,10 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define RESUME_MS 5000 /* a member that could not take part again is tried again */
+#define RESUME_MS 5000 /* interval between attempts to resume the membership */
 
-static void keep_managers(struct member *m)
+/* Write the session's list of manager addresses to node.pb if it has changed. */
+static void save_managers(struct member *m)
 {
     const char *const *managers;
     size_t n = session_managers(m->session, &managers);
@@ -38,17 +40,17 @@ static void keep_managers(struct member *m)
         log_error("%s", err.msg);
 }
 
-static void take_info(struct member *m, const Swarm__V1__SessionInfo *i)
+static void apply_info(struct member *m, const Swarm__V1__SessionInfo *i)
 {
     struct role_news news;
 
-    keep_managers(m);
+    save_managers(m);
     renew_take_roots(m, i);
     for (size_t k = 0; k < i->n_refused; k++)
         net_standalone_refused(m->with.net, i->refused[k]->container_id, i->refused[k]->why);
     news = role_by_leader(&m->identity->cert, m->node->manager, i);
     if (news.manager_ends) {
-        log_info("this node was demoted: its manager ends");
+        log_info("this node was demoted: stopping its manager");
         m->node->manager = false;
         manager_process_end(m->manager, NULL);
     }
@@ -58,7 +60,7 @@ static void take_info(struct member *m, const Swarm__V1__SessionInfo *i)
         promote_follow(m);
 }
 
-static void take_networks(struct member *m, const Swarm__V1__SessionDown *down)
+static void apply_networks(struct member *m, const Swarm__V1__SessionDown *down)
 {
     struct sw_err err;
 
@@ -68,6 +70,8 @@ static void take_networks(struct member *m, const Swarm__V1__SessionDown *down)
     }
     for (size_t i = 0; i < down->n_networks_gone; i++)
         net_remove_network(m->with.net, down->networks_gone[i]);
+    /* The first complete message of a session lists every network. Networks that it omits were
+     * removed while this node had no session. */
     if (!m->networks_complete || down->assignments == NULL || !down->assignments->complete)
         return;
     m->networks_complete = false;
@@ -88,12 +92,12 @@ static void on_down(void *arg, const Swarm__V1__SessionDown *down)
     if (down->data_plane != NULL)
         peers_take(m, down->node_list);
     if (down->data_plane != NULL && net_apply_keys(m->with.net, down->data_plane, &err) < 0)
-        log_error("keys of the data plane: %s", err.msg);
-    take_networks(m, down);
+        log_error("data plane keys: %s", err.msg);
+    apply_networks(m, down);
     if (down->assignments != NULL)
         worker_assign(m->with.worker, down->assignments);
     if (down->info != NULL)
-        take_info(m, down->info);
+        apply_info(m, down->info);
 }
 
 static void on_state(void *arg, bool up, const struct sw_err *err)
@@ -115,14 +119,14 @@ static void on_refused(void *arg, const struct sw_err *err)
 {
     struct member *m = arg;
 
-    if (err->code == SW_E_PRECONDITION) { /* it has missed a rotation of the root */
+    if (err->code == SW_E_PRECONDITION) { /* the node missed a rotation of the root CA */
         renew_now(m);
         return;
     }
-    /* Removed from the cluster, or too old a certificate: keep trying, quietly, and say so in info;
-     * only the operator ends a membership. */
+    /* The node was removed from the cluster, or its certificate has expired. Keep retrying and
+     * report the error in "docker info": only the operator ends a membership. */
     if (!sw_cert_is_current(&m->identity->cert, sw_now_ns()))
-        return; /* renew.c tells how that goes */
+        return; /* renew.c reports the progress of the renewal */
     log_warn("refused by the cluster: %s", err->msg);
     m->trouble = *err;
 }
@@ -169,7 +173,8 @@ int member_active_new_session(struct member *m, struct sw_err *err)
     return session_new(&m->session, &o, err);
 }
 
-/* The managers have moved, or this node was away while all that it knew were replaced. */
+/* The leader announces the managers' addresses. This reaches a node that knows no valid address,
+ * because the managers have moved or were all replaced while it was down. */
 static void on_leader_announce(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__SessionInfo *info = NULL;
@@ -252,8 +257,7 @@ void member_active_resume(void *arg)
     if (member_active_begin(m, &err) == 0)
         return;
     if (strcmp(err.msg, m->trouble.msg) != 0)
-        log_error("can't take part in the swarm, will try again every %d s: %s", RESUME_MS / 1000,
-                  err.msg);
+        log_error("can't rejoin the swarm, retrying every %d s: %s", RESUME_MS / 1000, err.msg);
     m->trouble = err;
     sw_timer_start(&m->resume, RESUME_MS);
 }
@@ -271,7 +275,9 @@ void member_active_end(struct member *m)
     peers_forget(m);
 }
 
-/* Until the containers of an earlier run are known, a member is not at work yet; its manager is. */
+/* A restarted member stays in MEMBER_FORCE_NEW_CLUSTER until its existing containers are adopted
+ * and its identity is unsealed, but it already belongs to the swarm, and its manager may be
+ * running. */
 bool member_active_belongs(const struct member *m)
 {
     return m->state == MEMBER_IN ||

@@ -31,7 +31,8 @@ void address_host(const char *address, char *out, size_t cap)
     out[n] = '\0';
 }
 
-/* Bridges and gateways of ours, and of a dockerd beside us, whose "br-" has a short id behind it. */
+/* Is @link a container bridge or gateway of swarmd or of a dockerd on the same machine? dockerd
+ * names its bridges "br-" followed by a short ID. */
 static bool is_for_containers(const char *link)
 {
     static const char *const begins[] = { "swarm", "swgw", "swn", "docker" };
@@ -147,7 +148,7 @@ int address_pick(const char *wish, uint16_t port, char *out, size_t cap, struct 
         return sw_err_set(
             err, SW_E_INVALID,
             "could not choose an IP address to advertise since this system has multiple "
-            "addresses (%.300s)", /* clients add their advice to these words */
+            "addresses (%.300s)", /* the CLI matches this text to add a hint */
             all);
     (void)snprintf(out, cap, "%s:%u", addr, port);
     return 0;
@@ -250,9 +251,10 @@ uint16_t address_peer_port(const Swarm__V1__NodeFile *n)
     return n != NULL && n->peer_port != 0 ? (uint16_t)n->peer_port : MEMBER_PEER_PORT;
 }
 
-/* A node that was given another port to listen on may be beside a dockerd in swarm mode. The other
- * two then give way as well: "join" has no words for them. */
-static void give_way(Swarm__V1__NodeFile *n, bool data_port_given)
+/* A node with a non-default listen port may share the machine with a dockerd in swarm mode. If the
+ * peer port is in use, the peer and data ports move as well, because "swarm join" has no options
+ * for them. */
+static void avoid_dockerd_ports(Swarm__V1__NodeFile *n, bool data_port_given)
 {
     struct sw_err ignored;
 
@@ -262,7 +264,7 @@ static void give_way(Swarm__V1__NodeFile *n, bool data_port_given)
     n->peer_port = MEMBER_PEER_PORT + 1;
     if (!data_port_given)
         n->data_port = NET_DATA_PORT + 2;
-    log_info("port %d/tcp is in use: taking peer_port=%u data_port=%u", MEMBER_PEER_PORT,
+    log_info("port %d/tcp is in use: using peer_port=%u data_port=%u", MEMBER_PEER_PORT,
              n->peer_port, n->data_port);
 }
 
@@ -286,7 +288,7 @@ int address_fill_data(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err 
     }
     if (pb_set_string(&n->data_addr, host) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    give_way(n, port != 0);
+    avoid_dockerd_ports(n, port != 0);
     if (remember_interface(n, err) < 0 ||
         address_port_is_free(host, (uint16_t)n->data_port, true, err) < 0 ||
         address_port_is_free("0.0.0.0", address_peer_port(n), false, err) < 0)

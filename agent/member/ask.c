@@ -18,8 +18,8 @@ struct ask {
     struct sw_rpc_conn *conn;
     struct sw_timer limit;
     struct sw_timer next;
-    size_t at; /* index of the manager that is asked */
-    bool over; /* a call that ends with its connection changes nothing any more */
+    size_t at; /* index of the current manager */
+    bool over; /* cancelled: ignore the call that fails when its connection is closed */
     struct sw_err last;
 };
 
@@ -55,8 +55,8 @@ static void ask_next(struct ask *k, const struct sw_err *err)
     const Swarm__V1__NodeFile *node = *k->o.node;
     size_t n = node != NULL ? SW_MAX(node->n_managers, (size_t)1) : 1;
 
-    log_debug("asked a manager: %s", err->msg);
-    if (k->last.code != SW_E_PERMISSION) /* the reason, whatever others say after it */
+    log_debug("request to a manager failed: %s", err->msg);
+    if (k->last.code != SW_E_PERMISSION) /* a refusal says more than later errors */
         k->last = *err;
     sw_rpc_conn_close(k->conn);
     k->conn = NULL;
@@ -118,7 +118,7 @@ static void ask(void *arg)
     struct sw_err err;
 
     if (node == NULL || node->n_managers == 0)
-        return; /* until the limit */
+        return; /* wait for the timeout */
     d.address = address_reach(node, node->managers[k->at % node->n_managers]);
     if (sw_rpc_dial(&k->conn, &d, &err) < 0) {
         k->conn = NULL;

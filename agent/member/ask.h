@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * ask.h - one request without a session: the managers are asked in turn until one, as a rule
- * the leader, has answered. One loop thread. */
+ * ask.h - send one RPC to the managers without a session. They are tried in turn until one of them,
+ * usually the leader, answers. Loop thread only. */
 #ifndef SWARM_AGENT_MEMBER_ASK_H
 #define SWARM_AGENT_MEMBER_ASK_H
 
@@ -19,22 +19,24 @@ struct ask; /* opaque */
 struct ask_options {
     struct uv_loop_s *loop;       /* borrowed */
     struct sw_identity *identity; /* a reference is taken */
-    /* Who the managers are, looked at before each is asked: it may change, and be gone, meanwhile.
-     */
+    /* Source of the managers' addresses. It is read again before each attempt, because the node
+     * file may be replaced or set to NULL in the meantime. */
     Swarm__V1__NodeFile *const *node;
     uint32_t method;
-    const struct ProtobufCMessage *msg; /* packed inside the call */
-    bool allow_outdated;                /* as of struct sw_rpc_dial */
-    uint64_t limit_ms;                  /* in all */
-    uint64_t round_ms;                  /* pause after all have been asked */
-    /** done() - once, never inside ask_start(). @err NULL: the answer's bytes, borrowed for the
-     * call. Otherwise what the last one said; SW_E_PRECONDITION is final, all else was tried again
-     * until the time was over. The handle is dead. */
+    const struct ProtobufCMessage *msg; /* serialized by ask_start() */
+    bool allow_outdated;                /* see struct sw_rpc_dial */
+    uint64_t limit_ms;                  /* total timeout */
+    uint64_t round_ms;                  /* pause after each round over all managers */
+    /** done() - called once, never from within ask_start(). If @err is NULL, @bytes is the reply,
+     * borrowed for the call. Otherwise @err is the last error: SW_E_PRECONDITION ends the request
+     * at once, any other error is retried until the timeout. The handle is freed afterwards. */
     void (*done)(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg);
     void *arg;
 };
 
-/** ask_start() - of managers there must be one. Return: 0, done() will be called; -ENOMEM. */
+/** ask_start() - start the request. The node file must list at least one manager.
+ *
+ * Return: 0, and done() will be called; -ENOMEM. */
 int ask_start(struct ask **out, const struct ask_options *o, struct sw_err *err);
 void ask_cancel(struct ask *k); /* done() is not called; NULL is legal */
 

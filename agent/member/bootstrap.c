@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * bootstrap.c - what the first node makes of the body of POST /swarm/init: a root, its own
- * certificate, and the cluster's first specification. */
+ * bootstrap.c - create a cluster from the body of POST /swarm/init: the root CA, the first node's
+ * certificate, and the initial cluster specification. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -27,7 +27,7 @@ int bootstrap_availability(const json_t *body, Swarm__V1__NodeAvailability *out,
     return 0;
 }
 
-/* What it may say only the manager knows. */
+/* The specification is passed on as JSON, because only the manager can validate it. */
 static int fill_spec(const json_t *spec, Swarm__V1__Bootstrap *b, struct sw_err *err)
 {
     char *text = spec != NULL ? json_dumps(spec, JSON_COMPACT) : NULL;
@@ -89,7 +89,8 @@ int bootstrap_cluster(struct member *m, const json_t *body, struct sw_root_key *
     struct sw_cert cert;
     int r;
 
-    if (expiry_ns > 0 && expiry_ns < INT64_MAX - grant.now_ns) /* the manager refuses the rest */
+    /* the manager rejects other values */
+    if (expiry_ns > 0 && expiry_ns < INT64_MAX - grant.now_ns)
         grant.expiry_ns = expiry_ns;
     sw_id_random(&cluster);
     sw_id_random(&grant.node_id);

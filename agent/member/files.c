@@ -25,7 +25,7 @@ static void path_of(const char *dir, const char *name, char out[512])
     (void)snprintf(out, 512, "%s/%s", dir, name);
 }
 
-/* Return: pb_free(); NULL: there is no such thing at @path. */
+/* Return: the message, to be released with pb_free(); NULL if @path is not a sealed identity. */
 static Swarm__V1__SealedIdentity *read_sealed(const char *path)
 {
     SW_CLEANUP(sw_secret_buf_fini) struct sw_buf b = SW_BUF_INIT;
@@ -69,7 +69,7 @@ int member_files_unseal(const struct member_files *f, struct sw_identity **id, s
     s = read_sealed(path);
     if (s == NULL ||
         sw_key_unwrap(f->key, SEALED_PURPOSE, s->sealed.data, s->sealed.len, &plain, err) < 0)
-        return sw_err_set(err, SW_E_CORRUPT, "%s is damaged, or not this manager's", path);
+        return sw_err_set(err, SW_E_CORRUPT, "%s is damaged or belongs to another manager", path);
     return sw_identity_decode(id, plain.data, plain.len, err);
 }
 

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * force_new_cluster.c - the way out when most managers are lost for ever.
+ * force_new_cluster.c - "swarm init --force-new-cluster": recover from a permanent loss of quorum.
  *
- *   force: the manager process is replaced by one that makes itself the only member
- *          (manager/daemon/manager_force_new_cluster.c) -> answered when this node has a session with it */
+ * The manager process is replaced by one that makes itself the only Raft member
+ * (manager/daemon/manager_force_new_cluster.c). The request is answered when this node has a
+ * session with it. */
 #include <errno.h>
 
 #include "agent/member/address.h"
@@ -13,8 +14,9 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define PATIENCE_MS 7000 /* less than member_request_wait() takes */
+#define LEADER_SEARCH_MS 7000 /* must be less than the timeout of member_request_wait() */
 
+/* Forget the other managers and connect the session to the local one. */
 static int only_this_manager(struct member *m, struct sw_err *err)
 {
     const char *const own[] = { m->node->advertise_addr };
@@ -32,16 +34,17 @@ static int only_this_manager(struct member *m, struct sw_err *err)
     return session_start(m->session, own, 1, err);
 }
 
-/* The others are cut off early, and what fails or takes too long comes after that as a rule: then
- * the manager goes on alone as soon as it can. This node can't tell, but whoever asks it can. */
-static void is_uncertain(struct sw_err *err)
+/* The manager removes the other Raft members early, so a failure or timeout usually comes after
+ * that, and the manager then completes the operation later. swarmd cannot tell which case applies,
+ * so the message tells the user how to find out. */
+static void add_retry_hint(struct sw_err *err)
 {
     struct sw_err why = *err;
 
     (void)sw_err_set(err, why.code,
-                     "%.250s. If the other managers were cut off by then, this one goes on alone: "
-                     "\"node ls\" answers in a while. If that still says that there is no leader, "
-                     "nothing has changed: try again",
+                     "%.250s. If the other managers had already been removed, this one will "
+                     "complete the operation, and \"node ls\" will work shortly. If it still "
+                     "reports that there is no leader, nothing has changed: try again",
                      why.msg);
 }
 
@@ -62,12 +65,12 @@ static void on_forced(void *arg, const Swarm__V1__ManagerLocalStatus *st, const 
             member_request_wait(m, answer, m->member_request.answer_arg, &local) == 0)
             return;
     }
-    is_uncertain(&local);
+    add_retry_hint(&local);
     log_error("force a new cluster: %s", local.msg);
     if (answer != NULL)
         answer(m->member_request.answer_arg, NULL, &local);
     if (promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__OPEN, &setup, &local) == 0)
-        manager_process_replace(m->manager, setup, NULL); /* with what it has now */
+        manager_process_replace(m->manager, setup, NULL); /* restart it with its current state */
     else
         log_error("%s", local.msg);
 }
@@ -81,13 +84,13 @@ static int check(const struct member *m, struct sw_err *err)
     if (!m->node->manager)
         return sw_err_set(err, SW_E_PRECONDITION,
                           "this node is a worker: only a manager has a copy of the swarm's state. "
-                          "Use --force-new-cluster on one that is left");
+                          "Use --force-new-cluster on a surviving manager");
     if (session_is_up(m->session) && m->node->n_managers > 1)
         return sw_err_set(err, SW_E_PRECONDITION,
-                          "this swarm has a leader, and other managers, which a new cluster would "
-                          "cut off: --force-new-cluster is for when most managers are lost for "
-                          "ever. (If that has just happened, try again in half a minute.) To "
-                          "remove managers, use \"node demote\"");
+                          "this swarm has a leader and other managers, which a new cluster would "
+                          "remove: --force-new-cluster is for a permanent loss of quorum. (If "
+                          "quorum has just been lost, try again in half a minute.) To remove "
+                          "managers, use \"node demote\"");
     return 0;
 }
 
@@ -106,17 +109,17 @@ static int begin(struct member *m, const json_t *body, struct sw_err *err)
     return r;
 }
 
-/* Right after a start, or while another manager takes over, there is a leader that this node has
- * yet to find. Without it the swarm would be split, and what others know and this one doesn't is
- * lost. */
+/* Just after a start or during an election, there may be a leader that this node has not found yet.
+ * Forcing a new cluster then would split the swarm and lose the log entries that only the other
+ * managers have. */
 static bool may_have_leader(const struct member *m)
 {
     return m->node->n_managers > 1 && !session_is_up(m->session) &&
-           session_down_ms(m->session) < PATIENCE_MS;
+           session_down_ms(m->session) < LEADER_SEARCH_MS;
 }
 
-/* Now that it is known whether there is a leader. */
-static void again(struct member *m)
+/* Repeat the request, now that a session is up or the search for a leader has timed out. */
+static void retry(struct member *m)
 {
     SW_CLEANUP(json_decrefp) json_t *body = json_incref(m->member_request.body);
     member_answer *answer = m->member_request.answer;
@@ -134,7 +137,7 @@ void force_new_cluster_start(struct member *m, const json_t *body, member_answer
     if (r == 0 && may_have_leader(m)) {
         r = member_request_wait(m, answer, arg, &err);
         if (r == 0) {
-            m->member_request.late = m->member_request.up = again;
+            m->member_request.late = m->member_request.up = retry;
             m->member_request.body = json_deep_copy(body);
         }
     } else if (r == 0) {

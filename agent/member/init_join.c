@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * init_join.c - init and join: all or nothing.
+ * init_join.c - "swarm init" and "swarm join". Both succeed completely or leave the node unchanged.
  *
- *   init:  make a root and our own certificate -> manager (bootstrap) -> keep files -> session
- *   join:  ask each given manager in turn -> certificate -> (manager: join Raft) -> keep files
- *          -> session
+ *   init: create the root CA and this node's certificate -> bootstrap the manager -> save the
+ *         files -> session
+ *   join: try each given manager -> certificate -> save the files -> (as a manager: join Raft)
+ *         -> session
  *
- * What fails before the files are kept leaves this node as it was. */
+ * If a join fails after the cluster has admitted the node, the files are removed again and the node
+ * withdraws from the cluster (withdraw.c). */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -19,9 +21,9 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define START_WAIT_MS 10000 /* an order waits for a node that has just been started: adopt.c */
+#define START_WAIT_MS 10000 /* how long a request waits for the adoption of existing containers */
 
-static void refuse(struct member *m, const struct sw_err *err)
+static void fail_request(struct member *m, const struct sw_err *err)
 {
     m->state = MEMBER_FORCE_NEW_CLUSTER;
     renew_set_identity(m, NULL);
@@ -30,12 +32,12 @@ static void refuse(struct member *m, const struct sw_err *err)
     member_request_end(m, NULL, err);
 }
 
-static void refuse_while_starting(struct member *m)
+static void fail_still_starting(struct member *m)
 {
     struct sw_err err;
 
     (void)sw_err_set(&err, SW_E_UNAVAILABLE, "this node is still starting: try again in a moment");
-    refuse(m, &err);
+    fail_request(m, &err);
 }
 
 int enter_check(const struct member *m, struct sw_err *err)
@@ -64,10 +66,10 @@ void enter_begin(struct member *m, const json_t *body, member_answer *answer, vo
     if (!m->worker_ready) {
         m->member_request.begin = how;
         m->member_request.body = json_deep_copy(body);
-        m->member_request.late = refuse_while_starting;
+        m->member_request.late = fail_still_starting;
         sw_timer_start(&m->member_request.limit, START_WAIT_MS);
     } else if (how(m, body, &err) < 0) {
-        refuse(m, &err);
+        fail_request(m, &err);
     }
 }
 
@@ -84,18 +86,18 @@ void enter_ready(struct member *m)
     m->member_request.body = NULL;
     sw_timer_stop(&m->member_request.limit);
     if (how(m, body, &err) < 0)
-        refuse(m, &err);
+        fail_request(m, &err);
 }
 
 static void on_withdrawn(struct member *m)
 {
     struct sw_err err = m->member_request.why;
 
-    refuse(m, &err);
+    fail_request(m, &err);
 }
 
-/* The cluster has admitted this node, which can't go on: nothing of it may be left there. */
-static void take_back(struct member *m, const struct sw_err *err)
+/* Roll back after the cluster has admitted this node, so that it keeps no record of it. */
+static void roll_back(struct member *m, const struct sw_err *err)
 {
     member_files_remove(&m->files);
     member_active_end(m);
@@ -103,7 +105,7 @@ static void take_back(struct member *m, const struct sw_err *err)
     withdraw(m, on_withdrawn);
 }
 
-/* Files are kept: this node is a member from here on. */
+/* Commit the membership: save the files and start the session. */
 static void enter(struct member *m)
 {
     struct sw_err err;
@@ -112,7 +114,7 @@ static void enter(struct member *m)
         member_active_begin(m, &err) < 0) {
         m->state = MEMBER_ENTERING;
         manager_process_end(m->manager, NULL);
-        take_back(m, &err);
+        roll_back(m, &err);
         return;
     }
     member_request_continue(m);
@@ -128,7 +130,7 @@ static void on_bootstrapped(void *arg, const Swarm__V1__ManagerLocalStatus *st,
 
     if (err->code != 0) {
         manager_process_end(m->manager, NULL);
-        refuse(m, &local);
+        fail_request(m, &local);
         return;
     }
     m->node->node_key = st->node_key;
@@ -160,7 +162,7 @@ int enter_as_first(struct member *m, const json_t *body, struct sw_err *err)
 
 void enter_start_first(struct member *m, Swarm__V1__ManagerSetup *setup)
 {
-    manager_process_end(m->manager, NULL); /* what a crash may have left */
+    manager_process_end(m->manager, NULL); /* remove any state that a crash has left */
     manager_process_start(m->manager, setup, on_bootstrapped);
 }
 
@@ -213,13 +215,13 @@ static void on_raft_joined(void *arg, const Swarm__V1__ManagerLocalStatus *st,
     (void)st;
     if (err->code != 0) {
         manager_process_end(m->manager, NULL);
-        take_back(m, &local);
+        roll_back(m, &local);
         return;
     }
     enter(m);
 }
 
-static int take_membership(struct member *m, const Swarm__V1__JoinReply *reply, struct sw_err *err)
+static int apply_join_reply(struct member *m, const Swarm__V1__JoinReply *reply, struct sw_err *err)
 {
     m->node = m->member_request.entering;
     m->member_request.entering = NULL;
@@ -273,8 +275,8 @@ static void on_joined(void *arg, struct sw_identity *identity, const Swarm__V1__
         return;
     }
     renew_set_identity(m, identity);
-    r = take_membership(m, reply, &local);
-    /* What can fail here must fail before this node counts in the managers' quorum. */
+    r = apply_join_reply(m, reply, &local);
+    /* Do everything that can fail before this node joins Raft and is needed for quorum. */
     if (r == 0)
         r = member_files_save(&m->files, m->identity, m->node, &local);
     if (r == 0)
@@ -285,12 +287,12 @@ static void on_joined(void *arg, struct sw_identity *identity, const Swarm__V1__
             return;
     }
     if (r < 0)
-        take_back(m, &local);
+        roll_back(m, &local);
     else
         enter(m);
 }
 
-/* The address to advertise: what the user said, or the one we reach the manager from. */
+/* Without an AdvertiseAddr, advertise the source address of the route to a manager. */
 static int fill_advertise(struct member *m, struct sw_err *err)
 {
     uint16_t port = address_listen_port(m->member_request.entering);
@@ -315,19 +317,20 @@ static void try_next(struct member *m, const struct sw_err *last)
     };
     struct sw_err err = *last;
 
-    /* A manager that answered has spoken for all; one that could not be reached has not. */
+    /* Try the next manager only if this one was unreachable. A refusal would be the same from all
+     * of them. */
     if (m->member_request.next_remote == m->member_request.n_remotes ||
         (m->member_request.next_remote > 0 &&
          (last->code == SW_E_INVALID || last->code == SW_E_PERMISSION ||
           last->code == SW_E_CRYPTO))) {
-        refuse(m, &err);
+        fail_request(m, &err);
         return;
     }
     o.manager = m->member_request.remotes[m->member_request.next_remote++];
     o.availability = m->member_request.request->availability;
     o.description = m->member_request.request->description;
     if (join_start(&m->member_request.join, &o, &err) < 0)
-        refuse(m, &err);
+        fail_request(m, &err);
 }
 
 static int read_remotes(struct member *m, const json_t *body, struct sw_err *err)
@@ -397,8 +400,8 @@ static int begin_join(struct member *m, const json_t *body, struct sw_err *err)
     return 0;
 }
 
-/* Back to where the managers were. */
-static void not_found(struct member *m)
+/* No manager of this swarm answered at the given addresses: return to the known ones. */
+static void on_redirect_timeout(struct member *m)
 {
     struct sw_err err;
 
@@ -406,16 +409,16 @@ static void not_found(struct member *m)
                       &err) < 0)
         log_error("%s", err.msg);
     (void)sw_err_set(&err, SW_E_UNAVAILABLE,
-                     "This node is already part of a swarm, and no manager of that answers at "
-                     "%.127s. To join another swarm, leave this one first.",
+                     "This node is already part of a swarm, and no manager of that swarm answers "
+                     "at %.127s. To join another swarm, leave this one first.",
                      m->member_request.remotes[0]);
     member_request_end(m, NULL, &err);
 }
 
-/* A worker that finds no manager is told where one is now. Nothing is joined anew: the certificates
- * show that it is the same swarm. */
-static int find(struct member *m, const json_t *body, member_answer *answer, void *arg,
-                struct sw_err *err)
+/* "swarm join" on a worker without a session only gives it new manager addresses. The node keeps
+ * its identity, and the certificates prove that the managers belong to the same swarm. */
+static int redirect_session(struct member *m, const json_t *body, member_answer *answer, void *arg,
+                            struct sw_err *err)
 {
     int r = read_remotes(m, body, err);
 
@@ -426,7 +429,7 @@ static int find(struct member *m, const json_t *body, member_answer *answer, voi
         r = member_request_wait(m, answer, arg, err);
     m->member_request.vouches = r == 0;
     if (r == 0)
-        m->member_request.late = not_found;
+        m->member_request.late = on_redirect_timeout;
     return r;
 }
 
@@ -436,7 +439,7 @@ void member_join(struct member *m, const json_t *body, member_answer *answer, vo
 
     if (!member_active_is_stranded(m) || m->member_request.answer != NULL) {
         enter_begin(m, body, answer, arg, begin_join);
-    } else if (find(m, body, answer, arg, &err) < 0) {
+    } else if (redirect_session(m, body, answer, arg, &err) < 0) {
         member_request_clear(m);
         answer(arg, NULL, &err);
     }

@@ -20,7 +20,7 @@ struct join {
     struct sw_identity *keys; /* without certificate */
     Swarm__V1__JoinRequest *request;
     char manager[SW_RPC_ADDRESS_MAX];
-    bool over; /* a call that ends with its connection changes nothing any more */
+    bool over; /* finished: ignore the call that fails when its connection is closed */
 };
 
 static void join_free(struct join *j)
@@ -52,7 +52,7 @@ static int take_certificate(struct join *j, const Swarm__V1__JoinReply *reply,
     int r = sw_cert_decode(&cert, reply->certificate.data, reply->certificate.len, err);
 
     if (r == 0 && (known == NULL || sw_trust_follow(&trust, known, 1, &offer, err) < 0))
-        return sw_err_set(err, SW_E_CRYPTO, "the manager sent another root than the token names");
+        return sw_err_set(err, SW_E_CRYPTO, "the manager's root CA does not match the join token");
     if (r == 0)
         r = sw_cert_check_time(&cert, sw_now_ns(), err);
     if (r == 0)

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * leave.c - end tasks -> end the manager -> forget networks -> remove files.
+ * leave.c - "swarm leave": stop the tasks, stop the manager, remove the networks, and remove the
+ * membership files, in this order.
  *
- * On a manager it erases what may be the last copy of the swarm's state: that takes force. */
+ * On a manager this erases what may be the last copy of the swarm's state, so it requires
+ * --force. */
 #include <string.h>
 
 #include "agent/member/files.h"
@@ -9,9 +11,10 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
+/* How long to wait for the tasks to stop. */
 #define TASKS_MS 15000
 
-/* Return: 0; < 0: what leaving would cost, and what else there is. */
+/* Return: 0 on a worker; on a manager an error that states the risk and the alternative. */
 static int check(const struct member *m, struct sw_err *err)
 {
     static const char what[] = "You are attempting to leave the swarm on a node that is "
@@ -30,15 +33,16 @@ static int check(const struct member *m, struct sw_err *err)
                           "message.",
                           what);
     if (session_is_up(m->session))
-        return sw_err_set(err, SW_E_PRECONDITION,
-                          "%s Demote it first (`node demote`), so that the others don't count on "
-                          "it. Use `--force` to suppress this message.",
-                          what);
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "%s Demote it first (`node demote`), so that the other managers don't need "
+            "it for quorum. Use `--force` to suppress this message.",
+            what);
     return sw_err_set(err, SW_E_PRECONDITION,
                       "%s The swarm has no leader now, and this node's copy of its state, which "
-                      "may be the last, would be erased. If most managers are lost for ever, stay "
-                      "and run `swarm init --force-new-cluster` here: that keeps everything. Use "
-                      "`--force` to erase it all the same.",
+                      "may be the last, would be erased. If quorum is lost permanently, run "
+                      "`swarm init --force-new-cluster` here instead: that keeps everything. Use "
+                      "`--force` to erase it anyway.",
                       what);
 }
 
@@ -47,7 +51,7 @@ static void on_purged(void *arg, const struct sw_err *err)
     struct member *m = arg;
 
     if (err->code != 0)
-        log_warn("networks not wholly removed: %s", err->msg);
+        log_warn("some networks could not be removed: %s", err->msg);
     member_files_remove(&m->files);
     renew_set_identity(m, NULL);
     pb_free(m->node);
@@ -76,7 +80,7 @@ void member_leave(struct member *m, bool force, member_answer *answer, void *arg
 {
     struct sw_err err = { 0 };
 
-    /* A member that can't take part, as its port is taken, may still leave. */
+    /* A member that cannot resume, for example because its port is in use, may still leave. */
     if (m->member_request.answer != NULL ||
         (m->state != MEMBER_IN && !(member_active_belongs(m) && m->worker_ready)))
         (void)sw_err_set(&err, SW_E_UNAVAILABLE, "%s",

@@ -1,21 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0
- * lock.c - autolock on this node.
+ * lock.c - autolock in swarmd: seal identity.pb, and handle "swarm unlock".
  *
- * A manager's certificate gets everything from the other managers, so locking the log alone would
- * protect nothing. Under autolock identity.pb is sealed too, with a key that lies among the locked
- * keys of swarm-manager and never changes: a new unlock key is that process' business alone.
+ * With a manager's certificate, an attacker can get the whole state from the other managers, so
+ * encrypting only the Raft log would protect nothing. Under autolock identity.pb is therefore
+ * encrypted (sealed) too. Its key is stored among the locked keys of swarm-manager and never
+ * changes, so only that process has to rewrite a file when the unlock key is rotated.
  *
- *   swarmd restarted   the manager still has the key: nothing is locked
- *   manager restarted  it is locked; the node has its identity and goes on as a worker would
- *   both               the node has no identity and no session until the manager is unlocked;
- *                      its containers and their networks are looked after as ever */
+ *   swarmd restarts     The manager still has the key, so nothing is locked.
+ *   manager restarts    The manager is locked. The node keeps its identity and acts as a worker.
+ *   both restart        The node has no identity and no session until the manager is unlocked.
+ *                       Its containers and their networks are still supervised. */
 #include <string.h>
 
 #include "agent/member/member_priv.h"
 #include "common/crypto/secret.h"
 #include "common/log/log.h"
 
-static void on_late(struct member *m)
+static void on_unlock_timeout(struct member *m)
 {
     struct sw_err err;
 
@@ -24,16 +25,16 @@ static void on_late(struct member *m)
     member_request_end(m, NULL, &err);
 }
 
-static void wait_on(struct member *m)
+static void ignore_session_up(struct member *m)
 {
-    (void)m; /* a session says nothing about the key */
+    (void)m; /* a new session does not mean that the key was accepted */
 }
 
 void lock_answer(void *arg, const struct sw_err *err)
 {
     struct member *m = arg;
 
-    if (m->member_request.late == on_late)
+    if (m->member_request.late == on_unlock_timeout)
         member_request_end(m, NULL, err);
 }
 
@@ -64,11 +65,12 @@ void lock_save(struct member *m)
     if (m->seal_unsaved && member_active_belongs(m) && m->identity != NULL)
         write_identity(m);
     if (member_files_exposed(&m->files))
-        renew_now(m); /* which ends them */
+        renew_now(m); /* new keys revoke the exposed ones */
 }
 
-/* Tells nothing of either key. */
-static uint64_t lock_of(const Swarm__V1__ManagerLocalStatus *st)
+/* A non-zero fingerprint of the identity key and the unlock key that reveals neither of them.
+ * Return: 0 if autolock is off. */
+static uint64_t lock_fingerprint(const Swarm__V1__ManagerLocalStatus *st)
 {
     uint8_t digest[SW_SHA256_BYTES];
     struct sw_sha256 s;
@@ -86,12 +88,12 @@ static uint64_t lock_of(const Swarm__V1__ManagerLocalStatus *st)
     return lock | 1;
 }
 
-/* @lock: 0 for none. Another one may also mean another key to seal with: the manager has joined
- * anew. */
+/* @lock is 0 if autolock is off. A new fingerprint can also mean a new identity key, after the
+ * manager has rejoined, so identity.pb is written again. */
 static void set_lock(struct member *m, uint64_t lock)
 {
     struct member_files *f = &m->files;
-    bool unwritten = !member_active_belongs(m) && m->member_request.token == NULL; /* by init */
+    bool unwritten = !member_active_belongs(m) && m->member_request.token == NULL; /* during init */
 
     if (f->sealed != (lock != 0) || (f->lock != 0 && f->lock != lock))
         m->seal_unsaved = true;
@@ -131,8 +133,8 @@ void lock_on_open(void *arg, const Swarm__V1__ManagerLocalStatus *st)
         lock_answer(m, &m->trouble);
         return;
     }
-    if (has_key) /* one that can't read its keys does not know whether there is a lock */
-        set_lock(m, lock_of(st));
+    if (has_key) /* a manager that cannot read its keys does not know if autolock is on */
+        set_lock(m, lock_fingerprint(st));
     lock_answer(m, NULL);
 }
 
@@ -165,8 +167,8 @@ void member_unlock(struct member *m, const char *text, member_answer *answer, vo
     if (check(m, text, key, &err) < 0 || member_request_wait(m, answer, arg, &err) < 0) {
         answer(arg, NULL, &err);
     } else {
-        m->member_request.late = on_late;
-        m->member_request.up = wait_on;
+        m->member_request.late = on_unlock_timeout;
+        m->member_request.up = ignore_session_up;
         manager_process_unlock(m->manager, key);
     }
     sw_wipe(key, sizeof(key));

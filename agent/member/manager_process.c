@@ -22,10 +22,10 @@
 #include "proto/pb.h"
 
 #define TRY_MS   50
-#define TRIES    120 /* 6 s until its socket must answer */
+#define TRIES    120 /* the control socket must answer within 6 s */
 #define SETUP_MS 30000
-#define LEAVE_MS 10000 /* an old one takes no longer to hand over and end */
-#define GONE_MS  20    /* between looks whether a process that is no child of ours is gone */
+#define LEAVE_MS 10000 /* time for an outdated process to transfer leadership and exit */
+#define GONE_MS  20    /* poll interval for the exit of a process that is not our child */
 
 static const struct sw_restart_policy policy = { .first_ms = 500,
                                                  .longest_ms = 8000,
@@ -39,13 +39,15 @@ static void respawn(struct manager_process *p)
     (void)sw_restart_later(&p->retry);
 }
 
-static void in_trouble(struct manager_process *p, const struct sw_err *err)
+static void set_trouble(struct manager_process *p, const struct sw_err *err)
 {
-    if (strcmp(err->msg, p->trouble.msg) != 0) /* once, however often it is tried */
-        log_error("the manager of this node does not run: %s", err->msg);
+    if (strcmp(err->msg, p->trouble.msg) != 0) /* log a repeated error only once */
+        log_error("the manager of this node is not running: %s", err->msg);
     p->trouble = *err;
 }
 
+/* Complete a start: call done(), or schedule a retry if the start failed and nobody waits for
+ * it. */
 static void report(struct manager_process *p, const Swarm__V1__ManagerLocalStatus *st,
                    const struct sw_err *err)
 {
@@ -56,13 +58,13 @@ static void report(struct manager_process *p, const Swarm__V1__ManagerLocalStatu
     p->setup = NULL;
     sw_timer_stop(&p->retry.timer);
     if (done == NULL && err->code != 0) {
-        in_trouble(p, err);
+        set_trouble(p, err);
         if (p->wanted)
             respawn(p);
         return;
     }
     p->trouble = *err;
-    if (p->running) /* there may be a new certificate since the setup was made */
+    if (p->running) /* the certificate may have been renewed since the setup was built */
         manager_process_set_identity(p);
     if (done != NULL)
         done(p->o.arg, st, err);
@@ -70,9 +72,9 @@ static void report(struct manager_process *p, const Swarm__V1__ManagerLocalStatu
 
 /* ---- the process ----------------------------------------------------------------------------- */
 
-/* The one that runs, if any, is waited for from now on. No signal goes by a number that its socket
- * told: that may be another process's by now. */
-static void tell_to_go(struct manager_process *p, int signal)
+/* Signal the current process, if any, and watch for its exit. A process that is not our child is
+ * signalled through a pidfd, because the pid that its socket reports may have been reused. */
+static void signal_process(struct manager_process *p, int signal)
 {
     if (p->going < 0 && p->conn != NULL && sw_rpc_conn_is_up(p->conn))
         p->going = sw_rpc_conn_open_peer(p->conn);
@@ -82,13 +84,13 @@ static void tell_to_go(struct manager_process *p, int signal)
         sw_helper_kill(p->child, signal);
 }
 
-static void forget_going(struct manager_process *p)
+static void clear_exiting(struct manager_process *p)
 {
     sw_close_ptr(&p->going);
     p->leaving = p->replaced = false;
 }
 
-/* It is gone, and nothing of it is written any more. */
+/* The process has exited and writes nothing more, so its state can be removed. */
 static void ended(struct manager_process *p)
 {
     void (*stopped)(void *arg) = p->stopped;
@@ -96,7 +98,7 @@ static void ended(struct manager_process *p)
     char run[512];
 
     p->ending = false;
-    forget_going(p);
+    clear_exiting(p);
     p->stopped = NULL;
     manager_paths(p, dir, run);
     (void)member_remove_tree(dir);
@@ -117,14 +119,14 @@ static void on_unexpected_exit(struct manager_process *p, int64_t status, int si
     p->conn = NULL;
     (void)sw_err_set(&err, SW_E_INTERNAL,
                      "the manager process ended while it was starting "
-                     "(status %lld, signal %d); its log tells more",
+                     "(status %lld, signal %d); see its log",
                      (long long)status, signal);
     if (p->done != NULL) {
         p->wanted = false;
         report(p, NULL, &err);
     } else if (!had_started && !p->unlock.locked &&
-               signal != SIGKILL) { /* that one came from outside */
-        in_trouble(p, &err);
+               signal != SIGKILL) { /* a SIGKILL is not a failure of the start */
+        set_trouble(p, &err);
     }
 }
 
@@ -142,10 +144,10 @@ static void on_process_exit(void *arg, int64_t status, int signal)
 
 /* ---- the control socket ---------------------------------------------------------------------- */
 
-/* Kill it; ended() follows. Return: false: there is none. */
+/* Kill the process; ended() follows when it has exited. Return: false if there is no process. */
 static bool end_process(struct manager_process *p)
 {
-    tell_to_go(p, SIGKILL); /* its state goes at once: what it still writes is lost */
+    signal_process(p, SIGKILL); /* no clean shutdown is needed: its state is about to be removed */
     sw_rpc_conn_close(p->conn);
     p->conn = NULL;
     p->ending = p->child != NULL || p->going >= 0;
@@ -161,7 +163,7 @@ static void on_setup_reply(const uint8_t *bytes, size_t len, const struct sw_err
     struct sw_err local = { 0 };
 
     if (err != NULL && p->done == NULL) {
-        p->unanswered = true; /* refused, or there is no leader for long */
+        p->unanswered = true; /* the setup was refused, or timed out for lack of a leader */
         sw_timer_start(&p->retry.timer, TRY_MS);
         return;
     }
@@ -184,7 +186,7 @@ static void set_up(struct manager_process *p)
                                 .arg = p };
     struct sw_err err;
 
-    if (p->setup == NULL && /* open what it has */
+    if (p->setup == NULL && /* open the existing state */
         p->o.setup_again(p->o.arg, &p->setup, &err) < 0) {
         report(p, NULL, &err);
         return;
@@ -193,7 +195,7 @@ static void set_up(struct manager_process *p)
     setup.visualizer = p->page;
     if (sw_rpc_call(p->conn, &call, &err) < 0)
         report(p, NULL, &err);
-    else /* no leader would hear it with keys that have ended since the setup was made */
+    else /* the keys in the setup may have been revoked since, and the leader would reject them */
         manager_process_set_identity(p);
 }
 
@@ -204,10 +206,10 @@ static void drop_conn(struct manager_process *p, uint64_t again_ms)
     sw_timer_start(&p->retry.timer, again_ms);
 }
 
-/* Kill the one that runs, if any; its state stays, and attempt() waits until it is gone. */
-static void make_way(struct manager_process *p)
+/* Kill the current process, if any, but keep its state. attempt() waits for the exit. */
+static void kill_for_replacement(struct manager_process *p)
 {
-    tell_to_go(p, SIGKILL);
+    signal_process(p, SIGKILL);
     p->replaced = p->child != NULL || p->going >= 0;
     sw_rpc_conn_close(p->conn);
     p->conn = NULL;
@@ -215,11 +217,11 @@ static void make_way(struct manager_process *p)
     p->unlock.pass_on = true;
 }
 
-/* The next one goes on with its state, and gets its unlock key. */
-static void dismiss(struct manager_process *p, int signal)
+/* Signal the process to exit. Its successor gets the same state and the unlock key. */
+static void restart_process(struct manager_process *p, int signal)
 {
     p->unlock.pass_on = true;
-    tell_to_go(p, signal);
+    signal_process(p, signal);
 }
 
 static bool opens_state(const Swarm__V1__ManagerSetup *s)
@@ -236,13 +238,14 @@ static void wait_for_key(struct manager_process *p)
         return;
     log_warn("the manager of this node is locked: run \"swarm unlock\"");
     p->tries = 0;
-    pb_free(sw_steal(p->setup)); /* its certificate would be old by then */
+    pb_free(sw_steal(p->setup)); /* the certificate in it may be outdated by the unlock */
     (void)sw_err_set(&err, SW_E_UNAVAILABLE, "%s", SW_LOCKED_TEXT);
     if (p->done != NULL)
         report(p, NULL, &err);
 }
 
-static void act_on(struct manager_process *p, const Swarm__V1__ManagerLocalStatus *st)
+/* Decide the next step from the status that the process reported. */
+static void handle_status(struct manager_process *p, const Swarm__V1__ManagerLocalStatus *st)
 {
     struct sw_err local = { 0 };
     char program[512];
@@ -250,33 +253,34 @@ static void act_on(struct manager_process *p, const Swarm__V1__ManagerLocalStatu
     (void)snprintf(program, sizeof(program), "%s/swarm-manager", p->o.libexec_dir);
     if (st->running && p->setup != NULL &&
         p->setup->mode == SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW) {
-        /* It was not known when the order came: its state is what the order is about. */
-        make_way(p);
+        /* This process was not connected yet when --force-new-cluster was requested. Its state is
+         * needed, so it is only replaced. */
+        kill_for_replacement(p);
         sw_timer_start(&p->retry.timer, GONE_MS);
     } else if (st->running && p->setup != NULL &&
                p->setup->mode != SWARM__V1__MANAGER_SETUP__MODE__OPEN) {
-        if (!end_process(p)) /* left by an order that a crash broke off */
+        if (!end_process(p)) /* left over from an init or join that a crash interrupted */
             sw_timer_start(&p->retry.timer, TRY_MS);
     } else if ((st->running || st->unlock_key.len > 0) &&
                sw_exe_is_replaced(sw_rpc_conn_peer(p->conn)->pid, program)) {
-        log_info("the manager process is of an earlier version: replaced");
+        log_info("replacing the manager process, which runs an earlier version");
         p->leaving = true;
         p->leaving_since_ms = uv_now(p->o.loop);
-        dismiss(p, SIGTERM); /* it hands over leadership first */
+        restart_process(p, SIGTERM); /* it transfers leadership first */
         drop_conn(p, GONE_MS);
     } else if (st->running && strcmp(st->advertise_addr, p->o.address(p->o.arg)) != 0) {
-        /* This node has moved: the next one tells the others. */
-        dismiss(p, SIGKILL);
+        /* The node's address has changed. The next process announces the new one. */
+        restart_process(p, SIGKILL);
         drop_conn(p, TRY_MS);
     } else if (st->running) {
         p->running = true;
         report(p, st, &local);
-    } else if (st->failure[0] != '\0') { /* the next process may have more luck */
-        dismiss(p, SIGKILL);
+    } else if (st->failure[0] != '\0') { /* the cause may be temporary: try a new process */
+        restart_process(p, SIGKILL);
         sw_rpc_conn_close(p->conn);
         p->conn = NULL;
         (void)sw_err_set(&local, SW_E_UNAVAILABLE, "%s", st->failure);
-        in_trouble(p, &local);
+        set_trouble(p, &local);
         respawn(p);
     } else if (st->locked && opens_state(p->setup)) {
         wait_for_key(p);
@@ -291,7 +295,7 @@ static void on_status(const uint8_t *bytes, size_t len, const struct sw_err *err
     struct manager_process *p = arg;
     struct sw_err local;
 
-    if (err != NULL) { /* it ended meanwhile */
+    if (err != NULL) { /* the process has exited in the meantime */
         local = *err;
         drop_conn(p, TRY_MS);
         if (++p->tries > TRIES)
@@ -300,9 +304,9 @@ static void on_status(const uint8_t *bytes, size_t len, const struct sw_err *err
                0) {
         report(p, NULL, &local);
     } else {
-        if (opens_state(p->setup)) /* else its keys are those of an earlier swarm */
+        if (opens_state(p->setup)) /* otherwise its keys belong to an earlier swarm */
             manager_unlock_heed(p, st);
-        act_on(p, st);
+        handle_status(p, st);
     }
 }
 
@@ -328,7 +332,7 @@ static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *ar
 
     (void)conn;
     p->conn = NULL;
-    if (p->running) { /* it ended; one that is not our child is noticed here */
+    if (p->running) { /* it has exited; this is the only notice if it is not our child */
         p->running = false;
         log_warn("manager control socket closed: %s", local.msg);
         if (p->wanted && p->child == NULL)
@@ -337,7 +341,7 @@ static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *ar
     }
     if (!p->wanted)
         return;
-    if (p->child == NULL) { /* nobody is there */
+    if (p->child == NULL) { /* nothing listens on the socket */
         if (manager_spawn(p, on_process_exit, &local) < 0) {
             p->wanted = p->done == NULL;
             report(p, NULL, &local);
@@ -372,11 +376,11 @@ static void attempt(void *arg)
 
     if ((p->replaced && p->child != NULL) || (p->going >= 0 && !sw_process_has_ended(p->going))) {
         if (p->leaving && uv_now(p->o.loop) - p->leaving_since_ms > LEAVE_MS)
-            tell_to_go(p, SIGKILL);
+            signal_process(p, SIGKILL);
         sw_timer_start(&p->retry.timer, GONE_MS);
         return;
     }
-    forget_going(p);
+    clear_exiting(p);
     if (p->ending) {
         if (p->child == NULL)
             ended(p);
@@ -410,7 +414,7 @@ void manager_process_start(struct manager_process *p, Swarm__V1__ManagerSetup *s
 void manager_process_replace(struct manager_process *p, Swarm__V1__ManagerSetup *setup,
                              manager_process_done *done)
 {
-    make_way(p);
+    kill_for_replacement(p);
     manager_process_start(p, setup, done);
 }
 
@@ -438,7 +442,7 @@ static void on_identity_taken(const uint8_t *bytes, size_t len, const struct sw_
     (void)len;
     (void)arg;
     if (err != NULL)
-        log_warn("manager did not take the new certificate: %s", err->msg);
+        log_warn("manager did not accept the new certificate: %s", err->msg);
 }
 
 void manager_process_set_identity(struct manager_process *p)
@@ -453,14 +457,14 @@ void manager_process_set_identity(struct manager_process *p)
 
     if (p->conn == NULL || !sw_rpc_conn_is_up(p->conn) || p->unlock.locked)
         return;
-    own = p->o.identity(p->o.arg); /* NULL: it could not be unsealed */
+    own = p->o.identity(p->o.arg); /* NULL if the identity could not be unsealed */
     if (own == NULL || sw_identity_encode(own, &id, &err) < 0)
         return;
     m.identity.data = id.data;
     m.identity.len = id.len;
     m.visualizer = p->page;
     if (sw_rpc_call(p->conn, &call, &err) < 0)
-        log_warn("manager did not take the new certificate: %s", err.msg);
+        log_warn("manager did not accept the new certificate: %s", err.msg);
     sw_wipe(id.data, id.len);
 }
 
@@ -480,7 +484,7 @@ int manager_process_new(struct manager_process **out, const struct manager_proce
     struct manager_process *p = sw_calloc(1, sizeof(*p));
 
     if (p == NULL)
-        return sw_err_set(err, -ENOMEM, "look after the manager process");
+        return sw_err_set(err, -ENOMEM, "supervise the manager process");
     p->o = *o;
     p->going = -1;
     manager_unlock_init(p);
@@ -498,7 +502,7 @@ void manager_process_stop(struct manager_process *p)
     p->wanted = false;
     p->done = NULL;
     p->stopped = NULL;
-    sw_rpc_conn_close(p->conn); /* a call that ends with it starts the timer */
+    sw_rpc_conn_close(p->conn); /* this fails any pending call, which starts the timer */
     p->conn = NULL;
     sw_timer_fini(&p->retry.timer);
     pb_free(p->setup);

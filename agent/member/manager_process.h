@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * manager_process.h - the process swarm-manager on this node.
+ * manager_process.h - start and supervise the local swarm-manager process.
  *
- *   start: connect to its control socket -> (nobody there: spawn, connect again)
- *     -> ask its status -> (locked: wait for the key) -> (not set up: hand the setup over) -> done
+ *   start: connect to its control socket -> (no listener: spawn it, connect again)
+ *          -> get its status -> (locked: wait for the key) -> (not set up: send the setup) -> done
  *
- * It is no child in the usual sense: its own session, not ended with us, found again by its socket.
- * One that ends by itself while it is wanted is started again, and so is one that could not open
- * what it has: its port may be free later. One loop thread. */
+ * The process has its own session and outlives swarmd; the next swarmd finds it by its control
+ * socket. While it is wanted, it is restarted after an exit. It is also restarted if it fails to
+ * open its state, because the cause may be temporary, such as a port in use. Loop thread only. */
 #ifndef SWARM_AGENT_MEMBER_MANAGER_PROCESS_H
 #define SWARM_AGENT_MEMBER_MANAGER_PROCESS_H
 
@@ -23,60 +23,67 @@ struct manager_process; /* opaque */
 
 struct manager_process_options { /* all borrowed */
     struct uv_loop_s *loop;
-    const char *state_dir;   /* its own is manager/ in it, and so for the next */
-    const char *run_dir;     /* its sockets */
-    const char *libexec_dir; /* where the program is */
-    const char *user;        /* NULL or "": as swarmd itself */
+    const char *state_dir;   /* the manager uses the subdirectory manager/ */
+    const char *run_dir;     /* its sockets are in the subdirectory manager/ */
+    const char *libexec_dir; /* contains swarm-manager */
+    const char *user;        /* NULL or "": the same user as swarmd */
     const char *log_level;
     struct page_options page;
-    struct event_swarm *events; /* told when there is one to listen to; NULL: nobody is */
-    /** setup_again() - what one needs that ended by itself, to open what it has. @out: returned. */
+    struct event_swarm *events; /* notified when the manager is started or ended; may be NULL */
+    /** setup_again() - build the setup with which a restarted process opens its existing state. The
+     * caller owns @out. */
     int (*setup_again)(void *arg, Swarm__V1__ManagerSetup **out, struct sw_err *err);
-    /** identity(), address() - of this node as of now; borrowed. */
+    /** identity(), address() - the node's current identity and advertise address; borrowed. */
     const struct sw_identity *(*identity)(void *arg);
     const char *(*address)(void *arg);
-    /** on_started() - it has been spawned. */
+    /** on_started() - a process has been spawned. */
     void (*on_started)(void *arg, int pid);
-    /** on_open() - it is not locked, or no more; again when the unlock key changes. */
+    /** on_open() - the manager reports that it is unlocked. Called again when the unlock key
+     * changes. */
     void (*on_open)(void *arg, const Swarm__V1__ManagerLocalStatus *st);
-    /** on_key_refused() - the key that it was given does not unlock it. */
+    /** on_key_refused() - the manager rejected the unlock key. */
     void (*on_key_refused)(void *arg, const struct sw_err *err);
-    /** on_erase() - its state is about to go. */
+    /** on_erase() - the manager's state is about to be removed. */
     void (*on_erase)(void *arg);
     void *arg;
 };
 
-/** The outcome of a start, once. @err: code 0 when it runs. */
+/** Called once with the result of a start. @err->code is 0 if the manager is running. */
 typedef void manager_process_done(void *arg, const Swarm__V1__ManagerLocalStatus *st,
                                   const struct sw_err *err);
 
+/** manager_process_new() - create the supervisor; no process is started yet. Return: 0; -ENOMEM;
+ * the errors of page_setup(). */
 int manager_process_new(struct manager_process **out, const struct manager_process_options *o,
                         struct sw_err *err);
-void manager_process_stop(struct manager_process *p); /* look after it no more; it lives on */
+/* stop supervising; the process keeps running */
+void manager_process_stop(struct manager_process *p);
 void manager_process_free(struct manager_process *p); /* after the loop has ended */
 
-/** manager_process_start() - spawn or find again, hand over @setup (owned), tell @done. Without
- * @done it is tried until it runs. Without @setup it opens what it has. */
+/** manager_process_start() - spawn the process or reconnect to it, send it @setup, and call @done.
+ * Takes ownership of @setup; if it is NULL, the manager opens its existing state. If @done is
+ * NULL, the start is retried until it succeeds. */
 void manager_process_start(struct manager_process *p, Swarm__V1__ManagerSetup *setup,
                            manager_process_done *done);
-/** manager_process_replace() - the same with a new process, whatever the one there does now. */
+/** manager_process_replace() - like manager_process_start(), but kill the current process first.
+ * Its state is kept. */
 void manager_process_replace(struct manager_process *p, Swarm__V1__ManagerSetup *setup,
                              manager_process_done *done);
-/** manager_process_end() - stop it and, when it is gone, remove its state. A start meanwhile waits
- * for that. @stopped: once, may be NULL. */
+/** manager_process_end() - kill the process and remove its state once it has exited. A start in the
+ * meantime waits for that. @stopped is called once and may be NULL. */
 void manager_process_end(struct manager_process *p, void (*stopped)(void *arg));
-/** manager_process_set_identity() - hand over the node's certificate as of now, and the page's
- * options, if it runs. */
+/** manager_process_set_identity() - send the node's current certificate and the visualizer's
+ * options to the process, if it is running. */
 void manager_process_set_identity(struct manager_process *p);
 
-/** manager_process_unlock() - try @key (copied) as soon as the process is there. on_open() or
- * on_key_refused() follows, unless it never answers. */
+/** manager_process_unlock() - try @key (copied) as soon as the process is connected. on_open() or
+ * on_key_refused() follows, unless the process never answers. */
 void manager_process_unlock(struct manager_process *p, const uint8_t key[SW_UNLOCK_KEY_BYTES]);
 bool manager_process_is_locked(const struct manager_process *p);
 
-/** manager_process_is_wanted() - started, and not ended since. */
+/** manager_process_is_wanted() - true between manager_process_start() and manager_process_end(). */
 bool manager_process_is_wanted(const struct manager_process *p);
-/** manager_process_trouble() - why it does not run, as the last attempt told; code 0: none. */
+/** manager_process_trouble() - why the last start failed; the code is 0 if it did not. Borrowed. */
 const struct sw_err *manager_process_trouble(const struct manager_process *p);
 
 #endif

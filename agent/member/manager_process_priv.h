@@ -10,27 +10,27 @@
 #include "common/rpc/rpc.h"
 
 struct manager_unlock {
-    bool locked;                      /* as the process said last */
-    bool pass_on;                     /* the next process that says so gets @key */
-    uint8_t key[SW_UNLOCK_KEY_BYTES]; /* as a user typed it, or the process told it */
+    bool locked;                      /* according to the last status of the process */
+    bool pass_on;                     /* send @key to the next process that reports being locked */
+    uint8_t key[SW_UNLOCK_KEY_BYTES]; /* entered by the user, or reported by the process */
     struct sw_rpc_method news;
 };
 
 struct manager_process {
     struct manager_process_options o;
     bool wanted;
-    struct sw_helper *child; /* NULL: none runs, or an earlier swarmd started it */
-    int going;     /* descriptor of one that was told to end, and is waited for; < 0: none */
-    bool leaving;  /* that one hands over first, for a newer program */
-    bool replaced; /* killed, its state stays: the next one waits until it is gone */
-    bool ending;   /* told to end and not gone yet; a start waits for that */
+    struct sw_helper *child; /* NULL if there is no process, or an earlier swarmd started it */
+    int going;               /* pidfd of a signalled process whose exit is awaited; < 0: none */
+    bool leaving;            /* that process is outdated and transfers leadership before it exits */
+    bool replaced;           /* it was killed, but its state is kept for the next process */
+    bool ending;             /* it was killed, and its state is removed when it has exited */
     uint64_t leaving_since_ms; /* loop time */
     struct sw_rpc_conn *conn;
     struct sw_restart retry;
     unsigned tries;
-    bool running;          /* its setup is done */
-    bool unanswered;       /* its setup was not confirmed: the status tells more */
-    struct sw_err trouble; /* why it does not run, as far as the last attempt told */
+    bool running;          /* the setup has completed */
+    bool unanswered;       /* the setup or unlock was not confirmed: query the status again */
+    struct sw_err trouble; /* why the last start failed */
     Swarm__V1__ManagerSetup *setup;
     Swarm__V1__VisualizerSetup *page;
     manager_process_done *done;
@@ -39,17 +39,21 @@ struct manager_process {
 };
 
 /* manager_spawn.c */
+/** manager_paths() - the manager's state directory and run directory. */
 void manager_paths(const struct manager_process *p, char dir[512], char run[512]);
-/** manager_spawn() - start the program as p->child. Return: 0; SW_E_INVALID: no such user; -errno. */
+/** manager_spawn() - start the program as p->child.
+ *
+ * Return: 0; SW_E_INVALID if the configured user does not exist; -errno. */
 int manager_spawn(struct manager_process *p, void (*on_exit)(void *arg, int64_t status, int signo),
                   struct sw_err *err);
 
 /* manager_unlock.c */
 void manager_unlock_init(struct manager_process *p);
-/** manager_unlock_heed() - what a status says about the lock. */
+/** manager_unlock_heed() - record the lock state in @st, and call on_open() if it is unlocked. */
 void manager_unlock_heed(struct manager_process *p, const Swarm__V1__ManagerLocalStatus *st);
-/** manager_unlock_try() - it is locked. Return: true: there was a key to hand over, and its status
- * is asked again afterwards. */
+/** manager_unlock_try() - send the pending unlock key to a locked process, then query its status.
+ *
+ * Return: false if there is no key to send. */
 bool manager_unlock_try(struct manager_process *p);
 
 #endif

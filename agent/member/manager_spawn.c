@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * manager_spawn.c - start swarm-manager: its folders, user and arguments. */
+ * manager_spawn.c - spawn swarm-manager: its directories, user and arguments. */
 #include <errno.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -15,7 +15,7 @@ void manager_paths(const struct manager_process *p, char dir[512], char run[512]
     (void)snprintf(run, 512, "%s/manager", p->o.run_dir);
 }
 
-/* Its directories belong to the user it runs as. */
+/* Create the manager's directories, owned by the user that it runs as. */
 static int prepare_dirs(const struct manager_process *p, struct sw_helper_options *o,
                         struct sw_err *err)
 {

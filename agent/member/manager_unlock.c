@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * manager_unlock.c - the unlock key's way to the process swarm-manager.
+ * manager_unlock.c - pass the autolock unlock key to swarm-manager.
  *
- * One that has ended by itself or was killed comes back locked. One that swarmd replaces on purpose
- * (a new version, a new address, a forced new cluster) leaves its key to the next. */
+ * A manager that crashed or was killed restarts locked. When swarmd replaces it on purpose (for an
+ * upgrade, a new address or --force-new-cluster), swarmd passes the key on to the new process. */
 #include <string.h>
 
 #include "agent/member/manager_process_priv.h"
@@ -10,7 +10,7 @@
 
 #define UNLOCK_MS 5000
 
-static void ask_again(struct manager_process *p)
+static void query_status(struct manager_process *p)
 {
     p->unanswered = true;
     sw_timer_start(&p->retry.timer, 0);
@@ -18,6 +18,7 @@ static void ask_again(struct manager_process *p)
 
 void manager_unlock_heed(struct manager_process *p, const Swarm__V1__ManagerLocalStatus *st)
 {
+    /* A replacement that is about to receive the key is not reported as locked. */
     p->unlock.locked = st->locked && (p->unlock.locked || !p->unlock.pass_on);
     if (st->locked)
         return;
@@ -27,6 +28,7 @@ void manager_unlock_heed(struct manager_process *p, const Swarm__V1__ManagerLoca
     p->o.on_open(p->o.arg, st);
 }
 
+/* The manager pushes its status when autolock or the unlock key changes. */
 static void on_news(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ManagerLocalStatus *st = NULL;
@@ -51,7 +53,7 @@ void manager_unlock_init(struct manager_process *p)
                                              .arg = p };
 }
 
-static void on_tried(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
+static void on_unlock_reply(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
 {
     struct manager_process *p = arg;
 
@@ -59,7 +61,7 @@ static void on_tried(const uint8_t *bytes, size_t len, const struct sw_err *err,
     (void)len;
     if (!p->wanted)
         return;
-    ask_again(p);
+    query_status(p);
     if (err != NULL)
         p->o.on_key_refused(p->o.arg, err);
 }
@@ -70,7 +72,7 @@ bool manager_unlock_try(struct manager_process *p)
     struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_LOCAL_UNLOCK,
                                 .deadline_ms = UNLOCK_MS,
                                 .msg = &msg.base,
-                                .done = on_tried,
+                                .done = on_unlock_reply,
                                 .arg = p };
     struct sw_err err;
 
@@ -79,7 +81,7 @@ bool manager_unlock_try(struct manager_process *p)
     p->unlock.pass_on = false;
     msg.key = (ProtobufCBinaryData){ sizeof(p->unlock.key), p->unlock.key };
     if (sw_rpc_call(p->conn, &call, &err) < 0)
-        on_tried(NULL, 0, &err, p);
+        on_unlock_reply(NULL, 0, &err, p);
     return true;
 }
 
@@ -87,8 +89,8 @@ void manager_process_unlock(struct manager_process *p, const uint8_t key[SW_UNLO
 {
     memcpy(p->unlock.key, key, sizeof(p->unlock.key));
     p->unlock.pass_on = true;
-    if (p->unlock.locked) /* else its first status is yet to come */
-        ask_again(p);
+    if (p->unlock.locked) /* otherwise the key is sent after the first status */
+        query_status(p);
 }
 
 bool manager_process_is_locked(const struct manager_process *p)

@@ -11,15 +11,15 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define DESCRIBE_MS 20000 /* how often the node looks at itself */
+#define DESCRIBE_MS 20000 /* interval of the periodic checks in on_describe() */
 
-/* ---- what its manager process asks ---- */
+/* ---- callbacks of manager_process ---- */
 
 static int setup_again(void *arg, Swarm__V1__ManagerSetup **out, struct sw_err *err)
 {
     struct member *m = arg;
 
-    if (m->identity == NULL) /* it could not be unsealed */
+    if (m->identity == NULL) /* the identity could not be unsealed */
         return sw_err_set(err, SW_E_CORRUPT, "%s", m->trouble.msg);
     return promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__OPEN, out, err);
 }
@@ -63,7 +63,7 @@ static int new_manager(struct member *m, struct sw_err *err)
     return manager_process_new(&m->manager, &o, err);
 }
 
-/* ---- begin and end ---- */
+/* ---- start and stop ---- */
 
 int member_new(struct member **out, const struct member_options *o, struct sw_err *err)
 {
@@ -71,7 +71,7 @@ int member_new(struct member **out, const struct member_options *o, struct sw_er
     int r;
 
     if (m == NULL)
-        return sw_err_set(err, -ENOMEM, "find out who this node is");
+        return sw_err_set(err, -ENOMEM, "load the swarm membership");
     m->o = *o;
     (void)snprintf(m->manager_socket, sizeof(m->manager_socket), "%s/manager/manager.sock",
                    o->run_dir);
@@ -95,8 +95,8 @@ static void on_describe(void *arg)
     sw_timer_start(&m->describe, DESCRIBE_MS);
 }
 
-/* It may have moved while it was off. */
-static void find_itself(struct member *m, const char *wish)
+/* The node's address may have changed while swarmd was not running. */
+static void refresh_address(struct member *m, const char *wish)
 {
     struct sw_err err;
 
@@ -104,7 +104,7 @@ static void find_itself(struct member *m, const char *wish)
         member_files_save(&m->files, m->identity, m->node, &err) < 0)
         log_error("%s", err.msg);
     if (member_active_configure_net(m, &err) < 0)
-        log_error("networks of running containers can't be taken over: %s", err.msg);
+        log_error("can't adopt the networks of running containers: %s", err.msg);
 }
 
 int member_open(struct member *m, const struct member_modules *modules, const char *wish,
@@ -126,9 +126,9 @@ int member_open(struct member *m, const struct member_modules *modules, const ch
         return r;
     sw_timer_start(&m->describe, DESCRIBE_MS);
     if (m->node != NULL)
-        find_itself(m, wish);
+        refresh_address(m, wish);
     if (m->node != NULL && m->files.sealed) {
-        m->node->manager = true; /* also in the middle of a demotion: its manager has the key */
+        m->node->manager = true; /* even during a demotion: the manager has the identity key */
         manager_process_start(m->manager, NULL, NULL);
     }
     return 0;
@@ -173,7 +173,7 @@ void member_free(struct member *m)
     sw_free(m);
 }
 
-/* ---- how it is ---- */
+/* ---- status ---- */
 
 void member_facts(const struct member *m, struct member_facts *out)
 {
@@ -197,14 +197,14 @@ bool member_manager_is_expected(const struct member *m, struct sw_err *err)
     const struct sw_err *trouble = manager_process_trouble(m->manager);
 
     if (trouble->code != 0)
-        (void)sw_err_set(err, SW_E_UNAVAILABLE, "the manager of this node does not run: %s",
+        (void)sw_err_set(err, SW_E_UNAVAILABLE, "the manager of this node is not running: %s",
                          trouble->msg);
-    /* It is started when the containers of an earlier run are known. */
+    /* The manager is started only after the existing containers have been adopted. */
     return trouble->code == 0 && !m->stopping &&
            (manager_process_is_wanted(m->manager) || !m->worker_ready);
 }
 
-/* ---- for the modules beside it ---- */
+/* ---- for the other modules ---- */
 
 struct session *member_session(const struct member *m)
 {
@@ -219,7 +219,7 @@ struct image_fetcher *member_fetcher(const struct member *m)
 int member_call(struct member *m, const struct sw_rpc_call *call, struct sw_err *err)
 {
     if (m->node == NULL || m->session == NULL)
-        return sw_err_set(err, SW_E_NOT_FOUND, "this node is in no swarm");
+        return sw_err_set(err, SW_E_NOT_FOUND, "this node is not part of a swarm");
     return session_call(m->session, call, err);
 }
 
@@ -252,7 +252,7 @@ void member_data_keys(struct member *m, const struct net_data_key *keys, size_t 
     }
     if (session_data_keys(m->session, n, list) < 0)
         log_error("no memory for the data plane's keys");
-    session_describe(m->session); /* the number of workers is known now */
+    session_describe(m->session); /* the number of data plane workers is known now */
 }
 
 void member_epoch_installed(struct member *m, uint64_t epoch)

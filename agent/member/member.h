@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
- * member.h - this node's membership in a swarm.
+ * member.h - this node's membership in a swarm: init, join, leave, unlock and restore.
  *
- * How it works. Images, containers and the local network serve without it. On top of that:
+ * Images, containers and local networks work without a membership. Its states are:
  *
- *   ALONE --init or join ordered--> ENTERING --identity kept--> IN --left--> LEAVING --> ALONE
- *     ^---------- failed: nothing is kept -----/
+ *   INACTIVE --init, join--> ENTERING --files saved--> IN --leave--> LEAVING --> INACTIVE
+ *      ^------ failure: nothing is kept ---/
  *
- * A member keeps identity.pb and node.pb; with them a restarted agent goes on as if nothing had
- * happened: containers, their network and, on managers, swarm-manager have lived on.
+ * A member stores identity.pb and node.pb. With them a restarted swarmd resumes where it stopped:
+ * the containers, their networks and swarm-manager have kept running.
  *
- * One loop thread. */
+ * Loop thread only. */
 #ifndef SWARM_AGENT_MEMBER_MEMBER_H
 #define SWARM_AGENT_MEMBER_MEMBER_H
 
@@ -32,7 +32,7 @@ struct uv_loop_s;
 struct worker;
 struct member; /* opaque */
 
-#define MEMBER_MANAGER_PORT 2377 /* where managers listen unless told otherwise */
+#define MEMBER_MANAGER_PORT 2377 /* default listen port of managers */
 #define MEMBER_PEER_PORT    7946
 
 enum member_state {
@@ -45,23 +45,23 @@ enum member_state {
 
 struct member_options { /* all borrowed */
     struct uv_loop_s *loop;
-    const char *state_dir;       /* identity.pb, node.pb and manager/ are in it */
-    const char *run_dir;         /* manager/ with its sockets */
-    const char *libexec_dir;     /* where swarm-manager is */
-    const char *manager_user;    /* whom it becomes; NULL or "": stays as swarmd is */
-    const char *visualizer_addr; /* "": none */
+    const char *state_dir;       /* contains identity.pb, node.pb and manager/ */
+    const char *run_dir;         /* contains manager/ with the manager's sockets */
+    const char *libexec_dir;     /* contains swarm-manager */
+    const char *manager_user;    /* user of swarm-manager; NULL or "": the same as swarmd */
+    const char *visualizer_addr; /* "": disabled */
     struct page_options page;
     const char *log_level;
     const char *hostname;
-    const char *const *labels; /* of the engine: "name=value" */
+    const char *const *labels; /* engine labels, "name=value" */
     size_t n_labels;
-    struct event_swarm *events; /* told whether there is a manager to listen to; NULL: nobody is */
-    /** on_manager_started() - the process swarm-manager, which lives on beside us. */
+    struct event_swarm *events; /* notified when the manager is started or ended; may be NULL */
+    /** on_manager_started() - swarm-manager has been spawned. It outlives swarmd. */
     void (*on_manager_started)(void *arg, int pid);
     void *arg;
 };
 
-/* What a member works with; borrowed until member_stop(). */
+/* The modules that a member uses; borrowed until member_stop(). */
 struct member_modules {
     struct image_store *images;
     struct net *net;
@@ -69,86 +69,97 @@ struct member_modules {
     struct volumes *volumes;
 };
 
-/** member_new() - read who this node is. Return: 0; SW_E_CORRUPT; -errno. */
+/** member_new() - load the membership files, if there are any. Release @out with member_free().
+ *
+ * Return: 0; SW_E_CORRUPT; -errno. */
 int member_new(struct member **out, const struct member_options *o, struct sw_err *err);
 /**
- * member_open() - with its modules at hand; before the worker takes over containers of earlier
- * @wish: address or interface to advertise from now on; NULL: as before, or where this machine has
- *        moved to (address_follow())
+ * member_open() - connect the other modules. Call it before the worker adopts existing containers.
+ * @wish: address or interface to advertise from now on; if NULL, the address changes only if the
+ *        machine has moved (see address_follow())
+ *
+ * Return: 0; -ENOMEM; the errors of page_setup().
  */
 int member_open(struct member *m, const struct member_modules *modules, const char *wish,
                 struct sw_err *err);
-/** member_go_on() - the containers of an earlier run are known: take part again, if it is one. */
+/** member_go_on() - the existing containers have been adopted: resume the membership, or start an
+ * init or join that was waiting. */
 void member_go_on(struct member *m);
-/** member_stop() - end this process' part; the manager lives on. */
+/** member_stop() - close the session and all connections. swarm-manager keeps running. */
 void member_stop(struct member *m);
 void member_free(struct member *m); /* after the loop has ended; NULL is legal */
 
-/* ---- orders ------------------------------------------------------------------------------------
- * One at a time, all or nothing. @body: as of POST /swarm/init and /swarm/join; borrowed. */
+/* ---- requests ----------------------------------------------------------------------------------
+ * One runs at a time, and it succeeds completely or changes nothing. @body is the body of
+ * POST /swarm/init or /swarm/join; borrowed. */
 
-/** The outcome, once, maybe inside the call. @node_id: of this node, NULL when it has left; @err:
- * NULL when all went well. Not called after member_stop(). */
+/** Called once with the result, possibly before the request function returns, but never after
+ * member_stop(). @node_id is this node's ID, or NULL after a leave or an error. @err is NULL on
+ * success. */
 typedef void member_answer(void *arg, const char *node_id, const struct sw_err *err);
 
 void member_init(struct member *m, const json_t *body, member_answer *answer, void *arg);
 void member_join(struct member *m, const json_t *body, member_answer *answer, void *arg);
 
 struct member_backup { /* all borrowed for the call */
-    const void *file;  /* common/crypto/backup.h */
+    const void *file;  /* format: common/crypto/backup.h */
     size_t len;
-    const char *key;            /* as text */
-    const char *advertise_addr; /* these three as for init; NULL: not given */
+    const char *key;            /* the backup's key in text form */
+    const char *advertise_addr; /* these three are as for init; NULL if not given */
     const char *listen_addr;
     const char *data_path_addr;
 };
-/** member_restore() - become the only manager of the swarm in @b. Blocks while @b is read. */
+/** member_restore() - become the only manager of the swarm that is saved in @b. Blocks while the
+ * backup is decrypted and copied. */
 void member_restore(struct member *m, const struct member_backup *b, member_answer *answer,
                     void *arg);
 
-/** member_unlock() - @text: the unlock key as typed. The answer has no node id. Errors:
- * SW_E_INVALID no key; SW_E_UNAUTHORIZED not this one; SW_E_CONFLICT not locked. */
+/** member_unlock() - unlock the manager with the key @text as the user entered it. The answer has
+ * no node ID. Its errors are SW_E_INVALID for a malformed key, SW_E_UNAUTHORIZED for a wrong key,
+ * and SW_E_CONFLICT if the swarm is not locked. */
 void member_unlock(struct member *m, const char *text, member_answer *answer, void *arg);
-/** member_leave() - @force: also when that costs the swarm a manager, or its state. */
+/** member_leave() - leave the swarm. A manager needs @force, because its state is erased. */
 void member_leave(struct member *m, bool force, member_answer *answer, void *arg);
 
-/* ---- how it is ------------------------------------------------------------------------------- */
+/* ---- status ---------------------------------------------------------------------------------- */
 
-/* Strings are borrowed until the loop's next turn. */
+/* A snapshot of the membership. Strings are borrowed until the next iteration of the loop. */
 struct member_facts {
     enum member_state state;
-    bool belongs; /* it is part of a swarm, also while it is still starting as such */
-    bool manager; /* and a manager belongs here */
-    bool locked;  /* which waits for the unlock key */
-    /* A worker without a session: it may look for managers where none is now. */
+    bool belongs; /* the node is in a swarm, even if it is still starting */
+    bool manager; /* it has the manager role */
+    bool locked;  /* its manager waits for the unlock key */
+    /* It is a worker without a session. The manager addresses that it knows may be outdated. */
     bool stranded;
-    const char *trouble; /* "": none */
-    /* Those of a node that belongs: */
+    const char *trouble; /* the current error; "" if there is none */
+    /* Valid only if @belongs is set: */
     char id[SW_ID_CHARS + 1];
-    char host[256]; /* the address it advertises */
+    char host[256]; /* the advertise address */
     const char *const *managers;
     size_t n_managers;
-    const char *manager_socket; /* of the manager's API; NULL: none belongs here, or it is locked */
+    const char *manager_socket; /* the manager's API socket; NULL on a worker or if locked */
 };
 void member_facts(const struct member *m, struct member_facts *out);
-/** member_manager_is_expected() - it does not listen: will it soon? Return: false; @err may say why
- * not. */
+/** member_manager_is_expected() - true if the manager, whose socket does not answer, is expected to
+ * listen soon. If it failed to start, @err is set to the reason. */
 bool member_manager_is_expected(const struct member *m, struct sw_err *err);
 
-/* ---- for the modules beside it --------------------------------------------------------------- */
+/* ---- for the other modules ------------------------------------------------------------------- */
 
 /** member_session() - NULL before member_open() and after member_stop(). */
 struct session *member_session(const struct member *m);
-/** member_call() - one call of the leader. Return: as session_call(); SW_E_NOT_FOUND: this node is
- * in no swarm. */
+/** member_call() - send one RPC to the leader.
+ *
+ * Return: as session_call(); SW_E_NOT_FOUND if this node is not in a swarm. */
 int member_call(struct member *m, const struct sw_rpc_call *call, struct sw_err *err);
-/** member_fetcher() - images of other nodes; NULL: takes no part in a swarm now. */
+/** member_fetcher() - the client that fetches images from other nodes; borrowed. NULL unless the
+ * membership is active. */
 struct image_fetcher *member_fetcher(const struct member *m);
-/** member_describe() - something about this node has changed: tell the managers. */
+/** member_describe() - send the managers a new description of this node after a change. */
 void member_describe(struct member *m);
-/** member_data_keys() - swarm-netd made new start keys: sign them, tell the managers. */
+/** member_data_keys() - sign the new start keys of swarm-netd and send them to the managers. */
 void member_data_keys(struct member *m, const struct net_data_key *keys, size_t n);
-/** member_epoch_installed() - net_callbacks.on_epoch_installed */
+/** member_epoch_installed() - tell the leader that the data plane has the keys of @epoch. */
 void member_epoch_installed(struct member *m, uint64_t epoch);
 
 #endif

@@ -1,16 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0
- * member_priv.h - shared by the files of agent/member. Each uses only what stands below it:
+ * member_priv.h - state shared by the files of agent/member. A file calls only those below it:
  *
- *   member.c                          built, opened, ended
- *   restore.c                         init, from a backup
- *   init_join.c  leave.c  lock.c          orders
- *   force_new_cluster.c  bootstrap.c  withdraw.c  parts of them
- *   active.c                            as a member: session, peers
- *   renew.c  peers.c                  certificate; who is heard
- *   promote.c                         this node's manager
- *   describe.c  request.c
+ *   member.c                                      start, stop, status
+ *   restore.c                                     init from a backup
+ *   init_join.c  leave.c  lock.c                  requests
+ *   force_new_cluster.c  bootstrap.c  withdraw.c  steps of requests
+ *   active.c                                      session and peer port
+ *   renew.c  peers.c                              certificate renewal; peer authorization
+ *   promote.c                                     promotion and demotion
+ *   describe.c  request.c                         node description; the pending request
  *
- * The other files know nothing of struct member. */
+ * The other files do not use struct member. */
 #ifndef SWARM_AGENT_MEMBER_MEMBER_PRIV_H
 #define SWARM_AGENT_MEMBER_MEMBER_PRIV_H
 
@@ -30,16 +30,16 @@
 #include "common/rpc/rpc.h"
 #include "swarm/v1/local.pb-c.h"
 
-/* The order under way: init, join or leave. */
+/* The request in progress: init, join, leave, unlock or restore. */
 struct member_request {
-    member_answer *answer; /* NULL: nobody waits */
+    member_answer *answer; /* NULL if there is no request */
     void *answer_arg;
     struct sw_timer limit;
-    /* What comes next when its limit has passed, or a session is up before. NULL: the answer is
-     * this node's id, if it is a member by then. */
+    /* Called when @limit expires, or when a session comes up before that. If NULL, the request is
+     * answered with the node's ID, provided that the node is a member by then. */
     void (*late)(struct member *m);
     void (*up)(struct member *m);
-    /* Set while it waits for the worker. */
+    /* Set while the request waits for the worker to adopt the existing containers. */
     int (*begin)(struct member *m, const json_t *body, struct sw_err *err);
     json_t *body;
 
@@ -49,9 +49,9 @@ struct member_request {
     char **remotes;
     size_t n_remotes, next_remote;
     char *token;
-    bool vouches; /* the remotes are managers of this swarm, says the user */
+    bool vouches; /* the user named @remotes as managers, so the node list is not checked */
 
-    struct sw_err why; /* it is refused, while the withdrawal is under way */
+    struct sw_err why; /* the error to answer with when the withdrawal has finished */
     struct ask *withdrawal;
     void (*withdrawn)(struct member *m);
 };
@@ -61,113 +61,129 @@ struct member {
     struct member_modules with;
     char manager_socket[600];
     enum member_state state;
-    struct sw_err trouble; /* why the membership is in trouble */
+    struct sw_err trouble; /* the current error, shown by "docker info" */
     bool stopping;
     bool worker_ready;
-    bool seal_unsaved; /* files' seal has changed, identity.pb not yet */
+    bool seal_unsaved; /* identity.pb must be rewritten, because autolock has changed */
 
     struct member_files files;
-    struct sw_identity *identity; /* NULL: alone, or sealed */
-    Swarm__V1__NodeFile *node;    /* NULL: alone */
+    struct sw_identity *identity; /* NULL outside a swarm, or while sealed */
+    Swarm__V1__NodeFile *node;    /* NULL outside a swarm */
     struct manager_process *manager;
-    struct sw_timer rejoin; /* its manager could not be started: again */
+    struct sw_timer rejoin; /* retries a failed start of the manager */
 
     struct session *session;
     struct sw_rpc_method session_methods[1];
-    bool networks_complete; /* the next message of the session lists every network */
+    bool networks_complete; /* the next complete session message lists every network */
     struct image_fetcher *fetcher;
-    struct sw_rpc_server *peers; /* 7946 */
+    struct sw_rpc_server *peers; /* server on the peer port, 7946 by default */
     struct sw_rpc_method peer_methods[IMAGE_PEER_METHODS + 1];
-    Swarm__V1__NodeList *node_list; /* NULL: not told since this process began */
-    bool rosterless;                /* the leader is of a build that tells none */
-    struct sw_timer resume;         /* member_active_resume() failed: again */
-    struct sw_timer describe;       /* it looks at itself from time to time */
+    Swarm__V1__NodeList *node_list; /* NULL until the leader has sent one */
+    bool rosterless;                /* the leader is an earlier version that sends no node list */
+    struct sw_timer resume;         /* retries member_active_resume() */
+    struct sw_timer describe;       /* sends the node's description periodically */
 
     struct sw_timer renew;
-    int64_t renew_at_ns; /* wall clock: its certificate is due */
+    int64_t renew_at_ns; /* wall clock time at which to renew the certificate */
     bool renewing;
-    bool renew_pauses;         /* the last answer was of no use: not again before the timer */
-    bool keeps_keys;           /* new ones could not be saved: the next try is with the old */
-    struct sw_identity *fresh; /* the keys that a certificate is asked for */
-    struct ask *renewal;       /* without a session */
+    bool renew_pauses; /* the last reply was unusable: wait for the timer before a retry */
+    bool keeps_keys;   /* new keys could not be saved: the next renewal reuses the old ones */
+    struct sw_identity *fresh; /* new keys for which a certificate has been requested */
+    struct ask *renewal;       /* a renewal in progress without a session */
 
     struct member_request member_request;
-    struct restore *restore; /* NULL: the order is none */
+    struct restore *restore; /* NULL unless the request is a restore */
 };
 
-/* ---- request.c: one at a time ---- */
+/* ---- request.c: the request in progress ---- */
 
-/** member_request_take() - @answer is owed from now on. Its limit does not run yet. */
+/** member_request_take() - make @answer the pending request, without starting its timeout.
+ *
+ * Return: 0; < 0, and the caller must still answer. */
 int member_request_take(struct member *m, member_answer *answer, void *arg, struct sw_err *err);
-/** member_request_wait() - @answer gets this node's id as soon as it has a session, or after a while
- * without. Return: 0, < 0: it is the caller's still. */
+/** member_request_wait() - like member_request_take(), and answer with the node's ID when a session
+ * is up or after a timeout. */
 int member_request_wait(struct member *m, member_answer *answer, void *arg, struct sw_err *err);
-/** member_request_continue() - it is a member now: the answer waits for the first session, so that `node ls` is
- * right. */
+/** member_request_continue() - the node has become a member. Delay the answer until the first
+ * session or a timeout, so that a following `node ls` shows the node as ready. */
 void member_request_continue(struct member *m);
 void member_request_session_up(struct member *m);
-/** member_request_end() - forget it, then answer as of member_answer. */
+/** member_request_end() - clear the request, then call its member_answer. */
 void member_request_end(struct member *m, const char *node_id, const struct sw_err *err);
-void member_request_clear(struct member *m); /* without an answer */
+void member_request_clear(struct member *m); /* does not answer */
 
 /* ---- describe.c ---- */
 
-/** describe_node() - session_options.describe; @arg: the member. */
+/** describe_node() - implements session_options.describe; @arg is the member.
+ *
+ * Return: the description, to be released with pb_free(); NULL if out of memory. */
 Swarm__V1__NodeDescription *describe_node(void *arg);
 
-/* ---- promote.c: this node's manager ---- */
+/* ---- promote.c: promotion and demotion ---- */
 
+/** promote_setup() - build the setup message for swarm-manager. Release @out with pb_free(). */
 int promote_setup(struct member *m, Swarm__V1__ManagerSetup__Mode mode,
                   Swarm__V1__ManagerSetup **out, struct sw_err *err);
-/** promote_follow() - what the certificate says this node must be: start or end its manager. */
+/** promote_follow() - start or end the manager according to the role in the certificate. */
 void promote_follow(struct member *m);
-/** promote_again() - this node must have a manager: start it, join if it never did. */
+/** promote_again() - retry a failed start of the manager, which joins Raft if it has not yet. */
 void promote_again(void *arg);
 
 /* ---- renew.c: the node's certificate ---- */
 
+/** renew_set_identity() - replace the node's identity. Takes the reference to @id; may be NULL. */
 void renew_set_identity(struct member *m, struct sw_identity *id);
-/** renew_in_time() - from now on, and at once when it is not valid now. */
+/** renew_in_time() - schedule the renewal; it starts at once if the certificate is not valid
+ * now. */
 void renew_in_time(struct member *m);
-void renew_look(void *arg); /* callback of member.renew */
+void renew_look(void *arg); /* callback of the timer member.renew */
 void renew_now(struct member *m);
 void renew_stop(struct member *m);
-/** renew_take_roots() - trust what the leader says, as far as it follows from what is trusted. */
+/** renew_take_roots() - trust the root CAs that the leader sent, if they descend from a root that
+ * is already trusted. */
 void renew_take_roots(struct member *m, const Swarm__V1__SessionInfo *i);
-/** renew_sign_data_key() - into the room that @key has; @arg: the member. Return: 0, -ENOMEM. */
+/** renew_sign_data_key() - sign @key into its signature buffer, which the caller provides. @arg is
+ * the member. Return: 0; -ENOMEM. */
 int renew_sign_data_key(void *arg, Swarm__V1__NodeDataKey *key);
 
-/* ---- peers.c: which other nodes are heard ---- */
+/* ---- peers.c: authorization of other nodes ---- */
 
-/** peers_take() - @node_list: copied; NULL: the leader tells none. Who is not on it is cut off. */
+/** peers_take() - store a copy of @node_list and disconnect the peers that are not on it. NULL
+ * means that the leader is too old to send a list. */
 void peers_take(struct member *m, const Swarm__V1__NodeList *node_list);
 void peers_forget(struct member *m);
-/** peers_verify() - sw_rpc_listen.verify of port 7946; @arg: the member. */
+/** peers_verify() - implements sw_rpc_listen.verify for the peer port; @arg is the member. */
 int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err);
-/** peers_verify_manager() - session_options.verify. */
+/** peers_verify_manager() - implements session_options.verify. */
 int peers_verify_manager(void *arg, const struct sw_rpc_peer *peer, struct sw_err *err);
 
-/* ---- active.c: as a member ---- */
+/* ---- active.c: the node while it is in a swarm ---- */
 
 int member_active_new_session(struct member *m, struct sw_err *err);
+/** member_active_begin() - open the peer port, start the session and enter MEMBER_IN. After an
+ * error nothing is left running. */
 int member_active_begin(struct member *m, struct sw_err *err);
-/** member_active_resume() - after a restart; tries until it succeeds or the node leaves. */
+/** member_active_resume() - member_active_begin() after a restart, retried until it succeeds or the
+ * node leaves. */
 void member_active_resume(void *arg);
-/** member_active_listen() - the part of it that others can be in the way of. */
+/** member_active_listen() - open the peer port, unless it is open. It is a separate step so that a
+ * join can fail early if the port is in use. */
 int member_active_listen(struct member *m, struct sw_err *err);
-/** member_active_configure_net() - who we are; before containers of an earlier run are taken over. */
+/** member_active_configure_net() - give agent/net the node's ID and data path address. It needs
+ * them before existing containers are adopted. */
 int member_active_configure_net(struct member *m, struct sw_err *err);
 void member_active_end(struct member *m);
 bool member_active_belongs(const struct member *m);     /* member_facts.belongs */
 bool member_active_is_stranded(const struct member *m); /* member_facts.stranded */
-/** member_active_node_id() - of a node that belongs, also while its identity is sealed. */
+/** member_active_node_id() - the ID of a node that is in a swarm, even if its identity is
+ * sealed. */
 const struct sw_id *member_active_node_id(const struct member *m);
 
 /* ---- bootstrap.c: the first node ---- */
 
 int bootstrap_availability(const json_t *body, Swarm__V1__NodeAvailability *out,
                            struct sw_err *err);
-/** bootstrap_cluster() - a new root; this node certifies itself, as the first of its cluster. */
+/** bootstrap_cluster() - create the root CA in @root and issue this node's manager certificate. */
 int bootstrap_cluster(struct member *m, const json_t *body, struct sw_root_key *root,
                       struct sw_err *err);
 int bootstrap_fill(struct member *m, const json_t *body, const struct sw_root_key *root,
@@ -175,46 +191,49 @@ int bootstrap_fill(struct member *m, const json_t *body, const struct sw_root_ke
 
 /* ---- withdraw.c ---- */
 
-/** withdraw() - this node was admitted and can't go on: take its record back from the cluster.
- * Takes
- * @m's identity and managers as they are. @done: once, later or at once, whatever came of it. */
+/** withdraw() - remove this node's record from the cluster after a failed join, using the current
+ * identity and manager list of @m. @done is called once whatever the result, possibly before the
+ * function returns. */
 void withdraw(struct member *m, void (*done)(struct member *m));
-void withdraw_cancel(struct member *m); /* @done is not called; also when there is none */
+void withdraw_cancel(struct member *m); /* @done is not called; a no-op without a withdrawal */
 
-/* ---- force_new_cluster.c: a swarm that lost most of its managers ---- */
+/* ---- force_new_cluster.c: recovery from lost quorum ---- */
 
-/** force_new_cluster_start() - `swarm init --force-new-cluster` on a node that belongs to one. */
+/** force_new_cluster_start() - handle `swarm init --force-new-cluster` on a member. */
 void force_new_cluster_start(struct member *m, const json_t *body, member_answer *answer,
                              void *arg);
 
 /* ---- lock.c: autolock ---- */
 
 bool lock_is_closed(const struct member *m); /* member_facts.locked */
-/** lock_is_certain() - it is closed, and not just until a manager that lived on has answered. */
+/** lock_is_certain() - true if the node is known to be locked. lock_is_closed() is also true after
+ * a restart of swarmd, until a manager that is still unlocked has sent the identity key. */
 bool lock_is_certain(const struct member *m);
-/** lock_save() - seal or unseal identity.pb, and replace exposed keys, if that is due. */
+/** lock_save() - seal or unseal identity.pb if autolock has changed, and replace exposed keys. */
 void lock_save(struct member *m);
-/* For manager_process_options; @arg: the member. */
+/* Callbacks for manager_process_options; @arg is the member. */
 void lock_on_open(void *arg, const Swarm__V1__ManagerLocalStatus *st);
 void lock_on_erase(void *arg);
 void lock_answer(void *arg, const struct sw_err *err);
 
 /* ---- init_join.c ---- */
 
-/** enter_check() - Return: 0; SW_E_UNAVAILABLE: it is in a swarm, or on its way in or out. */
+/** enter_check() - Return: 0; SW_E_UNAVAILABLE if the node is in a swarm, joining or leaving. */
 int enter_check(const struct member *m, struct sw_err *err);
-/** enter_begin() - take the order. @how: at once, or when containers of an earlier run are known. */
+/** enter_begin() - accept an init, join or restore. @how runs at once, or as soon as the existing
+ * containers have been adopted. */
 void enter_begin(struct member *m, const json_t *body, member_answer *answer, void *arg,
                  int (*how)(struct member *m, const json_t *body, struct sw_err *err));
-/** enter_as_first() - make m->node that of a swarm's only manager, at the addresses in @body. */
+/** enter_as_first() - create m->node for a swarm's only manager, with the addresses in @body. */
 int enter_as_first(struct member *m, const json_t *body, struct sw_err *err);
-/** enter_start_first() - start that manager; the order ends by itself. @setup: owned. */
+/** enter_start_first() - start that manager and complete the request when it runs. Takes ownership
+ * of @setup. */
 void enter_start_first(struct member *m, Swarm__V1__ManagerSetup *setup);
-/** enter_ready() - the worker is ready: an order that waited for it goes on. */
+/** enter_ready() - the worker is ready: run the request that was waiting for it, if any. */
 void enter_ready(struct member *m);
 
 /* ---- restore.c ---- */
 
-void restore_clear(struct member *m); /* also what a crash has left */
+void restore_clear(struct member *m); /* also removes a copy of a backup left by a crash */
 
 #endif

@@ -13,16 +13,16 @@
 #define FILE_MAX   4096
 #define DIGITS     "0123456789"
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ.-_" DIGITS
-#define BETWEEN    ", \t"
+#define SEPARATORS ", \t"
 
 static int add_hosts(Swarm__V1__VisualizerSetup *s, const char *list, struct sw_err *err)
 {
-    for (const char *p = list + strspn(list, BETWEEN); *p != '\0'; p += strspn(p, BETWEEN)) {
+    for (const char *p = list + strspn(list, SEPARATORS); *p != '\0'; p += strspn(p, SEPARATORS)) {
         size_t len = *p == '*' ? 1 : strspn(p, NAME_CHARS);
         size_t port = p[len] == ':' ? 1 + strspn(p + len + 1, DIGITS) : 0;
         char *name;
 
-        if (len == 0 || len + port != strcspn(p, BETWEEN))
+        if (len == 0 || len + port != strcspn(p, SEPARATORS))
             return sw_err_set(err, SW_E_INVALID,
                               "--visualizer-host \"%s\": give a name such as swarm.example.com, "
                               "or * for any",
@@ -30,13 +30,15 @@ static int add_hosts(Swarm__V1__VisualizerSetup *s, const char *list, struct sw_
         name = sw_asprintf("%.*s", (int)len, p);
         if (name == NULL || pb_add(&s->n_hosts, &s->hosts, name) < 0) {
             sw_free(name);
-            return sw_err_set(err, -ENOMEM, "set up the page");
+            return sw_err_set(err, -ENOMEM, "set up the visualizer");
         }
         p += len + port;
     }
     return 0;
 }
 
+/* The password is the only line that is neither empty nor a comment. If the file has just one line
+ * and it begins with '#', that line is the password. */
 static int read_password(Swarm__V1__VisualizerSetup *s, const char *path, struct sw_err *err)
 {
     SW_CLEANUP(sw_secret_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -61,7 +63,8 @@ static int read_password(Swarm__V1__VisualizerSetup *s, const char *path, struct
         if (*line == '\0' || *line == '#')
             continue;
         if (*password != '\0')
-            return sw_err_set(err, SW_E_INVALID, "line %u: only the password may be in it", n);
+            return sw_err_set(err, SW_E_INVALID, "line %u: only the password may be in the file",
+                              n);
         if (!sw_text_is_utf8(line))
             return sw_err_set(err, SW_E_INVALID, "line %u: " SW_TEXT_NOT_UTF8, n);
         password = line;
@@ -83,7 +86,7 @@ int page_setup(Swarm__V1__VisualizerSetup **out, const struct page_options *o, s
     Swarm__V1__VisualizerSetup *s = pb_new(&swarm__v1__visualizer_setup__descriptor);
 
     if (s == NULL)
-        return sw_err_set(err, -ENOMEM, "set up the page");
+        return sw_err_set(err, -ENOMEM, "set up the visualizer");
     s->output = o->output;
     for (size_t i = 0; i < o->n_hosts; i++) {
         if (add_hosts(s, o->hosts[i], err) < 0)

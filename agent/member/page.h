@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * page.h - swarmd's options for the page, as its manager is told them. The manager cannot read the
- * password's file: it is not root. */
+ * page.h - turn the --visualizer-* options of swarmd into a message for swarm-manager. swarmd reads
+ * the password file, because the manager does not run as root. */
 #ifndef SWARM_AGENT_MEMBER_PAGE_H
 #define SWARM_AGENT_MEMBER_PAGE_H
 
@@ -15,16 +15,17 @@
 
 struct page_options { /* all borrowed */
     bool output;
-    const char *const *hosts; /* each one name or several with commas; a port does not count */
+    const char *const *hosts; /* each is a comma-separated list of names; ports are ignored */
     size_t n_hosts;
     const char *password_file; /* NULL or "": no password */
 };
 
 /**
- * page_setup() - check the options and read the password
- * @out: returned, pb_free()
+ * page_setup() - validate the options and read the password file
+ * @out: returned; release with pb_free()
  *
- * Return: 0; SW_E_INVALID, naming option and cause; errno of reading the file; -ENOMEM.
+ * Return: 0; SW_E_INVALID, with the option and the cause in the message; -errno if the file cannot
+ * be read; -ENOMEM.
  */
 int page_setup(Swarm__V1__VisualizerSetup **out, const struct page_options *o, struct sw_err *err);
 

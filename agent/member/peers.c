@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * peers.c - which other nodes this one listens to: those on the leader's roster.
+ * peers.c - authorize other nodes against the leader's node list.
  *
- * A node that was away may know none of today's managers. So a manager that is not on the roster
- * may still say where the managers are, and lead the session, unless it is known to be removed.
- * That much is kept on disk; the rest comes with each session.
+ * A node that was down for long may know none of the current managers. An unlisted manager may
+ * therefore announce the managers' addresses and serve the session, unless it is known to have been
+ * removed. Only the IDs of removed nodes are stored on disk; the full list comes with each session.
  *
- * A manager with a key that has ended counts as not on the roster: it may have been restored from a
- * backup. Whoever else has a manager's old state has the root's key too, until that is rotated. */
+ * A manager whose key has been replaced is treated as unlisted rather than revoked, because it may
+ * have been restored from a backup. This gives an attacker nothing: anyone who has a manager's old
+ * state also has the root CA's key, until that is rotated. */
 #include "agent/member/files.h"
 #include "agent/member/member_priv.h"
 #include "common/log/log.h"
@@ -35,7 +36,7 @@ int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)
         return 0;
     if (peer->role != SW_ROLE_MANAGER)
         return sw_node_list_not_member(peer, err);
-    peer->kind = SW_RPC_ANONYMOUS; /* good for METHOD_RALLY alone */
+    peer->kind = SW_RPC_ANONYMOUS; /* allows only METHOD_RALLY, the leader's announcement */
     return 0;
 }
 
@@ -44,16 +45,18 @@ int peers_verify_manager(void *arg, const struct sw_rpc_peer *peer, struct sw_er
     const struct member *m = arg;
     struct sw_rpc_peer now = *peer;
 
-    /* "swarm join ADDRESS" vouches for it: it may be a manager's backup from before its removal. */
+    /* The user named this manager in "swarm join ADDRESS". It may have been restored from a backup
+     * made before its removal. */
     if (m->member_request.vouches)
         return 0;
     if (look_up(arg, &now, err) < 0 || now.role != SW_ROLE_MANAGER)
-        return sw_err_set(err, SW_E_UNAVAILABLE, "%s is no manager any more", peer->address);
+        return sw_err_set(err, SW_E_UNAVAILABLE, "%s is no longer a manager", peer->address);
     return 0;
 }
 
-/* A member that has renewed its key goes on with the image that it is fetching. */
-static void judge(struct sw_rpc_conn *conn, void *arg)
+/* Close @conn if its node is no longer listed. The key is not checked, so that an image transfer
+ * survives a renewal of the peer's key. */
+static void disconnect_if_unlisted(struct sw_rpc_conn *conn, void *arg)
 {
     const struct member *m = arg;
     struct sw_err why;
@@ -64,7 +67,7 @@ static void judge(struct sw_rpc_conn *conn, void *arg)
     sw_rpc_conn_fail(conn, &why);
 }
 
-static void keep_removed(struct member *m)
+static void save_removed(struct member *m)
 {
     Swarm__V1__NodeList removed = SWARM__V1__NODE_LIST__INIT;
     Swarm__V1__NodeList *copy;
@@ -76,7 +79,7 @@ static void keep_removed(struct member *m)
         return;
     copy = pb_clone(&removed);
     if (copy == NULL)
-        return; /* with the next roster */
+        return; /* retried with the next node list */
     pb_free(m->node->revoked);
     m->node->revoked = copy;
     if (member_files_save(&m->files, m->identity, m->node, &err) < 0)
@@ -89,11 +92,11 @@ void peers_take(struct member *m, const Swarm__V1__NodeList *node_list)
     m->rosterless = node_list == NULL;
     if (node_list == NULL)
         return;
-    m->node_list = pb_clone(node_list); /* without memory nobody is on it */
+    m->node_list = pb_clone(node_list); /* if out of memory, every node is treated as unlisted */
     if (m->node_list != NULL)
-        keep_removed(m);
+        save_removed(m);
     if (m->peers != NULL)
-        sw_rpc_server_each(m->peers, judge, m);
+        sw_rpc_server_each(m->peers, disconnect_if_unlisted, m);
 }
 
 void peers_forget(struct member *m)

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * promote.c - this node's manager: what it is told at its start, and when there must be one. */
+ * promote.c - promotion and demotion: build the setup for swarm-manager, and start or end it when
+ * the node's role changes. */
 #include <errno.h>
 #include <string.h>
 

@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0
- * renew.c - the node's certificate: a new one in time, and when it is too late, too.
+ * renew.c - renew the node's certificate before or after it expires, and follow root CA rotations.
  *
- * As a rule the session carries the request. A node that was switched off until its certificate
- * ended has none, and gets none: it asks the managers directly, which know it as a member
- * (manager/daemon/manager_members.h). The same for a certificate that is not valid yet, as the clock of
- * whoever issued it was ahead. Clocks are set while we run: the time is looked at again and again.
+ * The request normally goes through the session. A node that was off until its certificate expired
+ * cannot open a session, so it calls the managers directly, and they recognize it as a member
+ * (manager/daemon/manager_members.h). The same applies to a certificate that is not valid yet
+ * because the issuer's clock was ahead. The wall clock can be set at any time, so it is polled.
  *
- * Each certificate is for new keys, whose first use ends the old ones (manager/ca/cert_status.h). So
- * they are on disk before they are used; a node that can't write keeps the keys it has.
- */
+ * Each renewal certifies new keys, and their first use revokes the old ones
+ * (manager/ca/cert_status.h). They must therefore be on disk before they are used. A node that
+ * cannot write to its disk keeps its old keys. */
 #include <string.h>
 
 #include "agent/member/files.h"
@@ -19,8 +19,8 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define LOOK_MS    20000
-#define AGAIN_MS   5000
+#define CHECK_MS   20000
+#define RETRY_MS   5000
 #define REFUSED_MS 60000
 #define ASK_MS     10000
 #define ROUND_MS   1000
@@ -47,14 +47,14 @@ void renew_look(void *arg)
         renew_now(m);
     else
         sw_timer_start(&m->renew,
-                       (uint64_t)SW_MIN((m->renew_at_ns - now) / SW_NS_PER_MS + 1, LOOK_MS));
+                       (uint64_t)SW_MIN((m->renew_at_ns - now) / SW_NS_PER_MS + 1, CHECK_MS));
 }
 
 void renew_in_time(struct member *m)
 {
     m->renew_at_ns = sw_cert_renew_at(&m->identity->cert, sw_random_unit());
     if (!sw_cert_is_current(&m->identity->cert, sw_now_ns()))
-        log_warn("the certificate of this node is not valid now: asking for a new one");
+        log_warn("the certificate of this node is not valid now: requesting a new one");
     sw_timer_start(&m->renew, 0);
 }
 
@@ -64,7 +64,7 @@ static int follow(const struct member *m, const struct sw_trust_offer *offer, st
     return sw_trust_follow(out, m->identity->roots, m->identity->n_roots, offer, err);
 }
 
-static bool trusts_just(const struct sw_identity *id, const struct sw_trust *t)
+static bool has_same_trust(const struct sw_identity *id, const struct sw_trust *t)
 {
     return id->n_roots == t->n_roots && id->succession.len == t->succession.len &&
            memcmp(id->roots[0].digest, t->roots[0].digest, SW_SHA256_BYTES) == 0 &&
@@ -78,8 +78,9 @@ void renew_take_roots(struct member *m, const Swarm__V1__SessionInfo *i)
     struct sw_trust trust;
     struct sw_err err;
 
-    /* Roots that did not issue this node's certificate come with its next one. */
-    if (follow(m, &offer, &trust, &err) < 0 || trusts_just(m->identity, &trust) ||
+    /* If the offered roots did not issue the current certificate, they are adopted with the next
+     * one. */
+    if (follow(m, &offer, &trust, &err) < 0 || has_same_trust(m->identity, &trust) ||
         sw_identity_certify(&id, m->identity, &m->identity->cert, &trust, &err) < 0)
         return;
     log_info("trusted roots changed count=%zu", trust.n_roots);
@@ -90,8 +91,9 @@ void renew_take_roots(struct member *m, const Swarm__V1__SessionInfo *i)
     session_describe(m->session);
 }
 
-/* Whoever answered: the certificate proves itself by a root that follows from ours. */
-static int take_certificate(struct member *m, const Swarm__V1__JoinReply *r, struct sw_err *err)
+/* The sender of the reply need not be trusted: the certificate must be signed by a root that
+ * descends from one that this node already trusts. */
+static int install_certificate(struct member *m, const Swarm__V1__JoinReply *r, struct sw_err *err)
 {
     SW_CLEANUP(sw_identity_unref_ptr) struct sw_identity *id = NULL;
     const struct sw_trust_offer offer = { r->n_roots, r->roots, r->succession };
@@ -143,26 +145,28 @@ static void on_renewed(const uint8_t *bytes, size_t len, const struct sw_err *er
     if (err != NULL)
         local = *err;
     else if (pb_unpack(&swarm__v1__join_reply__descriptor, bytes, len, &r, &local) == 0)
-        (void)take_certificate(m, r, &local);
+        (void)install_certificate(m, r, &local);
     sw_identity_unref(sw_steal(m->fresh));
     m->renew_pauses = local.code != 0 && r != NULL;
     if (local.code != 0) {
         log_warn("certificate not renewed: %s", local.msg);
         if (!sw_cert_is_current(&m->identity->cert, sw_now_ns()))
             m->trouble = local;
-        /* One that is refused here, as clocks differ, was written into the managers' log. */
-        sw_timer_start(&m->renew, r != NULL && !m->keeps_keys ? REFUSED_MS : AGAIN_MS);
+        /* A certificate that this node rejects, for example because of clock skew, has cost an
+         * entry in the Raft log, so the retry comes later. */
+        sw_timer_start(&m->renew, r != NULL && !m->keeps_keys ? REFUSED_MS : RETRY_MS);
         return;
     }
     log_info("certificate renewed role=%s serial=%llu", sw_role_name(m->identity->cert.role),
              (unsigned long long)m->identity->cert.serial);
     manager_process_set_identity(m->manager);
     m->renew_at_ns = sw_cert_renew_at(&m->identity->cert, sw_random_unit());
-    sw_timer_start(&m->renew, LOOK_MS); /* not at once: where clocks disagree it may be due again */
+    /* not at once: with clock skew it may already be due again */
+    sw_timer_start(&m->renew, CHECK_MS);
     promote_follow(m);
     if (session_sign_keys(m->session, renew_sign_data_key, m) < 0)
         log_error("no memory for the data plane's keys");
-    session_renew(m->session); /* the leader knows us by the new one from now on */
+    session_renew(m->session); /* reconnect with the new certificate */
 }
 
 static void on_asked(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
@@ -171,8 +175,8 @@ static void on_asked(const uint8_t *bytes, size_t len, const struct sw_err *err,
     on_renewed(bytes, len, err, arg);
 }
 
-/* Also when the managers' own certificates have ended: what comes back is signed by a root that
- * this node knows, or refused. */
+/* Renew without a session. This accepts managers whose own certificates have expired, which is safe
+ * because install_certificate() verifies the reply against the trusted roots. */
 static int ask_managers(struct member *m, const ProtobufCMessage *req, struct sw_err *err)
 {
     struct ask_options o = { .loop = m->o.loop,
@@ -189,8 +193,8 @@ static int ask_managers(struct member *m, const ProtobufCMessage *req, struct sw
     return ask_start(&m->renewal, &o, err);
 }
 
-/* @out->data: has room for a request. */
-static int wish_fresh(struct member *m, ProtobufCBinaryData *out, struct sw_err *err)
+/* Write a certificate request for new keys to @out->data, which has SW_CERT_REQUEST_MAX bytes. */
+static int make_fresh_request(struct member *m, ProtobufCBinaryData *out, struct sw_err *err)
 {
     if (m->fresh == NULL && sw_identity_new(&m->fresh, err) < 0)
         return err->code;
@@ -212,18 +216,18 @@ void renew_now(struct member *m)
 
     if (m->state != MEMBER_IN || m->renewing || m->renew_pauses)
         return;
-    m->renew_at_ns = 0; /* due until it succeeds */
+    m->renew_at_ns = 0; /* stays due until a renewal succeeds */
     req.fresh.data = fresh;
     req.request.data = wish;
     r = sw_cert_request_make(&m->identity->sign, &m->identity->dh, wish, &req.request.len, &err);
     if (r == 0 && !m->keeps_keys)
-        r = wish_fresh(m, &req.fresh, &err);
+        r = make_fresh_request(m, &req.fresh, &err);
     if (r == 0)
         r = session_is_up(m->session) ? session_call(m->session, &call, &err)
                                       : ask_managers(m, &req.base, &err);
     m->renewing = r == 0;
     if (r < 0)
-        sw_timer_start(&m->renew, AGAIN_MS);
+        sw_timer_start(&m->renew, RETRY_MS);
 }
 
 void renew_stop(struct member *m)

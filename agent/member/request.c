@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * request.c - what every order has: whom to answer, and until when that can wait. */
+ * request.c - the one request in progress (init, join, leave, unlock): its callback and timeout. */
 #include <string.h>
 
 #include "agent/member/member_priv.h"
@@ -64,7 +64,7 @@ static void on_limit(void *arg)
     if (m->member_request.late != NULL)
         m->member_request.late(m);
     else
-        end_as_member(m); /* though without session yet: it goes on trying */
+        end_as_member(m); /* there is no session yet, but the node keeps trying */
 }
 
 void member_request_session_up(struct member *m)

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * restore.c - a node that is in no swarm takes the place of the manager that wrote a backup.
+ * restore.c - restore a backup: a node outside any swarm replaces the manager that wrote it.
  *
- * As init (init_join.c), with identity and state from the backup. It is opened here first, so that a
- * wrong file or key changes nothing. swarm-manager reads it from a copy, which is still sealed. */
+ * This works like init (init_join.c), with the identity and the state taken from the backup. swarmd
+ * decrypts the backup first, so that a wrong file or key changes nothing. swarm-manager then reads
+ * it from a temporary copy, which is still encrypted. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -16,7 +17,7 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-struct restore { /* secret */
+struct restore { /* in secret memory */
     member_answer *answer;
     void *arg;
     struct sw_identity *identity;
@@ -70,7 +71,8 @@ static int begin(struct member *m, const json_t *body, struct sw_err *err)
     return 0;
 }
 
-/* @body: gets what init would have been told. */
+/* Decrypt the backup, take the identity from it, and add its data path port to the init request
+ * @body. */
 static int open_backup(struct restore *r, const struct member_backup *given, json_t *body,
                        struct sw_err *err)
 {
@@ -83,10 +85,11 @@ static int open_backup(struct restore *r, const struct member_backup *given, jso
         pb_unpack(&swarm__v1__backup_head__descriptor, b.head.data, b.head.len, &head, err) < 0)
         return err->code;
     if (head->feature_level > SW_LEVEL_OWN)
-        return sw_err_set(err, SW_E_PRECONDITION,
-                          "the backup uses feature level %u, and this version of swarm knows level "
-                          "%d: upgrade it",
-                          head->feature_level, SW_LEVEL_OWN);
+        return sw_err_set(
+            err, SW_E_PRECONDITION,
+            "the backup uses feature level %u, but this version of swarm supports only "
+            "level %d: upgrade it",
+            head->feature_level, SW_LEVEL_OWN);
     if (json_object_set_new(body, "DataPathPort", json_integer(head->data_path_port)) < 0)
         return sw_err_set(err, SW_E_INVALID, "an address is not valid text");
     return sw_identity_decode(&r->identity, head->identity.data, head->identity.len, err);
@@ -99,7 +102,7 @@ static int write_copy(const struct member *m, const struct member_backup *given,
     path_of_copy(m, path);
     if (sw_file_write(path, given->file, given->len, 0600, err) < 0)
         return err->code;
-    /* For the manager's user, whatever the umask. */
+    /* The manager's user must be able to read the copy, whatever the umask is. */
     return chmod(path, 0644) < 0 ? sw_err_errno(err, errno, "chmod %s", path) : 0;
 }
 

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * withdraw.c - a node that was admitted and could not begin takes its record back.
+ * withdraw.c - remove this node's record from the cluster after it was admitted but failed to
+ * start.
  *
- * The managers are asked until the leader has done it, at most LIMIT_MS in all: the user waits for
- * the answer to a join that failed. What a manager that can't be reached keeps, it forgets by
- * itself when the node was never seen (manager/leader/roles.h). */
+ * The managers are tried for at most LIMIT_MS in total, because the user is waiting for the error
+ * of the join. If none is reachable, the leader later removes the record of a node that never
+ * connected (manager/leader/roles.h). */
 #include <string.h>
 
 #include "agent/member/member_priv.h"
@@ -22,7 +23,7 @@ static void on_asked(const uint8_t *bytes, size_t len, const struct sw_err *err,
     (void)len;
     m->member_request.withdrawal = NULL;
     if (err != NULL && err->code != SW_E_PRECONDITION)
-        log_warn("no manager took the record of this node back in time: %s", err->msg);
+        log_warn("could not remove this node's record from the swarm in time: %s", err->msg);
     done(m);
 }
 
@@ -47,8 +48,8 @@ void withdraw(struct member *m, void (*done)(struct member *m))
     struct sw_err err;
 
     m->member_request.withdrawn = done;
-    /* One that makes a cluster is its only manager: it goes with it. (One that was a member before
-     * may still be listed, at the same address.) */
+    /* After a failed init this node was the only manager, so no cluster is left to tell. The same
+     * list results if the only manager listed is an earlier member at this node's address. */
     if (m->node == NULL || m->identity == NULL || m->node->n_managers == 0 ||
         (m->node->n_managers == 1 && strcmp(m->node->managers[0], m->node->advertise_addr) == 0)) {
         done(m);

@@ -34,12 +34,13 @@ int host_address_parse(const char *text, bool tls, struct host_address *out, str
     if (strcmp(a.at.host, "localhost") == 0)
         (void)snprintf(a.at.host, sizeof(a.at.host), "127.0.0.1");
     if (a.at.host[0] != '\0' && !sw_ip_parse(a.at.host, &ip))
-        return sw_err_set(err, SW_E_INVALID, "host: '%s': an address in numbers is wanted", text);
+        return sw_err_set(err, SW_E_INVALID, "host: '%s': expected an IP address, not a host name",
+                          text);
     if (!tls && (a.at.host[0] == '\0' || !is_loopback(ip)))
         return sw_err_set(err, SW_E_INVALID,
-                          "host: whoever reaches %s would be root here. Let clients show a "
-                          "certificate: --tlsverify, with --tlscacert, --tlscert and --tlskey; or "
-                          "listen on tcp://127.0.0.1:%u",
+                          "host: %s would give root access to anyone who can reach it. Require "
+                          "client certificates: --tlsverify, with --tlscacert, --tlscert and "
+                          "--tlskey; or listen on tcp://127.0.0.1:%u",
                           text, a.at.port);
     *out = a;
     return 0;

@@ -1,13 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0
- * conn.c - a client's connection.
+ * conn.c - the state machine of a client connection.
  *
- *   handshake --certificate is good--> relay --swarmd has closed--> leaving --> closed
- *       \-----refused, with a word why------------------------------^           ^
- *        \----deadline, or the client is gone; also from relay ----------------/
+ *   handshake --valid certificate--> relay --swarmd has closed--> leaving --> closed
+ *       \-----refused with an alert---------------------------------^           ^
+ *        \----timeout or disconnect; also from relay ---------------------------/
  *
- * Leaving: what the client still sends is thrown away until it has closed as well. To close with
- * unread bytes makes the kernel reset the connection, and the client would never read our last
- * words. */
+ * "leaving" is a lingering close: input is discarded until the client closes too. Closing a socket
+ * with unread data makes the kernel send a reset, and the client could lose the last response. */
 #include "agent/tls/conn.h"
 
 #include <arpa/inet.h>
@@ -30,7 +29,7 @@
 #include "common/log/log.h"
 
 #define LEAVE_MS  2000
-#define SILENT_MS 1000 /* between two refusals in the log */
+#define SILENT_MS 1000 /* minimum interval between logged refusals */
 
 enum conn_state { CONN_HANDSHAKE, CONN_RELAY, CONN_LEAVING, CONN_CLOSED, CONN_STATES };
 
@@ -43,7 +42,7 @@ static const struct sw_state conn_states[] = {
 };
 static_assert(SW_ARRAY_LEN(conn_states) == CONN_STATES, "one row per state");
 
-/* What uv_poll_start() was last told: to tell it again costs system calls. */
+/* Remembers the events passed to uv_poll_start(), because repeating the call costs system calls. */
 struct watch {
     uv_poll_t poll;
     int events;
@@ -51,22 +50,22 @@ struct watch {
 
 struct conn {
     struct tls_server *g;
-    struct sw_list link; /* in gate.strangers, but for CONN_RELAY */
+    struct sw_list link; /* in tls_server.strangers, except in CONN_RELAY */
     enum conn_state state;
     SSL *tls;
     int fd;
     struct watch client;
-    struct watch daemon; /* while there is a relay */
+    struct watch daemon; /* valid while @relay is set */
     unsigned handles;
     struct sw_timer deadline;
-    struct relay *relay; /* NULL: none yet, or none any more */
+    struct relay *relay; /* NULL except in CONN_RELAY */
     char from[INET6_ADDRSTRLEN + 8];
 };
 
 static void on_client(uv_poll_t *p, int status, int events);
 static void on_daemon(uv_poll_t *p, int status, int events);
 
-static void conn_go(struct conn *c, enum conn_state next)
+static void conn_set_state(struct conn *c, enum conn_state next)
 {
     bool was_client = c->state == CONN_RELAY;
 
@@ -95,7 +94,7 @@ static void wait_for(struct watch *w, int events, uv_poll_cb cb)
         (void)uv_poll_start(&w->poll, events, cb);
 }
 
-/* ---- ends ------------------------------------------------------------------------------------ */
+/* ---- closing --------------------------------------------------------------------------------- */
 
 static void on_closed(uv_handle_t *h)
 {
@@ -123,7 +122,7 @@ static void conn_close(struct conn *c)
 {
     if (c->state == CONN_CLOSED)
         return;
-    conn_go(c, CONN_CLOSED);
+    conn_set_state(c, CONN_CLOSED);
     sw_list_del(&c->link);
     c->g->n_strangers--;
     end_relay(c);
@@ -135,14 +134,14 @@ static void conn_close(struct conn *c)
 
 static void conn_leave(struct conn *c)
 {
-    conn_go(c, CONN_LEAVING);
+    conn_set_state(c, CONN_LEAVING);
     end_relay(c);
     (void)shutdown(c->fd, SHUT_WR);
     sw_timer_start(&c->deadline, LEAVE_MS);
     wait_for(&c->client, UV_READABLE, on_client);
 }
 
-static void throw_away(struct conn *c)
+static void discard_input(struct conn *c)
 {
     char scrap[16384];
     ssize_t n = 1;
@@ -164,7 +163,7 @@ static void on_deadline(void *arg)
 
 /* ---- relay ----------------------------------------------------------------------------------- */
 
-static void go_on(struct conn *c)
+static void run_relay(struct conn *c)
 {
     switch (relay_run(c->relay)) {
     case RELAY_DONE:
@@ -180,8 +179,8 @@ static void go_on(struct conn *c)
     }
 }
 
-/* Also when it has closed with bytes unread, which poll(2) calls an error, and after which libuv no
- * longer looks: its answer may be there all the same. */
+/* If swarmd closes with unread data, poll(2) reports an error and libuv stops watching the socket.
+ * The response may still be readable, so the relay continues and the watch is restarted. */
 static void on_daemon(uv_poll_t *p, int status, int events)
 {
     struct conn *c = p->data;
@@ -189,10 +188,10 @@ static void on_daemon(uv_poll_t *p, int status, int events)
     (void)events;
     if (status < 0)
         c->daemon.events = 0;
-    go_on(c);
+    run_relay(c);
 }
 
-/* Return: 0; -errno. */
+/* Create a socket pair and pass one end to swarmd. Return: 0; -errno. */
 static int open_relay(struct conn *c)
 {
     const struct iovec message = { (char[]){ TLS_CLIENT }, 1 };
@@ -222,23 +221,23 @@ static int open_relay(struct conn *c)
     return 0;
 }
 
-static void begin(struct conn *c)
+static void start_relay(struct conn *c)
 {
     int r = c->g->n_clients < CONN_CLIENTS_MAX ? open_relay(c) : -EMFILE;
 
     if (r < 0) {
-        log_error("client turned away from=%s error=%s", c->from, strerror(-r));
+        log_error("can't accept a client from=%s error=%s", c->from, strerror(-r));
         conn_close(c);
         return;
     }
     sw_timer_stop(&c->deadline);
-    conn_go(c, CONN_RELAY);
-    go_on(c);
+    conn_set_state(c, CONN_RELAY);
+    run_relay(c);
 }
 
 /* ---- handshake ------------------------------------------------------------------------------- */
 
-static void say_refused(struct conn *c, const char *why)
+static void log_refusal(struct conn *c, const char *why)
 {
     struct tls_server *g = c->g;
     uint64_t now = uv_now(g->loop);
@@ -254,10 +253,11 @@ static void say_refused(struct conn *c, const char *why)
     g->unsaid = 0;
 }
 
-/* OpenSSL has told the client already, by an alert; but who speaks no TLS understands none. */
+/* OpenSSL has already sent an alert. A client that speaks plain HTTP cannot read that, so it also
+ * gets an HTTP error. */
 static void refuse(struct conn *c)
 {
-    static const char words[] = "HTTP/1.0 400 Bad Request\r\n\r\n"
+    static const char reply[] = "HTTP/1.0 400 Bad Request\r\n\r\n"
                                 "Client sent an HTTP request to an HTTPS server.\n";
     long verdict = SSL_get_verify_result(c->tls);
     unsigned long e = ERR_peek_error();
@@ -266,23 +266,23 @@ static void refuse(struct conn *c)
     if (verdict != X509_V_OK)
         why = X509_verify_cert_error_string(verdict);
     if (e == 0 || ERR_GET_REASON(e) == SSL_R_UNEXPECTED_EOF_WHILE_READING) {
-        conn_close(c); /* it went away */
+        conn_close(c); /* the client disconnected */
         return;
     }
     if (ERR_GET_REASON(e) == SSL_R_HTTP_REQUEST)
-        (void)send(c->fd, words, sizeof(words) - 1, MSG_NOSIGNAL);
-    say_refused(c, why != NULL ? why : "no TLS");
+        (void)send(c->fd, reply, sizeof(reply) - 1, MSG_NOSIGNAL);
+    log_refusal(c, why != NULL ? why : "no TLS");
     conn_leave(c);
 }
 
-static void shake_hands(struct conn *c)
+static void handshake(struct conn *c)
 {
     int r;
 
     ERR_clear_error();
     r = SSL_accept(c->tls);
     if (r == 1) {
-        begin(c);
+        start_relay(c);
         return;
     }
     r = SSL_get_error(c->tls, r);
@@ -296,19 +296,19 @@ static void on_client(uv_poll_t *p, int status, int events)
 {
     struct conn *c = p->data;
 
-    if (status < 0 || (events & UV_PRIORITIZED) != 0) /* reset, or urgent data, which has no use */
+    if (status < 0 || (events & UV_PRIORITIZED) != 0) /* a reset, or unexpected urgent data */
         conn_close(c);
     else if (c->state == CONN_HANDSHAKE)
-        shake_hands(c);
+        handshake(c);
     else if (c->state == CONN_RELAY)
-        go_on(c);
+        run_relay(c);
     else if (c->state == CONN_LEAVING)
-        throw_away(c);
+        discard_input(c);
 }
 
 /* ---- start ----------------------------------------------------------------------------------- */
 
-static void say_where(struct conn *c, const struct sockaddr_storage *from)
+static void format_peer(struct conn *c, const struct sockaddr_storage *from)
 {
     const struct sockaddr_in *v4 = (const void *)from;
     const struct sockaddr_in6 *v6 = (const void *)from;
@@ -319,7 +319,8 @@ static void say_where(struct conn *c, const struct sockaddr_storage *from)
         c->from[0] = '\0';
 }
 
-/* A client that has vanished without a word, also one that had nothing more to say, is noticed. */
+/* TCP keepalive detects a client that has vanished, even after it has half-closed the
+ * connection. */
 static void set_options(int fd)
 {
     const struct {
@@ -356,12 +357,12 @@ void conn_new(struct tls_server *g, int fd, const struct sockaddr_storage *from)
     c->fd = fd;
     c->client.poll.data = c;
     c->handles = 1;
-    say_where(c, from);
+    format_peer(c, from);
     set_options(fd);
     if (g->n_strangers >= CONN_STRANGERS_MAX)
         conn_close(sw_list_entry(g->strangers.next, struct conn, link));
     sw_list_push_back(&g->strangers, &c->link);
     g->n_strangers++;
     sw_timer_start(&c->deadline, CONN_HANDSHAKE_MS);
-    shake_hands(c);
+    handshake(c);
 }

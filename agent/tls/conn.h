@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * conn.h - one client's connection, from its first byte to its last.
+ * conn.h - one TLS client connection, from accept to close.
  *
- * Who has not shown a certificate yet is given little: CONN_HANDSHAKE_MS, and a place among
- * CONN_STRANGERS_MAX, where the longest there makes room for the next. */
+ * Unauthenticated clients get few resources. The handshake must finish within CONN_HANDSHAKE_MS,
+ * and when CONN_STRANGERS_MAX connections are pending, a new one evicts the oldest. */
 #ifndef SWARM_AGENT_TLS_CONN_H
 #define SWARM_AGENT_TLS_CONN_H
 
@@ -20,16 +20,17 @@
 struct tls_server { /* filled by main() */
     uv_loop_t *loop;
     SSL_CTX *tls;
-    int control;              /* to swarmd */
-    struct sw_list strangers; /* no certificate yet, or leaving; the oldest first */
+    int control;              /* control socket to swarmd */
+    struct sw_list strangers; /* connections in handshake or closing, oldest first */
     size_t n_strangers;
     size_t n_clients;
-    void (*on_empty)(struct tls_server *g); /* the last connection has ended */
+    void (*on_empty)(struct tls_server *g); /* the last connection has closed */
     uint64_t said_ms;                       /* when a refusal was last logged */
-    unsigned unsaid;                        /* since then */
+    unsigned unsaid;                        /* refusals not logged since then */
 };
 
-/** conn_new() - @fd: owned, non-blocking. Refusals are logged, at most one a second. */
+/** conn_new() - start the handshake on the non-blocking socket @fd, and take ownership of it. At
+ * most one refusal per second is logged. */
 void conn_new(struct tls_server *g, int fd, const struct sockaddr_storage *from);
 
 #endif

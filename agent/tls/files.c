@@ -8,21 +8,21 @@
 
 #include <openssl/err.h>
 
-/* "tlskey: /etc/swarm/tls/key.pem: No such file or directory" */
-static int wrong(struct sw_err *err, const char *option, const char *path)
+/* Set an error such as "tlskey: /etc/swarm/tls/key.pem: No such file or directory". */
+static int file_error(struct sw_err *err, const char *option, const char *path)
 {
     FILE *f = fopen(path, "re");
     const char *why = strerror(errno);
     const char *reason = ERR_reason_error_string(ERR_peek_error());
 
     if (f != NULL) {
-        why = reason != NULL ? reason : "is not what it should be";
+        why = reason != NULL ? reason : "invalid content";
         (void)fclose(f);
     }
     return sw_err_set(err, SW_E_INVALID, "%s: %s: %s", option, path, why);
 }
 
-/* Nobody is there to type one, and OpenSSL would wait for it on standard input. */
+/* Refuse encrypted keys. By default OpenSSL would wait for a passphrase on standard input. */
 static int on_passphrase(char *out, int room, int writing, void *asked)
 {
     (void)out;
@@ -40,22 +40,22 @@ static int load(SSL_CTX *ctx, const struct tls_files *f, struct sw_err *err)
     SSL_CTX_set_default_passwd_cb_userdata(ctx, &asked);
     ERR_clear_error();
     if (SSL_CTX_load_verify_file(ctx, f->ca) != 1)
-        return wrong(err, "tlscacert", f->ca);
+        return file_error(err, "tlscacert", f->ca);
     if (SSL_CTX_use_certificate_chain_file(ctx, f->cert) != 1)
-        return wrong(err, "tlscert", f->cert);
+        return file_error(err, "tlscert", f->cert);
     if (SSL_CTX_use_PrivateKey_file(ctx, f->key, SSL_FILETYPE_PEM) != 1) {
         if (ERR_GET_REASON(ERR_peek_error()) == X509_R_KEY_VALUES_MISMATCH)
             return sw_err_set(err, SW_E_INVALID, "tlskey: %s is not the key of %s", f->key,
                               f->cert);
         return asked ? sw_err_set(err, SW_E_INVALID, "tlskey: %s has a passphrase", f->key)
-                     : wrong(err, "tlskey", f->key);
+                     : file_error(err, "tlskey", f->key);
     }
-    SSL_CTX_set_default_passwd_cb_userdata(ctx, NULL); /* no file is read after these */
+    SSL_CTX_set_default_passwd_cb_userdata(ctx, NULL); /* @asked goes out of scope */
     return 0;
 }
 
-/* No names of authorities are sent: a client whose certificate is of another one then shows it, and
- * hears that its authority is unknown rather than that it has none. */
+/* The server sends no list of acceptable CAs. A client with a certificate from another CA therefore
+ * still presents it, and gets the alert "unknown CA" instead of "certificate required". */
 int tls_files_load(SSL_CTX **out, const struct tls_files *f, struct sw_err *err)
 {
     SSL_CTX *ctx = SSL_CTX_new(TLS_server_method());

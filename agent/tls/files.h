@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * files.h - whom swarm-tls trusts, and as what it shows itself. */
+ * files.h - load the CA certificate, the server certificate and the key of swarm-tls. */
 #ifndef SWARM_AGENT_TLS_FILES_H
 #define SWARM_AGENT_TLS_FILES_H
 
@@ -7,18 +7,18 @@
 
 #include "common/base/err.h"
 
-struct tls_files { /* PEM; borrowed */
+struct tls_files { /* paths of PEM files; borrowed */
     const char *ca;
-    const char *cert; /* with what is between it and its authority */
+    const char *cert; /* followed by any intermediate certificates */
     const char *key;
 };
 
 /**
- * tls_files_load() - TLS 1.2 or later; clients have to show a certificate
- * @out: returned, SSL_CTX_free()
+ * tls_files_load() - create a server context for TLS 1.2 or later that requires client certificates
+ * @out: returned; release with SSL_CTX_free()
  *
  * syscalls: open, read
- * Return: 0; SW_E_INVALID with option and file in words.
+ * Return: 0; SW_E_INVALID, with the option and the file in the message.
  */
 int tls_files_load(SSL_CTX **out, const struct tls_files *f, struct sw_err *err);
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * main.c - swarm-tls: options, the files as root, then as nobody the listening sockets.
+ * main.c - swarm-tls: load the certificate files as root, drop privileges, and accept connections.
  *
- * One thread. Its standard input leads to swarmd (protocol.h) and ends with it: so does the program. */
+ * There is one thread. Standard input is the control socket to swarmd (protocol.h), and the program
+ * exits when swarmd closes it. */
 #include <errno.h>
 #include <signal.h>
 #include <stddef.h>
@@ -23,7 +24,7 @@
 #include "common/io/unixsock.h"
 #include "common/log/log.h"
 
-#define BURST 16 /* connections taken at a time: others want their turn */
+#define BURST 16 /* connections accepted per callback, so that others are not starved */
 
 struct options {
     struct tls_files files;
@@ -39,36 +40,36 @@ static const struct sw_opt rows[] = {
       .def = "1",
       .min = 1,
       .max = TLS_SOCKETS_MAX,
-      .help = "Listening sockets that it is given, as descriptors from 3 on" },
+      .help = "Number of inherited listening sockets, starting at descriptor 3" },
     { .name = "tlscacert",
       .type = SW_OPT_STRING,
       .at = offsetof(struct options, files.ca),
       .arg = "FILE",
-      .help = "Authority that signs the certificates of clients" },
+      .help = "CA certificate that client certificates must be signed by" },
     { .name = "tlscert",
       .type = SW_OPT_STRING,
       .at = offsetof(struct options, files.cert),
       .arg = "FILE",
-      .help = "Certificate of this node" },
+      .help = "TLS certificate of this node" },
     { .name = "tlskey",
       .type = SW_OPT_STRING,
       .at = offsetof(struct options, files.key),
       .arg = "FILE",
-      .help = "Its key" },
+      .help = "TLS key of this node" },
     { .name = "log-level",
       .type = SW_OPT_CHOICE,
       .at = offsetof(struct options, log_level),
       .arg = "LEVEL",
       .def = "info",
       .choices = sw_log_levels,
-      .help = "What is worth a line" },
+      .help = "Minimum level of log messages" },
 };
 
 static const struct sw_conf conf = {
     .program = "swarm-tls",
     .usage = "[OPTIONS]",
-    .summary = "Lets clients with a certificate use swarmd's API by TCP. Started by swarmd, which "
-               "gives it the sockets.",
+    .summary = "Terminates TLS for the API of swarmd and verifies client certificates. Started by "
+               "swarmd, which passes it the listening sockets.",
     .rows = rows,
     .n_rows = SW_ARRAY_LEN(rows),
 };
@@ -82,10 +83,10 @@ struct listening {
     struct tls_server tls_server;
 };
 
-static void tell(char what, const char *words)
+static void send_control(char what, const char *detail)
 {
     char text[TLS_TEXT_MAX];
-    int n = snprintf(text, sizeof(text), "%c%s", what, words);
+    int n = snprintf(text, sizeof(text), "%c%s", what, detail);
     const struct iovec message = { text, SW_MIN((size_t)n, sizeof(text) - 1) };
 
     (void)sw_unix_send(0, &message, 1, NULL, 0);
@@ -131,14 +132,14 @@ static void retire(struct listening *l)
 
 static void on_control(uv_poll_t *p, int status, int events)
 {
-    char order = 0;
-    ssize_t n = recv(0, &order, 1, MSG_DONTWAIT);
+    char command = 0;
+    ssize_t n = recv(0, &command, 1, MSG_DONTWAIT);
 
     (void)status;
     (void)events;
     if (n == 0 || (n < 0 && errno != EAGAIN && errno != EINTR))
-        exit(0); /* swarmd has ended, and with it what all connections lead to */
-    if (n == 1 && order == TLS_RETIRE)
+        exit(0); /* swarmd has exited, so no connection can be served */
+    if (n == 1 && command == TLS_RETIRE)
         retire(p->data);
 }
 
@@ -156,7 +157,7 @@ static int open_all(struct listening *l, const struct options *o, struct sw_err 
         l->sockets[l->n].data = l;
     }
     if (r < 0)
-        return sw_err_set(err, r, "take connections: %s", uv_strerror(r));
+        return sw_err_set(err, r, "accept connections: %s", uv_strerror(r));
     l->control.data = l;
     l->tls_server.loop = &l->loop;
     l->tls_server.on_empty = on_empty;
@@ -177,7 +178,7 @@ int main(int argc, char **argv)
         return status;
     if (getsockopt(0, SOL_SOCKET, SO_TYPE, &type, &len) < 0 || type != SOCK_SEQPACKET ||
         o.files.ca == NULL || o.files.cert == NULL || o.files.key == NULL) {
-        (void)fputs("swarm-tls: swarmd starts this program, see its option --host\n"
+        (void)fputs("swarm-tls: this program is started by swarmd; see swarmd's option --host\n"
                     "See 'swarm-tls --help'.\n",
                     stderr);
         return SW_CONF_EXIT_USAGE;
@@ -186,13 +187,13 @@ int main(int argc, char **argv)
     (void)signal(SIGPIPE, SIG_IGN);
     sw_fd_allow(2 * CONN_CLIENTS_MAX + CONN_STRANGERS_MAX + 64);
     if (open_all(&l, &o, &err) < 0) {
-        tell(TLS_FAILED, err.msg);
+        send_control(TLS_FAILED, err.msg);
         return 1;
     }
     (void)uv_poll_start(&l.control, UV_READABLE, on_control);
     for (size_t i = 0; i < l.n; i++)
         (void)uv_poll_start(&l.sockets[i], UV_READABLE, on_connection);
-    tell(TLS_READY, "");
+    send_control(TLS_READY, "");
     (void)uv_run(&l.loop, UV_RUN_DEFAULT);
     return 0;
 }

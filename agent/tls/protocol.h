@@ -1,21 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0
- * protocol.h - what swarmd and swarm-tls say to each other.
+ * protocol.h - the control protocol between swarmd and swarm-tls.
  *
- * Messages on a socket (SOCK_SEQPACKET) that is the program's standard input; the first byte says
- * which. The listening sockets are descriptors TLS_FIRST_FD and following. The program ends when
- * swarmd closes its end. */
+ * Messages travel on a SOCK_SEQPACKET socket that is the standard input of swarm-tls. The first
+ * byte is the message type. The listening sockets are inherited as descriptors TLS_FIRST_FD and up.
+ * swarm-tls exits when swarmd closes its end. */
 #ifndef SWARM_AGENT_TLS_PROTOCOL_H
 #define SWARM_AGENT_TLS_PROTOCOL_H
 
 #define TLS_FIRST_FD    3
 #define TLS_SOCKETS_MAX 16
-#define TLS_TEXT_MAX    1024 /* bytes of a message */
+#define TLS_TEXT_MAX    1024 /* maximum size of a message */
 
-/* From the program. */
-#define TLS_READY  'r' /* the files are read, connections are taken */
-#define TLS_FAILED 'f' /* with words; it ends */
-#define TLS_CLIENT 'c' /* with a descriptor: a client's bytes */
-/* To the program. */
-#define TLS_RETIRE 'q' /* take no more connections, end with the last of those there are */
+/* From swarm-tls to swarmd: */
+#define TLS_READY  'r' /* the files are loaded, and connections are accepted */
+#define TLS_FAILED 'f' /* followed by an error message; the process exits */
+#define TLS_CLIENT 'c' /* carries a socket with the plaintext of an authenticated client */
+/* From swarmd to swarm-tls: */
+#define TLS_RETIRE 'q' /* stop accepting, and exit when the last connection has closed */
 
 #endif

@@ -8,9 +8,10 @@
 
 #include <openssl/err.h>
 
-#define ROUNDS 16 /* others want their turn */
+#define ROUNDS 16 /* limit per call, so that other connections are not starved */
 
-/* Return: 1: something moved; 0: nothing; -1: the client is gone, or breaks the protocol. */
+/* The four steps return 1 after progress, 0 without, and -1 if the client has disconnected or
+ * violated the protocol. */
 static int read_client(struct relay *r)
 {
     struct relay_way *w = &r->up;
@@ -27,7 +28,7 @@ static int read_client(struct relay *r)
         return 1;
     }
     switch (SSL_get_error(r->client, n)) {
-    case SSL_ERROR_ZERO_RETURN: /* it said so: a connection that breaks off is another thing */
+    case SSL_ERROR_ZERO_RETURN: /* close_notify; a truncated connection is an error instead */
         w->ended = true;
         return 1;
     case SSL_ERROR_WANT_READ:
@@ -96,7 +97,7 @@ static int write_client(struct relay *r)
         w->len -= (size_t)n;
         return 1;
     }
-    if (n >= 0 && w->len == 0) { /* 0: it has not said the same yet */
+    if (n >= 0 && w->len == 0) { /* 0: the client has not sent its close_notify yet */
         w->told = true;
         return 1;
     }
@@ -104,7 +105,7 @@ static int write_client(struct relay *r)
     return e == SSL_ERROR_WANT_WRITE || e == SSL_ERROR_WANT_READ ? 0 : -1;
 }
 
-static bool daemon_left(const struct relay *r)
+static bool daemon_hung_up(const struct relay *r)
 {
     struct pollfd p = { .fd = r->daemon };
 
@@ -127,7 +128,7 @@ enum relay_result relay_run(struct relay *r)
             moved |= n > 0;
         }
     }
-    return r->down.told && (r->up.told || daemon_left(r)) ? RELAY_DONE : RELAY_GOES_ON;
+    return r->down.told && (r->up.told || daemon_hung_up(r)) ? RELAY_DONE : RELAY_GOES_ON;
 }
 
 int relay_client_events(const struct relay *r)
@@ -139,8 +140,8 @@ int relay_client_events(const struct relay *r)
     return events;
 }
 
-/* A daemon that has left is reported without pause: nothing is asked of it while the client, who reads
- * slowly, has not been told. */
+/* poll(2) reports a hangup continuously. To avoid a busy loop, the socket of swarmd is not watched
+ * while data or the close_notify waits for a slow client. */
 int relay_daemon_events(const struct relay *r)
 {
     const struct relay_way *w = &r->down;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * relay.h - both directions between a client and swarmd, each with an end of its own.
+ * relay.h - copy data between a TLS client and swarmd. Each direction can be closed separately.
  *
- * A direction holds one piece: nothing is read before the piece before it was written, so who reads
- * slowly is sent slowly. */
+ * A direction has one buffer, and it reads only when that is empty, so a slow receiver slows down
+ * the sender. */
 #ifndef SWARM_AGENT_TLS_RELAY_H
 #define SWARM_AGENT_TLS_RELAY_H
 
@@ -10,32 +10,33 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-/* A whole record: none is left inside of OpenSSL, where no poll sees it. */
+/* The size of a full TLS record, so that no data stays buffered in OpenSSL, where poll(2) cannot
+ * see it. */
 #define RELAY_PIECE 16384
 
 struct relay_way {
-    size_t at, len; /* what is still to be written of @data */
-    bool ended;     /* nothing more comes */
-    bool told;      /* whom it went to knows that */
+    size_t at, len; /* the part of @data that is not written yet */
+    bool ended;     /* the sender has closed this direction */
+    bool told;      /* the close has been passed on to the receiver */
     char data[RELAY_PIECE];
 };
 
 struct relay {
     SSL *client;
     int daemon;
-    bool deaf;        /* swarmd takes nothing more: what comes for it is thrown away */
-    bool wants_write; /* OpenSSL has something of its own to send */
-    struct relay_way up;
-    struct relay_way down;
+    bool deaf;             /* swarmd no longer reads: discard the client's data */
+    bool wants_write;      /* SSL_read() has to write before it can continue */
+    struct relay_way up;   /* from the client to swarmd */
+    struct relay_way down; /* from swarmd to the client */
 };
 
 enum relay_result { RELAY_GOES_ON, RELAY_DONE, RELAY_CLIENT_GONE };
 
-/** relay_run() - move what can be moved without waiting. RELAY_DONE: swarmd has closed the
- * connection and the client was told so. */
+/** relay_run() - copy as much as possible without blocking. RELAY_DONE means that swarmd has closed
+ * the connection and the client has been sent close_notify. */
 enum relay_result relay_run(struct relay *r);
-/** relay_client_events(), relay_daemon_events() - what to wait for then, as of uv_poll_start();
- * 0: nothing. UV_PRIORITIZED stands for the other end's departure alone. */
+/** relay_client_events(), relay_daemon_events() - the events to pass to uv_poll_start() after
+ * relay_run(), or 0 for none. UV_PRIORITIZED is used to wait only for a hangup or an error. */
 int relay_client_events(const struct relay *r);
 int relay_daemon_events(const struct relay *r);
 

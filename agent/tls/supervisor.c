@@ -57,11 +57,11 @@ struct tls_supervisor {
     char *program;
     int sockets[TLS_SOCKETS_MAX];
     size_t n_sockets;
-    struct sw_list runs; /* also those that are retired */
+    struct sw_list runs; /* all processes, including retired ones */
     struct run *serving;
     struct run *next;
-    struct stamp stamps[3]; /* of the files that the newest run read */
-    struct sw_timer look;
+    struct stamp stamps[3]; /* of the files that the newest process loaded */
+    struct sw_timer check;
     struct sw_restart restart;
 };
 
@@ -83,7 +83,7 @@ static void take_stamps(const struct tls_supervisor *d, struct stamp out[3])
     }
 }
 
-/* ---- a run ----------------------------------------------------------------------------------- */
+/* ---- one process ----------------------------------------------------------------------------- */
 
 static void on_run_closed(uv_handle_t *h)
 {
@@ -113,7 +113,7 @@ static void on_process_exit(void *arg, int64_t status, int sig)
         if (d->serving == NULL)
             (void)sw_restart_later(&d->restart);
         else
-            log_error("the certificate that was read before goes on serving tcp:// addresses");
+            log_error("reload failed: tcp:// addresses keep using the previous certificate");
     }
     run_free(r);
 }
@@ -130,11 +130,12 @@ static void on_ready(struct run *r)
     d->next = NULL;
     d->serving = r;
     sw_restart_started(&d->restart);
-    sw_timer_stop(&d->restart.timer); /* the one before may have ended meanwhile */
+    sw_timer_stop(&d->restart.timer); /* the previous process may have exited meanwhile */
     log_info("swarm-tls serves tcp:// addresses pid=%d", sw_helper_pid(r->process));
 }
 
-/* Return: 1: there was a message; 0: none now, or none any more; SW_E_INVALID: with its files. */
+/* Return: 1 if a message was handled; 0 if there is none; SW_E_INVALID if the process could not
+ * load its files. */
 static int take_message(struct run *r, struct sw_err *err)
 {
     char text[TLS_TEXT_MAX + 1];
@@ -144,7 +145,7 @@ static int take_message(struct run *r, struct sw_err *err)
 
     if (n <= 0) {
         if (n == 0 || (n != -EAGAIN && n != -EMFILE))
-            uv_poll_stop(&r->control); /* its end is reported by on_process_exit() */
+            uv_poll_stop(&r->control); /* on_process_exit() handles the exit */
         return 0;
     }
     text[n] = '\0';
@@ -162,7 +163,7 @@ static int take_message(struct run *r, struct sw_err *err)
 static void on_control(uv_poll_t *p, int status, int events)
 {
     struct sw_err err;
-    int left = 64; /* others want their turn */
+    int left = 64; /* do not starve the rest of the loop */
     int r = 1;
 
     (void)status;
@@ -237,7 +238,7 @@ void tls_supervisor_renew(struct tls_supervisor *d)
     struct sw_err err;
 
     if (d->next != NULL)
-        return; /* the look at the files finds what it has missed */
+        return; /* on_check() notices any change that this process has missed */
     sw_timer_stop(&d->restart.timer);
     if (start(d, &err) == 0)
         return;
@@ -246,30 +247,30 @@ void tls_supervisor_renew(struct tls_supervisor *d)
         (void)sw_restart_later(&d->restart);
 }
 
-static void on_again(void *arg)
+static void on_restart(void *arg)
 {
     tls_supervisor_renew(arg);
 }
 
-static void on_look(void *arg)
+static void on_check(void *arg)
 {
     struct tls_supervisor *d = arg;
     struct stamp now[3];
 
-    /* One that does not come to an end with its files would keep out all that follow. */
+    /* A process that hangs while it loads its files would block all later reloads. */
     if (d->next != NULL && uv_now(d->o.loop) - d->next->since_ms > START_MS) {
         sw_helper_kill(d->next->process, SIGKILL);
-        memset(d->stamps, 0, sizeof(d->stamps)); /* once more at the next look */
+        memset(d->stamps, 0, sizeof(d->stamps)); /* retry at the next check */
     }
     take_stamps(d, now);
     if (d->serving != NULL && memcmp(now, d->stamps, sizeof(now)) != 0)
         tls_supervisor_renew(d);
-    sw_timer_start(&d->look, CHECK_MS);
+    sw_timer_start(&d->check, CHECK_MS);
 }
 
 /* ---- start and stop -------------------------------------------------------------------------- */
 
-/* The first run's word on its files decides whether swarmd starts. */
+/* Wait for the first process, so that swarmd fails to start if the files are invalid. */
 static int await_first(struct tls_supervisor *d, struct sw_err *err)
 {
     struct run *r = d->next;
@@ -308,9 +309,9 @@ int tls_supervisor_start(struct tls_supervisor **out, const struct tls_superviso
     if (d->program == NULL)
         r = sw_err_set(err, -ENOMEM, "listen with TLS");
     if (r == 0)
-        r = sw_timer_init(&d->look, o->loop, on_look, d, err);
+        r = sw_timer_init(&d->check, o->loop, on_check, d, err);
     if (r == 0)
-        r = sw_restart_init(&d->restart, o->loop, &policy, on_again, d, err);
+        r = sw_restart_init(&d->restart, o->loop, &policy, on_restart, d, err);
     if (r == 0)
         r = start(d, err);
     if (r == 0)
@@ -319,8 +320,8 @@ int tls_supervisor_start(struct tls_supervisor **out, const struct tls_superviso
         tls_supervisor_stop(d);
         return r;
     }
-    sw_timer_start(&d->look, CHECK_MS);
-    sw_timer_unref(&d->look);
+    sw_timer_start(&d->check, CHECK_MS);
+    sw_timer_unref(&d->check);
     *out = d;
     return 0;
 }
@@ -332,7 +333,7 @@ void tls_supervisor_stop(struct tls_supervisor *d)
     sw_list_each_safe(i, &d->runs) run_free(sw_list_entry(i, struct run, link));
     for (size_t i = 0; i < d->n_sockets; i++)
         (void)close(d->sockets[i]);
-    sw_timer_fini(&d->look);
+    sw_timer_fini(&d->check);
     sw_timer_fini(&d->restart.timer);
     sw_free(d->program);
     sw_free(d);

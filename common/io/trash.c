@@ -20,8 +20,8 @@
 #include "common/io/remove.h"
 #include "common/log/log.h"
 
-#define TRASH_NAMES   1000 /* of other lives that are in the way */
-#define TRASH_TRIES   50   /* a shim that is just ending may still write its last file */
+#define TRASH_NAMES   1000 /* names to try, since entries of earlier runs may still exist */
+#define TRASH_TRIES   50   /* an exiting shim may still create its last file */
 #define TRASH_WAIT_US 2000
 
 struct item {
@@ -34,15 +34,15 @@ struct sw_trash {
     const char *prefix;
     size_t limit;
     atomic_bool closing;
-    unsigned refs; /* loop thread */
+    unsigned refs; /* loop thread only */
     pthread_mutex_t lock;
-    /* under the lock: */
+    /* Protected by the lock: */
     struct sw_list items;
-    size_t len;       /* of items, and the one that is being removed */
-    uint64_t next;    /* name */
-    pthread_t thread; /* when @started */
-    bool started;     /* not joined yet */
-    bool running;     /* will look at the list once more before it ends */
+    size_t len;       /* entries in the list, plus the one being removed */
+    uint64_t next;    /* number in the name of the next entry */
+    pthread_t thread; /* valid if @started is set */
+    bool started;     /* the thread has not been joined yet */
+    bool running;     /* the thread will check the list again before it exits */
 };
 
 /* ---- the thread ---- */
@@ -54,14 +54,15 @@ static void remove_item(const struct sw_trash *t, const struct item *it)
     int r = -ENOMEM;
 
     for (int i = 0; path != NULL && i < TRASH_TRIES; i++) {
-        /* A symbolic link is removed itself: what it points to is not ours. */
+        /* Remove a symbolic link itself, never its target. */
         r = unlink(path) == 0 ? 0 : sw_remove_tree_until(path, &t->closing, &err);
         if (r != -ENOTEMPTY)
             break;
         (void)usleep(TRASH_WAIT_US);
     }
     if (r < 0 && r != -ECANCELED)
-        log_warn("left until the next start: %s", path != NULL ? err.msg : "no memory");
+        log_warn("removal postponed until the next start: %s",
+                 path != NULL ? err.msg : "no memory");
 }
 
 static void *empty(void *arg)
@@ -87,7 +88,8 @@ static void *empty(void *arg)
     return NULL;
 }
 
-/* Under the lock. What cannot be removed for want of a thread waits for the next call. */
+/* Start the thread unless it is running. The lock must be held. If no thread can be created, the
+ * entries wait for the next call. */
 static void wake(struct sw_trash *t)
 {
     sigset_t all;
@@ -95,7 +97,7 @@ static void wake(struct sw_trash *t)
 
     if (t->running)
         return;
-    if (t->started) /* it has only to return */
+    if (t->started) /* it is about to return, so this does not block */
         (void)pthread_join(t->thread, NULL);
     (void)sigfillset(&all);
     (void)pthread_sigmask(SIG_SETMASK, &all, &old);
@@ -103,7 +105,7 @@ static void wake(struct sw_trash *t)
     (void)pthread_sigmask(SIG_SETMASK, &old, NULL);
 }
 
-/* ---- the rest ---- */
+/* ---- interface ---- */
 
 static void add(struct sw_trash *t, struct item *it)
 {
@@ -191,7 +193,7 @@ void sw_trash_unref(struct sw_trash *t)
     sw_free(t);
 }
 
-/* Under the lock, so that two never choose one name. */
+/* The lock must be held, so that two threads never choose the same name. */
 static int move(struct sw_trash *t, const char *path, struct item *it)
 {
     for (int i = 0; i < TRASH_NAMES; i++) {

@@ -43,7 +43,7 @@ def restart(lab, text, own="", encoding="utf-8"):
 
 
 def named(info):
-    return {w.split('"')[1] for w in info["Warnings"] or [] if "is not taken" in w}
+    return {w.split('"')[1] for w in info["Warnings"] or [] if "is ignored" in w}
 
 
 def sees(lab, script, *options):
@@ -78,7 +78,7 @@ def test_labels_place_tasks(lab):
 
 def test_what_is_not_done_is_named(lab):
     assert named(lab.api("GET", "/info")) == {"icc", "data-root"}
-    assert 'daemon.json: "icc" is not taken' in lab.log(1)
+    assert 'daemon.json: "icc" is ignored' in lab.log(1)
 
 
 def test_its_own_file_comes_first(lab):
@@ -103,9 +103,9 @@ def test_a_port_that_dockerd_has_stays_its_own(lab):
         other = socket.create_server(("127.0.0.1", 2380))
     with other:
         restart(lab, '{"hosts": ["tcp://127.0.0.1:2380"]}')
-    wait_for("a word", lambda: '"hosts" is not taken: host: listen on tcp://127.0.0.1:2380' in lab.log(1))
+    wait_for("a word", lambda: '"hosts" is ignored: host: listen on tcp://127.0.0.1:2380' in lab.log(1))
 
 
 def test_files_as_people_save_them(lab):
     assert restart(lab, '{\r\n"labels": ["in=Köln"]\r\n}', encoding="utf-16")["Labels"] == ["in=Köln"]
-    assert "daemon.json is not taken: line 2: " in restart(lab, "{\n// why\n}")["Warnings"][-1]
+    assert "daemon.json is ignored: line 2: " in restart(lab, "{\n// why\n}")["Warnings"][-1]

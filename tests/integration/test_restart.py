@@ -263,7 +263,7 @@ def test_a_manager_whose_port_is_taken_tries_again(lab):
     def reason():
         with pytest.raises(ApiError) as e:
             lab.nodes()
-        return "does not run: port 2377 on 0.0.0.0 is already in use" in e.value.message
+        return "is not running: port 2377 on 0.0.0.0 is already in use" in e.value.message
     lab.run("kill", 1, "all")
     with PortTaken(lab, 2377):
         lab.run("start", 1)

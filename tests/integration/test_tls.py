@@ -213,9 +213,9 @@ def test_it_comes_back(lab, docker, certs):
 
 
 @pytest.mark.parametrize("options, words", [
-    ("--host tcp://0.0.0.0:2375", "can't start: host: whoever reaches tcp://0.0.0.0:2375 would be root here. Let "
-                                  "clients show a certificate: --tlsverify, with --tlscacert, --tlscert and --tlskey; "
-                                  "or listen on tcp://127.0.0.1:2375"),
+    ("--host tcp://0.0.0.0:2375", "can't start: host: tcp://0.0.0.0:2375 would give root access to anyone who can "
+                                  "reach it. Require client certificates: --tlsverify, with --tlscacert, --tlscert and "
+                                  "--tlskey; or listen on tcp://127.0.0.1:2375"),
     ("-H tcp://:1 --tlsverify --tlscacert /nowhere", "can't start: tlscacert: /nowhere: No such file or directory"),
 ])
 def test_what_would_let_others_in_does_not_start(machine, options, words):  # noqa: F811
@@ -226,7 +226,7 @@ def test_loopback_does_without_certificates(machine, tmp_path):  # noqa: F811
     ask = "for i in $(seq 150); do curl -s http://127.0.0.1:2375/_ping && break; sleep 0.1; done"
     out = machine(f"({ask}) &", until="OK",
                   options=f"--host tcp://127.0.0.1:2375 --host unix://{tmp_path}/r/swarm.sock")
-    assert "OK" in out and "every program on this machine can be root by tcp://127.0.0.1:2375" in out
+    assert "OK" in out and "tcp://127.0.0.1:2375 gives root access to every local program" in out
 
 
 def test_no_way_by_ssh(docker, certs, monkeypatch):

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What servers are sent, to the byte. */
+ * Tests the exact bytes that each log driver sends. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -99,7 +99,7 @@ static const struct log_line hello = { .p = "hello", .len = 5, .ns = NS };
 static const struct log_line oops = { .p = "oops", .len = 4, .ns = NS, .err = true };
 static const struct log_line empty = { .p = "", .len = 0, .ns = NS };
 
-static void syslog_has_the_forms_of_three_documents(void **state)
+static void syslog_supports_local_rfc3164_and_rfc5424_formats(void **state)
 {
     (void)state;
     begin("syslog", "udp");
@@ -114,11 +114,11 @@ static void syslog_has_the_forms_of_three_documents(void **state)
     begin("syslog", "tcp");
     ENCODES(&hello, "<190>1 2026-12-24T18:04:04Z node1 front 42 front - hello\n");
     f.options[0].value = TEXT("rfc5424micro");
-    begin("syslog", "tcp+tls"); /* counted: RFC 5425 */
+    begin("syslog", "tcp+tls"); /* octet counting, RFC 5425 */
     ENCODES(&hello, "64 <190>1 2026-12-24T18:04:04.123456Z node1 front 42 front - hello\n");
 }
 
-static void syslog_tells_the_time_of_the_place(void **state)
+static void syslog_timestamps_use_the_local_time_zone(void **state)
 {
     (void)state;
     assert_int_equal(setenv("TZ", "XST-5:30", 1), 0);
@@ -135,7 +135,7 @@ static void syslog_tells_the_time_of_the_place(void **state)
     "CONTAINER_TAG=front\nIMAGE_NAME=nginx:1\nSYSLOG_IDENTIFIER=front\n"                           \
     "CONTAINER_LOG_EPOCH=" EPOCH "\n"
 
-static void the_journal_gets_dockers_fields(void **state)
+static void journald_gets_the_same_fields_as_from_dockerd(void **state)
 {
     const struct log_line part = {
         .p = "long", .len = 4, .ns = NS, .part_id = "p1", .part = 1, .last = false
@@ -158,7 +158,7 @@ static void the_journal_gets_dockers_fields(void **state)
                    "CONTAINER_PARTIAL_LAST=true\n");
 }
 
-static void names_and_values_become_what_the_journal_takes(void **state)
+static void journald_field_names_and_multiline_values_are_encoded(void **state)
 {
     (void)state;
     add(f.extra, f.extra_list, &f.target.n_extra, "__com.example-1", "a\nb");
@@ -174,13 +174,13 @@ static void names_and_values_become_what_the_journal_takes(void **state)
     "\"_created\":\"2026-12-24T18:04:00Z\",\"_image_id\":\"sha256:1234\","                         \
     "\"_image_name\":\"nginx:1\",\"_tag\":\"front\""
 
-static void gelf_is_json(void **state)
+static void gelf_message_is_escaped_json(void **state)
 {
     const struct log_line odd = { .p = "\"a\\\t\1\xff\xc3\xa9", .len = 8, .ns = NS, .err = true };
 
     (void)state;
     add(f.extra, f.extra_list, &f.target.n_extra, "os", "linux");
-    begin("gelf", "tcp"); /* a zero byte ends a message there */
+    begin("gelf", "tcp"); /* over TCP, a zero byte terminates a message */
     ENCODES(&hello, "{\"version\":\"1.1\",\"host\":\"node1\",\"short_message\":\"hello\","
                     "\"timestamp\":1798135444.123,\"level\":6" GELF_FIELDS ",\"_os\":\"linux\"}\0");
     begin("gelf", "udp");
@@ -190,7 +190,7 @@ static void gelf_is_json(void **state)
     ENCODES(&empty, "");
 }
 
-static void a_long_gelf_message_goes_in_chunks(void **state)
+static void long_gelf_message_is_split_into_chunks(void **state)
 {
     static uint8_t message[1408 * 2 + 5];
     const uint8_t id[8] = { 1, 2, 3, 4, 5, 6, 7, 8 };
@@ -206,10 +206,10 @@ static void a_long_gelf_message_goes_in_chunks(void **state)
     assert_int_equal(f.out.len, 17);
     assert_memory_equal(f.out.data, "\x1e\x0f\1\2\3\4\5\6\7\10\2\3c\0\0\0\0", 17);
     assert_false(gelf_chunk(message, sizeof(message), id, 3, &f.out));
-    assert_false(gelf_chunk(message, 1408 * 128 + 1, id, 0, &f.out)); /* more than a server takes */
+    assert_false(gelf_chunk(message, 1408 * 128 + 1, id, 0, &f.out)); /* more than 128 chunks */
 }
 
-static void a_message_is_compressed_for_itself(void **state)
+static void each_message_is_compressed_independently(void **state)
 {
     static const int windows[] = { 15 + 16, 15 }; /* gzip, zlib */
 
@@ -268,7 +268,7 @@ static void fluentd_gets_a_batch_in_forward_mode(void **state)
     assert_memory_equal(f.out.data, asked, sizeof(asked) - 1);
 }
 
-static void an_acknowledgement_names_the_batch(void **state)
+static void fluentd_ack_must_match_the_chunk_id(void **state)
 {
     static const uint8_t answer[] = "\x81\xa3"
                                     "ack\xa3"
@@ -285,15 +285,15 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define T(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
-        T(syslog_has_the_forms_of_three_documents),
-        T(syslog_tells_the_time_of_the_place),
-        T(the_journal_gets_dockers_fields),
-        T(names_and_values_become_what_the_journal_takes),
-        T(gelf_is_json),
-        T(a_long_gelf_message_goes_in_chunks),
-        T(a_message_is_compressed_for_itself),
+        T(syslog_supports_local_rfc3164_and_rfc5424_formats),
+        T(syslog_timestamps_use_the_local_time_zone),
+        T(journald_gets_the_same_fields_as_from_dockerd),
+        T(journald_field_names_and_multiline_values_are_encoded),
+        T(gelf_message_is_escaped_json),
+        T(long_gelf_message_is_split_into_chunks),
+        T(each_message_is_compressed_independently),
         T(fluentd_gets_a_batch_in_forward_mode),
-        T(an_acknowledgement_names_the_batch),
+        T(fluentd_ack_must_match_the_chunk_id),
 #undef T
     };
 

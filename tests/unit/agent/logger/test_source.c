@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A log is read from where the last reader left it, over files that turn over. */
+ * Tests that a log is read from the saved position and across rotations. */
 #include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -20,9 +20,9 @@ static struct {
     int64_t ns;
     struct logfile log;
     struct source source;
-    struct sw_buf got; /* lines with ';' behind them, '|' where one goes on */
+    struct sw_buf got; /* each line followed by ';', or by '|' if it is partial */
     struct sw_err err;
-    bool one; /* record at a time */
+    bool one; /* stop after each record */
 } f;
 
 static int setup(void **state)
@@ -89,7 +89,7 @@ static void next_reader(void)
     assert_int_equal(source_open(&f.source, f.dir, &f.err), 0);
 }
 
-static void ends(void)
+static void mark_exited(void)
 {
     int fd = openat(f.dir, "exit", O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
 
@@ -97,7 +97,7 @@ static void ends(void)
     (void)close(fd);
 }
 
-static void the_next_reader_goes_on_where_the_last_one_kept(void **state)
+static void next_reader_resumes_at_the_saved_position(void **state)
 {
     (void)state;
     reads("", 0);
@@ -109,18 +109,18 @@ static void the_next_reader_goes_on_where_the_last_one_kept(void **state)
     assert_string_equal(sw_buf_str(&f.got), "a;b;");
     source_keep(&f.source);
     f.one = false;
-    reads("c;", 0); /* and crashes */
+    reads("c;", 0); /* then the reader crashes without saving its position */
     next_reader();
     reads("c;", 0);
     source_keep(&f.source);
     next_reader();
     reads("", 0);
     log_write("d", 0);
-    ends();
+    mark_exited();
     reads("d;", SOURCE_END);
 }
 
-static void files_that_turned_over_are_read_in_order(void **state)
+static void rotated_files_are_read_in_order(void **state)
 {
     (void)state;
     log_open(64, 9); /* two records each */
@@ -136,14 +136,14 @@ static void files_that_turned_over_are_read_in_order(void **state)
     assert_int_equal(f.source.lost, 0);
 }
 
-static void what_was_overwritten_is_counted(void **state)
+static void bytes_lost_to_rotation_are_counted(void **state)
 {
     (void)state;
     log_open(64, 2);
     log_write("a1\n", 0);
     reads("a1;", 0);
     source_keep(&f.source);
-    log_write("a2\n", 0); /* the file is held open: this one is still read */
+    log_write("a2\n", 0); /* still read, because the file is held open */
     for (char c = 'b'; c < 'f'; c++) {
         const char text[] = { c, '1', '\n', '\0' };
 
@@ -153,13 +153,13 @@ static void what_was_overwritten_is_counted(void **state)
     reads("a2;d1;d1;e1;e1;", 0);
     assert_int_equal(f.source.lost, 2 * 2 * (16 + 3 + 4));
     f.source.lost = 0;
-    source_close(&f.source); /* it is not, by who comes later */
+    source_close(&f.source); /* a new reader no longer finds that file */
     assert_int_equal(source_open(&f.source, f.dir, &f.err), 0);
     reads("d1;d1;e1;e1;", 0);
     assert_true(f.source.lost > 0);
 }
 
-static void a_long_line_is_sent_again_from_its_begin(void **state)
+static void partial_line_is_resent_from_its_start(void **state)
 {
     (void)state;
     log_open(1 << 20, 3);
@@ -181,10 +181,10 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define T(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
-        T(the_next_reader_goes_on_where_the_last_one_kept),
-        T(files_that_turned_over_are_read_in_order),
-        T(what_was_overwritten_is_counted),
-        T(a_long_line_is_sent_again_from_its_begin),
+        T(next_reader_resumes_at_the_saved_position),
+        T(rotated_files_are_read_in_order),
+        T(bytes_lost_to_rotation_are_counted),
+        T(partial_line_is_resent_from_its_start),
 #undef T
     };
 

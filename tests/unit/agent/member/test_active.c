@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What comes down in the session reaches the module that it is for. */
+ * Tests that session messages are passed to the right modules, in the right order. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -21,26 +21,26 @@
 static struct {
     struct member *m;
     struct session_options session; /* its callbacks */
-    char heard[512];                /* "apply 5, remove 6, retain 5 7, " */
+    char expect_calls[512];         /* log of the stubs' calls: "apply 5, remove 6, retain 5 7, " */
     const char *managers[2];
     size_t n_managers;
 } f;
 
-static void hear(const char *what, uint64_t n)
+static void record(const char *what, uint64_t n)
 {
-    size_t len = strlen(f.heard);
+    size_t len = strlen(f.expect_calls);
 
-    (void)snprintf(f.heard + len, sizeof(f.heard) - len, n > 0 ? "%s %llu, " : "%s, ", what,
-                   (unsigned long long)n);
+    (void)snprintf(f.expect_calls + len, sizeof(f.expect_calls) - len, n > 0 ? "%s %llu, " : "%s, ",
+                   what, (unsigned long long)n);
 }
 
-static void heard(const char *want)
+static void expect_calls(const char *want)
 {
-    assert_string_equal(f.heard, want);
-    f.heard[0] = '\0';
+    assert_string_equal(f.expect_calls, want);
+    f.expect_calls[0] = '\0';
 }
 
-/* ---- in place of the other modules ----------------------------------------------------------- */
+/* ---- stubs for the other modules ------------------------------------------------------------- */
 
 int session_new(struct session **out, const struct session_options *o, struct sw_err *err)
 {
@@ -86,22 +86,22 @@ int net_apply_network(struct net *net, const Swarm__V1__NetworkTable *t, struct 
 {
     (void)net;
     (void)err;
-    hear("apply", t->key);
+    record("apply", t->key);
     return 0;
 }
 
 void net_remove_network(struct net *net, uint64_t key)
 {
     (void)net;
-    hear("remove", key);
+    record("remove", key);
 }
 
 void net_retain_networks(struct net *net, const uint64_t *keys, size_t n)
 {
     (void)net;
-    hear("retain", n);
+    record("retain", n);
     for (size_t i = 0; i < n; i++)
-        hear("-", keys[i]);
+        record("-", keys[i]);
 }
 
 int net_apply_keys(struct net *net, const Swarm__V1__DataPlaneKeys *keys, struct sw_err *err)
@@ -109,7 +109,7 @@ int net_apply_keys(struct net *net, const Swarm__V1__DataPlaneKeys *keys, struct
     (void)net;
     (void)keys;
     (void)err;
-    hear("keys", 0);
+    record("keys", 0);
     return 0;
 }
 
@@ -117,27 +117,27 @@ int net_set_identity(struct net *net, const struct net_identity *id, struct sw_e
 {
     (void)net;
     (void)err;
-    hear("identity", id->node_key);
+    record("identity", id->node_key);
     return 0;
 }
 
 void net_standalone_refused(struct net *net, const char *container_id, const char *why)
 {
     (void)net;
-    hear(container_id, 0);
-    hear(why, 0);
+    record(container_id, 0);
+    record(why, 0);
 }
 
 void worker_assign(struct worker *w, const Swarm__V1__Assignments *a)
 {
     (void)w;
-    hear("assign", a->n_tasks);
+    record("assign", a->n_tasks);
 }
 
 void worker_report_all(struct worker *w)
 {
     (void)w;
-    hear("report all", 0);
+    record("report all", 0);
 }
 
 void worker_on_logs(struct sw_rpc_stream *s, void *arg)
@@ -150,7 +150,7 @@ void manager_process_end(struct manager_process *p, void (*done)(void *arg))
 {
     (void)p;
     (void)done;
-    hear("manager ends", 0);
+    record("manager ends", 0);
 }
 
 int member_files_save(const struct member_files *files, const struct sw_identity *id,
@@ -159,20 +159,20 @@ int member_files_save(const struct member_files *files, const struct sw_identity
     (void)files;
     (void)id;
     (void)err;
-    hear("save", node->n_managers);
+    record("save", node->n_managers);
     return 0;
 }
 
 void promote_follow(struct member *m)
 {
     (void)m;
-    hear("follow", 0);
+    record("follow", 0);
 }
 
 void renew_now(struct member *m)
 {
     (void)m;
-    hear("renew", 0);
+    record("renew", 0);
 }
 
 void renew_take_roots(struct member *m, const Swarm__V1__SessionInfo *i)
@@ -194,7 +194,7 @@ void renew_stop(struct member *m)
 void member_request_session_up(struct member *m)
 {
     (void)m;
-    hear("up", 0);
+    record("up", 0);
 }
 
 Swarm__V1__NodeDescription *describe_node(void *arg)
@@ -241,8 +241,8 @@ static int teardown(void **state)
     return 0;
 }
 
-/* @networks: keys, 0 at the end. */
-static void comes_down(const uint64_t *networks, bool complete)
+/* @networks: network keys, terminated by 0. */
+static void receive_networks(const uint64_t *networks, bool complete)
 {
     Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
     Swarm__V1__Assignments a = SWARM__V1__ASSIGNMENTS__INIT;
@@ -262,32 +262,33 @@ static void comes_down(const uint64_t *networks, bool complete)
 
 /* ---- tests ----------------------------------------------------------------------------------- */
 
-/* It may have been away while some were removed: the first whole list names those that are left. */
-static void each_session_begins_with_all_networks(void **state)
+/* Networks may have been removed while there was no session. The first complete message lists those
+ * that remain. */
+static void first_complete_message_of_a_session_prunes_networks(void **state)
 {
     struct sw_err lost = { .code = SW_E_UNAVAILABLE, .msg = "no leader" };
 
     (void)state;
     for (int i = 0; i < 2; i++) {
         f.session.on_state(f.session.arg, true, NULL);
-        heard("report all, up, ");
-        comes_down((const uint64_t[]){ 5, 7, 0 }, true);
-        heard("apply 5, apply 7, retain 2, - 5, - 7, assign, ");
-        comes_down((const uint64_t[]){ 8, 0 }, true); /* only what is new */
-        heard("apply 8, assign, ");
+        expect_calls("report all, up, ");
+        receive_networks((const uint64_t[]){ 5, 7, 0 }, true);
+        expect_calls("apply 5, apply 7, retain 2, - 5, - 7, assign, ");
+        receive_networks((const uint64_t[]){ 8, 0 }, true); /* later messages list only changes */
+        expect_calls("apply 8, assign, ");
         f.session.on_state(f.session.arg, false, &lost);
         assert_string_equal(f.m->trouble.msg, "no leader");
     }
     f.session.on_state(f.session.arg, true, NULL);
     assert_int_equal(f.m->trouble.code, 0);
-    heard("report all, up, ");
-    comes_down((const uint64_t[]){ 0 }, false);
-    heard("assign, ");
-    comes_down((const uint64_t[]){ 0 }, true);
-    heard("retain, assign, ");
+    expect_calls("report all, up, ");
+    receive_networks((const uint64_t[]){ 0 }, false);
+    expect_calls("assign, ");
+    receive_networks((const uint64_t[]){ 0 }, true);
+    expect_calls("retain, assign, ");
 }
 
-static void keys_and_networks_are_there_before_the_tasks_that_need_them(void **state)
+static void keys_and_networks_are_applied_before_tasks(void **state)
 {
     Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
     Swarm__V1__DataPlaneKeys keys = SWARM__V1__DATA_PLANE_KEYS__INIT;
@@ -303,10 +304,10 @@ static void keys_and_networks_are_there_before_the_tasks_that_need_them(void **s
     down.n_networks_gone = 1;
     down.assignments = &a;
     f.session.on_down(f.session.arg, &down);
-    heard("keys, apply 5, remove 6, assign, ");
+    expect_calls("keys, apply 5, remove 6, assign, ");
 }
 
-static void where_the_managers_are_is_kept(void **state)
+static void manager_addresses_are_saved_when_they_change(void **state)
 {
     Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
     Swarm__V1__SessionInfo info = SWARM__V1__SESSION_INFO__INIT;
@@ -318,16 +319,16 @@ static void where_the_managers_are_is_kept(void **state)
     f.n_managers = 2;
     f.session.on_down(f.session.arg, &down);
     assert_string_equal(f.m->node->managers[1], "10.0.0.2:2377");
-    heard("save 2, follow, ");
+    expect_calls("save 2, follow, ");
     f.session.on_down(f.session.arg, &down);
-    heard("follow, "); /* nothing new: the disk is left alone */
+    expect_calls("follow, "); /* no change, so nothing is saved */
     f.managers[1] = "10.0.0.3:2377";
     f.session.on_down(f.session.arg, &down);
     assert_string_equal(f.m->node->managers[1], "10.0.0.3:2377");
-    heard("save 2, follow, ");
+    expect_calls("save 2, follow, ");
 }
 
-static void who_is_demoted_ends_its_manager_at_once(void **state)
+static void demoted_node_ends_its_manager_at_once(void **state)
 {
     Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
     Swarm__V1__SessionInfo info = SWARM__V1__SESSION_INFO__INIT;
@@ -344,7 +345,7 @@ static void who_is_demoted_ends_its_manager_at_once(void **state)
     info.n_refused = 1;
     down.info = &info;
     f.session.on_down(f.session.arg, &down);
-    heard("c1, no address is left, manager ends, renew, ");
+    expect_calls("c1, no address is left, manager ends, renew, ");
     assert_false(f.m->node->manager);
 }
 
@@ -352,10 +353,10 @@ int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        T(each_session_begins_with_all_networks),
-        T(keys_and_networks_are_there_before_the_tasks_that_need_them),
-        T(where_the_managers_are_is_kept),
-        T(who_is_demoted_ends_its_manager_at_once),
+        T(first_complete_message_of_a_session_prunes_networks),
+        T(keys_and_networks_are_applied_before_tasks),
+        T(manager_addresses_are_saved_when_they_change),
+        T(demoted_node_ends_its_manager_at_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

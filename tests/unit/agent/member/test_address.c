@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Which address a node tells others, and where it finds its own manager. */
+ * Tests for the choice of the advertise address, and of the address of the node's own manager. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -33,7 +33,7 @@ static void refuses(const char *wish, const char *why)
     assert_non_null(strstr(err.msg, why));
 }
 
-static void a_wish_is_an_address_or_an_interface(void **state)
+static void advertise_addr_is_an_address_or_an_interface(void **state)
 {
     (void)state;
     picks("10.0.0.7", "10.0.0.7:2377");
@@ -44,20 +44,20 @@ static void a_wish_is_an_address_or_an_interface(void **state)
     refuses("10.0.0.7:0", "invalid port \"0\"");
 }
 
-static void a_host_stands_before_its_port(void **state)
+static void host_is_split_from_its_port(void **state)
 {
     char host[8];
 
     (void)state;
     address_host("10.0.0.7:2377", host, sizeof(host));
-    assert_string_equal(host, "10.0.0."); /* as much as fits */
+    assert_string_equal(host, "10.0.0."); /* truncated to fit */
     address_host("[::1]:2377", host, sizeof(host));
     assert_string_equal(host, "::1");
     address_host("node", host, sizeof(host));
     assert_string_equal(host, "node");
 }
 
-static void a_pool_is_a_network(void **state)
+static void pool_is_parsed_as_a_subnet(void **state)
 {
     uint32_t len = 0;
 
@@ -70,7 +70,7 @@ static void a_pool_is_a_network(void **state)
     assert_int_equal(address_parse_pool(NULL, &len, &err), 0);
 }
 
-static void a_port_in_use_is_named(void **state)
+static void error_names_the_port_in_use(void **state)
 {
     struct sockaddr_in sa = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
     socklen_t len = sizeof(sa);
@@ -98,8 +98,8 @@ static Swarm__V1__NodeFile *node(const char *advertise, const char *listen_addr)
     return n;
 }
 
-/* The one that a manager advertises may be its router's, which leads nowhere from within. */
-static void a_manager_finds_itself_where_it_listens(void **state)
+/* A manager may advertise the address of a NAT router, which does not work from the inside. */
+static void own_manager_is_dialed_at_its_listen_address(void **state)
 {
     Swarm__V1__NodeFile *n = node("192.0.2.1:2377", "0.0.0.0:2378");
 
@@ -114,7 +114,7 @@ static void a_manager_finds_itself_where_it_listens(void **state)
     pb_free(n);
 }
 
-static void a_move_changes_all_that_named_the_old_address(void **state)
+static void move_replaces_every_use_of_the_old_address(void **state)
 {
     Swarm__V1__NodeFile *n = node("10.0.0.7:2399", "10.0.0.7:2399");
     char *itself = strdup("10.0.0.7:2399");
@@ -132,8 +132,8 @@ static void a_move_changes_all_that_named_the_old_address(void **state)
     pb_free(n);
 }
 
-/* A translated address was never this machine's: that it is not there means nothing. */
-static void without_a_wish_only_an_own_address_moves(void **state)
+/* An address behind NAT was never on an interface, so its absence does not indicate a move. */
+static void only_an_interface_address_is_updated_automatically(void **state)
 {
     Swarm__V1__NodeFile *n = node("192.0.2.1:2377", "0.0.0.0:2377");
 
@@ -151,13 +151,13 @@ static void without_a_wish_only_an_own_address_moves(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_wish_is_an_address_or_an_interface),
-        cmocka_unit_test(a_host_stands_before_its_port),
-        cmocka_unit_test(a_pool_is_a_network),
-        cmocka_unit_test(a_port_in_use_is_named),
-        cmocka_unit_test(a_manager_finds_itself_where_it_listens),
-        cmocka_unit_test(a_move_changes_all_that_named_the_old_address),
-        cmocka_unit_test(without_a_wish_only_an_own_address_moves),
+        cmocka_unit_test(advertise_addr_is_an_address_or_an_interface),
+        cmocka_unit_test(host_is_split_from_its_port),
+        cmocka_unit_test(pool_is_parsed_as_a_subnet),
+        cmocka_unit_test(error_names_the_port_in_use),
+        cmocka_unit_test(own_manager_is_dialed_at_its_listen_address),
+        cmocka_unit_test(move_replaces_every_use_of_the_old_address),
+        cmocka_unit_test(only_an_interface_address_is_updated_automatically),
     };
 
     return cmocka_run_group_tests_name("address", tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * One request to managers, of whom some answer and some do not. */
+ * Tests for a request without a session, to managers that answer or do not. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -21,7 +21,7 @@ struct asked {
     struct sw_err err;
 };
 
-/* As after a join that failed: with the answer this node's membership is over. */
+/* Frees the node file in the callback, as the rollback of a failed join does. */
 static void done(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
 {
     struct asked *k = arg;
@@ -55,7 +55,7 @@ static void begin(struct asked *k, uint32_t method, uint64_t limit_ms)
     assert_int_equal(ask_start(&k->ask, &o, &k->f->w.err), 0);
 }
 
-static void an_answer_is_handed_over(void **state)
+static void reply_is_passed_to_the_callback(void **state)
 {
     struct asked k = { .f = *state };
 
@@ -65,8 +65,8 @@ static void an_answer_is_handed_over(void **state)
     assert_int_equal(k.err.code, 0);
 }
 
-/* The call is still open when the time is over, and ends with the connection. */
-static void one_who_never_answers_is_given_up(void **state)
+/* The call is still pending at the timeout, and fails when the connection is closed. */
+static void silent_manager_causes_exactly_one_timeout(void **state)
 {
     struct asked k = { .f = *state };
 
@@ -81,8 +81,8 @@ static void one_who_never_answers_is_given_up(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(an_answer_is_handed_over),
-        T(one_who_never_answers_is_given_up),
+        T(reply_is_passed_to_the_callback),
+        T(silent_manager_causes_exactly_one_timeout),
     };
 
     return cmocka_run_group_tests_name("ask", tests, NULL, NULL);

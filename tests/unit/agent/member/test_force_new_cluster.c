@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What is said of a new cluster that did not come about in time. */
+ * Tests the error that --force-new-cluster returns after a timeout. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -13,7 +13,7 @@
 #include "agent/member/member_priv.h"
 #include "proto/pb.h"
 
-/* ---- in place of the rest of the folder ---- */
+/* ---- stubs for the rest of agent/member ---- */
 
 static struct {
     Swarm__V1__ManagerSetup__Mode mode; /* of the last manager that was started */
@@ -84,7 +84,7 @@ uint64_t session_down_ms(const struct session *s)
     return 60000;
 }
 
-/* ---- */
+/* ---- tests ---- */
 
 static void answered(void *arg, const char *node_id, const struct sw_err *err)
 {
@@ -92,8 +92,8 @@ static void answered(void *arg, const char *node_id, const struct sw_err *err)
     *(struct sw_err *)arg = *err;
 }
 
-/* The manager may have made itself the only one before it failed. */
-static void one_that_takes_too_long_may_still_come_about(void **state)
+/* The manager may have removed the other Raft members before the timeout. */
+static void timeout_error_says_that_the_operation_may_still_complete(void **state)
 {
     Swarm__V1__NodeFile node = SWARM__V1__NODE_FILE__INIT;
     struct member *m = calloc(1, sizeof(*m));
@@ -111,19 +111,19 @@ static void one_that_takes_too_long_may_still_come_about(void **state)
     (void)sw_err_set(&err, SW_E_DEADLINE, "no answer within 30 s");
     manager.done(m, NULL, &err);
     assert_int_equal(manager.mode, SWARM__V1__MANAGER_SETUP__MODE__OPEN);
-    assert_null(manager.done); /* until it runs */
+    assert_null(manager.done); /* retried until it runs */
     assert_null(m->member_request.answer);
     assert_int_equal(answer.code, SW_E_DEADLINE);
     assert_non_null(strstr(answer.msg,
-                           "no answer within 30 s. If the other managers were cut off by then, "
-                           "this one goes on alone"));
+                           "no answer within 30 s. If the other managers had already been "
+                           "removed, this one will complete the operation"));
     free(m);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_that_takes_too_long_may_still_come_about),
+        cmocka_unit_test(timeout_error_says_that_the_operation_may_still_complete),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A question to be admitted that nobody waits for any more. */
+ * Tests the cancellation of a pending join request. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -33,7 +33,7 @@ static void on_done(void *arg, struct sw_identity *identity, const Swarm__V1__Jo
     done++;
 }
 
-static void one_that_is_canceled_while_the_manager_thinks_is_silent(void **state)
+static void canceled_join_does_not_call_its_callback(void **state)
 {
     static const struct sw_rpc_method method = { .method = SWARM__V1__METHOD__METHOD_JOIN,
                                                  .name = "test.join",
@@ -61,7 +61,7 @@ static void one_that_is_canceled_while_the_manager_thinks_is_silent(void **state
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(one_that_is_canceled_while_the_manager_thinks_is_silent),
+        T(canceled_join_does_not_call_its_callback),
     };
 
     return cmocka_run_group_tests_name("join", tests, NULL, NULL);

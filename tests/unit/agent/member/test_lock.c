@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The node's keys under autolock: sealed whatever the manager's trouble, and replaced if a disk from
- * before opens them, wherever swarmd ends. */
+ * Tests for the node's keys under autolock. They stay sealed when the manager fails, and they are
+ * replaced if an old copy of the disk would reveal them, even if swarmd crashes in between. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -81,8 +81,8 @@ static void restart(void)
     assert_int_equal(member_files_load(&node.files, &node.identity, &node.node, &trouble), 0);
 }
 
-/* Each key is one letter over and over; 0: the manager has none. */
-static void manager_says(char identity_key, char unlock_key)
+/* Deliver a manager status. Each key is the given character repeated; 0 means no key. */
+static void report_keys(char identity_key, char unlock_key)
 {
     Swarm__V1__ManagerLocalStatus st = SWARM__V1__MANAGER_LOCAL_STATUS__INIT;
     uint8_t keys[2][SW_KEY_BYTES];
@@ -94,7 +94,7 @@ static void manager_says(char identity_key, char unlock_key)
     lock_on_open(&node, &st);
 }
 
-/* @unlock_key: what init was given. */
+/* @unlock_key: the key with which the swarm is initialized; 0 for no autolock. */
 static void init(struct fixture *f, char unlock_key)
 {
     assert_non_null(mkdtemp(strcpy(dir, "/tmp/swarm-member-lock-XXXXXX")));
@@ -102,7 +102,7 @@ static void init(struct fixture *f, char unlock_key)
     node.state = MEMBER_ENTERING;
     node.identity = sw_identity_ref(f->w.manager);
     node.node = pb_new(&swarm__v1__node_file__descriptor);
-    manager_says('i', unlock_key);
+    report_keys('i', unlock_key);
     assert_int_equal(member_files_save(&node.files, node.identity, node.node, &trouble), 0);
     node.state = MEMBER_IN;
 }
@@ -113,55 +113,55 @@ static int remove_all(void **state)
     return member_remove_tree(dir) | teardown(state);
 }
 
-static void keys_that_lay_open_are_replaced_also_after_a_crash(void **state)
+static void unencrypted_keys_are_replaced_even_after_a_crash(void **state)
 {
     init(*state, 0);
-    manager_says('i', 'a');
+    report_keys('i', 'a');
     assert_int_equal(renewals, 1);
     restart();
     assert_null(node.identity);
-    manager_says('i', 'a');
+    report_keys('i', 'a');
     assert_int_equal(renewals, 1);
 }
 
-static void so_are_those_of_an_unlock_key_that_changed_unheard(void **state)
+static void keys_are_replaced_after_a_missed_unlock_key_rotation(void **state)
 {
     init(*state, 'a');
     restart();
-    manager_says('i', 'a');
+    report_keys('i', 'a');
     assert_int_equal(renewals, 0);
     restart();
-    manager_says('i', 'b');
+    report_keys('i', 'b');
     assert_int_equal(renewals, 1);
 }
 
-static void so_are_those_that_lay_open_between_two_turns_as_manager(void **state)
+static void keys_are_replaced_after_demotion_and_promotion(void **state)
 {
     init(*state, 'a');
     lock_on_erase(&node);
-    manager_says('i', 'a');
+    report_keys('i', 'a');
     assert_int_equal(renewals, 1);
 }
 
-static void a_manager_that_cannot_read_its_keys_unseals_nothing(void **state)
+static void identity_stays_sealed_if_the_manager_cannot_read_its_keys(void **state)
 {
     init(*state, 'a');
-    manager_says(0, 0);
+    report_keys(0, 0);
     restart();
     assert_null(node.identity);
-    manager_says('i', 0); /* autolock is off */
+    report_keys('i', 0); /* autolock is off */
     restart();
     assert_non_null(node.identity);
 }
 
-static void a_manager_that_has_joined_anew_opens_the_identity(void **state)
+static void identity_is_resealed_for_a_rejoined_manager(void **state)
 {
     init(*state, 'a');
-    manager_says('i', 'a');
-    manager_says(0, 0);
-    manager_says('j', 'a');
+    report_keys('i', 'a');
+    report_keys(0, 0);
+    report_keys('j', 'a');
     restart();
-    manager_says('j', 'a');
+    report_keys('j', 'a');
     assert_non_null(node.identity);
 }
 
@@ -169,11 +169,11 @@ int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, remove_all)
     const struct CMUnitTest tests[] = {
-        TEST(keys_that_lay_open_are_replaced_also_after_a_crash),
-        TEST(so_are_those_of_an_unlock_key_that_changed_unheard),
-        TEST(so_are_those_that_lay_open_between_two_turns_as_manager),
-        TEST(a_manager_that_cannot_read_its_keys_unseals_nothing),
-        TEST(a_manager_that_has_joined_anew_opens_the_identity),
+        TEST(unencrypted_keys_are_replaced_even_after_a_crash),
+        TEST(keys_are_replaced_after_a_missed_unlock_key_rotation),
+        TEST(keys_are_replaced_after_demotion_and_promotion),
+        TEST(identity_stays_sealed_if_the_manager_cannot_read_its_keys),
+        TEST(identity_is_resealed_for_a_rejoined_manager),
     };
 
     return cmocka_run_group_tests_name("member_lock", tests, NULL, NULL);

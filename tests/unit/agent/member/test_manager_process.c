@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Looking after a manager process, for which a socket of ours stands in. */
+ * Tests for the supervision of swarm-manager, with a mock on its control socket. */
 #include <errno.h>
 #include <linux/sched.h>
 #include <setjmp.h>
@@ -58,7 +58,7 @@ static void on_stopped(void *arg)
     stopped++;
 }
 
-static void stand_in(struct fixture *f)
+static void start_mock_manager(struct fixture *f)
 {
     static const struct sw_rpc_method method = { .method = SWARM__V1__METHOD__METHOD_LOCAL_STATUS,
                                                  .name = "test.status",
@@ -77,7 +77,7 @@ static void stand_in(struct fixture *f)
     f->server = world_listen(&f->w, &l, &f->at_server, NULL);
 }
 
-static struct manager_process *find_it(struct fixture *f)
+static struct manager_process *connect_to_mock(struct fixture *f)
 {
     struct manager_process_options o = { .loop = &f->w.loop,
                                          .state_dir = dir,
@@ -100,11 +100,11 @@ static void finish(struct fixture *f, struct manager_process *p)
     assert_int_equal(member_remove_tree(dir), 0);
 }
 
-/* swarmd is stopped while the manager has yet to say how it is. */
-static void one_that_owes_an_answer_is_left_alone(void **state)
+/* swarmd stops before the manager has answered the status request. */
+static void stop_with_a_pending_status_call_is_clean(void **state)
 {
-    stand_in(*state);
-    finish(*state, find_it(*state));
+    start_mock_manager(*state);
+    finish(*state, connect_to_mock(*state));
 }
 
 _Noreturn static void idle(void)
@@ -114,7 +114,7 @@ _Noreturn static void idle(void)
         (void)pause();
 }
 
-/* The kernel names who called listen(2) last, also where another process answers. */
+/* SO_PEERCRED reports the process that last called listen(2), even if another process accepts. */
 static pid_t listen_as_nobody(void)
 {
     pid_t pid = fork();
@@ -134,7 +134,7 @@ static pid_t listen_as_nobody(void)
     return pid;
 }
 
-/* Return: SIGTERM, unless something else has ended it before. */
+/* Return: SIGTERM, unless another signal has already killed the child. */
 static int end_child(pid_t pid)
 {
     int status;
@@ -144,7 +144,7 @@ static int end_child(pid_t pid)
     return WTERMSIG(status);
 }
 
-static void give_number_away(pid_t pid)
+static void reuse_pid(pid_t pid)
 {
     struct clone_args args = { .exit_signal = SIGCHLD,
                                .set_tid = (uintptr_t)&pid,
@@ -158,19 +158,19 @@ static void give_number_away(pid_t pid)
     assert_int_equal(made, pid);
 }
 
-/* Return: the signal that has ended whoever has the manager's number. */
-static int end_manager(struct fixture *f, bool number_reused)
+/* Return: the signal that killed the process with the manager's pid. */
+static int end_manager(struct fixture *f, bool pid_reused)
 {
     struct manager_process *p;
     pid_t pid;
 
     if (geteuid() != 0)
-        skip(); /* only root changes users and chooses numbers */
-    stand_in(f);
+        skip(); /* only root can change the user and choose a pid */
+    start_mock_manager(f);
     pid = listen_as_nobody();
-    if (number_reused)
-        give_number_away(pid);
-    p = find_it(f);
+    if (pid_reused)
+        reuse_pid(pid);
+    p = connect_to_mock(f);
     manager_process_end(p, on_stopped);
     run_until(&f->w, &stopped, 1);
     finish(f, p);
@@ -179,7 +179,7 @@ static int end_manager(struct fixture *f, bool number_reused)
     return end_child(pid);
 }
 
-static void one_that_is_no_child_is_ended_and_waited_for(void **state)
+static void manager_that_is_not_a_child_is_killed_and_awaited(void **state)
 {
     for (int i = 0; i < 2; i++) {
         old_kernel = i == 1;
@@ -187,7 +187,7 @@ static void one_that_is_no_child_is_ended_and_waited_for(void **state)
     }
 }
 
-static void whoever_has_its_number_now_gets_no_signal(void **state)
+static void process_that_reuses_the_pid_is_not_signalled(void **state)
 {
     for (int i = 0; i < 2; i++) {
         old_kernel = i == 1;
@@ -198,9 +198,9 @@ static void whoever_has_its_number_now_gets_no_signal(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(one_that_owes_an_answer_is_left_alone),
-        T(one_that_is_no_child_is_ended_and_waited_for),
-        T(whoever_has_its_number_now_gets_no_signal),
+        T(stop_with_a_pending_status_call_is_clean),
+        T(manager_that_is_not_a_child_is_killed_and_awaited),
+        T(process_that_reuses_the_pid_is_not_signalled),
     };
 
     return cmocka_run_group_tests_name("manager_process", tests, NULL, NULL);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What makes a node a member: two files, of which none counts alone. */
+ * Tests for identity.pb and node.pb, which together make a node a member. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -41,7 +41,7 @@ static int end(void **state)
     return teardown(state);
 }
 
-static void what_is_saved_is_found_again(void **state)
+static void saved_files_are_loaded_again(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__NodeFile n = SWARM__V1__NODE_FILE__INIT;
@@ -62,7 +62,7 @@ static void what_is_saved_is_found_again(void **state)
     assert_int_equal(member_files_load(&files, &id, &node, &f->w.err), MEMBER_FILES_ABSENT);
 }
 
-static void an_identity_alone_is_an_error(void **state)
+static void identity_without_node_file_is_an_error(void **state)
 {
     struct fixture *f = *state;
     Swarm__V1__NodeFile n = SWARM__V1__NODE_FILE__INIT;
@@ -77,7 +77,7 @@ static void an_identity_alone_is_an_error(void **state)
     assert_null(node);
 }
 
-static void a_sealed_identity_shows_only_the_id_of_its_node(void **state)
+static void sealed_identity_reveals_only_the_node_id(void **state)
 {
     struct fixture *f = *state;
     const struct member_files sealed = { .dir = dir, .sealed = true, .key = { 9 } };
@@ -98,8 +98,8 @@ static void a_sealed_identity_shows_only_the_id_of_its_node(void **state)
     pb_free(node);
 }
 
-/* A manager's state is removed, not what a link in it leads to. */
-static void a_link_is_removed_and_not_followed(void **state)
+/* Removing a manager's state must not remove the target of a symbolic link in it. */
+static void symlink_is_removed_and_not_followed(void **state)
 {
     char other[128];
 
@@ -111,17 +111,16 @@ static void a_link_is_removed_and_not_followed(void **state)
     assert_int_equal(member_remove_tree(in_dir("manager")), 0);
     assert_int_not_equal(access(in_dir("manager"), F_OK), 0);
     assert_int_equal(access(other, F_OK), 0);
-    assert_int_equal(member_remove_tree(in_dir("manager")), 0); /* there is none */
+    assert_int_equal(member_remove_tree(in_dir("manager")), 0); /* already gone */
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(what_is_saved_is_found_again, begin, end),
-        cmocka_unit_test_setup_teardown(an_identity_alone_is_an_error, begin, end),
-        cmocka_unit_test_setup_teardown(a_sealed_identity_shows_only_the_id_of_its_node, begin,
-                                        end),
-        cmocka_unit_test_setup_teardown(a_link_is_removed_and_not_followed, begin, end),
+        cmocka_unit_test_setup_teardown(saved_files_are_loaded_again, begin, end),
+        cmocka_unit_test_setup_teardown(identity_without_node_file_is_an_error, begin, end),
+        cmocka_unit_test_setup_teardown(sealed_identity_reveals_only_the_node_id, begin, end),
+        cmocka_unit_test_setup_teardown(symlink_is_removed_and_not_followed, begin, end),
     };
 
     return cmocka_run_group_tests_name("member_files", tests, NULL, NULL);

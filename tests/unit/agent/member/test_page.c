@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The page's options as people type them, and its password as they save it. */
+ * Tests for the visualizer's options, and for password files as different editors save them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,7 +15,7 @@
 
 static struct sw_err err;
 
-/* Return: the password, or what is wrong with the file. */
+/* Return: the password read from a file with these bytes, or the error message. */
 static const char *saved(const char *bytes, size_t len)
 {
     char path[] = "/tmp/swarm-page-XXXXXX";
@@ -33,7 +33,7 @@ static const char *saved(const char *bytes, size_t len)
 
 #define SAVED(text) saved(text, sizeof(text) - 1)
 
-static void the_password_is_the_same_from_every_editor(void **state)
+static void password_ignores_encoding_line_ends_and_comments(void **state)
 {
     (void)state;
     assert_string_equal(SAVED("pass #word"), "pass #word");
@@ -43,7 +43,7 @@ static void the_password_is_the_same_from_every_editor(void **state)
     assert_string_equal(SAVED("\xff\xfep\0a\0s\0s\0w\0o\0r\0d\0\r\0\n\0"), "password");
 }
 
-static void a_bad_file_never_means_no_password(void **state)
+static void invalid_password_file_is_an_error(void **state)
 {
     Swarm__V1__VisualizerSetup *s = NULL;
 
@@ -57,7 +57,7 @@ static void a_bad_file_never_means_no_password(void **state)
     assert_string_equal(err.msg, "--visualizer-password-file /no/such: no such file");
 }
 
-static void names_may_have_ports_and_commas_but_no_scheme(void **state)
+static void host_names_may_have_ports_and_commas_but_no_scheme(void **state)
 {
     const char *hosts[] = { "a.example:8080, b.example", "*", "https://c.example/" };
     struct page_options o = { .hosts = hosts, .n_hosts = 2 };
@@ -76,9 +76,9 @@ static void names_may_have_ports_and_commas_but_no_scheme(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_password_is_the_same_from_every_editor),
-        cmocka_unit_test(a_bad_file_never_means_no_password),
-        cmocka_unit_test(names_may_have_ports_and_commas_but_no_scheme),
+        cmocka_unit_test(password_ignores_encoding_line_ends_and_comments),
+        cmocka_unit_test(invalid_password_file_is_an_error),
+        cmocka_unit_test(host_names_may_have_ports_and_commas_but_no_scheme),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

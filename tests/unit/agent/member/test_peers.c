@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Who is heard on the port between nodes. */
+ * Tests for the authorization of other nodes on the peer port. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -40,7 +40,7 @@ static void end(void)
     pb_free(m.node);
 }
 
-static void tell(struct sw_identity *listed, struct sw_identity *removed)
+static void send_node_list(struct sw_identity *listed, struct sw_identity *removed)
 {
     Swarm__V1__NodeList node_list = SWARM__V1__NODE_LIST__INIT;
     Swarm__V1__NodeListEntry entry = SWARM__V1__NODE_LIST_ENTRY__INIT;
@@ -62,24 +62,24 @@ static void refused(struct fixture *f, struct sw_identity *id)
     memset(&f->at_dialer, 0, sizeof(f->at_dialer));
 }
 
-static void a_removed_node_is_cut_off_and_stays_out(void **state)
+static void removed_node_is_disconnected_and_refused(void **state)
 {
     struct fixture *f = *state;
     struct answer a;
 
     begin(f);
-    refused(f, f->w.worker); /* no roster yet */
-    tell(f->w.worker, NULL);
+    refused(f, f->w.worker); /* no node list yet */
+    send_node_list(f->w.worker, NULL);
     ask(&f->w, dial_up(f, &(struct sw_rpc_dial){ 0 }), METHOD_ECHO, "x", &a);
     assert_int_equal(a.err.code, 0);
-    tell(f->w.manager, NULL);
+    send_node_list(f->w.manager, NULL);
     run_until(&f->w, &f->at_dialer.downs, 1);
     refused(f, f->w.worker);
     assert_int_equal(saves, 0);
     end();
 }
 
-static void an_unknown_manager_reads_nothing_and_a_removed_one_is_not_heard(void **state)
+static void unlisted_manager_is_anonymous_and_removed_manager_is_refused(void **state)
 {
     struct fixture *f = *state;
     struct sw_rpc_peer manager;
@@ -93,18 +93,18 @@ static void an_unknown_manager_reads_nothing_and_a_removed_one_is_not_heard(void
     assert_int_equal(a.err.code, SW_E_PERMISSION);
     sw_rpc_conn_close(c);
     assert_int_equal(peers_verify_manager(&m, &manager, &f->w.err), 0);
-    tell(f->w.worker, f->w.manager);
+    send_node_list(f->w.worker, f->w.manager);
     assert_int_equal(saves, 1);
     peers_forget(&m); /* as after a restart */
     refused(f, f->w.manager);
     assert_int_equal(peers_verify_manager(&m, &manager, &f->w.err), SW_E_UNAVAILABLE);
-    m.member_request.vouches = true; /* a user has named it */
+    m.member_request.vouches = true; /* as after "swarm join ADDRESS" */
     assert_int_equal(peers_verify_manager(&m, &manager, &f->w.err), 0);
     m.member_request.vouches = false;
     end();
 }
 
-static void a_manager_from_a_backup_leads_unless_it_was_demoted(void **state)
+static void restored_manager_is_accepted_unless_it_was_demoted(void **state)
 {
     struct fixture *f = *state;
     struct sw_rpc_peer old = { .role = SW_ROLE_MANAGER,
@@ -112,7 +112,7 @@ static void a_manager_from_a_backup_leads_unless_it_was_demoted(void **state)
                                .serial = 1 };
 
     begin(f);
-    tell(f->w.manager, NULL);
+    send_node_list(f->w.manager, NULL);
     m.node_list->nodes[0]->ended_serial = 2;
     assert_int_equal(peers_verify_manager(&m, &old, &f->w.err), 0);
     assert_int_equal(peers_verify(&old, &m, &f->w.err), 0);
@@ -122,7 +122,7 @@ static void a_manager_from_a_backup_leads_unless_it_was_demoted(void **state)
     end();
 }
 
-static void under_a_leader_of_an_earlier_build_the_certificate_counts(void **state)
+static void certificate_suffices_if_the_leader_sends_no_node_list(void **state)
 {
     struct fixture *f = *state;
 
@@ -136,10 +136,10 @@ static void under_a_leader_of_an_earlier_build_the_certificate_counts(void **sta
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(a_removed_node_is_cut_off_and_stays_out),
-        T(an_unknown_manager_reads_nothing_and_a_removed_one_is_not_heard),
-        T(a_manager_from_a_backup_leads_unless_it_was_demoted),
-        T(under_a_leader_of_an_earlier_build_the_certificate_counts),
+        T(removed_node_is_disconnected_and_refused),
+        T(unlisted_manager_is_anonymous_and_removed_manager_is_refused),
+        T(restored_manager_is_accepted_unless_it_was_demoted),
+        T(certificate_suffices_if_the_leader_sends_no_node_list),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

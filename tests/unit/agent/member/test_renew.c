@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A certificate that is renewed too late: whoever answers, only the swarm's own root counts. */
+ * Tests for renewal without a session: only a certificate from the swarm's own root CA is
+ * accepted. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -55,7 +56,7 @@ static Swarm__V1__NodeDescription *describe(void *arg)
     return NULL;
 }
 
-/* What a manager that holds @root answers to this node's wish. */
+/* Start a renewal and answer it as a manager with the root key @root would. */
 static void answer(struct member *m, const struct sw_root_key *root)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__JoinReply *r = pb_new(&swarm__v1__join_reply__descriptor);
@@ -86,7 +87,7 @@ static void answer(struct member *m, const struct sw_root_key *root)
     asked.done(bytes.data, bytes.len, NULL, asked.arg);
 }
 
-static void only_a_known_root_renews(void **state)
+static void renewal_needs_a_trusted_root_and_saves_new_keys_first(void **state)
 {
     struct fixture *f = *state;
     struct session_options o = { .loop = &f->w.loop, .describe = describe };
@@ -108,7 +109,7 @@ static void only_a_known_root_renews(void **state)
     answer(m, &other);
     assert_int_equal(m->identity->cert.serial, 7);
     disk_full = true;
-    answer(m, &f->w.root); /* new keys that a restart would lose are not used */
+    answer(m, &f->w.root); /* new keys that cannot be saved are not used */
     assert_int_equal(m->identity->cert.serial, 7);
     answer(m, &f->w.root);
     assert_memory_equal(m->identity->dh.public_key, f->w.worker->dh.public_key, SW_KEY_BYTES);
@@ -130,7 +131,7 @@ static void only_a_known_root_renews(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(only_a_known_root_renews),
+        T(renewal_needs_a_trusted_root_and_saves_new_keys_first),
     };
 
     return cmocka_run_group_tests_name("renew", tests, NULL, NULL);

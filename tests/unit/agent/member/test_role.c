@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * When a manager belongs on a node, and when its certificate has to change first. */
+ * Tests for the decision to start or end a manager, or to renew the certificate first. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -21,7 +21,7 @@ static Swarm__V1__SessionInfo says(Swarm__V1__NodeRole role, uint64_t min_serial
     return i;
 }
 
-static void the_certificate_decides(void **state)
+static void certificate_role_starts_or_ends_the_manager(void **state)
 {
     (void)state;
     assert_int_equal(role_by_certificate(&worker, false), ROLE_STAYS);
@@ -30,7 +30,7 @@ static void the_certificate_decides(void **state)
     assert_int_equal(role_by_certificate(&worker, true), ROLE_MANAGER_ENDS);
 }
 
-static void what_is_right_stays(void **state)
+static void matching_role_changes_nothing(void **state)
 {
     const Swarm__V1__SessionInfo w = says(SWARM__V1__NODE_ROLE__WORKER, 5);
     const Swarm__V1__SessionInfo m = says(SWARM__V1__NODE_ROLE__MANAGER, 5);
@@ -42,8 +42,8 @@ static void what_is_right_stays(void **state)
     assert_false(n.renew || n.manager_ends);
 }
 
-/* The manager goes on until there is a certificate that says otherwise. */
-static void another_role_takes_another_certificate(void **state)
+/* The manager keeps running until a new certificate has the worker role. */
+static void role_change_renews_the_certificate(void **state)
 {
     const Swarm__V1__SessionInfo w = says(SWARM__V1__NODE_ROLE__WORKER, 5);
     const Swarm__V1__SessionInfo m = says(SWARM__V1__NODE_ROLE__MANAGER, 5);
@@ -57,8 +57,8 @@ static void another_role_takes_another_certificate(void **state)
     assert_false(n.manager_ends);
 }
 
-/* Demoted and promoted again while it was away: what it has is of the first time. */
-static void a_manager_of_before_its_demotion_ends(void **state)
+/* The node was demoted and promoted again while it was down, so its Raft state is obsolete. */
+static void manager_from_before_a_demotion_is_ended(void **state)
 {
     const Swarm__V1__SessionInfo m = says(SWARM__V1__NODE_ROLE__MANAGER, 6);
     struct role_news n = role_by_leader(&manager, true, &m);
@@ -74,10 +74,10 @@ static void a_manager_of_before_its_demotion_ends(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_certificate_decides),
-        cmocka_unit_test(what_is_right_stays),
-        cmocka_unit_test(another_role_takes_another_certificate),
-        cmocka_unit_test(a_manager_of_before_its_demotion_ends),
+        cmocka_unit_test(certificate_role_starts_or_ends_the_manager),
+        cmocka_unit_test(matching_role_changes_nothing),
+        cmocka_unit_test(role_change_renews_the_certificate),
+        cmocka_unit_test(manager_from_before_a_demotion_is_ended),
     };
 
     return cmocka_run_group_tests_name("role", tests, NULL, NULL);

@@ -10,7 +10,7 @@
 #include "agent/tls/address.h"
 #include "common/base/macro.h"
 
-static void tcp_has_dockers_ports(void **state)
+static void tcp_defaults_to_dockers_ports(void **state)
 {
     static const struct {
         const char *text;
@@ -38,7 +38,7 @@ static void tcp_has_dockers_ports(void **state)
     }
 }
 
-static void others_reach_it_with_certificates_alone(void **state)
+static void non_loopback_address_requires_tls(void **state)
 {
     static const char *const open[] = { "tcp://0.0.0.0:2375", "tcp://:2375", "tcp://10.0.0.1",
                                         "tcp://[::]:1", "tcp://128.0.0.1" };
@@ -54,7 +54,7 @@ static void others_reach_it_with_certificates_alone(void **state)
     }
 }
 
-static void a_path_is_taken_as_it_is(void **state)
+static void unix_path_is_kept_unchanged(void **state)
 {
     struct host_address a;
     struct sw_err err = { 0 };
@@ -64,7 +64,7 @@ static void a_path_is_taken_as_it_is(void **state)
     assert_string_equal(a.path, "/run/x.sock");
 }
 
-static void what_is_no_address_is_refused(void **state)
+static void malformed_address_is_refused(void **state)
 {
     static const char *const wrong[] = { "",          "fd://",       "unix://x",
                                          "127.0.0.1", "tcp://",      "tcp://myhost:2376",
@@ -82,10 +82,10 @@ static void what_is_no_address_is_refused(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(tcp_has_dockers_ports),
-        cmocka_unit_test(others_reach_it_with_certificates_alone),
-        cmocka_unit_test(a_path_is_taken_as_it_is),
-        cmocka_unit_test(what_is_no_address_is_refused),
+        cmocka_unit_test(tcp_defaults_to_dockers_ports),
+        cmocka_unit_test(non_loopback_address_requires_tls),
+        cmocka_unit_test(unix_path_is_kept_unchanged),
+        cmocka_unit_test(malformed_address_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,8 +12,8 @@
 
 static struct relay r;
 
-/* poll(2) reports the departure again and again, whatever is asked for. */
-static void a_daemon_that_has_left_is_not_watched_while_the_client_reads(void **state)
+/* poll(2) reports a hangup continuously, whichever events are requested. */
+static void closed_daemon_socket_is_not_polled_while_the_client_reads(void **state)
 {
     (void)state;
     memset(&r, 0, sizeof(r));
@@ -33,7 +33,7 @@ static void a_daemon_that_has_left_is_not_watched_while_the_client_reads(void **
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_daemon_that_has_left_is_not_watched_while_the_client_reads),
+        cmocka_unit_test(closed_daemon_socket_is_not_polled_while_the_client_reads),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
