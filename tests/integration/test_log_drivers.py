@@ -136,7 +136,7 @@ def test_what_was_overwritten_meanwhile_is_counted_in_the_log(lab):
     with Server(lab, socket.SOCK_STREAM, port) as s:
         wait_for("the last line", lambda: b"\xa6200000" in s.got)
         assert b"\xa6140000" not in s.got
-    wait_for("a word about the rest", lambda: re.search(r"overwritten container=\w+ lost_bytes=\d{6}", lab.log(1)))
+    wait_for("a word about the rest", lambda: re.search(r"could be sent container=\w+ lost_bytes=\d{6}", lab.log(1)))
     assert lab.docker("logs", "--tail", "1", "flood").stdout == "200000\n"
     lab.docker("rm", "flood")
 
