@@ -37,8 +37,8 @@ else()
                         -fstack-protector-strong -fstack-clash-protection
                         -ffunction-sections -fdata-sections)
     add_link_options(-pie -Wl,-z,relro,-z,now -Wl,--as-needed -Wl,--gc-sections)
-    # Tables full of pointers are relocated at the start: in a fortieth of the space, where the
-    # system's loader knows how.
+    # Tables of pointers need many relocations. The packed format (DT_RELR) takes a fortieth of the space, so use it if
+    # the system's loader supports it.
     if(NOT CMAKE_CROSSCOMPILING)
         include(CheckCSourceRuns)
         set(CMAKE_REQUIRED_LINK_OPTIONS -pie -Wl,-z,pack-relative-relocs)
@@ -54,12 +54,12 @@ else()
     endif()
 endif()
 
-# For modules whose code runs once per request or task: the memory saved on every node is worth more
+# Options for modules whose code runs once per request or task. The memory that -Os saves on every node is worth more
 # than the time it costs.
 set(SWARM_SMALL $<$<CONFIG:RelWithDebInfo,Release>:-Os>)
 
-# assert() puts file names into the programs: as they stand in the source tree, wherever that lies.
-# ccache hands paths below its base over without it, and then finds other clones' results.
+# assert() embeds file names in the programs. Make them relative to the source tree, wherever that is. With
+# CCACHE_BASEDIR, ccache rewrites the paths itself and can also share results between clones.
 find_program(SWARM_CCACHE ccache)
 if(SWARM_CCACHE)
     set(CMAKE_C_COMPILER_LAUNCHER env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} ${SWARM_CCACHE})

@@ -1,8 +1,8 @@
 # swarm_library(name [SUBDIRS dir...] USES lib...)
-#     every *.c beside the caller's CMakeLists.txt and in SUBDIRS, as one static library that is compiled
-#     with ${SWARM_MODULE_OPTIONS}
+#     a static library of all *.c files in the caller's directory and in SUBDIRS, compiled with
+#     ${SWARM_MODULE_OPTIONS}
 # swarm_program(name SOURCES ... USES ...)
-# swarm_printed(file folder program argument...)   what the program prints, installed below share/
+# swarm_printed(file folder program argument...)   a program's output, installed as a file under share/
 # swarm_test(name SOURCES ... USES ...)   a cmocka program, run by ctest
 #
 # Includes are written from the top of the source tree: #include "common/base/err.h".
@@ -52,7 +52,7 @@ function(swarm_test name)
     set_tests_properties(${name} PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
 endfunction()
 
-# The clock of a test, tests/lib/test_clock.h, in place of the machine's.
+# Link a test with the fake clock of tests/lib/test_clock.h instead of the system's.
 function(swarm_test_clock name)
     target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/lib/test_clock.c)
     target_link_options(${name} PRIVATE -Wl,--wrap=sw_mono_ns,--wrap=sw_now_ns)

@@ -1,5 +1,5 @@
-# swarm_version: the one object that depends on the commit. Looked at in each build, which takes some milliseconds;
-# programs are linked again only when it has changed.
+# swarm_version is the only object that depends on the Git commit. Every build checks it, which takes a few
+# milliseconds, but the programs are relinked only if it has changed.
 set(version_c ${CMAKE_BINARY_DIR}/version.c)
 add_custom_target(swarm_version_text BYPRODUCTS ${version_c} VERBATIM COMMENT "Version of the commit"
                   COMMAND ${CMAKE_SOURCE_DIR}/.cmake/version -c ${version_c})

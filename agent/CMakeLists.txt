@@ -1,5 +1,5 @@
 set(quick netd unpack)
-# In order of dependence.
+# In dependency order.
 foreach(dir event tls task dockerd dockerfile sandbox logger unpack image registry volume net netd shim session container build
             buildkit worker member api preflight)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
@@ -18,7 +18,7 @@ swarm_program(swarmd
          PkgConfig::JANSSON PkgConfig::UV)
 swarm_printed(swarmd.8 man/man8 swarmd --help=man)
 swarm_printed(swarmd.conf.5 man/man5 swarmd --help=conf)
-# swarmd's page tells what these are for.
+# The helpers' man pages are aliases of swarmd(8), which describes them.
 foreach(page swarm-shim.8 swarm-unpack.8 swarm-logger.8 swarm-registry.8 swarm-tls.8)
     file(WRITE ${CMAKE_BINARY_DIR}/printed/${page} ".so man8/swarmd.8\n")
     install(FILES ${CMAKE_BINARY_DIR}/printed/${page} DESTINATION share/man/man8)

@@ -1,10 +1,10 @@
-# The order is the order of dependence.
+# In dependency order.
 foreach(dir base spec render client adopt yaml schema stackfile composefile buildkit cmd)
     add_subdirectory(${dir})
 endforeach()
 swarm_program(swarm SOURCES main.c USES cli_cmd)
 
-# swarm-manual writes the pages of "swarm", from the same tables as its help.
+# swarm-manual generates the man pages of "swarm" from the same tables as its help.
 add_executable(swarm-manual manual.c)
 target_include_directories(swarm-manual PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(swarm-manual PRIVATE cli_cmd)

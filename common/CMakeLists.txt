@@ -1,5 +1,5 @@
 set(quick base rules crypto rpc)
-# In order of dependence.
+# In dependency order.
 foreach(dir base rules log conf confine io crypto http json rpc grpc)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
     if(dir IN_LIST quick)

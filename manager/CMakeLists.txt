@@ -1,5 +1,5 @@
 set(quick view orchestrator scheduler allocator leader daemon)
-# The order is the order of dependence.
+# In dependency order.
 foreach(dir view store consensus keys orchestrator scheduler allocator leader control dispatcher ca visualizer api
             daemon)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})

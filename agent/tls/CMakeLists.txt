@@ -1,4 +1,4 @@
-# What swarmd uses of this folder: addresses, and the program's life.
+# The part that swarmd links: the address parser and the supervisor of swarm-tls.
 add_library(agent_tls STATIC address.c supervisor.c)
 target_compile_options(agent_tls PRIVATE -Wconversion ${SWARM_MODULE_OPTIONS})
 target_include_directories(agent_tls PUBLIC ${CMAKE_SOURCE_DIR})

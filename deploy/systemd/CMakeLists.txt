@@ -1,5 +1,5 @@
 # What a machine needs besides the programs. Debian keeps these in /usr/lib, whatever the prefix's LIBDIR.
-# Units name the programs by their folder, which is known only when installing: a package has another
+# The units contain the directory of the programs, which is known only at install time: the package uses a different
 # prefix than "cmake --install".
 file(GLOB units CONFIGURE_DEPENDS *.service *.slice *.target *.timer *.socket *.mount *.path)
 foreach(unit ${units})

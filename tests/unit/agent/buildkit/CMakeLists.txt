@@ -4,7 +4,7 @@ swarm_test(test_buildkit_files_tree SOURCES filesync/test_buildkit_files_tree.c 
 swarm_test(test_bridge SOURCES test_bridge.c USES agent_buildkit)
 swarm_test_clock(test_bridge)
 swarm_test(test_session SOURCES test_session.c USES agent_buildkit test_lib)
-target_link_options(test_session PRIVATE -Wl,--wrap=sw_timer_start) # 5 s pass at once
+target_link_options(test_session PRIVATE -Wl,--wrap=sw_timer_start) # skips a timeout of 5 s
 swarm_test(test_buildkit_files SOURCES filesync/test_buildkit_files.c fake_client.c fake_folder.c USES agent_buildkit)
 swarm_test(test_buildkit_ask SOURCES test_buildkit_ask.c fake_client.c USES agent_buildkit)
 swarm_test(test_buildkit_upload SOURCES test_buildkit_upload.c fake_client.c ../image/archives.c

@@ -7,7 +7,7 @@ swarm_test(test_member_page SOURCES test_page.c USES agent_member)
 swarm_test(test_ask SOURCES test_ask.c ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c USES agent_member)
 swarm_test(test_manager_process SOURCES test_manager_process.c ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c
            USES agent_member)
-# Beside stand-ins for the rest of the folder.
+# These tests link single source files and provide stubs for the rest of agent/member.
 swarm_test(test_force_new_cluster SOURCES test_force_new_cluster.c ${CMAKE_SOURCE_DIR}/agent/member/force_new_cluster.c ${CMAKE_SOURCE_DIR}/agent/member/request.c
            USES agent_image agent_net agent_session swarm_json swarm_rpc PkgConfig::JANSSON PkgConfig::UV)
 swarm_test(test_renew SOURCES test_renew.c ${CMAKE_SOURCE_DIR}/agent/member/renew.c

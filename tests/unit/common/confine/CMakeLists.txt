@@ -1,3 +1,3 @@
-if(NOT SWARM_SANITIZE) # such a build loads no filter
+if(NOT SWARM_SANITIZE) # a sanitizer build loads no seccomp filter
     swarm_test(test_confine SOURCES test_confine.c USES swarm_confine)
 endif()

@@ -1,6 +1,6 @@
 swarm_test(test_manager_members SOURCES test_members.c ${CMAKE_SOURCE_DIR}/manager/daemon/manager_members.c
     USES manager_ca sim_model)
-if(NOT SWARM_SANITIZE) # they make calls of their own, so such a manager has no filter
+if(NOT SWARM_SANITIZE) # sanitizers make their own system calls, so such a build loads no seccomp filter
     swarm_test(test_manager_confine SOURCES test_confine.c ${CMAKE_SOURCE_DIR}/manager/daemon/confine.c
         USES swarm_base swarm_confine Threads::Threads)
 endif()
