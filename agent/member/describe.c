@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * describe.c - what the managers are told of this node. */
+ * describe.c - build the NodeDescription that this node reports to the managers: resources,
+ * addresses, labels, plugins, images and volumes. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,8 +18,9 @@
 #include "common/rules/log_driver.h"
 #include "proto/pb.h"
 
+/* Limit for the list of volumes in a description. */
 #define VOLUMES_BYTES (12 * 1024)
-#define ITEM_BYTES    10 /* tags and lengths around a name, at most */
+#define ITEM_BYTES    10 /* maximum protobuf overhead of one entry */
 
 static int add_plugin(Swarm__V1__NodeDescription *d, const char *type, const char *name)
 {
@@ -42,7 +44,8 @@ static int add_image(Swarm__V1__NodeDescription *d, const char *name)
     return -ENOMEM;
 }
 
-/* Services name images by digest, names or not: of the manifest, or of an index that has it. */
+/* Report each image by its tags and by its digests. Services refer to an image, tagged or not, by
+ * the digest of its manifest or of an index that contains it. */
 static int add_images(const struct member *m, Swarm__V1__NodeDescription *d)
 {
     for (size_t i = 0; i < image_count(m->with.images); i++) {
@@ -72,30 +75,31 @@ static bool is_anonymous(const struct volume *v)
     return false;
 }
 
-/* Tasks go where their volumes are. One that is left out is still found by where its task ran. */
+/* The scheduler places a task on the node that has its named volume. If a volume does not fit in
+ * the list, the scheduler still finds it through the node on which the task last ran. */
 static int add_volumes(const struct member *m, Swarm__V1__NodeDescription *d)
 {
     size_t bytes = 0;
 
     for (size_t i = 0; i < volumes_count(m->with.volumes) && bytes < VOLUMES_BYTES; i++) {
         const struct volume *v = volumes_at(m->with.volumes, i);
-        Swarm__V1__NodeVolume *told;
+        Swarm__V1__NodeVolume *entry;
 
         if (is_anonymous(v))
             continue;
-        told = pb_new(&swarm__v1__node_volume__descriptor);
-        if (told == NULL || pb_set_string(&told->name, v->name) < 0 ||
-            pb_add(&d->n_volumes, &d->volumes, told) < 0) {
-            pb_free(told);
+        entry = pb_new(&swarm__v1__node_volume__descriptor);
+        if (entry == NULL || pb_set_string(&entry->name, v->name) < 0 ||
+            pb_add(&d->n_volumes, &d->volumes, entry) < 0) {
+            pb_free(entry);
             return -ENOMEM;
         }
-        told->mounted = v->record->n_options > 0;
+        entry->mounted = v->record->n_options > 0;
         bytes += strlen(v->name) + ITEM_BYTES;
     }
     return 0;
 }
 
-/* The drivers that this node knows: managers place by them. */
+/* The scheduler places a task only on nodes that have its log driver. */
 static int add_log_drivers(Swarm__V1__NodeDescription *d)
 {
     int r = 0;
