@@ -195,7 +195,7 @@ static void on_worker_started(void *arg)
     struct agent *a = arg;
 
     standalone_table_ready(a->standalone_table);
-    member_go_on(a->member);
+    member_start(a->member);
     sw_timer_start(&a->tidy, TIDY_MS);
 }
 
@@ -220,17 +220,17 @@ static int build_events(struct agent *a, struct sw_err *err)
 
 static int build_member(struct agent *a, struct sw_err *err)
 {
-    const struct page_options page = { .output = a->o.visualizer_output,
-                                       .hosts = a->o.visualizer_hosts.items,
-                                       .n_hosts = a->o.visualizer_hosts.n,
-                                       .password_file = a->o.visualizer_password_file };
+    const struct visualizer_options visualizer = { .output = a->o.visualizer_output,
+                                             .hosts = a->o.visualizer_hosts.items,
+                                             .n_hosts = a->o.visualizer_hosts.n,
+                                             .password_file = a->o.visualizer_password_file };
     const struct member_options o = { .loop = a->loop,
                                       .state_dir = a->o.state_dir,
                                       .run_dir = a->o.run_dir,
                                       .libexec_dir = a->o.libexec_dir,
                                       .manager_user = a->o.manager_user,
                                       .visualizer_addr = a->o.visualizer_addr,
-                                      .page = page,
+                                      .visualizer = visualizer,
                                       .log_level = a->o.log_level,
                                       .hostname = a->hostname,
                                       .labels = a->o.labels.items,

@@ -19,18 +19,18 @@ struct agent_options { /* all borrowed */
     const char *state_dir;
     const char *policy;
     const char *run_dir;
-    const char *socket;       /* NULL: <run_dir>/swarm.sock */
-    const char *socket_group; /* group that may use the socket; NULL or "": only root */
-    struct sw_opt_list hosts; /* additional API addresses: tcp://, unix:// */
-    bool hosts_are_dockers;   /* they come from daemon.json: not fatal if in use */
-    bool tlsverify;           /* clients on tcp:// must present a certificate */
+    const char *socket;          /* NULL: <run_dir>/swarm.sock */
+    const char *socket_group;    /* group that may use the socket; NULL or "": only root */
+    struct sw_opt_list hosts;    /* additional API addresses: tcp://, unix:// */
+    bool hosts_from_daemon_json; /* they come from daemon.json: not fatal if in use */
+    bool tlsverify;              /* clients on tcp:// must present a certificate */
     const char *tlscacert;
     const char *tlscert;
     const char *tlskey;
     const char *libexec_dir;     /* directory of the helper programs */
     const char *manager_user;    /* NULL or "": the same user as swarmd */
     const char *visualizer_addr; /* "": disabled */
-    const char *advertise_addr;  /* new address after a move; NULL: see address_follow() */
+    const char *advertise_addr;  /* new address after a move; NULL: see address_update() */
     const char *hostname;        /* NULL: the machine's host name */
     const char *cgroup_parent;   /* parent cgroup of containers, such as "swarm" */
     struct sw_opt_list visualizer_hosts;

@@ -48,7 +48,7 @@ static int set(struct options *o, const char *option, const char *value, struct 
     if (strcmp(option, "userns-remap") == 0 && subid_find(value, "/etc", &ids, err) < 0)
         return err->code;
     if (strcmp(option, "host") == 0)
-        o->a.hosts_are_dockers = true;
+        o->a.hosts_from_daemon_json = true;
     return sw_conf_set(sw_conf_find(&options_conf, option), values.v[values.n - 1], option, o, err);
 }
 

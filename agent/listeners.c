@@ -135,7 +135,7 @@ int listeners_open(struct listeners **out, uv_loop_t *loop, struct http_server *
         r = start_tls(h, err);
     if (r < 0) {
         listeners_close(h);
-        if (!o->hosts_are_dockers)
+        if (!o->hosts_from_daemon_json)
             return r;
         log_warn("%s/daemon.json: \"hosts\" is ignored: %s", o->registry_config, err->msg);
         return 0;

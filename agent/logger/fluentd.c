@@ -57,7 +57,7 @@ static bool is_true(const struct format *f, const char *option)
     return sw_log_true(format_option(f->target, option), &yes) && yes;
 }
 
-static void fix(struct format *f)
+static void prepare(struct format *f)
 {
     const Swarm__V1__LogTarget *t = f->target;
     char name[512];
@@ -132,5 +132,5 @@ int fluentd_ack(const uint8_t *p, size_t len, const char *chunk)
 }
 
 const struct format_ops fluentd_ops = {
-    .driver = "fluentd", .fix = fix, .line = line, .wrap = wrap
+    .driver = "fluentd", .prepare = prepare, .line = line, .wrap = wrap
 };

@@ -35,7 +35,7 @@ int format_init(struct format *f, const struct format_ops *ops, const Swarm__V1_
     (void)snprintf(f->epoch, sizeof(f->epoch), "%s", epoch);
     f->counted = strcmp(scheme, "tcp+tls") == 0;
     f->gelf = strcmp(scheme, "tcp") == 0 ? GELF_TCP : GELF_GZIP;
-    ops->fix(f);
+    ops->prepare(f);
     if (!sw_buf_failed(&f->fixed))
         return 0;
     format_fini(f);

@@ -49,8 +49,8 @@ struct format {
 /* The encoder of one log driver. */
 struct format_ops {
     const char *driver;
-    /** fix() - read the driver's options and encode @f->fixed. */
-    void (*fix)(struct format *f);
+    /** prepare() - read the driver's options and encode @f->fixed. */
+    void (*prepare)(struct format *f);
     /** line() - append one line to @out. The syslog and gelf drivers skip empty lines. */
     void (*line)(struct format *f, const struct log_line *l, struct sw_buf *out);
     /** wrap() - frame the batch of @n lines that fills @out; NULL if the protocol has no framing.

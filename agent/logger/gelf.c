@@ -77,7 +77,7 @@ static void put_extra(struct sw_buf *out, const char *key, const char *value)
     sw_buf_fini(&name);
 }
 
-static void fix(struct format *f)
+static void prepare(struct format *f)
 {
     const Swarm__V1__LogTarget *t = f->target;
     const char *type = format_option(t, "gelf-compression-type");
@@ -136,4 +136,4 @@ bool gelf_chunk(const uint8_t *message, size_t len, const uint8_t id[8], size_t 
     return true;
 }
 
-const struct format_ops gelf_ops = { .driver = "gelf", .fix = fix, .line = line };
+const struct format_ops gelf_ops = { .driver = "gelf", .prepare = prepare, .line = line };

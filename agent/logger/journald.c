@@ -54,7 +54,7 @@ static void put_extra(struct sw_buf *out, const char *key, const char *value)
     sw_buf_fini(&name);
 }
 
-static void fix(struct format *f)
+static void prepare(struct format *f)
 {
     const Swarm__V1__LogTarget *t = f->target;
     struct sw_buf *b = &f->fixed;
@@ -90,4 +90,4 @@ static void line(struct format *f, const struct log_line *l, struct sw_buf *out)
         sw_buf_puts(out, "CONTAINER_PARTIAL_MESSAGE=true\n");
 }
 
-const struct format_ops journald_ops = { .driver = "journald", .fix = fix, .line = line };
+const struct format_ops journald_ops = { .driver = "journald", .prepare = prepare, .line = line };

@@ -40,7 +40,7 @@
 #define REST_MS      60000 /* poll interval with an inotify watch */
 #define FIRST_MS     200
 #define LONGEST_MS   30000
-#define KEEP_BATCHES 32 /* save the position at least this often; a crash repeats at most these */
+#define SAVE_BATCHES 32 /* save the position at least this often; a crash repeats at most these */
 
 struct logger {
     int dir;    /* the container's bundle directory */
@@ -291,8 +291,8 @@ static int run(struct logger *g, struct sw_err *err)
             return sw_err_set(err, -ENOMEM, "encode the log");
         if (lines(g) > 0 && deliver(g) < 0)
             return SW_E_CANCELED;
-        if (r != SOURCE_MORE || ++g->batches == KEEP_BATCHES) {
-            source_keep(&g->source);
+        if (r != SOURCE_MORE || ++g->batches == SAVE_BATCHES) {
+            source_save_position(&g->source);
             g->batches = 0;
         }
         if (r == SOURCE_END)

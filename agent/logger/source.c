@@ -15,8 +15,8 @@
 #include "common/base/alloc.h"
 #include "common/base/id.h"
 
-#define BLOCK       (4 * (LOGFILE_DATA_MAX + 64))
-#define PLACE_CHARS 45
+#define BLOCK          (4 * (LOGFILE_DATA_MAX + 64))
+#define POSITION_CHARS 45
 
 /* ---- position -------------------------------------------------------------------------------- */
 
@@ -59,7 +59,7 @@ static void switch_file(struct source *s, int fd)
  * log. */
 static int begin(struct source *s)
 {
-    char text[PLACE_CHARS + 1] = "";
+    char text[POSITION_CHARS + 1] = "";
     struct logfile_head h;
     uint64_t at = 0;
     int64_t ns = 0;
@@ -68,7 +68,7 @@ static int begin(struct source *s)
 
     if (fd < 0)
         return fd;
-    if (pread(s->place, text, PLACE_CHARS, 0) != PLACE_CHARS ||
+    if (pread(s->position_fd, text, POSITION_CHARS, 0) != POSITION_CHARS ||
         sscanf(text, "%" SCNd64 " %" SCNu64 " %u", &ns, &at, &s->turn) != 3) {
         if (!first_record(fd, &h)) { /* the file is just being created */
             (void)close(fd);
@@ -105,11 +105,12 @@ static int begin(struct source *s)
 int source_open(struct source *s, int dir, struct sw_err *err)
 {
     *s = (struct source){ .dir = dir, .fd = -1 };
-    s->place = openat(dir, SOURCE_PLACE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-    if (s->place < 0)
-        return sw_err_errno(err, errno, "open " SOURCE_PLACE);
+    s->position_fd =
+        openat(dir, SOURCE_POSITION_FILE, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+    if (s->position_fd < 0)
+        return sw_err_errno(err, errno, "open " SOURCE_POSITION_FILE);
     s->block = sw_malloc(BLOCK);
-    if (s->block == NULL || flock(s->place, LOCK_EX) < 0) {
+    if (s->block == NULL || flock(s->position_fd, LOCK_EX) < 0) {
         int e = s->block == NULL ? ENOMEM : errno;
 
         source_close(s);
@@ -121,14 +122,14 @@ int source_open(struct source *s, int dir, struct sw_err *err)
 void source_close(struct source *s)
 {
     sw_close_ptr(&s->fd);
-    sw_close_ptr(&s->place);
+    sw_close_ptr(&s->position_fd);
     sw_free(s->block);
     s->block = NULL;
 }
 
-void source_keep(struct source *s)
+void source_save_position(struct source *s)
 {
-    char text[PLACE_CHARS + 1];
+    char text[POSITION_CHARS + 1];
 
     /* Do not save a position inside an unfinished line: the next reader must send all of its
      * parts. */
@@ -136,7 +137,7 @@ void source_keep(struct source *s)
         return;
     (void)snprintf(text, sizeof(text), "%020" PRId64 " %020" PRIu64 " %02u\n", s->first_ns, s->at,
                    s->turn % 100);
-    s->kept = pwrite(s->place, text, PLACE_CHARS, 0) == PLACE_CHARS;
+    s->kept = pwrite(s->position_fd, text, POSITION_CHARS, 0) == POSITION_CHARS;
 }
 
 /* ---- lines ----------------------------------------------------------------------------------- */

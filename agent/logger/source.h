@@ -9,14 +9,14 @@
 #include "agent/logger/format.h"
 #include "agent/sandbox/core/logfile.h"
 
-#define SOURCE_PLACE "log.sent" /* file in the bundle that holds the position */
+#define SOURCE_POSITION_FILE "log.sent" /* file in the bundle that holds the position */
 
 #define SOURCE_MORE 1 /* lines were read */
 #define SOURCE_END  2 /* the container has exited, and its whole log has been read */
 
 struct source {
     int dir;          /* the bundle directory; borrowed */
-    int place;        /* SOURCE_PLACE, locked so that there is only one reader */
+    int position_fd;  /* SOURCE_POSITION_FILE, locked so that there is only one reader */
     int fd;           /* the current log file; -1 if there is none yet */
     int64_t first_ns; /* time of its first record, which identifies it after a rotation */
     unsigned turn;    /* its rotation counter, modulo LOGFILE_TURNS */
@@ -45,7 +45,7 @@ void source_close(struct source *s);
  */
 int source_read(struct source *s, bool (*line)(void *arg, const struct log_line *l), void *arg,
                 struct sw_err *err);
-/** source_keep() - save the position, after everything read so far has been sent. */
-void source_keep(struct source *s);
+/** source_save_position() - save the position, after everything read so far has been sent. */
+void source_save_position(struct source *s);
 
 #endif

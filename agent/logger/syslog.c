@@ -13,7 +13,7 @@
 #define SEVERITY_ERROR 3
 #define SEVERITY_INFO  6
 
-static void fix(struct format *f)
+static void prepare(struct format *f)
 {
     const char *form = format_option(f->target, "syslog-format");
 
@@ -79,4 +79,4 @@ static void line(struct format *f, const struct log_line *l, struct sw_buf *out)
     sw_buf_fini(&head);
 }
 
-const struct format_ops syslog_ops = { .driver = "syslog", .fix = fix, .line = line };
+const struct format_ops syslog_ops = { .driver = "syslog", .prepare = prepare, .line = line };

@@ -45,7 +45,7 @@ static void apply_info(struct member *m, const Swarm__V1__SessionInfo *i)
     struct role_news news;
 
     save_managers(m);
-    renew_take_roots(m, i);
+    renew_update_roots(m, i);
     for (size_t k = 0; k < i->n_refused; k++)
         net_standalone_refused(m->with.net, i->refused[k]->container_id, i->refused[k]->why);
     news = role_by_leader(&m->identity->cert, m->node->manager, i);
@@ -57,7 +57,7 @@ static void apply_info(struct member *m, const Swarm__V1__SessionInfo *i)
     if (news.renew)
         renew_now(m);
     else
-        promote_follow(m);
+        promote_apply_role(m);
 }
 
 static void apply_networks(struct member *m, const Swarm__V1__SessionDown *down)
@@ -90,7 +90,7 @@ static void on_down(void *arg, const Swarm__V1__SessionDown *down)
     struct sw_err err;
 
     if (down->data_plane != NULL)
-        peers_take(m, down->node_list);
+        peers_set_node_list(m, down->node_list);
     if (down->data_plane != NULL && net_apply_keys(m->with.net, down->data_plane, &err) < 0)
         log_error("data plane keys: %s", err.msg);
     apply_networks(m, down);
@@ -138,7 +138,7 @@ static struct sw_identity *identity(void *arg)
 
 static const char *reach(void *arg, const char *address)
 {
-    return address_reach(((struct member *)arg)->node, address);
+    return address_to_dial(((struct member *)arg)->node, address);
 }
 
 static const char *own_address(void *arg)
@@ -245,7 +245,7 @@ int member_active_begin(struct member *m, struct sw_err *err)
         return r;
     }
     m->state = MEMBER_IN;
-    renew_in_time(m);
+    renew_schedule(m);
     return 0;
 }
 
@@ -275,13 +275,13 @@ void member_active_end(struct member *m)
     peers_forget(m);
 }
 
-/* A restarted member stays in MEMBER_FORCE_NEW_CLUSTER until its existing containers are adopted
+/* A restarted member stays in MEMBER_INACTIVE until its existing containers are adopted
  * and its identity is unsealed, but it already belongs to the swarm, and its manager may be
  * running. */
 bool member_active_belongs(const struct member *m)
 {
     return m->state == MEMBER_IN ||
-           (m->state == MEMBER_FORCE_NEW_CLUSTER && (m->identity != NULL || m->files.sealed));
+           (m->state == MEMBER_INACTIVE && (m->identity != NULL || m->files.sealed));
 }
 
 const struct sw_id *member_active_node_id(const struct member *m)

@@ -154,7 +154,7 @@ int address_pick(const char *wish, uint16_t port, char *out, size_t cap, struct 
     return 0;
 }
 
-bool address_towards(const char *remote, uint16_t port, char *out, size_t cap)
+bool address_for_remote(const char *remote, uint16_t port, char *out, size_t cap)
 {
     SW_CLEANUP(sw_close_ptr) int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
     struct sockaddr_in own = { 0 };
@@ -326,7 +326,7 @@ static bool find_new(const Swarm__V1__NodeFile *n, const char *old, char out[INE
     return false;
 }
 
-int address_follow(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err)
+int address_update(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err)
 {
     const char *colon = strrchr(n->advertise_addr, ':');
     uint16_t port = MEMBER_MANAGER_PORT;
@@ -364,7 +364,7 @@ int address_follow(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err)
     return remember_interface(n, err);
 }
 
-const char *address_reach(const Swarm__V1__NodeFile *n, const char *address)
+const char *address_to_dial(const Swarm__V1__NodeFile *n, const char *address)
 {
     static char own[300];
     char host[256];

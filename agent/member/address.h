@@ -23,11 +23,11 @@ void address_host(const char *address, char *out, size_t cap);
  * Return: 0; SW_E_INVALID if there is no suitable address, or more than one.
  */
 int address_pick(const char *wish, uint16_t port, char *out, size_t cap, struct sw_err *err);
-/** address_towards() - find the source address that the routing table selects for @remote, and
+/** address_for_remote() - find the source address that the routing table selects for @remote, and
  * write it to @out with @port. No packet is sent.
  *
  * Return: false if there is no route, or if @remote is a host name. */
-bool address_towards(const char *remote, uint16_t port, char *out, size_t cap);
+bool address_for_remote(const char *remote, uint16_t port, char *out, size_t cap);
 /** address_port_is_free() - check that this node can bind a port, before it contacts a cluster.
  *
  * Return: 0; -EADDRINUSE, with the port in the message. */
@@ -47,17 +47,17 @@ uint16_t address_peer_port(const Swarm__V1__NodeFile *n);
  * Return: 0; < 0 if a value is invalid or a port is in use. */
 int address_fill_listen(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err *err);
 int address_fill_data(Swarm__V1__NodeFile *n, const json_t *body, struct sw_err *err);
-/** address_follow() - update the advertise address in @n after the node has moved. The new address
+/** address_update() - update the advertise address in @n after the node has moved. The new address
  * is @wish if one is given, or else the address that replaced the old one on its interface. The
  * caller saves @n.
  *
  * Return: 0, also if nothing changed; < 0 if the old address stays in use. */
-int address_follow(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err);
-/** address_reach() - the address that node @n dials to reach the manager that advertises @address.
+int address_update(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err);
+/** address_to_dial() - the address that node @n dials to reach the manager that advertises @address.
  * For the node's own manager this is the listen address, since the advertised one may be behind
  * NAT. @n may be NULL.
  *
  * Return: @address, or a static buffer that the next call overwrites. */
-const char *address_reach(const Swarm__V1__NodeFile *n, const char *address);
+const char *address_to_dial(const Swarm__V1__NodeFile *n, const char *address);
 
 #endif

@@ -119,7 +119,7 @@ static void ask(void *arg)
 
     if (node == NULL || node->n_managers == 0)
         return; /* wait for the timeout */
-    d.address = address_reach(node, node->managers[k->at % node->n_managers]);
+    d.address = address_to_dial(node, node->managers[k->at % node->n_managers]);
     if (sw_rpc_dial(&k->conn, &d, &err) < 0) {
         k->conn = NULL;
         ask_next(k, &err);

@@ -101,7 +101,7 @@ static int begin(struct member *m, const json_t *body, struct sw_err *err)
     int r = 0;
 
     if (wish != NULL && wish[0] != '\0')
-        r = address_follow(m->node, wish, err);
+        r = address_update(m->node, wish, err);
     if (r == 0)
         r = promote_setup(m, SWARM__V1__MANAGER_SETUP__MODE__FORCE_NEW, &setup, err);
     if (r == 0)
@@ -137,7 +137,7 @@ void force_new_cluster_start(struct member *m, const json_t *body, member_answer
     if (r == 0 && may_have_leader(m)) {
         r = member_request_wait(m, answer, arg, &err);
         if (r == 0) {
-            m->member_request.late = m->member_request.up = retry;
+            m->member_request.on_timeout = m->member_request.on_session_up = retry;
             m->member_request.body = json_deep_copy(body);
         }
     } else if (r == 0) {

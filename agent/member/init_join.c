@@ -25,7 +25,7 @@
 
 static void fail_request(struct member *m, const struct sw_err *err)
 {
-    m->state = MEMBER_FORCE_NEW_CLUSTER;
+    m->state = MEMBER_INACTIVE;
     renew_set_identity(m, NULL);
     pb_free(m->node);
     m->node = NULL;
@@ -47,7 +47,7 @@ int enter_check(const struct member *m, struct sw_err *err)
             err, SW_E_UNAVAILABLE,
             "This node is already part of a swarm. Use \"docker swarm leave\" to leave "
             "this swarm and join another one.");
-    if (m->state != MEMBER_FORCE_NEW_CLUSTER)
+    if (m->state != MEMBER_INACTIVE)
         return sw_err_set(err, SW_E_UNAVAILABLE,
                           "another swarm operation is in progress on this node");
     return 0;
@@ -66,7 +66,7 @@ void enter_begin(struct member *m, const json_t *body, member_answer *answer, vo
     if (!m->worker_ready) {
         m->member_request.begin = how;
         m->member_request.body = json_deep_copy(body);
-        m->member_request.late = fail_still_starting;
+        m->member_request.on_timeout = fail_still_starting;
         sw_timer_start(&m->member_request.limit, START_WAIT_MS);
     } else if (how(m, body, &err) < 0) {
         fail_request(m, &err);
@@ -82,7 +82,7 @@ void enter_ready(struct member *m)
     if (how == NULL)
         return;
     m->member_request.begin = NULL;
-    m->member_request.late = NULL;
+    m->member_request.on_timeout = NULL;
     m->member_request.body = NULL;
     sw_timer_stop(&m->member_request.limit);
     if (how(m, body, &err) < 0)
@@ -194,7 +194,7 @@ void member_init(struct member *m, const json_t *body, member_answer *answer, vo
 {
     const struct sw_err locked = { SW_E_UNAVAILABLE, SW_LOCKED_TEXT };
 
-    if (lock_is_closed(m))
+    if (lock_is_locked(m))
         answer(arg, NULL, &locked);
     else if (docker_json_bool(body, "ForceNewCluster", false) && member_active_belongs(m))
         force_new_cluster_start(m, body, answer, arg);
@@ -302,7 +302,7 @@ static int fill_advertise(struct member *m, struct sw_err *err)
     if (m->member_request.entering->advertise_addr[0] != '\0')
         return 0;
     for (size_t i = 0; i < m->member_request.n_remotes && !known; i++)
-        known = address_towards(m->member_request.remotes[i], port, text, sizeof(text));
+        known = address_for_remote(m->member_request.remotes[i], port, text, sizeof(text));
     if (!known && address_pick(NULL, port, text, sizeof(text), err) < 0)
         return err->code;
     return pb_set_string(&m->member_request.entering->advertise_addr, text) < 0
@@ -427,9 +427,9 @@ static int redirect_session(struct member *m, const json_t *body, member_answer 
                           m->member_request.n_remotes, err);
     if (r == 0)
         r = member_request_wait(m, answer, arg, err);
-    m->member_request.vouches = r == 0;
+    m->member_request.trust_remotes = r == 0;
     if (r == 0)
-        m->member_request.late = on_redirect_timeout;
+        m->member_request.on_timeout = on_redirect_timeout;
     return r;
 }
 

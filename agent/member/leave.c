@@ -22,7 +22,7 @@ static int check(const struct member *m, struct sw_err *err)
 
     if (!m->node->manager)
         return 0;
-    if (lock_is_closed(m))
+    if (lock_is_locked(m))
         return sw_err_set(err, SW_E_PRECONDITION,
                           "Swarm is encrypted and locked. Please unlock it first or use `--force` "
                           "to ignore this message.");
@@ -56,7 +56,7 @@ static void on_purged(void *arg, const struct sw_err *err)
     renew_set_identity(m, NULL);
     pb_free(m->node);
     m->node = NULL;
-    m->state = MEMBER_FORCE_NEW_CLUSTER;
+    m->state = MEMBER_INACTIVE;
     memset(&m->trouble, 0, sizeof(m->trouble));
     log_info("left the swarm");
     member_request_end(m, NULL, NULL);

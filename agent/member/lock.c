@@ -34,17 +34,17 @@ void lock_answer(void *arg, const struct sw_err *err)
 {
     struct member *m = arg;
 
-    if (m->member_request.late == on_unlock_timeout)
+    if (m->member_request.on_timeout == on_unlock_timeout)
         member_request_end(m, NULL, err);
 }
 
-bool lock_is_closed(const struct member *m)
+bool lock_is_locked(const struct member *m)
 {
     return member_active_belongs(m) &&
            (m->identity == NULL || manager_process_is_locked(m->manager));
 }
 
-bool lock_is_certain(const struct member *m)
+bool lock_is_confirmed(const struct member *m)
 {
     return manager_process_is_locked(m->manager) || (m->identity == NULL && m->trouble.code != 0);
 }
@@ -147,7 +147,7 @@ static int check(const struct member *m, const char *text, uint8_t *key, struct 
 {
     if (!member_active_belongs(m))
         return sw_err_set(err, SW_E_UNAVAILABLE, "This node is not part of a swarm");
-    if (!lock_is_closed(m))
+    if (!lock_is_locked(m))
         return sw_err_set(err, SW_E_CONFLICT, "swarm is not locked");
     if (m->member_request.answer != NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE,
@@ -167,8 +167,8 @@ void member_unlock(struct member *m, const char *text, member_answer *answer, vo
     if (check(m, text, key, &err) < 0 || member_request_wait(m, answer, arg, &err) < 0) {
         answer(arg, NULL, &err);
     } else {
-        m->member_request.late = on_unlock_timeout;
-        m->member_request.up = ignore_session_up;
+        m->member_request.on_timeout = on_unlock_timeout;
+        m->member_request.on_session_up = ignore_session_up;
         manager_process_unlock(m->manager, key);
     }
     sw_wipe(key, sizeof(key));

@@ -76,17 +76,17 @@ static void report(struct manager_process *p, const Swarm__V1__ManagerLocalStatu
  * signalled through a pidfd, because the pid that its socket reports may have been reused. */
 static void signal_process(struct manager_process *p, int signal)
 {
-    if (p->going < 0 && p->conn != NULL && sw_rpc_conn_is_up(p->conn))
-        p->going = sw_rpc_conn_open_peer(p->conn);
-    if (p->going >= 0)
-        (void)sw_process_signal(p->going, signal);
-    if (p->child != NULL && (p->going < 0 || signal == SIGKILL))
+    if (p->exit_pidfd < 0 && p->conn != NULL && sw_rpc_conn_is_up(p->conn))
+        p->exit_pidfd = sw_rpc_conn_open_peer(p->conn);
+    if (p->exit_pidfd >= 0)
+        (void)sw_process_signal(p->exit_pidfd, signal);
+    if (p->child != NULL && (p->exit_pidfd < 0 || signal == SIGKILL))
         sw_helper_kill(p->child, signal);
 }
 
 static void clear_exiting(struct manager_process *p)
 {
-    sw_close_ptr(&p->going);
+    sw_close_ptr(&p->exit_pidfd);
     p->leaving = p->replaced = false;
 }
 
@@ -150,7 +150,7 @@ static bool end_process(struct manager_process *p)
     signal_process(p, SIGKILL); /* no clean shutdown is needed: its state is about to be removed */
     sw_rpc_conn_close(p->conn);
     p->conn = NULL;
-    p->ending = p->child != NULL || p->going >= 0;
+    p->ending = p->child != NULL || p->exit_pidfd >= 0;
     if (p->ending && p->child == NULL)
         sw_timer_start(&p->retry.timer, GONE_MS);
     return p->ending;
@@ -172,7 +172,7 @@ static void on_setup_reply(const uint8_t *bytes, size_t len, const struct sw_err
     else if (pb_unpack(&swarm__v1__manager_local_status__descriptor, bytes, len, &st, &local) == 0)
         p->running = true;
     if (st != NULL)
-        manager_unlock_heed(p, st);
+        manager_unlock_on_status(p, st);
     report(p, st, &local);
 }
 
@@ -192,7 +192,7 @@ static void set_up(struct manager_process *p)
         return;
     }
     setup = *p->setup;
-    setup.visualizer = p->page;
+    setup.visualizer = p->visualizer;
     if (sw_rpc_call(p->conn, &call, &err) < 0)
         report(p, NULL, &err);
     else /* the keys in the setup may have been revoked since, and the leader would reject them */
@@ -210,7 +210,7 @@ static void drop_conn(struct manager_process *p, uint64_t again_ms)
 static void kill_for_replacement(struct manager_process *p)
 {
     signal_process(p, SIGKILL);
-    p->replaced = p->child != NULL || p->going >= 0;
+    p->replaced = p->child != NULL || p->exit_pidfd >= 0;
     sw_rpc_conn_close(p->conn);
     p->conn = NULL;
     p->running = p->unanswered = false;
@@ -305,7 +305,7 @@ static void on_status(const uint8_t *bytes, size_t len, const struct sw_err *err
         report(p, NULL, &local);
     } else {
         if (opens_state(p->setup)) /* otherwise its keys belong to an earlier swarm */
-            manager_unlock_heed(p, st);
+            manager_unlock_on_status(p, st);
         handle_status(p, st);
     }
 }
@@ -374,7 +374,8 @@ static void attempt(void *arg)
     };
     struct sw_err err;
 
-    if ((p->replaced && p->child != NULL) || (p->going >= 0 && !sw_process_has_ended(p->going))) {
+    if ((p->replaced && p->child != NULL) ||
+        (p->exit_pidfd >= 0 && !sw_process_has_ended(p->exit_pidfd))) {
         if (p->leaving && uv_now(p->o.loop) - p->leaving_since_ms > LEAVE_MS)
             signal_process(p, SIGKILL);
         sw_timer_start(&p->retry.timer, GONE_MS);
@@ -462,7 +463,7 @@ void manager_process_set_identity(struct manager_process *p)
         return;
     m.identity.data = id.data;
     m.identity.len = id.len;
-    m.visualizer = p->page;
+    m.visualizer = p->visualizer;
     if (sw_rpc_call(p->conn, &call, &err) < 0)
         log_warn("manager did not accept the new certificate: %s", err.msg);
     sw_wipe(id.data, id.len);
@@ -486,9 +487,9 @@ int manager_process_new(struct manager_process **out, const struct manager_proce
     if (p == NULL)
         return sw_err_set(err, -ENOMEM, "supervise the manager process");
     p->o = *o;
-    p->going = -1;
+    p->exit_pidfd = -1;
     manager_unlock_init(p);
-    if (page_setup(&p->page, &o->page, err) < 0 ||
+    if (visualizer_setup_new(&p->visualizer, &o->visualizer, err) < 0 ||
         sw_restart_init(&p->retry, o->loop, &policy, attempt, p, err) < 0) {
         manager_process_free(p);
         return err->code;
@@ -514,7 +515,7 @@ void manager_process_free(struct manager_process *p)
 {
     if (p == NULL)
         return;
-    sw_close_ptr(&p->going);
-    pb_free(p->page);
+    sw_close_ptr(&p->exit_pidfd);
+    pb_free(p->visualizer);
     sw_free(p);
 }

@@ -28,7 +28,7 @@ struct manager_process_options { /* all borrowed */
     const char *libexec_dir; /* contains swarm-manager */
     const char *user;        /* NULL or "": the same user as swarmd */
     const char *log_level;
-    struct page_options page;
+    struct visualizer_options visualizer;
     struct event_swarm *events; /* notified when the manager is started or ended; may be NULL */
     /** setup_again() - build the setup with which a restarted process opens its existing state. The
      * caller owns @out. */
@@ -53,7 +53,7 @@ typedef void manager_process_done(void *arg, const Swarm__V1__ManagerLocalStatus
                                   const struct sw_err *err);
 
 /** manager_process_new() - create the supervisor; no process is started yet. Return: 0; -ENOMEM;
- * the errors of page_setup(). */
+ * the errors of visualizer_setup_new(). */
 int manager_process_new(struct manager_process **out, const struct manager_process_options *o,
                         struct sw_err *err);
 /* stop supervising; the process keeps running */

@@ -20,7 +20,7 @@ struct manager_process {
     struct manager_process_options o;
     bool wanted;
     struct sw_helper *child; /* NULL if there is no process, or an earlier swarmd started it */
-    int going;               /* pidfd of a signalled process whose exit is awaited; < 0: none */
+    int exit_pidfd;          /* pidfd of a signalled process whose exit is awaited; < 0: none */
     bool leaving;            /* that process is outdated and transfers leadership before it exits */
     bool replaced;           /* it was killed, but its state is kept for the next process */
     bool ending;             /* it was killed, and its state is removed when it has exited */
@@ -32,7 +32,7 @@ struct manager_process {
     bool unanswered;       /* the setup or unlock was not confirmed: query the status again */
     struct sw_err trouble; /* why the last start failed */
     Swarm__V1__ManagerSetup *setup;
-    Swarm__V1__VisualizerSetup *page;
+    Swarm__V1__VisualizerSetup *visualizer;
     manager_process_done *done;
     void (*stopped)(void *arg);
     struct manager_unlock unlock;
@@ -49,8 +49,8 @@ int manager_spawn(struct manager_process *p, void (*on_exit)(void *arg, int64_t 
 
 /* manager_unlock.c */
 void manager_unlock_init(struct manager_process *p);
-/** manager_unlock_heed() - record the lock state in @st, and call on_open() if it is unlocked. */
-void manager_unlock_heed(struct manager_process *p, const Swarm__V1__ManagerLocalStatus *st);
+/** manager_unlock_on_status() - record the lock state in @st, and call on_open() if it is unlocked. */
+void manager_unlock_on_status(struct manager_process *p, const Swarm__V1__ManagerLocalStatus *st);
 /** manager_unlock_try() - send the pending unlock key to a locked process, then query its status.
  *
  * Return: false if there is no key to send. */

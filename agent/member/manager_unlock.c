@@ -16,7 +16,7 @@ static void query_status(struct manager_process *p)
     sw_timer_start(&p->retry.timer, 0);
 }
 
-void manager_unlock_heed(struct manager_process *p, const Swarm__V1__ManagerLocalStatus *st)
+void manager_unlock_on_status(struct manager_process *p, const Swarm__V1__ManagerLocalStatus *st)
 {
     /* A replacement that is about to receive the key is not reported as locked. */
     p->unlock.locked = st->locked && (p->unlock.locked || !p->unlock.pass_on);
@@ -41,7 +41,7 @@ static void on_news(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, v
         return;
     }
     sw_rpc_reply_msg(s, &empty.base);
-    manager_unlock_heed(p, st);
+    manager_unlock_on_status(p, st);
 }
 
 void manager_unlock_init(struct manager_process *p)

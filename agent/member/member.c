@@ -49,7 +49,7 @@ static int new_manager(struct member *m, struct sw_err *err)
                                                .libexec_dir = m->o.libexec_dir,
                                                .user = m->o.manager_user,
                                                .log_level = m->o.log_level,
-                                               .page = m->o.page,
+                                               .visualizer = m->o.visualizer,
                                                .events = m->o.events,
                                                .setup_again = setup_again,
                                                .identity = identity,
@@ -100,7 +100,7 @@ static void refresh_address(struct member *m, const char *wish)
 {
     struct sw_err err;
 
-    if (address_follow(m->node, wish, &err) < 0 ||
+    if (address_update(m->node, wish, &err) < 0 ||
         member_files_save(&m->files, m->identity, m->node, &err) < 0)
         log_error("%s", err.msg);
     if (member_active_configure_net(m, &err) < 0)
@@ -114,8 +114,8 @@ int member_open(struct member *m, const struct member_modules *modules, const ch
 
     m->with = *modules;
     restore_clear(m);
-    if (sw_timer_init(&m->renew, m->o.loop, renew_look, m, err) < 0 ||
-        sw_timer_init(&m->rejoin, m->o.loop, promote_again, m, err) < 0 ||
+    if (sw_timer_init(&m->renew, m->o.loop, renew_check, m, err) < 0 ||
+        sw_timer_init(&m->rejoin, m->o.loop, promote_retry, m, err) < 0 ||
         sw_timer_init(&m->resume, m->o.loop, member_active_resume, m, err) < 0 ||
         sw_timer_init(&m->describe, m->o.loop, on_describe, m, err) < 0)
         return err->code;
@@ -134,7 +134,7 @@ int member_open(struct member *m, const struct member_modules *modules, const ch
     return 0;
 }
 
-void member_go_on(struct member *m)
+void member_start(struct member *m)
 {
     m->worker_ready = true;
     if (m->identity == NULL) {
@@ -188,8 +188,8 @@ void member_facts(const struct member *m, struct member_facts *out)
     out->managers = (const char *const *)m->node->managers;
     out->n_managers = m->node->n_managers;
     out->manager = m->node->manager;
-    out->locked = lock_is_closed(m);
-    out->manager_socket = out->manager && !lock_is_certain(m) ? m->manager_socket : NULL;
+    out->locked = lock_is_locked(m);
+    out->manager_socket = out->manager && !lock_is_confirmed(m) ? m->manager_socket : NULL;
 }
 
 bool member_manager_is_expected(const struct member *m, struct sw_err *err)

@@ -35,13 +35,7 @@ struct member; /* opaque */
 #define MEMBER_MANAGER_PORT 2377 /* default listen port of managers */
 #define MEMBER_PEER_PORT    7946
 
-enum member_state {
-    MEMBER_FORCE_NEW_CLUSTER,
-    MEMBER_ENTERING,
-    MEMBER_IN,
-    MEMBER_LEAVING,
-    MEMBER_STATES
-};
+enum member_state { MEMBER_INACTIVE, MEMBER_ENTERING, MEMBER_IN, MEMBER_LEAVING, MEMBER_STATES };
 
 struct member_options { /* all borrowed */
     struct uv_loop_s *loop;
@@ -50,7 +44,7 @@ struct member_options { /* all borrowed */
     const char *libexec_dir;     /* contains swarm-manager */
     const char *manager_user;    /* user of swarm-manager; NULL or "": the same as swarmd */
     const char *visualizer_addr; /* "": disabled */
-    struct page_options page;
+    struct visualizer_options visualizer;
     const char *log_level;
     const char *hostname;
     const char *const *labels; /* engine labels, "name=value" */
@@ -76,15 +70,15 @@ int member_new(struct member **out, const struct member_options *o, struct sw_er
 /**
  * member_open() - connect the other modules. Call it before the worker adopts existing containers.
  * @wish: address or interface to advertise from now on; if NULL, the address changes only if the
- *        machine has moved (see address_follow())
+ *        machine has moved (see address_update())
  *
- * Return: 0; -ENOMEM; the errors of page_setup().
+ * Return: 0; -ENOMEM; the errors of visualizer_setup_new().
  */
 int member_open(struct member *m, const struct member_modules *modules, const char *wish,
                 struct sw_err *err);
-/** member_go_on() - the existing containers have been adopted: resume the membership, or start an
+/** member_start() - the existing containers have been adopted: resume the membership, or start an
  * init or join that was waiting. */
-void member_go_on(struct member *m);
+void member_start(struct member *m);
 /** member_stop() - close the session and all connections. swarm-manager keeps running. */
 void member_stop(struct member *m);
 void member_free(struct member *m); /* after the loop has ended; NULL is legal */

@@ -37,8 +37,8 @@ struct member_request {
     struct sw_timer limit;
     /* Called when @limit expires, or when a session comes up before that. If NULL, the request is
      * answered with the node's ID, provided that the node is a member by then. */
-    void (*late)(struct member *m);
-    void (*up)(struct member *m);
+    void (*on_timeout)(struct member *m);
+    void (*on_session_up)(struct member *m);
     /* Set while the request waits for the worker to adopt the existing containers. */
     int (*begin)(struct member *m, const json_t *body, struct sw_err *err);
     json_t *body;
@@ -49,7 +49,7 @@ struct member_request {
     char **remotes;
     size_t n_remotes, next_remote;
     char *token;
-    bool vouches; /* the user named @remotes as managers, so the node list is not checked */
+    bool trust_remotes; /* the user named @remotes as managers, so the node list is not checked */
 
     struct sw_err why; /* the error to answer with when the withdrawal has finished */
     struct ask *withdrawal;
@@ -79,14 +79,14 @@ struct member {
     struct sw_rpc_server *peers; /* server on the peer port, 7946 by default */
     struct sw_rpc_method peer_methods[IMAGE_PEER_METHODS + 1];
     Swarm__V1__NodeList *node_list; /* NULL until the leader has sent one */
-    bool rosterless;                /* the leader is an earlier version that sends no node list */
+    bool no_node_list;              /* the leader is an earlier version that sends no node list */
     struct sw_timer resume;         /* retries member_active_resume() */
     struct sw_timer describe;       /* sends the node's description periodically */
 
     struct sw_timer renew;
     int64_t renew_at_ns; /* wall clock time at which to renew the certificate */
     bool renewing;
-    bool renew_pauses; /* the last reply was unusable: wait for the timer before a retry */
+    bool renew_paused; /* the last reply was unusable: wait for the timer before a retry */
     bool keeps_keys;   /* new keys could not be saved: the next renewal reuses the old ones */
     struct sw_identity *fresh; /* new keys for which a certificate has been requested */
     struct ask *renewal;       /* a renewal in progress without a session */
@@ -124,33 +124,33 @@ Swarm__V1__NodeDescription *describe_node(void *arg);
 /** promote_setup() - build the setup message for swarm-manager. Release @out with pb_free(). */
 int promote_setup(struct member *m, Swarm__V1__ManagerSetup__Mode mode,
                   Swarm__V1__ManagerSetup **out, struct sw_err *err);
-/** promote_follow() - start or end the manager according to the role in the certificate. */
-void promote_follow(struct member *m);
-/** promote_again() - retry a failed start of the manager, which joins Raft if it has not yet. */
-void promote_again(void *arg);
+/** promote_apply_role() - start or end the manager according to the role in the certificate. */
+void promote_apply_role(struct member *m);
+/** promote_retry() - retry a failed start of the manager, which joins Raft if it has not yet. */
+void promote_retry(void *arg);
 
 /* ---- renew.c: the node's certificate ---- */
 
 /** renew_set_identity() - replace the node's identity. Takes the reference to @id; may be NULL. */
 void renew_set_identity(struct member *m, struct sw_identity *id);
-/** renew_in_time() - schedule the renewal; it starts at once if the certificate is not valid
+/** renew_schedule() - schedule the renewal; it starts at once if the certificate is not valid
  * now. */
-void renew_in_time(struct member *m);
-void renew_look(void *arg); /* callback of the timer member.renew */
+void renew_schedule(struct member *m);
+void renew_check(void *arg); /* callback of the timer member.renew */
 void renew_now(struct member *m);
 void renew_stop(struct member *m);
-/** renew_take_roots() - trust the root CAs that the leader sent, if they descend from a root that
+/** renew_update_roots() - trust the root CAs that the leader sent, if they descend from a root that
  * is already trusted. */
-void renew_take_roots(struct member *m, const Swarm__V1__SessionInfo *i);
+void renew_update_roots(struct member *m, const Swarm__V1__SessionInfo *i);
 /** renew_sign_data_key() - sign @key into its signature buffer, which the caller provides. @arg is
  * the member. Return: 0; -ENOMEM. */
 int renew_sign_data_key(void *arg, Swarm__V1__NodeDataKey *key);
 
 /* ---- peers.c: authorization of other nodes ---- */
 
-/** peers_take() - store a copy of @node_list and disconnect the peers that are not on it. NULL
+/** peers_set_node_list() - store a copy of @node_list and disconnect the peers that are not on it. NULL
  * means that the leader is too old to send a list. */
-void peers_take(struct member *m, const Swarm__V1__NodeList *node_list);
+void peers_set_node_list(struct member *m, const Swarm__V1__NodeList *node_list);
 void peers_forget(struct member *m);
 /** peers_verify() - implements sw_rpc_listen.verify for the peer port; @arg is the member. */
 int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err);
@@ -205,10 +205,10 @@ void force_new_cluster_start(struct member *m, const json_t *body, member_answer
 
 /* ---- lock.c: autolock ---- */
 
-bool lock_is_closed(const struct member *m); /* member_facts.locked */
-/** lock_is_certain() - true if the node is known to be locked. lock_is_closed() is also true after
+bool lock_is_locked(const struct member *m); /* member_facts.locked */
+/** lock_is_confirmed() - true if the node is known to be locked. lock_is_locked() is also true after
  * a restart of swarmd, until a manager that is still unlocked has sent the identity key. */
-bool lock_is_certain(const struct member *m);
+bool lock_is_confirmed(const struct member *m);
 /** lock_save() - seal or unseal identity.pb if autolock has changed, and replace exposed keys. */
 void lock_save(struct member *m);
 /* Callbacks for manager_process_options; @arg is the member. */

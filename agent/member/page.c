@@ -74,13 +74,14 @@ static int read_password(Swarm__V1__VisualizerSetup *s, const char *path, struct
                           "only comments: a password that begins with # must be the only line");
     if (*password == '\0' && sw_text_is_utf8(comment))
         password = comment;
-    if (strlen(password) < PAGE_PASSWORD_MIN || strlen(password) > PAGE_PASSWORD_MAX)
+    if (strlen(password) < VISUALIZER_PASSWORD_MIN || strlen(password) > VISUALIZER_PASSWORD_MAX)
         return sw_err_set(err, SW_E_INVALID, "the password must have %d to %d bytes",
-                          PAGE_PASSWORD_MIN, PAGE_PASSWORD_MAX);
+                          VISUALIZER_PASSWORD_MIN, VISUALIZER_PASSWORD_MAX);
     return pb_set_string(&s->password, password) < 0 ? sw_err_set(err, -ENOMEM, "read it") : 0;
 }
 
-int page_setup(Swarm__V1__VisualizerSetup **out, const struct page_options *o, struct sw_err *err)
+int visualizer_setup_new(Swarm__V1__VisualizerSetup **out, const struct visualizer_options *o,
+                         struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr)
     Swarm__V1__VisualizerSetup *s = pb_new(&swarm__v1__visualizer_setup__descriptor);

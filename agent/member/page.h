@@ -10,10 +10,10 @@
 #include "common/base/err.h"
 #include "swarm/v1/local.pb-c.h"
 
-#define PAGE_PASSWORD_MIN 8 /* bytes */
-#define PAGE_PASSWORD_MAX 256
+#define VISUALIZER_PASSWORD_MIN 8 /* bytes */
+#define VISUALIZER_PASSWORD_MAX 256
 
-struct page_options { /* all borrowed */
+struct visualizer_options { /* all borrowed */
     bool output;
     const char *const *hosts; /* each is a comma-separated list of names; ports are ignored */
     size_t n_hosts;
@@ -21,12 +21,13 @@ struct page_options { /* all borrowed */
 };
 
 /**
- * page_setup() - validate the options and read the password file
+ * visualizer_setup_new() - validate the options and read the password file
  * @out: returned; release with pb_free()
  *
  * Return: 0; SW_E_INVALID, with the option and the cause in the message; -errno if the file cannot
  * be read; -ENOMEM.
  */
-int page_setup(Swarm__V1__VisualizerSetup **out, const struct page_options *o, struct sw_err *err);
+int visualizer_setup_new(Swarm__V1__VisualizerSetup **out, const struct visualizer_options *o,
+                         struct sw_err *err);
 
 #endif

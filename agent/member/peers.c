@@ -32,7 +32,7 @@ int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)
 
     if (r != SW_NODE_LIST_UNLISTED)
         return r;
-    if (m->rosterless)
+    if (m->no_node_list)
         return 0;
     if (peer->role != SW_ROLE_MANAGER)
         return sw_node_list_not_member(peer, err);
@@ -47,7 +47,7 @@ int peers_verify_manager(void *arg, const struct sw_rpc_peer *peer, struct sw_er
 
     /* The user named this manager in "swarm join ADDRESS". It may have been restored from a backup
      * made before its removal. */
-    if (m->member_request.vouches)
+    if (m->member_request.trust_remotes)
         return 0;
     if (look_up(arg, &now, err) < 0 || now.role != SW_ROLE_MANAGER)
         return sw_err_set(err, SW_E_UNAVAILABLE, "%s is no longer a manager", peer->address);
@@ -86,10 +86,10 @@ static void save_removed(struct member *m)
         log_error("%s", err.msg);
 }
 
-void peers_take(struct member *m, const Swarm__V1__NodeList *node_list)
+void peers_set_node_list(struct member *m, const Swarm__V1__NodeList *node_list)
 {
     peers_forget(m);
-    m->rosterless = node_list == NULL;
+    m->no_node_list = node_list == NULL;
     if (node_list == NULL)
         return;
     m->node_list = pb_clone(node_list); /* if out of memory, every node is treated as unlisted */
@@ -102,5 +102,5 @@ void peers_take(struct member *m, const Swarm__V1__NodeList *node_list)
 void peers_forget(struct member *m)
 {
     pb_free(sw_steal(m->node_list));
-    m->rosterless = false;
+    m->no_node_list = false;
 }

@@ -76,7 +76,7 @@ static void on_manager_joined(void *arg, const Swarm__V1__ManagerLocalStatus *st
     sw_timer_start(&m->rejoin, REJOIN_MS);
 }
 
-void promote_again(void *arg)
+void promote_retry(void *arg)
 {
     struct member *m = arg;
     Swarm__V1__ManagerSetup *setup = NULL;
@@ -111,7 +111,7 @@ static int join_setup(struct member *m, Swarm__V1__ManagerSetup **out, struct sw
     return r;
 }
 
-void promote_follow(struct member *m)
+void promote_apply_role(struct member *m)
 {
     enum role_step step = role_by_certificate(&m->identity->cert, m->node->manager);
     Swarm__V1__ManagerSetup *setup = NULL;

@@ -35,12 +35,12 @@ void renew_set_identity(struct member *m, struct sw_identity *id)
         sw_rpc_server_set_identity(m->peers, id);
 }
 
-void renew_look(void *arg)
+void renew_check(void *arg)
 {
     struct member *m = arg;
     int64_t now = sw_now_ns();
 
-    m->renew_pauses = false;
+    m->renew_paused = false;
     if (m->identity == NULL)
         return;
     if (now >= m->renew_at_ns || !sw_cert_is_current(&m->identity->cert, now))
@@ -50,7 +50,7 @@ void renew_look(void *arg)
                        (uint64_t)SW_MIN((m->renew_at_ns - now) / SW_NS_PER_MS + 1, CHECK_MS));
 }
 
-void renew_in_time(struct member *m)
+void renew_schedule(struct member *m)
 {
     m->renew_at_ns = sw_cert_renew_at(&m->identity->cert, sw_random_unit());
     if (!sw_cert_is_current(&m->identity->cert, sw_now_ns()))
@@ -71,7 +71,7 @@ static bool has_same_trust(const struct sw_identity *id, const struct sw_trust *
            memcmp(id->succession.bytes, t->succession.bytes, t->succession.len) == 0;
 }
 
-void renew_take_roots(struct member *m, const Swarm__V1__SessionInfo *i)
+void renew_update_roots(struct member *m, const Swarm__V1__SessionInfo *i)
 {
     const struct sw_trust_offer offer = { i->n_roots, i->roots, i->succession };
     struct sw_identity *id = NULL;
@@ -147,7 +147,7 @@ static void on_renewed(const uint8_t *bytes, size_t len, const struct sw_err *er
     else if (pb_unpack(&swarm__v1__join_reply__descriptor, bytes, len, &r, &local) == 0)
         (void)install_certificate(m, r, &local);
     sw_identity_unref(sw_steal(m->fresh));
-    m->renew_pauses = local.code != 0 && r != NULL;
+    m->renew_paused = local.code != 0 && r != NULL;
     if (local.code != 0) {
         log_warn("certificate not renewed: %s", local.msg);
         if (!sw_cert_is_current(&m->identity->cert, sw_now_ns()))
@@ -163,7 +163,7 @@ static void on_renewed(const uint8_t *bytes, size_t len, const struct sw_err *er
     m->renew_at_ns = sw_cert_renew_at(&m->identity->cert, sw_random_unit());
     /* not at once: with clock skew it may already be due again */
     sw_timer_start(&m->renew, CHECK_MS);
-    promote_follow(m);
+    promote_apply_role(m);
     if (session_sign_keys(m->session, renew_sign_data_key, m) < 0)
         log_error("no memory for the data plane's keys");
     session_renew(m->session); /* reconnect with the new certificate */
@@ -214,7 +214,7 @@ void renew_now(struct member *m)
     struct sw_err err;
     int r;
 
-    if (m->state != MEMBER_IN || m->renewing || m->renew_pauses)
+    if (m->state != MEMBER_IN || m->renewing || m->renew_paused)
         return;
     m->renew_at_ns = 0; /* stays due until a renewal succeeds */
     req.fresh.data = fresh;

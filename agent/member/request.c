@@ -14,9 +14,9 @@ void member_request_clear(struct member *m)
     struct member_request *o = &m->member_request;
 
     o->answer = NULL;
-    o->late = o->up = NULL;
+    o->on_timeout = o->on_session_up = NULL;
     o->begin = NULL;
-    o->vouches = false;
+    o->trust_remotes = false;
     json_decref(o->body);
     o->body = NULL;
     sw_timer_fini(&o->limit);
@@ -61,16 +61,16 @@ static void on_limit(void *arg)
 {
     struct member *m = arg;
 
-    if (m->member_request.late != NULL)
-        m->member_request.late(m);
+    if (m->member_request.on_timeout != NULL)
+        m->member_request.on_timeout(m);
     else
         end_as_member(m); /* there is no session yet, but the node keeps trying */
 }
 
 void member_request_session_up(struct member *m)
 {
-    if (m->member_request.up != NULL)
-        m->member_request.up(m);
+    if (m->member_request.on_session_up != NULL)
+        m->member_request.on_session_up(m);
     else
         end_as_member(m);
 }

@@ -74,11 +74,11 @@ static void conn_set_state(struct conn *c, enum conn_state next)
     c->state = next;
     if (next == CONN_RELAY) {
         sw_list_del(&c->link);
-        c->g->n_strangers--;
+        c->g->n_pending--;
         c->g->n_clients++;
     } else if (was_client) {
         c->g->n_clients--;
-        c->g->n_strangers++;
+        c->g->n_pending++;
         sw_list_push_back(&c->g->strangers, &c->link);
     }
 }
@@ -104,7 +104,7 @@ static void on_closed(uv_handle_t *h)
     if (--c->handles > 0)
         return;
     sw_free(c);
-    if (g->n_clients + g->n_strangers == 0)
+    if (g->n_clients + g->n_pending == 0)
         g->on_empty(g);
 }
 
@@ -124,7 +124,7 @@ static void conn_close(struct conn *c)
         return;
     conn_set_state(c, CONN_CLOSED);
     sw_list_del(&c->link);
-    c->g->n_strangers--;
+    c->g->n_pending--;
     end_relay(c);
     sw_timer_fini(&c->deadline);
     uv_close((uv_handle_t *)&c->client.poll, on_closed);
@@ -172,7 +172,7 @@ static void run_relay(struct conn *c)
     case RELAY_CLIENT_GONE:
         conn_close(c);
         break;
-    case RELAY_GOES_ON:
+    case RELAY_ACTIVE:
         wait_for(&c->client, relay_client_events(c->relay), on_client);
         wait_for(&c->daemon, relay_daemon_events(c->relay), on_daemon);
         break;
@@ -242,15 +242,15 @@ static void log_refusal(struct conn *c, const char *why)
     struct tls_server *g = c->g;
     uint64_t now = uv_now(g->loop);
 
-    if (g->said_ms != 0 && now - g->said_ms < SILENT_MS) {
-        g->unsaid++;
+    if (g->logged_ms != 0 && now - g->logged_ms < SILENT_MS) {
+        g->suppressed++;
         return;
     }
     log_warn("client refused from=%s why=\"%s\"", c->from, why);
-    if (g->unsaid > 0)
-        log_warn("more clients were refused number=%u", g->unsaid);
-    g->said_ms = now;
-    g->unsaid = 0;
+    if (g->suppressed > 0)
+        log_warn("more clients were refused number=%u", g->suppressed);
+    g->logged_ms = now;
+    g->suppressed = 0;
 }
 
 /* OpenSSL has already sent an alert. A client that speaks plain HTTP cannot read that, so it also
@@ -359,10 +359,10 @@ void conn_new(struct tls_server *g, int fd, const struct sockaddr_storage *from)
     c->handles = 1;
     format_peer(c, from);
     set_options(fd);
-    if (g->n_strangers >= CONN_STRANGERS_MAX)
+    if (g->n_pending >= CONN_PENDING_MAX)
         conn_close(sw_list_entry(g->strangers.next, struct conn, link));
     sw_list_push_back(&g->strangers, &c->link);
-    g->n_strangers++;
+    g->n_pending++;
     sw_timer_start(&c->deadline, CONN_HANDSHAKE_MS);
     handshake(c);
 }

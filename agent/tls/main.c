@@ -126,7 +126,7 @@ static void retire(struct listening *l)
         (void)uv_poll_stop(&l->sockets[i]);
         (void)close(TLS_FIRST_FD + (int)i);
     }
-    if (l->tls_server.n_clients + l->tls_server.n_strangers == 0)
+    if (l->tls_server.n_clients + l->tls_server.n_pending == 0)
         exit(0);
 }
 
@@ -185,7 +185,7 @@ int main(int argc, char **argv)
     }
     sw_log_init("swarm-tls", (enum sw_log_level)o.log_level);
     (void)signal(SIGPIPE, SIG_IGN);
-    sw_fd_allow(2 * CONN_CLIENTS_MAX + CONN_STRANGERS_MAX + 64);
+    sw_fd_allow(2 * CONN_CLIENTS_MAX + CONN_PENDING_MAX + 64);
     if (open_all(&l, &o, &err) < 0) {
         send_control(TLS_FAILED, err.msg);
         return 1;

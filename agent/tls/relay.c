@@ -14,7 +14,7 @@
  * violated the protocol. */
 static int read_client(struct relay *r)
 {
-    struct relay_way *w = &r->up;
+    struct relay_direction *w = &r->up;
     int n;
 
     if (w->len > 0 || w->ended)
@@ -43,14 +43,14 @@ static int read_client(struct relay *r)
 
 static int write_daemon(struct relay *r)
 {
-    struct relay_way *w = &r->up;
+    struct relay_direction *w = &r->up;
     ssize_t n;
 
-    if (w->len > 0 && !r->deaf) {
+    if (w->len > 0 && !r->discard_input) {
         n = send(r->daemon, w->data + w->at, w->len, MSG_NOSIGNAL);
         if (n < 0 && (errno == EAGAIN || errno == EINTR))
             return 0;
-        r->deaf = n < 0;
+        r->discard_input = n < 0;
         w->at += n > 0 ? (size_t)n : 0;
         w->len -= n > 0 ? (size_t)n : 0;
         return 1;
@@ -59,16 +59,16 @@ static int write_daemon(struct relay *r)
         w->len = 0;
         return 1;
     }
-    if (!w->ended || w->told)
+    if (!w->ended || w->end_sent)
         return 0;
     (void)shutdown(r->daemon, SHUT_WR);
-    w->told = true;
+    w->end_sent = true;
     return 1;
 }
 
 static int read_daemon(struct relay *r)
 {
-    struct relay_way *w = &r->down;
+    struct relay_direction *w = &r->down;
     ssize_t n;
 
     if (w->len > 0 || w->ended)
@@ -84,11 +84,11 @@ static int read_daemon(struct relay *r)
 
 static int write_client(struct relay *r)
 {
-    struct relay_way *w = &r->down;
+    struct relay_direction *w = &r->down;
     int n;
     int e;
 
-    if (w->len == 0 && (!w->ended || w->told))
+    if (w->len == 0 && (!w->ended || w->end_sent))
         return 0;
     ERR_clear_error();
     n = w->len > 0 ? SSL_write(r->client, w->data + w->at, (int)w->len) : SSL_shutdown(r->client);
@@ -98,7 +98,7 @@ static int write_client(struct relay *r)
         return 1;
     }
     if (n >= 0 && w->len == 0) { /* 0: the client has not sent its close_notify yet */
-        w->told = true;
+        w->end_sent = true;
         return 1;
     }
     e = SSL_get_error(r->client, n);
@@ -128,14 +128,14 @@ enum relay_result relay_run(struct relay *r)
             moved |= n > 0;
         }
     }
-    return r->down.told && (r->up.told || daemon_hung_up(r)) ? RELAY_DONE : RELAY_GOES_ON;
+    return r->down.end_sent && (r->up.end_sent || daemon_hung_up(r)) ? RELAY_DONE : RELAY_ACTIVE;
 }
 
 int relay_client_events(const struct relay *r)
 {
     int events = r->up.len > 0 ? 0 : r->up.ended ? UV_PRIORITIZED : UV_READABLE;
 
-    if (r->wants_write || r->down.len > 0 || (r->down.ended && !r->down.told))
+    if (r->wants_write || r->down.len > 0 || (r->down.ended && !r->down.end_sent))
         events |= UV_WRITABLE;
     return events;
 }
@@ -144,8 +144,8 @@ int relay_client_events(const struct relay *r)
  * while data or the close_notify waits for a slow client. */
 int relay_daemon_events(const struct relay *r)
 {
-    const struct relay_way *w = &r->down;
-    int events = w->told ? UV_PRIORITIZED : w->len > 0 || w->ended ? 0 : UV_READABLE;
+    const struct relay_direction *w = &r->down;
+    int events = w->end_sent ? UV_PRIORITIZED : w->len > 0 || w->ended ? 0 : UV_READABLE;
 
     return r->up.len > 0 ? events | UV_WRITABLE : events;
 }

@@ -12,25 +12,25 @@
 
 /* The size of a full TLS record, so that no data stays buffered in OpenSSL, where poll(2) cannot
  * see it. */
-#define RELAY_PIECE 16384
+#define RELAY_BUFFER_BYTES 16384
 
-struct relay_way {
+struct relay_direction {
     size_t at, len; /* the part of @data that is not written yet */
     bool ended;     /* the sender has closed this direction */
-    bool told;      /* the close has been passed on to the receiver */
-    char data[RELAY_PIECE];
+    bool end_sent;  /* the close has been passed on to the receiver */
+    char data[RELAY_BUFFER_BYTES];
 };
 
 struct relay {
     SSL *client;
     int daemon;
-    bool deaf;             /* swarmd no longer reads: discard the client's data */
-    bool wants_write;      /* SSL_read() has to write before it can continue */
-    struct relay_way up;   /* from the client to swarmd */
-    struct relay_way down; /* from swarmd to the client */
+    bool discard_input;          /* swarmd no longer reads: discard the client's data */
+    bool wants_write;            /* SSL_read() has to write before it can continue */
+    struct relay_direction up;   /* from the client to swarmd */
+    struct relay_direction down; /* from swarmd to the client */
 };
 
-enum relay_result { RELAY_GOES_ON, RELAY_DONE, RELAY_CLIENT_GONE };
+enum relay_result { RELAY_ACTIVE, RELAY_DONE, RELAY_CLIENT_GONE };
 
 /** relay_run() - copy as much as possible without blocking. RELAY_DONE means that swarmd has closed
  * the connection and the client has been sent close_notify. */

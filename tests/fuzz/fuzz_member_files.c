@@ -17,13 +17,13 @@ static void page(const uint8_t *data, size_t size)
     SW_CLEANUP(pb_free_ptr) Swarm__V1__VisualizerSetup *locked = NULL;
     SW_CLEANUP(pb_free_ptr) Swarm__V1__VisualizerSetup *named = NULL;
     char *hosts = strndup((const char *)data, size);
-    struct page_options o = { .password_file = files_put("password", data, size) };
+    struct visualizer_options o = { .password_file = files_put("password", data, size) };
 
-    if (page_setup(&locked, &o, &err) == 0 &&
-        (strlen(locked->password) < PAGE_PASSWORD_MIN || !sw_text_is_utf8(locked->password)))
+    if (visualizer_setup_new(&locked, &o, &err) == 0 &&
+        (strlen(locked->password) < VISUALIZER_PASSWORD_MIN || !sw_text_is_utf8(locked->password)))
         abort();
-    o = (struct page_options){ .hosts = (const char *[]){ hosts }, .n_hosts = 1 };
-    (void)page_setup(&named, &o, &err);
+    o = (struct visualizer_options){ .hosts = (const char *[]){ hosts }, .n_hosts = 1 };
+    (void)visualizer_setup_new(&named, &o, &err);
     free(hosts);
 }
 

@@ -107,12 +107,12 @@ static void next_reader_resumes_at_the_saved_position(void **state)
     f.one = true;
     assert_int_equal(read_once(), SOURCE_MORE);
     assert_string_equal(sw_buf_str(&f.got), "a;b;");
-    source_keep(&f.source);
+    source_save_position(&f.source);
     f.one = false;
     reads("c;", 0); /* then the reader crashes without saving its position */
     next_reader();
     reads("c;", 0);
-    source_keep(&f.source);
+    source_save_position(&f.source);
     next_reader();
     reads("", 0);
     log_write("d", 0);
@@ -127,7 +127,7 @@ static void rotated_files_are_read_in_order(void **state)
     log_write("a1\n", 0);
     log_write("a2\n", 0);
     reads("a1;a2;", 0);
-    source_keep(&f.source);
+    source_save_position(&f.source);
     next_reader();
     log_write("b1\n", 0);
     log_write("b2\n", 0);
@@ -142,7 +142,7 @@ static void bytes_lost_to_rotation_are_counted(void **state)
     log_open(64, 2);
     log_write("a1\n", 0);
     reads("a1;", 0);
-    source_keep(&f.source);
+    source_save_position(&f.source);
     log_write("a2\n", 0); /* still read, because the file is held open */
     for (char c = 'b'; c < 'f'; c++) {
         const char text[] = { c, '1', '\n', '\0' };
@@ -165,14 +165,14 @@ static void partial_line_is_resent_from_its_start(void **state)
     log_open(1 << 20, 3);
     log_write("a\n", 0);
     reads("a;", 0);
-    source_keep(&f.source);
+    source_save_position(&f.source);
     log_write("long", LOGFILE_PARTIAL);
     reads("long|", 0);
-    source_keep(&f.source);
+    source_save_position(&f.source);
     next_reader();
     log_write("er\nb\n", 0);
     reads("long|er;b;", 0);
-    source_keep(&f.source);
+    source_save_position(&f.source);
     next_reader();
     reads("", 0);
 }

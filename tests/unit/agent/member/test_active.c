@@ -163,7 +163,7 @@ int member_files_save(const struct member_files *files, const struct sw_identity
     return 0;
 }
 
-void promote_follow(struct member *m)
+void promote_apply_role(struct member *m)
 {
     (void)m;
     record("follow", 0);
@@ -175,13 +175,13 @@ void renew_now(struct member *m)
     record("renew", 0);
 }
 
-void renew_take_roots(struct member *m, const Swarm__V1__SessionInfo *i)
+void renew_update_roots(struct member *m, const Swarm__V1__SessionInfo *i)
 {
     (void)m;
     (void)i;
 }
 
-void renew_in_time(struct member *m)
+void renew_schedule(struct member *m)
 {
     (void)m;
 }
@@ -209,7 +209,7 @@ uint16_t address_peer_port(const Swarm__V1__NodeFile *n)
     return 7946;
 }
 
-const char *address_reach(const Swarm__V1__NodeFile *n, const char *address)
+const char *address_to_dial(const Swarm__V1__NodeFile *n, const char *address)
 {
     (void)n;
     return address;

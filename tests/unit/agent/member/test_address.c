@@ -104,13 +104,13 @@ static void own_manager_is_dialed_at_its_listen_address(void **state)
     Swarm__V1__NodeFile *n = node("192.0.2.1:2377", "0.0.0.0:2378");
 
     (void)state;
-    assert_string_equal(address_reach(n, "192.0.2.1:2377"), "192.0.2.1:2377"); /* a worker */
+    assert_string_equal(address_to_dial(n, "192.0.2.1:2377"), "192.0.2.1:2377"); /* a worker */
     n->manager = true;
-    assert_string_equal(address_reach(n, "192.0.2.1:2377"), "127.0.0.1:2378");
-    assert_string_equal(address_reach(n, "192.0.2.2:2377"), "192.0.2.2:2377");
+    assert_string_equal(address_to_dial(n, "192.0.2.1:2377"), "127.0.0.1:2378");
+    assert_string_equal(address_to_dial(n, "192.0.2.2:2377"), "192.0.2.2:2377");
     assert_int_equal(pb_set_string(&n->listen_addr, "10.0.0.7:2378"), 0);
-    assert_string_equal(address_reach(n, "192.0.2.1:2377"), "10.0.0.7:2378");
-    assert_string_equal(address_reach(NULL, "192.0.2.1:2377"), "192.0.2.1:2377");
+    assert_string_equal(address_to_dial(n, "192.0.2.1:2377"), "10.0.0.7:2378");
+    assert_string_equal(address_to_dial(NULL, "192.0.2.1:2377"), "192.0.2.1:2377");
     pb_free(n);
 }
 
@@ -123,7 +123,7 @@ static void move_replaces_every_use_of_the_old_address(void **state)
     (void)state;
     assert_int_equal(pb_add(&n->n_managers, &n->managers, itself), 0);
     assert_int_equal(pb_add(&n->n_managers, &n->managers, other), 0);
-    assert_int_equal(address_follow(n, "10.0.0.9", &err), 0);
+    assert_int_equal(address_update(n, "10.0.0.9", &err), 0);
     assert_string_equal(n->advertise_addr, "10.0.0.9:2399");
     assert_string_equal(n->listen_addr, "10.0.0.9:2399");
     assert_string_equal(n->data_addr, "10.0.0.9");
@@ -138,11 +138,11 @@ static void only_an_interface_address_is_updated_automatically(void **state)
     Swarm__V1__NodeFile *n = node("192.0.2.1:2377", "0.0.0.0:2377");
 
     (void)state;
-    assert_int_equal(address_follow(n, NULL, &err), 0);
+    assert_int_equal(address_update(n, NULL, &err), 0);
     assert_string_equal(n->advertise_addr, "192.0.2.1:2377");
     n->own_addr = true;
     assert_int_equal(pb_set_string(&n->interface, "lo"), 0);
-    assert_int_equal(address_follow(n, NULL, &err), 0);
+    assert_int_equal(address_update(n, NULL, &err), 0);
     assert_string_equal(n->advertise_addr, "127.0.0.1:2377");
     assert_string_equal(n->listen_addr, "0.0.0.0:2377");
     pb_free(n);

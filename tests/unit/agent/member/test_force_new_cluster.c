@@ -50,7 +50,7 @@ int member_files_save(const struct member_files *files, const struct sw_identity
     return 0;
 }
 
-int address_follow(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err)
+int address_update(Swarm__V1__NodeFile *n, const char *wish, struct sw_err *err)
 {
     (void)n;
     (void)wish;

@@ -24,7 +24,7 @@ static const char *saved(const char *bytes, size_t len)
 
     assert_int_equal(write(fd, bytes, len), len);
     close(fd);
-    if (page_setup(&s, &(struct page_options){ .password_file = path }, &err) == 0)
+    if (visualizer_setup_new(&s, &(struct visualizer_options){ .password_file = path }, &err) == 0)
         (void)snprintf(err.msg, sizeof(err.msg), "%s", s->password);
     unlink(path);
     pb_free(s);
@@ -53,24 +53,25 @@ static void invalid_password_file_is_an_error(void **state)
     assert_non_null(strstr(SAVED("the page\npassword\n"), "line 2: only the password"));
     assert_non_null(strstr(SAVED("# the page\n#password\n"), "only comments"));
     assert_non_null(strstr(SAVED("passw\xf6rd\n"), "line 1: not UTF-8"));
-    assert_true(page_setup(&s, &(struct page_options){ .password_file = "/no/such" }, &err) < 0);
+    assert_true(visualizer_setup_new(
+                    &s, &(struct visualizer_options){ .password_file = "/no/such" }, &err) < 0);
     assert_string_equal(err.msg, "--visualizer-password-file /no/such: no such file");
 }
 
 static void host_names_may_have_ports_and_commas_but_no_scheme(void **state)
 {
     const char *hosts[] = { "a.example:8080, b.example", "*", "https://c.example/" };
-    struct page_options o = { .hosts = hosts, .n_hosts = 2 };
+    struct visualizer_options o = { .hosts = hosts, .n_hosts = 2 };
     Swarm__V1__VisualizerSetup *s = NULL;
 
     (void)state;
-    assert_int_equal(page_setup(&s, &o, &err), 0);
+    assert_int_equal(visualizer_setup_new(&s, &o, &err), 0);
     assert_int_equal(s->n_hosts, 3);
     assert_string_equal(s->hosts[0], "a.example");
     assert_string_equal(s->hosts[1], "b.example");
     pb_free(s);
     o.n_hosts = 3;
-    assert_int_equal(page_setup(&s, &o, &err), SW_E_INVALID);
+    assert_int_equal(visualizer_setup_new(&s, &o, &err), SW_E_INVALID);
 }
 
 int main(void)

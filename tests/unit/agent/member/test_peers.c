@@ -52,7 +52,7 @@ static void send_node_list(struct sw_identity *listed, struct sw_identity *remov
     node_list.nodes = &list;
     node_list.n_removed = removed != NULL;
     node_list.removed = &gone;
-    peers_take(&m, &node_list);
+    peers_set_node_list(&m, &node_list);
 }
 
 static void refused(struct fixture *f, struct sw_identity *id)
@@ -98,9 +98,9 @@ static void unlisted_manager_is_anonymous_and_removed_manager_is_refused(void **
     peers_forget(&m); /* as after a restart */
     refused(f, f->w.manager);
     assert_int_equal(peers_verify_manager(&m, &manager, &f->w.err), SW_E_UNAVAILABLE);
-    m.member_request.vouches = true; /* as after "swarm join ADDRESS" */
+    m.member_request.trust_remotes = true; /* as after "swarm join ADDRESS" */
     assert_int_equal(peers_verify_manager(&m, &manager, &f->w.err), 0);
-    m.member_request.vouches = false;
+    m.member_request.trust_remotes = false;
     end();
 }
 
@@ -127,7 +127,7 @@ static void certificate_suffices_if_the_leader_sends_no_node_list(void **state)
     struct fixture *f = *state;
 
     begin(f);
-    peers_take(&m, NULL);
+    peers_set_node_list(&m, NULL);
     sw_rpc_conn_close(dial_up(f, &(struct sw_rpc_dial){ 0 }));
     assert_int_equal(f->at_dialer.downs, 0);
     end();

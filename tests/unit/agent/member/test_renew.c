@@ -40,7 +40,7 @@ int member_files_save(const struct member_files *files, const struct sw_identity
     return disk_full ? sw_err_set(err, SW_E_EXHAUSTED, "no room") : 0;
 }
 
-void promote_follow(struct member *m)
+void promote_apply_role(struct member *m)
 {
     (void)m;
 }
@@ -72,7 +72,7 @@ static void answer(struct member *m, const struct sw_root_key *root)
     struct sw_err err;
 
     m->renew_at_ns = 0;
-    renew_look(m);
+    renew_check(m);
     keys = m->fresh != NULL ? m->fresh : m->identity;
     memcpy(wish.public_key, keys->sign.public_key, SW_KEY_BYTES);
     memcpy(wish.static_key, keys->dh.public_key, SW_KEY_BYTES);
@@ -102,7 +102,7 @@ static void renewal_needs_a_trusted_root_and_saves_new_keys_first(void **state)
     m->files = (struct member_files){ .sealed = true, .lock = 5 };
     m->identity = sw_identity_ref(f->w.worker);
     assert_int_equal(session_new(&m->session, &o, &f->w.err), 0);
-    assert_int_equal(sw_timer_init(&m->renew, m->o.loop, renew_look, m, &f->w.err), 0);
+    assert_int_equal(sw_timer_init(&m->renew, m->o.loop, renew_check, m, &f->w.err), 0);
 
     assert_int_equal(
         sw_root_key_make(&other, &f->w.worker->cert.cluster_id, sw_now_ns(), &f->w.err), 0);

@@ -24,7 +24,7 @@ static void closed_daemon_socket_is_not_polled_while_the_client_reads(void **sta
     r.down.ended = true;
     assert_int_equal(relay_daemon_events(&r), 0);
     assert_int_equal(relay_client_events(&r), UV_READABLE | UV_WRITABLE);
-    r.down.told = true;
+    r.down.end_sent = true;
     assert_int_equal(relay_daemon_events(&r), UV_PRIORITIZED);
     r.up.len = 1;
     assert_int_equal(relay_daemon_events(&r), UV_PRIORITIZED | UV_WRITABLE);
