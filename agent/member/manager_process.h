@@ -12,7 +12,7 @@
 
 #include <stdbool.h>
 
-#include "agent/member/page.h"
+#include "agent/member/visualizer.h"
 #include "common/crypto/identity.h"
 #include "common/crypto/token.h"
 #include "swarm/v1/local.pb-c.h"

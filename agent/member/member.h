@@ -17,7 +17,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "agent/member/page.h"
+#include "agent/member/visualizer.h"
 #include "common/base/err.h"
 #include "common/base/id.h"
 

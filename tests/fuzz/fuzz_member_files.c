@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "agent/member/files.h"
-#include "agent/member/page.h"
+#include "agent/member/visualizer.h"
 #include "common/base/text.h"
 #include "common/crypto/secret.h"
 #include "proto/pb.h"

@@ -3,7 +3,7 @@ swarm_test(test_member_files SOURCES test_member_files.c ${CMAKE_SOURCE_DIR}/tes
            USES agent_member)
 swarm_test(test_role SOURCES test_role.c USES agent_member)
 swarm_test(test_join SOURCES test_join.c ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c USES agent_member)
-swarm_test(test_member_page SOURCES test_page.c USES agent_member)
+swarm_test(test_member_visualizer SOURCES test_visualizer.c USES agent_member)
 swarm_test(test_ask SOURCES test_ask.c ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c USES agent_member)
 swarm_test(test_manager_process SOURCES test_manager_process.c ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c
            USES agent_member)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * page.h - turn the --visualizer-* options of swarmd into a message for swarm-manager. swarmd reads
+ * visualizer.h - turn the --visualizer-* options of swarmd into a message for swarm-manager. swarmd reads
  * the password file, because the manager does not run as root. */
-#ifndef SWARM_AGENT_MEMBER_PAGE_H
-#define SWARM_AGENT_MEMBER_PAGE_H
+#ifndef SWARM_AGENT_MEMBER_VISUALIZER_H
+#define SWARM_AGENT_MEMBER_VISUALIZER_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "agent/member/page.h"
+#include "agent/member/visualizer.h"
 #include "proto/pb.h"
 
 static struct sw_err err;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "agent/member/page.h"
+#include "agent/member/visualizer.h"
 
 #include <errno.h>
 #include <string.h>
