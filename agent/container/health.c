@@ -68,7 +68,7 @@ static char *valid_utf8(const struct sw_buf *buf)
     size_t n;
 
     for (char *p = text; p != NULL && *p != '\0'; p += SW_MAX(n, (size_t)1)) {
-        n = sw_text_letter(p);
+        n = sw_text_char_len(p);
         if (n == 0)
             *p = '?';
     }

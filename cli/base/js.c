@@ -147,7 +147,7 @@ json_t *js_string(const char *s)
     if (j != NULL)
         return j;
     while (*s != '\0') {
-        size_t n = sw_text_letter(s);
+        size_t n = sw_text_char_len(s);
 
         if (n > 0)
             sw_buf_add(&b, s, n);

@@ -281,7 +281,7 @@ static int check_text(const char *file, const char *text, size_t n, struct sw_er
         if (*p == '%' && strncmp(p, "%YAML ", 6) != 0)
             return sw_err_set(err, SW_E_INVALID, "%s:%u: yaml: unknown directive", file, line);
         for (size_t i = 0; i < len;) {
-            size_t char_len = sw_text_letter(p + i);
+            size_t char_len = sw_text_char_len(p + i);
 
             if (char_len == 0)
                 return sw_err_set(err, SW_E_INVALID, "%s:%u: " SW_TEXT_NOT_UTF8, file, line);

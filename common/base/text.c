@@ -6,7 +6,7 @@
 
 #include "common/base/alloc.h"
 
-size_t sw_text_letter(const char *text)
+size_t sw_text_char_len(const char *text)
 {
     const unsigned char *s = (const unsigned char *)text;
     size_t n = s[0] < 0x80   ? 1
@@ -29,7 +29,7 @@ size_t sw_text_letter(const char *text)
 bool sw_text_is_utf8(const char *s)
 {
     while (*s != '\0') {
-        size_t n = sw_text_letter(s);
+        size_t n = sw_text_char_len(s);
 
         if (n == 0)
             return false;
@@ -43,7 +43,7 @@ void sw_text_repair(char *s)
     char *to = s;
 
     while (*s != '\0') {
-        size_t n = sw_text_letter(s);
+        size_t n = sw_text_char_len(s);
 
         if (n > 0) {
             memmove(to, s, n);

@@ -24,9 +24,9 @@
  */
 int sw_text_clean(struct sw_buf *text, struct sw_err *err);
 
-/** sw_text_letter() - length in bytes of the UTF-8 character at the start of the string @s, or 0 if
+/** sw_text_char_len() - length in bytes of the UTF-8 character at the start of the string @s, or 0 if
  * it is invalid. */
-size_t sw_text_letter(const char *s);
+size_t sw_text_char_len(const char *s);
 /** sw_text_is_utf8() - true if all of @s is valid UTF-8. */
 bool sw_text_is_utf8(const char *s);
 /** sw_text_repair() - replace each invalid UTF-8 sequence with '?', in place. JSON and protobuf

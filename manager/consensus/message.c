@@ -153,7 +153,8 @@ int cons_encode_message(const struct raft_message *m, unsigned first, unsigned n
     return encode_small(m, address, false, out, len);
 }
 
-int cons_encode_ill(const struct raft_message *m, const char *address, uint8_t **out, size_t *len)
+int cons_encode_disk_full(const struct raft_message *m, const char *address, uint8_t **out,
+                          size_t *len)
 {
     return encode_small(m, address, true, out, len);
 }

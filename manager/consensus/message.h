@@ -77,8 +77,9 @@ void cons_message_fini(struct raft_message *m);
  */
 int cons_encode_message(const struct raft_message *m, unsigned first, unsigned n,
                         const char *address, uint8_t **out, size_t *len);
-/** cons_encode_ill() - encode a reply with the flag that this member's disk is nearly full. */
-int cons_encode_ill(const struct raft_message *m, const char *address, uint8_t **out, size_t *len);
+/** cons_encode_disk_full() - encode a reply with the flag that this member's disk is nearly full. */
+int cons_encode_disk_full(const struct raft_message *m, const char *address, uint8_t **out,
+                          size_t *len);
 int cons_encode_chunk(const struct cons_chunk *c, const char *address, uint8_t **out, size_t *len);
 int cons_encode_ack(const struct cons_ack *a, uint8_t **out, size_t *len);
 int cons_encode_removed(uint64_t member, uint8_t **out, size_t *len);

@@ -255,7 +255,7 @@ static int encode(const struct consensus *c, const struct raft_message *m, uint8
                   size_t *len)
 {
     return c->disk_low && m->type == RAFT_IO_APPEND_ENTRIES_RESULT
-               ? cons_encode_ill(m, c->o.address, out, len)
+               ? cons_encode_disk_full(m, c->o.address, out, len)
                : cons_encode_message(m, 0, 0, c->o.address, out, len);
 }
 

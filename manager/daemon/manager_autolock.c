@@ -105,7 +105,7 @@ int manager_autolock_fetch(void *arg, bool in_force, char out[SW_UNLOCK_KEY_CHAR
     if (keyring_locks(k)) {
         sw_unlock_key_format(k->key.data, out);
         m->keys.fetched = k->generation;
-        manager_keys_look_soon(m, ANSWER_MS);
+        manager_keys_update_soon(m, ANSWER_MS);
     }
     return 0;
 }

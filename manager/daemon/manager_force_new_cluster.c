@@ -2,9 +2,9 @@
  * manager_force_new_cluster.c - `swarm init --force-new-cluster`: recover from lost quorum by
  * continuing without the other managers.
  *
- * 1. Set ManagerFile.alone, then give the Raft log a configuration with this member only.
+ * 1. Set ManagerFile.force_new_cluster, then give the Raft log a configuration with this member only.
  * 2. As the leader, remove the nodes of all managers that are not Raft members, one by one.
- * 3. Clear ManagerFile.alone.
+ * 3. Clear ManagerFile.force_new_cluster.
  *
  * The manager does no other work until step 2 is done. If there are other members, because step 1
  * was interrupted or new ones have joined since, step 2 waits until this manager happens to become
@@ -37,13 +37,13 @@ int manager_force_new_cluster(struct manager *m, struct sw_err *err)
     int r;
 
     (void)snprintf(dir, sizeof(dir), "%s/raft", m->state_dir);
-    m->file->alone = true;
+    m->file->force_new_cluster = true;
     r = manager_file_save(m->state_dir, m->file, err);
     if (r < 0)
         return r;
     r = consensus_recover(dir, m->file->raft_id, m->file->advertise_addr, err);
     if (r < 0) {
-        m->file->alone = false;
+        m->file->force_new_cluster = false;
         (void)manager_file_save(m->state_dir, m->file, &ignored);
     }
     return r;
@@ -61,8 +61,8 @@ bool manager_is_clearing(const struct manager *m)
 {
     struct consensus_status st;
 
-    if (!m->file->alone || m->lingering || m->consensus == NULL)
-        return m->file->alone && !m->lingering;
+    if (!m->file->force_new_cluster || m->lingering || m->consensus == NULL)
+        return m->file->force_new_cluster && !m->lingering;
     consensus_status(m->consensus, &st);
     return st.n_members == 1;
 }
@@ -104,7 +104,7 @@ static void drop_next(struct manager *m)
             postpone_removal(m, &err);
         return;
     }
-    m->file->alone = false;
+    m->file->force_new_cluster = false;
     if (manager_file_save(m->state_dir, m->file, &err) < 0)
         log_error("%s", err.msg);
     manager_setup_progress(m);
@@ -112,7 +112,7 @@ static void drop_next(struct manager *m)
 
 void manager_drop_others(struct manager *m)
 {
-    if (!m->file->alone || m->dropping)
+    if (!m->file->force_new_cluster || m->dropping)
         return;
     proposer_claim(m->proposer, view_next_key(m->view) + manager_lost_numbers(m));
     dispatcher_wait_longer(m->dispatcher, ANNOUNCE_NS);

@@ -4,7 +4,7 @@
  *
  * Every change is made on a copy, which commit_ring() writes to disk before anything uses it (see
  * manager/keys/keyring.h). Pending work is derived only from the keyring, the store and the Raft
- * membership, so manager_keys_look() finishes whatever a crash interrupted, here or on the next
+ * membership, so manager_keys_update() finishes whatever a crash interrupted, here or on the next
  * leader. */
 #include <errno.h>
 
@@ -46,7 +46,7 @@ static void announce(struct manager *m, const Swarm__V1__Keyring *before)
     if (keyring_generation(before->shown) != keyring_generation(now->shown)) {
         log_info("autolock %s generation=%llu", keyring_locks(now->shown) ? "on" : "off",
                  (unsigned long long)keyring_generation(now->shown));
-        manager_tell_news(m);
+        manager_push_status(m);
         if (m->leading) /* the keyring is only sent ahead of a Raft message, so cause one */
             (void)consensus_barrier(m->consensus, ignore_result, NULL, &ignored);
     }
@@ -69,7 +69,7 @@ static int commit_ring(struct manager *m, Swarm__V1__Keyring **next, struct sw_e
     m->keys.edition++;
     *next = before;
     announce(m, before);
-    manager_keys_look_soon(m, 0);
+    manager_keys_update_soon(m, 0);
     return 0;
 }
 
@@ -141,7 +141,7 @@ static void on_written(void *arg, uint64_t index, const struct sw_err *err)
 
     (void)index;
     m->keys.writing = false;
-    manager_keys_look_soon(m, err->code == 0 || err->code == SW_E_SEQUENCE ? 0 : AGAIN_MS);
+    manager_keys_update_soon(m, err->code == 0 || err->code == SW_E_SEQUENCE ? 0 : AGAIN_MS);
 }
 
 static int fill_cluster(const struct manager *m, Swarm__V1__Cluster *c)
@@ -182,7 +182,7 @@ static int write_cluster(struct manager *m, struct sw_err *err)
     return r;
 }
 
-void manager_keys_look(void *arg)
+void manager_keys_update(void *arg)
 {
     struct manager *m = arg;
     struct sw_err err;
@@ -198,11 +198,11 @@ void manager_keys_look(void *arg)
     if (r < 0 && r != m->keys.trouble)
         log_warn("key update postponed: %s", err.msg);
     if (r < 0)
-        manager_keys_look_soon(m, AGAIN_MS);
+        manager_keys_update_soon(m, AGAIN_MS);
     m->keys.trouble = r;
 }
 
-void manager_keys_look_soon(struct manager *m, uint64_t ms)
+void manager_keys_update_soon(struct manager *m, uint64_t ms)
 {
     if (!m->stopping)
         sw_timer_start(&m->keys.timer, ms);
@@ -210,10 +210,10 @@ void manager_keys_look_soon(struct manager *m, uint64_t ms)
 
 void manager_keys_cluster_changed(struct manager *m)
 {
-    struct sw_err ignored; /* manager_keys_look() retries and logs the error */
+    struct sw_err ignored; /* manager_keys_update() retries and logs the error */
 
     (void)manager_keys_follow(m, &ignored); /* write to disk before the user gets a response */
-    manager_keys_look_soon(m, 0);
+    manager_keys_update_soon(m, 0);
 }
 
 /* ---- the other managers ---- */
@@ -296,7 +296,7 @@ int manager_keys_take(struct manager *m, const Swarm__V1__RaftJoinReply *reply, 
 int manager_keys_start(struct manager *m, struct sw_err *err)
 {
     m->keys.edition = 1;
-    if (sw_timer_init(&m->keys.timer, m->loop, manager_keys_look, m, err) < 0 ||
+    if (sw_timer_init(&m->keys.timer, m->loop, manager_keys_update, m, err) < 0 ||
         sealer_new(&m->keys.sealer, &m->identity->cert.cluster_id, err) < 0)
         return err->code;
     return sealer_learn(m->keys.sealer, m->keys.secrets->keyring, err);

@@ -41,7 +41,7 @@ struct manager_keys {
     uint64_t fetched; /* generation of the unlock key that a user last fetched from this manager */
     struct sw_timer timer;
     bool writing; /* an update of the cluster object is in progress */
-    int trouble;  /* result of the last manager_keys_look(), to log an error only once */
+    int trouble;  /* result of the last manager_keys_update(), to log an error only once */
 };
 
 struct manager {
@@ -147,9 +147,9 @@ int manager_keys_start(struct manager *m, struct sw_err *err);
 int manager_keys_follow(struct manager *m, struct sw_err *err);
 /* manager_keys_rotate() - leader only: encrypt further proposals with a new data key. */
 int manager_keys_rotate(struct manager *m, struct sw_err *err);
-/* manager_keys_look() - do any pending work on the keys. @arg is the manager. */
-void manager_keys_look(void *arg);
-void manager_keys_look_soon(struct manager *m, uint64_t ms);
+/* manager_keys_update() - do any pending work on the keys. @arg is the manager. */
+void manager_keys_update(void *arg);
+void manager_keys_update_soon(struct manager *m, uint64_t ms);
 void manager_keys_cluster_changed(struct manager *m);
 /* For raft_peers_options. */
 const ProtobufCMessage *manager_keys_preface(void *arg, uint64_t member, uint64_t *edition);
@@ -176,8 +176,8 @@ int manager_autolock_prepare(void *arg, uint64_t *generation, struct sw_err *err
 bool manager_votes(const struct manager *m);
 void manager_on_status(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 void manager_reply_status(const struct manager *m, struct sw_rpc_stream *s);
-/* manager_tell_news() - push the status to swarmd. */
-void manager_tell_news(struct manager *m);
+/* manager_push_status() - push the status to swarmd. */
+void manager_push_status(struct manager *m);
 
 /* manager_setup.c */
 void manager_on_setup(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);

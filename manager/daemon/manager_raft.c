@@ -29,7 +29,7 @@ static void on_leader(void *arg, bool is_leader, uint64_t term)
              (unsigned long long)term);
     m->leading = is_leader;
     if (is_leader) {
-        manager_keys_look(m);
+        manager_keys_update(m);
         dispatcher_start(m->dispatcher);
         driver_start(m->driver);
         roles_start(m->roles, m->consensus);
@@ -63,7 +63,7 @@ static void on_members(void *arg)
 {
     struct manager *m = arg;
 
-    manager_keys_look(m);
+    manager_keys_update(m);
     dispatcher_managers_changed(m->dispatcher);
     manager_setup_progress(m);
 }

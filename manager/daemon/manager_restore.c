@@ -47,7 +47,7 @@ static int adopt_identity(struct manager *m, struct sw_err *err)
         self->n->certificate == NULL)
         return sw_err_set(err, SW_E_INVALID, "the node that wrote this backup was not a manager");
     m->file->raft_id = self->n->manager->raft_id;
-    m->file->alone = true;
+    m->file->force_new_cluster = true;
     return store_leap(m->store, gap, err) < 0 ? err->code : raise_serial(m, self, gap, err);
 }
 

@@ -91,7 +91,7 @@ static void send_status(struct sw_rpc_conn *conn, void *arg)
         on_status_sent(NULL, 0, &err, NULL);
 }
 
-void manager_tell_news(struct manager *m)
+void manager_push_status(struct manager *m)
 {
     if (m->local != NULL)
         sw_rpc_server_each(m->local, send_status, m);

@@ -347,7 +347,7 @@ static void on_up_message(struct session *s, const uint8_t *bytes, size_t len)
         for (size_t i = 0; i < up->status->n_tasks; i++)
             status_queue_add(s->d->statuses, s->node, up->status->tasks[i]);
     } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_DESCRIPTION && up->description != NULL) {
-        names_told(s->d->names, s->node, sw_steal(up->names), false);
+        names_on_report(s->d->names, s->node, sw_steal(up->names), false);
         register_describe(s, sw_steal(up->description));
         register_node(s);
     } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_DATA_KEYS && up->data_keys != NULL &&
@@ -373,7 +373,7 @@ static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_
         session_close(s, &err);
         return;
     }
-    names_told(s->d->names, s->node, sw_steal(s->request->names), true);
+    names_on_report(s->d->names, s->node, sw_steal(s->request->names), true);
     register_describe(s, sw_steal(s->request->description));
     register_node(s);
 }

@@ -56,7 +56,7 @@ static void send_text(struct building *t, const char *text, size_t len)
     sw_buf_add(&in, text, len);
     s = sw_buf_str(&in);
     for (size_t at = 0; at < in.len;) {
-        size_t n = sw_text_letter(s + at);
+        size_t n = sw_text_char_len(s + at);
 
         if (n == 0 && in.len - at < 4 && (s[at] & 0xc0) == 0xc0) {
             sw_buf_add(&t->rest, s + at, in.len - at);

@@ -18,7 +18,7 @@ Swarm__V1__ImageName *claims_new(const char *name)
     return NULL;
 }
 
-bool claims_is_left(const struct view *v, const claim *c)
+bool claims_is_orphaned(const struct view *v, const claim *c)
 {
     const struct view_node *n = view_node(v, c->node);
 
@@ -51,7 +51,7 @@ static void drop(const struct view *v, Swarm__V1__ImageName *row, const claim *o
     size_t kept = 0;
 
     for (size_t i = 0; i < row->n_claims; i++) {
-        if (row->claims[i] == own || (left && claims_is_left(v, row->claims[i])))
+        if (row->claims[i] == own || (left && claims_is_orphaned(v, row->claims[i])))
             pb_free(row->claims[i]);
         else
             row->claims[kept++] = row->claims[i];

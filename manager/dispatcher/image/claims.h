@@ -25,8 +25,8 @@ struct claimant { /* a manager that reports its names */
  * memory. */
 Swarm__V1__ImageName *claims_new(const char *name);
 
-/** claims_is_left() - true if @c is orphaned, because its node is not a manager. */
-bool claims_is_left(const struct view *v, const Swarm__V1__ImageClaim *c);
+/** claims_is_orphaned() - true if @c is orphaned, because its node is not a manager. */
+bool claims_is_orphaned(const struct view *v, const Swarm__V1__ImageClaim *c);
 
 /** claims_differ() - true if claims_take() would change @row. */
 bool claims_differ(const Swarm__V1__ImageName *row, const struct claimant *who,

@@ -61,7 +61,8 @@ static void draft_take(struct draft *d, const char *name, const struct claimant 
     d->failed |= r == NULL || claims_take(d->view, r, who, has) < 0;
 }
 
-void draft_told(struct draft *d, const struct claimant *who, const Swarm__V1__ImageNames *list)
+void draft_apply_report(struct draft *d, const struct claimant *who,
+                        const Swarm__V1__ImageNames *list)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map has = { 0 };
     const row *r;
@@ -88,7 +89,8 @@ void draft_leave(struct draft *d, const char *name, const char *digest)
 static bool is_of_use(const struct view *v, const row *r, const struct sw_map *held)
 {
     for (size_t i = 0; i < r->n_claims; i++) {
-        if (!claims_is_left(v, r->claims[i]) || sw_strmap_get(held, r->claims[i]->digest) != NULL)
+        if (!claims_is_orphaned(v, r->claims[i]) ||
+            sw_strmap_get(held, r->claims[i]->digest) != NULL)
             return true;
     }
     return false;

@@ -17,8 +17,9 @@ struct draft {
 void draft_init(struct draft *d, const struct view *v);
 void draft_fini(struct draft *d);
 
-/** draft_told() - apply a report that @who has exactly the names in @list. See claims_take(). */
-void draft_told(struct draft *d, const struct claimant *who, const Swarm__V1__ImageNames *list);
+/** draft_apply_report() - apply a report that @who has exactly the names in @list. See claims_take(). */
+void draft_apply_report(struct draft *d, const struct claimant *who,
+                        const Swarm__V1__ImageNames *list);
 /** draft_leave() - apply claims_leave() to the row of @name. */
 void draft_leave(struct draft *d, const char *name, const char *digest);
 

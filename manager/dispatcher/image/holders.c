@@ -68,7 +68,7 @@ static int find_digest(const struct dispatcher *d, const char *name, char **out)
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ImageName *row = names_claims(d->names, name);
 
     for (size_t i = 0; row != NULL && i < row->n_claims; i++) {
-        if (!claims_is_left(d->view, row->claims[i]) || is_held(d, row->claims[i]->digest))
+        if (!claims_is_orphaned(d->view, row->claims[i]) || is_held(d, row->claims[i]->digest))
             return pb_set_string(out, row->claims[i]->digest);
     }
     return row != NULL ? 0 : -ENOMEM;

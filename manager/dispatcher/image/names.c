@@ -120,7 +120,7 @@ static void report_free(struct report *t)
     sw_free(t);
 }
 
-void names_told(struct names *all, uint64_t node, Swarm__V1__ImageNames *list, bool opening)
+void names_on_report(struct names *all, uint64_t node, Swarm__V1__ImageNames *list, bool opening)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ImageNames *owned = list;
     const struct view_node *n = view_node(all->view, node);
@@ -191,7 +191,7 @@ static void draft_all(struct draft *d, struct names *all)
         struct report *t = sw_list_entry(l, struct report, link);
 
         if (t->unwritten)
-            draft_told(d, &t->who, t->list);
+            draft_apply_report(d, &t->who, t->list);
         t->unwritten = false;
     }
 }

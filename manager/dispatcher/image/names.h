@@ -33,12 +33,12 @@ void names_free(struct names *all);
 void names_lead(struct names *all, bool leading);
 
 /**
- * names_told() - handle a report of all image names on @node. Reports from workers are ignored.
+ * names_on_report() - handle a report of all image names on @node. Reports from workers are ignored.
  * Call it before the node's description is written.
  * @list:    owned; NULL if the node sent none
  * @opening: true for the first message of a session
  */
-void names_told(struct names *all, uint64_t node, Swarm__V1__ImageNames *list, bool opening);
+void names_on_report(struct names *all, uint64_t node, Swarm__V1__ImageNames *list, bool opening);
 
 /** names_claims() - the claims on the fully qualified @name; there may be none.
  * Return: a row to release with pb_free(); NULL if out of memory. */

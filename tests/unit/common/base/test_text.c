@@ -96,13 +96,13 @@ static void file_with_only_a_byte_order_mark_is_empty(void **state)
 static void utf8_characters_are_validated(void **state)
 {
     (void)state;
-    assert_int_equal(sw_text_letter("a"), 1);
-    assert_int_equal(sw_text_letter("\xc3\x9c"), 2);
-    assert_int_equal(sw_text_letter("\xe2\x82\xac"), 3);
-    assert_int_equal(sw_text_letter("\xf0\x9f\x98\x80"), 4);
-    assert_int_equal(sw_text_letter("\xdc"), 0);         /* Latin-1 */
-    assert_int_equal(sw_text_letter("\xc0\xaf"), 0);     /* overlong encoding */
-    assert_int_equal(sw_text_letter("\xed\xa0\x80"), 0); /* surrogate */
+    assert_int_equal(sw_text_char_len("a"), 1);
+    assert_int_equal(sw_text_char_len("\xc3\x9c"), 2);
+    assert_int_equal(sw_text_char_len("\xe2\x82\xac"), 3);
+    assert_int_equal(sw_text_char_len("\xf0\x9f\x98\x80"), 4);
+    assert_int_equal(sw_text_char_len("\xdc"), 0);         /* Latin-1 */
+    assert_int_equal(sw_text_char_len("\xc0\xaf"), 0);     /* overlong encoding */
+    assert_int_equal(sw_text_char_len("\xed\xa0\x80"), 0); /* surrogate */
     assert_true(sw_text_is_utf8("M\xc3\xbcnchen"));
     assert_false(sw_text_is_utf8("M\xfcnchen"));
 }

@@ -150,7 +150,7 @@ static void send_report(struct fixture *f, unsigned i, struct report w)
     list->engine = sw_strdup(w.engine != NULL ? w.engine : "first");
     if (w.digest != NULL)
         add_name(list, WEB, &w);
-    names_told(f->d->names, f->node[i], list, w.opening);
+    names_on_report(f->d->names, f->node[i], list, w.opening);
 }
 
 #define REPORTS(f, i, ...) (send_report(f, i, (struct report){ __VA_ARGS__ }), settle(f))
@@ -324,7 +324,7 @@ static void full_table_evicts_unused_names(void **state)
         add_name(list, name, &(struct report){ .digest = i == 0 ? "held" : "gone", .at = 1 });
     }
     lists(f, WORKER, "held");
-    names_told(f->d->names, f->node[A], list, true);
+    names_on_report(f->d->names, f->node[A], list, true);
     settle(f);
     REPORTS(f, B, .digest = "v1", .at = 10);
     assert_int_equal(rows(f), NAMES_MAX);
