@@ -49,7 +49,7 @@ static void switch_file(struct source *s, int fd)
         (void)close(s->fd);
     s->fd = fd;
     s->at = 0;
-    s->looked = false;
+    s->reread = false;
     (void)first_record(fd, &h);
     s->first_ns = h.ns;
     s->turn = LOGFILE_TURN(h.flags);
@@ -211,11 +211,11 @@ static int next_file(struct source *s)
     if (fd < 0)
         return fd;
     /* reread first: it may have grown before the rotation */
-    if (!s->looked || !first_record(fd, &h)) {
+    if (!s->reread || !first_record(fd, &h)) {
         (void)close(fd);
-        if (s->looked)
+        if (s->reread)
             return -ENOENT;
-        s->looked = true;
+        s->reread = true;
         return 0;
     }
     count_lost(s, LOGFILE_TURN(h.flags), size_of(s->fd));

@@ -22,7 +22,7 @@ struct source {
     unsigned turn;    /* its rotation counter, modulo LOGFILE_TURNS */
     uint64_t at;      /* offset of the next record */
     uint64_t lost;    /* estimate of the bytes rotated away unread; the caller resets it */
-    bool looked;      /* the file has been read again since a newer one appeared */
+    bool reread;      /* the file has been read again since a newer one appeared */
     bool kept;        /* the saved position equals @at */
     uint8_t *block;
     struct source_part { /* the unfinished line of each stream */

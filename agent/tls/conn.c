@@ -50,7 +50,7 @@ struct watch {
 
 struct conn {
     struct tls_server *g;
-    struct sw_list link; /* in tls_server.strangers, except in CONN_RELAY */
+    struct sw_list link; /* in tls_server.pending, except in CONN_RELAY */
     enum conn_state state;
     SSL *tls;
     int fd;
@@ -79,7 +79,7 @@ static void conn_set_state(struct conn *c, enum conn_state next)
     } else if (was_client) {
         c->g->n_clients--;
         c->g->n_pending++;
-        sw_list_push_back(&c->g->strangers, &c->link);
+        sw_list_push_back(&c->g->pending, &c->link);
     }
 }
 
@@ -360,8 +360,8 @@ void conn_new(struct tls_server *g, int fd, const struct sockaddr_storage *from)
     format_peer(c, from);
     set_options(fd);
     if (g->n_pending >= CONN_PENDING_MAX)
-        conn_close(sw_list_entry(g->strangers.next, struct conn, link));
-    sw_list_push_back(&g->strangers, &c->link);
+        conn_close(sw_list_entry(g->pending.next, struct conn, link));
+    sw_list_push_back(&g->pending, &c->link);
     g->n_pending++;
     sw_timer_start(&c->deadline, CONN_HANDSHAKE_MS);
     handshake(c);

@@ -20,8 +20,8 @@
 struct tls_server { /* filled by main() */
     uv_loop_t *loop;
     SSL_CTX *tls;
-    int control;              /* control socket to swarmd */
-    struct sw_list strangers; /* connections in handshake or closing, oldest first */
+    int control;            /* control socket to swarmd */
+    struct sw_list pending; /* connections in handshake or closing, oldest first */
     size_t n_pending;
     size_t n_clients;
     void (*on_empty)(struct tls_server *g); /* the last connection has closed */

@@ -161,7 +161,7 @@ static int open_all(struct listening *l, const struct options *o, struct sw_err 
     l->control.data = l;
     l->tls_server.loop = &l->loop;
     l->tls_server.on_empty = on_empty;
-    sw_list_init(&l->tls_server.strangers);
+    sw_list_init(&l->tls_server.pending);
     return tls_confine(err);
 }
 
