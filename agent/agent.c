@@ -221,9 +221,9 @@ static int build_events(struct agent *a, struct sw_err *err)
 static int build_member(struct agent *a, struct sw_err *err)
 {
     const struct visualizer_options visualizer = { .output = a->o.visualizer_output,
-                                             .hosts = a->o.visualizer_hosts.items,
-                                             .n_hosts = a->o.visualizer_hosts.n,
-                                             .password_file = a->o.visualizer_password_file };
+                                                   .hosts = a->o.visualizer_hosts.items,
+                                                   .n_hosts = a->o.visualizer_hosts.n,
+                                                   .password_file = a->o.visualizer_password_file };
     const struct member_options o = { .loop = a->loop,
                                       .state_dir = a->o.state_dir,
                                       .run_dir = a->o.run_dir,
