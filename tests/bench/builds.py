@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""`docker build` by one client, in turn against each engine: with BuildKit's protocol and the classic builder's."""
+"""Benchmarks `docker build` with the same client against each engine, using BuildKit and the classic builder."""
 import itertools
 import os
 import random
@@ -43,18 +43,19 @@ def write(folder, name, text):
 
 
 def timed(lab, client, folder, *args):
-    """client: "buildkit" or "classic" is Debian's docker by that protocol, "buildx" our own by gRPC."""
+    """Times a build. client: "buildkit" or "classic" for Debian's docker, "buildx" for our own client over gRPC."""
     command = [SWARM, "buildx"] if client == "buildx" else [find_version2()]
     t = time.monotonic()
     subprocess.run([*command, "build", "-t", "built", *args, folder], check=True, timeout=600,
-                   stdin=subprocess.DEVNULL, capture_output=True,  # without pipes, the end is polled for each 50 ms
+                   # without pipes, Python polls for the exit every 50 ms
+                   stdin=subprocess.DEVNULL, capture_output=True,
                    env=dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1),
                             DOCKER_BUILDKIT=str(int(client != "classic"))))
     return time.monotonic() - t
 
 
 def client_alone(lab, _):
-    """What no daemon can go below: the client starts, asks one small question and ends."""
+    """The lower bound for any daemon: the client starts, sends one small request and exits."""
     docker = find_version2()
     t = time.monotonic()
     subprocess.run([docker, "-H", "unix://" + lab.sock(1), "ps", "-q"], check=True, timeout=60,
@@ -63,7 +64,7 @@ def client_alone(lab, _):
 
 
 def measure(metric, sides, once, rounds=ROUNDS):
-    """Rounds alternate; medians."""
+    """Reports the median for each engine. The order of the engines alternates between rounds."""
     times = [[] for _ in sides]
     for i in range(rounds):
         for at in sorted(range(len(sides)), reverse=i % 2 == 1):
@@ -95,7 +96,7 @@ def many_files(sides, top):
         return timed(lab, client, folder)
 
     def first(lab, client):
-        """Engines know a folder by its path: under a new one, all files are sent."""
+        """Engines identify a build context by its path, so renaming it makes the client send all files again."""
         os.rename(os.path.join(top, os.listdir(top)[0]), os.path.join(top, f"{next(names)}-new"))
         return changed(lab, client)
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The engines that benchmarks compare: a node of ours, and Debian's dockerd beside it."""
+"""The engines that the benchmarks compare: a swarmd node and Debian's dockerd."""
 import contextlib
 import json
 import os
@@ -33,7 +33,7 @@ def processes_of(mount_ns):
 
 
 def mappings(pid):
-    """(file or None, its numbers in KB) of each"""
+    """Yields (file or None, smaps fields in KB) for each memory mapping of a process."""
     with contextlib.suppress(OSError), open(f"/proc/{pid}/smaps") as f:
         file, kb = None, {}
         for line in f:
@@ -47,8 +47,9 @@ def mappings(pid):
 
 
 def pss_kb(mount_ns, skip=()):
-    """Memory of the daemons in a mount namespace: what runs in containers is in others. Pages of a file that
-    they share count once, however many others on this machine have them, too."""
+    """Total memory of the daemons in a mount namespace. Containers have other namespaces and are not included.
+
+    Shared file pages are counted once, regardless of how many unrelated processes on the host also map them."""
     total = 0
     shared = {}
     for pid in processes_of(mount_ns):

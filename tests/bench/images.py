@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Images between an engine and Debian's docker-registry on its own loopback, in and out of archives, and from a
-registry to all nodes of a swarm. Rounds alternate between the engines."""
+"""Benchmarks pulling an image from Debian's docker-registry on loopback, saving and loading it, and distributing it
+from a registry to all nodes of a swarm. Rounds alternate between the engines."""
 import contextlib
 import gzip
 import json
@@ -29,7 +29,7 @@ ARCH = {"x86_64": "amd64", "aarch64": "arm64"}[os.uname().machine]
 
 
 def files(mb, seed):
-    """As in a distribution's packages: many small files, some large ones; half of it can't be compressed."""
+    """Generates files like a distribution's: many small ones and some large ones, half of the data incompressible."""
     some = random.Random(seed)
     words = b" ".join(str(some.randrange(10**6)).encode() for _ in range(20000))
     out, left = {}, int(mb * 1e6)
@@ -54,7 +54,7 @@ def fill(lab, folder, node, address, layers):
 
 @contextlib.contextmanager
 def registry_beside(lab, folder):
-    """On the loopback of the engine's own network."""
+    """Runs a registry on loopback in the engine's network namespace."""
     pid = lab.holder if isinstance(lab, Swarm) else lab.daemon.pid
     p = subprocess.Popen(["nsenter", "-t", str(pid), "-n", "docker-registry", "serve",
                           os.path.join(folder, "registry-5000.yml")], stdin=subprocess.DEVNULL,
@@ -81,7 +81,7 @@ def timed(lab, *args):
 
 
 def peak_mib(lab, *args):
-    """Of all daemons together, while it runs."""
+    """Peak memory of all daemons together while a docker command runs."""
     peak, done = [0], threading.Event()
 
     def look():
@@ -100,7 +100,7 @@ def peak_mib(lab, *args):
 
 
 def rounds(sides, before, *args):
-    """Median seconds of each."""
+    """Returns the median time in seconds for each engine."""
     times = [[] for _ in sides]
     for i in range(ROUNDS):
         for at in sorted(range(len(sides)), reverse=i % 2 == 1):
@@ -109,7 +109,7 @@ def rounds(sides, before, *args):
     return [statistics.median(t) for t in times]
 
 
-def tell(metric, unit, values):
+def report(metric, unit, values):
     emit("images", metric, values[0], unit, Docker.NAME if len(values) > 1 else None, *values[1:])
 
 
@@ -118,14 +118,14 @@ def bench_images():
     with tempfile.TemporaryDirectory(prefix="swarm-bench-") as folder, engines(swarm=False) as both, \
             contextlib.ExitStack() as stack:
         sides = [lab for lab in both if lab is not None]
-        with ThreadPoolExecutor(1) as one:  # its memory goes with it
+        with ThreadPoolExecutor(1) as one:  # the thread's memory is released when it exits
             one.submit(fill, sides[0], folder, 1, "127.0.0.1", [files(LAYER_MB, i) for i in range(LAYERS)]).result()
         for lab in sides:
             stack.enter_context(registry_beside(lab, folder))
         archive = os.path.join(folder, "big.tar")
-        tell("pull_500_mb", "s", rounds(sides, forget, "pull", "-q", NAME))
-        tell("save_500_mb", "s", rounds(sides, lambda _: None, "save", "-o", archive, NAME))
-        tell("load_500_mb", "s", rounds(sides, forget, "load", "-q", "-i", archive))
+        report("pull_500_mb", "s", rounds(sides, forget, "pull", "-q", NAME))
+        report("save_500_mb", "s", rounds(sides, lambda _: None, "save", "-o", archive, NAME))
+        report("load_500_mb", "s", rounds(sides, forget, "load", "-q", "-i", archive))
         for metric, args in (("pull_peak", ("pull", "-q", NAME)), ("save_peak", ("save", "-o", archive, NAME)),
                              ("load_peak", ("load", "-q", "-i", archive))):
             values = []
@@ -133,17 +133,17 @@ def bench_images():
                 if metric != "save_peak":
                     forget(lab)
                 values.append(peak_mib(lab, *args))
-            tell(metric, "MiB", values)
+            report(metric, "MiB", values)
 
 
 def sent(lab):
-    """Bytes that left the registry's host."""
+    """Bytes sent by the registry's host."""
     counts = lab.client("grep", "eth0:", "/proc/net/dev").stdout.split()
     return int(counts[9])
 
 
 def bench_spread():
-    """An image that only a registry has, wanted by all nodes at once."""
+    """All nodes need the same image at once, and only a registry has it."""
     lab = Swarm("bench")
     with tempfile.TemporaryDirectory(prefix="swarm-bench-") as folder, contextlib.ExitStack() as stack:
         stack.callback(lab.down)

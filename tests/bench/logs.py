@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How fast containers may write to their logs, with the driver "local" on both sides. Rounds alternate between the
+"""Benchmarks the log throughput of containers, with the "local" driver on both engines. Rounds alternate between the
 engines."""
 import datetime
 import statistics
@@ -7,14 +7,14 @@ import statistics
 from engines import Docker, emit, engines
 
 ROUNDS = 5
-PIECE = 8 << 20  # bytes that a container writes again and again
+PIECE = 8 << 20  # size in bytes of the file that a container prints repeatedly
 PIECES = 16
 LINE = "0123456789" * 9 + "012345678"
 SAY = f"yes {LINE} | head -c {PIECE} >/said; for i in $(seq {PIECES}); do cat /said; done"
 
 
 def mib_per_second(lab, n):
-    """All n containers together, by the times of their processes."""
+    """Combined throughput of n containers, from the first process start to the last exit."""
     body = {"Image": "busybox:1", "Cmd": ["sh", "-c", SAY], "HostConfig": {
         "NetworkMode": "none", "LogConfig": {"Type": "local", "Config": {"compress": "false"}}}}
     ids = [lab.api("POST", "/containers/create", body)["Id"] for _ in range(n)]

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the page costs: 12 nodes, 500 tasks, a service that crashes every five seconds, and ten readers on the one
-manager, of which one is Chromium. By processor time, so that other work on the machine counts for little."""
+"""Measures the cost of the visualizer with 12 nodes, 500 tasks, a service that crashes every five seconds, and ten
+viewers on the only manager, one of which is Chromium. It measures CPU time, so other load on the machine has
+little effect."""
 from __future__ import annotations
 
 import contextlib
@@ -71,7 +72,7 @@ def measure(pid: int, port: int, chrome: browser.Browser) -> None:
 
 
 def bench_page() -> None:
-    from selenium import webdriver  # the other benchmarks do without
+    from selenium import webdriver  # the other benchmarks do not need Selenium
 
     emit("page", "size", page_server.page_bytes() / 1000, "KB")
     with contextlib.ExitStack() as stack:

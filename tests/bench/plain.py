@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Containers that people run by hand, on one machine without a swarm: what "docker run", "docker exec" and
-"docker ps" ask of the engine, without the client's own start. Rounds alternate between the engines."""
+"""Benchmarks standalone containers on a node that is not in a swarm. It sends the API requests of "docker run",
+"docker exec" and "docker ps" directly, which excludes the client's startup time. Rounds alternate between the
+engines."""
 import json
 import resource
 import selectors
@@ -17,7 +18,7 @@ CROWD = 1000
 
 
 class Wire:
-    """A connection that stays open, with as little as possible between the clock and the engine."""
+    """A minimal keep-alive HTTP client, so that its own overhead hardly affects the measurements."""
 
     def __init__(self, path, timeout=120):
         self.sock = socket.socket(socket.AF_UNIX, socket.SOCK_STREAM)
@@ -79,7 +80,7 @@ class Wire:
 
 
 def attached(path, *request):
-    """A connection that has become the process's output."""
+    """Sends a request and returns the hijacked connection that carries the process's output."""
     w = Wire(path)
     w.send(*request, True)
     w.head()
@@ -139,7 +140,7 @@ class Plain:
         self.together(MANY, spec("bridge", "sleep", "10000"), True)
 
     def together(self, n, body, start):
-        """All creates at once, each start as soon as its container is there."""
+        """Sends n create requests concurrently. With start, each container is started as soon as it is created."""
         with selectors.DefaultSelector() as ready:
             for _ in range(n):
                 w = Wire(self.path)
@@ -160,7 +161,7 @@ class Plain:
                         w.close()
 
     def ask_all(self, method, path):
-        """The same of each container, all at once."""
+        """Sends the same request for every container, concurrently."""
         wires = [Wire(self.path) for _ in self.ids]
         for w, cid in zip(wires, self.ids):
             w.send(method, path.format(cid))
@@ -191,7 +192,7 @@ def seconds(what):
     return time.monotonic() - t
 
 
-def tell(metric, unit, values):
+def report(metric, unit, values):
     value, *other = [statistics.median(v) for v in values]
     emit("plain", metric, value, unit, Docker.NAME if other else None, *other)
 
@@ -203,20 +204,20 @@ def alternately(metric, sides, method, rounds, after=None):
             times[at].append(seconds(getattr(sides[at], method)) * 1000)
             if after is not None:
                 getattr(sides[at], after)()
-    tell(metric, "ms", times)
+    report(metric, "ms", times)
 
 
 def bench_plain():
     with engines(swarm=False) as both:
         sides = [Plain(lab) for lab in both if lab is not None]
         idle = [s.pss() for s in sides]
-        tell("pss_of_daemons_idle", "MiB", [[kb / 1024] for kb in idle])
+        report("pss_of_daemons_idle", "MiB", [[kb / 1024] for kb in idle])
         alternately("run_true_without_network", sides, "run_alone", ROUNDS)
         alternately("run_true_with_network", sides, "run_networked", ROUNDS)
         alternately("start_50_together", sides, "start_together", 3, "remove_all")
         before = [s.pss() for s in sides]
         alternately("start_50_in_a_row", sides, "start_in_a_row", 1)
-        tell("pss_per_container", "MiB", [[(s.pss() - kb) / 1024 / MANY] for s, kb in zip(sides, before)])
+        report("pss_per_container", "MiB", [[(s.pss() - kb) / 1024 / MANY] for s, kb in zip(sides, before)])
         alternately("exec_true", sides, "exec_true", ROUNDS)
         for s in sides:
             s.remove_all()
@@ -226,21 +227,21 @@ def bench_plain():
 
 def bench_crowd():
     """A thousand containers on one node."""
-    def tell_it(metric, what):
+    def report_time(metric, what):
         emit("crowd", metric, seconds(what), "s")
 
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     with Swarm("bench", swarm=False) as lab:
         p = Plain(lab)
-        tell_it("start_1000", lambda: [p.start_together() for _ in range(CROWD // MANY)])
-        tell_it("ps", lambda: p.wire.ask("GET", "/containers/json"))
-        tell_it("stats_of_all", lambda: p.ask_all("GET", "/containers/{}/stats?stream=0&one-shot=1"))
+        report_time("start_1000", lambda: [p.start_together() for _ in range(CROWD // MANY)])
+        report_time("ps", lambda: p.wire.ask("GET", "/containers/json"))
+        report_time("stats_of_all", lambda: p.ask_all("GET", "/containers/{}/stats?stream=0&one-shot=1"))
         lab.run("kill", 1, "swarmd")
         lab.run("start", 1)
         again = Plain(lab)
         again.ids = p.ids
-        tell_it("first_run_after_restart", again.run_networked)
+        report_time("first_run_after_restart", again.run_networked)
         if len(again.wire.ask("GET", "/containers/json")) != CROWD:
             raise RuntimeError("the restart has lost some")
-        tell_it("remove_1000", again.remove_all)
+        report_time("remove_1000", again.remove_all)

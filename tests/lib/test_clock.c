@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * test_clock.c - in place of common/io/timer.c and the two clock functions. */
+ * test_clock.c - replaces common/io/timer.c, sw_mono_ns() and sw_now_ns() in unit tests. */
 #include "tests/lib/test_clock.h"
 
 #include <setjmp.h>
@@ -15,8 +15,8 @@ struct sw_timer_handle {
     struct sw_timer_handle *next;
     void (*fire)(void *arg);
     void *arg;
-    int64_t due_ns; /* 0: it does not run */
-    uint64_t turn;  /* of those that are due together the first goes first */
+    int64_t due_ns; /* 0 if the timer is stopped */
+    uint64_t turn;  /* timers with the same deadline fire in the order of their start */
 };
 
 static struct sw_timer_handle *timers;
@@ -86,7 +86,7 @@ void sw_timer_unref(struct sw_timer *t)
     (void)t;
 }
 
-/* Return: false when none is due by @until_ns. */
+/* Return: false if no timer expires by @until_ns. */
 static bool fire_next(int64_t until_ns)
 {
     struct sw_timer_handle *first = NULL;
@@ -101,7 +101,7 @@ static bool fire_next(int64_t until_ns)
     if (first->due_ns > __wrap_sw_mono_ns())
         passed_ns = first->due_ns - TEST_MONO_NS;
     first->due_ns = 0;
-    first->fire(first->arg); /* may free it */
+    first->fire(first->arg); /* may free the timer */
     return true;
 }
 

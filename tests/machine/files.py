@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the machines find in /files: the packages to install and an image to run."""
+"""Builds the /files disk of the VMs, with the packages to install and an image to run."""
 import hashlib
 import io
 import json
@@ -13,7 +13,7 @@ TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))
 
 
 def build_package(programs: Optional[str], folder: str) -> str:
-    """Makes the package of this tree. programs: a build directory, else they are built, too."""
+    """Builds the package. programs is an existing build directory; if it is None, the programs are built first."""
     command = [f"{TOP}/deploy/package", "--out", folder]
     if programs:
         command += ["--build", programs]
@@ -23,7 +23,7 @@ def build_package(programs: Optional[str], folder: str) -> str:
 
 
 def next_version(deb: str, to: str, folder: str) -> None:
-    """The same package, as if built from a later commit."""
+    """Repacks the package with a higher version number."""
     root = f"{folder}/next"
     subprocess.run(["dpkg-deb", "-R", deb, root], check=True)
     with open(f"{root}/DEBIAN/control") as f:
@@ -35,7 +35,7 @@ def next_version(deb: str, to: str, folder: str) -> None:
 
 
 def image(path: str, name: str) -> None:
-    """An image as "docker save" writes it: busybox, and a page for its httpd."""
+    """Writes an image in the "docker save" format, with busybox and a page for its httpd."""
     layer = io.BytesIO()
     with tarfile.open(fileobj=layer, mode="w") as tar:
         for folder in ("bin", "etc", "tmp", "www"):
@@ -65,7 +65,7 @@ def image(path: str, name: str) -> None:
 
 
 def disk(deb: str, to: str, folder: str) -> None:
-    """The disk that all machines see as /files."""
+    """Creates the disk that every VM mounts at /files."""
     tree = f"{folder}/files"
     os.makedirs(tree)
     shutil.copy(deb, f"{tree}/swarmd.deb")

@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""One machine: a QEMU process, a disk over the shared base disk, and a shell in it.
+"""One virtual machine: a QEMU process, a copy-on-write disk on top of the shared base disk, and a shell.
 
-Commands go through a virtio serial port, so they need no network inside. From outside a machine is
-reached as a server is: by connections to its PORTS, which QEMU takes on this machine's loopback."""
+Commands are sent through a virtio serial port, so they do not depend on the guest's network. QEMU forwards ports
+on the host's loopback interface to the guest's PORTS, so that tests can connect like external clients."""
 import base64
 import os
 import re
@@ -16,13 +16,13 @@ from typing import Optional
 PORTS = (8080, 8081, 8082)
 BOOT_SECONDS = 300
 SMBD = "/usr/sbin/smbd"
-# no_timer_check: a busy host's timer looks broken to the kernel
+# no_timer_check: when the host is busy, the guest kernel would conclude that the timer is broken.
 KERNEL = ("console=ttyS0 quiet panic=-1 no_timer_check mitigations=off random.trust_cpu=on net.ifnames=0 audit=0 "
           "modprobe.blacklist=kvm_amd")
 
 
 class Failed(Exception):
-    """What a case wanted did not come about."""
+    """An expectation of a test case was not met."""
 
 
 def same(got: object, wanted: object, what: str = "got") -> None:
@@ -40,20 +40,20 @@ def free_ports(count: int) -> list[int]:
 
 class Machine:
     def __init__(self, name: str, base: str, disk: str, files: str, folder: str, lan: Optional[int] = None) -> None:
-        """base: folder of vmlinuz and ramdisk. disk: this machine's own. files: seen as /files inside.
-        lan: 1 or 2, the end that this machine takes of the cable between the two."""
+        """base: directory with vmlinuz and ramdisk. disk: this VM's disk. files: the disk mounted at /files.
+        lan: 1 or 2, this VM's end of a point-to-point link between two VMs."""
         self.name, self.base, self.disk, self.files, self.folder, self.lan = name, base, disk, files, folder, lan
         self.console = f"{folder}/{name}.console"
-        self.share = f"{folder}/{name}.share"  # //10.0.2.4/qemu inside, where this machine has Samba
+        self.share = f"{folder}/{name}.share"  # //10.0.2.4/qemu in the guest, if the host has Samba
         self.ports: dict[int, int] = {}
         self.number = 0
         self.qemu: Optional[subprocess.Popen[bytes]] = None
         self.shell: Optional[socket.socket] = None
 
-    # power
+    # Power
 
     def start(self) -> None:
-        """Switches it on, without waiting for it."""
+        """Starts the VM without waiting for it to boot."""
         path = f"{self.folder}/{self.name}.shell"
         self.ports = dict(zip(PORTS, free_ports(len(PORTS))))
         forwards = "".join(f",hostfwd=tcp:127.0.0.1:{here}-:{there}" for there, here in self.ports.items())
@@ -98,7 +98,7 @@ class Machine:
                 time.sleep(0.1)
 
     def boot(self, seconds: float = BOOT_SECONDS) -> None:
-        """Switches it on and waits for its shell."""
+        """Starts the VM and waits for its shell."""
         self.start()
         try:
             self._line(b"@up", time.monotonic() + seconds)
@@ -106,7 +106,7 @@ class Machine:
             raise Failed(f"{self.name} did not boot: {e}\n{self.said()}") from None
 
     def wait_off(self, seconds: float) -> float:
-        """Waits until it has switched itself off (or rebooted: QEMU ends then as well). How long that took."""
+        """Waits until the VM powers off or reboots; QEMU exits in both cases. Returns the seconds waited."""
         assert self.qemu
         began = time.monotonic()
         try:
@@ -117,8 +117,8 @@ class Machine:
         return time.monotonic() - began
 
     def shut_down(self, how: str = "poweroff", seconds: float = 120) -> float:
-        """As by "systemctl reboot", which then needs a boot()."""
-        self._send(f"systemctl --no-block {how}", 60)  # which may well end the shell before it answers
+        """Runs "systemctl poweroff" or "systemctl reboot". After a reboot, the caller must call boot()."""
+        self._send(f"systemctl --no-block {how}", 60)  # the shell may be killed before it replies
         return self.wait_off(seconds)
 
     def cut_power(self) -> None:
@@ -133,11 +133,11 @@ class Machine:
             self.qemu = None
 
     def said(self) -> str:
-        """The end of its console."""
+        """Returns the end of the console output."""
         with open(self.console, errors="replace") as f:
             return f.read()[-2500:]
 
-    # what is done in it
+    # Commands in the guest
 
     def _more(self, deadline: float) -> bytes:
         assert self.shell
@@ -150,7 +150,7 @@ class Machine:
         return data
 
     def _line(self, start: bytes, deadline: float) -> tuple[int, bytes]:
-        """The status of the wanted answer, and what the command printed."""
+        """Waits for the reply that begins with start. Returns the command's exit status and output."""
         data = b""
         while True:
             head = re.search(rb"(?:^|\n)" + start + rb" (\d+) (\d+)\n", data)
@@ -166,14 +166,14 @@ class Machine:
         self.shell.sendall(line.encode())
 
     def run(self, command: str, seconds: float = 60) -> tuple[int, str]:
-        """Exit status and output of a command line for bash."""
+        """Runs a bash command line. Returns its exit status and output."""
         self._send(command, seconds)
-        # timeout ends what takes too long inside: then there still is an answer
+        # timeout(1) in the guest kills a command that takes too long, so a reply arrives even then.
         status, out = self._line(f"@{self.number}".encode(), time.monotonic() + seconds + 60)
         return status, out.decode(errors="replace").rstrip("\n")
 
     def sh(self, command: str, seconds: float = 60) -> str:
-        """As run(), of a command that must succeed."""
+        """Like run(), but raises Failed unless the command succeeds. Returns the output."""
         status, out = self.run(command, seconds)
         if status != 0:
             why = f"took more than {seconds:.0f} s" if status in (124, 137) else f"exit status {status}"
@@ -181,7 +181,7 @@ class Machine:
         return out
 
     def until(self, command: str, seconds: float = 60) -> str:
-        """Again and again until it succeeds."""
+        """Repeats a command until it succeeds."""
         end = time.monotonic() + seconds
         while True:
             status, out = self.run(command, 30)
@@ -191,16 +191,16 @@ class Machine:
                 raise Failed(f"{self.name}: not within {seconds:.0f} s: {command}\n{out[-3000:]}")
             time.sleep(0.2)
 
-    # from outside
+    # Requests from the host
 
     def get(self, port: int, path: str = "/", seconds: float = 5) -> str:
-        """What the machine's port answers to a client elsewhere."""
+        """Sends an HTTP GET to one of the VM's PORTS and returns the body."""
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with opener.open(f"http://127.0.0.1:{self.ports[port]}{path}", timeout=seconds) as answer:
             return str(answer.read(), "utf-8")
 
     def answers(self, port: int, seconds: float = 60, each: float = 5) -> str:
-        """As get(), with patience."""
+        """Like get(), but retries until the port responds."""
         end = time.monotonic() + seconds
         while True:
             try:

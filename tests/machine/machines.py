@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What cases get their machines from, and where all of them end."""
+"""Creates the VMs for the test cases and destroys them afterwards."""
 import contextlib
 import fcntl
 import hashlib
@@ -15,18 +15,18 @@ from machine import Failed, Machine
 HERE = os.path.dirname(os.path.abspath(__file__))
 CACHE = os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "swarm-machine")
 ADDRESS = "10.0.2.15"
-FOR_CASES = ["nfs-kernel-server", "socat"]  # in the archive, for those that install them
+FOR_CASES = ["nfs-kernel-server", "socat"]  # added to the local apt archive for the cases that install them
 
 
 def needed_by(deb: str) -> list[str]:
-    """The packages that apt will want for this one."""
+    """Returns the dependencies and recommendations of a package."""
     lines = subprocess.run(["dpkg-deb", "-f", deb, "Depends", "Recommends"], check=True, capture_output=True, text=True)
     names = re.findall(r"(?:^|,|:)\s*([a-z0-9][a-z0-9.+-]+)", lines.stdout, re.M)
     return sorted(set(names))
 
 
 def recipe(packages: list[str]) -> str:
-    """A name for what ./image makes of these packages."""
+    """Returns the cache key of the base disk: a hash of the package list and of the scripts that build it."""
     digest = hashlib.sha256(" ".join(packages).encode())
     for name in ("image", "archive", "guest/init", "guest/shell", "guest/test-shell.service"):
         with open(f"{HERE}/{name}", "rb") as f:
@@ -35,19 +35,19 @@ def recipe(packages: list[str]) -> str:
 
 
 def base(deb: str) -> str:
-    """Folder of the disk, kernel and ramdisk that all start from; made when the cache has none."""
+    """Returns the directory with the base disk, kernel and ramdisk. Builds them if they are not cached."""
     packages = needed_by(deb) + FOR_CASES
     folder = f"{CACHE}/{recipe(packages)}"
     os.makedirs(CACHE, exist_ok=True)
     with open(f"{CACHE}/lock", "w") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)  # another run may be making it
+        fcntl.flock(lock, fcntl.LOCK_EX)  # another run may be building it
         if not os.path.exists(folder):
-            for old in os.listdir(CACHE):  # disks of older recipes, and what an interrupted run left
+            for old in os.listdir(CACHE):  # outdated disks and leftovers of interrupted runs
                 if old != "lock":
                     shutil.rmtree(f"{CACHE}/{old}", ignore_errors=True)
             print("making the base disk, once", flush=True)
             os.mkdir(folder + ".part")
-            # what it mounts in there ends with it, however that comes about: the folder is deleted then
+            # The mount namespace ensures that no mounts outlive the script, so the directory is safe to delete.
             subprocess.run(["unshare", "--mount", f"{HERE}/image", folder + ".part", "swarm", *packages], check=True,
                            timeout=3000, stdin=subprocess.DEVNULL)
             os.rename(folder + ".part", folder)
@@ -64,7 +64,7 @@ class Machines:
         self.shared: Optional[Machine] = None
 
     def new(self, below: Optional[str] = None, lan: Optional[int] = None) -> Machine:
-        """Boots a machine that nothing has been done to, or whose disk begins as the one below."""
+        """Boots a VM from the base disk, or from the disk "below" if given."""
         name = f"machine{len(self.all) + 1}"
         disk = f"{self.folder}/{name}.disk"
         under, kind = (below, "qcow2") if below else (f"{self.base}/disk", "raw")
@@ -75,7 +75,7 @@ class Machines:
         return machine
 
     def with_package(self, lan: Optional[int] = None) -> Machine:
-        """A machine on which our package has been installed, and nothing else done."""
+        """Returns a fresh VM with the package installed."""
         if self.installed is None:
             machine = self.new()
             machine.sh("apt-get install -y /files/swarmd.deb", 900)
@@ -86,15 +86,15 @@ class Machines:
         return self.new(self.installed, lan)
 
     def keep_installed(self, machine: Machine) -> None:
-        """Later machines begin with this one's disk as it is now."""
+        """Saves this VM's disk as the starting point for later VMs."""
         machine.sh("sync")
         with frozen(machine):
             shutil.copyfile(machine.disk, f"{self.folder}/installed.disk")
         self.installed = f"{self.folder}/installed.disk"
 
     def node(self) -> Machine:
-        """A swarm of one node, with the image web:1 and no service. Cases take turns with one machine
-        as long as none fails or gives it away with end()."""
+        """Returns a single-node swarm with the image web:1 and no services. Cases share this VM until one of them
+        fails or calls end()."""
         if self.shared is None:
             machine = self.with_package()
             start_swarm(machine)
@@ -102,7 +102,7 @@ class Machines:
         return self.shared
 
     def clean(self) -> None:
-        """Between two cases that share a machine."""
+        """Removes all services from the shared VM between two cases."""
         if self.shared:
             self.shared.sh("docker service ls -q | xargs -r docker service rm >/dev/null")
             self.shared.until('[ -z "$(docker ps -aq)" ]')
@@ -120,7 +120,7 @@ class Machines:
                 self.end(machine)
 
     def report(self) -> str:
-        """What the running machines have to say when a case has failed."""
+        """Collects the logs and service lists of the running VMs after a failure."""
         said = ""
         for machine in self.all:
             if machine.shell:
@@ -138,7 +138,7 @@ def start_swarm(machine: Machine) -> None:
 
 @contextlib.contextmanager
 def frozen(machine: Machine) -> Iterator[None]:
-    """Nothing is written to its disk meanwhile."""
+    """Blocks writes to the VM's root file system."""
     machine.sh("fsfreeze -f /")
     try:
         yield

@@ -1,13 +1,13 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Boots real Debian machines, installs our package in them and uses it as people do.
+"""Boots Debian virtual machines, installs the package in them and runs the test cases.
 
 usage: run [--quick] [--build DIR | --deb FILE] [--junit FILE] [--shell] [CASE...]
 
-  --quick       the cases that fit into some minutes
-  --build DIR   the package is made of programs that are built already
-  --deb FILE    this package is taken
+  --quick       run a subset that takes a few minutes
+  --build DIR   package the programs in this build directory
+  --deb FILE    use this package
   --junit FILE  write a report
-  --shell       no case, but a shell in a new machine with the package; it ends with the shell"""
+  --shell       open a shell in a new VM with the package installed, instead of running cases"""
 import argparse
 import importlib.util
 import os
@@ -45,12 +45,12 @@ def load(name: str) -> ModuleType:
 
 def names() -> list[str]:
     found = [f[:-3] for f in os.listdir(f"{HERE}/cases") if f.endswith(".py")]
-    # basics shows whether anything works at all; purge leaves a machine that is of no use to others
+    # basics runs first as a smoke test. purge runs last because its VM cannot be reused.
     return sorted(found, key=lambda name: (name != "basics", name == "purge", name))
 
 
 def play(machines: Machines, case: Callable[[Machines], None]) -> str:
-    """What went wrong, or nothing."""
+    """Runs a case. Returns a description of the failure, or an empty string."""
     try:
         case(machines)
         machines.clean()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a volume on a file server has to do, whatever its protocol."""
+"""Checks of a volume on a file server, shared by the NFS and CIFS cases."""
 from typing import Callable
 
 from machine import same
@@ -7,7 +7,9 @@ from machines import Machines
 
 
 def use(machines: Machines, options: str, on_server: Callable[[], str]) -> None:
-    """A container writes index.html, a task serves it, and it outlives the volume. on_server() reads it there."""
+    """A container writes index.html, a task serves it, and the file survives the removal of the volume.
+
+    on_server() returns the file's content on the server."""
     m = machines.node()
     m.sh(f"docker volume create {options} served")
     m.sh("docker run --rm -v served:/d web:1 sh -c 'printf far >/d/index.html'", 120)

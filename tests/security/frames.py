@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A lab's containers as the tests of network guards see them, and frames made by hand."""
+"""Helpers for the network security tests: container interfaces, and builders for raw Ethernet frames."""
 import socket
 import struct
 import subprocess
@@ -23,7 +23,7 @@ def udp(source, target, text, port=PORT):
 
 
 def arp(mac, address):
-    """ "@address is at @mac" """
+    """An ARP reply saying that address is at mac."""
     return ARP + struct.pack(">HHBBH", 1, 0x800, 6, 4, 2) + (mac + socket.inet_aton(address)) * 2
 
 
@@ -36,14 +36,14 @@ def ip6(address):
 
 
 def icmp6(source, kind, body):
-    """To all nodes of the link."""
+    """An ICMPv6 packet to the all-nodes multicast address."""
     ends, head, size = ip6(source) + ip6("ff02::1"), bytes([kind, 0]), 4 + len(body)
     total = checksum(ends + struct.pack(">II", size, 58) + head + body)
     return IP6 + struct.pack(">IHBB", 6 << 28, size, 58, 255) + ends + head + total + body
 
 
 def arrives(sock, text, send, expected):
-    """Does what send() sends get to @sock? What is expected is sent again and waited for much longer."""
+    """Returns whether text arrives on sock after send(). If it is expected to, retries for up to 30 s."""
     sock.settimeout(0.2)
     for _ in range(150 if expected else 1):
         try:
@@ -51,12 +51,12 @@ def arrives(sock, text, send, expected):
             while text not in sock.recv(2000):
                 pass
             return True
-        except (TimeoutError, PermissionError):  # the second: a local rule dropped it
+        except (TimeoutError, PermissionError):  # PermissionError: a local firewall rule dropped it
             pass
     return False
 
 
-class Box:
+class Endpoint:
     """One interface of a running container."""
 
     def __init__(self, lab, name, network, node=1):
@@ -72,7 +72,7 @@ class Box:
                               check=True, timeout=30).stdout
 
     def gateway(self):
-        """Its MAC."""
+        """Returns the MAC address of the default gateway."""
         return mac_of(self.sh("ip", "route", "show", "default").split()[2])
 
     def socket(self, family=socket.AF_INET, kind=socket.SOCK_DGRAM):
@@ -90,7 +90,7 @@ class Box:
         return s
 
     def check(self, other, packet, passes, mac=None):
-        """The bridge carries @packet from here to @other, or does not."""
+        """Asserts that the bridge forwards packet from this interface to other if and only if passes is true."""
         with self.wire() as out, other.wire() as there:
             frame = other.mac + (mac or self.mac) + packet
             assert arrives(there, packet[6:], lambda: out.send(frame), passes) == passes

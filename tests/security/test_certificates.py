@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tokens, node keys and roots in the life of one cluster: three managers, two workers."""
+"""Join tokens, node keys and root CA rotation in a cluster of three managers and two workers."""
 import os
 import pathlib
 import re
@@ -52,7 +52,7 @@ def settled(lab):
 
 
 def field(message, number):
-    """Of an encoded protobuf message; a fixed64 as a number."""
+    """Extracts a field from an encoded protobuf message. A fixed64 is returned as a number."""
     at = 0
 
     def varint():
@@ -68,14 +68,14 @@ def field(message, number):
         at += size if kind else 0
 
 
-def test_every_certificate_lasts_as_long_as_init_said(lab):
+def test_certificates_use_the_expiry_given_to_init(lab):
     for node in (1, 2):
         body = field(field(identity(lab, node).read_bytes(), 4), 1)
-        assert field(body, 9) - field(body, 8) == 49 * 3600 * 10**9  # one hour back, for slow clocks
+        assert field(body, 9) - field(body, 8) == 49 * 3600 * 10**9  # backdated by one hour to tolerate clock skew
 
 
 @step()
-def test_a_token_comes_from_a_file_or_from_standard_input(lab, tmp_path):
+def test_join_token_is_read_from_a_file_or_stdin(lab, tmp_path):
     def join(node, *args, **kw):
         return swarm(lab, "join", *args, lab.ip(2), node=node, **kw)
     file = tmp_path / "token"
@@ -89,14 +89,14 @@ def test_a_token_comes_from_a_file_or_from_standard_input(lab, tmp_path):
     assert "joined a swarm as a worker" in join(4, "--token-file", file)
 
 
-def test_an_external_ca_is_refused_by_name(lab):
+def test_external_ca_is_rejected_as_unsupported(lab):
     option = ("--external-ca", "protocol=cfssl,url=https://ca.invalid")
     assert "an external CA is not supported" in lab.docker("swarm", "update", *option, check=False).stderr
     assert "an external CA is not supported" in swarm(lab, "ca", "--rotate", *option)
 
 
-@step(test_a_token_comes_from_a_file_or_from_standard_input)
-def test_a_rotation_waits_for_a_manager_that_is_down_but_for_no_worker(lab, tmp_path):
+@step(test_join_token_is_read_from_a_file_or_stdin)
+def test_ca_rotation_waits_for_down_managers_but_not_for_workers(lab, tmp_path):
     old_root, old_token = swarm(lab, "ca"), token(lab)
     for node in (3, 4):
         lab.run("kill", node, "all")
@@ -111,7 +111,7 @@ def test_a_rotation_waits_for_a_manager_that_is_down_but_for_no_worker(lab, tmp_
     assert "Root Rotation In Progress: true" in lab.docker("info").stdout
     assert "joined a swarm" in swarm(lab, "join", "--token-file", "-", lab.ip(1), node=5, stdin=old_token + "\n")
 
-    # The manager that has heard nothing of it is needed to elect the next leader.
+    # The next leader election needs the vote of node 3, which does not know about the rotation yet.
     lab.run("kill", 1, "all")
     lab.run("start", 3)
     wait_for("its end", lambda: not lab.api("GET", "/swarm", node=2)["RootRotationInProgress"], 90)
@@ -120,8 +120,8 @@ def test_a_rotation_waits_for_a_manager_that_is_down_but_for_no_worker(lab, tmp_
     assert swarm(lab, "ca") != old_root
 
 
-@step(test_a_rotation_waits_for_a_manager_that_is_down_but_for_no_worker)
-def test_a_worker_comes_back_after_two_rotations(lab):
+@step(test_ca_rotation_waits_for_down_managers_but_not_for_workers)
+def test_worker_rejoins_after_missing_two_rotations(lab):
     wait_for("the others", lambda: [n["Status"]["State"] for n in lab.nodes()].count("ready") == 4, 90)
     said = swarm(lab, "ca", "--rotate")
     assert "rotated TLS certificates: 4/5 nodes" in said and said.endswith(lab.docker("swarm", "ca").stdout)
@@ -132,8 +132,8 @@ def test_a_worker_comes_back_after_two_rotations(lab):
     wait_for("an image from another node, and the overlay", lambda: lab.get(5, 8082, "/passwd"), 90)
 
 
-@step(test_a_worker_comes_back_after_two_rotations)
-def test_a_new_role_gives_new_keys_and_the_old_ones_end(lab):
+@step(test_worker_rejoins_after_missing_two_rotations)
+def test_role_change_replaces_the_node_key_and_revokes_the_old_one(lab):
     before = identity(lab, 5).read_bytes()
     lab.docker("node", "promote", "node5")
     wait_for("a manager", lambda: lab.nodes(5), 90)
@@ -146,8 +146,8 @@ def test_a_new_role_gives_new_keys_and_the_old_ones_end(lab):
     wait_for("the refusal", lambda: "has a newer key" in lab.api("GET", "/info", node=5)["Swarm"]["Error"], 90)
 
 
-@step(test_a_new_role_gives_new_keys_and_the_old_ones_end)
-def test_nodes_remember_a_removed_manager_and_it_can_join_anew(lab):
+@step(test_role_change_replaces_the_node_key_and_revokes_the_old_one)
+def test_removed_manager_is_recorded_by_workers_and_can_join_again(lab):
     node_id = field(field(field(identity(lab, 5).read_bytes(), 4), 1), 3)
     lab.docker("node", "rm", "--force", "node5")
     wait_for("on a worker's disk", lambda: node_id in identity(lab, 4).with_name("node.pb").read_bytes(), 60)
@@ -156,8 +156,8 @@ def test_nodes_remember_a_removed_manager_and_it_can_join_anew(lab):
     settled(lab)
 
 
-@step(test_nodes_remember_a_removed_manager_and_it_can_join_anew)
-def test_no_log_and_no_worker_tells_a_token(lab):
+@step(test_removed_manager_is_recorded_by_workers_and_can_join_again)
+def test_join_tokens_do_not_leak_through_logs_or_workers(lab):
     for node in range(1, 6):
         assert "SWMTKN" not in lab.log(node)
     worker = next(n for n in lab.nodes() if n["Spec"]["Role"] == "worker" and n["Status"]["State"] == "ready")

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The guards against faults that other engines have had with containers, images and their API.
-Were one missing, only a canary in the test's own folder or the lab's node would suffer."""
+"""Regression tests for vulnerabilities that other engines have had in containers, images and the API.
+
+If a protection were missing, only a canary file in the test's directory or the lab's node would be affected."""
 import contextlib
 import ctypes
 import json
@@ -65,7 +66,7 @@ def start(lab, *options):
 
 
 def send(lab, method, path, body, **headers):
-    """The status; an answer may come before the body is out."""
+    """Sends a request and returns the status. The response may arrive before the whole body is sent."""
     with contextlib.closing(UnixHTTP(lab.sock(1), 60)) as c:
         with contextlib.suppress(BrokenPipeError, ConnectionResetError):
             c.request(method, path, body, {"Content-Type": "application/json", **headers})
@@ -78,13 +79,13 @@ def peak_bytes(lab):
 
 # ---- the sandbox ----
 
-def test_our_program_is_seen_through_a_read_only_mount(lab):
-    """That it is busy is no guard: a descriptor outlives the process."""
+def test_runtime_binary_is_on_a_read_only_mount(lab):
+    """ETXTBSY is not enough protection, because an open file descriptor can outlive the process."""
     pid = lab.api("GET", f"/containers/{start(lab, '--init')}/json")["State"]["Pid"]
     assert os.statvfs(f"/proc/{pid}/exe").f_flag & os.ST_RDONLY
 
 
-def test_exec_inherits_nothing(lab):
+def test_exec_inherits_no_descriptors_groups_or_capabilities(lab):
     name = start(lab, "-u", "7:8", "--group-add", "9")
     said = lab.docker("exec", name, "sh", "-c", "ls /proc/$$/fd; grep -E '^(Groups|CapInh)' /proc/$$/status").stdout
     assert said.split() == ["0", "1", "2", "Groups:", "8", "9", "CapInh:", "0" * 16]
@@ -92,13 +93,13 @@ def test_exec_inherits_nothing(lab):
         assert lab.docker("exec", "-u", "0", "-w", f"/proc/self/fd/{fd}", name, "true", check=False).returncode != 0
 
 
-def test_masks_are_not_made_of_the_containers_dev_null(lab, shared, canary):
+def test_masked_paths_do_not_use_the_containers_dev_null(lab, shared, canary):
     (shared / "null").symlink_to(canary)
     assert run(lab, "stat -c %t:%T /proc/interrupts", "-v", f"{shared}:/dev",
                "-v", f"{canary}:{canary}:ro").stdout == "1:3\n"
 
 
-def test_the_console_is_not_found_by_name(lab, shared, canary):
+def test_console_is_not_opened_by_path(lab, shared, canary):
     for name in ("0", "ptmx"):
         (shared / name).symlink_to(canary)
     assert run(lab, "echo seen >/dev/console", "-t", "-v", f"{shared}:/dev/pts",
@@ -106,7 +107,7 @@ def test_the_console_is_not_found_by_name(lab, shared, canary):
 
 
 @pytest.mark.parametrize("folder", ["/proc/sys/net/core", "/shared/link"])
-def test_no_mount_catches_what_is_written_to_proc(lab, shared, canary, folder):
+def test_mounts_cannot_redirect_writes_to_proc(lab, shared, canary, folder):
     (shared / "link").symlink_to("/proc/sys/net/core")
     r = run(lab, "true", "--sysctl", "net.core.somaxconn=77", "-v", f"{shared}:/shared",
             "-v", f"{canary}:{folder}/somaxconn", check=False)
@@ -114,7 +115,7 @@ def test_no_mount_catches_what_is_written_to_proc(lab, shared, canary, folder):
 
 
 def test_side_channels_are_masked(lab, shared):
-    """In a /sys of the test's own: few machines have them all."""
+    """Uses a fake /sys, because few machines have all of these paths."""
     for folder in ("virtual/powercap", "system/cpu/cpu12/thermal_throttle", "harmless"):
         (shared / "devices" / folder).mkdir(parents=True)
         (shared / "devices" / folder / "count").touch()
@@ -122,7 +123,7 @@ def test_side_channels_are_masked(lab, shared):
         "/sys/devices/harmless/count\n")
 
 
-def test_local_users_reach_no_file_of_a_layer_or_volume(lab):
+def test_local_users_cannot_access_layers_or_volumes(lab):
     lab.docker("run", "--name", "wrote", "-v", "wrote:/v", IMAGE, "touch", "/left", "/v/left")
     lab.docker("commit", "wrote", "wrote")
     run(lab, "true", image="wrote")
@@ -138,7 +139,7 @@ def test_no_daemon_has_an_abstract_socket(lab):
     assert "swarm.sock" in sockets and " @" not in sockets
 
 
-def test_a_profile_that_cannot_be_applied_is_refused(lab):
+def test_apparmor_profile_that_cannot_be_applied_is_rejected(lab):
     assert 'AppArmor profile "absent"' in run(lab, "true", "--security-opt", "apparmor=absent", check=False).stderr
     run(lab, "true", "--security-opt", "apparmor=unconfined")
     lab.create("armored", ContainerSpec={"Image": IMAGE, "Command": ["sleep", "100000"],
@@ -153,7 +154,7 @@ def test_a_profile_that_cannot_be_applied_is_refused(lab):
 
 # ---- cp ----
 
-def test_cp_stays_inside_while_a_folder_becomes_a_link(lab, shared, canary):
+def test_cp_does_not_follow_a_directory_swapped_for_a_symlink(lab, shared, canary):
     (shared / "a").mkdir()
     (shared / "b").symlink_to(canary.parent)
     archive = f"/containers/{start(lab, '-v', f'{shared}:/shared')}/archive?path=/shared"
@@ -202,7 +203,7 @@ def test_cp_opens_no_library_of_the_container(lab, shared):
 @pytest.mark.parametrize("what", ["manifest", "config"])
 @pytest.mark.parametrize("spoil", [lambda text: text[:-9], lambda text: text + b" " * 64 * MIB,
                                    lambda text: b"[" * MIB], ids=["cut", "huge", "deep"])
-def test_a_spoilt_document_is_refused_in_bounded_memory(lab, registry, what, spoil):
+def test_malformed_manifest_or_config_is_rejected_in_bounded_memory(lab, registry, what, spoil):
     registry.image("1", {"a": b"a"})
     manifest = json.loads(registry.manifests["1"])
     if what == "config":
@@ -220,7 +221,7 @@ def test_a_spoilt_document_is_refused_in_bounded_memory(lab, registry, what, spo
     assert lab.docker("images", "-q", "localhost:5001/spoilt").stdout == ""
 
 
-def test_a_step_is_reused_only_on_the_same_base(lab, monkeypatch):
+def test_build_cache_is_reused_only_on_the_same_base_image(lab, monkeypatch):
     monkeypatch.setenv("DOCKER_BUILDKIT", "0")
 
     def built_on(base):
@@ -241,7 +242,7 @@ def test_a_step_is_reused_only_on_the_same_base(lab, monkeypatch):
     ("containers", {"Image": IMAGE, "Cmd": ["true"]}),
     ("services", {"Name": "whole", "TaskTemplate": {"ContainerSpec": {"Image": IMAGE}},
                   "Mode": {"Replicated": {"Replicas": 0}}})])
-def test_a_body_counts_whole_or_not_at_all(lab, kind, body):
+def test_request_body_is_processed_completely_or_rejected(lab, kind, body):
     path, text = f"/{kind}/create?name=whole", json.dumps(body).encode()
     assert send(lab, "POST", path, text, **{"Content-Length": "0"}) == 400
     assert send(lab, "POST", path, text + b" " * 8 * MIB) == 413
@@ -250,7 +251,7 @@ def test_a_body_counts_whole_or_not_at_all(lab, kind, body):
     assert send(lab, "POST", path, text) == 201, "the name was free until now"
 
 
-def test_idle_and_slow_clients_keep_nobody_out(lab):
+def test_idle_and_slow_clients_do_not_block_others(lab):
     most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
     count, before = min(10000, most // 2), peak_bytes(lab)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a name means on one worker, it does not mean for the others; what managers give, the swarm keeps."""
+"""Image tags on a worker are local to that worker. Tags set on a manager apply to the whole cluster."""
 import io
 import json
 import os
@@ -31,7 +31,7 @@ def on(node):
 
 
 def wait_refused(lab, name):
-    """Until the leader has heard that a worker has it."""
+    """Waits until the leader knows that a worker has this tag, and refuses to resolve it."""
     def check():
         with pytest.raises(ApiError) as e:
             lab.api("GET", f"/distribution/{name}/json")
@@ -39,7 +39,7 @@ def wait_refused(lab, name):
     wait_for("the refusal", check, 60)
 
 
-def test_a_name_of_a_worker_counts_there_and_its_digest_everywhere(lab):
+def test_worker_tag_is_local_but_its_digest_works_on_all_nodes(lab):
     wait_refused(lab, "busybox:1")
     lab.create("there", **on(3))
     lab.create("elsewhere", **on(2))
@@ -50,7 +50,7 @@ def test_a_name_of_a_worker_counts_there_and_its_digest_everywhere(lab):
     lab.wait_running("elsewhere", 1)
 
 
-def test_a_worker_does_not_stand_in_for_a_registry(lab):
+def test_worker_tag_does_not_override_a_registry(lab):
     odd = Odd(lab, 5002, address=lab.ip(1))
     try:
         blob = odd.image("1", {"busybox": "/bin/busybox", "genuine": b"yes"})
@@ -68,13 +68,13 @@ def test_a_worker_does_not_stand_in_for_a_registry(lab):
         odd.end()
 
 
-def test_other_nodes_need_not_wait_until_a_workers_description_is_written(lab):
+def test_worker_digests_resolve_before_the_node_description_is_written(lab):
     digests = [make(lab, f"quick:{i}", 3) for i in range(3)]
     for i, digest in enumerate(digests):
         assert means(lab, f"quick:{i}@{digest}", 2) == digest
 
 
-# ---- names that managers give ----------------------------------------------------------------------
+# ---- tags set on managers ----
 
 @pytest.fixture(scope="module")
 def three():
@@ -85,7 +85,7 @@ def three():
 
 
 def make(lab, name, node):
-    """An image that is like no other. Return: its digest."""
+    """Imports a unique image and returns its digest."""
     with tempfile.NamedTemporaryFile(suffix=".tar") as f:
         with tarfile.open(f.name, "w") as tar:
             tar.add("/bin/busybox", "busybox")
@@ -98,7 +98,7 @@ def means(lab, name, node):
 
 
 def runs(lab, name, node):
-    """Of the image that a new service of that name gets on the worker: what makes it like no other."""
+    """Creates a service with this image name on the worker and returns the image ID that its task runs."""
     service = "s" + os.urandom(4).hex()
     lab.create(service, name, ("/busybox", "sleep", "1000"), node=node, **on(4))
     task = lab.wait_running(service, 1, node=node)[0]
@@ -109,7 +109,7 @@ def image_id(lab, name, node):
     return lab.api("GET", f"/images/{name}/json", node=node)["Id"]
 
 
-def test_the_later_name_wins_on_whichever_manager(three, tmp_path):
+def test_most_recent_tag_wins_across_managers(three, tmp_path):
     lab = three
     first = make(lab, "app:1", 1)
     lab.docker("save", "-o", str(tmp_path / "app.tar"), "app:1")
@@ -118,7 +118,7 @@ def test_the_later_name_wins_on_whichever_manager(three, tmp_path):
     lab.docker("tag", "app:1", "app:old")
     assert [means(lab, "app:1", node) for node in (1, 2, 3, 4)] == [second] * 4
     lab.docker("load", "-i", str(tmp_path / "app.tar"))
-    assert means(lab, "app:1", 1) == first  # its question follows its news to the leader
+    assert means(lab, "app:1", 1) == first  # the query reaches the leader after the node's own tag update
     assert runs(lab, "app:1", 2) == image_id(lab, "app:1", 1)
     lab.docker("tag", "app:1", "app:1", node=2)
     assert means(lab, "app:1", 2) == means(lab, "app:1", 1) == second
@@ -131,7 +131,7 @@ def test_the_later_name_wins_on_whichever_manager(three, tmp_path):
             means(lab, "app:1", node)
 
 
-def test_a_build_from_the_cache_wins_its_name_back(three, tmp_path):
+def test_cached_build_reclaims_its_cluster_tag(three, tmp_path):
     (tmp_path / "Dockerfile").write_text("FROM scratch\nCOPY Dockerfile /\n")
     build = ("build", "-q", "-t", "built", str(tmp_path))
     three.docker(*build)
@@ -141,7 +141,7 @@ def test_a_build_from_the_cache_wins_its_name_back(three, tmp_path):
     assert means(three, "built", 1) == means(three, "built", 4) == first
 
 
-def test_a_name_that_is_given_without_a_leader_arrives(three):
+def test_tag_set_without_a_leader_is_applied_later(three):
     lab = three
     make(lab, "late:1", 2)
     for node in (2, 3):
@@ -154,14 +154,14 @@ def test_a_name_that_is_given_without_a_leader_arrives(three):
     wait_for("the name", lambda: means(lab, "late:1", 2) == means(lab, "late:1", 4) == digest, 60)
 
 
-def test_a_manager_does_not_go_back_to_its_own_image_while_the_leader_changes(three):
+def test_manager_does_not_fall_back_to_its_local_tag_during_an_election(three):
     lab = three
     wait_for("all nodes", lambda: [n["Status"]["State"] for n in lab.nodes()] == ["ready"] * 4, 60)
     leader = wait_for("a leader", lab.leader, 60)
     behind, ahead = (node for node in (1, 2, 3) if node != leader)
     make(lab, "moved:1", behind)
     digest = make(lab, "moved:1", ahead)
-    lab.create("after", replicas=0)  # the name is in the log before that
+    lab.create("after", replicas=0)  # ensures that the tag is already in the Raft log
     lab.run("kill", leader, "all")
     try:
         assert means(lab, "moved:1", behind) == digest
@@ -169,7 +169,7 @@ def test_a_manager_does_not_go_back_to_its_own_image_while_the_leader_changes(th
         lab.run("start", leader)
 
 
-def test_a_name_outlives_its_manager(three):
+def test_tag_survives_the_removal_of_its_manager(three):
     lab = three
     wait_for("all nodes", lambda: [n["Status"]["State"] for n in lab.nodes()] == ["ready"] * 4, 60)
     digest = make(lab, "kept:1", 3)
@@ -178,7 +178,7 @@ def test_a_name_outlives_its_manager(three):
     wait_for("a leader", lambda: lab.leader((1, 2)) in (1, 2), 60)
     lab.docker("node", "demote", "node3")
     wait_for("its removal", lambda: lab.docker("node", "rm", "--force", "node3", check=False).returncode == 0, 60)
-    lab.run("kill", lab.leader((1, 2)), "swarm-manager")  # the next one has only the store
+    lab.run("kill", lab.leader((1, 2)), "swarm-manager")  # the next leader must read the tag from the store
     wait_for("the name", lambda: means(lab, "kept:1", 1) == means(lab, "kept:1", 2) == digest, 60)
     lab.docker("run", "--rm", "kept:1", "/busybox", "true", node=2)
     assert image_id(lab, "kept:1", 2) == wanted
@@ -202,7 +202,7 @@ def load_with_names(lab, names, node, path):
     lab.docker("load", "-i", str(path / "many.tar"), node=node)
 
 
-def test_a_question_does_not_overtake_a_long_list_of_names(three, tmp_path):
+def test_lookup_is_ordered_after_a_large_batch_of_tag_updates(three, tmp_path):
     lab = three
     for k in range(3):
         load_with_names(lab, [f"many:{k}-{i}" for i in range(1000)], 2, tmp_path)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The keys of a fresh cluster that has used nothing else which raises its feature level."""
+"""Key changes in a new cluster whose feature level has not been raised by anything else."""
 import os
 import pathlib
 import sys
@@ -29,7 +29,7 @@ def state(lab, node, name):
 
 
 def is_sealed(lab, node):
-    return state(lab, node, "identity.pb").read_bytes().startswith(bytes([8, 100]))  # its version
+    return state(lab, node, "identity.pb").read_bytes().startswith(bytes([8, 100]))  # the file's format version
 
 
 def renewals(lab, node):
@@ -42,7 +42,7 @@ def stop(lab, node, program):
     wait_for("its end", lambda: lab.pid(program, node) != pid)
 
 
-def test_a_demotion_gives_a_new_data_key_and_ends_the_nodes_key(lab):
+def test_demotion_rotates_the_data_key_and_revokes_the_node_key(lab):
     before = state(lab, 3, "identity.pb").read_bytes()
     lab.docker("node", "demote", "node3")
     wait_for("a new data key", lambda: all("data key changed" in lab.log(node) for node in (1, 2)), 60)
@@ -56,7 +56,7 @@ def test_a_demotion_gives_a_new_data_key_and_ends_the_nodes_key(lab):
 
 
 @step()
-def test_an_unlock_key_that_changed_while_swarmd_was_down_ends_the_nodes_key(lab):
+def test_unlock_key_rotated_while_swarmd_was_down_renews_the_node_key(lab):
     lab.docker("swarm", "update", "--autolock")
     wait_for("sealed and renewed", lambda: is_sealed(lab, 2) and renewals(lab, 2) == 1, 60)
     stop(lab, 2, "swarmd")
@@ -66,8 +66,8 @@ def test_an_unlock_key_that_changed_while_swarmd_was_down_ends_the_nodes_key(lab
     wait_for("another renewal", lambda: renewals(lab, 2) == 2, 60)
 
 
-@step(test_an_unlock_key_that_changed_while_swarmd_was_down_ends_the_nodes_key)
-def test_a_damaged_manager_file_unseals_nothing(lab):
+@step(test_unlock_key_rotated_while_swarmd_was_down_renews_the_node_key)
+def test_damaged_manager_file_leaves_the_node_key_encrypted(lab):
     state(lab, 2, "manager/manager.pb").write_bytes(b"\xff")
     stop(lab, 2, "swarm-manager")
     wait_for("the complaint", lambda: "manager.pb is damaged" in lab.log(2), 60)

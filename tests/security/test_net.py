@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What neighbours, local users and strangers cannot do on the networks of two nodes. Whatever must be
-dropped is also sent in a way that must pass. Nothing is sent to a link-local IPv4 address."""
+"""Network isolation on two nodes, against other containers, local users and outside hosts.
+
+Each packet that must be dropped is also sent in a way that must pass, as a control. Nothing is sent to a
+link-local IPv4 address."""
 import contextlib
 import os
 import signal
@@ -16,7 +18,7 @@ from conftest import make_lab, wait_for  # noqa: E402
 from frames import PORT, Box, arp, arrives, icmp6, ip6, mac_of, udp  # noqa: E402
 from inside import Netns, ask  # noqa: E402
 
-DATA, PLAIN = 30000, 30001  # where published ports are chosen from, too
+DATA, PLAIN = 30000, 30001  # inside the range from which published ports are allocated
 OTHER_MAC = bytes.fromhex("024200000099")
 
 
@@ -73,7 +75,7 @@ def stopped(lab):
         before = table()
         lab.run("start", 1)
         wait_for("its rules are built anew", lambda: table() != before, 60)
-        run(lab, "own")  # comes after all that the start does
+        run(lab, "own")  # completes only after swarmd has finished starting
 
 
 def restart(lab):
@@ -116,10 +118,10 @@ def forwards(lab):
     return sh(lab, "cat", "/proc/sys/net/ipv4/conf/own0/forwarding") == "1"
 
 
-# ---- neighbours ----
+# ---- anti-spoofing and isolation between containers ----
 
 @pytest.mark.parametrize("network", ["sealed", "plain", "own"])
-def test_a_container_speaks_in_its_own_name_only(lab, network):
+def test_container_cannot_spoof_mac_or_ip_addresses(lab, network):
     a, b = lab.on[network]
     other = a.ip.rsplit(".", 1)[0] + ".200"
     a.check(b, udp(a.ip, b.ip, b"own"), True)
@@ -127,13 +129,13 @@ def test_a_container_speaks_in_its_own_name_only(lab, network):
     a.check(b, udp(a.ip, b.ip, b"mac"), False, mac=OTHER_MAC)
     a.check(b, udp(b.ip, b.ip, b"both"), False, mac=b.mac)
     a.check(b, udp(other, b.ip, b"address"), False)
-    for tags in (1, 2, 3):  # kernels differ in how many they see through
+    for tags in (1, 2, 3):  # kernels differ in how many VLAN tags they parse
         a.check(b, b"\x81\0\0\0" * tags + udp(other, b.ip, b"tagged"), False)
     a.check(b, arp(a.mac, other), False)
     a.check(b, arp(OTHER_MAC, a.ip), False)
 
 
-def test_in_ipv6_too(lab):
+def test_container_cannot_spoof_ipv6_addresses(lab):
     a, b = lab.on["own"]
     for address, passes in ((a.ip6, True), ("fd77::1", False)):
         a.check(b, icmp6(address, 128, bytes(4)), passes)
@@ -145,7 +147,7 @@ def test_in_ipv6_too(lab):
 
 @pytest.mark.parametrize("network", ["bridge", "own"])
 @pytest.mark.parametrize("mode", [0, 2])
-def test_towards_the_node_even_a_router_does_whatever_the_hosts_rp_filter(lab, network, mode):
+def test_net_admin_container_cannot_spoof_to_the_node_with_any_rp_filter(lab, network, mode):
     a, b = run(lab, network, "--cap-add", "NET_ADMIN"), lab.on["bridge"][0]
     sh(lab, "sh", "-c", f"for link in /proc/sys/net/ipv4/conf/*; do echo {mode} >$link/rp_filter; done")
     for source, passes in ((b.ip, False), (a.ip, True)):
@@ -155,7 +157,7 @@ def test_towards_the_node_even_a_router_does_whatever_the_hosts_rp_filter(lab, n
             assert arrives(node, b"who", lambda f=frame, s=out: s.send(f), passes) == passes
 
 
-def test_routers_use_other_addresses_also_after_a_restart(lab):
+def test_router_containers_may_use_other_addresses_after_a_restart_too(lab):
     held, b = lab.on["sealed"]
     routers = [run(lab, "sealed", *x) for x in ([], [], ["--cap-add", "net_admin"], ["--privileged"],
                                                 ["--sysctl", "net.ipv4.ip_forward=1"])]
@@ -173,7 +175,7 @@ def test_routers_use_other_addresses_also_after_a_restart(lab):
             restart(lab)
 
 
-def test_a_network_that_is_joined_later_and_a_mac_of_ones_own(lab):
+def test_antispoofing_covers_connected_networks_and_custom_macs(lab):
     a = run(lab, "own", "--mac-address", "02:11:22:33:44:55")
     lab.docker("network", "connect", "sealed", a.name)
     for network in ("own", "sealed"):
@@ -182,7 +184,7 @@ def test_a_network_that_is_joined_later_and_a_mac_of_ones_own(lab):
         a.check(b, udp("192.0.2.7", b.ip, b"other"), False)
 
 
-def test_on_ingress_only_nodes_begin_connections(lab):
+def test_ingress_accepts_connections_only_from_nodes(lab):
     lab.create("web", replicas=3, ports=[(8081, 80)])
     tasks = [Box(lab, t["Status"]["ContainerStatus"]["ContainerID"], "ingress", lab.number_of(t["NodeID"]))
              for t in lab.wait_running("web", 3, 90)]
@@ -192,8 +194,8 @@ def test_on_ingress_only_nodes_begin_connections(lab):
 
 
 @pytest.mark.parametrize("rights", [[], ["--cap-add", "NET_ADMIN"]])
-def test_on_ingress_no_task_speaks_ipv6(lab, rights):
-    """There is no address but the link's own, and no rule in a task that would look at it."""
+def test_ingress_drops_ipv6_between_tasks(lab, rights):
+    """Tasks have only link-local IPv6 addresses there, and no firewall rule inside a task filters them."""
     name = f"six{len(rights)}"
     lab.docker("service", "create", "-d", "--no-resolve-image", "--name", name, "--replicas", "2", "-p", "80", *rights,
                "--constraint", "node.role==manager", "busybox:1", "sleep", "100000")
@@ -203,29 +205,29 @@ def test_on_ingress_no_task_speaks_ipv6(lab, rights):
     a.check(b, b"\x81\0\0\0" + icmp6("fe80::99", 128, bytes(4)), False)
 
 
-def test_a_router_sends_no_ipv6_to_the_node_in_the_name_of_other_networks(lab):
+def test_router_cannot_send_ipv6_to_the_node_from_foreign_subnets(lab):
     router = run(lab, "own", "--cap-add", "NET_ADMIN")
     for source, passes in (("fd77::99", True), ("fe80::99", True), ("2001:db8::7", False)):
         assert node_hears(lab, router, icmp6(source, 200, b"who is that?"), passes) == passes
 
 
 def node_hears(lab, box, packet, expected):
-    """@packet: ICMPv6, to all."""
+    """Returns whether the node receives packet, an ICMPv6 message to all nodes."""
     with Netns(name=f"swl-{lab.name}-1"):
         node = socket.socket(socket.AF_INET6, socket.SOCK_RAW, socket.IPPROTO_ICMPV6)
     with box.wire() as out, node:
         return arrives(node, packet[46:], lambda: out.send(b"\x33\x33\0\0\0\1" + box.mac + packet), expected)
 
 
-def test_no_ipv6_from_the_default_bridge_when_the_host_turns_it_on_everywhere(lab):
-    """As "sysctl --system" does with net.ipv6.conf.all.disable_ipv6 = 0: advertisements would count then."""
+def test_default_bridge_drops_ipv6_even_if_the_host_enables_it_globally(lab):
+    """"sysctl --system" does this with net.ipv6.conf.all.disable_ipv6 = 0. Router advertisements would then work."""
     packet = icmp6("fe80::99", 200, b"from a container")
     sh(lab, "sh", "-c", "for link in /proc/sys/net/ipv6/conf/swe*; do echo 0 >$link/disable_ipv6; done")
     assert node_hears(lab, lab.on["own"][0], packet, True)
     assert not node_hears(lab, lab.on["bridge"][0], packet, False)
 
 
-def test_a_port_published_on_loopback_is_closed_to_the_nodes_neighbours(lab):
+def test_port_published_on_loopback_is_unreachable_from_the_lan(lab):
     box = run(lab, "bridge", "-p", f"127.0.0.1:{PORT}:{PORT}/udp")
     assert gets_in(host_socket(lab, 1), b"by hand", ("127.0.0.1", PORT), box, True)
     with host_socket(lab, 1, socket.AF_PACKET, socket.SOCK_RAW) as node:
@@ -238,7 +240,7 @@ def test_a_port_published_on_loopback_is_closed_to_the_nodes_neighbours(lab):
     lab.docker("rm", "-f", box.name)
 
 
-def test_cve_2020_13401_no_container_advertises_itself_as_a_router(lab):
+def test_cve_2020_13401_router_advertisements_from_containers_are_dropped(lab):
     a, b = lab.on["own"]
     advice = icmp6("fe80::99", 134, struct.pack(">BBHII", 64, 0, 1800, 0, 0))
     a.check(b, advice, False)
@@ -249,7 +251,7 @@ def test_cve_2020_13401_no_container_advertises_itself_as_a_router(lab):
     assert "fe80::99" not in sh(lab, "ip", "-6", "route")
 
 
-def test_cve_2024_29018_no_question_leaves_an_internal_network(lab):
+def test_cve_2024_29018_dns_queries_do_not_leave_an_internal_network(lab):
     overlay(lab, "inner", "--internal")
     lab.docker("network", "create", "--internal", "inner-own")
     with host_socket(lab, "client") as server:
@@ -265,22 +267,22 @@ def test_cve_2024_29018_no_question_leaves_an_internal_network(lab):
 
 # ---- the ports of overlay networks ----
 
-def test_ghsa_vwm3_crmr_xfxw_only_the_nodes_kernels_send_into_an_unencrypted_network(lab):
+def test_ghsa_vwm3_crmr_xfxw_only_node_kernels_can_send_into_an_unencrypted_overlay(lab):
     a, b = lab.on["plain"][0], lab.far["plain"]
     packet, port = vxlan(lab, "plain", a, b), (lab.ip(2), PLAIN)
     assert reaches(a, b) and reaches(b, a)
     for host in ("client", 1, 2):
         assert not gets_in(host_socket(lab, host), packet, port, b), host
-    for network, boxes in lab.on.items():
-        assert not gets_in(boxes[0].socket(), packet, port, b), network
-    sh(lab, "nft", "insert rule inet swarm_vxlan leaving accept")  # so it is the rules, not the packet
+    for network, endpoints in lab.on.items():
+        assert not gets_in(endpoints[0].socket(), packet, port, b), network
+    sh(lab, "nft", "insert rule inet swarm_vxlan leaving accept")  # control: the packet is valid without the rules
     assert gets_in(host_socket(lab, 1), packet, port, b, True)
     assert gets_in(a.socket(), packet, port, b, True)
     sh(lab, "nft", "delete table inet swarm_vxlan")
     wait_for("the rules", lambda: has_rules(lab))
 
 
-def test_nor_does_a_container_that_gets_a_nodes_address_past_the_other_rules(lab):
+def test_container_spoofing_a_node_address_cannot_send_into_an_unencrypted_overlay(lab):
     a, b, far = run(lab, "own", "--cap-add", "NET_ADMIN"), lab.on["plain"][0], lab.far["plain"]
     frame = a.gateway() + a.mac + udp(lab.ip(2), lab.ip(1), vxlan(lab, "plain", far, b), PLAIN)
     sh(lab, "sh", "-c", "echo 2 >/proc/sys/net/ipv4/conf/all/rp_filter")
@@ -292,7 +294,7 @@ def test_nor_does_a_container_that_gets_a_nodes_address_past_the_other_rules(lab
     wait_for("the rules", lambda: has_rules(lab))
 
 
-def test_the_port_of_unencrypted_networks_is_not_published(lab):
+def test_port_of_unencrypted_overlays_cannot_be_published(lab):
     r = lab.docker("service", "create", "-d", "--no-resolve-image", "-p", f"{PLAIN}:53/udp", "busybox:1", check=False)
     assert "in use by the swarm itself" in r.stderr
     assert "already allocated" in lab.docker("run", "-p", f"{PLAIN}:53/udp", "busybox:1", "true", check=False).stderr
@@ -301,8 +303,8 @@ def test_the_port_of_unencrypted_networks_is_not_published(lab):
     assert wait_for("a port", lambda: lab.service("any")["Endpoint"].get("Ports"))[0]["PublishedPort"] == PLAIN + 1
 
 
-def test_cve_2023_28840_28842_2026_92542_clear_text_does_not_get_into_an_encrypted_network(lab):
-    """From a program on a peer, and with no rule in its way; also where a container is alone."""
+def test_cve_2023_28840_28842_2026_92542_encrypted_overlay_rejects_cleartext(lab):
+    """A process on a peer sends it, with the firewall rule disabled. Also covers a network with one endpoint."""
     overlay(lab, "lonely")
     a, targets = lab.on["sealed"][0], {"sealed": lab.far["sealed"], "lonely": run(lab, "lonely", node=2)}
     sh(lab, "nft", "insert rule inet swarm_vxlan leaving accept")
@@ -314,7 +316,7 @@ def test_cve_2023_28840_28842_2026_92542_clear_text_does_not_get_into_an_encrypt
     wait_for("the rules", lambda: has_rules(lab))
 
 
-def test_cve_2023_28841_nothing_leaves_in_clear_at_a_start_a_restart_or_new_keys(lab):
+def test_cve_2023_28841_no_cleartext_is_sent_during_start_restart_or_key_rotation(lab):
     secret, a, b = b"not for the wire", lab.on["sealed"][0], lab.far["sealed"]
     with host_socket(lab, 2, socket.AF_PACKET, socket.SOCK_RAW) as wire:
         wire.setsockopt(socket.SOL_SOCKET, 33, 64 << 20)  # SO_RCVBUFFORCE
@@ -343,15 +345,15 @@ def rotate_keys(lab):
 @pytest.mark.parametrize("command", ["flush ruleset", "flush chain ip swarm forward",
                                      "flush chain inet swarm_vxlan output", "delete table ip6 swarm_local",
                                      "flush chain inet swarm_pass toward"])
-def test_cve_2025_54388_rules_come_back_after_a_reload(lab, command):
+def test_cve_2025_54388_rules_are_restored_after_a_firewall_reload(lab, command):
     sh(lab, "nft", command)
     wait_for("the rules", lambda: has_rules(lab))
     assert not reaches(lab.on["bridge"][0], lab.on["own"][0], False)
     assert reaches(*lab.on["bridge"])
 
 
-def test_it_is_the_kernels_word_that_brings_them_back(lab):
-    """After a look that finds all in order, the next one is a minute away: longer than this waits."""
+def test_nftables_notification_triggers_the_restore(lab):
+    """The periodic check runs a minute after a successful one, which is longer than this test waits."""
     def look(command, finding):
         seen = lab.log(1).count(finding)
         sh(lab, "nft", command)
@@ -363,25 +365,25 @@ def test_it_is_the_kernels_word_that_brings_them_back(lab):
     wait_for("the rules", lambda: has_rules(lab))
 
 
-def test_also_after_more_changes_than_the_kernel_can_tell(lab):
+def test_rules_are_restored_after_a_notification_overflow(lab):
     many = "add table ip big\nadd chain ip big c\n" + "add rule ip big c counter\n" * 10000
     with paused(lab):
         subprocess.run(["nsenter", f"--net=/run/netns/swl-{lab.name}-1", "nft", "-f", "-"], input=many, text=True,
                        check=True, timeout=60)
-    wait_for("the overflow is read", lambda: unread_news(lab) == [0])
+    wait_for("the overflow is read", lambda: unread_notifications(lab) == [0])
     sh(lab, "nft", "flush ruleset")
-    wait_for("the rules, and swarmd still listens", lambda: has_rules(lab) and unread_news(lab) == [0])
+    wait_for("the rules, and swarmd still listens", lambda: has_rules(lab) and unread_notifications(lab) == [0])
 
 
-def unread_news(lab):
-    """Bytes in each socket that follows nftables: NETLINK_NETFILTER, group NFNLGRP_NFTABLES."""
+def unread_notifications(lab):
+    """Unread bytes in each socket subscribed to nftables events (NETLINK_NETFILTER, NFNLGRP_NFTABLES)."""
     sockets = map(str.split, sh(lab, "cat", "/proc/net/netlink").splitlines())
     return [int(s[4]) for s in sockets if s[1] == "12" and s[3] == "00000040"]
 
 
 @contextlib.contextmanager
-def in_the_way(lab, home, removal, *tables):
-    """A table with an owner is that process's alone, until it ends."""
+def tables_blocked(lab, home, removal, *tables):
+    """Prevents swarmd from restoring tables: a table with "flags owner" belongs to one process until it exits."""
     failures = lab.log(1).count("and they are not back")
     with subprocess.Popen(["nsenter", f"--net=/run/netns/swl-{lab.name}-1", "nft", "-i"], text=True,
                           stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, env=dict(os.environ, HOME=home)) as nft:
@@ -394,7 +396,8 @@ def in_the_way(lab, home, removal, *tables):
 
 @pytest.fixture(scope="module")
 def ways(lab):
-    """What only our rules forbid on node 1. Each is called with what is expected, and says if a datagram arrived."""
+    """Paths that only swarmd's rules block on node 1. Each takes the expected result and returns whether a datagram
+    arrived."""
     def way(sender, receiver, address, packet=b"by hand", port=PORT):
         def send(expected):
             family = socket.AF_INET6 if ":" in address else socket.AF_INET
@@ -455,8 +458,8 @@ def open_ways(ways):
     return [name for name, send in ways.items() if send(False)]
 
 
-def test_a_flush_while_swarmd_is_stopped_opens_nothing(lab, ways):
-    """Then the links lose their filters, as if an earlier version had made them: the next start adds them."""
+def test_node_fails_closed_on_a_flush_while_swarmd_is_stopped(lab, ways):
+    """Also removes the tc filters, as on links created by an earlier version. The next start must add them."""
     assert open_ways(ways) == []
     for again in (True, False):
         with stopped(lab):
@@ -478,20 +481,20 @@ def remove_filters(lab):
 
 
 @pytest.mark.parametrize("table", ["ip swarm", "ip6 swarm_local", "inet swarm_vxlan", "inet swarm_pass"])
-def test_one_table_that_cannot_come_back_opens_nothing(lab, ways, tmp_path, table):
+def test_node_fails_closed_if_one_table_cannot_be_restored(lab, ways, tmp_path, table):
     plain, far = lab.on["plain"][0], lab.far["plain"]
-    with in_the_way(lab, tmp_path, f"delete table {table}", table):
+    with tables_blocked(lab, tmp_path, f"delete table {table}", table):
         assert open_ways(ways) == []
         assert not gets_in(plain.socket(), vxlan(lab, "plain", plain, far), (lab.ip(2), PLAIN), far)
     assert reaches(far, plain) and reaches(*lab.on["bridge"])
 
 
-def test_cve_2026_115538_while_rules_cannot_come_back_the_node_is_closed(lab, ways, tmp_path):
-    """Also with a kernel that takes no filters."""
+def test_cve_2026_115538_node_fails_closed_while_rules_cannot_be_restored(lab, ways, tmp_path):
+    """This must also hold on a kernel without support for the tc filters."""
     a, far = lab.on["plain"][0], lab.far["plain"]
     remove_filters(lab)
     assert open_ways(ways) == []
-    with in_the_way(lab, tmp_path, "flush ruleset", "ip swarm", "inet swarm_vxlan"):
+    with tables_blocked(lab, tmp_path, "flush ruleset", "ip swarm", "inet swarm_vxlan"):
         assert "1" not in sh(lab, "sh", "-c", "cat /proc/sys/net/ipv4/conf/*/route_localnet")
         assert not reaches(lab.on["bridge"][0], lab.on["own"][0], False)
         assert not gets_in(host_socket(lab, "client"), vxlan(lab, "plain", far, a), (lab.ip(1), PLAIN), a)
@@ -502,7 +505,7 @@ def test_cve_2026_115538_while_rules_cannot_come_back_the_node_is_closed(lab, wa
     restart(lab)
 
 
-def test_the_administrators_chain_comes_first(lab):
+def test_docker_user_chain_is_evaluated_first(lab):
     def forward():
         return sh(lab, "iptables", "-S", "FORWARD").splitlines()
     wait_for("our rules", lambda: "-A FORWARD -o own0 -j ACCEPT" in forward())
@@ -513,12 +516,12 @@ def test_the_administrators_chain_comes_first(lab):
 
 
 @pytest.mark.parametrize("name", ["eth+", "eth*"])
-def test_no_bridge_has_a_name_that_rules_take_for_a_pattern(lab, name):
+def test_bridge_names_with_wildcards_are_rejected(lab, name):
     r = lab.docker("network", "create", "--opt", f"com.docker.network.bridge.name={name}", "any", check=False)
     assert "invalid bridge name" in r.stderr
 
 
-def test_link_local_addresses_are_dropped_on_request(lab):
+def test_drop_link_local_option_adds_the_rules(lab):
     def rules(table, address):
         return [x.strip() for x in sh(lab, "nft", "-s", f"list chain {table} forward").splitlines() if address in x]
     assert rules("ip swarm", "169.254") == rules("ip6 swarm_local", "fd00:ec2") == []

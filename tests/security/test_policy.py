@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A node's policy, which no manager can widen, and the confinement of the manager's own process."""
+"""The node policy, which managers cannot override, and the confinement of the manager process."""
 import itertools
 import os
 import pathlib
@@ -28,7 +28,7 @@ def lab(tmp_path_factory):
 
 
 def verdict(lab, container=None, **task):
-    """Why a task with these is rejected, or "complete"."""
+    """Runs a task with these settings. Returns its error message, or "complete"."""
     name = f"s{next(NUMBERS)}"
     lab.create(name, ContainerSpec={"Image": "busybox:1", "Command": ["true"], **(container or {})},
                RestartPolicy={"Condition": "none"}, **task)
@@ -59,7 +59,7 @@ def volume(**options):
     ("host-network = true", {}, {"networks": ["host"]}),
     ("log-driver = gelf", {}, {"LogDriver": {"Name": "gelf", "Options": {"gelf-address": "udp://127.0.0.1:12201"}}}),
 ))
-def test_a_refusal_names_the_line_that_allows_it(lab, line, container, task):
+def test_rejection_names_the_policy_line_that_would_allow_the_task(lab, line, container, task):
     lab.policy.unlink(missing_ok=True)
     assert verdict(lab, container, **task) == "complete"
     lab.policy.write_text("")
@@ -68,14 +68,14 @@ def test_a_refusal_names_the_line_that_allows_it(lab, line, container, task):
     assert verdict(lab, container, **task) == "complete"
 
 
-def test_a_path_allows_itself_alone(lab):
+def test_bind_rule_allows_only_the_exact_path(lab):
     lab.policy.write_text("bind = /usr/share/\nbind-read-only = /usr/lib\n")
     assert verdict(lab, bind("/usr/share", ReadOnly=True)) == "complete"
     for source in ("/usr/share/doc", "/usr/share/..", "/usr/shared", "/usr", "/usr/lib"):
         assert "refused by this node's policy" in verdict(lab, bind(source)), source
 
 
-def test_what_stays_inside_and_what_the_node_runs_itself_need_no_line(lab):
+def test_isolated_tasks_and_standalone_containers_need_no_policy_line(lab):
     lab.policy.write_text("# nothing\n")
     assert verdict(lab, {"CapabilityDrop": ["ALL"], "CapabilityAdd": ["CAP_CHOWN"], "Mounts": [
         {"Type": "volume", "Source": "data", "Target": "/d"}, {"Type": "tmpfs", "Target": "/t"}]}) == "complete"
@@ -83,17 +83,17 @@ def test_what_stays_inside_and_what_the_node_runs_itself_need_no_line(lab):
 
 
 @pytest.mark.parametrize("encoding", ("utf-8-sig", "utf-16"))
-def test_as_windows_saves_it(lab, encoding):
+def test_policy_file_saved_on_windows_is_accepted(lab, encoding):
     lab.policy.write_bytes('Bind\t= "/usr/share"  # für alle\r\nCAPABILITY = net_admin\r\n'.encode(encoding))
     assert verdict(lab, {**bind("/usr/share"), "CapabilityAdd": ["CAP_NET_ADMIN"]}) == "complete"
 
 
-def test_a_wrong_line_lets_no_task_start(lab):
+def test_invalid_policy_line_rejects_all_tasks(lab):
     lab.policy.write_text("host-network = true\nbinds = /srv\n")
     assert f"{lab.policy}:2" in verdict(lab)
 
 
-def test_a_link_to_nothing_is_not_the_same_as_no_policy(lab):
+def test_dangling_policy_symlink_rejects_tasks(lab):
     lab.policy.unlink(missing_ok=True)
     lab.policy.symlink_to("on-a-disk-that-is-not-mounted")
     said = verdict(lab)
@@ -101,7 +101,7 @@ def test_a_link_to_nothing_is_not_the_same_as_no_policy(lab):
     assert "is a link to nothing" in said
 
 
-def test_the_manager_is_filtered_and_leaves_no_core(lab):
+def test_manager_has_a_seccomp_filter_and_cannot_dump_core(lab):
     process = pathlib.Path(f"/proc/{lab.manager_pid(1)}")
     for thread in (process / "task").iterdir():
         assert "Seccomp:\t2" in (thread / "status").read_text()

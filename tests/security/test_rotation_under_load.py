@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Three managers and twenty workers get a new root in the middle of a rolling update."""
+"""Root CA rotation during a rolling update, with three managers and twenty workers."""
 import http.client
 import itertools
 import os
@@ -14,8 +14,8 @@ from conftest import Lab, wait_for  # noqa: E402
 from inside import Netns  # noqa: E402
 
 NODES = range(1, 24)
-# As a service that must lose nothing is written: it says when it listens, and serves on after SIGTERM while the
-# nodes take it out of their tables.
+# A service written for zero downtime: it has a health check, and keeps serving after SIGTERM until the nodes have
+# removed it from their load balancers.
 WEB = {"Image": "busybox:1",
        "Command": ["sh", "-c", "echo Version $V >/www/index.html; trap 'sleep 4' TERM; httpd -f -h /www & wait"],
        "Healthcheck": {"Test": ["CMD", "wget", "-qO-", "http://127.0.0.1/"], "Interval": 60 * 10**9,
@@ -49,7 +49,7 @@ def all_ready(lab, manager):
 
 
 def keep_asking(ask, lab, nodes, stop):
-    """Each of the nodes in turn; the first request that fails ends it. Returns how many were made."""
+    """Sends requests to the nodes in turn and raises on the first failure. Returns the number of requests."""
     for made, node in enumerate(itertools.cycle(nodes)):
         if stop.wait(0.005) and made >= len(nodes):
             return made

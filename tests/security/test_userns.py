@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Root in a container is nobody on the node, and files have the right owners all the same.
-Node 1 has --userns-remap, node 2 has not."""
+"""User namespaces: root in a container is unprivileged on the node, and file ownership is preserved.
+
+Node 1 runs with --userns-remap, node 2 without it."""
 import io
 import os
 import pathlib
@@ -14,7 +15,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from conftest import make_lab, wait_for  # noqa: E402
 
 IMAGE = "busybox:1"
-STOCK = "/usr/bin/docker"  # Debian's speaks BuildKit without a plugin
+STOCK = "/usr/bin/docker"  # Debian's client supports BuildKit without a plugin
 OWNERS = "stat -c %u:%g "
 
 
@@ -70,7 +71,7 @@ def build(lab, folder, dockerfile, *options, buildkit="1"):
                    env=dict(os.environ, DOCKER_BUILDKIT=buildkit), check=True, timeout=120)
 
 
-def test_root_is_nobody_on_the_node(lab, tmp_path):
+def test_container_root_is_unprivileged_on_the_node(lab, tmp_path):
     tmp_path.chmod(0o755)
     (tmp_path / "canary").touch(0o600)
     name = start(lab, "-v", f"{tmp_path}:/node", "-v", f"{tmp_path}/made:/made")
@@ -82,7 +83,7 @@ def test_root_is_nobody_on_the_node(lab, tmp_path):
     assert "name=userns" not in lab.api("GET", "/info", node=2)["SecurityOptions"]
 
 
-def test_inside_all_is_as_without(lab):
+def test_remapped_container_looks_the_same_from_inside(lab):
     script = (OWNERS + "/ /bin/busybox /etc/hosts /dev /dev/null /dev/shm /dev/mqueue /dev/given /t /u /new/cwd; "
               "id; hostname; grep ^Cap /proc/self/status; echo >>/etc/hosts; echo out >/dev/stdout; ulimit -n; "
               "rm /bin/vi; ping -c 1 127.0.0.1 >/dev/null; ip link set lo mtu 2000; "
@@ -94,7 +95,7 @@ def test_inside_all_is_as_without(lab):
     assert run(lab, OWNERS + "$(tty)", "-t", "-u", "7") == ["7:5"]
 
 
-def test_exec_is_in_the_namespace(lab):
+def test_exec_joins_the_user_namespace(lab):
     name = start(lab)
     first = str(user_on_node(lab, name))
     assert inside(lab, name, "cat /proc/self/uid_map", "--privileged")[:2] == ["0", first]
@@ -102,12 +103,12 @@ def test_exec_is_in_the_namespace(lab):
     assert inside(lab, name, OWNERS + "$(tty)", "-t", "-u", "7") == ["7:5"]
 
 
-def test_our_mounts_are_locked(lab):
+def test_runtime_mounts_are_locked(lab):
     assert run(lab, "mount -t tmpfs x /tmp; umount /proc/sys || echo no; mount -o remount,bind,rw /v || echo no",
                "--cap-add", "SYS_ADMIN", "--security-opt", "apparmor=unconfined", "-v", "locked:/v:ro") == ["no", "no"]
 
 
-def test_who_shares_a_namespace_shares_this_one(lab):
+def test_sharing_another_namespace_also_shares_the_user_namespace(lab):
     name = start(lab, "--ipc", "shareable")
     for option in ("--network", "--pid", "--ipc"):
         assert run(lab, "readlink /proc/self/ns/user", option, f"container:{name}") == inside(
@@ -115,17 +116,17 @@ def test_who_shares_a_namespace_shares_this_one(lab):
     assert run(lab, "cat /proc/self/uid_map", "--network", "host")[1] != "0"
 
 
-def test_volumes_are_shared_with_containers_without(lab):
+def test_volumes_are_shared_with_unmapped_containers(lab):
     run(lab, "touch /etc/a; chown 7:8 /etc/a", "-v", "shared:/etc")
     for options in ([], ["--userns=host"]):
         assert run(lab, OWNERS + "/v /v/passwd /v/a", "-v", "shared:/v", *options) == ["0:0", "0:0", "7:8"]
 
 
-@pytest.mark.parametrize("rests", [False, True])
-def test_cp_export_and_commit_keep_owners(lab, tmp_path, rests):
+@pytest.mark.parametrize("is_stopped", [False, True])
+def test_cp_export_and_commit_keep_owners(lab, tmp_path, is_stopped):
     name = start(lab, "-v", "/volume", "-v", f"{tmp_path}/made:/bound")
     inside(lab, name, "touch /own; chown 5:6 /own; rm /bin/vi")
-    if rests:
+    if is_stopped:
         lab.docker("stop", "-t", "0", name)
     entry = tarfile.TarInfo("copied")
     entry.uid, entry.gid, entry.mode = 7, 8, 0o600
@@ -149,7 +150,7 @@ def test_builds_keep_owners(lab, tmp_path, buildkit):
     assert said[:3] == ["3:4", "5:6", "0:0"] and said[4] != "0"
 
 
-def test_what_a_build_mounts_is_its_own(lab, tmp_path):
+def test_build_mounts_have_the_right_owners(lab, tmp_path):
     (tmp_path / "key").write_text("word")
     build(lab, tmp_path, "RUN --mount=target=/ro --mount=target=/rw,rw --mount=type=cache,target=/c,uid=7 "
           f"--mount=from={IMAGE},target=/i,rw --mount=type=secret,id=key,uid=9 touch /rw/x /c/x /i/x && "
@@ -157,7 +158,7 @@ def test_what_a_build_mounts_is_its_own(lab, tmp_path):
     assert run(lab, "cat /seen", image="built") == ["0:0", "0:0", "0:0", "7:0", "9:0"]
 
 
-def test_an_image_cannot_let_itself_out(lab, tmp_path):
+def test_image_label_cannot_disable_remapping(lab, tmp_path):
     build(lab, tmp_path, "LABEL swarm.userns=host\nRUN cat /proc/self/uid_map >/map\n")
     said = run(lab, "cat /map /proc/self/uid_map", image="built")
     assert said[1] == said[4] != "0"
@@ -165,7 +166,7 @@ def test_an_image_cannot_let_itself_out(lab, tmp_path):
 
 @pytest.mark.parametrize("port, node, option, value", [
     (81, 2, "--container-label", "remap"), (82, 2, "--label", "remap"), (83, 1, "--container-label", "host")])
-def test_a_service_chooses_by_a_label(lab, port, node, option, value):
+def test_service_selects_remapping_with_a_label(lab, port, node, option, value):
     name = f"web{port}"
     lab.docker("secret", "create", name, "-", stdin="word")
     lab.docker("service", "create", "-d", "--name", name, "--constraint", f"node.hostname==node{node}",
@@ -177,14 +178,14 @@ def test_a_service_chooses_by_a_label(lab, port, node, option, value):
     wait_for("it answers through the mesh", lambda: lab.get(1, port, "/key") == "word", 60)
 
 
-def test_what_cannot_be_is_refused_by_name(lab):
+def test_incompatible_options_are_rejected_with_a_reason(lab):
     assert "privileged mode is incompatible with user namespaces" in refusal(lab, "--privileged")
     assert "cannot share the host PID namespace" in refusal(lab, "--pid=host")
     assert 'swarm.userns: "yes" is neither remap nor host' in refusal(lab, "-l", "swarm.userns=yes")
     assert "beyond the ids of the user namespace" in refusal(lab, "-u", "2000000000")
 
 
-def test_containers_outlive_a_change_of_the_setting(lab):
+def test_containers_survive_a_change_of_userns_remap(lab):
     name = start(lab)
     inside(lab, name, "touch /own; chown 5:6 /own")
     for remap in ("", "default"):

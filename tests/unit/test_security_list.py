@@ -12,7 +12,7 @@ from collections.abc import Iterator
 TOP = pathlib.Path(sys.argv[1])
 README = TOP / "tests/security/README.md"
 SHORT = {"confine": "agent/sandbox/test_container_confine.c"}
-DEFAULT = "test_containers.py"  # of a name without a file
+DEFAULT = "test_containers.py"  # used for test names that follow no file name
 
 
 def find(word: str) -> pathlib.Path | None:

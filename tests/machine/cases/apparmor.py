@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Containers get the default AppArmor profile, another one or none, and the profile holds."""
+"""Containers run with the default AppArmor profile, a custom one or none, and the profile is enforced."""
 import json
 
 from machine import same
@@ -13,7 +13,7 @@ def refused(m, command, why):
     assert status != 0 and why in said, said
 
 
-def who_gets_it(m):
+def check_profile_selection(m):
     assert "name=apparmor" in m.sh("docker info -f '{{.SecurityOptions}}'")
     m.sh("docker run -d --name one --init --security-opt no-new-privileges web:1")
     same(m.sh(f"docker exec one {LABEL} /proc/1/attr/current").splitlines(), [OURS, OURS])
@@ -29,8 +29,8 @@ def who_gets_it(m):
         same(m.until(f"docker exec $(docker ps -qf name={mode}) {LABEL}"), label, mode)
 
 
-def it_holds_alone(m):
-    """Files are opened, never written."""
+def check_enforcement(m):
+    """The profile restricts even a privileged container. The files are only opened, never written."""
     tries = ("mount -t tmpfs x /tmp && echo mount; true >>/proc/sys/kernel/hostname && echo proc; "
              "true >>/sys/class/net/lo/mtu && echo sys; true >>/proc/sys/net/core/somaxconn && echo net")
     for profile, done in (("unconfined", ["mount", "proc", "sys", "net"]), ("swarm-default", ["net"])):
@@ -38,7 +38,7 @@ def it_holds_alone(m):
                   "2>/dev/null").split(), done, profile)
 
 
-def profiles_come_and_go(m):
+def check_loading_and_unloading(m):
     own = f"docker run --rm --security-opt apparmor=own web:1 {LABEL}"
     refused(m, own, 'AppArmor profile "own": it is not loaded')
     m.sh("echo 'profile own flags=(attach_disconnected) { file, signal, }' | apparmor_parser -r")
@@ -54,7 +54,7 @@ def profiles_come_and_go(m):
 
 def case(machines):
     m = machines.node()
-    who_gets_it(m)
-    it_holds_alone(m)
-    profiles_come_and_go(m)
+    check_profile_selection(m)
+    check_enforcement(m)
+    check_loading_and_unloading(m)
     machines.end(m)

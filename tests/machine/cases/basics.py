@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Install the package, init, load an image, deploy a stack with the stock client, look at the page."""
+"""Installs the package, creates a swarm, deploys a stack with the Docker CLI and fetches the visualizer."""
 QUICK = True
 STACK = """version: "3.8"
 services:
@@ -17,7 +17,7 @@ def case(machines):
     assert m.answers(8081) == "hello\n"
     m.until("docker service ls --format '{{.Name}} {{.Replicas}}' | grep -x 'first_web 2/2'")
     assert "<html" in m.sh("curl -sS http://127.0.0.1:8080/").lower()
-    for program in ("swarmd", "swarm-manager"):  # the unit lets them keep their keys out of the swap
+    for program in ("swarmd", "swarm-manager"):  # the systemd unit allows them to lock their keys in memory
         m.sh(f"grep -E '^VmLck:[[:space:]]+[0-9]{{5,}} kB' /proc/$(pgrep -ox {program})/status")
     m.sh("docker stack rm first")
     m.sh("useradd -G swarm-users ann && su ann -c 'docker node ls'")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A volume on a server of SMB: the Samba that QEMU starts. The kernel's own ksmbd crashes in Debian's 6.1."""
+"""A volume on an SMB server. QEMU's Samba serves it, because ksmbd crashes in Debian's 6.1 kernel."""
 import os
 import pathlib
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What administrators do with nftables, and what deploy/docs/networking.md tells them to do."""
+"""Common nftables operations by an administrator, and the firewall recipes in deploy/docs/networking.md."""
 from machine import Failed, same
 
 RELOAD = "systemctl reload nftables"
@@ -16,7 +16,7 @@ def case(machines):
     m.sh("docker service create -d --name web -p 8081:80 web:1")
     m.answers(8081)
 
-    # Debian's own file: it begins with "flush ruleset", and has a chain "forward" that lets all pass
+    # Debian's default file starts with "flush ruleset" and has a "forward" chain that accepts everything.
     m.sh("grep -q 'flush ruleset' /etc/nftables.conf && systemctl start nftables && " + RELOAD)
     same(m.answers(8081, 10, each=2), "hello\n")
 
@@ -37,7 +37,8 @@ def case(machines):
     m.sh(RELOAD)
     m.answers(8081, 10, each=2)
 
-    # Nobody builds the rules anew: the filters on the links hold, which this kernel has as modules
+    # With swarmd stopped, nothing restores the rules, so the tc filters must fail closed. This kernel has them as
+    # modules.
     m.sh("docker run -d --name one web:1 && docker run -d --name two web:1")
     pid = m.sh("docker inspect -f '{{.State.Pid}}' one")
     address = m.sh("docker inspect -f '{{.NetworkSettings.Networks.bridge.IPAddress}}' two")

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Restart of swarmd, reboot: containers are left alone by the one, and end in their own way by the other;
-afterwards they are the same ones, with their files and logs."""
+"""A restart of swarmd leaves containers running, and a reboot stops them with their own stop signal. After either,
+the same containers are running and still have their files and logs."""
 from machine import Failed, same
 
 PROGRAM = 'trap "echo bye; exit 0" USR1; echo began >>/notes; while :; do sleep 0.2; done'

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The journal knows which lines are warnings and when each was written; neither systemd nor the kernel
-complains of us."""
+"""Log lines reach the journal with the right priority and without a second timestamp. Neither systemd nor the kernel
+logs complaints about swarmd."""
 from machine import same
 
 
@@ -11,7 +11,7 @@ def case(machines):
     m.sh("systemctl restart swarmd")
     twice = "journalctl -b -u swarmd -o cat --no-pager | grep -E '^[0-9]{4}-' | head -n 3"
     same(m.sh(twice), "", "lines with a time of their own")
-    # a manager that ends by itself is worth a warning
+    # An unexpected exit of the manager is logged as a warning.
     m.sh("kill -9 $(pgrep -x swarm-manager)")
     m.until("journalctl -b -p warning -u swarmd --no-pager -o cat | grep manager")
     m.until("docker node ls")

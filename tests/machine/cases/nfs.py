@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A volume on a server of NFS, which is the machine's own kernel. Version 3: 4 keeps its first clients waiting."""
+"""A volume on the VM's own kernel NFS server. It uses NFSv3, because NFSv4 makes its first clients wait."""
 import served
 from machines import ADDRESS
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Debian has a package "swarm", for DNA, with a program of the same name: it never takes the place of ours."""
+"""Debian's unrelated "swarm" package (DNA clustering) also has a "swarm" program. Upgrades never install it."""
 
 
 def case(machines):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The plug is pulled: after the next boot everything is there again."""
+"""After a power failure, the swarm and its services come back at the next boot."""
 
 
 def case(machines):

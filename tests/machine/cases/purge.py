@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""apt purge ends all that runs and leaves nothing behind."""
+""""apt purge" stops all daemons and containers and leaves nothing behind."""
 from machine import same
 
 QUICK = True

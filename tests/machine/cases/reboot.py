@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-"""systemctl reboot: each container gets its own stop signal and its time, while network and disk are
-there; the machine is soon down; all services come back."""
+"""On "systemctl reboot", each container gets its own stop signal and grace period while network and disk are still
+available. The shutdown finishes promptly, and all services come back after the boot."""
 from machine import same
 
 QUICK = True
 
-# Takes 4 s to end, and notes what it still had: only a whole answer proves network and disk.
+# Takes 4 s to stop. It then fetches a page and writes it to a bind mount, which needs both network and disk.
 SLOW = """trap 'sleep 4; wget -q -T 5 -O - http://10.0.2.15:8081/ >>/data/log; echo done >>/data/log; exit 0' USR1
 while :; do sleep 0.2; done"""
 

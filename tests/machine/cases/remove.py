@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""apt remove ends all that runs and keeps the state: who installs it again has everything again."""
+""""apt remove" stops all daemons and containers but keeps the state, so reinstalling restores the services."""
 from machine import same
 
 RUNNING = "ps -eo comm | grep -E '^(swarm|httpd)'"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""swarmd is restarted, then stopped for 8 s: the containers go on and stay, on a single node too."""
+"""Containers keep running when swarmd is restarted or stopped for 8 s, even in a single-node swarm."""
 from machine import same
 
 TASKS = "docker ps -q --no-trunc | sort | xargs docker inspect -f '{{.Id}} {{.State.Pid}}'"
@@ -20,6 +20,6 @@ def case(machines):
     same(m.get(8081), "hello\n")
     m.sh("systemctl start swarmd")
     m.until("docker service ls | grep 2/2")
-    m.sh("sleep 10")  # whoever wants to replace them has had the time
+    m.sh("sleep 10")  # long enough for the tasks to be replaced, if that were going to happen
     same(m.sh(TASKS), before, "containers and their processes after 8 s without swarmd")
     same(m.get(8081), "hello\n")

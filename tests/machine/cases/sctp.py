@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Published ports of SCTP, of a container and of a service, for a client in a network namespace beside the node's."""
+"""A client in a separate network namespace reaches the published SCTP ports of a container and a service."""
 from machine import same
 
 NEIGHBOUR = """set -e
@@ -8,7 +8,7 @@ ip netns add beside
 ip link add beside type veth peer name eth0 netns beside
 ip addr add 192.168.77.1/24 dev beside && ip link set beside up
 ip -n beside addr add 192.168.77.2/24 dev eth0 && ip -n beside link set eth0 up"""
-SERVER = ("--mount type=bind,source=/,target=/node,readonly web:1 "  # busybox speaks no SCTP
+SERVER = ("--mount type=bind,source=/,target=/node,readonly web:1 "  # busybox does not support SCTP
           "chroot /node socat -U SCTP4-LISTEN:7,fork OPEN:/etc/hostname")
 
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A second machine joins with the command that the first one prints; a service runs on both and each
-answers for both."""
+"""A second machine joins with the command that "swarm init" prints. A service runs on both, and the routing mesh on
+each machine reaches both tasks."""
 
 
 def cable(m, end):
@@ -32,7 +32,7 @@ def case(machines):
     for m in (one, two):
         assert len({m.answers(8081) for _ in range(6)}) == 2
 
-    # The filter of the VXLAN device counts on what this kernel keeps of the outer packet
+    # The filter on the VXLAN device depends on the metadata that this kernel keeps from the outer packet.
     one.sh("docker network create -d overlay --attachable --opt encrypted=false plain")
     two.sh("docker load -i /files/web.tar")
     one.sh("docker run -d --name here --network plain web:1")

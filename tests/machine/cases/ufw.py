@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""ufw is switched on: published ports go on, and DOCKER-USER closes one."""
+"""Published ports keep working when ufw is enabled, and a rule in DOCKER-USER can block one."""
 from machine import Failed, same
 
 

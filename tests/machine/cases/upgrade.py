@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A newer build is installed while a client asks all the time: every program is the new one, the
-containers are the old ones, and no request is lost."""
+"""Upgrades the package while a client sends requests continuously. All daemons are replaced, the containers keep
+running, and no request fails."""
 from machine import same
 
 QUICK = True
-# Of the old files only the containers' parents may still run.
+# Only the shims may still run an old executable.
 OLD = "ls -l /proc/[0-9]*/exe 2>/dev/null | grep 'swarm.*(deleted)' | grep -v swarm-shim"
 ASK = "while [ ! -e /tmp/stop ]; do curl -sS --max-time 20 http://10.0.2.15:8081/ || echo lost; done >/tmp/asked 2>&1"
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Networks that need a module of the kernel: containers as machines of their own on the node's wire."""
+"""macvlan and ipvlan networks, which need kernel modules."""
 from machine import same
 
 KINDS = ("macvlan", "ipvlan", "ipvlan -o ipvlan_mode=l3")
