@@ -17,7 +17,7 @@ LISTED = 500
 CROWD = 1000
 
 
-class Wire:
+class HttpConnection:
     """A minimal keep-alive HTTP client, so that its own overhead hardly affects the measurements."""
 
     def __init__(self, path, timeout=120):
@@ -81,7 +81,7 @@ class Wire:
 
 def attached(path, *request):
     """Sends a request and returns the hijacked connection that carries the process's output."""
-    w = Wire(path)
+    w = HttpConnection(path)
     w.send(*request, True)
     w.head()
     return w
@@ -102,8 +102,8 @@ class Plain:
     def __init__(self, lab):
         self.lab = lab
         self.path = lab.sock(1)
-        self.wire = Wire(self.path)
-        self.waiting = Wire(self.path)
+        self.wire = HttpConnection(self.path)
+        self.waiting = HttpConnection(self.path)
         self.ids = []
 
     def run_true(self, network):
@@ -143,7 +143,7 @@ class Plain:
         """Sends n create requests concurrently. With start, each container is started as soon as it is created."""
         with selectors.DefaultSelector() as ready:
             for _ in range(n):
-                w = Wire(self.path)
+                w = HttpConnection(self.path)
                 w.send("POST", "/containers/create", body)
                 ready.register(w.sock, selectors.EVENT_READ, w)
             started = set()
@@ -162,7 +162,7 @@ class Plain:
 
     def ask_all(self, method, path):
         """Sends the same request for every container, concurrently."""
-        wires = [Wire(self.path) for _ in self.ids]
+        wires = [HttpConnection(self.path) for _ in self.ids]
         for w, cid in zip(wires, self.ids):
             w.send(method, path.format(cid))
         for w in wires:

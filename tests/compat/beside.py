@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Programs that ask the daemon all the time: real ones in a node's network, and what replays of others need."""
+"""Helpers for testing monitoring and proxy tools: running the real programs on a node, and parsing responses as they
+do."""
 import datetime
 import http.client
 import json
@@ -13,7 +14,7 @@ from inside import Netns
 
 
 class Program:
-    """In the network of a node, or of a container by its process; has an HTTP server there."""
+    """Runs a program with an HTTP server in the network namespace of node 1, or in that of the process pid."""
 
     def __init__(self, lab, log, *command, pid=None):
         self.place = {"pid": pid} if pid else {"name": f"swl-{lab.name}-1"}
@@ -31,7 +32,7 @@ class Program:
             text = r.read().decode()
         finally:
             c.close()
-        if r.status == 503:  # it listens before it is ready; wait_for() asks again
+        if r.status == 503:  # it listens before it is ready; wait_for() retries
             raise ApiError(r.status, text)
         return json.loads(text) if "json" in (r.headers.get("Content-Type") or "") else text
 
@@ -41,7 +42,7 @@ class Program:
 
 
 def stream(lab, path, timeout=20):
-    """An answer that is read as it comes; close() it."""
+    """Returns a streaming response. The caller must close() it."""
     c = UnixHTTP(lab.sock(1), timeout)
     c.request("GET", path)
     r = c.getresponse()
@@ -50,14 +51,14 @@ def stream(lab, path, timeout=20):
 
 
 def frames(r):
-    """(1 for stdout or 2 for stderr, text) of a container without a terminal."""
+    """Yields (1 for stdout or 2 for stderr, text) from the multiplexed stream of a container without a TTY."""
     while len(head := r.read(8)) == 8:
         kind, size = struct.unpack(">BxxxI", head)
         yield kind, r.read(size).decode()
 
 
 def moment(text):
-    """Of RFC 3339, as Go reads it; raises when it is none. Seconds."""
+    """Parses an RFC 3339 timestamp as strictly as Go does. Returns seconds since the epoch."""
     main, _, rest = text.rstrip("Z").partition(".")
     assert text.endswith("Z") and (not rest or rest.isdigit() and len(rest) <= 9), text
     whole = datetime.datetime.strptime(main, "%Y-%m-%dT%H:%M:%S").replace(tzinfo=datetime.timezone.utc)
@@ -65,7 +66,7 @@ def moment(text):
 
 
 def cpu_percent(sample):
-    """As docker and everybody after it: of one processor, since the sample before."""
+    """CPU usage since the previous sample in percent of one CPU, computed as "docker stats" does."""
     now, before = sample["cpu_stats"], sample["precpu_stats"]
     used = now["cpu_usage"]["total_usage"] - before["cpu_usage"]["total_usage"]
     passed = now["system_cpu_usage"] - before["system_cpu_usage"]

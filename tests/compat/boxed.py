@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Images made of busybox and a few files."""
+"""Builds test images from busybox and a few extra files."""
 import io
 import os
 import re
@@ -14,8 +14,9 @@ USERS = {"etc/passwd": "root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobo
 
 
 def pack(path, files, programs=()):
-    """A root file system as a tar archive; "files" are executable texts by path. "programs" of this machine come
-    to lie in /, with their libraries."""
+    """Writes a root file system as a tar archive.
+
+    files maps paths to the text of executable files. programs of the host are copied to /, with their libraries."""
     applets = subprocess.run(["busybox", "--list"], capture_output=True, text=True, timeout=10).stdout.split()
     with tarfile.open(path, "w") as tar:
         tar.add(shutil.which("busybox"), "bin/busybox")
@@ -38,7 +39,7 @@ def pack(path, files, programs=()):
 
 
 def make_images(lab, files, images, programs=()):
-    """All of the same files; "images" has the instructions (CMD, ENV, ...) of each by name."""
+    """Imports images that share one root file system. images maps each name to its instructions (CMD, ENV, ...)."""
     folder = own_folder("boxed")
     try:
         pack(folder + "/root.tar", files, programs)

@@ -12,11 +12,11 @@ import pytest
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BUILD = os.path.dirname(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")))
-CACHE = os.path.join(BUILD, "clients")  # has a folder "bin" once it is complete
+CACHE = os.path.join(BUILD, "clients")  # contains "bin" once the installation is complete
 PLUGINS = ["/usr/local/lib/docker/cli-plugins", "/usr/local/libexec/docker/cli-plugins",
            "/usr/lib/docker/cli-plugins", "/usr/libexec/docker/cli-plugins"]
 PACKAGES = {"docker": "docker-cli", "docker-buildx": "docker-buildx", "docker-compose": "docker-compose"}
-# conda-forge's builds of buildx tell no version, and later ones of compose refuse to bake with such a one.
+# conda-forge's buildx reports no version, and later versions of compose refuse to use bake with it.
 TOOLS = ("act=0.2.87", "traefik=3", "docker-compose=2.40.1")
 NODE_MAJOR = 20  # Testcontainers needs it; Debian 12 has Node.js 18
 FAILED_INSTALLS: dict[str, str] = {}  # the error by directory name, so that only one test waits for a timeout
@@ -35,7 +35,7 @@ def major(docker):
 
 
 def is_current(path):
-    """docker since 23 builds by buildx; compose since 2 is a plugin."""
+    """True for a docker CLI that builds with buildx (23 and later), and for CLI plugins such as compose 2."""
     if os.path.basename(path) == "docker":
         return major(path) >= 23
     return '"SchemaVersion"' in said(path, "docker-cli-plugin-metadata")
@@ -50,7 +50,7 @@ def find(name, is_right=is_current):
 
 
 def find_version2():
-    """A docker with BuildKit's client inside, as Debian 12 has it."""
+    """Finds a docker CLI with a built-in BuildKit client, such as Debian 12's."""
     path = find("docker", lambda p: 18 <= major(p) < 23)
     if path is None:
         pytest.fail("no docker client of version 18.09 to 20.10: install Debian's package docker.io", pytrace=False)
@@ -86,13 +86,13 @@ def installed(name, command, env=None):
 
 
 def from_conda(name, *packages):
-    """Return: the folder with their programs."""
+    """Installs packages from conda-forge and returns the directory with their programs."""
     return installed(name, lambda new: ["micromamba", "create", "-y", "-p", new, "-c", "conda-forge",
                                         *packages]) + "/bin"
 
 
 def node():
-    """The path of Node.js, with npm beside it: that of this machine if it is recent enough, else conda-forge's."""
+    """Returns the path of a Node.js that has npm: the host's if it is recent enough, otherwise conda-forge's."""
     def is_right(path):
         version = said(path, "--version").removeprefix("v").split(".")[0]
         return version.isdigit() and int(version) >= NODE_MAJOR and os.path.exists(os.path.dirname(path) + "/npm")
@@ -101,14 +101,14 @@ def node():
 
 
 def from_npm(name, *packages):
-    """Return: their node_modules."""
+    """Installs packages from npm and returns their node_modules directory."""
     env = dict(os.environ, PATH=os.path.dirname(node()) + os.pathsep + os.environ["PATH"])
     return installed(name, lambda new: ["npm", "install", "--ignore-scripts", "--no-audit", "--no-fund", "--prefix",
                                         new, *packages], env) + "/node_modules"
 
 
 def tool(name):
-    """One of TOOLS."""
+    """Returns the path of one of TOOLS."""
     return os.path.join(from_conda("tools", *TOOLS), name)
 
 
@@ -117,13 +117,13 @@ def node_clients():
 
 
 def client_env(lab, config, **more):
-    """Nothing of what a person has set for docker; the lab's first node."""
+    """An environment that points at the lab's first node and has none of the user's Docker settings."""
     kept = {k: v for k, v in os.environ.items() if not k.startswith(("DOCKER_", "BUILDX_", "COMPOSE_"))}
     return {**kept, "DOCKER_CONFIG": config, "DOCKER_HOST": "unix://" + lab.sock(1), **more}
 
 
 class Clients:
-    """docker with its plugins, and a configuration of its own."""
+    """The docker CLI with its plugins and a private configuration directory."""
     def __init__(self, config, programs):
         self.docker, self.buildx, self.compose = (programs[name] for name in PACKAGES)
         self.config = config
@@ -143,13 +143,13 @@ class Clients:
         return r
 
     def buildx_version(self):
-        """(0, 33), as it says itself; some builds of it say nothing: (0, 0)."""
+        """Returns the version that buildx reports, such as (0, 33), or (0, 0) for builds that report none."""
         version = json.loads(said(self.buildx, "docker-cli-plugin-metadata"))["Version"]
         return tuple(int(n) for n in version.lstrip("v").split(".")[:2])
 
 
 def find_clients(config, compose=None):
-    """Clients, with another compose if one is given."""
+    """Returns Clients. compose optionally overrides the path of the compose plugin."""
     programs = {name: find(name) for name in PACKAGES}
     if None in programs.values():
         from_conda("clients", *PACKAGES.values())

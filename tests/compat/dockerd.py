@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Debian's dockerd on the first node of a lab, beside swarmd. It ends with the lab, which removes its files."""
+"""Runs Debian's dockerd next to swarmd on the first node of a lab. Taking the lab down stops it and removes its
+files."""
 import os
 import subprocess
 
@@ -11,7 +12,7 @@ PROGRAM = "/usr/sbin/dockerd"
 
 
 class Dockerd(Lab):
-    """For docker() and images()."""
+    """Derives from Lab only to reuse docker() and images()."""
 
     def __init__(self, lab):
         if not os.path.exists(PROGRAM):
@@ -20,7 +21,7 @@ class Dockerd(Lab):
         os.mkdir(self.folder)
         with open(self.folder + "/daemon.json", "w") as f:
             f.write('{"deprecated-key-path": "%s/key.json"}' % self.folder)
-        # With a /run of its own it finds no containerd of this machine. Its cgroups are named like a node's.
+        # A private /run hides the host's containerd. The cgroup parent is named like that of a lab node.
         line = (f"mount -t tmpfs tmpfs /run && exec {PROGRAM} --config-file {self.folder}/daemon.json "
                 f"--data-root {self.folder}/data --host unix://{self.sock(1)} "
                 f"--cgroup-parent /swarm-lab-{lab.name}-99 --exec-opt native.cgroupdriver=cgroupfs")

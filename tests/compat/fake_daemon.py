@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A daemon that does nothing: it answers what it was told to and keeps what it was asked."""
+"""A mock Docker daemon that returns canned responses and records the requests."""
 import json
 import re
 import socketserver
@@ -52,7 +52,7 @@ class Handler(BaseHTTPRequestHandler):
 
 
 class FakeDaemon(socketserver.ThreadingUnixStreamServer):
-    """answers: [("GET /containers/json", [...]), ("POST /x", (404, {"message": "no"}))], the first that fits."""
+    """answers: [("GET /containers/json", [...]), ("POST /x", (404, {"message": "no"}))]. The first match is used."""
     daemon_threads = True
 
     def __init__(self, path, answers):
@@ -63,7 +63,7 @@ class FakeDaemon(socketserver.ThreadingUnixStreamServer):
         threading.Thread(target=self.serve_forever, args=(0.05,), daemon=True).start()
 
     def handle_error(self, request, client_address):
-        """A client may leave at any time."""
+        """Ignores errors, because a client may disconnect at any time."""
 
     def taken(self):
         asked, self.asked = self.asked, []

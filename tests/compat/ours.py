@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The program swarm as a user has it: in a folder, with a configuration of its own."""
+"""Runs the swarm CLI in a working directory with a private configuration."""
 import contextlib
 import os
 import subprocess
@@ -32,7 +32,7 @@ class User:
 
     @contextlib.contextmanager
     def start(self, *args):
-        """The process; its said() is all that it has printed until now."""
+        """Starts the CLI in the background. The process's said() returns its output so far."""
         log = self.config / "said"
         with open(log, "w", encoding="utf-8") as out, subprocess.Popen(
                 [*self.program, *args], env=self.env, cwd=self.folder, stdin=subprocess.DEVNULL, stdout=out,

@@ -1,14 +1,27 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Recorded requests are asked again, and the answers compared with dockerd's.
+"""Replays recorded requests and compares the responses with those of dockerd.
 
-A file of fixtures/ has a step a line. "ask" and "body" are the request ("{last}" is the id that the answer before
-had, "{version}" its version), "says" is typed into a stream, "status" and "answer" are dockerd's. "docker" is a
-command in between, "of" begins a case. Ids, times and addresses were taken out: see plain(). "but" names what is
-different here, and why: in the first line for all steps. That has the recordings that are not here, too: "left".
+A file in fixtures/ has one JSON object per line, each describing a step. IDs, times and addresses were replaced
+with placeholders when it was recorded; see plain(). The keys are:
 
-"files" become a tar in place of "body", "text" goes as it is; of a "terminal" the answer is what it has to show, of
-"lines" so many from a stream without end. What comes true "soon" is asked for again. "node" is who is asked, else 1;
-a node "joins" or is what "promotes", "kills" and "starts" say, and a service "runs". "{token}" has a wrong secret."""
+  of         starts a new test case with this name
+  ask, body  the request. "{last}" and "{version}" stand for the ID and version in the previous response, and
+             "{token}" for a join token with a wrong secret
+  files      sent as a tar archive instead of "body"
+  text       sent verbatim instead of "body"
+  says       input to write to the stream
+  node       the node to use (default: 1)
+  status     dockerd's status code
+  answer     dockerd's response body
+  terminal   "answer" lists strings that the terminal output must contain
+  lines      the number of lines to read from an endless stream
+  soon       retry the request until it gives the expected result
+  but        known differences from dockerd, with their reasons. In the first line, it applies to all steps
+  left       in the first line: the recordings that were left out
+  docker     a CLI command to run between two requests
+  joins, promotes, kills, starts
+             a node to join to the swarm, promote, kill or start
+  runs       a service to wait for"""
 import io
 import itertools
 import json
@@ -33,7 +46,7 @@ EXACT = re.compile(r"Code$|Spec\.|ServiceStatus")
 
 
 def plain(value):
-    """Without what is different each time."""
+    """Replaces values that differ between runs with placeholders."""
     if isinstance(value, str):
         for pattern, word in WORDS:
             value = re.sub(pattern, word, value)
@@ -78,7 +91,7 @@ def token_of(lab):
 
 
 def arrange(lab, step):
-    """What people do between two requests. Return: False when the step is one."""
+    """Performs a step that is not a request. Returns False if the step is a request."""
     if "docker" in step:
         lab.docker(*step["docker"], stdin=step.get("says"), node=step.get("node", 1))
     elif "joins" in step:
@@ -96,7 +109,7 @@ def arrange(lab, step):
 
 
 class Call:
-    """One request. A stream's answer goes on after its head."""
+    """One request. The constructor reads the response headers, and read() reads the body or stream."""
 
     def __init__(self, lab, step):
         method, path = step["ask"].split(" ")
@@ -147,7 +160,7 @@ class Call:
 
 
 def frames(data):
-    """What was written to each stream."""
+    """Demultiplexes a stream into the text of stdout and stderr."""
     out = {}
     while data:
         kind, length = struct.unpack(">BxxxL", data[:8])
@@ -162,12 +175,12 @@ def name_of(value):
         return None
     if "Action" in value:  # an event
         return f"{value['Type']} {value['Action']} {value['Actor']['Attributes'].get('name')}"
-    names = (value.get("Name"), value.get("Names"), value.get("Destination"))  # the last is a mount's
+    names = (value.get("Name"), value.get("Names"), value.get("Destination"))  # Destination identifies a mount
     return next((str(n) for n in names if n), None)
 
 
 def joined(answer):
-    """The texts of a build in one: dockerd cuts them elsewhere."""
+    """Concatenates the "stream" messages of a build, because dockerd splits the text at other places."""
     if not isinstance(answer, list) or not any("stream" in v for v in answer if isinstance(v, dict)):
         return answer
     rest = [v for v in answer if "stream" not in v]
@@ -176,8 +189,10 @@ def joined(answer):
 
 
 def differences(want, have, path=""):
-    """Numbers need to be numbers, those of EXACT, texts and truths to be equal.
-    Lists may be in another order, and longer."""
+    """Lists the differences between two responses.
+
+    Strings, booleans and the numbers matching EXACT must be equal; other numbers only need the same type. Lists
+    may be in another order and may have extra elements."""
     if isinstance(want, dict) and isinstance(have, dict):
         return [d for k, v in want.items() for d in
                 (differences(v, have[k], f"{path}.{k}") if k in have else [] if v is None else
@@ -190,7 +205,7 @@ def differences(want, have, path=""):
                 return [f"{path}: {have!r}, not {want!r}"]
         elif all(isinstance(v, str) for v in want + have):
             return [f"{path}: without {v!r}" for v in set(want) - set(have)]
-        else:  # each against the one that is most like it
+        else:  # compare each element with its closest match
             return [d for w in want for d in min((differences(w, h, f"{path}[0]") for h in have), key=len,
                                                  default=[f"{path}: [], without {w!r}"])]
         return [d for i, (w, h) in enumerate(pairs) for d in differences(w, h, f"{path}[{i}]")]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""act runs a workflow of GitHub Actions: a job in a container, with a service and an action that it builds."""
+"""act runs a GitHub Actions workflow: a containerized job with a service container and a Dockerfile action."""
 import os
 import subprocess
 import sys
@@ -37,7 +37,7 @@ def lab():
     lab.down()
 
 
-def test_a_workflow_from_checkout_to_cleanup(lab, tmp_path):
+def test_workflow_runs_from_checkout_to_cleanup(lab, tmp_path):
     for name, text in FILES.items():
         (tmp_path / "repo" / name).parent.mkdir(parents=True, exist_ok=True)
         (tmp_path / "repo" / name).write_text(text)

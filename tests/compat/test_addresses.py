@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docker 29 reads addresses, prefixes and MACs into types of their own: one that is malformed, and the whole answer
-is unreadable. Each of ours is checked as Go does it, and then shown by that docker."""
+"""Docker CLI 29 parses IP addresses, prefixes and MAC addresses into typed values, so one malformed value makes the
+whole response unreadable. These tests validate each value as Go does, and then run that CLI."""
 import ipaddress
 import os
 import re
@@ -26,7 +26,7 @@ def mac(text):
     assert re.fullmatch("([0-9a-f]{2}:){5}[0-9a-f]{2}", text)
 
 
-# By the last members of the way to a value; "*" is any name. As in docker's api/types.
+# The type of each field, keyed by the last components of its JSON path ("*" matches any key). From Docker's api/types.
 KINDS = {
     address: ("Networks * Gateway", "Networks * IPAddress", "Networks * IPv6Gateway", "Networks * GlobalIPv6Address",
               "NetworkSettings Gateway", "NetworkSettings IPAddress", "NetworkSettings IPv6Gateway",
@@ -39,14 +39,14 @@ KINDS = {
              "DefaultAddressPools Base"),
     mac: ("MacAddress",)}
 KINDS = {tuple(way.split()): kind for kind, ways in KINDS.items() for way in ways}
-NEVER_EMPTY = {("VirtualIPs", "Addr"), ("NetworksAttachments", "Addresses")}  # Prometheus and Traefik give up
+NEVER_EMPTY = {("VirtualIPs", "Addr"), ("NetworksAttachments", "Addresses")}  # Prometheus and Traefik fail otherwise
 NOT_HERE = {"IPAMConfig LinkLocalIPs", "DefaultAddressPools Base", "DefaultAddrPool", "NetworkSettings IPv6Gateway",
             "NetworkSettings GlobalIPv6Address"}
 
 
 @pytest.fixture(scope="module")
 def lab():
-    """All the ways to have addresses, or none."""
+    """Creates containers and services in every network mode."""
     lab = make_lab("addresses", 2)
     try:
         lab.docker("network", "create", "-d", "overlay", "--attachable", "--subnet", "10.90.0.0/24", "over")
@@ -77,7 +77,7 @@ def lab():
 
 
 def answers(lab):
-    """(path, what is there) of everything that has addresses."""
+    """Yields (path, response) for every API object that contains addresses."""
     for node in (1, 2):
         lists = {"/containers/json?all=1": "/containers/{}/json", "/networks": "/networks/{}?verbose=1"}
         if node == 1:
@@ -105,7 +105,7 @@ def texts(value, way=()):
         yield way, value
 
 
-def test_every_address_is_one(lab):
+def test_all_addresses_are_well_formed(lab):
     seen, wrong = set(), []
     for path, answer in answers(lab):
         for way, text in texts(answer):
@@ -123,7 +123,7 @@ def test_every_address_is_one(lab):
     assert {" ".join(last) for last in KINDS} - seen == NOT_HERE
 
 
-def test_docker_29_shows_them_all(lab, tmp_path):
+def test_docker_29_can_inspect_all_objects(lab, tmp_path):
     clients = find_clients(tmp_path / "config")
 
     def shown(*args):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A move from Debian's dockerd on the same machine, step by step: the course's stack with its Redis, and containers."""
+""""swarm adopt" migrates a stack with Redis and standalone containers from Debian's dockerd on the same machine."""
 import json
 import os
 import re
@@ -52,7 +52,7 @@ LOOK = "cd /v; find . | sort | while read -r f; do stat -c '%N %F %a %u:%g %h' \
 
 
 def visit(old):
-    """Redis has the count in memory alone until it is stopped."""
+    """Increments a counter that Redis keeps only in memory until it is stopped."""
     task = old.docker("ps", "-qf", "name=hello_redis").stdout.strip()
     line = r"printf 'INCR counter\r\nQUIT\r\n' | nc 127.0.0.1 6379"
     return re.findall(r"^:\d+", old.docker("exec", task, "sh", "-c", line, check=False).stdout)
@@ -109,24 +109,24 @@ def all_of(engine):
     return [sorted(engine.docker(*words, check=False).stdout.splitlines()) for words in lists]
 
 
-def test_it_shows_first_what_it_will_do(lab, old):
+def test_adopt_shows_its_plan_before_making_changes(lab, old):
     before = all_of(lab)
     plan = adopt(lab, old, ends=1, answer="n\n")
     for line in ("volume unused copy\n", "container site prepare; it still runs in Docker", "will reappear: /bin/vi",
                  "cannot keep the IP address 10.77.0.9", "swarm init --listen-addr 0.0.0.0:2378", "nothing was done"):
         assert line in plan
     assert "hello_" not in adopt(lab, old, "--dry-run", "site")
-    assert "container site prepare" in adopt(lab, old, "--dry-run", "idle")  # it writes to a volume of that one
+    assert "container site prepare" in adopt(lab, old, "--dry-run", "idle")  # idle uses a volume of site
     assert 'nothing named "sight"' in adopt(lab, old, "-y", "site", "sight", ends=1)
     assert "the same daemon" in adopt(lab, lab, "-y", ends=1)
     assert all_of(lab) == before
 
 
-def test_a_volume_comes_whole_even_after_half_a_copy(lab, old):
+def test_volume_is_copied_completely_after_an_interrupted_copy(lab, old):
     adopt(lab, old, "friendlyhello", answer="y\n")
     lab.docker("run", "--rm", "-v", "unused:/v", "friendlyhello", "touch", "/v/half")
     assert "volume unused keep the existing one" in adopt(lab, old, "-y", "unused")
-    for engine in (lab, old):  # as a run leaves them that is killed
+    for engine in (lab, old):  # leftovers of a run that was killed
         engine.docker("create", "--name", "unused.volume.swarm-adopt", "-l", "swarm.adopt.carrier", "-v", "unused:/v",
                       "friendlyhello")
     adopt(lab, old, "-y", "unused")
@@ -136,7 +136,7 @@ def test_a_volume_comes_whole_even_after_half_a_copy(lab, old):
 
 
 @step()
-def test_what_runs_is_prepared_and_docker_goes_on(lab, old):
+def test_running_workloads_are_prepared_while_docker_keeps_running(lab, old):
     before = all_of(old)
     lab.docker("swarm", "init", "--listen-addr", "0.0.0.0:2378")
     said = adopt(lab, old, "-y", "--stop", ends=1)
@@ -151,8 +151,8 @@ def test_what_runs_is_prepared_and_docker_goes_on(lab, old):
     wait_for("Docker's page", lambda: lab.get(1, 4001) == "first\n")
 
 
-@step(test_what_runs_is_prepared_and_docker_goes_on)
-def test_the_switch_brings_what_was_written_last(lab, old):
+@step(test_running_workloads_are_prepared_while_docker_keeps_running)
+def test_switchover_includes_the_latest_writes(lab, old):
     token = lab.api("GET", "/swarm")["JoinTokens"]["Worker"]
     assert visit(old) == [":2"]
     old.docker("exec", "site", "sh", "-c", "echo last >/www/index.html; mv /unnamed/early /unnamed/late")
@@ -167,22 +167,23 @@ def test_the_switch_brings_what_was_written_last(lab, old):
     assert all(now["Config"][k] == was["Config"][k] for k in ("Image", "Cmd", "Labels", "Hostname"))
     assert "A=b" in now["Config"]["Env"] and now["HostConfig"]["Memory"] == 64 << 20
     assert old.files.stat().st_mode & 0o777 == 0o700
-    # Another node finds this one on the ports that gave way to Docker's: for images, and for the mesh.
+    # Node 1 uses other ports because Docker has the default ones. A second node must find them, for image transfer and
+    # for the routing mesh.
     lab.docker("swarm", "join", "--token", token, lab.ip(1) + ":2378", node=2)
     lab.wait_running("hello_agent", 2)
     for node in (1, 2):
         wait_for("the stack's page", lambda: re.fullmatch(r"Hello hush \d+", lab.get(node, 4000, seconds=10) or ""), 60)
 
 
-@step(test_the_switch_brings_what_was_written_last)
-def test_one_more_run_changes_nothing(lab, old):
+@step(test_switchover_includes_the_latest_writes)
+def test_repeated_adopt_changes_nothing(lab, old):
     before = all_of(lab)
     assert "There is nothing to copy" in adopt(lab, old, "-y", "--stop")
     assert all_of(lab) == before
 
 
-@step(test_the_switch_brings_what_was_written_last)
-def test_the_way_back_and_a_stack_that_is_removed_by_hand(lab, old):
+@step(test_switchover_includes_the_latest_writes)
+def test_rollback_to_docker_and_adoption_of_a_manually_removed_stack(lab, old):
     lab.docker("service", "rm", "hello_redis")
     wait_for("its volume", lambda: lab.docker("volume", "rm", "hello_data", check=False).returncode == 0, every=0.2)
     lab.docker("node", "update", "--availability", "drain", "node2")

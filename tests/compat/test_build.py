@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The stock docker client builds images from Dockerfiles."""
+"""The Docker CLI builds images from Dockerfiles with the classic builder."""
 import json
 import os
 import subprocess
@@ -83,7 +83,7 @@ def build(lab, context, dockerfile, *args, check=True):
     return lab.docker("build", *args, str(context), check=check)
 
 
-def test_stages_files_and_settings(lab, context):
+def test_multi_stage_build_produces_the_right_files_and_config(lab, context):
     args = ("-t", "built:1", "-t", "built:also", "--build-arg", "BASE=busybox:1", "--build-arg", "WORD=hello",
             "--label", "more=yes")
     out = build(lab, context, STAGES, *args).stdout
@@ -103,7 +103,7 @@ def test_stages_files_and_settings(lab, context):
     assert fresh.stdout.strip() != image["Id"]
 
 
-def test_a_changed_file_counts_from_its_step_on(lab, context):
+def test_changed_file_invalidates_the_cache_from_its_step_on(lab, context):
     uuid = "/proc/sys/kernel/random/uuid"
     text = f"FROM busybox:1\nRUN cat {uuid} > /first\nCOPY a.txt /\nCOPY names /names\nRUN cat {uuid} > /second\n"
     (context / "names").mkdir()
@@ -113,14 +113,14 @@ def test_a_changed_file_counts_from_its_step_on(lab, context):
         ident = build(lab, context, text, "-q").stdout.strip()
         return lab.docker("run", "--rm", ident, "cat", "/first", "/second").stdout.split()
     first = made()
-    os.utime(context / "a.txt", (1, 1))  # only its time
+    os.utime(context / "a.txt", (1, 1))  # changes only the timestamps
     assert made() == first
     (context / "a.txt").write_text("other\n")
     second = made()
     assert second[0] == first[0] and second[1] != first[1]
 
 
-def test_a_command_runs_again_when_what_it_has_mounted_changed(lab, context):
+def test_changed_bind_mount_source_invalidates_the_run_step(lab, context):
     text = "FROM busybox:1\nRUN --mount=type=bind,source=a.txt,target=/in cat /in /proc/sys/kernel/random/uuid > /out\n"
 
     def made():
@@ -133,7 +133,7 @@ def test_a_command_runs_again_when_what_it_has_mounted_changed(lab, context):
     assert made()[0] == "other"
 
 
-def test_a_command_line_is_not_a_list_of_one(lab, context):
+def test_cache_distinguishes_shell_form_from_exec_form(lab, context):
     def command(text):
         ident = build(lab, context, f"FROM busybox:1\nCMD {text}\n", "-q").stdout.strip()
         return json.loads(lab.docker("image", "inspect", ident).stdout)[0]["Config"]["Cmd"]
@@ -141,12 +141,12 @@ def test_a_command_line_is_not_a_list_of_one(lab, context):
     assert command("echo hi") == ["/bin/sh", "-c", "echo hi"]
 
 
-def test_a_quiet_build_says_the_image_alone(lab, context):
+def test_quiet_build_prints_only_the_image_id(lab, context):
     out = build(lab, context, "FROM busybox:1\nRUN echo loud\n", "--no-cache", "-q").stdout
     assert out.startswith("sha256:") and len(out.splitlines()) == 1
 
 
-def test_a_result_without_a_name_stays_until_it_is_removed(lab, context):
+def test_untagged_result_is_kept_until_image_prune(lab, context):
     made = build(lab, context, "FROM busybox:1\nRUN echo nameless > /x\n", "-q").stdout.strip()
     lab.docker("builder", "prune", "-af")
     listed = lab.docker("images", "-q", "--no-trunc", "--filter", "dangling=true").stdout.split()
@@ -155,7 +155,7 @@ def test_a_result_without_a_name_stays_until_it_is_removed(lab, context):
     assert made not in lab.docker("images", "-aq", "--no-trunc").stdout.split()
 
 
-def test_failures_say_what_and_leave_nothing(lab, context):
+def test_failed_builds_report_the_cause_and_leave_no_files(lab, context):
     failed = build(lab, context, "FROM busybox:1\nRUN echo before; exit 7\n", check=False)
     assert failed.returncode == 7 and "before" in failed.stdout
     assert "The command '/bin/sh -c echo before; exit 7' returned a non-zero code: 7" in failed.stderr
@@ -172,7 +172,7 @@ def test_failures_say_what_and_leave_nothing(lab, context):
     wait_for("an empty folder", lambda: not os.path.exists(folder) or not os.listdir(folder))
 
 
-def test_a_client_that_leaves_ends_its_build(lab, context):
+def test_client_disconnect_cancels_the_build(lab, context):
     (context / "Dockerfile").write_text("FROM busybox:1\nRUN echo begun; sleep 12345\n")
     with subprocess.Popen(["docker", "build", str(context)], stdout=subprocess.PIPE, text=True,
                           env=dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1))) as client:
@@ -181,20 +181,20 @@ def test_a_client_that_leaves_ends_its_build(lab, context):
     wait_for("its end", lambda: subprocess.run(["pgrep", "-f", "^sleep 12345$"], check=False).returncode == 1)
 
 
-def test_triggers_run_where_the_image_is_a_base(lab, context):
+def test_onbuild_triggers_run_in_the_child_image(lab, context):
     build(lab, context, "FROM busybox:1\nONBUILD COPY a.txt /taken\nONBUILD RUN cat /taken > /read\n", "-t", "base:on")
     out = build(lab, context, "FROM base:on\nCMD cat /read\n", "-t", "on:1").stdout
     assert "# Executing 2 build triggers" in out
     assert lab.docker("run", "--rm", "on:1").stdout == "a\n"
 
 
-def test_a_stage_that_only_a_trigger_names_is_built(lab, context):
+def test_stage_referenced_only_by_an_onbuild_trigger_is_built(lab, context):
     build(lab, context, "FROM busybox:1\nONBUILD COPY --from=tool /made /taken\n", "-t", "base:from")
     build(lab, context, "FROM busybox:1 AS tool\nRUN echo tool > /made\nFROM base:from\nCMD cat /taken\n", "-t", "on:2")
     assert lab.docker("run", "--rm", "on:2").stdout == "tool\n"
 
 
-def test_mounts_of_a_command_are_as_it_says(lab, context):
+def test_run_mounts_honour_owner_mode_and_size(lab, context):
     cache = "--mount=type=cache,target=/cache,id=owned,uid=1000,gid=100,mode=0700"
     build(lab, context, f"FROM busybox:1\nRUN {cache} --mount=type=tmpfs,target=/ram,size=3m "
                         "stat -c '%u:%g %a' /cache > /said; df -k /ram | tail -1 >> /said\n",
@@ -203,7 +203,7 @@ def test_mounts_of_a_command_are_as_it_says(lab, context):
     assert owner == "1000:100 700" and ram.split()[1] == "3072"
 
 
-def test_what_builds_keep_is_pruned(lab, context):
+def test_builder_prune_removes_intermediate_images(lab, context):
     build(lab, context, "FROM busybox:1\nRUN echo x > /x\nRUN echo y > /y\n", "-t", "kept:1")
     assert "<none>" not in lab.docker("images").stdout and "<none>" in lab.docker("images", "-a").stdout
     lab.docker("builder", "prune", "-f")
@@ -211,8 +211,8 @@ def test_what_builds_keep_is_pruned(lab, context):
     assert lab.docker("run", "--rm", "kept:1", "cat", "/x", "/y").stdout == "x\ny\n"
 
 
-def test_stages_are_built_side_by_side(lab, context):
-    """Each of the first two waits for the other one's word; the last two make the same."""
+def test_independent_stages_are_built_concurrently(lab, context):
+    """Stages a and b each wait for a file from the other. Stages c and d are identical and must share results."""
     meet = ("RUN --mount=type=cache,target=/c,id=meeting touch /c/{} && "
             "for i in $(seq 300); do [ -e /c/{} ] && exit 0; sleep 0.1; done; exit 1\n")
     same = "FROM busybox:1 AS {}\nRUN cat /proc/sys/kernel/random/uuid > /one\nRUN cat /one - < /one > /two\n"
@@ -220,7 +220,7 @@ def test_stages_are_built_side_by_side(lab, context):
             + same.format("c") + same.format("d") + "FROM busybox:1\nCOPY --from=a /etc/passwd /a\n"
             "COPY --from=b /etc/passwd /b\nCOPY --from=c /one /two /c/\nCOPY --from=d /one /two /d/\n")
 
-    def by_buildkit():  # Debian's client has one inside
+    def by_buildkit():  # Debian's CLI has a built-in BuildKit client
         (context / "Dockerfile").write_text(text)
         r = subprocess.run([find_version2(), "build", "-t", "side:1", str(context)], timeout=60, capture_output=True,
                            env=dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1), DOCKER_BUILDKIT="1"), check=False)
@@ -237,7 +237,7 @@ def kept(lab):
     return lab.api("GET", "/system/df?type=build-cache")["BuildCache"]
 
 
-def test_what_was_not_used_for_longest_goes_first(lab, context):
+def test_build_cache_evicts_least_recently_used_entries(lab, context):
     def write(name):
         text = (f"FROM busybox:1 AS big\nRUN dd if=/dev/zero of=/{name} bs=1M count=12\n"
                 f"RUN echo {name}; cat /proc/sys/kernel/random/uuid > /small\n"
@@ -245,15 +245,15 @@ def test_what_was_not_used_for_longest_goes_first(lab, context):
         return build(lab, context, text, "-q").stdout.strip()
     first, second = write("one"), write("two")
     wait_for("its use", lambda: sum("echo two" in r["Description"] for r in kept(lab)) == 1)
-    assert write("one") == first  # from the cache: "two" is the older one now
+    assert write("one") == first  # a cache hit, so "two" is now the least recently used
     write("three")
     wait_for("room", lambda: sum(r["Size"] for r in kept(lab)) < 30 << 20)
     assert write("one") == first
     assert write("two") != second
 
 
-def test_a_cache_is_shared_as_it_says(lab, context):
-    """Two at a time: each waits until the other has written, but where only one may."""
+def test_private_and_locked_cache_mounts_are_not_shared(lab, context):
+    """Runs two builds at once. Each waits briefly for the other's file and must not see it."""
     def both(sharing):
         mount = f"--mount=type=cache,id=both-{sharing},target=/c,sharing={sharing}"
         script = "touch /c/$1; for i in 1 2 3 4 5 6 7 8; do [ -e /c/a ] && [ -e /c/b ] && break; sleep 0.1; done; ls /c"
@@ -269,7 +269,7 @@ def test_a_cache_is_shared_as_it_says(lab, context):
     assert both("private") == [["a"], ["b"]] == both("locked")
 
 
-def test_what_a_command_has_around_it(lab, context):
+def test_build_options_apply_to_run_steps(lab, context):
     limits = "/sys/fs/cgroup/memory/memory.limit_in_bytes /sys/fs/cgroup/memory.max"
     text = ("FROM busybox:1 AS first\nRUN ls /sys/class/net; grep printer /etc/hosts; df -k /dev/shm | tail -1; "
             f"cat {limits} 2>/dev/null; true\nFROM first\nRUN exit 1\n")
@@ -279,7 +279,7 @@ def test_what_a_command_has_around_it(lab, context):
     assert ["shm", "1024"] in [line.split()[:2] for line in out]
 
 
-def test_mounts_of_a_command(lab, context):
+def test_bind_cache_and_tmpfs_mounts_of_run_steps(lab, context):
     text = """\
 FROM busybox:1
 RUN --mount=target=/c,rw touch /c/new && cat /c/a.txt
@@ -302,12 +302,12 @@ RUN --mount=type=tmpfs,target=/t,size=1m df -k /t | tail -1 | tr -s ' ' | cut -d
     ("cpushares=5", "cpushares"), ("memswap=9", "memswap"),
     ("platform=linux/s390x", "platform linux/s390x"),
     ("ulimits=[{}]", "ulimits"), ("networkmode=backend", "networkmode"), ("outputs=[{}]", "outputs")])
-def test_what_is_not_done_is_refused(lab, query, what):
+def test_unsupported_build_parameters_are_rejected(lab, query, what):
     with pytest.raises(ApiError, match=f"{what}.* not supported by swarmd"):
         lab.api("POST", "/build?" + query)
 
 
-def test_a_link_behind_a_link_is_followed(lab, context):
+def test_copy_follows_chained_symlinks(lab, context):
     (context / "releases/1").mkdir(parents=True)
     (context / "releases/shared").write_text("shared\n")
     (context / "releases/1/conf").symlink_to("../shared")
@@ -316,19 +316,19 @@ def test_a_link_behind_a_link_is_followed(lab, context):
     assert lab.docker("run", "--rm", "links:1", "cat", "/conf").stdout == "shared\n"
 
 
-def test_nothing_sent_is_answered(lab):
+def test_build_without_a_context_fails(lab):
     with pytest.raises(ApiError):
         lab.api("POST", "/build")
 
 
-def test_words_have_an_end(lab, context):
+def test_variable_expansion_has_a_size_limit(lab, context):
     text = "FROM busybox:1\nENV A=" + 1000 * "a" + "\n" + "".join(f"ENV A{i}={50 * '$A'}\n" for i in range(100))
     failed = build(lab, context, text, check=False)
     assert "exceed 1024 KB after variable expansion" in failed.stderr
 
 
-def test_swarm_sends_all_or_nothing(lab, context):
-    """As a user who can't read one of the files."""
+def test_swarm_build_fails_on_an_unreadable_context_file(lab, context):
+    """Drops the capabilities that let root read other users' files."""
     (context / "Dockerfile").write_text("FROM busybox:1\n")
     os.chown(context / "b.txt", 1000, 1000)
     os.chmod(context / "b.txt", 0o600)
@@ -338,7 +338,7 @@ def test_swarm_sends_all_or_nothing(lab, context):
     assert failed.returncode == 1 and "b.txt: Permission denied" in failed.stderr, failed.stderr
 
 
-def test_swarm_sends_what_docker_sends(lab, context):
+def test_swarm_build_sends_the_same_context_as_docker(lab, context):
     (context / "kept").mkdir()
     (context / "kept/c.md").write_text("c\n")
     (context / ".dockerignore").write_bytes(b"\xef\xbb\xbf*.txt\r\n**/*.md\r\n!kept/*.md\r\n")

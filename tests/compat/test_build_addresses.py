@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a build fetches: files of web servers, git repositories. One server has both, on the node's own loopback."""
+"""Builds that fetch URLs and Git repositories. One HTTP server on the node's loopback interface serves both."""
 import hashlib
 import os
 import socket
@@ -56,7 +56,7 @@ def lab():
 
 @pytest.fixture(scope="module")
 def first(lab):
-    """Serves; the first commit of the repository."""
+    """Runs the server. Yields the first commit of the repository."""
     top = own_folder("served")
     commit = make_repository(top)
     path = os.path.join(top, "file.txt")
@@ -87,7 +87,7 @@ def build(lab, folder, text, *args, check=True):
     return lab.docker("build", *args, str(folder), check=check)
 
 
-def test_a_file_has_the_time_that_its_server_says(lab, first, tmp_path):
+def test_add_url_sets_mtime_from_last_modified(lab, first, tmp_path):
     digest = hashlib.sha256(b"served\n").hexdigest()
     build(lab, tmp_path, f"""\
 FROM busybox:1
@@ -100,7 +100,7 @@ CMD cd /x && stat -c '%n %a %Y' file.txt && cat inner.txt && ls
         f"file.txt 600 {WHEN}", "served", "a.tgz", "file.txt", "inner.txt"]
 
 
-def test_a_repository_comes_as_it_was(lab, first, tmp_path):
+def test_add_git_repository_checks_out_the_requested_ref(lab, first, tmp_path):
     build(lab, tmp_path, f"""\
 FROM busybox:1
 ADD {AT}/repo.git /main/
@@ -114,8 +114,8 @@ CMD cat /main/one /tag/one /commit/one /docs/read; ls -A /main; ls -d /kept/.git
         "2", "1", "1", "me", "Dockerfile", "docs", "one", "/kept/.git"]
 
 
-def test_git_ends_with_its_build(lab, first, tmp_path):
-    """And what it has started: the server does not answer."""
+def test_git_is_killed_when_the_build_is_cancelled(lab, first, tmp_path):
+    """Its child processes must exit too. The server never responds."""
     at = f"127.0.0.1:{PORT + 1}/silent.git"
 
     def works():
@@ -132,8 +132,8 @@ def test_git_ends_with_its_build(lab, first, tmp_path):
 
 @pytest.mark.parametrize("remote, text", [
     ("{at}/repo.git", "2"), ("{at}/repo.git#v1", "1"), ("{at}/context.tar", "2"), ("{at}/work/Dockerfile", "FROM")])
-def test_a_context_may_have_an_address(lab, first, remote, text):
-    """Clients of today fetch it themselves; programs leave it to the engine."""
+def test_build_context_can_be_a_url(lab, first, remote, text):
+    """Current CLIs fetch the context themselves, but API clients pass the URL to the engine."""
     what = "http://engine/v1.44/build?t=remote:1&remote=" + quote(remote.format(at=AT), safe="")
     lines = subprocess.run(["curl", "-s", "-X", "POST", "--unix-socket", lab.sock(1), what], capture_output=True,
                            text=True, check=True, timeout=60).stdout
@@ -142,8 +142,9 @@ def test_a_context_may_have_an_address(lab, first, remote, text):
     assert out.startswith(text)
 
 
-def test_buildx_leaves_it_to_the_engine(lab, first, tmp_path):
-    """It looks for a policy there first, and fails where there is none, also with BuildKit."""
+def test_buildx_passes_a_remote_context_to_the_engine(lab, first, tmp_path):
+    """Policies are disabled, because buildx first looks for one in the context and fails without it, also on
+    BuildKit."""
     clients = find_clients(tmp_path / "config")
     env = clients.env(lab)
     words = subprocess.run([clients.docker, "build", "--help"], env=env, check=True, capture_output=True,
@@ -167,12 +168,12 @@ def test_buildx_leaves_it_to_the_engine(lab, first, tmp_path):
     ("ADD --checksum=sha256:00 . /", "checksum requires HTTP(S) or Git sources"),
     ("COPY {at}/file.txt /", "source can't be a URL for COPY"),
     ("ADD http://127.0.0.1:1/x /", "onnect")])
-def test_what_cannot_be_fetched_is_said(lab, first, tmp_path, words, why):
+def test_fetch_errors_are_reported(lab, first, tmp_path, words, why):
     failed = build(lab, tmp_path, f"FROM busybox:1\n{words.format(at=AT)}\n", check=False)
     assert failed.returncode == 1 and why in failed.stderr, failed.stderr
 
 
 @pytest.mark.parametrize("address", [AT + "/none?signature=hush", AT + "/none.git", "http://127.0.0.1:1/none"])
-def test_a_failure_does_not_repeat_the_password(lab, first, tmp_path, address):
+def test_fetch_error_does_not_leak_credentials(lab, first, tmp_path, address):
     said = User(lab, tmp_path, "work")("build", address.replace("://", f"://ann:{80 * 'hush'}@"), ends=1).stderr
     assert address.split("?")[0] in said and "hush" not in said

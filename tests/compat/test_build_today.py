@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Dockerfiles as people write them today: flags of COPY and ADD, mounts, here-documents."""
+"""Current Dockerfile syntax: flags of COPY and ADD, RUN mounts and here-documents."""
 import os
 import subprocess
 import sys
@@ -43,13 +43,13 @@ def build(lab, context, dockerfile, *args, check=True):
 
 
 def files(lab, context, lines, *args):
-    """What the lines make below /x."""
+    """Builds the lines and returns the files below /x."""
     text = f"FROM busybox:1\nWORKDIR /x\n{lines}\n"
     ident = build(lab, context, text, "-q", *args).stdout.strip()
     return set(lab.docker("run", "--rm", ident, "find", "-type", "f").stdout.split())
 
 
-def test_some_files_stay_behind(lab, context):
+def test_copy_exclude_skips_matching_files(lab, context):
     assert files(lab, context, "COPY --exclude=*.md --exclude=b/deep src .") == {
         "./a/one.txt", "./a/two.md", "./b/three.txt"}
     assert files(lab, context, "COPY --exclude=**/*.txt --exclude=!a/one.txt src .") == {"./a/one.txt", "./a/two.md"}
@@ -57,7 +57,7 @@ def test_some_files_stay_behind(lab, context):
     assert files(lab, context, "COPY --exclude=* top.md ./") == set()
 
 
-def test_files_keep_the_folders_that_they_lie_in(lab, context):
+def test_copy_parents_keeps_directories(lab, context):
     assert files(lab, context, "COPY --parents src/a/one.txt src/b/*.txt .") == {
         "./src/a/one.txt", "./src/b/three.txt"}
     assert files(lab, context, "COPY --parents src/./**/*.txt .") == {
@@ -69,7 +69,7 @@ def test_files_keep_the_folders_that_they_lie_in(lab, context):
     assert "none.txt: file does not exist" in failed.stderr
 
 
-def test_modes_are_said_in_letters_too(lab, context):
+def test_copy_chmod_accepts_symbolic_modes(lab, context):
     text = """\
 FROM busybox:1
 COPY --chmod=u=rwX,go=rX src /letters
@@ -83,12 +83,12 @@ CMD cat /said
     assert "invalid chmod parameter: 'u=rwz'" in failed.stderr
 
 
-def test_an_archive_may_stay_one(lab, context):
+def test_add_unpack_false_keeps_the_archive(lab, context):
     assert files(lab, context, "ADD --unpack=false packed.tar .") == {"./packed.tar"}
     assert files(lab, context, "ADD packed.tar .") == {"./a/one.txt", "./a/two.md"}
 
 
-def test_commands_have_files_of_other_stages(lab, context):
+def test_run_mounts_files_from_other_stages(lab, context):
     text = """\
 FROM busybox:1 AS tools
 RUN mkdir -p /a/b && echo tool > /a/b/t && ln -s b/t /a/link
@@ -105,7 +105,7 @@ CMD cat /said
     assert lab.docker("run", "--rm", "mounted:1").stdout.split() == ["tool", "tool", "/m/new", "tool", "x", "x"]
 
 
-def test_a_here_document_may_name_its_program(lab, context):
+def test_heredoc_can_have_a_shebang(lab, context):
     text = """\
 FROM busybox:1
 RUN <<EOF
@@ -127,7 +127,7 @@ CMD cat /said /docs/ONE /docs/TWO; ls /dev/pipes
         "of awk", "of the shell", "1", "2"]
 
 
-def test_nothing_stays_of_a_secret(lab, context):
+def test_build_secret_leaves_no_trace(lab, context):
     word = "s3cr3t" + os.urandom(8).hex()
     (context / "secret").write_text(word)
     (context / ".dockerignore").write_text("secret\n")
@@ -150,8 +150,8 @@ CMD cat /said
     assert subprocess.run(["grep", "-rl", word, state], capture_output=True, check=False, timeout=60).stdout == b""
 
 
-def test_folders_have_names(lab, context, tmp_path_factory):
-    """They come before stages and images of that name; a command runs again when what it sees there has changed."""
+def test_named_build_contexts(lab, context, tmp_path_factory):
+    """They take precedence over stages and images of the same name. A change in one invalidates the steps using it."""
     clients = find_clients(tmp_path_factory.mktemp("docker") / "config")
     other = tmp_path_factory.mktemp("other")
     (context / "Dockerfile").write_text("""\
@@ -170,7 +170,7 @@ CMD cat /copied /mounted
         assert lab.docker("run", "--rm", "named:1").stdout.split() == [word, word]
 
 
-def test_places_of_mounts_go_with_the_command(lab, context):
+def test_mount_points_are_removed_after_the_run_step(lab, context):
     text = """\
 FROM busybox:1
 RUN --mount=type=cache,target=/new/cache/ --mount=type=tmpfs,target=/tmp/t touch /new/other
@@ -183,13 +183,13 @@ CMD cat /said
     assert lab.docker("run", "--rm", "places:1").stdout.split() == ["/new", "/new/other", "/tmp"]
 
 
-def test_commands_of_old_find_the_folders_of_volumes(lab, context):
+def test_classic_builder_creates_volume_directories_in_run_steps(lab, context):
     build(lab, context, "FROM busybox:1\nVOLUME /a/b\nRUN true\n", "-t", "volume:1")
     build(lab, context, "FROM scratch\nCOPY --from=volume:1 /a /a\n", "-t", "volume:2")
 
 
-def test_layers_may_become_one(lab, context):
-    """Clients ask for it only where a daemon says that it is experimental; programs ask at any time."""
+def test_squash_merges_the_new_layers(lab, context):
+    """CLIs request it only from daemons that report experimental mode, but API clients may always request it."""
     build(lab, context, "FROM busybox:1\nRUN mkdir -p /o/inner && touch /o/old /o/inner/old\n", "-t", "layers:base")
     (context / "Dockerfile").write_text("""\
 FROM layers:base
@@ -219,12 +219,12 @@ CMD find / -xdev ! -path '/dev*' ! -path '/etc/hos*' ! -path '/etc/resolv.conf' 
     ("FROM busybox:1\nRUN --device=gpu true\n", "RUN --device is not supported"),
     ("FROM busybox:1\nRUN --mount=type=volume,target=/x true\n", 'unsupported mount type "volume"'),
     ("# check=error=true\nFROM busybox:1\nCMD x\n", "lint violation found for rules: JSONArgsRecommended")])
-def test_what_cannot_be_done_is_said_before_anything_runs(lab, context, text, why):
+def test_unsupported_features_are_rejected_before_any_step_runs(lab, context, text, why):
     failed = build(lab, context, text, check=False)
     assert failed.returncode == 1 and why in failed.stderr and "Running in" not in failed.stdout
 
 
-def test_stages_know_their_platform(lab, context):
+def test_stages_get_the_automatic_platform_args(lab, context):
     text = """\
 ARG OF=$TARGETOS
 FROM --platform=$BUILDPLATFORM busybox:1
@@ -237,6 +237,6 @@ CMD cat /said
     assert words[0] == "linux" and words[1].startswith("linux/") and words[2] == "mine"
 
 
-def test_proxies_reach_commands_in_both_spellings(lab, context):
+def test_proxy_args_are_set_in_upper_and_lower_case(lab, context):
     out = build(lab, context, "FROM busybox:1\nRUN env\n", "--no-cache", "--build-arg", "http_proxy=http://p:1").stdout
     assert "HTTP_PROXY=http://p:1" in out.split() and "http_proxy=http://p:1" in out.split()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Clients of BuildKit build here: Debian's docker by version 2, today's by buildx and compose."""
+"""Builds by BuildKit clients: Debian's docker CLI (builder version 2), and current buildx and compose."""
 import json
 import os
 import re
@@ -86,7 +86,7 @@ def test_dockerfile_with_zero_bytes_is_read_to_its_end(lab, way, context):
     lab.docker("rmi", "utf16:1")
 
 
-def test_the_image_is_the_same_by_each_way(lab, way, context):
+def test_buildkit_and_classic_builder_produce_the_same_image(lab, way, context):
     args = ("-q", "--build-arg", "WORD=hello", "--label", "a=b")
     made = build(way, context, SIMPLE, *args, "-t", "same:1").stdout.strip()
     assert lab.docker("run", "--rm", "same:1", "sh", "-c", "cat word; ls kept").stdout.split() == ["hello", "a.txt"]
@@ -95,11 +95,11 @@ def test_the_image_is_the_same_by_each_way(lab, way, context):
     assert classic.stdout.strip() == made
 
 
-def test_the_links_of_commands_go_with_them(lab, context):
+def test_veth_links_of_run_steps_are_removed(lab, context):
     def links():
         return sorted(re.findall(r"^\d+: ([^:@]+)", lab.run("exec", 1, "--", "ip", "-o", "link"), re.M))
 
-    build(Version2(lab), context, "FROM busybox:1\nRUN true\n", "--no-cache")  # the node has its bridge now
+    build(Version2(lab), context, "FROM busybox:1\nRUN true\n", "--no-cache")  # creates the node's bridge
     wait_for("no link of a container", lambda: not any(name.startswith("swe") for name in links()))
     before = links()
     r = build(Version2(lab), context, "FROM busybox:1\n" + "RUN ip -o route | grep default\n" * 5, "--no-cache")
@@ -107,7 +107,7 @@ def test_the_links_of_commands_go_with_them(lab, context):
     wait_for("the links to go", lambda: links() == before)
 
 
-def test_steps_are_told_as_people_know_them(way, context):
+def test_progress_output_has_buildkit_step_names(way, context):
     word = f"--build-arg=WORD={type(way).__name__}"
     told = build(way, context, SIMPLE, word, "-t", "told:1").stderr
     for text in ("[internal] load build definition from Dockerfile", "[internal] load .dockerignore",
@@ -118,17 +118,18 @@ def test_steps_are_told_as_people_know_them(way, context):
     assert re.search(r"^#(\d+) \[tools 2/2\] RUN.*(\n#\1 sha256.*)?\n#\1 CACHED$", again, re.M), again
 
 
-def test_a_failing_command_is_told(way, context):
+def test_build_failures_are_reported(way, context):
     failed = build(way, context, "FROM busybox:1\nRUN echo before; exit 7\n", check=False)
     assert failed.returncode == 1 and "before" in failed.stderr
     assert 'process "/bin/sh -c echo before; exit 7" did not complete successfully: exit code: 7' in failed.stderr
     failed = build(way, context, f"FROM busybox:1\nRUN : {'ü' * 600}; exit 7\n", check=False)
-    assert failed.returncode == 1 and "exit code: 7" in failed.stderr  # which shows a part of it, cut within a letter
+    # the message truncates the command inside a UTF-8 character
+    assert failed.returncode == 1 and "exit code: 7" in failed.stderr
     for text, why in {"FROM busybox:1\nRUM x\n": "dockerfile parse error line 2: unknown instruction: RUM",
                       "FROM busybox:1\nCOPY kept/b.log /\n": "kept/b.log"}.items():
         failed = build(way, context, text, check=False)
         assert failed.returncode == 1 and why in failed.stderr, failed.stderr
-    (context / ".dockerignore").write_text("# long\n" * 150000 + "secret\n")  # cut, it would let that in
+    (context / ".dockerignore").write_text("# long\n" * 150000 + "secret\n")  # truncation would lose the last rule
     failed = build(way, context, "FROM busybox:1\nCOPY . /\n", check=False)
     assert failed.returncode == 1 and ".dockerignore: larger than 1024 KB" in failed.stderr, failed.stderr
     (context / ".dockerignore").unlink()
@@ -136,7 +137,7 @@ def test_a_failing_command_is_told(way, context):
     assert failed.returncode == 1 and "absent" in failed.stderr
 
 
-def test_steps_beside_a_failing_one_are_canceled(way, context):
+def test_parallel_steps_are_cancelled_when_one_fails(way, context):
     shared = f"RUN --mount=type=cache,id={type(way).__name__},target=/shared"
     failed = build(way, context, f"FROM busybox:1 AS a\n{shared} touch /shared/begun; sleep 1000\n"
                    f"FROM busybox:1 AS b\n{shared} until test -e /shared/begun; do sleep 0.01; done; exit 7\n"
@@ -146,7 +147,7 @@ def test_steps_beside_a_failing_one_are_canceled(way, context):
 
 
 @pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGKILL])
-def test_a_client_that_gives_up_ends_its_build(way, context, how):
+def test_interrupted_client_cancels_the_build(way, context, how):
     seconds = 40000 + os.getpid() % 10000
     (context / "Dockerfile").write_text(f"FROM busybox:1\nRUN echo begun; sleep {seconds}\n")
 
@@ -156,14 +157,14 @@ def test_a_client_that_gives_up_ends_its_build(way, context, how):
                           start_new_session=True) as client:
         assert any(re.search(r"\d begun$", line) for line in client.stderr)
         wait_for("the command", is_running)
-        os.killpg(client.pid, how)  # as a terminal does: plugins are programs of their own
+        os.killpg(client.pid, how)  # signal the group like a terminal: plugins are separate processes
         rest = client.stderr.read()
         assert client.wait(20) != 0
     assert how == signal.SIGKILL or "CANCELED" in rest
     wait_for("its end", lambda: not is_running())
 
 
-def test_secrets_and_agents_come_from_the_client(way, context):
+def test_secrets_and_ssh_agents_are_forwarded_from_the_client(way, context):
     (context / "key").write_text("sesame\n")
     agent = subprocess.run(["ssh-agent", "-a", str(context / "agent")], capture_output=True, text=True, check=True)
     try:
@@ -176,7 +177,7 @@ def test_secrets_and_agents_come_from_the_client(way, context):
     assert re.search(r"\d sesame$", told, re.M) and re.search(r"\d an agent$", told, re.M)
 
 
-def test_files_go_back_to_the_client(way, context):
+def test_local_and_tar_exporters_send_files_to_the_client(way, context):
     text = "FROM busybox:1 AS made\nRUN mkdir /o; echo made > /o/f; ln -s f /o/l\nFROM scratch\nCOPY --from=made /o /\n"
     build(way, context, text, "--output", str(context / "out"))
     assert (context / "out/f").read_text() == "made\n" and os.readlink(context / "out/l") == "f"
@@ -198,8 +199,8 @@ def cache_bytes(lab):
     return sum(r["Size"] for r in lab.api("GET", "/system/df?type=build-cache")["BuildCache"])
 
 
-def test_files_for_the_client_make_no_image(tight, context):
-    """They are more than the cache may have, and stay until they are sent."""
+def test_local_export_creates_no_image(tight, context):
+    """The output exceeds the cache limit, but must be kept until it has been sent."""
     before = tight.docker("images", "-q").stdout
     text = ("FROM busybox:1 AS made\nRUN mkdir /o; for i in $(seq 3000); do printf %10000s > /o/$i; done\n"
             "FROM scratch\nCOPY --from=made /o /\n")
@@ -209,16 +210,16 @@ def test_files_for_the_client_make_no_image(tight, context):
     wait_for("room", lambda: cache_bytes(tight) < 2 << 20)
 
 
-def test_the_limit_counts_for_folders_of_clients(tight, context):
+def test_cache_limit_includes_transferred_contexts(tight, context):
     (context / "kept/large").write_bytes(os.urandom(3 << 20))
     build(Version2(tight), context, "FROM busybox:1\nRUN --mount=source=kept,target=/k test -s /k/large\n")
     wait_for("room", lambda: cache_bytes(tight) < 2 << 20)
 
 
-def test_a_context_comes_on_standard_input(lab, way, context):
+def test_context_is_read_from_stdin(lab, way, context):
     (context / "Dockerfile").write_text("FROM busybox:1\nCOPY kept/a.txt /\n")
     with open(context.parent / f"{context.name}.tar", "w+b") as file:
-        # docker looks at 1 kB of it, and Python's extended headers are longer
+        # docker detects an archive from the first 1 KB, and Python's PAX headers are longer than that.
         with tarfile.open(fileobj=file, mode="w", format=tarfile.GNU_FORMAT) as tar:
             tar.add(context, ".")
         for args, fine in ((["--ulimit", "nofile=1:2"], False), (["-t", "in:1"], True)):
@@ -229,10 +230,10 @@ def test_a_context_comes_on_standard_input(lab, way, context):
     assert lab.docker("run", "--rm", "in:1", "cat", "/a.txt").stdout == "a\n"
 
 
-# ---- what only today's clients have -----------------------------------------------------------------------------
+# ---- features of current clients only ----
 
 
-def test_results_for_programs(lab, clients, context):
+def test_iidfile_and_metadata_file_are_written(lab, clients, context):
     (context / "Dockerfile").write_text(SIMPLE)
     clients.run(lab, "build", "--iidfile", str(context / "id"), "--metadata-file", str(context / "meta"), "-t", "a:1",
                 "-t", "reg.example/b", str(context))
@@ -249,7 +250,7 @@ def test_an_error_shows_the_lines_of_the_dockerfile(lab, clients, context):
         assert "Dockerfile:2\n" in failed.stderr and "   2 | >>> RU" in failed.stderr, failed.stderr
 
 
-def test_warnings_come_at_the_end(lab, clients, context):
+def test_lint_warnings_are_printed_after_the_build(lab, clients, context):
     (context / "Dockerfile").write_text("FROM busybox:1\nCMD echo hi\n")
     told = clients.run(lab, "build", str(context)).stderr
     assert "1 warning found" in told and "JSONArgsRecommended" in told
@@ -260,21 +261,21 @@ def test_warnings_come_at_the_end(lab, clients, context):
     (("--build-arg", "BUILDKIT_SYNTAX=some/frontend"), "frontend some/frontend is not supported by swarmd"),
     (("--platform", "linux/s390x"), "platform linux/s390x is not supported by swarmd"),
     (("--ulimit", "nofile=1:2"), "ulimit of a build is not supported by swarmd")])
-def test_what_is_not_done_is_refused_by_name(lab, clients, context, args, why):
+def test_unsupported_options_are_rejected_by_name(lab, clients, context, args, why):
     (context / "Dockerfile").write_text("FROM busybox:1\n")
     refused = clients.run(lab, "build", *args, str(context), check=False)
     assert refused.returncode == 1 and re.search(why, refused.stderr), refused.stderr
-    assert "moby/buildkit" not in refused.stderr  # the builder that buildx would fetch in our place
+    assert "moby/buildkit" not in refused.stderr  # the builder image that buildx would pull as a fallback
 
 
-def test_rules_about_sources_are_not_passed_over(lab, clients, context):
+def test_source_policy_is_rejected_and_not_ignored(lab, clients, context):
     (context / "Dockerfile").write_text("FROM busybox:1\n")
     (context / "Dockerfile.rego").write_text("package docker\ndefault decision := {\"allow\": false}\n")
     refused = clients.run(lab, "build", str(context), check=False)
     assert refused.returncode == 1 and "source policy" in refused.stderr, refused.stderr
 
 
-def test_several_builds_share_a_connection_and_a_folder(lab, clients, context):
+def test_bake_targets_share_a_connection_and_a_context(lab, clients, context):
     targets = {name: {"context": str(context), "dockerfile-inline": f"FROM busybox:1\nCOPY kept /{name}\n",
                       "tags": [f"bake:{name}"]} for name in ("one", "two", "three")}
     clients.run(lab, "buildx", "bake", "--allow", f"fs.read={context}", "-f", "-", *targets,
@@ -283,7 +284,7 @@ def test_several_builds_share_a_connection_and_a_folder(lab, clients, context):
         assert lab.docker("run", "--rm", f"bake:{name}", "cat", f"/{name}/a.txt").stdout == "a\n"
 
 
-def test_what_is_kept_is_shown_and_pruned(lab, clients, context):
+def test_build_cache_is_listed_and_pruned(lab, clients, context):
     (context / "Dockerfile").write_text("FROM busybox:1\nRUN echo kept for later > /x\nCOPY kept /\n")
     clients.run(lab, "build", "-t", "kept:1", str(context))
 
@@ -291,17 +292,17 @@ def test_what_is_kept_is_shown_and_pruned(lab, clients, context):
         return clients.run(lab, "buildx", "du", "--verbose", *args).stdout
     assert "kept for later" in used("--filter", "type=regular") and "source.local" in used()
     clients.run(lab, "builder", "prune", "-f")
-    assert "kept for later" in used() and "source.local" not in used()  # an image with a name has it
+    assert "kept for later" in used() and "source.local" not in used()  # a tagged image still uses it
     clients.run(lab, "builder", "prune", "-af")
     assert "kept for later" not in used()
 
 
-def test_the_builder_shows_itself(lab, clients):
+def test_builder_appears_in_buildx_ls_and_inspect(lab, clients):
     assert re.search(r"default +\\?_? *default +running +v\d", clients.run(lab, "buildx", "ls").stdout)
     assert "Platforms:        linux/" in clients.run(lab, "buildx", "inspect").stdout
 
 
-def test_compose_builds_what_it_runs(lab, clients, context, tmp_path_factory):
+def test_compose_up_builds_its_images(lab, clients, context, tmp_path_factory):
     if clients.buildx_version() < (0, 17):
         clients = find_clients(tmp_path_factory.mktemp("baking"), compose=tool("docker-compose"))
     (context / "Dockerfile").write_text(SIMPLE)

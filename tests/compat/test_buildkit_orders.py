@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""gRPC's own library in the place of buildx: calls in orders that no client of today uses, and clients that vanish
-in any phase of a build (buildx.js)."""
+"""Drives the BuildKit API with the gRPC library for Node.js (buildx.js) instead of buildx. This covers call orders
+that no current client uses, and clients that disconnect in any phase of a build."""
 import json
 import os
 import subprocess
@@ -27,12 +27,12 @@ def lab():
 
 @pytest.fixture(scope="module")
 def library():
-    """Folder with gRPC's library for Node.js, once for a build folder."""
+    """The node_modules directory with the gRPC library, installed once per build directory."""
     return from_npm("grpc-js", LIBRARY)
 
 
 class Client:
-    """Says what buildx.js does, and waits for what it hears."""
+    """Sends commands to buildx.js and waits for the events that it reports."""
     def __init__(self, lab, library, folder):
         self.heard = []
         folder.mkdir()
@@ -66,10 +66,10 @@ class Client:
         self.process.wait(20)
         self.reader.join()
 
-    # ---- the calls of one build, named after it ----
+    # ---- the calls of one build, identified by its ref ----
 
     def step(self, what, ref, on="c"):
-        """One of the calls that make a build; which come first is the caller's business."""
+        """Makes one of the calls of a build. The caller chooses their order."""
         name = f"{what} {ref}"
         if what == "session":
             self.say("session", ref, files={"context": FILES, "dockerfile": FILES})
@@ -107,7 +107,7 @@ def client(lab, library, tmp_path):
 
 @pytest.fixture
 def unused(lab):
-    """A client that has gone leaves no connection of swarmd open."""
+    """Checks after the test that swarmd has closed the client's connections."""
     folder = f"/proc/{lab.pid('swarmd', 1)}/fd"
 
     def connections():
@@ -140,7 +140,7 @@ def test_calls_may_come_in_any_order(lab, client, unused, order):
     client.say("hang up", "c")
 
 
-def test_the_empty_build_may_return_before_it_asks_what_there_is(client):
+def test_empty_build_may_return_before_ping(client):
     client.say("call", "Return", on="c", method="Return", build="empty", message={"result": {"ref": {}}})
     client.ends("Return")
     client.say("call", "Ping", on="c", method="Ping", build="empty")
@@ -155,7 +155,7 @@ def test_the_empty_build_may_return_before_it_asks_what_there_is(client):
     assert "/moby.buildkit.v1.Control/Unheard" in client.ends("odd", 12)
 
 
-def test_what_a_call_says_twice_counts_once(client):
+def test_duplicate_request_message_is_ignored(client):
     client.step("session", "twice")
     client.wait(opened="twice")
     client.say("call", "Status twice", on="c", method="Status", message={"Ref": "twice"}, twice=True)
@@ -165,7 +165,7 @@ def test_what_a_call_says_twice_counts_once(client):
     assert client.steps("twice")
 
 
-def test_builds_side_by_side_on_one_connection(client):
+def test_concurrent_builds_on_one_connection(client):
     for what in ORDERS[1]:
         for ref in ("left", "right", "third"):
             client.step(what, ref)
@@ -174,8 +174,8 @@ def test_builds_side_by_side_on_one_connection(client):
         assert client.steps(ref)[-1] == "exporting to image"
 
 
-def test_a_session_inside_the_connection(lab, client, unused):
-    """Control.Session, and a folder that another session has, as for targets that share one."""
+def test_sessions_over_the_control_connection(lab, client, unused):
+    """Uses Control.Session, with the context in a second session, as bake does for targets that share one."""
     client.say("session", "own", on="c", files={"dockerfile": {
         "Dockerfile": "FROM busybox:1\nCOPY a.txt /\nRUN --mount=type=secret,id=s cat /run/secrets/s >/s\n"}},
         secrets={"s": "hidden"})
@@ -194,7 +194,7 @@ def test_a_session_inside_the_connection(lab, client, unused):
 
 
 @pytest.mark.parametrize("phase", ["Ping", "Solve", "session", "FrontendSolve", "files", "step"])
-def test_a_client_may_vanish_in_any_phase(lab, client, unused, phase):
+def test_client_may_disconnect_in_any_phase(lab, client, unused, phase):
     seconds = 50000 + os.getpid() % 10000
     text = f"FROM busybox:1\nRUN echo begun; sleep {seconds}\n"
     files = {"dockerfile": {"Dockerfile": text}, "context": {}}
@@ -222,7 +222,7 @@ def test_a_client_may_vanish_in_any_phase(lab, client, unused, phase):
     wait_for("the command's end", lambda: not is_running())
 
 
-def test_a_client_that_reads_nothing_holds_back_the_command(lab, client):
+def test_slow_status_reader_applies_backpressure_to_the_run_step(lab, client):
     size = 24000000
     files = {"dockerfile": {"Dockerfile": f"FROM busybox:1\nRUN yes 0123456789012345678901234567 | head -c {size}\n"}}
     process = f"/proc/{lab.pid('swarmd', 1)}"
@@ -233,7 +233,7 @@ def test_a_client_that_reads_nothing_holds_back_the_command(lab, client):
     client.say("session", "slow", files=files)
     client.wait(opened="slow")
     with open(f"{process}/clear_refs", "w", encoding="ascii") as f:
-        f.write("5")  # the most it has needed counts from here
+        f.write("5")  # resets VmHWM
     before = memory("VmRSS")
     client.say("call", "Status slow", on="c", method="Status", message={"Ref": "slow"}, paused=True)
     client.say("call", "Solve slow", on="c", method="Solve", message={

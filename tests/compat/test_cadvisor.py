@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What cAdvisor checks of a daemon and of each container (google/cadvisor, container/docker)."""
+"""The checks that cAdvisor makes on the daemon and on each container (google/cadvisor, container/docker)."""
 import os
 import re
 import sys
@@ -18,14 +18,14 @@ def lab():
     lab.down()
 
 
-def test_it_takes_the_daemon(lab):
+def test_cadvisor_accepts_the_daemon(lab):
     info = lab.api("GET", "/info")
     assert info["Driver"] and os.path.isdir(info["DockerRootDir"])
     version, = re.findall(r"^(\d+)\.(\d+)\.\d+", info["ServerVersion"])
-    assert (1, 0) <= tuple(map(int, version)) < (1, 10)  # later ones have files that it reads
+    assert (1, 0) <= tuple(map(int, version)) < (1, 10)  # for later versions it reads Docker's state files
 
 
-def test_it_knows_a_container_by_its_cgroup(lab):
+def test_cadvisor_identifies_a_container_by_its_cgroup(lab):
     made = lab.docker("run", "-d", "--name", "one", "--label", "a=b", "busybox:1", "sleep", "100000").stdout.strip()
     c = lab.api("GET", f"/containers/{made}/json")
     with open(f"/proc/{c['State']['Pid']}/cgroup") as f:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Containers by our own command line: run, attach, cp and what belongs to them, beside the stock client."""
+"""Container commands of the swarm CLI (run, attach, cp and others), compared with the Docker CLI."""
 import io
 import os
 import re
@@ -40,7 +40,7 @@ def swarm(pair, *args, **more):
 
 
 def said(r):
-    """What the daemon and the container did: the stock client's words around that changed with the years."""
+    """Keeps only the messages of the daemon and the container. The CLI's own wording varies between versions."""
     lines = [line for line in r.stderr.splitlines() if "rror response" in line or line == "err"]
     return [re.sub(r"after \d+ ms", "after some ms", line) for line in lines[:1]]
 
@@ -56,7 +56,7 @@ def said(r):
     ("nosuch:1",),
     ("-it", "busybox:1"),
 ])
-def test_run_says_and_ends_the_same(pair, args):
+def test_run_has_the_same_output_and_exit_status(pair, args):
     theirs, mine = (pair.run(program, "run", *args, stdin="typed\n") for program in ("docker", pair.ours))
     assert (mine.returncode, mine.stdout) == (theirs.returncode, theirs.stdout)
     assert said(mine) == said(theirs)
@@ -77,7 +77,7 @@ def test_signals_reach_the_program(pair):
         client.stdout.close()
 
 
-def test_a_terminal_that_is_left_and_taken_again(pair):
+def test_detach_and_reattach_at_a_terminal(pair):
     first = Terminal(pair.lab, "run", "-it", "--name", "shell", "busybox:1", "sh", program=SWARM)
     first.read_until(b"# ")
     first.type(b"stty size; echo 'a'b\n")
@@ -97,7 +97,7 @@ def test_start_attached(pair):
         assert (r.returncode, r.stdout, r.stderr) == (4, "typed\n", "")
 
 
-def test_stop_does_not_wait_for_one_after_the_other(pair):
+def test_stop_and_rm_accept_several_containers(pair):
     names = [f"s{i}" for i in range(5)]
     for name in names:
         swarm(pair, "run", "-d", "--name", name, *SLEEP)
@@ -108,7 +108,7 @@ def test_stop_does_not_wait_for_one_after_the_other(pair):
 @pytest.mark.parametrize("command", [
     "port up", "top up", "diff up", "wait nosuch", "rename up up", "rm up", "start nosuch", "pause nosuch",
     "export nosuch", "cp up:/nosuch .", "cp up:/etc/passwd /nosuch/x"])
-def test_the_same_words(pair, command):
+def test_command_output_matches_docker(pair, command):
     pair.same(*command.split())
 
 
@@ -120,7 +120,7 @@ LIST = "cd {}; find . -print0 | sort -z | xargs -0 stat -c '%n %f %N'; cat file 
 
 
 def outside(pair):
-    """Two equal folders, one for each program."""
+    """Creates two identical directories on the host, one for each CLI."""
     for name in ("a", "b"):
         subprocess.run(["sh", "-c", MAKE.format(os.path.join(pair.folder, name))], check=True)
 
@@ -137,7 +137,7 @@ def listing(run, folder):
 ])
 @pytest.mark.parametrize("follow", [(), ("-L",)])
 def test_cp_makes_the_same_files(pair, source, target, follow):
-    """Into a container and out of it."""
+    """Copies into a container and out of it."""
     def inside(*cmd):
         return pair.lab.docker("exec", "up", *cmd).stdout
 
@@ -165,8 +165,8 @@ def test_cp_of_an_archive(pair):
     assert pair.lab.docker("exec", "up", "cmp", "/etc/passwd", "/tmp/passwd").returncode == 0
 
 
-def test_an_archive_stays_where_it_belongs(pair, tmp_path):
-    """Whatever a daemon sends: a link that leads out is made, but nothing is written through it."""
+def test_cp_does_not_extract_through_a_symlink(pair, tmp_path):
+    """A symlink in the daemon's archive that points outside is created, but nothing is written through it."""
     from fake_daemon import FakeDaemon
     outside_file = tmp_path / "outside"
     outside_file.mkdir()
@@ -195,7 +195,7 @@ def test_export_and_commit(pair):
         assert "501" in r.stderr or "not" in r.stderr
 
 
-def test_what_it_needs(pair):
+def test_stats_without_streaming(pair):
     r = swarm(pair, "stats", "--no-stream", "--format", "{{.Name}} {{.PIDs}}", "up")
     assert (r.returncode, r.stdout) == (0, "up 1\n")
     wait_for("a table", lambda: "up" in swarm(pair, "stats", "--no-stream").stdout)

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Our command line, called as docker, asks and says what docker 28.2.2 does with the same words, as
-fixtures/docker-28.jsonl has it. Behind both is a daemon that only takes notes, so nothing is started. What a new line
-here stands for gets into the file by
+"""The swarm CLI, invoked as "docker", sends the same requests and prints the same output as Docker CLI 28.2.2.
+
+The expected results are in fixtures/docker-28.jsonl. Both CLIs talk to a mock daemon, so nothing is started.
+After adding a command line here, record the file again:
+
   PATH=/where/docker-28/is:$PATH python3 tests/compat/test_cli_requests.py"""
 import functools
 import json
@@ -266,7 +268,7 @@ RECORDED = Path(__file__).parent / "fixtures" / "docker-28.jsonl"
 
 
 class Client:
-    """One program, in a folder with files for its options, and the daemon it talks to."""
+    """A CLI, a working directory with the files that its options refer to, and a mock daemon."""
 
     def __init__(self, program, folder):
         self.folder = folder
@@ -283,14 +285,14 @@ class Client:
                            env=env, cwd=self.folder)
         asked = [[method, path, without_nothing(query), plain(body)]
                  for method, path, query, body in self.mock.taken()]
-        if line.startswith(("stats", "attach", "cp", "run")):  # in another order, or more often
+        if line.startswith(("stats", "attach", "cp", "run")):  # their requests differ in order or number
             asked = []
         seen = {"status": r.returncode, "stdout": r.stdout, "stderr": r.stderr, "asked": sorted(asked, key=str)}
         return json.loads(AGE.sub("AGE", json.dumps(seen).replace(str(self.folder), "FOLDER")))
 
 
 def without_nothing(o):
-    """An absent member and one that says nothing mean the same."""
+    """Removes empty and zero fields, which are equivalent to absent ones."""
     if isinstance(o, dict):
         o = {k: without_nothing(v) for k, v in o.items()}
         return {k: v for k, v in o.items() if v not in (None, "", 0, False, [], {}, [0, 0])}
@@ -308,9 +310,9 @@ def plain(body):
     for port in o.get("ExposedPorts") or {}:
         o["ExposedPorts"][port] = 1
     env = dict(each.partition("=")[::2] for each in o.get("Env") or [])
-    o["Env"] = sorted(f"{k}={v}" for k, v in env.items())  # the last one counts
-    o.pop("CheckDuplicate", None)  # is only asked by older clients
-    (host.get("Binds") or []).sort()  # the stock client gives them any order
+    o["Env"] = sorted(f"{k}={v}" for k, v in env.items())  # the last value wins
+    o.pop("CheckDuplicate", None)  # only older clients send it
+    (host.get("Binds") or []).sort()  # the Docker CLI sends them in random order
     (host.get("Ulimits") or []).sort(key=str)
     if host.get("MemorySwappiness") == -1:
         del host["MemorySwappiness"]
@@ -334,7 +336,7 @@ def client(tmp_path_factory):
 
 
 @pytest.mark.parametrize("line", LINES)
-def test_as_docker_does(client, line):
+def test_requests_and_output_match_docker_28(client, line):
     assert client.run(line) == recorded()[line]
 
 
@@ -343,7 +345,7 @@ def test_as_docker_does(client, line):
     ("run web", ["web:1"]), ("run web:1 ''", []), ("network connect n1 ''", ["c1"]), ("run --volumes-from ''", ["c1"]),
     ("rename c1 ''", []), ("update --restart un", ["unless-stopped"]),
 ])
-def test_names_at_the_tabulator_key(client, line, offered):
+def test_shell_completion_offers_names(client, line, offered):
     assert client.run("__complete " + line)["stdout"].split()[:-1] == offered
 
 

@@ -234,10 +234,10 @@ def test_mistakes_in_a_stack_name_their_line(pair):
     ("    ports: ['8301:80']\n", "bad.yml:2: services.web: ", "port '8301' is already in use by service 'web'"),
     ("    secrets: [s]\nsecrets: {s: {external: true}}\n", "bad.yml:5: secrets.s: ", "secret not found: s"),
     ("    networks: [n]\nnetworks: {n: {external: true}}\n", "bad.yml:5: networks.n: ", "could not be found"),
-    # Only the daemon knows this one: a network made before it is taken back.
+    # Only the daemon detects this error, so the network created before it must be removed again.
     ("    networks: [a, b]\nnetworks: {a: , b: {name: on1}}\n", "bad.yml:5: networks.b: ", "already exists"),
 ])
-def test_a_stack_that_the_cluster_refuses_leaves_nothing(pair, text, place, words):
+def test_rejected_stack_deploy_leaves_nothing_behind(pair, text, place, words):
     before = pair.run("docker", "network", "ls", "-q").stdout
     with open(os.path.join(pair.folder, "bad.yml"), "w") as f:
         f.write("services:\n  web:\n    image: busybox:1\n" + text)
@@ -284,8 +284,8 @@ def test_service_create_waits_until_it_runs(pair):
     pair.lab.docker("service", "rm", "waited")
 
 
-def test_followed_logs_end_with_their_reader(pair):
-    """Also for a parent that ignores SIGPIPE, as Python does."""
+def test_followed_logs_exit_when_the_pipe_is_closed(pair):
+    """This must also work if the parent ignores SIGPIPE, as Python does."""
     pair.lab.docker("service", "create", "-d", "--no-resolve-image", "--name", "talks", "busybox:1",
                     "sh", "-c", "while echo x; do sleep 0.1; done")
     pair.lab.wait_running("talks", 1)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a container has written: its size, an image of it; and a WebSocket at its stdio."""
+"""Container sizes, "docker commit", attach over WebSocket, and stopping a paused container."""
 import base64
 import json
 import os
@@ -32,7 +32,7 @@ def inspect(lab, name, *more):
     return json.loads(lab.docker("inspect", *more, name).stdout)[0]
 
 
-def test_the_size_of_what_it_has_written(lab):
+def test_size_reports_the_writable_layer(lab):
     lab.docker("run", "--name", "big", "busybox:1", "sh", "-c", "head -c 3000000 /dev/zero > /x")
     lab.docker("create", "--name", "small", "busybox:1", "true")
     assert "Size" not in "".join(inspect(lab, "big"))
@@ -45,7 +45,7 @@ def test_the_size_of_what_it_has_written(lab):
     assert sizes["big"].startswith("3MB (virtual ") and sizes["small"].startswith("0B (virtual ")
 
 
-def test_an_image_of_what_it_has_changed(lab):
+def test_commit_creates_an_image_with_the_changes(lab):
     first = ("mkdir -p /d /e; echo old > /d/old; echo old > /e/old; echo 1 > /keep; echo 1 > /gone; "
              "ln /keep /link; chmod 4755 /keep; chown 7:8 /gone")
     lab.docker("run", "--name", "one", "-e", "A=1", "-w", "/d", "busybox:1", "sh", "-c", first)
@@ -57,7 +57,7 @@ def test_an_image_of_what_it_has_changed(lab):
     assert o["RootFS"]["Layers"][:-1] == below["RootFS"]["Layers"]
     assert {"A=1", "B=2"} <= set(o["Config"]["Env"]) and o["Config"]["WorkingDir"] == "/d"
     assert lab.docker("run", "--rm", "made:1").stdout == "1\n"
-    # on top of that: a file and a folder are gone, another folder is in the place of one
+    # A second commit: a file and a directory are deleted, and another directory is replaced.
     lab.docker("run", "-d", "--name", "two", "-w", "/", "made:1", "sh", "-c",
                "rm /gone; rm -r /d /e; mkdir /e; echo new > /e/new; touch /done; sleep 100000")
     wait_for("its work", lambda: lab.docker("exec", "two", "ls", "/done", check=False).returncode == 0)
@@ -76,7 +76,7 @@ def test_an_image_of_what_it_has_changed(lab):
 
 
 class WebSocket:
-    """Of RFC 6455, as much as a browser does."""
+    """A minimal WebSocket client (RFC 6455)."""
 
     def __init__(self, lab, path):
         self.s = socket.socket(socket.AF_UNIX)
@@ -99,7 +99,7 @@ class WebSocket:
                        bytes(c ^ mask[i % 4] for i, c in enumerate(data)))
 
     def receive(self):
-        """(kind, data) of the next frame."""
+        """Returns (opcode, payload) of the next frame."""
         head = self.f.read(2)
         size = head[1]
         if size >= 126:
@@ -135,7 +135,7 @@ def test_attach_by_websocket(lab):
     assert bad.status == 404
 
 
-def test_a_paused_one_hears_its_stop_signal(lab):
+def test_paused_container_receives_its_stop_signal(lab):
     lab.docker("run", "-d", "--name", "p1", "busybox:1", "sh", "-c",
                "trap 'exit 7' TERM; echo ready; while :; do sleep 0.01; done")
     wait_for("it listens", lambda: lab.docker("logs", "p1").stdout)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docker compose of today and Debian's docker-compose 1.29 on one node, with the words that people type."""
+"""Common commands of current "docker compose" and of Debian's docker-compose 1.29 on one node."""
 import json
 import os
 import re
@@ -100,12 +100,12 @@ def lab():
 
 
 class Compose:
-    """One of the programs, in a folder of its own, which names the project."""
+    """One of the compose programs, in a directory whose name is the project name."""
 
     def __init__(self, lab, program, config, folder, **env):
         self.lab, self.program, self.folder = lab, program, folder
         self.is_old = len(program) == 1
-        # 1.29 sends what it builds by itself; without this it starts whichever "docker" it finds
+        # Without this setting, 1.29 builds with whichever "docker" it finds instead of using the API.
         self.env = client_env(lab, config, COMPOSE_DOCKER_CLI_BUILD="0" if self.is_old else "1", **env)
         folder.mkdir()
         for name, text in FILES.items():
@@ -123,7 +123,7 @@ class Compose:
         return r.stdout
 
     def containers(self, service=None):
-        """As inspected, in the order of their numbers."""
+        """Returns the inspected containers, sorted by container number."""
         labels = [f"com.docker.compose.project={self.folder.name}"]
         labels += [f"com.docker.compose.service={service}"] if service else []
         filters = urllib.parse.quote(json.dumps({"label": labels}))
@@ -139,13 +139,13 @@ class Compose:
 
 @pytest.fixture(scope="module", params=["today", "1.29"])
 def make(request, lab, tmp_path_factory):
-    """Makes a Compose for a project of that name."""
+    """Returns a function that creates a Compose for a project name."""
     folder = tmp_path_factory.mktemp("compose")
     env = {}
     if request.param == "today":
         clients = find_clients(folder / "config")
         program, config = [clients.docker, "compose"], clients.config
-        if clients.buildx_version() < (0, 17):  # or does not say which it is: compose then builds by itself
+        if clients.buildx_version() < (0, 17):  # also if it reports no version; compose then builds without it
             env["DOCKER_BUILDKIT"] = "0"
     else:
         old = find("docker-compose", lambda path: "version 1." in said(path, "--version"))
@@ -167,7 +167,7 @@ def project(make):
     assert project.is_gone()
 
 
-def test_services_wait_for_each_other(project, lab):
+def test_depends_on_conditions_are_honoured(project, lab):
     db, setup, *web = project.containers("db") + project.containers("setup") + project.containers("web")
     assert db["State"]["Health"]["Status"] == "healthy"
     assert (setup["State"]["Status"], setup["State"]["ExitCode"]) == ("exited", 0)
@@ -187,7 +187,7 @@ def test_each_replica_has_a_port_of_the_range(project, lab):
     assert project.run("port", "--index", "2", "web", "80").strip() == "0.0.0.0:" + ports[1]
 
 
-def test_networks_by_one_request(project, lab):
+def test_container_is_created_with_several_networks(project, lab):
     for c in project.containers("web"):
         networks = c["NetworkSettings"]["Networks"]
         assert set(networks) == {f"{project.folder.name}_{n}" for n in ("inner", "outer")}
@@ -195,7 +195,7 @@ def test_networks_by_one_request(project, lab):
     assert "Name:\tstore" in lab.docker("exec", project.containers("web")[0]["Id"], "nslookup", "store").stdout
 
 
-def test_commands_inside_and_beside(project):
+def test_exec_and_run(project):
     told = project.run("exec", "-T", "--index", "2", "web", "sh", "-c", "echo $FROM_FILE; exit 5", ends=5)
     assert told == "of the file\n"
     assert project.run("run", "--rm", "-T", "tool") == "a tool\n"
@@ -203,10 +203,10 @@ def test_commands_inside_and_beside(project):
     assert len(project.containers()) == 5
 
 
-def test_config_shows_the_whole(project):
+def test_config_output_is_complete_and_valid_as_a_stack(project):
     whole = project.run("config")
     assert "of .env" in whole and "of the file" in whole and "8100-8104" in whole
-    if not project.is_old:  # of a stack, each port is one
+    if not project.is_old:  # a stack file does not accept this port range
         whole = whole.replace("8100-8104", '"8100"').replace("build:", "image: web:1\n    build:")
         stack = subprocess.run([SWARM, "stack", "config", "-c", "-"], text=True, timeout=20, check=True,
                                capture_output=True, input=whole)
@@ -231,7 +231,7 @@ def test_restart_stop_and_followed_logs(project, lab):
     assert [c["Id"] for c in project.containers("web")] == before[:1]
 
 
-def test_an_interrupt_ends_it_in_good_order(make):
+def test_interrupt_stops_the_project_gracefully(make):
     project = make("ctrl")
     with project.start("up", "db") as up:
         try:
@@ -260,7 +260,7 @@ def test_pull(make, lab, tmp_path):
         lab.docker("rmi", "localhost:5000/pulled:1", check=False)
 
 
-def test_build_alone(make, lab):
+def test_build_without_up(make, lab):
     project = make("build")
     project.run("build", "--build-arg", "WORD=given")
     image = project.folder.name + ("_web" if project.is_old else "-web")
@@ -280,7 +280,7 @@ def test_up_builds_by_bake(lab, tmp_path):
 
 
 @pytest.mark.parametrize("make", ["today"], indirect=True)  # docker-compose 1.29 does not know these keys
-def test_what_only_todays_files_say(make, lab):
+def test_keys_of_the_current_compose_specification(make, lab):
     project = make("many")
     (project.folder / "compose.yaml").write_text(MANY)
     try:
@@ -297,7 +297,7 @@ def test_what_only_todays_files_say(make, lab):
         assert "1.2.3.4 z" in " ".join(" ".join(inside).split())
         assert "ha" in project.run("exec", "-T", "beside", "hostname")
         wait_for("the linked one", lambda: "10.78.0.9" in project.run("logs", "linked"))
-        assert "Running" not in project.run("up", "-d")  # nothing has changed: none is made anew
+        assert "Running" not in project.run("up", "-d")  # nothing changed, so nothing is recreated
         assert project.containers("main")[0]["Id"] == main["Id"]
     finally:
         project.run("down", "-v", "-t", "1")

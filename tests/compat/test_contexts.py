@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Contexts are files, which the stock client and ours share: what one makes, the other one uses."""
+"""The Docker CLI and the swarm CLI share their context files, so each can use contexts that the other created."""
 import json
 import os
 import subprocess
@@ -27,7 +27,7 @@ def daemon(tmp_path):
 
 @pytest.fixture
 def run(daemon, tmp_path):
-    """run(program, words...): its output. HOST: of the environment; None: a context counts."""
+    """run(program, args...) returns the output. host is DOCKER_HOST; with None, the current context applies."""
     def run(program, *args, host="unix://" + str(tmp_path / "sock"), status=0, stdin=None, **env):
         kept = {k: v for k, v in os.environ.items() if not k.startswith(("DOCKER_", "SWARM_"))}
         kept.update({"DOCKER_HOST": host} if host else {}, DOCKER_CONFIG=str(tmp_path / "config"), **env)
@@ -41,7 +41,7 @@ both = pytest.mark.parametrize("one, other", [(STOCK, SWARM), (SWARM, STOCK)], i
 
 
 @both
-def test_what_one_makes_the_other_one_sees(run, tmp_path, one, other):
+def test_context_created_by_one_cli_is_visible_to_the_other(run, tmp_path, one, other):
     ca = authority(tmp_path / "ca", "ours")
     certificate(ca, tmp_path / "ann", "ann")
     files = ",".join(f"{k}={tmp_path}/ann/{k}.pem" for k in ("ca", "cert", "key"))
@@ -61,7 +61,7 @@ def test_what_one_makes_the_other_one_sees(run, tmp_path, one, other):
 
 
 @both
-def test_the_one_in_use_leads_to_its_daemon(run, daemon, tmp_path, one, other):
+def test_current_context_selects_the_daemon(run, daemon, tmp_path, one, other):
     config = tmp_path / "config/config.json"
     config.parent.mkdir()
     config.write_text('{"auths": {"x": {"auth": "YTpi"}}, "detachKeys": "ctrl-x"}')
@@ -79,7 +79,7 @@ def test_the_one_in_use_leads_to_its_daemon(run, daemon, tmp_path, one, other):
 
 
 @both
-def test_archives_go_either_way(run, tmp_path, one, other):
+def test_export_and_import_work_in_both_directions(run, tmp_path, one, other):
     certificate(authority(tmp_path / "ca", "ours"), tmp_path / "ann", "ann")
     run(one, "context", "create", "far", "--docker", f"host=tcp://10.0.0.1:1,ca={tmp_path}/ann/ca.pem")
     archive = run(one, "context", "export", "far", "-")
@@ -104,12 +104,12 @@ def test_archives_go_either_way(run, tmp_path, one, other):
     (["--tlsverify", "-H", "tcp://10.0.0.1", "ps"], "config/ca.pem: no such file or directory"),
     (["-H", "ssh://a:secret@b", "ps"], "plain-text password is not supported"),
 ])
-def test_mistakes(run, words, message):
+def test_invalid_arguments_are_reported(run, words, message):
     assert message in run(SWARM, *words, status=1)
 
 
-def test_no_archive_writes_elsewhere(run, tmp_path):
-    """The names in it become names of files."""
+def test_import_rejects_path_traversal(run, tmp_path):
+    """The names in the archive are used as file names."""
     for name in ("tls/../../../../evil", "tls/docker/../../evil", "/tmp/evil", "tls/docker"):
         folder = tmp_path / "made"
         folder.mkdir(exist_ok=True)

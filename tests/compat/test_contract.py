@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Whatever the Engine API documents for the paths that we serve is done, or refused by name:
-api-1.44.tsv says which."""
+"""Every documented field, parameter and filter of the Engine API endpoints that swarmd serves is either implemented
+or rejected with an error that names it. api-1.44.tsv records which."""
 import copy
 import io
 import json
@@ -18,7 +18,7 @@ from conftest import ApiError, UnixHTTP, make_lab, wait_for  # noqa: E402
 with open(os.path.join(HERE, "api-1.44.tsv")) as table:
     ROWS = [line.rstrip("\n").split("\t") for line in table if line[0] != "#"]
 
-# What a member needs beside it to make sense: the longest beginning that fits, after "".
+# Other fields that a field needs to be valid. The entry "" always applies, and so does the longest matching prefix.
 C = "TaskTemplate.ContainerSpec."
 MOUNT = C + "Mounts[]."
 BESIDE = {
@@ -50,7 +50,7 @@ BESIDE = {
 
 
 def put(obj, path, value):
-    """a.b[].c, where b[] is the only element of a list. What is on the way is kept."""
+    """Sets a path such as a.b[].c, where b[] is the only element of a list. Existing parents are kept."""
     name, _, rest = path.partition(".")
     key = name.removesuffix("[]")
     if not rest:
@@ -84,7 +84,7 @@ def rows(place, *verdicts, only="", but="-"):
 
 
 def import_image(lab, ref, *changes):
-    """One file that says whose it is."""
+    """Imports an image with one file whose content is unique to it."""
     tar = io.BytesIO()
     with tarfile.open(fileobj=tar, mode="w") as t:
         info = tarfile.TarInfo("name")
@@ -114,7 +114,7 @@ def container(lab, service):
 
 @pytest.fixture(scope="module")
 def lab():
-    """A swarm is made with everything that its specification may say, after all that it may not."""
+    """A node outside a swarm. The tests first send invalid init requests, then one that sets every supported field."""
     lab = make_lab("contract", 1, join=False, images=())
     yield lab
     lab.down()
@@ -140,12 +140,12 @@ def check_refused(lab, endpoint, name, value, path):
 
 
 @pytest.mark.parametrize("endpoint,name,value", rows("body", "refused", only="POST /swarm/init"))
-def test_a_first_specification_is_refused_by_name(lab, endpoint, name, value):
+def test_unsupported_swarm_init_field_is_rejected_by_name(lab, endpoint, name, value):
     check_refused(lab, endpoint, name, value, "/swarm/init")
     assert lab.api("GET", "/info")["Swarm"]["LocalNodeState"] == "inactive"
 
 
-def test_a_first_specification_comes_back(lab):
+def test_swarm_init_fields_round_trip(lab):
     done = [(r[2], json.loads(r[4])) for r in ROWS if r[0] == "POST /swarm/init" and r[3] == "done"]
     body = {"ListenAddr": "0.0.0.0:2377", "AdvertiseAddr": lab.ip(1)}
     for name, value in done:
@@ -157,7 +157,7 @@ def test_a_first_specification_comes_back(lab):
 
 @pytest.fixture(scope="module")
 def world(lab):
-    """Objects that filters can tell apart. Return: what <words> in the table stand for."""
+    """Creates objects that the filters can distinguish. Returns the values of the table's <placeholders>."""
     if lab.api("GET", "/info")["Swarm"]["LocalNodeState"] == "inactive":
         lab.api("POST", "/swarm/init", {"ListenAddr": "0.0.0.0:2377", "AdvertiseAddr": lab.ip(1)})
     names = {"oldest": import_image(lab, "first:1")}
@@ -203,7 +203,7 @@ def filled(world, value):
 
 
 def ask(lab, path, **query):
-    """The answer, but for how long things have been up; an error's text when there is one."""
+    """Returns the response without the uptime of containers, or the text of the error."""
     try:
         answer = lab.api("GET", path + "?" + urllib.parse.urlencode(query))
     except ApiError as e:
@@ -218,7 +218,7 @@ PATHS = {"POST /nodes/{id}/update": "/nodes/<node>", "POST /swarm/update": "/swa
 
 
 def post_path(lab, world, endpoint):
-    """Where to post, and what to ask for afterwards; None: by the new id."""
+    """Returns the path to post to and the path to read the result from. None means: use the new ID."""
     path = endpoint.split(" ")[1]
     if endpoint not in PATHS:
         return path, None
@@ -228,12 +228,12 @@ def post_path(lab, world, endpoint):
 
 
 @pytest.mark.parametrize("endpoint,name,value", rows("body", "refused", but="POST /swarm/init"))
-def test_what_is_not_done_is_refused_by_name(lab, world, endpoint, name, value):
+def test_unsupported_field_is_rejected_by_name(lab, world, endpoint, name, value):
     check_refused(lab, endpoint, name, value, post_path(lab, world, endpoint)[0])
 
 
 @pytest.mark.parametrize("endpoint,name,value", rows("body", "done", but="POST /swarm/init"))
-def test_what_is_done_comes_back(lab, world, endpoint, name, value):
+def test_supported_field_round_trips(lab, world, endpoint, name, value):
     path, shown = post_path(lab, world, endpoint)
     body = filled(world, body_of(endpoint, name, value))
     if endpoint == "POST /services/create" and not name.startswith("Mode"):
@@ -244,7 +244,7 @@ def test_what_is_done_comes_back(lab, world, endpoint, name, value):
     try:
         want = filled(world, value)
 
-        def same():  # a network's addresses come a moment later
+        def same():  # a network's addresses are allocated asynchronously
             o = lab.api("GET", shown + "/json" * shown.startswith("/containers"))
             have = get({**o.get("Spec", o), **o.get("Config", {})}, name)
             return have == want or isinstance(want, dict) and want.items() <= (have or {}).items()
@@ -255,8 +255,8 @@ def test_what_is_done_comes_back(lab, world, endpoint, name, value):
 
 
 @pytest.mark.parametrize("endpoint,name,value", rows("body", "done", but="POST /swarm/init"))
-def test_a_value_of_the_wrong_type_is_refused_by_name(lab, world, endpoint, name, value):
-    """A text for a number, and the like: nobody gets the default instead of what he wrote."""
+def test_value_of_the_wrong_type_is_rejected_by_name(lab, world, endpoint, name, value):
+    """A string instead of a number, for example, must not silently become the default."""
     wrong = "7" if isinstance(value, (int, float, dict)) else 7
     with pytest.raises(ApiError) as e:
         lab.api("POST", post_path(lab, world, endpoint)[0], filled(world, body_of(endpoint, name, wrong)))
@@ -265,7 +265,7 @@ def test_a_value_of_the_wrong_type_is_refused_by_name(lab, world, endpoint, name
 
 
 @pytest.mark.parametrize("endpoint,name,value", rows("filter", "done"))
-def test_a_filter_finds_what_it_names_and_nothing_else(lab, world, endpoint, name, value):
+def test_filter_selects_only_matching_objects(lab, world, endpoint, name, value):
     path = endpoint.split(" ")[1]
     fits, other = (filled(world, value) + ["nosuch"])[:2]
     more = {"all": 1} if path == "/containers/json" else {}
@@ -284,7 +284,7 @@ def test_a_filter_finds_what_it_names_and_nothing_else(lab, world, endpoint, nam
 
 
 @pytest.mark.parametrize("endpoint,name,value", rows("query", "done"))
-def test_a_parameter_makes_a_difference(lab, world, endpoint, name, value):
+def test_query_parameter_changes_the_response(lab, world, endpoint, name, value):
     kind = endpoint.split("/")[1].removesuffix("s")
     path = endpoint.split(" ")[1].replace("{id}", world.get(kind, ""))
     usual = {"stdout": 1, "stderr": 1} if path.endswith("/logs") else {}
@@ -292,7 +292,7 @@ def test_a_parameter_makes_a_difference(lab, world, endpoint, name, value):
 
 
 @pytest.mark.parametrize("endpoint,name,value", rows("query", "refused"))
-def test_a_parameter_that_does_nothing_is_refused_by_name(lab, world, endpoint, name, value):
+def test_unsupported_query_parameter_is_rejected_by_name(lab, world, endpoint, name, value):
     method, path = endpoint.split(" ")
     with pytest.raises(ApiError) as e:
         lab.api(method, path.replace("{id}", world["container"]) + f"?{name}={value}")
@@ -309,13 +309,13 @@ def test_a_parameter_that_does_nothing_is_refused_by_name(lab, world, endpoint, 
     ("/networks/create", {"Name": "n", "Driver": "overlay", "IPAM": {"Config": [
         {"Subnet": "10.78.1.0/24"}, {"Subnet": "10.78.2.0/24"}]}}, "second subnet"),
 ])
-def test_values_that_do_nothing_are_refused(lab, world, path, body, said):
+def test_unsupported_values_are_rejected(lab, world, path, body, said):
     with pytest.raises(ApiError) as e:
         lab.api("POST", path, body)
     assert e.value.status in (400, 501) and said in str(e.value.message)
 
 
-def test_prune_spares_what_it_is_told_to(lab, world):
+def test_image_prune_honours_filters(lab, world):
     def prune(**filters):
         query = urllib.parse.quote(json.dumps({"dangling": ["false"], **filters}))
         gone = lab.api("POST", f"/images/prune?filters={query}")["ImagesDeleted"] or []

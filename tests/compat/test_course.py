@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What a Docker course has its readers type (fixtures/course.txt), typed on a node with the stock client."""
+"""Runs the commands of a Docker course (fixtures/course.txt) on a node with the Docker CLI and checks their output."""
 import os
 import re
 import shlex
@@ -23,16 +23,16 @@ HERE = os.path.dirname(os.path.abspath(__file__))
 SAME = ((r"\b([0-9a-z]{12}|[0-9a-z]{25}|[0-9a-f]{64})\b", "ID"), (r"\b\d+(\.\d+){3}\b", "ADDRESS"),
         (r"\[\d+/\w+/\d+ [\d:]+\]", "[TIME]"), (r"time=\S+", "time=N"), (r"\s+", " "))
 
-# The course's images from Docker Hub in small: what they say and do, of busybox.
+# Small busybox substitutes for the Docker Hub images that the course uses.
 FILES = {"hello": "#!/bin/sh\necho 'Hello from Docker!'"}
 IMAGES = {"hello-world": ('CMD ["/hello"]',), "ubuntu:16.04": ('CMD ["sh"]',), "willfarrell/ping": ('CMD ["sh"]',),
           "dockersamples/visualizer:stable": ("CMD /socat TCP-LISTEN:8080,fork UNIX:/var/run/docker.sock",)}
-# Python as the first process does not hear SIGTERM, and each stop would take ten seconds. A lab has no name server.
+# Python ignores SIGTERM as PID 1, so each stop would take ten seconds. A lab has no DNS server.
 PYTHON = ("STOPSIGNAL SIGINT", 'ENV RES_OPTIONS="timeout:1 attempts:1" PIP_DISABLE_PIP_VERSION_CHECK=1')
 
 
 def sections():
-    """Title -> [(mark, command, lines)]"""
+    """Maps each section title to [(mark, command, lines)]."""
     with open(HERE + "/fixtures/course.txt") as f:
         parts = re.split(r"^== (.*)\n", f.read(), flags=re.M)[1:]
     found = {}
@@ -48,14 +48,14 @@ SECTIONS = sections()
 
 @pytest.fixture(scope="module")
 def lab():
-    """Its images come from a file."""
+    """The images are loaded from an archive."""
     python = installed("python-base", lambda new: [HERE + "/python-base", new]) + "/root.tar"
     lab = make_lab("course", 1, join=False, images=("redis",))
     top = own_folder("course")
     lab.folder = top + "/iut"
     try:
         os.mkdir(lab.folder)
-        Registry(lab, top)  # ends with the lab
+        Registry(lab, top)  # stops with the lab
         lab.docker("import", *("--change=" + c for c in PYTHON), python, "python:2.7-slim")
         with open(lab.folder + "/app.conf", "w") as f:
             f.write("of the host machine\n")
@@ -74,7 +74,7 @@ def lab():
 
 
 class Terminal:
-    """One command, typed on the node."""
+    """Runs one command in a terminal on the node."""
 
     def __init__(self, lab, command):
         self.command = command
@@ -105,7 +105,7 @@ class Terminal:
         return self.process.poll() is not None
 
     def close(self, interrupt=False):
-        """Returns how it ended."""
+        """Returns the exit status."""
         if interrupt and not self.ended():
             self.process.stdin.write(b"\x03")
             self.process.stdin.flush()
@@ -118,7 +118,7 @@ class Terminal:
 
 
 def typed(lab, command, lines, fails=False):
-    """Return: "" when it ends as it should and has shown the lines, else all that it showed."""
+    """Returns "" if the command exits as expected and prints the lines, otherwise its whole output."""
     t = Terminal(lab, command)
     try:
         wait_for("the end of " + command, t.ended, 120)
@@ -145,7 +145,7 @@ def follow(lab, mark, command, lines, going_on):
 
 
 @pytest.mark.parametrize("title", SECTIONS)
-def test_the_course_comes_out_as_it_says(lab, title):
+def test_course_section_gives_the_documented_output(lab, title):
     """Each section needs the files and images of those before it."""
     going_on = []
     try:
@@ -157,4 +157,4 @@ def test_the_course_comes_out_as_it_says(lab, title):
         containers = [c["Id"] for c in lab.api("GET", "/containers/json?all=1")
                       if "com.docker.swarm.task.id" not in c["Labels"]]
         if containers:
-            lab.docker("rm", "-f", *containers, check=False)  # one with --rm may just be going
+            lab.docker("rm", "-f", *containers, check=False)  # a --rm container may be removed concurrently

@@ -89,7 +89,7 @@ def test_the_root_is_armoured_and_nodes_have_it(lab):
     assert lab.docker("node", "ls", "--format", "{{.TLSStatus}}").stdout.split() == ["Ready"] * 2
 
 
-def test_the_root_is_rotated(lab):
+def test_root_ca_is_rotated(lab):
     before = lab.docker("swarm", "ca").stdout
     lab.docker("swarm", "ca", "--rotate", timeout=120)
     wait_for("the new root", lambda: lab.docker("swarm", "ca").stdout != before)
@@ -268,7 +268,7 @@ def test_a_log_line_may_hold_a_zero_byte(lab):
     lab.docker("service", "rm", "zero")
 
 
-def test_log_options_choose_what_details_show(lab):
+def test_log_options_select_the_details(lab):
     lab.docker("service", "create", "--name", "tagged", "--log-driver", "json-file", "--log-opt", "compress=true",
                "--log-opt", "labels=tier", "--log-opt", "env=MODE", "--log-opt", "tag={{.Name}}",
                "--container-label", "tier=front", "--env", "MODE=a b", "busybox:1", "sh", "-c",

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""docker-py sends only what is to change; the rest must stay as it is."""
+"""docker-py sends only the fields that change in an update. The other fields must keep their values."""
 import os
 import sys
 
@@ -24,7 +24,7 @@ def client(lab):
     client.close()
 
 
-def test_a_drained_manager_stays_one(client):
+def test_draining_a_manager_keeps_its_role(client):
     node = client.nodes.list()[0]
     for change, want in (({"Availability": "drain"}, "drain"), ({"Role": "manager"}, "drain"),
                          ({"Availability": "active"}, "active")):
@@ -33,7 +33,7 @@ def test_a_drained_manager_stays_one(client):
         assert node.attrs["Spec"] == {"Labels": {}, "Role": "manager", "Availability": want}
 
 
-def test_one_setting_of_the_swarm_leaves_the_others(client):
+def test_partial_swarm_update_keeps_other_settings(client):
     client.swarm.reload()
     spec = client.swarm.attrs["Spec"]
     token = client.swarm.attrs["JoinTokens"]["Worker"]
@@ -46,7 +46,7 @@ def test_one_setting_of_the_swarm_leaves_the_others(client):
     assert client.swarm.attrs["Spec"] == spec and client.swarm.attrs["JoinTokens"]["Worker"] != token
 
 
-def test_events_are_read_one_by_one(client):
+def test_events_are_streamed_individually(client):
     listening = client.events(decode=True, filters={"type": "config"})
     made = client.configs.create(name="told", data=b"x")
     event = next(listening)

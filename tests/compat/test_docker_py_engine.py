@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What programs do every day with docker-py on one machine: containers, networks, volumes and events."""
+"""Common uses of docker-py on a single engine: containers, networks, volumes and events."""
 import io
 import os
 import sys
@@ -32,7 +32,7 @@ def client(lab):
     client.close()
 
 
-def test_a_program_runs_and_its_output_comes_back(client):
+def test_run_returns_the_output(client):
     assert client.containers.run(BUSYBOX, "echo hello", remove=True) == b"hello\n"
     assert client.containers.run(BUSYBOX, ["sh", "-c", "echo $A; pwd; id -u"], environment={"A": "b c"},
                                  working_dir="/tmp", user="7", remove=True) == b"b c\n/tmp\n7\n"
@@ -46,7 +46,7 @@ def test_a_program_runs_and_its_output_comes_back(client):
     assert client.containers.list(all=True) == []
 
 
-def test_the_life_of_a_container(client):
+def test_container_lifecycle(client):
     c = client.containers.run(BUSYBOX, ["sh", "-c", "trap 'exit 3' TERM; echo up; while :; do sleep 0.1; done"],
                               detach=True, name="one", labels={"a": "b"}, hostname="h1", mem_limit="64m",
                               restart_policy={"Name": "on-failure", "MaximumRetryCount": 1})
@@ -74,7 +74,7 @@ def test_the_life_of_a_container(client):
     assert client.containers.list(all=True) == []
 
 
-def test_inside_a_container(client):
+def test_exec_archive_and_diff(client):
     c = client.containers.run(BUSYBOX, "sleep 1000", detach=True)
     assert c.exec_run("hostname").output.decode().strip() == c.id[:12]
     code, (out, err) = c.exec_run(["sh", "-c", "echo o; echo e >&2; exit 6"], demux=True)
@@ -122,7 +122,7 @@ def test_ports_and_volumes_of_a_container(client, lab):
     assert client.volumes.list() == []
 
 
-def test_a_network_of_ones_own(client):
+def test_user_defined_network(client):
     network = client.networks.create("inner", driver="bridge", labels={"a": "b"}, ipam=docker.types.IPAMConfig(
         pool_configs=[docker.types.IPAMPool(subnet="10.66.0.0/24", gateway="10.66.0.1")]))
     try:
@@ -142,7 +142,7 @@ def test_a_network_of_ones_own(client):
         client.networks.get("inner")
 
 
-def test_networks_join_containers(client):
+def test_network_connect_and_disconnect(client):
     network = client.networks.create("inner", driver="bridge", labels={"a": "b"}, ipam=docker.types.IPAMConfig(
         pool_configs=[docker.types.IPAMPool(subnet="10.66.0.0/24", gateway="10.66.0.1")]))
     try:
@@ -165,7 +165,7 @@ def test_networks_join_containers(client):
         client.networks.get("inner")
 
 
-def test_events_tell_what_happened(client):
+def test_container_events_are_reported(client):
     began = int(time.time())
     seen = []
     events = client.events(decode=True, filters={"type": "container"})

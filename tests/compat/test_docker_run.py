@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The stock docker client runs containers of its own on a node that is in no swarm."""
+"""Standalone containers with the Docker CLI, on a node that is not in a swarm."""
 import json
 import os
 import re
@@ -49,13 +49,13 @@ def test_a_web_server_answers_on_its_published_port(lab):
     assert lab.docker("ps", "-aq", "-f", "name=web").stdout == ""
 
 
-def test_input_that_comes_before_the_process(lab):
-    """More than is kept for it: the client waits, and goes on when the process reads."""
+def test_stdin_sent_before_the_start_is_not_lost(lab):
+    """The input exceeds the buffer, so the client blocks until the process reads."""
     text = "".join(f"{i}\n" for i in range(200000))
     assert lab.docker("run", "-i", "--rm", "busybox:1", "wc", "-c", stdin=text).stdout.strip() == str(len(text))
 
 
-def test_life_from_create_to_rm(lab):
+def test_lifecycle_from_create_to_rm(lab):
     made = lab.docker("create", "--name", "one", "--init", "-e", "A=1", "busybox:1", "sh", "-c",
                       "trap 'exit 5' TERM; echo $A; while :; do sleep 0.1; done").stdout.strip()
     assert state(lab, "one") == "created" and lab.docker("ps", "-q").stdout == ""
@@ -78,7 +78,7 @@ def test_life_from_create_to_rm(lab):
     assert "No such container: two" in lab.docker("start", "two", check=False).stderr
 
 
-def test_names_and_errors_are_dockers(lab):
+def test_name_conflicts_and_start_errors_match_docker(lab):
     lab.docker("run", "-d", "--name", "c1", *FOREVER)
     for args, code, said in (
             (("run", "-d", "--name", "c1", *FOREVER), 125, 'The container name "/c1" is already in use by container'),
@@ -88,7 +88,7 @@ def test_names_and_errors_are_dockers(lab):
             (("run", "-d", "--network", "nosuch", *FOREVER), 125, "nosuch"),
             (("run", "-d", "--volumes-from", "c2", *FOREVER), 125, "No such container: c2"),
             (("run", "-d", "--volumes-from", "c1:x", *FOREVER), 125, "invalid mode: x"),
-            (("run", "-d", "nosuch:1"), 125, "registry-1.docker.io"),  # which no lab reaches
+            (("run", "-d", "nosuch:1"), 125, "registry-1.docker.io"),  # unreachable from a lab
             (("rm", "c1"), 1, "You cannot remove a running container")):
         r = lab.docker(*args, check=False)
         assert (r.returncode, said in r.stderr) == (code, True), f"{args}: {r.returncode} {r.stderr}"
@@ -97,7 +97,7 @@ def test_names_and_errors_are_dockers(lab):
     assert r.returncode == 1 and "is not running" in r.stderr
 
 
-def test_what_is_asked_for_is_there_inside(lab):
+def test_run_options_take_effect_inside_the_container(lab):
     lab.docker("run", "-d", "--name", "in", "--read-only", "--tmpfs", "/scratch:size=1m", "-v", "vol1:/data",
                "-v", "/etc:/hostetc:ro", "-w", "/data", "-u", "7:8", "-h", "h1", "--shm-size", "1m",
                "--cap-drop", "ALL",
@@ -113,7 +113,7 @@ def test_what_is_asked_for_is_there_inside(lab):
     assert o["Config"]["WorkingDir"] == "/data" and o["Config"]["Hostname"] == "h1"
 
 
-def test_volumes_of_another_one(lab):
+def test_volumes_from_another_container(lab):
     lab.docker("run", "--name", "data", "-v", "/anon", "-v", "vol2:/named", "-v", "/etc:/etc2:ro", "--tmpfs", "/mem",
                "busybox:1", "sh", "-c", "echo 1 > /anon/a; echo 2 > /named/b")
     out = lab.docker("run", "--rm", "--volumes-from", "data", "-v", "vol3:/named/in", "busybox:1", "sh", "-c",
@@ -126,7 +126,7 @@ def test_volumes_of_another_one(lab):
     lab.docker("volume", "rm", "vol2", "vol3")
 
 
-def test_errors_have_dockers_words(lab):
+def test_error_messages_match_docker(lab):
     lab.docker("run", "-d", "--name", "paused", *FOREVER)
     lab.docker("pause", "paused")
     for args, code, said in (
@@ -142,7 +142,7 @@ def test_errors_have_dockers_words(lab):
         assert (r.returncode, said in r.stderr) == (code, True), f"{args}: {r.returncode} {r.stderr}"
 
 
-def test_one_that_goes_by_itself(lab):
+def test_auto_remove_container_is_removed_after_exit(lab):
     r = lab.docker("run", "--rm", "busybox:1", "sh", "-c", "echo hi; exit 3", check=False)
     assert (r.returncode, r.stdout) == (3, "hi\n")
     c = lab.docker("run", "-d", "--rm", "busybox:1", "sh", "-c", "sleep 1; exit 3").stdout.strip()
@@ -158,14 +158,14 @@ def test_restart_policies(lab):
     count = ("inspect", "--format", "{{.RestartCount}}", "always")
     wait_for("again and again", lambda: int(lab.docker(*count).stdout) > 1)
     lab.docker("stop", "always")
-    time.sleep(1)  # nothing may happen
+    time.sleep(1)  # long enough for an unwanted restart
     assert state(lab, "always") == "exited"
     lab.docker("update", "--restart", "no", "always")
     lab.docker("start", "always")
     assert lab.docker("wait", "always").stdout == "0\n"
 
 
-def test_they_outlive_the_daemon(lab):
+def test_containers_survive_a_daemon_restart(lab):
     lab.docker("run", "-d", "--name", "kept", "-p", "8086:80", "web:1")
     lab.docker("run", "-d", "--name", "stopped", "--restart", "unless-stopped", *FOREVER)
     lab.docker("run", "-d", "--name", "back", "--restart", "always", "busybox:1", "sleep", "100000")
@@ -184,7 +184,7 @@ def test_they_outlive_the_daemon(lab):
     assert sorted(lab.docker("ps", "--format", "{{.Names}}").stdout.split()) == ["back", "new", "stopped"]
 
 
-def test_prune_takes_what_has_ended(lab):
+def test_prune_removes_stopped_containers(lab):
     lab.docker("run", "-d", "--name", "up", *FOREVER)
     lab.docker("create", "--name", "kept", "--label", "keep", *FOREVER)
     gone = lab.docker("create", "--name", "gone", *FOREVER).stdout.strip()

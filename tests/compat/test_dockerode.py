@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""dockerode, the library of Node.js, with its everyday calls (dockerode.js)."""
+"""Common calls of dockerode, the Docker library for Node.js (dockerode.js)."""
 import os
 import subprocess
 import sys
@@ -21,7 +21,7 @@ def lab():
 
 
 @pytest.mark.parametrize("part", ["containers", "streams", "networks", "volumes", "events"])
-def test_its_calls(lab, part):
+def test_dockerode_calls_succeed(lab, part):
     r = subprocess.run([node(), HERE + "/dockerode.js", lab.sock(1), part], text=True, capture_output=True, timeout=90,
                        env={"PATH": os.environ["PATH"], "NODE_PATH": node_clients()})
     assert (r.returncode, r.stdout) == (0, "done\n"), r.stderr

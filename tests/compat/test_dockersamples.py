@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The visualizer of dockersamples: its page reads three lists and stops at the first member that is missing."""
+"""dockersamples/visualizer reads the lists of nodes, tasks and services, and fails on the first missing field."""
 import json
 import os
 import re
@@ -24,7 +24,7 @@ def lab():
         lab.down()
 
 
-def test_its_page_shows_what_runs(lab):
+def test_visualizer_finds_the_running_tasks(lab):
     nodes, tasks, services = (json.load(stream(lab, path)) for path in ("/nodes", "/tasks", "/services"))
     for node in nodes:
         about = node["Description"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Dozzle's calls, and what it makes of the answers (amir20/dozzle, internal/docker): logs, use and a shell."""
+"""The API calls of Dozzle and its use of the responses (amir20/dozzle, internal/docker): logs, stats and exec."""
 import json
 import os
 import socket
@@ -30,20 +30,20 @@ def talker(lab):
     return found["Id"]
 
 
-def test_it_is_no_podman(lab):
+def test_daemon_is_not_detected_as_podman(lab):
     version, info = lab.api("GET", "/version"), lab.api("GET", "/info")
     told = json.dumps([version["Components"], version["Platform"], info["OperatingSystem"]]).lower()
     assert "podman" not in told
     assert info["ID"] and info["Name"] and info["NCPU"] > 0 and info["MemTotal"] > 0 and info["ServerVersion"]
 
 
-def test_times_of_a_container(lab, talker):
+def test_container_timestamps_are_valid(lab, talker):
     c = lab.api("GET", f"/containers/{talker}/json")
     assert 0 < moment(c["Created"]) <= moment(c["State"]["StartedAt"])
     assert moment(c["State"]["FinishedAt"]) < 0 and c["Config"]["Tty"] is False
 
 
-def test_logs_from_a_moment_on(lab, talker):
+def test_logs_since_a_timestamp(lab, talker):
     def read(since, *more):
         options = "&".join(("stdout=1", "stderr=1", "timestamps=1", f"since={since:.9f}", *more))
         r = stream(lab, f"/v1.44/containers/{talker}/logs?{options}")
@@ -57,13 +57,13 @@ def test_logs_from_a_moment_on(lab, talker):
     r.close()
     assert {kind: text for kind, (_, text) in seen.items()} == {1: "first\n", 2: "wrong\n"}
     last = max(at for at, _ in seen.values())
-    r, lines = read(last - 0.05, f"until={last + 1:.9f}")  # 50 ms before, as it asks after a break
+    r, lines = read(last - 0.05, f"until={last + 1:.9f}")  # Dozzle goes back 50 ms when it reconnects
     assert len(list(lines)) == 2
     r, lines = read(last + 0.001, f"until={last + 1:.9f}")
     assert not list(lines)
 
 
-def test_use_as_it_changes(lab, talker):
+def test_stats_are_streamed(lab, talker):
     r = stream(lab, f"/v1.44/containers/{talker}/stats?stream=1")
     try:
         samples = [json.loads(r.readline()) for _ in range(2)]
@@ -87,8 +87,8 @@ def test_events_of_all_containers(lab, talker):
     assert [a for a in seen if a in ("create", "start", "die", "destroy")] == ["create", "start", "die", "destroy"]
 
 
-def test_a_shell(lab, talker):
-    """With a terminal, and its size only after it runs."""
+def test_exec_shell_with_resize(lab, talker):
+    """Dozzle sets the terminal size only after the shell has started."""
     made = lab.api("POST", f"/containers/{talker}/exec", {
         "AttachStdin": True, "AttachStdout": True, "AttachStderr": True, "Tty": True, "Cmd": ["sh"]})["Id"]
     with socket.socket(socket.AF_UNIX) as s:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What an image says of its containers, and what a health check says of them."""
+"""Image configuration that applies to containers (volumes, labels, health checks), and mount options."""
 import hashlib
 import io
 import json
@@ -19,7 +19,7 @@ CONFIG = {"Cmd": ["sh"], "Volumes": {"/log": {}}, "Labels": {"who": "image", "an
 
 
 def archive(path, name, config, files):
-    """As of docker save. @files: contents, or a link's target after "->"; none: an image without layers."""
+    """Writes a "docker save" archive. files maps paths to content or to "->" and a link target; empty: no layers."""
     layer = io.BytesIO()
     with tarfile.open(fileobj=layer, mode="w") as t:
         for file, content in files.items():
@@ -69,7 +69,7 @@ def inspect(lab, service):
     return cid and lab.api("GET", f"/containers/{cid}/json")
 
 
-def test_a_failed_health_check_says_why(lab):
+def test_failed_health_check_is_shown_in_inspect(lab):
     lab.api("POST", "/services/create", {"Name": "sick", "TaskTemplate": {
         "RestartPolicy": {"Condition": "none"}, "ContainerSpec": {
             "Image": "says:1", "Command": ["sh", "-c", "trap '' TERM; while :; do sleep 1; done"],
@@ -84,7 +84,7 @@ def test_a_failed_health_check_says_why(lab):
     assert c["Config"]["Healthcheck"]["Test"][0] == "CMD-SHELL"
 
 
-def test_an_images_volumes_and_labels_are_its_containers(lab):
+def test_container_inherits_volumes_and_labels_from_the_image(lab):
     lab.create("well", "says:1", ("sh", "-c", "cat /log/of-image; touch /log/ok; sleep 100000"))
     lab.wait_running("well", 1)
     c = inspect(lab, "well")
@@ -95,7 +95,7 @@ def test_an_images_volumes_and_labels_are_its_containers(lab):
     assert lab.docker("service", "logs", "--raw", "well").stdout == "one\n"
 
 
-def test_a_volume_is_what_its_options_say(lab, tmp_path):
+def test_volume_driver_options_are_applied(lab, tmp_path):
     (tmp_path / "file").write_text("of the host")
     options = {"/a": {"type": "tmpfs", "device": "tmpfs", "o": "size=1m,noexec"},
                "/b": {"type": "none", "device": str(tmp_path), "o": "bind,ro"}}
@@ -114,8 +114,8 @@ def test_a_volume_is_what_its_options_say(lab, tmp_path):
     assert "tmpfs /a tmpfs rw,noexec,relatime,size=1024k" in lines and " /b " in lines and " ro," in lines
 
 
-def test_read_only_reaches_as_far_as_asked(lab, tmp_path):
-    """What is mounted below the source of a bind mount is read-only, too, unless that is not wanted."""
+def test_recursive_read_only_bind_options(lab, tmp_path):
+    """Submounts of a read-only bind mount are read-only too, unless ReadOnlyNonRecursive is set."""
     (tmp_path / "sub").mkdir()
     lab.run("exec", 1, "--", "mount", "-t", "tmpfs", "sub", tmp_path / "sub")
     try:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What people do inside a container with the stock docker client: exec, top, stats, attach."""
+"""Commands of the Docker CLI that access a container: exec, attach, top, stats, cp, diff and export."""
 import contextlib
 import fcntl
 import io
@@ -41,14 +41,14 @@ def shell(lab):
 
 
 def start(lab, name, command, **more):
-    """A service of one task. Return: its container's id."""
+    """Creates a service with one task and returns its container ID."""
     spec = {"Name": name, "TaskTemplate": {"ContainerSpec": {"Image": "busybox:1", "Command": command, **more}}}
     lab.api("POST", "/services/create", spec)
     return lab.wait_running(name, 1)[0]["Status"]["ContainerStatus"]["ContainerID"]
 
 
 class Terminal:
-    """A client at a terminal of 24 lines and 80 columns."""
+    """Runs a CLI in a terminal of 24 rows and 80 columns."""
 
     def __init__(self, lab, *args, program="docker"):
         self.pid, self.fd = pty.fork()
@@ -71,13 +71,13 @@ class Terminal:
             if select.select([self.fd], [], [], 0.2)[0]:
                 try:
                     self.seen += os.read(self.fd, 4096)
-                except OSError:  # the client has ended
+                except OSError:  # the client has exited
                     assert text in self.seen, self.seen
         before, self.seen = self.seen.split(text, 1)
         return before
 
     def end(self, seconds=15):
-        """Return: its exit status."""
+        """Waits for the client and returns its exit status."""
         end = time.monotonic() + seconds
         while time.monotonic() < end:
             pid, status = os.waitpid(self.pid, os.WNOHANG)
@@ -94,23 +94,23 @@ class Terminal:
         raise AssertionError(f"docker did not end: {self.seen!r}")
 
 
-def test_exec_tells_output_and_exit_code(lab, web):
+def test_exec_returns_output_and_exit_code(lab, web):
     r = lab.docker("exec", web, "sh", "-c", "echo in; echo err >&2; exit 5", check=False)
     assert (r.returncode, r.stdout, r.stderr) == (5, "in\n", "err\n")
     r = lab.docker("exec", web, "sh", "-c", "kill -9 $$", check=False)
     assert r.returncode == 137
 
 
-def test_exec_takes_input_to_its_end(lab, web):
-    """More than any buffer on the way holds."""
+def test_exec_reads_stdin_until_eof(lab, web):
+    """The input is larger than all buffers between the client and the process."""
     text = "0123456789abcde\n" * 200000
     assert lab.docker("exec", "-i", web, "cat", stdin=text).stdout == text
     assert lab.docker("exec", "-i", web, "wc", "-c", stdin=text).stdout.strip() == str(len(text))
     assert lab.docker("exec", web, "cat", stdin="not for it").stdout == ""
 
 
-def test_exec_output_waits_for_a_slow_client(lab, web):
-    """It stands still with his output full, and has ended when the last of it is taken."""
+def test_exec_output_is_complete_for_a_slow_client(lab, web):
+    """The process blocks while the client's pipe is full, and exits before the client has read the last bytes."""
     env = dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1))
     p = subprocess.Popen(["docker", "exec", web, "sh", "-c", "yes 0123456789abcde | head -c 8000000"],
                          env=env, stdout=subprocess.PIPE, bufsize=0)
@@ -129,7 +129,7 @@ def test_exec_output_waits_for_a_slow_client(lab, web):
 
 
 def test_wait_for_a_task(lab):
-    """A service's container, as any other."""
+    """"docker wait" also works on the container of a task."""
     task = start(lab, "ends", ["sh", "-c", "while [ ! -e /end ]; do sleep 0.05; done; exit 4"])
     p = subprocess.Popen(["docker", "wait", task], env=dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1)),
                          stdout=subprocess.PIPE, text=True)
@@ -139,7 +139,7 @@ def test_wait_for_a_task(lab):
     lab.docker("service", "rm", "ends")
 
 
-def test_exec_has_the_environment_that_was_asked_for(lab, web):
+def test_exec_applies_env_user_workdir_and_privileged(lab, web):
     out = lab.docker("exec", "-e", "X=1", "-u", "33:34", "-w", "/tmp", web, "sh", "-c", "env; pwd; id -u; id -g").stdout
     lines = out.splitlines()
     assert {"A=1", "X=1", "HOSTNAME=h1"} <= set(lines) and lines[-3:] == ["/tmp", "33", "34"]
@@ -152,7 +152,7 @@ def test_exec_has_the_environment_that_was_asked_for(lab, web):
     ("nosuch", 127, 'exec: "nosuch": executable file not found in $PATH'),
     ("/etc/passwd", 126, 'exec: "/etc/passwd": permission denied'),
 ])
-def test_exec_says_why_it_can_not_run(lab, web, command, status, text):
+def test_exec_reports_why_the_command_cannot_start(lab, web, command, status, text):
     r = lab.docker("exec", web, command, check=False)
     assert r.returncode == status
     assert r.stdout == f"OCI runtime exec failed: exec failed: unable to start container process: {text}: unknown\n"
@@ -202,7 +202,7 @@ def size_of(t):
     return t.read_until(b"end\r\n").decode()
 
 
-def test_a_terminal_is_left_by_its_keys(lab, web):
+def test_detach_keys_leave_the_exec_running(lab, web):
     t = Terminal(lab, "exec", "-it", "--detach-keys", "ctrl-x,x", web, "sh", "-c", "echo he''re; exec sleep 4321")
     t.read_until(b"here")
     t.type(b"\x18x")
@@ -212,7 +212,7 @@ def test_a_terminal_is_left_by_its_keys(lab, web):
     assert any(lab.api("GET", f"/exec/{i}/json")["ProcessConfig"]["tty"] for i in ids)
 
 
-def test_top_is_that_of_the_host(lab, web):
+def test_top_shows_host_pids(lab, web):
     lines = lab.docker("top", web).stdout.splitlines()
     assert lines[0].split() == ["UID", "PID", "PPID", "C", "STIME", "TTY", "TIME", "CMD"]
     assert any(x.split()[0] == "root" and x.endswith("sleep 100000") for x in lines[1:])
@@ -224,12 +224,12 @@ def test_top_is_that_of_the_host(lab, web):
     assert r.returncode != 0 and 'option "Z"' in r.stderr
 
 
-def test_stats_are_told_once(lab, web):
+def test_stats_without_streaming(lab, web):
     out = lab.docker("stats", "--no-stream", "--format", "{{.ID}} {{.MemUsage}} {{.PIDs}}", web).stdout.split()
     assert out[0] == web[:12] and out[1] != "0B" and int(out[-1]) >= 1
 
 
-def test_attach_reads_on_and_types(lab):
+def test_attach_streams_stdin_and_stdout(lab):
     echo = start(lab, "echo", ["sh", "-c", "echo first; while read x; do echo got $x; done; echo ended; sleep 1000"],
                  OpenStdin=True)
     r = lab.api("POST", f"/containers/{echo}/attach?logs=1&stdout=1")
@@ -254,7 +254,7 @@ def test_attach_at_a_terminal(lab, shell):
     assert b"24 80" in t.read_until(b"end\r\n")
     t.type(b"\x10\x11")
     t.end()
-    lab.docker("exec", shell, "true")  # it lives on
+    lab.docker("exec", shell, "true")  # the container is still running
 
 
 def test_files_are_copied_both_ways(lab, web, tmp_path):
@@ -263,7 +263,7 @@ def test_files_are_copied_both_ways(lab, web, tmp_path):
     (site / "a").write_text("A")
     (site / "sub/b").write_text("B" * 3000000)
     (site / "link").symlink_to("/etc/passwd")
-    lab.docker("cp", str(site), f"{web}:/srv")  # there is no /srv: that is its name now
+    lab.docker("cp", str(site), f"{web}:/srv")  # /srv does not exist, so the copy gets that name
     assert lab.docker("exec", web, "sh", "-c", "cat /srv/a; wc -c < /srv/sub/b; readlink /srv/link").stdout == \
         "A3000000\n/etc/passwd\n"
     lab.docker("cp", str(site / "a"), f"{web}:/srv/sub")
@@ -280,8 +280,8 @@ def test_files_are_copied_both_ways(lab, web, tmp_path):
         assert r.returncode != 0 and "Could not find the file /nosuch in container " + web in r.stderr
 
 
-def test_a_link_leads_to_nothing_of_the_node(lab, web, tmp_path):
-    """What a container puts in the way is looked up in the container."""
+def test_cp_does_not_follow_symlinks_to_the_host(lab, web, tmp_path):
+    """Symlinks that a container creates are resolved inside the container."""
     secret = tmp_path / "of-the-node"
     secret.write_text("node's")
     lab.docker("exec", web, "sh", "-c", f"mkdir -p /trap; ln -sfn {tmp_path} /trap/dir; ln -sf {secret} /trap/file")
@@ -293,14 +293,14 @@ def test_a_link_leads_to_nothing_of_the_node(lab, web, tmp_path):
     assert not (tmp_path / "out").exists() and sorted(os.listdir(tmp_path)) == ["new", "of-the-node"]
 
 
-def test_read_only_containers_take_no_files(lab, tmp_path):
+def test_cp_into_a_read_only_container_is_rejected(lab, tmp_path):
     ro = start(lab, "readonly", ["sleep", "100000"], ReadOnly=True)
     (tmp_path / "x").write_text("x")
     r = lab.docker("cp", str(tmp_path / "x"), f"{ro}:/tmp", check=False)
     assert r.returncode != 0 and "container rootfs is marked read-only" in r.stderr
 
 
-def test_changes_and_export(lab, web, tmp_path):
+def test_diff_and_export(lab, web, tmp_path):
     lab.docker("exec", web, "sh", "-c", "echo x > /etc/new; rm /bin/wget; ls / > /dev/null")
     lines = lab.docker("diff", web).stdout.splitlines()
     assert {"C /etc", "A /etc/new", "C /bin", "D /bin/wget"} <= set(lines)
@@ -312,8 +312,8 @@ def test_changes_and_export(lab, web, tmp_path):
     assert "proc/" in names and not [x for x in names if x.startswith("proc/") and x != "proc/"]
 
 
-def test_files_of_a_container_that_has_ended(lab, tmp_path):
-    """Its own, and those of its volume."""
+def test_cp_works_on_a_stopped_container(lab, tmp_path):
+    """Covers its root file system and its volume."""
     spec = {"Name": "ended", "TaskTemplate": {
         "ContainerSpec": {"Image": "busybox:1", "Command": ["sh", "-c", "echo v > /data/v; echo e > /etc/own"],
                           "Mounts": [{"Type": "volume", "Source": "kept", "Target": "/data"}]},
@@ -337,7 +337,7 @@ def test_files_of_a_container_that_has_ended(lab, tmp_path):
     assert lab.docker("exec", other, "ls", "/d").stdout == "new\nv\n"
 
 
-def test_copies_belong_to_whom_they_should(lab, tmp_path):
+def test_cp_sets_the_right_owner(lab, tmp_path):
     user = start(lab, "user", ["sleep", "100000"], User="33:34")
     (tmp_path / "x").write_text("x")
     os.chown(tmp_path / "x", 12, 13)
@@ -346,10 +346,10 @@ def test_copies_belong_to_whom_they_should(lab, tmp_path):
     assert lab.docker("exec", user, "stat", "-c", "%u:%g", "/tmp/plain", "/tmp/archive").stdout == "12:13\n33:34\n"
 
 
-def test_two_copy_at_once_in_a_container_that_rests(lab, tmp_path):
+def test_concurrent_cp_on_a_stopped_container(lab, tmp_path):
     tar = io.BytesIO()
     with tarfile.open(fileobj=tar, mode="w") as t:
-        for name, size in (("first", 300_000), ("bin/second", 1)):  # /bin has to come up from the image
+        for name, size in (("first", 300_000), ("bin/second", 1)):  # /bin needs an overlayfs copy-up
             entry = tarfile.TarInfo(name)
             entry.size = size
             t.addfile(entry, io.BytesIO(b"x" * size))
@@ -367,7 +367,7 @@ def test_two_copy_at_once_in_a_container_that_rests(lab, tmp_path):
     assert (tmp_path / "second").read_text() == "x"
 
 
-def test_what_clients_do_is_told(lab, web):
+def test_exec_and_top_emit_events(lab, web):
     begin = time.time()
     lab.docker("exec", web, "sh", "-c", "exit 3", check=False)
     lab.docker("top", web)
@@ -377,7 +377,7 @@ def test_what_clients_do_is_told(lab, web):
                    "top <no value>"]
 
 
-def test_our_own_client_does_the_same(lab, web, shell):
+def test_swarm_cli_behaves_like_docker(lab, web, shell):
     def swarm(*args, stdin=None):
         r = subprocess.run([SWARM, "--host", "unix://" + lab.sock(1), *args], input=stdin, timeout=60, text=True,
                            capture_output=True)
@@ -398,4 +398,4 @@ def test_our_own_client_does_the_same(lab, web, shell):
     t = Terminal(lab, "attach", shell, program=SWARM)
     assert "24 80" in size_of(t)
     t.type(b"\x10\x11")
-    assert t.end() == 1  # "read escape sequence", as docker
+    assert t.end() == 1  # "read escape sequence", like docker

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""How Jenkins' docker plugin starts an agent: it copies its program into a container and runs it by a request that it
-writes by hand, with lines that end in LF alone and one LF more after the body."""
+"""Jenkins' Docker plugin starts an agent by copying it into a container and running it with a hand-written HTTP
+request. That request has bare LF line endings and an extra LF after the body."""
 import io
 import json
 import os
@@ -34,7 +34,7 @@ def copy_in(lab, container, name, text):
     c.close()
 
 
-def test_an_agent_talks_over_its_exec(lab):
+def test_agent_communicates_over_exec(lab):
     made = lab.api("POST", "/containers/create", {"Image": "busybox:1", "Cmd": ["sleep", "100000"]})["Id"]
     lab.api("POST", f"/containers/{made}/start")
     copy_in(lab, made, "agent", b"#!/bin/sh\nread line; echo \"got $line\"\n")

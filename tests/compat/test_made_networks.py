@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Networks that people make on one node, with the stock docker client."""
+"""User-defined networks with the Docker CLI."""
 import json
 import os
 import re
@@ -47,7 +47,7 @@ def address(lab, container, network):
 
 
 def asks(lab, container, name):
-    """What the resolver says in a container: an address, or nothing."""
+    """Resolves a name in a container. Returns the address or None."""
     r = lab.docker("exec", container, "nslookup", name, "127.0.0.11", check=False)
     found = re.findall(r"^Address(?: 1)?: ([\d.]+)(?: |$)", r.stdout.split("\n\n", 1)[-1], re.M)
     return found[0] if found else None
@@ -58,7 +58,7 @@ def reaches(lab, container, target):
     return r.returncode == 0
 
 
-def test_containers_of_one_network_find_each_other_by_name(lab):
+def test_containers_on_a_network_resolve_each_other_by_name(lab):
     net = lab.docker("network", "create", "n1").stdout.strip()
     assert re.fullmatch(r"[0-9a-f]{64}", net)
     lab.docker("network", "create", "-d", "bridge", "n2")
@@ -92,7 +92,7 @@ def test_a_container_can_be_on_several_networks(lab):
     assert asks(lab, "other", "both") == address(lab, "both", "right")
 
 
-def test_networks_and_their_containers_outlive_swarmd(lab):
+def test_networks_and_containers_survive_a_swarmd_restart(lab):
     lab.docker("network", "create", "--label", "a=b", "kept")
     start(lab, "web", "--network", "kept", "-p", "8081:80", image=("web:1",))
     start(lab, "one", "--network", "kept")
@@ -110,7 +110,7 @@ def test_networks_and_their_containers_outlive_swarmd(lab):
     assert reaches(lab, "new", "web") and asks(lab, "one", "new") == address(lab, "new", "kept") != ip
 
 
-def test_a_living_container_joins_and_leaves(lab):
+def test_running_container_connects_and_disconnects(lab):
     lab.docker("network", "create", "front")
     lab.docker("network", "create", "--subnet", "10.91.0.0/24", "--gateway", "10.91.0.5", "back")
     start(lab, "web", "--network", "back", image=("web:1",))
@@ -135,7 +135,7 @@ def test_a_living_container_joins_and_leaves(lab):
     assert lab.docker("exec", "one", "ls", "/sys/class/net").stdout.split() == ["lo"]
 
 
-def test_a_resting_container_keeps_what_it_was_told(lab):
+def test_stopped_container_keeps_network_changes(lab):
     lab.docker("network", "create", "n1")
     lab.docker("network", "create", "n2")
     lab.docker("create", "--name", "one", "--network", "n1", *FOREVER)
@@ -152,7 +152,7 @@ def test_a_resting_container_keeps_what_it_was_told(lab):
     assert wait_for("the alias", lambda: asks(lab, "other", "al")) == address(lab, "two", "n1")
 
 
-def test_on_the_nodes_own_bridge_links_have_names(lab):
+def test_links_on_the_default_bridge_add_hosts_entries(lab):
     start(lab, "db", image=("web:1",))
     start(lab, "app", "--link", "db:database", "--mac-address", "02:42:ac:11:00:99")
     ip = address(lab, "db", "bridge")
@@ -166,7 +166,7 @@ def test_on_the_nodes_own_bridge_links_have_names(lab):
     assert "Cannot link to a non running container: /db AS" in r.stderr
 
 
-def test_links_tell_variables_as_they_are_at_the_start(lab):
+def test_link_variables_are_computed_at_start(lab):
     lab.docker("create", "--name", "db", "--expose", "53/udp", "--expose", "5432", "-e", "USER=ann", *FOREVER)
     lab.docker("create", "--name", "app", "--link", "db:my-db", "busybox:1", "env")
     lab.docker("start", "db")
@@ -175,7 +175,7 @@ def test_links_tell_variables_as_they_are_at_the_start(lab):
             "MY_DB_ENV_USER=ann"} <= set(lab.docker("start", "-a", "app").stdout.split())
 
 
-def test_the_resolver_comes_with_a_network_that_has_names(lab):
+def test_embedded_dns_is_enabled_on_connecting_a_user_defined_network(lab):
     lab.docker("network", "create", "--internal", "--subnet", "10.93.0.0/24", "named")
     start(lab, "one", "--dns", "192.168.150.53")
     assert "nameserver 192.168.150.53" in lab.docker("exec", "one", "cat", "/etc/resolv.conf").stdout
@@ -184,7 +184,7 @@ def test_the_resolver_comes_with_a_network_that_has_names(lab):
     assert lab.api("GET", "/containers/one/json")["NetworkSettings"]["Networks"]["named"]["Gateway"] == "10.93.0.1"
 
 
-def test_what_options_say_counts(lab):
+def test_network_options_take_effect(lab):
     lab.docker("network", "create", "--internal", "inner")
     options = ("bridge.name=lan7", "driver.mtu=1300", "bridge.enable_icc=false", "bridge.host_binding_ipv4=127.0.0.1")
     lab.docker("network", "create", *(a for o in options for a in ("-o", "com.docker.network." + o)),
@@ -243,7 +243,7 @@ def test_events_filters_and_prune(lab):
 
 
 @pytest.mark.parametrize("driver", ("macvlan", "ipvlan"))
-def test_a_wire_of_the_node_where_the_kernel_has_it(lab, driver):
+def test_macvlan_and_ipvlan_work_if_the_kernel_supports_them(lab, driver):
     r = lab.docker("network", "create", "-d", driver, "--subnet", "10.93.0.0/24", "-o", "parent=eth0", "wire",
                    check=False)
     if r.returncode != 0:
@@ -258,21 +258,21 @@ def test_a_wire_of_the_node_where_the_kernel_has_it(lab, driver):
     assert "parent interface was not found on the host: nosuch" in r.stderr
 
 
-def test_what_a_crash_left_is_removed(lab):
+def test_leftovers_of_a_crash_are_removed(lab):
     lab.docker("network", "create", "--subnet", "10.94.0.0/24", "n1")
     start(lab, "one", "--network", "n1")
     node = f"/var/lib/swarm-lab/{lab.name}/1"
     links = lab.run("exec", 1, "--", "nsenter", f"--net={node}/netns/overlay", "ls", "/sys/class/net").split()
     lab.run("kill", 1, "swarmd")
     for name in os.listdir(f"{node}/net"):
-        os.unlink(f"{node}/net/{name}")  # as if it had never been written
+        os.unlink(f"{node}/net/{name}")  # as if the crash came before it was written
     lab.run("kill", 1, "swarm-shim")
     lab.run("start", 1)
     wait_for("the leg to go", lambda: "10.94.0.1" not in lab.run("exec", 1, "--", "ip", "addr"))
     assert links and "n1" not in lab.docker("network", "ls").stdout
 
 
-def test_containers_of_two_nodes_meet_on_an_overlay(swarm):
+def test_containers_on_two_nodes_share_an_attachable_overlay(swarm):
     lab = swarm
     lab.docker("network", "create", "-d", "overlay", "--attachable", "wide")
     lab.docker("network", "create", "-d", "overlay", "closed")
@@ -304,7 +304,7 @@ def test_containers_of_two_nodes_meet_on_an_overlay(swarm):
 
 
 @pytest.mark.parametrize("name, options", (("open", ()), ("walled", ("--internal",))))
-def test_a_container_on_an_overlay_has_a_way_out_unless_that_is_internal(swarm, name, options):
+def test_overlay_has_a_default_route_unless_it_is_internal(swarm, name, options):
     swarm.docker("network", "create", "-d", "overlay", "--attachable", *options, name)
     routes = swarm.docker("run", "--rm", "--network", name, "busybox:1", "ip", "route").stdout
     assert ("default via" in routes) == (name == "open"), routes

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Portainer's agent as a global service: how it finds itself and the others (portainer/agent, docker/docker.go).
-And what its server asks through them (portainer/portainer)."""
+"""How Portainer's agent, run as a global service, finds itself and its peers (portainer/agent, docker/docker.go),
+and the requests that the server sends through the agents (portainer/portainer)."""
 import json
 import os
 import sys
@@ -18,7 +18,7 @@ def lab():
     lab = make_lab("portainer", 2)
     try:
         lab.docker("network", "create", "-d", "overlay", "agents")
-        # Its own stack file says so; the socket is where each node has it here.
+        # As in Portainer's stack file, except that the socket has another path on each lab node.
         lab.docker("service", "create", "-d", "--name", "agent", "--network", "agents", "--mode", "global", "--mount",
                    "type=bind,src=/,dst=/host", "--publish", "mode=host,target=9001,published=9001", "busybox:1",
                    "sleep", "100000")
@@ -38,7 +38,7 @@ def test_each_agent_finds_itself(lab):
         pid = lab.container_pid(task, node)
         hostname = lab.inside(pid, "hostname").stdout.strip()
         assert lab.inside(pid, "test", "-S", "/host" + lab.sock(node)).returncode == 0
-        # By nothing but its host name, which is the short id
+        # The agent knows only its host name, which is the short container ID.
         me = lab.api("GET", f"/containers/{hostname}/json", node=node)
         assert me["Config"]["Labels"]["com.docker.swarm.service.name"] == "agent"
         for on in me["NetworkSettings"]["Networks"].values():
@@ -53,8 +53,8 @@ def test_each_agent_finds_itself(lab):
     assert lab.api("GET", f"/nodes/{lab.api('GET', '/info')['Swarm']['NodeID']}")["ManagerStatus"]["Leader"] is True
 
 
-def test_the_servers_snapshot(lab):
-    """api/docker/snapshot.go, over the lists that the agents merge. It reads health from the words of Status."""
+def test_server_snapshot(lab):
+    """api/docker/snapshot.go, using the lists that the agents merge. It parses health from the Status text."""
     lab.docker("run", "-d", "--health-cmd", "true", "--health-interval", "200ms", "-v", "data:/data", "busybox:1",
                "sleep", "1000", node=2)
     lab.docker("run", "busybox:1", "true")
@@ -70,7 +70,7 @@ def test_the_servers_snapshot(lab):
     assert len({n["Id"] for n in merged("/networks") if n["Name"] == "agents"}) == 1
     assert [[v["Name"] for v in lab.api("GET", "/volumes", node=n)["Volumes"]] for n in (1, 2)] == [[], ["data"]]
     assert lab.api("GET", "/secrets") == lab.api("GET", "/configs") == []
-    assert lab.api("GET", "/swarm")["ID"] == info["Swarm"]["Cluster"]["ID"]  # its stacks are filed under that
+    assert lab.api("GET", "/swarm")["ID"] == info["Swarm"]["Cluster"]["ID"]  # Portainer files its stacks under this ID
 
 
 def test_the_server_deploys_and_edits_a_stack(lab):
@@ -86,8 +86,8 @@ def test_the_server_deploys_and_edits_a_stack(lab):
     wait_for("a new task", lambda: [t for t in lab.running("s_a") if t["ID"] != before["ID"]])
 
 
-def test_the_servers_console_in_a_container_that_it_has_duplicated(lab):
-    """For that it sends back what it has inspected, whole."""
+def test_server_duplicates_a_container_and_opens_a_console(lab):
+    """To duplicate a container, Portainer sends the whole inspected configuration back."""
     lab.docker("run", "-d", "--name", "first", "-e", "WORD=same", "busybox:1", "sleep", "1000")
     was = lab.api("GET", "/containers/first/json")
     lab.api("POST", "/containers/create?name=second", {
@@ -100,7 +100,7 @@ def test_the_servers_console_in_a_container_that_it_has_duplicated(lab):
     c.request("POST", f"/exec/{shell}/start", json.dumps({"Tty": True, "Detach": False}),
               {"Content-Type": "application/json", "Connection": "Upgrade", "Upgrade": "tcp"})
     with c.sock as s, c.getresponse() as r:
-        assert r.status == 101 and r.fp.read(1)  # its prompt
+        assert r.status == 101 and r.fp.read(1)  # the shell's prompt
         lab.api("POST", f"/exec/{shell}/resize?h=30&w=111", {})
         s.sendall(b"until stty size | grep -q 111; do :; done; echo $WORD $(stty size); exit\n")
         assert b"same 30 111\r\n" in r.fp.read()

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Prometheus finds services, tasks, nodes and containers."""
+"""Prometheus service discovery finds services, tasks, nodes and containers."""
 import os
 import sys
 
@@ -32,7 +32,7 @@ def lab():
 
 @pytest.fixture(scope="module")
 def targets(lab, tmp_path_factory):
-    """By role, what it knows of each: found by the program itself."""
+    """Runs Prometheus and returns the labels of the discovered targets, grouped by role."""
     folder = tmp_path_factory.mktemp("prometheus")
     host = f"host: 'unix://{lab.sock(1)}', refresh_interval: 1s"
     jobs = [f"  - {{job_name: {role}, dockerswarm_sd_configs: [{{{host}, role: {role}}}]}}\n" for role in ROLES]

@@ -154,7 +154,7 @@ def test_a_node_takes_the_whole_specification(lab):
                                      "Addr": f"{lab.ip(1)}:2377"}
 
 
-def test_another_template_driver_is_refused_by_name(lab):
+def test_unknown_template_driver_is_rejected_by_name(lab):
     with pytest.raises(ApiError) as e:
         lab.api("POST", "/configs/create", {"Name": "page2", "Labels": {}, "Data": "PHA+",
                                             "Templating": {"Name": "jinja"}})

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the stock client asked dockerd for, asked here: each answer has the same status, shape and words."""
+"""Replays requests that the Docker CLI sent to dockerd. Each response must have the same status, structure and text."""
 import os
 import re
 import sys
@@ -69,6 +69,6 @@ def play(lab, steps):
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_the_answer_is_dockers(lab, case):
+def test_responses_match_dockerd(lab, case):
     found = play_up_to(lab, CASES, case, play)
     assert not found, "\n".join(found)

@@ -1,9 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Recordings of docker node, service and stack, of docker-compose, docker-py and bare requests, on two nodes.
+"""Replays recordings of docker node, service and stack, docker-compose, docker-py and raw requests on two nodes.
 
-Steps are as replay.py says, and more: "{services/web}" is the id of that here, "{tasks/web}" that of a task of it and
-"{distribution/IMAGE}" a digest; "{current}" is the version of what is updated. "prefix" stands for /v1.41, "type" is
-that of the body, "headers" are the answer's. What only reads is asked again until the swarm has got that far."""
+The steps are described in replay.py. In addition, "{services/web}" stands for the ID of that service,
+"{tasks/web}" for the ID of one of its tasks, "{distribution/IMAGE}" for a digest, and "{current}" for the version
+of the object being updated. "prefix" replaces /v1.41, "type" is the body's content type, and "headers" lists
+required response headers. GET requests are retried until the swarm has converged."""
 import json
 import os
 import re
@@ -21,7 +22,7 @@ from replay import IMAGES, Call, arrange, cases, differences, is_known, joined, 
 
 BUT, CASES = cases("replay-swarm.jsonl")
 BUT.update(cases("replay.jsonl")[0])
-# Neither httpd nor sleep hears SIGTERM as the first process.
+# httpd and sleep ignore SIGTERM as PID 1.
 MORE = ("STOPSIGNAL SIGKILL", "ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin")
 PATIENCE = 90
 
@@ -35,7 +36,7 @@ def lab(tmp_path_factory):
         images = {name: (*changes, *MORE) for name, changes in IMAGES.items()}
         images["web:2"] = (*images["web:1"], "ENV VERSION=2")
         make_images(lab, {"www/index.html": "a page\n"}, images)
-        Registry(lab, str(tmp_path_factory.mktemp("registry")))  # ends with the lab
+        Registry(lab, str(tmp_path_factory.mktemp("registry")))  # stops with the lab
         for name in images:
             lab.docker("tag", name, "127.0.0.1:5000/" + name)
             lab.docker("push", "127.0.0.1:5000/" + name)
@@ -47,7 +48,7 @@ def lab(tmp_path_factory):
 def id_of(lab, kind, name):
     if kind == "tasks":
         return wait_for("a task", lambda: lab.tasks(name))[0]["ID"]
-    if kind == "containers":  # the name of a task's goes on with its id
+    if kind == "containers":  # the name of a task's container ends with the task ID
         return wait_for(name, lambda: lab.api("GET", '/containers/json?all=1&filters={"name":["%s"]}' % name))[0]["Id"]
     if kind == "distribution":
         return lab.api("GET", f"/distribution/{name}/json")["Descriptor"]["digest"]
@@ -64,14 +65,14 @@ def filled(lab, step):
 
 
 def unexplained(want, have, but):
-    """Each object of dockerd's list is held against the one of ours that is most like it."""
+    """Compares each object in dockerd's list with its closest match in ours."""
     if isinstance(want, list) and isinstance(have, list) and have:
         return [d for w in want for d in min((unexplained(w, h, but) for h in have), key=len)] if want else [str(have)]
     return [d for d in differences(want, have) if not is_known(d, but)]
 
 
 def ask(lab, step):
-    """Return: what is wrong with the answer."""
+    """Returns the differences from the recorded response."""
     but = {**BUT, **step.get("but", {})}
     call = Call(lab, filled(lab, step))
     have = call.read()
@@ -97,6 +98,6 @@ def play(lab, steps):
 
 
 @pytest.mark.parametrize("case", CASES)
-def test_the_answer_is_dockers(lab, case):
+def test_responses_match_dockerd(lab, case):
     found = play_up_to(lab, CASES, case, play)
     assert not found, "\n".join(found)

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What docker run can be asked for beside the program: ports, other containers' namespaces and volumes, limits.
-Each does what it says, or is refused in Docker's words."""
+"""Options of "docker run": ports, namespaces and volumes of other containers, limits and devices. Each one either
+takes effect or is rejected with Docker's error message."""
 import json
 import os
 import re
@@ -47,7 +47,7 @@ def out(lab, *args):
 
 # ---- ports ----
 
-def test_a_port_that_is_taken_is_refused_before_anything_is_done(lab):
+def test_allocated_port_is_rejected_before_the_start(lab):
     lab.docker("run", "-d", "--name", "first", "-p", "8080:80", *WEB)
     said = refused(lab, "Bind for 0.0.0.0:8080 failed: port is already allocated",
                    "run", "-d", "--name", "second", "-p", "8080:81", *FOREVER)
@@ -59,7 +59,7 @@ def test_a_port_that_is_taken_is_refused_before_anything_is_done(lab):
     lab.docker("start", "second")
 
 
-def test_a_port_of_a_program_of_the_node_is_taken_too(lab):
+def test_port_used_by_a_host_process_is_rejected(lab):
     lab.run("exec", 1, "--", "sh", "-c",
             "busybox nc -ll -p 8066 -e true </dev/null >/dev/null 2>&1 & echo $! >/tmp/nc.pid")
     try:
@@ -69,7 +69,7 @@ def test_a_port_of_a_program_of_the_node_is_taken_too(lab):
         lab.run("exec", 1, "--", "sh", "-c", "kill $(cat /tmp/nc.pid); rm /tmp/nc.pid")
 
 
-def test_published_ports_look_as_dockers(lab):
+def test_published_ports_are_shown_as_in_docker(lab):
     lab.docker("run", "-d", "--name", "one", "-p", "8000-8002:80", *WEB)
     lab.docker("run", "-d", "--name", "two", "-p", "8000-8002:80", "-p", "127.0.0.1:8099:99",
                "-p", "8010-8011:8010-8011", "-p", "[::1]:8077:80", "-p", "53/udp", *FOREVER)
@@ -88,7 +88,7 @@ def test_published_ports_look_as_dockers(lab):
     assert set(inspect(lab, "three", ".NetworkSettings.Ports")) == {"70/tcp", "71/udp"}
 
 
-def test_a_server_is_reached_by_either_family(lab):
+def test_published_port_works_over_ipv4_and_ipv6(lab):
     lab.docker("run", "-d", "--name", "web", "-p", "8080:80", "-p", "[::1]:8081:80", *WEB)
 
     def get(url):
@@ -106,8 +106,8 @@ def test_a_server_is_reached_by_either_family(lab):
     assert "8080" not in lab.run("exec", 1, "--", "ss", "-ltn")
 
 
-def test_datagrams_go_both_ways_on_ipv6(lab):
-    """The node's python in the container: busybox has no server for them."""
+def test_udp_port_works_over_ipv6(lab):
+    """Runs the host's Python in the container, because busybox has no UDP server."""
     server = ("import socket; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); s.bind(('0.0.0.0', 53))\n"
               "while True: data, who = s.recvfrom(99); s.sendto(b'got ' + data, who)")
     client = ("import socket; s = socket.socket(socket.AF_INET6, socket.SOCK_DGRAM); s.settimeout(1); "
@@ -117,7 +117,7 @@ def test_datagrams_go_both_ways_on_ipv6(lab):
     wait_for("an answer", lambda: lab.run("exec", 1, "--", "/usr/bin/python3", "-c", client, check=False) == "got it")
 
 
-def test_sctp_is_refused_by_name_where_the_kernel_has_none(lab):
+def test_sctp_is_rejected_if_the_kernel_lacks_it(lab):
     try:
         socket.socket(socket.AF_INET, socket.SOCK_STREAM, socket.IPPROTO_SCTP).close()
     except OSError:
@@ -129,7 +129,7 @@ def test_sctp_is_refused_by_name_where_the_kernel_has_none(lab):
 
 # ---- other containers ----
 
-def test_a_network_is_shared(lab):
+def test_network_namespace_is_shared_with_another_container(lab):
     lab.docker("run", "-d", "--name", "donor", *WEB)
     command = "hostname; wget -qO- http://127.0.0.1/; readlink /proc/self/ns/net"
     shared = ("run", "--name", "guest", "--network", "container:donor", "busybox:1", "sh", "-c", command)
@@ -155,11 +155,11 @@ def test_a_network_is_shared(lab):
     (("--dns", "1.1.1.1"), "dns and the network mode"),
     (("--add-host", "a:1.1.1.1"), "custom host-to-IP mapping and the network mode"),
 ])
-def test_what_does_not_go_with_a_shared_network(lab, args, said):
+def test_options_conflicting_with_container_network_mode_are_rejected(lab, args, said):
     refused(lab, "conflicting options: " + said, "run", "--network", "container:donor", *args, *FOREVER)
 
 
-def test_processes_and_memory_are_shared(lab):
+def test_pid_ipc_and_uts_namespaces_are_shared(lab):
     lab.docker("run", "-d", "--name", "donor", "--ipc", "shareable", "busybox:1",
                "sh", "-c", "echo 1 >/dev/shm/x; sleep 100000")
     lab.docker("run", "-d", "--name", "closed", *FOREVER)
@@ -174,7 +174,7 @@ def test_processes_and_memory_are_shared(lab):
     refused(lab, "hostname and the UTS mode", "run", "--uts", "host", "-h", "x", *FOREVER)
 
 
-def test_volumes_are_taken_from_others_and_outlive_them(lab):
+def test_volumes_from_outlive_the_source_container(lab):
     lab.docker("run", "--name", "data", "-v", "/anon", "-v", "named:/named", "-v", "/etc:/hostetc", "busybox:1",
                "sh", "-c", "echo 1 >/anon/x; echo 2 >/named/x")
     lab.docker("run", "-d", "--name", "user", "--volumes-from", "data", *FOREVER)
@@ -191,7 +191,7 @@ def test_volumes_are_taken_from_others_and_outlive_them(lab):
     refused(lab, "invalid mode: foo", "run", "--volumes-from", "user:foo", *FOREVER)
 
 
-def test_run_rm_spares_a_volume_that_another_left_to_it(lab):
+def test_run_rm_keeps_an_anonymous_volume_of_another_container(lab):
     lab.docker("run", "--name", "data", "-v", "/anon", "busybox:1", "sh", "-c", "echo kept >/anon/x")
     left = inspect(lab, "data", ".Mounts")[0]["Name"]
     lab.docker("run", "-d", "--rm", "--name", "visitor", "-v", f"{left}:/left", "-v", "/own", *FOREVER)
@@ -224,7 +224,7 @@ def test_limits_are_in_the_cgroup(lab):
             *FOREVER, code=127)
 
 
-def test_a_cgroup_can_be_elsewhere(lab):
+def test_cgroup_parent_is_honoured(lab):
     parent = "options-" + str(os.getpid())
     root = "/sys/fs/cgroup/pids" if os.path.exists("/sys/fs/cgroup/pids") else "/sys/fs/cgroup"
     made = lab.docker("run", "-d", "--name", "donor", "--cgroup-parent", f"/{parent}/a", *FOREVER).stdout.strip()
@@ -267,24 +267,24 @@ def test_devices(lab):
     (("--cap-add", "FOO"), 'invalid CapAdd: unknown capability: "CAP_FOO"'),
     (("--health-cmd", "x", "--health-interval", "1ns"), "Interval in Healthcheck cannot be less than 1ms"),
 ])
-def test_what_docker_refuses_is_refused_in_its_words(lab, args, said):
+def test_invalid_options_are_rejected_with_dockers_messages(lab, args, said):
     refused(lab, said, "run", *args, *FOREVER)
 
 
-def test_what_this_kernel_lacks_is_said(lab):
+def test_discarded_options_produce_warnings(lab):
     made = lab.docker("create", "--blkio-weight", "100", "--network", "host", "-p", "80:80", *FOREVER).stderr
     assert "WARNING: Published ports are discarded when using host network mode" in made
     weight = inspect(lab, lab.docker("ps", "-aq").stdout.strip(), ".HostConfig.BlkioWeight")
     assert "Block I/O weight or the cgroup is not mounted. Weight discarded." in made or weight == 100
 
 
-def test_a_name_with_a_domain_is_found_without_it_too(lab):
+def test_hosts_file_has_the_short_hostname_and_the_fqdn(lab):
     show = ("busybox:1", "sh", "-c", "hostname; tail -n1 /etc/hosts | cut -f2")
     assert out(lab, "-h", "web.example", *show) == "web.example\nweb.example web"
     assert out(lab, "-h", "web", "--domainname", "example", *show) == "web\nweb.example web"
 
 
-def test_the_gateway_has_a_name(lab):
+def test_add_host_resolves_host_gateway(lab):
     line = out(lab, "--add-host", "me:host-gateway", "busybox:1", "grep", "me$", "/etc/hosts")
     assert line.split()[0] == inspect(lab, lab.docker("run", "-d", *FOREVER).stdout.strip(),
                                       ".NetworkSettings.Networks.bridge.Gateway")

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""swarm build by BuildKit's protocol, the words of buildx, and the logins that builds, pulls and pushes use."""
+""""swarm build" over the BuildKit protocol, the buildx subcommands, and registry logins for builds, pulls and
+pushes."""
 import io
 import json
 import os
@@ -43,7 +44,7 @@ def swarm(lab, tmp_path):
     return user
 
 
-def test_files_go_there_and_come_back(swarm, tmp_path):
+def test_context_is_sent_and_output_is_received(swarm, tmp_path):
     large = os.urandom(5 << 20)
     swarm.write({"Dockerfile": "FROM scratch\nCOPY src link/*.c /\nCOPY --from=more . /more\n", "src/large": large,
                  ".dockerignore": "src/out\r\n!src/out/kept\r\n", "src/out/kept": "", "src/out/not": "", "src/é x": "é",
@@ -73,7 +74,7 @@ def test_secrets_are_in_no_layer(swarm):
     swarm("run", "--rm", "s", "test", "-s", "/run/secrets/a", ends=1)
 
 
-def test_a_step_speaks_to_the_ssh_agent(swarm):
+def test_run_step_reaches_the_ssh_agent(swarm):
     ssh_add = shutil.which("ssh-add")
     for path in [ssh_add, *re.findall(r"/\S+", swarm(ssh_add, program=["ldd"]).stdout)]:
         (swarm.folder / ("root" + path)).parent.mkdir(parents=True, exist_ok=True)
@@ -91,7 +92,7 @@ def test_a_step_speaks_to_the_ssh_agent(swarm):
             agent.kill()
 
 
-def test_standard_input(swarm):
+def test_context_and_dockerfile_from_stdin(swarm):
     swarm.write({"Dockerfile": "FROM busybox:1\nCOPY a /\n", "a": "here", "large": os.urandom(3 << 20)})
     archive = swarm("-c", ".", program=["tar"], stdin=b"").stdout
     image = swarm("buildx", "build", "-q", "-", stdin=archive).stdout.decode().strip()
@@ -102,7 +103,7 @@ def test_standard_input(swarm):
     assert " alone\n" in swarm("build", "--progress=plain", "-", stdin="FROM busybox:1\nRUN echo al''one").stderr
 
 
-def test_an_interrupt_ends_the_build(swarm):
+def test_interrupt_cancels_the_build(swarm):
     swarm.write({"Dockerfile": "FROM busybox:1\nRUN echo be''gun; sleep 999\n"})
     with swarm.start("buildx", "build", ".") as build:
         wait_for("the step", lambda: "begun" in build.said())
@@ -110,7 +111,7 @@ def test_an_interrupt_ends_the_build(swarm):
         assert build.wait(60) == 130
 
 
-def test_the_builder_and_what_is_refused(swarm):
+def test_builder_commands_and_unsupported_options(swarm):
     swarm.write({"Dockerfile": "FROM busybox:1\nRUN --mount=type=cache,target=/held echo x > /held/x\n"})
     swarm("builder", "build", "--provenance=false", "--load", ".")
     assert re.search(r"default +docker +running .* linux/", swarm("buildx", "ls").stdout)
@@ -158,7 +159,7 @@ def test_one_login_serves_both_clients(swarm, lab, tmp_path, port, config, who):
         registry.end()
 
 
-def test_an_identity_token_is_kept_in_place_of_the_password(swarm, lab):
+def test_identity_token_is_stored_instead_of_the_password(swarm, lab):
     odd, file = Odd(lab, 5001), swarm.config / "config.json"
     odd.image("1", {"file": b"x"})
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""swarm compose, alone and in turns with Docker's."""
+""""swarm compose", alone and alternating with Docker Compose on the same project."""
 import calendar
 import json
 import re
@@ -25,7 +25,7 @@ def lab():
 
 @pytest.fixture
 def compose(lab, tmp_path):
-    """Of the project "shop", which its name alone takes down."""
+    """Runs "swarm compose" for the project "shop". Afterwards, the project name alone must suffice to take it down."""
     user = User(lab, tmp_path, "Shop", "compose")
     yield user
     user("-p", "shop", "down", "-v", "-t", "0", "--remove-orphans")
@@ -102,7 +102,7 @@ def test_a_project_from_up_to_down(compose, lab):
 
 
 @pytest.mark.parametrize("ours_first", [True, False])
-def test_either_program_takes_over(compose, lab, tmp_path, ours_first):
+def test_swarm_and_docker_compose_manage_the_same_project(compose, lab, tmp_path, ours_first):
     theirs = [find_clients(tmp_path / "clients").compose]
     first, second = (None, theirs) if ours_first else (theirs, None)
     compose.write({**FILES, "compose.yaml": MANY, "compose.override.yaml":
@@ -119,7 +119,7 @@ def test_either_program_takes_over(compose, lab, tmp_path, ours_first):
     assert not containers(lab) and not objects(lab)
 
 
-def test_only_what_has_changed_is_made_anew_and_data_stays(compose, lab):
+def test_only_changed_services_are_recreated_and_data_is_kept(compose, lab):
     text = "services:\n  a: {%s, volumes: [/own], hostname: '${H:-h}', cap_add: ['${C:-KILL}']}\n" % IDLE
     compose.write({"compose.yaml": text + "  b: {%s}" % IDLE})
     compose("up", "-d")
@@ -156,21 +156,21 @@ services:
     assert set(states(lab).values()) == {"exited"}
 
 
-def test_the_end_of_one_ends_all(compose, lab):
+def test_exit_code_from_stops_all_services(compose, lab):
     compose.write({"compose.yaml": """
 services:
   server: {%s, post_start: [{command: echo hello hook}], pre_stop: [{command: echo bye hook}]}
   check: {image: 'busybox:1', command: "sh -c 'printf checked; exit 7'", depends_on: [server]}
   again: {image: 'busybox:1', command: "sh -c 'echo try; exit 1'", restart: 'on-failure:2', profiles: [x]}
 """ % IDLE})
-    for _ in range(2):  # nothing of the first time is shown again
+    for _ in range(2):  # the second run must not repeat the logs of the first
         said = compose("up", "--exit-code-from", "check", ends=7).stdout
         assert said.count("| checked\n") == 1 and "check-1 exited with code 7" in said
         assert "hello hook" in said and "bye hook" in said and set(states(lab).values()) == {"exited"}
     assert compose("up", "again").stdout.count("| try\n") == 3
 
 
-def test_logs_go_on_to_the_nanosecond(compose):
+def test_logs_since_has_nanosecond_precision(compose):
     compose.write({"compose.yaml": "services: {a: {image: 'busybox:1', command: echo once}}"})
     compose("up")
     whole, fraction = compose("logs", "-t", "--no-log-prefix").stdout.split("Z")[0].split(".")
@@ -179,7 +179,7 @@ def test_logs_go_on_to_the_nanosecond(compose):
         assert compose("logs", "--since", f"{since // 10**9}.{since % 10**9:09}").stdout == said
 
 
-def test_what_cannot_be_says_why(compose, lab):
+def test_errors_name_the_cause(compose, lab):
     assert "no configuration file provided" in compose("up", ends=1).stderr
     compose.write({"compose.yaml": """
 services:
@@ -201,7 +201,7 @@ volumes: {gone: {external: true}}
 
 
 @pytest.mark.parametrize("whose", ["ours", "docker's"])
-def test_what_config_prints_is_a_stack(compose, lab, tmp_path, whose):
+def test_config_output_can_be_deployed_as_a_stack(compose, lab, tmp_path, whose):
     compose.write({"compose.yaml": "include: [part/c.yaml]", "part/.env": "WORD='a$b'", "part/c.yaml": """
 services:
   base: {%s, profiles: [never]}

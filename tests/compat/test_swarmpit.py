@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""swarmpit's calls (swarmpit/swarmpit, src/clj/swarmpit/docker/engine): filters as lists, and null for each field of a
-form that was left empty."""
+"""The API calls of swarmpit (swarmpit/swarmpit, src/clj/swarmpit/docker/engine). It sends filters as lists, and null
+for every form field that was left empty."""
 import json
 import os
 import re
@@ -42,7 +42,7 @@ def form(forced=None):
                              "Placement": {"Constraints": []}, "Networks": [{"Target": "net", "Aliases": None}]}}
 
 
-def test_a_service_is_made_shown_and_deployed_again(lab):
+def test_service_is_created_listed_and_redeployed(lab):
     lab.api("POST", "/networks/create", {"Name": "net", "Driver": "overlay", "Internal": None, "IPAM": None})
     lab.api("POST", "/volumes/create", {"Name": "data", "Driver": "local", "DriverOpts": {}, "Labels": None})
     made = lab.api("POST", "/services/create", form())["ID"]
@@ -52,7 +52,7 @@ def test_a_service_is_made_shown_and_deployed_again(lab):
     assert lab.api("GET", "/networks/" + service["Spec"]["TaskTemplate"]["Networks"][0]["Target"])["Name"] == "net"
     for by in ({"node": task["NodeID"], "desired_state": "running"}, {"label": "com.docker.stack.namespace=pit"}):
         assert [t["ID"] for t in listed(lab, "tasks", **by)] == [task["ID"]]
-    # It does not take frames apart, but looks for time and task in each line.
+    # swarmpit does not demultiplex the stream. It searches each line for the timestamp and the task.
     logs = f"/services/{made}/logs?details=true&stdout=true&stderr=true&timestamps=true&tail=2000"
     time, details, line = wait_for("its line", lambda: lab.api("GET", logs)).decode("latin-1").split(" ", 2)
     assert re.search(r"20\d\d[-.:TZ\d]+$", time) and line == "two words\n"
@@ -63,7 +63,7 @@ def test_a_service_is_made_shown_and_deployed_again(lab):
 
 
 @pytest.mark.parametrize("kind", ["secrets", "configs"])
-def test_it_learns_from_the_refusal_that_a_text_is_not_encoded(lab, kind):
+def test_data_that_is_not_base64_gets_the_error_swarmpit_expects(lab, kind):
     with pytest.raises(ApiError, match="illegal base64 data"):
         lab.api("POST", f"/{kind}/create", {"Name": "typed", "Data": "a text!"})
     made = lab.api("POST", f"/{kind}/create", {"Name": "typed", "Data": "YSB0ZXh0IQ=="})["ID"]

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Telegraf's calls at each interval, and what it makes of the answers (influxdata/telegraf, plugins/inputs/docker)."""
+"""The API calls that Telegraf makes in each interval (influxdata/telegraf, plugins/inputs/docker)."""
 import os
 import sys
 
@@ -24,8 +24,8 @@ def lab():
         lab.down()
 
 
-def test_it_takes_no_host_for_podman(lab):
-    """It would for a host name of four letters, say, and then have no use of processors."""
+def test_daemon_is_not_detected_as_podman(lab):
+    """Otherwise Telegraf guesses Podman, for example from a four-letter host name, and reports no CPU usage."""
     assert "docker" in lab.api("GET", "/info")["InitBinary"]
 
 
@@ -36,13 +36,13 @@ def test_containers(lab):
     assert busy["State"] == "running" and busy["Image"] == "busybox:1"
     state = lab.api("GET", f"/containers/{busy['Id']}/json")["State"]
     assert moment(state["FinishedAt"]) < 0 < moment(state["StartedAt"]) and not state["OOMKilled"]
-    sample = lab.api("GET", f"/containers/{busy['Id']}/stats?stream=0")  # one answer, with the sample before
+    sample = lab.api("GET", f"/containers/{busy['Id']}/stats?stream=0")  # one response, including the previous sample
     assert cpu_percent(sample) > 0 and memory_used(sample) > 0
     assert moment(sample["read"]) > moment(sample["preread"]) > 0
     assert sample["networks"]["eth0"]["rx_bytes"] >= 0 and "io_service_bytes_recursive" in sample["blkio_stats"]
 
 
-def test_the_swarm(lab):
+def test_swarm_services_tasks_and_nodes(lab):
     services = {s["Spec"]["Name"]: s for s in lab.api("GET", "/services")}
     assert services["many"]["Spec"]["Mode"]["Replicated"]["Replicas"] == 2
     assert services["job"]["Spec"]["Mode"]["ReplicatedJob"]["TotalCompletions"] == 1
@@ -51,7 +51,7 @@ def test_the_swarm(lab):
     assert {n["Status"]["State"] for n in lab.api("GET", "/nodes")} == {"ready"}
 
 
-def test_room_on_the_disk(lab):
+def test_disk_usage(lab):
     used = lab.api("GET", "/system/df?type=container&type=image&type=volume")
     assert used["LayersSize"] > 0 and used["Containers"][0]["SizeRootFs"] > 0
     assert used["Images"][0]["Id"].startswith("sha256:") and used["Images"][0]["SharedSize"] >= 0

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Testcontainers for Node.js as a CI job runs it: in a container that has the node's socket at /var/run/docker.sock.
+"""Testcontainers for Node.js as a CI job runs it: in a container with the node's socket at /var/run/docker.sock.
 
-Its reaper is an image of Docker Hub. One of that name does the same here, by the socket that it is given."""
+Its reaper (Ryuk) is an image from Docker Hub. A local image with that name does the same job here."""
 import os
 import sys
 
@@ -33,16 +33,16 @@ def lab():
     lab.down()
 
 
-def test_a_job_starts_what_it_needs_and_the_reaper_removes_it(lab):
+def test_job_starts_containers_and_the_reaper_removes_them(lab):
     modules = node_clients()
     make_images(lab, {"reap": REAP}, {"testcontainers/ryuk:0.14.0": ("CMD echo Started; nc -l -p 8080 -e /reap",)},
                 programs=["socat"])
     program = os.path.realpath(node())
-    prefix = os.path.dirname(os.path.dirname(program))  # has its libraries
+    prefix = os.path.dirname(os.path.dirname(program))  # contains its libraries
     mounts = [f"{path}:{path}:ro" for path in {"/usr", "/lib", "/lib64", prefix, HERE, modules} if os.path.exists(path)]
     mounts.append(lab.sock(1) + ":/var/run/docker.sock")
     env = ["NODE_PATH=" + modules, "DOCKER_HOST=unix:///var/run/docker.sock", "PATH=/bin",
-           "TESTCONTAINERS_DOCKER_SOCKET_OVERRIDE=" + lab.sock(1)]  # a lab's node has it there
+           "TESTCONTAINERS_DOCKER_SOCKET_OVERRIDE=" + lab.sock(1)]  # the socket's path on a lab node
     job = lab.docker("run", "--rm", *("-v" + m for m in mounts), *("-e" + e for e in env), "busybox:1", program,
                      HERE + "/testcontainers.js", timeout=180)
     assert job.stdout == "done\n"

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Traefik finds services and containers by their labels, and sends requests to them."""
+"""Traefik discovers services and containers by their labels and routes requests to them."""
 import os
 import sys
 
@@ -35,7 +35,7 @@ def lab():
         lab.down()
 
 
-def test_traefik_itself(lab, tmp_path):
+def test_traefik_routes_to_services_and_containers(lab, tmp_path):
     program = tool("traefik")
     log = tmp_path / "log"
     traefik = Program(
@@ -53,7 +53,7 @@ def test_traefik_itself(lab, tmp_path):
         tasks = {t["Status"]["ContainerStatus"]["ContainerID"][:12] + "\n" for t in lab.running("many")}
         wait_for("both tasks", lambda: {page("many"), page("many")} == tasks)
         assert "hidden" not in str(traefik.get(82, "/api/http/services"))
-        lab.docker("rm", "-f", "one")  # it hears of that by an event
+        lab.docker("rm", "-f", "one")  # Traefik learns of this from an event
         wait_for("its end", lambda: "404" in page("one"))
         lab.update("many", lambda spec: spec["Mode"]["Replicated"].update(Replicas=1))
         wait_for("one server", lambda: [len(s["loadBalancer"]["servers"]) for s in traefik.get(82, "/api/http/services")
@@ -63,8 +63,8 @@ def test_traefik_itself(lab, tmp_path):
     assert " ERR " not in log.read_text()
 
 
-def test_what_its_swarm_provider_reads(lab):
-    """pkg/provider/docker/pswarm.go, for machines that do not have it."""
+def test_fields_read_by_the_swarm_provider(lab):
+    """The calls of pkg/provider/docker/pswarm.go, checked without running Traefik."""
     assert lab.api("GET", "/version")["ApiVersion"] >= "1.24"
     networks = {n["Id"]: n for n in lab.api("GET", '/networks?filters={"scope":{"swarm":true}}')}
     service, = (s for s in lab.api("GET", "/services") if s["Spec"].get("Labels", {}).get("traefik.enable"))

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Volumes with Debian's docker client: made, filled, used by services, refused, removed, pruned."""
+"""Volumes with Debian's Docker CLI: creation, population from the image, use by services, removal and pruning."""
 import os
 import sys
 
@@ -42,13 +42,13 @@ def names(lab, *filters):
 
 
 def remove(lab, service, *volumes):
-    """A volume can go when its last container has."""
+    """Removes a service and its volumes. A volume can be removed only after its last container is gone."""
     lab.docker("service", "rm", service)
     wait_for("its containers are gone", lambda: all(lab.docker("volume", "rm", v, check=False).returncode == 0
                                                     or v not in names(lab) for v in volumes))
 
 
-def test_one_is_made_filled_used_and_removed(lab):
+def test_volume_is_created_populated_used_and_removed(lab):
     assert lab.docker("volume", "create", "--label", "a=b", "kept").stdout == "kept\n"
     task = serve(lab, "writer", "cat /data/of-image; touch /data/more", "source=kept,target=/data")[0]
     assert says(lab, "writer") == "one\n"
@@ -64,7 +64,7 @@ def test_one_is_made_filled_used_and_removed(lab):
     assert names(lab) == set() and not os.path.exists(mountpoint)
 
 
-def test_a_reader_finds_the_images_files_and_who_wants_none_gets_none(lab):
+def test_read_only_volume_is_populated_unless_nocopy_is_set(lab):
     serve(lab, "reader", "cat /data/of-image; touch /data/x || ls /data", "source=fresh,target=/data,readonly",
           replicas=3)
     serve(lab, "empty", "ls /data; echo nothing", "source=bare,target=/data,volume-nocopy,volume-label=a=b")
@@ -77,7 +77,7 @@ def test_a_reader_finds_the_images_files_and_who_wants_none_gets_none(lab):
     remove(lab, "empty", "bare")
 
 
-def test_options_given_once_count_for_all_who_name_it(lab):
+def test_volume_options_apply_to_every_mount(lab):
     lab.docker("volume", "create", "-o", "type=tmpfs", "-o", "device=tmpfs", "-o", "o=size=1m,noexec", "fast")
     serve(lab, "quick", "grep ' /data ' /proc/mounts", "source=fast,target=/data")
     assert "tmpfs /data tmpfs rw,noexec,relatime,size=1024k" in says(lab, "quick")
@@ -87,7 +87,7 @@ def test_options_given_once_count_for_all_who_name_it(lab):
     remove(lab, "quick", "fast")
 
 
-def test_a_refused_mount_does_not_tell_its_password(lab):
+def test_mount_error_masks_the_password(lab):
     lab.docker("volume", "create", "-o", "type=tmpfs", "-o", "device=tmpfs", "-o", "o=size=1m,password=sesame", "odd")
     said = lab.docker("run", "--name", "odd", "-v", "odd:/d", "files:1", "ls", check=False).stderr
     assert "size=1m,password=********" in said
@@ -95,7 +95,7 @@ def test_a_refused_mount_does_not_tell_its_password(lab):
     lab.docker("volume", "rm", "odd")
 
 
-def test_they_outlive_the_node_agent_and_prune_takes_what_it_is_told(lab):
+def test_volumes_survive_a_restart_and_prune_honours_filters(lab):
     anonymous = lab.docker("volume", "create").stdout.strip()
     assert len(anonymous) == 64
     for name, label in (("one", "a=b"), ("two", "a=c"), ("used", "a=b")):
@@ -114,8 +114,8 @@ def test_they_outlive_the_node_agent_and_prune_takes_what_it_is_told(lab):
 
 
 @pytest.mark.parametrize("when", ("before the start", "after it"))
-def test_one_without_a_name_stays_when_its_container_is_made_anew(lab, when):
-    """As docker compose does it: by the volume's name, which only inspect has told. The old one goes meanwhile."""
+def test_anonymous_volume_is_kept_when_its_container_is_recreated(lab, when):
+    """Like docker compose: the new container mounts the volume by its inspected name, then the old one is removed."""
     lab.docker("run", "-d", "--name", "old", "-v", "/data", "files:1", "sleep", "1000")
     lab.docker("exec", "old", "touch", "/data/mine")
     name = lab.docker("inspect", "-f", "{{(index .Mounts 0).Name}}", "old").stdout.strip()
@@ -133,7 +133,7 @@ def test_one_without_a_name_stays_when_its_container_is_made_anew(lab, when):
 
 
 @pytest.mark.parametrize("removal", ("rm db", "rm -f db", "container prune -f"))
-def test_one_without_a_name_outlives_its_container_until_it_is_pruned(lab, removal):
+def test_anonymous_volume_outlives_its_container_until_pruned(lab, removal):
     lab.docker("run", "-d", "--name", "db", "-v", "/data", "files:1", "sleep", "1000")
     lab.docker("exec", "db", "touch", "/data/mine")
     name = lab.docker("inspect", "-f", "{{(index .Mounts 0).Name}}", "db").stdout.strip()

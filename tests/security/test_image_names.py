@@ -71,7 +71,7 @@ def test_worker_tag_does_not_override_a_registry(lab):
 def test_worker_digests_resolve_before_the_node_description_is_written(lab):
     digests = [make(lab, f"quick:{i}", 3) for i in range(3)]
     for i, digest in enumerate(digests):
-        assert means(lab, f"quick:{i}@{digest}", 2) == digest
+        assert resolved_digest(lab, f"quick:{i}@{digest}", 2) == digest
 
 
 # ---- tags set on managers ----
@@ -90,10 +90,10 @@ def make(lab, name, node):
         with tarfile.open(f.name, "w") as tar:
             tar.add("/bin/busybox", "busybox")
         lab.docker("import", "-c", f"ENV MADE={os.urandom(8).hex()}", f.name, name, node=node)
-    return means(lab, name, node)
+    return resolved_digest(lab, name, node)
 
 
-def means(lab, name, node):
+def resolved_digest(lab, name, node):
     return lab.api("GET", f"/distribution/{name}/json", node=node)["Descriptor"]["digest"]
 
 
@@ -116,29 +116,29 @@ def test_most_recent_tag_wins_across_managers(three, tmp_path):
     second = make(lab, "app:1", 2)
     assert runs(lab, "app:1", 1) == image_id(lab, "app:1", 2)
     lab.docker("tag", "app:1", "app:old")
-    assert [means(lab, "app:1", node) for node in (1, 2, 3, 4)] == [second] * 4
+    assert [resolved_digest(lab, "app:1", node) for node in (1, 2, 3, 4)] == [second] * 4
     lab.docker("load", "-i", str(tmp_path / "app.tar"))
-    assert means(lab, "app:1", 1) == first  # the query reaches the leader after the node's own tag update
+    assert resolved_digest(lab, "app:1", 1) == first  # the query reaches the leader after the node's own tag update
     assert runs(lab, "app:1", 2) == image_id(lab, "app:1", 1)
     lab.docker("tag", "app:1", "app:1", node=2)
-    assert means(lab, "app:1", 2) == means(lab, "app:1", 1) == second
+    assert resolved_digest(lab, "app:1", 2) == resolved_digest(lab, "app:1", 1) == second
 
     lab.docker("rmi", "app:1", node=2)
-    assert means(lab, "app:1", 2) == means(lab, "app:1", 4) == first
+    assert resolved_digest(lab, "app:1", 2) == resolved_digest(lab, "app:1", 4) == first
     lab.docker("rmi", "app:1")
     for node in (1, 4):
         with pytest.raises(ApiError, match="no node of the swarm has it"):
-            means(lab, "app:1", node)
+            resolved_digest(lab, "app:1", node)
 
 
 def test_cached_build_reclaims_its_cluster_tag(three, tmp_path):
     (tmp_path / "Dockerfile").write_text("FROM scratch\nCOPY Dockerfile /\n")
     build = ("build", "-q", "-t", "built", str(tmp_path))
     three.docker(*build)
-    first = means(three, "built", 1)
-    assert make(three, "built", 2) == means(three, "built", 1) != first
+    first = resolved_digest(three, "built", 1)
+    assert make(three, "built", 2) == resolved_digest(three, "built", 1) != first
     three.docker(*build)
-    assert means(three, "built", 1) == means(three, "built", 4) == first
+    assert resolved_digest(three, "built", 1) == resolved_digest(three, "built", 4) == first
 
 
 def test_tag_set_without_a_leader_is_applied_later(three):
@@ -151,7 +151,7 @@ def test_tag_set_without_a_leader_is_applied_later(three):
     lab.run("kill", 1, "swarmd")
     for node in (1, 2, 3):
         lab.run("start", node)
-    wait_for("the name", lambda: means(lab, "late:1", 2) == means(lab, "late:1", 4) == digest, 60)
+    wait_for("the name", lambda: resolved_digest(lab, "late:1", 2) == resolved_digest(lab, "late:1", 4) == digest, 60)
 
 
 def test_manager_does_not_fall_back_to_its_local_tag_during_an_election(three):
@@ -164,7 +164,7 @@ def test_manager_does_not_fall_back_to_its_local_tag_during_an_election(three):
     lab.create("after", replicas=0)  # ensures that the tag is already in the Raft log
     lab.run("kill", leader, "all")
     try:
-        assert means(lab, "moved:1", behind) == digest
+        assert resolved_digest(lab, "moved:1", behind) == digest
     finally:
         lab.run("start", leader)
 
@@ -179,13 +179,13 @@ def test_tag_survives_the_removal_of_its_manager(three):
     lab.docker("node", "demote", "node3")
     wait_for("its removal", lambda: lab.docker("node", "rm", "--force", "node3", check=False).returncode == 0, 60)
     lab.run("kill", lab.leader((1, 2)), "swarm-manager")  # the next leader must read the tag from the store
-    wait_for("the name", lambda: means(lab, "kept:1", 1) == means(lab, "kept:1", 2) == digest, 60)
+    wait_for("the name", lambda: resolved_digest(lab, "kept:1", 1) == resolved_digest(lab, "kept:1", 2) == digest, 60)
     lab.docker("run", "--rm", "kept:1", "/busybox", "true", node=2)
     assert image_id(lab, "kept:1", 2) == wanted
     lab.docker("rmi", "kept:1", node=2)
     for node in (2, 1):
         with pytest.raises(ApiError, match="no node of the swarm has it"):
-            means(lab, "kept:1", node)
+            resolved_digest(lab, "kept:1", node)
 
 
 def load_with_names(lab, names, node, path):
@@ -209,4 +209,4 @@ def test_lookup_is_ordered_after_a_large_batch_of_tag_updates(three, tmp_path):
     digests = [make(lab, f"turn:{i}", 2) for i in (0, 1)]
     for i in range(40):
         lab.api("POST", f"/images/turn:{i % 2}/tag?repo=turn&tag=now", node=2)
-        assert means(lab, "turn:now", 2) == digests[i % 2]
+        assert resolved_digest(lab, "turn:now", 2) == digests[i % 2]

@@ -15,7 +15,7 @@ import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from conftest import make_lab, wait_for  # noqa: E402
-from frames import PORT, Box, arp, arrives, icmp6, ip6, mac_of, udp  # noqa: E402
+from frames import PORT, Endpoint, arp, arrives, icmp6, ip6, mac_of, udp  # noqa: E402
 from inside import Netns, ask  # noqa: E402
 
 DATA, PLAIN = 30000, 30001  # inside the range from which published ports are allocated
@@ -47,7 +47,7 @@ def overlay(lab, name, *options):
 
 def run(lab, network, *options, node=1):
     r = lab.docker("run", "-d", "--network", network, *options, "busybox:1", "sleep", "100000", node=node)
-    return Box(lab, r.stdout.strip(), network, node)
+    return Endpoint(lab, r.stdout.strip(), network, node)
 
 
 def sh(lab, *command, node=1, check=True):
@@ -93,8 +93,8 @@ def vxlan(lab, network, a, b):
     return struct.pack(">II", 0x08000000, vni << 8) + b.mac + a.mac + udp(a.ip, b.ip, b"by hand")
 
 
-def gets_in(sock, packet, address, box, expected=False):
-    with sock, box.listen() as there:
+def gets_in(sock, packet, address, endpoint, expected=False):
+    with sock, endpoint.listen() as there:
         return arrives(there, b"by hand", lambda: sock.sendto(packet, address), expected)
 
 
@@ -179,14 +179,14 @@ def test_antispoofing_covers_connected_networks_and_custom_macs(lab):
     a = run(lab, "own", "--mac-address", "02:11:22:33:44:55")
     lab.docker("network", "connect", "sealed", a.name)
     for network in ("own", "sealed"):
-        a, b = Box(lab, a.name, network), lab.on[network][0]
+        a, b = Endpoint(lab, a.name, network), lab.on[network][0]
         assert reaches(a, b)
         a.check(b, udp("192.0.2.7", b.ip, b"other"), False)
 
 
 def test_ingress_accepts_connections_only_from_nodes(lab):
     lab.create("web", replicas=3, ports=[(8081, 80)])
-    tasks = [Box(lab, t["Status"]["ContainerStatus"]["ContainerID"], "ingress", lab.number_of(t["NodeID"]))
+    tasks = [Endpoint(lab, t["Status"]["ContainerStatus"]["ContainerID"], "ingress", lab.number_of(t["NodeID"]))
              for t in lab.wait_running("web", 3, 90)]
     for b in tasks:
         assert gets_in(host_socket(lab, 1), b"by hand", (b.ip, PORT), b, True)
@@ -199,7 +199,7 @@ def test_ingress_drops_ipv6_between_tasks(lab, rights):
     name = f"six{len(rights)}"
     lab.docker("service", "create", "-d", "--no-resolve-image", "--name", name, "--replicas", "2", "-p", "80", *rights,
                "--constraint", "node.role==manager", "busybox:1", "sleep", "100000")
-    a, b = [Box(lab, t["Status"]["ContainerStatus"]["ContainerID"], "ingress") for t in lab.wait_running(name, 2, 90)]
+    a, b = [Endpoint(lab, t["Status"]["ContainerStatus"]["ContainerID"], "ingress") for t in lab.wait_running(name, 2, 90)]
     a.check(b, arp(a.mac, a.ip), True)
     a.check(b, icmp6("fe80::99", 128, bytes(4)), False)
     a.check(b, b"\x81\0\0\0" + icmp6("fe80::99", 128, bytes(4)), False)
@@ -211,12 +211,12 @@ def test_router_cannot_send_ipv6_to_the_node_from_foreign_subnets(lab):
         assert node_hears(lab, router, icmp6(source, 200, b"who is that?"), passes) == passes
 
 
-def node_hears(lab, box, packet, expected):
+def node_hears(lab, endpoint, packet, expected):
     """Returns whether the node receives packet, an ICMPv6 message to all nodes."""
     with Netns(name=f"swl-{lab.name}-1"):
         node = socket.socket(socket.AF_INET6, socket.SOCK_RAW, socket.IPPROTO_ICMPV6)
-    with box.wire() as out, node:
-        return arrives(node, packet[46:], lambda: out.send(b"\x33\x33\0\0\0\1" + box.mac + packet), expected)
+    with endpoint.wire() as out, node:
+        return arrives(node, packet[46:], lambda: out.send(b"\x33\x33\0\0\0\1" + endpoint.mac + packet), expected)
 
 
 def test_default_bridge_drops_ipv6_even_if_the_host_enables_it_globally(lab):
@@ -228,16 +228,16 @@ def test_default_bridge_drops_ipv6_even_if_the_host_enables_it_globally(lab):
 
 
 def test_port_published_on_loopback_is_unreachable_from_the_lan(lab):
-    box = run(lab, "bridge", "-p", f"127.0.0.1:{PORT}:{PORT}/udp")
-    assert gets_in(host_socket(lab, 1), b"by hand", ("127.0.0.1", PORT), box, True)
+    endpoint = run(lab, "bridge", "-p", f"127.0.0.1:{PORT}:{PORT}/udp")
+    assert gets_in(host_socket(lab, 1), b"by hand", ("127.0.0.1", PORT), endpoint, True)
     with host_socket(lab, 1, socket.AF_PACKET, socket.SOCK_RAW) as node:
         node.bind((link_of(lab, 1), 3))
         mac = node.getsockname()[4]
-    with host_socket(lab, "client", socket.AF_PACKET, socket.SOCK_RAW) as out, box.listen() as there:
+    with host_socket(lab, "client", socket.AF_PACKET, socket.SOCK_RAW) as out, endpoint.listen() as there:
         out.bind((link_of(lab, "client"), 3))
         frame = mac + out.getsockname()[4] + udp(lab.ip(250), "127.0.0.1", b"next door")
         assert not arrives(there, b"next door", lambda: out.send(frame), False)
-    lab.docker("rm", "-f", box.name)
+    lab.docker("rm", "-f", endpoint.name)
 
 
 def test_cve_2020_13401_router_advertisements_from_containers_are_dropped(lab):
@@ -257,8 +257,8 @@ def test_cve_2024_29018_dns_queries_do_not_leave_an_internal_network(lab):
     with host_socket(lab, "client") as server:
         server.bind((lab.ip(250), 53))
         for network in ("inner", "inner-own"):
-            box = run(lab, network, "--dns", lab.ip(250))
-            assert ask(box.pid, "secret.example")[1] == []
+            endpoint = run(lab, network, "--dns", lab.ip(250))
+            assert ask(endpoint.pid, "secret.example")[1] == []
         with run(lab, "own", "--dns", lab.ip(250)).socket() as s:
             s.sendto(struct.pack(">6H", 1, 0x100, 1, 0, 0, 0) + b"\4open\7example\0\0\1\0\1", ("127.0.0.11", 53))
             server.settimeout(30)
@@ -406,11 +406,11 @@ def ways(lab):
                 return arrives(there, b"by hand", lambda: out.sendto(packet, (address, port)), expected)
         return send
 
-    def framed(box, mac, packet, receiver):
+    def framed(endpoint, mac, packet, receiver):
         def send(expected):
-            with box.wire() as out, receiver(socket.AF_INET) as there:
+            with endpoint.wire() as out, receiver(socket.AF_INET) as there:
                 there.bind(("", PORT))
-                return arrives(there, b"by hand", lambda: out.send(mac + box.mac + packet), expected)
+                return arrives(there, b"by hand", lambda: out.send(mac + endpoint.mac + packet), expected)
         return send
 
     def on(host):
@@ -419,7 +419,7 @@ def ways(lab):
     lab.docker("network", "create", "--ipv6", "--subnet", "10.78.0.0/24", "--subnet", "fd78::/64", "other")
     lab.docker("network", "create", "--internal", "--subnet", "10.79.0.0/24", "shut")
     lab.create("all", replicas=2, ports=[(8082, 80)])
-    task, = [Box(lab, t["Status"]["ContainerStatus"]["ContainerID"], "ingress")
+    task, = [Endpoint(lab, t["Status"]["ContainerStatus"]["ContainerID"], "ingress")
              for t in lab.wait_running("all", 2, 90) if lab.number_of(t["NodeID"]) == 1]
     bridge, own, plain, far = lab.on["bridge"][0], lab.on["own"][0], lab.on["plain"][0], lab.far["plain"]
     other, shut = run(lab, "other"), run(lab, "shut")
@@ -432,8 +432,8 @@ def ways(lab):
     gateway = {bridge: bridge.gateway(), own: own.gateway(), shut: mac_of("10.79.0.1"),
                task: mac_of(sh(lab, "ip", "-o", "-4", "addr", "show", "swgw").split()[3].split("/")[0])}
     inward = vxlan(lab, "plain", far, plain)
-    found = {f"{name} to loopback": framed(box, gateway[box], udp(box.ip, "127.0.0.1", b"by hand"), on(1))
-             for name, box in (("bridge", bridge), ("own", own), ("ingress", task))}
+    found = {f"{name} to loopback": framed(endpoint, gateway[endpoint], udp(endpoint.ip, "127.0.0.1", b"by hand"), on(1))
+             for name, endpoint in (("bridge", bridge), ("own", own), ("ingress", task))}
     found.update({
         "behind two tags to loopback": framed(
             bridge, gateway[bridge], b"\x81\0\0\0" * 2 + udp(bridge.ip, "127.0.0.1", b"by hand"), on(1)),
