@@ -72,7 +72,7 @@ class Browser:
                                     {"type": "mouseMoved", "x": x, "y": y})
 
     def drag(self, selector, *shares):
-        """The mouse goes down at the first share of an element's width, and up at the last."""
+        """Drags the mouse along an element. shares are positions as fractions of its width, from press to release."""
         box = self.box(selector)
         steps = [("mousePressed", shares[0]), *(("mouseMoved", s) for s in shares[1:]), ("mouseReleased", shares[-1])]
         for kind, share in steps:
@@ -93,12 +93,12 @@ class Browser:
         return self.js("return document.querySelector(arguments[0]).getBoundingClientRect().toJSON()", selector)
 
     def names(self, selector):
-        """Of cards or squares."""
+        """Returns the task names of the matching cards or overview squares."""
         return self.js("return [...document.querySelectorAll(arguments[0])].map(e => e.ariaLabel.split(' · ')[0])",
                        selector)
 
     def sees(self, selector, pattern, timeout=30):
-        """Waits for an element whose text has the pattern."""
+        """Waits for an element whose text matches the pattern."""
         try:
             wait_for(pattern, lambda: any(re.search(pattern, t) for t in self.texts(selector)), timeout)
         except AssertionError:

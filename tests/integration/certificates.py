@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Certificates as people make them for Docker: ca.pem, cert.pem, key.pem in a folder."""
+"""Creates TLS certificates in Docker's layout: ca.pem, cert.pem and key.pem in one directory."""
 import os
 import subprocess
 
@@ -9,7 +9,7 @@ def openssl(*args):
 
 
 def authority(folder, name):
-    """Makes FOLDER/ca.pem and its key."""
+    """Creates a CA: folder/ca.pem and its key."""
     folder.mkdir(parents=True, exist_ok=True)
     openssl("req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", 30,
             "-subj", f"/CN={name}", "-keyout", folder / "ca-key.pem", "-out", folder / "ca.pem")
@@ -17,7 +17,9 @@ def authority(folder, name):
 
 
 def certificate(ca, folder, name, days=30, addresses=(), trust=None):
-    """Signed by CA. With addresses it is a server's. TRUST: the authority in ca.pem, when it is another one."""
+    """Issues a certificate signed by ca: for a server if addresses are given, otherwise for a client.
+
+    trust is the CA to put into ca.pem, if it differs from ca."""
     folder.mkdir(parents=True, exist_ok=True)
     request, more = folder / "request", folder / "extensions"
     names = ",".join(f"IP:{a}" for a in addresses)

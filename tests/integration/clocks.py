@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A clock of its own for each node, by a library that its programs preload (skew.c)."""
+"""Gives each node its own wall clock, using a library that its programs preload (skew.c)."""
 import os
 import subprocess
 
@@ -10,12 +10,12 @@ DAY = 24 * 3600
 
 
 class Clocks:
-    """Every node's clock is as many seconds ahead as set(). The caller removes the folder "dir"."""
+    """Offsets each node's clock by the seconds given to set(). The caller must remove the directory "dir"."""
 
     def __init__(self, lab):
         self.lab = lab
         self.dir = own_folder("clocks")
-        os.chmod(self.dir, 0o755)  # the manager is no root
+        os.chmod(self.dir, 0o755)  # the manager does not run as root
         self.lib = os.path.join(self.dir, "skew.so")
         subprocess.run(["cc", "-shared", "-fPIC", "-O1", "-o", self.lib, os.path.join(HERE, "skew.c")],
                        check=True, timeout=60)
@@ -23,7 +23,7 @@ class Clocks:
     def set(self, node, seconds):
         path = os.path.join(self.dir, str(node))
         fd = os.open(path, os.O_WRONLY | os.O_CREAT, 0o644)
-        os.write(fd, str(seconds).ljust(32).encode())  # in place: programs have it mapped
+        os.write(fd, str(seconds).ljust(32).encode())  # overwrite in place: the programs have the file mapped
         os.close(fd)
         return path
 

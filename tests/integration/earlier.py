@@ -23,7 +23,8 @@ STATE = "t1-state"  # the lab in which the state was written; its name is part o
 STANDALONE_FILES = (("restarting", "/named/file"), ("restarting", "/anonymous/file"), ("restarting", "/file"),
                     ("stopped", "/file"))
 
-# Waits until it is told to end: a whole image of 600 bytes. What pid 1 does not handle, the kernel keeps from it.
+# A 600-byte program that waits for a signal. It uses sigtimedwait because the kernel does not deliver unhandled signals
+# to PID 1.
 PAUSE = """
 static long call(long n, long a, long b, long c, long d)
 {
@@ -66,11 +67,11 @@ def build(commit, folder):
     for p in set(os.listdir(TODAYS)) - set(PROGRAMS):  # the lab requires them; the tests do not depend on them
         shutil.copy2(f"{TODAYS}/{p}", f"{folder}/bin/{p}")
     shutil.rmtree(source)
-    os.chmod(folder, 0o755)  # the manager's user starts one
+    os.chmod(folder, 0o755)  # the manager's user must be able to execute them
     return os.path.join(folder, "bin")
 
 
-# ---- the state -------------------------------------------------------------------------------------
+# ---- creating the state directory ----
 
 def pause_image(lab):
     folder = own_folder("pause")
@@ -89,7 +90,7 @@ def pause_image(lab):
 
 
 def fill(lab):
-    """One of everything. Services of that version had no secrets yet in their tasks: "keyed" has no task."""
+    """Creates one object of each kind. The first version could not run tasks with secrets, so "keyed" has none."""
     pause_image(lab)
     lab.docker("secret", "create", "--label", "of=before", "key", "-", stdin="the secret")
     lab.docker("config", "create", "words", "-", stdin="the config")
@@ -128,7 +129,7 @@ def seen_standalone(lab):
 
 
 def seen(lab):
-    """What the API shows, without what changes by itself."""
+    """What the API shows, without the fields that change over time."""
     out = {}
     for path in ("swarm", "nodes", "services", "networks", "secrets", "configs"):
         out[path] = lab.api("GET", "/" + path)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A registry that answers as the test wants: tokens, redirects, 429, bodies that break off."""
+"""A scriptable mock registry, for token authentication, redirects, rate limiting and truncated responses."""
 import base64
 import contextlib
 import http.server
@@ -13,7 +13,7 @@ from registries import CONFIG, LAYER, MANIFEST, digest, layer
 
 
 def copy(here, there):
-    """Until one of them has had enough."""
+    """Copies data between two sockets until one of them closes."""
     with contextlib.suppress(OSError):
         while data := here.recv(65536):
             there.sendall(data)
@@ -21,8 +21,9 @@ def copy(here, there):
 
 
 class Odd:
-    """Listens in the network namespace of a lab's node. @answer, if set, is called with each handler first and
-    returns whether it has answered."""
+    """Listens in the network namespace of a lab node.
+
+    If the attribute "answer" is set, it is called first with each request handler and returns whether it replied."""
 
     def __init__(self, lab, port, node=1, tls=None, address="127.0.0.1"):
         self.blobs, self.manifests, self.seen, self.answer, self.upload = {}, {}, [], None, b""
@@ -61,7 +62,7 @@ class Odd:
             do_PUT = do_PATCH
 
             def do_CONNECT(self):
-                """As a proxy, to the only place there is."""
+                """Acts as an HTTP proxy that tunnels every CONNECT to the address in "tunnel"."""
                 odd.seen.append((self.path, dict(self.headers)))
                 if odd.tunnel is None:
                     self.reply(502)
@@ -106,7 +107,7 @@ class Odd:
             h.reply(404, json.dumps({"errors": [{"code": "MANIFEST_UNKNOWN", "message": "manifest unknown"}]}).encode())
 
     def take(self, h, kind, name):
-        """One upload at a time."""
+        """Handles a push. Supports one upload at a time."""
         where = {"Location": h.path.split("?")[0].split("/uploads/")[0] + "/uploads/1"}
         if kind == "manifests":
             self.manifests[name] = h.body()
@@ -122,7 +123,7 @@ class Odd:
             h.reply(202 if h.command == "PATCH" else 204, b"", {**where, "Range": f"0-{max(len(self.upload), 1) - 1}"})
 
     def image(self, tag, files, pack=lambda x: x):
-        """Layers are not compressed: their size is what the test says."""
+        """Adds an image and returns the digest of its layer. By default it is uncompressed, so its size is known."""
         tar = layer(files)
         config = json.dumps({"architecture": "amd64", "os": "linux", "config": {},
                              "rootfs": {"type": "layers", "diff_ids": [digest(tar)]}}).encode()

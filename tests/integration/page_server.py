@@ -35,7 +35,7 @@ class PageServer:
         self.state = state
         self.viewers = []
         self.opened = 0
-        self.past = lambda at: self.state  # the state at a moment
+        self.past = lambda at: self.state  # returns the state at a given time
         self.refuse = False
         self.lock = threading.Lock()
         outer = self
@@ -212,7 +212,7 @@ def problem(kind, key, name, age=15, **more):
 
 
 def span(kind, key, name, began, ended=None):
-    """began, ended: seconds ago"""
+    """began and ended are in seconds before now."""
     return {"kind": kind, "key": key, "name": name, "from": now() - began * 1000,
             **({} if ended is None else {"to": now() - ended * 1000})}
 
@@ -221,7 +221,7 @@ EXIT_3 = {"error": "task: non-zero exit (3)", "exit": 3}
 
 
 def crashed(times, on=1, **more):
-    """The change after which crasher.1 has failed so often, and runs again on that node."""
+    """Returns a change in which crasher.1 has failed the given number of times and runs again on node "on"."""
     return {"services": [service(200, "crasher")],
             "tasks": [*(task(5000 + i, 200, 1, 1, "failed", times - i, desired="shutdown", **EXIT_3, **more)
                         for i in range(times)), task(5000 + times, 200, 1, on, age=0, restarts=times)],
@@ -230,7 +230,7 @@ def crashed(times, on=1, **more):
 
 
 def trouble(state):
-    """The change after which node9 of twelve is down, crasher crashes, and an update is paused."""
+    """Returns a change in which node9 of twelve is down, crasher is in a crash loop, and an update is paused."""
     c = crashed(4)
     lost = [dict(t, desired="shutdown") for t in state["tasks"] if t["node"] == 9]
     c["tasks"] += lost + [dict(t, key=6000 + i, node=1 + i % 8, desired="running") for i, t in enumerate(lost)]

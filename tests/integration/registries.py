@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Debian's docker-registry on a node's own loopback, and images made by hand in it."""
+"""Runs Debian's docker-registry in a node's network namespace and uploads generated images to it."""
 import gzip
 import hashlib
 import http.client
@@ -27,7 +27,7 @@ def digest(data):
 
 
 def layer(files):
-    """A tar of name -> content, or a path of this machine."""
+    """Returns a tar archive. files maps each name to its content (bytes) or to a path on the host (str)."""
     out = io.BytesIO()
     with tarfile.open(fileobj=out, mode="w") as tar:
         for name, content in files.items():
@@ -41,7 +41,7 @@ def layer(files):
 
 
 class Registry:
-    """Runs in the network namespace of a lab's node; ends with end()."""
+    """Runs in the network namespace of a lab node until end() is called."""
 
     def __init__(self, lab, folder, port=5000, node=1, more="", address="127.0.0.1", environment=()):
         self.netns, self.port, self.address = f"swl-{lab.name}-{node}", port, address
@@ -88,7 +88,7 @@ class Registry:
         return {"mediaType": kind, "digest": digest(data), "size": len(data)}
 
     def image(self, repo, tag, *layers, config=None, kind=MANIFEST, layer_type=LAYER, packed=gzip.compress, **platform):
-        """Layers are name -> content. What the manifest is, as an index names it."""
+        """Uploads an image whose layers map names to content. Returns its descriptor, suitable for an index."""
         tars = [layer(files) for files in layers]
         about = {"architecture": "amd64", "os": "linux", **platform, "config": config or {},
                  "rootfs": {"type": "layers", "diff_ids": [digest(t) for t in tars]},

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * skew.c - a library to preload: the wall clock is off by SWARM_TEST_SKEW_S seconds, or by what the
- * file says that it names: then it can be set while a program runs. */
+ * skew.c - an LD_PRELOAD library that offsets the wall clock by SWARM_TEST_SKEW_S seconds.
+ *
+ * If that variable is an absolute path, the offset is read from the file and can be changed while
+ * the program runs. */
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -15,7 +17,8 @@
 static int (*real)(clockid_t id, struct timespec *ts);
 static const char *text;
 
-/* Before main(): afterwards some programs may no longer open files, nor ask the kernel for the time. */
+/* Runs before main(), because some programs later confine themselves and can no longer open files
+ * or ask the kernel for the time. */
 __attribute__((constructor)) static void start(void)
 {
     void *map;
@@ -28,7 +31,7 @@ __attribute__((constructor)) static void start(void)
     fd = open(text, O_RDONLY | O_CLOEXEC);
     map = fd >= 0 ? mmap(NULL, FILE_BYTES, PROT_READ, MAP_SHARED, fd, 0) : MAP_FAILED;
     if (map == MAP_FAILED)
-        abort(); /* the test must not run without it */
+        abort(); /* the test would be meaningless without the offset */
     text = map;
     (void)close(fd);
 }
@@ -38,7 +41,7 @@ int clock_gettime(clockid_t id, struct timespec *ts)
     int r;
 
     if (real == NULL)
-        start(); /* another library's constructor was first */
+        start(); /* called from an earlier constructor of another library */
     r = real(id, ts);
     if (r == 0 && text != NULL && (id == CLOCK_REALTIME || id == CLOCK_REALTIME_COARSE))
         ts->tv_sec += (time_t)strtoll(text, NULL, 10);

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""For tests of what tasks find in their files: our own client, and a look inside."""
+"""Helpers for tests that check the files inside tasks: running the swarm CLI and reading a task's root."""
 import os
 import subprocess
 
@@ -22,7 +22,7 @@ def inside(task, path):
 
 
 def wait_content(lab, service, path, *texts):
-    """Until its tasks have these there. Return: their ids."""
+    """Waits until the file in each running task has the corresponding text. Returns the task IDs."""
     def read(task):
         with open(inside(task, path)) as f:
             return f.read()

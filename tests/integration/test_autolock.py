@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Autolock and new data keys: whatever ends at whichever step, the state opens with a key that a user has seen."""
+"""Autolock and data key rotation: after a crash at any step, the state can be unlocked with a key the user has seen."""
 import glob
 import os
 import re
@@ -50,13 +50,13 @@ def refused(lab, method, path, body=None, node=1):
 
 
 def last(lab, node, event):
-    """The generation that the node's log gave that event last."""
+    """Returns the key generation in the node's most recent log line for that event."""
     return int(([0] + re.findall(event + r" generation=(\d+)", lab.log(node)))[-1])
 
 
 def is_sealed(lab, node):
     with open(f"/var/lib/swarm-lab/{lab.name}/{node}/identity.pb", "rb") as f:
-        return f.read(2) == bytes([8, 100])  # its version
+        return f.read(2) == bytes([8, 100])  # the file's format version
 
 
 def new_key(lab, *words, nodes=(1,)):
@@ -66,7 +66,7 @@ def new_key(lab, *words, nodes=(1,)):
 
 
 def update_unseen(lab, query=""):
-    """As a client does that ends before it has fetched the key."""
+    """Enables autolock like a client that exits before it has fetched the unlock key."""
     now = lab.api("GET", "/swarm")
     lab.api("POST", f"/swarm/update?version={now['Version']['Index']}{query}",
             {"EncryptionConfig": {"AutoLockManagers": True}})
@@ -78,14 +78,14 @@ def wait_settled(lab, managers):
 
 
 def wait_applied(lab, node, mark):
-    """Write something, and see it in that manager's own store."""
+    """Makes a write and waits until it appears in that manager's own store."""
     lab.docker("swarm", "update", "--task-history-limit", str(mark))
     wait_for("it has caught up", lambda: swarm(lab, node).get("Cluster", {}).get("Spec", {}).get("Orchestration") == {
         "TaskHistoryRetentionLimit": mark}, 60)
 
 
 @step()
-def test_a_locked_manager_says_so_and_its_tasks_run_on(lab):
+def test_locked_manager_rejects_requests_and_keeps_its_tasks(lab):
     lab.key = KEY.search(lab.docker("swarm", "init", "--autolock", "--advertise-addr", lab.ip(1)).stdout).group()
     assert is_sealed(lab, 1)
     assert refused(lab, "POST", "/swarm/unlock", {"UnlockKey": lab.key}) == (409, "swarm is not locked")
@@ -93,7 +93,7 @@ def test_a_locked_manager_says_so_and_its_tasks_run_on(lab):
         "Image": "busybox:1", "Command": ["httpd", "-f", "-p", "80", "-h", "/etc"], "StopSignal": "SIGKILL"})
     task = lab.wait_running("web", 1)[0]
     pid = lab.container_pid(task, 1)
-    wait_for("its port leads to it", lambda: lab.get(1, 8086, "/hostname"))  # a locked node hears of no new ones
+    wait_for("its port leads to it", lambda: lab.get(1, 8086, "/hostname"))  # a locked node gets no endpoint updates
     wait_for("its network on the disk", lambda: glob.glob(f"/var/lib/swarm-lab/{lab.name}/1/net/*.table"))
     restart(lab, 1)
     wait_state(lab, 1, "locked")
@@ -110,16 +110,16 @@ def test_a_locked_manager_says_so_and_its_tasks_run_on(lab):
     assert task["ID"] in {t["ID"] for t in lab.wait_running("web", 2)} and lab.container_pid(task, 1) == pid
 
 
-@step(test_a_locked_manager_says_so_and_its_tasks_run_on)
-def test_swarmd_alone_restarts_without_the_key(lab):
+@step(test_locked_manager_rejects_requests_and_keeps_its_tasks)
+def test_restart_of_swarmd_alone_needs_no_unlock_key(lab):
     stop(lab, 1, ["swarmd"])
     lab.run("start", 1)
     lab.docker("service", "scale", "--detach", "web=3")
     lab.wait_running("web", 3)
 
 
-@step(test_a_locked_manager_says_so_and_its_tasks_run_on)
-def test_a_key_that_nobody_has_seen_locks_nobody_out(lab):
+@step(test_locked_manager_rejects_requests_and_keeps_its_tasks)
+def test_unlock_key_takes_effect_only_after_it_was_fetched(lab):
     old = lab.key
     update_unseen(lab, "&rotateManagerUnlockKey=true")
     restart(lab, 1)
@@ -137,8 +137,8 @@ def test_a_key_that_nobody_has_seen_locks_nobody_out(lab):
     unlock(lab, 1, lab.key)
 
 
-@step(test_a_locked_manager_says_so_and_its_tasks_run_on)
-def test_nothing_changes_while_the_keys_cannot_be_written(lab):
+@step(test_locked_manager_rejects_requests_and_keeps_its_tasks)
+def test_key_rotation_is_not_applied_if_the_key_file_cannot_be_written(lab):
     wait_settled(lab, 1)
     in_the_way = f"/var/lib/swarm-lab/{lab.name}/1/manager/manager.pb.tmp"
     os.mkdir(in_the_way)
@@ -150,8 +150,8 @@ def test_nothing_changes_while_the_keys_cannot_be_written(lab):
     assert lab.api("GET", "/configs/meanwhile") and lab.api("GET", "/swarm/unlockkey") == {"UnlockKey": lab.key}
 
 
-@step(test_a_locked_manager_says_so_and_its_tasks_run_on)
-def test_a_node_whose_manager_alone_is_locked_takes_tasks(lab):
+@step(test_locked_manager_rejects_requests_and_keeps_its_tasks)
+def test_node_with_only_its_manager_locked_accepts_tasks(lab):
     token = lab.api("GET", "/swarm")["JoinTokens"]["Manager"]
     for node in (2, 3):
         lab.docker("swarm", "join", "--token", token, lab.ip(1), node=node)
@@ -167,8 +167,8 @@ def test_a_node_whose_manager_alone_is_locked_takes_tasks(lab):
 
 
 @pytest.mark.parametrize("trailing", [500, 1], ids=["by the log", "by a snapshot"])
-@step(test_a_node_whose_manager_alone_is_locked_takes_tasks)
-def test_a_manager_that_was_down_catches_up_with_all_keys(lab, trailing):
+@step(test_node_with_only_its_manager_locked_accepts_tasks)
+def test_manager_that_was_down_catches_up_with_all_keys(lab, trailing):
     wait_settled(lab, 3)
     lab.api("POST", f"/swarm/update?version={lab.api('GET', '/swarm')['Version']['Index']}",
             {"Raft": {"LogEntriesForSlowFollowers": trailing}})
@@ -191,8 +191,8 @@ def test_a_manager_that_was_down_catches_up_with_all_keys(lab, trailing):
     wait_applied(lab, 3, 5)
 
 
-@step(test_a_node_whose_manager_alone_is_locked_takes_tasks)
-def test_a_manager_that_goes_does_not_get_the_next_data_key(lab):
+@step(test_node_with_only_its_manager_locked_accepts_tasks)
+def test_demoted_manager_does_not_get_the_next_data_key(lab):
     generation = last(lab, 1, "data key changed")
     lab.docker("node", "demote", "node3")
     wait_for("a new key", lambda: all(last(lab, n, "data key changed") > generation for n in (1, 2)), 60)
@@ -203,8 +203,8 @@ def test_a_manager_that_goes_does_not_get_the_next_data_key(lab):
     assert swarm(lab, 3)["LocalNodeState"] == "active"
 
 
-@step(test_a_manager_that_goes_does_not_get_the_next_data_key)
-def test_without_the_key_one_leaves_and_the_other_goes_on_alone(lab):
+@step(test_demoted_manager_does_not_get_the_next_data_key)
+def test_locked_manager_leaves_and_the_other_forces_a_new_cluster(lab):
     generation = last(lab, 1, "data key changed")
     wait_for("a session to lose", lambda: "Demote it first" in refused(lab, "POST", "/swarm/leave")[1])
     restart(lab, 2)
@@ -217,8 +217,8 @@ def test_without_the_key_one_leaves_and_the_other_goes_on_alone(lab):
     wait_for("a new key", lambda: last(lab, 1, "data key changed") > generation)
 
 
-@step(test_a_locked_manager_says_so_and_its_tasks_run_on)
-def test_turned_off_it_starts_by_itself(lab):
+@step(test_locked_manager_rejects_requests_and_keeps_its_tasks)
+def test_manager_starts_unlocked_after_autolock_is_disabled(lab):
     lab.docker("swarm", "update", "--autolock=false")
     restart(lab, 1)
     wait_for("its state", lambda: lab.service("web"))

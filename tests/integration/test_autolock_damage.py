@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A damaged file under autolock: the node names it, and goes on when it has been put back."""
+"""With autolock, a node reports a damaged state file by name and recovers once the file is restored."""
 from pathlib import Path
 
 import pytest
@@ -30,13 +30,13 @@ def start_with_damage_then_without(lab, name, damage):
     lab.run("start", 1)
 
 
-def test_the_identity_while_the_manager_runs_on(lab):
+def test_damaged_identity_file_while_the_manager_keeps_running(lab):
     stop(lab, 1, ["swarmd"])
     start_with_damage_then_without(lab, "identity.pb", lambda b: b[:-8] + bytes(8))
     wait_settled(lab, 1)
 
 
-def test_the_keys_of_a_manager_that_outlives_the_repair(lab):
+def test_damaged_manager_key_file_is_repaired_without_restarting_the_manager(lab):
     stop(lab, 1)
     start_with_damage_then_without(lab, "manager/manager.pb", lambda b: b"\xff" * len(b))
     unlock(lab, 1, lab.key)

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A backup of a busy swarm, restored on other machines. Nodes 1 and 2 manage, 3 works, 4 and 5 are new."""
+"""Backs up a busy swarm and restores it on other machines. Nodes 1 and 2 are managers, 3 is a worker, 4 and 5 are
+new."""
 import os
 import re
 import subprocess
@@ -31,7 +32,7 @@ def swarm(lab, node, *words, stdin=b"", ok=True):
 
 
 def objects(lab, node):
-    """As inspect shows them, versions and times too."""
+    """Returns the objects as inspect shows them, including versions and timestamps."""
     found = {path: lab.api("GET", path, node=node) for path in ("/services/web", "/secrets", "/configs/words")}
     network, cluster = lab.api("GET", "/networks/inner", node=node), lab.api("GET", "/swarm", node=node)
     return found, [network[k] for k in ("Id", "IPAM", "Options")], [cluster[k] for k in ("ID", "Spec", "JoinTokens")]
@@ -49,7 +50,7 @@ def fetch(lab, task, url):
 
 
 @step()
-def test_a_follower_writes_one_while_the_swarm_is_busy(lab):
+def test_follower_writes_a_backup_under_load(lab):
     lab.docker("swarm", "init", "--advertise-addr", lab.ip(1))
     for node, role in ((2, "Manager"), (3, "Worker")):
         lab.docker("swarm", "join", "--token", lab.api("GET", "/swarm")["JoinTokens"][role], lab.ip(1), node=node)
@@ -70,8 +71,8 @@ def test_a_follower_writes_one_while_the_swarm_is_busy(lab):
     assert not re.search(b"the secret|cellar|SQLite", (lab.folder / "good").read_bytes())
 
 
-@step(test_a_follower_writes_one_while_the_swarm_is_busy)
-def test_one_that_fails_leaves_the_earlier_file(lab):
+@step(test_follower_writes_a_backup_under_load)
+def test_failed_backup_keeps_the_previous_file(lab):
     good = (lab.folder / "good").read_bytes()
     assert "not a swarm manager" in swarm(lab, 3, "backup", "--key-file", "key", "good", ok=False)
     assert "its own key" in swarm(lab, 1, "backup", "--key-file", "key", "key", ok=False)
@@ -79,8 +80,8 @@ def test_one_that_fails_leaves_the_earlier_file(lab):
     assert (lab.folder / "good").read_bytes() == good and sorted(os.listdir(lab.folder)) == ["good", "key"]
 
 
-@step(test_a_follower_writes_one_while_the_swarm_is_busy)
-def test_a_damaged_or_foreign_file_changes_nothing(lab):
+@step(test_follower_writes_a_backup_under_load)
+def test_restore_of_a_damaged_or_foreign_file_changes_nothing(lab):
     good, key = (lab.folder / "good").read_bytes(), KEY.search((lab.folder / "key").read_text()).group()
     state = f"/var/lib/swarm-lab/{lab.name}/4"
     before = sorted(os.listdir(state))
@@ -100,9 +101,9 @@ def test_a_damaged_or_foreign_file_changes_nothing(lab):
     assert lab.api("GET", "/info", node=4)["Swarm"]["LocalNodeState"] == "inactive"
 
 
-@step(test_a_follower_writes_one_while_the_swarm_is_busy)
-def test_a_new_machine_goes_on_with_the_worker_that_is_left(lab):
-    """The worker is ahead of the backup: it has later tasks, tables and keys."""
+@step(test_follower_writes_a_backup_under_load)
+def test_restore_on_a_new_machine_keeps_the_surviving_worker(lab):
+    """The worker's state is newer than the backup: it has later tasks, network tables and keys."""
     swarm(lab, 1, "update", "--rotate-data-keys", "--autolock")
     wait_for("a new key of the node that wrote the backup", lambda: "certificate renewed" in lab.log(2))
     lab.docker("service", "create", "-d", "--name", "later", "--replicas", "3", *WEB)
@@ -115,7 +116,7 @@ def test_a_new_machine_goes_on_with_the_worker_that_is_left(lab):
     assert objects(lab, 4) == lab.then
     assert lab.written <= {c["Spec"]["Name"] for c in lab.api("GET", "/configs", node=4)}
     wait_for("both nodes", lambda: hosts(lab, 4) == {"node3": "ready", "node4": "ready"}, 60)
-    for name in ("given:1", "given:2"):  # on a manager that is lost, and on the one whose place this machine has taken
+    for name in ("given:1", "given:2"):  # tagged on a lost manager, and on the one that this machine replaces
         wait_for(name, lambda: lab.api("GET", f"/distribution/{name}/json", node=4))
     wait_for("what came later goes", lambda: "later" not in lab.docker("ps", node=3).stdout, 60)
     lab.docker("service", "create", "-d", "--name", "new", "--secret", "key",
@@ -127,8 +128,8 @@ def test_a_new_machine_goes_on_with_the_worker_that_is_left(lab):
     assert lab.kept["ID"] in {t["ID"] for t in lab.wait_running("web", 3, 60, node=4)}
 
 
-@step(test_a_new_machine_goes_on_with_the_worker_that_is_left)
-def test_under_autolock_with_no_machine_left(lab):
+@step(test_restore_on_a_new_machine_keeps_the_surviving_worker)
+def test_restore_with_autolock_and_no_surviving_node(lab):
     key = swarm(lab, 4, "update", "--autolock")
     data, then = swarm(lab, 4, "backup", "-"), objects(lab, 4)
     for node in (3, 4):
@@ -145,8 +146,8 @@ def test_under_autolock_with_no_machine_left(lab):
     wait_for("an answer", lambda: lab.get(5, 8086, "/run/secrets/key") == "the secret")
 
 
-@step(test_under_autolock_with_no_machine_left)
-def test_a_manager_of_before_joins_again(lab):
+@step(test_restore_with_autolock_and_no_surviving_node)
+def test_former_manager_joins_the_restored_swarm(lab):
     lab.run("start", 1)
     wait_for("it has left", lambda: lab.docker("swarm", "leave", "--force", check=False).returncode == 0, 60)
     lab.docker("swarm", "join", "--token", lab.then[2][2]["Manager"], lab.ip(5))

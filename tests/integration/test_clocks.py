@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Certificates end, and clocks are wrong for a while: the cluster finds together again by itself."""
+"""The cluster recovers by itself from expired certificates and from clocks that were temporarily wrong."""
 import shutil
 
 import pytest
@@ -23,8 +23,8 @@ def ready(lab, via=1):
 
 
 @pytest.mark.parametrize("cluster", [(5, 3)], indirect=True)
-def test_a_cluster_that_was_off_for_months(cluster):
-    """No node has a valid certificate. One that was removed before still stays out."""
+def test_cluster_recovers_after_being_off_for_months(cluster):
+    """All certificates have expired. A node that was removed before must still be rejected."""
     lab, clocks = cluster
     lab.create("kept", replicas=2)
     lab.wait_running("kept", 2)
@@ -45,8 +45,8 @@ def test_a_cluster_that_was_off_for_months(cluster):
 
 
 @pytest.mark.parametrize("cluster", [(2, 1)], indirect=True)
-def test_a_leader_whose_clock_was_ahead(cluster):
-    """What it issued meanwhile, for itself too, begins in the future when its clock is right again."""
+def test_cluster_recovers_after_the_leaders_clock_was_ahead(cluster):
+    """Once the clock is corrected, the certificates issued meanwhile, including its own, are not yet valid."""
     lab, clocks = cluster
     lab.run("kill", 1, "all")
     clocks.start(1, 80 * DAY)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the shells offer at the tabulator key, here without a daemon to ask for names."""
+"""Shell completion without a daemon to query for object names."""
 import os
 import subprocess
 
@@ -25,15 +25,15 @@ def complete(*words):
     (["service", "ps", "--fo"], ["--format", ":4"]),
     (["join-token", ""], ["worker", "manager", ":4"]),
     (["node", "inspect", "s"], ["self", ":4"]),
-    (["stack", "deploy", "-c", ""], [":0"]),  # a file
+    (["stack", "deploy", "-c", ""], [":0"]),  # file name completion
     (["secret", "create", "name", ""], [":0"]),
-    (["service", "create", "--name", "x", "busybox", "--he"], [":4"]),  # the container's own
+    (["service", "create", "--name", "x", "busybox", "--he"], [":4"]),  # an argument of the container's command
     (["nothing", ""], [":4"]),
     (["run", "--rest"], ["--restart", ":4"]),
     (["run", "--restart", "on"], ["on-failure", ":4"]),
     (["container", "cp", ""], [":0"]),
 ])
-def test_words(words, offered):
+def test_completion_candidates(words, offered):
     assert complete(*words) == offered
 
 

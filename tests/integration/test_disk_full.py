@@ -43,7 +43,7 @@ def test_a_task_that_finds_no_room_is_rejected(lab):
     lab.wait_running("first", 1)
 
 
-def test_an_image_that_does_not_fit_leaves_nothing(lab, tmp_path):
+def test_pull_that_fills_the_disk_leaves_no_partial_files(lab, tmp_path):
     registry = Registry(lab, str(tmp_path), node=2)
     partial = f"/var/lib/swarm-lab/{lab.name}/2/image/partial"
     try:
@@ -69,8 +69,8 @@ def status(lab, node=2):
     return n["ManagerStatus"].get("Leader", False), n["Status"].get("Message", "")
 
 
-def test_a_leader_without_room_gives_way(managers):
-    """Or nothing could be changed in the whole cluster, and nobody would know whose disk it is."""
+def test_leader_with_a_full_disk_transfers_leadership(managers):
+    """Otherwise the whole cluster would reject writes, with no indication of which disk is full."""
     lab = managers
     state = f"/var/lib/swarm-lab/{lab.name}/1"
     lab.run("kill", 1, "all")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Events by the stock docker client: of containers on their node, of the swarm on every manager."""
+""""docker events": container events appear on their node, and swarm events on every manager."""
 import collections
 import json
 import os
@@ -23,7 +23,7 @@ def lab():
 
 
 class Listener:
-    """docker events --format '{{json .}}', running."""
+    """Runs docker events --format '{{json .}}' in the background."""
 
     def __init__(self, lab, node, *args):
         self.seen = []
@@ -56,13 +56,13 @@ def listeners(lab, node, n):
 
 
 def past(lab, *filters, since="1h", until=None, node=1):
-    until = until or f"{time.time():.9f}"  # the client cuts "0s" to whole seconds
+    until = until or f"{time.time():.9f}"  # the client truncates "0s" to whole seconds
     args = [word for f in filters for word in ("--filter", f)]
     out = lab.docker("events", "--since", since, "--until", until, "--format", "{{json .}}", *args, node=node).stdout
     return [json.loads(line) for line in out.splitlines()]
 
 
-def test_a_service_comes_changes_and_goes_on_every_manager(lab):
+def test_service_events_appear_on_every_manager(lab):
     with Listener(lab, 1, "--filter", "type=service", "--filter", "service=web") as one, \
             Listener(lab, 3, "--filter", "scope=swarm") as three:
         listeners(lab, 1, 1)
@@ -82,7 +82,7 @@ def test_a_service_comes_changes_and_goes_on_every_manager(lab):
         assert all(e["scope"] == "swarm" for e in one.seen)
 
 
-def test_a_task_is_seen_on_its_node(lab):
+def test_container_events_of_a_task_appear_only_on_its_node(lab):
     with Listener(lab, 2, "--filter", "label=com.docker.swarm.service.name=seen") as there, \
             Listener(lab, 1, "--filter", "type=container", "--filter", "container=seen") as elsewhere, \
             Listener(lab, 2, "--filter", "type=network", "--filter", "scope=local") as nets:
@@ -112,7 +112,7 @@ def test_a_task_is_seen_on_its_node(lab):
         assert elsewhere.seen == []
 
 
-def test_an_exit_of_its_own_and_an_ill_one(lab):
+def test_events_for_an_exit_and_for_an_unhealthy_container(lab):
     lab.docker("service", "create", "-d", "--name", "ends", "--constraint", "node.hostname==node1",
                "--restart-condition", "none", "busybox:1", "sh", "-c", "exit 3")
     lab.docker("service", "create", "-d", "--name", "ill", "--constraint", "node.hostname==node1", "--health-cmd",
@@ -162,7 +162,7 @@ def test_since_until_and_filters(lab):
     assert r.returncode != 0 and "cannot be after" in r.stderr
 
 
-def test_our_own_client_says_the_same(lab):
+def test_swarm_cli_prints_the_same_events(lab):
     lab.docker("secret", "create", "compared", "-", stdin="x")
     wait_for("its event", lambda: past(lab, "secret=compared", "type=secret"))
     env = dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1))
@@ -174,7 +174,7 @@ def test_our_own_client_says_the_same(lab):
 
 
 def tag(lab, n):
-    """So many times a name comes and goes."""
+    """Adds and removes a tag n times."""
     c = UnixHTTP(lab.sock(1), 30)
     for _ in range(n):
         for method, path in (("POST", "/images/busybox:1/tag?repo=again&tag=1"), ("DELETE", "/images/again:1")):
@@ -185,7 +185,7 @@ def tag(lab, n):
     c.close()
 
 
-def test_a_client_that_does_not_read_is_cut_off_and_the_others_miss_nothing(lab):
+def test_stalled_client_is_disconnected_and_others_miss_nothing(lab):
     with Listener(lab, 1, "--filter", "type=image") as other, \
             socket.socket(socket.AF_UNIX, socket.SOCK_STREAM) as lazy:
         lazy.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
@@ -203,7 +203,7 @@ def test_a_client_that_does_not_read_is_cut_off_and_the_others_miss_nothing(lab)
 
 
 def create_many(lab, node, prefix, n):
-    """Each once, although the leader may go while it decides."""
+    """Creates each config exactly once, even if the leader fails during a request."""
     def made(name):
         try:
             return lab.api("POST", "/configs/create", {"Name": name, "Data": "eA=="}, node=node)
@@ -213,7 +213,7 @@ def create_many(lab, node, prefix, n):
         wait_for("a config", lambda: made(f"{prefix}{i}"))
 
 
-def test_none_is_lost_or_double_when_leaders_and_programs_change(lab):
+def test_no_event_is_lost_or_duplicated_across_failovers_and_restarts(lab):
     leader = lab.leader()
     others = [i for i in (1, 2, 3) if i != leader]
     with Listener(lab, others[0], "--filter", "type=config") as a, \
@@ -224,7 +224,7 @@ def test_none_is_lost_or_double_when_leaders_and_programs_change(lab):
         os.kill(lab.manager_pid(leader), 9)
         wait_for("another leader", lambda: lab.leader(others) in others)
         create_many(lab, others[0], "after", 5)
-        os.kill(lab.manager_pid(others[1]), 9)  # the one beside a client: it goes on where it was
+        os.kill(lab.manager_pid(others[1]), 9)  # a listener's own manager: its stream must resume
         create_many(lab, others[0], "then", 5)
         wanted = [f"{p}{i}" for p in ("before", "after", "then") for i in range(5)]
         for listener in (a, b):
@@ -232,7 +232,7 @@ def test_none_is_lost_or_double_when_leaders_and_programs_change(lab):
             names = [e["Actor"]["Attributes"]["name"] for e in listener.seen]
             assert collections.Counter(names) == collections.Counter(wanted) and names == wanted
         assert [e["timeNano"] for e in a.seen] == [e["timeNano"] for e in b.seen]
-    lab.run("kill", others[0], "swarmd")  # containers and manager go on; what was is known again
+    lab.run("kill", others[0], "swarmd")  # containers and manager keep running; past events are replayed
     lab.run("start", others[0])
     wait_for("the past", lambda: [e["Actor"]["Attributes"]["name"] for e in past(lab, "type=config", node=others[0])
                                   if e["Actor"]["Attributes"]["name"] in wanted] == wanted)

@@ -21,7 +21,7 @@ def lab():
 
 
 def pinned(lab, name):
-    """With its digest: a worker is not believed for a name."""
+    """Returns the name with its digest, because tags on a worker are not trusted by the cluster."""
     name += "@" + lab.api("GET", f"/distribution/{name}/json", node=3)["Descriptor"]["digest"]
     wait_for("the manager to hear of it", lambda: lab.api("GET", f"/distribution/{name}/json"))
     return name

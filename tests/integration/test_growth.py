@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Containers come and go, and nothing of them stays: memory, descriptors, links, rules, cgroups, files, rows.
+"""Creating and removing containers leaks no memory, descriptors, links, rules, cgroups, files or database rows.
 
-SWARM_CYCLES=10000 looks for what is lost so slowly that a few do not show it."""
+Set SWARM_CYCLES=10000 to find leaks that are too small to show in a few cycles."""
 import contextlib
 import os
 import re
@@ -14,7 +14,7 @@ import pytest
 from conftest import make_lab, wait_for
 
 CYCLES = int(os.environ.get("SWARM_CYCLES", "25"))
-WARM = 25  # until caches are full and the last events are as many as are kept
+WARM = 25  # cycles needed to fill the caches and the event history
 DAEMONS = ("swarmd", "swarm-netd")
 
 
@@ -60,7 +60,7 @@ def files(*roots):
 
 
 def rows(state):
-    """swarmd has its file for itself, hence a copy."""
+    """Reads a copy of the database, because swarmd holds an exclusive lock on it."""
     with tempfile.TemporaryDirectory() as copy:
         for name in ("worker.db", "worker.db-wal"):
             shutil.copy(os.path.join(state, name), copy)
@@ -74,7 +74,7 @@ def lines(lab, *command):
 
 
 def descriptors(pid):
-    """Without the procfs that each thread keeps from its first work for a network on (agent/net/netlink/ns.c)."""
+    """Excludes the procfs descriptor that each thread keeps after its first network job (agent/net/netlink/ns.c)."""
     at = f"/proc/{pid}/fd"
     return [n for n in os.listdir(at) if not os.path.exists(f"{at}/{n}/sys/net")]
 
@@ -104,7 +104,7 @@ def memory_kb(lab, name):
     return int(re.search(r"RssAnon:\s+(\d+)", read(f"/proc/{lab.pid(name, 1)}/status"))[1])
 
 
-def test_nothing_of_them_stays(lab):
+def test_container_churn_leaks_nothing(lab):
     def go(times):
         for _ in range(times):
             never_started(lab)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The machine is stopped, loses its power, gets newer programs, or has a full disk: tasks go on as the same ones."""
+"""Tasks keep their IDs and containers across "swarmd --stop-all", a power failure, an upgrade and a full disk."""
 import glob
 import os
 import pathlib
@@ -13,7 +13,7 @@ from conftest import LAB, make_lab, wait_for
 BIN = os.path.realpath(os.environ.get("SWARM_BIN", os.path.join(os.path.dirname(LAB), "../../build/bin")))
 PROGRAMS = ("swarmd", "swarm-manager", "swarm-netd", "swarm-shim", "swarm-unpack",
             "swarm-logger", "swarm-registry", "swarm")
-# It notes each start in its own files and ends well when told to: by its restart policy it would not come back.
+# Logs each start to a file and exits with 0 on its stop signal, so its restart policy alone would not restart it.
 SERVICE = ("sh", "-c", "trap 'echo bye; exit 0' USR1; echo began >>/notes; while :; do sleep 0.1; done")
 SMALL_DISK = """set -e
 cd "$1"
@@ -29,9 +29,9 @@ rm "/run/$2.tar" """
 
 @pytest.fixture(scope="module")
 def lab():
-    """Its programs are copies, which can be replaced."""
+    """The lab runs copies of the programs, so that a test can replace them."""
     own_bin = pathlib.Path(tempfile.mkdtemp(prefix="swarm-halt-"))
-    own_bin.chmod(0o755)  # the manager's user starts one
+    own_bin.chmod(0o755)  # the manager's user must be able to execute them
     for p in PROGRAMS:
         shutil.copy2(f"{BIN}/{p}", own_bin / p)
     before = os.environ.get("SWARM_BIN")
@@ -63,7 +63,7 @@ def identity(tasks):
 
 
 def notes(lab):
-    """What the service on node 1 wrote into its container, a line a start."""
+    """Returns how often the task on node 1 has started, from the file in its container."""
     found = glob.glob(f"{state(lab)}/containers/*/upper/notes")
     assert len(found) == 1
     with open(found[0]) as f:
@@ -81,7 +81,7 @@ def noted(lab):
     return identity(lab.running("noted"))
 
 
-def test_a_stopped_machine_brings_its_tasks_back(lab, noted):
+def test_tasks_resume_after_stop_all(lab, noted):
     began = notes(lab)
     lab.run("kill", 1, "swarmd", "TERM")
     wait_for("swarmd's end", lambda: lab.pid("swarmd", 1) is None)
@@ -95,7 +95,7 @@ def test_a_stopped_machine_brings_its_tasks_back(lab, noted):
     assert "bye" in lab.docker("service", "logs", "--raw", "noted").stdout
 
 
-def test_a_power_cut_does_as_well(lab, noted):
+def test_tasks_resume_after_a_power_failure(lab, noted):
     began = notes(lab)
     lab.run("kill", 1, "all")
     with open("/proc/sys/kernel/random/boot_id", "rb") as f:
@@ -105,18 +105,18 @@ def test_a_power_cut_does_as_well(lab, noted):
             spec = f.read()
         assert boot in spec
         with open(path, "wb") as f:
-            f.write(spec.replace(boot, b"0" * len(boot)))  # another run of the machine
+            f.write(spec.replace(boot, b"0" * len(boot)))  # simulates a reboot
     lab.run("start", 1)
     wait_for("another start", lambda: notes(lab) == began + 1)
     wait_for("the same task", lambda: identity(lab.running("noted")) == noted)
 
 
-def test_newer_programs_take_over(lab):
+def test_upgraded_programs_take_over_the_running_tasks(lab):
     lab.create("web", "web:1", None, 2, ports=[(8085, 80)])
     lab.wait_running("web", 2)
     before = identity(lab.running("web"))
     old = {p: lab.pid(p, 1) for p in ("swarm-manager", "swarm-netd")}
-    for p in PROGRAMS:  # as dpkg does it: a new file takes the name
+    for p in PROGRAMS:  # replace by rename, as dpkg does
         shutil.copy2(f"{BIN}/{p}", lab.bin / f"{p}.new")
         os.rename(lab.bin / f"{p}.new", lab.bin / p)
     lab.run("kill", 1, "swarmd", "TERM")
@@ -128,7 +128,7 @@ def test_newer_programs_take_over(lab):
     wait_for("the same tasks", lambda: identity(lab.running("web")) == before)
 
 
-def test_a_full_disk_keeps_nobody_from_starting(lab, noted):
+def test_swarmd_starts_on_a_full_disk(lab, noted):
     lab.run("kill", 1, "swarmd", "TERM")
     wait_for("swarmd's end", lambda: lab.pid("swarmd", 1) is None)
     stop_all(lab)

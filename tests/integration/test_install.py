@@ -49,7 +49,7 @@ def run(*args, **kw):
 
 
 def contents(root):
-    """path -> mode of all files below."""
+    """Maps the path of each file below root to its mode."""
     found = {}
     for folder, _, names in os.walk(root):
         for name in names:
@@ -82,7 +82,7 @@ def test_install_into_a_folder(tmp_path):
     assert out.startswith("swarmd ")
 
 
-def test_every_group_of_commands_has_its_page():
+def test_every_command_group_has_a_man_page():
     text = run(f"{BUILD}/bin/swarm", "--help")
     groups = re.search(r"^Management Commands:\n(.*?)\n\n", text, re.M | re.S).group(1)
     assert sorted(GROUPS + ["swarm"]) == [line.split()[0] for line in groups.splitlines()]
@@ -102,7 +102,7 @@ def test_the_options_file_names_real_options(tmp_path):
 UNITS = {
     "swarmd.service": ("Type=notify", "ExecReload=", "KillMode=process", "LimitNOFILE=", "Restart=always",
                        "Requires=swarm-node.service"),
-    # an out-of-memory kill in one container must not stop all; nor may it keep others from making threads
+    # An OOM kill in one container must not stop the others, and one container must not use up their task limit.
     "swarm-node.service": ("RemainAfterExit=yes", "ExecStop=/usr/bin/swarmd --stop-all", "Delegate=yes",
                            "OOMPolicy=continue", "TasksMax=infinity"),
 }
@@ -113,7 +113,7 @@ def test_the_units_are_valid(tmp_path):
         unit = open(os.path.join(TOP, "deploy/systemd", name)).read()
         for need in needs:
             assert f"\n{need}" in unit
-        # verify wants the program to be there
+        # systemd-analyze verify requires the program to exist.
         (tmp_path / name).write_text(unit.replace("/usr/bin/swarmd", f"{BUILD}/bin/swarmd"))
     for name in UNITS:
         r = subprocess.run(["systemd-analyze", "verify", "--recursive-errors=no", "--man=no", str(tmp_path / name)],
@@ -124,7 +124,7 @@ def test_the_units_are_valid(tmp_path):
 
 @pytest.fixture(scope="module")
 def deb(tmp_path_factory):
-    """The package of the programs that are built already."""
+    """Builds the package from the existing programs."""
     out = tmp_path_factory.mktemp("deb")
     path = run(f"{TOP}/deploy/package", "--build", BUILD, "--out", str(out)).splitlines()[-1]
     assert os.path.dirname(path) == str(out)
@@ -134,14 +134,14 @@ def deb(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def link(deb, tmp_path_factory):
-    """The other package: swarm is docker."""
+    """The swarm-docker package, which links "docker" to "swarm"."""
     (path,) = pathlib.Path(deb[0]).parent.glob("swarm-docker_*_all.deb")
     out = tmp_path_factory.mktemp("link")
     run("dpkg-deb", "-R", str(path), str(out / "x"))
     return str(path), out / "x"
 
 
-def test_the_command_docker_is_a_package_of_its_own(deb, link):
+def test_docker_command_is_a_separate_package(deb, link):
     assert os.readlink(link[1] / "usr/bin/docker") == "swarm"
     pages = sorted((link[1] / "usr/share/man/man1").iterdir())
     assert len(pages) == len(GROUPS) + 1
@@ -182,27 +182,27 @@ def test_the_package_needs_what_programs_are_linked_with(deb):
     assert "-dev" not in depends
 
 
-def test_programs_know_no_source_tree(deb):
+def test_programs_contain_no_source_or_build_paths(deb):
     for program in PROGRAMS:
         content = (deb[1] / "usr/bin" / program).read_bytes()
         assert TOP.encode() not in content and BUILD.encode() not in content, program
 
 
-def test_apt_never_takes_debians_swarm_for_ours(deb):
+def test_package_does_not_share_a_name_with_debians_swarm(deb):
     assert field(deb[0], "Package") == "swarmd"
     assert field(deb[0], "Conflicts") == field(deb[0], "Replaces") == "swarm"
 
 
-def test_lintian_has_nothing_to_say(deb, link):
-    # What nobody configured is the maintainer's address: the last commit's author's.
-    # A build of what is not committed has a long version.
+def test_lintian_reports_nothing(deb, link):
+    # The maintainer address is not configured and defaults to the last commit's author. A build with uncommitted
+    # changes has a long version string.
     out = run("lintian", "--allow-root", "--suppress-tags", "bogus-mail-host,package-has-long-file-name",
               "--fail-on", "error,warning", deb[0], link[0])
     assert out == ""
 
 
-def test_purging_the_first_package_keeps_the_state(deb, tmp_path):
-    """It was called "swarm", and its purge deletes /var/lib/swarm."""
+def test_purging_the_old_swarm_package_keeps_the_state(deb, tmp_path):
+    """The first package was named "swarm", and its postrm deletes /var/lib/swarm on purge."""
     old = tmp_path / "info/swarm.postrm"
     old.parent.mkdir()
     state = tmp_path / "state"
@@ -228,7 +228,7 @@ fi
 
 
 def test_a_later_commit_is_a_newer_version(tmp_path):
-    """Also when two are of one second, as after a rebase, and without any tag."""
+    """This also holds for commits within the same second, as after a rebase, and without any tag."""
     def git(*args, date):
         run("git", "-c", "user.name=a", "-c", "user.email=a@example.org", *args, cwd=tmp_path,
             env=dict(os.environ, GIT_COMMITTER_DATE=date, GIT_AUTHOR_DATE="2020-01-01T00:00:00Z"))
@@ -249,7 +249,7 @@ def test_a_later_commit_is_a_newer_version(tmp_path):
         run("dpkg", "--compare-versions", older, "lt", newer)
 
 
-def test_programs_and_package_tell_the_same_version(deb):
+def test_programs_and_package_report_the_same_version(deb):
     version = field(deb[0], "Version")
     for program in PROGRAMS:
         out = run(str(deb[1] / "usr/bin" / program), "--version")

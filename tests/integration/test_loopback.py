@@ -1,6 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A swarm of one node on 127.0.0.1, as people make it to try things out. Loopback's packets are larger than
-any other link takes."""
+"""A single-node swarm that advertises 127.0.0.1. The MTU of loopback is larger than other links accept."""
 from conftest import make_lab
 
 

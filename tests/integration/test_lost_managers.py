@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Most managers are lost for ever: one that is left goes on with all that the swarm had."""
+"""Recovery from lost quorum: a surviving manager forces a new cluster and keeps the swarm's state."""
 import os
 import signal
 import subprocess
@@ -29,14 +29,14 @@ def refused(call):
     return e.value.message
 
 
-def test_nothing_is_cut_off_while_there_is_a_leader(lab):
+def test_force_new_cluster_is_rejected_while_there_is_a_leader(lab):
     assert "has a leader" in refused(lambda: lab.api("POST", "/swarm/init", FORCE))
     assert "is a worker" in refused(lambda: lab.api("POST", "/swarm/init", FORCE, node=4))
     assert "node demote" in refused(lambda: lab.api("POST", "/swarm/leave"))
 
 
-def test_one_that_just_started_looks_for_the_leader_first(lab):
-    """As scripts do at boot. Made into a cluster of its own it would lack what it missed meanwhile."""
+def test_restarted_manager_looks_for_a_leader_before_forcing_a_new_cluster(lab):
+    """Boot scripts may do this. A new cluster would lack the writes that the manager missed while it was down."""
     lab.run("kill", 1, "all")
     lab.run("start", 1)
 
@@ -48,7 +48,7 @@ def test_one_that_just_started_looks_for_the_leader_first(lab):
 
 
 @step()
-def test_a_new_cluster_keeps_everything(lab):
+def test_force_new_cluster_keeps_all_objects_and_tasks(lab):
     lab.api("POST", "/networks/create", {"Name": "front", "Driver": "overlay"})
     lab.create("kept", replicas=4, networks=["front"])
     before = {t["ID"]: lab.number_of(t["NodeID"]) for t in lab.wait_running("kept", 4)}
@@ -68,8 +68,8 @@ def test_a_new_cluster_keeps_everything(lab):
     lab.wait_running("new", 2)
 
 
-@step(test_a_new_cluster_keeps_everything)
-def test_one_that_comes_back_stays_out_until_it_joins(lab):
+@step(test_force_new_cluster_keeps_all_objects_and_tasks)
+def test_returning_manager_is_rejected_until_it_rejoins(lab):
     lab.run("start", 2)
     wait_for("it is told", lambda: "not a member" in lab.api("GET", "/info", node=2)["Swarm"]["Error"] or
              "not a member of the swarm" in lab.log(2), 30)
@@ -81,9 +81,9 @@ def test_one_that_comes_back_stays_out_until_it_joins(lab):
         "node1": "ready", "node2": "ready", "node4": "ready"}, 30)
 
 
-@step(test_one_that_comes_back_stays_out_until_it_joins)
-def test_the_only_manager_may_do_it_too(lab):
-    """As people do to change what it advertises. Nothing is lost by that either."""
+@step(test_returning_manager_is_rejected_until_it_rejoins)
+def test_sole_manager_can_force_a_new_cluster(lab):
+    """Users do this to change the advertised address. No state may be lost."""
     lab.run("kill", 2, "all")
     wait_for("no leader", lambda: "no leader" in refused(lambda: lab.api("POST", "/swarm/leave")), 30)
     for _ in range(2):
@@ -95,9 +95,9 @@ def test_the_only_manager_may_do_it_too(lab):
     assert lab.service("kept")
 
 
-@step(test_the_only_manager_may_do_it_too)
-def test_a_manager_that_was_not_heard_of_yet_keeps_its_state(lab):
-    """swarmd finds the manager process of its last run, which answers only after the order came."""
+@step(test_sole_manager_can_force_a_new_cluster)
+def test_state_is_kept_if_the_old_manager_process_responds_late(lab):
+    """swarmd finds the manager process of its previous run, which responds only after the request has arrived."""
     def ordered():
         try:
             lab.api("POST", "/swarm/init", FORCE, timeout=0.3)
@@ -113,9 +113,9 @@ def test_a_manager_that_was_not_heard_of_yet_keeps_its_state(lab):
     assert lab.service("kept")
 
 
-@step(test_a_new_cluster_keeps_everything)
-def test_a_worker_follows_a_manager_that_knows_less_than_itself(lab):
-    """As one does that was behind the others, or whose state is an old copy."""
+@step(test_force_new_cluster_keeps_all_objects_and_tasks)
+def test_worker_follows_a_manager_with_older_state(lab):
+    """The manager may have lagged behind the others, or its state may be an old copy."""
     def start(name):
         lab.create(name, networks=["front"], Placement={"Constraints": ["node.hostname==node4"]})
         return lab.wait_running(name, 1, 60)[0]["Status"]["ContainerStatus"]["PID"]

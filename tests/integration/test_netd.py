@@ -67,7 +67,7 @@ class Tap:
 
 
 def data_packets(frames):
-    """Of the frames of a port: UDP to the data port, without beats -> (frame, payload)."""
+    """Returns (frame, payload) for the captured UDP packets to the data port, except heartbeats."""
     out = []
     for f in frames:
         if f[12:14] == b"\x08\x00" and f[23] == 17 and f[36:38] == struct.pack(">H", 4789) and f[43] != 3:
@@ -279,12 +279,12 @@ def test_tcp_does_not_fill_a_queue_before_a_slow_network(pair):
 
 
 @pytest.mark.parametrize("where", ["link", "route"])
-def test_a_path_that_became_narrower_is_crossed_in_fragments_and_reported(pair, where):
+def test_reduced_path_mtu_causes_fragmentation_and_a_log_message(pair, where):
     assert pair.ping(size=1390) == 3
     for i in (1, 2):
         if where == "link":
             pair.ip(pair.h(i), "link", "set", "u0", "mtu", "1400")
-        else:  # as the kernel notes what a router on the way says
+        else:  # the same effect as an ICMP message from a router on the path
             pair.ip(pair.h(i), "route", "add", pair.underlay(3 - i), "dev", "u0", "mtu", "1300")
     assert pair.ping(size=1390) == 3
     client, _ = start_iperf(pair, 1)

@@ -284,8 +284,8 @@ def test_nameservers_of_the_container_are_asked_from_its_namespace(resolver):
     assert len(up.seen) == 2
 
 
-def test_long_answers_of_the_containers_nameservers_come_whole_over_tcp(resolver):
-    """All by one socket, so that some have to wait for their turn."""
+def test_long_answers_from_container_nameservers_arrive_over_tcp(resolver):
+    """All queries share one socket, so some of them have to queue."""
     lab = resolver.lab
     lab.ip(lab.c(1), "addr", "add", "203.0.113.9/32", "dev", "lo")
     up = resolver.nameserver(lab.c(1), "203.0.113.9", big=200)

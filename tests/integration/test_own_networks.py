@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Services on a network of each node's own: "host" with the node's interfaces, "none" with loopback alone."""
+"""Services on the predefined networks "host" (the node's interfaces) and "none" (only loopback)."""
 import glob
 import os
 
@@ -18,7 +18,7 @@ def lab():
 
 
 def links(lab):
-    """Of the node, as the node sees them."""
+    """Returns the names of the node's network interfaces."""
     return set(lab.run("exec", 1, "--", "ls", "/proc/sys/net/ipv4/conf").split()) - {"all", "default"}
 
 
@@ -34,7 +34,7 @@ def left(lab):
              if len(os.path.basename(d)) == 64])
 
 
-def test_a_task_in_the_nodes_network(lab):
+def test_task_on_the_host_network(lab):
     before = links(lab)
     lab.create("exporter", networks=["host"], command=("httpd", "-f", "-p", str(PORT), "-h", "/etc"))
 
@@ -67,14 +67,14 @@ def test_a_task_in_the_nodes_network(lab):
     assert lab.get(1, PORT) is None and links(lab) == before
 
 
-def test_a_task_in_no_network(lab):
+def test_task_on_the_none_network(lab):
     lab.create("alone", networks=["none"])
     task = lab.wait_running("alone", 1)[0]
     assert seen(lab, task, "ls", "/sys/class/net").split() == ["lo"]
     lab.api("DELETE", "/services/alone")
 
 
-def test_they_are_listed_once_and_stay(lab):
+def test_predefined_networks_are_listed_once_and_cannot_be_removed(lab):
     assert sorted(n["Name"] for n in lab.api("GET", "/networks")) == ["bridge", "host", "ingress", "none"]
     host = lab.api("GET", "/networks/host?scope=swarm")
     assert (host["Driver"], host["Scope"], host["Labels"]) == ("host", "swarm", {"com.docker.swarm.predefined": "true"})

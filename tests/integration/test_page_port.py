@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The page has a port that many want to publish."""
+"""The visualizer uses port 8080, which users often want to publish."""
 import pytest
 
 from conftest import make_lab, wait_for
@@ -14,7 +14,7 @@ def lab():
     lab.down()
 
 
-def test_the_refusal_names_the_option_that_frees_the_port(lab):
+def test_port_conflict_error_names_the_visualizer_option(lab):
     wait_for("the page", lambda: ":8080" in lab.run("exec", 1, "--", "ss", "-ltn"))
     assert 'move the page with "visualizer-addr" in swarmd.conf' in lab.docker(*PUBLISH, check=False).stderr
     lab.run("kill", 1, "all")

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A bad day of a real swarm as its page tells it, and who is let in."""
+"""The visualizer with real daemons: a sequence of failures as it displays them, and its access control."""
 import contextlib
 import http.client
 import itertools
@@ -19,13 +19,13 @@ from steps import step
 
 SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 PASSWORD = "open-sesame"
-PORTS = {}  # of this machine, by the node they lead to
+PORTS = {}  # node -> forwarded port on the host
 LOGIN = {"Authorization": f"Bearer {PASSWORD}"}
 
 
 @pytest.fixture(scope="module")
 def lab(tmp_path_factory):
-    """Three managers and a worker. Node 2 gets options for the page while its manager runs."""
+    """Three managers and a worker. Node 2 gets visualizer options while its manager keeps running."""
     password = tmp_path_factory.mktemp("page") / "password"
     password.write_text(PASSWORD + "\r\n", encoding="utf-16")
     lab = make_lab("story", 4, managers=3)
@@ -78,7 +78,7 @@ def is_closed(s, more):
         return True
 
 
-def test_a_request_that_never_ends_loses_its_place_and_a_viewer_does_not(lab):
+def test_slow_requests_time_out_but_event_streams_do_not(lab):
     body = b"GET /events HTTP/1.1\r\nHost: node1\r\nContent-Length: 100000\r\n\r\n"
     with contextlib.ExitStack() as stack:
         viewer, *slow = [stack.enter_context(socket.create_connection(("127.0.0.1", PORTS[1]))) for _ in range(5)]
@@ -93,19 +93,19 @@ def test_a_request_that_never_ends_loses_its_place_and_a_viewer_does_not(lab):
 
 
 @step()
-def test_a_service_crashes_again_and_again(lab, chrome):
+def test_crash_loop_is_shown(lab, chrome):
     show(chrome, 2)
     lab.create("crasher", command=("sh", "-c", "echo starting; echo no database >&2; sleep 0.3; exit 3"))
     chrome.sees(".problem", r"crasher restarting · \d+ failures in \d+ s · exit 3", 60)
     chrome.click(".problem[data-show^=replica]")
     chrome.focus(".task.restarting")
-    chrome.sees("#panel dd", r"crash loop · ([7-9]|\d\d+) restarts", 60)  # more than the store keeps
+    chrome.sees("#panel dd", r"crash loop · ([7-9]|\d\d+) restarts", 60)  # more than the task history limit
     chrome.sees("#panel pre", "no database")
     assert chrome.focused() == "crasher.1"
 
 
-@step(test_a_service_crashes_again_and_again)
-def test_its_output_is_only_where_it_was_asked_for(lab, chrome):
+@step(test_crash_loop_is_shown)
+def test_task_output_is_shown_only_if_enabled(lab, chrome):
     show(chrome, 1)
     chrome.click(".problem[data-show^=replica]")
     chrome.sees("#panel .hint", "--visualizer-output")
@@ -120,7 +120,7 @@ def test_its_output_is_only_where_it_was_asked_for(lab, chrome):
 
 
 @step()
-def test_an_update_pauses(lab, chrome):
+def test_paused_update_is_shown(lab, chrome):
     show(chrome, 1)
     lab.create("shop_api", replicas=2, RestartPolicy={"Condition": "none"})
     lab.wait_running("shop_api", 2)
@@ -131,7 +131,7 @@ def test_an_update_pauses(lab, chrome):
 
 
 @step()
-def test_a_node_loses_its_power_and_comes_back(lab, chrome):
+def test_node_power_failure_and_recovery_are_shown(lab, chrome):
     show(chrome, 2)
     lab.create("web", replicas=8)
     lab.wait_running("web", 8, 60)
@@ -146,8 +146,8 @@ def test_a_node_loses_its_power_and_comes_back(lab, chrome):
     wait_for("all is well", lambda: not chrome.texts(".problem"))
 
 
-@step(test_its_output_is_only_where_it_was_asked_for, test_an_update_pauses, test_a_node_loses_its_power_and_comes_back)
-def test_the_last_hour_has_it_all(lab, chrome):
+@step(test_task_output_is_shown_only_if_enabled, test_paused_update_is_shown, test_node_power_failure_and_recovery_are_shown)
+def test_timeline_shows_all_problems_of_the_last_hour(lab, chrome):
     spans = json.loads(get(1, "/state.json")[1])["spans"]
     assert {(s["kind"], s.get("name")) for s in spans} >= {
         ("loop", "crasher"), ("paused", "shop_api"), ("down", "node4")}
@@ -163,7 +163,7 @@ def test_the_last_hour_has_it_all(lab, chrome):
     assert chrome.driver.current_url.endswith("?q=web")
 
 
-def test_a_manager_is_cut_off(lab, chrome):
+def test_partitioned_manager_reports_no_leader(lab, chrome):
     show(chrome, 1)
     lab.run("partition", 1, 2)
     lab.run("partition", 1, 3)

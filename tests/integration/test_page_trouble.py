@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
-"""What the page says of trouble, on a phone, a laptop and a wall, with 0, 3 and 500 tasks before it began.
+"""How the visualizer shows problems at phone, laptop and wall display sizes, with 0, 3 and 500 other tasks.
 
-The streams are written here. Six of the eighteen combinations with light and dark run by default;
-SWARM_PAGE_ALL=1 runs them all. Real daemons are in test_page_story.py."""
+The tests generate the event streams. Six of the eighteen combinations with light and dark themes run by default;
+SWARM_PAGE_ALL=1 runs all of them. test_page_story.py uses real daemons."""
 import itertools
 import os
 import re
@@ -38,7 +38,7 @@ def calm(tasks):
 
 @pytest.fixture(scope="module", params=CASES, ids=lambda case: "-".join(map(str, case)))
 def opened(request, chrome):
-    """A page that was open before the trouble began."""
+    """A page that was opened before the problems began."""
     width, tasks, scheme = request.param
     server = ps.PageServer(calm(tasks))
     chrome.size(width, HEIGHTS[width])
@@ -94,7 +94,7 @@ def test_one_search_finds_service_node_image_state_and_error(chrome):
     assert chrome.names(".task:not(.unlit)") == ["crasher.1"]
 
 
-def test_each_problem_has_a_line_that_stays_and_leads_there(chrome):
+def test_each_problem_has_a_sticky_line_that_links_to_its_object(chrome):
     down, loop, paused = chrome.texts(".problem")
     assert re.fullmatch(r"node9 down \d+ (s|min) · 45 tasks moved, 43 running", down)
     assert loop == "crasher restarting · 4 failures in 25 s · exit 3"
@@ -107,19 +107,19 @@ def test_each_problem_has_a_line_that_stays_and_leads_there(chrome):
     assert "heartbeat failure" in chrome.texts("#panel")[0]
 
 
-def test_title_and_icon_carry_the_count(chrome):
+def test_title_and_icon_show_the_problem_count(chrome):
     assert chrome.driver.title == "(3) swarm"
     assert ">3</text>" in urllib.parse.unquote(chrome.js("return document.getElementById('icon').href"))
 
 
-def test_a_crash_loop_looks_like_one_while_it_runs(chrome):
+def test_crash_loop_is_shown_while_the_task_is_running(chrome):
     press(chrome, LOOP)
     assert is_in_sight(chrome, CRASHER + ".restarting")
     assert "crash loop · 4 restarts" in chrome.texts("#panel dd")
     assert chrome.texts(".attempts li")[0].startswith("running on node1")
 
 
-def test_without_output_there_is_a_command_to_copy(chrome):
+def test_logs_command_is_offered_when_output_is_disabled(chrome):
     press(chrome, LOOP)
     assert "--visualizer-output" in chrome.texts("#panel .hint")[0]
     chrome.js("document.addEventListener('copy', () => window.copied = String(getSelection()))")
@@ -129,14 +129,14 @@ def test_without_output_there_is_a_command_to_copy(chrome):
     assert chrome.focused() == "crasher restarting" and not chrome.texts("#panel")
 
 
-def test_an_update_says_how_far_it_is_with_what_and_why_it_paused(chrome):
+def test_update_shows_progress_image_and_pause_reason(chrome):
     assert chrome.texts(".chip .update") == ["paused · 1 of 2 new · api:2"]
     press(chrome, "[data-service='service 201']")
     assert chrome.texts("#panel .note") == ["update paused · No such image"]
     assert "1 × shop/api:1\n1 × shop/api:2" in chrome.texts("#panel dd")
 
 
-def test_long_names_keep_their_ends(chrome):
+def test_truncated_names_keep_their_suffix(chrome):
     search(chrome, "renderer")
     seen = chrome.js("""return [...document.querySelectorAll('.chip .name .end, .task b .end')].map(end => {
         const text = end.firstChild.firstChild, range = new Range();
@@ -149,7 +149,7 @@ def test_long_names_keep_their_ends(chrome):
     assert all(re.search(r"er-(web|worker)(\.1)?$", s) for s in seen), seen
 
 
-def test_a_loss_of_power_is_no_failure(chrome):
+def test_power_failure_is_not_shown_as_a_task_failure(chrome):
     search(chrome, "renderer")
     press(chrome, "[data-service='service 202']")
     press(chrome, "#panel [data-show='replica 202/1']")
@@ -185,7 +185,7 @@ def squares_are_named_and_lit(chrome):
     assert chrome.names(".lit") == ["shop_api.1", "shop_api.2"] and "crasher.1" in chrome.names(".unlit")
 
 
-def test_all_can_be_read_and_heard(chrome, page):
+def test_contrast_and_accessibility_tree(chrome, page):
     press(chrome, LOOP)
     for scheme in sorted(SCHEMES, key=page.scheme.__eq__):
         chrome.media(prefers_color_scheme=scheme)
@@ -214,7 +214,7 @@ def test_the_time_line_shows_the_board_as_it_was(chrome, page):
     assert chrome.texts(".node.down h2") == ["node9"] and chrome.texts("#link-text") == ["live"]
 
 
-def test_panel_and_focus_stay_with_a_replica_through_its_attempts(chrome, page):
+def test_panel_and_focus_follow_a_replica_across_restarts(chrome, page):
     press(chrome, LOOP)
     chrome.focus(CRASHER)
     change = ps.crashed(6, on=2, output="\x1b[31mno database\x1b[0m\n")
@@ -237,7 +237,7 @@ def test_a_problem_is_announced_when_it_begins_and_when_it_ends(chrome, page):
     assert said.count("mailer") == 2 and "mailer restarting · 3 failures" in said
 
 
-def test_a_manager_that_is_cut_off_says_since_when_it_knows_nothing(chrome, page):
+def test_partitioned_manager_shows_the_age_of_its_state(chrome, page):
     page.server.send(leader="", cut=ps.now() - 7300000, problems=[ps.problem("cut", 0, "")])
     chrome.sees(".problem", r"This manager sees no leader · no updates since [\d:]+, 2 h ago")
     assert chrome.texts("#link-text") == ["no leader"] and "running" not in chrome.texts("#summary")[0]

@@ -46,7 +46,7 @@ def test_run_pulls_what_is_missing(lab, registry):
         "Status: Image is up to date for localhost:5000/team/hello:1", "localhost:5000/team/hello:1"]
 
 
-def test_an_index_is_followed_to_this_machine_or_to_what_is_asked_for(lab, registry):
+def test_index_resolves_to_the_host_or_requested_platform(lab, registry):
     arch = {"x86_64": "amd64", "aarch64": "arm64"}[os.uname().machine]
     other = "arm64" if arch == "amd64" else "amd64"
     platforms = [(other, {}), ("arm", {"variant": "v6"}), ("arm", {"variant": "v7"}), (arch, {})]
@@ -74,7 +74,7 @@ def test_all_tags(lab, registry):
     assert sorted(names) == ["a", "b", "c"]
 
 
-def test_what_is_not_there_or_no_image_is_said_by_name(lab, registry):
+def test_missing_images_and_non_image_artifacts_are_reported(lab, registry):
     r = lab.docker("pull", "localhost:5000/nosuch:1", check=False)
     assert r.stderr == ("Error response from daemon: manifest for localhost:5000/nosuch:1 not found: "
                         "manifest unknown: manifest unknown\n")
@@ -88,8 +88,8 @@ def test_what_is_not_there_or_no_image_is_said_by_name(lab, registry):
     assert r.returncode == 1 and "localhost:5999" in r.stderr, r.stderr
 
 
-def test_an_image_for_several_platforms_is_pushed_as_it_came(lab, registry, tmp_path):
-    """The layers of the others go from one repository of the registry to the next; another registry gets this one."""
+def test_multi_platform_image_is_pushed_with_its_index(lab, registry, tmp_path):
+    """Within a registry, the other platforms' layers are mounted across repositories. Others get one platform."""
     arch = {"x86_64": "amd64", "aarch64": "arm64"}[os.uname().machine]
     entries = [registry.image("staging", None, {"which": a.encode()}, kind=OCI, architecture=a)
                for a in (arch, "riscv64")]
@@ -109,12 +109,13 @@ def test_an_image_for_several_platforms_is_pushed_as_it_came(lab, registry, tmp_
         other.end()
 
 
-def test_a_registry_is_searched_as_far_as_it_can_be(lab, registry, tmp_path):
+def test_search_uses_the_search_api_or_the_catalog(lab, registry, tmp_path):
     for name in ("team/redis", "team/redis-tools", "other"):
         registry.image(name, "1", {"x": b"x"})
     found = lab.docker("search", "--format={{.Name}}", "localhost:5000/redis").stdout.splitlines()
     assert found == ["localhost:5000/team/redis", "localhost:5000/team/redis-tools"]
-    assert len(lab.docker("search", "--limit=1", "localhost:5000/redis").stdout.splitlines()) == 2  # with the heading
+    # including the header line
+    assert len(lab.docker("search", "--limit=1", "localhost:5000/redis").stdout.splitlines()) == 2
     odd = Odd(lab, 5008)
     try:
         r = lab.docker("search", "localhost:5008/redis", check=False)
@@ -144,8 +145,8 @@ def test_pull_error_is_chosen_by_the_error_code_of_the_registry(lab, status, cod
         odd.end()
 
 
-def test_what_an_import_brings(lab, tmp_path):
-    """Files that end in holes, a platform with a variant, and where it came from."""
+def test_import_keeps_sparse_files_platform_and_comment(lab, tmp_path):
+    """The sparse files end in a hole."""
     root = tmp_path / "root"
     root.mkdir()
     (root / "busybox").write_bytes(open("/bin/busybox", "rb").read())

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Registries that want to know who asks, and registries in trouble."""
+"""Registry authentication, TLS and proxies, and recovery from registry failures."""
 import json
 import os
 import ssl
@@ -19,7 +19,7 @@ FILES = {"data": os.urandom(400000)}
 
 @pytest.fixture(scope="module")
 def settings(tmp_path_factory):
-    """In place of /etc/docker."""
+    """Replaces /etc/docker."""
     return tmp_path_factory.mktemp("docker")
 
 
@@ -41,7 +41,7 @@ def odd(lab):
 
 @pytest.fixture
 def home(tmp_path, monkeypatch):
-    """Of the docker client: where logins are kept."""
+    """The Docker CLI's configuration directory, where logins are stored."""
     monkeypatch.setenv("DOCKER_CONFIG", str(tmp_path))
     return tmp_path
 
@@ -52,7 +52,7 @@ def pull(lab, name, **kw):
 
 
 def guarded(lab, folder, port):
-    """Only for ann, whose password is "secret"."""
+    """Starts a registry that accepts only the user ann with the password "secret"."""
     users = folder / "users"
     users.write_text("ann:$2b$04$VNlRuf92U2xC97Qx/6.pKOG8rbQoSAyCIVg5Mx994oucidrHbvzTu\n")
     return Registry(lab, str(folder), port, more=f"auth:\n  htpasswd: {{realm: ours, path: {users}}}\n")
@@ -85,7 +85,7 @@ def test_push_and_pull_with_a_password(lab, home, tmp_path):
 
 
 @pytest.mark.parametrize("client", ["docker", "swarm"])
-def test_a_build_on_an_image_behind_a_password(lab, home, tmp_path, client, monkeypatch):
+def test_build_pulls_a_base_image_that_needs_a_password(lab, home, tmp_path, client, monkeypatch):
     monkeypatch.setenv("DOCKER_BUILDKIT", "0")
     base = "localhost:5004/base:1"
     context = tmp_path / "context"
@@ -99,7 +99,7 @@ def test_a_build_on_an_image_behind_a_password(lab, home, tmp_path, client, monk
                               env=dict(os.environ, DOCKER_HOST="unix://" + lab.sock(1)))
 
     def publish(word):
-        """A new base, that only the registry has."""
+        """Builds a new base image and pushes it."""
         (context / "new").write_text(f"FROM busybox:1\nRUN echo {word} > /etc/word\n")
         lab.docker("build", "-q", "-t", base, "-f", str(context / "new"), str(context))
         lab.docker("push", base)
@@ -123,8 +123,8 @@ def test_a_build_on_an_image_behind_a_password(lab, home, tmp_path, client, monk
         registry.end()
 
 
-def test_tokens(lab, odd, home):
-    """Of a server of its own; the password goes there, and never to where the layers are."""
+def test_token_authentication(lab, odd, home):
+    """The password goes only to the token endpoint. No credentials follow a redirect to the blob store."""
     odd.image("1", FILES)
     elsewhere = Odd(lab, 5003)
     elsewhere.blobs = odd.blobs
@@ -148,7 +148,7 @@ def test_tokens(lab, odd, home):
     try:
         assert "unauthorized" in pull(lab, "localhost:5001/app:1", check=False).stderr
         lab.docker("login", "-u", "ann", "--password-stdin", "localhost:5001", stdin="secret")
-        assert "later" in (home / "config.json").read_text()  # the password is not kept
+        assert "later" in (home / "config.json").read_text()  # the password is not stored
         pull(lab, "localhost:5001/app:1")
         assert elsewhere.seen and not [h for _, h in elsewhere.seen if "Authorization" in h]
         asked = [path for path, _ in odd.seen if path.startswith("/token")]
@@ -157,7 +157,7 @@ def test_tokens(lab, odd, home):
         elsewhere.end()
 
 
-def test_a_registry_in_trouble(lab, odd):
+def test_pull_retries_after_429_503_and_a_truncated_body(lab, odd):
     blob = odd.image("1", FILES)
     troubles = [lambda h: h.reply(429, b"", {"Retry-After": "0"}), lambda h: h.reply(503),
                 lambda h: h.reply(200, odd.blobs[blob][:100000], length=len(odd.blobs[blob])) or h.connection.close()]
@@ -174,8 +174,8 @@ def test_a_registry_in_trouble(lab, odd):
     assert [h.get("Range") for path, h in odd.seen if blob in path] == [None, None, None, "bytes=100000-"]
 
 
-def test_a_broken_upload_goes_on(lab, odd):
-    """Of a layer that the registry could take from another repository, but does not."""
+def test_interrupted_upload_resumes(lab, odd):
+    """The registry declines the cross-repository mount, so the layer has to be uploaded."""
     blob = odd.image("4", {"data": os.urandom(3000000)})
     pull(lab, "localhost:5001/app:4")
     lab.docker("tag", "localhost:5001/app:4", "localhost:5001/new:4")
@@ -200,7 +200,7 @@ def test_a_broken_upload_goes_on(lab, odd):
 
 
 def test_a_push_survives_a_restart_of_the_registry(lab, tmp_path):
-    """Docker's own forgets an upload that broke off: the layer begins anew."""
+    """docker-registry forgets interrupted uploads, so the layer is uploaded again from the start."""
     registry = Registry(lab, str(tmp_path), port=5006)
     (tmp_path / "data").write_bytes(os.urandom(100 << 20))
     subprocess.run(["tar", "-cf", "tar", "data"], check=True, cwd=tmp_path)
@@ -219,7 +219,7 @@ def test_a_push_survives_a_restart_of_the_registry(lab, tmp_path):
         registry.end()
 
 
-def test_what_is_not_what_it_should_be_is_refused(lab, odd):
+def test_digest_and_size_mismatches_are_rejected(lab, odd):
     blob = odd.image("2", {"data": os.urandom(300000)})
     good = odd.blobs[blob]
     odd.blobs[blob] = good[:1000] + b"x" + good[1001:]
@@ -238,12 +238,12 @@ def test_what_is_not_what_it_should_be_is_refused(lab, odd):
 
 
 def programs(lab):
-    """Runs of swarm-registry."""
+    """Returns the PIDs of the swarm-registry processes."""
     pids = subprocess.run(["pgrep", "-P", str(lab.pid("swarmd", 1)), "swarm-registry"], capture_output=True).stdout
     return [int(pid) for pid in pids.split()]
 
 
-def test_an_interrupted_pull_goes_on(lab, odd):
+def test_interrupted_pull_resumes(lab, odd):
     blob = odd.image("3", {"data": os.urandom(500000)})
 
     def hang(h):
@@ -276,14 +276,14 @@ def test_an_interrupted_pull_goes_on(lab, odd):
 
 
 def proxied(lab, odd, name):
-    """What the proxy was asked for meanwhile."""
+    """Pulls an image. Returns the result and the requests that the proxy received."""
     odd.seen.clear()
     r = pull(lab, name, check=False)
     return r, [path for path, _ in odd.seen]
 
 
 def test_proxies(lab, odd, settings, tmp_path):
-    """Names that only the proxy knows; of docker's daemon.json, then of the service's own environment."""
+    """Uses host names that only the proxy resolves. The settings come from daemon.json, then from the environment."""
     def openssl(*args):
         subprocess.run(["openssl", *args], check=True, capture_output=True, cwd=tmp_path)
 
@@ -324,7 +324,7 @@ def test_proxies(lab, odd, settings, tmp_path):
         restart(HTTPS_PROXY="", NO_PROXY="")
 
 
-def test_a_private_authority_and_client_certificates(lab, settings, tmp_path):
+def test_private_ca_and_client_certificates(lab, settings, tmp_path):
     def openssl(*args):
         subprocess.run(["openssl", *args], check=True, capture_output=True, cwd=tmp_path)
 
@@ -342,7 +342,7 @@ def test_a_private_authority_and_client_certificates(lab, settings, tmp_path):
     odd = Odd(lab, 443, tls=tls, address=lab.ip(1))
     odd.image("1", {"data": b"private"})
     (settings / "certs.d/registry.test").mkdir(parents=True)
-    hosts = tmp_path / "hosts"  # the real one is out of reach, whatever goes wrong
+    hosts = tmp_path / "hosts"  # keeps Docker Hub unreachable even if the test fails
     hosts.write_text(f"127.0.0.1 localhost\n{lab.ip(1)} registry.test\n127.0.0.9 registry-1.docker.io\n")
     lab.run("exec", 1, "--", "mount", "--bind", hosts, "/etc/hosts")
     try:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""New content for a secret or a config: rolled out, signaled, rolled back, from a stack."""
+"""Updating the content of a secret or config: by rolling update, by signal, with rollback, and from a stack."""
 import contextlib
 import os
 import pathlib
@@ -42,7 +42,7 @@ def wait_kept(lab, path, revisions):
     wait_for(f"revisions {revisions}", lambda: lab.api("GET", path)["KeptRevisions"] == revisions)
 
 
-def test_users_are_rolled_and_can_be_rolled_back(lab):
+def test_update_rolls_the_services_and_can_be_rolled_back(lab):
     made = lab.docker("secret", "create", "-l", "a=b", "key", "-", stdin="one").stdout
     lab.docker("service", "create", *QUICK, "--name", "web", "--secret", "key", "busybox:1", "sleep", "100000")
     first = wait_content(lab, "web", "/run/secrets/key", "one")
@@ -73,7 +73,7 @@ def test_content_that_breaks_a_service_is_rolled_back_and_the_command_fails(lab)
     wait_content(lab, "picky", "/script", "exec sleep 100000")
 
 
-def test_a_signal_follows_the_new_file_in_the_same_task(lab):
+def test_signal_is_sent_after_the_file_is_replaced_in_the_running_task(lab):
     lab.docker("config", "create", "--template-driver", "golang", "conf", "-", stdin="the first, and long")
     lab.docker("service", "create", *QUICK, "--name", "hup", "--constraint", "node.hostname==node2",
                "--config", "source=conf,uid=33,mode=0400", "busybox:1", "sh", "-c", LISTEN)
@@ -103,7 +103,7 @@ def test_a_signal_follows_the_new_file_in_the_same_task(lab):
     assert wait_content(lab, "hup", "/conf", "missed;") != same
 
 
-def test_a_task_that_waits_for_its_start_begins_with_the_new_file(lab):
+def test_task_that_has_not_started_yet_gets_the_new_file(lab):
     lab.docker("config", "create", "early", "-", stdin="old")
     lab.docker("service", "create", *QUICK, "--stop-grace-period", "1h", "--name", "late", "--config", "early",
                "busybox:1", "sh", "-c", "cp /early /dev/shm/found; until [ -e /dev/shm/end ]; do sleep 0.1; done")
@@ -118,7 +118,7 @@ def test_a_task_that_waits_for_its_start_begins_with_the_new_file(lab):
 
 
 @pytest.mark.parametrize("client", ["docker", "swarm"])
-def test_a_stack_gets_file_and_service_in_one_update(lab, tmp_path, client):
+def test_stack_deploy_updates_secret_and_service_together(lab, tmp_path, client):
     def deploy(release):
         (tmp_path / "key").write_text(release)
         (tmp_path / "stack.yml").write_text(STACK % release)
@@ -139,7 +139,7 @@ def test_a_stack_gets_file_and_service_in_one_update(lab, tmp_path, client):
     deploy("two")
 
 
-def test_the_largest_ones_are_replaced_and_outlast_the_manager(lab):
+def test_maximum_size_content_is_updated_and_survives_a_manager_restart(lab):
     sizes = {"secret": 500 * 1024 - 1, "config": 1000 * 1024}
     for kind, words in (("secret", "less than 512000 bytes"), ("config", "at most 1024000 bytes")):
         lab.docker(kind, "create", "large", "-", stdin="a" * sizes[kind])

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Secrets and configs in tasks: what a container reads, and that no disk ever has it."""
+"""Secrets and configs in tasks: containers can read them, and their plaintext is never written to disk."""
 import contextlib
 import glob
 import hashlib
@@ -51,14 +51,14 @@ def expected(slot):
 
 
 def printed(lab, slot):
-    """What the task of that slot found, line by line."""
+    """Returns the lines that the task in that slot printed."""
     task = next(t for t in lab.running("user") if t["Slot"] == slot)
     lines = lab.docker("service", "logs", "--raw", task["ID"]).stdout.splitlines()
     return [line for line in lines if "Read-only" not in line]
 
 
 def on_disk(lab, node, *words):
-    """Files of that node that have one of them, in its state or its log; without words: contents."""
+    """Returns the node's state and log files that contain one of the words (default: the secret's or config's text)."""
     places = [f"/var/lib/swarm-lab/{lab.name}/{node}", f"/run/swarm-lab/{lab.name}/{node}/log"]
     assert all(map(os.path.exists, places))
     patterns = [f"--regexp={w}" for w in words or ("perplexing-walrus", "harmless-otter")]
@@ -68,7 +68,7 @@ def on_disk(lab, node, *words):
 
 
 @step()
-def test_a_task_has_its_secrets_and_configs_and_no_disk_has_them(lab):
+def test_task_reads_secrets_and_configs_that_are_never_on_disk(lab):
     lab.docker("secret", "create", "key", "-", stdin=SECRET)
     lab.docker("config", "create", "--template-driver", "golang", "app", "-", stdin=CONFIG)
     lab.docker("service", "create", "--detach", "--name", "user", "--constraint", "node.hostname==node2",
@@ -80,14 +80,14 @@ def test_a_task_has_its_secrets_and_configs_and_no_disk_has_them(lab):
     assert on_disk(lab, 2) == [] and on_disk(lab, 1) == []
     assert on_disk(lab, 2, "/etc/app/app.conf"), "the search finds nothing at all"
     lab.run("start", 2)
-    lab.docker("service", "scale", "--detach", "user=2")  # the new one's come anew from the managers
+    lab.docker("service", "scale", "--detach", "user=2")  # the new task's files are fetched from the managers
     lab.wait_running("user", 2)
     wait_for("what the second found", lambda: printed(lab, 2) == expected(2), 10)
     assert on_disk(lab, 2) == []
 
 
-@step(test_a_task_has_its_secrets_and_configs_and_no_disk_has_them)
-def test_a_task_that_goes_on_after_a_power_cut_has_them_again(lab):
+@step(test_task_reads_secrets_and_configs_that_are_never_on_disk)
+def test_task_gets_its_secrets_again_after_a_power_failure(lab):
     before = {t["ID"] for t in lab.running("user")}
     lab.run("kill", 2, "all")
     with open("/proc/sys/kernel/random/boot_id", "rb") as f:
@@ -97,7 +97,7 @@ def test_a_task_that_goes_on_after_a_power_cut_has_them_again(lab):
             spec = f.read()
         assert boot in spec
         with open(path, "wb") as f:
-            f.write(spec.replace(boot, b"0" * len(boot)))  # another run of the machine
+            f.write(spec.replace(boot, b"0" * len(boot)))  # simulates a reboot
     lab.run("start", 2)
     wait_for("the same tasks", lambda: {t["ID"] for t in lab.running("user")} == before)
     for slot in (1, 2):
@@ -105,8 +105,8 @@ def test_a_task_that_goes_on_after_a_power_cut_has_them_again(lab):
     assert on_disk(lab, 2) == []
 
 
-@step(test_a_task_has_its_secrets_and_configs_and_no_disk_has_them)
-def test_a_secret_in_use_stays(lab):
+@step(test_task_reads_secrets_and_configs_that_are_never_on_disk)
+def test_secret_in_use_cannot_be_removed(lab):
     r = lab.docker("secret", "rm", "key", check=False)
     assert "secret 'key' is in use by the following service: user" in r.stderr
     lab.docker("service", "rm", "user")
@@ -114,7 +114,7 @@ def test_a_secret_in_use_stays(lab):
     lab.docker("config", "rm", "app")
 
 
-def test_each_way_to_declare_one_in_a_stack(lab, tmp_path):
+def test_all_stack_file_syntaxes_for_secrets_and_configs(lab, tmp_path):
     (tmp_path / "stack.yml").write_text(STACK)
     (tmp_path / "filed").write_text("of a file")
     lab.docker("secret", "create", "made-before", "-", stdin="from outside")
@@ -130,7 +130,7 @@ def test_each_way_to_declare_one_in_a_stack(lab, tmp_path):
 
 
 def in_memory(pid, text):
-    """Has that process the text anywhere it can write? The sanitizers' vast ranges are left out."""
+    """Returns whether the text is in the process's writable memory. Skips the huge mappings of the sanitizers."""
     with open(f"/proc/{pid}/maps") as maps, open(f"/proc/{pid}/mem", "rb", 0) as memory:
         for span, rights, *_ in map(str.split, maps.readlines()):
             start, end = (int(x, 16) for x in span.split("-"))
@@ -142,7 +142,7 @@ def in_memory(pid, text):
 
 
 def holders(device):
-    """Processes that have that file system mounted, or open as a shim has."""
+    """Returns the processes that have that file system mounted, or hold it open like a shim."""
     found = []
     for process in glob.glob("/proc/[0-9]*"):
         for path in ("/root/run/secrets/confined", "/fd/4"):
@@ -151,7 +151,7 @@ def holders(device):
     return found
 
 
-def test_only_the_node_of_a_user_has_it_and_only_as_long(lab):
+def test_secret_is_only_on_the_node_of_its_task_and_only_while_it_runs(lab):
     first, second = (20000 * "perplexing-walrus-" + x for x in "ab")
     made = lab.docker("secret", "create", "confined", "-", stdin=first).stdout.strip()
     for name, node, more in (("insider", 2, ("--secret", "confined")), ("bystander", 3, ())):
@@ -161,7 +161,7 @@ def test_only_the_node_of_a_user_has_it_and_only_as_long(lab):
     swarm(lab, "secret", "update", "--signal", "WINCH", "confined", "-", stdin=second)
     wait_content(lab, "insider", "/run/secrets/confined", second)
 
-    # A node keeps its assignments as they came: those of node3 don't even name it.
+    # A node stores its assignments unchanged. Those of node3 do not even contain the secret's ID.
     assert on_disk(lab, 2, made) and on_disk(lab, 3, "bystander") and not on_disk(lab, 3, made)
     assert in_memory(lab.pid("swarmd", 3), "bystander")
     assert not in_memory(lab.pid("swarmd", 3), "perplexing-walrus")
@@ -174,7 +174,7 @@ def test_only_the_node_of_a_user_has_it_and_only_as_long(lab):
     assert len(have_it) == 2
     lab.docker("service", "scale", "-d", "insider=0")
     wait_for("their end", lambda: not any(os.path.exists(p + "/root") for p in have_it))
-    assert not in_memory(lab.pid("swarmd", 2), first[:4000])  # more than saved registers hold
+    assert not in_memory(lab.pid("swarmd", 2), first[:4000])  # longer than what saved registers could hold
     for node in (1, 2, 3):
         lab.run("kill", node, "all")
         assert on_disk(lab, node) == []

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Images of services: from a registry to one node, from there to the others."""
+"""Service images are pulled from a registry by one node and distributed from there to the others."""
 import os
 import subprocess
 import threading
@@ -10,7 +10,7 @@ from conftest import make_lab, wait_for
 from odd_registry import Odd
 from registries import INDEX, OCI, Registry
 
-ANN = "ann:$2b$04$VNlRuf92U2xC97Qx/6.pKOG8rbQoSAyCIVg5Mx994oucidrHbvzTu\n"  # secret
+ANN = "ann:$2b$04$VNlRuf92U2xC97Qx/6.pKOG8rbQoSAyCIVg5Mx994oucidrHbvzTu\n"  # password: secret
 ON = "--constraint=node.hostname==node"
 NODES = 5
 SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(os.path.dirname(os.path.abspath(__file__)),
@@ -26,7 +26,7 @@ def lab():
     lab.down()
 
 
-def test_one_node_takes_it_from_the_registry_and_the_other_from_that_node(lab, tmp_path):
+def test_second_node_gets_the_image_from_the_node_that_pulled_it(lab, tmp_path):
     arch = {"x86_64": "amd64", "aarch64": "arm64"}[os.uname().machine]
     registry = Registry(lab, str(tmp_path), address=lab.ip(1))
     try:
@@ -43,7 +43,7 @@ def test_one_node_takes_it_from_the_registry_and_the_other_from_that_node(lab, t
     lab.wait_running("second", 1)
 
 
-def test_the_node_that_pulls_is_told_the_password(lab, tmp_path, monkeypatch):
+def test_registry_credentials_are_sent_to_the_pulling_node(lab, tmp_path, monkeypatch):
     monkeypatch.setenv("DOCKER_CONFIG", str(tmp_path))
     registry = Registry(lab, str(tmp_path), port=5001, address=lab.ip(1))
     name = f"{lab.ip(1)}:5001/secret:1"
@@ -62,8 +62,8 @@ def test_the_node_that_pulls_is_told_the_password(lab, tmp_path, monkeypatch):
         registry.end()
 
 
-def test_a_swarm_takes_a_layer_from_the_registry_once(lab):
-    """Though all nodes want it at the same time, and the first that gets its turn gets nothing."""
+def test_swarm_pulls_each_layer_from_the_registry_once(lab):
+    """All nodes need the layer at the same time, and the first pull fails."""
     odd = Odd(lab, 5002, address=lab.ip(1))
     blob = odd.image("1", {"busybox": "/bin/busybox", "more": os.urandom(4000000)})
     refused = []
@@ -85,13 +85,13 @@ def test_a_swarm_takes_a_layer_from_the_registry_once(lab):
         odd.end()
 
 
-def test_an_image_that_a_node_has_does_not_wait_for_a_silent_registry(lab):
+def test_image_on_a_node_is_used_when_the_registry_hangs(lab):
     odd = Odd(lab, 5003, address=lab.ip(1))
     odd.image("1", {"busybox": "/bin/busybox"})
     name = f"{lab.ip(1)}:5003/app:1"
     held = threading.Event()
     try:
-        lab.docker("node", "promote", "node2")  # a worker is not believed for a name
+        lab.docker("node", "promote", "node2")  # tags on a worker are not trusted
         wait_for("two managers", lambda: str(lab.nodes()).count("'reachable'") == 2, 60)
         lab.docker("pull", name, node=2)
         odd.answer = lambda h: held.wait(30)

@@ -173,7 +173,7 @@ def test_a_failing_update_rolls_back(lab):
 
 
 @pytest.mark.parametrize("order", ["stop-first", "start-first"])
-def test_a_host_mode_port_survives_a_wrong_image_and_goes_to_the_right_one(lab, order):
+def test_host_mode_port_survives_a_bad_update_and_moves_on_a_good_one(lab, order):
     name = "edge-" + order
     lab.create(name, command=("httpd", "-f", "-p", "80", "-h", "/bin"), replicas=0,
                Placement={"Constraints": ["node.hostname == node2"]})

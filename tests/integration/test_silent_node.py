@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""A node is cut off, and no leader is left to say so."""
+"""A node is partitioned away, and no leader remains to report it as down."""
 import contextlib
 import socket
 
@@ -16,7 +16,7 @@ def ask(lab, own_port, seconds):
         s.connect((lab.ip(1), 8081))
 
 
-def test_a_port_that_once_led_there_is_not_caught_again():
+def test_reused_source_port_is_not_routed_to_the_dead_node_again():
     lab = make_lab("silent", 2, managers=2, images=("web",))
     lost = []
     ports = iter(range(20000, 30000))

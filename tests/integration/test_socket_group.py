@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Who may use the API's socket: root and a group, which who isn't in it is told."""
+"""Root and one group may use the API socket. The CLI tells other users which group that is."""
 import grp
 import os
 import shutil
@@ -29,7 +29,7 @@ def test_a_group_that_does_not_exist_is_an_error(machine):  # noqa: F811
     ("games", "run the command as root, or as a member of the group games ("),
     ("root", "run the command as root\n"),
 ])
-def test_who_may_not_is_told_which_group_may(group, advice):
+def test_permission_error_names_the_socket_group(group, advice):
     folder = own_folder("group")
     try:
         os.chmod(folder, 0o755)
@@ -39,7 +39,7 @@ def test_who_may_not_is_told_which_group_may(group, advice):
             s.listen()
             os.chown(path, 0, grp.getgrnam(group).gr_gid)
             os.chmod(path, 0o660)
-            shutil.copy(f"{BIN}/swarm", folder)  # the build's folder may be closed to others
+            shutil.copy(f"{BIN}/swarm", folder)  # other users may have no access to the build directory
             r = subprocess.run([f"{folder}/swarm", "-H", f"unix://{path}", "node", "ls"], user=65534, group=65534,
                                extra_groups=[], capture_output=True, text=True, timeout=30)
         assert r.returncode == 1 and advice in r.stderr, r.stderr

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Today's programs take over from an earlier version: what it left on disk, and the tasks that it started."""
+"""Upgrades from earlier versions: the current programs take over their state directories and running tasks."""
 import contextlib
 import functools
 import json
@@ -20,7 +20,7 @@ STATES = os.path.join(TOP, "tests/integration/states")
 
 
 def missing(then, now, path=""):
-    """What was shown then and is not now. New members may have come, and lists may have another order."""
+    """Lists values of "then" that differ in "now". New fields are allowed, and lists may be in another order."""
     if isinstance(then, dict) and isinstance(now, dict):
         return sum((missing(v, now.get(k), f"{path}.{k}") for k, v in then.items()), [])
     if isinstance(then, list) and isinstance(now, list) and len(then) == len(now):
@@ -34,10 +34,10 @@ def missing(then, now, path=""):
     return [] if then == now or then in (None, "", []) else [f"{path}: {now!r}, was {then!r}"]
 
 
-# ---- what it left on disk --------------------------------------------------------------------------
+# ---- state directories ----
 
 def unpack(lab, commit):
-    """In place of the node's state. What names the lab of then, names this one: paths and a control group."""
+    """Replaces the node's state, and rewrites the old lab's name in paths and cgroup names to that of this lab."""
     state = f"/var/lib/swarm-lab/{lab.name}/1"
     shutil.rmtree(state)
     os.mkdir(state)
@@ -57,13 +57,13 @@ def unpack(lab, commit):
 @pytest.fixture
 def opened(commit):
     lab = Lab("state")
-    lab.name = lab.env["LAB"] = lab.name[:len(earlier.STATE)]  # "t10-stat": lengths are on disk, too
+    lab.name = lab.env["LAB"] = lab.name[:len(earlier.STATE)]  # "t10-stat": string lengths are stored too
     clocks = Clocks(lab)
     try:
         lab.up(1, join=False)
         lab.run("kill", 1, "all")
         then = unpack(lab, commit)
-        clocks.start(1, then.pop("now") + 60 - int(time.time()))  # its certificates end after 90 days
+        clocks.start(1, then.pop("now") + 60 - int(time.time()))  # the stored certificates expire after 90 days
         yield lab, then
     finally:
         lab.down()
@@ -85,14 +85,14 @@ def check_standalone_state(lab, then):
 
 
 @pytest.mark.parametrize("commit", earlier.COMMITS)
-def test_a_state_directory_opens_whole(opened, commit):
+def test_old_state_directory_opens_without_loss(opened, commit):
     lab, then = opened
     if commit != earlier.FIRST:
         check_standalone_state(lab, then.pop("standalone"))
     wait_for("new tasks, as those of then ended with the machine",
              lambda: len({t["ID"] for t in lab.running("steady")} - set(then["tasks"])) == 2)
     assert missing(then, earlier.seen(lab)) == []
-    lab.docker("service", "update", "--detach", "--replicas", "1", "keyed")  # made when no task could have a secret
+    lab.docker("service", "update", "--detach", "--replicas", "1", "keyed")  # created before tasks supported secrets
     keyed = f"/proc/{lab.container_pid(lab.wait_running('keyed', 1)[0], 1)}/root"
     steady = f"/proc/{lab.container_pid(lab.running('steady')[0], 1)}/root"
     for path, text in ((keyed + "/run/secrets/key", "the secret"), (keyed + "/words", "the config"),
@@ -101,7 +101,7 @@ def test_a_state_directory_opens_whole(opened, commit):
             assert f.read() == text
 
 
-# ---- its tasks -------------------------------------------------------------------------------------
+# ---- running tasks ----
 
 @pytest.fixture(scope="module")
 def build():
@@ -119,7 +119,7 @@ def build():
 
 @pytest.fixture
 def cluster(build, commit):
-    """Two nodes with the earlier programs, in a folder where today's can take their places."""
+    """Two nodes running the earlier programs from a directory in which they can be replaced."""
     programs = build(commit)
     lab = Lab("upgrade")
     try:
@@ -132,13 +132,13 @@ def cluster(build, commit):
 
 
 def install(programs, folder):
-    for p in os.listdir(programs):  # as dpkg does it: a new file takes the name
+    for p in os.listdir(programs):  # replace by rename, as dpkg does
         shutil.copy2(f"{programs}/{p}", f"{folder}/{p}.new")
         os.rename(f"{folder}/{p}.new", f"{folder}/{p}")
 
 
 def identity(lab):
-    """Of each task: container, process and when that began (in ticks since the machine's start)."""
+    """Maps each task to its container ID, PID and process start time (in ticks since boot)."""
     found = {}
     for t in lab.running("web"):
         c = t["Status"]["ContainerStatus"]
@@ -153,7 +153,7 @@ def started(lab):
 
 
 def answers(lab):
-    """The port of each node leads to the tasks of both, and they find each other by name."""
+    """Checks the published port on both nodes, and that the tasks reach the service by name."""
     return all(lab.get(node, 8086, "/hostname") for node in (1, 2) for _ in range(2)) and all(
         lab.inside(t["Status"]["ContainerStatus"]["PID"], "wget", "-qO-", "http://web/hostname").returncode == 0
         for t in lab.running("web"))
@@ -171,7 +171,7 @@ def check_standalone_container(lab):
 
 
 @pytest.mark.parametrize("commit", earlier.COMMITS)
-def test_no_task_is_lost_when_newer_programs_take_over(cluster, commit):
+def test_no_task_is_lost_in_an_upgrade(cluster, commit):
     lab = cluster
     lab.api("POST", "/networks/create", {"Name": "inner", "Driver": "overlay", "Attachable": commit != earlier.FIRST})
     lab.create("web", replicas=4, networks=["inner"], ports=[(8086, 80)], ContainerSpec={
@@ -186,16 +186,16 @@ def test_no_task_is_lost_when_newer_programs_take_over(cluster, commit):
     lab.docker("tag", "busybox:1", "early:1")
     install(earlier.TODAYS, lab.bin)
     old = {(p, node): lab.pid(p, node) for p in ("swarm-manager", "swarm-netd") for node in (1, 2)}
-    for node in (1, 2):  # one after the other: for a while both versions are there
+    for node in (1, 2):  # one at a time, so that both versions run together
         lab.run("kill", node, "swarmd", "TERM")
         wait_for("its end", lambda: lab.pid("swarmd", node) is None)
         lab.run("start", node)
         wait_for("answers", lambda: answers(lab), 60)
         assert identity(lab) == before
-        if node == 1 and commit == earlier.FIRST:  # the other one could not follow
+        if node == 1 and commit == earlier.FIRST:  # the old node does not support rotation
             wait_for("a refusal that names it", lambda: "node2" in lab.docker(
                 "swarm", "ca", "--rotate", "--detach", check=False).stderr, 60)
-    for (p, node), pid in old.items():  # swarmd looks for a newer swarm-netd three times a minute
+    for (p, node), pid in old.items():  # swarmd checks for a newer swarm-netd every 20 s
         wait_for(f"another {p}", lambda: pid is None or lab.pid(p, node) not in (None, pid), 60)
     wait_for("answers", lambda: answers(lab), 60)
     assert identity(lab) == before
@@ -207,7 +207,7 @@ def test_no_task_is_lost_when_newer_programs_take_over(cluster, commit):
     lab.docker("swarm", "ca", "--rotate")
     assert lab.docker("swarm", "ca").stdout != root
     wait_for("answers", lambda: answers(lab), 60)
-    one = next(iter(lab.api("GET", "/containers/json")))["Id"]  # its shim is still of then
+    one = next(iter(lab.api("GET", "/containers/json")))["Id"]  # its shim is still the old version
     assert lab.docker("exec", one, "cat", "/etc/hostname").stdout.strip()
     lab.update("web", lambda s: s["Mode"]["Replicated"].update(Replicas=1))
     wait_for("the others' end", lambda: sum(len(lab.api("GET", "/containers/json", node=n)) for n in (1, 2)) == 1)
@@ -219,7 +219,7 @@ def test_no_task_is_lost_when_newer_programs_take_over(cluster, commit):
     wait_for("the name that the other had", lambda: lab.api("GET", "/distribution/early:1/json", node=2))
 
 
-# ---- three managers, one after the other -----------------------------------------------------------
+# ---- rolling upgrade of three managers ----
 
 @pytest.fixture
 def lab(build):
@@ -271,7 +271,7 @@ def test_three_managers_are_upgraded_under_load(lab):
     before = identity(lab)
     with Writer(lab, [1, 2, 3]) as writer:
         roll(lab, 3, earlier.TODAYS)
-        roll(lab, 3, lab.bin, ending=both)  # there is a way back while nothing new is used
+        roll(lab, 3, lab.bin, ending=both)  # a downgrade works until a new feature is used
         for node in (3, 2, 1):
             assert "autolock" in wait_for("a refusal", lambda: (r := refusal("swarm", "update", "--autolock"))
                                           and ("not supported" in r or "upgrade or remove node1" in r) and r)
@@ -283,7 +283,7 @@ def test_three_managers_are_upgraded_under_load(lab):
 
     wait_for("autolock", lambda: not refusal("swarm", "update", "--autolock"))
     wait_for("a sealed identity", lambda: "is sealed" in lab.log(3))
-    roll(lab, 3, earlier.TODAYS)  # an upgrade asks for no key
+    roll(lab, 3, earlier.TODAYS)  # an upgrade does not need the unlock key
     assert "node4 can't be a manager" in refusal("node", "promote", "node4")
     lab.docker("swarm", "leave", node=4)
     assert "Upgrade it first" in refusal("swarm", "join", "--token", lab.tokens["Manager"], lab.ip(1), node=4)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Tasks go back to the node that has their volume, and what happens when it is lost."""
+"""Volume affinity: tasks return to the node that has their volume, and a label decides what happens if it is lost."""
 import pytest
 
 from conftest import make_lab, wait_for
@@ -9,7 +9,7 @@ from task_files import QUICK, inside, swarm, wait_content
 @pytest.fixture(scope="module")
 def lab():
     lab = make_lab("homes", 2, managers=1)
-    try:  # nothing but a volume speaks for node2
+    try:  # load node2, so that only a volume makes the scheduler choose it
         lab.create("crowd", replicas=4, Placement={"Constraints": ["node.hostname==node2"]})
         lab.wait_running("crowd", 4)
         yield lab
@@ -18,7 +18,7 @@ def lab():
 
 
 def create(lab, name, *more, **how):
-    """Each task leaves the name of its node in the volume."""
+    """Each task appends its node's name to a file in the volume."""
     return lab.docker("service", "create", *QUICK, "--name", name, "--mount", f"source={name}-data,target=/data",
                       "-e", "NODE={{.Node.Hostname}}", *more, "busybox:1", "sh", "-c",
                       "echo $NODE >> /data/log; exec sleep 100000", **how)
@@ -35,7 +35,7 @@ def ps(lab, name):
     return lab.docker("service", "ps", "--no-trunc", name).stdout
 
 
-def test_a_task_goes_back_to_its_data(lab):
+def test_task_is_placed_on_the_node_with_its_volume(lab):
     begin_on_node2(lab, "db")
     assert "placed on node2, which has volume db-data" in swarm(lab, "service", "ps", "db").stdout
     assert "VOLUME" not in swarm(lab, "service", "ps", "crowd").stdout
@@ -66,12 +66,12 @@ def test_new_service_waits_until_the_removed_one_has_released_the_volume(lab):
     lab.docker("service", "rm", "second")
 
 
-def test_a_slip_in_the_label_is_refused(lab):
+def test_invalid_lost_volume_label_is_rejected(lab):
     r = create(lab, "slip", "--label", "swarm.lost-volume=weight", check=False)
     assert 'label swarm.lost-volume must be new or wait, not "weight"' in r.stderr
 
 
-def test_when_its_node_is_lost_the_label_decides(lab):
+def test_lost_volume_label_decides_between_waiting_and_an_empty_volume(lab):
     begin_on_node2(lab, "hasty")
     begin_on_node2(lab, "patient", "--label", "swarm.lost-volume=wait")
     lab.docker("volume", "create", "restored-data", node=2)

@@ -8,7 +8,7 @@ from conftest import ApiError, wait_for
 
 
 class Writer(threading.Thread):
-    """Makes configs through the given nodes in turn while its "with" lasts."""
+    """Creates configs through the given nodes in turn for the duration of a "with" block."""
 
     def __init__(self, lab, nodes):
         super().__init__()
@@ -25,7 +25,7 @@ class Writer(threading.Thread):
                 pass  # its node is being restarted
 
     def wait_for_more(self, n):
-        """Returns the names of all so far."""
+        """Waits for n more writes. Returns the names of all acknowledged configs."""
         goal = len(self.done) + n
         wait_for(f"{n} more writes", lambda: len(self.done) >= goal, 60)
         return set(self.done)

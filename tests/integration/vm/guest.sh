@@ -101,7 +101,7 @@ published_port_answers() {
     [ "$(cat /tmp/until)" = "hello from cgroup2" ] || fail "it says: $(cat /tmp/until)"
 }
 
-# Beside them is the group of our own programs.
+# The cgroup "programs" holds the swarm daemons and is not a container.
 containers() { find $CG/swarm -mindepth 1 -maxdepth 1 -type d ! -name programs; }
 has_containers() { [ "$(containers | wc -l)" = "$1" ]; }
 
