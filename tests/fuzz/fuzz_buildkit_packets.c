@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What a client sends for its files: a list, then their bytes, in pieces of length (2) and
- * packet. */
+ * Fuzzes the file list that a BuildKit client sends for a build context. The input is a sequence of
+ * packets, each preceded by a 2-byte little-endian length. */
 // uses: agent_buildkit
 #include <assert.h>
 #include <stddef.h>
@@ -12,7 +12,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
-/* All that is taken lies in the folder and is found again. */
+/* Every accepted path must stay inside the directory and be found by a lookup. */
 static void check(const struct files_list *l)
 {
     char path[FILES_PATH_MAX];

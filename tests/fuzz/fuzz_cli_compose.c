@@ -1,8 +1,7 @@
 // uses: cli_stackfile
 /* SPDX-License-Identifier: Apache-2.0
- * Compose files from anywhere: two documents, split at three zero bytes, loaded, converted and
- * printed.
- */
+ * Fuzzes the loading, conversion and printing of stack files. The input is two documents, separated
+ * by three zero bytes. */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
@@ -29,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct compose_world world = { lookup, read_file, NULL, NULL, NULL };
     const uint8_t *cut =
-        size > 0 ? memmem(data, size, "\0\0\0", 3) : NULL; /* UTF-16 has single zeros */
+        size > 0 ? memmem(data, size, "\0\0\0", 3) : NULL; /* UTF-16 contains single zero bytes */
     size_t n = cut != NULL ? (size_t)(cut - data) : size;
     struct sw_buf texts[2] = { SW_BUF_INIT, SW_BUF_INIT };
     struct compose_source sources[2] = { { "a.yml", "/a", &texts[0] },

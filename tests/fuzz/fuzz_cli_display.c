@@ -1,6 +1,6 @@
 // uses: cli_buildkit
 /* SPDX-License-Identifier: Apache-2.0
- * fuzz_cli_display.c - the steps of a build as a daemon may tell them. */
+ * Fuzzes the progress display of a build with status messages from the daemon. */
 #include "cli/buildkit/display.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)

@@ -1,7 +1,8 @@
 // uses: cli_composefile
 /* SPDX-License-Identifier: Apache-2.0
- * fuzz_cli_project.c - compose files from anywhere, split at three zero bytes: the first is /a, the
- * second every other file that is asked for. Loaded, printed and made into requests. */
+ * Fuzzes the loading and printing of compose files and their conversion to API requests. The input
+ * is split at three zero bytes: the first part is the file /a, and the second is the content of any
+ * other file. */
 #include <errno.h>
 #include <string.h>
 

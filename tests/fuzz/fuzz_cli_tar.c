@@ -1,6 +1,7 @@
 // uses: cli_spec
 /* SPDX-License-Identifier: Apache-2.0
- * Archives of "cp", cut at every place the first byte says. */
+ * Fuzzes the tar reader of "swarm cp". The first byte selects the size of the chunks in which the
+ * archive arrives. */
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>

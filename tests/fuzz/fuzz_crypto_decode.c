@@ -59,7 +59,7 @@ static void succession(const uint8_t *data, size_t size)
                           sw_root_key_from_seed(&roots[1], seed, &cluster, 2, &err) < 0 ||
                           sw_succession_extend(&good, &roots[0], &roots[1].root, &err) < 0))
         abort();
-    s = good; /* the input changes a chain that holds, and goes on behind it */
+    s = good; /* the input modifies a valid chain and extends it */
     for (size_t i = 0; i < size && i < sizeof(s.bytes); i++) {
         s.bytes[i] ^= data[i];
         s.len += i == s.len;
@@ -68,7 +68,7 @@ static void succession(const uint8_t *data, size_t size)
                               &found);
     if (sw_succession_reach(sw_succession_chain(&s), &roots[1].root, 1, roots[0].root.digest,
                             &found))
-        abort(); /* no way leads back */
+        abort(); /* a newer root must never lead to an older one */
     (void)sw_succession_retired(sw_succession_chain(&s), roots[1].root.digest, roots[0].root.digest,
                                 &found);
     (void)sw_succession_set(&s, sw_succession_chain(&s), &err);

@@ -1,6 +1,6 @@
 // uses: agent_dockerd
 /* SPDX-License-Identifier: Apache-2.0
- * Docker's daemon.json. */
+ * Fuzzes the parser of Docker's daemon.json. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A stranger's frames, to a connection that serves and to one that calls. The first byte says which,
- * and how many bytes come at a time. Then each frame: type, flags, stream, length, that many bytes;
- * types above 9 are whole messages, and headers that begin or end a call. */
+ * Fuzzes a gRPC server or client connection with HTTP/2 frames from its peer.
+ *
+ * The first byte selects the role, and the second how many bytes arrive at a time. Each frame is
+ * then given as type, flags, stream, length and payload. Types above 9 stand for complete gRPC
+ * messages and for the headers that begin or end a call. */
 // uses: swarm_grpc
 #include <stdint.h>
 #include <stdlib.h>
@@ -16,7 +18,7 @@
 struct side {
     struct grpc *g;
     struct grpc_call *calls[8];
-    size_t unread; /* what the stranger has not taken */
+    size_t unread; /* bytes that the peer has not read */
     unsigned closed;
 };
 
@@ -47,7 +49,7 @@ static void forget(struct grpc_call **at, bool server)
         grpc_cancel(c);
 }
 
-/* One of side.calls; the same for both roles but for the way to end it. */
+/* @at points into side.calls. Server and client differ only in how they end the call. */
 static void on_message(struct grpc_call **at, const uint8_t *p, size_t len, bool server)
 {
     switch (len > 0 ? p[0] % 8 : 0) {
@@ -190,14 +192,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             abort();
     if (serves)
         sw_buf_puts(&in, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n");
-    if (data[0] < 250) /* else raw bytes */
+    if (data[0] < 250) /* otherwise the input is sent as raw bytes */
         add_frame(&in, 4, 0, 0, NULL, 0);
     if (data[0] < 250)
         add_frames(&in, data + 2, size - 2);
     else
         sw_buf_add(&in, data + 2, size - 2);
     feed(&s, &in, 1 + (size_t)data[1] * 4, &loop);
-    if (data[1] % 2 == 0) /* it vanishes; or we do */
+    if (data[1] % 2 == 0) /* the peer disconnects; otherwise we close first */
         grpc_input(s.g, NULL, 0);
     if (data[1] % 2 == 0 && s.closed != 1)
         abort();

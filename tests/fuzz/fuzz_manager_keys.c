@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A keyring of another manager, manager.pb, and a backup whose digest is right. */
+ * Fuzzes a keyring received from another manager, manager.pb, and backup files with a valid
+ * checksum. */
 // uses: manager_keys swarm_crypto
 #include <stdlib.h>
 

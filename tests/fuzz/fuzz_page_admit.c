@@ -1,6 +1,6 @@
 // uses: manager_visualizer
 /* SPDX-License-Identifier: Apache-2.0
- * Host and Authorization of a request for the page. */
+ * Fuzzes the visualizer's checks of the Host and Authorization headers. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 // uses: agent_registry_helper
 /* SPDX-License-Identifier: Apache-2.0
- * WWW-Authenticate of a registry. */
+ * Fuzzes the parser of a registry's WWW-Authenticate header. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The managers' list of members, and the addresses that budgets are kept for. */
+ * Fuzzes the managers' node list, and the peer addresses that the rate limiter tracks. */
 // uses: swarm_rpc
 #include <stdlib.h>
 #include <string.h>
@@ -19,7 +19,7 @@ static void node_list(const uint8_t *data, size_t size)
     if (sw_node_list_verify(r, &peer, &err) == 0 && sw_node_list_find(r, &peer) == NULL)
         abort();
     if (peer.role != SW_ROLE_WORKER)
-        abort(); /* a list only takes rights away */
+        abort(); /* a node list must never grant a higher role */
 }
 
 static void addresses(const uint8_t *data, size_t size)

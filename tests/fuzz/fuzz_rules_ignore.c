@@ -1,6 +1,7 @@
 // uses: swarm_rules
 /* SPDX-License-Identifier: Apache-2.0
- * .dockerignore: the text up to the first zero byte, the path behind it. */
+ * Fuzzes .dockerignore matching. The input is the file's text, a zero byte, and the path to
+ * match. */
 #include <stdlib.h>
 #include <string.h>
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * /etc/subuid and /etc/subgid: no range that is taken holds root's id or runs over. */
+ * Fuzzes the parser of /etc/subuid and /etc/subgid. An accepted range must not contain ID 0 or
+ * overflow. */
 // uses: agent_sandbox
 #include "agent/sandbox/subid.h"
 #include "tests/fuzz/files.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The file of "swarm join --token-file". */
+ * Fuzzes the parser of the file given to "swarm join --token-file". */
 // uses: swarm_crypto
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,10 @@
 // uses: agent_unpack agent_unpack_frame
 /* SPDX-License-Identifier: Apache-2.0
- * A stranger's archive, and what its reader reports: whole frames, paths that lead nowhere else, an end.
+ * Fuzzes the reading of untrusted archives. The report must consist of complete frames, contain
+ * only clean paths, and have a final frame.
  *
- * Only jobs that write no files: here nothing confines them. Most inputs are made into headers of a tar
- * whose sums are right, else hardly one would be looked at. */
+ * Only jobs that write no files are run, because nothing confines them here. Some inputs are
+ * converted to tar headers with valid checksums, since few random inputs would pass that check. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,7 +24,7 @@ struct input {
     size_t len;
 };
 
-/* Some bytes of the input, as many as the next one says. */
+/* Copies a length-prefixed string from the input, up to @max bytes. Return: its length. */
 static size_t take(struct input *in, void *out, size_t max)
 {
     size_t n = in->len > 0 ? SW_MIN((size_t)*in->at, SW_MIN(max, in->len - 1)) : 0;

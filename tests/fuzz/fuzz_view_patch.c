@@ -1,7 +1,8 @@
 // uses: manager_view
 /* SPDX-License-Identifier: Apache-2.0
- * Two descriptions, as a worker may send them: the second comes whole out of its patch. And any
- * bytes as a patch. */
+ * Fuzzes node patches. The input holds two node descriptions, as a worker may send them, and the
+ * second must be restored exactly from its patch against the first. Arbitrary bytes are also
+ * applied as a patch. */
 #include <stdint.h>
 #include <stdlib.h>
 
@@ -32,7 +33,7 @@ static Swarm__V1__Node *node(const uint8_t *data, size_t size)
 
     n->meta = meta(NODE);
     if (pb_unpack(&swarm__v1__node_description__descriptor, data, size, &said, &err) == 0)
-        n->description = pb_clone(said); /* as the leader does; it fails for a field number 0 */
+        n->description = pb_clone(said); /* like the leader; fails for field number 0 */
     if (n->description == NULL)
         n->description = pb_new(&swarm__v1__node_description__descriptor);
     for (size_t i = 0; i < n->description->n_images; i++)
@@ -66,7 +67,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     patch_shrink(v, txn);
     if (patch_restore(v, txn, &err) < 0 || size_of(c->node) != size_of(sent) ||
         (sent->description->base.n_unknown_fields == 0 && !pb_equal(c->node, sent)))
-        abort(); /* unknown fields come in the order of their numbers */
+        abort(); /* unknown fields are reordered by field number */
     pb_free(sw_steal(c->node));
     c->object_case = SWARM__V1__CHANGE__OBJECT_NODE_PATCH;
     if (pb_unpack(&swarm__v1__node_patch__descriptor, data + size / 2, size - size / 2,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A node's policy, and a container that a manager asks for. Each is tried with the other fixed. */
+ * Fuzzes the node policy file against a fixed container, and a container configuration against a
+ * fixed policy. */
 // uses: agent_worker
 #include <string.h>
 
@@ -23,7 +24,7 @@ static void file(const uint8_t *data, size_t size)
     ctr.container = &c;
     if (policy_check(files_put("policy.conf", data, size), &ctr, &err) == 0 &&
         memchr(data, '/', size) == NULL)
-        abort(); /* what is not named is not allowed */
+        abort(); /* a path that the policy does not list must be denied */
 }
 
 static void container(const uint8_t *data, size_t size)
