@@ -146,7 +146,8 @@ def test_node_power_failure_and_recovery_are_shown(lab, chrome):
     wait_for("all is well", lambda: not chrome.texts(".problem"))
 
 
-@step(test_task_output_is_shown_only_if_enabled, test_paused_update_is_shown, test_node_power_failure_and_recovery_are_shown)
+@step(test_task_output_is_shown_only_if_enabled, test_paused_update_is_shown,
+      test_node_power_failure_and_recovery_are_shown)
 def test_timeline_shows_all_problems_of_the_last_hour(lab, chrome):
     spans = json.loads(get(1, "/state.json")[1])["spans"]
     assert {(s["kind"], s.get("name")) for s in spans} >= {

@@ -199,7 +199,8 @@ def test_ingress_drops_ipv6_between_tasks(lab, rights):
     name = f"six{len(rights)}"
     lab.docker("service", "create", "-d", "--no-resolve-image", "--name", name, "--replicas", "2", "-p", "80", *rights,
                "--constraint", "node.role==manager", "busybox:1", "sleep", "100000")
-    a, b = [Endpoint(lab, t["Status"]["ContainerStatus"]["ContainerID"], "ingress") for t in lab.wait_running(name, 2, 90)]
+    a, b = [Endpoint(lab, t["Status"]["ContainerStatus"]["ContainerID"], "ingress")
+            for t in lab.wait_running(name, 2, 90)]
     a.check(b, arp(a.mac, a.ip), True)
     a.check(b, icmp6("fe80::99", 128, bytes(4)), False)
     a.check(b, b"\x81\0\0\0" + icmp6("fe80::99", 128, bytes(4)), False)
@@ -432,8 +433,8 @@ def ways(lab):
     gateway = {bridge: bridge.gateway(), own: own.gateway(), shut: mac_of("10.79.0.1"),
                task: mac_of(sh(lab, "ip", "-o", "-4", "addr", "show", "swgw").split()[3].split("/")[0])}
     inward = vxlan(lab, "plain", far, plain)
-    found = {f"{name} to loopback": framed(endpoint, gateway[endpoint], udp(endpoint.ip, "127.0.0.1", b"by hand"), on(1))
-             for name, endpoint in (("bridge", bridge), ("own", own), ("ingress", task))}
+    found = {f"{name} to loopback": framed(sender, gateway[sender], udp(sender.ip, "127.0.0.1", b"by hand"), on(1))
+             for name, sender in (("bridge", bridge), ("own", own), ("ingress", task))}
     found.update({
         "behind two tags to loopback": framed(
             bridge, gateway[bridge], b"\x81\0\0\0" * 2 + udp(bridge.ip, "127.0.0.1", b"by hand"), on(1)),
