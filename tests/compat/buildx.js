@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
-// @ts-nocheck - the library and its types are there only while the test runs
-// In the place of buildx, with gRPC's own library: does what standard input says, one JSON object a line, in orders
-// that buildx never uses. What comes back is printed the same way.   node buildx.js SOCKET FOLDER
+// @ts-nocheck - the library and its types are installed only for the test
+// A scriptable BuildKit client built on the gRPC library, for call orders that buildx never uses. It reads commands
+// from standard input and prints events, one JSON object per line. Usage: node buildx.js SOCKET FOLDER
 //   {"do": "connect", "name": C}                              POST /grpc
 //   {"do": "call", "name": N, "on": C, "method": "Solve", "message": {...}, "build": REF, "paused": true,
 //    "twice": true}
@@ -40,7 +40,7 @@ const writes = (type) => (m) => Buffer.from(types.lookupType(type).encode(types.
 const reads = (type) => (b) => types.lookupType(type).toObject(types.lookupType(type).decode(b),
   { longs: Number, defaults: false });
 
-// The socket behind "101 Switching Protocols".
+// Returns the upgraded socket after "101 Switching Protocols".
 function upgrade(target, headers, then) {
   const socket = net.connect(docker);
   let head = Buffer.alloc(0);
@@ -99,11 +99,11 @@ function call({ name, on, method, message, build, paused, twice }) {
   c.end();
 }
 
-// ---- what a client has ----
+// ---- services that a client offers in a session ----
 
 function diffCopy(session) {
   return (c) => {
-    const followed = c.metadata.get("followpaths").flatMap((v) => v.split(", ")); // Node.js joins what is repeated
+    const followed = c.metadata.get("followpaths").flatMap((v) => v.split(", ")); // Node.js joins repeated headers
     const files = Object.entries(session.files[c.metadata.get("dir-name")[0]] || {})
       .filter(([name]) => followed.length === 0 || followed.includes(name)).sort();
     c.on("error", () => {});
@@ -141,7 +141,7 @@ const served = {
   GetSecret: definition("/moby.buildkit.secrets.v1.Secrets/GetSecret", "GetSecretRequest", "GetSecretResponse", false),
 };
 
-// Control.Session: bytes in messages of a call.
+// Control.Session: tunnels a byte stream through the messages of a call.
 function tunnel(on, metadata, name) {
   const c = start(on, "Session", metadata);
   const inside = new Duplex({

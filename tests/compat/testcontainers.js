@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
-// A suite as people write it with Testcontainers, for test_testcontainers.py. It leaves things to the reaper.
+// A typical Testcontainers suite, for test_testcontainers.py. It leaves the cleanup to the reaper.
 "use strict";
 const assert = require("assert/strict");
 const { once } = require("events");
@@ -11,7 +11,7 @@ async function main() {
     const network = await new Network().start();
     const redis = await new GenericContainer("redis:7").withNetwork(network).withNetworkAliases("store")
         .withExposedPorts(6379).start();
-    assert.notEqual(redis.getHost(), "localhost"); // it knows that it is in a container
+    assert.notEqual(redis.getHost(), "localhost"); // the library detects that it runs in a container
     const socket = net.connect(redis.getMappedPort(6379), redis.getHost());
     socket.write("SET word kept\r\n");
     assert.equal(String(await once(socket, "data")), "+OK\r\n");
