@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * The page's password file and host names; identity.pb, also sealed, and node.pb. */
+ * Fuzzes the visualizer's password file and host names, identity.pb (plain and sealed), and
+ * node.pb. */
 // uses: agent_member
 #include <string.h>
 

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Docker's daemon.json counts where swarmd was told nothing, and never keeps it from starting."""
+"""Docker's daemon.json supplies defaults for options not set for swarmd, and never prevents it from starting."""
 import json
 import socket
 
@@ -34,7 +34,7 @@ def lab(tmp_path_factory):
 
 
 def restart(lab, text, own="", encoding="utf-8"):
-    """Return: /info"""
+    """Restarts swarmd with these files and returns /info."""
     (lab.folder / "daemon.json").write_text(text, encoding=encoding)
     (lab.folder / "swarmd.conf").write_text(own)
     lab.run("kill", 1, "swarmd")
@@ -50,7 +50,7 @@ def sees(lab, script, *options):
     return lab.docker("run", "--rm", *options, "busybox:1", "sh", "-c", script).stdout.split()
 
 
-def test_containers_get_what_they_do_not_say_themselves(lab):
+def test_container_defaults_apply_unless_overridden(lab):
     look = "ulimit -n; grep /dev/shm /proc/mounts | grep -o 'size=[0-9]*k'; echo $PPID; cat /etc/resolv.conf"
     assert sees(lab, look) == "500 size=8192k 1 nameserver 192.168.150.53 search corp.test options timeout:1".split()
     own = sees(lab, look, "--ulimit", "nofile=70", "--shm-size", "1m", "--init=false", "--dns", "192.168.150.54")
@@ -70,27 +70,27 @@ def test_addresses_and_logs(lab):
     assert lab.run("exec", 1, "curl", "-s", "http://127.0.0.1:2375/_ping") == "OK"
 
 
-def test_labels_place_tasks(lab):
+def test_engine_labels_are_used_for_placement(lab):
     assert lab.api("GET", "/info")["Labels"] == ["disk=ssd"]
     lab.create("fast", Placement={"Constraints": ["engine.labels.disk==ssd"]})
     lab.wait_running("fast", 1)
 
 
-def test_what_is_not_done_is_named(lab):
+def test_unsupported_keys_are_reported(lab):
     assert named(lab.api("GET", "/info")) == {"icc", "data-root"}
     assert 'daemon.json: "icc" is ignored' in lab.log(1)
 
 
-def test_its_own_file_comes_first(lab):
+def test_swarmd_conf_takes_precedence(lab):
     info = restart(lab, json.dumps(SETTINGS), "log-driver = json-file\nlabel = own=1\n")
     assert (info["LoggingDriver"], info["Labels"]) == ("json-file", ["own=1"])
 
 
-def test_user_namespaces_stay_on(lab):
+def test_userns_remap_is_inherited(lab):
     assert "name=userns" in restart(lab, '{"userns-remap": "default"}')["SecurityOptions"]
 
 
-def test_values_that_will_not_do(lab):
+def test_invalid_values_are_reported_and_ignored(lab):
     wrong = {"log-driver": "awslogs", "hosts": ["tcp://0.0.0.0:2375"], "dns": ["name"], "bip": "10.0.0.1", "mtu": 5,
              "group": "no-such-group", "default-ulimits": {"nofile": {"Soft": 2, "Hard": 1}},
              "default-address-pools": [{"base": "10.0.0.0/24", "size": 16}], "userns-remap": "no-such-user"}
@@ -98,7 +98,7 @@ def test_values_that_will_not_do(lab):
     assert named(info) == set(wrong) and info["Labels"] == ["a=b"]
 
 
-def test_a_port_that_dockerd_has_stays_its_own(lab):
+def test_port_in_use_by_dockerd_is_skipped(lab):
     with Netns(name=f"swl-{lab.name}-1"):
         other = socket.create_server(("127.0.0.1", 2380))
     with other:
@@ -106,6 +106,6 @@ def test_a_port_that_dockerd_has_stays_its_own(lab):
     wait_for("a word", lambda: '"hosts" is ignored: host: listen on tcp://127.0.0.1:2380' in lab.log(1))
 
 
-def test_files_as_people_save_them(lab):
+def test_utf16_is_accepted_and_syntax_errors_are_reported(lab):
     assert restart(lab, '{\r\n"labels": ["in=Köln"]\r\n}', encoding="utf-16")["Labels"] == ["in=Köln"]
     assert "daemon.json is ignored: line 2: " in restart(lab, "{\n// why\n}")["Warnings"][-1]

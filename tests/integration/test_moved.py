@@ -143,7 +143,7 @@ def ready(lab):
 
 
 def test_workers_find_the_only_manager(single):
-    """They know nobody but it, and look for it where it was."""
+    """The workers know only the manager's old address."""
     lab = single
     lab.run("kill", 1, "all")
     move(lab, 1, lab.ip(101))
@@ -152,7 +152,7 @@ def test_workers_find_the_only_manager(single):
 
 
 def test_a_worker_can_be_told_where_the_manager_is(single):
-    """Both have new addresses: neither finds the other, and the worker says what helps."""
+    """Both have new addresses, so neither finds the other. The worker's error message explains the fix."""
     lab = single
     lab.run("kill", 1, "all")
     lab.run("kill", 2, "all")

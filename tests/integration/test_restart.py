@@ -81,8 +81,8 @@ def test_containers_look_as_before(lab):
     wait_for("their removal", lambda: not seen())
 
 
-def test_an_agent_that_is_away_for_long_finds_its_tasks_untouched(lab):
-    """No other node could take them, so its manager waits for it."""
+def test_tasks_survive_a_long_outage_of_the_only_agent(lab):
+    """No other node could run the tasks, so the manager waits for this one."""
     lab.create("kept", replicas=2)
     lab.wait_running("kept", 2)
     before = pids(lab, "kept")

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""The API for other machines. By TCP: who has a certificate is let in, all others hear why not. By SSH, with a
-program in place of ssh that is there at once."""
+"""Remote access to the API. Over TCP, clients need a valid certificate and are otherwise told why they were
+rejected. Over SSH, a script replaces ssh and runs the remote command locally."""
 import ctypes
 import functools
 import os
@@ -39,7 +39,7 @@ def certs(tmp_path_factory):
 
 
 def dial(lab):
-    """From the machine that is no node."""
+    """Connects from the lab's client host."""
     libc = ctypes.CDLL(None, use_errno=True)
     with open("/proc/self/ns/net") as here, open(f"/run/netns/swl-{lab.name}-client") as there:
         assert libc.setns(there.fileno(), 0) == 0
@@ -65,7 +65,7 @@ def lab(certs):
 
 @pytest.fixture(params=[STOCK, SWARM], ids=["docker", "swarm"])
 def docker(request, lab, certs):
-    """A client on a machine that is no node."""
+    """Runs a CLI on the lab's client host."""
     def run(*args, who="client", at=AT, stdin="", timeout=60):
         env = {k: v for k, v in os.environ.items() if not k.startswith(("DOCKER_", "SWARM_"))}
         env.update(LAB=lab.name, DOCKER_HOST=at, DOCKER_BUILDKIT="0", DOCKER_CONFIG=str(certs / "config"))
@@ -78,7 +78,7 @@ def docker(request, lab, certs):
 
 @pytest.fixture(params=[AT, SSH], ids=["tls", "ssh"])
 def remote(request, docker, lab, certs, monkeypatch):
-    """The same by either way."""
+    """Runs a CLI over TLS or over SSH."""
     here, there = certs / "here", certs / "there"
     if not here.exists():
         here.mkdir()
@@ -100,8 +100,8 @@ def test_version_and_containers(remote):
     assert good(remote("run", "--rm", "busybox:1", "echo", "hello")) == "hello\n"
 
 
-def test_input_ends_and_output_goes_on(remote):
-    """The end of stdin comes by itself; what "sort" then says must still arrive."""
+def test_output_continues_after_stdin_is_closed(remote):
+    """Closing stdin half-closes the connection. The output of "sort" must still arrive."""
     text = "".join(f"{i}\n" for i in range(60000, 0, -1))
     out = good(remote("run", "-i", "--rm", "busybox:1", "sort", "-n", stdin=text))
     assert out == "".join(f"{i}\n" for i in range(1, 60001))
@@ -113,7 +113,7 @@ def test_input_ends_and_output_goes_on(remote):
         good(remote("rm", "-f", name))
 
 
-def test_logs_and_events_flow(remote, lab):
+def test_logs_and_events_are_streamed(remote, lab):
     name = good(remote("run", "-d", "busybox:1", "sh", "-c", "echo one; sleep 0.3; echo two")).strip()
     assert good(remote("logs", "-f", name)) == "one\ntwo\n"
     good(remote("rm", name))
@@ -123,7 +123,7 @@ def test_logs_and_events_flow(remote, lab):
 
 
 @pytest.mark.parametrize("docker", [SWARM], indirect=True, ids=["swarm"])
-def test_our_compose_builds_and_follows(remote, tmp_path):
+def test_swarm_compose_builds_and_follows_logs(remote, tmp_path):
     (tmp_path / "Dockerfile").write_text("FROM busybox:1\nCOPY data /\nCMD wc -c /data\n")
     (tmp_path / "data").write_bytes(os.urandom(9000000))
     (tmp_path / "compose.yaml").write_text("name: far\nservices: {a: {build: ., scale: 2}}")
@@ -145,7 +145,7 @@ def test_build(remote, tmp_path):
                    "certificate verify failed"]),
     (None, ["Client sent an HTTP request to an HTTPS server"]),
 ])
-def test_who_is_not_let_in_hears_why(docker, who, words):
+def test_rejected_client_is_told_the_reason(docker, who, words):
     r = docker("ps", who=who)
     assert r.returncode != 0 and any(w in r.stderr for w in words), r.stderr
 
@@ -157,12 +157,12 @@ def test_without_a_certificate(docker, certs):
     assert r.returncode != 0 and "certificate" in r.stderr and "required" in r.stderr, r.stderr
 
 
-def test_who_says_nothing_is_given_up(lab):
+def test_silent_client_times_out(lab):
     lab.silent.settimeout(30)
     assert lab.silent.recv(1) == b""
 
 
-def test_many_who_say_nothing_keep_nobody_out(lab, docker):
+def test_many_silent_clients_do_not_block_others(lab, docker):
     stalled = [dial(lab) for _ in range(400)]
     try:
         assert good(docker("ps", "-q")) == ""
@@ -172,7 +172,7 @@ def test_many_who_say_nothing_keep_nobody_out(lab, docker):
             s.close()
 
 
-def test_a_new_certificate_is_read(lab, certs, docker):
+def test_certificate_is_reloaded_on_sighup(lab, certs, docker):
     def served():
         r = subprocess.run(["ip", "netns", "exec", f"swl-{lab.name}-client", "openssl", "s_client", "-connect",
                             "192.168.150.1:2376"], stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=20)
@@ -199,7 +199,7 @@ def test_a_new_certificate_is_read(lab, certs, docker):
         good(docker("rm", "-f", name))
 
 
-def test_it_comes_back(lab, docker, certs):
+def test_listener_recovers_after_a_restart_or_crash(lab, docker, certs):
     lab.run("kill", 1, "swarmd")
     lab.run("start", 1)
     assert good(docker("ps", "-q")) == ""
@@ -218,18 +218,18 @@ def test_it_comes_back(lab, docker, certs):
                                   "--tlskey; or listen on tcp://127.0.0.1:2375"),
     ("-H tcp://:1 --tlsverify --tlscacert /nowhere", "can't start: tlscacert: /nowhere: No such file or directory"),
 ])
-def test_what_would_let_others_in_does_not_start(machine, options, words):  # noqa: F811
+def test_unsafe_or_broken_tls_options_prevent_the_start(machine, options, words):  # noqa: F811
     assert words in machine(options=options)
 
 
-def test_loopback_does_without_certificates(machine, tmp_path):  # noqa: F811
+def test_loopback_needs_no_certificates(machine, tmp_path):  # noqa: F811
     ask = "for i in $(seq 150); do curl -s http://127.0.0.1:2375/_ping && break; sleep 0.1; done"
     out = machine(f"({ask}) &", until="OK",
                   options=f"--host tcp://127.0.0.1:2375 --host unix://{tmp_path}/r/swarm.sock")
     assert "OK" in out and "tcp://127.0.0.1:2375 gives root access to every local program" in out
 
 
-def test_no_way_by_ssh(docker, certs, monkeypatch):
+def test_ssh_failure_is_reported(docker, certs, monkeypatch):
     (certs / "broken").mkdir(exist_ok=True)
     (certs / "broken/ssh").write_text("#!/bin/sh\nhead -c 1 >/dev/null\n"
                                       "echo 'ann@node1: Permission denied (publickey).' >&2\nexit 255\n")
