@@ -15,7 +15,7 @@
 #include "proto/pb.h"
 
 #define INVALID   "rpc error: code = InvalidArgument desc = "
-#define PEER_PORT 7946 /* every swarmd: images and logs */
+#define PEER_PORT 7946 /* every swarmd: image transfers */
 
 /* ---- against the cluster --------------------------------------------------------------------- */
 
