@@ -11,7 +11,7 @@
 #include "common/base/buf.h"
 #include "proto/pb.h"
 
-#define HOST_ROUTES_LEN_MIN 4 /* 0.0.0.0/1 and the like stand for a default route */
+#define HOST_ROUTES_LEN_MIN 4 /* shorter prefixes, such as 0.0.0.0/1, act as default routes */
 
 static bool host_routes_is_ours(const char *link)
 {
@@ -50,7 +50,8 @@ int host_routes_parse(const char *routes, Swarm__V1__NodeDescription *d)
         uint32_t len;
 
         line += *line == '\n';
-        /* Iface Destination Gateway Flags RefCnt Use Metric Mask: numbers as they lie in memory */
+        /* Columns: Iface Destination Gateway Flags RefCnt Use Metric Mask. Addresses are
+         * hexadecimal numbers in network byte order. */
         if (sscanf(line, "%15s %8x %*8x %4x %*d %*d %*d %8x", link, &dst, &flags, &mask) != 4)
             continue;
         len = (uint32_t)__builtin_popcount(mask);
@@ -71,7 +72,7 @@ int host_routes_describe(Swarm__V1__NodeDescription *d)
     size_t n;
 
     if (f == NULL)
-        return 0; /* nothing known is no reason to stay away */
+        return 0; /* unknown routes must not keep the node from joining */
     while ((n = fread(chunk, 1, sizeof(chunk), f)) > 0)
         sw_buf_add(&b, chunk, n);
     fclose(f);

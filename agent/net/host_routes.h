@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * host_routes.h - which networks surround this node: subnets of the swarm shall hide none of them. */
+ * host_routes.h - the subnets that the host has routes to.
+ *
+ * The node reports them to the managers, which avoid them when they choose the subnet of an overlay
+ * network: an overlapping subnet would hide those hosts from containers. */
 #ifndef SWARM_AGENT_NET_HOST_ROUTES_H
 #define SWARM_AGENT_NET_HOST_ROUTES_H
 
@@ -8,15 +11,18 @@
 #define HOST_ROUTES_MAX 64
 
 /**
- * host_routes_parse() - add what the routes lead to, without our own links. Pure.
- * @routes: text of /proc/net/route
+ * host_routes_parse() - add the destination subnets of the host's routes to @d
+ * @routes: the contents of /proc/net/route
  *
- * Default routes, also those made of two halves, say nothing of hosts and are left out; more than
- * HOST_ROUTES_MAX too. Return: 0 or -ENOMEM.
+ * Skips reject routes, routes through swarmd's own interfaces, and default routes, including those
+ * split into 0.0.0.0/1 and 128.0.0.0/1. Stops after HOST_ROUTES_MAX subnets. Does no I/O.
+ *
+ * Return: 0 or -ENOMEM.
  */
 int host_routes_parse(const char *routes, Swarm__V1__NodeDescription *d);
 
-/** host_routes_describe() - the same for the calling thread's namespace. Reads one file of /proc. */
+/** host_routes_describe() - call host_routes_parse() with the routes of the calling thread's
+ * network namespace. Adds nothing if /proc cannot be read. Return: 0 or -ENOMEM. */
 int host_routes_describe(Swarm__V1__NodeDescription *d);
 
 #endif

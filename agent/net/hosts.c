@@ -10,7 +10,7 @@
 #include "common/io/file.h"
 
 #define LOOPBACK 0x7f000001u
-#define FILE_MAX ((size_t)16 << 20) /* lists of blocked names are long */
+#define FILE_MAX ((size_t)16 << 20) /* hosts files that serve as block lists are large */
 
 static void put_words(struct sw_buf *b, const char *key, const char *const *words, size_t n)
 {
@@ -96,15 +96,15 @@ bool hosts_needs_resolver(const struct net_attach *a, const char *node_file)
 static bool is_named(const struct net_result *r, const struct net_iface *i, bool bridge)
 {
     if (bridge && i->network == 0)
-        return true; /* it asked for that one */
+        return true; /* the container explicitly uses the default bridge */
     for (size_t k = 0; k < r->n_ifaces; k++)
         if (r->ifaces[k].network != 0 && !r->ifaces[k].ingress)
             return i->network != 0 && !i->ingress;
     return i->network == 0;
 }
 
-/* @gateway: the node itself, as the container reaches it; 0: it doesn't, and a line "host-gateway
- * name" would only mislead. */
+/* Append one extra host. "host-gateway" stands for @gateway, the node's address as seen from the
+ * container. If the container has no gateway (0), such an entry is omitted. */
 static void put_host(struct sw_buf *b, const char *line, uint32_t gateway)
 {
     static const char word[] = "host-gateway";
@@ -116,7 +116,7 @@ static void put_host(struct sw_buf *b, const char *line, uint32_t gateway)
         sw_buf_printf(b, "%s%s\n", sw_ip4_text(gateway).s, line + n);
 }
 
-/* The node on its bridge. */
+/* The address of the container's first gateway, or 0 if it has none. */
 static uint32_t gateway_of(const struct net_result *r)
 {
     for (size_t i = 0; i < r->n_ifaces; i++) {
@@ -138,7 +138,7 @@ static void put_hosts(struct sw_buf *b, const struct net_attach *a, uint32_t gat
         put_host(b, a->hosts[i], gateway);
 }
 
-/* "web.example web": by its whole name, and without the domain. */
+/* Append the container's full name and its name without the domain: "web.example web". */
 static void put_names(struct sw_buf *b, const struct net_attach *a)
 {
     bool named = a->hostname != NULL && a->hostname[0] != '\0';
@@ -172,7 +172,7 @@ char *hosts_file(const struct net_attach *a, const struct net_result *r)
     return sw_buf_steal(&b);
 }
 
-/* Return: false when there is none to be had. */
+/* Append the file at @path. Return: false if it cannot be read. */
 static bool put_file(struct sw_buf *b, const char *path)
 {
     struct sw_err ignored;

@@ -13,18 +13,23 @@
  * those of the node's own @node_file. Return: text to sw_free(); NULL when memory is gone. */
 char *hosts_resolv_conf(const struct net_dns *dns, const char *node_file);
 
-/** hosts_needs_resolver() - not on the node's bridge alone, which has no names: there a container
- * asks the name servers itself, unless one is out of its reach, as on the node's loopback. */
+/** hosts_needs_resolver() - whether the container gets the embedded resolver at 127.0.0.11. A
+ * container that is only on the default bridge has no names to look up there and queries the name
+ * servers directly, unless it cannot reach one of them, such as a server on the node's loopback
+ * interface. */
 bool hosts_needs_resolver(const struct net_attach *a, const char *node_file);
 
 /** hosts_file() - localhost, the container's own name, extra lines. Return: as above. */
 char *hosts_file(const struct net_attach *a, const struct net_result *r);
 
-/* Of a container without interfaces of ours: in the node's network, or in none. */
-/** hosts_own_resolv_conf() - the node's own @node_file; what @dns names replaces its lines. */
+/* The next two functions are for containers with network mode "host" or "none". Both return text to
+ * sw_free(), or NULL if out of memory. */
+/** hosts_own_resolv_conf() - the node's resolv.conf at @node_file. Servers, search domains and
+ * options that @dns specifies replace the corresponding lines. */
 char *hosts_own_resolv_conf(const struct net_dns *dns, const char *node_file);
-/** hosts_own_file() - @node_file, or with lines of @a localhost and those; there "host-gateway" is
- * the node's loopback. @node_file: NULL in no network. */
+/** hosts_own_file() - the node's hosts file at @node_file. If @a has extra hosts, the result is the
+ * localhost entries and those hosts instead, and "host-gateway" resolves to the loopback address.
+ * @node_file is NULL for network mode "none". */
 char *hosts_own_file(const struct net_attach *a, const char *node_file);
 
 /** hosts_node_servers() - nameservers of the node's own resolv.conf @path.

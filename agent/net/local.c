@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * local.c - networks of this node alone, from the loop's side: made, found, removed, and the names
- * of who is on them. */
+ * local.c - creates, finds and removes local networks on the event loop, and builds their DNS
+ * tables. */
 #include "agent/net/local.h"
 
 #include <errno.h>
@@ -14,7 +14,7 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define KEY_LOCAL     ((uint64_t)1 << 61) /* the managers' keys are small */
+#define KEY_LOCAL     ((uint64_t)1 << 61) /* set in local keys; the managers' keys are small */
 #define ID_BYTES      32
 #define SHORT_ID_LEN  12
 #define ID_MIN_PREFIX 1
@@ -24,7 +24,7 @@
 const Swarm__V1__NetworkTable *net_local_find(const struct net *net, const char *what)
 {
     const Swarm__V1__NetworkTable *named = NULL;
-    const Swarm__V1__NetworkTable *begins = NULL;
+    const Swarm__V1__NetworkTable *by_prefix = NULL;
     const struct net_table *t;
     size_t len = strlen(what);
     size_t n = 0;
@@ -38,11 +38,11 @@ const Swarm__V1__NetworkTable *net_local_find(const struct net *net, const char 
         if (strcmp(t->msg->name, what) == 0)
             named = t->msg;
         if (len >= ID_MIN_PREFIX && strncmp(t->msg->id, what, len) == 0) {
-            begins = t->msg;
+            by_prefix = t->msg;
             n++;
         }
     }
-    return named != NULL ? named : (n == 1 ? begins : NULL);
+    return named != NULL ? named : (n == 1 ? by_prefix : NULL);
 }
 
 int net_local_resolve(const struct net *net, struct net_attach *a, struct sw_err *err)
@@ -54,10 +54,10 @@ int net_local_resolve(const struct net *net, struct net_attach *a, struct sw_err
 
         if (at[i].network != 0 || at[i].name == NULL)
             continue;
-        at[i].wish = at[i].addr;
+        at[i].requested_addr = at[i].addr;
         t = net_local_find(net, at[i].name);
         if (t == NULL && net->data_addr != NULL)
-            continue; /* the managers may know it */
+            continue; /* it may be an overlay network that the managers know */
         if (t == NULL)
             return sw_err_set(err, SW_E_NOT_FOUND, "network %s not found", at[i].name);
         if (at[i].addr != 0 && t->local->chosen)
@@ -100,7 +100,7 @@ size_t net_local_members(const struct net *net, uint64_t key,
 
 struct net_local_alias {
     char id[SHORT_ID_LEN + 1];
-    char **list; /* the aliases asked for, and the id */
+    char **list; /* the container's aliases, followed by its short ID */
 };
 
 static int fill_endpoint(Swarm__V1__NetworkEndpoint *e, struct net_local_alias *own,
@@ -179,10 +179,11 @@ void net_local_changed(struct net *net, const struct net_attach *a)
     }
 }
 
-/* ---- what is taken --------------------------------------------------------------------------- */
+/* ---- subnets in use
+ * ---------------------------------------------------------------------------- */
 
 struct taken {
-    struct sw_buf networks, routes; /* struct sw_prefix */
+    struct sw_buf networks, routes; /* arrays of struct sw_prefix */
 };
 
 static void add_prefix(struct sw_buf *b, uint32_t subnet, uint32_t len)
@@ -192,7 +193,9 @@ static void add_prefix(struct sw_buf *b, uint32_t subnet, uint32_t len)
     sw_buf_add(b, &p, sizeof(p));
 }
 
-/* Those of the managers are in others' way only when containers can be on both: not unasked. */
+/* Collect the subnets that a new network has to avoid. An overlay network's subnet conflicts only
+ * in containers that are on both networks, so the user may request it; the ingress network is the
+ * exception. */
 static int find_taken(const struct net *net, struct taken *out, struct sw_err *err)
 {
     SW_CLEANUP(pb_free_ptr)
@@ -227,10 +230,10 @@ static int find_taken(const struct net *net, struct taken *out, struct sw_err *e
 struct local_job {
     struct net_job job;
     uint64_t key;
-    uint8_t *data; /* to be kept; NULL: it goes */
+    uint8_t *data; /* the packed table to save; NULL: delete the file */
     size_t len;
-    struct table *table; /* NULL: the kernel's part comes later */
-    uint32_t mtu;        /* returned */
+    struct table *table; /* NULL: applied to the kernel later, after readoption */
+    uint32_t mtu;        /* result */
     net_local_cb done;
     void *arg;
 };
@@ -275,7 +278,8 @@ static void create_done(struct net_job *job)
         if (t != NULL)
             net_table_drop(job->net, t);
         else if (job->result == 0)
-            (void)sw_err_set(&job->err, SW_E_NOT_FOUND, "the network was removed meanwhile");
+            (void)sw_err_set(&job->err, SW_E_NOT_FOUND,
+                             "the network was removed while it was being created");
         j->done(j->arg, NULL, &job->err);
     }
     job_free(j);
@@ -304,7 +308,7 @@ static int create_submit(struct net *net, struct net_table *t, net_local_cb done
     return 0;
 }
 
-static int name_key(Swarm__V1__NetworkTable *t)
+static int assign_id(Swarm__V1__NetworkTable *t)
 {
     uint8_t id[ID_BYTES];
     char text[2 * ID_BYTES + 1];
@@ -346,7 +350,7 @@ int net_local_create(struct net *net, Swarm__V1__NetworkTable *t, net_local_cb d
 
     if (same != NULL && strcmp(same->name, t->name) == 0)
         r = sw_err_set(err, SW_E_CONFLICT, "network with name %s already exists", t->name);
-    else if (name_key(t) < 0)
+    else if (assign_id(t) < 0)
         r = sw_err_set(err, -ENOMEM, "create a network");
     if (r == 0)
         r = plan(net, t, err);

@@ -90,7 +90,7 @@ static void flush_done(struct net_job *j)
     net_flush_soon(net); /* what came meanwhile */
 }
 
-/* Before the node is a member only its own networks can be there. */
+/* Until the node is a member of a swarm, only local networks can be set up. */
 static bool table_is_usable(const struct net *net, const struct net_table *t)
 {
     return net->data_addr != NULL || t->msg->local != NULL;
@@ -107,7 +107,7 @@ static size_t flush_waiting(const struct net *net)
     return n;
 }
 
-static bool identity_waits(const struct net *net)
+static bool identity_is_pending(const struct net *net)
 {
     return net->identity_new && net->data_addr != NULL;
 }
@@ -133,7 +133,7 @@ static struct flush_job *flush_new(struct net *net, size_t n)
         f->keys[f->n] = t->key;
         f->tables[f->n++] = sw_steal(t->next);
     }
-    f->identity = identity_waits(net);
+    f->identity = identity_is_pending(net);
     f->node_key = net->node_key;
     f->data_ip = net->data_ip;
     f->data_port = net->data_port;
@@ -146,7 +146,7 @@ void net_flush_now(struct net *net)
     size_t n = flush_waiting(net);
     struct flush_job *f;
 
-    if (net->closing || !net->adopted || (n == 0 && !identity_waits(net)))
+    if (net->closing || !net->adopted || (n == 0 && !identity_is_pending(net)))
         return;
     f = flush_new(net, n);
     if (f == NULL) {
@@ -163,7 +163,7 @@ void net_flush_soon(struct net *net)
 {
     if (net->closing || net->flushing || sw_timer_is_running(&net->flush))
         return;
-    if (flush_waiting(net) > 0 || identity_waits(net))
+    if (flush_waiting(net) > 0 || identity_is_pending(net))
         sw_timer_start(&net->flush, NET_FLUSH_MS);
 }
 
@@ -503,7 +503,7 @@ void net_node_silent(struct net *net, uint64_t node, bool silent)
     else
         (void)sw_map_del(&net->silent, node);
     if (r < 0 || net_retable(net, &err) < 0)
-        log_error("services keep endpoints that may not answer error=out of memory");
+        log_error("cannot update the backends of services error=out of memory");
 }
 
 struct remove_job {

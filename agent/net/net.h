@@ -54,9 +54,10 @@ struct net_callbacks {
     void (*on_data_keys)(void *arg, const struct net_data_key *keys, size_t n);
     /** Receive state of @epoch is in place (DataKeyUpdate.installed_epoch). May be NULL. */
     void (*on_epoch_installed)(void *arg, uint64_t epoch);
-    /** swarm-netd was started. May be NULL. */
+    /** A swarm-netd process was started. May be NULL. */
     void (*on_netd_started)(void *arg, int pid);
-    /** on_standalone_endpoints() - the managers shall hear of other guests: net_standalone_endpoints(). May be NULL. */
+    /** The result of net_standalone_endpoints() has changed and must be sent to the managers. May
+     * be NULL. */
     void (*on_standalone_endpoints)(void *arg);
 };
 
@@ -65,8 +66,8 @@ struct net_options {
     const char *run_dir;    /* copied; e.g. /run/swarm: the control socket netd.sock */
     const char *netd_path;  /* copied; program to start; NULL: encrypted networks and DNS are off */
     const char *netd_user;  /* copied; whom it becomes; NULL or "": stays as swarmd is */
-    bool drop_link_local;   /* containers do not reach 169.254.0.0/16, but for DNS */
-    uint32_t bridge_subnet; /* 0: the first free one that @defaults allows */
+    bool drop_link_local;   /* block containers from 169.254.0.0/16, except for DNS */
+    uint32_t bridge_subnet; /* 0: the first free subnet that @defaults allows */
     uint8_t bridge_len;     /* prefix length, 8 .. 28; 0: 16 */
     const char *bridge_name; /* copied; NULL: swarm0 */
     struct net_defaults defaults;
@@ -108,8 +109,9 @@ int net_probe(struct sw_err *err);
 int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *o,
             const struct net_callbacks *cb, struct sw_err *err);
 
-/** net_netd_upgrade() - is a newer swarm-netd installed than runs? Then start that in its place.
- * New keys go by way of the managers: call it while there is a session. */
+/** net_netd_upgrade() - restart swarm-netd if its executable was replaced since it started. The new
+ * process distributes its public keys through the managers, so call this only while the node has a
+ * session. */
 void net_netd_upgrade(struct net *net);
 
 /**
@@ -153,8 +155,8 @@ uint32_t net_data_workers(const struct net *net);
  * @t: borrowed for the call
  *
  * Takes effect within some 20 ms: changes that arrive together go to the kernel together. A table
- * that does not check out leaves the former one in force. An older version than the known one is
- * taken too: a manager that goes on alone may have been behind.
+ * that does not check out leaves the former one in force. A table with a lower version is accepted
+ * too, because versions can go back after --force-new-cluster.
  *
  * Return: 0; SW_E_INVALID (nonsense subnet, VNI or address); -ENOMEM.
  */
@@ -178,10 +180,11 @@ void net_tables(const struct net *net, void (*visit)(void *arg, const Swarm__V1_
 /** net_table_of() - one of them, NULL: unknown. Borrowed until the loop's next turn. */
 const Swarm__V1__NetworkTable *net_table_of(const struct net *net, uint64_t key);
 
-/** net_standalone_endpoints() - add to what the managers are told of this node: containers that people run by hand
- * on networks of the swarm. Return: 0 or -ENOMEM. */
+/** net_standalone_endpoints() - add to the node's description the standalone containers that are on
+ * overlay networks or are waiting to attach to one. Return: 0 or -ENOMEM. */
 int net_standalone_endpoints(const struct net *net, Swarm__V1__NodeDescription *d);
-/** net_standalone_refused() - one of them has to fail. @why: in words. */
+/** net_standalone_refused() - the managers refused a standalone container's endpoint: fail its
+ * attach or connect with the message @why. */
 void net_standalone_refused(struct net *net, const char *container_id, const char *why);
 
 /* ---------------------------------------------------------------------------------- containers */
@@ -196,30 +199,30 @@ enum net_proto { NET_TCP = 6, NET_UDP = 17, NET_SCTP = 132 };
 
 enum net_family { NET_BOTH, NET_IP4, NET_IP6 };
 
-/* A host-mode port: published on this node only. On IPv6 addresses it is only kept free here: who asks
- * for it listens there. */
+/* A host-mode port, published on this node only. IPv4 uses DNAT. On IPv6 addresses the port is only
+ * reserved here, and the caller has to listen on it. */
 struct net_port {
     enum net_proto proto;
     uint16_t target;
     uint16_t published;   /* 0: a free one of 32768 .. 60999 is chosen */
-    uint16_t first, last; /* 0: none but @published; else the first of these that is free */
-    bool moves;           /* @published was chosen earlier: if it is taken now, another will do */
-    bool held;            /* whoever asks listens on its IPv6 addresses already */
+    uint16_t first, last; /* if not 0, publish the first free port of this range */
+    bool moves; /* @published was chosen automatically before; choose again if it is in use */
+    bool held;  /* the caller already listens on the port's IPv6 addresses */
     enum net_family family;
     uint32_t host_addr;   /* 0: every address of the node */
-    uint8_t host_ip6[16]; /* 0: every one */
+    uint8_t host_ip6[16]; /* all zero: every address */
 };
 
 struct net_attachment {
-    uint64_t network;   /* 0: that called @name, of this node: local.h */
-    const char *name;   /* or its id; NULL: none is asked for by name */
-    uint32_t addr;      /* 10.0.1.5 = 0x0a000105; 0: any, on one that is asked for by name */
-    uint32_t wish;      /* that address as it was asked for: net's own */
-    struct sw_ip addr6; /* len 0: by the other one */
-    uint8_t mac[6];     /* 0: by the address */
+    uint64_t network;        /* the network's key; 0: look up @name */
+    const char *name;        /* name or ID of the network; NULL if only the key is given */
+    uint32_t addr;           /* 10.0.1.5 = 0x0a000105; 0: allocate one (only with @name) */
+    uint32_t requested_addr; /* private to agent/net: @addr as it was requested */
+    struct sw_ip addr6;      /* len 0: derived from @addr */
+    uint8_t mac[6];          /* all zero: derived from @addr */
     const char *const *aliases;
     size_t n_aliases;
-    const char *const *links; /* "name:alias": what the container alone calls others */
+    const char *const *links; /* --link "name:alias": aliases that only this container sees */
     size_t n_links;
 };
 
@@ -244,10 +247,10 @@ struct net_attach {
     const struct net_attachment *attachments;
     size_t n_attachments;
     enum net_egress egress;
-    bool router;    /* it may send under other addresses than those it is given here */
-    bool passing;   /* its namespace ends when it is detached, and takes the egress link along */
-    bool bridge;    /* it asked for the node's bridge, which is its first interface then */
-    uint8_t mac[6]; /* there; 0: by the address */
+    bool router;    /* it may use other source addresses (anti-spoofing) */
+    bool passing;   /* its namespace is destroyed on detach, which deletes the egress link */
+    bool bridge;    /* it is on the default bridge network, which is then eth0 */
+    uint8_t mac[6]; /* of the egress link; all zero: derived from the address */
     const struct net_port *ports;
     size_t n_ports;
     struct net_dns dns;
@@ -263,9 +266,8 @@ struct net_iface {
     uint32_t addr;
     uint8_t prefix_len;
     uint8_t mac[6];
-    uint32_t gateway; /* 0: none */
-    uint32_t
-        dead_end; /* of an internal network: the gateway that it names, and that leads nowhere */
+    uint32_t gateway;  /* 0: none */
+    uint32_t dead_end; /* an internal network's gateway, which forwards nothing */
     uint32_t mtu;
     struct sw_prefix ip6; /* ip.len 0: none */
     struct sw_ip gateway6;
@@ -329,20 +331,23 @@ int net_readopt(struct net *net, const struct net_attach *list, size_t n,
                 void (*done)(void *arg), void *arg, struct sw_err *err);
 
 /**
- * net_change() - an attached container is on other networks from now on
- * @a:  as of net_attach(), all of it; what it had already stays as it is, ports too
- * @cb: once, later; on failure nothing is changed
+ * net_change() - connect an attached container to networks or disconnect it from them
+ * @a:  the complete new configuration, as for net_attach(). Existing interfaces and published ports
+ *      are kept.
+ * @cb: called once, later. After a failure the container keeps its previous configuration.
  *
- * Return: 0; SW_E_NOT_FOUND: it is not attached, or a network is not there; SW_E_INVALID; -ENOMEM.
+ * Return: 0; SW_E_NOT_FOUND if the container is not attached or a network does not exist;
+ * SW_E_INVALID; -ENOMEM.
  */
 int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb, void *arg,
                struct sw_err *err);
 
-/** net_rename() - a container is called otherwise from now on; unknown ids are fine. */
+/** net_rename() - change a container's name in DNS. Unknown IDs are ignored. */
 void net_rename(struct net *net, const char *container_id, const char *name);
 
-/** net_let_route() - as net_attach.router, until the container is detached; a restart of swarmd keeps
- * it. In force a moment later; failures are logged, unknown ids are fine. */
+/** net_let_route() - set net_attach.router for an attached container. It takes effect
+ * asynchronously, lasts until the container is detached, and survives a restart of swarmd.
+ * Failures are logged; unknown IDs are ignored. */
 void net_let_route(struct net *net, const char *container_id);
 
 /** net_result_of() - what net_attach() reported, or NULL; valid until net_detach(). */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * net_connect.c - net_change() from the loop's side, and results that outlive the kernel half's. */
+ * net_connect.c - the event loop's side of "docker network connect" and "disconnect", of renaming a
+ * container, and of net_let_route(). */
 #include <errno.h>
 #include <string.h>
 
@@ -42,7 +43,7 @@ void net_result_free(struct net_result *r)
 
 struct change_job {
     struct net_job job;
-    struct sw_list link; /* net.changes, while the managers are asked */
+    struct sw_list link; /* in net.changes, while waiting for the managers */
     uint64_t deadline_ms;
     struct net_attach a; /* a copy */
     struct net_result *result;
@@ -63,8 +64,9 @@ static void change_run(struct net_job *job)
         job->result = sw_err_set(&job->err, -ENOMEM, "change networks");
 }
 
-/* The container's key in the map is the text that it has. */
-static void change_take(struct net_cont *c, struct change_job *j)
+/* Swap the new configuration into @c. The container ID stays, because the map uses that string as
+ * its key. */
+static void change_commit(struct net_cont *c, struct change_job *j)
 {
     const char *id = c->a.container_id;
     struct net_attach old = c->a;
@@ -87,7 +89,7 @@ static void change_done(struct net_job *job)
     if (good && (c == NULL || c->state != CONT_ATTACHED))
         good = sw_err_set(&job->err, SW_E_CANCELED, "the container has ended") == 0;
     if (good) {
-        change_take(c, j);
+        change_commit(c, j);
         net_netd_dns_again(job->net, c);
         net_local_changed(job->net, &j->a);
         net_local_changed(job->net, &c->a);
@@ -103,7 +105,7 @@ static void change_done(struct net_job *job)
 
 static void change_submit(struct net *net, struct change_job *j)
 {
-    net_flush_now(net); /* its networks come before it */
+    net_flush_now(net); /* its networks must reach the kernel first */
     net_job_submit(net, &j->job, change_run, change_done);
 }
 
@@ -137,7 +139,7 @@ void net_change_check(struct net *net)
     {
         struct change_job *j = sw_list_entry(l, struct change_job, link);
 
-        if (net_standalone_settled(net, &j->a)) {
+        if (net_standalone_resolve(net, &j->a)) {
             sw_list_del(l);
             change_submit(net, j);
         } else if (uv_now(net->loop) >= j->deadline_ms) {
@@ -207,7 +209,7 @@ int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb, vo
     }
     j->cb = cb;
     j->arg = arg;
-    if (net_standalone_settled(net, &j->a)) {
+    if (net_standalone_resolve(net, &j->a)) {
         change_submit(net, j);
         return 0;
     }
@@ -233,7 +235,7 @@ static void route_run(struct net_job *j)
 static void route_done(struct net_job *j)
 {
     if (j->result < 0)
-        net_failed(j->net, "container may not route yet", &j->err);
+        net_failed(j->net, "cannot exempt a container from anti-spoofing", &j->err);
     sw_free(j);
 }
 
@@ -246,7 +248,9 @@ void net_let_route(struct net *net, const char *container_id)
         return;
     j = sw_calloc(1, sizeof(*j) + size);
     if (j == NULL) {
-        log_error("container may not route container=%.12s error=out of memory", container_id);
+        log_error(
+            "cannot exempt a container from anti-spoofing container=%.12s error=out of memory",
+            container_id);
         return;
     }
     memcpy(j->id, container_id, size);

@@ -168,7 +168,7 @@ static void cont_attach(struct net_cont *c)
 
 static bool cont_ready(const struct net_cont *c)
 {
-    if (!c->net->adopted || !net_standalone_settled(c->net, &c->a))
+    if (!c->net->adopted || !net_standalone_resolve(c->net, &c->a))
         return false;
     for (size_t i = 0; i < c->a.n_attachments; i++)
         if (!net_has_table(c->net, c->a.attachments[i].network))
@@ -256,8 +256,8 @@ static int attach_check(const struct net_attach *a, struct sw_err *err)
     return 0;
 }
 
-/* Only now: those that are asked for by name have had no keys before. 0: the managers' keys come
- * later still. */
+/* Reject duplicate networks. This runs after names have been resolved to keys. Key 0 is an overlay
+ * network that the managers have yet to resolve. */
 static int networks_check(const struct net_attach *a, struct sw_err *err)
 {
     for (size_t i = 0; i < a->n_attachments; i++)

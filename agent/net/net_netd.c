@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * net_netd.c - swarm-netd's life: found, started, started again.
+ * net_netd.c - finds, starts and restarts swarm-netd.
  *
- * netd outlives swarmd. The client tries to connect all the time; when nobody listens on the
- * socket, a program is started, ever more rarely while it keeps dying. One that hangs is ended.
- * What it must know is net_tell.c. */
+ * swarm-netd outlives swarmd. The client keeps trying to connect; if nothing listens on the socket,
+ * a new process is started, with exponential back-off while it keeps exiting. A process that hangs
+ * is killed. net_tell.c sends it its configuration. */
 #include <errno.h>
 #include <signal.h>
 #include <string.h>
@@ -19,7 +19,7 @@
 #include "common/io/file.h"
 #include "common/log/log.h"
 
-#define NETD_GREET_MS 1000 /* one that lives may take so long, before others are tried */
+#define NETD_GREET_MS 1000 /* time for a running process to answer before another is started */
 
 static const struct sw_restart_policy policy = { .first_ms = 100,
                                                  .longest_ms = 10000,
@@ -138,24 +138,25 @@ static void netd_on_event(void *ctx, const Swarm__V1__NetdEvent *e)
 
 /* ------------------------------------------------------------------------------------ watchdog */
 
-/* One that hangs still holds the sockets and answers nobody; ended, it is replaced at once. */
-static void look_fire(void *arg)
+/* A process that hangs still holds the sockets. Kill it, so that it is replaced; otherwise send an
+ * empty request as a ping. */
+static void watchdog_fire(void *arg)
 {
     struct net *net = arg;
     struct net_netd *d = &net->netd;
-    Swarm__V1__NetdRequest there = SWARM__V1__NETD_REQUEST__INIT;
+    Swarm__V1__NetdRequest ping = SWARM__V1__NETD_REQUEST__INIT;
     pid_t pid = netd_client_pid(d->client);
     uint64_t unanswered = netd_client_unanswered(d->client);
     struct sw_err err;
 
-    sw_timer_start(&d->look, NET_WATCHDOG_MS);
-    if (net_watchdog_look(&d->watchdog, unanswered,
-                          pid > 0 ? net_watchdog_process_state(pid) : 'R')) {
-        log_error("swarm-netd hangs and is ended pid=%d", (int)pid);
+    sw_timer_start(&d->watchdog_timer, NET_WATCHDOG_MS);
+    if (net_watchdog_check(&d->watchdog, unanswered,
+                           pid > 0 ? net_watchdog_process_state(pid) : 'R')) {
+        log_error("swarm-netd is not responding, killing it pid=%d", (int)pid);
         if (netd_client_signal(d->client, SIGKILL, &err) < 0)
             log_warn("%s", err.msg);
     } else if (d->up && unanswered == 0) {
-        (void)netd_client_request(d->client, &there, NULL, 0, NULL, NULL, &err);
+        (void)netd_client_request(d->client, &ping, NULL, 0, NULL, NULL, &err);
     }
 }
 
@@ -163,7 +164,7 @@ int net_netd_start(struct net *net, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = netd_socket(net);
     struct netd_client_watch watch = { net, netd_on_up, netd_on_down, netd_on_event };
-    bool lives;
+    bool running;
     int r;
 
     if (net->netd_path == NULL)
@@ -174,16 +175,16 @@ int net_netd_start(struct net *net, struct sw_err *err)
     if (r == 0)
         r = sw_restart_init(&net->netd.restart, net->loop, &policy, start_fire, net, err);
     if (r == 0)
-        r = sw_timer_init(&net->netd.look, net->loop, look_fire, net, err);
+        r = sw_timer_init(&net->netd.watchdog_timer, net->loop, watchdog_fire, net, err);
     if (r < 0)
         return r;
-    /* Asked before the client connects: netd serves the last who did. */
-    lives = netd_listens(net);
+    /* Probe before the client connects, because swarm-netd serves only its latest connection. */
+    running = netd_listens(net);
     r = netd_client_new(&net->netd.client, net->loop, path, &watch, err);
     if (r < 0)
         return r;
-    sw_timer_start(&net->netd.restart.timer, lives ? NETD_GREET_MS : 0);
-    sw_timer_start(&net->netd.look, NET_WATCHDOG_MS);
+    sw_timer_start(&net->netd.restart.timer, running ? NETD_GREET_MS : 0);
+    sw_timer_start(&net->netd.watchdog_timer, NET_WATCHDOG_MS);
     return 0;
 }
 
@@ -200,7 +201,7 @@ void net_netd_close(struct net *net)
     struct net_netd *d = &net->netd;
 
     sw_timer_stop(&d->restart.timer);
-    sw_timer_stop(&d->look);
+    sw_timer_stop(&d->watchdog_timer);
     sw_helper_close(d->process);
     if (d->client == NULL)
         return;
@@ -215,7 +216,7 @@ void net_netd_free(struct net *net)
     struct net_netd *d = &net->netd;
 
     sw_timer_fini(&d->restart.timer);
-    sw_timer_fini(&d->look);
+    sw_timer_fini(&d->watchdog_timer);
     net_tell_free(net);
 }
 
@@ -239,7 +240,7 @@ void net_netd_end(struct net *net, bool off)
     net_tell_forget_keys(net);
     d->n_made = 0;
     if (d->up && netd_client_signal(d->client, SIGTERM, &err) < 0)
-        log_warn("swarm-netd not ended error=%s", err.msg);
+        log_warn("cannot stop swarm-netd error=%s", err.msg);
 }
 
 void net_netd_upgrade(struct net *net)
@@ -249,9 +250,9 @@ void net_netd_upgrade(struct net *net)
 
     if (pid <= 1 || net->netd_path == NULL || !sw_exe_is_replaced(pid, net->netd_path))
         return;
-    log_info("swarm-netd is of an earlier version: replaced pid=%d", (int)pid);
+    log_info("replacing swarm-netd of an earlier version pid=%d", (int)pid);
     if (netd_client_signal(net->netd.client, SIGTERM, &err) < 0)
-        log_warn("swarm-netd not replaced error=%s", err.msg);
+        log_warn("cannot replace swarm-netd error=%s", err.msg);
 }
 
 uint32_t net_data_workers(const struct net *net)

@@ -3,12 +3,12 @@
  *
  *   net.c        life, identity, tables, flush and repair timers
  *   net_cont.c   containers: waiting for tables, attach, adopt, detach
- *   net_connect.c   ... joining networks and leaving them while they live
- *   local.c      networks of this node alone
+ *   net_connect.c   connecting and disconnecting running containers
+ *   local.c      local networks
  *   net_readopt.c  containers of the last swarmd; leaving the swarm
  *   net_netd.c   swarm-netd: starting it, its life
  *   net_tell.c   ... and telling it everything again
- *   net_watch.c  others' changes of nftables
+ *   net_watch.c  monitoring nftables for changes by other software
  *   net_job.c    one job at a time on libuv's pool
  *   net_save.c   tables on disk, for a start without managers */
 #ifndef SWARM_AGENT_NET_NET_PRIV_H
@@ -78,7 +78,7 @@ struct net_cont {
     struct net_result *result; /* owned */
     bool resolver_told;        /* this netd has its sockets */
     bool resolver_job;
-    int dns[NETD_DNS_FDS]; /* sockets on their way to netd; -1 */
+    int dns[NETD_DNS_FDS]; /* sockets not yet passed to netd; -1: none */
 };
 
 /* ----------------------------------------------------------------------------------------- netd */
@@ -95,14 +95,14 @@ struct net_netd {
     size_t telling; /* peers and epochs that netd has not taken yet */
     char **dns;     /* containers that this netd had when it greeted */
     size_t n_dns;
-    bool dns_tcp;      /* it can ask a container's nameservers over TCP */
+    bool dns_tcp;      /* it can query a container's name servers over TCP */
     bool has_udp;      /* it has its data path sockets, */
     char udp_addr[64]; /* for this address and port */
     uint32_t udp_port;
     uint64_t round; /* +1 with each greeting: descriptors made for an older one are stale */
-    struct sw_helper *process; /* child of this swarmd; NULL: none */
-    struct sw_restart restart; /* starts one if none has answered by then */
-    struct sw_timer look;      /* does it answer? */
+    struct sw_helper *process;      /* the child of this swarmd; NULL: none */
+    struct sw_restart restart;      /* starts a process unless one has answered by then */
+    struct sw_timer watchdog_timer; /* runs the watchdog */
     struct net_watchdog watchdog;
 };
 
@@ -132,24 +132,24 @@ struct net {
     struct sw_timer wait;   /* while containers wait for tables */
     struct sw_timer save;   /* tables to disk, rarely */
     struct sw_timer guard;  /* look after the host's firewall */
-    uint64_t guard_ms;      /* when there was the last look */
-    uv_poll_t *watch;       /* what the kernel tells of nftables; NULL: nothing */
+    uint64_t guard_ms;      /* loop time of the last firewall check */
+    uv_poll_t *watch;       /* netlink notifications of nftables changes; NULL: none */
     struct sw_backoff repair_pause;
-    bool guard_soon; /* the guard timer will fire before its usual time */
+    bool guard_soon; /* the guard timer was moved forward */
     bool flushing;   /* a flush job is under way */
     bool adopted;    /* net_readopt() was called: the kernel may be changed */
     bool identity_new;
     struct sw_map tables;        /* key -> struct net_table */
-    struct sw_map silent;        /* node key -> anything: nodes that do not answer */
+    struct sw_map silent;        /* the set of keys of unreachable nodes */
     struct sw_map conts;         /* id -> struct net_cont */
-    struct sw_list changes;      /* struct change_job: wait for the managers */
+    struct sw_list changes;      /* struct change_job, waiting for the managers */
     struct net_readopt *readopt; /* NULL: not under way */
     struct net_netd netd;
     uint64_t netd_starts;
     uint64_t failures;
     uint64_t stat_netlink, stat_nft; /* copied from kern after each job */
     bool closing;
-    unsigned closes; /* close callbacks that are still to come */
+    unsigned closes; /* pending close callbacks */
     void (*freed)(void *arg);
     void *freed_arg;
 };
@@ -159,7 +159,7 @@ void net_flush_now(struct net *net); /* submit what waits, if the kernel may be 
 void net_flush_soon(struct net *net);
 void net_failed(struct net *net, const char *what, const struct sw_err *err);
 int net_retable(struct net *net, struct sw_err *err); /* every table anew from its message */
-/** net_node_silent() - leave its endpoints out of the services, or take them in again. */
+/** net_node_silent() - exclude a node's endpoints from load balancing, or include them again. */
 void net_node_silent(struct net *net, uint64_t node, bool silent);
 bool net_has_table(const struct net *net, uint64_t key);
 void net_table_drop(struct net *net, struct net_table *t);
@@ -185,7 +185,8 @@ void net_netd_keys(struct net *net);
 void net_netd_table(struct net *net, struct net_table *t);
 void net_netd_table_gone(struct net *net, uint64_t key);
 void net_netd_dns(struct net *net, struct net_cont *c);
-void net_netd_dns_again(struct net *net, struct net_cont *c); /* with the sockets that it has */
+/* resend its settings; netd keeps the sockets */
+void net_netd_dns_again(struct net *net, struct net_cont *c);
 void net_netd_dns_gone(struct net *net, const char *id);
 void net_netd_sweep(struct net *net); /* remove what the greeting listed and nobody wants */
 
@@ -196,37 +197,43 @@ void net_watch_close(struct net *net);
 void net_watch_fire(void *arg); /* the guard timer */
 
 /* local.c */
-/** net_local_resolve() - keys of the networks that are asked for by name. Return: 0; SW_E_NOT_FOUND. */
+/** net_local_resolve() - fill in the keys of the local networks that @a refers to by name. Return:
+ * 0; SW_E_NOT_FOUND; SW_E_INVALID for a static address on a network without a configured
+ * subnet. */
 int net_local_resolve(const struct net *net, struct net_attach *a, struct sw_err *err);
-/** net_local_changed() - who is on the networks of @a has changed: their names are told again. */
+/** net_local_changed() - send the DNS names of the local networks of @a to netd again. */
 void net_local_changed(struct net *net, const struct net_attach *a);
-struct net_local_names { /* a table with those who are on it now */
+struct net_local_names { /* a local network's table with its current endpoints */
     Swarm__V1__NetworkTable table;
     Swarm__V1__NetworkEndpoint *all;
     struct net_local_alias *ids;
 };
-/** net_local_names() - @out: net_local_names_fini(). Return: 0 or -ENOMEM. */
+/** net_local_names() - build the table that netd answers DNS queries from. Release @out with
+ * net_local_names_fini(), also on failure. Return: 0 or -ENOMEM. */
 int net_local_names(const struct net *net, const struct net_table *t, struct net_local_names *out);
 void net_local_names_fini(struct net_local_names *n);
 
 /* net_standalone.c */
-/** net_standalone_changed() - @a comes or goes: if it is a guest somewhere, the managers shall know. */
+/** net_standalone_changed() - @a was added, changed or removed. If it is a standalone container on
+ * an overlay network, call on_standalone_endpoints. */
 void net_standalone_changed(const struct net *net, const struct net_attach *a);
-/** net_standalone_settled() - fill in the networks and addresses that the managers gave. Return: whether
- * all are there. */
-bool net_standalone_settled(const struct net *net, const struct net_attach *a);
+/** net_standalone_resolve() - fill in the network keys and addresses that the managers have
+ * assigned to @a. Return: whether all of its attachments are resolved. */
+bool net_standalone_resolve(const struct net *net, const struct net_attach *a);
 
 /* net_connect.c */
-/** net_change_of() - what a container shall have, while the managers are asked; NULL: as it is. */
+/** net_change_of() - the requested configuration of a container whose net_change() is waiting for
+ * the managers, or NULL. */
 const struct net_attach *net_change_of(const struct net *net, const char *container_id);
-void net_change_check(struct net *net); /* tables arrived, time passed */
+void net_change_check(struct net *net); /* call when tables arrive or the wait timer fires */
 bool net_change_refused(struct net *net, const char *container_id, const struct sw_err *why);
-void net_change_end(struct net *net);                           /* nobody waits any more */
-struct net_result *net_result_copy(const struct net_result *r); /* NULL: memory is gone */
+void net_change_end(struct net *net);                           /* cancel all waiting changes */
+struct net_result *net_result_copy(const struct net_result *r); /* NULL if out of memory */
 void net_result_free(struct net_result *r);
 
 /* net_save.c */
-/** net_save_write() - at once, on the pool. @data: NULL: remove it. Return: 0 or negative. */
+/** net_save_write() - write a table's file, or remove it if @data is NULL. Blocks, so call it from
+ * a job. Return: 0 or negative. */
 int net_save_write(const struct net *net, uint64_t key, const uint8_t *data, size_t len,
                    struct sw_err *err);
 void net_save_soon(struct net *net);

@@ -240,7 +240,7 @@ void net_purge(struct net *net, bool egress_too, void (*done)(void *arg, const s
 
     while ((t = sw_map_next(&net->tables, &it)) != NULL) {
         if (t->msg->local != NULL)
-            continue; /* no swarm's */
+            continue; /* local networks survive leaving the swarm */
         net_save_remove(net, t->key);
         net_table_drop(net, t);
     }

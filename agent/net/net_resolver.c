@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * net_resolver.c - what swarm-netd is told of the containers' resolvers: sockets, networks, links. */
+ * net_resolver.c - sends swarm-netd the sockets, networks and --link aliases of each container's
+ * resolver. */
 #include <errno.h>
 #include <string.h>
 
@@ -13,7 +14,7 @@ typedef Swarm__V1__NetdRequest request;
 
 #define DNS_SERVERS_MAX 3
 
-/* Is there a way out of its networks? */
+/* Whether the container has a gateway, that is, is not confined to internal networks. */
 static bool cont_has_egress(const struct net_cont *c)
 {
     const struct net_result *r = c->result;
@@ -24,7 +25,7 @@ static bool cont_has_egress(const struct net_cont *c)
     return found;
 }
 
-/* "/db:database", "db": a name and what it is called. Return: 0 or -ENOMEM. */
+/* Add a --link of the form "/db:database" or "db". Return: 0 or -ENOMEM. */
 static int add_link(Swarm__V1__NetdDnsAttach *m, const char *text)
 {
     const char *name = text + (text[0] == '/');
@@ -48,7 +49,7 @@ static void add_links(Swarm__V1__NetdDnsAttach *m, const struct net_attach *a)
         for (size_t k = 0; k < a->attachments[i].n_links && r == 0; k++)
             r = add_link(m, a->attachments[i].links[k]);
     if (r < 0)
-        log_error("links of container=%.12s lost error=out of memory", a->container_id);
+        log_error("cannot register links container=%.12s error=out of memory", a->container_id);
 }
 
 static void drop_links(Swarm__V1__NetdDnsAttach *m)
@@ -90,7 +91,8 @@ static void dns_tell(struct net *net, struct net_cont *c, const int *fds, size_t
     drop_links(&m);
 }
 
-/* Descriptors of the container go to netd: the last two only when it has nameservers of its own. */
+/* Pass the container's sockets to netd. The two for upstream queries are passed only if the
+ * container has its own name servers and a gateway, and the TCP one only if netd supports it. */
 static void dns_pass(struct net *net, struct net_cont *c, int fds[NETD_DNS_FDS])
 {
     size_t n = c->a.dns.n_servers == 0 || !cont_has_egress(c) ? 2 : net->netd.dns_tcp ? 4 : 3;

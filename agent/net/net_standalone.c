@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
- * net_standalone.c - containers that people run by hand on networks of the swarm.
+ * net_standalone.c - standalone containers ("docker run") on attachable overlay networks.
  *
- *   attach --asked by a name that is none of ours--> the managers are told (net_standalone_endpoints())
- *     --their table has it as an endpoint--> it has its address: attached as a task is
- *     --refused, or nothing comes--> the attach fails
+ * Only the managers can allocate an address on an overlay network:
  *
- * The managers hear of all guests each time, so that a node that was away owes them nothing. */
+ * 1. A container asks for a network by a name that is not a local network's.
+ * 2. The node reports the endpoint in its description (net_standalone_endpoints()).
+ * 3. When the network's table lists the endpoint with an address, the container is attached like a
+ *    task. If the managers refuse it or do not answer in time, the attach fails.
+ *
+ * Every description lists all such endpoints, so a node that was disconnected has no changes to
+ * replay. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -17,7 +21,7 @@
 
 #define SHORT_ID_LEN 12
 
-static bool is_called(const Swarm__V1__NetworkTable *t, const char *what)
+static bool matches_name_or_id(const Swarm__V1__NetworkTable *t, const char *what)
 {
     return strcmp(t->name, what) == 0 || strncmp(t->id, what, strlen(what)) == 0;
 }
@@ -29,7 +33,7 @@ const Swarm__V1__NetworkTable *net_table_find(const struct net *net, const char 
     size_t it = 0;
 
     while (own == NULL && (t = sw_map_next(&net->tables, &it)) != NULL)
-        if (t->msg->local == NULL && !t->msg->ingress && is_called(t->msg, what))
+        if (t->msg->local == NULL && !t->msg->ingress && matches_name_or_id(t->msg, what))
             own = t->msg;
     return own;
 }
@@ -51,7 +55,8 @@ void net_standalone_changed(const struct net *net, const struct net_attach *a)
     }
 }
 
-/* ---- told to the managers -------------------------------------------------------------------- */
+/* ---- reporting to the managers
+ * ----------------------------------------------------------------- */
 
 static int add_alias(Swarm__V1__StandaloneEndpoint *g, const char *text)
 {
@@ -82,7 +87,7 @@ static int add_standalone(Swarm__V1__NodeDescription *d, const struct net_attach
     if (r == 0)
         r = add_alias(g, id);
     if (r == 0)
-        g->addr = at->wish;
+        g->addr = at->requested_addr;
     if (r < 0 || pb_add(&d->n_standalone_endpoints, &d->standalone_endpoints, g) < 0) {
         pb_free(g);
         return -ENOMEM;
@@ -115,15 +120,16 @@ int net_standalone_endpoints(const struct net *net, Swarm__V1__NodeDescription *
     return r;
 }
 
-/* ---- heard of them --------------------------------------------------------------------------- */
+/* ---- addresses from the managers
+ * --------------------------------------------------------------- */
 
-static bool settle(const struct net *net, const char *id, struct net_attachment *at)
+static bool resolve_attachment(const struct net *net, const char *id, struct net_attachment *at)
 {
     const struct net_table *t;
     size_t it = 0;
 
     while ((t = sw_map_next(&net->tables, &it)) != NULL) {
-        if (t->msg->local != NULL || !is_called(t->msg, at->name))
+        if (t->msg->local != NULL || !matches_name_or_id(t->msg, at->name))
             continue;
         for (size_t i = 0; i < t->msg->n_endpoints; i++) {
             const Swarm__V1__NetworkEndpoint *e = t->msg->endpoints[i];
@@ -138,13 +144,13 @@ static bool settle(const struct net *net, const char *id, struct net_attachment 
     return false;
 }
 
-bool net_standalone_settled(const struct net *net, const struct net_attach *a)
+bool net_standalone_resolve(const struct net *net, const struct net_attach *a)
 {
     struct net_attachment *at = (struct net_attachment *)(uintptr_t)a->attachments;
     bool all = true;
 
     for (size_t i = 0; i < a->n_attachments; i++)
-        if (at[i].network == 0 && !settle(net, a->container_id, &at[i]))
+        if (at[i].network == 0 && !resolve_attachment(net, a->container_id, &at[i]))
             all = false;
     return all;
 }

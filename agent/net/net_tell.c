@@ -340,7 +340,8 @@ void net_netd_table(struct net *net, struct net_table *t)
         return;
     }
     if (net_local_names(net, t, &names) < 0)
-        log_error("names of a network not told network=%s error=out of memory", t->msg->name);
+        log_error("cannot send the DNS names of a network network=%s error=out of memory",
+                  t->msg->name);
     else
         table_tell(net, &names.table);
     net_local_names_fini(&names);

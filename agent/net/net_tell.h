@@ -10,8 +10,9 @@ void net_tell_all(struct net *net, const Swarm__V1__NetdHelloReply *hello);
 void net_tell_free(struct net *net);
 void net_tell_forget_keys(struct net *net); /* wipes the epochs' secrets */
 
-/** net_tell() - one request. @what: static text. Losses are not reported: the next greeting says
- * everything again. */
+/** net_tell() - send one request to swarm-netd. @what is a static string for the log. A request
+ * that is lost with the connection is not reported, because the whole state is sent again after
+ * reconnecting. */
 void net_tell(struct net *net, Swarm__V1__NetdRequest *q, const int *fds, size_t n_fds,
               const char *what);
 

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * net_watch.c - the kernel tells when somebody changes nftables in the node's namespace.
+ * net_watch.c - monitors nftables in the node's namespace through netlink notifications.
  *
- * Our own rules that vanish are built again at once. What others write in tables of their own is
- * looked at soon, but never more often than every few seconds: some hosts change theirs all the
- * time. The old iptables (xtables) sends no word: for it there is a look every minute. */
+ * If swarmd's rules are removed, they are rebuilt immediately. A change to other software's tables
+ * triggers a check of the host's firewall, rate-limited to one every few seconds because some hosts
+ * change their rules constantly. iptables-legacy sends no notifications, so the check also runs
+ * once a minute. */
 #include <errno.h>
 #include <linux/netfilter/nf_tables.h>
 #include <linux/netfilter/nfnetlink.h>
@@ -20,13 +21,14 @@
 #define WATCH_IDLE_MS  60000
 #define WATCH_SOON_MS  300
 #define WATCH_PAUSE_MS 5000
-#define WATCH_ATTRS    3 /* table, and of a rule its chain: the same numbers in all messages */
+#define WATCH_ATTRS    3 /* attributes 1 and 2 are the table and, for rules, the chain */
 
-/* ---------------------------------------------------------------------------------- the looks */
+/* ---- checks
+ * ------------------------------------------------------------------------------------ */
 
 struct watch_job {
     struct net_job job;
-    bool all; /* others' rules too */
+    bool all; /* also check the host's firewall */
     bool lost;
 };
 
@@ -48,15 +50,16 @@ static void watch_done(struct net_job *j)
     struct net *net = j->net;
 
     if (w->lost && j->result == 0)
-        log_warn("somebody removed our firewall rules: they are in force again");
+        log_warn("the firewall rules of swarmd were removed and have been restored");
     else if (w->lost)
-        net_failed(net, "somebody removed our firewall rules, and they are not back", &j->err);
+        net_failed(net, "the firewall rules of swarmd were removed and could not be restored",
+                   &j->err);
     if (w->all && !net->closing) {
         net->guard_ms = uv_now(net->loop);
         if (!sw_timer_is_running(&net->guard))
             sw_timer_start(&net->guard, WATCH_IDLE_MS);
     }
-    if (w->lost && !net->closing) { /* those in iptables went with them */
+    if (w->lost && !net->closing) { /* a flush also removes swarmd's iptables rules */
         net->guard_soon = true;
         sw_timer_start(&net->guard, WATCH_SOON_MS);
     }
@@ -83,7 +86,7 @@ void net_watch_fire(void *arg)
         sw_timer_start(&net->guard, WATCH_IDLE_MS);
 }
 
-/* Others changed something: a look soon, unless there was one just now. */
+/* Schedule a check of the host's firewall, at least WATCH_PAUSE_MS after the previous one. */
 static void watch_soon(struct net *net)
 {
     uint64_t now = uv_now(net->loop);
@@ -97,22 +100,23 @@ static void watch_soon(struct net *net)
 
 /* ------------------------------------------------------------------------------------ messages */
 
-enum watch_news { WATCH_NOTHING, WATCH_OTHERS, WATCH_OURS };
+enum watch_change { WATCH_NOTHING, WATCH_OTHERS, WATCH_OURS };
 
 static bool attr_is(const struct nlattr *a, const char *text)
 {
     return a != NULL && (size_t)nla_len(a) > strlen(text) && strcmp(nla_data(a), text) == 0;
 }
 
-/* Those come and go with services: rules_mesh(). */
+/* Whether this is the chain of a published port, which rules_mesh() adds and deletes routinely. */
 static bool is_chain_of_port(const struct nlattr *a)
 {
     return a != NULL && nla_len(a) > 2 && memcmp(nla_data(a), "p_", 2) == 0;
 }
 
-/* Our own changes are told too. What only a stranger does: the base of our rules goes. That is also
- * how we build them anew, after which one look finds nothing missing. */
-static enum watch_news watch_message(struct nlmsghdr *h)
+/* Classify one notification. swarmd's own changes are reported too, so only the deletion of one of
+ * its tables or base rules is of interest. A rebuild by swarmd also does that; the resulting check
+ * finds nothing missing. */
+static enum watch_change watch_message(struct nlmsghdr *h)
 {
     struct nlattr *a[WATCH_ATTRS + 1];
     int type = NFNL_MSG_TYPE(h->nlmsg_type);
@@ -134,35 +138,36 @@ static enum watch_news watch_message(struct nlmsghdr *h)
 static void watch_on_readable(uv_poll_t *p, int status, int events)
 {
     struct net *net = p->data;
-    enum watch_news news = WATCH_NOTHING;
-    SW_CLEANUP(sw_free_ptr) void *buf = sw_malloc(NET_WATCH_BUF); /* seldom needed: not kept */
+    enum watch_change change = WATCH_NOTHING;
+    SW_CLEANUP(sw_free_ptr) void *buf = sw_malloc(NET_WATCH_BUF); /* rarely needed, so not kept */
     int n = 0;
 
     (void)events;
-    if (status < 0) /* libuv stops at an overflow, which recv() reports once */
+    if (status < 0) /* an overflow stops libuv's polling; recv() reports it once */
         (void)uv_poll_start(p, UV_READABLE, watch_on_readable);
     while (buf != NULL) {
         n = (int)recv(net->watch_fd, buf, NET_WATCH_BUF, MSG_DONTWAIT);
-        if (n < 0 && errno == ENOBUFS) { /* more than fits: look at everything */
-            news = WATCH_OURS;
+        if (n < 0 && errno == ENOBUFS) { /* notifications were lost: check everything */
+            change = WATCH_OURS;
             watch_soon(net);
             continue;
         }
         if (n <= 0)
             break;
         for (struct nlmsghdr *h = buf; nlmsg_ok(h, n); h = nlmsg_next(h, &n)) {
-            enum watch_news one = watch_message(h);
+            enum watch_change one = watch_message(h);
 
-            news = SW_MAX(news, one);
+            change = SW_MAX(change, one);
             if (one == WATCH_OTHERS)
                 watch_soon(net);
         }
     }
-    if (news == WATCH_OURS)
+    if (change == WATCH_OURS)
         (void)watch_submit(net, false);
 }
 
-/* ---------------------------------------------------------------------------------------- life */
+/* ---- start and stop
+ * ---------------------------------------------------------------------------- */
 
 static void watch_closed(uv_handle_t *h)
 {
@@ -205,7 +210,7 @@ void net_watch_start(struct net *net)
     sw_timer_start(&net->guard, WATCH_IDLE_MS);
     net->watch_fd = watch_socket();
     if (p == NULL || net->watch_fd < 0 || uv_poll_init(net->loop, p, net->watch_fd) < 0) {
-        log_warn("changes of nftables are not followed: a look each minute instead");
+        log_warn("cannot monitor nftables, checking it once a minute instead");
         if (net->watch_fd >= 0)
             close(net->watch_fd);
         sw_free(p);

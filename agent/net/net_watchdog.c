@@ -7,33 +7,33 @@
 #include "common/base/alloc.h"
 #include "common/io/file.h"
 
-#define LOOKS_STOPPED  1  /* nothing will come of it */
-#define LOOKS_SLEEPING 4  /* it waits for something other than our request */
-#define LOOKS_BUSY     20 /* a machine without a free processor is no fault of its own */
+#define CHECKS_STOPPED  1  /* stopped or dead: it will not answer */
+#define CHECKS_SLEEPING 4  /* blocked on something other than the request */
+#define CHECKS_BUSY     20 /* it may only be short of CPU time */
 
-static unsigned patience(char state)
+static unsigned checks_allowed(char state)
 {
     switch (state) {
     case 'T':
     case 'Z':
     case 'X':
-        return LOOKS_STOPPED;
+        return CHECKS_STOPPED;
     case 'S':
-        return LOOKS_SLEEPING;
-    default: /* runs or would like to, waits for a disk, is looked at by a debugger */
-        return LOOKS_BUSY;
+        return CHECKS_SLEEPING;
+    default: /* running, runnable, in disk wait or stopped by a debugger */
+        return CHECKS_BUSY;
     }
 }
 
-bool net_watchdog_look(struct net_watchdog *w, uint64_t unanswered, char state)
+bool net_watchdog_check(struct net_watchdog *w, uint64_t unanswered, char state)
 {
-    if (unanswered == 0 || unanswered != w->asked) {
-        w->asked = unanswered;
-        w->looks = 0;
+    if (unanswered == 0 || unanswered != w->request) {
+        w->request = unanswered;
+        w->checks = 0;
         return false;
     }
-    w->looks++;
-    return w->looks >= patience(state);
+    w->checks++;
+    return w->checks >= checks_allowed(state);
 }
 
 char net_watchdog_process_state(pid_t pid)

@@ -1,16 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0
- * antispoof.c - a container speaks in its own name only: MAC, ARP and source address of each bridge port.
+ * antispoof.c - anti-spoofing: a container may send only from its own MAC and IP addresses.
  *
- * The rules are in the overlay namespace, out of reach of containers and of the host's firewall. They
- * know a port by its link group, which is a kind and the link's index:
+ * An nftables table of the bridge family checks the source MAC, the source IP address, ARP and IPv6
+ * neighbor advertisements on every bridge port. It is in the overlay namespace, where neither
+ * containers nor the host's firewall can change it. The rules identify a port by its link group,
+ * which is one of these classes combined with the interface index:
  *
- *   0             not checked: uplinks, legs, routers on networks of this node
- *   ANTISPOOF_MAC    a router on a network of the swarm, where a MAC says who is a gateway
- *   ANTISPOOF_ALL    everybody else
+ *   0              not checked: uplinks, gateway links, and routers on local networks
+ *   ANTISPOOF_MAC  only the MAC is checked: routers on overlay networks, where the MAC
+ *                  identifies a node's gateway
+ *   ANTISPOOF_ALL  MAC and IP addresses are checked: all other containers
  *
- * So the next swarmd reads the kind from the link. An index is never given twice, so elements of
- * ports that are gone do no harm. They stay until there are many: each deletion would make the kernel
- * wait for its readers. */
+ * A restarted swarmd can therefore read the class from the interface. The kernel does not reuse
+ * interface indexes, so the set elements of deleted ports are harmless. They are removed in bulk,
+ * by rebuilding the table, because each deletion waits for an RCU grace period. */
 #include <errno.h>
 #include <stdio.h>
 
@@ -21,7 +24,7 @@
 
 #define ANTISPOOF_MAC   0x20000000u
 #define ANTISPOOF_ALL   0x40000000u
-#define ANTISPOOF_SPARE 256 /* containers that may be added before the table is built anew */
+#define ANTISPOOF_SPARE 256 /* spare additions before the table is rebuilt */
 
 #define T "bridge swarm_ports "
 
@@ -29,10 +32,12 @@ static const char antispoof_empty[] =
     "add table " T "\ndelete table " T "\nadd table " T "\n"
     "add chain " T "from { type filter hook prerouting priority -200 ; }\n";
 
-/* IPv4 with the right source leaves at the second rule. A VLAN tag would hide what follows it, and
- * receivers ignore tag 0. @th,64,128 is the address that a neighbour advertisement speaks for (RFC 4861,
- * 4.4). Link-local IPv6 addresses are the containers' own choice: so there is no IPv6 on the
- * ingress network, where the rules that keep tasks from each other know only IPv4. */
+/* IPv4 packets with the correct source are accepted by the second rule.
+ *
+ * VLAN tags are dropped because a tag hides the headers behind it from these rules, while receivers
+ * ignore a tag with ID 0. @th,64,128 is the target address of a neighbor advertisement (RFC 4861,
+ * section 4.4). Containers choose their own link-local IPv6 addresses, so IPv6 is dropped on the
+ * ingress network, where the rules that isolate tasks from each other cover only IPv4. */
 static const char antispoof_rules[] =
     "add set " T "macs { type devgroup . ether_addr ; }\n"
     "add set " T "own { type devgroup . ether_addr . ipv4_addr ; }\n"
@@ -87,7 +92,7 @@ static void antispoof_elements(struct sw_buf *b, const struct kern_cont *c)
         choose_mac(p->mac, p->addr, m);
         (void)snprintf(key, sizeof(key), "%u . %02x:%02x:%02x:%02x:%02x:%02x", group, m[0], m[1],
                        m[2], m[3], m[4], m[5]);
-        /* 0.0.0.0: DHCP, and ARP that asks whether an address is free */
+        /* The source 0.0.0.0 is used by DHCP and by ARP probes (RFC 5227). */
         sw_buf_printf(b, "add element " T "macs { %s }\n", key);
         sw_buf_printf(b, "add element " T "own { %s . %s, %s . 0.0.0.0 }\n", key,
                       sw_ip4_text(p->addr).s, key);
@@ -113,7 +118,8 @@ static bool antispoof_has_ports(const struct kern_cont *c)
     return false;
 }
 
-/* The thread may be in any namespace, and stays there. */
+/* Open the nftables context in the overlay namespace. Works from any namespace and returns to
+ * it. */
 static int antispoof_open(struct kern *k, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int here = -1;
@@ -134,7 +140,8 @@ void antispoof_close(struct kern *k)
     k->antispoof = (struct kern_antispoof){ 0 };
 }
 
-/* After a refusal: does the kernel not even take a bridge's empty chain? */
+/* Called after the kernel rejected the rules. If it also rejects an empty chain, it has no support
+ * for the bridge family. */
 static bool antispoof_is_unsupported(struct kern *k)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
@@ -156,7 +163,7 @@ int antispoof_build(struct kern *k, struct sw_err *err)
     size_t n = 0;
     int r;
 
-    if (k->node_hold || k->antispoof.unsupported || k->antispoof.room > 0)
+    if (k->node_hold || k->antispoof.unsupported || k->antispoof.spare > 0)
         return 0;
     sw_buf_puts(&b, antispoof_empty);
     sw_buf_puts(&b, antispoof_rules);
@@ -171,12 +178,12 @@ int antispoof_build(struct kern *k, struct sw_err *err)
         r = kern_nft(k, k->antispoof.nft, &b, err);
     k->antispoof.unsupported = r == -EINVAL && antispoof_is_unsupported(k);
     if (r < 0)
-        return k->antispoof.unsupported ? 0 : sw_err_wrap(err, "rules of bridge ports");
+        return k->antispoof.unsupported ? 0 : sw_err_wrap(err, "install the anti-spoofing rules");
     for (size_t it = 0; (c = sw_map_next(&k->conts, &it)) != NULL;)
         antispoof_mark(k, c);
     r = nlk_commit(&k->over, err);
     if (r == 0)
-        k->antispoof.room = n + ANTISPOOF_SPARE;
+        k->antispoof.spare = n + ANTISPOOF_SPARE;
     return r;
 }
 
@@ -188,11 +195,11 @@ int antispoof_admit(struct kern *k, const struct kern_cont *c, struct sw_err *er
     if (!antispoof_has_ports(c))
         return 0;
     antispoof_elements(&b, c);
-    if (k->antispoof.room == 0 || kern_nft(k, k->antispoof.nft, &b, &ignored) < 0) {
-        k->antispoof.room = 0;
+    if (k->antispoof.spare == 0 || kern_nft(k, k->antispoof.nft, &b, &ignored) < 0) {
+        k->antispoof.spare = 0;
         return antispoof_build(k, err);
     }
-    k->antispoof.room--;
+    k->antispoof.spare--;
     antispoof_mark(k, c);
     return nlk_commit(&k->over, err);
 }

@@ -43,7 +43,7 @@ int attach_port(const struct kern *k, struct kern_port *p, const struct net_atta
     if (net == NULL || net->gone)
         return sw_err_set(err, SW_E_NOT_FOUND, "network %llu is not known on this node",
                           (unsigned long long)a->network);
-    if (net->bridge == 0 && !net_is_wire(net))
+    if (net->bridge == 0 && !net_is_macvlan(net))
         return sw_err_set(err, SW_E_UNAVAILABLE, "network %llu could not be set up",
                           (unsigned long long)net->key);
     *p = (struct kern_port){ .net = net, .addr = a->addr };
@@ -145,7 +145,7 @@ static int cont_veths(struct kern *k, struct kern_cont *c, bool adopt, struct sw
                                .peer_ns = c->ns,
                                .gso_max = KERN_GSO_MAX };
 
-        if (net_is_wire(p->net)) {
+        if (net_is_macvlan(p->net)) {
             r = macvlan_link(k, c, p, c->result.ifaces[i].mac, err);
             continue;
         }
@@ -155,8 +155,8 @@ static int cont_veths(struct kern *k, struct kern_cont *c, bool adopt, struct sw
             return r;
         p->outer = index;
         link_set_port(&k->over, index,
-                      p->net->t->local != NULL && p->net->t->local->apart ? LINK_PORT_APART
-                                                                          : LINK_PORT_CONTAINER);
+                      p->net->t->local != NULL && p->net->t->local->isolated ? LINK_PORT_ISOLATED
+                                                                             : LINK_PORT_CONTAINER);
         link_fdb_mac(&k->over, index, c->result.ifaces[i].mac);
     }
     if (r == 0 && c->n_ports > 0 && k->overlay >= 0)
@@ -175,8 +175,8 @@ static int cont_veths(struct kern *k, struct kern_cont *c, bool adopt, struct sw
         r = cont_veth(&k->node, &v, adopt, &index, err);
         if (r < 0)
             return r;
-        c->gated = !adopt || !k->node_hold;
-        if (c->gated)
+        c->has_filters = !adopt || !k->node_hold;
+        if (c->has_filters)
             failclosed_link(k, index, FAILCLOSED_FROM);
         r = egress_link(k, c, name, index, err);
     }
@@ -188,7 +188,7 @@ static void cont_settle(struct kern *k, const struct kern_cont *c)
     char name[NET_IFNAME_MAX];
 
     for (size_t i = 0; i < c->result.n_ifaces; i++) {
-        if (i < c->n_ports && net_is_wire(c->ports[i].net))
+        if (i < c->n_ports && net_is_macvlan(c->ports[i].net))
             continue;
         name_of_port(name, c->id, c->result.ifaces[i].network);
         link_settle(c->result.ifaces[i].network != 0 ? &k->over : &k->node, name);
@@ -210,7 +210,7 @@ int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < c->n_ports; i++)
-        if (c->ports[i].inner_name[0] == '\0') /* a new one */
+        if (c->ports[i].inner_name[0] == '\0') /* not yet created */
             r = choose_addr(k, &c->ports[i], err);
     if (r == 0 && choose_egress(c, a) && c->egress_addr == 0)
         r = egress_addr_take(k, c->bridge, &c->egress_addr, err);
@@ -218,7 +218,7 @@ int attach_inside(struct kern *k, struct kern_cont *c, const struct net_attach *
         return r;
     choose_ip6(c);
     choose_names(c);
-    choose_done(k, c);
+    choose_fill_result(k, c);
     r = cont_veths(k, c, adopt, err);
     if (r == 0)
         r = antispoof_admit(k, c, err);
@@ -285,9 +285,9 @@ static int cont_node_rules(struct kern *k, struct sw_err *err)
     if (!k->node_dirty || k->node_hold)
         return 0;
     r = mesh_rules(k, NULL, k->mesh != NULL ? k->mesh->t : NULL, err);
-    if (r == 0 && local_rules6(k, &six) < 0) /* IPv4 does not wait for them */
+    if (r == 0 && local_rules6(k, &six) < 0) /* a failure of IPv6 must not hold up IPv4 */
         log_warn("network not repaired error=%s", six.msg);
-    return r == 0 ? failclosed_settle(k, err) : r;
+    return r == 0 ? failclosed_update(k, err) : r;
 }
 
 int kern_attach(struct kern *k, struct kern_spec *s, struct kern_cont **out, struct sw_err *err)
@@ -323,7 +323,7 @@ int kern_attach(struct kern *k, struct kern_spec *s, struct kern_cont **out, str
         cont_remove(k, c, !s->adopt);
         if (!s->adopt)
             attach_del_doomed(k);
-        return r == SW_E_CONFLICT || r == SW_E_UNSUPPORTED /* in Docker's words already */
+        return r == SW_E_CONFLICT || r == SW_E_UNSUPPORTED /* these have Docker's exact message */
                    ? r
                    : sw_err_wrap(err, "network of container %.12s", s->a->container_id);
     }
@@ -383,9 +383,10 @@ static void cont_remove(struct kern *k, struct kern_cont *c, bool links)
     kern_cont_free(c);
 }
 
-/* Who deletes a link waits for the kernel's readers, 10 to 40 ms, and the next attach would wait for
- * that: as long as all the rest of a build's step. The end of a namespace does it in the background. */
-static bool links_go_by_themselves(const struct kern_cont *c)
+/* Whether the kernel can be left to delete the container's links when its namespace is destroyed,
+ * which happens in the background. An explicit deletion waits 10 to 40 ms for an RCU grace period
+ * and delays the next attach, which would about double the time of a build step. */
+static bool links_die_with_namespace(const struct kern_cont *c)
 {
     return c->passing && c->n_ports == 0 && c->result.n_ports == 0;
 }
@@ -396,7 +397,7 @@ void kern_detach(struct kern *k, const char *const *ids, size_t n)
 
     for (size_t i = 0; i < n; i++) {
         struct kern_cont *c = kern_cont_find(k, ids[i]);
-        const bool links = c != NULL && !links_go_by_themselves(c);
+        const bool links = c != NULL && !links_die_with_namespace(c);
 
         if (c != NULL)
             cont_remove(k, c, links);
@@ -406,7 +407,8 @@ void kern_detach(struct kern *k, const char *const *ids, size_t n)
         attach_del_doomed(k);
 }
 
-/* Before the networks go: containers keep what stays. */
+/* Drop the containers' references to what kern_purge() is about to remove. Their other interfaces
+ * are kept. */
 void kern_cont_forget(struct kern *k, bool egress_too)
 {
     struct kern_cont *c;

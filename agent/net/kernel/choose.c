@@ -1,36 +1,39 @@
 /* SPDX-License-Identifier: Apache-2.0
- * choose.c - what a container gets: names of interfaces, addresses, and which one leads out. */
+ * choose.c - chooses a container's interface names, addresses and default gateway. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "agent/net/kernel/kern_priv.h"
 
-struct kern_port *kern_way_out(const struct kern_cont *c)
+struct kern_port *kern_gateway_port(const struct kern_cont *c)
 {
-    struct kern_port *way = NULL;
+    struct kern_port *best = NULL;
 
     for (size_t i = 0; i < c->n_ports; i++) {
         const struct table *t = c->ports[i].net->t;
 
         if (t->local != NULL && !t->internal &&
-            (way == NULL || strcmp(t->local->name, way->net->t->local->name) < 0))
-            way = &c->ports[i];
+            (best == NULL || strcmp(t->local->name, best->net->t->local->name) < 0))
+            best = &c->ports[i];
     }
-    return way == NULL || (c->bridge && strcmp(way->net->t->local->name, "bridge") > 0) ? NULL
-                                                                                        : way;
+    return best == NULL || (c->bridge && strcmp(best->net->t->local->name, "bridge") > 0) ? NULL
+                                                                                          : best;
 }
 
 uint32_t kern_cont_addr(const struct kern_cont *c)
 {
-    const struct kern_port *way = kern_way_out(c);
+    const struct kern_port *best = kern_gateway_port(c);
 
-    if (way == NULL)
+    if (best == NULL)
         return c->egress_addr;
-    return net_is_wire(way->net) ? 0 : way->addr; /* others reach it without the node */
+    /* a macvlan address is not reached through the node */
+    return net_is_macvlan(best->net) ? 0 : best->addr;
 }
 
-/* The node's bridge is the way out for those that have no other, and perhaps in. */
+/* A container gets an egress link if it asks for one, if it has no other gateway and is not
+ * confined to internal networks, or if it is on an overlay network and publishes host-mode
+ * ports. */
 bool choose_egress(const struct kern_cont *c, const struct net_attach *a)
 {
     bool overlay = false;
@@ -39,7 +42,7 @@ bool choose_egress(const struct kern_cont *c, const struct net_attach *a)
         return false;
     if (a->egress == NET_EGRESS_ALWAYS || c->n_ports == 0)
         return true;
-    if (kern_way_out(c) != NULL)
+    if (kern_gateway_port(c) != NULL)
         return false;
     for (size_t i = 0; i < c->n_ports; i++) {
         overlay = overlay || c->ports[i].net->t->local == NULL;
@@ -49,8 +52,8 @@ bool choose_egress(const struct kern_cont *c, const struct net_attach *a)
     return overlay && a->n_ports > 0;
 }
 
-/* The lowest that is free. */
-static void name_free(const struct kern_cont *c, char out[NET_IFNAME_MAX])
+/* Find the lowest unused name ethN. */
+static void first_free_name(const struct kern_cont *c, char out[NET_IFNAME_MAX])
 {
     char name[NET_IFNAME_MAX];
     bool used = true;
@@ -74,15 +77,15 @@ void choose_ip6(struct kern_cont *c)
 void choose_names(struct kern_cont *c)
 {
     if (c->bridge && c->egress_addr != 0 && c->egress_name[0] == '\0')
-        name_free(c, c->egress_name);
+        first_free_name(c, c->egress_name);
     for (size_t i = 0; i < c->n_ports; i++)
         if (c->ports[i].inner_name[0] == '\0')
-            name_free(c, c->ports[i].inner_name);
+            first_free_name(c, c->ports[i].inner_name);
     if (c->egress_addr != 0 && c->egress_name[0] == '\0')
-        name_free(c, c->egress_name);
+        first_free_name(c, c->egress_name);
 }
 
-static bool addr_free(const struct kern *k, const struct kern_port *p)
+static bool addr_is_free(const struct kern *k, const struct kern_port *p)
 {
     struct kern_cont *c;
     size_t it = 0;
@@ -91,10 +94,11 @@ static bool addr_free(const struct kern *k, const struct kern_port *p)
         for (size_t i = 0; i < c->n_ports; i++)
             if (&c->ports[i] != p && c->ports[i].net == p->net && c->ports[i].addr == p->addr)
                 return false;
-    return table_local_takes(p->net->t, p->addr);
+    return table_local_is_assignable(p->net->t, p->addr);
 }
 
-/* On a network of this node addresses are given here: what was asked for, or the next one. */
+/* The managers assign addresses on overlay networks. On a local network, check the requested
+ * address or pick the lowest free one. */
 int choose_addr(const struct kern *k, struct kern_port *p, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf used = SW_BUF_INIT;
@@ -102,7 +106,7 @@ int choose_addr(const struct kern *k, struct kern_port *p, struct sw_err *err)
     size_t it = 0;
 
     if (p->net->t->local == NULL || p->addr != 0)
-        return p->net->t->local == NULL || addr_free(k, p)
+        return p->net->t->local == NULL || addr_is_free(k, p)
                    ? 0
                    : sw_err_set(err, SW_E_FORBIDDEN, "Address already in use");
     while ((c = sw_map_next(&k->conts, &it)) != NULL)
@@ -122,11 +126,11 @@ int choose_addr(const struct kern *k, struct kern_port *p, struct sw_err *err)
 
 void choose_host_addr(struct kern_cont *c)
 {
-    const struct kern_port *way = kern_way_out(c);
+    const struct kern_port *best = kern_gateway_port(c);
 
-    for (size_t i = 0; way != NULL && i < c->result.n_ports; i++)
-        if (c->result.ports[i].family == NET_BOTH && way->net->t->local->host_addr != 0) {
-            c->result.ports[i].host_addr = way->net->t->local->host_addr;
+    for (size_t i = 0; best != NULL && i < c->result.n_ports; i++)
+        if (c->result.ports[i].family == NET_BOTH && best->net->t->local->host_addr != 0) {
+            c->result.ports[i].host_addr = best->net->t->local->host_addr;
             c->result.ports[i].family = NET_IP4;
         }
 }
@@ -147,7 +151,7 @@ static void put_iface(struct net_iface *i, const char *name, uint32_t addr, uint
     choose_mac(mac, addr, i->mac);
 }
 
-void choose_done(struct kern *k, struct kern_cont *c)
+void choose_fill_result(struct kern *k, struct kern_cont *c)
 {
     struct net_result *r = &c->result;
 

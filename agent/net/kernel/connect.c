@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * connect.c - a living container joins networks and leaves others.
+ * connect.c - connects a running container to networks and disconnects it from others.
  *
- * What shall be is compared with what is: links of networks that are gone go, missing ones are made,
- * the others carry on. Ports follow the way out, which may be another one then. */
+ * The requested networks are compared with the current ones. Links to networks that are no longer
+ * listed are deleted, missing links are created, and the rest are not touched. If the default
+ * gateway changes, published ports are redirected to the container's address on that network. */
 #include <errno.h>
 #include <string.h>
 
@@ -15,7 +16,7 @@ struct change {
     struct kern *k;
     struct kern_cont *c;
     const struct net_attach *a;
-    struct kern_port *old; /* what it had; of those that stay @c has a copy */
+    struct kern_port *old; /* the previous ports; @c has copies of those that are kept */
     size_t n_old;
     uint32_t old_egress;
     char old_egress_name[NET_IFNAME_MAX];
@@ -31,7 +32,8 @@ static const struct kern_port *port_on(const struct kern_port *list, size_t n,
     return NULL;
 }
 
-/* @c->ports as @a wants them; of new ones only the network is known. */
+/* Replace c->ports with the ports that h->a requests. Existing ports keep their state; new ones
+ * have no interface yet. */
 static int take_ports(struct change *h, struct sw_err *err)
 {
     struct kern_cont *c = h->c;
@@ -56,8 +58,8 @@ static int take_ports(struct change *h, struct sw_err *err)
     return r;
 }
 
-/* Links of those in @list that are not in @other. */
-static void drop_wire(const struct change *h, const struct kern_port *p)
+/* Delete the macvlan or ipvlan link of @p, which exists only inside the container. */
+static void delete_macvlan(const struct change *h, const struct kern_port *p)
 {
     struct sw_err err;
 
@@ -68,16 +70,17 @@ static void drop_wire(const struct change *h, const struct kern_port *p)
     ns_leave(h->k->home);
 }
 
-static void doom(struct change *h, const struct kern_port *list, size_t n,
-                 const struct kern_port *other, size_t n_other)
+/* Mark for deletion the links of the ports in @list whose network is not in @other. */
+static void doom_removed(struct change *h, const struct kern_port *list, size_t n,
+                         const struct kern_port *other, size_t n_other)
 {
     char name[NET_IFNAME_MAX];
 
     for (size_t i = 0; i < n; i++) {
         if (port_on(other, n_other, list[i].net) != NULL)
             continue;
-        if (net_is_wire(list[i].net)) {
-            drop_wire(h, &list[i]);
+        if (net_is_macvlan(list[i].net)) {
+            delete_macvlan(h, &list[i]);
             continue;
         }
         name_of_port(name, h->c->id, list[i].net->key);
@@ -104,7 +107,7 @@ static void undo(struct change *h)
 {
     struct kern_cont *c = h->c;
 
-    doom(h, c->ports, c->n_ports, h->old, h->n_old);
+    doom_removed(h, c->ports, c->n_ports, h->old, h->n_old);
     if (h->old_egress == 0 && c->egress_addr != 0)
         doom_egress(h);
     attach_del_doomed(h->k);
@@ -114,15 +117,15 @@ static void undo(struct change *h)
     c->bridge = h->old_bridge;
     c->egress_addr = h->old_egress;
     memcpy(c->egress_name, h->old_egress_name, sizeof(c->egress_name));
-    choose_done(h->k, c);
+    choose_fill_result(h->k, c);
 }
 
-/* Links go first: a name or a route may be wanted again. */
+/* Old links are deleted before new ones are created, which may reuse their names and routes. */
 static void leave(struct change *h)
 {
     struct kern_cont *c = h->c;
 
-    doom(h, h->old, h->n_old, c->ports, c->n_ports);
+    doom_removed(h, h->old, h->n_old, c->ports, c->n_ports);
     if (c->egress_addr != 0 && !choose_egress(c, h->a)) {
         doom_egress(h);
         c->egress_addr = 0;
@@ -142,8 +145,9 @@ static int join(struct change *h, struct sw_err *err)
     return r == 0 ? attach_texts(h->c, h->a, err) : r;
 }
 
-/* Published ports lead to another address. */
-static void publish(struct kern *k, const struct kern_cont *c, const struct sw_buf *old)
+/* Redirect the published ports to the container's new address. @old has the commands that delete
+ * the previous rules. */
+static void republish(struct kern *k, const struct kern_cont *c, const struct sw_buf *old)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct sw_err err;
@@ -154,7 +158,7 @@ static void publish(struct kern *k, const struct kern_cont *c, const struct sw_b
     egress_ports_text(&b, c, true);
     if (b.len == 0 || kern_nft(k, k->nft, &b, &err) == 0)
         return;
-    log_warn("published ports not led elsewhere container=%.12s error=%s", c->id, err.msg);
+    log_warn("cannot redirect published ports container=%.12s error=%s", c->id, err.msg);
     k->node_dirty = true;
 }
 
@@ -188,7 +192,7 @@ int kern_change(struct kern *k, const struct net_attach *a, struct kern_cont **o
     }
     release(k, h.old, h.n_old);
     if (kern_cont_addr(c) != addr)
-        publish(k, c, &ports);
+        republish(k, c, &ports);
     *out = c;
     return 0;
 }

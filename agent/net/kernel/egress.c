@@ -21,7 +21,7 @@
 #include "common/log/log.h"
 
 #define EGRESS_LEN        16
-#define EGRESS_CANDIDATES 4096u /* of one pool */
+#define EGRESS_CANDIDATES 4096u /* subnets tried per pool */
 #define EGRESS_PORT_FIRST 32768
 #define EGRESS_PORT_COUNT (60999 - EGRESS_PORT_FIRST + 1)
 
@@ -55,7 +55,7 @@ static void egress_find_route(void *arg, uint32_t dst, uint8_t dst_len, int inde
         f->taken = true;
 }
 
-/* Goes on while @f has no subnet that is free. */
+/* Search @pool for a subnet that no route overlaps, unless @f already has one. */
 static int egress_try(struct kern *k, const struct net_pool *pool, struct egress_find *f,
                       struct sw_err *err)
 {
@@ -94,7 +94,8 @@ static int egress_choose(struct kern *k, const struct kern_options *o, struct eg
     for (size_t i = 0; r == 0 && i < n_pools; i++)
         r = egress_try(k, &pools[i], f, err);
     if (r == 0 && f->taken)
-        r = sw_err_set(err, SW_E_EXHAUSTED, "no free subnet for the bridge: give one by --bip");
+        r = sw_err_set(err, SW_E_EXHAUSTED,
+                       "no free subnet for the bridge: specify one with --bip");
     return r;
 }
 
@@ -136,7 +137,7 @@ int egress_init(struct kern *k, const struct kern_options *o, struct sw_err *err
     k->bridge_subnet = f.candidate & table_mask(f.len);
     k->bridge_len = f.len;
     if (k->defaults.bridge.count > 0 && k->defaults.bridge.first != k->bridge_subnet)
-        log_warn("\"bip\" is not taken: %s",
+        log_warn("\"bip\" is ignored: %s",
                  f.own != 0 ? "the node's bridge keeps its subnet until the machine restarts"
                             : "another interface has that subnet");
     link_mac_of(k->bridge_subnet + 1, mac);
@@ -190,7 +191,8 @@ static void egress_open_link(const char *name, bool on)
     for (size_t i = 0; i < SW_ARRAY_LEN(knobs); i++) {
         snprintf(path, sizeof(path), "net/ipv4/conf/%s/%s", name, knobs[i]);
         if (ns_sysctl(path, on ? "1" : "0", &err) < 0 && err.code != -ENOENT)
-            log_warn("link of a container not switched link=%s error=%s", name, err.msg);
+            log_warn("cannot set the forwarding sysctls of an interface link=%s error=%s", name,
+                     err.msg);
     }
 }
 
@@ -225,19 +227,20 @@ static bool egress_addr_used(const struct kern *k, uint32_t addr)
     return false;
 }
 
-struct sw_prefix egress_plain(const struct kern *k)
+struct sw_prefix egress_default_bridge_range(const struct kern *k)
 {
     return sw_prefix4(k->bridge_subnet | 1u << (31 - k->bridge_len), k->bridge_len + 1u);
 }
 
 /* In turn, so that an address comes back as late as possible: peers may still know the old owner.
  */
-int egress_addr_take(struct kern *k, bool plain, uint32_t *addr, struct sw_err *err)
+int egress_addr_take(struct kern *k, bool default_bridge, uint32_t *addr, struct sw_err *err)
 {
-    uint32_t middle = sw_ip4_number(egress_plain(k).ip);
-    uint32_t first = plain ? middle : k->bridge_subnet + 2;
-    uint32_t last = plain ? (k->bridge_subnet | ~table_mask(k->bridge_len)) - 1 : middle - 1;
-    uint32_t *next = plain ? &k->next_plain : &k->next_egress;
+    uint32_t middle = sw_ip4_number(egress_default_bridge_range(k).ip);
+    uint32_t first = default_bridge ? middle : k->bridge_subnet + 2;
+    uint32_t last =
+        default_bridge ? (k->bridge_subnet | ~table_mask(k->bridge_len)) - 1 : middle - 1;
+    uint32_t *next = default_bridge ? &k->next_default_bridge : &k->next_egress;
 
     for (uint32_t tries = last - first + 1; tries > 0; tries--) {
         uint32_t a = *next >= first && *next <= last ? *next : first;
@@ -277,8 +280,8 @@ static bool port_is_ingress(const struct table *t, const struct net_port *p)
     return false;
 }
 
-/* Somebody else on the node may listen there: our rules would take its connections away. Return: 0;
- * -errno. */
+/* Try to bind the port. If a program on the node listens on it, the DNAT rules would take over its
+ * connections. Return: 0 or -errno. */
 static int port_try(const struct net_port *p, bool ip6)
 {
     SW_CLEANUP(sw_close_ptr) int fd = -1;
@@ -316,7 +319,7 @@ static bool port_is_taken(const struct kern *k, const struct kern_cont *self, si
 
     if (k->node_key != 0 && p->proto == NET_UDP &&
         (p->published == k->data_port || p->published == k->data_port + 1))
-        return true; /* also while no network needs it */
+        return true; /* reserved even while no overlay network exists */
     for (size_t i = 0; i < upto; i++)
         if (port_clash(&self->result.ports[i], p))
             return true;
@@ -341,7 +344,7 @@ static int port_choose(struct kern *k, struct kern_cont *c, size_t at, struct sw
     return sw_err_set(err, SW_E_EXHAUSTED, "no free port to publish %u on", p->target);
 }
 
-/* "0.0.0.0:80", "[::1]:80" */
+/* Format the host side of @p as "0.0.0.0:80" or "[::1]:80". */
 static const char *port_text(const struct net_port *p, char out[64])
 {
     char ip[INET6_ADDRSTRLEN] = "";
@@ -354,7 +357,7 @@ static const char *port_text(const struct net_port *p, char out[64])
     return out;
 }
 
-static int port_first(struct kern *k, struct kern_cont *c, size_t at, struct sw_err *err)
+static int port_choose_in_range(struct kern *k, struct kern_cont *c, size_t at, struct sw_err *err)
 {
     struct net_port *p = &c->result.ports[at];
 
@@ -366,7 +369,7 @@ static int port_first(struct kern *k, struct kern_cont *c, size_t at, struct sw_
     return sw_err_set(err, SW_E_CONFLICT, "all ports are allocated: %u-%u", p->first, p->last);
 }
 
-/* What the kernel says of an address or a protocol that it does not have. */
+/* Fail if the node does not have the host address or the kernel does not support the protocol. */
 static int port_check(const struct net_port *p, struct sw_err *err)
 {
     char text[64];
@@ -381,7 +384,7 @@ static int port_check(const struct net_port *p, struct sw_err *err)
     return 0;
 }
 
-static int port_refuse(const struct kern *k, const struct net_port *p, struct sw_err *err)
+static int port_conflict_error(const struct kern *k, const struct net_port *p, struct sw_err *err)
 {
     bool page = p->proto == NET_TCP && p->published == k->defaults.page_port &&
                 port_try(p, p->family == NET_IP6) == -EADDRINUSE;
@@ -406,11 +409,11 @@ int egress_ports_choose(struct kern *k, struct kern_cont *c, bool adopt, struct 
         if (r < 0 || (p->published != 0 && (adopt || !port_is_taken(k, c, i, p))))
             continue;
         if (p->last != 0)
-            r = port_first(k, c, i, err);
+            r = port_choose_in_range(k, c, i, err);
         else if (p->published == 0 || p->moves)
             r = port_choose(k, c, i, err);
         else
-            r = port_refuse(k, p, err);
+            r = port_conflict_error(k, p, err);
     }
     return r;
 }

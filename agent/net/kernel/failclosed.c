@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * failclosed.c - which links are shut, and the table that holds them open: see failclosed.h.
+ * failclosed.c - attaches the fail-closed tc filters and maintains the table "inet swarm_pass".
  *
- * A new link gets its filters at once. One that an earlier swarmd left may carry traffic and have none:
- * it gets them after the table is there. The table is one of its own so that an earlier version, which
- * knows nothing of the filters, leaves it standing. */
+ * failclosed.h explains the mechanism. A new interface gets its filters immediately. An interface
+ * left by an earlier swarmd may have no filters and be carrying traffic, so it gets them only after
+ * the table is installed. swarm_pass is a separate table so that it survives a downgrade to a
+ * version that does not know about the filters. */
 #include "agent/net/kernel/failclosed.h"
 
 #include <errno.h>
@@ -40,25 +41,26 @@ void failclosed_link(struct kern *k, int index, enum failclosed_program in)
     for (enum failclosed_program i = 0; i < FAILCLOSED_PROGRAMS && r >= 0; i++)
         if (p[i] < 0)
             r = p[i] = failclosed_program_load(i, &err);
-    if (r >= 0 && in == FAILCLOSED_UNWRAPPED) {
+    if (r >= 0 && in == FAILCLOSED_FROM_VXLAN) {
         r = failclosed_program_attach(&k->over, index, p[in], -1, &err);
     } else if (r >= 0) {
-        link_set_group(&k->node, index, KERN_GATE_GROUP);
+        link_set_group(&k->node, index, KERN_FAILCLOSED_GROUP);
         r = failclosed_program_attach(&k->node, index, p[in], p[FAILCLOSED_TO], &err);
     }
-    if (r >= 0 || r == -ENODEV || r == k->failclosed.refusal)
+    if (r >= 0 || r == -ENODEV || r == k->failclosed.last_error)
         return;
-    k->failclosed.refusal = r;
-    log_warn("links stay open when the firewall is flushed while swarmd is stopped error=%s",
+    k->failclosed.last_error = r;
+    log_warn("cannot attach tc filters: flushing nftables while swarmd is stopped will expose "
+             "containers error=%s",
              err.msg);
 }
 
-enum failclosed_program failclosed_of_leg(const struct table *t)
+enum failclosed_program failclosed_gateway_program(const struct table *t)
 {
     return t->local != NULL && t->local->subnet6.ip.len != 0 ? FAILCLOSED_FROM6 : FAILCLOSED_FROM;
 }
 
-static void failclosed_named(struct kern *k, const char *name, enum failclosed_program in)
+static void failclosed_link_by_name(struct kern *k, const char *name, enum failclosed_program in)
 {
     struct link_info l;
     struct sw_err err;
@@ -67,40 +69,42 @@ static void failclosed_named(struct kern *k, const char *name, enum failclosed_p
         failclosed_link(k, l.index, in);
 }
 
-static void failclosed_found(struct kern *k)
+/* Attach filters to the interfaces that were adopted from an earlier swarmd. */
+static void failclosed_adopted(struct kern *k)
 {
     char name[NET_IFNAME_MAX];
     struct kern_cont *c;
     struct kern_net *n;
 
     for (size_t it = 0; (c = sw_map_next(&k->conts, &it)) != NULL;) {
-        if (c->gated || c->egress_addr == 0)
+        if (c->has_filters || c->egress_addr == 0)
             continue;
         name_of_port(name, c->id, 0);
-        failclosed_named(k, name, FAILCLOSED_FROM);
-        c->gated = true;
+        failclosed_link_by_name(k, name, FAILCLOSED_FROM);
+        c->has_filters = true;
     }
     for (size_t it = 0; (n = sw_map_next(&k->nets, &it)) != NULL;) {
-        if (n->gated || n->t == NULL || n->dirty)
+        if (n->has_filters || n->t == NULL || n->dirty)
             continue;
         if (n->has_leg)
-            failclosed_named(k, n->t->local != NULL ? n->t->local->link : KERN_LEG_NAME,
-                             failclosed_of_leg(n->t));
+            failclosed_link_by_name(k, n->t->local != NULL ? n->t->local->link : KERN_LEG_NAME,
+                                    failclosed_gateway_program(n->t));
         if (n->uplink != 0 && !n->t->encrypted)
-            failclosed_link(k, n->uplink, FAILCLOSED_UNWRAPPED);
-        n->gated = true;
+            failclosed_link(k, n->uplink, FAILCLOSED_FROM_VXLAN);
+        n->has_filters = true;
     }
 }
 
 /* ---------------------------------------------------------------------------------------- table */
 
-#define NOTE(n) (unsigned)(n) >> 16, (unsigned)(n)&0xffff /* for "%x:%x" */
+#define TAG(n) (unsigned)(n) >> 16, (unsigned)(n)&0xffff /* for "%x:%x" */
 
-/* Every packet of the node passes here: no names, no sets. Adding a chain that is there changes nothing,
- * but fails when its table has just been flushed. */
-static void text_open(struct sw_buf *b, const struct kern *k)
+/* Append the table swarm_pass. Every packet on the node traverses it, so its rules avoid name
+ * comparisons and set lookups. The "add chain" commands for other tables change nothing; they make
+ * the transaction fail if such a table has just been flushed. */
+static void pass_table_text(struct sw_buf *b, const struct kern *k)
 {
-    bool six = k->built[KERN_RULES_IP6].wanted;
+    bool ip6 = k->built[KERN_RULES_IP6].wanted;
 
     sw_buf_printf(b,
                   "add chain ip swarm ports\n"
@@ -109,32 +113,32 @@ static void text_open(struct sw_buf *b, const struct kern *k)
                   "add chain " T "toward { type filter hook postrouting priority 10000 ; }\n"
                   "add rule " T "from meta priority %x:%x meta pkttype set host accept\n"
                   "add rule " T "toward oifgroup %u meta priority set %x:%x\n",
-                  NOTE(FAILCLOSED_HELD), KERN_GATE_GROUP,
-                  NOTE(six ? FAILCLOSED_OUT6 : FAILCLOSED_OUT));
-    if (six)
+                  TAG(FAILCLOSED_HELD), KERN_FAILCLOSED_GROUP,
+                  TAG(ip6 ? FAILCLOSED_OUT6 : FAILCLOSED_OUT));
+    if (ip6)
         sw_buf_printf(b,
                       "add chain ip6 swarm_local forward\n"
                       "add rule " T "from meta priority %x:%x meta pkttype set host\n",
-                      NOTE(FAILCLOSED_HELD6));
+                      TAG(FAILCLOSED_HELD6));
     if (k->failclosed.vxlan_port != 0)
         sw_buf_printf(b,
                       "add chain inet swarm_vxlan inner\n"
                       "add chain " T "input { type filter hook input priority 10000 ; }\n"
                       "add rule " T "input udp dport %u meta priority set %x:%x\n",
-                      k->failclosed.vxlan_port, NOTE(FAILCLOSED_VXLAN));
+                      k->failclosed.vxlan_port, TAG(FAILCLOSED_VXLAN));
 }
 
-int failclosed_settle(struct kern *k, struct sw_err *err)
+int failclosed_update(struct kern *k, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     bool open = !k->closed && !k->failclosed.vxlan_unguarded;
     int r = 0;
 
     if (k->node_hold || k->bridge == 0 || (open && k->node_dirty))
-        return 0; /* the rules of before stand, and their table with them */
+        return 0; /* the previous rules are still installed, and so is their swarm_pass */
     sw_buf_puts(&b, FAILCLOSED_EMPTY);
     if (open)
-        text_open(&b, k);
+        pass_table_text(&b, k);
     if (sw_buf_failed(&b) || k->failclosed.text == NULL ||
         strcmp(k->failclosed.text, sw_buf_str(&b)) != 0) {
         r = kern_nft(k, k->nft, &b, err);
@@ -144,8 +148,8 @@ int failclosed_settle(struct kern *k, struct sw_err *err)
             ruleset_check_note(k, KERN_RULES_PASS, open);
     }
     if (r == 0 || !open)
-        failclosed_found(k);
-    return r < 0 ? sw_err_wrap(err, "rules that open the containers' links") : 0;
+        failclosed_adopted(k);
+    return r < 0 ? sw_err_wrap(err, "install the table swarm_pass") : 0;
 }
 
 void failclosed_forget(struct kern *k)

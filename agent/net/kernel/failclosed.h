@@ -1,55 +1,63 @@
 /* SPDX-License-Identifier: Apache-2.0
- * failclosed.h - our links are shut unless our nftables rules hold them open.
+ * failclosed.h - tc filters that block container traffic while swarmd's nftables tables are
+ * missing.
  *
- * Anybody's "nft flush ruleset" takes all our tables, also while no swarmd runs. It does not take tc
- * filters. So each link that those tables guard has filters that let nothing be routed, and table
- * "inet swarm_pass", which stands only while the others do, undoes that for each packet:
+ * "nft flush ruleset" removes all of swarmd's tables, and may be run while swarmd is stopped. It
+ * does not remove tc filters. Every interface that those tables protect therefore has filters that
+ * prevent routing. The table "inet swarm_pass", which exists only while the other tables do,
+ * overrides the filters for each packet:
  *
- *                      the link's filter                         swarm_pass
- *   from a container   calls it a broadcast, which the kernel    sees FAILCLOSED_HELD, calls it
- *                      does not forward, and notes FAILCLOSED_HELD;    this host's again
- *                      drops what is for 127.0.0.0/8
- *   to a container     drops what was routed, but for FAILCLOSED_OUT   notes FAILCLOSED_OUT, last of all
- *   out of VXLAN       drops all but FAILCLOSED_VXLAN                  notes that on the outer packet
+ *   direction         tc filter                              swarm_pass
+ *   from a container  drops packets for 127.0.0.0/8; tags    resets the packet type to "host"
+ *                     others FAILCLOSED_HELD and changes     if the tag is FAILCLOSED_HELD
+ *                     their type to "broadcast", which the
+ *                     kernel does not forward
+ *   to a container    drops routed packets that are not      sets that tag, in the last
+ *                     tagged FAILCLOSED_OUT                  postrouting chain
+ *   from VXLAN        drops packets that are not tagged      sets that tag on the outer packet
+ *                     FAILCLOSED_VXLAN
  *
- * The note is the packet's priority, not its mark: no bit of the mark is free on every host, and the
- * mark is lost between namespaces. A container cannot forge it: the first filter overwrites it. */
+ * The tag is stored in the packet's priority rather than its mark, because no bit of the mark is
+ * unused on every host and the mark is cleared between namespaces. A container cannot forge a tag:
+ * the first filter overwrites the priority. */
 #ifndef SWARM_AGENT_NET_KERNEL_FAILCLOSED_H
 #define SWARM_AGENT_NET_KERNEL_FAILCLOSED_H
 
 #include "agent/net/netlink/nlk.h"
 #include "common/base/err.h"
 
-/* Where a note is left on a packet, the last four bits choose its queue: 0 is the usual one. */
-enum failclosed_note {
+/* If a tag stays on a packet, its low four bits select the transmit queue. They are 0, the default
+ * queue. */
+enum failclosed_tag {
     FAILCLOSED_HELD = 0x53570010,
     FAILCLOSED_HELD6 = 0x53570020,
-    FAILCLOSED_OUT = 0x53570030,  /* IPv4 may */
-    FAILCLOSED_OUT6 = 0x53570040, /* both may */
+    FAILCLOSED_OUT = 0x53570030,  /* IPv4 is allowed */
+    FAILCLOSED_OUT6 = 0x53570040, /* IPv4 and IPv6 are allowed */
     FAILCLOSED_VXLAN = 0x53570050,
 };
 
 enum failclosed_program {
-    FAILCLOSED_FROM, /* drops IPv6 */
-    FAILCLOSED_FROM6,
-    FAILCLOSED_TO,
-    FAILCLOSED_UNWRAPPED,
+    FAILCLOSED_FROM,       /* from a container; drops IPv6 */
+    FAILCLOSED_FROM6,      /* from a container on a network with IPv6 */
+    FAILCLOSED_TO,         /* to a container */
+    FAILCLOSED_FROM_VXLAN, /* from a VXLAN device, after decapsulation */
     FAILCLOSED_PROGRAMS
 };
 
-/**
- * failclosed_program_load() - one of the filters above
+/** failclosed_program_load() - load one of the eBPF programs into the kernel
  *
- * Return: a descriptor, returned; -errno.
- * syscalls: bpf
- */
+ * Return: a file descriptor, which the caller closes; -errno.
+ * syscalls: bpf */
 int failclosed_program_load(enum failclosed_program which, struct sw_err *err);
 
 /**
- * failclosed_program_attach() - put filters on link @index, in the place of ours of before
- * @in, @out: borrowed descriptors, for what the link receives and sends; @out -1: none
+ * failclosed_program_attach() - attach filters to interface @index, replacing earlier ones
+ * @in:  borrowed; the program for received packets
+ * @out: borrowed; the program for sent packets, or -1 for none
  *
- * They stay as long as the link. Return: 0 or -errno.
+ * The filters stay attached until the interface is deleted.
+ *
+ * Return: 0 or -errno.
  * Source: tc-bpf(8).
  */
 int failclosed_program_attach(struct nlk *nl, int index, int in, int out, struct sw_err *err);

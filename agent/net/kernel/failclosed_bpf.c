@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * failclosed_bpf.c - the tc filters of failclosed.h, in eBPF. */
+ * failclosed_bpf.c - the eBPF programs of the tc filters that failclosed.h describes. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/bpf.h>
@@ -21,7 +21,8 @@
 #define FILTER_HANDLE 0x5357u
 #define IP_TARGET     (ETH_HLEN + 16)
 
-/* Register 6 holds the packet. A jump names how many instructions it leaves out. */
+/* Register 6 holds the __sk_buff pointer. The offset of a jump is the number of instructions that
+ * it skips. */
 #define INSN(op, dst, src, offset, value)                                                          \
     {                                                                                              \
         .code = (op), .dst_reg = (dst), .src_reg = (src), .off = (offset), .imm = (value)          \
@@ -35,12 +36,12 @@
 #define SKIP_IF(test, value, n) INSN(BPF_JMP | (test) | BPF_K, 0, 0, n, value)
 #define CALL(helper)            INSN(BPF_JMP | BPF_CALL, 0, 0, 0, helper)
 #define RETURN(verdict)         SET(0, verdict), INSN(BPF_JMP | BPF_EXIT, 0, 0, 0, 0)
-/* Three instructions. */
+/* Each of these two expands to three instructions. */
 #define RETURN_IF(value, verdict)     SKIP_IF(BPF_JNE, value, 2), RETURN(verdict)
 #define RETURN_UNLESS(value, verdict) SKIP_IF(BPF_JEQ, value, 2), RETURN(verdict)
 
-#define GO_ON TC_ACT_UNSPEC /* filters of others may follow */
-#define DROP  TC_ACT_SHOT
+#define CONTINUE TC_ACT_UNSPEC /* continue with other software's filters */
+#define DROP     TC_ACT_SHOT
 
 static int load(const struct bpf_insn *insns, size_t n, struct sw_err *err)
 {
@@ -56,31 +57,31 @@ static int load(const struct bpf_insn *insns, size_t n, struct sw_err *err)
     return fd >= 0 ? (int)fd : sw_err_errno(err, errno, "load tc filter");
 }
 
-/* Other protocols are dropped for the sake of one: behind two VLAN tags of number 0 an IP packet would
- * reach the kernel unread. */
-static int load_from(bool six, struct sw_err *err)
+/* Protocols other than ARP and IP are dropped. Otherwise an IP packet behind two VLAN tags with ID
+ * 0 would reach the IP stack without being inspected here. */
+static int load_from(bool ip6, struct sw_err *err)
 {
     const struct bpf_insn insns[] = {
         COPY(6, 1),
         SET(0, 0),
         WRITE(priority),
         READ(protocol),
-        RETURN_IF(htons(ETH_P_ARP), GO_ON),
+        RETURN_IF(htons(ETH_P_ARP), CONTINUE),
         SET(7, FAILCLOSED_HELD6),
-        SKIP_IF(BPF_JEQ, htons(ETH_P_IPV6), six ? 8 : 0), /* to pkt_type */
+        SKIP_IF(BPF_JEQ, htons(ETH_P_IPV6), ip6 ? 8 : 0), /* to pkt_type */
         SET(7, FAILCLOSED_HELD),
         RETURN_UNLESS(htons(ETH_P_IP), DROP),
         READ_BYTE(IP_TARGET),
         RETURN_IF(IN_LOOPBACKNET, DROP),
         READ(pkt_type),
-        RETURN_UNLESS(PACKET_HOST, GO_ON),
+        RETURN_UNLESS(PACKET_HOST, CONTINUE),
         COPY(0, 7),
         WRITE(priority),
         COPY(1, 6),
         SET(2, PACKET_BROADCAST),
         CALL(BPF_FUNC_skb_change_type),
         RETURN_UNLESS(0, DROP),
-        RETURN(GO_ON),
+        RETURN(CONTINUE),
     };
 
     return load(insns, SW_ARRAY_LEN(insns), err);
@@ -91,24 +92,24 @@ static int load_to(struct sw_err *err)
     const struct bpf_insn insns[] = {
         COPY(6, 1),
         READ(priority),
-        RETURN_IF(FAILCLOSED_OUT6, GO_ON),
+        RETURN_IF(FAILCLOSED_OUT6, CONTINUE),
         SKIP_IF(BPF_JNE, FAILCLOSED_OUT, 4), /* to ingress_ifindex */
         READ(protocol),
-        RETURN_IF(htons(ETH_P_IP), GO_ON),
+        RETURN_IF(htons(ETH_P_IP), CONTINUE),
         READ(ingress_ifindex),
-        RETURN_IF(0, GO_ON), /* the node's own */
+        RETURN_IF(0, CONTINUE), /* sent by the node itself */
         RETURN(DROP),
     };
 
     return load(insns, SW_ARRAY_LEN(insns), err);
 }
 
-static int load_unwrapped(struct sw_err *err)
+static int load_vxlan(struct sw_err *err)
 {
     const struct bpf_insn insns[] = {
         COPY(6, 1),
         READ(priority),
-        RETURN_IF(FAILCLOSED_VXLAN, GO_ON),
+        RETURN_IF(FAILCLOSED_VXLAN, CONTINUE),
         RETURN(DROP),
     };
 
@@ -119,7 +120,7 @@ int failclosed_program_load(enum failclosed_program which, struct sw_err *err)
 {
     if (which == FAILCLOSED_FROM || which == FAILCLOSED_FROM6)
         return load_from(which == FAILCLOSED_FROM6, err);
-    return which == FAILCLOSED_TO ? load_to(err) : load_unwrapped(err);
+    return which == FAILCLOSED_TO ? load_to(err) : load_vxlan(err);
 }
 
 static void queue_filter(struct nlk *nl, int index, uint32_t side, int program)
@@ -152,8 +153,10 @@ int failclosed_program_attach(struct nlk *nl, int index, int in, int out, struct
 
     if (m != NULL)
         nla_put_string(m, TCA_KIND, "clsact");
-    nlk_queue(nl, m, 0, "queue for tc filters");
-    r = nlk_commit(nl, err); /* first: somebody's queue "ingress" would take both for that side */
+    nlk_queue(nl, m, 0, "clsact qdisc");
+    /* Commit the qdisc first. If the interface already has an "ingress" qdisc, this fails; that
+     * qdisc would apply both filters to received packets. */
+    r = nlk_commit(nl, err);
     if (r < 0)
         return r;
     queue_filter(nl, index, TC_H_MIN_INGRESS, in);

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0
- * firewall.c - a host firewall that drops what it does not know must not drop ours.
+ * firewall.c - keeps the host's firewall from dropping container traffic.
  *
- * Docker and ufw set the policy of iptables' FORWARD chain to DROP, and an accept in our own table
- * does not overrule that. Six rules near its top let our links through; what may pass there is
- * decided by our own forward chain, which drops everything that was not published. Above them is
- * the chain of the administrator's own rules, under the name that people know. Only the iptables
- * program can write all this: a host may use either of its two implementations, and neither likes
- * rules it did not make itself.
+ * Docker and ufw set the policy of the iptables FORWARD chain to DROP, and an accept in swarmd's
+ * own nftables table does not override that. Six rules near the top of FORWARD therefore accept
+ * swarmd's interfaces. This exposes nothing, because swarmd's own forward chain still drops traffic
+ * to ports that are not published. The rules come after a jump to DOCKER-USER, the chain in which
+ * Docker users expect to put their own rules.
  *
- * Tables that people made with nft are theirs: one that drops what we forward is only named. */
+ * The rules are written by running the iptables program. A host may use the legacy or the nftables
+ * backend, and neither copes with rules that it did not create.
+ *
+ * Native nftables tables of other software are never changed. A chain that drops forwarded traffic
+ * is only reported in the log. */
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -38,7 +41,8 @@ static const char *firewall_program(void)
     return NULL;
 }
 
-/* Start @args. @in, @out: its input and output, -1: none. Return: pid or -errno. */
+/* Start the program @args with stdin @in and stdout @out; -1 means /dev/null. Return: the pid or
+ * -errno. */
 static pid_t firewall_spawn(const char *const *args, int in, int out)
 {
     const struct {
@@ -61,7 +65,7 @@ static pid_t firewall_spawn(const char *const *args, int in, int out)
     return r != 0 ? -r : pid;
 }
 
-/* Return: its exit status; -errno. */
+/* Wait for @pid. Return: its exit status or -errno. */
 static int firewall_wait(pid_t pid)
 {
     int status = 0;
@@ -72,8 +76,8 @@ static int firewall_wait(pid_t pid)
     return WIFEXITED(status) ? WEXITSTATUS(status) : -ECHILD;
 }
 
-/* All of it or nothing, in one go. iptables waits for others that write, never longer than 5 s.
- * Return: exit status; -errno. */
+/* Apply @steps atomically with iptables-restore, which waits up to 5 s for the xtables lock.
+ * Return: its exit status or -errno. */
 static int firewall_change(const char *program, const struct firewall_step *steps, size_t n)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -84,9 +88,9 @@ static int firewall_change(const char *program, const struct firewall_step *step
 
     sw_buf_puts(&text, "*filter\n");
     for (size_t i = 0; i < n; i++)
-        for (size_t k = 0; steps[i].words[k] != NULL; k++)
-            sw_buf_printf(&text, "%s%c", steps[i].words[k],
-                          steps[i].words[k + 1] != NULL ? ' ' : '\n');
+        for (size_t k = 0; steps[i].args[k] != NULL; k++)
+            sw_buf_printf(&text, "%s%c", steps[i].args[k],
+                          steps[i].args[k + 1] != NULL ? ' ' : '\n');
     sw_buf_puts(&text, "COMMIT\n");
     if (restore == NULL || sw_buf_failed(&text))
         return -ENOMEM;
@@ -97,7 +101,7 @@ static int firewall_change(const char *program, const struct firewall_step *step
     return pid < 0 ? pid : firewall_wait(pid);
 }
 
-/* Return: exit status of "iptables -S" with what it said in @out; -errno. */
+/* Run "iptables -S" and append its output to @out. Return: its exit status or -errno. */
 static int firewall_list(const char *program, struct sw_buf *out)
 {
     const char *const args[] = { program, "-w", "5", "-S", NULL };
@@ -117,7 +121,8 @@ static int firewall_list(const char *program, struct sw_buf *out)
     return pid < 0 ? pid : firewall_wait(pid);
 }
 
-/* Return: whether its FORWARD chain lets our links pass. */
+/* Add or remove swarmd's iptables rules. Return: whether FORWARD now accepts swarmd's
+ * interfaces. */
 static bool firewall_iptables(const char *program, bool add)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf now = SW_BUF_INIT;
@@ -126,21 +131,22 @@ static bool firewall_iptables(const char *program, bool add)
     int r;
 
     if (firewall_list(program, &now) != 0 || sw_buf_failed(&now))
-        return false; /* nobody uses it here, or the table was made with nft for nft */
+        return false; /* iptables is not in use, or cannot parse a filter table written with nft */
     n = firewall_plan(sw_buf_str(&now), add, steps);
     if (n == 0)
         return add;
     r = firewall_change(program, steps, n);
     if (r != 0)
-        log_warn("rules of the host's firewall not changed program=%s status=%d", program, r);
+        log_warn("cannot change the iptables rules program=%s status=%d", program, r);
     else
         log_info("rules of the host's firewall %s iptables=%zu", add ? "added" : "removed", n);
     return r == 0 && add;
 }
 
-/* ------------------------------------------------------------------------- tables made with nft */
+/* ---- other software's nftables tables
+ * ---------------------------------------------------------- */
 
-/* Does the chain, whose lines begin at @at in a listing of all chains, see what is forwarded? */
+/* Whether the chain that starts at @at in the output of "nft list chains" uses the forward hook. */
 static bool foreign_forwards(const char *at)
 {
     const char *end = strchr(at, '}');
@@ -149,29 +155,33 @@ static bool foreign_forwards(const char *at)
     return hook != NULL && end != NULL && hook < end;
 }
 
-static bool foreign_is_ours(const char *family, const char *table, const char *chain, bool iptables)
+/* Whether a chain needs no check: it is not of family ip or inet, belongs to swarmd, or is the
+ * iptables FORWARD chain and has swarmd's rules. */
+static bool foreign_is_exempt(const char *family, const char *table, const char *chain,
+                              bool iptables)
 {
     return (strcmp(family, "ip") != 0 && strcmp(family, "inet") != 0) ||
            strcmp(table, "swarm") == 0 || strcmp(table, "swarm_vxlan") == 0 ||
            (iptables && strcmp(table, "filter") == 0 && strcmp(chain, "FORWARD") == 0);
 }
 
-/* Some leave the decision to other chains of the table: names count in all of it. */
+/* A base chain may jump to other chains, so the whole table is searched for swarmd's interface
+ * names. */
 static bool foreign_drops(struct kern *k, const char *family, const char *table, const char *chain)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf q = SW_BUF_INIT;
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
     sw_buf_printf(&q, "list chain %s %s %s\n", family, table, chain);
-    if (nft_ask(k->nft, &q, &text) < 0 || !firewall_drops(sw_buf_str(&text)))
+    if (nft_list(k->nft, &q, &text) < 0 || !firewall_drops(sw_buf_str(&text)))
         return false;
     sw_buf_clear(&q);
     sw_buf_clear(&text);
     sw_buf_printf(&q, "list table %s %s\n", family, table);
-    return nft_ask(k->nft, &q, &text) == 0 && !firewall_knows_us(sw_buf_str(&text));
+    return nft_list(k->nft, &q, &text) == 0 && !firewall_names_our_links(sw_buf_str(&text));
 }
 
-/* Names of foreign chains that drop what we forward go to @out. */
+/* Append to @out the names of other software's chains that drop forwarded container traffic. */
 static void foreign_find(struct kern *k, const char *listing, bool iptables, struct sw_buf *out)
 {
     char family[16] = "";
@@ -183,7 +193,7 @@ static void foreign_find(struct kern *k, const char *listing, bool iptables, str
         if (sscanf(line, "table %15s %127s {", family, table) == 2)
             continue;
         if (sscanf(line, " chain %127s {", chain) == 1 && foreign_forwards(line) &&
-            !foreign_is_ours(family, table, chain, iptables) &&
+            !foreign_is_exempt(family, table, chain, iptables) &&
             foreign_drops(k, family, table, chain))
             sw_buf_printf(out, "%s%s %s %s", out->len > 0 ? ", " : "", family, table, chain);
     }
@@ -196,7 +206,7 @@ static void firewall_foreign(struct kern *k, bool iptables)
     SW_CLEANUP(sw_buf_fini) struct sw_buf found = SW_BUF_INIT;
 
     sw_buf_puts(&q, "list chains\n");
-    if (nft_ask(k->nft, &q, &all) == 0)
+    if (nft_list(k->nft, &q, &all) == 0)
         foreign_find(k, sw_buf_str(&all), iptables, &found);
     nft_forget(k->nft);
     if (sw_buf_failed(&found) ||
@@ -204,12 +214,12 @@ static void firewall_foreign(struct kern *k, bool iptables)
         return;
     if (found.len > 0)
         log_warn(
-            "another firewall drops what is forwarded: published ports and the containers' way "
-            "out do not work until it lets interfaces " KERN_LEG_NAME ", " KERN_EGRESS_PREFIX
-            "* and " KERN_LOCAL_PREFIX "* pass chain=\"%s\"",
+            "another firewall drops forwarded traffic: published ports and outbound connections "
+            "of containers do not work until it accepts the interfaces " KERN_LEG_NAME
+            ", " KERN_EGRESS_PREFIX "* and " KERN_LOCAL_PREFIX "* chain=\"%s\"",
             sw_buf_str(&found));
     else
-        log_info("no other firewall drops what is forwarded any more");
+        log_info("no other firewall drops forwarded traffic any more");
     sw_free(k->foreign);
     k->foreign = sw_buf_steal(&found);
 }
@@ -225,7 +235,7 @@ void kern_firewall_link(const char *link, bool add)
         return;
     n = firewall_plan_link(sw_buf_str(&now), link, add, steps);
     if (n > 0 && firewall_change(program, steps, n) != 0)
-        log_warn("rules of the host's firewall not changed program=%s link=%s", program, link);
+        log_warn("cannot change the iptables rules program=%s link=%s", program, link);
 }
 
 static void firewall_links(const struct kern *k, bool add)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * firewall_plan.c - reads listings of iptables and nft. */
+ * firewall_plan.c - parses the listings of iptables and nft; see firewall.h. */
 #include <stdio.h>
 #include <string.h>
 
@@ -17,13 +17,13 @@ static const char *const plan_links[PLAN_LINKS][2] = {
 };
 
 struct plan {
-    bool chain;            /* the administrator's chain exists */
-    bool chain_used;       /* and has rules */
-    bool docker;           /* dockerd is here and needs it too */
-    unsigned rules;        /* in FORWARD, so far */
-    unsigned jump;         /* place of the first jump to that chain, from 1; 0: none */
-    unsigned first;        /* of our rules */
-    bool have[PLAN_LINKS]; /* our rules */
+    bool chain;            /* DOCKER-USER exists */
+    bool chain_used;       /* DOCKER-USER has rules */
+    bool docker;           /* dockerd's chains exist, so it needs DOCKER-USER too */
+    unsigned rules;        /* number of FORWARD rules read so far */
+    unsigned jump;         /* position of the first jump to DOCKER-USER, from 1; 0: none */
+    unsigned first;        /* position of swarmd's first rule; 0: none */
+    bool have[PLAN_LINKS]; /* which of plan_links are present */
 };
 
 static bool line_is(const char *line, size_t n, const char *text)
@@ -75,7 +75,7 @@ static size_t plan_remove(const struct plan *p, struct firewall_step *out)
     return n;
 }
 
-static const char *const places[] = { "", "1", "2", "3", "4", "5", "6", "7", "8", "9" };
+static const char *const positions[] = { "", "1", "2", "3", "4", "5", "6", "7", "8", "9" };
 
 static void plan_read(struct plan *p, const char *listing)
 {
@@ -103,7 +103,7 @@ size_t firewall_plan_link(const char *listing, const char *link, bool add,
         have = strstr(listing, rule) != NULL;
         if (add && !have)
             out[n++] = (struct firewall_step){
-                { "-I", "FORWARD", places[p.jump + 1 < SW_ARRAY_LEN(places) ? p.jump + 1 : 1],
+                { "-I", "FORWARD", positions[p.jump + 1 < SW_ARRAY_LEN(positions) ? p.jump + 1 : 1],
                   sides[i], link, "-j", "ACCEPT" }
             };
         else if (!add && have)
@@ -123,21 +123,22 @@ size_t firewall_plan(const char *listing, bool add, struct firewall_step *out)
         return plan_remove(&p, out);
     if (!p.chain)
         out[n++] = (struct firewall_step){ { "-N", FIREWALL_USER_CHAIN } };
-    /* A second jump above an old one does no harm; without any for a moment, what the administrator
-     * forbids would pass. */
-    if (p.jump == 0 || p.jump + 1 >= SW_ARRAY_LEN(places) || (p.first != 0 && p.first < p.jump)) {
+    /* A misplaced jump is not moved; a second one is inserted above it. The duplicate is harmless,
+     * whereas a moment without any jump would bypass the administrator's rules. */
+    if (p.jump == 0 || p.jump + 1 >= SW_ARRAY_LEN(positions) ||
+        (p.first != 0 && p.first < p.jump)) {
         out[n++] = (struct firewall_step){ { "-I", "FORWARD", "1", "-j", FIREWALL_USER_CHAIN } };
         p.jump = 1;
     }
     for (size_t i = 0; i < PLAN_LINKS; i++)
         if (!p.have[i])
             out[n++] =
-                (struct firewall_step){ { "-I", "FORWARD", places[p.jump + 1], plan_links[i][0],
+                (struct firewall_step){ { "-I", "FORWARD", positions[p.jump + 1], plan_links[i][0],
                                           plan_links[i][1], "-j", "ACCEPT" } };
     return n;
 }
 
-/* Length of "counter packets 1 bytes 60 " at the beginning, 0: none. */
+/* The length of a leading "counter packets 1 bytes 60 ", or 0 if there is none. */
 static size_t counter_len(const char *line, size_t n)
 {
     int len = 0;
@@ -148,8 +149,8 @@ static size_t counter_len(const char *line, size_t n)
     return len > 0 && (size_t)len <= n ? (size_t)len : 0;
 }
 
-/* A rule that is nothing but a verdict: all that came so far ends there. */
-static bool line_ends_all(const char *line, size_t n)
+/* Whether the rule is a drop or reject without any condition. */
+static bool line_drops_all(const char *line, size_t n)
 {
     size_t skip = strspn(line, "\t ");
 
@@ -167,14 +168,14 @@ bool firewall_drops(const char *chain)
     for (const char *line = chain; *line != '\0';) {
         size_t len = strcspn(line, "\n");
 
-        if (line_ends_all(line, len))
+        if (line_drops_all(line, len))
             return true;
         line += len + (line[len] == '\n');
     }
     return false;
 }
 
-bool firewall_knows_us(const char *listing)
+bool firewall_names_our_links(const char *listing)
 {
     return strstr(listing, "\"" KERN_LEG_NAME "\"") != NULL ||
            strstr(listing, "\"" KERN_EGRESS_PREFIX "*\"") != NULL;

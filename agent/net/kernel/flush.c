@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0
- * flush.c - forget connections that the rules would now lead elsewhere.
+ * flush.c - deletes conntrack entries that no longer agree with the DNAT rules.
  *
- * An endpoint that merely stopped serving keeps its connections (drain). Once it is gone from the
- * table, conntrack would send them into the void for hours, and a UDP client that goes on asking
- * for ever. Without its entry the next packet is a new connection: UDP finds another endpoint, and
- * TCP is answered with a reset by whoever gets it.
+ * An endpoint that has only stopped serving keeps its connections, so that they can drain. Once it
+ * is removed from the table, conntrack would keep sending their packets to the dead address for
+ * hours, and indefinitely for a UDP client that keeps sending. After the entry is deleted, the next
+ * packet starts a new connection: UDP reaches another endpoint, and TCP gets a reset from it.
  *
- * Who sends UDP to a port before it is published has an entry too, one that leads to the node
- * itself, and keeps it alive by sending: it goes when the port is published. */
+ * A client that sends UDP to a port before it is published has an entry without DNAT and keeps it
+ * alive by sending. That entry is deleted when the port is published. */
 #include <arpa/inet.h>
 #include <errno.h>
 #include <linux/netfilter/nf_conntrack_common.h>
@@ -22,19 +22,19 @@
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 
-struct gone { /* an endpoint that new connections would not reach; begins with what it is sorted by
-               */
+/* An endpoint that gets no new connections. by_number() requires @addr to be first. */
+struct gone {
     uint32_t addr;
-    bool udp_only; /* its node is silent: maybe it comes back, and TCP waits */
+    bool udp_only; /* its node is unreachable but may return, so established TCP is kept */
 };
 
 struct flush {
-    const struct gone *gone; /* ascending */
+    const struct gone *gone; /* sorted by address */
     size_t n_gone;
-    const struct flush_port *ports; /* ascending */
+    const struct flush_port *ports; /* sorted by id */
     size_t n_ports;
-    struct sw_buf local; /* uint32_t: addresses of this namespace */
-    struct sw_buf found; /* encoded CTA_TUPLE_ORIG attributes, one behind the other */
+    struct sw_buf local; /* array of uint32_t: the addresses of this namespace */
+    struct sw_buf found; /* the CTA_TUPLE_ORIG attributes of the entries to delete */
 };
 
 static int by_number(const void *a, const void *b)
@@ -48,7 +48,7 @@ static int by_number(const void *a, const void *b)
 struct tuple {
     uint32_t src, dst;
     uint8_t proto;
-    uint16_t port; /* destination's */
+    uint16_t port; /* destination port */
 };
 
 static bool tuple_read(struct nlattr *from, struct tuple *t)
@@ -79,8 +79,9 @@ static bool is_local(const struct flush *f, uint32_t addr)
     return false;
 }
 
-/* @to: where the connection really leads. TCP that is under way stays where it is. One that was
- * never answered does not: for two minutes it would catch each client that has the same port. */
+/* Whether to delete an entry. @to is its destination after DNAT. Established TCP connections to an
+ * unreachable node are kept. Unanswered ones are not: for two minutes the entry would capture every
+ * new connection from the same source port. */
 static bool is_stale(const struct flush *f, const struct tuple *t, uint32_t to, uint32_t status)
 {
     const bool dnat = (status & IPS_DST_NAT) != 0;
@@ -120,7 +121,7 @@ static struct nl_msg *ct_msg(int type, int flags)
     return nlk_msg(NFNL_SUBSYS_CTNETLINK << 8 | type, flags, &nf, sizeof(nf));
 }
 
-/* In the namespace the calling thread is in. */
+/* Delete the stale entries in the calling thread's namespace. */
 static int flush_here(struct flush *f, struct sw_err *err)
 {
     struct nlk nl;
@@ -156,7 +157,7 @@ static void local_add(void *arg, int index, const struct sw_ip *ip, uint8_t pref
         sw_buf_add(arg, &addr, sizeof(addr));
 }
 
-/* In the node's namespace, where ports are published. */
+/* Delete the stale entries in the node's namespace, where ports are published. */
 static void flush_node(struct kern *k, const struct gone *gone, size_t n_gone,
                        const struct flush_port *ports, size_t n_ports)
 {
@@ -167,12 +168,12 @@ static void flush_node(struct kern *k, const struct gone *gone, size_t n_gone,
         return;
     if ((n_ports > 0 && link_addr_list(&k->node, local_add, &f.local, &err) < 0) ||
         flush_here(&f, &err) < 0)
-        log_warn("connections of before not flushed error=%s", err.msg);
+        log_warn("cannot flush stale conntrack entries error=%s", err.msg);
     sw_buf_fini(&f.local);
     sw_buf_fini(&f.found);
 }
 
-/* Addresses of @a that are not in @b, both ascending. Return: how many. */
+/* Write to @out the addresses of @a that are not in @b. Both are sorted. Return: their number. */
 static size_t flush_only_in(const uint32_t *a, size_t n_a, const uint32_t *b, size_t n_b,
                             bool udp_only, struct gone *out)
 {
@@ -188,8 +189,8 @@ static size_t flush_only_in(const uint32_t *a, size_t n_a, const uint32_t *b, si
     return n;
 }
 
-/* Gone from the table, or silent since. Return: how many, in @out which has room for all of both.
- */
+/* List the endpoints that were removed or became unreachable between @old and @new. @out needs
+ * space for old->n_addrs + new->n_silent elements. Return: their number. */
 static size_t flush_gone(const struct table *old, const struct table *new, struct gone *out)
 {
     size_t n = flush_only_in(old->addrs, old->n_addrs, new->addrs, new->n_addrs, false, out);
@@ -208,7 +209,8 @@ static bool flush_has_net(const struct kern_cont *c, const struct kern_net *net)
     return false;
 }
 
-/* A VIP is chosen in the client's own namespace. */
+/* DNAT for a VIP happens in the client's own namespace, so every container on @net has to be
+ * visited. */
 static void flush_clients(struct kern *k, const struct kern_net *net, const struct gone *gone,
                           size_t n)
 {
@@ -227,7 +229,7 @@ static void flush_clients(struct kern *k, const struct kern_net *net, const stru
     }
     sw_buf_fini(&f.found);
     if (r < 0)
-        log_warn("connections to gone endpoints not flushed network=%llu error=%s",
+        log_warn("cannot flush connections to removed endpoints network=%llu error=%s",
                  (unsigned long long)net->key, err.msg);
 }
 
@@ -243,7 +245,7 @@ static void flush_delta(struct kern *k, const struct inside_delta *d, struct gon
         return;
     }
     if (flush_ports(d->old, d->new, &ports, &n) < 0)
-        log_warn("connections of before not flushed error=out of memory");
+        log_warn("cannot flush stale conntrack entries error=out of memory");
     flush_node(k, gone, n_gone, ports, n);
     sw_free(ports);
 }
@@ -251,11 +253,11 @@ static void flush_delta(struct kern *k, const struct inside_delta *d, struct gon
 void flush_conntrack(struct kern *k, const struct inside_delta *d, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
-        size_t room = (d[i].old != NULL ? d[i].old->n_addrs : 0) + d[i].new->n_silent;
-        SW_CLEANUP(sw_free_ptr) struct gone *gone = sw_calloc(room + 1, sizeof(*gone));
+        size_t capacity = (d[i].old != NULL ? d[i].old->n_addrs : 0) + d[i].new->n_silent;
+        SW_CLEANUP(sw_free_ptr) struct gone *gone = sw_calloc(capacity + 1, sizeof(*gone));
 
         if (gone == NULL) {
-            log_warn("connections to gone endpoints not flushed error=out of memory");
+            log_warn("cannot flush connections to removed endpoints error=out of memory");
             return;
         }
         flush_delta(k, &d[i], gone);

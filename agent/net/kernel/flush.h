@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * flush.h - whose clients must be led anew when published ports change. Pure. */
+ * flush.h - computes which published ports need their conntrack entries deleted after a change.
+ * Does no I/O; flush.c deletes the entries. */
 #ifndef SWARM_AGENT_NET_KERNEL_FLUSH_H
 #define SWARM_AGENT_NET_KERNEL_FLUSH_H
 
@@ -9,13 +10,13 @@
 
 struct flush_port {
     uint32_t id;
-    bool all; /* also connections that already lead to a task; else only those to the node itself */
+    bool all; /* true: also entries with DNAT to a task; false: only entries for the node itself */
 };
 
 /**
- * flush_ports() - UDP ports of the mesh whose clients must be led anew
- * @old: NULL: nothing was published
- * @out: returned, ascending, to sw_free(); NULL when there are none
+ * flush_ports() - list the UDP ports of the routing mesh whose conntrack entries are stale
+ * @old: the previous table; NULL if nothing was published
+ * @out: returned, sorted by id; release with sw_free(), also on failure
  *
  * Return: 0 or -ENOMEM.
  */

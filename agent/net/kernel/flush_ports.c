@@ -6,7 +6,7 @@
 #include "agent/net/kernel/flush.h"
 #include "common/base/alloc.h"
 
-struct published { /* begins like a struct flush_port, by which both are sorted */
+struct published { /* by_id() requires @id to be first, as in struct flush_port */
     uint32_t id;
     uint64_t service;
     bool serves;
@@ -35,7 +35,7 @@ static size_t count_ports(const struct table *t)
     return n;
 }
 
-/* UDP ports of @t, ascending. */
+/* Write the published UDP ports of @t to @out, sorted by id. Return: their number. */
 static size_t list_ports(const struct table *t, struct published *out)
 {
     size_t n = 0;

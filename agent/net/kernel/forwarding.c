@@ -56,7 +56,7 @@ static void router_search_link(void *arg, const struct link_info *l)
     struct router_search *s = arg;
     char path[128];
 
-    if (l->group == KERN_GATE_GROUP || name_is_egress(l->name) ||
+    if (l->group == KERN_FAILCLOSED_GROUP || name_is_egress(l->name) ||
         strcmp(l->name, KERN_LEG_NAME) == 0)
         return;
     if (s->family == FORWARDING_IP4)

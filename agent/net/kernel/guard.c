@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * guard.c - kernel VXLAN believes whoever sends to its port: only the nodes of the unencrypted
- * networks may. Containers and local users have their node's address too, so each node keeps them from
- * sending there. The rules are there before the device is, and without them it goes. */
+ * guard.c - restricts access to the VXLAN port of unencrypted overlay networks.
+ *
+ * Kernel VXLAN accepts any packet that reaches its port, so only the nodes of those networks are
+ * allowed to send to it. Containers (through masquerading) and local users send from their node's
+ * address too, so each node also blocks them from sending to that port. The rules are installed
+ * before a VXLAN device is created, and the device is deleted if they cannot be restored. */
 #include <errno.h>
 #include <string.h>
 
@@ -44,8 +47,12 @@ static void guard_link(struct sw_buf *b, const char *name)
                   name, name);
 }
 
-/* The device's own packets have no socket of this namespace, and so no user. The exception is what the
- * node's programs send into the ingress network: that device has source ports which users cannot bind. */
+/* Block containers and local programs from sending to the VXLAN port.
+ *
+ * Packets that the VXLAN device encapsulates have no socket in this namespace, so "meta skuid" does
+ * not match them. The exception is traffic that the node's own programs send into the ingress
+ * network. That network's device therefore uses source ports below 1024, which unprivileged users
+ * cannot bind. */
 static void guard_senders(struct sw_buf *b, uint16_t port, const struct table *const *tables,
                           size_t n)
 {
@@ -87,7 +94,7 @@ void rules_guard(struct sw_buf *b, uint16_t port, const struct table *const *tab
 
 static bool guard_concerns(const struct table *t)
 {
-    return t != NULL && (t->local != NULL ? !t->local->wire : !t->encrypted);
+    return t != NULL && (t->local != NULL ? !t->local->macvlan : !t->encrypted);
 }
 
 static bool guard_is_needed(const struct table *const *tables, size_t n)

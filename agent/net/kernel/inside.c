@@ -37,10 +37,10 @@ int inside_sysctls(bool mesh, struct sw_err *err)
         return 0;
     /* Clients come in by the ingress interface although the default route is elsewhere. */
     r = ns_sysctl("net/ipv4/conf/all/rp_filter", "2", err);
-    /* A client may use its port again through another node. Its timestamps and sequence numbers
-     * begin elsewhere then (they depend on the address it calls), and what is left here of the
-     * former connection, in TIME_WAIT, would refuse the new one for a second. So nothing is left:
-     * late packets are told by those same numbers. */
+    /* Disable TIME_WAIT. A client may reuse its source port through another node. Its timestamps
+     * and sequence numbers then start at different values, because they depend on the destination
+     * address, and a TIME_WAIT socket of the previous connection would reject the new one for a
+     * second. Delayed packets are still recognized by those numbers. */
     (void)ns_sysctl("net/ipv4/tcp_max_tw_buckets", "0", &ignored);
     if (r == 0)
         r = ns_sysctl("net/ipv4/tcp_fwmark_accept", "1", err);
@@ -105,7 +105,7 @@ static void inside_return_routes(struct nlk *nl, const struct kern_port *p, cons
     }
 }
 
-/* It is off wherever nobody asked for it. */
+/* Enable IPv6 on the interface if it has an IPv6 address. It is disabled everywhere else. */
 static int inside_ip6(struct nlk *nl, const struct kern_port *p, struct sw_err *err)
 {
     char path[80];
@@ -140,7 +140,7 @@ static int inside_egress(struct kern *k, struct nlk *nl, struct kern_cont *c, st
 {
     const struct net_iface *i = &c->result.ifaces[c->n_ports];
     struct link_route route = { .gateway = k->bridge_subnet + 1 };
-    struct sw_prefix plain = egress_plain(k);
+    struct sw_prefix range = egress_default_bridge_range(k);
     struct link_info l;
     int r = link_get(nl, i->name, &l, err);
 
@@ -151,11 +151,11 @@ static int inside_egress(struct kern *k, struct nlk *nl, struct kern_cont *c, st
         link_up(nl, l.index);
     link_neigh_put(nl, l.index, route.gateway);
     route.oif = l.index;
-    if (kern_way_out(c) == NULL)
+    if (kern_gateway_port(c) == NULL)
         link_route_add(nl, &route);
-    if (c->bridge) { /* to its like by way of the node: no wire joins them */
-        route.dst = sw_ip4_number(plain.ip);
-        route.dst_len = plain.bits;
+    if (c->bridge) { /* the default bridge has no ports: route to its other containers */
+        route.dst = sw_ip4_number(range.ip);
+        route.dst_len = range.bits;
         link_route_add(nl, &route);
     }
     return 0;
@@ -163,7 +163,7 @@ static int inside_egress(struct kern *k, struct nlk *nl, struct kern_cont *c, st
 
 int inside_links(struct kern *k, struct kern_cont *c, struct sw_err *err)
 {
-    const struct kern_port *way = kern_way_out(c);
+    const struct kern_port *way = kern_gateway_port(c);
     struct link_route out = { 0 };
     struct nlk nl;
     int r = nlk_open(&nl, NETLINK_ROUTE, err);
@@ -219,7 +219,7 @@ static int inside_run(struct kern *k, struct kern_cont *c, struct nft_ctx *ctx,
     return 0;
 }
 
-/* Only the managers' networks have services. */
+/* Only overlay networks have services, and thus VIPs. */
 static bool has_services(const struct kern_cont *c)
 {
     for (size_t i = 0; i < c->n_ports; i++)

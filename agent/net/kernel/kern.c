@@ -19,14 +19,15 @@
 #include "common/log/log.h"
 
 #define KERN_MTU_DEFAULT 1500
-#define KERN_MTU_MAX     9000 /* loopback has 65536, more than a veth pair takes */
+#define KERN_MTU_MAX     9000 /* loopback's MTU of 65536 is too large for a veth pair */
 
 int kern_nft(struct kern *k, struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err)
 {
     int r = nft_run(c, text, err);
 
     k->nft_runs++;
-    if (c == k->nft || (c != NULL && c == k->antispoof.nft)) /* which stay */
+    /* long-lived contexts: free their cache */
+    if (c == k->nft || (c != NULL && c == k->antispoof.nft))
         nft_forget(c);
     return r;
 }
@@ -209,7 +210,8 @@ static void kern_apply_links(struct kern *k, struct kern_net *n, const struct ta
     kern_note(k, mesh_leg(k, n, t, &one), &one, first, err);
 }
 
-/* A repair does. Networks without IPv6 are not refused for the lack of its rules. */
+/* Whether a failure of the IPv6 rules is an error: during a repair (@n is 0), or if one of the
+ * networks has IPv6. */
 static bool kern_needs_ip6(const struct inside_delta *d, size_t n)
 {
     for (size_t i = 0; i < n; i++)
@@ -233,7 +235,7 @@ static int kern_apply_deltas(struct kern *k, struct inside_delta *d, size_t n, s
                   err);
     if (local_rules6(k, &one) < 0 && kern_needs_ip6(d, n))
         kern_note(k, one.code, &one, &first, err);
-    kern_note(k, failclosed_settle(k, &one), &one, &first, err);
+    kern_note(k, failclosed_update(k, &one), &one, &first, err);
     kern_note(k, inside_update(k, d, n, &one), &one, &first, err);
     flush_conntrack(k, d, n);
     if (anew && !k->node_dirty)
@@ -277,8 +279,9 @@ int kern_apply(struct kern *k, struct table **tables, size_t n, struct sw_err *e
     return first;
 }
 
-/* After a network went: its nodes and its link lose their rights. Each is tried. */
-static void kern_rules_less(struct kern *k)
+/* Remove the rules that admitted a deleted network's nodes and interface. A step that fails does
+ * not prevent the others. */
+static void kern_rules_after_remove(struct kern *k)
 {
     struct sw_err one;
     struct sw_err err;
@@ -286,9 +289,9 @@ static void kern_rules_less(struct kern *k)
 
     kern_note(k, guard_apply(k, NULL, 0, &one), &one, &first, &err);
     kern_note(k, local_rules6(k, &one), &one, &first, &err);
-    kern_note(k, failclosed_settle(k, &one), &one, &first, &err);
+    kern_note(k, failclosed_update(k, &one), &one, &first, &err);
     if (first < 0)
-        log_warn("rules of a network not removed error=%s", err.msg);
+        log_warn("cannot remove the rules of a network error=%s", err.msg);
 }
 
 int kern_remove(struct kern *k, uint64_t key, struct sw_err *err)
@@ -314,7 +317,7 @@ int kern_remove(struct kern *k, uint64_t key, struct sw_err *err)
         overlay_delete(k, n);
         kern_net_free(k, n);
     }
-    kern_rules_less(k);
+    kern_rules_after_remove(k);
     return r;
 }
 
@@ -412,7 +415,7 @@ static void sweep_link(void *arg, const struct link_info *l)
     else if (name_is_container(l->name))
         gone = !sweep_container_known(s->k, l->name);
     else if ((s->networks || l->name[2] == 'b' || l->name[2] == 'l') &&
-             strncmp(l->name, "sw", 2) == 0) /* those of this node alone are known at the start */
+             strncmp(l->name, "sw", 2) == 0) /* local networks are already known at startup */
         gone = !sweep_network_known(s->k, l->name);
     if (gone) {
         log_info("removing left-over link name=%s", l->name);
@@ -431,7 +434,7 @@ static int sweep_ns(struct kern *k, struct nlk *nl, bool overlay, bool networks,
     return r == 0 ? nlk_commit(nl, err) : r;
 }
 
-/* Nothing may be known there, and yet something be left. */
+/* An earlier swarmd may have left the overlay namespace behind even if no network is known now. */
 static bool overlay_is_pinned(const struct kern *k)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/netns/overlay", k->state_dir);
@@ -478,7 +481,7 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
     struct kern_net *n;
     size_t it = 0;
     int first = 0;
-    bool local = false; /* those stay, and the namespace with them */
+    bool local = false; /* local networks are kept, and so is the overlay namespace */
 
     kern_cont_forget(k, egress_too);
     while ((n = sw_map_next(&k->nets, &it)) != NULL) {
@@ -491,7 +494,7 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
     }
     kern_note(k, kern_sweep(k, true, &one), &one, &first, err);
     if (egress_too) {
-        bool ip6_table = k->six || (k->forwarding.record & FORWARDING_IP6);
+        bool ip6_table = k->has_ip6_table || (k->forwarding.record & FORWARDING_IP6);
 
         kern_note(k, forwarding_restore(k, &one), &one, &first, err);
         kern_firewall(k, false);
@@ -499,7 +502,7 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
         sw_buf_puts(&b, "add table ip swarm\ndelete table ip swarm\n");
         if (ip6_table)
             sw_buf_puts(&b, "add table ip6 swarm_local\ndelete table ip6 swarm_local\n");
-        k->six = false;
+        k->has_ip6_table = false;
         ruleset_check_note(k, KERN_RULES_IP6, false);
         rules_guard(&b, 0, NULL, 0);
         guard_forget(k);

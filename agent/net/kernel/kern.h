@@ -50,16 +50,16 @@ struct kern_net {
     bool gone;    /* no table any more: goes with its last user */
     bool dirty;   /* kernel entries unknown: compare with a dump */
     bool has_leg;
-    bool gated; /* links that were found have their filters: failclosed.c */
+    bool has_filters; /* failclosed.c has attached the tc filters to its interfaces */
 };
 
-struct kern_port { /* one interface of a container, but for that on the node's bridge */
+struct kern_port { /* a container's interface on a network; not its egress link */
     struct kern_net *net;
     uint32_t addr;
     struct sw_ip addr6; /* len 0: none */
-    uint8_t mac[6];     /* as it was asked for, 0: by its address */
+    uint8_t mac[6];     /* as requested; all zero: derived from @addr */
     int inner;          /* link index inside the container */
-    int outer;          /* and of the bridge's port; 0: it has none */
+    int outer;          /* link index of the bridge port; 0: none (macvlan, ipvlan) */
     char inner_name[NET_IFNAME_MAX];
 };
 
@@ -70,17 +70,17 @@ struct kern_cont {
     size_t n_ports;
     uint32_t egress_addr; /* 0: none */
     char egress_name[NET_IFNAME_MAX];
-    uint8_t mac[6]; /* there, as of kern_port */
+    uint8_t mac[6]; /* of the egress link; all zero: derived from the address */
     bool bridge;    /* net_attach.bridge */
     bool passing;   /* net_attach.passing */
-    bool router;    /* net_attach.router, or it became one */
+    bool router;    /* net_attach.router, or set by kern_let_route() */
     struct net_result result;
-    bool dirty;     /* rules to be built from nothing */
-    bool gated;     /* as of kern_net */
-    bool has_table; /* "swarm" exists in its namespace */
+    bool dirty;       /* rules to be built from nothing */
+    bool has_filters; /* failclosed.c has attached the tc filters to its egress link */
+    bool has_table;   /* "swarm" exists in its namespace */
 };
 
-/* Our nftables tables in the node's namespace, and how ruleset_check.c knows them again. */
+/* swarmd's nftables tables in the node's namespace. */
 enum kern_rules {
     KERN_RULES_NODE,
     KERN_RULES_VXLAN,
@@ -88,24 +88,25 @@ enum kern_rules {
     KERN_RULES_PASS,
     KERN_RULES_COUNT
 };
+/* What ruleset_check.c recorded about a table when it was installed. */
 struct kern_built {
     bool wanted;
-    uint64_t handle; /* the kernel's number of the table; 0: unknown */
-    unsigned rules;  /* but for those of single published ports */
+    uint64_t handle; /* the kernel's handle of the table; 0: unknown */
+    unsigned rules;  /* number of rules, not counting the chains of published ports */
 };
 
 struct kern_antispoof {  /* antispoof.c */
-    struct nft_ctx *nft; /* in the overlay namespace; NULL: not needed so far */
-    size_t room;         /* containers that can be added; 0: the table is to be built anew */
-    bool unsupported;    /* by this kernel */
+    struct nft_ctx *nft; /* in the overlay namespace; NULL until it is needed */
+    size_t spare;        /* containers that can still be added; 0: rebuild the table */
+    bool unsupported;    /* the kernel has no nftables bridge family */
 };
 
 struct kern_failclosed {               /* failclosed.c */
     int programs[FAILCLOSED_PROGRAMS]; /* negative: not loaded */
-    int refusal;                       /* the last that was logged */
-    char *text;                        /* of the table in force; NULL: unknown */
+    int last_error;                    /* the last error that was logged */
+    char *text;                        /* commands of the installed swarm_pass; NULL: unknown */
     uint16_t vxlan_port;               /* 0: there is no unencrypted network */
-    bool vxlan_unguarded;              /* there is one, and its rules are missing */
+    bool vxlan_unguarded;              /* there is one, and swarm_vxlan is missing */
 };
 
 struct kern_forwarding { /* forwarding.c */
@@ -139,13 +140,14 @@ struct kern {
     bool node_dirty;       /* rules of the node's namespace to be built from nothing */
     bool node_hold;        /* not yet: containers of before are still being adopted */
     struct kern_built built[KERN_RULES_COUNT];
-    bool closed; /* egress_open() was taken back: the rules are missing */
+    bool closed; /* egress_open() disabled forwarding because the rules are missing */
     bool drop_link_local;
-    char *foreign;  /* chains of others that drop what we forward, as last reported */
-    bool six;       /* there are rules of local_rules6() */
-    bool six_dirty; /* they are to be built anew */
-    char *guard;    /* rules of unencrypted networks in force; NULL: none, or unknown */
-    uint32_t next_egress, next_plain; /* addresses on the bridge; 0: the first */
+    char *foreign;      /* other software's chains that drop forwarded traffic, as last logged */
+    bool has_ip6_table; /* the table "ip6 swarm_local" exists */
+    bool ip6_dirty;     /* that table must be rebuilt */
+    char *guard;        /* rules of unencrypted networks in force; NULL: none, or unknown */
+    uint32_t next_egress,
+        next_default_bridge; /* where egress_addr_take() continues; 0: at the start */
     uint64_t nft_runs;
     uint64_t failures;
 };
@@ -175,12 +177,13 @@ void kern_hold(struct kern *k);
 int kern_release(struct kern *k, struct sw_err *err);
 struct kern_net *kern_net_find(const struct kern *k, uint64_t key);
 
-/** kern_firewall() - rules in iptables' FORWARD chain, and a word about other firewalls that drop
- * ours: see firewall.c. Others rewrite all that as they like: to be repeated. */
+/** kern_firewall() - add or remove swarmd's rules in the iptables FORWARD chain, and log other
+ * firewalls that drop container traffic (see firewall.c). Other software may rewrite that chain at
+ * any time, so call this periodically. */
 void kern_firewall(struct kern *k, bool add);
-/** kern_ruleset_check() - did somebody take our rules away ("nft flush ruleset"), or put back old ones? Then
- * what is only safe with them is switched off, and kern_repair() builds everything anew. Return:
- * true when so. */
+/** kern_ruleset_check() - check whether swarmd's nftables tables were removed ("nft flush ruleset")
+ * or replaced by saved copies. If so, disable forwarding on the containers' interfaces and mark
+ * the rules for kern_repair() to rebuild. Return: true in that case. */
 bool kern_ruleset_check(struct kern *k);
 
 /** kern_sweep() - remove links of ours that nothing known accounts for: what is left of containers
@@ -195,7 +198,8 @@ struct kern_spec {
 };
 /** kern_attach() - see net_attach(). Return: 0; SW_E_NOT_FOUND: a network is not known; others. */
 int kern_attach(struct kern *k, struct kern_spec *s, struct kern_cont **out, struct sw_err *err);
-/** kern_change() - see net_change(). Return: 0; SW_E_NOT_FOUND; others, and all is as it was. */
+/** kern_change() - see net_change(). Return: 0; SW_E_NOT_FOUND; another negative code, after
+ * restoring the previous list of networks. */
 int kern_change(struct kern *k, const struct net_attach *a, struct kern_cont **out,
                 struct sw_err *err);
 /** kern_let_route() - see net_let_route(). Return: 0 or negative. */
@@ -204,8 +208,9 @@ int kern_let_route(struct kern *k, const char *id, struct sw_err *err);
 void kern_detach(struct kern *k, const char *const *ids, size_t n);
 struct kern_cont *kern_cont_find(const struct kern *k, const char *id);
 
-/** kern_resolver() - new sockets for a container's resolver and the rules that lead there.
- * @fds: returned: UDP, TCP, and the same for its own nameservers. Return: 0 or negative. */
+/** kern_resolver() - open the sockets of a container's resolver and install the DNAT rules for
+ * them. @fds is returned: the UDP and TCP listeners, then a UDP and a TCP socket for queries to
+ * the container's own name servers. Return: 0 or negative. */
 int kern_resolver(struct kern *k, const char *id, int fds[NETD_DNS_FDS], struct sw_err *err);
 
 /** kern_taps() - @n queues of an encrypted network's TAP. Return: 0; SW_E_NOT_FOUND; negative. */

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * local_link.c - a network of this node alone, in the kernel: see local.h for the drawing. */
+ * local_link.c - creates the bridge, the gateway link and the IPv6 rules of a local network.
+ *
+ * local.h has a drawing. The gateway link ("leg") is the veth pair between the bridge and the
+ * node's namespace. */
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -10,10 +13,11 @@
 #include "common/log/log.h"
 
 #define LOCAL_MTU 1500
-/* IPv6's link-local addresses are never forwarded; Amazon's and Google's metadata services have these. */
+/* The IPv6 addresses of the metadata services of Amazon and Google. Link-local IPv6 addresses need
+ * no rule because they are never forwarded. */
 #define LOCAL_METADATA6 "{ fd00:ec2::254, fd20:ce::254 }"
 
-static int leg_sysctls(const char *link, bool six, struct sw_err *err)
+static int leg_sysctls(const char *link, bool ip6, struct sw_err *err)
 {
     static const char *const on[] = { "route_localnet", "rp_filter", "forwarding" };
     struct sw_err ignored;
@@ -24,19 +28,19 @@ static int leg_sysctls(const char *link, bool six, struct sw_err *err)
         (void)snprintf(path, sizeof(path), "net/ipv4/conf/%s/%s", link, on[i]);
         r = ns_sysctl(path, "1", err);
     }
-    /* No container is the node's router (CVE-2020-13401). */
+    /* Ignore router advertisements from containers (CVE-2020-13401). */
     (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/accept_ra", link);
-    if (r == 0 && six)
+    if (r == 0 && ip6)
         r = ns_sysctl(path, "0", err);
     (void)snprintf(path, sizeof(path), "net/ipv6/conf/%s/disable_ipv6", link);
-    if (six)
+    if (ip6)
         return r == 0 ? ns_sysctl(path, "0", err) : r;
     (void)ns_sysctl(path, "1", &ignored);
     return r;
 }
 
-static int leg_make(struct kern *k, const struct kern_net *n, const struct table *t,
-                    const char *port, struct sw_err *err)
+static int leg_create(struct kern *k, const struct kern_net *n, const struct table *t,
+                      const char *port, struct sw_err *err)
 {
     struct link_info l;
     uint8_t mac[6];
@@ -49,7 +53,7 @@ static int leg_make(struct kern *k, const struct kern_net *n, const struct table
     int r = link_get(&k->node, t->local->link, &l, err);
 
     if (r == 0)
-        return sw_err_set(err, SW_E_CONFLICT, "there is a link %s already", t->local->link);
+        return sw_err_set(err, SW_E_CONFLICT, "interface %s already exists", t->local->link);
     link_mac_of(t->gateway, mac);
     if (r == LINK_ABSENT) {
         link_add_veth(&k->over, &v);
@@ -58,7 +62,7 @@ static int leg_make(struct kern *k, const struct kern_net *n, const struct table
     if (r == 0)
         r = link_get(&k->node, t->local->link, &l, err);
     if (r == 0) {
-        failclosed_link(k, l.index, failclosed_of_leg(t));
+        failclosed_link(k, l.index, failclosed_gateway_program(t));
         r = link_get(&k->over, port, &l, err);
     }
     if (r != 0)
@@ -71,7 +75,7 @@ static int leg_make(struct kern *k, const struct kern_net *n, const struct table
 static int leg_up(struct kern *k, const struct kern_net *n, const struct table *t,
                   struct sw_err *err)
 {
-    bool six = t->local->subnet6.ip.len != 0;
+    bool ip6 = t->local->subnet6.ip.len != 0;
     struct link_info l;
     int r = link_get(&k->node, t->local->link, &l, err);
 
@@ -79,27 +83,27 @@ static int leg_up(struct kern *k, const struct kern_net *n, const struct table *
         return r < 0 ? r : sw_err_set(err, -EIO, "%s vanished", t->local->link);
     if (l.mtu != n->mtu)
         link_set_mtu(&k->node, l.index, n->mtu);
-    if (t->local->other[0] != '\0')
-        link_add_name(&k->node, l.index, t->local->other);
+    if (t->local->alt_name[0] != '\0')
+        link_add_name(&k->node, l.index, t->local->alt_name);
     link_addr_add(&k->node, l.index, t->gateway, t->subnet_len);
     if (!(l.flags & IFF_UP))
         link_up(&k->node, l.index);
     r = nlk_commit(&k->node, err);
     if (r == 0)
-        r = leg_sysctls(t->local->link, six, err);
-    if (r < 0 || !six)
+        r = leg_sysctls(t->local->link, ip6, err);
+    if (r < 0 || !ip6)
         return r;
     link_addr6_add(&k->node, l.index, &t->local->gateway6, t->local->subnet6.bits);
     r = nlk_commit(&k->node, err);
     if (r == 0)
         r = forwarding_prepare(k, FORWARDING_IP6, err);
     if (k->forwarding.pending & FORWARDING_IP6)
-        k->six_dirty = true; /* local_rules6() enables it */
+        k->ip6_dirty = true; /* local_rules6() enables it */
     return r;
 }
 
-/* Both ends are there, and the bridge has its own. */
-static bool leg_stands(struct kern *k, const struct kern_net *n, const struct table *t,
+/* Whether both ends of the gateway link exist and one is a port of the network's bridge. */
+static bool leg_exists(struct kern *k, const struct kern_net *n, const struct table *t,
                        const char *port)
 {
     struct link_info inner;
@@ -129,7 +133,7 @@ int local_apply(struct kern *k, struct kern_net *n, const struct table *t, struc
     char port[NET_IFNAME_MAX];
     int r;
 
-    if (t->local->wire)
+    if (t->local->macvlan)
         return macvlan_apply(k, n, t, err);
     r = overlay_ns(k, err);
 
@@ -138,10 +142,10 @@ int local_apply(struct kern *k, struct kern_net *n, const struct table *t, struc
     n->mtu = t->mtu != 0 ? t->mtu : LOCAL_MTU;
     if (r == 0)
         r = overlay_bridge(k, n, t, err);
-    if (r == 0 && !leg_stands(k, n, t, port)) {
+    if (r == 0 && !leg_exists(k, n, t, port)) {
         r = leg_remove(k, port, err);
         if (r == 0)
-            r = leg_make(k, n, t, port, err);
+            r = leg_create(k, n, t, port, err);
     }
     if (r == 0)
         r = leg_up(k, n, t, err);
@@ -157,15 +161,15 @@ int local_apply(struct kern *k, struct kern_net *n, const struct table *t, struc
 void local_text(struct sw_buf *b, const struct table *t, bool add)
 {
     const struct rules_local l = { t->local->link, t->subnet, t->subnet_len, t->internal,
-                                   t->local->open };
+                                   t->local->no_masquerade };
 
-    if (!t->local->wire)
+    if (!t->local->macvlan)
         rules_local(b, &l, add);
 }
 
 static bool has_ip6(const struct kern_net *n)
 {
-    return !n->gone && n->t != NULL && n->t->local != NULL && !n->t->local->wire &&
+    return !n->gone && n->t != NULL && n->t->local != NULL && !n->t->local->macvlan &&
            n->t->local->subnet6.ip.len != 0;
 }
 
@@ -185,7 +189,7 @@ static void text6(struct sw_buf *b, const struct table *t, bool drop_link_local)
                       link);
     if (t->internal)
         sw_buf_printf(b, "add rule ip6 swarm_local forward iifname \"%s\" drop\n", link);
-    else if (!t->local->open)
+    else if (!t->local->no_masquerade)
         sw_buf_printf(b,
                       "add rule ip6 swarm_local post ip6 saddr %s oifname != \"%s\" masquerade\n",
                       sw_prefix_text(t->local->subnet6).s, link);
@@ -224,7 +228,7 @@ int local_rules6(struct kern *k, struct sw_err *err)
     bool any = restricted; /* forwarding stays enabled after the last network is removed */
     int r = 0;
 
-    if (!k->six_dirty || k->node_hold)
+    if (!k->ip6_dirty || k->node_hold)
         return 0;
     sw_buf_puts(&b, "add table ip6 swarm_local\ndelete table ip6 swarm_local\n");
     if (any)
@@ -240,13 +244,13 @@ int local_rules6(struct kern *k, struct sw_err *err)
     if (restricted)
         text6_forward_drop(&b, k);
     /* If swarmd enabled forwarding, the table of an earlier run may exist without any network. */
-    if (any || k->six || (k->forwarding.record & FORWARDING_IP6))
+    if (any || k->has_ip6_table || (k->forwarding.record & FORWARDING_IP6))
         r = kern_nft(k, k->nft, &b, err);
     ruleset_check_note(k, KERN_RULES_IP6, any && r == 0);
     if (r == 0)
         r = forwarding_enable(k, FORWARDING_IP6, err);
-    k->six = any;
-    k->six_dirty = r < 0;
+    k->has_ip6_table = any;
+    k->ip6_dirty = r < 0;
     return r < 0 ? sw_err_wrap(err, "rules for IPv6") : 0;
 }
 
@@ -255,14 +259,14 @@ void local_admit(struct kern *k, const struct table *t, bool add)
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
     struct sw_err err;
 
-    k->six_dirty = k->six_dirty || t->local->subnet6.ip.len != 0;
+    k->ip6_dirty = k->ip6_dirty || t->local->subnet6.ip.len != 0;
     if (k->node_dirty || k->node_hold)
-        return; /* everything is made anew in any case */
+        return; /* all rules are about to be rebuilt */
     local_text(&b, t, add);
     if (b.len == 0)
         return;
     if (kern_nft(k, k->nft, &b, &err) == 0)
         return;
-    log_warn("rules of a network not changed network=%s error=%s", t->local->name, err.msg);
+    log_warn("cannot change the rules of a network network=%s error=%s", t->local->name, err.msg);
     k->node_dirty = true;
 }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * macvlan.c - macvlan and ipvlan: containers as machines of their own on a wire of the node. */
+ * macvlan.c - macvlan and ipvlan networks, which put containers directly on a parent interface's
+ * LAN. */
 #include <errno.h>
 #include <string.h>
 
@@ -18,11 +19,12 @@ static int find_parent(struct kern *k, const struct table *t, struct link_info *
                : r;
 }
 
-/* Whether the kernel has such links is only known when there is one. */
+/* The only way to find out whether the kernel has the driver is to create a link, so a new network
+ * creates one and deletes it again. */
 int macvlan_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err)
 {
-    struct link_wire v = {
-        .name = PROBE, .ipvlan = t->local->ipvlan, .mode = t->local->wire_mode, .ns = -1
+    struct link_macvlan v = {
+        .name = PROBE, .ipvlan = t->local->ipvlan, .mode = t->local->macvlan_mode, .ns = -1
     };
     struct link_info l;
     int r = find_parent(k, t, &l, err);
@@ -33,7 +35,7 @@ int macvlan_apply(struct kern *k, struct kern_net *n, const struct table *t, str
     if (n->t != NULL)
         return 0;
     v.parent = l.index;
-    link_add_wire(&k->node, &v);
+    link_add_macvlan(&k->node, &v);
     r = nlk_commit(&k->node, err);
     if (r == -EOPNOTSUPP)
         return sw_err_set(err, SW_E_UNSUPPORTED,
@@ -47,9 +49,10 @@ int macvlan_apply(struct kern *k, struct kern_net *n, const struct table *t, str
     return r < 0 ? sw_err_wrap(err, "network %s", t->local->name) : 0;
 }
 
-/* Kernels before 6.14 want a new link's name to be free in the node's namespace, too, where eth0 is
- * taken: hence it begins with another one. */
-static int name_it(const char *name, const char *wanted, struct sw_err *err)
+/* Rename the link inside the container. Kernels before 6.14 require the name of a new link to be
+ * unused in the node's namespace too, where eth0 is usually taken, so the link is created under a
+ * temporary name. */
+static int rename_link(const char *name, const char *wanted, struct sw_err *err)
 {
     struct link_info l;
     struct nlk nl;
@@ -71,17 +74,17 @@ int macvlan_link(struct kern *k, const struct kern_cont *c, const struct kern_po
 {
     const struct table_local *t = p->net->t->local;
     char name[NET_IFNAME_MAX];
-    struct link_wire v = { .name = name,
-                           .ipvlan = t->ipvlan,
-                           .mode = t->wire_mode,
-                           .mtu = p->net->mtu,
-                           .mac = mac,
-                           .ns = c->ns };
+    struct link_macvlan v = { .name = name,
+                              .ipvlan = t->ipvlan,
+                              .mode = t->macvlan_mode,
+                              .mtu = p->net->mtu,
+                              .mac = mac,
+                              .ns = c->ns };
     struct link_info l;
     int r;
 
     if (p->inner != 0 && !t->ipvlan)
-        return 0; /* it has it */
+        return 0; /* the link exists already */
     r = find_parent(k, p->net->t, &l, err);
     if (r < 0)
         return r;
@@ -91,9 +94,9 @@ int macvlan_link(struct kern *k, const struct kern_cont *c, const struct kern_po
         return 0;
     v.parent = l.index;
     name_of_port(name, c->id, p->net->key);
-    link_add_wire(&k->node, &v);
+    link_add_macvlan(&k->node, &v);
     r = nlk_commit(&k->node, err);
-    return r == 0 ? name_it(name, p->inner_name, err) : r;
+    return r == 0 ? rename_link(name, p->inner_name, err) : r;
 }
 
 int macvlan_unlink(const struct kern_port *p, struct sw_err *err)

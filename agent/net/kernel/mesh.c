@@ -117,7 +117,7 @@ static void mesh_everything(struct kern *k, struct sw_buf *b, const struct table
                                .leg = KERN_LEG_NAME,
                                .bridge_subnet = k->bridge_subnet,
                                .bridge_len = k->bridge_len,
-                               .together = egress_plain(k),
+                               .default_bridge = egress_default_bridge_range(k),
                                .drop_link_local = k->drop_link_local,
                                .forward_drop = forwarding_is_restricted(k, FORWARDING_IP4) };
     struct kern_cont *c;
@@ -150,7 +150,7 @@ int mesh_rules(struct kern *k, const struct table *old, const struct table *new,
     k->node_dirty = r < 0;
     if (r == 0 && anew)
         ruleset_check_note(k, KERN_RULES_NODE, true);
-    k->six_dirty = k->six_dirty || anew;
+    k->ip6_dirty = k->ip6_dirty || anew;
     if (r == 0 && k->closed)
         egress_open(k, true);
     else if (r < 0 && ruleset_check_is_missing(k, KERN_RULES_NODE))

@@ -77,7 +77,7 @@ int overlay_bridge(struct kern *k, struct kern_net *n, const struct table *t, st
 
     name_of_net(name, t->local != NULL ? 'b' : 'B', n->key);
     r = link_get(&k->over, name, &l, err);
-    if (r == LINK_ABSENT) { /* where there is a leg, the gateway's is that one's */
+    if (r == LINK_ABSENT) { /* on a local network, the gateway link has the gateway's MAC */
         link_mac_of(t->gateway != 0 && t->local == NULL ? t->gateway : t->subnet, mac);
         link_add_bridge(&k->over, name, mac, n->mtu);
         r = nlk_commit(&k->over, err);
@@ -173,7 +173,7 @@ static int overlay_uplink(struct kern *k, struct kern_net *n, const struct table
         if (r == LINK_ABSENT)
             r = sw_err_set(err, -EIO, "%s vanished", name);
         if (r == 0 && !t->encrypted)
-            failclosed_link(k, l.index, FAILCLOSED_UNWRAPPED);
+            failclosed_link(k, l.index, FAILCLOSED_FROM_VXLAN);
     }
     if (r < 0)
         return sw_err_wrap(err, "uplink");
@@ -371,7 +371,7 @@ void overlay_cut(struct kern *k, const struct table *t)
     if (t->local != NULL)
         return;
     if (overlay_ns(k, &err) < 0 || overlay_remove_link(k, 'X', t->key, &err) < 0)
-        log_error("unencrypted network is open to strangers network=%llu error=%s",
+        log_error("unencrypted network accepts VXLAN packets from any host network=%llu error=%s",
                   (unsigned long long)t->key, err.msg);
     if (n != NULL)
         n->dirty = true;

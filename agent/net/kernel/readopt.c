@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * readopt.c - which links and addresses an adopted container has already. */
+ * readopt.c - discovers the links and addresses of a container that an earlier swarmd attached. */
 #include <stdio.h>
 
 #include "agent/net/kernel/kern_priv.h"
@@ -10,7 +10,7 @@ struct found {
     int egress;
 };
 
-static bool is_of(const struct kern_port *p, uint32_t addr, uint8_t len)
+static bool port_matches(const struct kern_port *p, uint32_t addr, uint8_t len)
 {
     const struct table *t = p->net->t;
 
@@ -34,7 +34,7 @@ static void found_addr(void *arg, int index, const struct sw_ip *ip, uint8_t len
     for (size_t i = 0; i < f->c->n_ports; i++) {
         struct kern_port *p = &f->c->ports[i];
 
-        if (!is_of(p, a, len))
+        if (!port_matches(p, a, len))
             continue;
         p->addr = a;
         p->inner = index;
@@ -55,8 +55,9 @@ static void found_link(void *arg, const struct link_info *l)
     }
 }
 
-/* Also one that began under a version without these rules: nobody knows what it was allowed. */
-static bool found_router(struct kern *k, const struct kern_cont *c)
+/* Whether the container is exempt from the anti-spoofing check of IP addresses. A container started
+ * by a version without anti-spoofing is exempt too, because its privileges were not recorded. */
+static bool was_router(struct kern *k, const struct kern_cont *c)
 {
     char name[NET_IFNAME_MAX];
     struct link_info l;
@@ -78,7 +79,7 @@ int readopt_links(struct kern *k, struct kern_cont *c, struct sw_err *err)
 
     if (r < 0)
         return r;
-    c->router = c->router || found_router(k, c);
+    c->router = c->router || was_router(k, c);
     r = link_addr_list(&nl, found_addr, &f, err);
     if (r == 0)
         r = link_list(&nl, found_link, &f, err);

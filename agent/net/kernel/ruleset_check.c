@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * ruleset_check.c - are our rules still there? A host firewall's reload begins with "flush ruleset", which
- * means everybody's. Who saved "nft list ruleset" in that file gets ours back as they were then: by
- * the kernel's number the table is another. */
+ * ruleset_check.c - detects that swarmd's nftables tables were removed or replaced.
+ *
+ * Reloading a host firewall usually starts with "flush ruleset", which removes every table. If the
+ * administrator saved the output of "nft list ruleset" to the firewall's configuration, the reload
+ * also restores outdated copies of swarmd's tables. Those are recognized by their different table
+ * handles. */
 #include <endian.h>
 #include <errno.h>
 #include <linux/netfilter/nf_tables.h>
@@ -13,12 +16,12 @@
 #include "agent/net/kernel/kern_priv.h"
 #include "common/log/log.h"
 
-#define FAMILY_INET 1 /* NFPROTO_INET: linux/netfilter.h does not go with netinet/in.h */
+#define FAMILY_INET 1 /* NFPROTO_INET; linux/netfilter.h conflicts with netinet/in.h */
 
 static const struct ruleset_check_table {
     uint8_t family;
     const char *name;
-    const char *chains[8]; /* NULL at the end */
+    const char *chains[8]; /* NULL-terminated */
 } ruleset_check_tables[KERN_RULES_COUNT] = {
     [KERN_RULES_NODE] = { AF_INET,
                           "swarm",
@@ -37,7 +40,7 @@ static void ruleset_check_count(void *arg, struct nlmsghdr *h)
     ++*(unsigned *)arg;
 }
 
-/* Add the rules of one chain to @n; those of a missing table are none. */
+/* Add the number of rules in a chain to @n. A missing table or chain has none. */
 static int ruleset_check_rules(struct nlk *nl, uint8_t family, const char *table, const char *chain,
                                unsigned *n, struct sw_err *err)
 {
@@ -66,7 +69,7 @@ static void ruleset_check_table_one(void *arg, struct nlmsghdr *h)
     *(uint64_t *)arg = be64toh(handle);
 }
 
-/* The kernel's number of our table, 0: there is none. */
+/* Read the kernel's handle of table @t; 0 if the table does not exist. */
 static int ruleset_check_handle(struct nlk *nl, const struct ruleset_check_table *t,
                                 uint64_t *handle, struct sw_err *err)
 {
@@ -81,8 +84,8 @@ static int ruleset_check_handle(struct nlk *nl, const struct ruleset_check_table
     return r == -ENOENT ? 0 : r;
 }
 
-/* Return: whether the kernel told. */
-static bool ruleset_check_look(enum kern_rules which, struct kern_built *out)
+/* Read a table's handle and number of rules. Return: false if the query failed. */
+static bool ruleset_check_read(enum kern_rules which, struct kern_built *out)
 {
     const struct ruleset_check_table *t = &ruleset_check_tables[which];
     struct sw_err err;
@@ -95,7 +98,7 @@ static bool ruleset_check_look(enum kern_rules which, struct kern_built *out)
         r = ruleset_check_rules(&nl, t->family, t->name, t->chains[i], &out->rules, &err);
     nlk_close(&nl);
     if (r < 0)
-        log_warn("not known whether our firewall rules are there error=%s", err.msg);
+        log_warn("cannot check the firewall rules error=%s", err.msg);
     return r == 0;
 }
 
@@ -103,7 +106,7 @@ void ruleset_check_note(struct kern *k, enum kern_rules which, bool wanted)
 {
     k->built[which] = (struct kern_built){ .wanted = wanted };
     if (wanted)
-        (void)ruleset_check_look(which, &k->built[which]);
+        (void)ruleset_check_read(which, &k->built[which]);
 }
 
 bool ruleset_check_is_missing(const struct kern *k, enum kern_rules which)
@@ -111,7 +114,7 @@ bool ruleset_check_is_missing(const struct kern *k, enum kern_rules which)
     const struct kern_built *was = &k->built[which];
     struct kern_built now = { 0 };
 
-    return ruleset_check_look(which, &now) && (now.rules == 0 || now.rules < was->rules ||
+    return ruleset_check_read(which, &now) && (now.rules == 0 || now.rules < was->rules ||
                                                (was->handle != 0 && now.handle != was->handle));
 }
 
@@ -120,14 +123,14 @@ bool kern_ruleset_check(struct kern *k)
     bool lost = false;
 
     if (k->node_hold || k->bridge == 0)
-        return false; /* built anew in any case */
+        return false; /* the rules are about to be rebuilt */
     for (enum kern_rules i = 0; i < KERN_RULES_COUNT && !lost; i++)
         lost = k->built[i].wanted && ruleset_check_is_missing(k, i);
     if (!lost)
         return false;
     egress_open(k, false);
     k->node_dirty = true;
-    k->built[KERN_RULES_NODE].wanted = false; /* lost once, however long the repair takes */
+    k->built[KERN_RULES_NODE].wanted = false; /* report the loss once, even if the repair is slow */
     guard_forget(k);
     failclosed_forget(k);
     return true;

@@ -9,17 +9,17 @@
 #include "common/base/macro.h"
 
 #define LEN_MIN 8
-#define LEN_MAX 28 /* the node's bridge gives one half to tasks and one to other containers */
+#define LEN_MAX 28 /* the bridge's subnet is split in two; see egress_default_bridge_range() */
 
-/* 172.17.0.0/16 is that of a dockerd beside us. */
-static const struct net_pool usual[] = { { 0xac120000, 14, 16 }, { 0xc0a80000, 16, 20 } };
+/* Docker's default pools without 172.17.0.0/16, which a dockerd on the same host would use. */
+static const struct net_pool builtin_pools[] = { { 0xac120000, 14, 16 }, { 0xc0a80000, 16, 20 } };
 
 static int read_subnet(const char *text, struct net_pool *out, struct sw_err *err)
 {
     struct sw_prefix p;
 
     if (!sw_prefix_parse(text, &p) || p.ip.len != 4 || p.bits < LEN_MIN || p.bits > LEN_MAX)
-        return sw_err_set(err, SW_E_INVALID, "\"%s\" is no IPv4 subnet of /%d to /%d", text,
+        return sw_err_set(err, SW_E_INVALID, "\"%s\" is not an IPv4 subnet of /%d to /%d", text,
                           LEN_MIN, LEN_MAX);
     *out = (struct net_pool){ sw_ip4_number(p.ip) & table_mask(p.bits), 1, p.bits };
     return 0;
@@ -53,10 +53,10 @@ int net_defaults_add_pool(struct net_defaults *d, const char *text, struct sw_er
 
 size_t net_defaults_pools(const struct net_defaults *d, const struct net_pool **out)
 {
-    bool said = d != NULL && d->n_pools > 0;
+    bool configured = d != NULL && d->n_pools > 0;
 
-    *out = said ? d->pools : usual;
-    return said ? d->n_pools : SW_ARRAY_LEN(usual);
+    *out = configured ? d->pools : builtin_pools;
+    return configured ? d->n_pools : SW_ARRAY_LEN(builtin_pools);
 }
 
 uint32_t net_pool_at(const struct net_pool *p, uint32_t i)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * local_plan.c - a network as it was asked for: checked, and made whole. Pure.
+ * local_plan.c - validates the request for a local network and fills in its defaults. Does no I/O.
  *
- * Texts: moby api/types/network/ipam.go and libnetwork, API 1.44. */
+ * Source of the error messages: moby api/types/network/ipam.go and libnetwork, API 1.44. */
 #include <errno.h>
 #include <linux/if_link.h>
 #include <stdio.h>
@@ -14,7 +14,7 @@
 #include "common/base/id.h"
 #include "proto/pb.h"
 
-#define LEN_MIN 8 /* of an IPv4 subnet, as of all tables */
+#define LEN_MIN 8 /* IPv4 prefix length; the same limits as in table.c */
 #define LEN_MAX 30
 #define MTU_MIN 576
 #define MTU_MAX 65000
@@ -32,12 +32,12 @@ bool net_local_is_ipvlan(const Swarm__V1__LocalNetwork *l)
     return strcmp(l->driver, "ipvlan") == 0;
 }
 
-bool net_local_is_wire(const Swarm__V1__LocalNetwork *l)
+bool net_local_is_macvlan(const Swarm__V1__LocalNetwork *l)
 {
     return strcmp(l->driver, "macvlan") == 0 || net_local_is_ipvlan(l);
 }
 
-bool net_local_wire_mode(const Swarm__V1__LocalNetwork *l, uint32_t *out)
+bool net_local_macvlan_mode(const Swarm__V1__LocalNetwork *l, uint32_t *out)
 {
     static const struct {
         const char *name;
@@ -74,7 +74,7 @@ static bool is_off(const char *text)
     return false;
 }
 
-bool net_local_switch(const Swarm__V1__LocalNetwork *l, const char *name)
+bool net_local_option_enabled(const Swarm__V1__LocalNetwork *l, const char *name)
 {
     const char *text = net_local_option(l, name);
 
@@ -90,13 +90,14 @@ static struct sw_prefix masked(struct sw_prefix p)
     return p;
 }
 
-static int refuse(struct sw_err *err, const char *what, const char *name, const char *why)
+static int invalid_config(struct sw_err *err, const char *what, const char *name, const char *why)
 {
     return sw_err_set(err, SW_E_INVALID, "invalid network config:\ninvalid %s %s: %s", what, name,
                       why);
 }
 
-/* @what "gateway" or "auxiliary address", called @name. */
+/* Check that the address @text is in subnet @in. @what ("gateway" or "auxiliary address") and @name
+ * are for the error message. */
 static int check_address(const struct sw_prefix *in, const char *what, const char *name,
                          const char *text, struct sw_err *err)
 {
@@ -106,12 +107,12 @@ static int check_address(const struct sw_prefix *in, const char *what, const cha
     if (text[0] == '\0')
         return 0;
     if (!sw_ip_parse(text, &ip))
-        return refuse(err, what, name, "invalid address");
+        return invalid_config(err, what, name, "invalid address");
     if (sw_prefix_has(*in, ip))
         return 0;
     (void)snprintf(why, sizeof(why), "parent subnet %s doesn't contain this address",
                    sw_prefix_text(*in).s);
-    return refuse(err, what, name, why);
+    return invalid_config(err, what, name, why);
 }
 
 static int check_range(const struct sw_prefix *in, const char *text, struct sw_err *err)
@@ -122,7 +123,7 @@ static int check_range(const struct sw_prefix *in, const char *text, struct sw_e
     if (text[0] == '\0')
         return 0;
     if (!sw_prefix_parse(text, &p))
-        return refuse(err, "ip-range", text, "invalid CIDR block notation");
+        return invalid_config(err, "ip-range", text, "invalid CIDR block notation");
     if (p.bits < in->bits)
         (void)snprintf(why, sizeof(why), "CIDR block is bigger than its parent subnet %s",
                        sw_prefix_text(*in).s);
@@ -131,7 +132,7 @@ static int check_range(const struct sw_prefix *in, const char *text, struct sw_e
     else if (!sw_prefix_overlap(*in, p))
         (void)snprintf(why, sizeof(why), "parent subnet %s doesn't contain ip-range",
                        sw_prefix_text(*in).s);
-    return why[0] != '\0' ? refuse(err, "ip-range", text, why) : 0;
+    return why[0] != '\0' ? invalid_config(err, "ip-range", text, why) : 0;
 }
 
 static int check_subnet(const Swarm__V1__LocalSubnet *s, struct sw_prefix *out, struct sw_err *err)
@@ -139,12 +140,12 @@ static int check_subnet(const Swarm__V1__LocalSubnet *s, struct sw_prefix *out, 
     int r;
 
     if (!sw_prefix_parse(s->subnet, out))
-        return refuse(err, "subnet", s->subnet, "invalid CIDR block notation");
+        return invalid_config(err, "subnet", s->subnet, "invalid CIDR block notation");
     if (!sw_prefix_is_subnet(*out)) {
         char why[80];
 
         (void)snprintf(why, sizeof(why), "it should be %s", sw_prefix_text(masked(*out)).s);
-        return refuse(err, "subnet", s->subnet, why);
+        return invalid_config(err, "subnet", s->subnet, why);
     }
     r = check_range(out, s->range, err);
     if (r == 0)
@@ -178,7 +179,8 @@ static int put_subnet(Swarm__V1__LocalNetwork *l, const struct sw_prefix *p)
     return 0;
 }
 
-/* Of the unique local ones: nobody else has it. */
+/* Choose a unique local /64 (RFC 4193) from the network's random ID, so that a collision is
+ * unlikely. */
 static int choose_subnet6(const Swarm__V1__NetworkTable *t, struct sw_err *err)
 {
     struct sw_prefix p = { .ip = { .len = 16, .b = { 0xfd } }, .bits = 64 };
@@ -222,7 +224,8 @@ static int take_subnet(Swarm__V1__NetworkTable *t, const Swarm__V1__LocalSubnet 
     struct sw_ip gateway;
 
     if (p->bits < LEN_MIN || p->bits > LEN_MAX)
-        return refuse(err, "subnet", s->subnet, "a length of 8 to 30 is supported by swarmd");
+        return invalid_config(err, "subnet", s->subnet,
+                              "a length of 8 to 30 is supported by swarmd");
     t->subnet = sw_ip4_number(p->ip);
     t->subnet_len = p->bits;
     t->gateway = sw_ip_parse(s->gateway, &gateway) ? sw_ip4_number(gateway) : t->subnet + 1;
@@ -234,26 +237,26 @@ static int plan_subnets(Swarm__V1__NetworkTable *t, const struct net_local_taken
 {
     Swarm__V1__LocalNetwork *l = t->local;
     struct sw_prefix p;
-    bool six = false;
+    bool has_ip6 = false;
     int r = 0;
 
     for (size_t i = 0; r == 0 && i < l->n_subnets; i++) {
         if (!l->ipv6 && sw_prefix_parse(l->subnets[i]->subnet, &p) && p.ip.len == 16)
-            continue; /* only shown again */
+            continue; /* IPv6 is disabled: the subnet is only stored */
         r = check_subnet(l->subnets[i], &p, err);
         if (r == 0 && overlaps(&p, taken->networks, taken->n_networks))
             r = sw_err_set(err, SW_E_FORBIDDEN,
                            "invalid pool request: Pool overlaps with other one on this address "
                            "space");
         if (r < 0 || p.ip.len != 4) {
-            six = r == 0;
+            has_ip6 = r == 0;
             continue;
         }
         if (t->subnet_len != 0)
             return sw_err_set(err, SW_E_INVALID, "bridge driver doesn't support multiple subnets");
         r = take_subnet(t, l->subnets[i], &p, err);
     }
-    if (r == 0 && l->ipv6 && !six)
+    if (r == 0 && l->ipv6 && !has_ip6)
         r = choose_subnet6(t, err);
     if (r < 0 || t->subnet_len != 0)
         return r;
@@ -277,9 +280,10 @@ static int plan_mtu(Swarm__V1__NetworkTable *t, struct sw_err *err)
     return 0;
 }
 
-/* ---- all of it ------------------------------------------------------------------------------- */
+/* ---- the whole request
+ * ------------------------------------------------------------------------- */
 
-static int check_wire(const Swarm__V1__LocalNetwork *l, struct sw_err *err)
+static int check_macvlan(const Swarm__V1__LocalNetwork *l, struct sw_err *err)
 {
     const char *parent = net_local_option(l, NET_LOCAL_PARENT);
     uint32_t mode;
@@ -290,14 +294,14 @@ static int check_wire(const Swarm__V1__LocalNetwork *l, struct sw_err *err)
             "a network of the driver %s without a parent interface is not supported by swarmd: "
             "give one with -o parent=",
             l->driver);
-    if (!net_local_wire_mode(l, &mode))
+    if (!net_local_macvlan_mode(l, &mode))
         return sw_err_set(
             err, SW_E_INVALID, "requested %s mode '%s' is not valid", l->driver,
             net_local_option(l, net_local_is_ipvlan(l) ? NET_LOCAL_IP_MODE : NET_LOCAL_MAC_MODE));
     return 0;
 }
 
-static int check_words(const Swarm__V1__NetworkTable *t, struct sw_err *err)
+static int check_name_and_options(const Swarm__V1__NetworkTable *t, struct sw_err *err)
 {
     const char *driver = t->local->driver;
     const char *link = net_local_option(t->local, NET_LOCAL_LINK);
@@ -306,11 +310,11 @@ static int check_words(const Swarm__V1__NetworkTable *t, struct sw_err *err)
 
     if (t->name[strspn(t->name, " \t\n")] == '\0')
         return sw_err_set(err, SW_E_INVALID, "invalid name: name is empty");
-    if (net_local_is_wire(t->local))
-        return check_wire(t->local, err);
+    if (net_local_is_macvlan(t->local))
+        return check_macvlan(t->local, err);
     if (driver[0] != '\0' && strcmp(driver, "bridge") != 0)
         return sw_err_set(err, SW_E_NOT_FOUND, "plugin \"%s\" not found", driver);
-    /* To nftables and iptables a name that ends in * or + stands for all that begin so. */
+    /* nftables and iptables treat a trailing * or + in an interface name as a wildcard. */
     if (link != NULL &&
         (link[0] == '\0' || strlen(link) >= IFNAMSIZ || strpbrk(link, "/ \t\n\"") != NULL ||
          strchr("*+", link[strlen(link) - 1]) != NULL || strcmp(link, ".") == 0 ||
@@ -325,8 +329,8 @@ int net_local_plan(Swarm__V1__NetworkTable *t, const struct net_local_taken *tak
                    struct sw_err *err)
 {
     const char *link = net_local_option(t->local, NET_LOCAL_LINK);
-    char made[NET_IFNAME_MAX];
-    int r = check_words(t, err);
+    char generated[NET_IFNAME_MAX];
+    int r = check_name_and_options(t, err);
 
     if (r == 0)
         r = plan_mtu(t, err);
@@ -334,11 +338,11 @@ int net_local_plan(Swarm__V1__NetworkTable *t, const struct net_local_taken *tak
         r = plan_subnets(t, taken, err);
     if (r < 0)
         return r;
-    if (net_local_is_wire(t->local)) {
+    if (net_local_is_macvlan(t->local)) {
         link = net_local_option(t->local, NET_LOCAL_PARENT);
     } else if (link == NULL) {
-        name_of_net(made, KERN_LOCAL_LINK, t->key);
-        link = made;
+        name_of_net(generated, KERN_LOCAL_LINK, t->key);
+        link = generated;
     }
     if (pb_set_string(&t->local->link, link) < 0 ||
         (t->local->driver[0] == '\0' && pb_set_string(&t->local->driver, "bridge") < 0) ||

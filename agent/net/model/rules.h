@@ -51,9 +51,9 @@ struct rules_node {
     const char *leg;    /* swgw */
     uint32_t bridge_subnet;
     uint8_t bridge_len;
-    struct sw_prefix together; /* containers there reach each other */
-    bool drop_link_local;      /* net_options */
-    bool forward_drop;         /* forward container traffic only */
+    struct sw_prefix default_bridge; /* the default bridge network: traffic within it is allowed */
+    bool drop_link_local;            /* see struct net_options */
+    bool forward_drop;               /* forward container traffic only */
 };
 /** rules_forward_drop() - the last rules of chain "forward" in @table ("ip swarm"): drop what earlier
  * rules did not accept, except frames that a bridge of the host passes between its own ports. */
@@ -65,19 +65,21 @@ void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh);
 /** rules_mesh() - published ports of the ingress network; arguments as of rules_vip(). */
 void rules_mesh(struct sw_buf *b, const struct table *old, const struct table *new);
 
-/** rules_local() - what a network of this node has there. @link: of its leg; @open: its containers keep
- * their addresses outside. */
+/** The parameters of a local network's rules in the node's namespace. */
 struct rules_local {
-    const char *link;
+    const char *link; /* name of its gateway link */
     uint32_t subnet;
     uint8_t subnet_len;
-    bool internal, open;
+    bool internal;
+    bool no_masquerade; /* outbound traffic keeps the containers' addresses */
 };
+/** rules_local() - add or delete the set elements of one local network. */
 void rules_local(struct sw_buf *b, const struct rules_local *l, bool add);
 
-/** rules_guard() - table "inet swarm_vxlan": only nodes that @tables (of unencrypted networks) name
- * may send to @port, and from here neither containers nor programs. Bridge networks of this node are
- * among @tables for their links' names. @n 0: no table. */
+/** rules_guard() - the table "inet swarm_vxlan": only the nodes of the unencrypted networks in
+ * @tables may send to @port, and this node's containers and programs may not. @tables also
+ * contains the local bridge networks, for the names of their gateway links. If @n is 0, the table
+ * is deleted. */
 void rules_guard(struct sw_buf *b, uint16_t port, const struct table *const *tables, size_t n);
 
 /* A host-mode port in force. */

@@ -47,7 +47,8 @@ static void node_objects(struct sw_buf *b)
                    "add chain " T "input { type filter hook input priority 0 ; }\n");
 }
 
-/* Some clouds have their nameserver on the address of the metadata service. */
+/* Block access to link-local addresses, and thus to cloud metadata services. DNS is exempt because
+ * some clouds run their name server on the metadata address. */
 static void node_link_local(struct sw_buf *b, const struct rules_node *n)
 {
     static const char rest[] =
@@ -92,7 +93,8 @@ static void node_filters(struct sw_buf *b, const struct rules_node *n)
                   "add rule " T "guard ip daddr 127.0.0.0/8 iifname \"%s\" drop\n"
                   "add rule " T "guard ip daddr 127.0.0.0/8 iifname @legs drop\n",
                   n->egress, n->leg);
-    /* Their rp_filter is not enough: a host's "all.rp_filter = 2" overrules it. */
+    /* rp_filter on these interfaces is not enough: the kernel uses the larger of it and
+     * "all.rp_filter", which many hosts set to 2 (loose). */
     sw_buf_printf(b,
                   "add rule " T "guard iifname \"%s*\" fib saddr . iif oif missing drop\n"
                   "add rule " T "guard iifname @legs fib saddr . iif oif missing drop\n",
@@ -108,8 +110,8 @@ static void node_filters(struct sw_buf *b, const struct rules_node *n)
                   "add rule " T "forward iifname \"%s\" drop\n"
                   "add rule " T "forward oifname @legs drop\n"
                   "add rule " T "forward iifname @inner_legs drop\n",
-                  n->egress, sw_prefix_text(n->together).s, sw_prefix_text(n->together).s,
-                  n->egress, n->leg, n->leg);
+                  n->egress, sw_prefix_text(n->default_bridge).s,
+                  sw_prefix_text(n->default_bridge).s, n->egress, n->leg, n->leg);
     sw_buf_printf(b,
                   "add rule " T "input ct state established,related accept\n"
                   "add rule " T "input ct state new meta l4proto . th dport @refused meta l4proto "
@@ -119,12 +121,13 @@ static void node_filters(struct sw_buf *b, const struct rules_node *n)
                   n->leg);
 }
 
-/* Sources that the other end could not answer to, or would answer by a short cut: the node's, the
- * ingress network's and those of networks made here. Nobody keeps them from overlapping when a node
- * joins a swarm, and a set refuses intervals that do. */
+/* The sets of source addresses that need SNAT on their way to a container, because its reply would
+ * be unroutable or would bypass the node: those of the node, of the ingress network and of local
+ * networks. They are separate because they may overlap after the node joins a swarm, and an
+ * nftables set rejects overlapping intervals. */
 static const char *const own_sets[] = { "own", "own_mesh", "own_local" };
 
-static void for_own(struct sw_buf *b, const char *out, const char *also, const char *then)
+static void snat_own_sources(struct sw_buf *b, const char *out, const char *also, const char *then)
 {
     for (size_t i = 0; i < SW_ARRAY_LEN(own_sets); i++)
         sw_buf_printf(b, "add rule " T "nat_post oifname %s %sip saddr @%s %s\n", out, also,
@@ -134,7 +137,7 @@ static void for_own(struct sw_buf *b, const char *out, const char *also, const c
 static void node_sources(struct sw_buf *b, const struct rules_node *n)
 {
     struct sw_ip_text net = sw_ip4_text(n->bridge_subnet);
-    struct sw_ip_text together = sw_prefix_text(n->together);
+    struct sw_ip_text default_bridge = sw_prefix_text(n->default_bridge);
     char leg[NET_IFNAME_MAX + 2], egress[NET_IFNAME_MAX + 3], snat[64];
 
     (void)snprintf(leg, sizeof(leg), "\"%s\"", n->leg);
@@ -143,12 +146,12 @@ static void node_sources(struct sw_buf *b, const struct rules_node *n)
     for (size_t i = 0; i < SW_ARRAY_LEN(own_sets); i++)
         sw_buf_printf(b, "add set " T "%s { type ipv4_addr ; flags interval ; }\n", own_sets[i]);
     sw_buf_printf(b, "add element " T "own { 127.0.0.0/8, %s/%u }\n", net.s, n->bridge_len);
-    for_own(b, leg, "", "masquerade");
-    for_own(b, egress, "ct status dnat ", snat);
+    snat_own_sources(b, leg, "", "masquerade");
+    snat_own_sources(b, egress, "ct status dnat ", snat);
     sw_buf_printf(b, "add rule " T "nat_post oifname %s ip saddr %s ip daddr %s accept\n", egress,
-                  together.s, together.s);
-    for_own(b, egress, "", snat);
-    for_own(b, "@legs", "", "masquerade");
+                  default_bridge.s, default_bridge.s);
+    snat_own_sources(b, egress, "", snat);
+    snat_own_sources(b, "@legs", "", "masquerade");
     sw_buf_printf(b,
                   "add rule " T "nat_post ip saddr @hidden masquerade\n"
                   "add rule " T "nat_post ip saddr %s/%u oifname != %s masquerade\n",
@@ -163,7 +166,8 @@ void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh)
     node_filters(b, n);
     if (n->forward_drop)
         node_forward_drop(b, n);
-    /* The kernel refuses a neighbour's packet for 127.0.0.1 only when it routes it: after this. */
+    /* The kernel discards a packet for 127.0.0.1 from another host only when it routes it, which is
+     * after DNAT. Such packets must therefore be excluded here. */
     sw_buf_puts(b, "add rule " T "nat_pre ip daddr != 127.0.0.0/8 fib daddr type local jump ports\n"
                    "add rule " T "nat_out fib daddr type local jump ports\n"
                    "add rule " T "ports " L4
@@ -182,7 +186,7 @@ void rules_local(struct sw_buf *b, const struct rules_local *l, bool add)
     sw_buf_printf(b, "%s element " T "own_local { %s/%u }\n", verb, net.s, l->subnet_len);
     if (l->internal)
         sw_buf_printf(b, "%s element " T "inner_legs { \"%s\" }\n", verb, l->link);
-    else if (!l->open)
+    else if (!l->no_masquerade)
         sw_buf_printf(b, "%s element " T "hidden { %s/%u }\n", verb, net.s, l->subnet_len);
 }
 

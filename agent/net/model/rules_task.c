@@ -172,15 +172,17 @@ static void return_base(struct sw_buf *b, const struct table *t, const char *ifn
         "add rule " T "ret_pre iifname \"%s\" ct direction original meta mark set ct mark\n"
         "add rule " T "ret_out ct direction reply ct mark & 0x%x == 0x%x meta mark set ct mark\n",
         ifname, ifname, RULES_MARK_MASK, RULES_MARK);
-    /* Without a mark it is from another task: all that publish a port share this network. */
+    /* Isolate the tasks on the ingress network, which all services with published ports share. A
+     * new connection without a mark did not come through a node's gateway, so it is from another
+     * task. */
     sw_buf_printf(b,
                   "add rule " T "ret_pre iifname \"%s\" ct state new ct mark & 0x%x != 0x%x drop\n",
                   ifname, RULES_MARK_MASK, RULES_MARK);
     if (egress == 0 || t == NULL)
         return;
-    /* An unbound socket of UDP or SCTP answers a client from outside under the address of the default
-     * route. That address it shall have been called by; conntrack puts the other one back on the way
-     * out. */
+    /* An unbound UDP or SCTP socket replies to an external client from the address of the default
+     * route. DNAT the request to that address, so that the reply matches the conntrack entry, which
+     * then restores the ingress address. */
     sw_buf_printf(b,
                   "add chain " T "ret_udp { type nat hook prerouting priority -100 ; }\n"
                   "add rule " T "ret_udp iifname \"%s\" meta l4proto { udp, sctp } "

@@ -186,7 +186,7 @@ static size_t table_fill_ports(const Swarm__V1__NetworkService *src, struct tabl
 struct backend {
     uint64_t service;
     uint32_t addr;
-    bool silent; /* its node does not answer */
+    bool silent; /* its node is unreachable */
 };
 
 static int by_backend(const void *a, const void *b)
@@ -199,8 +199,8 @@ static int by_backend(const void *a, const void *b)
     return (x->addr > y->addr) - (x->addr < y->addr);
 }
 
-/* Of each service, which is one run, those that can be reached; all when none can. Return: how many
- * are left. */
+/* Remove the backends on unreachable nodes from @all, which is sorted by service. A service keeps
+ * all of its backends if none is reachable. Return: the number that remain. */
 static size_t table_skip_silent(struct table *t, struct backend *all, size_t n)
 {
     size_t out = 0;

@@ -37,21 +37,21 @@ struct table_service {
     size_t n_ports;
 };
 
-/* What only a network has that was made on this node. */
+/* The additional settings of a local network. */
 struct table_local {
-    char name[256]; /* cut: only to put networks in order */
+    char name[256]; /* possibly truncated; used for ordering and in messages */
     char link[IFNAMSIZ];
-    char other[IFNAMSIZ]; /* a second name of it, "": none */
-    bool wire;            /* macvlan, ipvlan: @link is the one that they share, without a bridge */
-    bool ipvlan;          /* its links have the address of that one's card */
-    uint32_t wire_mode;   /* MACVLAN_MODE_*, IPVLAN_MODE_* */
-    bool apart;           /* its containers don't reach each other */
-    bool open;            /* what leaves the node keeps the containers' addresses */
-    uint32_t host_addr;   /* where ports are published that don't say it; 0: everywhere */
-    uint32_t first, last; /* what containers get */
+    char alt_name[IFNAMSIZ];  /* alternative name of @link; "": none */
+    bool macvlan;             /* macvlan or ipvlan: there is no bridge, and @link is the parent */
+    bool ipvlan;              /* ipvlan: containers share the parent's MAC */
+    uint32_t macvlan_mode;    /* MACVLAN_MODE_*, IPVLAN_MODE_* */
+    bool isolated;            /* enable_icc=false: containers cannot reach each other */
+    bool no_masquerade;       /* outbound traffic keeps the containers' addresses */
+    uint32_t host_addr;       /* default host address of published ports; 0: all */
+    uint32_t first, last;     /* the range of container addresses */
     struct sw_prefix subnet6; /* ip.len 0: none */
     struct sw_ip gateway6;
-    uint32_t *reserved; /* but none of these */
+    uint32_t *reserved; /* auxiliary addresses, which are never allocated */
     size_t n_reserved;
 };
 
@@ -75,9 +75,9 @@ struct table {
     size_t n_nodes;
     uint32_t *addrs; /* every endpoint's address, ascending */
     size_t n_addrs;
-    uint32_t *silent; /* endpoints left out because their node does not answer, ascending */
+    uint32_t *silent; /* endpoints excluded because their node is unreachable, ascending */
     size_t n_silent;
-    struct table_local *local; /* NULL: the managers tell of it */
+    struct table_local *local; /* NULL for an overlay network */
     uint32_t *backend_pool;    /* what services point into */
     struct table_port *port_pool;
 };
@@ -95,22 +95,26 @@ struct table {
  */
 int table_new(struct table **out, const Swarm__V1__NetworkTable *t, uint64_t node_key,
               struct sw_err *err);
-/** table_new_without() - the same; a service's endpoints on the nodes that are keys of @silent are
- * no backends, unless all would be missing. @silent: borrowed for the call; NULL: none. */
+/** table_new_without() - like table_new(), but endpoints on unreachable nodes are not backends,
+ * unless that would leave a service without any. @silent is borrowed for the call; its keys are
+ * those nodes. It may be NULL. */
 int table_new_without(struct table **out, const Swarm__V1__NetworkTable *t, uint64_t node_key,
                       const struct sw_map *silent, struct sw_err *err);
 void table_free(struct table *t);
 SW_DEFINE_CLEANUP(table_free, struct table *);
 
-/** table_local_new() - table_local.c. Return: 0; SW_E_INVALID; -ENOMEM. */
+/** table_local_new() - extract the settings of a local network. Release @out with
+ * table_local_free(). Return: 0 or -ENOMEM. */
 int table_local_new(struct table_local **out, const Swarm__V1__NetworkTable *t, struct sw_err *err);
 void table_local_free(struct table_local *l);
-/** table_local_takes() - may a container have @addr, as far as the network is concerned? */
-bool table_local_takes(const struct table *t, uint32_t addr);
-/** table_local_ip6() - the address that goes with @addr; len 0: the network has none. */
+/** table_local_is_assignable() - whether @addr is a host address of the subnet and is neither the gateway
+ * nor reserved. Does not check whether a container uses it. */
+bool table_local_is_assignable(const struct table *t, uint32_t addr);
+/** table_local_ip6() - the IPv6 address derived from @addr; its len is 0 on an IPv4-only
+ * network. */
 struct sw_ip table_local_ip6(const struct table *t, uint32_t addr);
-/** table_local_pick() - the lowest address that is free. @used: taken ones, sorted here. Return: 0:
- * there is none. */
+/** table_local_pick() - the lowest assignable address that is not among the @n in @used, which is
+ * sorted in place. Return: 0 if there is none. */
 uint32_t table_local_pick(const struct table *t, uint32_t *used, size_t n);
 
 bool table_service_same(const struct table_service *a, const struct table_service *b);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * table_local.c - what only a network of this node has, and which addresses its containers get. */
+ * table_local.c - the settings of a local network and the allocation of its addresses (IPAM). */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,11 +13,11 @@ static void fill_links(struct table_local *l, const Swarm__V1__NetworkTable *t)
 {
     (void)snprintf(l->name, sizeof(l->name), "%s", t->name);
     (void)snprintf(l->link, sizeof(l->link), "%s", t->local->link);
-    l->wire = net_local_is_wire(t->local);
+    l->macvlan = net_local_is_macvlan(t->local);
     l->ipvlan = net_local_is_ipvlan(t->local);
-    (void)net_local_wire_mode(t->local, &l->wire_mode);
-    if (net_local_option(t->local, NET_LOCAL_LINK) == NULL && !l->wire)
-        (void)snprintf(l->other, sizeof(l->other), "br-%.12s", t->id);
+    (void)net_local_macvlan_mode(t->local, &l->macvlan_mode);
+    if (net_local_option(t->local, NET_LOCAL_LINK) == NULL && !l->macvlan)
+        (void)snprintf(l->alt_name, sizeof(l->alt_name), "br-%.12s", t->id);
 }
 
 static int fill_reserved(struct table_local *l, const Swarm__V1__LocalSubnet *s)
@@ -34,11 +34,11 @@ static int fill_reserved(struct table_local *l, const Swarm__V1__LocalSubnet *s)
     return 0;
 }
 
-/* @n behind the first of the subnet. */
+/* The address at offset @n in subnet @p. */
 static struct sw_ip ip6_at(struct sw_prefix p, uint32_t n)
 {
     for (int i = 15; i >= 12; i--, n >>= 8)
-        p.ip.b[i] = (uint8_t)(p.ip.b[i] + (n & 0xff)); /* no carry: a subnet ends in zeros */
+        p.ip.b[i] = (uint8_t)(p.ip.b[i] + (n & 0xff)); /* no carry: the host bits are zero */
     return p.ip;
 }
 
@@ -49,7 +49,8 @@ struct sw_ip table_local_ip6(const struct table *t, uint32_t addr)
     if (t->local == NULL || t->local->subnet6.ip.len == 0)
         return ip;
     ip = ip6_at(t->local->subnet6, addr - t->subnet);
-    if (sw_ip_equal(ip, t->local->gateway6)) /* where the two gateways have different places */
+    /* the IPv4 and IPv6 gateways may have different offsets */
+    if (sw_ip_equal(ip, t->local->gateway6))
         ip = ip6_at(t->local->subnet6, (uint32_t)1 << 31 | (addr - t->subnet));
     return ip;
 }
@@ -72,8 +73,8 @@ int table_local_new(struct table_local **out, const Swarm__V1__NetworkTable *t, 
 
     if (r == 0) {
         fill_links(l, t);
-        l->apart = !net_local_switch(t->local, NET_LOCAL_TOGETHER);
-        l->open = !net_local_switch(t->local, NET_LOCAL_MASQUERADE);
+        l->isolated = !net_local_option_enabled(t->local, NET_LOCAL_ICC);
+        l->no_masquerade = !net_local_option_enabled(t->local, NET_LOCAL_MASQUERADE);
         if (host != NULL && sw_ip_parse(host, &ip) && ip.len == 4)
             l->host_addr = sw_ip4_number(ip);
         l->first = t->subnet + 1;
@@ -111,7 +112,7 @@ void table_local_free(struct table_local *l)
     sw_free(l);
 }
 
-bool table_local_takes(const struct table *t, uint32_t addr)
+bool table_local_is_assignable(const struct table *t, uint32_t addr)
 {
     uint32_t host = addr & ~table_mask(t->subnet_len);
 
@@ -141,7 +142,7 @@ uint32_t table_local_pick(const struct table *t, uint32_t *used, size_t n)
     for (uint32_t a = t->local->first; a <= t->local->last; a++) {
         while (i < n && used[i] < a)
             i++;
-        if ((i == n || used[i] != a) && table_local_takes(t, a))
+        if ((i == n || used[i] != a) && table_local_is_assignable(t, a))
             return a;
     }
     return 0;

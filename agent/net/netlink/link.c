@@ -194,7 +194,7 @@ void link_add_bridge(struct nlk *k, const char *name, const uint8_t mac[6], uint
     nlk_queue(k, m, 0, "create bridge");
 }
 
-void link_add_wire(struct nlk *k, const struct link_wire *v)
+void link_add_macvlan(struct nlk *k, const struct link_macvlan *v)
 {
     struct nl_msg *m = link_new(v->name, v->mtu, v->mac, 0);
     struct nlattr *info;
@@ -349,7 +349,7 @@ void link_add_name(struct nlk *k, int index, const char *name)
         nla_put_string(m, IFLA_ALT_IFNAME, name);
         nla_nest_end(m, list);
     }
-    nlk_queue(k, m, EEXIST, "second name of link");
+    nlk_queue(k, m, EEXIST, "add alternative link name");
 }
 
 void link_set_mtu(struct nlk *k, int index, uint32_t mtu)
@@ -395,7 +395,7 @@ void link_set_port(struct nlk *k, int index, enum link_port kind)
         nla_put_u8(m, IFLA_BRPORT_MCAST_FLOOD, !uplink);
         nla_put_u8(m, IFLA_BRPORT_BCAST_FLOOD, !uplink);
         nla_put_u8(m, IFLA_BRPORT_NEIGH_SUPPRESS, uplink);
-        nla_put_u8(m, IFLA_BRPORT_ISOLATED, kind == LINK_PORT_APART);
+        nla_put_u8(m, IFLA_BRPORT_ISOLATED, kind == LINK_PORT_ISOLATED);
         nla_nest_end(m, p);
     }
     nlk_queue(k, m, 0, "set bridge port");

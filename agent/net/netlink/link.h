@@ -68,20 +68,20 @@ struct link_vxlan {
     const struct sw_ip *local;
     uint16_t port;
     uint32_t mtu;
-    bool low_ports; /* it sends from ports below 1024 */
+    bool low_ports; /* use source ports below 1024; see guard.c */
 };
 
-struct link_wire {
+struct link_macvlan {
     const char *name;
     bool ipvlan; /* else macvlan */
-    int parent;  /* index; it stays in the socket's namespace */
+    int parent;  /* index of the parent, in the netlink socket's namespace */
     uint32_t mode;
-    uint32_t mtu;       /* 0: its parent's */
+    uint32_t mtu;       /* 0: the parent's MTU */
     const uint8_t *mac; /* NULL: random */
-    int ns;             /* descriptor; -1: the same namespace */
+    int ns;             /* descriptor of the target namespace; -1: the socket's */
 };
 
-void link_add_wire(struct nlk *k, const struct link_wire *v);
+void link_add_macvlan(struct nlk *k, const struct link_macvlan *v);
 void link_add_bridge(struct nlk *k, const char *name, const uint8_t mac[6], uint32_t mtu);
 void link_add_veth(struct nlk *k, const struct link_veth *v);
 void link_add_vxlan(struct nlk *k, const struct link_vxlan *v);
@@ -90,18 +90,18 @@ void link_del(struct nlk *k, int index);
 void link_doom(struct nlk *k, const char *name); /* into the group; absent is fine */
 void link_del_doomed(struct nlk *k);
 void link_up(struct nlk *k, int index);
-void link_rename(struct nlk *k, int index, const char *name); /* one that is down */
-/** link_add_name() - a further one; kernels before 5.5 know none. */
+void link_rename(struct nlk *k, int index, const char *name); /* the link must be down */
+/** link_add_name() - add an alternative name. Needs Linux 5.5. */
 void link_add_name(struct nlk *k, int index, const char *name);
 void link_set_mtu(struct nlk *k, int index, uint32_t mtu);
-void link_set_group(struct nlk *k, int index, uint32_t group); /* absent is fine */
+void link_set_group(struct nlk *k, int index, uint32_t group); /* a missing link is not an error */
 void link_set_master(struct nlk *k, int index, int master);
 
 /* How a bridge treats one of its ports. */
 enum link_port {
     LINK_PORT_UPLINK,    /* TAP or vxlan: nothing learnt or flooded, ARP answered on its behalf */
     LINK_PORT_CONTAINER, /* nothing learnt, broadcasts only */
-    LINK_PORT_APART,     /* the same, but others of this kind are not reached */
+    LINK_PORT_ISOLATED,  /* like LINK_PORT_CONTAINER, but isolated from other such ports */
 };
 void link_set_port(struct nlk *k, int index, enum link_port kind);
 
@@ -112,7 +112,8 @@ void link_neigh_del(struct nlk *k, int index, uint32_t addr);
  */
 void link_fdb_put(struct nlk *k, int index, uint32_t addr, const struct sw_ip *dst);
 void link_fdb_del(struct nlk *k, int index, uint32_t addr, const struct sw_ip *dst);
-/** link_fdb_mac(), link_neigh_mac() - the same for one that has a MAC of its own. */
+/** link_fdb_mac(), link_neigh_mac() - like link_fdb_put() and link_neigh_put(), for a MAC that is
+ * not derived from the address. */
 void link_fdb_mac(struct nlk *k, int index, const uint8_t mac[6]);
 void link_neigh_mac(struct nlk *k, int index, uint32_t addr, const uint8_t mac[6]);
 
@@ -127,7 +128,7 @@ int link_entries_list(struct nlk *k, int bridge, int uplink, const struct link_e
                       struct sw_err *err);
 
 void link_addr_add(struct nlk *k, int index, uint32_t addr, uint8_t prefix_len);
-/** link_addr6_add(), link_route6_add() - an IPv6 address; the default route. */
+/** link_addr6_add(), link_route6_add() - add an IPv6 address, or the IPv6 default route. */
 void link_addr6_add(struct nlk *k, int index, const struct sw_ip *ip, uint8_t prefix_len);
 void link_route6_add(struct nlk *k, int index, const struct sw_ip *gateway);
 struct link_route {

@@ -52,7 +52,7 @@ int nft_check(struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err)
     return r;
 }
 
-int nft_ask(struct nft_ctx *c, const struct sw_buf *text, struct sw_buf *answer)
+int nft_list(struct nft_ctx *c, const struct sw_buf *text, struct sw_buf *answer)
 {
     const char *said;
 

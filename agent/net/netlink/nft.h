@@ -22,11 +22,12 @@ void nft_close(struct nft_ctx *c);
  * first line of libnftables' complaint. */
 int nft_run(struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err);
 
-/** nft_check() - the same answer, but nothing is changed. */
+/** nft_check() - like nft_run(), but as a dry run. */
 int nft_check(struct nft_ctx *c, const struct sw_buf *text, struct sw_err *err);
 
-/** nft_ask() - a listing; @answer is appended to. Return: 0; -ENOMEM; -EINVAL: no such thing. */
-int nft_ask(struct nft_ctx *c, const struct sw_buf *text, struct sw_buf *answer);
+/** nft_list() - run the list command @text and append its output to @answer. Return: 0; -ENOMEM;
+ * -EINVAL if the object does not exist. */
+int nft_list(struct nft_ctx *c, const struct sw_buf *text, struct sw_buf *answer);
 
 /** nft_forget() - free what was read of the namespace's tables: half a megabyte even when there are
  * few. Each transaction makes it out of date, so the next one reads anew in any case. */

@@ -10,10 +10,10 @@ struct mnl_socket;
 int mnl_socket_get_fd(const struct mnl_socket *nl);
 
 static int (*libmnl_get_fd)(const struct mnl_socket *nl);
-static int filler = -1; /* what @low is between transactions */
+static int filler = -1; /* /dev/null; occupies @low between transactions */
 static int low = -1;
 
-/* The dynamic linker finds this definition first. */
+/* Overrides libmnl's function: the dynamic linker searches the executable first. */
 int mnl_socket_get_fd(const struct mnl_socket *nl)
 {
     int fd;

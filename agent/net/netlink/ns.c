@@ -126,11 +126,14 @@ static int ns_proc_new(void)
     return fd >= 0 ? fd : open("/proc", O_PATH | O_DIRECTORY | O_CLOEXEC);
 }
 
-/* "sys/net/ipv4" is another directory in each network namespace, and a procfs keeps all that were
- * looked up in one list. With a thousand containers, that of /proc would cost more than all else
- * that is done for their networks. So there is one for this alone, and a new one now and then.
+/* Open a sysctl of the calling thread's network namespace.
+ *
+ * "sys/net/ipv4" is a different directory in each namespace, and a procfs instance keeps all that
+ * were looked up in one list. With a thousand containers, searching that list in /proc would cost
+ * more than the rest of their network setup. Each thread therefore uses a private procfs instance
+ * and replaces it after NS_PROC_USES lookups.
  * syscalls: fsopen, fsconfig, fsmount */
-static int ns_knob(const char *path, int flags)
+static int ns_sysctl_open(const char *path, int flags)
 {
     static _Thread_local int proc = -1;
     static _Thread_local unsigned uses;
@@ -152,7 +155,7 @@ int ns_sysctl(const char *path, const char *value, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int fd = -1;
 
-    fd = ns_knob(path, O_WRONLY);
+    fd = ns_sysctl_open(path, O_WRONLY);
     if (fd < 0)
         return sw_err_errno(err, -fd, "open /proc/sys/%s", path);
     if (write(fd, value, strlen(value)) < 0)
@@ -166,7 +169,7 @@ int ns_sysctl_get(const char *path, long *out)
     char text[64];
     ssize_t n;
 
-    fd = ns_knob(path, O_RDONLY);
+    fd = ns_sysctl_open(path, O_RDONLY);
     if (fd < 0)
         return fd;
     n = read(fd, text, sizeof(text) - 1);

@@ -173,7 +173,7 @@ void link_addr_add(struct nlk *k, int index, uint32_t addr, uint8_t prefix_len)
     nlk_queue(k, m, EEXIST, "add address");
 }
 
-/* Addresses are never given twice here: nobody waits for the kernel to make sure. */
+/* Duplicate address detection is skipped: swarmd allocates the addresses, so they are unique. */
 void link_addr6_add(struct nlk *k, int index, const struct sw_ip *ip, uint8_t prefix_len)
 {
     struct ifaddrmsg ifa = { .ifa_family = AF_INET6,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * kern_lab.h - what the tests of the kernel half begin with: two nodes, containers, a client. */
+ * kern_lab.h - the fixture for tests of agent/net/kernel: two nodes, their containers and an
+ * external client. */
 #ifndef SWARM_TESTS_UNIT_AGENT_NET_KERN_LAB_H
 #define SWARM_TESTS_UNIT_AGENT_NET_KERN_LAB_H
 
@@ -25,15 +26,16 @@ struct fixture {
 int kern_lab_setup(void **state);
 int kern_lab_teardown(void **state);
 
-/* f->b gets into force on every node. */
+/* Apply the table in f->b on every node. */
 void apply(struct fixture *f);
 
-/* Container @i ("c<i>") on node @node with addresses on the given networks, 0: not on it. */
+/* Attach container @i ("c<i>") on node @node. @net and @mesh are its addresses on the overlay and
+ * the ingress network; 0 leaves that network out. */
 const struct net_result *attach(struct fixture *f, unsigned i, unsigned node, uint32_t net,
                                 uint32_t mesh);
 
-/* Ingress network 10.0.0.0/24, unencrypted here: node 1 is .2, node 2 is .3. Service publishes
- * 8080 -> 80 and udp 5353 -> 53, its one task is .6 on node 2 (container 1). */
+/* Create the unencrypted ingress network 10.0.0.0/24, on which node 1 is .2 and node 2 is .3. One
+ * service publishes 8080:80/tcp and 5353:53/udp. Its only task is container 1, at .6 on node 2. */
 void mesh_network(struct fixture *f);
 
 #define T(test) cmocka_unit_test_setup_teardown(test, kern_lab_setup, kern_lab_teardown)

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * test_local.c - networks that people make on a node: there as a whole, also after a restart, or
- * not at all. */
+ * test_local.c - local networks are created and removed atomically and survive a restart. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -22,8 +21,8 @@ static struct {
     struct net *net;
     struct sw_err err;
     bool done;
-    char made[80];            /* the last one's id */
-    char why[SW_ERR_MSG_MAX]; /* it was not made; "": it was */
+    char made[80];            /* ID of the last network created */
+    char why[SW_ERR_MSG_MAX]; /* the last error message; "": success */
 } f;
 
 static void until_done(void)
@@ -71,7 +70,7 @@ static void on_purged(void *arg, const struct sw_err *err)
     f.done = true;
 }
 
-/* All tests share the node: libuv's threads stay in the namespace in which they began. */
+/* All tests share one node, because libuv's pool threads stay in the namespace they started in. */
 static int setup(void **state)
 {
     (void)state;
@@ -103,7 +102,7 @@ static void on_made(void *arg, const Swarm__V1__NetworkTable *t, const struct sw
     f.done = true;
 }
 
-/* @parent: for macvlan; NULL: a bridge. */
+/* Create a macvlan network on @parent, or a bridge network if @parent is NULL. */
 static int create(const char *name, const char *parent)
 {
     Swarm__V1__NetworkTable *t = pb_new(&swarm__v1__network_table__descriptor);
@@ -123,7 +122,7 @@ static int create(const char *name, const char *parent)
     return r;
 }
 
-static void one_that_could_not_be_made_is_forgotten(void **state)
+static void failed_create_leaves_nothing_behind(void **state)
 {
     (void)state;
     assert_int_equal(create("wire", "nosuch0"), 0);
@@ -136,7 +135,7 @@ static void one_that_could_not_be_made_is_forgotten(void **state)
     assert_string_equal(f.why, "");
 }
 
-static void one_that_was_made_is_there_until_it_is_removed(void **state)
+static void network_survives_restarts_until_it_is_removed(void **state)
 {
     const Swarm__V1__NetworkTable *t;
     char id[80];
@@ -168,8 +167,8 @@ static void one_that_was_made_is_there_until_it_is_removed(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_that_could_not_be_made_is_forgotten),
-        cmocka_unit_test(one_that_was_made_is_there_until_it_is_removed),
+        cmocka_unit_test(failed_create_leaves_nothing_behind),
+        cmocka_unit_test(network_survives_restarts_until_it_is_removed),
     };
 
     sw_log_init("test_net_local", SW_LOG_ERROR);

@@ -293,7 +293,7 @@ static void connections_survive_a_killed_netd(void **state)
     close(l);
 }
 
-/* It still holds its sockets, so that whoever connects is kept waiting. */
+/* A stopped swarm-netd still holds its sockets, so connecting to it succeeds and then hangs. */
 static void a_netd_that_hangs_is_replaced(void **state)
 {
     struct fixture *f = *state;
@@ -464,7 +464,7 @@ static void the_mesh_keeps_the_client_over_an_encrypted_ingress_network(void **s
     assert_int_equal(peer, IP(198, 51, 100, 9));
     assert_true(lab_reaches(f->lab.nodes[0].ns, IP(127, 0, 0, 1), 8080, l, NULL));
     assert_true(lab_reaches(f->c[1], IP(198, 51, 100, 1), 8080, l, NULL));
-    /* As "systemctl reload nftables" does on the node: nobody tells us but the kernel. */
+    /* This is what "systemctl reload nftables" does. swarmd learns of it only through netlink. */
     assert_int_equal(lab_run(f->lab.nodes[0].ns, "nft flush ruleset"), 0);
     assert_true(reaches_soon(f->lab.client, IP(198, 51, 100, 1), 8080, l));
     close(l);

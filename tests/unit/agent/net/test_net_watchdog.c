@@ -9,49 +9,49 @@
 
 #include <cmocka.h>
 
-/* Return: the look, counted from 1, that says it hangs; 0: none of 100. */
-static unsigned ended_at(char state)
+/* Return: the number of the check, from 1, that reports a hang; 0 if none of 100 does. */
+static unsigned killed_at(char state)
 {
     struct net_watchdog w = { 0 };
 
     for (unsigned i = 1; i <= 100; i++)
-        if (net_watchdog_look(&w, 7, state))
+        if (net_watchdog_check(&w, 7, state))
             return i;
     return 0;
 }
 
-static void a_stopped_process_goes_within_a_second(void **state)
+static void stopped_process_is_killed_within_a_second(void **state)
 {
     (void)state;
-    assert_int_equal(ended_at('T'), 2);
+    assert_int_equal(killed_at('T'), 2);
     assert_true(2 * NET_WATCHDOG_MS <= 1000);
 }
 
-static void one_that_sleeps_over_a_request_goes_after_two_seconds(void **state)
+static void sleeping_process_is_killed_after_two_seconds(void **state)
 {
     (void)state;
-    assert_int_equal(ended_at('S'), 5);
+    assert_int_equal(killed_at('S'), 5);
 }
 
-static void one_that_wants_a_processor_gets_ten_seconds(void **state)
+static void runnable_process_gets_ten_seconds(void **state)
 {
     (void)state;
-    assert_int_equal(ended_at('R'), 21);
-    assert_int_equal(ended_at('D'), 21);
-    assert_int_equal(ended_at('t'), 21); /* a debugger holds it */
+    assert_int_equal(killed_at('R'), 21);
+    assert_int_equal(killed_at('D'), 21);
+    assert_int_equal(killed_at('t'), 21); /* stopped by a debugger */
 }
 
-static void each_answer_begins_a_new_count(void **state)
+static void each_reply_resets_the_count(void **state)
 {
     struct net_watchdog w = { 0 };
 
     (void)state;
     for (uint64_t seq = 1; seq < 100; seq++) {
-        assert_false(net_watchdog_look(&w, seq, 'T'));
-        assert_false(net_watchdog_look(&w, 0, 'T'));
+        assert_false(net_watchdog_check(&w, seq, 'T'));
+        assert_false(net_watchdog_check(&w, 0, 'T'));
     }
-    for (uint64_t seq = 100; seq < 200; seq++) /* slow, but it works through them */
-        assert_false(net_watchdog_look(&w, seq, 'S'));
+    for (uint64_t seq = 100; seq < 200; seq++) /* slow, but making progress */
+        assert_false(net_watchdog_check(&w, seq, 'S'));
 }
 
 static void reaped_process_is_reported_as_dead(void **state)
@@ -72,10 +72,10 @@ static void reaped_process_is_reported_as_dead(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_stopped_process_goes_within_a_second),
-        cmocka_unit_test(one_that_sleeps_over_a_request_goes_after_two_seconds),
-        cmocka_unit_test(one_that_wants_a_processor_gets_ten_seconds),
-        cmocka_unit_test(each_answer_begins_a_new_count),
+        cmocka_unit_test(stopped_process_is_killed_within_a_second),
+        cmocka_unit_test(sleeping_process_is_killed_after_two_seconds),
+        cmocka_unit_test(runnable_process_gets_ten_seconds),
+        cmocka_unit_test(each_reply_resets_the_count),
         cmocka_unit_test(reaped_process_is_reported_as_dead),
     };
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * test_antispoof.c - the rules of bridge ports over a node's life. What they drop: tests/security. */
+ * test_antispoof.c - maintenance of the anti-spoofing table. tests/security tests what it drops. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -12,8 +12,8 @@
 #include "common/log/log.h"
 #include "tests/unit/agent/net/kern_lab.h"
 
-#define ADDR(i) IP(10, 0, 1, 10 + (i))
-#define FURTHER IP(10, 0, 1, 99)
+#define ADDR(i)     IP(10, 0, 1, 10 + (i))
+#define SECOND_ADDR IP(10, 0, 1, 99)
 
 static struct kern *network(struct fixture *f)
 {
@@ -30,7 +30,7 @@ static void two_containers(struct fixture *f)
     assert_int_equal(lab_run(f->c[0], "ip addr add 10.0.1.99/24 dev eth0"), 0);
 }
 
-static bool first_is_heard_as(struct fixture *f, uint32_t source)
+static bool first_can_send_from(struct fixture *f, uint32_t source)
 {
     int a = lab_udp(f->c[0], source, 0);
     int b = lab_udp(f->c[1], 0, 53);
@@ -41,7 +41,7 @@ static bool first_is_heard_as(struct fixture *f, uint32_t source)
     return heard;
 }
 
-static void ports_that_are_gone_are_forgotten_when_the_table_is_full(void **state)
+static void rebuild_removes_the_elements_of_deleted_ports(void **state)
 {
     struct fixture *f = *state;
     struct kern *k = network(f);
@@ -51,14 +51,14 @@ static void ports_that_are_gone_are_forgotten_when_the_table_is_full(void **stat
     assert_int_equal(lab_nft_lines(k->overlay, "10.0.1.12"), 1);
     kern_detach(lab_in(&f->lab, 0), &(const char *){ "c2" }, 1);
     lab_out(&f->lab);
-    k->antispoof.room = 0;
+    k->antispoof.spare = 0;
     attach(f, 3, 0, ADDR(3), 0);
     assert_int_equal(lab_nft_lines(k->overlay, "10.0.1.12"), 0);
-    assert_true(first_is_heard_as(f, ADDR(0)));
-    assert_false(first_is_heard_as(f, FURTHER));
+    assert_true(first_can_send_from(f, ADDR(0)));
+    assert_false(first_can_send_from(f, SECOND_ADDR));
 }
 
-static void a_container_of_an_earlier_version_keeps_its_further_address(void **state)
+static void container_of_an_earlier_version_keeps_its_second_address(void **state)
 {
     struct fixture *f = *state;
     struct net_attachment at = { .network = NET, .addr = ADDR(0) };
@@ -67,7 +67,7 @@ static void a_container_of_an_earlier_version_keeps_its_further_address(void **s
     struct kern_cont *c = NULL;
     struct kern *k;
 
-    network(f)->antispoof.unsupported = true; /* makes ports as that version did */
+    network(f)->antispoof.unsupported = true; /* creates ports without rules, as that version did */
     two_containers(f);
     lab_kern_stop(&f->lab, 0);
     lab_kern_start(&f->lab, 0);
@@ -76,10 +76,10 @@ static void a_container_of_an_earlier_version_keeps_its_further_address(void **s
     assert_int_equal(kern_attach(lab_in(&f->lab, 0), &s, &c, &f->err), 0);
     lab_out(&f->lab);
     assert_true(lab_nft_lines(k->overlay, "02:42:0a:00:01:0a") > 0);
-    assert_true(first_is_heard_as(f, FURTHER));
+    assert_true(first_can_send_from(f, SECOND_ADDR));
 }
 
-/* It refuses the table here because that is somebody else's. */
+/* The kernel rejects the table here because another netlink socket owns it. */
 static void containers_run_on_a_kernel_that_refuses_the_table(void **state)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
@@ -94,19 +94,19 @@ static void containers_run_on_a_kernel_that_refuses_the_table(void **state)
     assert_int_equal(nft_run(owner, &b, &f->err), 0);
     two_containers(f);
     assert_true(k->antispoof.unsupported);
-    assert_true(first_is_heard_as(f, ADDR(0)));
+    assert_true(first_can_send_from(f, ADDR(0)));
     nft_close(owner);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(ports_that_are_gone_are_forgotten_when_the_table_is_full),
-        T(a_container_of_an_earlier_version_keeps_its_further_address),
+        T(rebuild_removes_the_elements_of_deleted_ports),
+        T(container_of_an_earlier_version_keeps_its_second_address),
         T(containers_run_on_a_kernel_that_refuses_the_table),
     };
 
-    sw_log_init("test_sender", SW_LOG_ERROR);
+    sw_log_init("test_antispoof", SW_LOG_ERROR);
     if (!lab_possible()) {
         print_message("skipped: needs root and network namespaces\n");
         return 0;

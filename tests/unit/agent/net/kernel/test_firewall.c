@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * test_firewall.c - listings of the host's firewall in, commands out. */
+ * test_firewall.c - the iptables planner, the choice of conntrack entries to flush, and the parser
+ * of the host's routes. */
 #include <netinet/in.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -31,14 +32,13 @@ static void expect(const char *listing, bool add, const char *commands)
     size_t n = firewall_plan(listing, add, steps);
 
     for (size_t i = 0; i < n; i++)
-        for (size_t j = 0; steps[i].words[j] != NULL; j++)
-            sw_buf_printf(&b, "%s%s", steps[i].words[j],
-                          steps[i].words[j + 1] != NULL ? " " : "\n");
+        for (size_t j = 0; steps[i].args[j] != NULL; j++)
+            sw_buf_printf(&b, "%s%s", steps[i].args[j], steps[i].args[j + 1] != NULL ? " " : "\n");
     assert_string_equal(sw_buf_str(&b), commands);
     sw_buf_fini(&b);
 }
 
-static void the_administrators_chain_comes_before_ours(void **state)
+static void docker_user_chain_comes_before_swarmd_rules(void **state)
 {
     (void)state;
     expect(POLICIES, true,
@@ -47,10 +47,10 @@ static void the_administrators_chain_comes_before_ours(void **state)
            "-I FORWARD 2 -o swgw -j ACCEPT\n-I FORWARD 2 -i swn+ -j ACCEPT\n"
            "-I FORWARD 2 -o swn+ -j ACCEPT\n");
     expect(POLICIES "-N DOCKER-USER\n-A FORWARD -j DOCKER-USER\n" OURS, true, "");
-    /* Rules of a swarmd that knew no such chain. */
+    /* The rules of a version of swarmd that did not create DOCKER-USER. */
     expect(POLICIES OURS "-A FORWARD -j DOCKER-FORWARD\n", true,
            "-N DOCKER-USER\n-I FORWARD 1 -j DOCKER-USER\n");
-    /* Docker's is used, wherever it is, and one of ours was lost. */
+    /* Docker's jump is used at its existing position, and one of swarmd's rules is missing. */
     expect(POLICIES "-N DOCKER\n-N DOCKER-USER\n-A FORWARD -i x -j ACCEPT\n"
                     "-A FORWARD -j DOCKER-USER\n-A FORWARD -o swgw -j ACCEPT\n"
                     "-A FORWARD -i swgw -j ACCEPT\n-A FORWARD -i swe+ -j ACCEPT\n"
@@ -58,22 +58,22 @@ static void the_administrators_chain_comes_before_ours(void **state)
            true, "-I FORWARD 3 -o swe+ -j ACCEPT\n");
 }
 
-static void a_link_with_a_name_of_its_own_passes_too(void **state)
+static void link_with_a_custom_name_is_accepted_too(void **state)
 {
     static const char all[] = POLICIES "-N DOCKER-USER\n-A FORWARD -j DOCKER-USER\n" OURS;
     struct firewall_step steps[FIREWALL_STEPS_MAX];
 
     (void)state;
     assert_int_equal(firewall_plan_link(all, "lan0", true, steps), 2);
-    assert_string_equal(steps[0].words[2], "2");
-    assert_string_equal(steps[0].words[4], "lan0");
+    assert_string_equal(steps[0].args[2], "2");
+    assert_string_equal(steps[0].args[4], "lan0");
     assert_int_equal(firewall_plan_link(all, "lan0", false, steps), 0);
     assert_int_equal(firewall_plan_link(all, "swgw", true, steps), 0);
     assert_int_equal(firewall_plan_link(all, "swgw", false, steps), 2);
-    assert_string_equal(steps[1].words[0], "-D");
+    assert_string_equal(steps[1].args[0], "-D");
 }
 
-static void what_the_administrator_wrote_is_never_removed(void **state)
+static void administrator_rules_are_never_removed(void **state)
 {
     (void)state;
     expect(POLICIES "-N DOCKER-USER\n-A FORWARD -j DOCKER-USER\n-A FORWARD -i swgw -j ACCEPT\n",
@@ -88,7 +88,7 @@ static void what_the_administrator_wrote_is_never_removed(void **state)
     "table inet f {\n\tchain x {\n\t\ttype filter hook forward priority filter; policy " policy    \
     ";\n" rules "\t}\n}\n"
 
-static void a_chain_drops_by_policy_or_by_its_last_word(void **state)
+static void chain_drops_by_policy_or_by_an_unconditional_rule(void **state)
 {
     (void)state;
     assert_true(firewall_drops(CHAIN("drop", "")));
@@ -99,9 +99,9 @@ static void a_chain_drops_by_policy_or_by_its_last_word(void **state)
     assert_false(firewall_drops(CHAIN("accept", "\t\tct state invalid drop\n")));
     assert_false(
         firewall_drops(CHAIN("accept", "\t\tip saddr 1.2.3.4 counter packets 0 bytes 0 drop\n")));
-    assert_false(firewall_knows_us(CHAIN("drop", "\t\tiifname \"swp1\" accept\n")));
-    assert_true(firewall_knows_us(CHAIN("drop", "\t\tiifname \"swgw\" accept\n")));
-    assert_true(firewall_knows_us(CHAIN("drop", "\t\toifname \"swe*\" accept\n")));
+    assert_false(firewall_names_our_links(CHAIN("drop", "\t\tiifname \"swp1\" accept\n")));
+    assert_true(firewall_names_our_links(CHAIN("drop", "\t\tiifname \"swgw\" accept\n")));
+    assert_true(firewall_names_our_links(CHAIN("drop", "\t\toifname \"swe*\" accept\n")));
 }
 
 static struct table *mesh(struct build *b)
@@ -114,7 +114,7 @@ static struct table *mesh(struct build *b)
     return t;
 }
 
-static void udp_clients_are_led_anew_where_the_answer_changed(void **state)
+static void udp_ports_are_flushed_when_their_service_changes(void **state)
 {
     struct flush_port *p = NULL;
     struct build b;
@@ -140,7 +140,7 @@ static void udp_clients_are_led_anew_where_the_answer_changed(void **state)
     assert_int_equal(flush_ports(old, old, &p, &n), 0);
     assert_int_equal(n, 0);
     sw_free(p);
-    b.sv[1].key = 0x30; /* 514 is another service's, and 53 is published no more */
+    b.sv[1].key = 0x30; /* 514 moves to another service, and 53/udp is unpublished */
     b.po[0].protocol = SWARM__V1__PORT_CONFIG__PROTOCOL__SCTP;
     new = mesh(&b);
     assert_int_equal(flush_ports(old, new, &p, &n), 0);
@@ -151,15 +151,15 @@ static void udp_clients_are_led_anew_where_the_answer_changed(void **state)
     table_free(new);
 }
 
-static void a_node_tells_what_its_routes_lead_to(void **state)
+static void host_routes_skip_defaults_duplicates_and_own_links(void **state)
 {
     static const char routes[] =
         "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT\n"
         "eth0\t00000000\t0100000A\t0003\t0\t0\t0\t00000000\t0\t0\t0\n"  /* default */
         "tun0\t00000080\t0100000A\t0003\t0\t0\t0\t00000080\t0\t0\t0\n"  /* 128.0.0.0/1 */
         "eth0\t0000000A\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0\n"  /* 10.0.0.0/24 */
-        "eth1\t0000000A\t00000000\t0001\t0\t0\t9\t00FFFFFF\t0\t0\t0\n"  /* again */
-        "swgw\t0001000A\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0\n"  /* our own */
+        "eth1\t0000000A\t00000000\t0001\t0\t0\t9\t00FFFFFF\t0\t0\t0\n"  /* duplicate */
+        "swgw\t0001000A\t00000000\t0001\t0\t0\t0\t00FFFFFF\t0\t0\t0\n"  /* swarmd's own */
         "eth1\t0010A8C0\t0100000A\t0003\t0\t0\t0\t00F0FFFF\t0\t0\t0\n"; /* 192.168.16.0/20 */
     Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
 
@@ -177,12 +177,12 @@ static void a_node_tells_what_its_routes_lead_to(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_administrators_chain_comes_before_ours),
-        cmocka_unit_test(what_the_administrator_wrote_is_never_removed),
-        cmocka_unit_test(a_link_with_a_name_of_its_own_passes_too),
-        cmocka_unit_test(a_chain_drops_by_policy_or_by_its_last_word),
-        cmocka_unit_test(a_node_tells_what_its_routes_lead_to),
-        cmocka_unit_test(udp_clients_are_led_anew_where_the_answer_changed),
+        cmocka_unit_test(docker_user_chain_comes_before_swarmd_rules),
+        cmocka_unit_test(administrator_rules_are_never_removed),
+        cmocka_unit_test(link_with_a_custom_name_is_accepted_too),
+        cmocka_unit_test(chain_drops_by_policy_or_by_an_unconditional_rule),
+        cmocka_unit_test(host_routes_skip_defaults_duplicates_and_own_links),
+        cmocka_unit_test(udp_ports_are_flushed_when_their_service_changes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

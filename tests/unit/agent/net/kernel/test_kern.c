@@ -215,8 +215,8 @@ static void a_task_reaches_its_own_published_port_through_any_node(void **state)
     close(l);
 }
 
-/* Timestamps and sequence numbers of a client depend on whom it calls: left-overs of the connection
- * through one node would refuse that through the other. */
+/* A client's TCP timestamps and sequence numbers depend on the destination address. A TIME_WAIT
+ * socket left by a connection through one node would reject the next one through the other node. */
 static void a_client_may_use_its_port_again_through_another_node(void **state)
 {
     struct fixture *f = *state;
@@ -227,7 +227,7 @@ static void a_client_may_use_its_port_again_through_another_node(void **state)
     a = lab_connect(f->lab.client, NODE1, 8080);
     b = lab_accept(l, NULL);
     assert_true(a >= 0 && b >= 0 && lab_echo(a, b));
-    close(b); /* who closes first would remember */
+    close(b); /* the side that closes first would enter TIME_WAIT */
     assert_int_equal(lab_run(f->c[1], "grep -q 'TCP: inuse .* tw 0 ' /proc/net/sockstat"), 0);
     close(a);
     for (int i = 0; i < 50; i++)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * test_kern_connect.c - living containers join and leave networks of the node, or nothing changes. */
+ * test_kern_connect.c - connecting running containers to local networks and disconnecting them. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -18,13 +18,13 @@
 #define LAN 11
 #define OFF 12 /* "office" */
 
-struct wish {
+struct request {
     struct net_attachment at[2];
     struct net_port port;
     struct net_attach a;
 };
 
-/* A network as net_local_plan() leaves it. */
+/* Apply a local network in the form that net_local_plan() produces. */
 static void make_network(struct fixture *f, uint64_t key, const char *name, const char *link,
                          uint32_t subnet)
 {
@@ -39,8 +39,8 @@ static void make_network(struct fixture *f, uint64_t key, const char *name, cons
     apply(f);
 }
 
-/* Container "c0" on the network "lan", 8080 -> 80. */
-static void wish(struct wish *w)
+/* The request for container "c0" on the network "lan", publishing 8080:80. */
+static void request(struct request *w)
 {
     memset(w, 0, sizeof(*w));
     w->at[0] = (struct net_attachment){ .network = LAN, .addr = IP(172, 30, 0, 5) };
@@ -52,14 +52,14 @@ static void wish(struct wish *w)
                                 .n_ports = 1 };
 }
 
-static struct kern_cont *begin(struct fixture *f, struct wish *w)
+static struct kern_cont *begin(struct fixture *f, struct request *w)
 {
     struct kern_spec s = { .a = &w->a };
     struct kern_cont *c = NULL;
 
     make_network(f, LAN, "lan", "lan0", IP(172, 30, 0, 0));
     make_network(f, OFF, "office", "off0", IP(172, 30, 1, 0));
-    wish(w);
+    request(w);
     f->c[0] = lab_ns(&f->lab);
     s.ns = dup(f->c[0]);
     if (kern_attach(lab_in(&f->lab, 0), &s, &c, &f->err) < 0)
@@ -68,7 +68,7 @@ static struct kern_cont *begin(struct fixture *f, struct wish *w)
     return c;
 }
 
-static int change(struct fixture *f, const struct wish *w)
+static int change(struct fixture *f, const struct request *w)
 {
     struct kern_cont *c = NULL;
     int r = kern_change(lab_in(&f->lab, 0), &w->a, &c, &f->err);
@@ -77,11 +77,11 @@ static int change(struct fixture *f, const struct wish *w)
     return r;
 }
 
-/* "docker network connect bridge c0", and something inside has the interface's name. */
-static void one_that_can_not_join_the_bridge_stays_as_it_is(void **state)
+/* "docker network connect bridge c0" while the container already has an interface named eth1. */
+static void failed_connect_leaves_the_container_unchanged(void **state)
 {
     struct fixture *f = *state;
-    struct wish w;
+    struct request w;
     const struct kern_cont *c = begin(f, &w);
     int l = lab_listen(f->c[0], 0, 80);
 
@@ -101,7 +101,7 @@ static void one_that_can_not_join_the_bridge_stays_as_it_is(void **state)
     close(l);
 }
 
-static void an_address_that_another_has_is_refused_and_nothing_is_left(void **state)
+static void address_in_use_is_refused_and_leaves_no_link(void **state)
 {
     struct net_attachment at = { .network = OFF, .addr = IP(172, 30, 1, 9) };
     const struct net_attach other = { .container_id = "c1",
@@ -110,7 +110,7 @@ static void an_address_that_another_has_is_refused_and_nothing_is_left(void **st
     struct kern_spec s = { .a = &other };
     struct fixture *f = *state;
     struct kern_cont *c1 = NULL;
-    struct wish w;
+    struct request w;
     const struct kern_cont *c = begin(f, &w);
 
     f->c[1] = lab_ns(&f->lab);
@@ -127,7 +127,7 @@ static void an_address_that_another_has_is_refused_and_nothing_is_left(void **st
     assert_int_equal(change(f, &w), 0);
     assert_int_equal(c->n_ports, 2);
     assert_int_equal(lab_run(f->c[0], "ping -qc1 -W2 172.30.1.9 >/dev/null"), 0);
-    w.at[0] = w.at[1]; /* and leaves the first */
+    w.at[0] = w.at[1]; /* disconnect from the first network */
     w.a.n_attachments = 1;
     assert_int_equal(change(f, &w), 0);
     assert_int_not_equal(lab_run(f->c[0], "ip link show eth0 >/dev/null 2>&1"), 0);
@@ -137,11 +137,11 @@ static void an_address_that_another_has_is_refused_and_nothing_is_left(void **st
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(one_that_can_not_join_the_bridge_stays_as_it_is),
-        T(an_address_that_another_has_is_refused_and_nothing_is_left),
+        T(failed_connect_leaves_the_container_unchanged),
+        T(address_in_use_is_refused_and_leaves_no_link),
     };
 
-    sw_log_init("test_kern_change", SW_LOG_ERROR);
+    sw_log_init("test_kern_connect", SW_LOG_ERROR);
     if (!lab_possible()) {
         print_message("skipped: needs root and network namespaces\n");
         return 0;

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * test_kern_host.c - the kernel half on a host with a firewall and clients of its own. */
+ * test_kern_host.c - agent/net/kernel on a host that has its own firewall and clients. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,8 +14,8 @@
 #include "common/log/log.h"
 #include "tests/unit/agent/net/kern_lab.h"
 
-/* As Docker leaves a host. */
-static void a_host_that_drops_what_it_forwards_does_not_drop_ours(void **state)
+/* Docker sets the FORWARD policy to DROP. */
+static void published_ports_work_with_forward_policy_drop(void **state)
 {
     struct fixture *f = *state;
     int ns = f->lab.nodes[0].ns;
@@ -29,7 +29,7 @@ static void a_host_that_drops_what_it_forwards_does_not_drop_ours(void **state)
     assert_int_equal(lab_run(ns, "iptables -P FORWARD DROP"), 0);
     l = lab_listen(f->c[1], 0, 80);
     assert_false(lab_reaches(f->lab.client, NODE1, 8080, l, NULL));
-    for (int i = 0; i < 2; i++) { /* twice changes nothing more */
+    for (int i = 0; i < 2; i++) { /* the second call changes nothing */
         kern_firewall(lab_in(&f->lab, 0), true);
         lab_out(&f->lab);
     }
@@ -41,7 +41,7 @@ static void a_host_that_drops_what_it_forwards_does_not_drop_ours(void **state)
     close(l);
 }
 
-static void what_the_administrator_forbids_is_not_published(void **state)
+static void docker_user_rule_blocks_a_published_port(void **state)
 {
     struct fixture *f = *state;
     int ns = f->lab.nodes[0].ns;
@@ -60,7 +60,7 @@ static void what_the_administrator_forbids_is_not_published(void **state)
                                  "--ctdir ORIGINAL -j DROP"),
                      0);
     assert_false(lab_reaches(f->lab.client, NODE1, 8080, l, NULL));
-    lab_kern_stop(&f->lab, 0); /* another swarmd takes over: it still holds */
+    lab_kern_stop(&f->lab, 0); /* the rule survives a restart of swarmd */
     lab_kern_start(&f->lab, 0);
     kern_firewall(lab_in(&f->lab, 0), true);
     kern_firewall(f->lab.nodes[0].k, false);
@@ -70,7 +70,7 @@ static void what_the_administrator_forbids_is_not_published(void **state)
     close(l);
 }
 
-static void a_foreign_table_that_drops_is_named_until_it_lets_us_pass(void **state)
+static void foreign_drop_chain_is_reported_until_it_accepts_our_links(void **state)
 {
     struct fixture *f = *state;
     int ns = f->lab.nodes[0].ns;
@@ -97,7 +97,7 @@ static void a_foreign_table_that_drops_is_named_until_it_lets_us_pass(void **sta
     close(l);
 }
 
-static void rules_that_somebody_flushed_are_missed_and_built_again(void **state)
+static void flushed_rules_are_detected_and_rebuilt(void **state)
 {
     struct fixture *f = *state;
     int ns = f->lab.nodes[0].ns;
@@ -123,7 +123,7 @@ static void rules_that_somebody_flushed_are_missed_and_built_again(void **state)
     close(l);
 }
 
-static void the_nodes_of_a_removed_network_are_believed_no_more(void **state)
+static void nodes_of_a_removed_network_lose_vxlan_access(void **state)
 {
     struct fixture *f = *state;
     int ns = f->lab.nodes[0].ns;
@@ -136,8 +136,8 @@ static void the_nodes_of_a_removed_network_are_believed_no_more(void **state)
     assert_int_equal(lab_run(ns, "! nft list ruleset | grep -q 198.51.100.2"), 0);
 }
 
-/* Nothing listens there yet. */
-static void the_port_of_unencrypted_networks_is_kept_for_them(void **state)
+/* The port is reserved even before a VXLAN device listens on it. */
+static void vxlan_port_cannot_be_published(void **state)
 {
     struct fixture *f = *state;
     struct net_port p = { .proto = NET_UDP, .target = 53, .published = NET_DATA_PORT + 1 };
@@ -150,8 +150,9 @@ static void the_port_of_unencrypted_networks_is_kept_for_them(void **state)
     assert_non_null(strstr(f->err.msg, "already allocated"));
 }
 
-/* "nft list ruleset >/etc/nftables.conf" is how many save their rules: ours, too. */
-static void rules_of_long_ago_are_not_taken_for_ours(void **state)
+/* Many administrators save their rules with "nft list ruleset >/etc/nftables.conf", which also
+ * saves swarmd's tables. */
+static void restored_copy_of_old_rules_is_detected_and_replaced(void **state)
 {
     struct fixture *f = *state;
     int ns = f->lab.nodes[0].ns;
@@ -176,8 +177,8 @@ static void rules_of_long_ago_are_not_taken_for_ours(void **state)
     close(l);
 }
 
-/* Whoever sends all the time from one port keeps conntrack's memory of the first time alive. */
-static void a_udp_client_that_began_before_is_answered_once_published(void **state)
+/* A client that keeps sending from one port keeps its first conntrack entry alive. */
+static void early_udp_client_is_answered_once_the_port_is_published(void **state)
 {
     struct fixture *f = *state;
     struct net_port p = { .proto = NET_UDP, .target = 53, .published = 5354 };
@@ -193,11 +194,11 @@ static void a_udp_client_that_began_before_is_answered_once_published(void **sta
     mesh_network(f);
     server = lab_udp(f->c[1], 0, 53);
     assert_true(lab_udp_echo(client, NODE1, 5353, server, CLIENT));
-    f->b.t.n_services = 0; /* unpublished, */
+    f->b.t.n_services = 0; /* unpublish the port */
     f->b.t.n_endpoints = 0;
     apply(f);
     assert_false(lab_udp_echo(client, NODE1, 5353, server, CLIENT));
-    f->b.t.n_services = 1; /* and again */
+    f->b.t.n_services = 1; /* publish it again */
     f->b.t.n_endpoints = 1;
     apply(f);
     assert_true(lab_udp_echo(client, NODE1, 5353, server, CLIENT));
@@ -220,8 +221,8 @@ static void a_udp_client_that_began_before_is_answered_once_published(void **sta
     close(client);
 }
 
-/* Without a quorum nobody removes what runs on a dead node. */
-static void udp_clients_leave_a_node_that_fell_silent(void **state)
+/* Without a quorum the managers cannot remove the endpoints of a dead node. */
+static void udp_clients_move_away_from_an_unreachable_node(void **state)
 {
     struct fixture *f = *state;
     int client = lab_udp(f->lab.client, 0, 0);
@@ -238,7 +239,7 @@ static void udp_clients_leave_a_node_that_fell_silent(void **state)
     apply(f);
     attach(f, 0, 0, 0, IP(10, 0, 0, 5));
     s[1] = lab_udp(f->c[0], 0, 53);
-    assert_true(lab_udp_echo(client, NODE1, 5353, s[0], CLIENT)); /* stays where it is */
+    assert_true(lab_udp_echo(client, NODE1, 5353, s[0], CLIENT)); /* same backend */
     assert_int_equal(table_new_without(&t, &f->b.t, 1, &silent, &f->err), 0);
     assert_int_equal(kern_apply(lab_in(&f->lab, 0), &t, 1, &f->err), 0);
     lab_out(&f->lab);
@@ -252,15 +253,15 @@ static void udp_clients_leave_a_node_that_fell_silent(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(a_host_that_drops_what_it_forwards_does_not_drop_ours),
-        T(what_the_administrator_forbids_is_not_published),
-        T(a_foreign_table_that_drops_is_named_until_it_lets_us_pass),
-        T(rules_that_somebody_flushed_are_missed_and_built_again),
-        T(the_nodes_of_a_removed_network_are_believed_no_more),
-        T(the_port_of_unencrypted_networks_is_kept_for_them),
-        T(rules_of_long_ago_are_not_taken_for_ours),
-        T(a_udp_client_that_began_before_is_answered_once_published),
-        T(udp_clients_leave_a_node_that_fell_silent),
+        T(published_ports_work_with_forward_policy_drop),
+        T(docker_user_rule_blocks_a_published_port),
+        T(foreign_drop_chain_is_reported_until_it_accepts_our_links),
+        T(flushed_rules_are_detected_and_rebuilt),
+        T(nodes_of_a_removed_network_lose_vxlan_access),
+        T(vxlan_port_cannot_be_published),
+        T(restored_copy_of_old_rules_is_detected_and_replaced),
+        T(early_udp_client_is_answered_once_the_port_is_published),
+        T(udp_clients_move_away_from_an_unreachable_node),
     };
 
     sw_log_init("test_kern_host", SW_LOG_ERROR);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * test_local_plan.c - networks as people ask for them, and what becomes of that. */
+ * test_local_plan.c - validation of requests for local networks, and their defaults. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -46,13 +46,13 @@ static int teardown(void **state)
     return 0;
 }
 
-static void take(struct sw_prefix *list, size_t *n, const char *text)
+static void add_prefix(struct sw_prefix *list, size_t *n, const char *text)
 {
     assert_true(sw_prefix_parse(text, &list[(*n)++]));
 }
 
-static Swarm__V1__LocalSubnet *ask(struct fixture *f, const char *subnet, const char *range,
-                                   const char *gateway)
+static Swarm__V1__LocalSubnet *add_subnet(struct fixture *f, const char *subnet, const char *range,
+                                          const char *gateway)
 {
     Swarm__V1__LocalSubnet *s = pb_new(&swarm__v1__local_subnet__descriptor);
 
@@ -83,13 +83,13 @@ static void refused(struct fixture *f, int code, const char *text)
     assert_string_equal(f->err.msg, text);
 }
 
-static void one_without_wishes_gets_the_first_free_subnet(void **state)
+static void network_without_a_subnet_gets_the_first_free_one(void **state)
 {
     struct fixture *f = *state;
 
-    take(f->networks, &f->taken.n_networks, "172.18.0.0/16");
-    take(f->routes, &f->taken.n_routes, "172.19.4.0/24");
-    take(f->routes, &f->taken.n_routes, "172.20.0.0/14");
+    add_prefix(f->networks, &f->taken.n_networks, "172.18.0.0/16");
+    add_prefix(f->routes, &f->taken.n_routes, "172.19.4.0/24");
+    add_prefix(f->routes, &f->taken.n_routes, "172.20.0.0/14");
     assert_int_equal(net_local_plan(f->t, &f->taken, &f->err), 0);
     assert_int_equal(f->t->subnet, IP(172, 24, 0, 0));
     assert_int_equal(f->t->subnet_len, 16);
@@ -100,43 +100,43 @@ static void one_without_wishes_gets_the_first_free_subnet(void **state)
     assert_string_equal(f->t->local->ipam_driver, "default");
 }
 
-static void small_ones_come_when_the_large_are_gone(void **state)
+static void second_pool_is_used_when_the_first_is_exhausted(void **state)
 {
     struct fixture *f = *state;
 
-    take(f->routes, &f->taken.n_routes, "172.16.0.0/12");
-    take(f->networks, &f->taken.n_networks, "192.168.0.0/20");
+    add_prefix(f->routes, &f->taken.n_routes, "172.16.0.0/12");
+    add_prefix(f->networks, &f->taken.n_networks, "192.168.0.0/20");
     assert_int_equal(net_local_plan(f->t, &f->taken, &f->err), 0);
     assert_string_equal(f->t->local->subnets[0]->subnet, "192.168.16.0/20");
 }
 
-static void when_all_are_gone_it_says_so(void **state)
+static void exhausted_pools_are_an_error(void **state)
 {
     struct fixture *f = *state;
 
-    take(f->routes, &f->taken.n_routes, "172.16.0.0/12");
-    take(f->routes, &f->taken.n_routes, "192.168.0.0/16");
+    add_prefix(f->routes, &f->taken.n_routes, "172.16.0.0/12");
+    add_prefix(f->routes, &f->taken.n_routes, "192.168.0.0/16");
     refused(f, SW_E_EXHAUSTED,
             "could not find an available, non-overlapping IPv4 address pool among the defaults to "
             "assign to the network");
 }
 
-static void a_subnet_that_is_asked_for_may_hide_others_but_no_network(void **state)
+static void requested_subnet_may_overlap_a_route_but_not_a_network(void **state)
 {
     struct fixture *f = *state;
 
-    take(f->routes, &f->taken.n_routes, "10.1.0.0/16");
-    ask(f, "10.1.2.0/24", "", "");
+    add_prefix(f->routes, &f->taken.n_routes, "10.1.0.0/16");
+    add_subnet(f, "10.1.2.0/24", "", "");
     assert_int_equal(net_local_plan(f->t, &f->taken, &f->err), 0);
     assert_int_equal(f->t->gateway, IP(10, 1, 2, 1));
     assert_string_equal(f->t->local->subnets[0]->gateway, "");
     f->t->subnet_len = 0;
-    take(f->networks, &f->taken.n_networks, "10.1.0.0/16");
+    add_prefix(f->networks, &f->taken.n_networks, "10.1.0.0/16");
     refused(f, SW_E_FORBIDDEN,
             "invalid pool request: Pool overlaps with other one on this address space");
 }
 
-static void nonsense_is_refused_in_dockers_words(void **state)
+static void invalid_ipam_config_gets_dockers_messages(void **state)
 {
     static const struct {
         const char *subnet, *range, *gateway, *text;
@@ -158,13 +158,13 @@ static void nonsense_is_refused_in_dockers_words(void **state)
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         char text[256] = "invalid network config:\ninvalid ";
 
-        ask(f, rows[i].subnet, rows[i].range, rows[i].gateway);
+        add_subnet(f, rows[i].subnet, rows[i].range, rows[i].gateway);
         refused(f, SW_E_INVALID, strcat(text, rows[i].text));
         pb_free(f->t->local->subnets[--f->t->local->n_subnets]);
     }
 }
 
-static void a_driver_that_is_not_there_is_named(void **state)
+static void unknown_driver_is_named_in_the_error(void **state)
 {
     struct fixture *f = *state;
 
@@ -172,12 +172,12 @@ static void a_driver_that_is_not_there_is_named(void **state)
     refused(f, SW_E_NOT_FOUND, "plugin \"weave\" not found");
 }
 
-static void wires_have_the_modes_of_their_driver(void **state)
+static void macvlan_and_ipvlan_accept_only_their_own_modes(void **state)
 {
     static const struct {
         const char *driver, *option, *mode;
         uint32_t number; /* of linux/if_link.h */
-        const char *why; /* it is refused */
+        const char *why; /* the expected error; NULL: accepted */
     } rows[] = {
         { "macvlan", "macvlan_mode", "", 4, NULL },
         { "macvlan", "macvlan_mode", "vepa", 2, NULL },
@@ -203,17 +203,17 @@ static void wires_have_the_modes_of_their_driver(void **state)
         }
         assert_int_equal(net_local_plan(f->t, &f->taken, &f->err), 0);
         assert_int_equal(table_new(&t, f->t, 1, &f->err), 0);
-        assert_true(t->local->wire && t->local->wire_mode == rows[i].number);
+        assert_true(t->local->macvlan && t->local->macvlan_mode == rows[i].number);
         assert_int_equal(t->local->ipvlan, strcmp(rows[i].driver, "ipvlan") == 0);
         assert_string_equal(t->local->link, "eth0");
         table_free(t);
     }
 }
 
-static void containers_get_what_range_and_reservations_leave(void **state)
+static void allocation_respects_ip_range_and_auxiliary_addresses(void **state)
 {
     struct fixture *f = *state;
-    Swarm__V1__LocalSubnet *s = ask(f, "10.1.2.0/24", "10.1.2.128/30", "10.1.2.128");
+    Swarm__V1__LocalSubnet *s = add_subnet(f, "10.1.2.0/24", "10.1.2.128/30", "10.1.2.128");
     uint32_t used[] = { IP(10, 1, 2, 131), IP(10, 1, 2, 129) };
     struct table *t = NULL;
 
@@ -225,21 +225,21 @@ static void containers_get_what_range_and_reservations_leave(void **state)
     used[0] = IP(10, 1, 2, 130);
     used[1] = IP(10, 1, 2, 131);
     assert_int_equal(table_local_pick(t, used, 2), 0);
-    assert_true(
-        table_local_takes(t, IP(10, 1, 2, 9))); /* asked for, it may be outside of the range */
-    assert_false(table_local_takes(t, IP(10, 1, 2, 128)));
-    assert_false(table_local_takes(t, IP(10, 1, 2, 255)));
-    assert_false(table_local_takes(t, IP(10, 1, 3, 9)));
+    assert_true(table_local_is_assignable(
+        t, IP(10, 1, 2, 9))); /* a static address may be outside the range */
+    assert_false(table_local_is_assignable(t, IP(10, 1, 2, 128)));
+    assert_false(table_local_is_assignable(t, IP(10, 1, 2, 255)));
+    assert_false(table_local_is_assignable(t, IP(10, 1, 3, 9)));
     table_free(t);
 }
 
-static void options_reach_the_kernels_half(void **state)
+static void driver_options_are_copied_to_the_table(void **state)
 {
     struct fixture *f = *state;
     struct table *t = NULL;
 
     option(f, NET_LOCAL_LINK, "lan0");
-    option(f, NET_LOCAL_TOGETHER, "false");
+    option(f, NET_LOCAL_ICC, "false");
     option(f, NET_LOCAL_MASQUERADE, "0");
     option(f, NET_LOCAL_HOST_ADDR, "127.0.0.1");
     option(f, NET_LOCAL_MTU, "1400");
@@ -247,14 +247,14 @@ static void options_reach_the_kernels_half(void **state)
     assert_int_equal(net_local_plan(f->t, &f->taken, &f->err), 0);
     assert_int_equal(table_new(&t, f->t, 0, &f->err), 0);
     assert_string_equal(t->local->link, "lan0");
-    assert_string_equal(t->local->other, "");
-    assert_true(t->local->apart && t->local->open);
+    assert_string_equal(t->local->alt_name, "");
+    assert_true(t->local->isolated && t->local->no_masquerade);
     assert_int_equal(t->local->host_addr, IP(127, 0, 0, 1));
     assert_int_equal(t->mtu, 1400);
     table_free(t);
 }
 
-static void without_options_all_is_on_and_docker_knows_the_link(void **state)
+static void defaults_are_icc_masquerade_and_dockers_bridge_name(void **state)
 {
     struct fixture *f = *state;
     struct table *t = NULL;
@@ -262,8 +262,8 @@ static void without_options_all_is_on_and_docker_knows_the_link(void **state)
     assert_int_equal(net_local_plan(f->t, &f->taken, &f->err), 0);
     assert_int_equal(table_new(&t, f->t, 0, &f->err), 0);
     assert_int_equal(strncmp(t->local->link, "swn", 3), 0);
-    assert_string_equal(t->local->other, "br-0123456789ab");
-    assert_false(t->local->apart || t->local->open);
+    assert_string_equal(t->local->alt_name, "br-0123456789ab");
+    assert_false(t->local->isolated || t->local->no_masquerade);
     table_free(t);
 }
 
@@ -272,16 +272,16 @@ static void without_options_all_is_on_and_docker_knows_the_link(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        T(one_without_wishes_gets_the_first_free_subnet),
-        T(small_ones_come_when_the_large_are_gone),
-        T(when_all_are_gone_it_says_so),
-        T(a_subnet_that_is_asked_for_may_hide_others_but_no_network),
-        T(nonsense_is_refused_in_dockers_words),
-        T(a_driver_that_is_not_there_is_named),
-        T(wires_have_the_modes_of_their_driver),
-        T(containers_get_what_range_and_reservations_leave),
-        T(options_reach_the_kernels_half),
-        T(without_options_all_is_on_and_docker_knows_the_link),
+        T(network_without_a_subnet_gets_the_first_free_one),
+        T(second_pool_is_used_when_the_first_is_exhausted),
+        T(exhausted_pools_are_an_error),
+        T(requested_subnet_may_overlap_a_route_but_not_a_network),
+        T(invalid_ipam_config_gets_dockers_messages),
+        T(unknown_driver_is_named_in_the_error),
+        T(macvlan_and_ipvlan_accept_only_their_own_modes),
+        T(allocation_respects_ip_range_and_auxiliary_addresses),
+        T(driver_options_are_copied_to_the_table),
+        T(defaults_are_icc_masquerade_and_dockers_bridge_name),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -163,7 +163,7 @@ static void a_containers_hosts_and_resolver_files(void **state)
     assert_non_null(strstr(s, "127.0.0.1\tlocalhost\n"));
     assert_non_null(strstr(s, "192.0.2.7 db\n"));
     assert_non_null(strstr(s, "10.0.1.5\t0123456789ab\n"));
-    assert_null(strstr(s, "gate")); /* it is not on the node's bridge */
+    assert_null(strstr(s, "gate")); /* the container has no gateway */
     sw_free(s);
     r.ifaces[1] = (struct net_iface){ .addr = IP(172, 18, 0, 2), .gateway = IP(172, 18, 0, 1) };
     r.n_ifaces = 2;
@@ -224,7 +224,7 @@ static void the_nodes_search_domains_and_options_are_kept(void **state)
     unlink(path);
 }
 
-static void a_container_in_the_nodes_network_has_the_nodes_files(void **state)
+static void host_network_container_gets_the_nodes_hosts_and_resolv_conf(void **state)
 {
     static const char node[] = "nameserver 127.0.0.53\nsearch corp.example\noptions edns0\n";
     const char *const lines[] = { "192.0.2.7 db", "host-gateway gate.way" };
@@ -255,7 +255,7 @@ static void a_container_in_the_nodes_network_has_the_nodes_files(void **state)
     assert_string_equal(strstr(s, "allrouters\n"),
                         "allrouters\n192.0.2.7 db\n127.0.0.1 gate.way\n");
     sw_free(s);
-    s = hosts_own_file(&a, NULL); /* in no network nothing is reached by that name */
+    s = hosts_own_file(&a, NULL); /* without a network, host-gateway is omitted */
     assert_string_equal(strstr(s, "allrouters\n"), "allrouters\n192.0.2.7 db\n");
     sw_free(s);
     unlink(path);
@@ -283,7 +283,7 @@ static void the_nodes_nameservers_are_read(void **state)
     assert_int_equal(hosts_node_servers(path, out), 0);
 }
 
-static void backends_on_silent_nodes_are_left_out_unless_all_are(void **state)
+static void unreachable_backends_are_excluded_unless_none_would_remain(void **state)
 {
     struct sw_map silent;
     struct build b;
@@ -304,7 +304,7 @@ static void backends_on_silent_nodes_are_left_out_unless_all_are(void **state)
     assert_int_equal(t->services[0].n_backends, 1);
     assert_int_equal(t->services[0].backends[0], IP(10, 0, 1, 6));
     assert_int_equal(t->services[1].n_backends, 1);
-    assert_int_equal(t->n_addrs, 4); /* their connections go on */
+    assert_int_equal(t->n_addrs, 4); /* existing connections are kept */
     table_free(t);
     sw_map_fini(&silent);
 }
@@ -312,7 +312,7 @@ static void backends_on_silent_nodes_are_left_out_unless_all_are(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(backends_on_silent_nodes_are_left_out_unless_all_are),
+        cmocka_unit_test(unreachable_backends_are_excluded_unless_none_would_remain),
         cmocka_unit_test(remotes_are_the_endpoints_and_nodes_elsewhere_in_order),
         cmocka_unit_test(only_serving_endpoints_are_backends_of_their_own_service),
         cmocka_unit_test(nonsense_is_refused),
@@ -320,7 +320,7 @@ int main(void)
         cmocka_unit_test(a_containers_hosts_and_resolver_files),
         cmocka_unit_test(a_container_is_named_by_addresses_that_others_reach),
         cmocka_unit_test(the_nodes_search_domains_and_options_are_kept),
-        cmocka_unit_test(a_container_in_the_nodes_network_has_the_nodes_files),
+        cmocka_unit_test(host_network_container_gets_the_nodes_hosts_and_resolv_conf),
         cmocka_unit_test(the_nodes_nameservers_are_read),
     };
 
