@@ -251,7 +251,7 @@ void netd_control_event(struct netd_control *c, Swarm__V1__NetdEvent__Kind kind,
     struct sw_err err;
 
     if (kind != SWARM__V1__NETD_EVENT__KIND__PEER_HEARD &&
-        kind != SWARM__V1__NETD_EVENT__KIND__PEER_SILENT) /* swarmd says what it makes of them */
+        kind != SWARM__V1__NETD_EVENT__KIND__PEER_SILENT) /* swarmd logs these itself */
         log_warn("%s node=%llu value=%llu", text, (unsigned long long)node,
                  (unsigned long long)value);
     if (c->conn == NULL || !c->conn->greeted || c->events_waiting >= BACKLOG_MAX)
@@ -276,7 +276,7 @@ static void on_flush(void *arg)
         conn_drop(c);
 }
 
-static void tell_liveness(void *ctx, uint64_t node, bool heard)
+static void report_liveness(void *ctx, uint64_t node, bool heard)
 {
     netd_control_event(ctx,
                        heard ? SWARM__V1__NETD_EVENT__KIND__PEER_HEARD
@@ -302,11 +302,12 @@ static void on_tick(void *arg)
     uint64_t node;
     uint32_t mtu = netd_workers_path_mtu(c->workers, &node);
 
-    static_assert(TICK_MS == LIVENESS_TICK_MS, "a beat a tick");
+    static_assert(TICK_MS == LIVENESS_TICK_MS, "one heartbeat per tick");
     static_assert(SW_ARRAY_LEN(bad) <= SW_ARRAY_LEN(c->last_drops), "one memory a row");
     if (mtu != 0)
-        netd_control_event(c, SWARM__V1__NETD_EVENT__KIND__PATH_MTU, node, mtu,
-                           "the path is narrower than the network's MTU: packets go in fragments");
+        netd_control_event(
+            c, SWARM__V1__NETD_EVENT__KIND__PATH_MTU, node, mtu,
+            "the path MTU is too small for the network's MTU: packets are fragmented");
     for (size_t i = 0; i < SW_ARRAY_LEN(bad); i++) {
         uint64_t n = netd_workers_drops(c->workers, bad[i].v);
 
@@ -315,7 +316,7 @@ static void on_tick(void *arg)
                                bad[i].text);
         c->last_drops[i] = n;
     }
-    netd_workers_beat(c->workers, netd_keyring_liveness(c->keys, now_ms(), tell_liveness, c));
+    netd_workers_beat(c->workers, netd_keyring_liveness(c->keys, now_ms(), report_liveness, c));
     if (netd_keyring_expire(c->keys, now_ms())) {
         c->dirty = true;
         settle(c);

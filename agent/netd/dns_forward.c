@@ -6,8 +6,8 @@
  * own (RFC 5452); or it shares the container's forwarding socket and checks the sender itself.
  * The id is fresh for each probe, and the answer must repeat the question.
  *
- * Over TCP to a nameserver that is asked from the container's namespace there is one socket, which
- * connects anew for each question: those that come meanwhile wait their turn.
+ * A container has only one TCP socket for name servers that are queried from its own namespace.
+ * It is reconnected for each query, and queries that arrive in the meantime wait for it.
  *
  *   flight: ASKING server 0 --4 s, refused, SERVFAIL--> ASKING server 1 --> ... --> SERVFAIL
  *              \--- answer that fits: handed to the client with its own id ---/
@@ -44,7 +44,7 @@ struct flight {
 
 struct probe {             /* freed when its handle has closed */
     struct flight *flight; /* NULL: over */
-    bool own;              /* by the container's TCP socket */
+    bool own;              /* uses the container's TCP socket */
     union {
         uv_handle_t any;
         uv_udp_t udp;
@@ -67,15 +67,15 @@ static void probe_on_closed(uv_handle_t *h)
     sw_free(p);
 }
 
-/* The handle had a copy of the descriptor. This ends the connection and leaves the socket as new.
- */
-static void own_release(struct dns_container *c)
+/* Disconnect the container's TCP socket so that it can be connected again. Closing the handle does
+ * not do that, because the handle has only a duplicate of the descriptor. */
+static void container_tcp_release(struct dns_container *c)
 {
     const struct sockaddr none = { .sa_family = AF_UNSPEC };
 
     (void)connect(c->fwd_tcp, &none, sizeof(none));
     c->fwd_tcp_busy = false;
-    sw_timer_start(&c->turn, 0);
+    sw_timer_start(&c->next_tcp, 0);
 }
 
 static void probe_drop(struct flight *f)
@@ -88,7 +88,7 @@ static void probe_drop(struct flight *f)
     p->flight = NULL;
     uv_close(&p->h.any, probe_on_closed);
     if (p->own)
-        own_release(f->container);
+        container_tcp_release(f->container);
 }
 
 static void flight_free(struct flight *f)
@@ -259,8 +259,9 @@ static void probe_on_connect(uv_connect_t *req, int status)
         flight_next(f);
 }
 
-/* Return: 0 or UV_E*; the handle is to be closed in any case. */
-static int own_open(struct flight *f, struct probe *p)
+/* Open the probe's handle on a duplicate of the container's TCP socket. Return: 0 or UV_E*. The
+ * caller closes the handle in either case. */
+static int container_tcp_open(struct flight *f, struct probe *p)
 {
     struct dns_container *c = f->container;
     int fd = fcntl(c->fwd_tcp, F_DUPFD_CLOEXEC, 3);
@@ -288,7 +289,7 @@ static bool probe_start(struct flight *f, const struct sockaddr *to, bool own)
     if (f->client.conn != NULL) {
         (void)uv_tcp_init(s->loop, &p->h.tcp);
         p->h.any.data = p;
-        ok = (!own || own_open(f, p) == 0) &&
+        ok = (!own || container_tcp_open(f, p) == 0) &&
              uv_tcp_connect(&p->connect, &p->h.tcp, to, probe_on_connect) == 0;
     } else {
         (void)uv_udp_init(s->loop, &p->h.udp);
@@ -302,14 +303,14 @@ static bool probe_start(struct flight *f, const struct sockaddr *to, bool own)
     return ok;
 }
 
-/* By the container's own TCP socket, now or later? */
-static bool is_own_tcp(const struct flight *f)
+/* Whether the query to the current name server needs the container's TCP socket. */
+static bool needs_container_tcp(const struct flight *f)
 {
     return f->client.conn != NULL && f->container->fwd_tcp >= 0 &&
            f->container->servers[f->server].in_container;
 }
 
-void dns_forward_turn(void *arg)
+void dns_forward_next_tcp(void *arg)
 {
     struct dns_container *c = arg;
 
@@ -319,9 +320,9 @@ void dns_forward_turn(void *arg)
 
         if (c->fwd_tcp_busy)
             return;
-        if (f->probe == NULL && is_own_tcp(f) && !flight_probe(f)) {
+        if (f->probe == NULL && needs_container_tcp(f) && !flight_probe(f)) {
             flight_next(f);
-            sw_timer_start(&c->turn, 0); /* others may have gone with it: look at the list anew */
+            sw_timer_start(&c->next_tcp, 0); /* the list may have changed: start over */
             return;
         }
     }
@@ -335,7 +336,7 @@ static bool flight_probe(struct flight *f)
 
     sw_random(f->query, 2);
     sw_timer_start(&f->wait, DNS_SERVER_WAIT_MS);
-    if (is_own_tcp(f))
+    if (needs_container_tcp(f))
         return f->container->fwd_tcp_busy || probe_start(f, to, true);
     if (ns->in_container)
         return uv_udp_try_send(&f->container->fwd, &b, 1, to) >= 0;
@@ -350,7 +351,7 @@ void dns_forward_taken(struct dns_container *c, const struct sockaddr *from, con
         struct flight *f = sw_list_entry(l, struct flight, link);
         const struct dns_nameserver *ns = &c->servers[f->server];
 
-        if (f->probe == NULL && ns->in_container && !is_own_tcp(f) && n >= DNS_HDR &&
+        if (f->probe == NULL && ns->in_container && !needs_container_tcp(f) && n >= DNS_HDR &&
             memcmp(p, f->query, 2) == 0 &&
             dns_sockaddr_equal(from, (const struct sockaddr *)&ns->addr) && flight_take(f, p, n))
             return; /* two questions may have one id by chance */

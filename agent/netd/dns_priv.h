@@ -40,7 +40,7 @@ struct dns_container {
     size_t n_servers;
     struct dns_nameserver servers[DNS_SERVERS_MAX];
     size_t n_links;
-    struct dns_link *links; /* texts are owned */
+    struct dns_link *links; /* the strings are owned */
     bool forward;
     unsigned n_flights;
     struct sw_list flights;
@@ -48,9 +48,9 @@ struct dns_container {
     struct sw_list conns;
     unsigned open_handles;
     bool has_fwd;
-    int fwd_tcp; /* -1: none; one question at a time, see dns_forward.c */
+    int fwd_tcp; /* -1: none; one query at a time, see dns_forward.c */
     bool fwd_tcp_busy;
-    struct sw_timer turn; /* it is free again: whose turn is it? */
+    struct sw_timer next_tcp; /* starts the next query that waits for @fwd_tcp */
     uv_udp_t udp, fwd;
     uv_tcp_t tcp;
 };
@@ -79,8 +79,9 @@ bool dns_forward(struct dns_container *c, const struct dns_client *from, const u
 /** dns_forward_taken() - the container's own forwarding socket received this. */
 void dns_forward_taken(struct dns_container *c, const struct sockaddr *from, const uint8_t *p,
                        size_t n);
-/** dns_forward_turn() - @arg: the container; its TCP socket can be used again */
-void dns_forward_turn(void *arg);
+/** dns_forward_next_tcp() - timer callback: start the next query that waits for the TCP socket of the
+ * container @arg. */
+void dns_forward_next_tcp(void *arg);
 /** dns_forward_cancel() - forget the questions of @conn, or all when NULL. */
 void dns_forward_cancel(struct dns_container *c, const struct dns_conn *conn);
 

@@ -165,7 +165,7 @@ static void set_links(struct dns_container *c, const Swarm__V1__NetdDnsAttach *m
 
         c->links[c->n_links++] = l;
         if (l.alias == NULL || l.name == NULL) {
-            log_error("links of container=%.12s lost error=out of memory", c->id);
+            log_error("cannot register links container=%.12s error=out of memory", c->id);
             drop_links(c);
         }
     }
@@ -190,7 +190,7 @@ static void container_close(struct dns_container *c)
     (void)sw_strmap_del(&c->server->by_id, c->id);
     sw_list_del(&c->link);
     c->server = NULL;
-    sw_timer_fini(&c->turn);
+    sw_timer_fini(&c->next_tcp);
     if (c->fwd_tcp >= 0)
         (void)close(c->fwd_tcp);
     c->open_handles = c->has_fwd ? 3 : 2;
@@ -227,7 +227,7 @@ static int container_open(struct dns_container *c, int *fds, size_t n_fds, struc
         c->fwd_tcp = fds[3];
         fds[3] = -1;
     }
-    r = sw_timer_init(&c->turn, c->server->loop, dns_forward_turn, c, err);
+    r = sw_timer_init(&c->next_tcp, c->server->loop, dns_forward_next_tcp, c, err);
     if (r == 0)
         r = open_udp(c, &c->udp, &fds[0], on_query);
     if (r == 0 && n_fds > 2)

@@ -38,8 +38,8 @@ void dns_server_free(struct dns_server *s);
 
 /**
  * dns_server_attach() - serve a container, or change how
- * @fds: owned in any case: UDP, TCP and perhaps one or two to forward by, UDP and TCP; @n_fds 0
- *       keeps those in place
+ * @fds: owned, also on failure: the UDP and TCP listeners, optionally followed by a UDP and a TCP
+ *       socket for upstream queries. If @n_fds is 0, the current sockets are kept.
  *
  * Return: 0; SW_E_INVALID; SW_E_NOT_FOUND when none are in place; -ENOMEM; UV_E*.
  */

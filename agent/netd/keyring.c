@@ -299,7 +299,8 @@ void netd_keyring_fill(const struct netd_keyring *k, struct vtep_table *t)
     qsort(t->peers, n, sizeof(t->peers[0]), peer_order);
 }
 
-static enum liveness_news peer_liveness(struct peer *p, unsigned turns, int64_t now_ms, bool late)
+static enum liveness_change peer_liveness(struct peer *p, unsigned interval, int64_t now_ms,
+                                          bool late)
 {
     uint64_t beats = 0;
     uint64_t packets = 0;
@@ -308,7 +309,7 @@ static enum liveness_news peer_liveness(struct peer *p, unsigned turns, int64_t 
         beats += atomic_load_explicit(&p->count[w].rx_beats, memory_order_relaxed);
         packets += atomic_load_explicit(&p->count[w].rx_packets, memory_order_relaxed);
     }
-    return liveness_look(&p->liveness, beats, packets, turns, now_ms, late);
+    return liveness_check(&p->liveness, beats, packets, interval, now_ms, late);
 }
 
 unsigned netd_keyring_liveness(struct netd_keyring *k, int64_t now_ms,
@@ -316,21 +317,21 @@ unsigned netd_keyring_liveness(struct netd_keyring *k, int64_t now_ms,
 {
     bool late = now_ms - k->liveness_ms > 2 * LIVENESS_TICK_MS;
     size_t n_peers, n_rx;
-    unsigned turns;
+    unsigned interval;
 
     netd_keyring_sizes(k, &n_peers, &n_rx);
-    turns = liveness_changes((unsigned)n_peers);
+    interval = liveness_interval((unsigned)n_peers);
     k->liveness_ms = now_ms;
     sw_list_each(l, &k->peers)
     {
         struct peer *p = sw_list_entry(l, struct peer, link);
-        enum liveness_news news =
-            p->present ? peer_liveness(p, turns, now_ms, late) : LIVENESS_SAME;
+        enum liveness_change news =
+            p->present ? peer_liveness(p, interval, now_ms, late) : LIVENESS_SAME;
 
         if (news != LIVENESS_SAME)
             tell(ctx, p->node, news == LIVENESS_HEARD);
     }
-    return turns;
+    return interval;
 }
 
 void netd_keyring_liveness_again(struct netd_keyring *k)

@@ -75,11 +75,11 @@ bool netd_keyring_expire(struct netd_keyring *k, int64_t now_ms);
 void netd_keyring_sizes(const struct netd_keyring *k, size_t *n_peers, size_t *n_rx);
 void netd_keyring_fill(const struct netd_keyring *k, struct vtep_table *t);
 
-/** netd_keyring_liveness() - look which peers are heard; see liveness.h.
- * @tell: once a change. Return: how many peers take turns (netd_workers_beat()). */
+/** netd_keyring_liveness() - update the liveness of every peer (see liveness.h) and call @tell for
+ * each change. Return: the heartbeat interval in ticks, for netd_workers_beat(). */
 unsigned netd_keyring_liveness(struct netd_keyring *k, int64_t now_ms,
                                void (*tell)(void *ctx, uint64_t node, bool heard), void *ctx);
-/** netd_keyring_liveness_again() - tell of all once more. */
+/** netd_keyring_liveness_again() - report every peer's state again, even if it is unchanged. */
 void netd_keyring_liveness_again(struct netd_keyring *k);
 
 /** netd_keyring_stats() - appends to @s, allocated with malloc() as protobuf-c frees it.

@@ -64,7 +64,7 @@ struct netd_keyring {
     uint64_t self;
     struct sw_id self_id;
     uint64_t send_epoch;
-    int64_t liveness_ms; /* when peers were last looked at */
+    int64_t liveness_ms; /* time of the last liveness check */
     size_t n_pairs;
     size_t n_epochs;
     struct epoch epochs[NETD_EPOCHS_MAX]; /* ascending */

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/netd/liveness.h"
 
-unsigned liveness_changes(unsigned peers)
+unsigned liveness_interval(unsigned peers)
 {
     return 1 + peers / LIVENESS_PEERS_MAX;
 }
 
-enum liveness_news liveness_look(struct netd_liveness *p, uint64_t beats, uint64_t packets,
-                                 unsigned turns, int64_t now_ms, bool late)
+enum liveness_change liveness_check(struct netd_liveness *p, uint64_t beats, uint64_t packets,
+                                    unsigned interval, int64_t now_ms, bool late)
 {
     bool first = p->beats == 0 && beats != 0;
     bool heard = beats != p->beats || (beats != 0 && packets != p->packets);
@@ -24,7 +24,7 @@ enum liveness_news liveness_look(struct netd_liveness *p, uint64_t beats, uint64
     if (late && p->heard_ms != 0)
         p->heard_ms = now_ms;
     if (p->heard_ms == 0 || (p->silent && !p->again) ||
-        now_ms - p->heard_ms < (int64_t)turns * LIVENESS_MISSED * LIVENESS_TICK_MS)
+        now_ms - p->heard_ms < (int64_t)interval * LIVENESS_MISSED * LIVENESS_TICK_MS)
         return LIVENESS_SAME;
     p->silent = true;
     p->again = false;

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * liveness.h - is a peer there? Pure.
+ * liveness.h - detects unreachable peers by their missing heartbeats. Does no I/O.
  *
- * Every netd sends each peer a beat a second, or more rarely when there are many. Silent is only
- * who was heard before: an older netd sends none, and what a firewall holds up was never there. */
+ * swarm-netd sends each peer one heartbeat per second, or fewer if there are many peers. A peer is
+ * declared silent only if a heartbeat was received from it before. Older versions send none, and a
+ * peer behind a firewall that blocks them was never reachable. */
 #ifndef SWARM_AGENT_NETD_LIVENESS_H
 #define SWARM_AGENT_NETD_LIVENESS_H
 
@@ -10,27 +11,32 @@
 #include <stdint.h>
 
 #define LIVENESS_TICK_MS   1000
-#define LIVENESS_MISSED    4   /* beats in a row */
-#define LIVENESS_PEERS_MAX 256 /* that get a beat in one tick */
+#define LIVENESS_MISSED    4   /* consecutive missed heartbeats that make a peer silent */
+#define LIVENESS_PEERS_MAX 256 /* heartbeats sent per tick */
 
 struct netd_liveness {
-    uint64_t beats, packets; /* as last seen */
-    int64_t heard_ms;        /* 0: never, or judged anew */
+    uint64_t beats, packets; /* the peer's counters at the last check */
+    int64_t heard_ms;        /* when it was last heard from; 0: never */
     bool silent;
-    bool again; /* tell how it is, though nothing changed */
+    bool again; /* report the state at the next check even if unchanged */
 };
 
-enum liveness_news { LIVENESS_SAME, LIVENESS_HEARD, LIVENESS_SILENT };
+enum liveness_change { LIVENESS_SAME, LIVENESS_HEARD, LIVENESS_SILENT };
 
-/** liveness_changes() - of ticks between two beats to one of @peers. */
-unsigned liveness_changes(unsigned peers);
+/** liveness_interval() - the number of ticks between two heartbeats to the same peer, if there are
+ * @peers peers. */
+unsigned liveness_interval(unsigned peers);
 
 /**
- * liveness_look() - once a tick
- * @beats, @packets: from the peer, ever
- * @late: this process itself stood still: whatever was sent meanwhile counts for nothing
+ * liveness_check() - update a peer's state; call once per tick
+ * @beats:    total heartbeats received from the peer
+ * @packets:  total data packets received from it, which also show that it is alive
+ * @interval: from liveness_interval()
+ * @late:     this process was itself stalled, so the peer's timeout starts again
+ *
+ * Return: the new state if it has to be reported, otherwise LIVENESS_SAME.
  */
-enum liveness_news liveness_look(struct netd_liveness *p, uint64_t beats, uint64_t packets,
-                                 unsigned turns, int64_t now_ms, bool late);
+enum liveness_change liveness_check(struct netd_liveness *p, uint64_t beats, uint64_t packets,
+                                    unsigned interval, int64_t now_ms, bool late);
 
 #endif

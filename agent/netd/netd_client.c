@@ -40,8 +40,8 @@ struct conn { /* freed when its poll handle has closed */
     uv_poll_t poll;
     struct netd_client *client; /* NULL: given up */
     struct netd_pipe pipe;
-    pid_t pid; /* of who listens, as the kernel says */
-    int pidfd; /* < 0: not to be had */
+    pid_t pid; /* of the listening process, from SO_PEERCRED */
+    int pidfd; /* negative: unavailable */
 };
 
 struct pending {
@@ -323,8 +323,8 @@ static void on_hello(void *ctx, const struct sw_err *status, const Swarm__V1__Ne
     c->watch.on_up(c->watch.ctx, reply->hello);
 }
 
-/* Whoever called listen(2). */
-static void conn_know_peer(struct conn *n, int fd)
+/* Identify the process that called listen(2) on the socket. Its own claim is not trusted. */
+static void conn_identify_peer(struct conn *n, int fd)
 {
     struct ucred who;
     socklen_t len = sizeof(who);
@@ -357,7 +357,7 @@ static int conn_new(struct netd_client *c, struct sw_err *err)
         return sw_err_set(err, r, "connect to swarm-netd");
     }
     netd_pipe_init(&n->pipe, fd);
-    conn_know_peer(n, fd);
+    conn_identify_peer(n, fd);
     n->client = c;
     c->conn = n;
     return 0;

@@ -24,7 +24,7 @@
 
 #define NETD_SOCKET_PATH   "/run/swarm/netd.sock"
 #define NETD_FDS_MAX       16u
-#define NETD_DNS_FDS       4u /* a container's: two it is asked by, two to ask others by */
+#define NETD_DNS_FDS       4u /* per container: two listeners, two for upstream queries */
 #define NETD_DEADLINE_MS   10000u
 #define NETD_RETRY_MIN_MS  50u
 #define NETD_RETRY_MAX_MS  2000u
@@ -82,16 +82,14 @@ typedef void netd_client_reply_fn(void *ctx, const struct sw_err *status,
 int netd_client_request(struct netd_client *c, Swarm__V1__NetdRequest *req, const int *fds,
                         size_t n_fds, netd_client_reply_fn *reply, void *ctx, struct sw_err *err);
 
-/** netd_client_pid() - the process that holds the socket, as the kernel says; 0: not connected */
+/** netd_client_pid() - the pid of the listening process (SO_PEERCRED); 0 if not connected. */
 pid_t netd_client_pid(const struct netd_client *c);
-/** netd_client_unanswered() - number of the oldest request without an answer, the greeting
- * included; 0: there is none */
+/** netd_client_unanswered() - the number of the oldest unanswered request, including the greeting;
+ * 0 if there is none. */
 uint64_t netd_client_unanswered(const struct netd_client *c);
-/**
- * netd_client_signal() - to exactly the process at the other end, never to one that has its number
- *
- * Return: 0; SW_E_UNAVAILABLE while not connected; -ESRCH when it has just ended.
- */
+/** netd_client_signal() - send @signal to the connected swarm-netd. Uses a pidfd, so it cannot hit
+ * a process that has reused the pid. Return: 0; SW_E_UNAVAILABLE while not connected; -ESRCH if
+ * the process has just exited. */
 int netd_client_signal(const struct netd_client *c, int signal, struct sw_err *err);
 
 /**

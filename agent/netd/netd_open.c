@@ -93,7 +93,8 @@ static int set_int(int fd, int level, int name, int value)
     return setsockopt(fd, level, name, &value, sizeof(value));
 }
 
-/* The kernel says when a packet does not fit the path to a peer; worker_tx.c decides then. */
+/* Enable path MTU discovery: sending an oversized packet fails with EMSGSIZE, which worker_tx.c
+ * handles. */
 static int dont_fragment(int fd, int family)
 {
     if (family == AF_INET6)

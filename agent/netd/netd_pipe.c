@@ -11,7 +11,7 @@
 #include "common/crypto/secret.h"
 #include "common/io/unixsock.h"
 
-#define READ_STEP 4096u /* small messages: a table's whole length is known before it comes */
+#define READ_STEP 4096u /* for small messages; a large one is read by its announced length */
 
 struct out_frame {
     struct sw_list link;

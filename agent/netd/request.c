@@ -200,7 +200,7 @@ static int do_plain(struct netd_control *c, const Swarm__V1__NetdRequest *m, str
     case SWARM__V1__NETD_REQUEST__WHAT_CONFIGURE_UDP:
     case SWARM__V1__NETD_REQUEST__WHAT_ADD_NETWORK:
     case SWARM__V1__NETD_REQUEST__WHAT_DNS_ATTACH:
-    case SWARM__V1__NETD_REQUEST__WHAT__NOT_SET: /* only to hear that somebody is there */
+    case SWARM__V1__NETD_REQUEST__WHAT__NOT_SET: /* the watchdog's ping */
         return 0;
     case _SWARM__V1__NETD_REQUEST__WHAT__CASE_IS_INT_SIZE:
         break;

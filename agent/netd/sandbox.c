@@ -18,10 +18,10 @@
 #include "common/confine/confine.h"
 #include "common/log/log.h"
 
-#define FILES 65536 /* each container takes two, each question under way one */
+#define FILES 65536 /* two per container and one per pending DNS query */
 
-/* Locking all of memory under a limit would make later mappings fail: all or nothing. Without it
- * keymem still locks what holds keys. */
+/* Lock all memory, but only if the limit can be removed: with MCL_FUTURE and a limit, later
+ * mappings would fail. Otherwise keymem still locks the pages that hold keys. */
 static void lock_memory(void)
 {
     const struct rlimit none = { RLIM_INFINITY, RLIM_INFINITY };
@@ -72,6 +72,6 @@ static const struct sw_calls calls[] = {
 
 int netd_sandbox_seal(struct sw_err *err)
 {
-    tzset(); /* the log's clock reads its files now or never */
+    tzset(); /* load the time zone for the log while files can still be opened */
     return sw_confine_calls((const struct sw_calls *[]){ calls, NULL }, SW_CONFINE_KILL, err);
 }

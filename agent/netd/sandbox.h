@@ -22,7 +22,7 @@ int netd_sandbox_enter(const char *user, struct sw_err *err);
 /**
  * netd_sandbox_seal() - install the system call filter for all threads
  *
- * Does nothing in a build with a sanitizer, whose runtime would be killed by it.
+ * Does nothing in a build with a sanitizer, because the filter would kill its runtime.
  * Return: 0, -errno.
  */
 int netd_sandbox_seal(struct sw_err *err);

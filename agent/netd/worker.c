@@ -278,11 +278,11 @@ void netd_workers_set_uso(struct netd_workers *ws, bool uso)
     atomic_store(&ws->uso, uso);
 }
 
-void netd_workers_beat(struct netd_workers *ws, unsigned turns)
+void netd_workers_beat(struct netd_workers *ws, unsigned interval)
 {
     uint64_t one = 1;
 
-    atomic_store(&ws->beat, turns);
+    atomic_store(&ws->beat, interval);
     (void)!write(ws->workers[0].wake, &one, sizeof(one));
 }
 

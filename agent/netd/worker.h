@@ -52,8 +52,9 @@ void netd_workers_unwatch_tap(struct netd_workers *ws, const int *fds);
 /** netd_workers_set_uso() - the kernel's TAPs take UDP super-frames. */
 void netd_workers_set_uso(struct netd_workers *ws, bool uso);
 
-/** netd_workers_beat() - let one in @turns peers know that this node is there, others next time. */
-void netd_workers_beat(struct netd_workers *ws, unsigned turns);
+/** netd_workers_beat() - send a heartbeat to one in @interval peers. Successive calls cover all
+ * peers. */
+void netd_workers_beat(struct netd_workers *ws, unsigned interval);
 
 /** netd_workers_retire() - free @g some time after the next publish. Owned. */
 void netd_workers_retire(struct netd_workers *ws, struct netd_garbage *g);

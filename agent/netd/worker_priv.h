@@ -29,7 +29,7 @@ struct netd_sender {
     bool left;            /* some TAP was not emptied since the last flush */
     size_t unlooked;      /* bytes read since the last look at the socket */
     bool full;            /* the socket has enough: TAPs wait until it has room */
-    unsigned beat;        /* turns of beats so far */
+    unsigned beat;        /* heartbeat rounds so far */
     int64_t no_gso_until; /* 0: UDP_SEGMENT works as far as we know */
     uint8_t *runs, *frame;
 };
@@ -54,7 +54,8 @@ struct netd_workers {
     bool spin; /* more than one processor: wait actively for a moment */
     _Atomic bool stop;
     _Atomic bool uso;
-    _Atomic unsigned beat; /* 1 in so many peers is to get a beat from the first worker; 0: none */
+    /* worker 0 is to send heartbeats to one in this many peers; 0: none due */
+    _Atomic unsigned beat;
     _Atomic uint64_t gen;
     _Atomic(struct vtep_table *) table;
     struct vtep_steer steer;
@@ -73,7 +74,7 @@ void netd_sender_fini(struct netd_worker *w);
 /** netd_sender_drain() - frames that wait in one TAP queue. */
 void netd_sender_drain(struct netd_worker *w, const struct vtep_table *t,
                        const struct vtep_slot *slot);
-/** netd_sender_beat() - tell peers that this node is there, if that is due. */
+/** netd_sender_beat() - send the heartbeats that are due. */
 void netd_sender_beat(struct netd_worker *w, const struct vtep_table *t);
 /** netd_sender_flush() - ends each turn of the loop, whether or not a TAP had its turn. */
 void netd_sender_flush(struct netd_worker *w);

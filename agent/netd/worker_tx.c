@@ -45,10 +45,10 @@ static ssize_t send_msg(int fd, const struct msghdr *m)
     return r;
 }
 
-/* A path that is narrower than the containers think (this node's link was changed, or a router on
- * the way said so) is crossed in fragments. Otherwise small answers would come and large ones
- * never. */
-static void let_fragment(int fd, const struct msghdr *to, bool yes)
+/* Allow or forbid IP fragmentation. It is allowed for packets that exceed the path MTU, which
+ * happens after the node's MTU was lowered or a router reported a smaller one. Dropping them would
+ * let small replies through and lose all large ones. */
+static void allow_fragmentation(int fd, const struct msghdr *to, bool yes)
 {
     const struct sockaddr *sa = to->msg_name;
     bool v6 = sa->sa_family == AF_INET6;
@@ -59,13 +59,13 @@ static void let_fragment(int fd, const struct msghdr *to, bool yes)
                      &how, sizeof(how));
 }
 
-/* The slow way: a packet a call. Return: true when some had to be cut for the path. */
+/* Send one packet per system call, without UDP_SEGMENT. Return: true if some were fragmented. */
 static bool send_singly(struct netd_worker *w, int fd, const struct vtep_peer *peer,
                         struct msghdr *m, size_t len, size_t size)
 {
     struct iovec *whole = m->msg_iov;
     uint8_t *p = whole->iov_base;
-    bool cut = false;
+    bool fragmented = false;
 
     m->msg_control = NULL;
     m->msg_controllen = 0;
@@ -75,20 +75,20 @@ static bool send_singly(struct netd_worker *w, int fd, const struct vtep_peer *p
         m->msg_iov = &iov;
         if (send_msg(fd, m) >= 0)
             continue;
-        if (errno == EMSGSIZE && !cut) {
+        if (errno == EMSGSIZE && !fragmented) {
             atomic_store(&w->ws->mtu_node, peer->node);
             atomic_store(&w->ws->mtu, (uint32_t)iov.iov_len);
-            cut = true;
-            let_fragment(fd, m, true);
+            fragmented = true;
+            allow_fragmentation(fd, m, true);
             if (send_msg(fd, m) >= 0)
                 continue;
         }
         drop(w, errno == EMSGSIZE ? VTEP_TOO_BIG : VTEP_SEND_FULL, 1, 1);
     }
     m->msg_iov = whole;
-    if (cut)
-        let_fragment(fd, m, false);
-    return cut;
+    if (fragmented)
+        allow_fragmentation(fd, m, false);
+    return fragmented;
 }
 
 static bool gso_usable(struct netd_worker *w)
@@ -139,9 +139,10 @@ static void send_run(void *ctx, const struct vtep_peer *peer, const uint8_t *buf
     if (send_msg(fd, &m) >= 0)
         return;
     if (errno == EMSGSIZE || errno == EINVAL || errno == EIO) {
-        bool other = len > size && errno != EMSGSIZE; /* EIO: the device computes no checksums */
+        bool other = len > size && errno != EMSGSIZE; /* EIO: the device has no checksum offload */
 
-        /* Until Linux 6.12 a narrow path is EINVAL, too: no reason to go slowly to everybody. */
+        /* Until Linux 6.12, exceeding the path MTU also gives EINVAL. That concerns one peer and
+         * must not disable UDP_SEGMENT for all. */
         if (!send_singly(w, fd, peer, &m, len, size) && other)
             w->sender.no_gso_until = sw_mono_ns() + GSO_RETRY_S * SW_NS_PER_S;
         return;
@@ -203,17 +204,17 @@ void netd_sender_flush(struct netd_worker *w)
     s->left = false;
 }
 
-/* Peers take turns when there are many. */
+/* With many peers, each call covers a different subset of them. */
 void netd_sender_beat(struct netd_worker *w, const struct vtep_table *t)
 {
     static const uint8_t nothing[VTEP_VXLAN + VTEP_ETH];
-    unsigned turns = w->index == 0 ? atomic_exchange(&w->ws->beat, 0) : 0;
+    unsigned interval = w->index == 0 ? atomic_exchange(&w->ws->beat, 0) : 0;
     uint8_t packet[VTEP_PKT_MIN];
 
-    if (turns == 0)
+    if (interval == 0)
         return;
     w->sender.beat++;
-    for (size_t i = w->sender.beat % turns; i < t->n_peers; i += turns) {
+    for (size_t i = w->sender.beat % interval; i < t->n_peers; i += interval) {
         const struct vtep_peer *peer = &t->peers[i];
 
         if (peer->tx != NULL &&

@@ -247,7 +247,7 @@ static void answer_addrs(struct reply *r, const struct dns_record *rec, uint64_t
     }
 }
 
-/* Those that have one. @from: where the record was found. */
+/* Add an AAAA record for each address in @rec that has an IPv6 counterpart on network @from. */
 static void answer_ip6(struct reply *r, const struct dns_record *rec, const struct dns_names *from)
 {
     for (size_t i = 0; i < rec->n; i++) {
@@ -302,7 +302,7 @@ static bool find_in(const struct dns_names *d, const char *name, struct dns_reco
     return dns_names_find(d, head, rec);
 }
 
-static const char *real_name(const struct dns_asker *a, const char *name)
+static const char *resolve_link_alias(const struct dns_asker *a, const char *name)
 {
     for (size_t i = 0; i < a->n_links; i++)
         if (strcmp(a->links[i].alias, name) == 0)
@@ -310,11 +310,12 @@ static const char *real_name(const struct dns_asker *a, const char *name)
     return name;
 }
 
-/* Return: the names of the network where it is known; NULL: it isn't. */
+/* Look up a name on the client's networks in order. Return: the names of the network that has it,
+ * or NULL. */
 static const struct dns_names *find(const struct dns_asker *a, const char *asked,
                                     struct dns_record *rec)
 {
-    const char *name = real_name(a, asked);
+    const char *name = resolve_link_alias(a, asked);
 
     for (size_t i = 0; i < a->n_networks; i++) {
         if (a->networks[i] != NULL && find_in(a->networks[i], name, rec))

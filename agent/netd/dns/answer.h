@@ -46,7 +46,7 @@ struct dns_query { /* as parsed; name borrowed from nobody */
     bool plain;                  /* class IN, and every label of ordinary characters */
 };
 
-struct dns_link { /* lower case, borrowed */
+struct dns_link { /* a --link alias; both strings are lower case and borrowed */
     const char *alias;
     const char *name;
 };
@@ -54,7 +54,7 @@ struct dns_link { /* lower case, borrowed */
 struct dns_asker {
     const struct dns_names *const *networks; /* in the order of look-up; entries may be NULL */
     size_t n_networks;
-    const struct dns_link *links; /* what the container alone calls others */
+    const struct dns_link *links; /* aliases that only this container sees */
     size_t n_links;
     bool forward; /* unknown names may be asked of others */
     bool tcp;

@@ -10,7 +10,7 @@
 
 struct name {
     bool vip;
-    bool host; /* hostnames alone made it: a service or container of that name would go first */
+    bool host; /* only a hostname; service and container names take precedence */
     size_t n, cap;
     uint32_t *addrs;
     char text[];
@@ -172,7 +172,8 @@ static int put_endpoint(struct dns_names *d, const struct sw_map *services,
     return r;
 }
 
-/* Brokers and databases find their peers by it. After all other names, which go first. */
+/* Register a container's hostname, by which message brokers and databases find their peers. Called
+ * after all other names are registered, because they take precedence. */
 static int put_hostname(struct dns_names *d, const Swarm__V1__NetworkEndpoint *e)
 {
     bool skip;

@@ -114,7 +114,7 @@ static enum vtep_verdict packet_in(struct vtep_rx *rx, const struct vtep_table *
     sa = open_packet(rx, t, pkt, n, plain, &v);
     if (beat && sa != NULL)
         vtep_count(&sa->count[rx->worker].rx_beats, 1);
-    if (beat) /* from who knows us before we know it: nothing was lost */
+    if (beat) /* the sender may have our key before we have its own: not a drop */
         return v == VTEP_UNKNOWN_INDEX ? VTEP_OK : v;
     if (sa != NULL) {
         slot = slot_of(t, plain);

@@ -3,8 +3,8 @@
  *
  *    0  type 1         others are dropped
  *    1  contents       0: a frame; 1: a frame whose TCP or UDP checksum is not computed, the
- *                      receiver has to; 2: a pack, see below; 3: a beat, which says only that its
- *                      sender is there: zeros instead of VXLAN header and frame
+ *                      receiver has to; 2: a pack, see below; 3: a heartbeat (liveness.h),
+ *                      with zeros instead of VXLAN header and frame
  *    2  zero, zero
  *    4  index, u32 LE  names sender, its worker and the epoch in the receiver's table
  *    8  counter, u64 LE

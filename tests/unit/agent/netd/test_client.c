@@ -379,14 +379,14 @@ static void on_signal(int signo)
     signaled = signo;
 }
 
-/* What netd says of itself in its greeting: a number that no process has. */
+/* Make netd report a pid in its greeting that no process has. */
 pid_t __wrap_getpid(void);
 pid_t __wrap_getpid(void)
 {
     return INT32_MAX;
 }
 
-static void a_signal_goes_to_who_listens_whatever_it_says(void **state)
+static void signal_goes_to_the_socket_peer_not_the_reported_pid(void **state)
 {
     struct fixture *f = *state;
 
@@ -413,7 +413,7 @@ int main(void)
         TEST(a_swarmd_that_does_not_read_costs_a_bounded_number_of_events),
         TEST(the_greeting_tells_what_the_sockets_were_made_for),
         cmocka_unit_test(what_is_signed_about_a_key_has_fixed_bytes),
-        TEST(a_signal_goes_to_who_listens_whatever_it_says),
+        TEST(signal_goes_to_the_socket_peer_not_the_reported_pid),
     };
     struct sw_err err;
 

@@ -164,7 +164,7 @@ static void building_is_atomic_when_memory_runs_out(void **state)
     dns_names_free(d);
 }
 
-static void a_hostname_leads_to_its_container_unless_a_service_has_that_name(void **state)
+static void hostname_resolves_unless_a_service_has_that_name(void **state)
 {
     struct fixture *f = *state;
     struct dns_names *d = f->names;
@@ -173,7 +173,7 @@ static void a_hostname_leads_to_its_container_unless_a_service_has_that_name(voi
     f->net.e[0].hostname = broker;
     f->net.e[1].hostname = cache;
     f->net.e[3].hostname = cache;
-    f->net.e[2].hostname = broker; /* does not serve */
+    f->net.e[2].hostname = broker; /* not serving */
     f->net.e[4].hostname = web;
     assert_int_equal(dns_names_new(&f->names, &f->net.t, &f->err), 0);
     dns_names_free(d);
@@ -195,7 +195,7 @@ int main(void)
         TEST(several_services_may_share_an_alias),
         TEST(the_ingress_network_has_no_names),
         TEST(names_that_dns_cannot_carry_are_left_out),
-        TEST(a_hostname_leads_to_its_container_unless_a_service_has_that_name),
+        TEST(hostname_resolves_unless_a_service_has_that_name),
         TEST(building_is_atomic_when_memory_runs_out),
     };
 

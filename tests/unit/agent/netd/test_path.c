@@ -69,7 +69,7 @@ static void super_frames_in_a_row_keep_their_borders(void **state)
     assert_int_equal(f->last_len, 66 + 1366 * 36);
 }
 
-static void a_beat_is_counted_and_leads_nowhere(void **state)
+static void heartbeat_is_counted_and_delivers_no_frame(void **state)
 {
     static const uint8_t nothing[VTEP_VXLAN + VTEP_ETH];
     struct path *f = *state;
@@ -81,11 +81,11 @@ static void a_beat_is_counted_and_leads_nowhere(void **state)
     assert_int_equal(atomic_load(&f->peer_count[1].rx_beats), 1);
     assert_int_equal(atomic_load(&f->peer_count[1].rx_bad), 0);
     assert_int_equal(f->n_frames, 0);
-    p[4] ^= 1; /* from somebody not known yet */
+    p[4] ^= 1; /* from an unknown sender */
     vtep_rx_datagram(&f->rx, f->table[1], p, sizeof(p), 0);
     assert_int_equal(path_drops(f, 1, VTEP_UNKNOWN_INDEX), 0);
     p[4] ^= 1;
-    vtep_rx_datagram(&f->rx, f->table[1], p, sizeof(p), 0); /* somebody repeats it */
+    vtep_rx_datagram(&f->rx, f->table[1], p, sizeof(p), 0); /* a replay */
     assert_int_equal(atomic_load(&f->peer_count[1].rx_beats), 1);
     assert_int_equal(path_drops(f, 1, VTEP_REPLAYED), 1);
 }
@@ -229,7 +229,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_super_frame_arrives_as_the_same_super_frame),
         TEST(super_frames_in_a_row_keep_their_borders),
-        TEST(a_beat_is_counted_and_leads_nowhere),
+        TEST(heartbeat_is_counted_and_delivers_no_frame),
         TEST(nothing_of_the_frame_is_readable_on_the_wire),
         TEST(packets_of_one_size_share_a_run),
         TEST(a_recorded_run_is_dropped_whole),

@@ -135,7 +135,7 @@ static void both_ends_change_the_subkey_at_the_same_packet(void **state)
     assert_int_equal(open_pkt(f), VTEP_OK);
 }
 
-/* There a counter of 32 bits ran over, and nothing passed any more. */
+/* In moby#52005 a 32-bit sequence number overflowed and all further packets were dropped. */
 static void moby_52005_no_packet_is_lost_where_32_bits_end(void **state)
 {
     struct fixture *f = *state;
