@@ -31,7 +31,7 @@ bool apparmor_is_enabled(void)
     return fd >= 0 && read(fd, &answer, 1) == 1 && answer == 'Y';
 }
 
-/* The lines are "name (mode)". */
+/* Each line of PROFILES has the form "name (mode)". */
 static bool is_loaded(const char *profile)
 {
     FILE *f = fopen(PROFILES, "re");
@@ -47,8 +47,9 @@ static bool is_loaded(const char *profile)
     return found;
 }
 
-/* Return: 0 or an errno. */
-static int start_parser(int text, int words, pid_t *pid)
+/* Start apparmor_parser with stdin @text, and @output as stdout and stderr. Return: 0 or a positive
+ * errno. */
+static int start_parser(int text, int output, pid_t *pid)
 {
     char *argv[] = { (char[]){ PARSER }, (char[]){ "--replace" }, (char[]){ "--skip-cache" },
                      (char[]){ "--quiet" }, NULL };
@@ -59,14 +60,15 @@ static int start_parser(int text, int words, pid_t *pid)
     if (r != 0)
         return r;
     for (int fd = 0; fd < 3 && r == 0; fd++)
-        r = posix_spawn_file_actions_adddup2(&fa, fd == 0 ? text : words, fd);
+        r = posix_spawn_file_actions_adddup2(&fa, fd == 0 ? text : output, fd);
     if (r == 0)
         r = posix_spawn(pid, PARSER, &fa, NULL, argv, env);
     (void)posix_spawn_file_actions_destroy(&fa);
     return r;
 }
 
-static bool ends_well(pid_t pid)
+/* Wait for @pid and kill it after PARSER_MS. Return: whether it exited with status 0. */
+static bool wait_for_success(pid_t pid)
 {
     SW_CLEANUP(sw_close_ptr) int fd = (int)syscall(SYS_pidfd_open, pid, 0);
     struct pollfd end = { .fd = fd, .events = POLLIN };
@@ -80,26 +82,26 @@ static bool ends_well(pid_t pid)
 int apparmor_load_default(struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int text = memfd_create("profile", MFD_CLOEXEC);
-    SW_CLEANUP(sw_close_ptr) int words = memfd_create("words", MFD_CLOEXEC);
+    SW_CLEANUP(sw_close_ptr) int output = memfd_create("output", MFD_CLOEXEC);
     size_t len = strlen(apparmor_default_text);
-    char said[160] = "";
+    char message[160] = "";
     pid_t pid;
     int r;
 
     if (access(PROFILES, R_OK) < 0)
         return sw_err_set(err, SW_E_UNSUPPORTED, PROFILES " can't be read");
-    if (text < 0 || words < 0 || pwrite(text, apparmor_default_text, len, 0) != (ssize_t)len)
+    if (text < 0 || output < 0 || pwrite(text, apparmor_default_text, len, 0) != (ssize_t)len)
         return sw_err_errno(err, errno, "write the profile");
-    r = start_parser(text, words, &pid);
+    r = start_parser(text, output, &pid);
     if (r == ENOENT)
         return sw_err_set(err, SW_E_UNSUPPORTED, PARSER " is missing: install apparmor");
     if (r != 0)
         return sw_err_errno(err, r, "start " PARSER);
-    if (ends_well(pid))
+    if (wait_for_success(pid))
         return 0;
-    if (pread(words, said, sizeof(said) - 1, 0) <= 0)
+    if (pread(output, message, sizeof(message) - 1, 0) <= 0)
         return sw_err_set(err, SW_E_UNSUPPORTED, PARSER " failed or took too long");
-    return sw_err_set(err, SW_E_UNSUPPORTED, PARSER ": %.*s", (int)strcspn(said, "\n"), said);
+    return sw_err_set(err, SW_E_UNSUPPORTED, PARSER ": %.*s", (int)strcspn(message, "\n"), message);
 }
 
 int apparmor_provide(const char *profile, struct sw_err *err)

@@ -85,7 +85,7 @@ static void drop_link(struct container *c)
 
 static void pause_end(struct container *c, int status);
 
-/* Moves to DEAD; nobody has been told yet, but who wanted to pause it. */
+/* Move to DEAD and fail a pending pause. The caller reports the exit or failure. */
 static void container_die(struct container *c)
 {
     container_go(c, CONTAINER_DEAD);
@@ -138,7 +138,7 @@ static void end_lost(struct container *c)
 
     if (c->adopted && !spec_is_of_this_boot(c->host, c->bundle)) {
         (void)wire_interrupted_write(c->dir);
-        log_info("the machine went down with container=%.12s", c->id);
+        log_info("container was running when the machine went down container=%.12s", c->id);
     } else {
         log_warn("shim lost container=%.12s", c->id);
         c->exit.lost = true;
@@ -320,8 +320,9 @@ static int refuse_living(const struct container *c, struct sw_err *err)
     return sw_err_set(err, SW_E_CONFLICT, "Container %s is already running", c->id);
 }
 
-/* Whoever looks for it later, perhaps without a word about what it is, finds its cgroup by this. */
-static int place(struct container *c, const char *parent, struct sw_err *err)
+/* Record the container's cgroup parent in its bundle, so that cleanup can find the cgroup without
+ * the specification. */
+static int record_cgroup_parent(struct container *c, const char *parent, struct sw_err *err)
 {
     (void)unlinkat(c->dir, WIRE_CGROUP, 0);
     if (parent != NULL && symlinkat(parent, c->dir, WIRE_CGROUP) < 0)
@@ -344,7 +345,7 @@ int container_create(struct container **out, struct container_host *host,
     if (r == 0)
         r = refuse_living(c, err);
     if (r == 0)
-        r = place(c, spec->cgroup_parent, err);
+        r = record_cgroup_parent(c, spec->cgroup_parent, err);
     if (r == 0)
         r = spec_write(host, spec, c->dir, err);
     if (r == 0)
@@ -470,7 +471,7 @@ int container_stop(struct container *c, int signo, int64_t grace_ms, struct sw_e
     req.kind_case = SWARM__V1__SHIM_REQUEST__KIND_STOP;
     req.stop = &stop;
     r = container_send(c, &req, NULL, 0, err);
-    if (r == 0 && c->paused) { /* the shim thaws it, so that it hears the signal */
+    if (r == 0 && c->paused) { /* the shim thaws it so that it receives the signal */
         sw_timer_stop(&c->freeze);
         c->paused = false;
         pause_end(c, -ESRCH);

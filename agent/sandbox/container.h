@@ -59,11 +59,11 @@ struct container_log;    /* a reader of a container's log; opaque */
 enum container_ns {
     CONTAINER_NS_PRIVATE, /* a new one */
     CONTAINER_NS_HOST,
-    CONTAINER_NS_JOIN, /* that of another process: container_spec.net_pid and so on */
+    CONTAINER_NS_JOIN, /* join another process's: see container_spec.net_pid */
 };
 
 enum container_userns {
-    CONTAINER_USERNS_DEFAULT, /* as container_host_options.userns_remap says */
+    CONTAINER_USERNS_DEFAULT, /* follow container_host_options.userns_remap */
     CONTAINER_USERNS_HOST,
     CONTAINER_USERNS_REMAP,
 };
@@ -77,9 +77,8 @@ enum container_seccomp {
 enum container_mount_type {
     CONTAINER_MOUNT_BIND, /* also volumes: a source directory or file */
     CONTAINER_MOUNT_TMPFS,
-    CONTAINER_MOUNT_FS, /* a file system of its own, from the node's network: @source is the device
-                         */
-    CONTAINER_MOUNT_IMAGE, /* a part of another image's files: @source in its @layers */
+    CONTAINER_MOUNT_FS,    /* a file system such as NFS; @source is the device */
+    CONTAINER_MOUNT_IMAGE, /* the path @source in the image that consists of @layers */
 };
 
 struct container_mount {
@@ -87,10 +86,10 @@ struct container_mount {
     const char *source;        /* bind: absolute host path, symbolic links are followed */
     const char *target;        /* absolute; resolved inside the container's root */
     bool read_only;            /* recursive unless @non_recursive or @read_only_top */
-    bool read_only_top;        /* bind: what is mounted below the source stays writable */
+    bool read_only_top;        /* bind: submounts of the source stay writable */
     bool non_recursive;        /* bind: without what is mounted below the source */
     bool create_source;        /* bind: make the directory when it is missing (docker run -v) */
-    bool keep_owners;          /* bind: a user namespace sees the owners that are on disk */
+    bool keep_owners;          /* bind: idmapped, so a user namespace sees the owners on disk */
     bool copy_up;              /* bind of an empty directory: first fill it with what the image has
                                   at the target (a fresh volume without nocopy), then honour
                                   @read_only */
@@ -98,25 +97,25 @@ struct container_mount {
     uint64_t tmpfs_bytes;      /* 0: half the memory, as the kernel has it */
     uint32_t tmpfs_mode;       /* 0: 01777 */
     const char *fs_type;       /* fs: "nfs", "ext4" */
-    const char *fs_options;    /* fs: "addr=10.0.0.1,ro", as of mount(8); NULL: none */
+    const char *fs_options;    /* fs: "addr=10.0.0.1,ro", as for mount(8); NULL: none */
     const char *tmpfs_options; /* NULL or "exec,uid=5,size=1m": as of docker run --tmpfs */
-    const char *const
-        *layers;       /* image: its own, lowest first; ends with NULL. @source is in them */
-    const char *upper; /* image: a folder, made when it is missing, for what is written */
+    const char *const *layers; /* image: its layers, lowest first; NULL-terminated */
+    const char *upper;         /* image: the directory for writes; created if missing */
 };
 
-/* A read-only file that is only in memory, never swapped: a secret, a config. It goes with the
- * container, and nothing of it is in the bundle but its target's name. */
+/* A secret or config: a read-only file that exists only in memory and is never swapped. It
+ * disappears with the container, and the bundle records only its target. */
 struct container_file {
-    const char *target; /* absolute; resolved inside the container's root. Without a slash: a
-                           variable of the first process, which has the text */
+    /* An absolute path, resolved inside the container's root. A name without a leading slash
+     * is instead an environment variable of the first process. */
+    const char *target;
     const void *data;
     size_t len;
     uint32_t uid, gid; /* as the container sees them */
     uint32_t mode;     /* permission bits */
 };
 
-/* What is limited of a block device: its share, or how much a second. */
+/* The kinds of block I/O limit: a relative weight, or bytes or operations per second. */
 enum container_block {
     CONTAINER_BLOCK_WEIGHT,
     CONTAINER_BLOCK_READ_BPS,
@@ -127,7 +126,7 @@ enum container_block {
 
 struct container_block_limit {
     enum container_block what;
-    const char *device; /* host path of its node; "254:0" for cgroup.h */
+    const char *device; /* host path of the device; "major:minor" for cgroup.h */
     uint64_t value;
 };
 
@@ -145,8 +144,8 @@ struct container_resources {
     const char *cpuset_cpus; /* "0-1,3" or NULL */
     const char *cpuset_mems;
     bool oom_kill_disable;                            /* v1 only */
-    unsigned block_weight;                            /* 10 .. 1000; 0: the kernel's */
-    const struct container_block_limit *block_limits; /* fixed once it is made */
+    unsigned block_weight;                            /* 10 .. 1000; 0: the kernel's default */
+    const struct container_block_limit *block_limits; /* cannot be updated */
     size_t block_limits_len;
 };
 
@@ -185,7 +184,7 @@ struct container_spec {
     const char *const *env;     /* "K=V"; PATH, HOSTNAME, TERM (with tty) and HOME are added when
                                    missing, in Docker's order */
     const char *cwd;            /* NULL: "/"; made when missing */
-    const char *const *folders; /* made, too; ends with NULL */
+    const char *const *folders; /* more directories to create; NULL-terminated */
     const char *user;           /* NULL or "": root; "uid", "name", "uid:gid", "name:group" by the
                                    image's /etc/passwd and /etc/group */
     const char *const *groups;  /* additional, names or numbers */
@@ -205,7 +204,7 @@ struct container_spec {
 
     const struct container_mount *mounts;
     size_t mounts_len;
-    const struct container_file *files; /* over the mounts */
+    const struct container_file *files; /* mounted on top of @mounts */
     size_t files_len;
     uint64_t shm_bytes; /* 0: CONTAINER_SHM_BYTES */
 
@@ -217,7 +216,7 @@ struct container_spec {
     bool no_shm; /* no /dev/shm */
     enum container_seccomp seccomp;
     const char *seccomp_profile; /* custom: JSON text in Docker's form */
-    const char *apparmor;        /* profile; "": none; NULL: CONTAINER_APPARMOR, if the node can */
+    const char *apparmor;        /* profile; "": none; NULL: CONTAINER_APPARMOR if available */
     enum container_userns userns;
     bool unmask; /* leave /proc and /sys paths unmasked and writable (systempaths) */
     const struct container_device *devices;
@@ -233,9 +232,9 @@ struct container_spec {
     int oom_score_adj;
 
     enum container_ns net_ns, pid_ns, ipc_ns, uts_ns, cgroup_ns;
-    pid_t net_pid; /* whose to join: net_ns and uts_ns */
+    pid_t net_pid; /* whose namespaces to join for net_ns and uts_ns */
     pid_t pid_pid;
-    pid_t ipc_pid; /* its /dev/shm, too */
+    pid_t ipc_pid; /* also shares its /dev/shm */
 
     uint64_t log_bytes; /* of one file; 0: CONTAINER_LOG_BYTES */
     unsigned log_files; /* 0: CONTAINER_LOG_FILES */
@@ -251,7 +250,7 @@ struct container_host_options {
     const char *shim_path;     /* the program swarm-shim; NULL: beside our own program */
     const char *cgroup_parent; /* NULL: "swarm"; containers get <parent>/<id> in every hierarchy */
     const char *cgroup_root;   /* NULL: "/sys/fs/cgroup" (tests point elsewhere) */
-    const char *userns_remap;  /* as of subid_find(); NULL or "": only containers that ask */
+    const char *userns_remap;  /* see subid_find(); NULL or "": remap only on request */
     const char *dir; /* a directory of this module's own on the file system of the bundles,
                         made when missing; NULL: removing a container then waits for its
                         files, and each makes its own mount points */
@@ -268,8 +267,8 @@ int container_host_new(struct container_host **out, struct uv_loop_s *loop,
 /** container_host_free() - all containers and logs of it must have been freed before. */
 void container_host_free(struct container_host *host);
 
-/** container_host_shelter() - @pid, a program of ours that lives on beside us, leaves the cgroup of
- * our unit for one beside the containers'. Takes some milliseconds. */
+/** container_host_shelter() - move @pid, a helper process that outlives swarmd, out of the cgroup
+ * of swarmd's systemd unit (see cgroup_shelter()). Blocks for a few milliseconds. */
 void container_host_shelter(const struct container_host *host, pid_t pid);
 
 enum container_feature {
@@ -278,7 +277,7 @@ enum container_feature {
     CONTAINER_HAS_SWAPPINESS,
     CONTAINER_HAS_OOM_KILL_DISABLE,
 };
-/** container_host_has() - can this kernel do what that member of container_resources says? */
+/** container_host_has() - whether the kernel supports an optional member of container_resources. */
 bool container_host_has(const struct container_host *host, enum container_feature feature);
 
 /** container_host_cgroup_version() - 1 (also hybrid) or 2, for `docker info`. */
@@ -307,13 +306,13 @@ enum container_state {
 };
 
 struct container_exit {
-    int code;           /* 0 .. 255; 128 + signal when a signal ended it; CONTAINER_EXIT_LOST */
-    int signal;         /* 0 or the signal */
-    bool oom_killed;    /* the kernel killed a process of the container for want of memory */
-    bool started;       /* false: it ended between created and started */
-    bool interrupted;   /* the machine was stopped, lost its power, or container_stop_all() was
-                           told: the container did not end by itself, @code says nothing */
-    bool lost;          /* its shim died without a word; @code is CONTAINER_EXIT_LOST */
+    int code;        /* 0 .. 255; 128 + signal when a signal ended it; CONTAINER_EXIT_LOST */
+    int signal;      /* 0 or the signal */
+    bool oom_killed; /* the kernel killed a process of the container for want of memory */
+    bool started;    /* false: it ended between created and started */
+    /* stopped by a shutdown, a power failure or container_stop_all(); @code is meaningless */
+    bool interrupted;
+    bool lost;          /* its shim died without an exit status; @code is CONTAINER_EXIT_LOST */
     int64_t started_ns; /* CLOCK_REALTIME; 0: never */
     int64_t finished_ns;
 };
@@ -403,12 +402,17 @@ int container_update(struct container *c, const struct container_resources *res,
 
 struct container_port {
     bool udp;
-    uint32_t addr; /* the container's own: 10.0.1.5 = 0x0a000105 */
+    uint32_t addr; /* the container's address: 10.0.1.5 = 0x0a000105 */
     uint16_t port;
 };
-/** container_proxy() - what comes to the socket @fd, bound to an address of the node, goes to @to as
- * long as the container lives. @fd: owned; -1: the addresses of all that were given have changed, or,
- * with @to->addr 0, all of them are closed. */
+/**
+ * container_proxy() - have the shim forward a published IPv6 port to the container
+ * @fd: owned; a socket bound to an address of the node. Its traffic is forwarded to @to until the
+ *      container exits. If @fd is -1, all existing ports are redirected to to->addr instead, or
+ *      closed if that is 0.
+ *
+ * Return: 0 or a negative code.
+ */
 int container_proxy(struct container *c, int fd, const struct container_port *to,
                     struct sw_err *err);
 
@@ -585,15 +589,20 @@ void container_log_close(struct container_log *log);
 /* ---- files ---------------------------------------------------------------------------------- */
 
 /**
- * container_root_open() - the root directory of a container that runs, for cp and export
+ * container_root_open() - open the root directory of a running container, for cp and export
  *
  * Paths below it must be opened with inroot_open() (inroot.h), never by name.
  * Return: descriptor (O_PATH, close-on-exec) >= 0, owned by the caller; negative errno.
  */
 int container_root_open(struct container *c, struct sw_err *err);
-/** container_root_mount() - the same of a dead one: its layers and bind mounts are mounted detached
- * and vanish with the descriptor. On any thread: a file server may not answer.
- * @lease: returned, on success: a descriptor to be kept open for as long as the files are used. */
+/**
+ * container_root_mount() - like container_root_open(), for a container that is not running
+ * @lease: returned on success; a descriptor that must stay open while the root is in use
+ *
+ * The layers and bind mounts are mounted detached and disappear with the returned descriptor. May
+ * be called on any thread. It can block on an unresponsive file server, so do not call it on the
+ * event loop.
+ */
 int container_root_mount(const struct container_spec *spec, const struct userns_map *ids,
                          int *lease, struct sw_err *err);
 /**

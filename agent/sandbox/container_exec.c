@@ -123,7 +123,7 @@ static void on_drain(void *arg)
 {
     struct container_exec *x = arg;
 
-    if (x->paused) /* what is there is its owner's */
+    if (x->paused) /* the reader paused: its pending output must not be cut off */
         sw_timer_start(&x->drain, EXEC_DRAIN_MS);
     else
         exec_step(x, true);

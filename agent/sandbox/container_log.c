@@ -57,7 +57,7 @@ struct container_log {
     uint64_t at;
     uint64_t skip; /* lines */
     bool begun, at_end, finished;
-    bool looked; /* ... into this file again, since there is a younger one */
+    bool reread; /* this file was read once more after its successor appeared */
     bool cut[3]; /* the stream's last record was partial */
     uint8_t *block;
     struct container_log_entry *entries;
@@ -128,12 +128,12 @@ static int next_file(struct container_log *l)
 
     if (fd < 0)
         return fd;
-    if (!l->looked) { /* it may have got more between our last look and its successor */
+    if (!l->reread) { /* it may have grown between the last read and the rotation */
         (void)close(fd);
-        l->looked = true;
+        l->reread = true;
         return 0;
     }
-    l->looked = false;
+    l->reread = false;
     (void)close(l->fd);
     l->fd = fd;
     l->at = 0;

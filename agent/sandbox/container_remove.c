@@ -47,7 +47,7 @@ static int end_cgroup(const struct cgroup *cg, struct sw_err *err)
 struct remove_job {
     uv_work_t work;
     struct cgroup cg;
-    struct sw_trash *trash; /* NULL: the files are removed here and now */
+    struct sw_trash *trash; /* NULL: remove the files in this job */
     char *bundle;
     int status;
     struct sw_err err;
@@ -217,8 +217,10 @@ int container_root_open(struct container *c, struct sw_err *err)
     return fd >= 0 ? fd : sw_err_errno(err, errno, "open the container's root");
 }
 
-/* A mount of overlayfs empties its work folder, also under another mount that is using it. So each has
- * its own: the first that nobody holds. @path: returned, sw_free(). Return: the descriptor that holds it. */
+/* Reserve a work directory for a temporary mount. Mounting an overlay empties its work directory,
+ * even if another mount is using it, so each mount locks the first free one of "<work>-0",
+ * "<work>-1" and so on. @path is returned; release it with sw_free(). Return: the descriptor that
+ * holds the lock. */
 static int lease_work(const char *work, char **path, struct sw_err *err)
 {
     for (unsigned i = 0; i < LEASES_MAX; i++) {
@@ -237,7 +239,8 @@ static int lease_work(const char *work, char **path, struct sw_err *err)
             return sw_err_errno(err, errno, "make '%s'", own);
     }
     return sw_err_set(err, SW_E_UNAVAILABLE,
-                      "%d others are copying files of this container: try again later", LEASES_MAX);
+                      "%d copy operations on this container are in progress: try again later",
+                      LEASES_MAX);
 }
 
 int container_root_mount(const struct container_spec *spec, const struct userns_map *ids,

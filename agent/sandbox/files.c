@@ -17,7 +17,7 @@
 #include "common/base/fd.h"
 #include "common/base/macro.h"
 
-/* Neither is ever swapped: tmpfs can be told so since Linux 6.4, ramfs has nowhere to go. */
+/* Create a file system that is never swapped: tmpfs with "noswap" (Linux 6.4), or else ramfs. */
 static int new_fs(void)
 {
     static const struct mounts_opt tmpfs[] = {
@@ -55,7 +55,7 @@ int files_mount(const struct container_spec *spec, int *out, struct sw_err *err)
     *out = -1;
     if (spec->files_len == 0)
         return 0;
-    dir = sw_fd_aside(new_fs()); /* high: it becomes another number in the shim */
+    dir = sw_fd_aside(new_fs()); /* a high number, so that the shim's dup2() cannot clobber it */
     if (dir < 0)
         return sw_err_errno(err, -dir, "make a file system in memory");
     for (size_t i = 0; i < spec->files_len; i++) {
@@ -68,9 +68,9 @@ int files_mount(const struct container_spec *spec, int *out, struct sw_err *err)
     return 0;
 }
 
-/* Through the shim, which keeps the file system open: a path in the container may lead anywhere.
- * Return: descriptor or -errno. */
-static int open_kept(const struct container *c)
+/* Open the file system through the shim's descriptor. A path inside the container cannot be
+ * trusted. Return: a descriptor or -errno. */
+static int open_through_shim(const struct container *c)
 {
     SW_CLEANUP(sw_close_ptr) int link = shimlink_connect(c->dir);
     struct ucred shim;
@@ -87,7 +87,7 @@ static int open_kept(const struct container *c)
     return fd >= 0 ? fd : -errno;
 }
 
-static bool holds(int fd, const struct container_file *f)
+static bool has_contents(int fd, const struct container_file *f)
 {
     struct stat st;
     bool same;
@@ -97,7 +97,8 @@ static bool holds(int fd, const struct container_file *f)
         return false;
     if (f->len == 0)
         return true;
-    p = mmap(NULL, f->len, PROT_READ, MAP_SHARED, fd, 0); /* no copy that could be swapped */
+    /* mapped, because a copy of the secret could be swapped */
+    p = mmap(NULL, f->len, PROT_READ, MAP_SHARED, fd, 0);
     if (p == MAP_FAILED)
         return false;
     same = memcmp(p, f->data, f->len) == 0;
@@ -115,10 +116,11 @@ static int rewrite_one(int dir, size_t i, const struct container_file *f)
     fd = openat(dir, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0)
         return -errno;
-    if (holds(fd, f))
+    if (has_contents(fd, f))
         return 0;
     (void)close(fd);
-    fd = openat(dir, name, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC); /* waits for no lease */
+    /* O_NONBLOCK: do not wait for a lease */
+    fd = openat(dir, name, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (fd < 0)
         return -errno;
     r = sw_write_all(fd, f->data, f->len);
@@ -128,7 +130,7 @@ static int rewrite_one(int dir, size_t i, const struct container_file *f)
 int files_rewrite(const struct container *c, const struct container_file *files, size_t n,
                   struct sw_err *err)
 {
-    SW_CLEANUP(sw_close_ptr) int dir = open_kept(c);
+    SW_CLEANUP(sw_close_ptr) int dir = open_through_shim(c);
 
     if (dir == -ENOENT || dir == -ENOTDIR)
         return sw_err_set(err, SW_E_UNSUPPORTED, "an earlier version started its container");

@@ -26,7 +26,7 @@
 #define TRASH_MAX 64 /* bundles; beyond that, container_remove() removes the files itself */
 
 #define HOST_REAP_MS 20
-#define HOST_CGROUP  "swarm" /* parent of the containers when none is given */
+#define HOST_CGROUP  "swarm" /* the default cgroup parent */
 
 /* ---- the shim program ---- */
 
@@ -229,12 +229,12 @@ static void read_boot_id(struct container_host *h)
     (void)fclose(f);
 }
 
-static void name_missing_controllers(const struct cgroup *parent)
+static void warn_missing_controllers(const struct cgroup *parent)
 {
     char off[64];
 
     if (cgroup_make_parent(parent) == 0 && cgroup_v2_enable(parent, off, sizeof(off))[0] != '\0')
-        log_warn("cgroup controllers off for containers: %s; limits on them can't be kept", off);
+        log_warn("cgroup controllers off for containers: %s; their limits cannot be enforced", off);
 }
 
 static int init_dir(struct container_host *h, const char *dir, struct sw_err *err)
@@ -270,7 +270,7 @@ static int host_init(struct container_host *h, const struct container_host_optio
     h->cgroup_version = cg.version;
     read_boot_id(h);
     if (cg.version == 2)
-        name_missing_controllers(&cg);
+        warn_missing_controllers(&cg);
     if (o->shim_path == NULL)
         r = default_shim(path, sizeof(path), err);
     if (r < 0)

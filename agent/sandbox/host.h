@@ -21,14 +21,14 @@ struct sw_trash;
 struct container_host {
     struct uv_loop_s *loop;
     char *skeleton;         /* lowest layer of every container (skeleton.h); NULL: none */
-    struct sw_trash *trash; /* NULL: there is no directory for it */
+    struct sw_trash *trash; /* NULL: container_host_options.dir was not given */
     int shim;               /* detached read-only mount of the program */
     char cgroup_root[128];
     char cgroup_parent[128];
-    char boot_id[64]; /* of this run of the machine */
+    char boot_id[64]; /* the kernel's boot ID */
     int cgroup_version;
-    struct userns_map remap; /* of containers that say nothing */
-    bool apparmor;           /* they get our profile */
+    struct userns_map remap; /* the default mapping; all zero: no user namespace */
+    bool apparmor;           /* the default profile is loaded */
     struct sw_list filters;  /* struct host_filter, at most HOST_FILTERS */
     size_t filters_len;
     pid_t *ended; /* shims that have told their end and are to be reaped */
@@ -39,17 +39,23 @@ struct container_host {
 
 #define HOST_FILTERS 8
 
-/** host_spawn() - start a shim for @bundle. @control: its end, closed here. @files: of
- * files_mount(), borrowed, -1: none. @pid: returned; hand it to host_reap() when the shim is known
- * to end. syscalls: vfork, execve */
+/**
+ * host_spawn() - start a shim for @bundle
+ * @control: the shim's end of the control socket; closed here
+ * @files:   borrowed; the result of files_mount(), or -1
+ * @pid:     returned; pass it to host_reap() when the shim is about to exit
+ *
+ * syscalls: vfork, execve
+ */
 int host_spawn(struct container_host *host, const char *bundle, int control, int files, pid_t *pid,
                struct sw_err *err);
 void host_reap(struct container_host *host, pid_t pid);
-/** host_cgroup() - of a container, or of the parent when @id is "". A container that an earlier
- * version put below "swarm" is still there. */
+/** host_cgroup() - the cgroup of container @id, or of the parent if @id is "". Also finds a
+ * container that an earlier version put below "swarm". */
 int host_cgroup(const struct container_host *host, const char *id, struct cgroup *out,
                 struct sw_err *err);
-/** host_cgroup_of() - the same, below the parent that it was made with. @dir: its bundle. */
+/** host_cgroup_of() - like host_cgroup(), but uses the cgroup parent recorded in the bundle
+ * @dir. */
 int host_cgroup_of(const struct container_host *host, const char *id, int dir, struct cgroup *out,
                    struct sw_err *err);
 /** host_filter() - Docker's default filter for a set of capabilities. @out: borrowed until the next
@@ -57,9 +63,11 @@ int host_cgroup_of(const struct container_host *host, const char *id, int dir, s
 int host_filter(struct container_host *host, uint64_t capabilities, const struct sw_buf **out,
                 struct sw_err *err);
 
-/** host_init_isolation() - find the ids of @remap, load our profile. Return: 0; as subid_find(). */
+/** host_init_isolation() - look up the IDs for @remap and load the default AppArmor profile.
+ * Return: 0, or an error of subid_find(). */
 int host_init_isolation(struct container_host *host, const char *remap, struct sw_err *err);
-/** host_isolation() - what a container of @spec gets. Return: 0; < 0: why this node can't. */
+/** host_isolation() - the ID mapping and AppArmor profile for a container with @spec. Return: 0, or
+ * a negative code if this node cannot provide them. */
 int host_isolation(const struct container_host *host, const struct container_spec *spec,
                    struct container_isolation *out, struct sw_err *err);
 

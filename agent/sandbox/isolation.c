@@ -44,7 +44,7 @@ int container_ids(const struct container_host *h, const struct container_spec *s
     return 0;
 }
 
-/* Source of the refusals: moby daemon/daemon_unix.go, verifyPlatformContainerSettings(). */
+/* Source: moby daemon/daemon_unix.go, verifyPlatformContainerSettings(). */
 static int check_remapped(const struct container_spec *spec, struct sw_err *err)
 {
     if (spec->privileged)

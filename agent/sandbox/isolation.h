@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * isolation.h - user namespace and AppArmor profile: what the node gives, what a container gets. */
+ * isolation.h - the user namespace and AppArmor profile of a container, and the node's defaults. */
 #ifndef SWARM_AGENT_SANDBOX_ISOLATION_H
 #define SWARM_AGENT_SANDBOX_ISOLATION_H
 
@@ -11,17 +11,18 @@ struct container_isolation {
     char apparmor[256]; /* "": no profile */
 };
 
-/** container_host_remaps() - do containers get a user namespace unless they say otherwise? */
+/** container_host_remaps() - whether containers get a user namespace by default. */
 bool container_host_remaps(const struct container_host *host);
-/** container_host_has_apparmor() - likewise the profile CONTAINER_APPARMOR. */
+/** container_host_has_apparmor() - whether containers get CONTAINER_APPARMOR by default. */
 bool container_host_has_apparmor(const struct container_host *host);
 
-/** container_ids() - those that a container of @spec would get now. Return: 0; as subid_find(). */
+/** container_ids() - the ID mapping that a container with @spec would get now. Return: 0, or an
+ * error of subid_find(). */
 int container_ids(const struct container_host *host, const struct container_spec *spec,
                   struct userns_map *out, struct sw_err *err);
 
-/** container_isolation_of() - what it was last created with, whatever the node's settings are now.
- * Return: 0; SW_E_NOT_FOUND. */
+/** container_isolation_of() - the isolation that the container in @bundle was last created with,
+ * regardless of the node's current settings. Return: 0 or SW_E_NOT_FOUND. */
 int container_isolation_of(const char *bundle, struct container_isolation *out, struct sw_err *err);
 
 #endif

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * rootfs_open.c - a detached overlay, for the agent; apart because it needs threads. */
+ * rootfs_open.c - mounts a stopped container's root as a detached overlay, for cp and export.
+ *
+ * It is not in core/ because it starts a thread, which the shim does not. */
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
@@ -24,7 +26,7 @@ struct open_job {
     int result;
 };
 
-/* Return: a detached mount of @from, with the owners that the container sees. */
+/* Return: a detached mount of @from that shows the owners as the container sees them. */
 static int clone_source(int from, const struct container_mount *m, const struct userns *users,
                         struct sw_err *err)
 {
@@ -47,7 +49,7 @@ static int bind_one(int root, const struct container_mount *m, const struct user
     int r = 0;
 
     if (from < 0 || fstat(from, &st) < 0)
-        return 0; /* its start will say so */
+        return 0; /* starting the container reports the missing source */
     at = S_ISDIR(st.st_mode) ? inroot_mkdirs(root, m->target) : inroot_mkfile(root, m->target);
     if (at < 0)
         return sw_err_errno(err, -at, "make %s", m->target);
@@ -103,14 +105,14 @@ static void *open_run(void *arg)
         job->result = root;
         return NULL;
     }
-    /* all are filled before one hides another */
+    /* Populate all new volumes first, because a mount may hide the image's files for another. */
     if (each_bind(job, root, fill_one) < 0 || each_bind(job, root, bind_one) < 0)
         return NULL;
     job->result =
         open_tree(root, "", AT_EMPTY_PATH | AT_RECURSIVE | OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
     if (job->result < 0)
         job->result = sw_err_errno(job->err, errno, "detach overlay");
-    return NULL; /* the namespace and its mounts end with the thread, the clone stays */
+    return NULL; /* the namespace ends with the thread; the clone survives */
 }
 
 int rootfs_open(const struct rootfs_options *opts, const struct container_mount *mounts, size_t n,

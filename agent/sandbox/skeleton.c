@@ -30,7 +30,7 @@ static int make_file(int at, const char *name)
 int skeleton_make(const char *path, struct sw_err *err)
 {
     static const char *const dirs[] = { "dev", "etc", "proc", "sys" };
-    /* By the last one programs tell that they are in a container. */
+    /* Programs detect that they run in a container by /.dockerenv. */
     static const char *const files[] = { "etc/hostname", "etc/hosts", "etc/resolv.conf",
                                          ".dockerenv" };
     SW_CLEANUP(sw_close_ptr) int fd = -1;

@@ -100,7 +100,7 @@ static int put_mount(struct spec_scratch *s, const struct container_mount *in,
                           "invalid mount config for type \"bind\": invalid mount path: '%s' mount "
                           "path must be absolute",
                           spec_text(in->source));
-    /* Whether it is there finds out the shim: a file server may not answer. */
+    /* The shim checks that the source exists, because that can block on a file server. */
     out->source = spec_text(in->source);
     out->non_recursive = in->non_recursive;
     out->read_only_top = in->read_only_top;
@@ -110,7 +110,7 @@ static int put_mount(struct spec_scratch *s, const struct container_mount *in,
     return 0;
 }
 
-/* Last, so that no volume hides them. */
+/* In-memory files are mounted last, so that no volume hides them. */
 static int put_files(struct spec_scratch *s, const struct container_spec *spec,
                      Swarm__V1__ShimSpec *m, struct sw_err *err)
 {
@@ -489,7 +489,7 @@ bool spec_is_of_this_boot(const struct container_host *host, const char *bundle)
     Swarm__V1__ShimSpec *m = spec_read(bundle);
     bool same;
 
-    /* An earlier version wrote none. What can't be read, a power cut has spoilt. */
+    /* Earlier versions recorded no boot ID. An unreadable file was damaged by a power failure. */
     same = m != NULL && (m->boot_id[0] == '\0' || strcmp(m->boot_id, host->boot_id) == 0);
     if (m != NULL)
         swarm__v1__shim_spec__free_unpacked(m, NULL);

@@ -18,11 +18,11 @@ int spec_write(struct container_host *host, const struct container_spec *spec, i
                struct sw_err *err);
 /** spec_file() - replace the contents, not the inode: containers have it mounted. */
 int spec_file(int dir, const char *name, const char *text, struct sw_err *err);
-/** spec_is_of_this_boot() - has the machine run all the time since this container was made? */
+/** spec_is_of_this_boot() - whether the container was created since the machine last booted. */
 bool spec_is_of_this_boot(const struct container_host *host, const char *bundle);
 
-/** spec_read() - what spec_write() left in @bundle. Return: the caller's, unpacked with the default
- * allocator; NULL when it is missing or spoilt. */
+/** spec_read() - read the specification that spec_write() stored in @bundle. Return: the message,
+ * which the caller frees with the default allocator; NULL if it is missing or corrupt. */
 Swarm__V1__ShimSpec *spec_read(const char *bundle);
 
 #endif

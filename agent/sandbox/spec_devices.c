@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * spec_devices.c - devices by their numbers: those of a container, and limits on disks. */
+ * spec_devices.c - resolves --device and block I/O limits from paths to device numbers. */
 #include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
@@ -10,9 +10,9 @@
 #include "agent/sandbox/spec_parts.h"
 #include "common/base/alloc.h"
 
-#define DEPTH_MAX 8 /* of folders below one that is given as a device */
+#define DEPTH_MAX 8 /* directory levels searched below a --device directory */
 
-struct nodes { /* each device that is asked for; @v is the scratch's */
+struct nodes { /* the requested device nodes; @s owns @v */
     struct spec_scratch *s;
     struct container_device *v;
     size_t n, cap;
@@ -40,9 +40,9 @@ static bool is_node(const struct stat *st)
     return S_ISCHR(st->st_mode) || S_ISBLK(st->st_mode);
 }
 
-/* --device /dev/snd: all that is below it. */
-static void add_folder(struct nodes *l, const char *source, const char *target,
-                       const char *permissions, int depth)
+/* Add every device node below a directory, as for "--device /dev/snd". */
+static void add_directory(struct nodes *l, const char *source, const char *target,
+                          const char *permissions, int depth)
 {
     DIR *d = opendir(source);
     const struct dirent *e;
@@ -59,7 +59,7 @@ static void add_folder(struct nodes *l, const char *source, const char *target,
         if (from == NULL || to == NULL || lstat(from, &st) < 0)
             continue;
         if (S_ISDIR(st.st_mode) && depth < DEPTH_MAX)
-            add_folder(l, from, to, permissions, depth + 1);
+            add_directory(l, from, to, permissions, depth + 1);
         else if (is_node(&st))
             add_node(l, from, to, permissions);
     }
@@ -78,11 +78,11 @@ static int find_nodes(struct nodes *l, const struct container_spec *spec, struct
         int e = stat(d->source, &st) < 0 ? errno : 0;
 
         if (spec->privileged && strcmp(d->source, target) == 0)
-            continue; /* it has that one, as all of the host's */
+            continue; /* a privileged container has all host devices anyway */
         if (strspn(permissions, "rwm") != strlen(permissions))
             return sw_err_set(err, SW_E_INVALID, "bad mode specified: %s", permissions);
         if (e == 0 && S_ISDIR(st.st_mode))
-            add_folder(l, d->source, target, permissions, 0);
+            add_directory(l, d->source, target, permissions, 0);
         else if (e == 0 && is_node(&st))
             add_node(l, d->source, target, permissions);
         if (l->n == before && !l->s->failed)

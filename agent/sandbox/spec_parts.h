@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * spec_parts.h - memory for spec_write()'s message, and parts of it with files of their own. Private. */
+ * spec_parts.h - helpers that spec_write() uses to build the ShimSpec message. Private to
+ * agent/sandbox. */
 #ifndef SWARM_AGENT_SANDBOX_SPEC_PARTS_H
 #define SWARM_AGENT_SANDBOX_SPEC_PARTS_H
 
@@ -7,27 +8,30 @@
 
 #include "agent/sandbox/container.h"
 
-/* Of one call: strings of the message are borrowed from the specification or live here. */
+/* The allocations of one spec_write() call. The message's strings are either borrowed from the
+ * specification or owned by this. */
 struct spec_scratch {
     void **blocks;
     size_t len, cap;
     bool failed;
 };
 
-/** spec_scratch_keep() - @p is released with @s. Return: it; NULL: memory is gone, @s has failed. */
+/** spec_scratch_keep() - have @s free @p. Return: @p, or NULL with s->failed set if @p is NULL or
+ * memory runs out. */
 void *spec_scratch_keep(struct spec_scratch *s, void *p);
-/** spec_scratch_array() - @n pointers to zeroed structs of @size bytes. Return: NULL when @n is 0. */
+/** spec_scratch_array() - allocate @n pointers to zeroed structs of @size bytes. Return: NULL if @n
+ * is 0 or memory runs out. */
 void *spec_scratch_array(struct spec_scratch *s, size_t n, size_t size);
 void spec_scratch_fini(struct spec_scratch *s);
 
-/** spec_text() - for a message that does not write through it; NULL becomes "". */
+/** spec_text() - cast away const for a protobuf-c field that is only read. NULL becomes "". */
 char *spec_text(const char *s);
 char **spec_texts(const char *const *list, size_t *n);
 
-/** spec_put_devices() - nodes to make, and the rules that allow them. */
+/** spec_put_devices() - add the device nodes to create and the cgroup rules that allow them. */
 int spec_put_devices(struct spec_scratch *s, const struct container_spec *spec,
                      Swarm__V1__ShimSpec *m, struct sw_err *err);
-/** spec_put_resources() - @out: m->resources */
+/** spec_put_resources() - convert the resource limits; @out is the message's "resources" field. */
 int spec_put_resources(struct spec_scratch *s, const struct container_resources *in,
                        Swarm__V1__ShimResources *out, struct sw_err *err);
 

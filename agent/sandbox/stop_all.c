@@ -20,15 +20,15 @@
 #include "common/base/time.h"
 #include "common/log/log.h"
 
-#define KILL_MS 10000 /* a killed container is gone by then */
+#define KILL_MS 10000 /* how long to wait for a killed container */
 
-struct stop_all { /* one shim per descriptor; closed: -1 */
+struct stop_all { /* one connection per shim; -1 once it is closed */
     struct pollfd *shims;
     size_t n, cap;
     unsigned ran;
 };
 
-/* It is the shim that keeps the time. @grace_ms: -1: the container's own. */
+/* The shim enforces the grace period. A @grace_ms of -1 selects the container's own. */
 static int ask_to_stop(int fd, int64_t grace_ms)
 {
     Swarm__V1__ShimRequest req = SWARM__V1__SHIM_REQUEST__INIT;
@@ -43,12 +43,12 @@ static int ask_to_stop(int fd, int64_t grace_ms)
     return send(fd, b.data, b.len, MSG_NOSIGNAL) == (ssize_t)b.len ? 0 : -EIO;
 }
 
-static void begin(struct stop_all *h, int dir)
+static void stop_one(struct stop_all *h, int dir)
 {
     int fd;
 
     if (faccessat(dir, WIRE_EXIT, F_OK, 0) == 0 || faccessat(dir, WIRE_SPEC, F_OK, 0) < 0)
-        return; /* it ended by itself, or never was */
+        return; /* it has already exited, or was never created */
     (void)wire_interrupted_write(dir);
     fd = shimlink_connect(dir);
     if (fd < 0)
@@ -64,13 +64,14 @@ static void begin(struct stop_all *h, int dir)
     }
     h->ran++;
     if (ask_to_stop(fd, -1) < 0 || h->n == h->cap)
-        (void)close(fd); /* what is left of it is killed at the end */
+        (void)close(fd); /* kill_rest() kills it later */
     else
         h->shims[h->n++] = (struct pollfd){ .fd = fd, .events = POLLIN };
 }
 
-/* What a shim tells is not needed: when all is over it hangs up. */
-static void await(struct stop_all *h, int64_t limit_ms)
+/* Wait until every shim has closed its connection, which it does on exit. Its events are
+ * discarded. */
+static void wait_for_shims(struct stop_all *h, int64_t limit_ms)
 {
     int64_t end = sw_mono_ns() / SW_NS_PER_MS + limit_ms;
     char rest[4096];
@@ -94,8 +95,8 @@ static void await(struct stop_all *h, int64_t limit_ms)
     }
 }
 
-/* Processes that a dead shim left, here, where it was asked to be or where an earlier version put
- * them. */
+/* Kill the processes that a dead shim left behind. Their cgroup is below the node's parent, the
+ * container's own parent, or "swarm", which earlier versions used. */
 static void kill_rest(int dir, const char *id, const char *parent)
 {
     char own[128];
@@ -137,13 +138,13 @@ static int each_bundle(const char *bundles, void (*visit)(void *arg, int dir, co
     return 0;
 }
 
-static void visit_begin(void *arg, int dir, const char *id)
+static void visit_stop(void *arg, int dir, const char *id)
 {
     (void)id;
-    begin(arg, dir);
+    stop_one(arg, dir);
 }
 
-static void visit_rest(void *arg, int dir, const char *id)
+static void visit_kill_rest(void *arg, int dir, const char *id)
 {
     kill_rest(dir, id, arg);
 }
@@ -152,23 +153,23 @@ int container_stop_all(const char *bundles, const char *cgroup_parent, int64_t l
                        struct sw_err *err)
 {
     struct stop_all h = { 0 };
-    int r = each_bundle(bundles, visit_begin, &h, err);
+    int r = each_bundle(bundles, visit_stop, &h, err);
 
     if (h.ran > 0)
         log_info("stopping containers count=%u", h.ran);
-    await(&h, limit_ms);
+    wait_for_shims(&h, limit_ms);
     for (size_t i = 0; i < h.n; i++) {
         if (h.shims[i].fd < 0)
             continue;
         log_warn("a container took longer than %lld s to stop: killed", (long long)limit_ms / 1000);
         (void)ask_to_stop(h.shims[i].fd, 0);
     }
-    await(&h, KILL_MS);
+    wait_for_shims(&h, KILL_MS);
     for (size_t i = 0; i < h.n; i++)
         if (h.shims[i].fd >= 0)
             (void)close(h.shims[i].fd);
     sw_free(h.shims);
     if (r == 0)
-        r = each_bundle(bundles, visit_rest, (void *)(uintptr_t)cgroup_parent, err);
+        r = each_bundle(bundles, visit_kill_rest, (void *)(uintptr_t)cgroup_parent, err);
     return r < 0 ? r : (int)h.ran;
 }

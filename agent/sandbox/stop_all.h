@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * stop_all.h - end every container of a node when no swarmd runs: the machine stops, or swarm goes. */
+ * stop_all.h - stops every container of a node while swarmd is not running (swarmd --stop-all), for
+ * a shutdown or the removal of the package. */
 #ifndef SWARM_AGENT_SANDBOX_STOP_ALL_H
 #define SWARM_AGENT_SANDBOX_STOP_ALL_H
 
@@ -8,14 +9,15 @@
 #include "common/base/err.h"
 
 /**
- * container_stop_all() - each by its own stop signal, with its own grace period, all at once
- * @bundles:       directory of the containers' bundles
- * @cgroup_parent: as in container_host_options, not NULL
- * @limit_ms:      what still runs then is killed
+ * container_stop_all() - stop all containers in parallel, each with its own signal and grace period
+ * @bundles:       the directory that contains the containers' bundles
+ * @cgroup_parent: as in container_host_options, but not NULL
+ * @limit_ms:      containers that still run after this time are killed
  *
- * Leaves word in the bundles, so that the next swarmd does not take it for the containers' own end
- * (container_exit.halted). Blocks until nothing of them runs. For a program without a loop.
- * Return: number of containers that ran; negative when @bundles can't be read.
+ * Marks the bundles so that the next swarmd knows that the containers did not exit by themselves
+ * (container_exit.interrupted). Blocks until they are gone and needs no event loop.
+ *
+ * Return: the number of containers that were running; negative if @bundles cannot be read.
  */
 int container_stop_all(const char *bundles, const char *cgroup_parent, int64_t limit_ms,
                        struct sw_err *err);

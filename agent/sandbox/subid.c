@@ -14,14 +14,14 @@
 #include "common/io/file.h"
 
 #define FILE_MAX   (16 << 20)
-#define FREE_FIRST 0x70000000u /* systemd, UIDS-GIDS.md: above its containers, below 2^31 */
+#define FREE_FIRST 0x70000000u /* systemd's UIDS-GIDS.md: above its container range, below 2^31 */
 #define FREE_COUNT 0x01000000u
 
 struct range {
-    uint32_t first, count; /* count 0: there is none */
+    uint32_t first, count; /* count 0: not found */
 };
 
-/* Return: 0 when it is no number of 32 bits. */
+/* Parse an unsigned 32-bit number. Return: 0 if @text is not one. */
 static uint32_t number(char *text)
 {
     const char *digits = text != NULL ? sw_text_trim(text) : "";

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * subid.h - which of the node's ids containers get: subuid(5) and subgid(5). */
+ * subid.h - finds the ID range for user namespaces in subuid(5) and subgid(5). */
 #ifndef SWARM_AGENT_SANDBOX_SUBID_H
 #define SWARM_AGENT_SANDBOX_SUBID_H
 
@@ -8,12 +8,12 @@
 #define SUBID_DEFAULT "default"
 
 /**
- * subid_find() - the first range of a user and a group
- * @remap: "USER" or "USER:GROUP", as the files name them. SUBID_DEFAULT: Docker's "dockremap", and
- *         where that has none, ids that neither useradd nor systemd hands out
- * @etc:   the folder of the two files
+ * subid_find() - look up the first subordinate range of a user and a group
+ * @remap: "USER" or "USER:GROUP". SUBID_DEFAULT means Docker's "dockremap" or, if that has no
+ *         entries, a fixed range that neither useradd nor systemd allocates.
+ * @etc:   the directory that contains the files subuid and subgid
  *
- * Return: 0; SW_E_INVALID with file, line and cause; -errno.
+ * Return: 0; SW_E_INVALID with the file, line and cause; -errno.
  */
 int subid_find(const char *remap, const char *etc, struct userns_map *out, struct sw_err *err);
 

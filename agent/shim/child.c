@@ -282,9 +282,10 @@ static int set_up(const struct child_args *a, int *terminal, int stdio[3], struc
     return r;
 }
 
-/* In a copy of the mount namespace that is the user namespace's own, CAP_SYS_ADMIN may add mounts, but
- * the kernel locks ours: none can be taken away or made writable (mount_namespaces(7)). */
-static int leave_nodes_root(const struct child_args *a, const int stdio[3], struct sw_err *err)
+/* Enter the user namespace, then a copy of the mount namespace that it owns. With CAP_SYS_ADMIN the
+ * container can add mounts there, but the kernel locks the inherited ones: they cannot be unmounted
+ * or made writable (mount_namespaces(7)). */
+static int enter_user_namespace(const struct child_args *a, const int stdio[3], struct sw_err *err)
 {
     if (a->users->fd < 0)
         return 0;
@@ -334,7 +335,7 @@ _Noreturn static void child_run(const struct child_args *a)
     child_reset_signals();
     (void)umask(0);
     if (set_up(a, &terminal, stdio, &err) < 0 || mounts_variables(spec, &more, &n_more, &err) < 0 ||
-        leave_nodes_root(a, stdio, &err) < 0)
+        enter_user_namespace(a, stdio, &err) < 0)
         child_report(sync, PROCESS_EXIT_SETUP, &err);
     if (child_send(sync, &msg, terminal) < 0)
         _exit(PROCESS_EXIT_SETUP);
@@ -370,10 +371,11 @@ static unsigned long clone_flags(const Swarm__V1__ShimSpec *spec)
     return flags;
 }
 
-/* Takes those out of *@flags that come with the user namespace. Containers that share any namespace
- * share that one, too: else one would have no capabilities in what is the other's. */
-static int open_users(const Swarm__V1__ShimSpec *spec, struct userns *users, __u64 *flags,
-                      struct sw_err *err)
+/* Open the user namespace, and remove from *@flags the namespaces that are created with it.
+ * Containers that share any namespace also share the user namespace; otherwise one would have no
+ * capabilities in the other's namespaces. */
+static int open_user_namespace(const Swarm__V1__ShimSpec *spec, struct userns *users, __u64 *flags,
+                               struct sw_err *err)
 {
     const struct userns_map ids = process_ids(spec);
     __u64 owned = ids.count > 0 ? *flags & (CLONE_NEWNET | CLONE_NEWIPC | CLONE_NEWUTS) : 0;
@@ -425,7 +427,7 @@ pid_t child_spawn(struct shim *s, struct child_args *args, struct sw_err *err)
     }
     r = mounts_open_fs(s->spec, &args->fs, err);
     if (r == 0)
-        r = open_users(s->spec, &users, &ca.flags, err);
+        r = open_user_namespace(s->spec, &users, &ca.flags, err);
     if (r == 0)
         r = join_namespaces(s->spec, err);
     if (r == 0)

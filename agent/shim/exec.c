@@ -300,7 +300,8 @@ bool exec_signal(struct shim *s, uint64_t id, int signo)
     {
         const struct exec *x = exec_of(l);
 
-        /* The number came by a socket that a process inside the container has held. */
+        /* The pid arrived on a socket that a process in the container held, so it is not trusted.
+         * Signal it only if it is our child. */
         if (x->id == id && x->pid != 0 && !x->reaped)
             return sw_process_signal_child(x->pid, signo) == 0;
     }

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * group.c - the container's cgroup: limits and devices, as the specification has them. */
+ * group.c - creates the container's cgroup with the limits and device rules of its
+ * specification. */
 #include <errno.h>
 
 #include "agent/sandbox/container.h"

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * init.c - a process 1 for programs that are none: forwards signals and reaps orphans.
+ * init.c - process 1 for containers started with --init: forwards signals and reaps orphans.
  *
- * It runs with the user, capabilities and filter of the container's program. Its memory would be a copy of the
- * shim's, which nobody inside may look at; then they could not open /proc/1/fd/1 either, where programs write what
- * is meant for the log. So it executes this program anew, through the same read-only mount.
- */
+ * It runs with the user, capabilities and seccomp filter of the container's program. After the fork
+ * its memory is a copy of the shim's, so it is not dumpable. That would also keep the container
+ * from opening /proc/1/fd/1, where programs write output for the log. It therefore executes
+ * swarm-shim again, through the same read-only mount. */
 #include <errno.h>
 #include <linux/capability.h>
 #include <signal.h>
@@ -52,8 +52,9 @@ _Noreturn void init_main(const char *main_pid)
     init_loop((pid_t)strtol(main_pid, NULL, 10), &all);
 }
 
-/* Return: it could not be done. A program with a loader (of a build with sanitizers) finds none in there. */
-static void start_anew(pid_t main_pid)
+/* Execute this program again as INIT_NAME. Returns if that is not possible. A dynamically linked
+ * shim (in a sanitizer build) does not try, because its loader is not in the container. */
+static void reexec_as_init(pid_t main_pid)
 {
     char name[] = INIT_NAME;
     char pid[16];
@@ -86,6 +87,6 @@ int init_run(int sync, struct sw_err *err)
     if (getuid() != 0)
         drop_capabilities(); /* as execve(2) did for the program */
     (void)close(sync);
-    start_anew(pid);
+    reexec_as_init(pid);
     init_loop(pid, &all);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
  * main.c - swarm-shim <bundle>: parse, build the sandbox, run the loop.
  *
- * Descriptor 3 is the control connection of the agent that started us, 4 what the container's files
- * in memory are in, if it has any. */
+ * Descriptor 3 is the control connection to the agent that started the shim. Descriptor 4 is the
+ * file system with the container's secrets and configs, if it has any. */
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/sched.h>
@@ -58,7 +58,7 @@ static void keep_from_spec(struct shim *s)
 {
     const Swarm__V1__ShimSpec *spec = s->spec;
 
-    s->tty = spec->tty; /* NOLINT(clang-analyzer-core.NullDereference): shim_spec_read() said 0 */
+    s->tty = spec->tty; /* NOLINT(clang-analyzer-core.NullDereference): the spec was read */
     s->host_pids = spec->pid_ns != SWARM__V1__SHIM_SPEC__NS__PRIVATE;
     s->stop_signal = spec->stop_signal != 0 ? spec->stop_signal : SIGTERM;
     s->stop_grace_ms = spec->stop_grace_ms;
@@ -180,7 +180,7 @@ void shim_stop(struct shim *s, int signo, int64_t grace_ms)
         return;
     }
     (void)kill(s->pid, signo != 0 ? signo : s->stop_signal);
-    (void)cgroup_freeze(&s->cg, false, &err); /* what is frozen does not hear it */
+    (void)cgroup_freeze(&s->cg, false, &err); /* a frozen process does not handle signals */
     at = s->now_ms + grace_ms;
     if (s->kill_at_ms == 0 || at < s->kill_at_ms)
         s->kill_at_ms = at;
@@ -198,7 +198,7 @@ static void sync_end(struct shim *s)
     event_started(s);
 }
 
-/* Return: false when there is nothing to read now. */
+/* Read one message from the first process. Return: false if none is available. */
 static bool sync_read(struct shim *s)
 {
     struct child_msg msg;
@@ -256,7 +256,8 @@ static void reap(struct shim *s)
         pid = info.si_pid;
         if (pending && pid != s->pid && pid != s->proxy && !exec_knows(s, pid))
             return; /* whose it is comes with a message: this runs again then */
-        while (pid == s->pid && s->sync >= 0 && sync_read(s)) /* said after the last poll(2) */
+        /* messages sent since the last poll(2) */
+        while (pid == s->pid && s->sync >= 0 && sync_read(s))
             continue;
         if (waitpid(pid, &status, WNOHANG) != pid)
             return;
@@ -280,7 +281,7 @@ static bool output_ended(const struct shim *s)
  * for. */
 static void finish(struct shim *s)
 {
-    proxy_end(s); /* the ports are free for the next one */
+    proxy_end(s); /* free the ports before the exit is reported */
     stdio_drain(s);
     stdio_close(s);
     if (s->cg.version != 0)
@@ -324,8 +325,9 @@ static int timeout_ms(const struct shim *s)
     return (int)SW_MIN(SW_MAX(first - s->now_ms, 0), 3600 * 1000);
 }
 
-/* Out of the cgroup of swarmd's unit. It takes milliseconds, so not while the container starts. */
-static void shelter(struct shim *s)
+/* Leave the cgroup of swarmd's unit. This takes milliseconds, so it is delayed until the container
+ * has started. */
+static void leave_unit_cgroup(struct shim *s)
 {
     struct cgroup group = s->cg;
 
@@ -336,9 +338,9 @@ static void shelter(struct shim *s)
         (void)cgroup_shelter(&group, 0);
 }
 
-/* Only an init that ends everything sends SIGTERM here. The container gets what it would get from
- * swarmd, and the next swarmd is told that it did not end by itself. */
-static void take_signals(struct shim *s)
+/* The shim gets SIGTERM only from an init system that is shutting down. Stop the container as
+ * swarmd would, and record for the next swarmd that it did not exit by itself. */
+static void handle_signals(struct shim *s)
 {
     struct signalfd_siginfo info;
 
@@ -381,12 +383,12 @@ static void turn(struct shim *s, struct pollfd *fds)
     exec_handle(s, fds + execs);
     ctl_handle(s, fds + conns);
     if (fds[0].revents != 0)
-        take_signals(s);
+        handle_signals(s);
     reap(s);
     if (s->kill_at_ms != 0 && s->now_ms >= s->kill_at_ms)
         kill_now(s);
     if (s->shelter_at_ms != 0 && s->now_ms >= s->shelter_at_ms)
-        shelter(s);
+        leave_unit_cgroup(s);
     ctl_timeout(s);
     ctl_sweep(s);
 }
@@ -431,7 +433,7 @@ static void set_up_process(struct shim *s)
     (void)fcntl(SHIM_CONTROL_FD, F_SETFD, FD_CLOEXEC);
     (void)fcntl(MOUNTS_FILES_FD, F_SETFD, FD_CLOEXEC); /* stays open for files_rewrite() */
     (void)signal(SIGPIPE, SIG_IGN);
-    /* one end only: a request, the machine's, or the container's own. No signal shall orphan it. */
+    /* Block the termination signals: a shim that died from one would orphan its container. */
     (void)sigemptyset(&mask);
     (void)sigaddset(&mask, SIGCHLD);
     (void)sigaddset(&mask, SIGTERM);

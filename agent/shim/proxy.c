@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0
- * proxy.c - published ports on IPv6 addresses of the node, for a container that has an IPv4 address.
+ * proxy.c - a userland proxy from published ports on the node's IPv6 addresses to the container's
+ * IPv4 address.
  *
- * How it works. The agent hands over sockets that are bound already. Nothing runs for them until
- * somebody comes: then one process for all of them is forked, without any rights, and copies bytes
- * and datagrams until the container ends. Should it die, the next client has another one made. */
+ * How it works. The agent passes in sockets that are already bound. The shim only polls them until
+ * the first client arrives. It then forks one unprivileged process, which relays TCP and UDP for
+ * all ports until the container exits. If that process dies, the next client causes a new one to be
+ * forked. */
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -23,13 +25,13 @@
 #define NOBODY    65534
 #define FLOWS_MAX 2000
 #define CHUNK     16384
-#define IDLE_MS   90000 /* so long datagrams find their way back, as with Docker's proxy */
-#define ENDS_MAX  100   /* by itself */
-#define FIRST_FD  512   /* of the sockets, in the process that serves them */
+#define IDLE_MS   90000 /* timeout of a UDP flow, as in docker-proxy */
+#define EXITS_MAX 100   /* unexpected exits of the proxy before the ports are closed */
+#define FIRST_FD  512   /* the proxy process moves its sockets here */
 
 /* ---- in the shim ----------------------------------------------------------------------------- */
 
-static void end_process(struct shim *s)
+static void kill_proxy(struct shim *s)
 {
     if (s->proxy <= 0)
         return;
@@ -44,7 +46,7 @@ void proxy_add(struct shim *s, const Swarm__V1__ShimProxy *req, int fd)
                               .sin_port = htons((uint16_t)req->port),
                               .sin_addr.s_addr = htonl(req->addr) };
 
-    end_process(s); /* the next one knows all of them */
+    kill_proxy(s); /* the next proxy inherits the new list of ports */
     if (fd < 0 && req->addr == 0) {
         proxy_end(s);
     } else if (fd < 0) {
@@ -77,34 +79,35 @@ bool proxy_reaped(struct shim *s, pid_t pid)
     if (pid != s->proxy)
         return false;
     s->proxy = 0;
-    if (++s->proxy_ends == ENDS_MAX) /* each client would start it once more */
+    if (++s->proxy_exits == EXITS_MAX) /* otherwise every client would restart it */
         proxy_end(s);
     return true;
 }
 
 void proxy_end(struct shim *s)
 {
-    end_process(s);
+    kill_proxy(s);
     while (s->n_ports > 0)
         (void)close(s->ports[--s->n_ports].fd);
 }
 
-/* ---- in the process that serves them --------------------------------------------------------- */
+/* ---- in the proxy process -------------------------------------------------------------------- */
 
-struct half { /* of a connection: what comes from one end */
-    bool ended, told;
-    size_t at, len; /* of @data, not yet taken by the other end */
+struct half {       /* one direction of a TCP connection */
+    bool eof;       /* the sender has closed its side */
+    bool shut_down; /* and that was passed on to the receiver */
+    size_t at, len; /* the part of @data that is not yet sent */
     uint8_t data[CHUNK];
 };
 
 struct flow {
     struct flow *next;
-    int fd[2];   /* the client's, the container's; of datagrams the first is -1 */
-    size_t slot; /* of both in the array of the last poll(2); 0: none */
+    int fd[2];   /* to the client (-1 for UDP) and to the container */
+    size_t slot; /* index of the two in the last poll(2) array; 0: none */
     const struct shim_port *port;
     struct sockaddr_in6 client;
     int64_t used_ms;
-    struct half half[]; /* of a connection: two */
+    struct half half[]; /* TCP only: two, indexed like @fd */
 };
 
 struct server {
@@ -139,17 +142,18 @@ static struct flow *flow_new(struct server *v, const struct shim_port *port)
     return f;
 }
 
-/* Return: false: it is over. */
-static bool copy(struct flow *f, int from)
+/* Relay data from f->fd[@from] to the other side. Return: false if the connection is finished or
+ * has failed. */
+static bool relay(struct flow *f, int from)
 {
     struct half *h = &f->half[from];
     ssize_t n;
 
-    if (h->len == 0 && !h->ended) {
+    if (h->len == 0 && !h->eof) {
         n = recv(f->fd[from], h->data, sizeof(h->data), 0);
         if (n < 0 && errno != EAGAIN && errno != EINTR)
             return false;
-        h->ended = n == 0;
+        h->eof = n == 0;
         h->at = 0;
         h->len = n > 0 ? (size_t)n : 0;
     }
@@ -160,11 +164,11 @@ static bool copy(struct flow *f, int from)
         h->at += n > 0 ? (size_t)n : 0;
         h->len -= n > 0 ? (size_t)n : 0;
     }
-    if (h->ended && h->len == 0 && !h->told) {
+    if (h->eof && h->len == 0 && !h->shut_down) {
         (void)shutdown(f->fd[!from], SHUT_WR);
-        h->told = true;
+        h->shut_down = true;
     }
-    return !f->half[0].told || !f->half[1].told;
+    return !f->half[0].shut_down || !f->half[1].shut_down;
 }
 
 static struct flow *flow_of(struct server *v, const struct shim_port *port,
@@ -178,7 +182,7 @@ static struct flow *flow_of(struct server *v, const struct shim_port *port,
     return NULL;
 }
 
-static void take_datagrams(struct server *v, const struct shim_port *port, int64_t now_ms)
+static void relay_from_clients(struct server *v, const struct shim_port *port, int64_t now_ms)
 {
     static uint8_t data[65536];
     struct sockaddr_in6 client = { 0 };
@@ -199,7 +203,7 @@ static void take_datagrams(struct server *v, const struct shim_port *port, int64
     }
 }
 
-static void return_datagrams(const struct flow *f)
+static void relay_to_client(const struct flow *f)
 {
     static uint8_t data[65536];
     ssize_t n;
@@ -209,7 +213,7 @@ static void return_datagrams(const struct flow *f)
                      (const struct sockaddr *)&f->client, sizeof(f->client));
 }
 
-static void take_clients(struct server *v, const struct shim_port *port)
+static void accept_clients(struct server *v, const struct shim_port *port)
 {
     int fd;
 
@@ -223,7 +227,7 @@ static void take_clients(struct server *v, const struct shim_port *port)
     }
 }
 
-static size_t fill(struct server *v, struct pollfd *fds)
+static size_t fill_pollfds(struct server *v, struct pollfd *fds)
 {
     size_t n = v->shim->n_ports;
 
@@ -234,7 +238,7 @@ static size_t fill(struct server *v, struct pollfd *fds)
         for (int i = 0; i < 2; i++) {
             short events = f->port->udp ? POLLIN : 0;
 
-            if (!f->port->udp && f->half[i].len == 0 && !f->half[i].ended)
+            if (!f->port->udp && f->half[i].len == 0 && !f->half[i].eof)
                 events |= POLLIN;
             if (!f->port->udp && f->half[!i].len > 0)
                 events |= POLLOUT;
@@ -244,21 +248,21 @@ static size_t fill(struct server *v, struct pollfd *fds)
     return n;
 }
 
-static bool is_over(struct flow *f, const struct pollfd *fds, int64_t now_ms)
+static bool flow_step_is_done(struct flow *f, const struct pollfd *fds, int64_t now_ms)
 {
     if (f->port->udp) {
         if (fds[f->slot + 1].revents != 0) {
             f->used_ms = now_ms;
-            return_datagrams(f);
+            relay_to_client(f);
         }
         return now_ms - f->used_ms > IDLE_MS;
     }
-    return (fds[f->slot].revents | fds[f->slot + 1].revents) != 0 && (!copy(f, 0) || !copy(f, 1));
+    return (fds[f->slot].revents | fds[f->slot + 1].revents) != 0 && (!relay(f, 0) || !relay(f, 1));
 }
 
-static void turn(struct server *v, struct pollfd *fds)
+static void poll_once(struct server *v, struct pollfd *fds)
 {
-    size_t n = fill(v, fds);
+    size_t n = fill_pollfds(v, fds);
     int64_t now_ms;
 
     if (poll(fds, n, IDLE_MS / 4) < 0)
@@ -267,7 +271,7 @@ static void turn(struct server *v, struct pollfd *fds)
     for (struct flow **at = &v->flows; *at != NULL;) {
         struct flow *f = *at;
 
-        if (!is_over(f, fds, now_ms)) {
+        if (!flow_step_is_done(f, fds, now_ms)) {
             at = &f->next;
             continue;
         }
@@ -282,13 +286,13 @@ static void turn(struct server *v, struct pollfd *fds)
         const struct shim_port *port = &v->shim->ports[i];
 
         if (fds[i].revents != 0 && port->udp)
-            take_datagrams(v, port, now_ms);
+            relay_from_clients(v, port, now_ms);
         else if (fds[i].revents != 0)
-            take_clients(v, port);
+            accept_clients(v, port);
     }
 }
 
-/* Only the sockets stay open, and no right but to use them. */
+/* Close all descriptors but stdio and the ports, and drop privileges. */
 static int confine(struct shim *s)
 {
     struct rlimit files;
@@ -321,7 +325,7 @@ _Noreturn static void serve(struct shim *s, pid_t parent)
         _exit(1);
     child_name("swarm-shim: IPv6");
     for (;;)
-        turn(&v, fds);
+        poll_once(&v, fds);
 }
 
 void proxy_handle(struct shim *s, const struct pollfd *fds)
@@ -334,7 +338,7 @@ void proxy_handle(struct shim *s, const struct pollfd *fds)
         s->proxy = fork();
         if (s->proxy == 0)
             serve(s, parent);
-        if (s->proxy < 0) { /* the client waits: a moment later, again */
+        if (s->proxy < 0) { /* the client is still queued: retry shortly */
             s->proxy = 0;
             (void)poll(NULL, 0, 10);
         }

@@ -30,11 +30,10 @@
 #include "common/base/err.h"
 #include "common/base/list.h"
 
-#define SHIM_STALL_MS  10000 /* an attached client that takes nothing for so long is cut off */
-#define SHIM_LINGER_MS 10000 /* so long the end waits for attached clients */
-#define SHIM_DRAIN_MS  2000  /* so long it waits for output that others hold open */
-#define SHIM_SHELTER_MS                                                                            \
-    200 /* old enough to move to another cgroup: the container's start is over, or nearly */
+#define SHIM_STALL_MS   10000 /* an attached client that takes nothing for so long is cut off */
+#define SHIM_LINGER_MS  10000 /* so long the end waits for attached clients */
+#define SHIM_DRAIN_MS   2000  /* so long it waits for output that others hold open */
+#define SHIM_SHELTER_MS 200   /* delay before the shim leaves the cgroup of swarmd's unit */
 
 enum shim_state {
     SHIM_CREATING,
@@ -76,7 +75,8 @@ struct shim {
     unsigned tty_rows, tty_cols;
 
     struct cgroup cg;
-    char node_cgroup[sizeof(((struct cgroup *)0)->parent)]; /* parent of our own */
+    /* parent of the cgroup that the shim moves to */
+    char node_cgroup[sizeof(((struct cgroup *)0)->parent)];
     pid_t pid;
     int sync; /* socket to the first process until it has executed; -1 */
     bool started, failed;
@@ -85,7 +85,7 @@ struct shim {
     bool reaped;           /* the first process has ended */
     int64_t kill_at_ms;    /* 0: no stop is running */
     int64_t finish_at_ms;  /* DYING: the end waits no longer than this */
-    int64_t shelter_at_ms; /* when to leave the cgroup that we were started in; 0: done */
+    int64_t shelter_at_ms; /* when to leave the cgroup of swarmd's unit; 0: done */
 
     struct logfile log;
     struct shim_out out[2];
@@ -98,8 +98,8 @@ struct shim {
 
     struct shim_port *ports;
     size_t n_ports;
-    pid_t proxy; /* serves them; 0: nobody has come yet */
-    unsigned proxy_ends;
+    pid_t proxy; /* the process that serves @ports; 0: not running */
+    unsigned proxy_exits;
 };
 
 /* ---- main.c ---- */
@@ -115,14 +115,14 @@ int shim_spec_read(int bundle, Swarm__V1__ShimSpec **out, void **arena, size_t *
                    struct sw_err *err);
 
 /* ---- group.c ---- */
-int group_make(struct shim *s, struct sw_err *err); /* s->cg */
+int group_make(struct shim *s, struct sw_err *err); /* creates s->cg */
 
 /* ---- proxy.c ---- */
 struct pollfd;
-/** proxy_add() - @fd: owned, one more; -1: the container's address is another one now, 0: it has none,
- * and the ports are closed. */
+/** proxy_add() - add the port with the socket @fd, which is owned. If @fd is -1, redirect all ports
+ * to req->addr instead, or close them if that is 0. */
 void proxy_add(struct shim *s, const Swarm__V1__ShimProxy *req, int fd);
-size_t proxy_poll(const struct shim *s, struct pollfd *fds); /* s->n_ports of them */
+size_t proxy_poll(const struct shim *s, struct pollfd *fds); /* fills s->n_ports entries */
 void proxy_handle(struct shim *s, const struct pollfd *fds);
 bool proxy_reaped(struct shim *s, pid_t pid);
 void proxy_end(struct shim *s);
@@ -144,7 +144,7 @@ struct child_args {
     const struct shim *shim;
     int stdio[3]; /* -1: /dev/null, or the terminal */
     int sync;
-    int *fs;                    /* mounts_open_fs(); set and released by child_spawn() */
+    int *fs;                    /* from mounts_open_fs(); set and released by child_spawn() */
     const struct userns *users; /* set in the child */
 };
 
@@ -169,7 +169,7 @@ void child_name_init(int argc, char **argv);
 /** init_run() - be process 1: fork, let the child return, forward signals, reap, exit with its
  * status. Return: in the child only; negative when fork failed. */
 int init_run(int sync, struct sw_err *err);
-/** init_main() - the program begins anew as process 1, by the name INIT_NAME. */
+/** init_main() - the entry point after process 1 has executed this program again as INIT_NAME. */
 _Noreturn void init_main(const char *main_pid);
 
 /* ---- stdio.c ---- */

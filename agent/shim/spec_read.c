@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * spec_read.c - the specification, decoded into memory that goes as a whole. */
+ * spec_read.c - decodes the specification into an arena that is unmapped in one piece. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mman.h>
@@ -9,7 +9,8 @@
 #include "agent/shim/shim.h"
 #include "common/base/alloc.h"
 
-/* an empty string: 2 bytes there, a pointer and an aligned terminator here */
+/* The worst case is an empty string: 2 bytes encoded, a pointer and an aligned terminator
+ * decoded. */
 #define ARENA_FACTOR 16
 #define ARENA_BASE   65536
 

@@ -287,7 +287,8 @@ int cgroup_create(const struct cgroup *cg, const struct container_resources *lim
     if (cg->version == 2) {
         r = make_dir(cg, CGROUP_UNIFIED);
         if (r == 0)
-            (void)cgroup_v2_enable(cg, off, sizeof(off)); /* swarmd said at its start what is off */
+            /* swarmd logged missing controllers at startup */
+            (void)cgroup_v2_enable(cg, off, sizeof(off));
     } else {
         for (unsigned i = 0; i < CGROUP_CONTROLLERS && r == 0; i++) {
             if (!cgroup_has(cg, (enum cgroup_controller)i))
@@ -314,7 +315,8 @@ int cgroup_shelter(const struct cgroup *cg, pid_t pid)
     for (size_t i = cg->version == 2 ? 1 : 0; r >= 0 && i < SW_ARRAY_LEN(watched); i++) {
         if (!cgroup_has(cg, watched[i]))
             continue;
-        for (int tries = 0; tries < 3; tries++) { /* another may just be making it, too */
+        /* another process may be creating the group too */
+        for (int tries = 0; tries < 3; tries++) {
             r = cgroup_writef(cg, watched[i], "cgroup.procs", "%d", (int)pid);
             if (r != -ENOENT && r != -ENODEV)
                 break;

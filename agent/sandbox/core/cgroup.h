@@ -70,13 +70,17 @@ int cgroup_dir(const struct cgroup *cg, enum cgroup_controller c, char out[CGROU
 int cgroup_create(const struct cgroup *cg, const struct container_resources *limits,
                   struct sw_err *err);
 /**
- * cgroup_shelter() - move a program of ours that outlives swarmd into the group @cg, made when
- * missing: what is in the cgroup of swarmd's unit, systemd takes for left over when that starts
- * again. Touches only the hierarchies that systemd looks at. Waits some milliseconds.
- * @pid: 0: the caller. Return: 0 or -errno.
+ * cgroup_shelter() - move a process that outlives swarmd into the group @cg
+ * @pid: the process; 0 for the caller
+ *
+ * When swarmd's unit starts again, systemd treats processes in its cgroup as left over. The group
+ * is created if it is missing. Only the hierarchies that systemd tracks are changed. Blocks for a
+ * few milliseconds.
+ *
+ * Return: 0 or -errno.
  */
 int cgroup_shelter(const struct cgroup *cg, pid_t pid);
-#define CGROUP_SHELTER "programs" /* id of that group, beside the containers' */
+#define CGROUP_SHELTER "programs" /* ID of that group, a sibling of the containers' */
 
 /** cgroup_limit() - change limits; 0 and NULL leave as it is, -1 takes away. */
 int cgroup_limit(const struct cgroup *cg, const struct container_resources *limits,
@@ -137,10 +141,11 @@ int cgroup_v1_limit(const struct cgroup *cg, const struct container_resources *l
                     struct sw_err *err);
 int cgroup_v2_limit(const struct cgroup *cg, const struct container_resources *l,
                     struct sw_err *err);
-/** cgroup_make_parent() - the directories of a group without id. Return: 0 or -errno. */
+/** cgroup_make_parent() - create the directories of @parent, whose ID is empty. Return: 0 or
+ * -errno. */
 int cgroup_make_parent(const struct cgroup *parent);
-/** cgroup_v2_enable() - controllers for the containers below @cg's parent, as many as the kernel
- * gives. @out: filled with the names of those that stay off: "", "cpu, io". Return: @out. */
+/** cgroup_v2_enable() - enable as many controllers as possible for the children of @cg's parent.
+ * @out is filled with those that could not be enabled, such as "cpu, io", or "". Return: @out. */
 const char *cgroup_v2_enable(const struct cgroup *cg, char *out, size_t room);
 void cgroup_v1_stats(const struct cgroup *cg, struct container_stats *out);
 void cgroup_v2_stats(const struct cgroup *cg, struct container_stats *out);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * cgroup_kill.c - end every process of a group, and no other.
+ * cgroup_kill.c - kills every process of a cgroup without being misled by pid reuse.
  *
- * Version 2 does that by itself. Version 1 only lists numbers, and one may be another process's by
- * the time it is used. So the processes are opened, and signalled if the list still has them. */
+ * cgroup v2 has cgroup.kill for this. cgroup v1 only lists pids, and a pid may be reused before the
+ * signal is sent. Each process is therefore opened as a pidfd first, and is signaled only if a
+ * second reading of the list still contains its pid. */
 #include <errno.h>
 #include <signal.h>
 #include <unistd.h>
@@ -12,7 +13,7 @@
 #include "common/base/macro.h"
 #include "common/base/process.h"
 
-#define AT_A_TIME 128 /* descriptors */
+#define BATCH_MAX 128 /* pidfds open at a time */
 
 static void kill_if_listed(int process, pid_t pid, const pid_t *list, size_t n)
 {
@@ -24,15 +25,15 @@ static void kill_if_listed(int process, pid_t pid, const pid_t *list, size_t n)
     }
 }
 
-/* @n: AT_A_TIME at most. */
-static void kill_some(const struct cgroup *cg, const pid_t *pids, size_t n)
+/* @n is at most BATCH_MAX. */
+static void kill_batch(const struct cgroup *cg, const pid_t *pids, size_t n)
 {
-    int processes[AT_A_TIME];
+    int processes[BATCH_MAX];
     struct sw_err err;
     pid_t *still = NULL;
     size_t n_still = 0;
 
-    for (size_t i = 0; i < n; i++) /* 0: a process outside our pid namespace */
+    for (size_t i = 0; i < n; i++) /* a process outside our pid namespace is listed as 0 */
         processes[i] = pids[i] > 1 ? sw_process_open(pids[i]) : -1;
     (void)cgroup_pids(cg, &still, &n_still, &err);
     for (size_t i = 0; i < n; i++) {
@@ -55,11 +56,12 @@ int cgroup_kill(const struct cgroup *cg)
     if (r < 0)
         return r == -ENOENT || r == -ENODEV ? 0 : r;
     if (cg->version != 2 || cgroup_write(cg, CGROUP_UNIFIED, "cgroup.kill", "1") < 0) {
-        for (size_t i = 0; i < n; i += AT_A_TIME)
-            kill_some(cg, pids + i, SW_MIN(n - i, (size_t)AT_A_TIME));
+        for (size_t i = 0; i < n; i += BATCH_MAX)
+            kill_batch(cg, pids + i, SW_MIN(n - i, (size_t)BATCH_MAX));
     }
     sw_free(pids);
     if (n > 0)
-        (void)cgroup_freeze(cg, false, &err); /* frozen processes of version 1 do not die */
+        /* in cgroup v1, frozen processes die only when thawed */
+        (void)cgroup_freeze(cg, false, &err);
     return (int)n;
 }

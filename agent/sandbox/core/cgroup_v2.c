@@ -21,9 +21,9 @@ static bool has_word(const char *text, const char *word)
     return false;
 }
 
-/* Turns the controllers on for the children of one directory; those already on cost one read. Each
- * for itself: one that the kernel refuses (cpu, while real-time processes run) costs no other.
- * Return: SW_BIT of those in @wanted that stay off. */
+/* Enable the wanted controllers for the children of @dir. They are enabled one by one, so that one
+ * that the kernel refuses (cpu, while real-time processes run) does not block the others. Return: a
+ * bit mask, indexed like wanted[], of those that remain disabled. */
 static unsigned enable_in(const struct cgroup *dir)
 {
     char have[256];
@@ -121,8 +121,9 @@ static int limit_cpu(const struct cgroup *cg, const struct container_resources *
     return r < 0 ? sw_err_errno(err, -r, "limit cpu") : 0;
 }
 
-/* BFQ takes Docker's numbers; the cost model wants 10 .. 1000 as 1 .. 10000. */
-static int weigh(const struct cgroup *cg, const char *device, uint64_t weight)
+/* Set an I/O weight. BFQ uses Docker's range of 10 .. 1000; io.weight needs it scaled to 1 ..
+ * 10000. */
+static int set_io_weight(const struct cgroup *cg, const char *device, uint64_t weight)
 {
     int r = cgroup_writef(cg, CGROUP_UNIFIED, "io.bfq.weight", "%s %" PRIu64, device, weight);
 
@@ -135,7 +136,7 @@ static int limit_block(const struct cgroup *cg, const struct container_resources
                        struct sw_err *err)
 {
     static const char *const keys[] = { "weight", "rbps", "wbps", "riops", "wiops" };
-    int r = l->block_weight != 0 ? weigh(cg, "default", l->block_weight) : 0;
+    int r = l->block_weight != 0 ? set_io_weight(cg, "default", l->block_weight) : 0;
 
     if (r < 0)
         return sw_err_errno(err, -r, "set the weight of block devices to %u", l->block_weight);
@@ -143,7 +144,7 @@ static int limit_block(const struct cgroup *cg, const struct container_resources
         const struct container_block_limit *b = &l->block_limits[i];
 
         if (b->what == CONTAINER_BLOCK_WEIGHT)
-            r = weigh(cg, b->device, b->value);
+            r = set_io_weight(cg, b->device, b->value);
         else if (b->value != 0)
             r = cgroup_writef(cg, CGROUP_UNIFIED, "io.max", "%s %s=%" PRIu64, b->device,
                               keys[b->what], b->value);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * log_seek.h - where in the files of a log to begin. Blocking. */
+ * log_seek.h - finds the position in a container's log files at which a reader starts. Blocks. */
 #ifndef SWARM_AGENT_SANDBOX_CORE_LOG_SEEK_H
 #define SWARM_AGENT_SANDBOX_CORE_LOG_SEEK_H
 
@@ -19,7 +19,7 @@ bool log_wanted(const struct container_log_options *o, const struct logfile_head
  * Return: 0; -ENOENT when there is no log; -errno.
  */
 int log_seek(int dir, const struct container_log_options *o, int *fd, uint64_t *at, uint64_t *skip);
-/** log_oldest() - the first file there is. Return: descriptor; -ENOENT. */
+/** log_oldest() - open the oldest log file. Return: a descriptor, or -ENOENT. */
 int log_oldest(int dir);
 /** log_younger() - the file after the one @fd is. Return: descriptor; -ENOENT: it is the youngest.
  */

@@ -26,15 +26,15 @@
 struct logfile_head {
     uint16_t magic;
     uint8_t stream; /* 1 stdout, 2 stderr */
-    uint8_t flags;  /* LOGFILE_PARTIAL, and which file this is */
+    uint8_t flags;  /* LOGFILE_PARTIAL, and the file's LOGFILE_TURN() */
     uint32_t len;   /* 1 .. LOGFILE_DATA_MAX */
     int64_t ns;     /* CLOCK_REALTIME */
 };
 _Static_assert(sizeof(struct logfile_head) == 16, "on-disk form");
 
 #define LOGFILE_PARTIAL 1 /* the line goes on in the next record of this stream */
-/* Files are counted 1 .. LOGFILE_TURNS, then from 1 again, so that a reader knows whether it missed some.
- * 0: written by an earlier version. */
+/* Each file has a sequence number from 1 to LOGFILE_TURNS, which wraps around, so that a reader can
+ * detect that it missed a rotation. Files of earlier versions have 0. */
 #define LOGFILE_TURN(flags) ((unsigned)(flags) >> 2)
 #define LOGFILE_TURNS       63u
 
@@ -47,7 +47,7 @@ struct logfile {
     uint64_t size;  /* of the current file */
     uint64_t bytes; /* limit of one file */
     unsigned files; /* how many are kept, this one included */
-    unsigned turn;  /* LOGFILE_TURN() of its records */
+    unsigned turn;  /* sequence number of the current file */
 };
 
 /**

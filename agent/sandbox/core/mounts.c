@@ -128,7 +128,7 @@ static int parse_propagation(const char *s, bool *recursive, uint64_t *out)
     return -EINVAL;
 }
 
-/* Not before it is filled. */
+/* Make a source read-only. A new volume must be populated first. */
 static int protect_source(const Swarm__V1__ShimMount *mt, int fd)
 {
     return mounts_set_attr(fd, !mt->non_recursive && !mt->read_only_top, MOUNT_ATTR_RDONLY, 0);
@@ -193,7 +193,7 @@ static int open_sources(const Swarm__V1__ShimSpec *spec, const int *fs, struct m
             continue;
         if (spec->mounts[i]->fs_type[0] != '\0') {
             m->source[i] = fs[i];
-            /* a file server can't be mapped: it is told the node's ids */
+            /* Network file systems do not support idmapped mounts; they see the node's IDs. */
             (void)userns_map_mount(m->users, fs[i], "", &(struct sw_err){ 0 });
             continue;
         }
@@ -209,7 +209,8 @@ static int open_sources(const Swarm__V1__ShimSpec *spec, const int *fs, struct m
 
 /* ---- the container's own mounts ---- */
 
-/* Its options uid= and gid= were the container's words. @fd: owned. Return: @fd, -errno. */
+/* Translate a tmpfs's uid= and gid= options, which are IDs in the container, to the node's IDs. @fd
+ * is owned. Return: @fd or -errno. */
 static int shift_tmpfs(int fd, const struct mounts_opt *opts, const struct userns_map *ids)
 {
     uint32_t uid = 0;
@@ -288,7 +289,7 @@ static int attach_one(const struct mounts *m, const Swarm__V1__ShimMount *mt, in
                                  : inroot_mkfile(m->root, mt->target);
     if (target < 0)
         return sw_err_errno(err, -target, "make mountpoint '%s'", mt->target);
-    /* the node's, which somebody has mounted at another place, does not matter */
+    /* Only the container's own /proc is protected, not a bind mount of the node's. */
     if (fstatfs(target, &fs) == 0 && fs.f_type == PROC_SUPER_MAGIC &&
         mount_of(target) == mount_of(m->proc) && !proc_target_allowed(mt->target))
         return sw_err_set(err, SW_E_INVALID, "\"%s\" cannot be mounted because it is inside /proc",
@@ -321,7 +322,7 @@ static int attach_all(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct 
         int r;
 
         if (mt->file[0] != '\0' && mt->target[0] != '/')
-            continue; /* a variable */
+            continue; /* an environment variable */
         if (mt->tmpfs)
             m->source[i] = new_tmpfs(mt, &m->users->map);
         if (m->source[i] < 0)

@@ -18,8 +18,8 @@
 
 struct cgroup;
 
-#define MOUNTS_FILES_FD                                                                            \
-    4 /* of the shim, at its start: files_mount(), when the container has files */
+/* The descriptor at which the shim inherits the result of files_mount(), if there is one. */
+#define MOUNTS_FILES_FD 4
 
 struct mounts {
     int root;    /* the overlay; O_PATH */
@@ -32,11 +32,15 @@ struct mounts {
 };
 
 /**
- * mounts_open_fs() - mount what has a file system of its own, detached
- * @out: returned, mounts_close_fs(); one a mount of @spec, -1 where there is none of this kind
+ * mounts_open_fs() - create detached mounts for the volumes that specify a file system type
+ * @out: returned, also on failure; release with mounts_close_fs(). It has one descriptor per mount
+ *       of @spec, and -1 for mounts of other kinds.
  *
- * Called by the shim, before the container's first process: a server is reached over the node's
- * network, not the container's. Waits as long as the kernel does for one; SIGKILL ends that.
+ * The shim calls this before it creates the container's first process, so that a file server is
+ * reached through the node's network. An unresponsive server blocks the call until the kernel gives
+ * up or the shim is killed.
+ *
+ * Return: 0 or a negative code.
  * syscalls: fsopen, fsconfig, fsmount
  */
 int mounts_open_fs(const Swarm__V1__ShimSpec *spec, int **out, struct sw_err *err);
@@ -45,7 +49,7 @@ void mounts_close_fs(const Swarm__V1__ShimSpec *spec, int *fds);
 /**
  * mounts_build() - all but pivot_root
  * @cg: the container's cgroup, for /sys/fs/cgroup
- * @fs: of mounts_open_fs()
+ * @fs: the result of mounts_open_fs()
  * @users: borrowed by @m; userns_create_as_root() has been called
  * @m:  filled on success; the descriptors close with the process
  *
@@ -56,8 +60,8 @@ void mounts_close_fs(const Swarm__V1__ShimSpec *spec, int *fds);
 int mounts_build(const Swarm__V1__ShimSpec *spec, const struct cgroup *cg, const int *fs,
                  const struct userns *users, struct mounts *m, struct sw_err *err);
 
-/** mounts_variables() - "NAME=text" of those files in memory that are variables; the first process
- * alone has them. @out: never freed: execve or exit follows. */
+/** mounts_variables() - read the in-memory files that are environment variables, as "NAME=value".
+ * Only the first process gets them. @out is never freed, because execve(2) or exit follows. */
 int mounts_variables(const Swarm__V1__ShimSpec *spec, char ***out, size_t *n, struct sw_err *err);
 
 /** mounts_console() - put a terminal at /dev/console. @slave: descriptor of it. */
@@ -81,10 +85,10 @@ int mounts_attach(int fd, int target);
 /** mounts_clone() - a detached bind mount of what @fd is. Return: fd, -errno. */
 int mounts_clone(int fd, bool recursive);
 int mounts_set_attr(int fd, bool recursive, uint64_t set, uint64_t propagation);
-/** mounts_open_files() - fill m->source of the mounts that are files in memory. Called when nothing
- * mounted here reaches the host any more, before the bundle is covered by the root. */
+/** mounts_open_files() - set m->source for the in-memory files. Call it after mount propagation to
+ * the host is turned off and before the root is mounted over the bundle. */
 int mounts_open_files(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct sw_err *err);
-/** mounts_open_images() - likewise of those that are in an image. */
+/** mounts_open_images() - like mounts_open_files(), for mounts of type image. */
 int mounts_open_images(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct sw_err *err);
 int mounts_defaults(const Swarm__V1__ShimSpec *spec, const struct cgroup *cg, struct mounts *m,
                     struct sw_err *err);
@@ -92,11 +96,11 @@ int mounts_protect(const Swarm__V1__ShimSpec *spec, const struct mounts *m, stru
 int mounts_devices(const Swarm__V1__ShimSpec *spec, const struct mounts *m, struct sw_err *err);
 /** mounts_taken() - does the specification itself mount something at @target? */
 bool mounts_taken(const Swarm__V1__ShimSpec *spec, const char *target);
-/** mounts_copy_up() - fill the empty directory @to with what is below @from (fresh volumes). One
- * whose file system can't be written stays as it is. */
+/** mounts_copy_up() - copy the contents of directory @from into the new volume @to. Does nothing if
+ * @to is not empty or is on a read-only file system. */
 int mounts_copy_up(int from, int to, struct sw_err *err);
-/** mounts_fill() - the same with what the image has at @target, if it has that: before anything is
- * mounted below @root that could hide it. */
+/** mounts_fill() - call mounts_copy_up() for the image's directory at @target, if it has one. Call
+ * it before anything is mounted below @root that could hide that directory. */
 int mounts_fill(int root, const char *target, int to, struct sw_err *err);
 
 #endif

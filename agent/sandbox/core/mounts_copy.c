@@ -3,7 +3,7 @@
  *
  * Works on descriptors alone and never follows a link. Owner, mode, times, extended attributes
  * (file capabilities, ACLs) are kept, special files made anew; hard links become copies. Sockets
- * are left out. Containers that start together wait for the one that fills their volume. */
+ * are left out. A lock makes concurrently starting containers wait until the copy is done. */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -59,7 +59,7 @@ static int copy_meta(int from, int to, const struct stat *st)
 {
     struct timespec times[2] = { st->st_atim, st->st_mtim };
 
-    /* owner first: chown takes set-user-id bits and file capabilities away */
+    /* Set the owner first, because chown clears set-user-ID bits and file capabilities. */
     if (fchown(to, st->st_uid, st->st_gid) < 0)
         return -errno;
     copy_xattrs(from, to);
@@ -169,7 +169,7 @@ int mounts_copy_up(int from, int to, struct sw_err *err)
 
     if (out < 0)
         return sw_err_errno(err, errno, "copy");
-    (void)flock(out, LOCK_EX); /* until it is closed; a file server may know no locks */
+    (void)flock(out, LOCK_EX); /* released by close; a file server may not support locks */
     if (!is_empty_dir(out))
         return 0;
     r = copy_dir(from, out, 0);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * mounts_files.c - files in memory: parts of a file system that the agent made and nobody named.
+ * mounts_files.c - mounts secrets and configs from the detached file system that swarmd passed in.
  *
- * Single files can only be cloned from what is mounted in our namespace, so it is mounted for that
- * moment: on the bundle, where the root comes next. The clones keep it alive. */
+ * A single file can be bind-mounted only from a mount in the caller's own namespace. The file
+ * system is therefore attached briefly on top of the bundle, where the root is mounted afterwards.
+ * The bind mounts keep it alive. */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -14,13 +15,14 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 
-/* Others are variables. */
+/* An in-memory file whose target is not an absolute path is an environment variable. */
 static bool is_file(const Swarm__V1__ShimMount *mt)
 {
     return mt->file[0] != '\0' && mt->target[0] == '/';
 }
 
-/* The agent wrote owners as the container is to see them. Not every kernel maps a tmpfs. */
+/* swarmd set the owner as the container should see it. Translate it to the node's IDs, because not
+ * every kernel supports idmapped mounts of tmpfs. */
 static int shift_owner(const struct userns_map *ids, const Swarm__V1__ShimMount *mt,
                        struct sw_err *err)
 {
@@ -31,7 +33,7 @@ static int shift_owner(const struct userns_map *ids, const Swarm__V1__ShimMount 
     if (fstatat(MOUNTS_FILES_FD, mt->file, &st, 0) < 0 ||
         fchownat(MOUNTS_FILES_FD, mt->file, userns_uid(ids, st.st_uid), userns_gid(ids, st.st_gid),
                  0) < 0)
-        return sw_err_errno(err, errno, "give '%s' its owner", mt->target);
+        return sw_err_errno(err, errno, "set the owner of '%s'", mt->target);
     if (SW_MAX(st.st_uid, st.st_gid) >= ids->count)
         return sw_err_set(err, SW_E_INVALID, "owner %u:%u of '%s': the user namespace has %u ids",
                           st.st_uid, st.st_gid, mt->target, ids->count);
@@ -75,7 +77,7 @@ int mounts_open_files(const Swarm__V1__ShimSpec *spec, struct mounts *m, struct 
     return r;
 }
 
-/* "NAME=text of the file". Return: never freed; NULL with errno. */
+/* Return: "@name=<contents of @file>", which is never freed; NULL with errno set. */
 static char *read_variable(const char *name, const char *file)
 {
     SW_CLEANUP(sw_close_ptr) int fd = openat(MOUNTS_FILES_FD, file, O_RDONLY | O_CLOEXEC);

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
- * mounts_fs.c - file systems that a volume names by type and device: nfs, cifs, ext4, tmpfs.
+ * mounts_fs.c - mounts volumes that specify a file system type and device: nfs, cifs, ext4, tmpfs.
  *
- * Options are those of mount(8). The kernel takes each as it is, but for those that belong to the
- * mount and those that only mean something to mount(8) or fstab(5). Source: moby volume/local. */
+ * The options are those of mount(8). They are passed to the file system unchanged, except for mount
+ * attributes such as "nosuid" and options that only mount(8) or fstab(5) interpret.
+ *
+ * Source: moby volume/local. */
 #include <errno.h>
 #include <string.h>
 #include <sys/mount.h>
@@ -17,8 +19,8 @@
 
 static const struct {
     const char *name;
-    unsigned attr; /* 0: not for the kernel */
-} known[] = {
+    unsigned attr; /* 0: the option is ignored */
+} generic_options[] = {
     { "nosuid", MOUNT_ATTR_NOSUID },
     { "nodev", MOUNT_ATTR_NODEV },
     { "noexec", MOUNT_ATTR_NOEXEC },
@@ -36,19 +38,20 @@ static const struct {
     { "dev", 0 },
 };
 
-static bool is_for_mount(const char *name, unsigned *attrs)
+static bool is_generic_option(const char *name, unsigned *attrs)
 {
-    for (size_t i = 0; i < SW_ARRAY_LEN(known); i++) {
-        if (strcmp(known[i].name, name) == 0) {
-            *attrs |= known[i].attr;
+    for (size_t i = 0; i < SW_ARRAY_LEN(generic_options); i++) {
+        if (strcmp(generic_options[i].name, name) == 0) {
+            *attrs |= generic_options[i].attr;
             return true;
         }
     }
     return false;
 }
 
-/* The text goes into logs and onto the page: without cifs' pass=, password= and ceph's secret=. */
-static int refused(const struct mounts_opt *opts, int errnum, struct sw_err *err)
+/* Report a failed mount with its options. The message appears in logs and in the visualizer, so the
+ * values of pass= and password= (cifs) and secret= (ceph) are masked. */
+static int mount_error(const struct mounts_opt *opts, int errnum, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
 
@@ -77,7 +80,7 @@ static int mount_fs(const Swarm__V1__ShimMount *mt, struct sw_err *err)
 
         if (value != NULL)
             *value++ = '\0';
-        if (one[0] == '\0' || is_for_mount(one, &attrs))
+        if (one[0] == '\0' || is_generic_option(one, &attrs))
             continue;
         if (n > OPTIONS_MAX)
             return sw_err_set(err, SW_E_INVALID, "more than %d options", OPTIONS_MAX);
@@ -89,7 +92,7 @@ static int mount_fs(const Swarm__V1__ShimMount *mt, struct sw_err *err)
                           mt->fs_type);
     if (fd >= 0 && mt->read_only && !mt->copy_up)
         (void)mounts_set_attr(fd, false, MOUNT_ATTR_RDONLY, 0);
-    return fd < 0 ? refused(opts + 1, -fd, err) : fd;
+    return fd < 0 ? mount_error(opts + 1, -fd, err) : fd;
 }
 
 int mounts_open_fs(const Swarm__V1__ShimSpec *spec, int **out, struct sw_err *err)

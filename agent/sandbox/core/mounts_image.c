@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
- * mounts_image.c - a part of another image's files.
+ * mounts_image.c - mounts of type image: a path inside another image.
  *
- * Overlays are mounted on a directory, hence on the bundle for a moment, as in mounts_files.c. */
+ * An overlay needs a mount point, so it is mounted briefly on the bundle, as in mounts_files.c. */
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/mount.h>
@@ -13,7 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 
-/* Return: the part, detached. */
+/* Return: a detached mount of the path mt->source below @root, or -errno. */
 static int clone_part(int root, const Swarm__V1__ShimMount *mt, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int part = inroot_open(root, mt->source, O_PATH, 0);

@@ -90,8 +90,8 @@ static int fill_dev(int dev, struct sw_err *err)
     return 0;
 }
 
-/* A clone of the /dev/shm that the mount namespace of @pid has, from inside it: only there can it be
- * cloned. Return: fd, -errno. */
+/* Clone the /dev/shm of process @pid. A mount can be cloned only from inside its mount namespace,
+ * so this enters that namespace and returns. Return: a detached mount, or -errno. */
 static int clone_shm_of(pid_t pid)
 {
     SW_CLEANUP(sw_close_ptr) int own = open("/proc/self/ns/mnt", O_RDONLY | O_CLOEXEC);
@@ -110,11 +110,11 @@ static int clone_shm_of(pid_t pid)
     shm = inroot_open_plain(top, "dev/shm", O_PATH | O_DIRECTORY, false);
     fd = shm >= 0 ? mounts_clone(shm, false) : shm;
     if (setns(own, CLONE_NEWNS) < 0 || fchdir(root) < 0 || chroot(".") < 0)
-        _exit(128); /* nothing may go on inside another container */
+        _exit(128); /* must not continue inside another container */
     return fd;
 }
 
-/* Shared memory goes with the namespace of the rest of IPC. */
+/* /dev/shm is shared with whoever shares the IPC namespace. */
 static int mount_shm(const Swarm__V1__ShimSpec *spec, const struct mounts *m, struct sw_err *err)
 {
     char size[32];
@@ -132,7 +132,7 @@ static int mount_shm(const Swarm__V1__ShimSpec *spec, const struct mounts *m, st
         shared = open_tree(AT_FDCWD, "/dev/shm", OPEN_TREE_CLONE | OPEN_TREE_CLOEXEC);
     else if (spec->ipc_ns == SWARM__V1__SHIM_SPEC__NS__JOIN)
         shared = clone_shm_of(spec->ipc_pid);
-    if (shared < 0) { /* a node, or a container, may have none */
+    if (shared < 0) { /* private, or the node or other container has none */
         (void)snprintf(size, sizeof(size), "%llu", (unsigned long long)spec->shm_bytes);
         return mount_only(m->dev, "shm", "tmpfs", opts, SAFE, err);
     }
@@ -143,7 +143,8 @@ static int mount_shm(const Swarm__V1__ShimSpec *spec, const struct mounts *m, st
     return r < 0 ? sw_err_errno(err, -r, "mount shared memory") : 0;
 }
 
-/* Its folder came to be with the IPC namespace, as the node's. */
+/* The root of an mqueue file system is created with the IPC namespace and belongs to the node's
+ * root, so it is given to the container's root. */
 static int mount_mqueue(const Swarm__V1__ShimSpec *spec, const struct mounts *m, struct sw_err *err)
 {
     static const struct mounts_opt opts[] = { { "source", "mqueue" }, { NULL, NULL } };
@@ -152,7 +153,7 @@ static int mount_mqueue(const Swarm__V1__ShimSpec *spec, const struct mounts *m,
 
     if (r == 0 && ids->count > 0 && spec->ipc_ns == SWARM__V1__SHIM_SPEC__NS__PRIVATE &&
         fchownat(m->dev, "mqueue", ids->uid, ids->gid, AT_SYMLINK_NOFOLLOW) < 0)
-        return sw_err_errno(err, errno, "give /dev/mqueue its owner");
+        return sw_err_errno(err, errno, "set the owner of /dev/mqueue");
     return r;
 }
 

@@ -121,8 +121,9 @@ static int enter_cwd(const char *cwd, struct sw_err *err)
     return 0;
 }
 
-/* EPERM: above what swarmd has without CAP_SYS_RESOURCE, or above fs.nr_open. */
-static int limit_refused(const Swarm__V1__ShimRlimit *l, struct sw_err *err)
+/* EPERM means that the limit is above fs.nr_open, or above swarmd's own without
+ * CAP_SYS_RESOURCE. */
+static int rlimit_error(const Swarm__V1__ShimRlimit *l, struct sw_err *err)
 {
     if (errno == EPERM)
         return sw_err_set(err, -EPERM, "ulimit %s: %llu is more than this node allows",
@@ -136,12 +137,12 @@ static int set_rlimits(const struct process_options *o, struct sw_err *err)
         struct rlimit lim = { .rlim_cur = o->rlimits[i]->soft, .rlim_max = o->rlimits[i]->hard };
 
         if (setrlimit((__rlimit_resource_t)o->rlimits[i]->resource, &lim) < 0)
-            return limit_refused(o->rlimits[i], err);
+            return rlimit_error(o->rlimits[i], err);
     }
     return 0;
 }
 
-/* Inside a user namespace limits can only be lowered. */
+/* Raise the hard limits now, because inside a user namespace they can only be lowered. */
 static int raise_rlimits(const Swarm__V1__ShimSpec *spec, struct sw_err *err)
 {
     for (size_t i = 0; i < spec->n_rlimits; i++) {
@@ -152,7 +153,7 @@ static int raise_rlimits(const Swarm__V1__ShimSpec *spec, struct sw_err *err)
             continue;
         lim.rlim_max = l->hard;
         if (setrlimit((__rlimit_resource_t)l->resource, &lim) < 0)
-            return limit_refused(l, err);
+            return rlimit_error(l, err);
     }
     return 0;
 }
@@ -175,7 +176,7 @@ int process_enter_userns(const Swarm__V1__ShimSpec *spec, int fd, const int stdi
     for (int i = 0; i < 3; i++)
         if (fstat(stdio[i], &st) == 0 && S_ISFIFO(st.st_mode) &&
             fchown(stdio[i], spec->ids->uid, spec->ids->gid) < 0)
-            return sw_err_errno(err, errno, "hand over a pipe");
+            return sw_err_errno(err, errno, "set the owner of a pipe");
     return raise_rlimits(spec, err) < 0 ? err->code : userns_enter(fd, err);
 }
 
@@ -220,7 +221,7 @@ static void own_stdio(uid_t uid)
     }
 }
 
-static int ids_refused(const struct user *u, struct sw_err *err)
+static int setuid_error(const struct user *u, struct sw_err *err)
 {
     if (errno == EINVAL)
         return sw_err_set(err, SW_E_INVALID,
@@ -234,7 +235,7 @@ static int become(const struct process_options *o, const struct user *u, struct 
     int r;
 
     if (setgroups(u->groups_len, u->groups) < 0)
-        return ids_refused(u, err);
+        return setuid_error(u, err);
     if (!o->no_new_privs && load_seccomp(o, err) < 0)
         return err->code;
     r = caps_drop_bounding(o->capabilities);
@@ -242,7 +243,7 @@ static int become(const struct process_options *o, const struct user *u, struct 
         return sw_err_errno(err, -r, "drop capabilities");
     if (prctl(PR_SET_KEEPCAPS, 1, 0, 0, 0) < 0 || setresgid(u->gid, u->gid, u->gid) < 0 ||
         setresuid(u->uid, u->uid, u->uid) < 0)
-        return ids_refused(u, err);
+        return setuid_error(u, err);
     r = caps_apply(o->capabilities);
     if (r < 0)
         return sw_err_errno(err, -r, "apply capabilities");

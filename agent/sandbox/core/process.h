@@ -39,18 +39,18 @@ struct process_options {
     size_t rlimits_len;
 };
 
-/** process_ids() - of the container's user namespace. */
+/** process_ids() - the ID mapping of the container's user namespace; all zero if it has none. */
 struct userns_map process_ids(const Swarm__V1__ShimSpec *spec);
 
-/** process_apparmor() - @profile ("": none) holds from the next execve(2) on, also a child's. Call it
- * while /proc is still the node's, where no container can have mounted anything (CVE-2025-52881).
- * Return: 0; -errno. */
+/** process_apparmor() - apply @profile ("" for none) at the next execve(2) of this process or its
+ * children. Call it while /proc is still the node's, over which no container can have mounted
+ * anything (CVE-2025-52881). Return: 0 or -errno. */
 int process_apparmor(const char *profile, struct sw_err *err);
 
 /**
- * process_enter_userns() - the last that the node's root does, before process_prepare()
- * @fd:    as of userns_enter(); not looked at when @spec has no user namespace
- * @stdio: pipes among them become the container's
+ * process_enter_userns() - enter the user namespace; call just before process_prepare()
+ * @fd:    as for userns_enter(); ignored when @spec has no user namespace
+ * @stdio: those that are pipes are given to the container's root
  * Return: 0; negative with @err: the process must exit.
  */
 int process_enter_userns(const Swarm__V1__ShimSpec *spec, int fd, const int stdio[3],

@@ -90,8 +90,8 @@ static int open_dirs(struct rootfs_dirs *d, const struct rootfs_options *o, stru
     return r;
 }
 
-/* Replaces *@dir by a mapped mount of it. Before Linux 6.15 overlayfs takes only mounts that have a
- * place, so all are piled on @pile, where nobody looks. */
+/* Replace *@dir with an idmapped mount of it. Before Linux 6.15, overlayfs accepts only attached
+ * mounts as layers, so all of them are stacked on the otherwise unused directory @pile. */
 static int map_dir(int *dir, int pile, const struct rootfs_options *o, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int tree = mounts_clone(*dir, false);
@@ -117,7 +117,8 @@ static int dirs_add_below(struct rootfs_dirs *d, int parent, const char *path, s
     return 0;
 }
 
-/* An overlay can't be mapped, its layers can. Upper and work must be of one mount: their parent's. */
+/* An overlay cannot be idmapped, but its layers can. The upper and work directories must be on the
+ * same mount, so their common parent is mapped. */
 static int map_dirs(struct rootfs_dirs *d, const struct rootfs_options *o, struct sw_err *err)
 {
     SW_CLEANUP(sw_close_ptr) int work = d->fd[--d->len];
@@ -125,7 +126,7 @@ static int map_dirs(struct rootfs_dirs *d, const struct rootfs_options *o, struc
     SW_CLEANUP(sw_close_ptr) int parent = openat(upper, "..", O_PATH | O_DIRECTORY | O_CLOEXEC);
     int r;
 
-    /* made past the map, it has an owner that the map does not know */
+    /* The work directory was created outside the mapped mount, so its owner has no mapping. */
     if (parent < 0 || fchownat(work, "", 0, 0, AT_EMPTY_PATH) < 0)
         return sw_err_errno(err, errno, "prepare '%s'", o->work);
     r = map_dir(&parent, work, o, err);

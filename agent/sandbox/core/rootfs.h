@@ -20,14 +20,14 @@ struct rootfs_options {
     const char *upper; /* made when missing, as the topmost layer's root is */
     const char *work;
     bool volatile_upper;        /* ignore fsync(2), and do not sync at the unmount */
-    const struct userns *users; /* NULL, or whose root it is; @work then lies beside @upper */
+    const struct userns *users; /* NULL, or the container's; @work is then a sibling of @upper */
 };
 
 /**
  * rootfs_mount() - mount the overlay on the directory @target of our mount namespace
  *
- * The caller has a mount namespace of its own and nothing propagates out of it; with @opts->users it
- * has called userns_create_as_root().
+ * The caller has a mount namespace of its own that propagates nothing. With @opts->users, it
+ * must have called userns_create_as_root().
  * syscalls: mount
  * Return: O_PATH descriptor of the mounted root, or -errno.
  */
@@ -37,7 +37,7 @@ struct container_mount;
 
 /**
  * rootfs_open() - the same, detached: no mount is visible anywhere, closing it unmounts
- * @mounts:  those of them that bind a directory or a file are there, too, unless it is missing
+ * @mounts:  the bind mounts among them are mounted too, if their source exists
  * @scratch: an existing directory to mount on, in a mount namespace that only lives in this call
  *
  * Runs a thread of its own, as mount namespaces are per thread. Only for containers at rest: two

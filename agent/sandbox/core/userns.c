@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A namespace comes to be with a process in it, and its map is written from outside
- * (user_namespaces(7)). So a child makes it and stops; descriptors keep it when the child is gone. */
+ * userns.c - creates and enters user namespaces.
+ *
+ * A user namespace can only be created with a process in it, and its mapping is written from
+ * outside (user_namespaces(7)). A temporary child therefore creates it and stops. Descriptors keep
+ * the namespace alive after the child is killed. */
 #include "agent/sandbox/core/userns.h"
 
 #include <errno.h>
@@ -45,7 +48,7 @@ uint32_t userns_gid(const struct userns_map *map, uint32_t id)
     return shift(map->gid, map->count, id);
 }
 
-/* ---- making one ---- */
+/* ---- creation ---- */
 
 static int open_of(pid_t pid, const char *file, int flags)
 {
@@ -76,10 +79,11 @@ static int write_range(pid_t pid, const char *file, uint32_t first, uint32_t cou
     return fd < 0 ? fd : sw_write_all(fd, line, strlen(line));
 }
 
-/* System calls alone: the parent may have threads. Return: an errno. */
-static int hold(pid_t parent, int theirs, int owned)
+/* The body of the child. It makes only system calls, because the parent may have threads. Return: a
+ * positive errno. */
+static int holder_main(pid_t parent, int existing, int owned)
 {
-    if ((theirs >= 0 ? setns(theirs, CLONE_NEWUSER) : unshare(CLONE_NEWUSER)) < 0 ||
+    if ((existing >= 0 ? setns(existing, CLONE_NEWUSER) : unshare(CLONE_NEWUSER)) < 0 ||
         unshare(owned) < 0 || syscall(SYS_prctl, PR_SET_PDEATHSIG, SIGKILL, 0, 0, 0) < 0)
         return errno;
     if (getppid() == parent)
@@ -96,16 +100,17 @@ static int wait_for(pid_t pid, int flags)
     return status;
 }
 
-/* Return: a child that has stopped inside the namespaces; -errno. */
-static pid_t start_holder(int theirs, int owned)
+/* Return: the pid of a child that has stopped inside the namespaces, or -errno. */
+static pid_t start_holder(int existing, int owned)
 {
-    struct clone_args args = { .flags = CLONE_FILES }; /* a copy would keep others' pipes open */
+    /* a copy of the descriptors would keep pipes open */
+    struct clone_args args = { .flags = CLONE_FILES };
     pid_t parent = getpid();
     pid_t pid = (pid_t)syscall(SYS_clone3, &args, sizeof(args));
     int status;
 
     if (pid == 0)
-        (void)syscall(SYS_exit_group, hold(parent, theirs, owned));
+        (void)syscall(SYS_exit_group, holder_main(parent, existing, owned));
     if (pid <= 0)
         return -errno;
     status = wait_for(pid, WUNTRACED);
@@ -114,7 +119,7 @@ static pid_t start_holder(int theirs, int owned)
     return WIFEXITED(status) && WEXITSTATUS(status) != 0 ? -WEXITSTATUS(status) : -EINTR;
 }
 
-static int take_from(struct userns *ns, pid_t holder, int owned)
+static int open_from_holder(struct userns *ns, pid_t holder, int owned)
 {
     int r = 0;
 
@@ -150,7 +155,7 @@ int userns_open(struct userns *ns, const struct userns_map *map, pid_t with, int
                           "user.max_user_namespaces)");
     if (holder <= 0)
         return sw_err_errno(err, -holder, "make a user namespace");
-    r = take_from(ns, holder, owned);
+    r = open_from_holder(ns, holder, owned);
     (void)kill(holder, SIGKILL);
     (void)wait_for(holder, 0);
     return r < 0 ? sw_err_errno(err, -r, "map %u ids from %u on", map->count, map->uid) : 0;
@@ -163,7 +168,7 @@ void userns_close(struct userns *ns)
         sw_close_ptr(&ns->owned[i]);
 }
 
-/* ---- using it ---- */
+/* ---- use ---- */
 
 int userns_join_owned(const struct userns *ns, struct sw_err *err)
 {

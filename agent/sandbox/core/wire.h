@@ -21,11 +21,11 @@
 #define WIRE_SPEC        "spec.pb"
 #define WIRE_EXIT        "exit"
 #define WIRE_INTERRUPTED "halted"
-#define WIRE_CGROUP      "cgroup" /* a link to the parent of its cgroup, when it is not the node's */
-#define WIRE_LOG_TO      "log.to" /* LogTarget: what swarmd tells swarm-logger */
+#define WIRE_CGROUP      "cgroup" /* symlink to the cgroup parent, if it is not the default */
+#define WIRE_LOG_TO      "log.to" /* a LogTarget message from swarmd for swarm-logger */
 
-#define WIRE_LOGGER_STOPPED                                                                        \
-    3 /* swarm-logger ends with this when its standard input does; 0: all is sent */
+/* The exit status of swarm-logger when its stdin was closed. 0 means that the whole log was sent. */
+#define WIRE_LOGGER_STOPPED 3
 
 /** wire_add() - append a message as a frame. Return: 0 or -ENOMEM. */
 int wire_add(struct sw_buf *b, const ProtobufCMessage *msg);
@@ -49,8 +49,9 @@ int wire_exit_write(int dir, const struct wire_exit *x);
 /** wire_exit_read() - Return: 0, -ENOENT, SW_E_CORRUPT, -errno. */
 int wire_exit_read(int dir, struct wire_exit *x);
 
-/** wire_interrupted_write() - leave word that the node was stopped, and the container with it: how it
- * ended says nothing of it. Gone when the container is made again. Return: 0 or -errno. */
+/** wire_interrupted_write() - mark the container as stopped by a shutdown of the node, which makes
+ * its exit status meaningless. Creating the container again removes the mark. Return: 0 or
+ * -errno. */
 int wire_interrupted_write(int dir);
 
 #endif

@@ -205,7 +205,8 @@ void box_free(struct box *b)
     box_forget(b);
     await_shims();
     container_host_free(b->host);
-    for (int ms = 0; ms < BOX_WAIT_MS && uv_loop_alive(&b->loop); ms++) { /* for other threads */
+    /* background threads may still be finishing */
+    for (int ms = 0; ms < BOX_WAIT_MS && uv_loop_alive(&b->loop); ms++) {
         (void)uv_run(&b->loop, UV_RUN_NOWAIT);
         (void)usleep(1000);
     }
@@ -213,7 +214,7 @@ void box_free(struct box *b)
     assert_int_equal(cgroup_init(&all, b->cgroup_root, box_parent(), "", &err), 0);
     cgroup_children(&all, count_cgroup, &left);
     assert_int_equal(left, 0);
-    /* A shim whose maker was killed is nobody's child here, and may still be ending. */
+    /* A shim whose parent was killed is not our child, and may still be exiting. */
     for (int ms = 0; ms < BOX_WAIT_MS && (r = cgroup_remove(&all)) == -EBUSY; ms++)
         (void)usleep(1000);
     assert_int_equal(r, 0);

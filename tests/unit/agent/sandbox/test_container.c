@@ -132,8 +132,8 @@ static void a_specification_that_cannot_work_is_refused_at_once(void **state)
     assert_int_equal(box_create(b, &spec), SW_E_INVALID);
 }
 
-/* Its shim looks for it: a file server may not answer. */
-static void what_is_mounted_has_to_be_there(void **state)
+/* The shim checks the source, because that can block on a file server. */
+static void missing_bind_source_is_an_error(void **state)
 {
     struct box *b = box_needed(state);
     const char *const argv[] = { "true", NULL };
@@ -275,7 +275,7 @@ int main(void)
         BOX_CASE(a_last_line_without_newline_is_not_lost),
         BOX_CASE(missing_and_not_executable_commands_fail_in_dockers_words),
         BOX_CASE(a_specification_that_cannot_work_is_refused_at_once),
-        BOX_CASE(what_is_mounted_has_to_be_there),
+        BOX_CASE(missing_bind_source_is_an_error),
         BOX_CASE(a_signal_ends_it_with_128_and_the_signal),
         BOX_CASE(stop_lets_it_end_by_itself),
         BOX_CASE(stop_kills_what_does_not_end_in_time),

@@ -150,7 +150,7 @@ static void a_lost_shim_is_noticed_by_adopt(void **state)
     assert_int_equal(b->exit.code, CONTAINER_EXIT_LOST);
 }
 
-/* Read it, change the first @was in it to @is, of the same length, and write it again. */
+/* Replace the first occurrence of @was in spec.pb with @is, which has the same length. */
 static void edit_spec(const struct box *b, const char *was, const char *is)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
@@ -170,8 +170,8 @@ static void edit_spec(const struct box *b, const char *was, const char *is)
     assert_int_equal(fclose(f), 0);
 }
 
-/* The power went: nobody could write down how it ended. */
-static void the_end_of_the_machine_is_not_the_containers(void **state)
+/* After a power failure there is no exit file and the boot ID differs. */
+static void container_of_an_earlier_boot_is_reported_as_interrupted(void **state)
 {
     struct box *b = box_needed(state);
     const char *const argv[] = { "sleep", "1000", NULL };
@@ -199,7 +199,7 @@ static void the_end_of_the_machine_is_not_the_containers(void **state)
     assert_false(b->exit.lost);
 }
 
-static void stopping_all_gives_each_its_signal_and_says_so(void **state)
+static void stop_all_uses_the_stop_signal_and_marks_the_container(void **state)
 {
     struct box *b = box_needed(state);
     struct container_events ev;
@@ -297,8 +297,8 @@ int main(void)
         BOX_CASE(a_container_outlives_the_process_that_made_it),
         BOX_CASE(a_killed_shim_takes_its_container_along),
         BOX_CASE(a_lost_shim_is_noticed_by_adopt),
-        BOX_CASE(the_end_of_the_machine_is_not_the_containers),
-        BOX_CASE(stopping_all_gives_each_its_signal_and_says_so),
+        BOX_CASE(container_of_an_earlier_boot_is_reported_as_interrupted),
+        BOX_CASE(stop_all_uses_the_stop_signal_and_marks_the_container),
         BOX_CASE(the_sweep_ends_what_nobody_knows),
     };
 

@@ -189,7 +189,8 @@ static void only_its_own_processes_and_descriptors_are_there(void **state)
 {
     struct box *b = box_needed(state);
 
-    /* The shell itself looks: of a pipeline, some may not have begun yet. */
+    /* The shell itself lists the processes, because those of a pipeline may not have started
+     * yet. */
     assert_int_equal(box_sh_code(b, "probe fds; echo $$; echo /proc/[0-9]*; "
                                     "cat /proc/self/cgroup | grep -v ':/$' | wc -l"),
                      0);
@@ -258,7 +259,7 @@ static void sysctls_ulimits_and_oom_score_are_set(void **state)
     assert_string_equal(sw_buf_str(&b->out), "99\n100\n200\n0\n123\n");
 }
 
-static void a_limit_above_the_nodes_is_named(void **state)
+static void ulimit_above_the_nodes_limit_is_named_in_the_error(void **state)
 {
     struct box *b = box_needed(state);
     const struct container_ulimit limit = { "nofile", 100, (int64_t)1 << 40 }; /* fs.nr_open */
@@ -583,7 +584,7 @@ int main(void)
         BOX_TEST(devices_are_the_standard_ones),
         BOX_TEST(a_device_can_be_given),
         BOX_TEST(sysctls_ulimits_and_oom_score_are_set),
-        BOX_TEST(a_limit_above_the_nodes_is_named),
+        BOX_TEST(ulimit_above_the_nodes_limit_is_named_in_the_error),
         BOX_TEST(a_sysctl_name_cannot_lead_out_of_the_namespace),
         BOX_TEST(init_keeps_no_capabilities_for_a_user),
         BOX_TEST(running_out_of_memory_is_reported),

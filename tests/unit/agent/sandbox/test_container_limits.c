@@ -20,8 +20,8 @@ static void on_paused(int status, void *data)
 
 #define TICKS "while :; do echo tick; sleep 0.01; done"
 
-/* As long as it takes one like it, which nobody pauses, to say this @n times. */
-static void let_another_tick(unsigned n)
+/* Wait for as long as the same loop, running outside a container, takes to print @n lines. */
+static void wait_for_ticks(unsigned n)
 {
     FILE *other = popen(TICKS, "r");
     char line[16];
@@ -42,7 +42,7 @@ static void pause_freezes_and_stop_ends_a_frozen_one(void **state)
 
     box_sh(b, &spec, argv, TICKS);
     box_start(b, &spec);
-    for (int i = 0; i < 1000 && b->out.len == 0; i++) { /* it runs, and has a log */
+    for (int i = 0; i < 1000 && b->out.len == 0; i++) { /* wait until it has logged something */
         (void)usleep(10000);
         box_read_log(b);
     }
@@ -50,10 +50,10 @@ static void pause_freezes_and_stop_ends_a_frozen_one(void **state)
     assert_true(box_until(b, &done));
     assert_true(container_is_paused(b->c));
     assert_int_equal(container_pause(b->c, true, on_paused, &done, &b->err), SW_E_CONFLICT);
-    let_another_tick(5); /* what it had said is in the log */
+    wait_for_ticks(5); /* let its earlier output reach the log */
     box_read_log(b);
     before = b->out.len;
-    let_another_tick(20);
+    wait_for_ticks(20);
     box_read_log(b);
     assert_int_equal(b->out.len, before);
     done = false;
@@ -72,8 +72,8 @@ static void pause_freezes_and_stop_ends_a_frozen_one(void **state)
     assert_int_equal(b->exit.code, 137);
 }
 
-/* docker pause, docker stop: a database still writes what it has. */
-static void a_frozen_one_hears_its_stop_signal(void **state)
+/* "docker stop" after "docker pause" must still let a database shut down cleanly. */
+static void paused_container_receives_its_stop_signal(void **state)
 {
     struct box *b = box_needed(state);
     struct container_spec spec;
@@ -98,8 +98,8 @@ static void on_status(int status, void *data)
     *(int *)data = status;
 }
 
-/* Else docker pause waits for ever. */
-static void who_pauses_one_that_is_stopped_is_answered(void **state)
+/* Otherwise "docker pause" would wait forever. */
+static void pending_pause_is_answered_when_the_container_stops(void **state)
 {
     struct box *b = box_needed(state);
     const char *const argv[] = { "sleep", "1000", NULL };
@@ -206,8 +206,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         BOX_CASE(pause_freezes_and_stop_ends_a_frozen_one),
-        BOX_CASE(a_frozen_one_hears_its_stop_signal),
-        BOX_CASE(who_pauses_one_that_is_stopped_is_answered),
+        BOX_CASE(paused_container_receives_its_stop_signal),
+        BOX_CASE(pending_pause_is_answered_when_the_container_stops),
         BOX_CASE(numbers_and_processes_are_read),
         cmocka_unit_test_setup_teardown(it_runs_in_a_version_2_hierarchy, setup_v2, box_teardown),
         BOX_CASE(four_mebibytes_of_memory_are_enough_to_start),

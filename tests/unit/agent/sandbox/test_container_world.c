@@ -297,7 +297,7 @@ static void a_fresh_volume_keeps_file_capabilities(void **state)
     assert_int_equal(getxattr(path, "security.capability", NULL, 0), sizeof(net_raw));
 }
 
-static void a_fresh_volume_is_filled_for_a_reader_too(void **state)
+static void read_only_volume_is_populated_from_the_image(void **state)
 {
     struct box *b = box_needed(state);
     struct container_mount m[2] = { 0 };
@@ -323,8 +323,9 @@ static void a_fresh_volume_is_filled_for_a_reader_too(void **state)
     assert_non_null(strstr(sw_buf_str(&b->errout), "Read-only file system"));
 }
 
-/* "-v ./pg:/var/lib/pg" of an image with a volume at /var/lib/pg/data, and one where it has nothing. */
-static void a_fresh_volume_is_as_the_image_has_it_whatever_lies_over_that(void **state)
+/* Like "-v ./pg:/var/lib/pg" for an image with a volume at /var/lib/pg/data, plus a volume at a
+ * path that the image does not have. */
+static void volume_is_populated_from_the_image_below_another_mount(void **state)
 {
     struct box *b = box_needed(state);
     struct container_mount m[3] = { 0 };
@@ -353,8 +354,8 @@ static void a_fresh_volume_is_as_the_image_has_it_whatever_lies_over_that(void *
     assert_string_equal(sw_buf_str(&b->out), "999:998 700\n0:0 1777\n");
 }
 
-/* "-v /:/host:ro -v /proc:/host/proc:ro", as programs want it that watch a machine. */
-static void the_nodes_own_proc_can_be_seen(void **state)
+/* "-v /:/host:ro -v /proc:/host/proc:ro", as monitoring agents use it. */
+static void nodes_proc_can_be_bind_mounted(void **state)
 {
     const struct container_mount m[] = {
         { .source = "/", .target = "/host", .read_only = true },
@@ -428,7 +429,7 @@ static void namespaces_can_be_joined_or_left_out(void **state)
     box_free(b);
 }
 
-static void shared_memory_goes_with_the_rest_of_ipc(void **state)
+static void dev_shm_follows_the_ipc_namespace(void **state)
 {
     struct box *a = box_needed(state);
     struct box *b = box_new();
@@ -506,12 +507,12 @@ int main(void)
         BOX_CASE(binds_and_tmpfs_are_mounted),
         BOX_CASE(a_fresh_volume_starts_with_the_images_files),
         BOX_CASE(a_fresh_volume_keeps_file_capabilities),
-        BOX_CASE(a_fresh_volume_is_filled_for_a_reader_too),
-        BOX_CASE(a_fresh_volume_is_as_the_image_has_it_whatever_lies_over_that),
-        BOX_CASE(the_nodes_own_proc_can_be_seen),
+        BOX_CASE(read_only_volume_is_populated_from_the_image),
+        BOX_CASE(volume_is_populated_from_the_image_below_another_mount),
+        BOX_CASE(nodes_proc_can_be_bind_mounted),
         BOX_CASE(injected_files_lie_over_a_volume_at_etc),
         BOX_CASE(namespaces_can_be_joined_or_left_out),
-        BOX_CASE(shared_memory_goes_with_the_rest_of_ipc),
+        BOX_CASE(dev_shm_follows_the_ipc_namespace),
         BOX_CASE(nothing_is_mounted_on_the_host),
         BOX_CASE(init_forwards_signals_and_reaps),
     };

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What a container's specification says is what its shim reads. */
+ * test_spec.c - spec_write() passes every field of a container's specification to the shim. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -70,7 +70,7 @@ static int teardown(void **state)
     return sw_remove_tree(f->dir, &f->err);
 }
 
-/* As the shim does it. */
+/* Write the specification and decode it as the shim does. */
 static const Swarm__V1__ShimSpec *written(struct fixture *f)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
@@ -86,7 +86,7 @@ static const Swarm__V1__ShimSpec *written(struct fixture *f)
     return f->read;
 }
 
-static void nothing_said_is_dockers_defaults(void **state)
+static void empty_specification_has_dockers_defaults(void **state)
 {
     struct fixture *f = *state;
     const Swarm__V1__ShimSpec *m = written(f);
@@ -287,7 +287,7 @@ int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        T(nothing_said_is_dockers_defaults),
+        T(empty_specification_has_dockers_defaults),
         T(the_process_is_as_specified),
         T(the_confinement_is_as_specified),
         T(limits_are_as_specified),

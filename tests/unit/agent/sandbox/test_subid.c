@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * test_subid.c - /etc/subuid and /etc/subgid as people write them. */
+ * test_subid.c - parsing of /etc/subuid and /etc/subgid. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -27,25 +27,25 @@ static void put(const char *dir, const char *name, const char *text)
     assert_int_equal(fclose(f), 0);
 }
 
-/* @wanted: "<uid gid count>", or a part of the refusal. */
+/* @wanted is "<uid gid count>", or a part of the expected error message. */
 static void expect(const char *remap, const char *uids, const char *gids, const char *wanted)
 {
     char dir[] = "/tmp/swarm-subid-XXXXXX";
     struct userns_map map;
-    struct sw_err said;
+    struct sw_err result;
     struct sw_err err;
 
     assert_non_null(mkdtemp(dir));
     put(dir, "subuid", uids);
     put(dir, "subgid", gids);
-    if (subid_find(remap, dir, &map, &said) == 0)
-        (void)snprintf(said.msg, sizeof(said.msg), "<%u %u %u>", map.uid, map.gid, map.count);
+    if (subid_find(remap, dir, &map, &result) == 0)
+        (void)snprintf(result.msg, sizeof(result.msg), "<%u %u %u>", map.uid, map.gid, map.count);
     assert_int_equal(sw_remove_tree(dir, &err), 0);
-    if (strstr(said.msg, wanted) == NULL)
-        fail_msg("%s, not %s", said.msg, wanted);
+    if (strstr(result.msg, wanted) == NULL)
+        fail_msg("%s, not %s", result.msg, wanted);
 }
 
-static void the_first_range_of_the_name_counts(void **state)
+static void first_range_of_the_name_is_used(void **state)
 {
     (void)state;
     expect("a", "ab:1:1\nnonsense\na:100:20\na:900:9\n", "a:200:10", "<100 200 10>");
@@ -56,7 +56,7 @@ static void the_first_range_of_the_name_counts(void **state)
            "#a:1:1\n\n a : 200 : 10 # ours\n", "<100 200 10>");
 }
 
-static void the_default_is_dockers_or_needs_no_file(void **state)
+static void default_is_dockremap_or_a_built_in_range(void **state)
 {
     (void)state;
     expect("default", "dockremap:100:10\n", "dockremap:200:10\n", "<100 200 10>");
@@ -64,7 +64,7 @@ static void the_default_is_dockers_or_needs_no_file(void **state)
     expect("default", "dockremap:100:10\n", NULL, "/subgid has no line for \"dockremap\"");
 }
 
-static void what_is_wrong_is_told_with_file_and_line(void **state)
+static void errors_name_the_file_and_line(void **state)
 {
     static const char *const wrong[] = {
         "\na",      "\na:100",   "\na:0:10",         "\na:100:0",
@@ -81,9 +81,9 @@ static void what_is_wrong_is_told_with_file_and_line(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_first_range_of_the_name_counts),
-        cmocka_unit_test(the_default_is_dockers_or_needs_no_file),
-        cmocka_unit_test(what_is_wrong_is_told_with_file_and_line),
+        cmocka_unit_test(first_range_of_the_name_is_used),
+        cmocka_unit_test(default_is_dockremap_or_a_built_in_range),
+        cmocka_unit_test(errors_name_the_file_and_line),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

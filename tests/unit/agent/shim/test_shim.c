@@ -293,8 +293,9 @@ static void signals_of_strangers_do_not_end_it(void **state)
     assert_int_equal(kill(b->pid, 0), 0);
 }
 
-/* What an init does that ends all processes: the container gets its own signal and time. */
-static void the_end_of_the_machine_stops_the_container(void **state)
+/* At shutdown the init system sends SIGTERM to every process. The container must get its own stop
+ * signal and grace period. */
+static void sigterm_to_the_shim_stops_the_container(void **state)
 {
     struct box *b = box_of(state);
     const char *argv[4];
@@ -313,8 +314,9 @@ static void the_end_of_the_machine_stops_the_container(void **state)
     assert_true(b->exit.interrupted);
 }
 
-/* The shim has much to do just when it is asked to start: a short program is over before it looks. */
-static void one_that_ends_at_once_has_started(void **state)
+/* The shim is kept busy when it is asked to start, so a short program exits before the shim polls
+ * again. */
+static void container_that_exits_immediately_is_reported_as_started(void **state)
 {
     static const char *const argv[] = { "true", NULL };
     struct box *b = box_of(state);
@@ -356,8 +358,8 @@ int main(void)
         cmocka_unit_test(it_says_how_it_is_used),
         BOX_TEST(it_is_light_and_stays_so),
         BOX_TEST(signals_of_strangers_do_not_end_it),
-        BOX_TEST(the_end_of_the_machine_stops_the_container),
-        BOX_TEST(one_that_ends_at_once_has_started),
+        BOX_TEST(sigterm_to_the_shim_stops_the_container),
+        BOX_TEST(container_that_exits_immediately_is_reported_as_started),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

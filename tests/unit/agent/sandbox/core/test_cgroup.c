@@ -99,7 +99,7 @@ static void v2_turns_controllers_on_from_the_root_down(void **state)
     const struct container_resources none = { 0 };
 
     assert_int_equal(cgroup_create(&f->cg, &none, &f->err), 0);
-    /* one write each: a file that is none of the kernel's has the last */
+    /* Each controller is a separate write, so the fake file contains only the last. */
     expect(f, ".", "cgroup.subtree_control", "+pids");
     expect(f, "swarm", "cgroup.subtree_control", "+pids");
     expect(f, "swarm/" ID, "memory.max", "");
@@ -107,8 +107,8 @@ static void v2_turns_controllers_on_from_the_root_down(void **state)
     expect(f, "swarm/" ID, "pids.max", "");
 }
 
-/* The kernel refuses "cpu" while real-time processes run, and may lack others. */
-static void v2_controllers_that_stay_off_are_named_and_cost_no_container(void **state)
+/* The kernel refuses "cpu" while real-time processes run, and may lack other controllers. */
+static void v2_missing_controllers_are_reported_and_not_fatal(void **state)
 {
     struct fake *f = *state;
     const struct container_resources none = { 0 };
@@ -126,8 +126,8 @@ static void v2_controllers_that_stay_off_are_named_and_cost_no_container(void **
     assert_int_equal(cgroup_create(&f->cg, &none, &f->err), 0);
 }
 
-/* A program that lives on beside swarmd leaves the cgroup of its unit. */
-static void programs_have_a_group_beside_the_containers(void **state)
+/* A process that outlives swarmd leaves the cgroup of swarmd's unit. */
+static void helper_process_moves_to_the_programs_cgroup(void **state)
 {
     struct cgroup cg;
     struct sw_err err;
@@ -140,7 +140,7 @@ static void programs_have_a_group_beside_the_containers(void **state)
     (void)snprintf(name, sizeof(name), "swarm-box-%d", (int)getpid());
     if (geteuid() != 0 || cgroup_init(&cg, CGROUP_ROOT, name, CGROUP_SHELTER, &err) < 0 ||
         !(cgroup_has(&cg, CGROUP_SYSTEMD) || cgroup_has(&cg, CGROUP_UNIFIED)))
-        skip(); /* no hierarchy that systemd would look at */
+        skip(); /* no hierarchy that systemd tracks */
     pid = fork();
     if (pid == 0) {
         (void)pause();
@@ -240,8 +240,9 @@ static void v2_numbers_are_read(void **state)
     assert_int_equal(st.blk_writes, 6);
 }
 
-/* The list is a pipe when it is first read, and a file that lacks one of the two afterwards. */
-static void a_number_that_has_left_the_group_gets_no_signal(void **state)
+/* cgroup.procs is a FIFO for the first read. For the second it is a file that lacks one of the two
+ * pids. */
+static void pid_that_has_left_the_cgroup_is_not_killed(void **state)
 {
     struct fake *f = *state;
     char list[256];
@@ -488,14 +489,13 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(v2_turns_controllers_on_from_the_root_down, fake_setup,
                                         fake_teardown),
-        cmocka_unit_test_setup_teardown(
-            v2_controllers_that_stay_off_are_named_and_cost_no_container, fake_setup,
-            fake_teardown),
-        cmocka_unit_test(programs_have_a_group_beside_the_containers),
+        cmocka_unit_test_setup_teardown(v2_missing_controllers_are_reported_and_not_fatal,
+                                        fake_setup, fake_teardown),
+        cmocka_unit_test(helper_process_moves_to_the_programs_cgroup),
         cmocka_unit_test_setup_teardown(v2_limits_have_the_kernels_form, fake_setup, fake_teardown),
         cmocka_unit_test(a_thousandth_of_a_cpu_is_within_the_kernels_range),
         cmocka_unit_test_setup_teardown(v2_numbers_are_read, fake_setup, fake_teardown),
-        cmocka_unit_test_setup_teardown(a_number_that_has_left_the_group_gets_no_signal, fake_setup,
+        cmocka_unit_test_setup_teardown(pid_that_has_left_the_cgroup_is_not_killed, fake_setup,
                                         fake_teardown),
         cmocka_unit_test(no_control_groups_is_an_error),
         cmocka_unit_test(a_left_over_group_is_made_anew),
