@@ -179,8 +179,7 @@ void net_local_changed(struct net *net, const struct net_attach *a)
     }
 }
 
-/* ---- subnets in use
- * ---------------------------------------------------------------------------- */
+/* ---- subnets in use -------------------------------------------------------------------------- */
 
 struct taken {
     struct sw_buf networks, routes; /* arrays of struct sw_prefix */

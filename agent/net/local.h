@@ -64,8 +64,7 @@ struct net_local_member {
 size_t net_local_members(const struct net *net, uint64_t key,
                          void (*visit)(void *arg, const struct net_local_member *m), void *arg);
 
-/* ---- local_plan.c: no I/O
- * --------------------------------------------------------------------- */
+/* ---- local_plan.c: no I/O -------------------------------------------------------------------- */
 
 struct net_local_taken {
     const struct sw_prefix *networks; /* subnets in use on this node; never allowed */

@@ -55,8 +55,7 @@ void net_standalone_changed(const struct net *net, const struct net_attach *a)
     }
 }
 
-/* ---- reporting to the managers
- * ----------------------------------------------------------------- */
+/* ---- reporting to the managers --------------------------------------------------------------- */
 
 static int add_alias(Swarm__V1__StandaloneEndpoint *g, const char *text)
 {
@@ -120,8 +119,7 @@ int net_standalone_endpoints(const struct net *net, Swarm__V1__NodeDescription *
     return r;
 }
 
-/* ---- addresses from the managers
- * --------------------------------------------------------------- */
+/* ---- addresses from the managers ------------------------------------------------------------- */
 
 static bool resolve_attachment(const struct net *net, const char *id, struct net_attachment *at)
 {

@@ -23,8 +23,7 @@
 #define WATCH_PAUSE_MS 5000
 #define WATCH_ATTRS    3 /* attributes 1 and 2 are the table and, for rules, the chain */
 
-/* ---- checks
- * ------------------------------------------------------------------------------------ */
+/* ---- checks ---------------------------------------------------------------------------------- */
 
 struct watch_job {
     struct net_job job;
@@ -166,8 +165,7 @@ static void watch_on_readable(uv_poll_t *p, int status, int events)
         (void)watch_submit(net, false);
 }
 
-/* ---- start and stop
- * ---------------------------------------------------------------------------- */
+/* ---- start and stop -------------------------------------------------------------------------- */
 
 static void watch_closed(uv_handle_t *h)
 {

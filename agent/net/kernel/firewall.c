@@ -143,8 +143,7 @@ static bool firewall_iptables(const char *program, bool add)
     return r == 0 && add;
 }
 
-/* ---- other software's nftables tables
- * ---------------------------------------------------------- */
+/* ---- other software's nftables tables -------------------------------------------------------- */
 
 /* Whether the chain that starts at @at in the output of "nft list chains" uses the forward hook. */
 static bool foreign_forwards(const char *at)

@@ -280,8 +280,7 @@ static int plan_mtu(Swarm__V1__NetworkTable *t, struct sw_err *err)
     return 0;
 }
 
-/* ---- the whole request
- * ------------------------------------------------------------------------- */
+/* ---- the whole request ----------------------------------------------------------------------- */
 
 static int check_macvlan(const Swarm__V1__LocalNetwork *l, struct sw_err *err)
 {
