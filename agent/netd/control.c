@@ -307,7 +307,7 @@ static void on_tick(void *arg)
     if (mtu != 0)
         netd_control_event(
             c, SWARM__V1__NETD_EVENT__KIND__PATH_MTU, node, mtu,
-            "the path MTU is too small for the network's MTU: packets are fragmented");
+            "the path MTU is too small for the network's MTU: packets go in fragments");
     for (size_t i = 0; i < SW_ARRAY_LEN(bad); i++) {
         uint64_t n = netd_workers_drops(c->workers, bad[i].v);
 

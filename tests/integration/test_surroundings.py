@@ -80,7 +80,7 @@ def test_a_reloaded_firewall_costs_nothing(lab, web):
     """"systemctl reload nftables" reads a file that begins so."""
     lab.run("exec", 1, "--", "nft", "flush ruleset")
     wait_for("the port again", lambda: lab.get(1, PORT))
-    assert "somebody removed our firewall rules" in lab.log(1)
+    assert "the firewall rules of swarmd were removed" in lab.log(1)
 
 
 def test_nobody_is_led_to_a_dead_node_though_no_manager_can_tell(lab, web):

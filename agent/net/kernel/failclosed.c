@@ -50,8 +50,8 @@ void failclosed_link(struct kern *k, int index, enum failclosed_program in)
     if (r >= 0 || r == -ENODEV || r == k->failclosed.last_error)
         return;
     k->failclosed.last_error = r;
-    log_warn("cannot attach tc filters: flushing nftables while swarmd is stopped will expose "
-             "containers error=%s",
+    log_warn("cannot attach tc filters: links stay open if nftables is flushed while swarmd is "
+             "stopped error=%s",
              err.msg);
 }
 

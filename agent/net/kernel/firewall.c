@@ -213,7 +213,7 @@ static void firewall_foreign(struct kern *k, bool iptables)
         return;
     if (found.len > 0)
         log_warn(
-            "another firewall drops forwarded traffic: published ports and outbound connections "
+            "another firewall drops what is forwarded: published ports and outbound connections "
             "of containers do not work until it accepts the interfaces " KERN_LEG_NAME
             ", " KERN_EGRESS_PREFIX "* and " KERN_LOCAL_PREFIX "* chain=\"%s\"",
             sw_buf_str(&found));
