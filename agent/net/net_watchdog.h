@@ -27,7 +27,8 @@ struct net_watchdog {
  */
 bool net_watchdog_check(struct net_watchdog *w, uint64_t unanswered, char state);
 
-/** net_watchdog_process_state() - the state letter in /proc/@pid/stat; 'X' if the process is gone. */
+/** net_watchdog_process_state() - the state letter in /proc/@pid/stat; 'X' if the process is
+ * gone. */
 char net_watchdog_process_state(pid_t pid);
 
 #endif

@@ -79,8 +79,8 @@ bool dns_forward(struct dns_container *c, const struct dns_client *from, const u
 /** dns_forward_taken() - the container's own forwarding socket received this. */
 void dns_forward_taken(struct dns_container *c, const struct sockaddr *from, const uint8_t *p,
                        size_t n);
-/** dns_forward_next_tcp() - timer callback: start the next query that waits for the TCP socket of the
- * container @arg. */
+/** dns_forward_next_tcp() - timer callback: start the next query that waits for the TCP socket of
+ * the container @arg. */
 void dns_forward_next_tcp(void *arg);
 /** dns_forward_cancel() - forget the questions of @conn, or all when NULL. */
 void dns_forward_cancel(struct dns_container *c, const struct dns_conn *conn);

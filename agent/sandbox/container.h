@@ -175,8 +175,9 @@ struct container_spec {
     const char *upper; /* made when missing; must be on one file system with @work */
     const char *work;  /* made when missing */
     bool read_only;    /* the root only; mounts have their own flag */
-    /* Mount the root with the overlayfs option "volatile", which ignores fsync(2). This is safe only
-     * if nobody uses @upper after a power failure. Volumes and bind mounts are not affected. */
+    /* Mount the root with the overlayfs option "volatile", which ignores fsync(2). This is safe
+     * only if nobody uses @upper after a power failure. Volumes and bind mounts are not
+     * affected. */
     bool volatile_upper;
 
     /* process */

@@ -37,8 +37,8 @@ size_t firewall_plan_link(const char *listing, const char *link, bool add,
 /** firewall_drops() - whether an nftables chain, as printed by "nft list chain", drops packets by
  * its policy or by an unconditional rule. */
 bool firewall_drops(const char *chain);
-/** firewall_names_our_links() - whether the listing of a table or chain names swarmd's interfaces, in
- * which case the administrator is assumed to have allowed for them. */
+/** firewall_names_our_links() - whether the listing of a table or chain names swarmd's interfaces,
+ * in which case the administrator is assumed to have allowed for them. */
 bool firewall_names_our_links(const char *listing);
 
 #endif

@@ -96,24 +96,27 @@ int egress_link(struct kern *k, const struct kern_cont *c, const char *name, int
 /** egress_open() - set the sysctls "forwarding" and "route_localnet" on all interfaces that lead to
  * containers. They may be on only while the nftables rules are installed. */
 void egress_open(struct kern *k, bool on);
-/** egress_addr_take() - allocate an address in the subnet of the node's bridge. @default_bridge: the
- * container is on the default bridge network and gets its address from egress_default_bridge_range(). */
+/** egress_addr_take() - allocate an address in the subnet of the node's bridge. @default_bridge:
+ * the container is on the default bridge network and gets its address from
+ * egress_default_bridge_range(). */
 int egress_addr_take(struct kern *k, bool default_bridge, uint32_t *addr, struct sw_err *err);
-/** egress_default_bridge_range() - the range of the default bridge network, whose containers can reach each other:
- * the upper half of the bridge's subnet. */
+/** egress_default_bridge_range() - the range of the default bridge network, whose containers can
+ * reach each other: the upper half of the bridge's subnet. */
 struct sw_prefix egress_default_bridge_range(const struct kern *k);
 /** egress_ports_choose() - choose the host port of every port that @c publishes. Return: 0;
  * SW_E_CONFLICT; SW_E_EXHAUSTED; SW_E_UNSUPPORTED. */
 int egress_ports_choose(struct kern *k, struct kern_cont *c, bool adopt, struct sw_err *err);
 void egress_ports_text(struct sw_buf *b, const struct kern_cont *c, bool add);
 
-/* forwarding.c; the thread is in the node's namespace. Functions that return int return 0 or -errno. */
+/* forwarding.c; the thread is in the node's namespace. Functions that return int return 0 or
+ * -errno. */
 enum forwarding_family { FORWARDING_IP4 = 1, FORWARDING_IP6 = 2 };
-/** forwarding_init() - read the record on the node's @bridge, then prepare IPv4. @existed: an earlier
- * swarmd created the bridge. */
+/** forwarding_init() - read the record on the node's @bridge, then prepare IPv4. @existed: an
+ * earlier swarmd created the bridge. */
 int forwarding_init(struct kern *k, const struct link_info *bridge, bool existed,
                     struct sw_err *err);
-/** forwarding_prepare() - containers need forwarding; call before the rules of @family are built. */
+/** forwarding_prepare() - containers need forwarding; call before the rules of @family are
+ * built. */
 int forwarding_prepare(struct kern *k, enum forwarding_family family, struct sw_err *err);
 /** forwarding_is_restricted() - whether the rules must drop traffic that is not a container's. */
 bool forwarding_is_restricted(const struct kern *k, enum forwarding_family family);
@@ -182,9 +185,9 @@ void choose_host_addr(struct kern_cont *c);
 void choose_mac(const uint8_t asked[6], uint32_t addr, uint8_t out[6]);
 /** choose_fill_result() - fill in c->result. */
 void choose_fill_result(struct kern *k, struct kern_cont *c);
-/** kern_gateway_port() - the port on the local network that provides the default gateway. As in Docker,
- * that is the first network by name that is not internal. Return: NULL if the default route uses
- * the egress link, or there is none. */
+/** kern_gateway_port() - the port on the local network that provides the default gateway. As in
+ * Docker, that is the first network by name that is not internal. Return: NULL if the default route
+ * uses the egress link, or there is none. */
 struct kern_port *kern_gateway_port(const struct kern_cont *c);
 /** kern_cont_addr() - the address at which the node reaches the container; 0 if it cannot. */
 uint32_t kern_cont_addr(const struct kern_cont *c);

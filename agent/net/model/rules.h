@@ -55,8 +55,9 @@ struct rules_node {
     bool drop_link_local;            /* see struct net_options */
     bool forward_drop;               /* forward container traffic only */
 };
-/** rules_forward_drop() - the last rules of chain "forward" in @table ("ip swarm"): drop what earlier
- * rules did not accept, except frames that a bridge of the host passes between its own ports. */
+/** rules_forward_drop() - the last rules of chain "forward" in @table ("ip swarm"): drop what
+ * earlier rules did not accept, except frames that a bridge of the host passes between its own
+ * ports. */
 void rules_forward_drop(struct sw_buf *b, const char *table);
 /** rules_node_base() - everything that does not depend on services and containers. @fresh as above:
  * the caller adds mesh and host ports behind it, in the same transaction. */

@@ -60,9 +60,10 @@ static void node_link_local(struct sw_buf *b, const struct rules_node *n)
                   n->egress, rest, rest);
 }
 
-/* With br_netfilter, bridged frames traverse the forward hook with the bridge as both input and output
- * interface. nftables cannot compare two interfaces, so the pair (input, input) is added to a set and
- * the pair (input, output) is looked up in it. Traffic routed between two bridges does not match. */
+/* With br_netfilter, bridged frames traverse the forward hook with the bridge as both input and
+ * output interface. nftables cannot compare two interfaces, so the pair (input, input) is added to
+ * a set and the pair (input, output) is looked up in it. Traffic routed between two bridges does
+ * not match. */
 void rules_forward_drop(struct sw_buf *b, const char *table)
 {
     sw_buf_printf(

@@ -107,8 +107,8 @@ SW_DEFINE_CLEANUP(table_free, struct table *);
  * table_local_free(). Return: 0 or -ENOMEM. */
 int table_local_new(struct table_local **out, const Swarm__V1__NetworkTable *t, struct sw_err *err);
 void table_local_free(struct table_local *l);
-/** table_local_is_assignable() - whether @addr is a host address of the subnet and is neither the gateway
- * nor reserved. Does not check whether a container uses it. */
+/** table_local_is_assignable() - whether @addr is a host address of the subnet and is neither the
+ * gateway nor reserved. Does not check whether a container uses it. */
 bool table_local_is_assignable(const struct table *t, uint32_t addr);
 /** table_local_ip6() - the IPv6 address derived from @addr; its len is 0 on an IPv4-only
  * network. */

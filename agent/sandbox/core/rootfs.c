@@ -58,9 +58,9 @@ static int make_upper(const char *path, int top, struct sw_err *err)
     return 0;
 }
 
-/* overlayfs refuses a work directory that a volatile mount has used, because the upper directory may
- * be incomplete after a power failure. Containers that are volatile now are removed in that case.
- * Earlier releases mounted every root volatile, and their containers must still start. */
+/* overlayfs refuses a work directory that a volatile mount has used, because the upper directory
+ * may be incomplete after a power failure. Containers that are volatile now are removed in that
+ * case. Earlier releases mounted every root volatile, and their containers must still start. */
 static void forget_volatile(int work)
 {
     (void)unlinkat(work, "work/incompat/volatile/dirty", 0);
@@ -137,7 +137,8 @@ static int map_dirs(struct rootfs_dirs *d, const struct rootfs_options *o, struc
     return r == 0 ? dirs_add_below(d, parent, o->work, err) : r;
 }
 
-/* Every kernel that knows "volatile" (Linux 5.10) also knows the other options. Return: 0; -errno. */
+/* Every kernel that knows "volatile" (Linux 5.10) also knows the other options. Return: 0;
+ * -errno. */
 static int mount_overlay(const struct rootfs_dirs *d, bool volatile_upper, bool metacopy,
                          const char *redirect_dir, const char *target)
 {

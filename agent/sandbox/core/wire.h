@@ -24,7 +24,8 @@
 #define WIRE_CGROUP      "cgroup" /* symlink to the cgroup parent, if it is not the default */
 #define WIRE_LOG_TO      "log.to" /* a LogTarget message from swarmd for swarm-logger */
 
-/* The exit status of swarm-logger when its stdin was closed. 0 means that the whole log was sent. */
+/* The exit status of swarm-logger when its stdin was closed. 0 means that the whole log was
+ * sent. */
 #define WIRE_LOGGER_STOPPED 3
 
 /** wire_add() - append a message as a frame. Return: 0 or -ENOMEM. */
