@@ -51,7 +51,7 @@ static void watch_done(struct net_job *j)
     if (w->lost && j->result == 0)
         log_warn("the firewall rules of swarmd were removed and have been restored");
     else if (w->lost)
-        net_failed(net, "the firewall rules of swarmd were removed, and they are not back",
+        net_failed(net, "the firewall rules of swarmd were removed and could not be restored",
                    &j->err);
     if (w->all && !net->closing) {
         net->guard_ms = uv_now(net->loop);

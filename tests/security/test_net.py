@@ -385,12 +385,12 @@ def unread_notifications(lab):
 @contextlib.contextmanager
 def tables_blocked(lab, home, removal, *tables):
     """Prevents swarmd from restoring tables: a table with "flags owner" belongs to one process until it exits."""
-    failures = lab.log(1).count("and they are not back")
+    failures = lab.log(1).count("could not be restored")
     with subprocess.Popen(["nsenter", f"--net=/run/netns/swl-{lab.name}-1", "nft", "-i"], text=True,
                           stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, env=dict(os.environ, HOME=home)) as nft:
         print(removal, *(f"add table {t} {{ flags owner; }}" for t in tables), sep="; ", file=nft.stdin,
               flush=True)
-        wait_for("it is noticed", lambda: lab.log(1).count("and they are not back") > failures)
+        wait_for("it is noticed", lambda: lab.log(1).count("could not be restored") > failures)
         yield
     wait_for("the rules", lambda: has_rules(lab), 90)
 
