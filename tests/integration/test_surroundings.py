@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Published ports among what surrounds a node: a LAN with the subnet we would take, a firewall that is
-reloaded, neighbours that are gone. Two managers on a LAN of 10.0.0.0/24."""
+"""Published ports and a node's environment: a LAN that uses the default ingress subnet, firewall reloads and dead
+peers. The lab has two managers on the LAN 10.0.0.0/24."""
 import pytest
 
 from conftest import make_lab, wait_for
@@ -21,8 +21,8 @@ def lab():
             lab.run("exec", i, "--", "ip", "addr", "add", lan(i) + "/24", "dev", "eth0")
         lab.docker("swarm", "init", "--advertise-addr", lan(1))
         token = lab.docker("swarm", "join-token", "-q", "manager").stdout.strip()
-        join = ("swarm", "join", "--token", token, lan(1) + ":2377")  # of its addresses, the one there
-        # A neighbourhood that ingress would hide is a reason to stay away, and no more than that.
+        join = ("swarm", "join", "--token", token, lan(1) + ":2377")  # node 2 must advertise its address on that LAN
+        # A local subnet that collides with ingress makes the join fail, without preventing a later one.
         lab.run("exec", 2, "--", "ip", "addr", "add", "10.0.1.7/24", "dev", "eth0")
         refused = lab.docker(*join, node=2, check=False)
         assert refused.returncode != 0
@@ -41,7 +41,7 @@ def ingress(lab, name="ingress"):
 
 
 def answers_everywhere(lab):
-    """Both tasks, through each node."""
+    """Waits until both tasks respond through each node."""
     for node in (1, 2):
         seen = set()
         wait_for(f"both tasks through node {node}",
@@ -56,7 +56,7 @@ def web(lab):
     answers_everywhere(lab)
 
 
-def test_the_lan_keeps_its_addresses(lab, web):
+def test_ingress_subnet_avoids_the_lan(lab, web):
     assert ingress(lab) == "10.0.1.0/24"
     assert "local" not in lab.run("exec", 1, "--", "ip", "route", "get", "10.0.0.2")
 
@@ -76,14 +76,14 @@ def test_the_ingress_network_can_have_another_subnet(lab, web):
     assert "mtu 1300" in lab.run("exec", 1, "--", "ip", "link", "show", "swgw")
 
 
-def test_a_reloaded_firewall_costs_nothing(lab, web):
-    """"systemctl reload nftables" reads a file that begins so."""
+def test_published_ports_survive_a_firewall_reload(lab, web):
+    """The file that "systemctl reload nftables" loads begins with "flush ruleset"."""
     lab.run("exec", 1, "--", "nft", "flush ruleset")
     wait_for("the port again", lambda: lab.get(1, PORT))
     assert "the firewall rules of swarmd were removed" in lab.log(1)
 
 
-def test_nobody_is_led_to_a_dead_node_though_no_manager_can_tell(lab, web):
+def test_dead_node_gets_no_connections_even_without_quorum(lab, web):
     own = [t for t in lab.running("web") if lab.number_of(t["NodeID"]) == 1]
     assert len(own) == 1
     lab.run("kill", 2, "all")
@@ -93,7 +93,7 @@ def test_nobody_is_led_to_a_dead_node_though_no_manager_can_tell(lab, web):
     wait_for("node 2 is heard", lambda: "node answers again" in lab.log(1))
 
 
-def test_ports_are_served_where_a_network_of_the_node_is_around_ingress():
+def test_ports_work_if_a_local_network_overlaps_the_ingress_subnet():
     lab = make_lab("wide", 2, join=False)
     try:
         lab.docker("network", "create", "--subnet", "10.0.0.0/16", "wide", node=2)
