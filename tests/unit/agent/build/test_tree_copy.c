@@ -171,7 +171,7 @@ static void name_mode_owner_and_exclusions_are_applied(void **state)
     assert_int_equal(faccessat(f->to, "b", F_OK, 0), -1);
     (void)close(without);
     if (geteuid() != 0)
-        return;
+        skip(); /* changing the owner needs root */
     copy_tree(
         f, "tool",
         &(struct tree_copy_options){ .to = f->to, .as = "", .without = -1, .uid = 7, .gid = 8 });
