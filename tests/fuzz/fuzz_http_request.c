@@ -46,7 +46,7 @@ static const struct http_exchange_ops ops = { on_start, on_write, on_read, on_en
 static const char *lookup(const void *labels, const char *name)
 {
     (void)labels;
-    return name;
+    return name[0] == 'a' ? "b" : NULL;
 }
 
 static void handle(struct http_request *req, void *arg)
