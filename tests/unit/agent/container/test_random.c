@@ -70,6 +70,8 @@ static struct {
 } t;
 
 static unsigned long long seed;
+static char seed_hint[80]; /* how to repeat the current run */
+static size_t seed_hint_len;
 static unsigned reached[CTR_STAGES]; /* SW_BIT() of the stages entered from each stage */
 static const struct sw_err success = { 0 };
 
@@ -724,6 +726,8 @@ static void run(void)
 
     memset(&t, 0, sizeof(t));
     t.random = seed;
+    seed_hint_len = (size_t)snprintf(seed_hint, sizeof(seed_hint),
+                                     "to repeat: SWARM_TEST_SEED=%llu SWARM_TEST_RUNS=1\n", seed);
     assert_int_equal(world_setup(&state), 0);
     world.has_net_results = true;
     assert_int_equal(standalone_table_new(&t.standalone, NULL, world.ctr_table, &err), 0);
@@ -757,16 +761,12 @@ static void check_every_transition_was_reached(void)
     assert_int_equal(missed, 0);
 }
 
-static void print_seed(void)
-{
-    (void)fprintf(stderr, "to repeat: SWARM_TEST_SEED=%llu SWARM_TEST_RUNS=1\n", seed);
-}
-
-/* assert() in the product raises the signal synchronously, so stdio is safe here. */
-static void on_abort(int signo)
+/* Also the handler of SIGABRT, which a failed assert() in the product raises. */
+static void print_seed(int signo)
 {
     (void)signo;
-    print_seed();
+    if (write(STDERR_FILENO, seed_hint, seed_hint_len) < 0)
+        return;
 }
 
 static void random_sequences_keep_the_state_machine_consistent(void **state)
@@ -794,9 +794,9 @@ int main(void)
 
     /* Each injected failure logs a warning. A single run is traced instead. */
     sw_log_init("test", count != NULL && strcmp(count, "1") == 0 ? SW_LOG_DEBUG : SW_LOG_ERROR);
-    (void)signal(SIGABRT, on_abort);
+    (void)signal(SIGABRT, print_seed);
     failed = cmocka_run_group_tests(tests, NULL, NULL);
     if (failed != 0)
-        print_seed();
+        print_seed(0);
     return failed;
 }

@@ -2,6 +2,7 @@
  * world.c - the fake of agent/sandbox, and the functions with which a test drives the fakes. */
 #include "tests/unit/agent/worker/world.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -395,6 +396,7 @@ static void answer_container(struct pending *o, const struct sw_err *err)
 {
     struct container *c = o->c;
 
+    assert(c != NULL);
     if (c->state == CONTAINER_DEAD)
         return; /* it exited before the shim got to the request */
     if (o->kind == START)
