@@ -12,7 +12,7 @@ import time
 from engines import TOP, Docker, emit, engines
 
 sys.path.append(os.path.join(TOP, "tests/compat"))
-from builders import find_version2  # noqa: E402
+from third_party import find_version2  # noqa: E402
 
 SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(TOP, "build/bin")), "swarm")
 ROUNDS = 5

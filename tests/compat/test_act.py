@@ -7,7 +7,7 @@ import sys
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from builders import tool  # noqa: E402
+from third_party import tool  # noqa: E402
 from conftest import LAB, make_lab  # noqa: E402
 
 FILES = {".github/workflows/ci.yml": """

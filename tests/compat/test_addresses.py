@@ -9,7 +9,7 @@ import sys
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from builders import find_clients  # noqa: E402
+from third_party import find_clients  # noqa: E402
 from conftest import make_lab  # noqa: E402
 
 

@@ -11,8 +11,8 @@ import pytest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from conftest import make_lab, wait_for  # noqa: E402
 
-from boxed import make_images  # noqa: E402
-from builders import BUILD  # noqa: E402
+from busybox_images import make_images  # noqa: E402
+from third_party import BUILD  # noqa: E402
 from dockerd import Dockerd  # noqa: E402
 from steps import step  # noqa: E402
 

@@ -11,7 +11,7 @@ import tarfile
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from builders import find_clients, find_version2, tool  # noqa: E402
+from third_party import find_clients, find_version2, tool  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 
 SIMPLE = """\

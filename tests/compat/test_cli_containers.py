@@ -13,7 +13,7 @@ import pytest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from conftest import make_lab, wait_for  # noqa: E402
 from test_cli_same import Pair, SWARM  # noqa: E402
-from test_inside import Terminal  # noqa: E402
+from test_exec_attach_cp import Terminal  # noqa: E402
 
 SLEEP = ("busybox:1", "sleep", "100000")
 

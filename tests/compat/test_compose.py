@@ -11,7 +11,7 @@ import urllib.parse
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from builders import BUILD, client_env, find, find_clients, said, tool  # noqa: E402
+from third_party import BUILD, client_env, find, find_clients, said, tool  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 from registries import Registry  # noqa: E402
 

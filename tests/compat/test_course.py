@@ -16,8 +16,8 @@ from conftest import LAB, make_lab, wait_for  # noqa: E402
 from own_names import own_folder  # noqa: E402
 from registries import Registry  # noqa: E402
 
-from boxed import make_images  # noqa: E402
-from builders import installed  # noqa: E402
+from busybox_images import make_images  # noqa: E402
+from third_party import installed  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 SAME = ((r"\b([0-9a-z]{12}|[0-9a-z]{25}|[0-9a-f]{64})\b", "ID"), (r"\b\d+(\.\d+){3}\b", "ADDRESS"),

@@ -7,7 +7,7 @@ import sys
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from builders import node, node_clients  # noqa: E402
+from third_party import node, node_clients  # noqa: E402
 from conftest import make_lab  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))

@@ -8,7 +8,7 @@ import sys
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from beside import moment, stream  # noqa: E402
+from monitoring import moment, stream  # noqa: E402
 from conftest import make_lab  # noqa: E402
 
 

@@ -8,7 +8,7 @@ import sys
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from beside import cpu_percent, frames, memory_used, moment, stream  # noqa: E402
+from monitoring import cpu_percent, frames, memory_used, moment, stream  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 
 TALK = "echo first; echo wrong >&2; while :; do i=$((i + 1)); done"

@@ -6,7 +6,7 @@ import sys
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from beside import Program  # noqa: E402
+from monitoring import Program  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 
 ROLES = ("services", "tasks", "nodes")

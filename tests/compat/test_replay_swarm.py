@@ -17,7 +17,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from conftest import make_lab, wait_for  # noqa: E402
 from registries import Registry  # noqa: E402
 
-from boxed import make_images  # noqa: E402
+from busybox_images import make_images  # noqa: E402
 from replay import IMAGES, Call, arrange, cases, differences, is_known, joined, plain, play_up_to  # noqa: E402
 
 BUT, CASES = cases("replay-swarm.jsonl")

@@ -12,9 +12,9 @@ import tarfile
 
 import pytest
 
-from ours import SWARM, User
+from swarm_cli import SWARM, User
 from conftest import make_lab, wait_for
-from odd_registry import Odd, basic
+from mock_registry import Odd, basic
 from test_registry import guarded
 
 HELPER = """#!/bin/sh

@@ -8,8 +8,8 @@ import time
 
 import pytest
 
-from ours import SWARM, User
-from builders import find_clients
+from swarm_cli import SWARM, User
+from third_party import find_clients
 from conftest import make_lab, wait_for
 from test_compose import FILES, MANY
 

@@ -8,8 +8,8 @@ import sys
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from boxed import make_images  # noqa: E402
-from builders import node, node_clients  # noqa: E402
+from busybox_images import make_images  # noqa: E402
+from third_party import node, node_clients  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))

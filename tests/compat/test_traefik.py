@@ -6,8 +6,8 @@ import sys
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from beside import Program  # noqa: E402
-from builders import tool  # noqa: E402
+from monitoring import Program  # noqa: E402
+from third_party import tool  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 
 SERVE = ("sh", "-c", "mkdir -p /www; hostname > /www/index.html; exec httpd -f -p 80 -h /www")

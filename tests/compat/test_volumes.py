@@ -8,7 +8,7 @@ import pytest
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from conftest import make_lab, wait_for  # noqa: E402
-from test_image_says import archive  # noqa: E402
+from test_image_config import archive  # noqa: E402
 
 
 @pytest.fixture(scope="module")

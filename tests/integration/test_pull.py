@@ -7,7 +7,7 @@ import subprocess
 import pytest
 
 from conftest import make_lab
-from odd_registry import Odd
+from mock_registry import Odd
 from registries import INDEX, LIST, OCI, Registry
 
 BUSYBOX = {"bin/busybox": "/bin/busybox", "bin/sh": "/bin/busybox"}

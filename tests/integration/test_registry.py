@@ -9,7 +9,7 @@ import threading
 import pytest
 
 from conftest import make_lab, wait_for
-from odd_registry import Odd, basic
+from mock_registry import Odd, basic
 from registries import Registry, digest
 
 SWARM = os.path.join(os.environ.get("SWARM_BIN", os.path.join(os.path.dirname(os.path.abspath(__file__)),

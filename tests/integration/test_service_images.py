@@ -7,7 +7,7 @@ import threading
 import pytest
 
 from conftest import make_lab, wait_for
-from odd_registry import Odd
+from mock_registry import Odd
 from registries import INDEX, OCI, Registry
 
 ANN = "ann:$2b$04$VNlRuf92U2xC97Qx/6.pKOG8rbQoSAyCIVg5Mx994oucidrHbvzTu\n"  # password: secret

@@ -19,7 +19,7 @@ import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from conftest import ApiError, UnixHTTP, make_lab, wait_for  # noqa: E402
-from odd_registry import Odd  # noqa: E402
+from mock_registry import Odd  # noqa: E402
 from registries import digest, layer  # noqa: E402
 
 IMAGE = "busybox:1"

@@ -11,7 +11,7 @@ import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from conftest import ApiError, make_lab, wait_for  # noqa: E402
-from odd_registry import Odd  # noqa: E402
+from mock_registry import Odd  # noqa: E402
 
 
 @pytest.fixture(scope="module")

@@ -3,7 +3,7 @@
 import os
 import pathlib
 
-import served
+import remote_volume
 from machine import SMBD
 
 
@@ -11,5 +11,5 @@ def case(machines):
     assert os.path.exists(SMBD), "not installed: samba"
     m = machines.node()
     m.sh("echo '10.0.2.4 share.test' >>/etc/hosts")
-    served.use(machines, "-o type=cifs -o device=//share.test/qemu -o o=username=bob,password=sesame",
-               pathlib.Path(m.share, "index.html").read_text)
+    remote_volume.use(machines, "-o type=cifs -o device=//share.test/qemu -o o=username=bob,password=sesame",
+                      pathlib.Path(m.share, "index.html").read_text)

@@ -2,7 +2,7 @@
 """How the visualizer shows problems at phone, laptop and wall display sizes, with 0, 3 and 500 other tasks.
 
 The tests generate the event streams. Six of the eighteen combinations with light and dark themes run by default;
-SWARM_PAGE_ALL=1 runs all of them. test_page_story.py uses real daemons."""
+SWARM_PAGE_ALL=1 runs all of them. test_visualizer_cluster.py uses real daemons."""
 import itertools
 import os
 import re

@@ -7,7 +7,7 @@ import tarfile
 
 import pytest
 
-from builders import find_clients, find_version2
+from third_party import find_clients, find_version2
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
 from conftest import make_lab  # noqa: E402

@@ -11,7 +11,7 @@ import pytest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(HERE, "../integration"))
-from builders import from_npm, node  # noqa: E402
+from third_party import from_npm, node  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 
 LIBRARY = "@grpc/grpc-js@1.14.7"

@@ -6,7 +6,7 @@ import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from builders import BUILD, client_env  # noqa: E402
+from third_party import BUILD, client_env  # noqa: E402
 
 SWARM = os.path.join(BUILD, "bin/swarm")
 

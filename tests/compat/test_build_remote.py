@@ -11,10 +11,10 @@ from urllib.parse import quote
 import pytest
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../integration"))
-from builders import find_clients  # noqa: E402
+from third_party import find_clients  # noqa: E402
 from conftest import make_lab, wait_for  # noqa: E402
 from inside import Netns  # noqa: E402
-from ours import User  # noqa: E402
+from swarm_cli import User  # noqa: E402
 from own_names import own_folder  # noqa: E402
 
 PORT = 8123
