@@ -90,7 +90,6 @@ static int find_ssh(struct client *c, const char *at, struct sw_err *err)
     } else {
         strv_add(&c->ssh, "docker system dial-stdio");
     }
-    strv_take(&c->ssh, NULL);                 /* argv terminator */
     c->base = cli_strdup("http://127.0.0.1"); /* a placeholder that needs no DNS lookup */
     return 0;
 }
