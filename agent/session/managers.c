@@ -7,32 +7,19 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 
-void session_drop_managers(struct session *s)
-{
-    for (size_t i = 0; i < s->n_managers; i++)
-        sw_free(s->managers[i]);
-    sw_free(s->managers);
-    s->managers = NULL;
-    s->n_managers = 0;
-    s->leader = -1;
-}
-
 int session_keep_managers(struct session *s, const char *const *list, size_t n)
 {
-    char **copy = sw_calloc(n + 1, sizeof(*copy));
-    size_t made = 0;
+    struct sw_strs copy = { 0 };
 
-    while (copy != NULL && made < n && (copy[made] = sw_strdup(list[made])) != NULL)
-        made++;
-    if (copy == NULL || made < n) {
-        while (made > 0)
-            sw_free(copy[--made]);
-        sw_free(copy);
+    for (size_t i = 0; i < n; i++)
+        sw_strs_add(&copy, list[i]);
+    if (sw_strs_failed(&copy)) {
+        sw_strs_fini(&copy);
         return -ENOMEM;
     }
-    session_drop_managers(s);
+    sw_strs_fini(&s->managers);
     s->managers = copy;
-    s->n_managers = n;
+    s->leader = -1;
     return 0;
 }
 
@@ -67,6 +54,6 @@ void session_learn_managers(struct session *s, const Swarm__V1__SessionInfo *inf
 
 size_t session_managers(const struct session *s, const char *const **out)
 {
-    *out = (const char *const *)s->managers;
-    return s->n_managers;
+    *out = (const char *const *)s->managers.v;
+    return s->managers.n;
 }

@@ -318,11 +318,11 @@ static void dial(void *arg)
     struct sw_err err;
     size_t at;
 
-    if (s->n_managers == 0)
+    if (s->managers.n == 0)
         return;
-    at = s->leader >= 0 ? (size_t)s->leader : s->next % s->n_managers;
+    at = s->leader >= 0 ? (size_t)s->leader : s->next % s->managers.n;
     s->next = at + 1; /* whoever this one fails, another is asked first */
-    d.address = s->managers[at];
+    d.address = s->managers.v[at];
     if (s->o.reach != NULL)
         d.address = s->o.reach(s->o.arg, d.address);
     s->leader = -1; /* one try; then the others */
@@ -449,7 +449,7 @@ void session_renew(struct session *s)
 
 void session_told(struct session *s, const Swarm__V1__SessionInfo *info)
 {
-    if (s->state == UP || s->n_managers == 0 || session_down_ms(s) < s->o.faith_ms)
+    if (s->state == UP || s->managers.n == 0 || session_down_ms(s) < s->o.faith_ms)
         return;
     session_learn_managers(s, info);
     session_again(s);
@@ -464,7 +464,7 @@ void session_free(struct session *s)
     sw_timer_fini(&s->linger);
     sw_timer_fini(&s->beat);
     sw_timer_fini(&s->flush);
-    session_drop_managers(s);
+    sw_strs_fini(&s->managers);
     pb_free(s->keys);
     sw_free(s);
 }

@@ -5,6 +5,7 @@
 
 #include "agent/session/session.h"
 #include "agent/session/usage.h"
+#include "common/base/strs.h"
 #include "common/io/backoff.h"
 #include "common/io/timer.h"
 
@@ -21,10 +22,9 @@ struct session {
     struct sw_timer beat;
     struct sw_timer flush;
     struct sw_backoff backoff;
-    char **managers;
-    size_t n_managers;
-    size_t next; /* whom to try next */
-    int leader;  /* index of the one said to lead, -1: unknown */
+    struct sw_strs managers; /* their addresses */
+    size_t next;             /* whom to try next */
+    int leader;              /* index of the one said to lead, -1: unknown */
     uint64_t heartbeat_ms;
     int64_t down_ns;    /* monotonic: since when it is not UP */
     int64_t hurried_ns; /* likewise: when a call last cut a pause short */
@@ -44,7 +44,5 @@ int session_keep_managers(struct session *s, const char *const *list, size_t n);
 /** session_learn_managers() - the same of what a manager says, with the leader. Without memory, or
  * without any, those known stay. */
 void session_learn_managers(struct session *s, const Swarm__V1__SessionInfo *info);
-/** session_drop_managers() - none is known. */
-void session_drop_managers(struct session *s);
 
 #endif

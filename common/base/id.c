@@ -107,7 +107,7 @@ void sw_hex(const uint8_t *p, size_t n, char *out)
     out[2 * n] = '\0';
 }
 
-static int hex_digit(char c)
+int sw_hex_digit(char c)
 {
     if (c >= '0' && c <= '9')
         return c - '0';
@@ -121,8 +121,8 @@ static int hex_digit(char c)
 bool sw_hex_parse(const char *s, uint8_t *out, size_t n)
 {
     for (size_t i = 0; i < n; i++) {
-        int hi = hex_digit(s[2 * i]);
-        int lo = hi < 0 ? -1 : hex_digit(s[2 * i + 1]);
+        int hi = sw_hex_digit(s[2 * i]);
+        int lo = hi < 0 ? -1 : sw_hex_digit(s[2 * i + 1]);
 
         if (lo < 0)
             return false;

@@ -38,6 +38,7 @@ bool sw_base36_parse(const char *s, size_t chars, uint8_t *num, size_t n);
 
 /** sw_hex() - @n bytes as 2n lower-case digits plus a zero byte. */
 void sw_hex(const uint8_t *p, size_t n, char *out);
+int sw_hex_digit(char c);                                 /* 0 to 15; -1 if @c is not a hex digit */
 bool sw_hex_parse(const char *s, uint8_t *out, size_t n); /* exactly 2n digits, then anything */
 
 #endif

@@ -7,19 +7,9 @@
 
 #include "common/base/alloc.h"
 #include "common/base/buf.h"
+#include "common/base/id.h"
 
 #define PARAMS_MAX 1024u /* more than any client sends; bounds memory */
-
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return -1;
-}
 
 bool http_url_decode(char *s, bool plus_is_space)
 {
@@ -27,8 +17,8 @@ bool http_url_decode(char *s, bool plus_is_space)
 
     for (const char *r = s; *r != '\0'; r++) {
         if (*r == '%') {
-            int hi = hex_digit(r[1]);
-            int lo = hi < 0 ? -1 : hex_digit(r[2]);
+            int hi = sw_hex_digit(r[1]);
+            int lo = hi < 0 ? -1 : sw_hex_digit(r[2]);
 
             if (lo < 0 || (hi == 0 && lo == 0))
                 return false;
