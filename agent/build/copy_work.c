@@ -22,6 +22,7 @@
 #include "common/base/alloc.h"
 #include "common/base/fd.h"
 #include "common/io/file.h"
+#include "common/rules/archive.h"
 
 int copy_step_open_layers(const char *dir, const struct sw_strs *layers, const char *name,
                           struct sw_err *err)
@@ -65,16 +66,6 @@ static struct copy_step_item *add_item(struct copy_step *p)
 
 bool copy_step_is_packed(const struct source *s)
 {
-    static const struct {
-        const char *magic;
-        size_t n, at;
-    } known[] = { { "\x1f\x8b", 2, 0 },
-                  { "BZh", 3, 0 },
-                  { "\xfd"
-                    "7zXZ",
-                    5, 0 },
-                  { "\x28\xb5\x2f\xfd", 4, 0 },
-                  { "ustar", 5, 257 } };
     SW_CLEANUP(sw_close_ptr)
     int fd =
         s->folder ? -1 : openat(s->dir, s->name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
@@ -83,11 +74,7 @@ bool copy_step_is_packed(const struct source *s)
 
     if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode) || read(fd, head, sizeof(head)) < 8)
         return false;
-    for (size_t i = 0; i < sizeof(known) / sizeof(*known); i++) {
-        if (memcmp(head + known[i].at, known[i].magic, known[i].n) == 0)
-            return true;
-    }
-    return false;
+    return sw_is_archive(head, sizeof(head));
 }
 
 static bool flag_is(const struct copy_step *p, const char *name, const char *value)

@@ -28,9 +28,6 @@ int build_refuse(const struct args *args, bool session, struct sw_err *err);
  * then the proxy variables from config.json. */
 void build_variables(const struct cli *cli, const struct args *args, struct strv *out);
 
-/** context_is_archive() - whether @b, the first 512 bytes of a stream, starts a tar archive or
- * compressed data. */
-bool context_is_archive(const struct sw_buf *b);
 /** context_read_some() - read from @fd until EOF or until @out has @max bytes. Return: 0;
  * -errno. */
 int context_read_some(int fd, size_t max, struct sw_buf *out);

@@ -14,6 +14,7 @@
 #include "cli/cmd/pack.h"
 #include "common/base/fd.h"
 #include "common/base/macro.h"
+#include "common/rules/archive.h"
 #include "common/rules/ignore.h"
 
 #define FILE_MAX ((size_t)1 << 20)
@@ -193,33 +194,12 @@ static int open_folder(struct context *x, const char *folder, const char *file, 
 
 /* ---- standard input -------------------------------------------------------------------------- */
 
-bool context_is_archive(const struct sw_buf *b)
-{
-    static const struct {
-        const char *magic;
-        size_t n, at;
-    } known[] = { { "\x1f\x8b", 2, 0 },
-                  { "BZh", 3, 0 },
-                  { "\xfd"
-                    "7zXZ",
-                    5, 0 },
-                  { "\x28\xb5\x2f\xfd", 4, 0 },
-                  { "ustar", 5, 257 } };
-
-    for (size_t i = 0; i < SW_ARRAY_LEN(known); i++) {
-        if (b->len >= known[i].at + known[i].n &&
-            memcmp(b->data + known[i].at, known[i].magic, known[i].n) == 0)
-            return true;
-    }
-    return false;
-}
-
 static int open_stdin(struct context *x, const char *file, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
     int r = context_read_some(STDIN_FILENO, TAR_BLOCK, &text);
 
-    if (r == 0 && context_is_archive(&text)) {
+    if (r == 0 && sw_is_archive(text.data, text.len)) {
         sw_buf_add(&x->first, text.data, text.len);
         x->file = cli_strdup(*file != '\0' ? file : "Dockerfile");
         return 0;

@@ -11,6 +11,7 @@
 #include "cli/cmd/builder/build_session.h"
 #include "cli/cmd/common.h"
 #include "common/io/file.h"
+#include "common/rules/archive.h"
 
 #define FILE_MAX (1u << 20)
 
@@ -73,7 +74,7 @@ static int from_stdin(struct solve_request *o, const char *file, struct sw_err *
 {
     int r = context_read_some(STDIN_FILENO, TAR_BLOCK, &o->stdin_head);
 
-    if (r == 0 && context_is_archive(&o->stdin_head) && strcmp(file, "-") != 0) {
+    if (r == 0 && sw_is_archive(o->stdin_head.data, o->stdin_head.len) && strcmp(file, "-") != 0) {
         js_put(o->attrs, "context", SOLVE_STDIN);
         return 0;
     }
