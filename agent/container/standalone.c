@@ -328,12 +328,19 @@ int standalone_request(struct standalone *p, const struct standalone_request *o,
     return 0;
 }
 
+/* The removal goes ahead of the queued requests. A queued start would otherwise run the container
+ * again, on a volatile root that a power failure may have damaged, and the removal would kill it. */
 static void remove_later(struct standalone *p)
 {
     const struct standalone_request o = { .what = STANDALONE_REMOVE, .force = true };
+    struct job *j = add(p, &o);
 
-    if (add(p, &o) == NULL)
+    if (j == NULL) {
         log_error("no memory to remove container=%.12s", get_info(p).id);
+        return;
+    }
+    sw_list_del(&j->link);
+    sw_list_insert_after(p->busy ? &first(p)->link : &p->jobs, &j->link);
 }
 
 /* ---- callbacks of the container -------------------------------------------------------------- */

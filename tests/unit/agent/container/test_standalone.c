@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "agent/container/standalone.h"
+#include "common/base/alloc.h"
 #include "proto/pb.h"
 #include "tests/unit/agent/worker/world.h"
 
@@ -340,6 +341,39 @@ static void requests_wait_until_adoption_is_complete(void **state)
     world_expect_calls(w, "create again, attach, start, ");
 }
 
+/* Leaves a running --rm container behind, as a swarmd that exits does. */
+static void exit_with_an_auto_remove_container(struct world *w)
+{
+    Swarm__V1__ContainerConfig *s = spec("once");
+
+    s->options->auto_remove = true;
+    create(w, s);
+    request(STANDALONE_START, false);
+    world_settle(w);
+    expect_answers("done, ");
+    standalone_table_free(sw_steal(t.standalone_table));
+    world_end(w);
+}
+
+/* Its root was mounted volatile, so its files may be incomplete after a power failure. */
+static void auto_remove_precedes_a_start_requested_during_adoption(void **state)
+{
+    struct world *w = *state;
+    struct sw_err err;
+
+    exit_with_an_auto_remove_container(w);
+    world_exit(&w->sandbox[0], CONTAINER_EXIT_LOST);
+    w->calls[0] = '\0';
+    world_begin(w);
+    assert_int_equal(standalone_table_new(&t.standalone_table, NULL, w->ctr_table, &err), 0);
+    request(STANDALONE_START, false);
+    world_settle(w);
+    standalone_table_ready(t.standalone_table);
+    world_settle(w);
+    expect_answers("No such container, ");
+    world_expect_calls(w, "remove, ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -354,6 +388,7 @@ int main(void)
         CASE(failed_start_reports_its_error_and_triggers_auto_remove),
         CASE(names_are_validated_unique_and_generated),
         CASE(requests_wait_until_adoption_is_complete),
+        CASE(auto_remove_precedes_a_start_requested_during_adoption),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
