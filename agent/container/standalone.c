@@ -500,7 +500,9 @@ void standalone_table_ready(struct standalone_table *table)
         const struct ctr_info i = get_info(p);
 
         p->code = i.exit->code;
-        if (i.stage == CTR_DEAD && (i.exit->started || i.exit->lost) && has_auto_remove(p))
+        /* If adoption failed, only the exit code is set. */
+        if (i.stage == CTR_DEAD && (i.exit->started || i.exit->code == CONTAINER_EXIT_LOST) &&
+            has_auto_remove(p))
             remove_later(p);
         sw_timer_start(&p->next_job, 0);
     }

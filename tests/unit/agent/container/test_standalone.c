@@ -374,6 +374,23 @@ static void auto_remove_precedes_a_start_requested_during_adoption(void **state)
     world_expect_calls(w, "remove, ");
 }
 
+static void auto_remove_applies_to_a_container_that_cannot_be_adopted(void **state)
+{
+    struct world *w = *state;
+    struct sw_err err;
+
+    exit_with_an_auto_remove_container(w);
+    world_exit(&w->sandbox[0], 0);
+    w->sandbox[0].removed = true; /* a power failure took the bundle's spec.pb */
+    world_begin(w);
+    assert_int_equal(standalone_table_new(&t.standalone_table, NULL, w->ctr_table, &err), 0);
+    world_settle(w);
+    assert_non_null(standalone_find(t.standalone_table, t.id));
+    standalone_table_ready(t.standalone_table);
+    world_settle(w);
+    assert_null(standalone_find(t.standalone_table, t.id));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -389,6 +406,7 @@ int main(void)
         CASE(names_are_validated_unique_and_generated),
         CASE(requests_wait_until_adoption_is_complete),
         CASE(auto_remove_precedes_a_start_requested_during_adoption),
+        CASE(auto_remove_applies_to_a_container_that_cannot_be_adopted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
