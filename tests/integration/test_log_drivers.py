@@ -217,6 +217,28 @@ def test_syslog_by_tls_wants_a_certificate_that_it_knows(lab, tmp_path):
         wait_for("a line", lambda: re.fullmatch(rb"(\d+) <30>1 .* - safe\n", s.got))
 
 
+def test_confined_logger_resolves_a_name_and_reads_a_client_key_that_belongs_to_root(lab, tmp_path):
+    key, cert = str(tmp_path / "key"), str(tmp_path / "cert")
+    subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
+                    "-keyout", key, "-out", cert, "-subj", "/CN=localhost", "-addext", "subjectAltName=DNS:localhost"],
+                   check=True, capture_output=True, timeout=30)
+    os.chmod(key, 0o600)
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(cert, key)
+    context.load_verify_locations(cert)
+    context.verify_mode = ssl.CERT_REQUIRED
+    with Server(lab, socket.SOCK_STREAM, wrap=lambda c: context.wrap_socket(c, server_side=True)) as s:
+        run(lab, "--rm", "--log-driver", "syslog", "--log-opt", f"syslog-address=tcp+tls://localhost:{s.port}",
+            "--log-opt", f"syslog-tls-ca-cert={cert}", "--log-opt", f"syslog-tls-cert={cert}",
+            "--log-opt", f"syslog-tls-key={key}", "busybox:1", "echo", "mutual")
+        wait_for("a line", lambda: b"mutual" in s.got)
+    # libcurl answers "localhost" itself. Without TLS, the name goes through getaddrinfo() and NSS.
+    with Server(lab, socket.SOCK_STREAM) as s:
+        run(lab, "--rm", "--log-driver", "syslog", "--log-opt", f"syslog-address=tcp://localhost:{s.port}",
+            "busybox:1", "echo", "resolved")
+        wait_for("a line", lambda: b"resolved" in s.got)
+
+
 @pytest.mark.parametrize("mode,capabilities", [(0o666, 0b100), (0o600, 0b110)])
 def test_logger_runs_as_nobody_with_a_seccomp_filter(lab, tmp_path, mode, capabilities):
     """It keeps CAP_DAC_READ_SEARCH, and CAP_DAC_OVERRIDE only for a socket that needs it."""
