@@ -9,14 +9,14 @@
 
 #define CONTENT_MS 10000
 
-struct asked {
+struct content_request {
     void (*done)(void *done_arg, const Swarm__V1__ContentReply *reply, const struct sw_err *err);
     void *done_arg;
 };
 
 static void on_content(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
 {
-    struct asked a = *(struct asked *)arg;
+    struct content_request a = *(struct content_request *)arg;
     Swarm__V1__ContentReply *reply = NULL;
     struct sw_err local = { 0 };
 
@@ -36,7 +36,7 @@ int session_ask_content(struct session *s, const Swarm__V1__ContentRequest *req,
                                      const struct sw_err *err),
                         void *done_arg, struct sw_err *err)
 {
-    struct asked *k = sw_calloc(1, sizeof(*k));
+    struct content_request *k = sw_calloc(1, sizeof(*k));
     struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_CONTENT,
                                 .deadline_ms = CONTENT_MS,
                                 .msg = &req->base,
@@ -45,8 +45,8 @@ int session_ask_content(struct session *s, const Swarm__V1__ContentRequest *req,
     int r;
 
     if (k == NULL)
-        return sw_err_set(err, -ENOMEM, "ask for a secret");
-    *k = (struct asked){ done, done_arg };
+        return sw_err_set(err, -ENOMEM, "request a secret or config");
+    *k = (struct content_request){ done, done_arg };
     r = session_call(s, &call, err);
     if (r < 0)
         sw_free(k);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * managers.c - whom a session may call, and who of them is said to lead. */
+ * managers.c - the list of manager addresses that a session dials, and which of them is the
+ * leader. */
 #include <errno.h>
 #include <string.h>
 
@@ -23,6 +24,7 @@ int session_keep_managers(struct session *s, const char *const *list, size_t n)
     return 0;
 }
 
+/* For this node's own manager, the local address is newer than the one that the cluster reports. */
 static const char *address_of(const struct session *s, const Swarm__V1__ManagerPeer *m)
 {
     const struct sw_identity *id = s->o.identity(s->o.arg);

@@ -6,13 +6,14 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 
-#define TELL_MS 5000
+#define PROGRESS_MS 5000
 
 struct pull_slot {
-    struct sw_rpc_stream *stream; /* NULL: the leader is gone, and has forgotten of us */
-    void (*ready)(void *arg, const struct sw_err *err); /* NULL: was called */
+    /* NULL once the stream has closed; the leader then no longer knows the slot */
+    struct sw_rpc_stream *stream;
+    void (*ready)(void *arg, const struct sw_err *err); /* NULL once it has been called */
     void *arg;
-    int64_t told_ns; /* that it moves */
+    int64_t reported_ns; /* monotonic time of the last progress report */
 };
 
 static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
@@ -24,7 +25,7 @@ static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len
     (void)s, (void)bytes, (void)len;
     t->ready = NULL;
     if (ready != NULL)
-        ready(t->arg, &good); /* may end it */
+        ready(t->arg, &good); /* may free the slot */
 }
 
 static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
@@ -35,11 +36,12 @@ static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *ar
     (void)s;
     t->stream = NULL;
     if (t->ready == NULL)
-        return; /* what is under way goes on */
+        return; /* the slot was granted, and the pull continues without it */
     if (err != NULL)
         why = *err;
     else
-        (void)sw_err_set(&why, SW_E_PROTOCOL, "the leader ended a turn before it came");
+        (void)sw_err_set(&why, SW_E_PROTOCOL,
+                         "the leader closed the stream without granting a pull slot");
     t->ready(t->arg, &why);
     sw_free(t);
 }
@@ -82,9 +84,9 @@ void pull_slot_progress(struct pull_slot *t)
     int64_t now = sw_mono_ns();
     struct sw_err ignored;
 
-    if (t == NULL || t->stream == NULL || now - t->told_ns < TELL_MS * SW_NS_PER_MS)
+    if (t == NULL || t->stream == NULL || now - t->reported_ns < PROGRESS_MS * SW_NS_PER_MS)
         return;
-    t->told_ns = now;
+    t->reported_ns = now;
     (void)sw_rpc_stream_send_msg(t->stream, &sign.base, &ignored);
 }
 

@@ -10,16 +10,16 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define DIAL_MS      4000
-#define BACKOFF_MS   100
-#define BACKOFF_MAX  4000 /* below the leader's patience for a lost node */
-#define FLUSH_MS     1    /* statuses of one burst travel together */
-#define HEARTBEAT_MS 2000 /* until the leader says otherwise */
-#define PING_MIN_MS  1000
-#define PING_MAX_MS  10000
-#define LINGER_MS    10000
-#define FAITH_MS     10000
-#define HURRY_NS     (50 * SW_NS_PER_MS)
+#define DIAL_MS           4000
+#define BACKOFF_MS        100
+#define BACKOFF_MAX       4000 /* below the leader's patience for a lost node */
+#define FLUSH_MS          1    /* statuses of one burst travel together */
+#define HEARTBEAT_MS      2000 /* until the leader says otherwise */
+#define PING_MIN_MS       1000
+#define PING_MAX_MS       10000
+#define LINGER_MS         10000
+#define ANNOUNCE_GRACE_MS 10000
+#define SKIP_BACKOFF_NS   (50 * SW_NS_PER_MS)
 
 static void lost(struct session *s, const struct sw_err *err);
 
@@ -393,7 +393,7 @@ int session_new(struct session **out, const struct session_options *o, struct sw
         return sw_err_set(err, -ENOMEM, "create the session");
     s->o = *o;
     if (s->o.faith_ms == 0)
-        s->o.faith_ms = FAITH_MS;
+        s->o.faith_ms = ANNOUNCE_GRACE_MS;
     s->leader = -1;
     s->heartbeat_ms = HEARTBEAT_MS;
     sw_backoff_init(&s->backoff, BACKOFF_MS, BACKOFF_MAX);
@@ -484,13 +484,14 @@ uint64_t session_down_ms(const struct session *s)
     return s->state == UP ? 0 : (uint64_t)((sw_mono_ns() - s->down_ns) / SW_NS_PER_MS);
 }
 
-/* On a manager, who calls has a user waiting, whose request the next leader would take at once. Workers
- * keep their pauses: they are many. */
-static void hurry(struct session *s)
+/* On a manager, a call usually means that a user is waiting, and the new leader could serve the
+ * request at once. So the back-off is skipped, at most once per SKIP_BACKOFF_NS. Workers keep their
+ * back-off, because there are many of them. */
+static void skip_backoff(struct session *s)
 {
     if (s->state != IDLE || !sw_timer_is_running(&s->retry) ||
         s->o.identity(s->o.arg)->cert.role != SW_ROLE_MANAGER ||
-        sw_mono_ns() - s->hurried_ns < HURRY_NS)
+        sw_mono_ns() - s->hurried_ns < SKIP_BACKOFF_NS)
         return;
     s->hurried_ns = sw_mono_ns();
     sw_backoff_reset(&s->backoff);
@@ -502,7 +503,7 @@ int session_call(struct session *s, const struct sw_rpc_call *call, struct sw_er
     struct sw_rpc_conn *conn = s->state == UP ? s->conn : s->last;
 
     if (conn == NULL) {
-        hurry(s);
+        skip_backoff(s);
         return sw_err_set(err, SW_E_UNAVAILABLE, "this node has no session with a manager");
     }
     return sw_rpc_call(conn, call, err);

@@ -29,19 +29,20 @@ struct session_options {
     void (*on_down)(void *arg, const Swarm__V1__SessionDown *down);
     /** on_state() - the session is up or not; with why it is not. */
     void (*on_state)(void *arg, bool up, const struct sw_err *err);
-    /** on_refused() - this node is no member any more (removed, certificate withdrawn), or
-     * with SW_E_PRECONDITION: it must renew its certificate first. */
+    /** on_refused() - this node is no longer a member (it was removed or its certificate was
+     * revoked). SW_E_PRECONDITION means instead that it must renew its certificate first. */
     void (*on_refused)(void *arg, const struct sw_err *err);
-    /** verify() - last word on the manager that answered. Return: 0, or < 0. May be NULL. */
+    /** verify() - final check of the manager that answered. Return: 0 to accept it, < 0 to refuse
+     * it. May be NULL. */
     int (*verify)(void *arg, const struct sw_rpc_peer *peer, struct sw_err *err);
     /** reach() - where to dial for a manager's @address: that of this very node may be one that
      * only others reach. Valid for the call. May be NULL. */
     const char *(*reach)(void *arg, const char *address);
-    /** self() - the address that this node advertises now. The cluster hears of a move from its
-     * manager, which may need this very session for it: until then it tells the old one. May be
-     * NULL. */
+    /** self() - the address that this node advertises now; it replaces this node's entry in the
+     * list of managers. After an address change the cluster reports the old address until the
+     * node's manager has announced the new one, which may require this session. May be NULL. */
     const char *(*self)(void *arg);
-    uint64_t faith_ms;                   /* see session_told(); 0: 10 000 */
+    uint64_t faith_ms;                   /* grace period of session_told(); 0 means 10 seconds */
     const struct sw_rpc_method *methods; /* what the leader may call; borrowed */
     size_t n_methods;
     void *arg;
@@ -55,16 +56,19 @@ int session_start(struct session *s, const char *const *managers, size_t n, stru
 void session_stop(struct session *s);
 /** session_again() - close and connect anew, with the identity as of now. */
 void session_again(struct session *s);
-/** session_renew() - the same, but calls under way and those made meanwhile are answered. */
+/** session_renew() - like session_again(), but calls that are in flight or are made during the
+ * reconnect still get their replies. */
 void session_renew(struct session *s);
 bool session_is_up(const struct session *s);
-/** session_is_sending() - a call would reach the leader before all that was said. */
+/** session_is_sending() - true if session messages are still queued, so that a call made now could
+ * overtake them. */
 bool session_is_sending(const struct session *s);
-/** session_down_ms() - how long this node has been without one; 0: it is up. */
+/** session_down_ms() - how long the session has been down; 0 if it is up. */
 uint64_t session_down_ms(const struct session *s);
-/** session_told() - a manager called to say where the managers are. Ignored while the session is up
- * and for faith_ms after that, in which another leader is found as a rule: one that was cut off,
- * and made into a cluster of its own, may say it, too. */
+/** session_told() - handle a manager's announcement of the managers' addresses. It is ignored while
+ * the session is up and for faith_ms after it went down, which is normally enough to find a new
+ * leader. The delay matters because a partitioned manager that was restarted with
+ * --force-new-cluster announces itself too. */
 void session_told(struct session *s, const Swarm__V1__SessionInfo *info);
 /** session_managers() - as known now; borrowed until the loop's next turn. */
 size_t session_managers(const struct session *s, const char *const **out);
@@ -72,24 +76,25 @@ size_t session_managers(const struct session *s, const char *const **out);
 /** session_report() - a task's status, sent with others of the same moment. While the session is
  * down nothing is kept: after every new session all statuses are reported anew by the owner. */
 void session_report(struct session *s, uint64_t task, const Swarm__V1__TaskStatus *status);
-/** session_tell_names() - while this node is a manager, @names() goes with each description; its
- * result is returned, pb_free(), and may be NULL. */
+/** session_tell_names() - while this node is a manager, send the image names from @names() with
+ * each node description. The session releases the result, which may be NULL, with pb_free(). */
 void session_tell_names(struct session *s, Swarm__V1__ImageNames *(*names)(void *arg), void *arg);
 /** session_describe() - the description changed: send it. */
 void session_describe(struct session *s);
 /** session_data_keys() - public halves of the overlay's keys, signed. Kept for later sessions. */
 int session_data_keys(struct session *s, size_t n, Swarm__V1__NodeDataKey *const *keys);
-/** session_sign_keys() - have the kept ones signed anew, for the next session.
- * Return: 0, or the first failure of @sign. */
+/** session_sign_keys() - sign the stored data keys again, for the next session. Return: 0, or the
+ * first error of @sign. */
 int session_sign_keys(struct session *s, int (*sign)(void *arg, Swarm__V1__NodeDataKey *key),
                       void *arg);
 void session_epoch_installed(struct session *s, uint64_t epoch);
 
-/** session_open() - a stream to the leader. Return: as sw_rpc_stream_open(); SW_E_UNAVAILABLE. */
+/** session_open() - open a stream to the leader. Return: as sw_rpc_stream_open(); SW_E_UNAVAILABLE
+ * if the session is down. */
 int session_open(struct session *s, struct sw_rpc_stream **out, const struct sw_rpc_open *open,
                  struct sw_err *err);
-/** session_call() - one call of the leader. Return: as sw_rpc_call(); SW_E_UNAVAILABLE: not up; a
- * manager then tries again without its pause. */
+/** session_call() - make an RPC call to the leader. Return: as sw_rpc_call(); SW_E_UNAVAILABLE if
+ * the session is down. On a manager, that also cuts the reconnect back-off short. */
 int session_call(struct session *s, const struct sw_rpc_call *call, struct sw_err *err);
 
 #endif

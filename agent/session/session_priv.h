@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * session_priv.h - a session from the inside. */
+ * session_priv.h - struct session, shared by session.c and managers.c. */
 #ifndef SWARM_AGENT_SESSION_SESSION_PRIV_H
 #define SWARM_AGENT_SESSION_SESSION_PRIV_H
 
@@ -15,19 +15,20 @@ struct session {
     struct session_options o;
     enum state state;
     struct sw_rpc_conn *conn;
-    struct sw_rpc_conn *last; /* before session_renew(): it carries calls until the next is UP */
-    struct sw_timer linger;   /* then it is closed */
+    /* the connection before session_renew(); it carries calls until the new one is UP */
+    struct sw_rpc_conn *last;
+    struct sw_timer linger; /* closes @last */
     struct sw_rpc_stream *stream;
     struct sw_timer retry;
     struct sw_timer beat;
     struct sw_timer flush;
     struct sw_backoff backoff;
     struct sw_strs managers; /* their addresses */
-    size_t next;             /* whom to try next */
-    int leader;              /* index of the one said to lead, -1: unknown */
+    size_t next;             /* index of the next manager to dial */
+    int leader;              /* index of the reported leader; -1 if unknown */
     uint64_t heartbeat_ms;
-    int64_t down_ns;    /* monotonic: since when it is not UP */
-    int64_t hurried_ns; /* likewise: when a call last cut a pause short */
+    int64_t down_ns;    /* monotonic time at which the session went down */
+    int64_t hurried_ns; /* monotonic time at which a call last skipped the back-off */
     struct usage usage;
     uint64_t sequence;
     Swarm__V1__StatusUpdate *statuses; /* waiting for the flush */
@@ -39,10 +40,11 @@ struct session {
 };
 
 /* managers.c */
-/** session_keep_managers() - @list, copied, in place of those known. Return: 0; -ENOMEM. */
+/** session_keep_managers() - replace the known managers with a copy of @list and forget the leader.
+ * Return: 0; -ENOMEM. */
 int session_keep_managers(struct session *s, const char *const *list, size_t n);
-/** session_learn_managers() - the same of what a manager says, with the leader. Without memory, or
- * without any, those known stay. */
+/** session_learn_managers() - replace the known managers and the leader with those in @info. The
+ * old list stays if @info has no address or memory runs out. */
 void session_learn_managers(struct session *s, const Swarm__V1__SessionInfo *info);
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * create.c - a new volume: made beside its place, then renamed. */
+ * create.c - create a volume atomically: build it under a temporary name, then rename it. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h> /* renameat2(2) */
@@ -15,7 +15,7 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-/* ---- its record ------------------------------------------------------------------------------ */
+/* ---- the record ------------------------------------------------------------------------------ */
 
 static int add_label(size_t *n, Swarm__V1__Label ***list, const char *key, const char *value)
 {
@@ -56,7 +56,7 @@ static int pack_record(const struct volume_wish *w, bool anonymous, struct sw_bu
     return pb_pack(record, out);
 }
 
-/* ---- its directory --------------------------------------------------------------------------- */
+/* ---- the directory --------------------------------------------------------------------------- */
 
 static int fill(const char *dir, const struct sw_buf *record, struct sw_err *err)
 {
@@ -77,23 +77,24 @@ static int sync_dir(const char *path, struct sw_err *err)
     return fd < 0 || fsync(fd) < 0 ? sw_err_errno(err, errno, "sync '%s'", path) : 0;
 }
 
-/* A directory that somebody put there meanwhile is the volume then. */
+/* If a directory of that name already exists, for example one restored from a backup, it becomes
+ * the volume and the new one is discarded. */
 static int make(struct volumes *all, const char *name, const struct sw_buf *record,
                 struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *half = sw_asprintf("%s/" VOLUME_NEW "%s", all->dir, name);
-    SW_CLEANUP(sw_free_ptr) char *whole = sw_asprintf("%s/%s", all->dir, name);
+    SW_CLEANUP(sw_free_ptr) char *temporary = sw_asprintf("%s/" VOLUME_NEW "%s", all->dir, name);
+    SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("%s/%s", all->dir, name);
     struct sw_err ignored;
     int r;
 
-    if (half == NULL || whole == NULL)
+    if (temporary == NULL || target == NULL)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    r = fill(half, record, err);
-    if (r == 0 && renameat2(AT_FDCWD, half, AT_FDCWD, whole, RENAME_NOREPLACE) == 0)
+    r = fill(temporary, record, err);
+    if (r == 0 && renameat2(AT_FDCWD, temporary, AT_FDCWD, target, RENAME_NOREPLACE) == 0)
         return sync_dir(all->dir, err);
     if (r == 0 && errno != EEXIST)
-        r = sw_err_errno(err, errno, "make '%s'", whole);
-    (void)volume_discard(all, strrchr(half, '/') + 1, &ignored);
+        r = sw_err_errno(err, errno, "make '%s'", target);
+    (void)volume_discard(all, strrchr(temporary, '/') + 1, &ignored);
     return r;
 }
 
@@ -129,14 +130,14 @@ static int create(struct volumes *all, const struct volume_wish *w, const char *
 int volume_create(struct volumes *all, const struct volume_wish *w, const struct volume **out,
                   struct sw_err *err)
 {
-    char made_up[65];
+    char generated[65];
     uint8_t random[32];
     const char *name = w->name;
 
     if (name == NULL || name[0] == '\0') {
         sw_random(random, sizeof(random));
-        sw_hex(random, sizeof(random), made_up);
-        name = made_up;
+        sw_hex(random, sizeof(random), generated);
+        name = generated;
     }
     if (create(all, w, name, err) < 0)
         return sw_err_wrap(err, "create %s", name);
@@ -148,22 +149,25 @@ int volume_take(struct volumes *all, const char *name, const char *dir, struct s
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf record = SW_BUF_INIT;
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" VOLUME_RECORD, dir);
-    SW_CLEANUP(sw_free_ptr) char *whole = sw_asprintf("%s/%s", all->dir, name);
-    struct sw_err lesser;
+    SW_CLEANUP(sw_free_ptr) char *target = sw_asprintf("%s/%s", all->dir, name);
+    struct sw_err nonfatal;
 
-    if (path == NULL || whole == NULL || pack_record(&(struct volume_wish){ 0 }, true, &record) < 0)
+    if (path == NULL || target == NULL ||
+        pack_record(&(struct volume_wish){ 0 }, true, &record) < 0)
         return sw_err_set(err, -ENOMEM, "out of memory");
-    (void)sw_file_write(path, record.data, record.len, 0600, &lesser); /* else it has no label */
-    if (renameat2(AT_FDCWD, dir, AT_FDCWD, whole, RENAME_NOREPLACE) < 0)
+    /* If the disk is full, the volume only lacks its label. */
+    (void)sw_file_write(path, record.data, record.len, 0600, &nonfatal);
+    if (renameat2(AT_FDCWD, dir, AT_FDCWD, target, RENAME_NOREPLACE) < 0)
         return sw_err_errno(err, errno, "move it to '%s'", all->dir);
-    if (volume_load(all, name, &lesser) < 0 || sync_dir(all->dir, &lesser) < 0)
-        log_warn("volume kept, with a fault: volume=%s error=\"%s\"", name, lesser.msg);
+    if (volume_load(all, name, &nonfatal) < 0 || sync_dir(all->dir, &nonfatal) < 0)
+        log_warn("volume was moved but could not be loaded or synced volume=%s error=\"%s\"", name,
+                 nonfatal.msg);
     return 0;
 }
 
-/* ---- for a container ------------------------------------------------------------------------- */
+/* ---- volumes of a container ------------------------------------------------------------------ */
 
-static bool names_volume(const Swarm__V1__Mount *m)
+static bool is_named_volume(const Swarm__V1__Mount *m)
 {
     return m->type == SWARM__V1__MOUNT__TYPE__VOLUME && m->source[0] != '\0' &&
            m->volume_of[0] == '\0';
@@ -173,7 +177,7 @@ int volumes_settle(const struct volumes *all, Swarm__V1__ContainerSpec *c, struc
 {
     for (size_t i = 0; i < c->n_mounts; i++) {
         Swarm__V1__Mount *m = c->mounts[i];
-        const struct volume *v = names_volume(m) ? volume_find(all, m->source) : NULL;
+        const struct volume *v = is_named_volume(m) ? volume_find(all, m->source) : NULL;
         Swarm__V1__Label **options = NULL;
         size_t n = 0;
 
@@ -206,7 +210,7 @@ int volumes_provide(struct volumes *all, const Swarm__V1__ContainerSpec *c, stru
             m->n_volume_labels, m->volume_driver_opts, m->n_volume_driver_opts
         };
 
-        if (names_volume(m) && volume_find(all, m->source) == NULL)
+        if (is_named_volume(m) && volume_find(all, m->source) == NULL)
             r = volume_create(all, &w, &ignored, err);
     }
     return r;

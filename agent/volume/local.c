@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * local.c - what the driver "local" takes, and its refusals in Docker's words. */
+ * local.c - validate the names and options of the "local" volume driver, with Docker's messages. */
 #include <string.h>
 
 #include "agent/volume/volume_priv.h"
@@ -40,8 +40,8 @@ static bool has(Swarm__V1__Label *const *options, size_t n, const char *key)
     return false;
 }
 
-/* What is bound has no type. dockerd wants one all the same; services of earlier versions have none,
- * and managers take them (manager/control/validate.c). */
+/* A bind mount needs no "type". dockerd requires one anyway, but services created by earlier
+ * versions have none, and the managers accept them (manager/control/validate.c). */
 static bool binds(Swarm__V1__Label *const *options, size_t n)
 {
     for (size_t i = 0; i < n; i++)

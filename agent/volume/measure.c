@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * measure.c - how much volumes hold, and the end of those that nobody uses. */
+ * measure.c - compute the disk usage of volumes, and prune unused volumes. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -29,8 +29,9 @@ static void job_free(struct volume_job *j)
     sw_free(j);
 }
 
-/* Some may have found a user meanwhile. Return: how many are gone; they come first. */
-static size_t remove_them(struct volume_job *j)
+/* Removes the measured volumes, except those that a container has started to use meanwhile. Return:
+ * the number removed; they are moved to the front of the list. */
+static size_t remove_measured(struct volume_job *j)
 {
     uint64_t sum = 0;
     char reclaimed[24];
@@ -61,7 +62,7 @@ static void on_counted(void *arg, const uint64_t *bytes)
     for (size_t i = 0; i < j->n; i++)
         j->v[i].bytes = bytes[i];
     sw_list_del(&j->link);
-    j->done(j->arg, j->v, j->prune ? remove_them(j) : j->n);
+    j->done(j->arg, j->v, j->prune ? remove_measured(j) : j->n);
     job_free(j);
 }
 
@@ -85,7 +86,7 @@ static bool is_unused(const struct volumes *all, const struct volume *v)
     return volume_users(all, v->name, &known) == 0 && known;
 }
 
-/* @paths: has room for all. Return: 0; -ENOMEM. */
+/* Selects the volumes of the job. @paths must have room for all volumes. Return: 0; -ENOMEM. */
 static int choose(struct volume_job *j, bool (*wanted)(void *arg, const struct volume *v),
                   const char **paths)
 {

@@ -32,9 +32,9 @@ int volume_remove(struct volumes *all, const char *name, bool force, struct sw_e
     if (volume_find(all, name) == NULL)
         return force ? 0 : sw_err_set(err, SW_E_NOT_FOUND, "get %s: no such volume", name);
     if (!all->o.users(all->o.arg, name, add_id, &ids))
-        return sw_err_set(err, SW_E_CONFLICT,
-                          "remove %s: some containers of this node can't be read, one may use it",
-                          name);
+        return sw_err_set(
+            err, SW_E_CONFLICT,
+            "remove %s: volume may be in use by a container whose record is unreadable", name);
     if (ids.len > 0)
         return sw_err_set(err, SW_E_CONFLICT, "remove %s: volume is in use - [%s]", name,
                           sw_buf_str(&ids));

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volume_priv.h - what the files of volume.h share. Private to the folder. */
+ * volume_priv.h - declarations shared by the files of agent/volume. */
 #ifndef SWARM_AGENT_VOLUME_VOLUME_PRIV_H
 #define SWARM_AGENT_VOLUME_VOLUME_PRIV_H
 
@@ -8,13 +8,13 @@
 
 #define VOLUME_DATA   "_data"
 #define VOLUME_RECORD "volume.pb"
-#define VOLUME_NEW    ".new-"  /* being made; no volume's name begins with a dot */
+#define VOLUME_NEW    ".new-"  /* being created; a volume name cannot begin with a dot */
 #define VOLUME_GONE   ".gone-" /* being removed */
 
 struct volumes {
     struct volumes_options o;
     char *dir;
-    struct volume **v; /* by name */
+    struct volume **v; /* sorted by name */
     size_t n;
     struct sw_trash *trash; /* the entries VOLUME_GONE* of @dir */
     struct sw_list jobs;    /* measure.c */
@@ -22,22 +22,22 @@ struct volumes {
 };
 
 /* volumes.c */
-/** volume_load() - the directory @name is a volume. Return: 0; -errno. */
+/** volume_load() - add the directory @name to the table. Return: 0; -errno. */
 int volume_load(struct volumes *all, const char *name, struct sw_err *err);
 void volume_forget(struct volumes *all, const char *name);
-/** volume_emit() - an event, as dockerd's. @name: NULL: of no volume in particular. */
+/** volume_emit() - emit a volume event, as dockerd does. @name is NULL for "prune". */
 void volume_emit(const struct volumes *all, const char *action, const char *name, const char *key,
                  const char *value);
 
 /* remove.c */
-/** volume_discard() - move the entry @name of the directory away, to be removed. Return: 0; -errno.
- */
+/** volume_discard() - move the entry @name of the volumes directory to the trash. Return: 0;
+ * -errno. */
 int volume_discard(struct volumes *all, const char *name, struct sw_err *err);
 
 /* measure.c */
 void volume_jobs_forget(struct volumes *all);
 
-/* local.c: what the driver takes. Pure. */
+/* local.c: validation for the "local" driver. Pure. */
 int volume_name_check(const char *name, struct sw_err *err);
 int volume_options_check(Swarm__V1__Label *const *options, size_t n, struct sw_err *err);
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * volumes.c - all volumes of a node, and who uses one. */
+ * volumes.c - the sorted table of a node's volumes: loading, lookup and users. */
 #include <dirent.h>
 #include <errno.h>
 #include <string.h>
@@ -16,7 +16,7 @@
 
 #define RECORD_MAX ((size_t)4 << 20)
 
-/* ---- one ------------------------------------------------------------------------------------- */
+/* ---- one volume ------------------------------------------------------------------------------ */
 
 static void volume_free(struct volume *v)
 {
@@ -28,7 +28,7 @@ static void volume_free(struct volume *v)
     sw_free(v);
 }
 
-/* Return: NULL: there is none, or it can't be read, which is logged. */
+/* Return: NULL if the record is missing or unreadable. The latter is logged. */
 static Swarm__V1__VolumeRecord *read_record(const char *dir)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("%s/" VOLUME_RECORD, dir);
@@ -47,8 +47,8 @@ static Swarm__V1__VolumeRecord *read_record(const char *dir)
     return record;
 }
 
-/* The directory of an earlier version's volume was made with it, and nothing in it but its files'
- * directory. */
+/* A volume from an earlier version has no record. Its directory contains only "_data", so the
+ * directory's modification time is the volume's creation time. */
 static Swarm__V1__VolumeRecord *make_record(const struct stat *st)
 {
     Swarm__V1__VolumeRecord *record = pb_new(&swarm__v1__volume_record__descriptor);
@@ -58,8 +58,8 @@ static Swarm__V1__VolumeRecord *make_record(const struct stat *st)
     return record;
 }
 
-/* Where @name is, or belongs. */
-static size_t place_of(const struct volumes *all, const char *name, bool *found)
+/* Binary search. Return: the index of @name, or the index at which to insert it. */
+static size_t index_of(const struct volumes *all, const char *name, bool *found)
 {
     size_t low = 0;
     size_t high = all->n;
@@ -90,7 +90,7 @@ static int add(struct volumes *all, struct volume *v)
     if (list == NULL)
         return -ENOMEM;
     all->v = list;
-    at = place_of(all, v->name, &found);
+    at = index_of(all, v->name, &found);
     memmove(&list[at + 1], &list[at], (all->n - at) * sizeof(struct volume *));
     list[at] = v;
     all->n++;
@@ -108,7 +108,7 @@ int volume_load(struct volumes *all, const char *name, struct sw_err *err)
     if (v != NULL && dir != NULL) {
         if (stat(dir, &st) < 0 || !S_ISDIR(st.st_mode)) {
             volume_free(v);
-            return sw_err_set(err, -ENOTDIR, "'%s' is no volume", dir);
+            return sw_err_set(err, -ENOTDIR, "'%s' is not a volume directory", dir);
         }
         record = read_record(dir);
         v->recorded = record != NULL;
@@ -128,7 +128,7 @@ int volume_load(struct volumes *all, const char *name, struct sw_err *err)
 void volume_forget(struct volumes *all, const char *name)
 {
     bool found;
-    size_t at = place_of(all, name, &found);
+    size_t at = index_of(all, name, &found);
 
     if (!found)
         return;
@@ -149,9 +149,10 @@ void volume_emit(const struct volumes *all, const char *action, const char *name
         event_emit(all->o.events, &e);
 }
 
-/* ---- all ------------------------------------------------------------------------------------- */
+/* ---- the table ------------------------------------------------------------------------------- */
 
-/* What a power cut left half made goes; half removed it is gone already. */
+/* Discards a volume whose creation a crash interrupted. The trash deals with interrupted
+ * removals. */
 static int load_one(struct volumes *all, const char *name, struct sw_err *err)
 {
     struct sw_err ignored;
@@ -185,12 +186,12 @@ int volumes_new(struct volumes **out, const struct volumes_options *o, struct sw
     int r;
 
     if (all == NULL)
-        return sw_err_set(err, -ENOMEM, "know the volumes");
+        return sw_err_set(err, -ENOMEM, "load the volumes");
     all->o = *o;
     sw_list_init(&all->jobs);
     all->dir = sw_strdup(o->dir);
     r = all->dir != NULL ? sw_dir_make(all->dir, 0700, err)
-                         : sw_err_set(err, -ENOMEM, "know the volumes");
+                         : sw_err_set(err, -ENOMEM, "load the volumes");
     if (r == 0)
         r = sw_trash_new(&all->trash, all->dir, VOLUME_GONE, 0, err);
     if (r == 0)
@@ -229,7 +230,7 @@ const struct volume *volumes_at(const struct volumes *all, size_t i)
 const struct volume *volume_find(const struct volumes *all, const char *name)
 {
     bool found;
-    size_t at = place_of(all, name, &found);
+    size_t at = index_of(all, name, &found);
 
     return found ? all->v[at] : NULL;
 }

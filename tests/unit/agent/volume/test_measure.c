@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * A prune or a count that can't begin: nothing is left of it, and the next one may. */
+ * A prune or measurement that fails to start leaks nothing and does not block the next one. */
 #include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,10 +15,10 @@
 #include "common/io/remove.h"
 #include "tests/lib/test_heap.h"
 
-#define THREADLESS 4 /* allocations before there is a thread, which the heap does not bear */
+#define THREADLESS 4 /* allocations before the thread starts; the test heap is not thread-safe */
 
-static bool nobody(void *arg, const char *name, void (*seen)(void *seen_arg, const char *id),
-                   void *seen_arg)
+static bool no_users(void *arg, const char *name, void (*seen)(void *seen_arg, const char *id),
+                     void *seen_arg)
 {
     (void)arg;
     (void)name;
@@ -34,13 +34,13 @@ static void on_done(void *arg, const struct volume_size *v, size_t n)
     ++*(unsigned *)arg;
 }
 
-static void one_that_could_not_begin_is_in_nobodys_way(void **state)
+static void failed_start_does_not_block_the_next_job(void **state)
 {
     int (*const begin[])(struct volumes *, bool (*)(void *, const struct volume *), volumes_done *,
                          void *, struct sw_err *) = { volumes_measure, volumes_prune };
     const struct volume_wish wish = { .name = "data" };
     char dir[] = "/tmp/swarm-measure-XXXXXX";
-    struct volumes_options o = { .dir = dir, .users = nobody };
+    struct volumes_options o = { .dir = dir, .users = no_users };
     const struct volume *v;
     struct test_heap heap;
     struct volumes *all;
@@ -76,7 +76,7 @@ static void one_that_could_not_begin_is_in_nobodys_way(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_that_could_not_begin_is_in_nobodys_way),
+        cmocka_unit_test(failed_start_does_not_block_the_next_job),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

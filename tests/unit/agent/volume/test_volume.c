@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * Volumes of a node: there as a whole or not at all, never taken from a container, and those of
- * earlier versions among them. */
+ * The volumes of a node: atomic creation and removal, protection of volumes in use, and volumes
+ * created by earlier versions. */
 #include <glob.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -30,8 +30,8 @@ struct fixture {
     char dir[64];
     struct event_log *events;
     struct volumes *all;
-    const char *used; /* name of the volume that containers "c1" and "c2" have */
-    bool unreadable;  /* some containers' rows are */
+    const char *used; /* name of the volume that the containers "c1" and "c2" use */
+    bool unreadable;  /* pretend that some container records are unreadable */
     struct sw_err err;
     char heard[256]; /* "data:5, " */
     unsigned answers;
@@ -105,7 +105,7 @@ static int teardown(void **state)
     return 0;
 }
 
-/* Return: a path below the fixture's directory; the next call uses the buffer again. */
+/* Return: a path below the fixture's directory, in a buffer that the next call reuses. */
 static const char *at(const struct fixture *f, const char *path)
 {
     static char buf[512];
@@ -170,7 +170,7 @@ static void heard(struct fixture *f, const char *want)
 
 /* ---- create ---------------------------------------------------------------------------------- */
 
-static void what_was_said_of_one_is_known_after_a_restart(void **state)
+static void labels_and_options_survive_a_restart(void **state)
 {
     Swarm__V1__Label label = SWARM__V1__LABEL__INIT;
     Swarm__V1__Label option[3] = { SWARM__V1__LABEL__INIT, SWARM__V1__LABEL__INIT,
@@ -192,7 +192,7 @@ static void what_was_said_of_one_is_known_after_a_restart(void **state)
     assert_int_equal(volume_create(f->all, &w, &v, &f->err), 0);
     created = v->record->created_ns;
     assert_true(created > 0);
-    assert_int_equal(create(f, "data"), 0); /* stays as it is */
+    assert_int_equal(create(f, "data"), 0); /* leaves it unchanged */
     end(f);
     begin(f);
     v = volume_find(f->all, "data");
@@ -207,7 +207,7 @@ static void what_was_said_of_one_is_known_after_a_restart(void **state)
     assert_string_equal(v->record->options[2]->value, "size=1m");
 }
 
-static void one_without_a_name_is_known_as_such(void **state)
+static void anonymous_volume_gets_a_name_and_a_label(void **state)
 {
     const struct volume_wish w = { .name = "" };
     struct fixture *f = *state;
@@ -221,7 +221,7 @@ static void one_without_a_name_is_known_as_such(void **state)
     assert_string_equal(v->record->labels[0]->value, "");
 }
 
-static void names_that_lead_elsewhere_are_refused(void **state)
+static void invalid_names_are_refused(void **state)
 {
     static const char *const bad[] = { "a/b", "..",  ".new-x", "-x",
                                        "a b", "a\n", "/etc",   "\xc3\xa4x" };
@@ -248,11 +248,11 @@ static void names_that_lead_elsewhere_are_refused(void **state)
     assert_int_equal(volumes_count(f->all), 2);
 }
 
-static void options_are_those_of_the_driver(void **state)
+static void driver_options_are_validated(void **state)
 {
     static const struct {
         const char *key[3]; /* values do not matter */
-        const char *why;    /* NULL: taken */
+        const char *why;    /* NULL if accepted */
     } cases[] = {
         { { "type", "device" }, NULL },
         { { "type", "device", "o" }, NULL },
@@ -284,7 +284,7 @@ static void options_are_those_of_the_driver(void **state)
     }
 }
 
-static void what_is_bound_needs_no_type(void **state)
+static void bind_volume_needs_no_type(void **state)
 {
     Swarm__V1__Label o[2] = { SWARM__V1__LABEL__INIT, SWARM__V1__LABEL__INIT };
     Swarm__V1__Label *options[] = { &o[0], &o[1] };
@@ -299,7 +299,7 @@ static void what_is_bound_needs_no_type(void **state)
     assert_int_equal(volume_create(f->all, &w, &v, &f->err), 0);
 }
 
-static void another_driver_is_not_there(void **state)
+static void unknown_driver_is_refused(void **state)
 {
     const struct volume_wish w = { .name = "v9", .driver = "nodrv" };
     struct fixture *f = *state;
@@ -310,15 +310,15 @@ static void another_driver_is_not_there(void **state)
         f->err.msg, "create v9: error looking up volume plugin nodrv: plugin \"nodrv\" not found");
 }
 
-/* ---- what was on the disk -------------------------------------------------------------------- */
+/* ---- existing directories -------------------------------------------------------------------- */
 
-static void those_of_earlier_versions_are_there_with_their_files(void **state)
+static void volumes_of_earlier_versions_keep_their_files(void **state)
 {
     struct fixture *f = *state;
 
     end(f);
     put(f, "old_data/_data/file", "kept");
-    assert_int_equal(mkdir(at(f, "half"), 0755), 0); /* its _data was about to be made */
+    assert_int_equal(mkdir(at(f, "half"), 0755), 0); /* interrupted before _data was created */
     begin(f);
     assert_string_equal(names(f), "half, old_data, ");
     assert_false(volume_find(f->all, "old_data")->recorded);
@@ -327,8 +327,8 @@ static void those_of_earlier_versions_are_there_with_their_files(void **state)
     assert_true(is_there(f, "old_data/_data/file"));
 }
 
-/* At any moment of making or removing one, and with files that are nobody's. */
-static void a_power_cut_leaves_a_whole_volume_or_none(void **state)
+/* The directory has leftovers of an interrupted creation and removal, and a stray file. */
+static void crash_leaves_a_complete_volume_or_none(void **state)
 {
     struct fixture *f = *state;
 
@@ -341,14 +341,14 @@ static void a_power_cut_leaves_a_whole_volume_or_none(void **state)
     put(f, "volume.pb", "");
     begin(f);
     assert_string_equal(names(f), "whole, ");
-    assert_int_equal(create(f, "data"), 0); /* while the rest of the first is being removed */
+    assert_int_equal(create(f, "data"), 0); /* while the leftovers are still being removed */
     settle(f);
     assert_false(is_there(f, ".new-data") || is_there(f, ".gone-7"));
     assert_true(is_there(f, "data/_data") && is_there(f, "data/volume.pb"));
     assert_string_equal(names(f), "data, whole, ");
 }
 
-static void a_record_that_can_not_be_read_hides_no_files(void **state)
+static void volume_with_a_corrupt_record_is_still_listed(void **state)
 {
     struct fixture *f = *state;
 
@@ -361,7 +361,7 @@ static void a_record_that_can_not_be_read_hides_no_files(void **state)
     assert_false(volume_find(f->all, "data")->recorded);
 }
 
-static void a_directory_that_somebody_put_there_is_the_volume(void **state)
+static void existing_directory_becomes_the_volume(void **state)
 {
     struct fixture *f = *state;
 
@@ -375,7 +375,7 @@ static void a_directory_that_somebody_put_there_is_the_volume(void **state)
 
 /* ---- remove ---------------------------------------------------------------------------------- */
 
-static void one_in_use_stays(void **state)
+static void volume_in_use_is_not_removed(void **state)
 {
     struct fixture *f = *state;
 
@@ -398,7 +398,7 @@ static void one_in_use_stays(void **state)
     assert_int_equal(mkdir(f->dir, 0700), 0);
 }
 
-static void one_that_is_not_there_is_told_unless_forced(void **state)
+static void removing_a_missing_volume_fails_unless_forced(void **state)
 {
     struct fixture *f = *state;
 
@@ -408,7 +408,7 @@ static void one_that_is_not_there_is_told_unless_forced(void **state)
 }
 
 /* An administrator keeps a volume on another disk. */
-static void a_link_is_removed_and_not_what_it_leads_to(void **state)
+static void removing_a_symlinked_volume_keeps_the_target(void **state)
 {
     struct fixture *f = *state;
     char to[96];
@@ -430,7 +430,7 @@ static bool begins_with_a(void *arg, const struct volume *v)
     return v->name[0] == 'a';
 }
 
-static void what_nobody_uses_is_pruned(void **state)
+static void prune_removes_only_unused_volumes(void **state)
 {
     struct fixture *f = *state;
 
@@ -446,7 +446,7 @@ static void what_nobody_uses_is_pruned(void **state)
     assert_string_equal(f->err.msg, "a prune operation is already running");
     heard(f, "a1:5, a3:2, ");
     assert_string_equal(names(f), "a2, b1, ");
-    f->unreadable = true; /* a container that may have any of them */
+    f->unreadable = true; /* an unreadable container might use any volume */
     assert_int_equal(volumes_prune(f->all, NULL, on_done, f, &f->err), 0);
     heard(f, "");
     f->unreadable = false;
@@ -454,8 +454,8 @@ static void what_nobody_uses_is_pruned(void **state)
     heard(f, "b1:0, ");
 }
 
-/* A container comes while the files are being counted. */
-static void one_that_finds_a_user_is_not_pruned(void **state)
+/* A container starts to use the volume while it is being measured. */
+static void volume_that_gains_a_user_is_not_pruned(void **state)
 {
     struct fixture *f = *state;
 
@@ -466,7 +466,7 @@ static void one_that_finds_a_user_is_not_pruned(void **state)
     assert_string_equal(names(f), "data, ");
 }
 
-static void hard_links_count_once_and_other_places_nothing(void **state)
+static void size_counts_hard_links_once_and_follows_no_symlink(void **state)
 {
     struct fixture *f = *state;
     char from[512];
@@ -477,10 +477,10 @@ static void hard_links_count_once_and_other_places_nothing(void **state)
     assert_int_equal(link(from, at(f, "data/_data/two")), 0);
     assert_int_equal(symlink("/usr", at(f, "data/_data/usr")), 0);
     assert_int_equal(volumes_measure(f->all, NULL, on_done, f, &f->err), 0);
-    heard(f, "data:12, "); /* a link is as long as its text */
+    heard(f, "data:12, "); /* the size of a symlink is the length of its target */
 }
 
-static void who_waits_hears_of_the_end(void **state)
+static void pending_callback_is_called_on_shutdown(void **state)
 {
     struct fixture *f = *state;
 
@@ -508,7 +508,7 @@ static bool take(const struct event *e, void *arg)
     return true;
 }
 
-static void what_happens_to_them_is_told(void **state)
+static void create_destroy_and_prune_emit_events(void **state)
 {
     struct fixture *f = *state;
     struct event_reader_options o = { .take = take, .arg = f };
@@ -539,7 +539,7 @@ static void what_happens_to_them_is_told(void **state)
 
 /* ---- for containers -------------------------------------------------------------------------- */
 
-static void a_containers_mounts_get_what_the_volume_is(void **state)
+static void mounts_get_the_options_of_their_volumes(void **state)
 {
     Swarm__V1__Label option[2] = { SWARM__V1__LABEL__INIT, SWARM__V1__LABEL__INIT };
     Swarm__V1__Label *options[] = { &option[0], &option[1] };
@@ -575,7 +575,7 @@ static void a_containers_mounts_get_what_the_volume_is(void **state)
     assert_int_equal(volumes_provide(f->all, c, &f->err), 0);
     assert_string_equal(names(f), "fast, new, old, ");
     assert_string_equal(volume_find(f->all, "new")->record->labels[0]->key, "a");
-    /* What an earlier version made has the options that are said with it, as it had then. */
+    /* A volume from an earlier version keeps the options that the mount specifies. */
     assert_int_equal(pb_set_string(&c->mounts[2]->source, "fast"), 0);
     assert_int_equal(volumes_settle(f->all, c, &f->err), 0);
     assert_int_equal(pb_set_string(&c->mounts[2]->source, "old"), 0);
@@ -588,25 +588,25 @@ int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
     const struct CMUnitTest tests[] = {
-        T(what_was_said_of_one_is_known_after_a_restart),
-        T(one_without_a_name_is_known_as_such),
-        T(names_that_lead_elsewhere_are_refused),
-        T(options_are_those_of_the_driver),
-        T(what_is_bound_needs_no_type),
-        T(another_driver_is_not_there),
-        T(those_of_earlier_versions_are_there_with_their_files),
-        T(a_power_cut_leaves_a_whole_volume_or_none),
-        T(a_record_that_can_not_be_read_hides_no_files),
-        T(a_directory_that_somebody_put_there_is_the_volume),
-        T(one_in_use_stays),
-        T(one_that_is_not_there_is_told_unless_forced),
-        T(a_link_is_removed_and_not_what_it_leads_to),
-        T(what_nobody_uses_is_pruned),
-        T(one_that_finds_a_user_is_not_pruned),
-        T(hard_links_count_once_and_other_places_nothing),
-        T(who_waits_hears_of_the_end),
-        T(what_happens_to_them_is_told),
-        T(a_containers_mounts_get_what_the_volume_is),
+        T(labels_and_options_survive_a_restart),
+        T(anonymous_volume_gets_a_name_and_a_label),
+        T(invalid_names_are_refused),
+        T(driver_options_are_validated),
+        T(bind_volume_needs_no_type),
+        T(unknown_driver_is_refused),
+        T(volumes_of_earlier_versions_keep_their_files),
+        T(crash_leaves_a_complete_volume_or_none),
+        T(volume_with_a_corrupt_record_is_still_listed),
+        T(existing_directory_becomes_the_volume),
+        T(volume_in_use_is_not_removed),
+        T(removing_a_missing_volume_fails_unless_forced),
+        T(removing_a_symlinked_volume_keeps_the_target),
+        T(prune_removes_only_unused_volumes),
+        T(volume_that_gains_a_user_is_not_pruned),
+        T(size_counts_hard_links_once_and_follows_no_symlink),
+        T(pending_callback_is_called_on_shutdown),
+        T(create_destroy_and_prune_emit_events),
+        T(mounts_get_the_options_of_their_volumes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
