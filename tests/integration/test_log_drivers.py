@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Logs that leave the node: to servers of this test, in the node's own network and mount namespace."""
+"""Remote log drivers, sending to mock servers in the node's network and mount namespaces."""
 import gzip
 import json
 import os
@@ -27,7 +27,7 @@ def lab():
 
 
 class Server:
-    """What arrives at a port of the node's loopback; comes and goes."""
+    """Records what arrives at a port on the node's loopback interface. It can be closed and reopened on that port."""
 
     def __init__(self, lab, kind, port=0, wrap=None):
         self.got, self.wrap, self.answer, self.clients = b"", wrap, None, []
@@ -80,7 +80,7 @@ def run(lab, *args, check=True):
     return lab.docker("run", *args, check=check)
 
 
-def test_a_short_container_is_heard_by_syslog_before_it_is_removed(lab):
+def test_syslog_gets_the_output_of_a_short_lived_container(lab):
     with Server(lab, socket.SOCK_DGRAM) as s:
         said = run(lab, "--rm", "--name", "short", "--log-driver", "syslog", "--log-opt",
                    f"syslog-address=udp://127.0.0.1:{s.port}", "--log-opt", "tag={{.Name}}/{{.ImageName}}",
@@ -93,7 +93,7 @@ def test_a_short_container_is_heard_by_syslog_before_it_is_removed(lab):
             assert re.fullmatch(rf"<{priority}>{time} short/busybox:1\[\d+\]: {line.decode()}\n", found[0].decode())
 
 
-def test_a_server_that_comes_late_and_goes_gets_all_and_holds_up_nobody(lab):
+def test_unavailable_server_loses_no_lines_and_does_not_block_the_container(lab):
     with Server(lab, socket.SOCK_STREAM) as s:
         port = s.port
     run(lab, "-d", "--name", "late", "--log-driver", "syslog", "--log-opt", f"syslog-address=tcp://127.0.0.1:{port}",
@@ -127,7 +127,7 @@ def test_a_server_that_comes_late_and_goes_gets_all_and_holds_up_nobody(lab):
     lab.docker("rm", "-f", "late")
 
 
-def test_what_was_overwritten_meanwhile_is_counted_in_the_log(lab):
+def test_lines_overwritten_before_sending_are_counted(lab):
     with Server(lab, socket.SOCK_STREAM) as s:
         port = s.port
     run(lab, "-d", "--name", "flood", "--log-driver", "fluentd", "--log-opt", f"fluentd-address=127.0.0.1:{port}",
@@ -141,7 +141,7 @@ def test_what_was_overwritten_meanwhile_is_counted_in_the_log(lab):
     lab.docker("rm", "flood")
 
 
-def test_a_removal_waits_but_a_moment_for_a_server_that_is_away(lab):
+def test_removal_waits_only_briefly_for_an_unavailable_server(lab):
     with Server(lab, socket.SOCK_STREAM) as s:
         port = s.port
     run(lab, "--rm", "--log-driver", "gelf", "--log-opt", f"gelf-address=tcp://127.0.0.1:{port}", "busybox:1", "true")
@@ -151,7 +151,7 @@ def test_a_removal_waits_but_a_moment_for_a_server_that_is_away(lab):
     wait_for("its removal", lambda: lab.docker("inspect", "unheard", check=False).returncode == 1)
 
 
-def test_gelf_comes_compressed_and_in_chunks(lab):
+def test_gelf_is_compressed_and_chunked(lab):
     with Server(lab, socket.SOCK_DGRAM) as s:
         run(lab, "--rm", "--name", "graylog", "--log-driver", "gelf", "--log-opt",
             f"gelf-address=udp://127.0.0.1:{s.port}", "--log-opt", "labels=os", "--label", "os=linux", "busybox:1",
@@ -167,7 +167,7 @@ def test_gelf_comes_compressed_and_in_chunks(lab):
 
 
 def unpack(b, at=0):
-    """MessagePack, as far as it is used here. Returns value, end."""
+    """Decodes the subset of MessagePack that is used here. Returns (value, end offset)."""
     t = b[at]
     at += 1
     if t >> 7 == 0:
@@ -188,7 +188,7 @@ def unpack(b, at=0):
     raise AssertionError(f"type {t:#x}")
 
 
-def test_fluentd_acknowledges_what_a_task_says(lab):
+def test_fluentd_with_acknowledgements_gets_task_output(lab):
     with Server(lab, socket.SOCK_STREAM) as s:
         s.answer = lambda data: b"\x81\xa3ack" + bytes([0xa0 | 24]) + unpack(data)[0][2]["chunk"].encode()
         lab.create("speaker", command=("sh", "-c", "echo here; exec sleep 100000"), LogDriver={
@@ -203,7 +203,7 @@ def test_fluentd_acknowledges_what_a_task_says(lab):
         lab.docker("service", "rm", "speaker")
 
 
-def test_syslog_by_tls_wants_a_certificate_that_it_knows(lab, tmp_path):
+def test_syslog_over_tls_with_a_private_ca(lab, tmp_path):
     key, cert = str(tmp_path / "key"), str(tmp_path / "cert")
     subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes",
                     "-keyout", key, "-out", cert, "-subj", "/CN=127.0.0.1", "-addext", "subjectAltName=IP:127.0.0.1"],
@@ -262,8 +262,8 @@ def test_logger_runs_as_nobody_with_a_seccomp_filter(lab, tmp_path, mode, capabi
     assert int(status["CapPrm"], 16) == capabilities
 
 
-def test_the_journal_gets_fields(lab):
-    """In the node's mount namespace, where this test's own socket lies over the machine's."""
+def test_journald_gets_container_fields(lab):
+    """A mock socket hides the host's journal socket in the node's mount namespace."""
     made = [p for p in ("/run/systemd", JOURNAL) if not os.path.exists(p)]
     os.makedirs(JOURNAL, exist_ok=True)
     inside = ["nsenter", "-t", str(lab.pid("swarmd", 1)), "-m", "--"]
@@ -293,12 +293,12 @@ def test_the_journal_gets_fields(lab):
     (["--log-driver", "syslog", "--log-opt", "gelf-address=x"], "unknown log opt 'gelf-address' for syslog log driver"),
     (["--log-opt", "max-sice=1"], "unknown log opt 'max-sice' for json-file log driver"),
 ])
-def test_what_is_unknown_is_refused_as_dockerd_does(lab, options, said):
+def test_unknown_drivers_and_options_are_rejected_like_dockerd(lab, options, said):
     r = run(lab, *options, "busybox:1", "true", check=False)
     assert r.returncode == 125 and said in r.stderr
 
 
-def test_the_nodes_default_is_for_who_names_no_driver(lab):
+def test_default_driver_applies_to_containers_that_specify_none(lab):
     def driver(name):
         return lab.api("GET", f"/containers/{name}/json")["HostConfig"]["LogConfig"]
     with Server(lab, socket.SOCK_DGRAM) as s:
@@ -318,7 +318,7 @@ def test_the_nodes_default_is_for_who_names_no_driver(lab):
     wait_for("swarmd", lambda: lab.docker("rm", "usual", "own", check=False).returncode == 0)
 
 
-def test_a_log_that_nobody_keeps_cannot_be_read(lab):
+def test_logs_cannot_be_read_with_the_none_driver(lab):
     run(lab, "--name", "mute", "--log-driver", "none", "busybox:1", "echo", "here")
     r = lab.docker("logs", "mute", check=False)
     assert r.returncode == 1 and "configured logging driver does not support reading" in r.stderr
