@@ -28,6 +28,7 @@ struct job {
     void (*created)(void *arg, const char *id, const struct sw_err *err); /* set for a create job */
     /* stopping with the client's signal, without ctr_stop(); ctr_ops.ended continues the job */
     bool by_signal;
+    bool deferred; /* not begun: it waits for a ctr_stop() of an earlier job that has timed out */
 };
 
 struct standalone {
@@ -289,11 +290,14 @@ static void on_next_job(void *arg)
 {
     struct standalone *p = arg;
 
-    if (p->busy || !p->table->ready || sw_list_empty(&p->jobs) ||
-        (p->stopping && !standalone_is_running(p))) /* the answer to ctr_stop() is still to come */
+    if (p->busy || !p->table->ready || sw_list_empty(&p->jobs))
         return;
     p->busy = true;
-    run(p, first(p));
+    first(p)->deferred = p->stopping && !standalone_is_running(p);
+    if (first(p)->deferred)
+        set_deadline(p, 0);
+    else
+        run(p, first(p));
 }
 
 static struct job *add(struct standalone *p, const struct standalone_request *o)
@@ -403,7 +407,9 @@ static void on_done(void *arg, enum ctr_op op, const struct sw_err *err)
 
     if (op == CTR_STOP)
         p->stopping = false;
-    if (j == NULL) {
+    if (j == NULL || j->deferred) {
+        p->busy = false;
+        sw_timer_stop(&p->deadline);
         sw_timer_start(&p->next_job, 0);
         return;
     }

@@ -298,6 +298,33 @@ static void task_adopted_before_its_attach_ended_gets_hosts_and_resolv_conf(void
     }
 }
 
+/* A container that joins another's namespaces gets a new sandbox for each start, so the start begins
+ * with a stop. Here the shim does not react to it. */
+static void request_behind_a_timed_out_stop_has_a_deadline(void **state)
+{
+    struct world *w = *state;
+    Swarm__V1__ContainerConfig *s;
+
+    start_container(false, false);
+    world_fail(w, SW_E_CONFLICT, "port is already allocated");
+    s = pb_clone(info().spec);
+    assert_int_equal(pb_set_string(&s->options->pid_of, "other"), 0);
+    assert_int_equal(ctr_update_config(the_ctr(), s), 0);
+    t.failed = t.succeeded = 0;
+    request(STANDALONE_START, 0);
+    test_clock_pass(12000);
+    assert_int_equal(t.failed, 1);
+
+    request(STANDALONE_REMOVE, 0);
+    test_clock_pass(12000);
+    assert_int_equal(t.failed, 2);
+
+    request(STANDALONE_REMOVE, 0);
+    world_settle(w);
+    assert_int_equal(t.succeeded, 1);
+    assert_null(the_ctr());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -313,6 +340,7 @@ int main(void)
         CASE(container_that_starts_after_its_adoption_is_killed),
         CASE(late_failure_of_an_earlier_start_fails_the_start_in_progress),
         CASE(task_adopted_before_its_attach_ended_gets_hosts_and_resolv_conf),
+        CASE(request_behind_a_timed_out_stop_has_a_deadline),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
