@@ -268,6 +268,8 @@ static void on_removed(int status, const struct sw_err *err, void *data)
     if (status < 0)
         log_warn("container=%.12s not completely removed: %s", ctr->id, err->msg);
     if (ctr->stage != CTR_FREED) {
+        /* On a full disk, erasing the record works only now that the files are gone. */
+        (void)records_erase(&ctr->table->records, ctr->id);
         ctr_emit_action(ctr, "destroy");
         complete_remove(ctr);
     }

@@ -3,6 +3,8 @@
  * the shortest sequence for one case; test_random.c combines them at random. */
 #include <signal.h>
 
+#include <sqlite3.h>
+
 #include "agent/container/standalone.h"
 #include "proto/pb.h"
 #include "tests/unit/agent/worker/world.h"
@@ -325,6 +327,30 @@ static void request_behind_a_timed_out_stop_has_a_deadline(void **state)
     assert_null(the_ctr());
 }
 
+static void set_database_writable(bool writable)
+{
+    const char *sql = writable ? "PRAGMA query_only = OFF" : "PRAGMA query_only = ON";
+
+    assert_int_equal(sqlite3_exec(ctr_table_db(world.ctr_table), sql, NULL, NULL, NULL), SQLITE_OK);
+}
+
+static void container_removed_from_a_full_disk_stays_removed(void **state)
+{
+    struct world *w = *state;
+
+    start_container(true, false);
+    world_settle(w);
+    request(STANDALONE_STOP, 0);
+    world_settle(w);
+    set_database_writable(false);
+    request(STANDALONE_REMOVE, 0);
+    set_database_writable(true); /* removing the files has freed some space */
+    world_settle(w);
+    assert_null(the_ctr());
+    restart_swarmd();
+    assert_null(the_ctr());
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -341,6 +367,7 @@ int main(void)
         CASE(late_failure_of_an_earlier_start_fails_the_start_in_progress),
         CASE(task_adopted_before_its_attach_ended_gets_hosts_and_resolv_conf),
         CASE(request_behind_a_timed_out_stop_has_a_deadline),
+        CASE(container_removed_from_a_full_disk_stays_removed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
