@@ -3,7 +3,8 @@
  *
  * Each run makes STEPS random steps against the fake sandbox and network: requests of three kinds of
  * owner (tasks, standalone containers, and direct callers of ctr.h such as a build step), results
- * and failures in any order, process exits, the passing of time, and restarts of swarmd. It checks:
+ * and failures in any order, health checks, process exits, the passing of time, and restarts of
+ * swarmd. It checks:
  *
  * 1. No assertion of the state machine fails.
  * 2. Every operation, request, network change and wait is answered exactly once.
@@ -11,6 +12,9 @@
  *    sandbox, and every living sandbox belongs to a container.
  * 4. After all containers are removed, no sandbox, network, record, timer or allocation is left.
  * 5. Over all runs, every transition of the table in state.c occurs.
+ *
+ * In every third run, allocations and database writes fail as well. A record may then be out of
+ * date and a sandbox may be left for the next swarmd, so of property 3 only the stages are checked.
  *
  * A run depends only on its seed. SWARM_TEST_SEED sets the first seed and SWARM_TEST_RUNS the number
  * of runs; with either of them, property 5 is not checked. A failure prints the seed of its run. */
@@ -27,11 +31,12 @@
 #include "agent/container/ctr_priv.h"
 #include "agent/container/standalone.h"
 #include "common/base/alloc.h"
+#include "common/base/time.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 #include "tests/unit/agent/worker/world.h"
 
-#define RUNS        200
+#define RUNS        300
 #define STEPS       500
 #define SLOTS       2 /* containers of each kind of owner at a time */
 #define LOOKUPS_MAX 64
@@ -57,6 +62,8 @@ static struct {
     uint64_t random;
     struct standalone_table *standalone;
     bool adopted;
+    bool has_faults; /* allocations and database writes fail in this run */
+    bool is_disk_full;
     struct owner owner[SLOTS];
     struct assignment task[SLOTS];
     uint64_t last_task;
@@ -103,6 +110,13 @@ static const struct sw_err *outcome(void)
 void __real_ctr_go(struct ctr *ctr, enum ctr_stage next);
 void __wrap_ctr_go(struct ctr *ctr, enum ctr_stage next);
 void __wrap_sw_random(void *out, size_t n);
+int __real_node_db_run(sqlite3_stmt *s);
+int __wrap_node_db_run(sqlite3_stmt *s);
+
+int __wrap_node_db_run(sqlite3_stmt *s)
+{
+    return t.is_disk_full ? -1 : __real_node_db_run(s);
+}
 
 void __wrap_ctr_go(struct ctr *ctr, enum ctr_stage next)
 {
@@ -199,6 +213,18 @@ static void add_nfs_volume(Swarm__V1__ContainerSpec *c)
     }
 }
 
+static void add_health_check(Swarm__V1__ContainerSpec *c)
+{
+    Swarm__V1__HealthConfig h = SWARM__V1__HEALTH_CONFIG__INIT;
+
+    h.test = (char *[]){ TEXT("CMD"), TEXT("check") };
+    h.n_test = 2;
+    h.interval_ns = 100 * SW_NS_PER_MS;
+    h.timeout_ns = 20 * SW_NS_PER_S;
+    h.retries = 2;
+    c->health = pb_clone(&h);
+}
+
 static Swarm__V1__ContainerConfig *random_config(const char *owner)
 {
     Swarm__V1__ContainerConfig *s = pb_new(&swarm__v1__container_config__descriptor);
@@ -213,6 +239,10 @@ static Swarm__V1__ContainerConfig *random_config(const char *owner)
     s->options->auto_remove = s->restart->when == 0 && one_in(2);
     if (one_in(4))
         add_nfs_volume(s->container);
+    if (one_in(2))
+        add_health_check(s->container);
+    if (owner[0] == '\0' && world.n_sandboxes > 0 && one_in(5))
+        set(&s->options->network_of, world.sandbox[world.n_sandboxes - 1].id);
     if (one_in(5)) {
         Swarm__V1__NetworkAttachment *host = ADD(s, networks, network_attachment);
 
@@ -457,6 +487,8 @@ static void add_task(Swarm__V1__Assignments *a, uint64_t key, Swarm__V1__TaskSta
     }
     if (key % 5 == 0)
         add_nfs_volume(task->spec->container);
+    if (key % 7 < 3)
+        add_health_check(task->spec->container);
 }
 
 static void assign_tasks(void)
@@ -588,6 +620,8 @@ static void settle(void)
                 deliver_files(&t.owner[i], &success);
         }
         world_settle(&world);
+        while (world.probe != NULL)
+            world_probe(&world, 0, "");
         check_step();
         quiet = busy ? 0 : quiet + 1;
         test_clock_pass(busy ? 300 : 10000);
@@ -624,6 +658,8 @@ static void check_container(const struct ctr *ctr, const struct world_sandbox *b
     assert_true((ctr->stage == CTR_RUNNING) == (state == CONTAINER_RUNNING));
     assert_true((ctr->stage == CTR_PREPARED || ctr->stage == CTR_BROKEN) ==
                 (state == CONTAINER_CREATED));
+    if (t.has_faults)
+        return;
     if (s->owner[0] == '\0' && s->options->auto_remove)
         assert_false(ctr->stage == CTR_DEAD && ctr->exit.started);
     if (ctr->network != CTR_NETWORK_ATTACHED || ctr_has_no_interfaces(ctr)) {
@@ -652,16 +688,18 @@ static void check_settled(void)
         const struct world_sandbox *b = &world.sandbox[i];
         const struct ctr *ctr = ctr_table_find(world.ctr_table, b->id);
 
-        assert_true((ctr == NULL) == b->removed);
+        assert_true((ctr == NULL) == b->removed || t.has_faults);
         if (ctr != NULL)
             check_container(ctr, b);
         else
             assert_int_equal(b->network, WORLD_DETACHED);
         n_sandboxes += ctr != NULL;
     }
+    worker_each(world.worker, check_task, NULL);
+    if (t.has_faults)
+        return;
     assert_int_equal(records_each(&world.ctr_table->records, check_record, &n_records, &err), 0);
     assert_true(n_records >= n_sandboxes);
-    worker_each(world.worker, check_task, NULL);
 }
 
 static void remove_all(void)
@@ -682,13 +720,34 @@ static void remove_all(void)
 
 /* ---- runs ------------------------------------------------------------------------------------ */
 
+/* Only the steps in which the test itself allocates nothing have faults. Adoption does not
+ * recover from a failed allocation, so it gets none. */
+static void begin_faults(void)
+{
+    if (!t.has_faults)
+        return;
+    t.is_disk_full = one_in(12);
+    if (t.adopted && one_in(3))
+        test_heap_fail_nth(&world.heap, 1 + below(one_in(2) ? 8 : 80));
+}
+
+static void end_faults(void)
+{
+    t.is_disk_full = false;
+    test_heap_fail_nth(&world.heap, 0);
+}
+
 static void step(void)
 {
     static const unsigned pauses_ms[] = { 50, 100, 250, 1000, 4000, 14000 };
     const unsigned what = below(200);
     struct world_sandbox *b = random_living();
 
-    if (what < 62)
+    if (what < 106 || (what >= 170 && what < 191))
+        begin_faults();
+    if (what < 8 && world.probe != NULL)
+        world_probe(&world, (int)below(2), "output");
+    else if (what < 62)
         world_answer_nth(&world, below(16), outcome());
     else if (what < 92)
         test_clock_pass(0);
@@ -716,6 +775,7 @@ static void step(void)
         check_settled();
     else if (what > 195)
         restart_swarmd();
+    end_faults();
     check_step();
 }
 
@@ -726,6 +786,7 @@ static void run(void)
 
     memset(&t, 0, sizeof(t));
     t.random = seed;
+    t.has_faults = seed % 3 == 0;
     seed_hint_len = (size_t)snprintf(seed_hint, sizeof(seed_hint),
                                      "to repeat: SWARM_TEST_SEED=%llu SWARM_TEST_RUNS=1\n", seed);
     assert_int_equal(world_setup(&state), 0);

@@ -21,6 +21,8 @@ struct container {
 };
 
 struct container_exec {
+    struct container_exec *next;
+    struct container *c;
     struct container_exec_events ev;
 };
 
@@ -71,6 +73,15 @@ void container_spec_init(struct container_spec *spec)
     *spec = (struct container_spec){ .stop_grace_ms = -1 };
 }
 
+static struct container_exec *probe_of(const struct container *c)
+{
+    struct container_exec *x = world.probe;
+
+    while (x != NULL && x->c != c)
+        x = x->next;
+    return x;
+}
+
 static struct container *container_new(struct world_sandbox *b,
                                        const struct container_events *events)
 {
@@ -88,6 +99,7 @@ int container_create(struct container **out, struct container_host *host,
                      struct sw_err *err)
 {
     struct world_sandbox *b = sandbox_of(spec->id);
+    const size_t fail_in = world.heap.fail_in;
     char path[256];
 
     (void)host;
@@ -99,7 +111,9 @@ int container_create(struct container **out, struct container_host *host,
     (void)snprintf(path, sizeof(path), "%s/containers/%s", world.dir, spec->id);
     assert_string_equal(spec->bundle, path);
     strcat(path, "/spec.pb");
+    test_heap_fail_nth(&world.heap, 0); /* the fake's own allocations do not fail */
     assert_int_equal(sw_file_write(path, "", 0, 0600, err), 0);
+    test_heap_fail_nth(&world.heap, fail_in);
     record_call(b == NULL ? "create" : "create again");
     if (spec->mounts_len > 0 && spec->mounts[0].fs_options != NULL)
         (void)snprintf(world.mounted, sizeof(world.mounted), "%s", spec->mounts[0].fs_options);
@@ -166,6 +180,7 @@ void container_free(struct container *c)
         *p = o->next;
         free(o);
     }
+    assert_null(probe_of(c));
     c->sandbox->handle = NULL;
     free(c);
 }
@@ -241,10 +256,13 @@ int container_remove(struct container_host *host, const char *id, const char *bu
 {
     struct pending *o = pending_add(REMOVE, NULL, id);
     struct world_sandbox *b = sandbox_of(id);
+    const size_t fail_in = world.heap.fail_in;
 
     (void)host;
     assert_string_equal(bundle + strlen(bundle) - strlen(id), id);
+    test_heap_fail_nth(&world.heap, 0);
     assert_int_equal(sw_remove_tree(bundle, err), 0);
+    test_heap_fail_nth(&world.heap, fail_in);
     record_call("remove");
     if (b != NULL) {
         assert_null(b->handle);
@@ -279,8 +297,11 @@ int container_host_sweep(struct container_host *host, bool (*known)(const char *
 static void report_exit(struct container *c)
 {
     struct container_exit exit = c->sandbox->exit;
+    struct container_exec *x = probe_of(c);
 
     c->state = CONTAINER_DEAD;
+    if (x != NULL)
+        x->ev.exited(x, 137, x->ev.data);
     c->ev.exited(c, &exit, c->ev.data); /* may free it */
 }
 
@@ -307,17 +328,19 @@ int container_exec(struct container_exec **out, struct container *c,
                    const struct container_exec_options *opts,
                    const struct container_exec_events *events, struct sw_err *err)
 {
+    struct container_exec *x;
     char text[64];
 
-    (void)err;
-    assert_null(world.probe);
+    if (is_refused(err))
+        return err->code;
+    assert_null(probe_of(c));
     assert_int_equal(c->state, CONTAINER_RUNNING);
     (void)snprintf(text, sizeof(text), "probe %s", opts->argv[0]);
     record_call(text);
-    world.probe = calloc(1, sizeof(*world.probe));
-    assert_non_null(world.probe);
-    world.probe->ev = *events;
-    *out = world.probe;
+    x = calloc(1, sizeof(*x));
+    assert_non_null(x);
+    *x = (struct container_exec){ world.probe, c, *events };
+    *out = world.probe = x;
     return 0;
 }
 
@@ -326,7 +349,7 @@ int container_exec_signal(struct container_exec *x, int signo, struct sw_err *er
     char text[64];
 
     (void)err;
-    assert_ptr_equal(x, world.probe);
+    assert_ptr_equal(x, probe_of(x->c));
     (void)snprintf(text, sizeof(text), "signal %d", signo);
     record_call(text);
     return 0;
@@ -334,11 +357,14 @@ int container_exec_signal(struct container_exec *x, int signo, struct sw_err *er
 
 void container_exec_free(struct container_exec *x)
 {
+    struct container_exec **p = &world.probe;
+
     if (x == NULL)
         return;
-    assert_ptr_equal(x, world.probe);
+    for (; *p != x; p = &(*p)->next)
+        assert_non_null(*p);
+    *p = x->next;
     free(x);
-    world.probe = NULL;
 }
 
 void world_probe(struct world *w, int code, const char *text)

@@ -74,7 +74,7 @@ struct world {
     unsigned begun;            /* how often worker_start() has completed */
     unsigned left;             /* how often worker_forget_all() has completed */
     struct pending *open;      /* the pending requests, oldest first */
-    struct container_exec *probe; /* the running health check */
+    struct container_exec *probe; /* the running health checks, latest first */
     /* one task, as the managers send it */
     Swarm__V1__AssignedTask task;
     Swarm__V1__TaskSpec spec;
@@ -112,7 +112,7 @@ void world_start_late(struct world_sandbox *b, const struct sw_err *err);
 void world_exit(struct world_sandbox *b, int code);
 /** world_log() - give the open log reader one line, or the end of the log if @line is NULL. */
 void world_log(struct world *w, const char *line);
-/** world_probe() - the running health check prints @text and exits. */
+/** world_probe() - the latest running health check prints @text and exits. */
 void world_probe(struct world *w, int code, const char *text);
 
 /** world_assign() - assign w->task with the desired state @desired. */
