@@ -264,6 +264,10 @@ static int check_container(const Swarm__V1__ServiceSpec *s, struct sw_err *err)
         r = check_duration(c->stop_grace_ns->value, "ContainerSpec: stop-grace-period", err);
     if (r == 0 && c->health != NULL)
         r = check_health(c->health, err);
+    if (r == 0 && c->oom_score_adj != NULL &&
+        (c->oom_score_adj->value < -1000 || c->oom_score_adj->value > 1000))
+        r = sw_err_set(err, SW_E_INVALID,
+                       INVALID "ContainerSpec: OomScoreAdj must be between -1000 and 1000");
     return r == 0 ? check_targets(c, err) : r;
 }
 

@@ -139,6 +139,18 @@ def test_limits_reach_the_control_group(lab):
     remove(lab, "limited")
 
 
+def test_oom_score_adj_is_applied_and_shown(lab):
+    lab.api("POST", "/services/create", {"Name": "oom", "TaskTemplate": {"ContainerSpec": {
+        "Image": "busybox:1", "Command": ["sleep", "100000"], "OomScoreAdj": 500}}})
+    t = lab.wait_running("oom", 1)[0]
+    n = lab.number_of(t["NodeID"])
+    with open(f"/proc/{lab.container_pid(t, n)}/oom_score_adj") as f:
+        assert f.read() == "500\n"
+    container = t["Status"]["ContainerStatus"]["ContainerID"]
+    assert lab.api("GET", f"/containers/{container}/json", node=n)["HostConfig"]["OomScoreAdj"] == 500
+    remove(lab, "oom")
+
+
 @pytest.mark.parametrize("order", ["stop-first", "start-first"])
 def test_a_rolling_update_replaces_every_task(lab, order):
     name = "roll-" + order

@@ -188,7 +188,7 @@ json_t *inspect_host_config(const struct container_view *t, const struct contain
                                   json_string(log->options[i]->value));
     return json_pack(
         "{s:n,s:{s:s,s:o},s:s,s:{},s:{s:s,s:i},s:b,s:o,s:o,s:s,s:s,s:b,s:b,s:I,s:s,s:s,s:I,s:I,s:"
-        "o}",
+        "i,s:o}",
         "Binds", "LogConfig", "Type", log != NULL && log->name[0] != '\0' ? log->name : "json-file",
         "Config", options, "NetworkMode", inspect_network_mode(t), "PortBindings", "RestartPolicy",
         "Name", "", "MaximumRetryCount", 0, "AutoRemove", 0, "CapAdd",
@@ -198,7 +198,8 @@ json_t *inspect_host_config(const struct container_view *t, const struct contain
         (int)(c != NULL && c->read_only), "ShmSize", (json_int_t)CONTAINER_SHM_BYTES, "Runtime",
         "swarm-shim", "Isolation", t->spec->options != NULL ? "" : "default", "Memory",
         (json_int_t)(c != NULL ? c->resources.memory_bytes : 0), "NanoCpus",
-        (json_int_t)(c != NULL ? c->resources.nano_cpus : 0), "PidsLimit",
+        (json_int_t)(c != NULL ? c->resources.nano_cpus : 0), "OomScoreAdj",
+        c != NULL ? c->oom_score_adj : 0, "PidsLimit",
         c != NULL && c->resources.pids > 0 ? json_integer(c->resources.pids) : json_null());
 }
 
