@@ -242,7 +242,7 @@ int netd_peer_update(struct netd_keyring *k, struct peer *p, const Swarm__V1__Da
         if (e == NULL || secret == NULL)
             continue;
         if (!key_verified(p, d, key)) {
-            text = "its key is not signed by it";
+            text = "the signature of a peer's overlay key cannot be verified";
             continue;
         }
         r = key_use(k, p, d, key, e, secret);

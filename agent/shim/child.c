@@ -214,9 +214,10 @@ static int set_names(const Swarm__V1__ShimSpec *spec, struct sw_err *err)
 {
     if (spec->uts_ns != SWARM__V1__SHIM_SPEC__NS__PRIVATE)
         return 0;
-    if (sethostname(spec->hostname, strlen(spec->hostname)) < 0 ||
-        setdomainname(spec->domainname, strlen(spec->domainname)) < 0)
+    if (sethostname(spec->hostname, strlen(spec->hostname)) < 0)
         return sw_err_errno(err, errno, "sethostname");
+    if (setdomainname(spec->domainname, strlen(spec->domainname)) < 0)
+        return sw_err_errno(err, errno, "setdomainname");
     return 0;
 }
 

@@ -87,4 +87,4 @@ def test_no_request_is_lost_and_no_node_goes_down(lab):
     assert not [t["Status"] for t in lab.tasks("web") if t["Status"]["State"] in ("failed", "rejected")]
     for i in NODES:
         log = lab.log(i)[seen[i]:]
-        assert "certificate renewed" in log and "node down" not in log and "not signed by it" not in log
+        assert "certificate renewed" in log and "node down" not in log and "cannot be verified" not in log

@@ -398,7 +398,8 @@ static void a_key_that_its_node_did_not_sign_is_not_used(void **state)
         assert_int_equal(tell(f, &f->a, &f->b, 1, 1, 1, 0), 0);
         assert_int_equal(carry(&f->a, &f->b, 0, NULL), VTEP_NO_KEY);
         assert_int_equal(f->a.no_key, 1);
-        assert_string_equal(f->a.no_key_text, "its key is not signed by it");
+        assert_string_equal(f->a.no_key_text,
+                            "the signature of a peer's overlay key cannot be verified");
         assert_int_equal(teardown(state), 0);
     }
     assert_int_equal(setup(state), 0);
