@@ -47,9 +47,10 @@ static void references_are_split_and_normalized(void **state)
 
 static void malformed_references_get_dockers_messages(void **state)
 {
-    static const char *const rows[] = { "",     "/a",   "a/",   "a//b",        "a..b",     "a___b",
-                                        "a-",   "a-/b", "a.-b", "-a",          "a b",      "a:",
-                                        "a:-x", "a:.x", "a@",   "a@sha256:12", "a@:" HEX32 };
+    static const char *const rows[] = {
+        "",   "/a",  "a/", "a//b", "a..b", "a___b", "a-",          "a-/b",       "a.-b",
+        "-a", "a b", "a:", "a:-x", "a:.x", "a@",    "a@sha256:12", ("a@:" HEX32)
+    };
 
     (void)state;
     for (size_t i = 0; i < SW_ARRAY_LEN(rows); i++)
