@@ -174,6 +174,27 @@ def test_pull_retries_after_429_503_and_a_truncated_body(lab, odd):
     assert [h.get("Range") for path, h in odd.seen if blob in path] == [None, None, None, "bytes=100000-"]
 
 
+def test_pull_gives_up_when_retries_make_no_progress(lab, odd):
+    """The server ignores Range and closes the connection at the same offset every time."""
+    blob = odd.image("stuck", {"data": os.urandom(400000)})
+    attempts = []
+
+    def answer(h):
+        if blob not in h.path:
+            return False
+        attempts.append(h.headers.get("Range"))
+        if len(attempts) > 10:  # ends a pull that would retry forever
+            h.reply(404)
+        else:
+            h.reply(200, odd.blobs[blob][:100000], length=len(odd.blobs[blob]))
+        h.close_connection = True
+        return True
+
+    odd.answer = answer
+    assert pull(lab, "localhost:5001/app:stuck", check=False).returncode == 1
+    assert attempts == [None] + ["bytes=100000-"] * 5
+
+
 def test_interrupted_upload_resumes(lab, odd):
     """The registry declines the cross-repository mount, so the layer has to be uploaded."""
     blob = odd.image("4", {"data": os.urandom(3000000)})

@@ -142,8 +142,10 @@ static int on_take(void *arg, const void *data, size_t n)
     drop = (size_t)SW_MIN(a->skip, (uint64_t)n);
     a->skip -= drop;
     a->got += n - drop;
-    a->tries = 0;
-    sw_backoff_reset(&a->pause);
+    if (n > drop) { /* discarded bytes are not progress */
+        a->tries = 0;
+        sw_backoff_reset(&a->pause);
+    }
     a->lane->reported_ns = sw_mono_ns();
     return n == drop || a->call->take == NULL ? 0 : a->call->take(a->call->arg, p + drop, n - drop);
 }
