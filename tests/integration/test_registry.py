@@ -195,6 +195,16 @@ def test_pull_gives_up_when_retries_make_no_progress(lab, odd):
     assert attempts == [None] + ["bytes=100000-"] * 5
 
 
+@pytest.mark.parametrize("size", [10, 300000], ids=["first piece", "later piece"])
+def test_blob_larger_than_its_descriptor_is_reported(lab, odd, size):
+    odd.image("large", {"data": os.urandom(400000)})
+    manifest = json.loads(odd.manifests["large"])
+    manifest["layers"][0]["size"] = size
+    text = json.dumps(manifest).encode()
+    odd.manifests["large"] = odd.manifests[digest(text)] = text
+    assert f"is larger than {size} bytes" in pull(lab, "localhost:5001/app:large", check=False).stderr
+
+
 def test_interrupted_upload_resumes(lab, odd):
     """The registry declines the cross-repository mount, so the layer has to be uploaded."""
     blob = odd.image("4", {"data": os.urandom(3000000)})

@@ -20,6 +20,7 @@
 struct pass_on {
     struct lane *lane;
     uint64_t left; /* bytes until the size limit */
+    bool exceeded; /* the server sent more than the limit */
 };
 
 static int on_piece(void *arg, const void *data, size_t n)
@@ -27,8 +28,10 @@ static int on_piece(void *arg, const void *data, size_t n)
     struct pass_on *p = arg;
     const char *at = data;
 
-    if (n > p->left)
+    if (n > p->left) {
+        p->exceeded = true;
         return -1;
+    }
     p->left -= n;
     while (n > 0) {
         size_t piece = SW_MIN(n, (size_t)FRAME_MAX);
@@ -43,10 +46,9 @@ static int on_piece(void *arg, const void *data, size_t n)
 
 static int too_large(const struct pass_on *p, uint64_t limit, const char *what, struct sw_err *err)
 {
-    return err->code == SW_E_CANCELED && p->left < limit
-               ? sw_err_set(err, SW_E_INVALID, "%s is larger than %llu bytes", what,
-                            (unsigned long long)limit)
-               : err->code;
+    return p->exceeded ? sw_err_set(err, SW_E_INVALID, "%s is larger than %llu bytes", what,
+                                    (unsigned long long)limit)
+                       : err->code;
 }
 
 /* ---- requests -------------------------------------------------------------------------------- */
@@ -54,7 +56,7 @@ static int too_large(const struct pass_on *p, uint64_t limit, const char *what, 
 static int do_manifest(struct lane *l, const struct request *o, json_t *out, struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/v2/%s/manifests/%s", o->repo, o->what);
-    struct pass_on to = { l, MANIFEST_MAX };
+    struct pass_on to = { .lane = l, .left = MANIFEST_MAX };
     struct lane_call c = { .method = "GET",
                            .path = path,
                            .accept = SERVE_MANIFESTS,
@@ -76,7 +78,7 @@ static int do_blob(struct lane *l, const struct request *o, json_t *out, struct 
 {
     SW_CLEANUP(sw_free_ptr) char *path = sw_asprintf("/v2/%s/blobs/%s", o->repo, o->what);
     uint64_t from = (uint64_t)json_integer_value(json_object_get(o->all, "from"));
-    struct pass_on to = { l, o->size - from };
+    struct pass_on to = { .lane = l, .left = o->size - from };
     struct lane_call c = { .method = "GET",
                            .path = path,
                            .repo = o->repo,
@@ -90,7 +92,7 @@ static int do_blob(struct lane *l, const struct request *o, json_t *out, struct 
 
     (void)out;
     if (r < 0)
-        r = too_large(&to, o->size - from, o->what, err);
+        r = too_large(&to, o->size, o->what, err);
     lane_call_fini(&c);
     return r;
 }
