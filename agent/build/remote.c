@@ -16,7 +16,6 @@
 #include "agent/sandbox/core/inroot.h"
 #include "common/base/alloc.h"
 #include "common/io/file.h"
-#include "common/io/remove.h"
 #include "common/rules/shown_url.h"
 
 struct remote {
@@ -187,23 +186,22 @@ static char *context_address(const char *remote)
 }
 
 /* Uses the requested subdirectory as the context, resolving symbolic links within the
- * repository. */
+ * repository. ".git" is only moved out of the context, because removing it would block the event
+ * loop. The thread pool removes it later, with the build directory. */
 static int take_repository(struct build *b, const struct remote *m, struct sw_err *err)
 {
-    SW_CLEANUP(sw_free_ptr) char *git = sw_asprintf("%s/.git", m->dir);
+    SW_CLEANUP(sw_free_ptr) char *git = sw_asprintf("%s.git", m->dir);
     SW_CLEANUP(sw_close_ptr) int root = open(m->dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
     SW_CLEANUP(sw_close_ptr) int fd = -1;
     const char *folder = m->address.folder[0] != '\0' ? m->address.folder : ".";
     char name[64];
     char path[4096];
     ssize_t n;
-    int r;
 
     if (git == NULL || root < 0)
         return sw_err_errno(err, git == NULL ? ENOMEM : errno, "read the build context");
-    r = sw_remove_tree(git, err);
-    if (r < 0)
-        return r;
+    if (renameat(root, ".git", AT_FDCWD, git) < 0)
+        return sw_err_errno(err, errno, "move .git out of the build context");
     fd = inroot_open(root, folder, O_PATH | O_DIRECTORY, 0);
     if (fd < 0)
         return sw_err_errno(err, -fd, "%s in the repository", folder);

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Builds that fetch URLs and Git repositories. One HTTP server on the node's loopback interface serves both."""
+import glob
 import hashlib
 import os
 import socket
@@ -32,7 +33,9 @@ def make_repository(top):
     work = os.path.join(top, "work")
     os.makedirs(os.path.join(work, "docs"))
     git(work, "init", "-q", "-b", "main")
-    for name, text in {"one": "1\n", "docs/read": "me\n", "Dockerfile": "FROM busybox:1\nCOPY . /x/\n"}.items():
+    dockerfile = "FROM busybox:1\nCOPY . /x/\n"
+    waiting = dockerfile + "RUN test ! -e /x/.git && echo copied without git && sleep 60\n"
+    for name, text in {"one": "1\n", "docs/read": "me\n", "docs/wait": waiting, "Dockerfile": dockerfile}.items():
         with open(os.path.join(work, name), "w") as f:
             f.write(text)
     git(work, "add", ".")
@@ -140,6 +143,22 @@ def test_build_context_can_be_a_url(lab, first, remote, text):
     assert "Successfully tagged remote:1" in lines, lines
     out = lab.docker("run", "--rm", "remote:1", "sh", "-c", "cat /x/one 2>/dev/null || cat /x/Dockerfile").stdout
     assert out.startswith(text)
+
+
+def test_git_directory_of_a_context_is_removed_with_the_build_directory(lab, first):
+    """Removing it before the build would block the event loop, so it is only moved out of the context."""
+    def git_directories():
+        return glob.glob(f"/var/lib/swarm-lab/{lab.name}/1/build/work/*/remote-*.git/HEAD")
+
+    what = "http://engine/v1.44/build?dockerfile=docs/wait&remote=" + quote(AT + "/repo.git", safe="")
+    with subprocess.Popen(["curl", "-sN", "-m", "30", "-X", "POST", "--unix-socket", lab.sock(1), what],
+                          stdout=subprocess.PIPE, text=True) as client:
+        try:
+            assert any("copied without git" in line and "RUN" not in line for line in client.stdout)
+            assert git_directories()
+        finally:
+            client.terminate()
+    wait_for("the removal", lambda: not git_directories())
 
 
 def test_buildx_passes_a_remote_context_to_the_engine(lab, first, tmp_path):
