@@ -108,6 +108,16 @@ def test_invalid_arguments_are_reported(run, words, message):
     assert message in run(SWARM, *words, status=1)
 
 
+def test_info_shows_the_active_context(run, tmp_path):
+    """The client section is printed even if the daemon is unreachable."""
+    host = f"unix://{tmp_path}/absent.sock"
+    run(SWARM, "context", "create", "other", "--docker", f"host={host}")
+    env = dict(os.environ, DOCKER_CONFIG=str(tmp_path / "config"))
+    for options, name in ((["--context", "other"], "other"), (["--host", host], "default")):
+        r = subprocess.run([SWARM, *options, "info"], env=env, capture_output=True, text=True, timeout=20)
+        assert f" Context:    {name}\n" in r.stdout
+
+
 def test_import_rejects_path_traversal(run, tmp_path):
     """The names in the archive are used as file names."""
     for name in ("tls/../../../../evil", "tls/docker/../../evil", "/tmp/evil", "tls/docker"):

@@ -200,7 +200,8 @@ int system_run_info(struct cli *cli, const struct args *args, struct sw_err *err
 
     if (*format != '\0')
         return r < 0 ? r : system_format(format, info, err);
-    printf("Client:\n Version:    %s\n Context:    default\n Debug Mode: false\n", sw_version);
+    printf("Client:\n Version:    %s\n Context:    %s\n Debug Mode: false\n", sw_version,
+           cli->context);
     if (r < 0) {
         printf("\nServer:\n");
         return r;
