@@ -85,17 +85,20 @@ static size_t end_of(const struct logger *g, size_t line)
     return end;
 }
 
+static int drop_too_long(struct logger *g, size_t n)
+{
+    if (g->too_long++ == 0)
+        log_warn("a line is too long for a datagram container=%.12s bytes=%zu",
+                 g->target->container_id, n);
+    return 0;
+}
+
 /* Like link_send(), but a message that is too long is counted and dropped. */
 static int send_datagram(struct logger *g, const void *p, size_t n, struct sw_err *err)
 {
     int r = link_send(&g->link, p, n, err);
 
-    if (r != -EMSGSIZE)
-        return r;
-    if (g->too_long++ == 0)
-        log_warn("a line is too long for a datagram container=%.12s bytes=%zu",
-                 g->target->container_id, n);
-    return 0;
+    return r == -EMSGSIZE ? drop_too_long(g, n) : r;
 }
 
 static int send_chunks(struct logger *g, const uint8_t *p, size_t n, struct sw_err *err)
@@ -103,6 +106,8 @@ static int send_chunks(struct logger *g, const uint8_t *p, size_t n, struct sw_e
     uint8_t id[8];
     int r = 0;
 
+    if (n > (size_t)GELF_CHUNKS_MAX * (GELF_CHUNK - GELF_CHUNK_HEAD))
+        return drop_too_long(g, n);
     sw_random(id, sizeof(id));
     for (size_t i = 0; r == 0; i++) {
         sw_buf_clear(&g->datagram);

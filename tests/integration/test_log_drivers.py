@@ -166,6 +166,17 @@ def test_gelf_is_compressed_and_chunked(lab):
         assert len(json.loads(gzip.decompress(whole))["short_message"]) == 8000
 
 
+def test_gelf_message_with_too_many_chunks_is_dropped_with_a_warning(lab):
+    """Every message includes the command, which makes it longer than 128 chunks here."""
+    with Server(lab, socket.SOCK_DGRAM) as s:
+        container = run(lab, "-d", "--log-driver", "gelf", "--log-opt", f"gelf-address=udp://127.0.0.1:{s.port}",
+                        "--log-opt", "gelf-compression-type=none", "busybox:1", "sh", "-c", "echo line",
+                        *["\x01" * 16000] * 2).stdout[:12]  # JSON needs six bytes for each of these characters
+        wait_for("the warning", lambda: f"a line is too long for a datagram container={container}" in lab.log(1), 15)
+        assert s.datagrams == []
+    lab.docker("rm", "-f", container)
+
+
 def unpack(b, at=0):
     """Decodes the subset of MessagePack that is used here. Returns (value, end offset)."""
     t = b[at]
