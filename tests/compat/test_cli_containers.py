@@ -189,10 +189,8 @@ def test_export_and_commit(pair):
     with tarfile.open(os.path.join(pair.folder, "made.tar")) as archive:
         assert "made" in archive.getnames()
     r = swarm(pair, "commit", "made", "made:1")
-    if r.returncode == 0:
-        assert swarm(pair, "run", "--rm", "made:1", "ls", "/made").stdout == "/made\n"
-    else:
-        assert "501" in r.stderr or "not" in r.stderr
+    assert r.returncode == 0, r.stderr
+    assert swarm(pair, "run", "--rm", "made:1", "ls", "/made").stdout == "/made\n"
 
 
 def test_stats_without_streaming(pair):
