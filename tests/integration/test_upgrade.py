@@ -222,9 +222,9 @@ def test_no_task_is_lost_in_an_upgrade(cluster, commit):
 # ---- rolling upgrade of three managers ----
 
 @pytest.fixture
-def lab(build):
+def lab(build, commit):
     """Three managers and a worker, each with the earlier programs in a folder of its own."""
-    programs = build(earlier.FIRST)
+    programs = build(commit)
     lab = Lab("rolling")
     try:
         lab.env["SWARM_BIN"] = lab.bin = programs
@@ -260,7 +260,8 @@ def roll(lab, node, programs, **how):
                                       for n in lab.nodes(node)) == 3, 60)
 
 
-def test_three_managers_are_upgraded_under_load(lab):
+@pytest.mark.parametrize("commit", earlier.COMMITS)
+def test_three_managers_are_upgraded_under_load(lab, commit):
     def refusal(*words, node=1):
         return lab.docker(*words, node=node, check=False).stderr
 
@@ -273,8 +274,9 @@ def test_three_managers_are_upgraded_under_load(lab):
         roll(lab, 3, earlier.TODAYS)
         roll(lab, 3, lab.bin, ending=both)  # a downgrade works until a new feature is used
         for node in (3, 2, 1):
-            assert "autolock" in wait_for("a refusal", lambda: (r := refusal("swarm", "update", "--autolock"))
-                                          and ("not supported" in r or "upgrade or remove node1" in r) and r)
+            if commit == earlier.FIRST:
+                assert "autolock" in wait_for("a refusal", lambda: (r := refusal("swarm", "update", "--autolock"))
+                                              and ("not supported" in r or "upgrade or remove node1" in r) and r)
             roll(lab, node, earlier.TODAYS)
             writer.wait_for_more(15)
             wait_for("an answer", lambda: lab.get(node, 8086, "/hostname"))
@@ -284,6 +286,8 @@ def test_three_managers_are_upgraded_under_load(lab):
     wait_for("autolock", lambda: not refusal("swarm", "update", "--autolock"))
     wait_for("a sealed identity", lambda: "is sealed" in lab.log(3))
     roll(lab, 3, earlier.TODAYS)  # an upgrade does not need the unlock key
+    if commit != earlier.FIRST:  # the rest concerns a version without autolock
+        return
     assert "node4 can't be a manager" in refusal("node", "promote", "node4")
     lab.docker("swarm", "leave", node=4)
     assert "Upgrade it first" in refusal("swarm", "join", "--token", lab.tokens["Manager"], lab.ip(1), node=4)
