@@ -14,14 +14,13 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define KEY_LOCAL     ((uint64_t)1 << 61) /* set in local keys; the managers' keys are small */
-#define ID_BYTES      32
-#define SHORT_ID_LEN  12
-#define ID_MIN_PREFIX 1
+#define KEY_LOCAL    ((uint64_t)1 << 61) /* set in local keys; the managers' keys are small */
+#define ID_BYTES     32
+#define SHORT_ID_LEN 12
 
 /* ---- finding --------------------------------------------------------------------------------- */
 
-const Swarm__V1__NetworkTable *net_local_find(const struct net *net, const char *what)
+const Swarm__V1__NetworkTable *net_table_find(const struct net *net, const char *what)
 {
     const Swarm__V1__NetworkTable *named = NULL;
     const Swarm__V1__NetworkTable *by_prefix = NULL;
@@ -31,18 +30,25 @@ const Swarm__V1__NetworkTable *net_local_find(const struct net *net, const char 
     size_t it = 0;
 
     while ((t = sw_map_next(&net->tables, &it)) != NULL) {
-        if (t->msg->local == NULL)
+        if (t->msg->ingress)
             continue;
         if (strcmp(t->msg->id, what) == 0)
             return t->msg;
-        if (strcmp(t->msg->name, what) == 0)
+        if (strcmp(t->msg->name, what) == 0 && (named == NULL || t->msg->local != NULL))
             named = t->msg;
-        if (len >= ID_MIN_PREFIX && strncmp(t->msg->id, what, len) == 0) {
+        if (len > 0 && strncmp(t->msg->id, what, len) == 0) {
             by_prefix = t->msg;
             n++;
         }
     }
     return named != NULL ? named : (n == 1 ? by_prefix : NULL);
+}
+
+const Swarm__V1__NetworkTable *net_local_find(const struct net *net, const char *what)
+{
+    const Swarm__V1__NetworkTable *t = net_table_find(net, what);
+
+    return t != NULL && t->local != NULL ? t : NULL;
 }
 
 int net_local_resolve(const struct net *net, struct net_attach *a, struct sw_err *err)

@@ -45,11 +45,12 @@ typedef void (*net_local_cb)(void *arg, const Swarm__V1__NetworkTable *t, const 
  */
 int net_local_create(struct net *net, Swarm__V1__NetworkTable *t, net_local_cb done, void *arg,
                      struct sw_err *err);
-/** net_local_find() - look up a local network by ID, name or unique ID prefix. Return: the table,
- * borrowed until the next loop iteration, or NULL. */
-const Swarm__V1__NetworkTable *net_local_find(const struct net *net, const char *what);
-/** net_table_find() - like net_local_find(), but also finds the overlay networks on this node. */
+/** net_table_find() - look up a local or overlay network of this node by full ID, then by name,
+ * then by unique ID prefix. A local network precedes an overlay network of the same name. The
+ * ingress network is ignored. Return: the table, borrowed until the next loop iteration, or NULL. */
 const Swarm__V1__NetworkTable *net_table_find(const struct net *net, const char *what);
+/** net_local_find() - like net_table_find(), but returns NULL if the match is an overlay network. */
+const Swarm__V1__NetworkTable *net_local_find(const struct net *net, const char *what);
 /** net_local_remove() - remove network @t, as returned by net_local_find(). @done is called once,
  * later, with a NULL table. Return: 0; SW_E_FORBIDDEN if it has containers; -ENOMEM. */
 int net_local_remove(struct net *net, const Swarm__V1__NetworkTable *t, net_local_cb done,

@@ -21,23 +21,6 @@
 
 #define SHORT_ID_LEN 12
 
-static bool matches_name_or_id(const Swarm__V1__NetworkTable *t, const char *what)
-{
-    return strcmp(t->name, what) == 0 || strncmp(t->id, what, strlen(what)) == 0;
-}
-
-const Swarm__V1__NetworkTable *net_table_find(const struct net *net, const char *what)
-{
-    const Swarm__V1__NetworkTable *own = net_local_find(net, what);
-    const struct net_table *t;
-    size_t it = 0;
-
-    while (own == NULL && (t = sw_map_next(&net->tables, &it)) != NULL)
-        if (t->msg->local == NULL && !t->msg->ingress && matches_name_or_id(t->msg, what))
-            own = t->msg;
-    return own;
-}
-
 static bool is_standalone(const struct net *net, const struct net_attachment *at)
 {
     const struct net_table *t = at->network != 0 ? sw_map_get(&net->tables, at->network) : NULL;
@@ -121,13 +104,23 @@ int net_standalone_endpoints(const struct net *net, Swarm__V1__NodeDescription *
 
 /* ---- addresses from the managers ------------------------------------------------------------- */
 
+/* @best is the result of net_table_find(). An ID prefix counts only if no network has that name. */
+static bool matches_name_or_id(const Swarm__V1__NetworkTable *t, const char *what,
+                               const Swarm__V1__NetworkTable *best)
+{
+    if (best != NULL && strcmp(best->name, what) == 0)
+        return strcmp(t->name, what) == 0;
+    return strncmp(t->id, what, strlen(what)) == 0;
+}
+
 static bool resolve_attachment(const struct net *net, const char *id, struct net_attachment *at)
 {
+    const Swarm__V1__NetworkTable *best = net_table_find(net, at->name);
     const struct net_table *t;
     size_t it = 0;
 
     while ((t = sw_map_next(&net->tables, &it)) != NULL) {
-        if (t->msg->local != NULL || !matches_name_or_id(t->msg, at->name))
+        if (t->msg->local != NULL || !matches_name_or_id(t->msg, at->name, best))
             continue;
         for (size_t i = 0; i < t->msg->n_endpoints; i++) {
             const Swarm__V1__NetworkEndpoint *e = t->msg->endpoints[i];

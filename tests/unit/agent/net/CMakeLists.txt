@@ -9,6 +9,7 @@ swarm_test(test_net_kern_host SOURCES kernel/test_kern_host.c kern_lab.c lab.c U
 swarm_test(test_net_kern_connect SOURCES kernel/test_kern_connect.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_antispoof SOURCES kernel/test_antispoof.c kern_lab.c lab.c USES agent_net)
 swarm_test(test_net_local SOURCES test_local.c lab.c USES agent_net)
+swarm_test(test_net_lookup SOURCES test_lookup.c USES agent_net)
 swarm_test(test_net SOURCES test_net.c node.c lab.c USES agent_net agent_netd_client swarm_crypto)
 target_compile_definitions(test_net PRIVATE SWARM_NETD_PROGRAM="$<TARGET_FILE:swarm-netd>")
 add_dependencies(test_net swarm-netd)
