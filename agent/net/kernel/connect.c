@@ -21,6 +21,7 @@ struct change {
     uint32_t old_egress;
     char old_egress_name[NET_IFNAME_MAX];
     bool old_bridge;
+    bool started; /* links or routes may have changed */
 };
 
 static const struct kern_port *port_on(const struct kern_port *list, size_t n,
@@ -33,7 +34,7 @@ static const struct kern_port *port_on(const struct kern_port *list, size_t n,
 }
 
 /* Replace c->ports with the ports that h->a requests. Existing ports keep their state; new ones
- * have no interface yet. */
+ * get an address, so that a conflict is found before any link is deleted, but no interface. */
 static int take_ports(struct change *h, struct sw_err *err)
 {
     struct kern_cont *c = h->c;
@@ -54,12 +55,14 @@ static int take_ports(struct change *h, struct sw_err *err)
         was = port_on(h->old, h->n_old, p->net);
         if (was != NULL)
             *p = *was;
+        else
+            r = choose_addr(h->k, p, err);
     }
     return r;
 }
 
 /* Delete the macvlan or ipvlan link of @p, which exists only inside the container. */
-static void delete_macvlan(const struct change *h, const struct kern_port *p)
+static void delete_macvlan(const struct change *h, struct kern_port *p)
 {
     struct sw_err err;
 
@@ -67,11 +70,13 @@ static void delete_macvlan(const struct change *h, const struct kern_port *p)
         return;
     if (macvlan_unlink(p, &err) < 0)
         log_warn("link not removed container=%.12s error=%s", h->c->id, err.msg);
+    else
+        p->inner = 0;
     ns_leave(h->k->home);
 }
 
 /* Mark for deletion the links of the ports in @list whose network is not in @other. */
-static void doom_removed(struct change *h, const struct kern_port *list, size_t n,
+static void doom_removed(struct change *h, struct kern_port *list, size_t n,
                          const struct kern_port *other, size_t n_other)
 {
     char name[NET_IFNAME_MAX];
@@ -103,6 +108,22 @@ static void doom_egress(struct change *h)
     link_doom(&h->k->node, name);
 }
 
+/* Recreate the links, routes and rules that a failed change deleted or replaced. */
+static void restore(struct kern *k, struct kern_cont *c)
+{
+    const struct net_attach a = { .egress =
+                                      c->egress_addr != 0 ? NET_EGRESS_ALWAYS : NET_EGRESS_NEVER };
+    struct sw_err err;
+    int r = ns_enter(c->ns, &err);
+
+    if (r == 0) {
+        r = attach_inside(k, c, &a, true, &err);
+        ns_leave(k->home);
+    }
+    if (r < 0)
+        log_warn("cannot restore the previous networks container=%.12s error=%s", c->id, err.msg);
+}
+
 static void undo(struct change *h)
 {
     struct kern_cont *c = h->c;
@@ -118,6 +139,8 @@ static void undo(struct change *h)
     c->egress_addr = h->old_egress;
     memcpy(c->egress_name, h->old_egress_name, sizeof(c->egress_name));
     choose_fill_result(h->k, c);
+    if (h->started)
+        restore(h->k, c);
 }
 
 /* Old links are deleted before new ones are created, which may reuse their names and routes. */
@@ -125,6 +148,7 @@ static void leave(struct change *h)
 {
     struct kern_cont *c = h->c;
 
+    h->started = true;
     doom_removed(h, h->old, h->n_old, c->ports, c->n_ports);
     if (c->egress_addr != 0 && !choose_egress(c, h->a)) {
         doom_egress(h);

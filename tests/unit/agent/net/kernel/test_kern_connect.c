@@ -19,7 +19,7 @@
 #define OFF 12 /* "office" */
 
 struct request {
-    struct net_attachment at[2];
+    struct net_attachment at[3];
     struct net_port port;
     struct net_attach a;
 };
@@ -134,11 +134,59 @@ static void address_in_use_is_refused_and_leaves_no_link(void **state)
     assert_int_equal(lab_run(f->c[0], "ping -qc1 -W2 172.30.1.9 >/dev/null"), 0);
 }
 
+/* Attach "c0" to an overlay network only. Its egress link is eth1. */
+static void begin_on_overlay(struct fixture *f, struct request *w)
+{
+    begin(f, w);
+    build_start(&f->b, NET, IP(10, 0, 1, 0), 24);
+    build_node(&f->b, 1, "198.51.100.1", 0);
+    build_node(&f->b, 2, "198.51.100.2", 0);
+    apply(f);
+    w->at[0] = (struct net_attachment){ .network = NET, .addr = IP(10, 0, 1, 5) };
+    assert_int_equal(change(f, w), 0);
+    assert_int_equal(lab_run(f->c[0], "ip route show default | grep -q eth1"), 0);
+}
+
+static void refused_address_does_not_touch_the_egress_link(void **state)
+{
+    struct fixture *f = *state;
+    struct request w;
+
+    begin_on_overlay(f, &w);
+    assert_int_equal(lab_run(f->c[0], "ip link set eth1 alias original"), 0);
+    w.at[1] = (struct net_attachment){ .network = LAN, .addr = IP(172, 30, 0, 1) }; /* gateway */
+    w.a.n_attachments = 2;
+    assert_int_equal(change(f, &w), SW_E_FORBIDDEN);
+    assert_int_equal(lab_run(f->c[0], "ip route show default | grep -q eth1"), 0);
+    assert_int_equal(lab_run(f->c[0], "ip link show eth1 | grep -q original"), 0);
+}
+
+static void failure_to_create_a_link_restores_the_egress_link(void **state)
+{
+    struct fixture *f = *state;
+    struct request w;
+    int l;
+
+    begin_on_overlay(f, &w);
+    l = lab_listen(f->c[0], 0, 80);
+    assert_true(lab_reaches(f->lab.client, NODE1, 8080, l, NULL));
+    assert_int_equal(lab_run(f->c[0], "ip link add eth2 type veth peer name other"), 0);
+    w.at[1] = (struct net_attachment){ .network = LAN };
+    w.at[2] = (struct net_attachment){ .network = OFF };
+    w.a.n_attachments = 3;
+    assert_true(change(f, &w) < 0);
+    assert_int_equal(lab_run(f->c[0], "ip route show default | grep -q eth1"), 0);
+    assert_true(lab_reaches(f->lab.client, NODE1, 8080, l, NULL));
+    close(l);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(failed_connect_leaves_the_container_unchanged),
         T(address_in_use_is_refused_and_leaves_no_link),
+        T(refused_address_does_not_touch_the_egress_link),
+        T(failure_to_create_a_link_restores_the_egress_link),
     };
 
     sw_log_init("test_kern_connect", SW_LOG_ERROR);
