@@ -215,8 +215,10 @@ int kern_change(struct kern *k, const struct net_attach *a, struct kern_cont **o
         return sw_err_wrap(err, "network of container %.12s", c->id);
     }
     release(k, h.old, h.n_old);
-    if (kern_cont_addr(c) != addr)
+    if (kern_cont_addr(c) != addr) {
         republish(k, c, &ports);
+        flush_host_ports_moved(k, c, addr);
+    }
     *out = c;
     return 0;
 }

@@ -25,7 +25,7 @@
 /* An endpoint that gets no new connections. by_number() requires @addr to be first. */
 struct gone {
     uint32_t addr;
-    bool udp_only; /* its node is unreachable but may return, so established TCP is kept */
+    bool udp_only; /* the address may still answer, so established TCP is kept */
 };
 
 struct flush {
@@ -282,6 +282,19 @@ void flush_host_ports(struct kern *k, const struct kern_cont *c, bool gone)
             ports[n++].id = FLUSH_PORT_ID(IPPROTO_UDP, c->result.ports[i].published);
     flush_ports_sort(ports, n);
     flush_node(k, NULL, 0, ports, n);
+}
+
+void flush_host_ports_moved(struct kern *k, const struct kern_cont *c, uint32_t old_addr)
+{
+    struct gone old = { old_addr, false };
+
+    /* Established TCP connections are kept if the container still has the address. */
+    for (size_t i = 0; i < c->result.n_ifaces; i++)
+        if (c->result.ifaces[i].addr == old_addr)
+            old.udp_only = true;
+    if (old_addr != 0 && c->result.n_ports > 0)
+        flush_node(k, &old, 1, NULL, 0);
+    flush_host_ports(k, c, false);
 }
 
 void flush_published(struct kern *k)

@@ -136,6 +136,8 @@ bool ruleset_check_is_missing(const struct kern *k, enum kern_rules which);
 /* flush.c: deletes stale conntrack entries; call after the rules have changed */
 void flush_conntrack(struct kern *k, const struct inside_delta *d, size_t n);
 void flush_host_ports(struct kern *k, const struct kern_cont *c, bool gone);
+/* call after the published ports of @c were redirected from @old_addr, which may be 0 */
+void flush_host_ports_moved(struct kern *k, const struct kern_cont *c, uint32_t old_addr);
 void flush_published(struct kern *k); /* call after all rules were rebuilt */
 
 /* macvlan.c: macvlan, ipvlan */

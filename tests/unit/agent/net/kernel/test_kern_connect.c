@@ -52,7 +52,8 @@ static void request(struct request *w)
                                 .n_ports = 1 };
 }
 
-static struct kern_cont *begin(struct fixture *f, struct request *w)
+static struct kern_cont *begin_publishing(struct fixture *f, struct request *w,
+                                          enum net_proto proto)
 {
     struct kern_spec s = { .a = &w->a };
     struct kern_cont *c = NULL;
@@ -60,12 +61,18 @@ static struct kern_cont *begin(struct fixture *f, struct request *w)
     make_network(f, LAN, "lan", "lan0", IP(172, 30, 0, 0));
     make_network(f, OFF, "office", "off0", IP(172, 30, 1, 0));
     request(w);
+    w->port.proto = proto;
     f->c[0] = lab_ns(&f->lab);
     s.ns = dup(f->c[0]);
     if (kern_attach(lab_in(&f->lab, 0), &s, &c, &f->err) < 0)
         fail_msg("%s", f->err.msg);
     lab_out(&f->lab);
     return c;
+}
+
+static struct kern_cont *begin(struct fixture *f, struct request *w)
+{
+    return begin_publishing(f, w, NET_TCP);
 }
 
 static int change(struct fixture *f, const struct request *w)
@@ -180,6 +187,28 @@ static void failure_to_create_a_link_restores_the_egress_link(void **state)
     close(l);
 }
 
+static void udp_client_follows_a_change_of_gateway(void **state)
+{
+    struct fixture *f = *state;
+    struct request w;
+    const struct kern_cont *c = begin_publishing(f, &w, NET_UDP);
+    int client = lab_udp(f->lab.client, 0, 4000);
+    int server = lab_udp(f->c[0], 0, 80);
+
+    assert_true(lab_udp_echo(client, NODE1, 8080, server, CLIENT));
+    w.at[0] = (struct net_attachment){ .network = OFF }; /* the old address is removed */
+    assert_int_equal(change(f, &w), 0);
+    assert_true(lab_udp_echo(client, NODE1, 8080, server, CLIENT));
+    close(server);
+    w.at[1] = (struct net_attachment){ .network = LAN }; /* the old address stays */
+    w.a.n_attachments = 2;
+    assert_int_equal(change(f, &w), 0);
+    server = lab_udp(f->c[0], kern_cont_addr(c), 80);
+    assert_true(lab_udp_echo(client, NODE1, 8080, server, CLIENT));
+    close(server);
+    close(client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -187,6 +216,7 @@ int main(void)
         T(address_in_use_is_refused_and_leaves_no_link),
         T(refused_address_does_not_touch_the_egress_link),
         T(failure_to_create_a_link_restores_the_egress_link),
+        T(udp_client_follows_a_change_of_gateway),
     };
 
     sw_log_init("test_kern_connect", SW_LOG_ERROR);
