@@ -43,8 +43,8 @@ static bool is_attachment_to(const Swarm__V1__NetworkAttachment *a, const struct
 {
     if (a->kind == SWARM__V1__NETWORK_ATTACHMENT__KIND__BRIDGE)
         return is_bridge(n);
-    return a->name[0] != '\0' &&
-           (strcmp(a->name, n->name) == 0 || strncmp(a->name, n->id, strlen(a->name)) == 0);
+    return strcmp(a->name, n->name) == 0 ||
+           (strlen(a->name) > n->shadowed_len && strncmp(a->name, n->id, strlen(a->name)) == 0);
 }
 
 bool ctr_is_connected(const Swarm__V1__ContainerConfig *s, const struct ctr_network *n)
@@ -195,7 +195,8 @@ static int add(struct ctr *ctr, const struct ctr_network *n, Swarm__V1__NetworkA
     struct ctr_connect *j = sw_calloc(1, sizeof(*j));
 
     if (j != NULL) {
-        j->net = (struct ctr_network){ sw_strdup(n->name), sw_strdup(n->id), sw_strdup(n->driver) };
+        j->net = (struct ctr_network){ sw_strdup(n->name), sw_strdup(n->id), sw_strdup(n->driver),
+                                       n->shadowed_len };
         j->at = at;
     }
     if (j == NULL || j->net.name == NULL || j->net.id == NULL || j->net.driver == NULL) {

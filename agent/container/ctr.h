@@ -200,6 +200,7 @@ void ctr_disable_restart(struct ctr *ctr);
 int ctr_update_config(struct ctr *ctr, Swarm__V1__ContainerConfig *spec);
 struct ctr_network { /* borrowed */
     const char *name, *id, *driver;
+    size_t shadowed_len; /* only longer prefixes of @id match; this one is another network's name */
 };
 /** ctr_is_connected() - whether a standalone container is configured for the network @n. */
 bool ctr_is_connected(const Swarm__V1__ContainerConfig *s, const struct ctr_network *n);

@@ -308,3 +308,24 @@ def test_overlay_has_a_default_route_unless_it_is_internal(swarm, name, options)
     swarm.docker("network", "create", "-d", "overlay", "--attachable", *options, name)
     routes = swarm.docker("run", "--rm", "--network", name, "busybox:1", "ip", "route").stdout
     assert ("default via" in routes) == (name == "open"), routes
+
+
+def test_network_name_is_not_taken_for_the_id_prefix_of_another_network(lab):
+    name = lab.docker("network", "create", "n1").stdout[:4]
+    lab.docker("network", "create", name)
+    start(lab, "one", "--network", name)
+    lab.docker("network", "connect", "n1", "one")
+    lab.docker("network", "disconnect", "n1", "one")
+    assert list(json.loads(lab.docker("inspect", "one").stdout)[0]["NetworkSettings"]["Networks"]) == [name]
+
+
+def test_worker_inspects_overlays_by_name_before_id_prefix(swarm):
+    create = ("network", "create", "-d", "overlay", "--attachable")
+    names = ["first"]
+    for _ in range(4):  # each is named after the ID of the previous one
+        names.append(swarm.docker(*create, names[-1]).stdout[:6])
+    names.pop()
+    for name in names:
+        swarm.docker("run", "-d", "--name", f"on-{name}", "--network", name, *FOREVER, node=2)
+    assert swarm.docker("network", "inspect", "-f", "{{.Name}}", *names, node=2).stdout.split() == names
+    swarm.docker("rm", "-f", *(f"on-{name}" for name in names), node=2)

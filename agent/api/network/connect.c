@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * connect.c - POST /networks/{id}/connect and /disconnect, for standalone containers. */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "agent/api/api_priv.h"
@@ -11,6 +12,23 @@
 #include "agent/net/local.h"
 #include "common/rules/predefined.h"
 #include "proto/pb.h"
+
+/* Return: the length of the longest prefix of @t's ID that is the name of another network, or 0. */
+static size_t shadowed_len(const struct net *net, const Swarm__V1__NetworkTable *t)
+{
+    char prefix[65];
+
+    (void)snprintf(prefix, sizeof(prefix), "%s", t->id);
+    for (size_t len = strlen(prefix); len > 0; len--) {
+        const Swarm__V1__NetworkTable *other;
+
+        prefix[len] = '\0';
+        other = net_table_find(net, prefix);
+        if (other != NULL && other != t && strcmp(other->name, prefix) == 0)
+            return len;
+    }
+    return 0;
+}
 
 /* Return: 0; SW_E_NOT_FOUND. */
 static int find_network(const struct agent_api *n, const char *name, struct ctr_network *out,
@@ -23,13 +41,14 @@ static int find_network(const struct agent_api *n, const char *name, struct ctr_
     member_facts(n->member, &f);
 
     if (p != NULL)
-        *out = (struct ctr_network){ p->name, p->id, p->driver };
+        *out = (struct ctr_network){ p->name, p->id, p->driver, 0 };
     else if (t != NULL)
         *out =
-            (struct ctr_network){ t->name, t->id, t->local != NULL ? t->local->driver : "overlay" };
+            (struct ctr_network){ t->name, t->id, t->local != NULL ? t->local->driver : "overlay",
+                                  shadowed_len(n->net, t) };
     else if (f.belongs)
         /* the managers decide whether it exists */
-        *out = (struct ctr_network){ name, name, "overlay" };
+        *out = (struct ctr_network){ name, name, "overlay", 0 };
     else
         return sw_err_set(err, SW_E_NOT_FOUND, "network %s not found", name);
     return 0;

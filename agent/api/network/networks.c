@@ -193,7 +193,11 @@ static void on_list(struct http_request *req, void *arg)
 static json_t *workers_network(const struct agent_api *a, const char *name)
 {
     json_t *all = api_overlay_list(a);
-    json_t *found = NULL;
+    json_t *by_id = NULL;
+    json_t *by_name = NULL;
+    json_t *by_prefix = NULL;
+    size_t n_prefixes = 0;
+    json_t *found;
     json_t *n;
     size_t i;
 
@@ -202,10 +206,16 @@ static json_t *workers_network(const struct agent_api *a, const char *name)
         const char *its = json_string_value(json_object_get(n, "Name"));
         const char *id = json_string_value(json_object_get(n, "Id"));
 
-        if (found == NULL && ((its != NULL && strcmp(its, name) == 0) ||
-                              (id != NULL && strncmp(id, name, strlen(name)) == 0)))
-            found = json_incref(n);
+        if (its != NULL && strcmp(its, name) == 0)
+            by_name = n;
+        if (id == NULL || strncmp(id, name, strlen(name)) != 0)
+            continue;
+        if (strcmp(id, name) == 0)
+            by_id = n;
+        by_prefix = n_prefixes++ == 0 ? n : NULL;
     }
+    found = by_id != NULL ? by_id : by_name;
+    found = json_incref(found != NULL ? found : by_prefix);
     json_decref(all);
     return found;
 }

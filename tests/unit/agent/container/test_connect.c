@@ -7,8 +7,8 @@
 #include "proto/pb.h"
 #include "tests/unit/agent/worker/world.h"
 
-static const struct ctr_network bridge = { "bridge", "b1", "bridge" };
-static const struct ctr_network lan = { "lan", "0123456789abcdef", "bridge" };
+static const struct ctr_network bridge = { "bridge", "b1", "bridge", 0 };
+static const struct ctr_network lan = { "lan", "0123456789abcdef", "bridge", 0 };
 
 static void on_done(void *arg, const struct sw_err *err)
 {

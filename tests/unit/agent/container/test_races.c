@@ -9,7 +9,7 @@
 #include "proto/pb.h"
 #include "tests/unit/agent/worker/world.h"
 
-static const struct ctr_network lan = { "lan", "0123456789abcdef", "bridge" };
+static const struct ctr_network lan = { "lan", "0123456789abcdef", "bridge", 0 };
 
 static struct {
     struct standalone_table *table;

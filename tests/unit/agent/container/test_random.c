@@ -399,8 +399,8 @@ static void ask(const struct ctr *ctr, enum standalone_action what, bool force)
 
 static void change_networks(struct ctr *ctr)
 {
-    static const struct ctr_network nets[] = { { "a", "1111", "bridge" },
-                                               { "b", "2222", "bridge" } };
+    static const struct ctr_network nets[] = { { "a", "1111", "bridge", 0 },
+                                               { "b", "2222", "bridge", 0 } };
     const struct ctr_network *n = &nets[below(2)];
     Swarm__V1__NetworkAttachment *at;
     struct sw_err err;
