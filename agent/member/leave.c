@@ -40,9 +40,9 @@ static int check(const struct member *m, struct sw_err *err)
             what);
     return sw_err_set(err, SW_E_PRECONDITION,
                       "%s The swarm has no leader now, and this node's copy of its state, which "
-                      "may be the last, would be erased. If quorum is lost permanently, run "
-                      "`swarm init --force-new-cluster` here instead: that keeps the services. Use "
-                      "`--force` to erase it anyway.",
+                      "may be the last, would be erased. If the swarm was already recovered on "
+                      "another manager, use `--force`. If not, and quorum is lost permanently, run "
+                      "`swarm init --force-new-cluster` here instead.",
                       what);
 }
 

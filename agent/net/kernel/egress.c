@@ -392,7 +392,7 @@ static int port_conflict_error(const struct kern *k, const struct net_port *p, s
 
     return sw_err_set(err, SW_E_CONFLICT, "Bind for %s failed: port is already allocated%s",
                       port_text(p, text),
-                      page ? ". On a manager the swarm's web page holds it: publish another port, "
+                      page ? ". On a manager the visualizer uses it: publish another port, "
                              "or move the page with \"visualizer-addr\" in swarmd.conf"
                            : "");
 }
