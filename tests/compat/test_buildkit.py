@@ -82,7 +82,7 @@ def test_dockerfile_with_zero_bytes_is_read_to_its_end(lab, way, context):
     assert r.returncode == 0, r.stderr
     assert lab.docker("run", "--rm", "utf16:1", "ls", "/kept").stdout == "a.txt\n"
     r = build_bytes(b"FROM busybox:1\nLABEL a=\0b\n")
-    assert r.returncode != 0 and "line 2: a zero byte" in r.stderr
+    assert r.returncode != 0 and "line 2: unexpected zero byte" in r.stderr
     lab.docker("rmi", "utf16:1")
 
 

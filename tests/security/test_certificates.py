@@ -81,7 +81,7 @@ def test_join_token_is_read_from_a_file_or_stdin(lab, tmp_path):
     file = tmp_path / "token"
     assert "no such file" in join(4, "--token-file", file)
     file.write_text(f"{token(lab)}\n{token(lab, 'Manager')}\n")
-    assert f"{file}: line 2: a second join token" in join(4, "--token-file", file)
+    assert f"{file}: line 2: found a second join token" in join(4, "--token-file", file)
     assert "STDIN: no join token found" in join(4, "--token-file", "-")
     assert "can't be used together" in join(4, "--token-file", file, "--token", "x")
     assert "A valid join token is necessary" in join(4, "--token-file", "-", stdin=token(lab)[:-25] + "0" * 25)
