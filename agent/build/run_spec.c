@@ -236,7 +236,7 @@ static int fill_resources(const struct stage_work *w, Swarm__V1__ContainerConfig
 {
     s->options->shm_bytes = w->b->o.shm_bytes;
     s->options->without_volumes = true;
-    s->options->passing = true;
+    s->options->single_use = true;
     if (w->b->o.memory_bytes <= 0)
         return 0;
     s->resources = pb_new(&swarm__v1__resource_requirements__descriptor);

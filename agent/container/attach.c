@@ -42,7 +42,8 @@ static void add_networks(const Swarm__V1__ContainerConfig *s, struct ctr_attach 
 {
     bool standalone = s->owner[0] == '\0';
 
-    out->a.bridge = standalone && s->n_networks == 0 && (s->options == NULL || !s->options->parted);
+    out->a.bridge =
+        standalone && s->n_networks == 0 && (s->options == NULL || !s->options->disconnected);
     if (standalone && s->n_networks == 0 && !out->a.bridge)
         out->a.egress = NET_EGRESS_NEVER;
     for (size_t i = 0; i < s->n_networks; i++) {
@@ -122,7 +123,7 @@ static int attach_of(const struct ctr *ctr, const Swarm__V1__ContainerConfig *s,
         out->a.hostname = c->hostname;
     if (s->options != NULL) {
         out->a.domainname = s->options->domainname;
-        out->a.passing = s->options->passing;
+        out->a.single_use = s->options->single_use;
     }
     if (c->dns != NULL) {
         out->a.dns =

@@ -50,7 +50,7 @@ static bool is_attachment_to(const Swarm__V1__NetworkAttachment *a, const struct
 bool ctr_is_connected(const Swarm__V1__ContainerConfig *s, const struct ctr_network *n)
 {
     if (s->n_networks == 0)
-        return is_bridge(n) && !s->options->parted;
+        return is_bridge(n) && !s->options->disconnected;
     for (size_t i = 0; i < s->n_networks; i++)
         if (is_attachment_to(s->networks[i], n))
             return true;
@@ -89,7 +89,7 @@ static Swarm__V1__ContainerConfig *changed_config(const struct ctr_connect *j)
     SW_CLEANUP(pb_free_ptr) Swarm__V1__ContainerConfig *s = pb_clone(ctr_spec(j->ctr));
 
     /* An empty list means the default bridge, unless the container was disconnected from it. */
-    if (s == NULL || (s->n_networks == 0 && !s->options->parted && add_bridge(s) < 0))
+    if (s == NULL || (s->n_networks == 0 && !s->options->disconnected && add_bridge(s) < 0))
         return NULL;
     drop_attachment(s, &j->net);
     if (j->at != NULL) {
@@ -100,7 +100,7 @@ static Swarm__V1__ContainerConfig *changed_config(const struct ctr_connect *j)
             return NULL;
         }
     }
-    s->options->parted = s->n_networks == 0;
+    s->options->disconnected = s->n_networks == 0;
     return sw_steal(s);
 }
 

@@ -247,10 +247,10 @@ struct net_attach {
     const struct net_attachment *attachments;
     size_t n_attachments;
     enum net_egress egress;
-    bool router;    /* it may use other source addresses (anti-spoofing) */
-    bool passing;   /* its namespace is destroyed on detach, which deletes the egress link */
-    bool bridge;    /* it is on the default bridge network, which is then eth0 */
-    uint8_t mac[6]; /* of the egress link; all zero: derived from the address */
+    bool router;     /* it may use other source addresses (anti-spoofing) */
+    bool single_use; /* its namespace is destroyed on detach, which deletes the egress link */
+    bool bridge;     /* it is on the default bridge network, which is then eth0 */
+    uint8_t mac[6];  /* of the egress link; all zero: derived from the address */
     const struct net_port *ports;
     size_t n_ports;
     struct net_dns dns;

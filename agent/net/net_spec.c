@@ -106,7 +106,7 @@ int net_spec_copy(struct net_attach *to, const struct net_attach *from)
     to->task = from->task;
     to->egress = from->egress;
     to->router = from->router;
-    to->passing = from->passing;
+    to->single_use = from->single_use;
     to->bridge = from->bridge;
     memcpy(to->mac, from->mac, sizeof(to->mac));
     if (!good) {

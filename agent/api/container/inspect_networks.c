@@ -185,7 +185,7 @@ json_t *inspect_networks(const struct agent_api *n, const struct container_view 
     } else {
         for (size_t i = 0; i < t->spec->n_networks; i++)
             put_requested(o, n, t, t->spec->networks[i], r);
-        if (t->spec->n_networks == 0 && !t->spec->options->parted)
+        if (t->spec->n_networks == 0 && !t->spec->options->disconnected)
             put_bridge(o, t, NULL, r);
     }
     return o;

@@ -56,7 +56,7 @@ void spec_options(struct spec *s, const struct spec_input *in)
 
     /* After a power failure, the containers of build steps and those with AutoRemove are removed.
      * Any other can be started again or, like that of a task, be read with cp and commit. */
-    s->c.volatile_upper = o->passing || o->auto_remove;
+    s->c.volatile_upper = o->single_use || o->auto_remove;
     s->c.privileged = o->privileged;
     s->c.unmask = o->unmasked;
     add_devices(s, o);

@@ -82,7 +82,7 @@ static int cont_new(struct kern *k, const struct kern_spec *s, struct kern_cont 
     c->dirty = true;
     c->bridge = a->bridge;
     c->router = a->router;
-    c->passing = a->passing;
+    c->single_use = a->single_use;
     memcpy(c->mac, a->mac, sizeof(c->mac));
     c->id = sw_strdup(a->container_id);
     c->result.ports = sw_memdup(a->ports, a->n_ports * sizeof(*a->ports));
@@ -388,7 +388,7 @@ static void cont_remove(struct kern *k, struct kern_cont *c, bool links)
  * and delays the next attach, which would about double the time of a build step. */
 static bool links_die_with_namespace(const struct kern_cont *c)
 {
-    return c->passing && c->n_ports == 0 && c->result.n_ports == 0;
+    return c->single_use && c->n_ports == 0 && c->result.n_ports == 0;
 }
 
 void kern_detach(struct kern *k, const char *const *ids, size_t n)

@@ -70,10 +70,10 @@ struct kern_cont {
     size_t n_ports;
     uint32_t egress_addr; /* 0: none */
     char egress_name[NET_IFNAME_MAX];
-    uint8_t mac[6]; /* of the egress link; all zero: derived from the address */
-    bool bridge;    /* net_attach.bridge */
-    bool passing;   /* net_attach.passing */
-    bool router;    /* net_attach.router, or set by kern_let_route() */
+    uint8_t mac[6];  /* of the egress link; all zero: derived from the address */
+    bool bridge;     /* net_attach.bridge */
+    bool single_use; /* net_attach.single_use */
+    bool router;     /* net_attach.router, or set by kern_let_route() */
     struct net_result result;
     bool dirty;       /* rules to be built from nothing */
     bool has_filters; /* failclosed.c has attached the tc filters to its egress link */
