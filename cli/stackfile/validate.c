@@ -85,7 +85,7 @@ static bool allowed(const struct yn *n, unsigned types)
     if (n->kind == YN_INT)
         return (types & YN_BIT(YN_FLOAT)) != 0;
     return n->kind == YN_FLOAT && (types & YN_BIT(YN_INT)) != 0 &&
-           n->real == (double)(int64_t)n->real;
+           n->real == __builtin_trunc(n->real);
 }
 
 static int unknown_key(const struct yn *value, const char *path, const char *key,
