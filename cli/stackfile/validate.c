@@ -84,8 +84,8 @@ static bool allowed(const struct yn *n, unsigned types)
         return true;
     if (n->kind == YN_INT)
         return (types & YN_BIT(YN_FLOAT)) != 0;
-    return n->kind == YN_FLOAT && (types & YN_BIT(YN_INT)) != 0 &&
-           n->real == __builtin_trunc(n->real);
+    return n->kind == YN_FLOAT && (types & YN_BIT(YN_INT)) != 0 && n->real >= -0x1p63 &&
+           n->real < 0x1p63 && n->real == (double)(int64_t)n->real;
 }
 
 static int unknown_key(const struct yn *value, const char *path, const char *key,
