@@ -11,7 +11,8 @@ enum sw_level {
     /* autolock; rotation of keys and the root CA; versioned secrets and configs */
     SW_LEVEL_ROTATION = 1,
     SW_LEVEL_NAMES = 2, /* image names in the store; node updates as patches in the Raft log */
-    SW_LEVEL_OWN = SW_LEVEL_NAMES,
+    SW_LEVEL_SCALE = 3, /* for large clusters; see "Feature levels" in the manual */
+    SW_LEVEL_OWN = SW_LEVEL_SCALE,
 };
 
 #endif
