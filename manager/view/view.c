@@ -25,6 +25,7 @@ struct view *view_new(void)
         sw_map_init(&v->by_name[k]);
     }
     sw_list_init(&v->observers);
+    sw_list_init(&v->cursors);
     v->next_key = 1;
     return v;
 }
@@ -66,6 +67,7 @@ void view_clear(struct view *v)
         sw_map_fini(&v->by_name[k]);
     }
     sw_map_fini(&v->by_key);
+    view_cursors_reset(v);
     v->index = 0;
     v->next_key = 1;
 }
@@ -470,6 +472,7 @@ void *view_remove(struct view *v, struct view_object *o)
 {
     void *msg = o->msg;
 
+    view_cursors_unlink(v, o);
     orphan_tasks(o);
     if (o->kind == VIEW_TASK)
         unlink_task(view_as_task(o));
@@ -493,6 +496,7 @@ int view_replace(struct view *v, struct view_object *o, void *msg, void **old)
         *old = o->msg;
         set_msg(o, msg);
         if (moved) {
+            view_cursors_unlink(v, o);
             unlink_task(t);
             link_task(v, t);
         }
@@ -530,6 +534,7 @@ void view_unobserve(struct view_observer *o)
 
 void view_told_reset(struct view *v)
 {
+    view_cursors_reset(v);
     sw_list_each_safe(l, &v->observers)
     {
         struct view_observer *o = sw_list_entry(l, struct view_observer, link);

@@ -28,6 +28,7 @@ struct view {
     struct sw_map by_id[VIEW_KINDS];   /* view_object.id */
     struct sw_map by_name[VIEW_KINDS]; /* view_object.name; tasks have none */
     struct sw_list observers;
+    struct sw_list cursors; /* view_cursor.link */
     uint64_t index;
     uint64_t time_ns; /* of the newest transaction known */
     uint64_t next_key;
@@ -47,5 +48,9 @@ int view_replace(struct view *v, struct view_object *o, void *msg, void **old);
  */
 int view_check_refs(const struct view *v, const Swarm__V1__Transaction *txn,
                     const Swarm__V1__Change *c, struct sw_err *err);
+/* view_cursors_unlink() - cursor.c: call it before @o is taken out of any list. */
+void view_cursors_unlink(struct view *v, const struct view_object *o);
+/* view_cursors_reset() - cursor.c: all objects were removed or replaced. */
+void view_cursors_reset(struct view *v);
 
 #endif
