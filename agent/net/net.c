@@ -15,6 +15,7 @@
 #include "common/base/alloc.h"
 #include "common/io/file.h"
 #include "common/log/log.h"
+#include "proto/pb.h"
 
 #define NET_FLUSH_MS      20
 #define NET_REPAIR_MIN_MS 500
@@ -228,12 +229,17 @@ static void net_destroy(struct net *net)
 {
     struct net_table *t;
     struct net_cont *c;
+    void *copy;
     size_t it = 0;
 
     while ((t = sw_map_next(&net->tables, &it)) != NULL)
         net_table_drop(net, t);
     for (it = 0; (c = sw_map_next(&net->conts, &it)) != NULL;)
         net_cont_free(c);
+    for (it = 0; (copy = sw_map_next(&net->copies, &it)) != NULL;)
+        pb_free(copy);
+    sw_map_fini(&net->copies);
+    pb_free(net->keys_copy);
     sw_map_fini(&net->tables);
     sw_map_fini(&net->silent);
     sw_map_fini(&net->conts);
@@ -298,6 +304,7 @@ int net_new(struct net **out, struct uv_loop_s *loop, const struct net_options *
     sw_list_init(&net->jobs);
     sw_list_init(&net->changes);
     sw_map_init(&net->tables);
+    sw_map_init(&net->copies);
     sw_map_init(&net->silent);
     sw_map_init(&net->conts);
     sw_backoff_init(&net->repair_pause, NET_REPAIR_MIN_MS, NET_REPAIR_MAX_MS);

@@ -162,6 +162,19 @@ uint32_t net_data_workers(const struct net *net);
  */
 int net_apply_network(struct net *net, const Swarm__V1__NetworkTable *t, struct sw_err *err);
 
+/**
+ * net_apply_network_diff() - change a network's table, or add a piece to a complete copy of it
+ * @d: borrowed for the call; network.proto has the rules
+ *
+ * The time depends on the size of @d, not on that of the table. A failure leaves the table as it
+ * was and discards an unfinished copy; the caller then needs a complete copy.
+ *
+ * Return: 0; SW_E_CONFLICT if the network is unknown, its version is not @d->base_version, or a
+ * piece arrives without a first piece; SW_E_INVALID as for net_apply_network(); -ENOMEM.
+ */
+int net_apply_network_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d,
+                           struct sw_err *err);
+
 /** net_remove_network() - the node takes part no more. Containers still attached keep their
  * interfaces until they are detached; the bridge goes with the last of them. */
 void net_remove_network(struct net *net, uint64_t key);
@@ -172,6 +185,10 @@ void net_retain_networks(struct net *net, const uint64_t *keys, size_t n);
 /** net_apply_keys() - peers and epochs of the data plane; replaces what was known. @k is borrowed.
  * Return: 0; SW_E_INVALID; -ENOMEM. */
 int net_apply_keys(struct net *net, const Swarm__V1__DataPlaneKeys *k, struct sw_err *err);
+
+/** net_apply_keys_diff() - like net_apply_network_diff(), for the peers and epochs of the data
+ * plane. Return: 0; SW_E_CONFLICT; -ENOMEM. */
+int net_apply_keys_diff(struct net *net, const Swarm__V1__DataPlaneKeysDiff *d, struct sw_err *err);
 
 /** net_tables() - every network that this node takes part in, as the managers told it.
  * @visit: at once; @t is borrowed for the call. */

@@ -139,11 +139,13 @@ struct net {
     bool flushing;   /* a flush job is under way */
     bool adopted;    /* net_readopt() was called: the kernel may be changed */
     bool identity_new;
-    struct sw_map tables;        /* key -> struct net_table */
-    struct sw_map silent;        /* the set of keys of unreachable nodes */
-    struct sw_map conts;         /* id -> struct net_cont */
-    struct sw_list changes;      /* struct change_job, waiting for the managers */
-    struct net_readopt *readopt; /* NULL: not under way */
+    struct sw_map tables;                /* key -> struct net_table */
+    struct sw_map copies;                /* key -> NetworkTable: unfinished complete copies */
+    Swarm__V1__DataPlaneKeys *keys_copy; /* an unfinished complete copy; NULL: none */
+    struct sw_map silent;                /* the set of keys of unreachable nodes */
+    struct sw_map conts;                 /* id -> struct net_cont */
+    struct sw_list changes;              /* struct change_job, waiting for the managers */
+    struct net_readopt *readopt;         /* NULL: not under way */
     struct net_netd netd;
     uint64_t netd_starts;
     uint64_t failures;

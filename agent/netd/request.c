@@ -197,6 +197,8 @@ static int do_plain(struct netd_control *c, const Swarm__V1__NetdRequest *m, str
         return 0;
     case SWARM__V1__NETD_REQUEST__WHAT_GET_STATS:
         return do_stats(c, a, err);
+    case SWARM__V1__NETD_REQUEST__WHAT_CHANGE_TABLE:
+    case SWARM__V1__NETD_REQUEST__WHAT_CHANGE_PEERS:
     case SWARM__V1__NETD_REQUEST__WHAT_CONFIGURE_UDP:
     case SWARM__V1__NETD_REQUEST__WHAT_ADD_NETWORK:
     case SWARM__V1__NETD_REQUEST__WHAT_DNS_ATTACH:
