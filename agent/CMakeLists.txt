@@ -1,6 +1,6 @@
 set(quick netd unpack)
 # In dependency order.
-foreach(dir event tls task dockerd dockerfile sandbox logger unpack image registry volume net netd shim session container build
+foreach(dir problem event tls task dockerd dockerfile sandbox logger unpack image registry volume net netd shim session container build
             buildkit worker member api preflight)
     set(SWARM_MODULE_OPTIONS ${SWARM_SMALL})
     if(dir IN_LIST quick)
@@ -13,7 +13,7 @@ swarm_program(swarmd
     SOURCES main.c agent.c stop_all.c listeners.c daemon_json.c options.c image_source.c
     USES agent_preflight agent_api agent_buildkit agent_build agent_member agent_worker agent_container agent_session agent_registry
          agent_image agent_net agent_dockerd
-         agent_volume agent_netd_client agent_event agent_tls agent_sandbox
+         agent_volume agent_netd_client agent_event agent_problem agent_tls agent_sandbox
          agent_task swarm_conf swarm_rules swarm_http swarm_rpc swarm_crypto swarm_io swarm_log swarm_proto swarm_base
          PkgConfig::JANSSON PkgConfig::UV)
 swarm_printed(swarmd.8 man/man8 swarmd --help=man)

@@ -10,6 +10,7 @@
 #include "agent/member/address.h"
 #include "agent/member/member_priv.h"
 #include "agent/net/host_routes.h"
+#include "agent/problem/problem.h"
 #include "agent/volume/volume.h"
 #include "common/base/alloc.h"
 #include "common/base/level.h"
@@ -160,7 +161,7 @@ static int fill_description(struct member *m, Swarm__V1__NodeDescription *d)
         add_plugin(d, "Network", "overlay") < 0 || add_plugin(d, "Network", "bridge") < 0 ||
         add_plugin(d, "Network", "host") < 0 || add_plugin(d, "Volume", "local") < 0 ||
         add_volumes(m, d) < 0 || add_labels(m, d) < 0 || host_routes_describe(d) < 0 ||
-        net_standalone_endpoints(m->with.net, d) < 0)
+        net_standalone_endpoints(m->with.net, d) < 0 || problem_describe(d) < 0)
         return -ENOMEM;
     if (m->identity != NULL && pb_set_bytes(&d->trust_root, m->identity->roots[0].record,
                                             m->identity->roots[0].record_len) < 0)

@@ -46,7 +46,7 @@ AGENT_LAYERS = [
     ["agent/image", "agent/volume", "agent/net"],
     ["agent/event", "agent/session", "agent/task", "agent/dockerfile", "agent/shim", "agent/netd", "agent/unpack",
      "agent/logger", "agent/tls", "agent/dockerd"],
-    ["agent/sandbox"],
+    ["agent/sandbox", "agent/problem"],
 ]
 PURE = ["manager/orchestrator", "manager/scheduler", "manager/allocator", "manager/view",
         "agent/task", "agent/dockerfile", "agent/netd/packet", "agent/netd/dns", "cli/stackfile", "cli/composefile",
