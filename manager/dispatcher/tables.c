@@ -266,6 +266,14 @@ static int fill_head(Swarm__V1__NetworkTable *tab, const struct view *v,
     tab->internal = net->spec != NULL && net->spec->internal;
     tab->ingress = net->spec != NULL && net->spec->ingress;
     tab->mtu = net->spec != NULL ? net->spec->mtu : 0;
+    for (size_t i = 0; i < net->n_more_subnets; i++) {
+        void *copy = pb_clone(net->more_subnets[i]);
+
+        if (copy == NULL || pb_add(&tab->n_more_subnets, &tab->more_subnets, copy) < 0) {
+            pb_free(copy);
+            return -1;
+        }
+    }
     if (o == NULL || pb_set_string(&tab->id, o->id) < 0)
         return -1;
     return pb_set_string(&tab->name, net->spec != NULL && net->spec->annotations != NULL

@@ -18,7 +18,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (table_new(&t, m, 1, &err) == 0) {
         rules_vip(&b, NULL, t, 7);
         rules_vip(&b, t, NULL, 7);
-        rules_return(&b, NULL, t, "eth0", 0);
+        rules_return(&b, NULL, t, "eth0", t->own_addr, 0);
         rules_mesh(&b, NULL, t);
         table_free(t);
     }

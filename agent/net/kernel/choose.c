@@ -158,7 +158,8 @@ void choose_fill_result(struct kern *k, struct kern_cont *c)
     for (size_t i = 0; i < c->n_ports; i++) {
         const struct kern_port *p = &c->ports[i];
 
-        put_iface(&r->ifaces[i], p->inner_name, p->addr, p->net->t->subnet_len, p->mac);
+        put_iface(&r->ifaces[i], p->inner_name, p->addr, table_subnet_of(p->net->t, p->addr).len,
+                  p->mac);
         r->ifaces[i].network = p->net->key;
         r->ifaces[i].ingress = p->net->t->ingress;
         r->ifaces[i].mtu = p->net->mtu;

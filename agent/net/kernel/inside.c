@@ -67,7 +67,11 @@ static void inside_node_route(struct nlk *nl, const struct kern_port *p, const s
     struct link_rule rule = {
         .pref = INSIDE_RULE_NODES, .mark = mark, .mask = UINT32_MAX, .table = mark
     };
-    struct link_route route = { .gateway = node, .oif = p->inner, .table = mark };
+    struct link_route route = { .gateway = node,
+                                .oif = p->inner,
+                                .table = mark,
+                                .onlink = table_subnet_of(t, node).base !=
+                                          table_subnet_of(t, p->addr).base };
 
     if (add) {
         link_route_add(nl, &route);
@@ -128,7 +132,7 @@ static int inside_port(struct nlk *nl, struct kern_port *p, struct sw_err *err)
     if (r != 0)
         return r < 0 ? r : sw_err_set(err, -ENODEV, "%s vanished", p->inner_name);
     p->inner = l.index;
-    link_addr_add(nl, p->inner, p->addr, p->net->t->subnet_len);
+    link_addr_add(nl, p->inner, p->addr, table_subnet_of(p->net->t, p->addr).len);
     if (!(l.flags & IFF_UP))
         link_up(nl, p->inner);
     if (p->net->t->ingress)
@@ -201,7 +205,7 @@ static void inside_full_text(struct sw_buf *b, const struct kern_cont *c)
         const struct kern_port *p = &c->ports[i];
 
         if (p->net->t->ingress)
-            rules_return(b, NULL, p->net->t, p->inner_name, c->egress_addr);
+            rules_return(b, NULL, p->net->t, p->inner_name, p->addr, c->egress_addr);
         else
             rules_vip(b, NULL, p->net->t, turn);
     }
@@ -267,7 +271,7 @@ static void inside_delta_text(struct sw_buf *b, const struct kern_cont *c,
         if (x == NULL)
             continue;
         if (x->new->ingress)
-            rules_return(b, x->old, x->new, p->inner_name, c->egress_addr);
+            rules_return(b, x->old, x->new, p->inner_name, p->addr, c->egress_addr);
         else
             rules_vip(b, x->old, x->new, (uint32_t)x->new->version);
     }

@@ -193,6 +193,7 @@ static void kern_apply_links(struct kern *k, struct kern_net *n, const struct ta
     struct sw_err one;
     uint32_t mtu = n->mtu;
     uint32_t own = n->t != NULL ? n->t->own_addr : 0;
+    size_t n_more = n->t != NULL ? n->t->n_more : 0;
     int r = t->local != NULL ? local_apply(k, n, t, &one)
             : t->encrypted || k->guard != NULL
                 ? overlay_apply(k, n, t, &one)
@@ -205,7 +206,7 @@ static void kern_apply_links(struct kern *k, struct kern_net *n, const struct ta
     if (r < 0 || !t->ingress)
         return;
     k->mesh = n;
-    if (n->has_leg && own == t->own_addr && mtu == n->mtu)
+    if (n->has_leg && own == t->own_addr && n_more == t->n_more && mtu == n->mtu)
         return;
     kern_note(k, mesh_leg(k, n, t, &one), &one, first, err);
 }

@@ -14,6 +14,22 @@
 #include "agent/net/netlink/ns.h"
 #include "common/log/log.h"
 
+/* Gives the leg its address, and a route to each subnet that does not contain that address. The leg
+ * must be up. */
+static void leg_address(struct kern *k, int index, const struct table *t)
+{
+    struct table_subnet own = table_subnet_of(t, t->own_addr);
+
+    link_addr_add(&k->node, index, t->own_addr, own.len);
+    for (size_t i = 0; i <= t->n_more; i++) {
+        struct table_subnet s = i < t->n_more ? t->more[i] : table_subnet_of(t, t->subnet);
+        struct link_route route = { .dst = s.base, .dst_len = s.len, .oif = index };
+
+        if (s.base != own.base)
+            link_route_add(&k->node, &route);
+    }
+}
+
 static int leg_make(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err)
 {
     char port[NET_IFNAME_MAX];
@@ -43,8 +59,8 @@ static int leg_make(struct kern *k, struct kern_net *n, const struct table *t, s
     if (r != 0)
         return r < 0 ? r : sw_err_set(err, -EIO, KERN_LEG_NAME " vanished");
     failclosed_link(k, l.index, FAILCLOSED_FROM);
-    link_addr_add(&k->node, l.index, t->own_addr, t->subnet_len);
     link_up(&k->node, l.index);
+    leg_address(k, l.index, t);
     r = nlk_commit(&k->node, err);
     link_settle(&k->node, KERN_LEG_NAME);
     link_settle(&k->over, port);
@@ -81,7 +97,7 @@ int mesh_leg(struct kern *k, struct kern_net *n, const struct table *t, struct s
             link_set_mtu(&k->node, inner.index, n->mtu);
         if (outer.mtu != n->mtu)
             link_set_mtu(&k->over, outer.index, n->mtu);
-        link_addr_add(&k->node, inner.index, t->own_addr, t->subnet_len);
+        leg_address(k, inner.index, t);
         r = nlk_commit(&k->node, err);
         if (r == 0)
             r = nlk_commit(&k->over, err);

@@ -35,9 +35,10 @@ void rules_vip(struct sw_buf *b, const struct table *old, const struct table *ne
 
 /** rules_return() - the mesh's way back: connections that came in through a node leave through it.
  * @ifname: the container's interface on the ingress network; @old as above
+ * @addr: its address on that interface
  * @egress: its address where its default route is, 0: none */
 void rules_return(struct sw_buf *b, const struct table *old, const struct table *new,
-                  const char *ifname, uint32_t egress);
+                  const char *ifname, uint32_t addr, uint32_t egress);
 
 /* A connection's mark: which node it came in through. */
 #define RULES_MARK      0x53000000u

@@ -268,12 +268,21 @@ static void mesh_own(struct sw_buf *b, const char *verb, const struct table *t)
                   t->subnet_len);
 }
 
+static void mesh_own_more(struct sw_buf *b, const char *verb, const struct table_subnet *s)
+{
+    sw_buf_printf(b, "%s element " T "own_mesh { %s/%u }\n", verb, sw_ip4_text(s->base).s, s->len);
+}
+
 void rules_mesh(struct sw_buf *b, const struct table *old, const struct table *new)
 {
     if (old == NULL && new != NULL)
         mesh_own(b, "add", new);
     else if (new == NULL && old != NULL)
         mesh_own(b, "delete", old);
+    for (size_t i = old != NULL ? old->n_more : 0; new != NULL &&i < new->n_more; i++)
+        mesh_own_more(b, "add", &new->more[i]);
+    for (size_t i = new != NULL ? new->n_more : 0; old != NULL &&i < old->n_more; i++)
+        mesh_own_more(b, "delete", &old->more[i]);
     mesh_each(b, old, new, mesh_del);
     mesh_each(b, new, old, mesh_add);
 }

@@ -154,14 +154,19 @@ void rules_vip(struct sw_buf *b, const struct table *old, const struct table *ne
 
 uint32_t rules_mark(const struct table *t, uint32_t node_addr)
 {
-    return RULES_MARK | (node_addr & ~table_mask(t->subnet_len) & ~RULES_MARK_MASK);
+    struct table_subnet s = table_subnet_of(t, node_addr);
+
+    /* The managers keep the total size of the subnets within the 24 bits of the mark. */
+    return RULES_MARK | ((s.offset + (node_addr & ~table_mask(s.len))) & ~RULES_MARK_MASK);
 }
 
 /* tcp_fwmark_accept is on in these namespaces: a connection's socket takes the mark of its first
  * packet, is routed by it once, and the route chain finds nothing to change afterwards. */
-static void return_base(struct sw_buf *b, const struct table *t, const char *ifname,
+static void return_base(struct sw_buf *b, const struct table *t, const char *ifname, uint32_t addr,
                         uint32_t egress)
 {
+    struct table_subnet own;
+
     sw_buf_printf(
         b,
         "add map " T "gw { type ether_addr : mark ; }\n"
@@ -182,12 +187,14 @@ static void return_base(struct sw_buf *b, const struct table *t, const char *ifn
         return;
     /* An unbound UDP or SCTP socket replies to an external client from the address of the default
      * route. DNAT the request to that address, so that the reply matches the conntrack entry, which
-     * then restores the ingress address. */
+     * then restores the ingress address. Only the container's own subnet is on its link, so a node
+     * in another subnet counts as external. */
+    own = table_subnet_of(t, addr);
     sw_buf_printf(b,
                   "add chain " T "ret_udp { type nat hook prerouting priority -100 ; }\n"
                   "add rule " T "ret_udp iifname \"%s\" meta l4proto { udp, sctp } "
                   "ip saddr != %s/%u dnat to %s\n",
-                  ifname, sw_ip4_text(t->subnet).s, t->subnet_len, sw_ip4_text(egress).s);
+                  ifname, sw_ip4_text(own.base).s, own.len, sw_ip4_text(egress).s);
 }
 
 static void return_element(struct sw_buf *b, const char *verb, const struct table *t, uint32_t addr,
@@ -204,7 +211,7 @@ static void return_element(struct sw_buf *b, const char *verb, const struct tabl
 }
 
 void rules_return(struct sw_buf *b, const struct table *old, const struct table *new,
-                  const char *ifname, uint32_t egress)
+                  const char *ifname, uint32_t addr, uint32_t egress)
 {
     size_t n_old = old != NULL ? old->n_nodes : 0;
     size_t n_new = new != NULL ? new->n_nodes : 0;
@@ -212,7 +219,7 @@ void rules_return(struct sw_buf *b, const struct table *old, const struct table 
     size_t j = 0;
 
     if (old == NULL)
-        return_base(b, new, ifname, egress);
+        return_base(b, new, ifname, addr, egress);
     while (i < n_old || j < n_new) {
         if (j == n_new || (i < n_old && old->nodes[i] < new->nodes[j])) {
             return_element(b, "delete", old, old->nodes[i++], false);

@@ -19,7 +19,43 @@ static bool table_inside(const Swarm__V1__NetworkTable *t, uint32_t addr)
 {
     uint32_t mask = table_mask((uint8_t)t->subnet_len);
 
+    for (size_t i = 0; i < t->n_more_subnets; i++)
+        if ((addr & table_mask((uint8_t)t->more_subnets[i]->len)) == t->more_subnets[i]->base)
+            return true;
     return (addr & mask) == (t->subnet & mask);
+}
+
+struct table_subnet table_subnet_of(const struct table *t, uint32_t addr)
+{
+    for (size_t i = 0; i < t->n_more; i++)
+        if ((addr & table_mask(t->more[i].len)) == t->more[i].base)
+            return t->more[i];
+    return (struct table_subnet){ t->subnet, t->subnet_len, 0 };
+}
+
+static int table_check_more(const Swarm__V1__NetworkTable *t, struct sw_err *err)
+{
+    if (t->n_more_subnets > (t->ingress ? TABLE_MORE_MAX : 0))
+        return sw_err_set(err, SW_E_INVALID, "network %s: too many subnets", t->name);
+    for (size_t i = 0; i < t->n_more_subnets; i++) {
+        const Swarm__V1__Subnet *s = t->more_subnets[i];
+
+        if (s->len < 8 || s->len > 30 || (s->base & ~table_mask((uint8_t)s->len)) != 0)
+            return sw_err_set(err, SW_E_INVALID, "network %s: invalid added subnet", t->name);
+    }
+    return 0;
+}
+
+static void table_fill_more(struct table *t, const Swarm__V1__NetworkTable *src)
+{
+    uint32_t offset = ~table_mask(t->subnet_len) + 1;
+
+    for (t->n_more = 0; t->n_more < src->n_more_subnets; t->n_more++) {
+        const Swarm__V1__Subnet *s = src->more_subnets[t->n_more];
+
+        t->more[t->n_more] = (struct table_subnet){ s->base, (uint8_t)s->len, offset };
+        offset += ~table_mask((uint8_t)s->len) + 1;
+    }
 }
 
 static int table_check(const Swarm__V1__NetworkTable *t, struct sw_err *err)
@@ -31,6 +67,8 @@ static int table_check(const Swarm__V1__NetworkTable *t, struct sw_err *err)
                           t->subnet_len);
     if (t->subnet & ~table_mask((uint8_t)t->subnet_len))
         return sw_err_set(err, SW_E_INVALID, "network %s: subnet has host bits", t->name);
+    if (table_check_more(t, err) < 0)
+        return err->code;
     if (t->local == NULL && (t->vni == 0 || t->vni > TABLE_VNI_MAX))
         return sw_err_set(err, SW_E_INVALID, "network %s: VNI %u", t->name, t->vni);
     if (t->mtu != 0 && (t->mtu < 576 || t->mtu > 65000))
@@ -312,6 +350,7 @@ int table_new_without(struct table **out, const Swarm__V1__NetworkTable *src, ui
     t->version = src->version;
     t->subnet = src->subnet;
     t->subnet_len = (uint8_t)src->subnet_len;
+    table_fill_more(t, src);
     t->gateway = src->gateway;
     t->vni = src->vni;
     t->encrypted = src->encrypted;

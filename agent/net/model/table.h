@@ -55,11 +55,21 @@ struct table_local {
     size_t n_reserved;
 };
 
+#define TABLE_MORE_MAX 15
+
+struct table_subnet {
+    uint32_t base;
+    uint8_t len;
+    uint32_t offset; /* the number of addresses in the network's earlier subnets */
+};
+
 struct table {
     uint64_t key;
     uint64_t version;
     uint32_t subnet;
     uint8_t subnet_len;
+    struct table_subnet more[TABLE_MORE_MAX]; /* added to the ingress network; only ever appended */
+    size_t n_more;
     uint32_t gateway;
     uint32_t vni;
     bool encrypted;
@@ -116,6 +126,9 @@ struct sw_ip table_local_ip6(const struct table *t, uint32_t addr);
 /** table_local_pick() - the lowest assignable address that is not among the @n in @used, which is
  * sorted in place. Return: 0 if there is none. */
 uint32_t table_local_pick(const struct table *t, uint32_t *used, size_t n);
+
+/** table_subnet_of() - the subnet of @t that contains @addr; its first one if none does. */
+struct table_subnet table_subnet_of(const struct table *t, uint32_t addr);
 
 bool table_service_same(const struct table_service *a, const struct table_service *b);
 uint32_t table_mask(uint8_t prefix_len);

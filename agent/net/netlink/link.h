@@ -137,6 +137,7 @@ struct link_route {
     uint32_t gateway; /* 0: on the link */
     int oif;
     uint32_t table; /* 0: main */
+    bool onlink;    /* @gateway is on the link although it is in none of the link's subnets */
 };
 void link_route_add(struct nlk *k, const struct link_route *r);
 void link_route_del(struct nlk *k, const struct link_route *r);

@@ -248,7 +248,8 @@ static void route_queue(struct nlk *k, int type, const struct link_route *r)
                         .rtm_table = RT_TABLE_UNSPEC,
                         .rtm_protocol = RTPROT_STATIC,
                         .rtm_scope = r->gateway != 0 ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK,
-                        .rtm_type = RTN_UNICAST };
+                        .rtm_type = RTN_UNICAST,
+                        .rtm_flags = r->onlink ? RTNH_F_ONLINK : 0 };
     int flags = type == RTM_NEWROUTE ? NLM_F_CREATE | NLM_F_REPLACE : 0;
     struct nl_msg *m;
 

@@ -81,7 +81,9 @@ uint32_t vtep_mac_addr(const uint8_t mac[6])
 
 static bool addr_ok(const struct vtep_net *net, uint64_t node, uint32_t addr)
 {
-    return (addr & net->mask) != net->subnet || vtep_net_owner(net, addr) == node;
+    uint64_t owner = vtep_net_owner(net, addr);
+
+    return owner == node || (owner == 0 && (addr & net->mask) != net->subnet);
 }
 
 bool vtep_source_ok(const struct vtep_net *net, uint64_t node, const uint8_t *frame, size_t n,

@@ -51,8 +51,8 @@ uint32_t vtep_mac_addr(const uint8_t mac[6]);
  * @f: what vtep_frame_parse() found in @frame
  *
  * The source MAC must be that of an address which @node owns. A source address (IPv4, sender of
- * ARP) inside the network's subnet must belong to @node too; one from outside may be anybody's,
- * because ingress keeps the client's address and containers may route.
+ * ARP) inside the network's first subnet must belong to @node too. Any other is accepted unless it
+ * belongs to another node, because ingress keeps the client's address and containers may route.
  */
 bool vtep_source_ok(const struct vtep_net *net, uint64_t node, const uint8_t *frame, size_t n,
                     const struct vtep_frame *f);
