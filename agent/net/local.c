@@ -217,7 +217,7 @@ static int find_taken(const struct net *net, struct taken *out, struct sw_err *e
         add_prefix(l != NULL || t->msg->ingress ? &out->networks : &out->routes, t->msg->subnet,
                    t->msg->subnet_len);
         for (size_t i = 0; i < t->msg->n_more_subnets; i++)
-            add_prefix(&out->networks, t->msg->more_subnets[i]->base, t->msg->more_subnets[i]->len);
+            add_prefix(&out->networks, t->msg->more_subnets[i]->addr, t->msg->more_subnets[i]->len);
         for (size_t i = 0; l != NULL && i < l->n_subnets; i++) {
             struct sw_prefix p;
 

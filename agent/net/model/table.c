@@ -20,7 +20,7 @@ static bool table_inside(const Swarm__V1__NetworkTable *t, uint32_t addr)
     uint32_t mask = table_mask((uint8_t)t->subnet_len);
 
     for (size_t i = 0; i < t->n_more_subnets; i++)
-        if ((addr & table_mask((uint8_t)t->more_subnets[i]->len)) == t->more_subnets[i]->base)
+        if ((addr & table_mask((uint8_t)t->more_subnets[i]->len)) == t->more_subnets[i]->addr)
             return true;
     return (addr & mask) == (t->subnet & mask);
 }
@@ -40,7 +40,7 @@ static int table_check_more(const Swarm__V1__NetworkTable *t, struct sw_err *err
     for (size_t i = 0; i < t->n_more_subnets; i++) {
         const Swarm__V1__Subnet *s = t->more_subnets[i];
 
-        if (s->len < 8 || s->len > 30 || (s->base & ~table_mask((uint8_t)s->len)) != 0)
+        if (s->len < 8 || s->len > 30 || (s->addr & ~table_mask((uint8_t)s->len)) != 0)
             return sw_err_set(err, SW_E_INVALID, "network %s: invalid added subnet", t->name);
     }
     return 0;
@@ -53,7 +53,7 @@ static void table_fill_more(struct table *t, const Swarm__V1__NetworkTable *src)
     for (t->n_more = 0; t->n_more < src->n_more_subnets; t->n_more++) {
         const Swarm__V1__Subnet *s = src->more_subnets[t->n_more];
 
-        t->more[t->n_more] = (struct table_subnet){ s->base, (uint8_t)s->len, offset };
+        t->more[t->n_more] = (struct table_subnet){ s->addr, (uint8_t)s->len, offset };
         offset += ~table_mask((uint8_t)s->len) + 1;
     }
 }
