@@ -11,21 +11,24 @@
 void sw_base36(const uint8_t *num, size_t n, char *out, size_t chars)
 {
     static const char digits[] = "0123456789abcdefghijklmnopqrstuvwxyz";
-    uint8_t work[BASE36_MAX_BYTES];
+    const uint64_t six_digits = 36ull * 36 * 36 * 36 * 36 * 36; /* fits in 32 bits */
+    uint32_t words[BASE36_MAX_BYTES / 4] = { 0 };               /* least significant first */
 
-    assert(n <= sizeof(work));
-    memcpy(work, num, n);
+    assert(n <= sizeof(words));
+    for (size_t i = 0; i < n; i++)
+        words[i / 4] |= (uint32_t)num[n - 1 - i] << (8 * (i % 4));
     out[chars] = '\0';
-    for (size_t c = chars; c-- > 0;) {
-        unsigned rem = 0;
+    while (chars > 0) {
+        uint64_t rem = 0;
 
-        for (size_t i = 0; i < n; i++) {
-            unsigned cur = rem << 8 | work[i];
+        for (size_t i = (n + 3) / 4; i-- > 0;) {
+            uint64_t cur = rem << 32 | words[i];
 
-            work[i] = (uint8_t)(cur / 36);
-            rem = cur % 36;
+            words[i] = (uint32_t)(cur / six_digits);
+            rem = cur % six_digits;
         }
-        out[c] = digits[rem];
+        for (unsigned d = 0; d < 6 && chars > 0; d++, rem /= 36)
+            out[--chars] = digits[rem % 36];
     }
 }
 
