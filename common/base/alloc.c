@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "common/base/private.h"
@@ -139,4 +140,19 @@ static void trim(void)
 void sw_heap_trim(void)
 {
     sw_private_unlocked(trim);
+}
+
+void sw_heap_discard(void *p, size_t len)
+{
+    const size_t step = (size_t)4 << 20; /* other threads cannot map memory during each call */
+    size_t page = (size_t)sysconf(_SC_PAGESIZE);
+    size_t at = (page - (uintptr_t)p % page) % page;
+
+    while (at + page <= len) {
+        size_t n = len - at < step ? (len - at) / page * page : step;
+
+        if (madvise((char *)p + at, n, MADV_DONTNEED) < 0)
+            return; /* locked memory: it is returned when it is freed */
+        at += n;
+    }
 }

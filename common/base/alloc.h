@@ -56,6 +56,10 @@ void sw_allocator_set(const struct sw_allocator *a);
 void sw_heap_frugal(void);
 /** sw_heap_trim() - return free heap memory to the kernel. Takes about 0.1 ms per megabyte. */
 void sw_heap_trim(void);
+/** sw_heap_discard() - return the whole pages within @len bytes at @p to the kernel. The memory stays
+ * allocated and its content becomes undefined. Freeing a large block takes about 0.1 ms per
+ * megabyte, unless a worker thread has called this first. Any thread. syscalls: madvise */
+void sw_heap_discard(void *p, size_t len);
 
 void sw_free_ptr(void *pp); /* SW_CLEANUP(sw_free_ptr) char *s = NULL; */
 void sw_close_ptr(int *fd); /* SW_CLEANUP(sw_close_ptr) int fd = -1; keeps errno */
