@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "common/base/map.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdbool.h>
 #include <string.h>
@@ -8,6 +9,16 @@
 #include "common/base/alloc.h"
 
 enum { SLOT_FREE = 0, SLOT_DELETED = 1 };
+
+/* Slots of the previous table that each insert moves. The new table is at most half full with all
+ * of them, so the move ends long before it must be replaced in turn. */
+#define MOVED_PER_INSERT 64
+
+struct sw_map_old {
+    struct sw_map_slot *table;
+    size_t cap;
+    size_t moved; /* slots below this index hold no entries */
+};
 
 uint64_t sw_hash_u64(uint64_t x) /* finaliser of splitmix64 */
 {
@@ -33,9 +44,18 @@ void sw_map_init(struct sw_map *m)
     memset(m, 0, sizeof(*m));
 }
 
+static void free_old(struct sw_map *m)
+{
+    if (m->old != NULL)
+        sw_free(m->old->table);
+    sw_free(m->old);
+    m->old = NULL;
+}
+
 void sw_map_fini(struct sw_map *m)
 {
-    sw_free(m->slots);
+    free_old(m);
+    sw_free(m->table);
     sw_map_init(m);
 }
 
@@ -51,88 +71,118 @@ static bool same(const struct sw_map_slot *s, uint64_t hash, const char *str, ui
     return str != NULL ? strcmp(s->key.str, str) == 0 : s->key.num == num;
 }
 
-/* Index of the slot that holds the key, or m->cap. */
-static size_t find(const struct sw_map *m, uint64_t hash, const char *str, uint64_t num)
+static struct sw_map_slot *find_in(struct sw_map_slot *table, size_t cap, uint64_t hash,
+                                   const char *str, uint64_t num)
 {
-    size_t mask = m->cap - 1;
-
-    if (m->cap == 0)
-        return m->cap;
-    for (size_t i = hash & mask;; i = (i + 1) & mask) {
-        if (m->slots[i].hash == SLOT_FREE)
-            return m->cap;
-        if (same(&m->slots[i], hash, str, num))
-            return i;
+    if (cap == 0)
+        return NULL;
+    for (size_t i = hash & (cap - 1); table[i].hash != SLOT_FREE; i = (i + 1) & (cap - 1)) {
+        if (same(&table[i], hash, str, num))
+            return &table[i];
     }
+    return NULL;
+}
+
+static struct sw_map_slot *find(const struct sw_map *m, uint64_t hash, const char *str,
+                                uint64_t num)
+{
+    struct sw_map_slot *s = find_in(m->table, m->cap, hash, str, num);
+
+    if (s == NULL && m->old != NULL)
+        s = find_in(m->old->table, m->old->cap, hash, str, num);
+    return s;
+}
+
+static void place(struct sw_map *m, const struct sw_map_slot *entry)
+{
+    size_t i = entry->hash & (m->cap - 1);
+
+    while (m->table[i].hash > SLOT_DELETED)
+        i = (i + 1) & (m->cap - 1);
+    if (m->table[i].hash == SLOT_FREE)
+        m->used++;
+    m->table[i] = *entry;
+}
+
+/* Return: true when @old has no entries left. */
+static bool move_entries(struct sw_map *m, struct sw_map_old *old)
+{
+    size_t end = old->moved + MOVED_PER_INSERT;
+
+    for (; old->moved < old->cap && old->moved < end; old->moved++) {
+        struct sw_map_slot *s = &old->table[old->moved];
+
+        if (s->hash > SLOT_DELETED) {
+            place(m, s);
+            s->hash = SLOT_DELETED;
+        }
+    }
+    return old->moved == old->cap;
 }
 
 static int grow(struct sw_map *m)
 {
     size_t cap = m->cap == 0 ? 16 : (m->len * 2 >= m->cap ? m->cap * 2 : m->cap);
-    struct sw_map_slot *slots = sw_calloc(cap, sizeof(*slots));
+    struct sw_map_slot *table = sw_calloc(cap, sizeof(*table));
+    struct sw_map_old old = { m->table, m->cap, 0 };
 
-    if (slots == NULL)
+    assert(m->old == NULL);
+    if (table == NULL)
         return -ENOMEM;
-    for (size_t i = 0; i < m->cap; i++) {
-        size_t j;
-
-        if (m->slots[i].hash <= SLOT_DELETED)
-            continue;
-        for (j = m->slots[i].hash & (cap - 1); slots[j].hash != SLOT_FREE;)
-            j = (j + 1) & (cap - 1);
-        slots[j] = m->slots[i];
+    if (old.cap > MOVED_PER_INSERT) {
+        m->old = sw_memdup(&old, sizeof(old));
+        if (m->old == NULL) {
+            sw_free(table);
+            return -ENOMEM;
+        }
     }
-    sw_free(m->slots);
-    m->slots = slots;
+    m->table = table;
     m->cap = cap;
-    m->used = m->len;
+    m->used = 0;
+    if (m->old == NULL) {
+        (void)move_entries(m, &old);
+        sw_free(old.table);
+    }
     return 0;
 }
 
 static int put(struct sw_map *m, uint64_t hash, const char *str, uint64_t num, void *value)
 {
-    size_t i = find(m, hash, str, num);
+    struct sw_map_slot entry = { .hash = hash, .key.num = num, .value = value };
+    struct sw_map_slot *s = find(m, hash, str, num);
 
-    if (i < m->cap) {
-        m->slots[i].value = value;
-        if (str != NULL)
-            m->slots[i].key.str = str;
+    if (str != NULL)
+        entry.key.str = str;
+    if (s != NULL) {
+        *s = entry;
         return 0;
     }
     if ((m->used + 1) * 4 > m->cap * 3 && grow(m) < 0)
         return -ENOMEM;
-    for (i = hash & (m->cap - 1); m->slots[i].hash > SLOT_DELETED;)
-        i = (i + 1) & (m->cap - 1);
-    if (m->slots[i].hash == SLOT_FREE)
-        m->used++;
+    if (m->old != NULL && move_entries(m, m->old))
+        free_old(m);
+    place(m, &entry);
     m->len++;
-    m->slots[i].hash = hash;
-    m->slots[i].value = value;
-    if (str != NULL)
-        m->slots[i].key.str = str;
-    else
-        m->slots[i].key.num = num;
     return 0;
 }
 
-static void *del(struct sw_map *m, size_t i)
+static void *del(struct sw_map *m, struct sw_map_slot *s)
 {
-    void *v;
-
-    if (i >= m->cap)
+    if (s == NULL)
         return NULL;
-    v = m->slots[i].value;
-    m->slots[i].hash = SLOT_DELETED;
-    m->slots[i].value = NULL;
+    s->hash = SLOT_DELETED;
     m->len--;
-    return v;
+    return sw_steal(s->value);
+}
+
+static void *value_of(const struct sw_map_slot *s)
+{
+    return s != NULL ? s->value : NULL;
 }
 
 void *sw_map_get(const struct sw_map *m, uint64_t key)
 {
-    size_t i = find(m, usable(sw_hash_u64(key)), NULL, key);
-
-    return i < m->cap ? m->slots[i].value : NULL;
+    return value_of(find(m, usable(sw_hash_u64(key)), NULL, key));
 }
 
 int sw_map_put(struct sw_map *m, uint64_t key, void *value)
@@ -152,9 +202,7 @@ static uint64_t hash_str(const char *key)
 
 void *sw_strmap_get(const struct sw_map *m, const char *key)
 {
-    size_t i = find(m, hash_str(key), key, 0);
-
-    return i < m->cap ? m->slots[i].value : NULL;
+    return value_of(find(m, hash_str(key), key, 0));
 }
 
 int sw_strmap_put(struct sw_map *m, const char *key, void *value)
@@ -167,13 +215,30 @@ void *sw_strmap_del(struct sw_map *m, const char *key)
     return del(m, find(m, hash_str(key), key, 0));
 }
 
-void *sw_map_next(const struct sw_map *m, size_t *it)
+static const struct sw_map_slot *next_slot(const struct sw_map *m, size_t *it)
 {
-    while (*it < m->cap) {
-        const struct sw_map_slot *s = &m->slots[(*it)++];
+    size_t end = m->cap + (m->old != NULL ? m->old->cap : 0);
+
+    while (*it < end) {
+        size_t i = (*it)++;
+        const struct sw_map_slot *s = i < m->cap ? &m->table[i] : &m->old->table[i - m->cap];
 
         if (s->hash > SLOT_DELETED)
-            return s->value;
+            return s;
     }
     return NULL;
+}
+
+void *sw_map_next(const struct sw_map *m, size_t *it)
+{
+    return value_of(next_slot(m, it));
+}
+
+void *sw_map_next_key(const struct sw_map *m, size_t *it, uint64_t *key)
+{
+    const struct sw_map_slot *s = next_slot(m, it);
+
+    if (s != NULL)
+        *key = s->key.num;
+    return value_of(s);
 }

@@ -3,7 +3,10 @@
  *
  * The table owns its slots, never the values. String keys are borrowed: they must live as long as
  * their entry (usually they are a member of the value). Iteration order is by slot, hence not
- * stable across inserts: decisions that must be deterministic iterate over a list instead. */
+ * stable across inserts: decisions that must be deterministic iterate over a list instead.
+ *
+ * No call takes time proportional to the size of the map. A large table is replaced gradually: each
+ * insert moves a few entries from the previous table, and lookups search both. */
 #ifndef SWARM_COMMON_BASE_MAP_H
 #define SWARM_COMMON_BASE_MAP_H
 
@@ -20,10 +23,11 @@ struct sw_map_slot {
 };
 
 struct sw_map {
-    struct sw_map_slot *slots;
-    size_t cap;  /* power of two or 0 */
-    size_t used; /* live + deleted */
-    size_t len;  /* live */
+    size_t len; /* number of entries; the other members are private */
+    struct sw_map_slot *table;
+    size_t cap;             /* power of two or 0 */
+    size_t used;            /* slots of table that are live or deleted */
+    struct sw_map_old *old; /* the previous table while it has entries, else NULL */
 };
 
 /** sw_map_init() - empty, allocates nothing. One thread at a time for each map. */
@@ -44,6 +48,8 @@ void *sw_strmap_del(struct sw_map *m, const char *key);
 /** sw_map_next() - iterate: size_t it = 0; while ((v = sw_map_next(m, &it)) != NULL) ...
  * The entry just returned may be deleted while iterating, nothing may be inserted. */
 void *sw_map_next(const struct sw_map *m, size_t *it);
+/** sw_map_next_key() - like sw_map_next(), for a map with numeric keys. Sets @key with each value. */
+void *sw_map_next_key(const struct sw_map *m, size_t *it, uint64_t *key);
 
 /** sw_hash_u64(), sw_hash_bytes() - spread evenly, but not against an attacker. Pure. */
 uint64_t sw_hash_u64(uint64_t x);

@@ -110,16 +110,14 @@ static int fill_all_tasks(struct session *s, struct view_node *n, Swarm__V1__Ass
 
 static int fill_marked_tasks(struct session *s, Swarm__V1__Assignments *a)
 {
-    for (size_t i = 0; i < s->tasks.cap; i++) {
-        const struct sw_map_slot *slot = &s->tasks.slots[i];
-        const struct view_task *t;
+    uint64_t key;
+
+    for (size_t it = 0; sw_map_next_key(&s->tasks, &it, &key) != NULL;) {
+        const struct view_task *t = view_task(s->d->view, key);
         int r;
 
-        if (slot->value == NULL)
-            continue;
-        t = view_task(s->d->view, slot->key.num);
         if (t == NULL || t->t->node != s->node || !assign_is_for_node(t->t))
-            r = add_removed(a, slot->key.num);
+            r = add_removed(a, key);
         else
             r = add_task(a, t);
         if (r < 0)
@@ -154,6 +152,7 @@ static int fill_networks(struct session *s, struct view_node *n, Swarm__V1__Sess
                          struct sw_buf *tables)
 {
     const struct sw_map *changed = &s->d->changed;
+    uint64_t key;
     int r = 0;
 
     if (s->all) {
@@ -165,10 +164,8 @@ static int fill_networks(struct session *s, struct view_node *n, Swarm__V1__Sess
         }
         return 0;
     }
-    for (size_t i = 0; r == 0 && i < changed->cap; i++) {
-        if (changed->slots[i].value != NULL)
-            r = add_network(s, n, down, changed->slots[i].key.num, tables);
-    }
+    for (size_t it = 0; r == 0 && sw_map_next_key(changed, &it, &key) != NULL;)
+        r = add_network(s, n, down, key, tables);
     return r;
 }
 

@@ -172,6 +172,33 @@ static void a_map_finds_what_was_put_and_only_that(void **state)
     sw_map_fini(&m);
 }
 
+static void a_growing_map_moves_few_entries_per_insert(void **state)
+{
+    struct sw_map m;
+    uint64_t sum = 0;
+    uint64_t key;
+    size_t n = 0;
+    int v;
+
+    (void)state;
+    sw_map_init(&m);
+    while (n < 20000 || m.old == NULL) {
+        size_t cap = m.cap;
+        size_t used = m.used;
+
+        assert_int_equal(sw_map_put(&m, ++n, &v), 0);
+        assert_true(m.used - (m.cap == cap ? used : 0) <= 65);
+    }
+    /* The entries are now spread over both tables. */
+    for (uint64_t k = 1; k <= n; k++)
+        assert_ptr_equal(sw_map_get(&m, k), &v);
+    for (size_t it = 0; sw_map_next_key(&m, &it, &key) != NULL; sum += key)
+        assert_ptr_equal(sw_map_del(&m, key), &v);
+    assert_int_equal(sum, n * (n + 1) / 2);
+    assert_int_equal(m.len, 0);
+    sw_map_fini(&m);
+}
+
 /* Long runs of insert and delete must neither fill the table with graves nor make it grow. */
 static void a_map_of_passing_keys_stays_small(void **state)
 {
@@ -317,6 +344,7 @@ int main(void)
         T(a_buffer_can_be_stolen),
         T(a_map_finds_what_was_put_and_only_that),
         T(a_map_of_passing_keys_stays_small),
+        T(a_growing_map_moves_few_entries_per_insert),
         T(a_map_is_unchanged_when_it_cannot_grow),
         T(a_string_map_borrows_its_keys),
         T(entries_may_be_deleted_while_iterating),
