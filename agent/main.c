@@ -26,6 +26,7 @@
 #include "common/conf/program.h"
 #include "common/crypto/secret.h"
 #include "common/io/file.h"
+#include "common/io/loop.h"
 #include "common/io/ready.h"
 #include "common/log/log.h"
 
@@ -169,7 +170,8 @@ int main(int argc, char **argv)
         (void)uv_signal_start(&signals[i], on_signal, known[i]);
         uv_unref((uv_handle_t *)&signals[i]);
     }
-    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    sw_loop_stats_publish();
+    sw_loop_run(&loop, NULL);
     agent_free(a);
     return 0;
 }

@@ -5,15 +5,19 @@
 #include <uv.h>
 
 #include "common/base/alloc.h"
+#include "common/base/fd.h"
 #include "common/base/loaded.h"
 #include "common/base/macro.h"
 #include "common/base/private.h"
 #include "common/base/version.h"
 #include "common/conf/program.h"
 #include "common/crypto/secret.h"
+#include "common/io/loop.h"
 #include "common/log/log.h"
 #include "manager/daemon/confine.h"
 #include "manager/daemon/manager.h"
+
+#define FILES 65536 /* one per session */
 
 struct options {
     struct manager_options m;
@@ -84,6 +88,8 @@ int main(int argc, char **argv)
     sw_loaded_release();
     sw_private_memory();
     (void)signal(SIGPIPE, SIG_IGN);
+    sw_fd_allow(FILES);
+    sw_loop_stats_publish();
     r = sw_crypto_init(&err);
     if (r == 0)
         r = manager_confine(&err);
@@ -101,7 +107,7 @@ int main(int argc, char **argv)
         (void)uv_signal_start(&signals[i], on_signal, i == 0 ? SIGTERM : SIGINT);
         uv_unref((uv_handle_t *)&signals[i]);
     }
-    (void)uv_run(&loop, UV_RUN_DEFAULT);
+    sw_loop_run(&loop, NULL);
     manager_free(m);
     return 0;
 }

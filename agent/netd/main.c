@@ -17,6 +17,7 @@
 #include "common/base/version.h"
 #include "common/conf/program.h"
 #include "common/crypto/aead.h"
+#include "common/io/loop.h"
 #include "common/io/unixsock.h"
 #include "common/log/log.h"
 
@@ -80,8 +81,10 @@ static const struct sw_conf conf = {
 
 static void on_signal(uv_signal_t *h, int signum)
 {
+    bool *stop = h->data;
+
     (void)signum;
-    uv_stop(h->loop);
+    *stop = true;
 }
 
 static void close_handle(uv_handle_t *h, void *arg)
@@ -97,11 +100,14 @@ static int serve(uv_loop_t *loop, int listen_fd, const struct options *o, struct
     uv_signal_t term, intr;
     uv_tcp_t first; /* libuv opens a spare descriptor with the first stream: before the filter */
     unsigned cpus = (unsigned)sysconf(_SC_NPROCESSORS_ONLN);
+    bool stop = false;
     int r;
 
+    sw_loop_stats_publish();
     (void)uv_tcp_init(loop, &first);
     (void)uv_signal_init(loop, &term);
     (void)uv_signal_init(loop, &intr);
+    term.data = intr.data = &stop;
     (void)uv_signal_start(&term, on_signal, SIGTERM);
     (void)uv_signal_start(&intr, on_signal, SIGINT);
     r = netd_control_new(&control, loop, listen_fd, cpus, err);
@@ -110,7 +116,7 @@ static int serve(uv_loop_t *loop, int listen_fd, const struct options *o, struct
     if (r == 0) {
         log_info("ready cipher=\"%s\" workers=%u",
                  sw_aead_best(sw_aead_suites(), sw_aead_suites())->name, netd_workers_count(cpus));
-        (void)uv_run(loop, UV_RUN_DEFAULT);
+        sw_loop_run(loop, &stop);
         netd_control_free(control);
     }
     uv_close((uv_handle_t *)&first, NULL);
