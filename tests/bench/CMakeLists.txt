@@ -24,3 +24,10 @@ if(TARGET container_bench AND TARGET swarm-shim)
     target_compile_definitions(container_bench PRIVATE SWARM_SHIM="$<TARGET_FILE:swarm-shim>")
     add_dependencies(container_bench swarm-shim)
 endif()
+
+# The load generator of scale.py.
+add_executable(simulated_agents simulated_agents.c)
+target_include_directories(simulated_agents PRIVATE ${CMAKE_SOURCE_DIR})
+target_link_libraries(simulated_agents PRIVATE agent_member agent_session agent_netd_client)
+target_link_options(simulated_agents PRIVATE LINKER:--wrap=uv_tcp_connect LINKER:--wrap=usage_sample)
+set_target_properties(simulated_agents PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bench)
