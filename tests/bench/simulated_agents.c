@@ -194,6 +194,12 @@ static void apply_assignments(struct agent *a, const Swarm__V1__Assignments *lis
     a->assignment += list->complete ? 1 : 0;
     for (size_t i = 0; i < list->n_tasks; i++)
         assign(a, list->tasks[i]);
+    for (size_t i = 0; i < list->n_kept; i++) {
+        struct task *kept = sw_map_get(&a->tasks, list->kept[i]);
+
+        if (kept != NULL)
+            kept->assignment = a->assignment;
+    }
     for (size_t i = 0; i < list->n_removed; i++)
         forget(a, list->removed[i]);
     while (list->complete && (t = sw_map_next(&a->tasks, &it)) != NULL) {
