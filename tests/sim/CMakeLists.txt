@@ -14,3 +14,5 @@ else()
 endif()
 add_test(NAME sim_cluster COMMAND sim_cluster --seed 1 --seeds ${sim_seeds} --steps 60)
 set_tests_properties(sim_cluster PROPERTIES TIMEOUT 300)
+
+add_subdirectory(history)
