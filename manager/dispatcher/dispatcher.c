@@ -14,8 +14,7 @@
 #include "manager/dispatcher/tables.h"
 #include "proto/pb.h"
 
-#define PUSH_MS  1   /* changes of one burst travel together */
-#define LEASE_MS 200 /* how often leases are looked at */
+#define PUSH_MS 1 /* changes of one burst travel together */
 
 /* ---- changes of the view --------------------------------------------------------------------- */
 
@@ -273,45 +272,6 @@ void dispatcher_arm_push(struct dispatcher *d)
     (void)uv_timer_start(&d->push, on_push, PUSH_MS, 0);
 }
 
-/* Return: how long the event loop was stalled since the last check, as on an overloaded machine or
- * a paused VM. Heartbeats sent during that time have not been read yet. */
-static int64_t stalled_ns(struct dispatcher *d, int64_t now_ns)
-{
-    int64_t late = d->looked_ns != 0 ? now_ns - d->looked_ns - LEASE_MS * SW_NS_PER_MS : 0;
-
-    d->looked_ns = now_ns;
-    return late > LEASE_MS * SW_NS_PER_MS ? late : 0;
-}
-
-void dispatcher_look(struct dispatcher *d, int64_t now_ns)
-{
-    int64_t deaf = stalled_ns(d, now_ns);
-
-    sw_list_each_safe(l, &d->sessions)
-    {
-        struct session *s = sw_list_entry(l, struct session, link);
-        struct sw_err err;
-
-        if (s->deadline_ns != 0)
-            s->deadline_ns += deaf;
-        if (s->put_off && now_ns < s->deadline_ns)
-            register_node(s);
-        if (s->deadline_ns == 0 || now_ns < s->deadline_ns)
-            continue;
-        (void)sw_err_set(&err, SW_E_DEADLINE, "no heartbeat");
-        session_close(s, &err);
-        register_down(s);
-    }
-}
-
-static void on_leases(uv_timer_t *t)
-{
-    struct dispatcher *d = t->data;
-
-    dispatcher_look(d, sw_mono_ns());
-    status_queue_look(d->statuses);
-}
-
 /* ---- messages of a node ---------------------------------------------------------------------- */
 
 static void keep_keys(struct session *s, Swarm__V1__NodeUp *up)
@@ -502,32 +462,7 @@ void dispatcher_start(struct dispatcher *d)
         return;
     d->leading = true;
     names_lead(d->names, true);
-    d->looked_ns = sw_mono_ns();
-    sw_list_each(l, view_list(d->view, VIEW_NODE))
-    {
-        struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
-        struct session *s;
-
-        if (n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
-            continue;
-        s = session_get(d, n->o->key);
-        if (s == NULL)
-            continue;
-        session_touch(s); /* twice the usual grace: it has to find the new leader first */
-        s->deadline_ns += s->deadline_ns - sw_mono_ns();
-    }
-    (void)uv_timer_start(&d->leases, on_leases, LEASE_MS, LEASE_MS);
-}
-
-void dispatcher_wait_longer(struct dispatcher *d, int64_t ns)
-{
-    sw_list_each(l, &d->sessions)
-    {
-        struct session *s = sw_list_entry(l, struct session, link);
-
-        if (s->deadline_ns != 0)
-            s->deadline_ns += ns;
-    }
+    leases_start(d);
 }
 
 void dispatcher_stop(struct dispatcher *d)
@@ -537,7 +472,7 @@ void dispatcher_stop(struct dispatcher *d)
     if (!d->leading)
         return;
     d->leading = false;
-    (void)uv_timer_stop(&d->leases);
+    leases_stop(d);
     (void)uv_timer_stop(&d->push);
     d->push_armed = false;
     sw_map_fini(&d->changed);

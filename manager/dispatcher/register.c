@@ -18,9 +18,6 @@
 #include "manager/view/patch.h"
 #include "proto/pb.h"
 
-/* caps the heartbeat period, which users may set freely */
-#define PERIOD_MAX_NS (24 * 3600 * SW_NS_PER_S)
-
 #define KEYS_BYTES_MAX 4096
 /* A full description, plus the rest of the node. */
 #define BURST_BYTES (WRITE_LIMIT_BYTES + WRITE_LIMIT_BYTES / 4)
@@ -29,16 +26,6 @@
 /* One renewal per 5 s, which is how often a refused node retries. */
 #define RENEWAL_BYTES  (WRITE_LIMIT_BYTES / 2)
 #define RENEWALS_BURST 30
-
-int64_t register_heartbeat_ms(const struct dispatcher *d)
-{
-    const Swarm__V1__Cluster *c = view_cluster(d->view);
-    int64_t period = c != NULL && c->spec != NULL && c->spec->heartbeat_period_ns > 0
-                         ? c->spec->heartbeat_period_ns
-                         : 5 * SW_NS_PER_S;
-
-    return SW_MAX(SW_MIN(period, PERIOD_MAX_NS) * 2 / 5 / SW_NS_PER_MS, 100);
-}
 
 /* "10.0.0.7:51234" -> "10.0.0.7", "[fd00::1]:2377" -> "fd00::1" */
 static void host_of(const char *address, char *out, size_t cap)

@@ -49,11 +49,6 @@ void session_free(struct session *s)
     sw_free(s);
 }
 
-void session_touch(struct session *s)
-{
-    s->deadline_ns = sw_mono_ns() + register_heartbeat_ms(s->d) * 11 / 10 * 3 * SW_NS_PER_MS;
-}
-
 void session_close(struct session *s, const struct sw_err *err)
 {
     struct sw_rpc_stream *stream = s->stream;
@@ -180,7 +175,7 @@ static int fill_info(struct session *s, struct view_node *n, Swarm__V1__SessionD
     i->node_key = s->node;
     i->role = n->n->role;
     i->availability = n->n->spec != NULL ? n->n->spec->availability : 0;
-    i->heartbeat_ms = (uint64_t)register_heartbeat_ms(s->d);
+    i->heartbeat_ms = (uint64_t)lease_heartbeat_ms(s->d);
     i->min_serial = n->n->certificate != NULL ? n->n->certificate->min_serial : 0;
     for (size_t k = 0; k < n->n->n_standalone_endpoints; k++) {
         void *copy = n->n->standalone_endpoints[k]->addr == 0

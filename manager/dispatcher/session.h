@@ -15,6 +15,7 @@
 #include "common/base/map.h"
 #include "manager/dispatcher/dispatcher.h"
 #include "manager/dispatcher/image/names.h"
+#include "manager/dispatcher/lease.h"
 #include "manager/dispatcher/packed.h"
 #include "manager/dispatcher/status.h"
 #include "manager/dispatcher/write_limit.h"
@@ -73,16 +74,12 @@ struct dispatcher {
 
 struct session *session_get(struct dispatcher *d, uint64_t node); /* made when absent; or NULL */
 void session_free(struct session *s);
-void session_touch(struct session *s); /* the node lives: renew its lease */
 /* session_push() - send what is marked. */
 void session_push(struct session *s);
 /* session_mark_task(), dispatcher_mark_network() - remember for the next push and arm it. */
 void session_mark_task(struct session *s, uint64_t task);
 void dispatcher_mark_network(struct dispatcher *d, uint64_t network);
 void dispatcher_arm_push(struct dispatcher *d);
-/* dispatcher_look() - mark the nodes whose lease has expired as down. Time during which this
- * process was stalled is not counted against any lease. @now_ns is monotonic. */
-void dispatcher_look(struct dispatcher *d, int64_t now_ns);
 /* dispatcher_push() - to every session what is marked. */
 void dispatcher_push(struct dispatcher *d);
 /* session_close() - end the stream with an error, keep the lease. */
@@ -94,6 +91,5 @@ void register_node(struct session *s); /* READY, address, description, keys */
  * register_node(). */
 void register_describe(struct session *s, Swarm__V1__NodeDescription *d);
 void register_down(struct session *s); /* the lease ran out */
-int64_t register_heartbeat_ms(const struct dispatcher *d);
 
 #endif
