@@ -25,7 +25,7 @@ int session_keep_managers(struct session *s, const char *const *list, size_t n)
 }
 
 /* For this node's own manager, the local address is newer than the one that the cluster reports. */
-static const char *address_of(const struct session *s, const Swarm__V1__ManagerPeer *m)
+const char *session_manager_address(const struct session *s, const Swarm__V1__ManagerPeer *m)
 {
     const struct sw_identity *id = s->o.identity(s->o.arg);
 
@@ -42,7 +42,7 @@ void session_learn_managers(struct session *s, const Swarm__V1__SessionInfo *inf
     int leader = -1;
 
     for (size_t i = 0; i < info->n_managers && n < SW_ARRAY_LEN(list); i++) {
-        const char *address = address_of(s, info->managers[i]);
+        const char *address = session_manager_address(s, info->managers[i]);
 
         if (address[0] == '\0')
             continue;

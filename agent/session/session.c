@@ -2,6 +2,7 @@
 #include "agent/session/session.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "agent/session/session_priv.h"
@@ -10,16 +11,17 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define DIAL_MS           4000
-#define BACKOFF_MS        100
-#define BACKOFF_MAX       4000 /* below the leader's patience for a lost node */
-#define FLUSH_MS          1    /* statuses of one burst travel together */
-#define HEARTBEAT_MS      2000 /* until the leader says otherwise */
-#define PING_MIN_MS       1000
-#define PING_MAX_MS       10000
-#define LINGER_MS         10000
-#define ANNOUNCE_GRACE_MS 10000
-#define SKIP_BACKOFF_NS   (50 * SW_NS_PER_MS)
+#define DIAL_MS             4000
+#define BACKOFF_MS          100
+#define BACKOFF_MAX         4000 /* below the leader's patience for a lost node */
+#define MANAGER_BACKOFF_MAX 500  /* managers are few, and may have a short grace period */
+#define FLUSH_MS            1    /* statuses of one burst travel together */
+#define HEARTBEAT_MS        2000 /* until the leader says otherwise */
+#define PING_MIN_MS         1000
+#define PING_MAX_MS         10000
+#define LINGER_MS           10000
+#define ANNOUNCE_GRACE_MS   10000
+#define SKIP_BACKOFF_NS     (50 * SW_NS_PER_MS)
 
 static void lost(struct session *s, const struct sw_err *err);
 
@@ -71,19 +73,33 @@ void session_report(struct session *s, uint64_t task, const Swarm__V1__TaskStatu
         sw_timer_start(&s->flush, FLUSH_MS);
 }
 
+/* How long a manager may be silent before the others are asked who leads. The interval grows with
+ * the cluster, and so does the cost of asking in vain. */
+static uint64_t silence_ms(const struct session *s)
+{
+    return SW_MIN(s->fast_heartbeat_ms != 0 ? s->fast_heartbeat_ms : HEARTBEAT_MS, HEARTBEAT_MS) *
+           3 / 4;
+}
+
 static void on_beat(void *arg)
 {
     struct session *s = arg;
     Swarm__V1__NodeUp up = SWARM__V1__NODE_UP__INIT;
     Swarm__V1__Heartbeat beat = SWARM__V1__HEARTBEAT__INIT;
+    uint64_t interval_ms = s->fast_heartbeat_ms != 0 ? s->fast_heartbeat_ms : s->heartbeat_ms;
+    /* The jitter of 10 % keeps thousands of nodes from sending at the same time. */
+    uint64_t next_ms = (uint64_t)((double)interval_ms * (0.9 + 0.2 * sw_random_unit()));
 
     up.what_case = SWARM__V1__NODE_UP__WHAT_HEARTBEAT;
     up.heartbeat = &beat;
+    if (s->fast_heartbeat_ms != 0) {
+        beat.next_ms = (uint32_t)next_ms;
+        leader_search_arm(s, silence_ms(s));
+    }
     usage_sample(&s->usage, &beat.used_nano_cpus, &beat.used_memory_bytes);
     send_up(s, &up);
-    if (s->state == UP) /* +-10 %: thousands of nodes shall not beat as one */
-        sw_timer_start(&s->beat,
-                       (uint64_t)((double)s->heartbeat_ms * (0.9 + 0.2 * sw_random_unit())));
+    if (s->state == UP)
+        sw_timer_start(&s->beat, next_ms);
 }
 
 void session_tell_names(struct session *s, Swarm__V1__ImageNames *(*names)(void *arg), void *arg)
@@ -174,6 +190,7 @@ static void become_up(struct session *s)
 {
     s->state = UP;
     sw_backoff_reset(&s->backoff);
+    (void)snprintf(s->tried_leader, sizeof(s->tried_leader), "%s", s->search.silent);
     on_beat(s);
     if (s->keys_late)
         send_keys(s);
@@ -190,17 +207,20 @@ static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_
     struct sw_err err;
 
     (void)stream;
+    leader_search_stop(s);
     if (pb_unpack(&swarm__v1__session_down__descriptor, bytes, len, &down, &err) < 0) {
         lost(s, &err);
         return;
     }
     if (down->info != NULL) {
         session_learn_managers(s, down->info);
-        if (down->info->heartbeat_ms != 0)
+        if (down->info->heartbeat_ms != 0) {
             s->heartbeat_ms = down->info->heartbeat_ms;
+            s->fast_heartbeat_ms = down->info->fast_heartbeat_ms;
+        }
     }
     if (down->sequence == 0)
-        return; /* a manager that does not lead: its refusal follows */
+        return; /* the answer to a heartbeat, or a manager that is about to refuse the session */
     if (s->leader >= 0) {
         s->next = (size_t)s->leader + 1;
         s->leader = -1; /* it is who speaks: when it is lost, it is no place to go to */
@@ -298,10 +318,11 @@ static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *ar
 static void dial(void *arg)
 {
     struct session *s = arg;
-    /* A leader that lost its power says no goodbye. The next one believes for six heartbeats in the
-     * nodes it has not heard of: by then they must have missed the old one and found it. */
+    /* The idle timeout is the last resort for a silent leader (see leader_search.h). It is shorter
+     * than the grace period that the next leader gives to nodes. */
     uint64_t ping_ms = SW_MAX(PING_MIN_MS, SW_MIN(s->heartbeat_ms, PING_MAX_MS));
-    const struct sw_rpc_limits limits = { .ping_ms = ping_ms, .idle_ms = 3 * ping_ms };
+    /* Answers to heartbeats make pings unnecessary, even with the longest jitter. */
+    const struct sw_rpc_limits limits = { .ping_ms = ping_ms * 5 / 4, .idle_ms = 3 * ping_ms };
     struct sw_rpc_dial d = {
         .loop = s->o.loop,
         .purpose = SW_RPC_NODE,
@@ -323,6 +344,10 @@ static void dial(void *arg)
     at = s->leader >= 0 ? (size_t)s->leader : s->next % s->managers.n;
     s->next = at + 1; /* whoever this one fails, another is asked first */
     d.address = s->managers.v[at];
+    (void)snprintf(s->search.silent, sizeof(s->search.silent), "%s", d.address);
+    if (s->leader >= 0)
+        (void)snprintf(s->tried_leader, sizeof(s->tried_leader), "%s", d.address);
+    leader_search_arm(s, 2 * silence_ms(s));
     if (s->o.reach != NULL)
         d.address = s->o.reach(s->o.arg, d.address);
     s->leader = -1; /* one try; then the others */
@@ -336,12 +361,19 @@ static void dial(void *arg)
 static void disconnect(struct session *s)
 {
     struct sw_rpc_conn *conn = sw_steal(s->conn);
+    struct sw_err why;
 
     s->stream = NULL;
     sw_timer_stop(&s->beat);
     sw_timer_stop(&s->flush);
+    leader_search_stop(s);
     pb_free(sw_steal(s->statuses));
-    sw_rpc_conn_close(conn);
+    /* The leader gives a longer lease to a node that closes its session in order. */
+    (void)sw_err_set(&why, SW_E_CANCELED, "the node closed its session");
+    if (conn != NULL && sw_rpc_conn_is_up(conn))
+        sw_rpc_conn_fail(conn, &why);
+    else
+        sw_rpc_conn_close(conn);
 }
 
 static void close_last(void *arg)
@@ -359,11 +391,23 @@ static void go_idle(struct session *s)
     s->state = IDLE;
 }
 
+static uint64_t retry_ms(struct session *s)
+{
+    uint64_t ms = sw_backoff_next(&s->backoff, sw_random_unit());
+    const struct sw_identity *self = s->o.identity(s->o.arg);
+
+    if (s->leader >= 0 &&
+        (s->backoff.failures == 1 || strcmp(s->managers.v[s->leader], s->tried_leader) != 0))
+        return 1; /* a manager has just named a new leader */
+    if (self != NULL && self->cert.role == SW_ROLE_MANAGER)
+        return SW_MIN(ms, MANAGER_BACKOFF_MAX);
+    return ms;
+}
+
 static void lost(struct session *s, const struct sw_err *err)
 {
     enum state was = s->state;
     struct sw_err why = *err;
-    uint64_t wait_ms;
 
     if (was == IDLE)
         return;
@@ -379,10 +423,16 @@ static void lost(struct session *s, const struct sw_err *err)
         s->o.on_refused(s->o.arg, &why);
     if (s->state != IDLE || sw_timer_is_running(&s->retry))
         return; /* somebody started or stopped it meanwhile */
-    wait_ms = sw_backoff_next(&s->backoff, sw_random_unit());
-    if (s->leader >= 0 && s->backoff.failures == 1)
-        wait_ms = 1; /* we were just told who leads */
-    sw_timer_start(&s->retry, wait_ms);
+    sw_timer_start(&s->retry, retry_ms(s));
+}
+
+void session_move(struct session *s, const Swarm__V1__SessionInfo *info)
+{
+    struct sw_err err;
+
+    session_learn_managers(s, info);
+    (void)sw_err_set(&err, SW_E_NO_LEADER, "the manager is silent, and another one is the leader");
+    lost(s, &err);
 }
 
 int session_new(struct session **out, const struct session_options *o, struct sw_err *err)
@@ -399,7 +449,7 @@ int session_new(struct session **out, const struct session_options *o, struct sw
     sw_backoff_init(&s->backoff, BACKOFF_MS, BACKOFF_MAX);
     if (sw_timer_init(&s->retry, o->loop, dial, s, err) < 0 ||
         sw_timer_init(&s->linger, o->loop, close_last, s, err) < 0 ||
-        sw_timer_init(&s->beat, o->loop, on_beat, s, err) < 0 ||
+        leader_search_init(s, err) < 0 || sw_timer_init(&s->beat, o->loop, on_beat, s, err) < 0 ||
         sw_timer_init(&s->flush, o->loop, on_flush, s, err) < 0) {
         session_free(s);
         return err->code;
@@ -463,6 +513,7 @@ void session_free(struct session *s)
     sw_timer_fini(&s->retry);
     sw_timer_fini(&s->linger);
     sw_timer_fini(&s->beat);
+    leader_search_fini(s);
     sw_timer_fini(&s->flush);
     sw_strs_fini(&s->managers);
     pb_free(s->keys);

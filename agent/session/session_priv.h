@@ -3,6 +3,7 @@
 #ifndef SWARM_AGENT_SESSION_SESSION_PRIV_H
 #define SWARM_AGENT_SESSION_SESSION_PRIV_H
 
+#include "agent/session/leader_search.h"
 #include "agent/session/session.h"
 #include "agent/session/usage.h"
 #include "common/base/strs.h"
@@ -27,7 +28,10 @@ struct session {
     size_t next;             /* index of the next manager to dial */
     int leader;              /* index of the reported leader; -1 if unknown */
     uint64_t heartbeat_ms;
-    int64_t down_ns;    /* monotonic time at which the session went down */
+    uint64_t fast_heartbeat_ms; /* 0 if the leader does not answer heartbeats */
+    struct leader_search search;
+    char tried_leader[SW_RPC_ADDRESS_MAX]; /* the last reported leader that was dialed */
+    int64_t down_ns;                       /* monotonic time at which the session went down */
     int64_t hurried_ns; /* monotonic time at which a call last skipped the back-off */
     struct usage usage;
     uint64_t sequence;
@@ -39,7 +43,13 @@ struct session {
     void *names_arg;
 };
 
+/* session.c */
+/** session_move() - end the session and dial the leader that @info names. */
+void session_move(struct session *s, const Swarm__V1__SessionInfo *info);
+
 /* managers.c */
+/** session_manager_address() - the address of @m as it appears in the list of managers. */
+const char *session_manager_address(const struct session *s, const Swarm__V1__ManagerPeer *m);
 /** session_keep_managers() - replace the known managers with a copy of @list and forget the leader.
  * Return: 0; -ENOMEM. */
 int session_keep_managers(struct session *s, const char *const *list, size_t n);

@@ -461,6 +461,13 @@ void *sw_rpc_conn_data(const struct sw_rpc_conn *c)
     return c->data;
 }
 
+bool sw_rpc_conn_tcp_info(const struct sw_rpc_conn *c, struct sw_rpc_tcp_info *out)
+{
+    struct transport *t = c->transport;
+
+    return c->state == CONN_UP && t->ops->tcp_info != NULL && t->ops->tcp_info(t, out);
+}
+
 size_t sw_rpc_conn_queued(const struct sw_rpc_conn *c)
 {
     size_t n = c->control.len + (c->transport != NULL ? c->transport->queued : 0);

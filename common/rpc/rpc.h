@@ -285,6 +285,14 @@ void *sw_rpc_conn_data(const struct sw_rpc_conn *conn);
 /** sw_rpc_conn_queued() - bytes waiting for the socket, all streams. */
 size_t sw_rpc_conn_queued(const struct sw_rpc_conn *conn);
 
+struct sw_rpc_tcp_info {
+    uint32_t rtt_ms;     /* smoothed round-trip time */
+    uint32_t ack_age_ms; /* since the peer's kernel last sent an acknowledgement */
+};
+/** sw_rpc_conn_tcp_info() - what the kernel knows about the peer (TCP_INFO in tcp(7)).
+ * Return: false if @conn is not an established TCP connection. */
+bool sw_rpc_conn_tcp_info(const struct sw_rpc_conn *conn, struct sw_rpc_tcp_info *out);
+
 /* ------------------------------------------------------------------------------------- listen */
 
 struct sw_rpc_listen {

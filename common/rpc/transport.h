@@ -14,6 +14,7 @@
 #include "common/io/unixsock.h"
 
 struct sockaddr;
+struct sw_rpc_tcp_info;
 struct uv_loop_s;
 struct uv_stream_s;
 struct transport;
@@ -31,6 +32,8 @@ struct transport_ops {
     int (*write)(struct transport *t, uint8_t *bytes, size_t n, const int *fds, size_t n_fds);
     /** close() - @linger: deliver what was written first, for at most two seconds. */
     void (*close)(struct transport *t, bool linger);
+    /** tcp_info() - as sw_rpc_conn_tcp_info(). May be NULL. */
+    bool (*tcp_info)(struct transport *t, struct sw_rpc_tcp_info *out);
 };
 
 struct transport { /* first member of each kind */

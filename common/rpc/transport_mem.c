@@ -95,7 +95,7 @@ static void mem_close(struct transport *base, bool linger)
     maybe_free(e);
 }
 
-static const struct transport_ops mem_ops = { mem_write, mem_close };
+static const struct transport_ops mem_ops = { .write = mem_write, .close = mem_close };
 
 int rpc_transport_pair(struct transport *out[2], struct uv_loop_s *loop, struct sw_err *err)
 {

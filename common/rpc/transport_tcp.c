@@ -17,6 +17,7 @@
 
 #include "common/base/alloc.h"
 #include "common/io/timer.h"
+#include "common/rpc/rpc.h"
 
 #define UNSENT_BYTES (128 * 1024) /* kept in the kernel: more would only queue ahead of urgency */
 
@@ -167,7 +168,21 @@ static int tcp_write(struct transport *base, uint8_t *bytes, size_t n, const int
     return 0;
 }
 
-static const struct transport_ops tcp_ops = { tcp_write, tcp_close };
+static bool tcp_get_info(struct transport *t, struct sw_rpc_tcp_info *out)
+{
+    struct tcp_info info;
+    socklen_t len = sizeof(info);
+    uv_os_fd_t fd;
+
+    if (uv_fileno((uv_handle_t *)&tcp_of(t)->uv, &fd) < 0 ||
+        getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &len) < 0)
+        return false;
+    out->rtt_ms = info.tcpi_rtt / 1000;
+    out->ack_age_ms = info.tcpi_last_ack_recv;
+    return true;
+}
+
+static const struct transport_ops tcp_ops = { tcp_write, tcp_close, tcp_get_info };
 
 static struct tcp *tcp_new(struct uv_loop_s *loop)
 {

@@ -227,7 +227,7 @@ static void unix_close(struct transport *base, bool linger)
         (void)shutdown(t->fd, SHUT_WR); /* the peer's end closes us */
 }
 
-static const struct transport_ops unix_ops = { unix_write, unix_close };
+static const struct transport_ops unix_ops = { .write = unix_write, .close = unix_close };
 
 int rpc_transport_unix_fd(struct transport *t)
 {

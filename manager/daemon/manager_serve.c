@@ -133,6 +133,22 @@ static void on_session(struct sw_rpc_stream *s, void *arg)
     dispatcher_on_session(s, ((struct manager *)arg)->dispatcher);
 }
 
+static void on_find_leader(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__SessionInfo *info = pb_new(&swarm__v1__session_info__descriptor);
+    struct sw_err err;
+
+    (void)bytes;
+    (void)len;
+    if (info == NULL || manager_list_managers(arg, &info->n_managers, &info->managers) < 0) {
+        (void)sw_err_set(&err, -ENOMEM, "list the managers");
+        sw_rpc_stream_fail(s, &err);
+        return;
+    }
+    sw_rpc_reply_msg(s, &info->base);
+}
+
 static int verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err)
 {
     struct manager *m = arg;
@@ -155,7 +171,7 @@ static bool knows(const char *host, void *arg)
     return view_cluster(m->view) == NULL || strcmp(host, "127.0.0.1") == 0;
 }
 
-enum { METHODS = 13 };
+enum { METHODS = 14 };
 
 static void fill_methods(struct manager *m)
 {
@@ -169,6 +185,8 @@ static void fill_methods(struct manager *m)
         { SWARM__V1__METHOD__METHOD_LEAVE, "ca.leave", SW_RPC_MEMBER, 0, NULL, on_leave, m },
         { SWARM__V1__METHOD__METHOD_SESSION, "dispatcher.session", SW_RPC_MEMBER, 0, on_session,
           NULL, m },
+        { SWARM__V1__METHOD__METHOD_FIND_LEADER, "manager.find-leader", SW_RPC_MEMBER, 0, NULL,
+          on_find_leader, m },
         { SWARM__V1__METHOD__METHOD_LOCATE_IMAGE, "image.locate", SW_RPC_MEMBER, 0, NULL,
           on_locate_image, m },
         { SWARM__V1__METHOD__METHOD_CONTENT, "content", SW_RPC_MEMBER, 0, NULL, on_content, m },

@@ -303,6 +303,7 @@ static void on_up_message(struct session *s, const uint8_t *bytes, size_t len)
     if (up->what_case == SWARM__V1__NODE_UP__WHAT_HEARTBEAT && up->heartbeat != NULL) {
         s->used_cpus = up->heartbeat->used_nano_cpus;
         s->used_memory = up->heartbeat->used_memory_bytes;
+        lease_on_heartbeat(s, up->heartbeat);
     } else if (up->what_case == SWARM__V1__NODE_UP__WHAT_STATUS && up->status != NULL) {
         for (size_t i = 0; i < up->status->n_tasks; i++)
             status_queue_add(s->d->statuses, s->node, up->status->tasks[i]);
@@ -353,9 +354,9 @@ static void on_stream_close(struct sw_rpc_stream *stream, const struct sw_err *e
     struct session *s = arg;
 
     (void)stream;
-    (void)err;
     s->stream = NULL;
     s->up = false;
+    lease_on_close(s, err);
 }
 
 static const struct sw_rpc_stream_cb session_cb = { on_message, on_stream_end, NULL,
@@ -436,7 +437,9 @@ int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, 
     d->view = o->view;
     d->proposer = o->proposer;
     d->statuses = status_queue_new(o->loop, o->view, o->proposer);
-    if (d->statuses == NULL || names_new(&d->names, o->loop, o->view, o->proposer, err) < 0) {
+    if (d->statuses == NULL || leases_init(d, err) < 0 ||
+        names_new(&d->names, o->loop, o->view, o->proposer, err) < 0) {
+        leases_fini(d);
         status_queue_free(d->statuses);
         sw_free(d);
         return sw_err_set(err, -ENOMEM, "create the dispatcher");
@@ -446,9 +449,8 @@ int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, 
     sw_map_init(&d->changed);
     packed_init(&d->packed);
     (void)uv_timer_init(o->loop, &d->push);
-    (void)uv_timer_init(o->loop, &d->leases);
-    d->push.data = d->leases.data = d;
-    d->open_handles = 2;
+    d->push.data = d;
+    d->open_handles = 1;
     d->observer.on_change = on_change;
     d->observer.arg = d;
     view_observe(o->view, &d->observer);
@@ -515,5 +517,5 @@ void dispatcher_free(struct dispatcher *d)
     status_queue_free(d->statuses);
     names_free(d->names);
     uv_close((uv_handle_t *)&d->push, on_closed);
-    uv_close((uv_handle_t *)&d->leases, on_closed);
+    leases_fini(d);
 }

@@ -34,6 +34,10 @@ void dispatcher_free(struct dispatcher *d);
 
 /** dispatcher_start() - this manager leads: every node that is not down gets a grace to return. */
 void dispatcher_start(struct dispatcher *d);
+/** dispatcher_leader_failed() - shorten the grace period for the node of the previous leader, the
+ * Raft member @raft_id (0: none), which has failed. @delay_ns is the delay that consensus has
+ * measured. Call it right after dispatcher_start(). */
+void dispatcher_leader_failed(struct dispatcher *d, uint64_t raft_id, int64_t delay_ns);
 /** dispatcher_wait_longer() - extend that grace period by @ns. Call it right after
  * dispatcher_start(). */
 void dispatcher_wait_longer(struct dispatcher *d, int64_t ns);

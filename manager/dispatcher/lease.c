@@ -3,68 +3,293 @@
 
 #include "common/base/time.h"
 #include "manager/dispatcher/session.h"
+#include "manager/view/level.h"
 
-#define LEASE_MS 200 /* how often leases are looked at */
+#define CHECK_MS   200
+#define CHECK_NS   (CHECK_MS * SW_NS_PER_MS)
+#define CHECK_MAX  512 /* leases, and deferred writes, handled by one check */
+#define PERIOD_NS  (5 * SW_NS_PER_S)
+#define MARGIN_NS  (2800 * SW_NS_PER_MS) /* of the short lease */
+#define PROBE_NS   SW_NS_PER_S           /* the part of the margin that follows the probe */
+#define LATE_MAX   (2200 * SW_NS_PER_MS)
+#define LATE_TIMES 3
 /* caps the heartbeat period, which users may set freely */
 #define PERIOD_MAX_NS (24 * 3600 * SW_NS_PER_S)
 
-int64_t lease_heartbeat_ms(const struct dispatcher *d)
+/* Nodes send a heartbeat each second, unless that makes more than this many per second in all. */
+#define HEARTBEATS_PER_S 2500
+/* Each node that returns after an election stops the lease clock for RETURN_NS, because the others
+ * may be waiting behind its handshake. BUSY_MAX_NS covers their longest back-off. */
+#define RETURN_NS   (10 * SW_NS_PER_MS)
+#define BUSY_MAX_NS (4 * SW_NS_PER_S)
+
+/* ---- durations ------------------------------------------------------------------------------- */
+
+static int64_t period_ns(const struct dispatcher *d)
 {
     const Swarm__V1__Cluster *c = view_cluster(d->view);
-    int64_t period = c != NULL && c->spec != NULL && c->spec->heartbeat_period_ns > 0
-                         ? c->spec->heartbeat_period_ns
-                         : 5 * SW_NS_PER_S;
 
-    return SW_MAX(SW_MIN(period, PERIOD_MAX_NS) * 2 / 5 / SW_NS_PER_MS, 100);
+    if (c == NULL || c->spec == NULL || c->spec->heartbeat_period_ns <= 0)
+        return PERIOD_NS;
+    return SW_MIN(c->spec->heartbeat_period_ns, PERIOD_MAX_NS);
+}
+
+static int64_t interval_ms(const struct dispatcher *d)
+{
+    return SW_MAX(period_ns(d) * 2 / 5 / SW_NS_PER_MS, 100);
+}
+
+/* A user who has raised the period wants silent nodes to be kept for longer. */
+static bool allows_short(const struct dispatcher *d)
+{
+    return period_ns(d) <= PERIOD_NS;
+}
+
+static int64_t full_ns(const struct dispatcher *d)
+{
+    return interval_ms(d) * 11 / 10 * 3 * SW_NS_PER_MS;
+}
+
+void lease_fill_info(const struct dispatcher *d, Swarm__V1__SessionInfo *info)
+{
+    int64_t fast_ms = SW_MAX((int64_t)d->by_node.len * 1000 / HEARTBEATS_PER_S, 1000);
+
+    info->heartbeat_ms = (uint64_t)interval_ms(d);
+    info->fast_heartbeat_ms =
+        (uint64_t)(allows_short(d) ? SW_MIN(fast_ms, interval_ms(d)) : interval_ms(d));
+}
+
+/* ---- the timer wheel ------------------------------------------------------------------------- */
+
+/* The lease clock does not run ahead of the next check, which may find that this process was
+ * stalled. */
+static int64_t clock_ns(const struct leases *all)
+{
+    return SW_MIN(sw_mono_ns(), all->looked_ns + CHECK_NS) - all->paused_ns;
+}
+
+static void schedule(struct session *s, enum lease_state state, int64_t due_ns)
+{
+    struct leases *all = &s->d->leases;
+    int64_t slot = SW_MAX(due_ns / CHECK_NS, all->next_slot);
+
+    s->lease.state = state;
+    s->lease.due_ns = due_ns;
+    sw_list_del(&s->lease.slot);
+    sw_list_push_back(&all->wheel[slot % LEASE_SLOTS], &s->lease.slot);
+}
+
+static void move_all(struct sw_list *to, struct sw_list *from)
+{
+    if (sw_list_empty(from))
+        return;
+    from->next->prev = to->prev;
+    to->prev->next = from->next;
+    from->prev->next = to;
+    to->prev = from->prev;
+    sw_list_init(from);
+}
+
+/* ---- one lease ------------------------------------------------------------------------------- */
+
+void lease_init(struct session *s)
+{
+    sw_list_init(&s->lease.slot);
+    sw_list_init(&s->lease.deferred);
+}
+
+void lease_fini(struct session *s)
+{
+    s->lease.state = LEASE_NONE;
+    sw_list_del(&s->lease.slot);
+    sw_list_del(&s->lease.deferred);
+}
+
+static void grant_full(struct session *s)
+{
+    schedule(s, LEASE_FULL, s->lease.heard_ns + full_ns(s->d) + LATE_TIMES * s->lease.late_ns);
 }
 
 void session_touch(struct session *s)
 {
-    s->deadline_ns = sw_mono_ns() + lease_heartbeat_ms(s->d) * 11 / 10 * 3 * SW_NS_PER_MS;
+    struct leases *all = &s->d->leases;
+    struct lease *l = &s->lease;
+
+    if (l->state == LEASE_GRACE)
+        all->busy_ns = SW_MIN(all->busy_ns + RETURN_NS, BUSY_MAX_NS);
+    l->heard_ns = clock_ns(all);
+    if (l->interval_ns == 0 || l->interval_ns + MARGIN_NS >= full_ns(s->d) || !allows_short(s->d))
+        grant_full(s);
+    else
+        schedule(s, LEASE_SHORT,
+                 l->heard_ns + l->interval_ns + MARGIN_NS - PROBE_NS + LATE_TIMES * l->late_ns);
 }
 
-/* Return: how long the event loop was stalled since the last check, as on an overloaded machine or
- * a paused VM. Heartbeats sent during that time have not been read yet. */
-static int64_t stalled_ns(struct dispatcher *d, int64_t now_ns)
+/* An empty SessionDown has no sequence number, and tells the node only that the leader is alive.
+ * Queued messages do that as well. */
+static void send_empty(struct session *s)
 {
-    int64_t late = d->looked_ns != 0 ? now_ns - d->looked_ns - LEASE_MS * SW_NS_PER_MS : 0;
+    struct sw_err ignored; /* the node then asks the other managers who leads */
 
-    d->looked_ns = now_ns;
-    return late > LEASE_MS * SW_NS_PER_MS ? late : 0;
+    if (s->stream != NULL && sw_rpc_stream_queued(s->stream) == 0)
+        (void)sw_rpc_stream_send(s->stream, "", 0, &ignored);
+}
+
+void lease_on_heartbeat(struct session *s, const Swarm__V1__Heartbeat *heartbeat)
+{
+    struct lease *l = &s->lease;
+    int64_t now_ns = sw_mono_ns();
+    int64_t late_ns = l->interval_ns != 0 ? now_ns - l->heartbeat_ns - l->interval_ns : 0;
+
+    l->late_ns = SW_MAX(l->late_ns - l->late_ns / 32, SW_MIN(late_ns, LATE_MAX));
+    l->heartbeat_ns = now_ns;
+    l->interval_ns = heartbeat->next_ms * SW_NS_PER_MS;
+    session_touch(s);
+    if (heartbeat->next_ms != 0)
+        send_empty(s);
+}
+
+void lease_on_close(struct session *s, const struct sw_err *err)
+{
+    bool orderly = err == NULL || err->code == SW_E_CANCELED || err->code == SW_E_PERMISSION;
+
+    s->lease.interval_ns = 0;
+    if (orderly && (s->lease.state == LEASE_SHORT || s->lease.state == LEASE_PROBED))
+        session_touch(s);
+}
+
+void lease_retry(struct session *s)
+{
+    if (s->lease.state == LEASE_NONE)
+        schedule(s, LEASE_FULL, 0);
+}
+
+void lease_defer(struct session *s)
+{
+    if (sw_list_empty(&s->lease.deferred))
+        sw_list_push_back(&s->d->leases.deferred, &s->lease.deferred);
+}
+
+/* A kernel acknowledges TCP segments even while the process that should read them is stalled. */
+static bool probe_was_acknowledged(const struct session *s, int64_t now_ns)
+{
+    struct sw_rpc_tcp_info tcp;
+
+    return s->stream != NULL && sw_rpc_conn_tcp_info(sw_rpc_stream_conn(s->stream), &tcp) &&
+           tcp.ack_age_ms * SW_NS_PER_MS <= now_ns - s->lease.probed_ns + CHECK_NS;
+}
+
+static void expire(struct session *s)
+{
+    struct sw_err err;
+
+    s->lease.state = LEASE_NONE;
+    (void)sw_err_set(&err, SW_E_DEADLINE, "no heartbeat");
+    session_close(s, &err);
+    register_down(s);
+}
+
+static void on_due(struct session *s, int64_t now_ns)
+{
+    struct lease *l = &s->lease;
+
+    if (l->state == LEASE_SHORT) {
+        l->probed_ns = now_ns;
+        send_empty(s);
+        schedule(s, LEASE_PROBED, l->due_ns + PROBE_NS);
+    } else if (l->state == LEASE_PROBED && probe_was_acknowledged(s, now_ns)) {
+        grant_full(s);
+    } else {
+        expire(s);
+    }
+}
+
+/* ---- all leases ------------------------------------------------------------------------------ */
+
+/* Time by which the check is late is not counted, as on an overloaded machine or a paused VM:
+ * heartbeats that were sent meanwhile have not been read yet. Return: the lease clock. */
+static int64_t advance_clock(struct leases *all, int64_t now_ns)
+{
+    int64_t passed_ns = now_ns - all->looked_ns;
+    int64_t counted_ns = SW_MIN(passed_ns, CHECK_NS);
+    int64_t busy_ns = SW_MIN(all->busy_ns, counted_ns);
+
+    all->busy_ns -= busy_ns;
+    all->paused_ns += passed_ns - counted_ns + busy_ns;
+    all->looked_ns = now_ns;
+    return now_ns - all->paused_ns;
+}
+
+static void retry_deferred(struct leases *all)
+{
+    struct sw_list now;
+    struct sw_list *l;
+
+    sw_list_init(&now);
+    move_all(&now, &all->deferred);
+    for (unsigned n = 0; n < CHECK_MAX && (l = sw_list_pop_front(&now)) != NULL; n++) {
+        struct session *s = sw_list_entry(l, struct session, lease.deferred);
+
+        if (s->put_off && s->lease.state != LEASE_NONE)
+            register_node(s);
+    }
+    move_all(&now, &all->deferred);
+    move_all(&all->deferred, &now);
 }
 
 void dispatcher_look(struct dispatcher *d, int64_t now_ns)
 {
-    int64_t deaf = stalled_ns(d, now_ns);
+    struct leases *all = &d->leases;
+    int64_t clock = advance_clock(all, now_ns);
+    struct sw_list *l;
 
-    sw_list_each_safe(l, &d->sessions)
-    {
-        struct session *s = sw_list_entry(l, struct session, link);
-        struct sw_err err;
+    while (all->next_slot <= clock / CHECK_NS)
+        move_all(&all->due, &all->wheel[all->next_slot++ % LEASE_SLOTS]);
+    for (unsigned n = 0; n < CHECK_MAX && (l = sw_list_pop_front(&all->due)) != NULL; n++) {
+        struct session *s = sw_list_entry(l, struct session, lease.slot);
 
-        if (s->deadline_ns != 0)
-            s->deadline_ns += deaf;
-        if (s->put_off && now_ns < s->deadline_ns)
-            register_node(s);
-        if (s->deadline_ns == 0 || now_ns < s->deadline_ns)
-            continue;
-        (void)sw_err_set(&err, SW_E_DEADLINE, "no heartbeat");
-        session_close(s, &err);
-        register_down(s);
+        all->visits++;
+        if (s->lease.due_ns > clock) /* later in this slot, or in a later round of the wheel */
+            schedule(s, s->lease.state, s->lease.due_ns);
+        else
+            on_due(s, now_ns);
     }
+    retry_deferred(all);
 }
 
-static void on_leases(uv_timer_t *t)
+static void on_timer(void *arg)
 {
-    struct dispatcher *d = t->data;
+    struct dispatcher *d = arg;
 
+    sw_timer_start(&d->leases.timer, CHECK_MS);
     dispatcher_look(d, sw_mono_ns());
     status_queue_look(d->statuses);
 }
 
+int leases_init(struct dispatcher *d, struct sw_err *err)
+{
+    struct leases *all = &d->leases;
+
+    for (size_t i = 0; i < LEASE_SLOTS; i++)
+        sw_list_init(&all->wheel[i]);
+    sw_list_init(&all->due);
+    sw_list_init(&all->deferred);
+    return sw_timer_init(&all->timer, d->loop, on_timer, d, err);
+}
+
+void leases_fini(struct dispatcher *d)
+{
+    sw_timer_fini(&d->leases.timer);
+}
+
 void leases_start(struct dispatcher *d)
 {
-    d->looked_ns = sw_mono_ns();
+    struct leases *all = &d->leases;
+    int64_t now_ns = sw_mono_ns();
+
+    all->looked_ns = now_ns;
+    all->paused_ns = all->busy_ns = 0;
+    all->next_slot = now_ns / CHECK_NS;
     sw_list_each(l, view_list(d->view, VIEW_NODE))
     {
         struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
@@ -73,12 +298,33 @@ void leases_start(struct dispatcher *d)
         if (n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
             continue;
         s = session_get(d, n->o->key);
-        if (s == NULL)
-            continue;
-        session_touch(s); /* twice the usual grace: it has to find the new leader first */
-        s->deadline_ns += s->deadline_ns - sw_mono_ns();
+        if (s != NULL) /* twice the full lease, because it has to find the new leader first */
+            schedule(s, LEASE_GRACE, now_ns + 2 * full_ns(d));
     }
-    (void)uv_timer_start(&d->leases, on_leases, LEASE_MS, LEASE_MS);
+    sw_timer_start(&all->timer, CHECK_MS);
+}
+
+void leases_stop(struct dispatcher *d)
+{
+    sw_timer_stop(&d->leases.timer);
+}
+
+void dispatcher_leader_failed(struct dispatcher *d, uint64_t raft_id, int64_t delay_ns)
+{
+    int64_t due_ns = clock_ns(&d->leases) + MARGIN_NS + LATE_TIMES * delay_ns;
+
+    if (raft_id == 0 || !allows_short(d))
+        return;
+    sw_list_each(l, &d->sessions)
+    {
+        struct session *s = sw_list_entry(l, struct session, link);
+        const struct view_node *n = view_node(d->view, s->node);
+
+        /* Earlier versions take up to 6 s to notice that their leader is silent. */
+        if (n != NULL && n->n->manager != NULL && n->n->manager->raft_id == raft_id &&
+            level_of_node(n->n) >= SW_LEVEL_SCALE && s->lease.state == LEASE_GRACE)
+            schedule(s, LEASE_GRACE, SW_MIN(due_ns, s->lease.due_ns));
+    }
 }
 
 void dispatcher_wait_longer(struct dispatcher *d, int64_t ns)
@@ -87,12 +333,7 @@ void dispatcher_wait_longer(struct dispatcher *d, int64_t ns)
     {
         struct session *s = sw_list_entry(l, struct session, link);
 
-        if (s->deadline_ns != 0)
-            s->deadline_ns += ns;
+        if (s->lease.state != LEASE_NONE)
+            schedule(s, s->lease.state, s->lease.due_ns + ns);
     }
-}
-
-void leases_stop(struct dispatcher *d)
-{
-    (void)uv_timer_stop(&d->leases);
 }

@@ -1,19 +1,89 @@
 /* SPDX-License-Identifier: Apache-2.0
- * lease.h - how long a silent node counts as alive (private to the folder). */
+ * lease.h - how long a silent node counts as alive (private to the folder).
+ *
+ * A node has one of two leases, counted from its last message:
+ *
+ * - The full lease is three heartbeat intervals plus jitter: 6.6 s with the default period.
+ * - The short lease ends 2.8 s after the next heartbeat was due. It applies only to a node that
+ *   announces its next heartbeat, and only while nothing suggests that its machine is alive. If the
+ *   node closes its session in order, or its kernel still acknowledges data, it gets the full one.
+ *
+ * Both grow with the measured lateness of the node's heartbeats. They run on a clock that stops
+ * while this process is stalled, and while nodes are reconnecting after an election.
+ *
+ * Leases are kept in a timer wheel, so a check visits only those that are due. */
 #ifndef SWARM_MANAGER_DISPATCHER_LEASE_H
 #define SWARM_MANAGER_DISPATCHER_LEASE_H
 
+#include <stdbool.h>
 #include <stdint.h>
+
+#include "common/base/err.h"
+#include "common/base/list.h"
+#include "common/io/timer.h"
+#include "swarm/v1/dispatcher.pb-c.h"
+
+#define LEASE_SLOTS 256
 
 struct dispatcher;
 struct session;
 
+enum lease_state {
+    LEASE_NONE,   /* the node is down */
+    LEASE_GRACE,  /* it has not been heard since the election */
+    LEASE_SHORT,  /* when due, a probe is sent */
+    LEASE_PROBED, /* when due, it expires unless the node's kernel has acknowledged the probe */
+    LEASE_FULL,
+};
+
+struct lease {               /* part of a session */
+    struct sw_list slot;     /* in leases.wheel or leases.due */
+    struct sw_list deferred; /* in leases.deferred */
+    enum lease_state state;
+    int64_t due_ns;       /* lease clock */
+    int64_t heard_ns;     /* lease clock: the last message */
+    int64_t heartbeat_ns; /* monotonic: the last heartbeat */
+    int64_t probed_ns;    /* monotonic */
+    int64_t interval_ns;  /* as announced by the last heartbeat; 0: the full lease applies */
+    int64_t late_ns;      /* recent peak of the heartbeats' lateness */
+};
+
+struct leases { /* part of the dispatcher */
+    struct sw_timer timer;
+    struct sw_list wheel[LEASE_SLOTS];
+    struct sw_list due;
+    struct sw_list deferred; /* sessions with a write that the rate limit has deferred */
+    int64_t next_slot;       /* the first one that has not been moved to @due */
+    int64_t looked_ns;       /* monotonic time of the last check */
+    int64_t paused_ns;       /* the monotonic clock minus the lease clock */
+    int64_t busy_ns;         /* how much longer the lease clock stays stopped */
+    uint64_t visits;         /* leases examined by checks, for tests */
+};
+
+/** leases_init() - Return: 0; -ENOMEM. */
+int leases_init(struct dispatcher *d, struct sw_err *err);
+void leases_fini(struct dispatcher *d);
+/** leases_start() - give each node that is not down a grace period, and start the checks. */
 void leases_start(struct dispatcher *d);
 void leases_stop(struct dispatcher *d);
-int64_t lease_heartbeat_ms(const struct dispatcher *d);
-void session_touch(struct session *s); /* the node lives: renew its lease */
-/* dispatcher_look() - mark the nodes whose lease has expired as down. Time during which this
- * process was stalled is not counted against any lease. @now_ns is monotonic. */
+/** dispatcher_look() - mark the nodes whose lease has expired as down. @now_ns is monotonic. */
 void dispatcher_look(struct dispatcher *d, int64_t now_ns);
+/** lease_fill_info() - set the heartbeat intervals, which are the same for all nodes. */
+void lease_fill_info(const struct dispatcher *d, Swarm__V1__SessionInfo *info);
+
+void lease_init(struct session *s);
+/** lease_fini() - may be called more than once. */
+void lease_fini(struct session *s);
+/** session_touch() - renew the lease; call it for each message of the node. */
+void session_touch(struct session *s);
+/** lease_on_heartbeat() - measure the heartbeat's lateness, renew the lease and answer. */
+void lease_on_heartbeat(struct session *s, const Swarm__V1__Heartbeat *heartbeat);
+/** lease_on_close() - the stream has ended. @err is NULL if either side ended it on purpose. */
+void lease_on_close(struct session *s, const struct sw_err *err);
+/** lease_retry() - the down state could not be written: try again at the next check, unless the
+ * node has come back. */
+void lease_retry(struct session *s);
+/** lease_defer() - call register_node() at a later check if @s->put_off is still set. */
+void lease_defer(struct session *s);
 
 #endif

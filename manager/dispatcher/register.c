@@ -283,6 +283,7 @@ static int write_node(struct session *s, const Swarm__V1__Node *was, struct sw_e
     if (may_write(s, was, now, bytes))
         return propose(s, was, sw_steal(now), bytes, err);
     s->put_off = true;
+    lease_defer(s);
     registered(s); /* the node sends no heartbeats until it is registered */
     return 0;
 }
@@ -298,6 +299,8 @@ void register_node(struct session *s)
         pb_free(sw_steal(s->said));
     s->describing = s->said != NULL && is_due(s, n->n);
     s->put_off = s->said != NULL && !s->describing;
+    if (s->put_off)
+        lease_defer(s);
     if ((s->request != NULL || s->describing) && write_node(s, n->n, &err) < 0) {
         s->put_off = false;
         session_close(s, &err);
@@ -327,9 +330,9 @@ static void on_down(void *arg, uint64_t index, const struct sw_err *err)
         session_free(s);
         return;
     }
-    if (err->code != 0 && s->deadline_ns == 0)
-        s->deadline_ns = sw_mono_ns(); /* retry at the next lease check */
-    register_node(s);                  /* it may have come back meanwhile */
+    if (err->code != 0)
+        lease_retry(s);
+    register_node(s); /* it may have come back meanwhile */
 }
 
 void register_down(struct session *s)
@@ -339,8 +342,12 @@ void register_down(struct session *s)
     struct txn *x;
     Swarm__V1__Node *copy;
 
-    if (n == NULL || s->writing)
+    if (n == NULL)
         return;
+    if (s->writing) {
+        lease_retry(s);
+        return;
+    }
     pb_free(sw_steal(s->request)); /* a deferred update would mark the node ready again */
     pb_free(sw_steal(s->said));
     log_info("node down node=%s: heartbeat failure", n->o->id);
@@ -349,12 +356,12 @@ void register_down(struct session *s)
     if (copy == NULL ||
         set_status(copy, SWARM__V1__NODE_STATE__NODE_DOWN, "heartbeat failure") < 0) {
         txn_free(x);
+        lease_retry(s);
         return;
     }
-    s->deadline_ns = 0;
     s->writing = true;
     if (proposer_propose_all(s->d->proposer, x, on_down, s, &err) < 0) {
         s->writing = false;
-        s->deadline_ns = sw_mono_ns();
+        lease_retry(s);
     }
 }

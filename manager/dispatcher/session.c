@@ -26,6 +26,7 @@ struct session *session_get(struct dispatcher *d, uint64_t node)
     }
     s->d = d;
     s->node = node;
+    lease_init(s);
     sw_map_init(&s->tasks);
     sw_map_init(&s->known);
     sw_list_push_back(&d->sessions, &s->link);
@@ -37,6 +38,7 @@ void session_free(struct session *s)
     if (s->node != 0)
         (void)sw_map_del(&s->d->by_node, s->node);
     sw_list_del(&s->link);
+    lease_fini(s);
     if (s->writing) { /* the write's callback frees it */
         s->node = 0;
         return;
@@ -55,8 +57,10 @@ void session_close(struct session *s, const struct sw_err *err)
 
     s->stream = NULL;
     s->up = false;
-    if (stream != NULL)
-        sw_rpc_stream_fail(stream, err);
+    if (stream == NULL)
+        return;
+    lease_on_close(s, NULL);
+    sw_rpc_stream_fail(stream, err);
 }
 
 void session_mark_task(struct session *s, uint64_t task)
@@ -175,7 +179,7 @@ static int fill_info(struct session *s, struct view_node *n, Swarm__V1__SessionD
     i->node_key = s->node;
     i->role = n->n->role;
     i->availability = n->n->spec != NULL ? n->n->spec->availability : 0;
-    i->heartbeat_ms = (uint64_t)lease_heartbeat_ms(s->d);
+    lease_fill_info(s->d, i);
     i->min_serial = n->n->certificate != NULL ? n->n->certificate->min_serial : 0;
     for (size_t k = 0; k < n->n->n_standalone_endpoints; k++) {
         void *copy = n->n->standalone_endpoints[k]->addr == 0

@@ -28,8 +28,8 @@ struct session {
     struct sw_rpc_peer peer;      /* the peer of the most recent stream */
     bool up;                      /* registered: pushes go out */
     bool writing;                 /* a transaction about this node is under way */
-    int64_t deadline_ns;          /* monotonic; 0: no lease, the node is down */
-    struct write_limit writes;    /* rate limit for writes of its node object */
+    struct lease lease;
+    struct write_limit writes; /* rate limit for writes of its node object */
     struct write_limit renewals;
     /* monotonic time after which @said is written even if nothing waits for it */
     int64_t describe_ns;
@@ -62,10 +62,9 @@ struct dispatcher {
     struct sw_list sessions;
     struct sw_map by_node;
     uv_timer_t push; /* changes that come together go out together */
-    uv_timer_t leases;
+    struct leases leases;
     struct sw_map changed; /* networks whose table changed since the last push: key -> (void *)1 */
     struct packed packed;  /* during a push */
-    int64_t looked_ns;     /* monotonic time of the last lease check */
     bool leading;
     bool push_armed;
     unsigned open_handles;

@@ -71,8 +71,7 @@ static const Swarm__V1__NodeStatus *status(struct fixture *f)
     return view_node(f->m.view, f->node)->n->status;
 }
 
-/* Checks the leases five times per second, as the dispatcher does. Return: the time until the node
- * is down. */
+/* Return: the time until the node is down. */
 static int64_t silent_ms(struct fixture *f)
 {
     int64_t ms = 0;
@@ -81,9 +80,18 @@ static int64_t silent_ms(struct fixture *f)
         assert_true(ms < 100000);
         test_clock_pass(200);
         ms += 200;
-        dispatcher_look(f->d, sw_mono_ns());
     }
     return ms;
+}
+
+/* Become the leader, and let the node come back. */
+static struct session *start_with_node(struct fixture *f)
+{
+    dispatcher_start(f->d);
+    session_touch(session_get(f->d, f->node));
+    test_clock_pass(200);
+    session_touch(session_get(f->d, f->node));
+    return session_get(f->d, f->node);
 }
 
 /* Heartbeats are 2 s apart, and each may be 10 % late. */
@@ -91,9 +99,7 @@ static void a_silent_node_is_down_after_three_heartbeats(void **state)
 {
     struct fixture *f = *state;
 
-    dispatcher_start(f->d);
-    test_clock_pass(200);
-    session_touch(session_get(f->d, f->node));
+    (void)start_with_node(f);
     assert_int_equal(silent_ms(f), 6600);
     assert_string_equal(status(f)->message, "heartbeat failure");
     assert_int_equal(status(f)->since_ns, TEST_REAL_NS + 6800 * SW_NS_PER_MS);
@@ -116,8 +122,7 @@ static void lease_follows_the_configured_heartbeat_period(void **state)
 
     c->spec->heartbeat_period_ns = 10 * SW_NS_PER_S;
     model_commit(&f->m, x);
-    dispatcher_start(f->d);
-    session_touch(session_get(f->d, f->node));
+    (void)start_with_node(f);
     assert_int_equal(silent_ms(f), 13200);
 }
 
@@ -129,7 +134,6 @@ static void failed_write_is_retried_at_the_next_check(void **state)
     proposals.fail_later = SW_E_EXHAUSTED;
     for (unsigned i = 0; proposals.attempts == 0 && i < 1000; i++) {
         test_clock_pass(200);
-        dispatcher_look(f->d, sw_mono_ns());
     }
     assert_int_equal(proposals.attempts, 1);
     proposals.fail_later = 0;
@@ -176,7 +180,6 @@ static void heartbeat_for(struct fixture *f, unsigned ms)
     for (; ms > 0; ms -= 200) {
         session_touch(session_get(f->d, f->node));
         test_clock_pass(200);
-        dispatcher_look(f->d, sw_mono_ns());
         written(0);
     }
 }
@@ -293,7 +296,7 @@ static void deferred_update_does_not_revive_a_down_node(void **state)
 {
     struct fixture *f = *state;
 
-    dispatcher_start(f->d);
+    (void)start_with_node(f);
     for (uint32_t i = 1; i <= 12; i++)
         describes(f, 1000, 2, i);
     assert_int_equal(silent_ms(f), 6600);

@@ -239,28 +239,6 @@ static void who_left_a_network_is_told_that_it_is_gone(void **state)
     assert_int_equal(n->last->n_networks, 0);
 }
 
-/* On an overloaded machine or a paused VM, heartbeats arrive but are not read. */
-static void leases_do_not_expire_while_the_manager_is_stalled(void **state)
-{
-    struct fixture *f = *state;
-    struct session *s = f->n[0].session;
-    int64_t now = 1000 * SW_NS_PER_S;
-
-    s->writing = true; /* keeps the down state from being written */
-    s->deadline_ns = now + 6 * SW_NS_PER_S;
-    dispatcher_look(&f->d, now);
-    now += 20 * SW_NS_PER_S;
-    dispatcher_look(&f->d, now);
-    assert_non_null(s->stream);
-    for (unsigned i = 0; i < 25; i++)
-        dispatcher_look(&f->d, now += 200 * SW_NS_PER_MS);
-    assert_non_null(s->stream);
-    for (unsigned i = 0; i < 10; i++)
-        dispatcher_look(&f->d, now += 200 * SW_NS_PER_MS);
-    assert_null(s->stream);
-    s->writing = false;
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -268,7 +246,6 @@ int main(void)
         T(every_node_gets_whole_tables_that_were_built_once),
         T(a_change_is_told_to_those_on_the_network_alone),
         T(who_left_a_network_is_told_that_it_is_gone),
-        T(leases_do_not_expire_while_the_manager_is_stalled),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "agent/session/leader_search.h"
+
+#include <string.h>
+
+#include "agent/session/session_priv.h"
+#include "common/base/alloc.h"
+#include "common/io/backoff.h"
+#include "common/log/log.h"
+#include "proto/pb.h"
+
+#define ANSWER_MS 2000 /* for the connection, and for each answer */
+#define REPEAT_MS 200  /* between questions to the same manager */
+#define NEXT_MS   1000 /* at most, before the next manager is tried */
+
+static void try_next_manager(struct session *s)
+{
+    sw_rpc_conn_close(sw_steal(s->search.conn));
+    sw_timer_start(&s->search.timer, 1 + (uint64_t)(NEXT_MS * sw_random_unit()));
+}
+
+static bool names_other_leader(const struct session *s, const Swarm__V1__SessionInfo *info)
+{
+    for (size_t i = 0; i < info->n_managers; i++) {
+        const char *address = session_manager_address(s, info->managers[i]);
+
+        if (info->managers[i]->leader)
+            return address[0] != '\0' && strcmp(address, s->search.silent) != 0;
+    }
+    return false;
+}
+
+static void on_answer(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__SessionInfo *info = NULL;
+    struct session *s = arg;
+    struct sw_err why;
+
+    if (s->search.conn == NULL)
+        return; /* the search is being stopped */
+    if (err != NULL ||
+        pb_unpack(&swarm__v1__session_info__descriptor, bytes, len, &info, &why) < 0) {
+        try_next_manager(s);
+    } else if (names_other_leader(s, info)) {
+        session_move(s, info);
+    } else {
+        sw_timer_start(&s->search.timer, REPEAT_MS);
+    }
+}
+
+static void ask(struct session *s)
+{
+    const struct sw_rpc_call call = { .method = SWARM__V1__METHOD__METHOD_FIND_LEADER,
+                                      .deadline_ms = ANSWER_MS,
+                                      .bytes = "",
+                                      .done = on_answer,
+                                      .arg = s };
+    struct sw_err err;
+
+    if (sw_rpc_call(s->search.conn, &call, &err) < 0)
+        try_next_manager(s);
+}
+
+static void on_up(struct sw_rpc_conn *conn, void *arg)
+{
+    struct session *s = arg;
+    struct sw_err err;
+
+    if (s->o.verify != NULL && s->o.verify(s->o.arg, sw_rpc_conn_peer(conn), &err) < 0)
+        try_next_manager(s);
+    else
+        ask(s);
+}
+
+static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *arg)
+{
+    struct session *s = arg;
+
+    (void)conn;
+    log_debug("cannot ask for the leader: %s", err->msg);
+    s->search.conn = NULL;
+    try_next_manager(s);
+}
+
+/* Return: NULL if the silent manager is the only one. */
+static const char *next_address(struct session *s)
+{
+    for (size_t i = 0; i < s->managers.n; i++) {
+        const char *address = s->managers.v[s->search.next++ % s->managers.n];
+
+        if (strcmp(address, s->search.silent) != 0)
+            return s->o.reach != NULL ? s->o.reach(s->o.arg, address) : address;
+    }
+    return NULL;
+}
+
+static void on_timer(void *arg)
+{
+    struct session *s = arg;
+    struct sw_rpc_dial d = { .loop = s->o.loop,
+                             .purpose = SW_RPC_NODE,
+                             .identity = s->o.identity(s->o.arg),
+                             .expect = SW_RPC_MANAGER,
+                             .timeout_ms = ANSWER_MS,
+                             .on_up = on_up,
+                             .on_down = on_down,
+                             .arg = s };
+    struct sw_err err;
+
+    if (s->search.conn != NULL) {
+        ask(s);
+        return;
+    }
+    d.address = next_address(s);
+    if (d.address != NULL && sw_rpc_dial(&s->search.conn, &d, &err) < 0) {
+        s->search.conn = NULL;
+        try_next_manager(s);
+    }
+}
+
+int leader_search_init(struct session *s, struct sw_err *err)
+{
+    s->search.next = (size_t)(sw_random_unit() * 1000); /* spreads the nodes over the managers */
+    return sw_timer_init(&s->search.timer, s->o.loop, on_timer, s, err);
+}
+
+void leader_search_fini(struct session *s)
+{
+    sw_timer_fini(&s->search.timer);
+}
+
+void leader_search_arm(struct session *s, uint64_t ms)
+{
+    if (s->search.conn == NULL && !sw_timer_is_running(&s->search.timer))
+        sw_timer_start(&s->search.timer, ms);
+}
+
+void leader_search_stop(struct session *s)
+{
+    sw_rpc_conn_close(sw_steal(s->search.conn));
+    sw_timer_stop(&s->search.timer);
+}
