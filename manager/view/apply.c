@@ -114,7 +114,7 @@ int view_check(const struct view *v, const Swarm__V1__Transaction *txn, struct s
     return 0;
 }
 
-static void tell(struct view *v, const struct view_change *c)
+void view_notify_change(struct view *v, const struct view_change *c)
 {
     sw_list_each_safe(l, &v->observers)
     {
@@ -140,7 +140,9 @@ static int apply_create(struct view *v, enum view_kind kind, void *msg, uint64_t
         v->next_key = key + 1;
     r = view_add(v, kind, msg, NULL);
     if (r == 0)
-        tell(v, &c);
+        view_notify_change(v, &c);
+    else
+        pb_free(msg);
     return r;
 }
 
@@ -163,9 +165,11 @@ static int apply_update(struct view *v, void *msg, uint64_t index, uint64_t now_
     r = view_replace(v, o, msg, &old);
     if (r == 0) {
         c.before = old;
-        tell(v, &c);
+        view_notify_change(v, &c);
+    } else {
+        pb_free(msg);
     }
-    pb_free(old);
+    view_free_message(v, c.kind, old);
     return r;
 }
 
@@ -184,8 +188,13 @@ static void apply_status(struct view *v, struct view_object *o, Swarm__V1__TaskS
     t->status = status;
     t->meta->version = index;
     t->meta->updated_ns = now_ns;
-    tell(v, &c);
+    view_notify_change(v, &c);
     pb_free(old);
+}
+
+static bool is_late(const struct view_task *t, const Swarm__V1__TaskStatus *status)
+{
+    return t->t->status != NULL && status->state < t->t->status->state;
 }
 
 bool view_status_is_late(const struct view *v, const Swarm__V1__Change *c)
@@ -196,7 +205,7 @@ bool view_status_is_late(const struct view *v, const Swarm__V1__Change *c)
         c->task_status->status == NULL)
         return false;
     t = view_task(v, c->task_status->task);
-    return t != NULL && t->t->status != NULL && c->task_status->status->state < t->t->status->state;
+    return t != NULL && is_late(t, c->task_status->status);
 }
 
 static int apply_change(struct view *v, Swarm__V1__Change *c, uint64_t index, uint64_t now_ns)
@@ -212,18 +221,18 @@ static int apply_change(struct view *v, Swarm__V1__Change *c, uint64_t index, ui
             return 0; /* deleted twice in one transaction */
         change = (struct view_change){ o->kind, o->key, o->msg, NULL };
         change.before = view_remove(v, o);
-        tell(v, &change);
-        pb_free((void *)(uintptr_t)change.before);
+        view_notify_change(v, &change);
+        view_free_message(v, change.kind, (void *)(uintptr_t)change.before);
         return 0;
     }
     if (c->object_case == SWARM__V1__CHANGE__OBJECT_TASK_STATUS) {
         Swarm__V1__TaskStatus *status = c->task_status->status;
-        struct view_object *o = view_object(v, c->task_status->task);
+        const struct view_task *t = view_task(v, c->task_status->task);
 
-        if (o == NULL || view_status_is_late(v, c))
+        if (t == NULL || is_late(t, status))
             return 0;
         c->task_status->status = NULL;
-        apply_status(v, o, status, index, now_ns);
+        apply_status(v, t->o, status, index, now_ns);
         return 0;
     }
     if (!view_change_object(c, &kind, &msg))
@@ -235,16 +244,8 @@ static int apply_change(struct view *v, Swarm__V1__Change *c, uint64_t index, ui
     return apply_update(v, msg, index, now_ns);
 }
 
-int view_apply(struct view *v, Swarm__V1__Transaction *txn, uint64_t index)
+void view_notify_commit(struct view *v)
 {
-    v->index = index;
-    v->time_ns = SW_MAX(v->time_ns, txn->now_ns);
-    for (size_t i = 0; i < txn->n_changes; i++) {
-        int r = apply_change(v, txn->changes[i], index, txn->now_ns);
-
-        if (r < 0)
-            return r;
-    }
     sw_list_each_safe(l, &v->observers)
     {
         struct view_observer *o = sw_list_entry(l, struct view_observer, link);
@@ -252,22 +253,31 @@ int view_apply(struct view *v, Swarm__V1__Transaction *txn, uint64_t index)
         if (o->on_commit != NULL)
             o->on_commit(o->arg, v);
     }
-    return 0;
+}
+
+int view_apply(struct view *v, Swarm__V1__Transaction *txn, uint64_t index)
+{
+    int r = view_detach_tasks(v, txn, index, SIZE_MAX);
+
+    v->index = index;
+    v->time_ns = SW_MAX(v->time_ns, txn->now_ns);
+    for (size_t i = 0; r == 0 && i < txn->n_changes; i++)
+        r = apply_change(v, txn->changes[i], index, txn->now_ns);
+    if (r == 0)
+        view_notify_commit(v);
+    return r;
 }
 
 int view_load(struct view *v, enum view_kind kind, void *msg)
 {
     uint64_t key = view_meta(msg)->key;
-    struct view_object *o;
-    int r = view_add(v, kind, msg, &o);
+    int r = view_add(v, kind, msg, NULL);
 
     if (r < 0)
         return r;
     v->time_ns = SW_MAX(v->time_ns, view_meta(msg)->updated_ns);
     if (key >= v->next_key)
         v->next_key = key + 1;
-    if (v->counts[VIEW_TASK] > 0)
-        view_adopt(v, o);
     return 0;
 }
 

@@ -1,13 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0
- * origin.c - what a task keeps of a service that is removed. */
+ * origin.c - what a task keeps of a service that is removed.
+ *
+ * A task refers to its service for its specification. When the service is deleted, each task that
+ * has not ended gets a copy, its origin, and a new version. That is part of the format: the log
+ * holds only the deletion, and every manager derives the same tasks from it. In memory, tasks with
+ * equal origins share one. */
 #include <errno.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "manager/view/revision.h"
 #include "manager/view/status.h"
-#include "manager/view/view.h"
+#include "manager/view/view_private.h"
 #include "proto/pb.h"
+
+struct shared_origin {
+    Swarm__V1__TaskOrigin msg; /* first, so that pb_free() releases the whole allocation */
+    size_t refs;
+    uint64_t hash;
+    size_t len;
+    uint8_t encoded[];
+};
 
 const Swarm__V1__Annotations *view_task_service(const struct view_task *t)
 {
@@ -52,84 +65,164 @@ static Swarm__V1__TaskOrigin *origin_of(const struct view_task *t)
     return sw_steal(o);
 }
 
-/* What this transaction writes of a task already; what was added here, before @from, is of others.
- * Return: NULL: nothing, or it deletes it. */
-static Swarm__V1__Task *written(const Swarm__V1__Transaction *txn, size_t from, uint64_t task)
+static struct shared_origin *shared(Swarm__V1__TaskOrigin *origin)
 {
-    for (size_t i = from; i < txn->n_changes; i++) {
-        enum view_kind kind;
-        void *msg;
-
-        if (view_change_object(txn->changes[i], &kind, &msg) && kind == VIEW_TASK &&
-            view_meta(msg)->key == task)
-            return msg;
-    }
-    return NULL;
+    return sw_container_of(origin, struct shared_origin, msg);
 }
 
-static Swarm__V1__Change *update_of(const struct view_task *t)
+int view_share_origin(struct view *v, Swarm__V1__Task *t)
 {
-    Swarm__V1__Change *c = pb_new(&swarm__v1__change__descriptor);
-    Swarm__V1__Task *task = c != NULL ? pb_clone(t->t) : NULL;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    struct shared_origin *known;
+    struct shared_origin *s;
+    uint64_t hash;
 
-    if (task == NULL) {
-        pb_free(c);
-        return NULL;
+    if (t->origin == NULL)
+        return 0;
+    if (pb_pack(t->origin, &b) < 0)
+        return -ENOMEM;
+    hash = sw_hash_bytes(b.data, b.len);
+    known = sw_map_get(&v->origins, hash);
+    if (known != NULL && known->len == b.len && memcmp(known->encoded, b.data, b.len) == 0) {
+        pb_free(t->origin);
+        t->origin = &known->msg;
+        known->refs++;
+        return 0;
     }
-    c->action = SWARM__V1__CHANGE__ACTION__UPDATE;
-    c->object_case = SWARM__V1__CHANGE__OBJECT_TASK;
-    c->task = task;
-    return c;
+    s = sw_malloc(sizeof(*s) + b.len);
+    if (s == NULL || sw_map_put(&v->origins, hash, s) < 0) {
+        sw_free(s);
+        return -ENOMEM;
+    }
+    *s = (struct shared_origin){ *t->origin, 1, hash, b.len };
+    memcpy(s->encoded, b.data, b.len);
+    sw_free(t->origin); /* its members have moved */
+    t->origin = &s->msg;
+    return 0;
 }
 
-/* In front of all others, so that a status of the same transaction is applied behind it. */
-static int leave(Swarm__V1__Transaction *txn, size_t *at, const struct view_task *t)
+void view_release_origin(struct view *v, Swarm__V1__Task *t)
 {
-    Swarm__V1__Task *task = written(txn, *at, t->o->key);
+    struct shared_origin *s = t->origin != NULL ? shared(t->origin) : NULL;
 
-    if (task == NULL) {
-        Swarm__V1__Change *c = update_of(t);
+    t->origin = NULL;
+    if (s == NULL || --s->refs > 0)
+        return;
+    if (sw_map_get(&v->origins, s->hash) == s)
+        (void)sw_map_del(&v->origins, s->hash);
+    pb_free(&s->msg);
+}
 
-        if (c == NULL || pb_add(&txn->n_changes, &txn->changes, c) < 0) {
-            pb_free(c);
+/* Gives an origin to the tasks of @s that @txn writes. */
+static int expand_tasks(const struct view *v, Swarm__V1__Transaction *txn,
+                        const struct view_service *s)
+{
+    for (size_t i = 0; i < txn->n_changes; i++) {
+        const Swarm__V1__Change *c = txn->changes[i];
+        const struct view_task *t;
+
+        if (c->action == SWARM__V1__CHANGE__ACTION__DELETE ||
+            c->object_case != SWARM__V1__CHANGE__OBJECT_TASK)
+            continue;
+        t = view_task(v, c->task->meta->key);
+        if (t == NULL || t->service != s || status_ended(t->t))
+            continue;
+        pb_free(c->task->origin);
+        c->task->origin = origin_of(t);
+        if (c->task->origin == NULL)
             return -ENOMEM;
-        }
-        memmove(&txn->changes[*at + 1], &txn->changes[*at],
-                (txn->n_changes - 1 - *at) * sizeof(*txn->changes));
-        txn->changes[(*at)++] = c;
-        task = c->task;
     }
-    pb_free(task->origin);
-    task->origin = origin_of(t);
-    return task->origin != NULL ? 0 : -ENOMEM;
+    return 0;
 }
 
 int view_expand(const struct view *v, Swarm__V1__Transaction *txn)
 {
-    size_t front = 0;
-
     for (size_t i = 0; i < txn->n_changes; i++) {
-        struct view_service *s;
-        size_t before = txn->n_changes;
+        Swarm__V1__Change *c = txn->changes[i];
+        const struct view_service *s =
+            c->action == SWARM__V1__CHANGE__ACTION__DELETE ? view_service(v, c->key) : NULL;
 
-        if (revision_expand(v, txn->changes[i]) < 0)
+        if (revision_expand(v, c) < 0 || (s != NULL && expand_tasks(v, txn, s) < 0))
             return -ENOMEM;
-        if (txn->changes[i]->action != SWARM__V1__CHANGE__ACTION__DELETE)
-            continue;
-        s = view_service(v, txn->changes[i]->key);
-        if (s == NULL)
-            continue;
-        sw_list_each(l, &s->tasks)
-        {
-            const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-
-            /* An ended one is deleted next, and there may be many of them. */
-            if (!status_ended(t->t) && leave(txn, &front, t) < 0)
-                return -ENOMEM;
-        }
-        i += txn->n_changes - before; /* the deletion moved back */
     }
     return 0;
+}
+
+/* @made: spec version -> the origin that earlier tasks of the same service got. */
+static int give_origin(struct view *v, const struct view_task *vt, struct sw_map *made,
+                       uint64_t index, uint64_t now_ns)
+{
+    Swarm__V1__Task *t = vt->o->msg;
+    Swarm__V1__Task before = *t;
+    Swarm__V1__Meta old_meta = *t->meta;
+    struct view_change c = { VIEW_TASK, vt->o->key, &before, t };
+    int r = 0;
+
+    t->origin = sw_map_get(made, t->spec_version);
+    if (t->origin != NULL) {
+        shared(t->origin)->refs++;
+    } else {
+        t->origin = origin_of(vt);
+        if (t->origin == NULL || view_share_origin(v, t) < 0) {
+            pb_free(t->origin);
+            t->origin = before.origin;
+            return -ENOMEM;
+        }
+        r = sw_map_put(made, t->spec_version, t->origin);
+    }
+    before.meta = &old_meta;
+    t->meta->version = index;
+    t->meta->updated_ns = now_ns;
+    view_notify_change(v, &c);
+    view_release_origin(v, &before);
+    return r;
+}
+
+static int detach_from_service(struct view *v, struct view_service *s, uint64_t index,
+                               uint64_t now_ns, size_t *budget)
+{
+    SW_CLEANUP(sw_map_fini) struct sw_map made = { 0 };
+
+    for (; *budget > 0 && s->n_tasks > 0; --*budget) {
+        struct view_task *t = sw_list_entry(s->tasks.next, struct view_task, of_service);
+
+        /* A task that has ended is deleted next and needs no specification. */
+        if (!status_ended(t->t) && give_origin(v, t, &made, index, now_ns) < 0)
+            return -ENOMEM;
+        view_cursors_unlink(v, t->o);
+        view_link_service(t, NULL);
+    }
+    return s->n_tasks > 0;
+}
+
+static int detach_from_node(struct view *v, struct view_node *n, size_t *budget)
+{
+    for (; *budget > 0 && n->n_tasks > 0; --*budget) {
+        struct view_task *t = sw_list_entry(n->tasks.next, struct view_task, of_node);
+
+        view_cursors_unlink(v, t->o);
+        view_link_node(t, NULL);
+    }
+    return n->n_tasks > 0;
+}
+
+int view_detach_tasks(struct view *v, const Swarm__V1__Transaction *txn, uint64_t index, size_t max)
+{
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < txn->n_changes; i++) {
+        const Swarm__V1__Change *c = txn->changes[i];
+        const struct view_object *o =
+            c->action == SWARM__V1__CHANGE__ACTION__DELETE ? sw_map_get(&v->by_key, c->key) : NULL;
+
+        if (o != NULL && o->kind == VIEW_SERVICE)
+            r = detach_from_service(v, view_as_service(o), index, txn->now_ns, &max);
+        if (o != NULL && o->kind == VIEW_NODE)
+            r = detach_from_node(v, view_as_node(o), &max);
+    }
+    if (r > 0)
+        view_notify_commit(v);
+    return r;
 }
 
 bool view_task_is_away(const struct view_task *t)

@@ -80,6 +80,28 @@ static int check_service(const struct view *v, const Swarm__V1__Service *s, stru
     return r;
 }
 
+static int count_use(struct view *v, uint64_t key, int delta)
+{
+    uintptr_t n = (uintptr_t)sw_map_get(&v->uses, key) + (uintptr_t)(intptr_t)delta;
+
+    if (n != 0)
+        return sw_map_put(&v->uses, key, (void *)n);
+    (void)sw_map_del(&v->uses, key);
+    return 0;
+}
+
+int view_count_uses(struct view *v, const Swarm__V1__Service *s, int delta)
+{
+    const Swarm__V1__TaskSpec *t = task_of(s->spec);
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && t != NULL && i < t->n_networks; i++)
+        r = count_use(v, t->networks[i]->network, delta);
+    for (size_t i = 0; r == 0 && i < revision_refs(t); i++)
+        r = count_use(v, revision_ref_at(t, i).key, delta);
+    return r;
+}
+
 static bool deletes(const Swarm__V1__Transaction *txn, uint64_t key)
 {
     for (size_t i = 0; i < txn->n_changes; i++) {
@@ -93,6 +115,8 @@ static bool deletes(const Swarm__V1__Transaction *txn, uint64_t key)
 static int check_delete(const struct view *v, const Swarm__V1__Transaction *txn,
                         const struct view_object *o, struct sw_err *err)
 {
+    if (sw_map_get(&v->uses, o->key) == NULL)
+        return 0; /* the services are searched only to name the one that prevents the deletion */
     sw_list_each(l, view_list(v, VIEW_SERVICE))
     {
         const struct view_object *s = sw_list_entry(l, struct view_object, link);

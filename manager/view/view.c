@@ -21,7 +21,6 @@ struct view *view_new(void)
     sw_map_init(&v->by_key);
     for (unsigned k = 0; k < VIEW_KINDS; k++) {
         sw_list_init(&v->objects[k]);
-        sw_map_init(&v->by_id[k]);
         sw_map_init(&v->by_name[k]);
     }
     sw_list_init(&v->observers);
@@ -51,6 +50,22 @@ static void *allocation_of(struct view_object *o)
     return o;
 }
 
+static void free_object(struct view_object *o)
+{
+    if (o->kind == VIEW_SERVICE)
+        sorted_fini(&sw_container_of(o, struct object_service, o)->samples);
+    if (o->kind == VIEW_NODE)
+        sorted_fini(&sw_container_of(o, struct object_node, o)->samples);
+    sw_free(allocation_of(o));
+}
+
+void view_free_message(struct view *v, enum view_kind kind, void *msg)
+{
+    if (kind == VIEW_TASK && msg != NULL)
+        view_release_origin(v, msg);
+    pb_free(msg);
+}
+
 void view_clear(struct view *v)
 {
     for (unsigned k = 0; k < VIEW_KINDS; k++) {
@@ -58,18 +73,48 @@ void view_clear(struct view *v)
         {
             struct view_object *o = sw_list_entry(l, struct view_object, link);
 
-            pb_free(o->msg);
-            sw_free(allocation_of(o));
+            view_free_message(v, o->kind, o->msg);
+            free_object(o);
         }
         sw_list_init(&v->objects[k]);
         v->counts[k] = 0;
-        sw_map_fini(&v->by_id[k]);
+        sorted_fini(&v->in_order[k]);
+        sorted_fini(&v->by_id[k]);
         sw_map_fini(&v->by_name[k]);
     }
     sw_map_fini(&v->by_key);
+    sw_map_fini(&v->uses);
+    sw_map_fini(&v->origins);
     view_cursors_reset(v);
     v->index = 0;
     v->next_key = 1;
+}
+
+/* Makes the neighbours of @head, a copy of the list head @was, refer to it. */
+static void relink_head(struct sw_list *head, const struct sw_list *was)
+{
+    if (head->next == was)
+        sw_list_init(head);
+    head->next->prev = head;
+    head->prev->next = head;
+}
+
+/* @copy holds what was at @from. */
+static void take_content(struct view *v, struct view copy, const struct view *from)
+{
+    copy.observers = v->observers;
+    copy.cursors = v->cursors;
+    *v = copy;
+    for (unsigned k = 0; k < VIEW_KINDS; k++)
+        relink_head(&v->objects[k], &from->objects[k]);
+}
+
+void view_swap(struct view *a, struct view *b)
+{
+    struct view first = *a;
+
+    take_content(a, *b, b);
+    take_content(b, first, a);
 }
 
 void view_free(struct view *v)
@@ -84,12 +129,15 @@ void view_free(struct view *v)
 
 struct view_object *view_object(const struct view *v, uint64_t key)
 {
-    return sw_map_get(&v->by_key, key);
+    struct view_object *o = sw_map_get(&v->by_key, key);
+
+    return o != NULL ? o : sorted_get(&v->in_order[VIEW_TASK], key);
 }
 
 static struct view_object *of_kind(const struct view *v, uint64_t key, enum view_kind kind)
 {
-    struct view_object *o = view_object(v, key);
+    struct view_object *o =
+        kind == VIEW_TASK ? sorted_get(&v->in_order[kind], key) : sw_map_get(&v->by_key, key);
 
     return o != NULL && o->kind == kind ? o : NULL;
 }
@@ -131,17 +179,17 @@ struct view_task *view_as_task(const struct view_object *o)
 
 struct view_service *view_service(const struct view *v, uint64_t key)
 {
-    return view_as_service(view_object(v, key));
+    return view_as_service(of_kind(v, key, VIEW_SERVICE));
 }
 
 struct view_node *view_node(const struct view *v, uint64_t key)
 {
-    return view_as_node(view_object(v, key));
+    return view_as_node(of_kind(v, key, VIEW_NODE));
 }
 
 struct view_task *view_task(const struct view *v, uint64_t key)
 {
-    return view_as_task(view_object(v, key));
+    return view_as_task(of_kind(v, key, VIEW_TASK));
 }
 
 const Swarm__V1__Network *view_network(const struct view *v, uint64_t key)
@@ -166,18 +214,99 @@ size_t view_count(const struct view *v, enum view_kind kind)
 
 struct view_object *view_after(const struct view *v, enum view_kind kind, uint64_t key)
 {
-    const struct sw_list *head = &v->objects[kind];
-    const struct view_object *o = of_kind(v, key, kind);
-    struct sw_list *l = o != NULL ? o->link.next : head->next;
+    struct sorted_position at = sorted_seek(&v->in_order[kind], key + 1);
+    const struct sorted_entry *e = sorted_next(&v->in_order[kind], &at);
 
-    while (l != head && sw_list_entry(l, struct view_object, link)->key <= key)
-        l = l->next;
-    return l != head ? sw_list_entry(l, struct view_object, link) : NULL;
+    return e != NULL && key != UINT64_MAX ? e->value : NULL;
+}
+
+/* The key of view.by_id. It sorts like the text of the id. */
+static uint64_t id_key(const uint8_t *id, size_t len)
+{
+    uint64_t key = 0;
+
+    for (size_t i = 0; i < sizeof(key); i++)
+        key = key << 8 | (i < len ? id[i] : 0);
+    return key;
+}
+
+struct view_object *view_by_binary_id(const struct view *v, enum view_kind kind,
+                                      const uint8_t id[SW_ID_BYTES])
+{
+    uint64_t key = id_key(id, SW_ID_BYTES);
+    struct sorted_position at = sorted_seek(&v->by_id[kind], key);
+    const struct sorted_entry *e;
+
+    while ((e = sorted_next(&v->by_id[kind], &at)) != NULL && e->key == key) {
+        struct view_object *o = e->value;
+        const ProtobufCBinaryData *has = &view_meta(o->msg)->id;
+
+        if (has->len == SW_ID_BYTES && memcmp(has->data, id, SW_ID_BYTES) == 0)
+            return o;
+    }
+    return NULL;
 }
 
 struct view_object *view_by_id(const struct view *v, enum view_kind kind, const char *id)
 {
-    return sw_strmap_get(&v->by_id[kind], id);
+    struct sw_id binary;
+
+    return sw_id_parse(id, &binary) ? view_by_binary_id(v, kind, binary.b) : NULL;
+}
+
+/* Sets @key for the id that consists of @prefix and then only @digit.
+ * Return: false if that is not a valid id. */
+static bool padded_id_key(const char *prefix, char digit, uint64_t *key)
+{
+    char text[SW_ID_CHARS + 1] = { 0 };
+    size_t len = strlen(prefix);
+    struct sw_id id;
+
+    if (len > SW_ID_CHARS)
+        return false;
+    memset(text, digit, SW_ID_CHARS);
+    for (size_t i = 0; i < len; i++)
+        text[i] = prefix[i];
+    if (!sw_id_parse(text, &id))
+        return false;
+    *key = id_key(id.b, sizeof(id.b));
+    return true;
+}
+
+/* Counts up to @limit matches, and writes the first @max to @out. Earlier revisions of secrets and
+ * configs do not match. */
+static size_t match_prefix(const struct view *v, enum view_kind kind, const char *prefix,
+                           struct view_object **out, size_t max, size_t limit)
+{
+    const struct sorted_entry *e;
+    struct sorted_position at;
+    uint64_t high = UINT64_MAX;
+    uint64_t low;
+    size_t n = 0;
+
+    if (!padded_id_key(prefix, '0', &low))
+        return 0;
+    (void)padded_id_key(prefix, 'z', &high);
+    at = sorted_seek(&v->by_id[kind], low);
+    while (n < limit && (e = sorted_next(&v->by_id[kind], &at)) != NULL && e->key <= high) {
+        struct view_object *o = e->value;
+
+        /* Only the ends of the range need a comparison, so tasks are counted without being read. */
+        if ((e->key == low || e->key == high) && strncmp(o->id, prefix, strlen(prefix)) != 0)
+            continue;
+        if (kind != VIEW_TASK && revision_owner(kind, o->msg) != 0)
+            continue;
+        if (n < max)
+            out[n] = o;
+        n++;
+    }
+    return n;
+}
+
+size_t view_by_prefix(const struct view *v, enum view_kind kind, const char *prefix,
+                      struct view_object **out, size_t max)
+{
+    return match_prefix(v, kind, prefix, out, max, max);
 }
 
 static void lower(char *s)
@@ -202,23 +331,14 @@ int view_find(const struct view *v, enum view_kind kind, const char *what, struc
 {
     struct view_object *found = view_by_id(v, kind, what);
     size_t len = strlen(what);
-    unsigned matches = 0;
+    size_t matches = 0;
 
     if (found == NULL)
         found = view_by_name(v, kind, what);
-    if (found == NULL && len > 0 && len < SW_ID_CHARS) {
-        sw_list_each(l, &v->objects[kind])
-        {
-            struct view_object *o = sw_list_entry(l, struct view_object, link);
-
-            if (strncmp(o->id, what, len) == 0 && revision_owner(kind, o->msg) == 0) {
-                found = o;
-                matches++;
-            }
-        }
-    }
+    if (found == NULL && len > 0 && len < SW_ID_CHARS)
+        matches = match_prefix(v, kind, what, &found, 1, SIZE_MAX);
     if (matches > 1)
-        return sw_err_set(err, SW_E_INVALID, "%s %s is ambiguous (%u matches found)",
+        return sw_err_set(err, SW_E_INVALID, "%s %s is ambiguous (%zu matches found)",
                           view_kind_name(kind), what, matches);
     if (found == NULL)
         return sw_err_set(err, SW_E_NOT_FOUND, "%s %s not found", view_kind_name(kind), what);
@@ -228,12 +348,7 @@ int view_find(const struct view *v, enum view_kind kind, const char *what, struc
 
 struct view_node *view_node_by_id(const struct view *v, const uint8_t id[SW_ID_BYTES])
 {
-    char text[SW_ID_CHARS + 1];
-    struct sw_id bin;
-
-    memcpy(bin.b, id, sizeof(bin.b));
-    sw_id_format(&bin, text);
-    return view_as_node(view_by_id(v, VIEW_NODE, text));
+    return view_as_node(view_by_binary_id(v, VIEW_NODE, id));
 }
 
 int64_t view_time(const struct view *v)
@@ -280,99 +395,7 @@ const Swarm__V1__TaskSpec *view_task_spec(const struct view_task *t,
     return s->spec->task;
 }
 
-/* ---- links ---------------------------------------------------------------------------------- */
-
-/* Lists are in order of keys, and new keys are nearly always the largest: search from the end. */
-static void insert_object(struct sw_list *head, struct view_object *o)
-{
-    struct sw_list *pos = head->prev;
-
-    while (pos != head && sw_list_entry(pos, struct view_object, link)->key > o->key)
-        pos = pos->prev;
-    sw_list_insert_after(pos, &o->link);
-}
-
-static void link_of_service(struct view_task *t, struct view_service *s)
-{
-    struct sw_list *pos = s->tasks.prev;
-
-    while (pos != &s->tasks && sw_list_entry(pos, struct view_task, of_service)->o->key > t->o->key)
-        pos = pos->prev;
-    sw_list_insert_after(pos, &t->of_service);
-    t->service = s;
-    s->n_tasks++;
-}
-
-static void link_of_node(struct view_task *t, struct view_node *n)
-{
-    struct sw_list *pos = n->tasks.prev;
-
-    while (pos != &n->tasks && sw_list_entry(pos, struct view_task, of_node)->o->key > t->o->key)
-        pos = pos->prev;
-    sw_list_insert_after(pos, &t->of_node);
-    t->node = n;
-    n->n_tasks++;
-}
-
-static void unlink_task(struct view_task *t)
-{
-    if (t->service != NULL)
-        t->service->n_tasks--;
-    if (t->node != NULL)
-        t->node->n_tasks--;
-    t->service = NULL;
-    t->node = NULL;
-    sw_list_del(&t->of_service);
-    sw_list_del(&t->of_node);
-}
-
-static void link_task(struct view *v, struct view_task *t)
-{
-    struct view_service *s = view_service(v, t->t->service);
-    struct view_node *n = t->t->node != 0 ? view_node(v, t->t->node) : NULL;
-
-    if (s != NULL)
-        link_of_service(t, s);
-    if (n != NULL)
-        link_of_node(t, n);
-}
-
-void view_adopt(struct view *v, struct view_object *o)
-{
-    if (o->kind != VIEW_SERVICE && o->kind != VIEW_NODE)
-        return;
-    sw_list_each(l, &v->objects[VIEW_TASK])
-    {
-        struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
-
-        if (o->kind == VIEW_SERVICE && t->t->service == o->key && t->service == NULL)
-            link_of_service(t, view_as_service(o));
-        if (o->kind == VIEW_NODE && t->t->node == o->key && t->node == NULL)
-            link_of_node(t, view_as_node(o));
-    }
-}
-
-/* An object that tasks refer to goes away before them. */
-static void orphan_tasks(struct view_object *o)
-{
-    struct view_service *s = view_as_service(o);
-    struct view_node *n = view_as_node(o);
-
-    if (s != NULL) {
-        sw_list_each_safe(l, &s->tasks)
-        {
-            sw_list_entry(l, struct view_task, of_service)->service = NULL;
-            sw_list_del(l);
-        }
-    }
-    if (n != NULL) {
-        sw_list_each_safe(l, &n->tasks)
-        {
-            sw_list_entry(l, struct view_task, of_node)->node = NULL;
-            sw_list_del(l);
-        }
-    }
-}
+/* ---- writing -------------------------------------------------------------------------------- */
 
 /* The size of a struct that ends in a view_object with its name. Short names go into the trailing
  * padding, which would otherwise be wasted on each of a million tasks, whose names are empty. */
@@ -437,84 +460,152 @@ static void set_msg(struct view_object *o, void *msg)
         view_as_task(o)->t = msg;
 }
 
-int view_add(struct view *v, enum view_kind kind, void *msg, struct view_object **out)
+static struct view_object *new_object(enum view_kind kind, void *msg)
 {
     const Swarm__V1__Meta *meta = view_meta(msg);
     const char *name = name_of(kind, msg);
     struct view_object *o = allocate(kind, strlen(name));
-    struct sw_id id;
+    struct sw_id id = { 0 };
 
     if (o == NULL)
-        return -ENOMEM;
+        return NULL;
     o->kind = kind;
     o->key = meta->key;
     strcpy(o->name, name);
     lower(o->name);
-    memset(&id, 0, sizeof(id));
-    memcpy(id.b, meta->id.data, SW_MIN(meta->id.len, sizeof(id.b)));
+    if (meta->id.len > 0)
+        memcpy(id.b, meta->id.data, SW_MIN(meta->id.len, sizeof(id.b)));
     sw_id_format(&id, o->id);
-    if (sw_map_put(&v->by_key, o->key, o) < 0 || sw_strmap_put(&v->by_id[kind], o->id, o) < 0 ||
-        (o->name[0] != '\0' && sw_strmap_put(&v->by_name[kind], o->name, o) < 0)) {
-        sw_free(allocation_of(o));
+    sw_list_init(&o->link);
+    set_msg(o, msg);
+    return o;
+}
+
+static uint64_t id_key_of(const void *msg)
+{
+    return id_key(view_meta(msg)->id.data, view_meta(msg)->id.len);
+}
+
+static void remove_from_indexes(struct view *v, struct view_object *o)
+{
+    if (o->kind != VIEW_TASK)
+        (void)sw_map_del(&v->by_key, o->key);
+    sorted_remove(&v->in_order[o->kind], o->key, o);
+    sorted_remove(&v->by_id[o->kind], id_key_of(o->msg), o);
+    if (o->name[0] != '\0' && sw_strmap_get(&v->by_name[o->kind], o->name) == o)
+        (void)sw_strmap_del(&v->by_name[o->kind], o->name);
+    sw_list_del(&o->link);
+}
+
+static int add_to_indexes(struct view *v, struct view_object *o)
+{
+    struct view_object *next = view_after(v, o->kind, o->key);
+
+    sw_list_push_back(next != NULL ? &next->link : &v->objects[o->kind], &o->link);
+    if ((o->kind != VIEW_TASK && sw_map_put(&v->by_key, o->key, o) < 0) ||
+        sorted_add(&v->in_order[o->kind], o->key, o) < 0 ||
+        sorted_add(&v->by_id[o->kind], id_key_of(o->msg), o) < 0)
+        return -ENOMEM;
+    return o->name[0] != '\0' ? sw_strmap_put(&v->by_name[o->kind], o->name, o) : 0;
+}
+
+/* Records what @msg refers to or shares with other objects. */
+static int add_references(struct view *v, enum view_kind kind, void *msg)
+{
+    if (kind == VIEW_TASK)
+        return view_share_origin(v, msg);
+    return kind == VIEW_SERVICE ? view_count_uses(v, msg, 1) : 0;
+}
+
+int view_add(struct view *v, enum view_kind kind, void *msg, struct view_object **out)
+{
+    struct view_object *o = new_object(kind, msg);
+    struct view_task *t = view_as_task(o);
+
+    if (o == NULL)
+        return -ENOMEM;
+    if (add_to_indexes(v, o) < 0 || add_references(v, kind, msg) < 0) {
+        remove_from_indexes(v, o);
+        free_object(o);
         return -ENOMEM;
     }
-    set_msg(o, msg);
-    insert_object(&v->objects[kind], o);
     v->counts[kind]++;
-    if (kind == VIEW_TASK)
-        link_task(v, view_as_task(o));
+    if (t != NULL) {
+        view_link_service(t, view_service(v, t->t->service));
+        view_link_node(t, view_node(v, t->t->node));
+    }
     if (out != NULL)
         *out = o;
     return 0;
 }
 
+/* Takes @o out of the view, but leaves its tasks and its message attached to it. */
+static void withdraw(struct view *v, struct view_object *o)
+{
+    view_cursors_unlink(v, o);
+    remove_from_indexes(v, o);
+    v->counts[o->kind]--;
+    if (o->kind == VIEW_SERVICE)
+        (void)view_count_uses(v, o->msg, -1);
+}
+
 void *view_remove(struct view *v, struct view_object *o)
 {
+    struct view_task *t = view_as_task(o);
     void *msg = o->msg;
 
-    view_cursors_unlink(v, o);
-    orphan_tasks(o);
-    if (o->kind == VIEW_TASK)
-        unlink_task(view_as_task(o));
-    (void)sw_map_del(&v->by_key, o->key);
-    (void)sw_strmap_del(&v->by_id[o->kind], o->id);
-    if (o->name[0] != '\0' && sw_strmap_get(&v->by_name[o->kind], o->name) == o)
-        (void)sw_strmap_del(&v->by_name[o->kind], o->name);
-    sw_list_del(&o->link);
-    v->counts[o->kind]--;
-    sw_free(allocation_of(o));
+    withdraw(v, o);
+    view_move_tasks(o, NULL);
+    if (t != NULL) {
+        view_link_service(t, NULL);
+        view_link_node(t, NULL);
+    }
+    free_object(o);
     return msg;
+}
+
+/* The name is part of the allocation, so the object is replaced by a new one. */
+static int rename_object(struct view *v, struct view_object *o, void *msg)
+{
+    struct view_object *fresh = NULL;
+    int r;
+
+    withdraw(v, o);
+    r = view_add(v, o->kind, msg, &fresh);
+    view_move_tasks(o, fresh);
+    free_object(o);
+    return r;
+}
+
+static void relink_task(struct view *v, struct view_task *t, const Swarm__V1__Task *next)
+{
+    if (next->service != t->t->service || (t->node != NULL && next->node != t->t->node))
+        view_cursors_unlink(v, t->o);
+    if (next->service != t->t->service)
+        view_link_service(t, view_service(v, next->service));
+    if (next->node != t->t->node)
+        view_link_node(t, view_node(v, next->node));
 }
 
 int view_replace(struct view *v, struct view_object *o, void *msg, void **old)
 {
-    if (o->kind == VIEW_TASK) {
-        struct view_task *t = view_as_task(o);
-        const Swarm__V1__Task *next = msg;
-        bool moved = next->node != t->t->node || next->service != t->t->service;
+    /* An update cannot change the id, under which the object is indexed. */
+    if (id_key_of(msg) != id_key_of(o->msg)) {
+        const ProtobufCBinaryData *id = &view_meta(o->msg)->id;
 
+        if (pb_set_bytes(&view_meta(msg)->id, id->data, id->len) < 0)
+            return -ENOMEM;
+    }
+    if (o->kind != VIEW_TASK && strcasecmp(name_of(o->kind, msg), o->name) != 0) {
         *old = o->msg;
-        set_msg(o, msg);
-        if (moved) {
-            view_cursors_unlink(v, o);
-            unlink_task(t);
-            link_task(v, t);
-        }
-        return 0;
+        return rename_object(v, o, msg);
     }
-    if (strcasecmp(name_of(o->kind, msg), o->name) != 0) {
-        /* Renamed (nodes only): the name is part of the allocation, so the object moves; its tasks
-         * are found again because its key is an old one. */
-        enum view_kind kind = o->kind;
-        struct view_object *fresh;
-        int r;
-
-        *old = view_remove(v, o);
-        r = view_add(v, kind, msg, &fresh);
-        if (r == 0)
-            view_adopt(v, fresh);
-        return r;
-    }
+    if (add_references(v, o->kind, msg) < 0)
+        return -ENOMEM;
+    if (o->kind == VIEW_SERVICE)
+        (void)view_count_uses(v, o->msg, -1);
+    if (o->kind == VIEW_TASK)
+        relink_task(v, view_as_task(o), msg);
     *old = o->msg;
     set_msg(o, msg);
     return 0;

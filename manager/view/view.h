@@ -96,7 +96,7 @@ struct view_object *view_object(const struct view *v, uint64_t key);
 struct sw_list *view_list(const struct view *v, enum view_kind kind);
 size_t view_count(const struct view *v, enum view_kind kind);
 /** view_after() - the first object of a kind whose key is larger: to go over a long list in pieces
- * while it changes. Cheap while the object with @key is still there. Return: NULL at the end. */
+ * while it changes. The object with @key need not exist. Return: NULL at the end. */
 struct view_object *view_after(const struct view *v, enum view_kind kind, uint64_t key);
 /* From a view_object to the richer structure; NULL when the kind is another. */
 struct view_service *view_as_service(const struct view_object *o);
@@ -114,6 +114,13 @@ struct view_object *view_by_name(const struct view *v, enum view_kind kind, cons
  */
 int view_find(const struct view *v, enum view_kind kind, const char *what, struct view_object **out,
               struct sw_err *err);
+/** view_by_prefix() - write up to @max objects whose id starts with @prefix to @out, in no
+ * particular order. The time depends on @max, not on the number of objects. Return: how many. */
+size_t view_by_prefix(const struct view *v, enum view_kind kind, const char *prefix,
+                      struct view_object **out, size_t max);
+/** view_by_binary_id() - by the 16 bytes of Meta.id. */
+struct view_object *view_by_binary_id(const struct view *v, enum view_kind kind,
+                                      const uint8_t id[SW_ID_BYTES]);
 /** view_node_by_id() - by the 16 bytes of a certificate. */
 struct view_node *view_node_by_id(const struct view *v, const uint8_t id[SW_ID_BYTES]);
 
@@ -166,11 +173,24 @@ int view_check(const struct view *v, const Swarm__V1__Transaction *txn, struct s
 /**
  * view_expand() - what follows from a transaction that view_check() accepted
  *
- * A task refers to its service for its specification: before the service goes, it is written into
- * each of its tasks. Every manager adds the same changes; called before view_apply(), and before
- * the rows are written. Return: 0 or -ENOMEM.
+ * Every manager completes the objects of @txn in the same way: a task that is written while its
+ * service is deleted gets its origin, and a new revision gets its content. Call it before the rows
+ * are written. Return: 0 or -ENOMEM.
  */
 int view_expand(const struct view *v, Swarm__V1__Transaction *txn);
+
+/**
+ * view_detach_tasks() - do a bounded part of the work of deleting services and nodes
+ *
+ * Takes up to @max tasks out of the lists of the services and nodes that @txn deletes. A task of a
+ * service that has not ended gets its origin and the version @index, and observers see that as an
+ * update. Call it after view_expand() until it returns 0, and then view_apply(); the view may be
+ * read in between. view_apply() does whatever is left, so this call is optional.
+ *
+ * Return: 0 when no tasks are left; 1 when there are more; -ENOMEM, as for view_apply().
+ */
+int view_detach_tasks(struct view *v, const Swarm__V1__Transaction *txn, uint64_t index,
+                      size_t max);
 
 /**
  * view_apply() - apply a transaction that view_check() and view_expand() have seen
@@ -186,11 +206,15 @@ int view_apply(struct view *v, Swarm__V1__Transaction *txn, uint64_t index);
  * was under way. It is skipped when applied, alike on every manager, and harms no other change. */
 bool view_status_is_late(const struct view *v, const Swarm__V1__Change *c);
 
-/** view_load() - add one object as it is (restoring a snapshot); observers are not told. */
+/** view_load() - add one object as it is (restoring a snapshot); observers are not told. Load
+ * services and nodes before their tasks. @msg: owned on success. Return: 0 or -ENOMEM. */
 int view_load(struct view *v, enum view_kind kind, void *msg);
 void view_set_position(struct view *v, uint64_t index, uint64_t next_key);
 /** view_clear() - forget everything but the observers. */
 void view_clear(struct view *v);
+/** view_swap() - exchange the objects and positions of two views in constant time. Observers and
+ * cursors stay with their view; call view_told_reset() next. */
+void view_swap(struct view *a, struct view *b);
 
 struct view_observer {
     struct sw_list link;

@@ -1,18 +1,21 @@
 /* SPDX-License-Identifier: Apache-2.0
- * view_private.h - what view.c and apply.c share. */
+ * view_private.h - what the files of the view share. */
 #ifndef SWARM_MANAGER_VIEW_VIEW_PRIVATE_H
 #define SWARM_MANAGER_VIEW_VIEW_PRIVATE_H
 
+#include "manager/view/sorted.h"
 #include "manager/view/view.h"
 
 /* The richer structures live in the same allocation as their view_object. */
 struct object_service {
     struct view_service svc;
-    struct view_object o; /* last: it ends in the name */
+    struct sorted samples; /* see links.c */
+    struct view_object o;  /* last: it ends in the name */
 };
 
 struct object_node {
     struct view_node node;
+    struct sorted samples;
     struct view_object o;
 };
 
@@ -24,9 +27,12 @@ struct object_task {
 struct view {
     struct sw_list objects[VIEW_KINDS];
     size_t counts[VIEW_KINDS];
-    struct sw_map by_key;
-    struct sw_map by_id[VIEW_KINDS];   /* view_object.id */
-    struct sw_map by_name[VIEW_KINDS]; /* view_object.name; tasks have none */
+    struct sw_map by_key;               /* all objects except tasks */
+    struct sorted in_order[VIEW_KINDS]; /* by key */
+    struct sorted by_id[VIEW_KINDS];    /* by the first 8 bytes of the id */
+    struct sw_map by_name[VIEW_KINDS];  /* view_object.name; tasks have none */
+    struct sw_map uses;    /* key of a network, secret or config -> references from services */
+    struct sw_map origins; /* hash of the encoding -> the origin that tasks share */
     struct sw_list observers;
     struct sw_list cursors; /* view_cursor.link */
     uint64_t index;
@@ -36,14 +42,32 @@ struct view {
 
 /* view_add() - insert a new object; @msg is owned when it succeeds. */
 int view_add(struct view *v, enum view_kind kind, void *msg, struct view_object **out);
-/* view_adopt() - link tasks that were there before the service or node they refer to: needed after
- * a restore and a rename, never for a new object, whose key no task can know yet. */
-void view_adopt(struct view *v, struct view_object *o);
-/* view_remove() - take an object out; its message stays the caller's. */
+/* view_remove() - take an object out. Return: its message, for view_free_message(). */
 void *view_remove(struct view *v, struct view_object *o);
-/* view_replace() - give an object a new message; returns the old one. The name may not change
- * for services, secrets, configs; node names may. */
+/* view_replace() - give an object a new message, which is owned on success. A new name moves the
+ * object in memory. @old: returned, for view_free_message(). Return: 0 or -ENOMEM. */
 int view_replace(struct view *v, struct view_object *o, void *msg, void **old);
+/* view_free_message() - free a message that the view has owned. NULL is legal. */
+void view_free_message(struct view *v, enum view_kind kind, void *msg);
+/* view_notify_change(), view_notify_commit() - apply.c: call the observers. */
+void view_notify_change(struct view *v, const struct view_change *c);
+void view_notify_commit(struct view *v);
+
+/* view_link_service(), view_link_node() - links.c: move @t to another list, or with NULL to none. */
+void view_link_service(struct view_task *t, struct view_service *s);
+void view_link_node(struct view_task *t, struct view_node *n);
+/* view_move_tasks() - links.c: move all tasks of a service or node to @to, which may be NULL. */
+void view_move_tasks(struct view_object *from, struct view_object *to);
+
+/* view_share_origin() - origin.c: replace the origin of @t, if it has one, by an equal one that
+ * tasks share. Return: 0; -ENOMEM, and @t is unchanged. */
+int view_share_origin(struct view *v, Swarm__V1__Task *t);
+/* view_release_origin() - origin.c: take the shared origin, if any, out of @t. */
+void view_release_origin(struct view *v, Swarm__V1__Task *t);
+
+/* view_count_uses() - refs.c: add @delta, 1 or -1, to view.uses for each reference of @s.
+ * Return: 0; -ENOMEM, only when adding. */
+int view_count_uses(struct view *v, const Swarm__V1__Service *s, int delta);
 /* view_check_refs() - refs.c: of one change of @txn. Return: 0; SW_E_NOT_FOUND; SW_E_PRECONDITION.
  */
 int view_check_refs(const struct view *v, const Swarm__V1__Transaction *txn,
