@@ -10,7 +10,7 @@ foreach(dir problem event tls task dockerd dockerfile sandbox logger unpack imag
 endforeach()
 
 swarm_program(swarmd
-    SOURCES main.c agent.c stop_all.c listeners.c daemon_json.c options.c image_source.c
+    SOURCES main.c agent.c health.c stop_all.c listeners.c daemon_json.c options.c image_source.c
     USES agent_preflight agent_api agent_buildkit agent_build agent_member agent_worker agent_container agent_session agent_registry
          agent_image agent_net agent_dockerd
          agent_volume agent_netd_client agent_event agent_problem agent_tls agent_sandbox

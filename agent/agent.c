@@ -15,6 +15,7 @@
 #include "agent/container/standalone.h"
 #include "agent/event/event.h"
 #include "agent/event/swarm.h"
+#include "agent/health.h"
 #include "agent/image/image.h"
 #include "agent/image/peer/locate.h"
 #include "agent/image_source.h"
@@ -63,6 +64,7 @@ struct agent {
     struct buildkit *buildkit;
     struct worker *worker;
     struct member *member;
+    struct health *health;
     struct agent_api api;
     struct http_server *http;
     struct listeners *listeners;
@@ -75,6 +77,9 @@ static void report(void *arg, uint64_t task, const Swarm__V1__TaskStatus *status
     struct agent *a = arg;
 
     session_report(member_session(a->member), task, status);
+    if (a->health != NULL && (status->state == SWARM__V1__TASK_STATE__TASK_FAILED ||
+                              status->state == SWARM__V1__TASK_STATE__TASK_REJECTED))
+        health_task_failed(a->health);
     sw_timer_start(&a->tidy, TIDY_MS);
 }
 
@@ -410,6 +415,19 @@ static int build_builds(struct agent *a, struct sw_err *err)
     return buildkit_new(&a->buildkit, &k, err);
 }
 
+static int build_health(struct agent *a, struct sw_err *err)
+{
+    const struct health_options o = { .loop = a->loop,
+                                      .state_dir = a->o.state_dir,
+                                      .policy = a->o.policy,
+                                      .host = a->host,
+                                      .db = ctr_table_db(a->ctr_table),
+                                      .on_change = describe_again,
+                                      .arg = a };
+
+    return health_new(&a->health, &o, err);
+}
+
 static int build_api(struct agent *a, struct sw_err *err)
 {
     char path[512];
@@ -489,6 +507,8 @@ int agent_new(struct agent **out, uv_loop_t *loop, const struct agent_options *o
     if (r == 0)
         r = open_member(a, err);
     if (r == 0)
+        r = build_health(a, err);
+    if (r == 0)
         r = build_api(a, err);
     if (r < 0) {
         sw_free(a); /* the process exits, which releases the modules */
@@ -505,6 +525,8 @@ static void on_end(void *arg)
 {
     struct agent *a = arg;
 
+    health_free(a->health);
+    a->health = NULL;
     member_stop(a->member);
     event_swarm_free(a->swarm_events);
     a->swarm_events = NULL;

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "agent/problem/problem.h"
 #include "common/base/alloc.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
@@ -92,6 +93,22 @@ int node_db_bind(sqlite3_stmt *s, int at, const void *msg)
                : -1;
 }
 
+/* Other errors concern one statement, not the database. */
+static bool is_storage_error(int rc)
+{
+    rc &= 0xff; /* the primary result code */
+    return rc == SQLITE_IOERR || rc == SQLITE_FULL || rc == SQLITE_READONLY ||
+           rc == SQLITE_CORRUPT || rc == SQLITE_NOTADB || rc == SQLITE_CANTOPEN;
+}
+
+void node_db_recheck(sqlite3 *sql)
+{
+    /* This writes the first page even if the value stays the same. Nothing else uses the value. */
+    if (problem_is_set("database", 0) && sqlite3_get_autocommit(sql) &&
+        sqlite3_exec(sql, "PRAGMA user_version=0", NULL, NULL, NULL) == SQLITE_OK)
+        problem_clear("database", 0);
+}
+
 int node_db_run(sqlite3_stmt *s)
 {
     int rc = sqlite3_step(s);
@@ -101,5 +118,8 @@ int node_db_run(sqlite3_stmt *s)
     if (rc == SQLITE_DONE)
         return 0;
     log_error("worker database: %s", sqlite3_errmsg(sqlite3_db_handle(s)));
+    if (is_storage_error(rc))
+        problem_set("database", 0, PROBLEM_TASKS,
+                    "cannot write worker.db in the state directory: %s", sqlite3_errstr(rc));
     return -1;
 }

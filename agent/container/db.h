@@ -30,6 +30,9 @@ int node_db_bind(sqlite3_stmt *s, int at, const void *msg);
 /** node_db_run() - execute a statement that returns no rows, and clear its parameters. Return: 0; <
  * 0, after logging the error. */
 int node_db_run(sqlite3_stmt *s);
+/** node_db_recheck() - if node_db_run() has set the node's problem "database", try a write, and
+ * clear the problem if it succeeds. */
+void node_db_recheck(sqlite3 *sql);
 /** node_db_failed() - fill @err with SQLite's last error. Return: SW_E_CORRUPT. */
 int node_db_failed(sqlite3 *sql, struct sw_err *err, const char *what);
 

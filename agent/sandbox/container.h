@@ -272,6 +272,10 @@ void container_host_free(struct container_host *host);
  * of swarmd's systemd unit (see cgroup_shelter()). Blocks for a few milliseconds. */
 void container_host_shelter(const struct container_host *host, pid_t pid);
 
+/** container_host_check() - check that swarm-shim can be started and that a cgroup can be created.
+ * Blocks for about a millisecond. Return: 0; -errno. */
+int container_host_check(struct container_host *host, struct sw_err *err);
+
 enum container_feature {
     CONTAINER_HAS_BLOCK_WEIGHT,
     CONTAINER_HAS_BLOCK_WEIGHT_DEVICE,

@@ -180,6 +180,30 @@ void container_host_shelter(const struct container_host *h, pid_t pid)
         log_debug("process stays in the cgroup of swarmd pid=%d error=%d", (int)pid, r);
 }
 
+int container_host_check(struct container_host *h, struct sw_err *err)
+{
+    const struct container_resources no_limits = { 0 };
+    int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+    struct cgroup cg;
+    char id[32];
+    pid_t pid;
+    int r;
+
+    if (null < 0)
+        return sw_err_errno(err, errno, "open /dev/null");
+    r = host_spawn(h, "--version", null, -1, &pid, err);
+    if (r < 0)
+        return r;
+    host_reap(h, pid);
+    (void)snprintf(id, sizeof(id), "check-%d", (int)getpid());
+    r = host_cgroup(h, id, &cg, err);
+    if (r == 0)
+        r = cgroup_create(&cg, &no_limits, err);
+    if (r == 0)
+        (void)cgroup_remove(&cg);
+    return r;
+}
+
 int host_filter(struct container_host *h, uint64_t capabilities, const struct sw_buf **out,
                 struct sw_err *err)
 {

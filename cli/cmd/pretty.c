@@ -75,6 +75,8 @@ static const char node_template[] =
     "{{- if .Message}}\n Message:              \t{{.Message}}{{end}}\n"
     " Availability:         \t{{.Availability}}\n"
     "{{- if .Addr}}\n Address:\t\t{{.Addr}}{{end}}\n"
+    "{{- if .Problems}}\nProblems:{{range .Problems}}\n - {{.Kind}}, since {{.Since}}: "
+    "{{.Message}}{{end}}{{end}}\n"
     "{{- if .Manager}}\nManager Status:\n Address:\t\t{{.Manager.Addr}}\n Raft "
     "Status:\t\t{{.Reachability}}\n"
     " Leader:\t\t{{if .Manager.Leader}}Yes{{else}}No{{end}}{{end}}\n"
@@ -130,6 +132,7 @@ void node_pretty(struct cli *cli, struct sw_buf *out, const json_t *node)
     pretty_time(c, "CreatedAt", node, "CreatedAt");
     capital(c, "State", node, "Status.State");
     capital(c, "Message", node, "Status.Message");
+    json_object_set(c, "Problems", js_get(node, "Status.Problems"));
     capital(c, "Availability", node, "Spec.Availability");
     js_set_str(c, "Addr", js_str(node, "Status.Addr"));
     json_object_set(c, "Manager", js_get(node, "ManagerStatus"));

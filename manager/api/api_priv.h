@@ -65,6 +65,12 @@ json_t *api_service_json(const struct api *a, const struct view_service *s, bool
                          bool status);
 json_t *api_task_json(const struct view *v, const struct view_task *t);
 json_t *api_node_json(const struct api *a, const struct view_node *n);
+/** api_is_docker_program() - true if the request comes from the program "docker". */
+bool api_is_docker_program(const struct http_request *req);
+/** api_listed_node_json() - a node in a list. With @for_docker, Status.State also names the
+ * problems that prevent tasks, as in "ready (disk-full)", because "docker node ls" shows no other
+ * part of the status. Other clients get the plain state: some reject one that they do not know. */
+json_t *api_listed_node_json(const struct api *a, const struct view_node *n, bool for_docker);
 /** api_node_name() - what people call a node by: its given name, else its hostname; borrowed. */
 const char *api_node_name(const struct view_node *n);
 /** api_node_host() - the node's hostname, which also identifies it in requests; "" if unknown.

@@ -7,6 +7,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/id.h"
+#include "manager/view/problems.h"
 #include "manager/view/revision.h"
 #include "proto/pb.h"
 
@@ -68,6 +69,18 @@ static int availability_of(const Swarm__V1__Node *n)
     return n->spec != NULL ? (int)n->spec->availability : 0;
 }
 
+static void set_problems(json_t *a, const Swarm__V1__Node *was, const Swarm__V1__Node *is)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf old = SW_BUF_INIT;
+    SW_CLEANUP(sw_buf_fini) struct sw_buf new = SW_BUF_INIT;
+
+    node_problem_kinds(was, true, &old);
+    node_problem_kinds(is, true, &new);
+    set_change(a, "problems", sw_buf_str(&old), sw_buf_str(&new));
+    if (new.len > 0 && json_object_get(a, "problems.new") != NULL)
+        set(a, "message", node_problem_worst(is)->message);
+}
+
 static bool node_update(json_t *a, const Swarm__V1__Node *was, const Swarm__V1__Node *is)
 {
     size_t before = json_object_size(a);
@@ -78,6 +91,7 @@ static bool node_update(json_t *a, const Swarm__V1__Node *was, const Swarm__V1__
              (int[]){ (int)was->role, (int)is->role });
     set_enum(a, "state", &swarm__v1__node_state__descriptor, "NODE_",
              (int[]){ state_of(was), state_of(is) });
+    set_problems(a, was, is);
     return json_object_size(a) > before || !pb_equal(was->spec, is->spec) ||
            !pb_equal(was->manager, is->manager);
 }
@@ -144,7 +158,9 @@ static bool update(json_t *a, const struct view_change *c)
     case VIEW_SECRET:
     case VIEW_CONFIG:
         return true;
-    case VIEW_NETWORK: /* users cannot update a network; only its allocations change */
+    case VIEW_NETWORK: /* its allocations change all the time */
+        return ((const Swarm__V1__Network *)c->before)->n_more_subnets !=
+               ((const Swarm__V1__Network *)c->after)->n_more_subnets;
     case VIEW_CLUSTER:
     case VIEW_TASK:
     case VIEW_VOLUME:

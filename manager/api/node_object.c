@@ -4,6 +4,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/api/api_priv.h"
+#include "manager/view/problems.h"
 
 static json_t *engine_json(const Swarm__V1__NodeDescription *d)
 {
@@ -39,6 +40,47 @@ static json_t *description_json(const struct api *a, const Swarm__V1__Node *n)
     return o;
 }
 
+static json_t *problem_json(const struct view *v, const Swarm__V1__NodeProblem *p)
+{
+    static const char *const bits[] = { "tasks", "overlays", "ingress", "network" };
+    const struct view_object *network = view_object(v, p->network);
+    json_t *o = json_pack("{s:s,s:s}", "Kind", p->kind, "Message", p->message);
+    json_t *prevents = json_array();
+
+    api_set_time(o, "Since", p->since_ns);
+    for (size_t i = 0; i < SW_ARRAY_LEN(bits); i++) {
+        if ((p->prevents & 1u << i) != 0)
+            (void)json_array_append_new(prevents, json_string(bits[i]));
+    }
+    (void)json_object_set_new(o, "Prevents", prevents);
+    if (network != NULL && network->kind == VIEW_NETWORK)
+        (void)json_object_set_new(o, "NetworkID", json_string(network->id));
+    return o;
+}
+
+/* What a node last reported says nothing about it once it is down. */
+static bool shows_problems(const Swarm__V1__Node *n)
+{
+    return node_problem_at(n, 0) != NULL &&
+           (n->status == NULL || n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN);
+}
+
+/* "Problems" is an extension. Other clients show "Message". */
+static void add_problems(const struct view *v, const Swarm__V1__Node *n, json_t *status)
+{
+    const Swarm__V1__NodeProblem *p;
+    json_t *list;
+
+    if (!shows_problems(n))
+        return;
+    list = json_array();
+    for (size_t i = 0; (p = node_problem_at(n, i)) != NULL; i++)
+        (void)json_array_append_new(list, problem_json(v, p));
+    (void)json_object_set_new(status, "Problems", list);
+    if (json_object_get(status, "Message") == NULL)
+        (void)json_object_set_new(status, "Message", json_string(node_problem_worst(n)->message));
+}
+
 json_t *api_node_json(const struct api *a, const struct view_node *n)
 {
     static const char *const states[] = { "unknown", "down", "ready", "disconnected" };
@@ -59,6 +101,7 @@ json_t *api_node_json(const struct api *a, const struct view_node *n)
         (void)json_object_set_new(status, "Message", json_string(trouble));
     (void)json_object_set_new(status, "Addr",
                               json_string(node->status != NULL ? node->status->addr : ""));
+    add_problems(a->view, node, status);
     (void)json_object_set_new(o, "Status", status);
     if (node->manager != NULL) {
         bool leader = a->o.leader(a->o.arg) == node->manager->raft_id;
@@ -75,5 +118,28 @@ json_t *api_node_json(const struct api *a, const struct view_node *n)
             (void)json_object_set_new(m, "Message", json_string(trouble));
         (void)json_object_set_new(o, "ManagerStatus", m);
     }
+    return o;
+}
+
+bool api_is_docker_program(const struct http_request *req)
+{
+    static const char prefix[] = "Docker-Client/";
+    const char *agent = http_header(req, "User-Agent");
+
+    return agent != NULL && strncmp(agent, prefix, sizeof(prefix) - 1) == 0;
+}
+
+json_t *api_listed_node_json(const struct api *a, const struct view_node *n, bool for_docker)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf kinds = SW_BUF_INIT;
+    json_t *o = api_node_json(a, n);
+    json_t *status = json_object_get(o, "Status");
+    const char *state = json_string_value(json_object_get(status, "State"));
+
+    if (for_docker && shows_problems(n->n))
+        node_problem_kinds(n->n, false, &kinds);
+    if (kinds.len > 0 && state != NULL)
+        (void)json_object_set_new(status, "State",
+                                  json_sprintf("%s (%s)", state, sw_buf_str(&kinds)));
     return o;
 }

@@ -70,7 +70,8 @@ static void list(struct http_request *req, void *arg)
         struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
 
         if (matches(f, n))
-            (void)json_array_append_new(out, api_node_json(a, n));
+            (void)json_array_append_new(out,
+                                        api_listed_node_json(a, n, api_is_docker_program(req)));
     }
     docker_filters_free(f);
     http_reply_json(req, 200, out);

@@ -5,6 +5,7 @@
 #include <strings.h>
 
 #include "common/base/macro.h"
+#include "manager/view/problems.h"
 
 static bool has_plugin(const Swarm__V1__Node *n, const char *type, const char *name)
 {
@@ -95,6 +96,21 @@ static bool constraints_fit(const struct filter_run *f, const Swarm__V1__Node *n
     return !f->spec->unsatisfiable && constraint_match(&f->spec->constraints, n);
 }
 
+static const Swarm__V1__NodeProblem *problem_of(const struct filter_run *f, uint32_t node)
+{
+    return node_problem_for(f->view, f->nodes->rare[node].msg, f->spec->task, f->spec->ingress);
+}
+
+static void count_problem(struct filter_run *f, const char *kind)
+{
+    bool first = f->refused[FILTER_PROBLEM] == 1;
+    int order = first ? 0 : strcmp(kind, f->problem);
+
+    f->other_problems = !first && (f->other_problems || order != 0);
+    if (order <= 0)
+        f->problem = kind;
+}
+
 bool filter_allows(const struct filter_run *f, uint32_t node)
 {
     const Swarm__V1__Node *n = f->nodes->rare[node].msg;
@@ -118,6 +134,8 @@ enum filter filter_refusal(const struct filter_run *f, uint32_t i)
         return FILTER_CONSTRAINTS;
     if (!platform_fits(f, n))
         return FILTER_PLATFORM;
+    if (problem_of(f, i) != NULL)
+        return FILTER_PROBLEM;
     if (!nodes_ports_free(f->nodes, i, f->spec))
         return FILTER_HOST_PORT;
     if (!replicas_fit(f, i))
@@ -135,6 +153,8 @@ bool filter_node(struct filter_run *f, uint32_t node)
     if (r == FILTERS)
         return true;
     f->refused[r]++;
+    if (r == FILTER_PROBLEM)
+        count_problem(f, problem_of(f, node)->kind);
     return false;
 }
 
@@ -145,7 +165,7 @@ bool filter_still_fits(const struct filter_run *f, uint32_t node)
 }
 
 /* SwarmKit manager/scheduler/filter.go, Explain() of each filter. */
-static void explain_one(enum filter which, unsigned n, struct sw_buf *out)
+static void explain_one(const struct filter_run *f, enum filter which, struct sw_buf *out)
 {
     static const char *const texts[FILTERS] = {
         [FILTER_RESOURCES] = "insufficient resources on",
@@ -154,6 +174,7 @@ static void explain_one(enum filter which, unsigned n, struct sw_buf *out)
         [FILTER_PLATFORM] = "unsupported platform on",
         [FILTER_HOST_PORT] = "host-mode port already in use on",
     };
+    unsigned n = f->refused[which];
     const char *noun = n == 1 ? "node" : "nodes";
 
     if (which == FILTER_READY)
@@ -161,6 +182,10 @@ static void explain_one(enum filter which, unsigned n, struct sw_buf *out)
     else if (which == FILTER_TASKS)
         sw_buf_printf(out, "%u tasks, the most a node takes, on %u %s", SCHED_NODE_TASKS_MAX, n,
                       noun);
+    else if (which == FILTER_PROBLEM)
+        sw_buf_printf(out, "node problem on %u %s: %s%s", n, noun,
+                      f->problem != NULL ? f->problem : "unknown",
+                      f->other_problems ? " and others" : "");
     else if (which == FILTER_MAX_REPLICAS)
         sw_buf_puts(out, "max replicas per node limit exceed");
     else
@@ -185,7 +210,7 @@ void filter_explain(const struct filter_run *f, struct sw_buf *out)
             break;
         told[most] = true;
         sw_buf_puts(out, any ? "; " : " (");
-        explain_one(most, f->refused[most], out);
+        explain_one(f, most, out);
         any = true;
     }
     if (any)

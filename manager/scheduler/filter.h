@@ -22,6 +22,7 @@ enum filter {
     FILTER_PLUGINS,
     FILTER_CONSTRAINTS,
     FILTER_PLATFORM,
+    FILTER_PROBLEM,
     FILTER_HOST_PORT,
     FILTER_MAX_REPLICAS,
     FILTERS
@@ -41,6 +42,8 @@ struct filter_run {
     struct sw_map leaving;
     unsigned gone; /* evaluate as if this many of the service's tasks on the node were gone */
     unsigned refused[FILTERS];
+    const char *problem; /* the first kind, in alphabetical order, that FILTER_PROBLEM counted */
+    bool other_problems; /* it counted other kinds too */
 };
 
 /** filter_leaving() - the number of tasks on @node that are being replaced. */

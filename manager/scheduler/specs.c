@@ -33,6 +33,7 @@ static int take_host_ports(struct spec *p, const Swarm__V1__EndpointSpec *e)
     for (size_t i = 0; i < e->n_ports; i++) {
         const Swarm__V1__PortConfig *c = e->ports[i];
 
+        p->ingress = p->ingress || c->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS;
         if (c->mode == SWARM__V1__PORT_CONFIG__MODE__HOST && c->published != 0)
             p->host_ports[p->n_host_ports++] = (uint32_t)c->protocol << 16 | c->published;
     }

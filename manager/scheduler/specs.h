@@ -28,6 +28,7 @@ struct spec {
     size_t n_generic;
     struct constraint_set constraints;
     bool unsatisfiable; /* a constraint does not parse: no node fits */
+    bool ingress;       /* it publishes a port through the routing mesh */
     uint64_t max_replicas;
     uint32_t *host_ports; /* protocol << 16 | port */
     size_t n_host_ports;

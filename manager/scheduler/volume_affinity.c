@@ -166,6 +166,7 @@ static enum volume_affinity_verdict judge(struct volume_affinity *affinity,
         [FILTER_RESOURCES] = "has insufficient resources",
         [FILTER_PLUGINS] = "is missing a plugin",
         [FILTER_CONSTRAINTS] = "is ruled out by the service's placement",
+        [FILTER_PROBLEM] = "has a problem",
         [FILTER_HOST_PORT] = "has the host-mode port in use",
         [FILTER_MAX_REPLICAS] = "has no room beside the other replicas",
     };

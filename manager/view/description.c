@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "common/base/level.h"
+#include "manager/view/problems.h"
 #include "proto/pb.h"
 
 #define IMAGE_BYTES_MAX 512 /* longest image reference */
@@ -16,8 +17,11 @@ static size_t size_of(const Swarm__V1__NodeDescription *d)
 
 int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err)
 {
-    size_t size = size_of(d);
+    size_t size;
 
+    if (d != NULL)
+        node_problems_fit(d);
+    size = size_of(d);
     if (d != NULL && d->n_standalone_endpoints > DESCRIPTION_STANDALONE_ENDPOINTS_MAX)
         return sw_err_set(
             err, SW_E_INVALID,
@@ -98,6 +102,8 @@ static Swarm__V1__NodeDescription awaited_part(const Swarm__V1__NodeDescription 
     part.data_addr = d->data_addr;
     part.data_workers = d->data_workers;
     part.trust_root = d->trust_root;
+    part.problems = d->problems;
+    part.n_problems = d->n_problems;
     return part;
 }
 

@@ -13,8 +13,8 @@
 #define DESCRIPTION_BYTES_MAX                (64 * 1024)
 #define DESCRIPTION_STANDALONE_ENDPOINTS_MAX 1024 /* the allocator stores an address for each */
 
-/** description_fit() - drop the oldest images from @d until it is within the size limit. @d may be
- * NULL.
+/** description_fit() - cut the problems in @d to their limits, and drop its oldest images until it is
+ * within the size limit. @d may be NULL.
  * Return: 0; SW_E_INVALID if it is too large even without images, or has too many standalone
  * endpoints. */
 int description_fit(Swarm__V1__NodeDescription *d, struct sw_err *err);
@@ -33,7 +33,7 @@ bool description_same_images(const Swarm__V1__NodeDescription *a,
                              const Swarm__V1__NodeDescription *b);
 /** description_is_awaited() - true if something is waiting for the change from @was to @now: a
  * standalone container for its address, a task for its volume, other nodes for this node's
- * address, or a root rotation for this node. */
+ * address, the scheduler for its problems, or a root rotation for this node. */
 bool description_is_awaited(const Swarm__V1__NodeDescription *was,
                             const Swarm__V1__NodeDescription *now);
 

@@ -2,6 +2,7 @@
 #include "manager/visualizer/problems.h"
 
 #include "common/base/alloc.h"
+#include "manager/view/problems.h"
 #include "manager/view/status.h"
 #include "manager/visualizer/state.h"
 #include "manager/visualizer/text.h"
@@ -76,6 +77,17 @@ static void node_down(struct search *s, const struct view_node *n, struct sw_map
     }
 }
 
+static void node_impaired(struct search *s, const struct view_node *n)
+{
+    const char *name = n->n->description != NULL ? n->n->description->hostname : n->o->id;
+    const Swarm__V1__NodeProblem *worst = node_problem_worst(n->n);
+
+    if (worst != NULL)
+        text_put(add(s, worst->prevents != 0 ? "impaired" : "warning", n->o->key, name,
+                     state_ms(worst->since_ns)),
+                 "error", worst->message, STATE_ERROR_MAX);
+}
+
 static void find_in_nodes(struct search *s)
 {
     SW_CLEANUP(sw_map_fini) struct sw_map stranded = { 0 };
@@ -87,6 +99,8 @@ static void find_in_nodes(struct search *s)
 
         if (n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
             node_down(s, n, &stranded);
+        else
+            node_impaired(s, n);
     }
     /* Iterate backwards, because only the newest task of each replica matters. */
     for (struct sw_list *l = tasks->prev; l != tasks && stranded.len > 0; l = l->prev) {

@@ -6,6 +6,8 @@
  *
  *   cut      this manager has no leader; it has neither key nor name
  *   down     a node is down. moved: its replicas that have a new task; running: those that run
+ *   impaired a node has a problem that prevents tasks (manager/view/problems.h)
+ *   warning  a node has only problems that prevent none
  *   paused   a service's update or rollback is paused
  *   loop     replicas in a crash loop (failures.h). failures: their total; last: the latest, in ms
  *   failed   replicas that failed and will not be restarted

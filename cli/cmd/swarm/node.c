@@ -9,6 +9,8 @@
 #include "cli/render/human.h"
 #include "common/base/macro.h"
 
+#define PROBLEMS_PRINTED 10
+
 static const struct table_column columns[] = {
     { "ID", "ID" },
     { "Hostname", "HOSTNAME" },
@@ -60,9 +62,55 @@ static char *manager_status(const json_t *node)
     return cli_take(&b);
 }
 
+/* The STATUS column, such as "Ready" or "Ready (disk-full)". It names the problems that prevent
+ * tasks. */
+static char *status_of(const json_t *node)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    json_auto_t *named = json_object();
+    size_t i;
+    json_t *p;
+
+    human_state(&b, js_str(node, "Status.State"));
+    json_array_foreach(js_get(node, "Status.Problems"), i, p)
+    {
+        const char *kind = js_str(p, "Kind");
+
+        if (json_array_size(js_get(p, "Prevents")) == 0 || json_object_get(named, kind) != NULL)
+            continue;
+        sw_buf_printf(&b, "%s%s", json_object_size(named) == 0 ? " (" : ",", kind);
+        json_object_set_new(named, kind, json_true());
+    }
+    if (json_object_size(named) > 0)
+        sw_buf_putc(&b, ')');
+    return cli_take(&b);
+}
+
+/* Prints the messages of the first few problems. One cause can affect thousands of nodes. */
+static void print_problems(const json_t *nodes)
+{
+    size_t count = 0;
+    size_t i, k;
+    json_t *node, *p;
+
+    (void)fflush(stdout);
+    json_array_foreach(nodes, i, node)
+    {
+        json_array_foreach(js_get(node, "Status.Problems"), k, p)
+        {
+            if (count++ < PROBLEMS_PRINTED)
+                fprintf(stderr, "WARNING: %s: %s\n", js_str(node, "Description.Hostname"),
+                        js_str(p, "Message"));
+        }
+    }
+    if (count > PROBLEMS_PRINTED)
+        fprintf(stderr, "WARNING: %zu more problems; see \"swarm node inspect\"\n",
+                count - PROBLEMS_PRINTED);
+}
+
 static json_t *row_of(const json_t *node, const char *self, const json_t *tls_root)
 {
-    SW_CLEANUP(sw_free_ptr) char *status = capital(js_str(node, "Status.State"));
+    SW_CLEANUP(sw_free_ptr) char *status = status_of(node);
     SW_CLEANUP(sw_free_ptr) char *availability = capital(js_str(node, "Spec.Availability"));
     SW_CLEANUP(sw_free_ptr) char *reachability = manager_status(node);
     json_t *row = json_object();
@@ -98,7 +146,11 @@ static int run_ls(struct cli *cli, const struct args *args, struct sw_err *err)
         json_array_append_new(
             rows, row_of(n, js_str(info, "Swarm.NodeID"), js_get(info, "Swarm.Cluster.TLSInfo")));
     }
-    return cmd_table(&node_table, rows, args, err);
+    if (cmd_table(&node_table, rows, args, err) < 0)
+        return err->code;
+    if (!args_bool(args, "quiet") && !args_set(args, "format"))
+        print_problems(nodes);
+    return 0;
 }
 
 static int run_ps(struct cli *cli, const struct args *args, struct sw_err *err)

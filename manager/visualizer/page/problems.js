@@ -10,10 +10,12 @@ import { cause, dotted, duration, plural, time } from './words.js';
 export const KINDS = {
   cut: { is: 'sees no leader', over: 'sees a leader again', glyph: 'unknown' },
   down: { is: 'down', over: 'is no longer down', glyph: 'failed' },
+  impaired: { is: 'impaired', over: 'is no longer impaired', glyph: 'failed' },
   loop: { is: 'restarting', over: 'is no longer restarting', glyph: 'restarting' },
   failed: { is: 'failed', over: 'is no longer failed', glyph: 'failed' },
   paused: { is: 'update paused', over: 'is no longer paused', glyph: 'paused', mild: true },
   waiting: { is: 'waiting', over: 'is no longer waiting', glyph: 'pending', mild: true },
+  warning: { is: 'has a warning', over: 'no longer has a warning', glyph: 'unknown', mild: true },
 };
 
 /** @param {Named} p */
@@ -21,7 +23,7 @@ export const idOf = p => `${p.kind} ${p.key}`;
 /** @param {Named} p */
 export const subject = p => p.kind === 'cut' ? 'This manager' : p.name || '?';
 /** @param {Named} p */
-export const isOfNode = p => p.kind === 'cut' || p.kind === 'down';
+export const isOfNode = p => ['cut', 'down', 'impaired', 'warning'].includes(p.kind);
 /** @param {Named} p */
 export const tone = p => KINDS[p.kind].mild ? 'mild' : 'bad';
 
@@ -36,6 +38,10 @@ export function predicate(model, p) {
     case 'down':
       return dotted(`${is} ${lasts}`,
         p.moved ? `${plural(p.moved, 'task')} moved, ${p.running || 0} running` : p.error);
+    case 'impaired':
+      return dotted(`${is} ${lasts}`, p.error);
+    case 'warning':
+      return dotted(is, p.error);
     case 'loop':
       return dotted(is, p.count !== 1 && `${p.count} replicas`,
         `${p.failures} failures in ${duration(Math.max(1000, (p.last || 0) - since))}`,
@@ -57,7 +63,7 @@ export const spanText = s =>
  * @param {Model} model @param {Problem} p */
 function target(model, p) {
   if (p.kind === 'cut') return `node ${[...model.nodes.values()].find(n => n.raft === model.self)?.key}`;
-  if (p.kind === 'down') return `node ${p.key}`;
+  if (isOfNode(p)) return `node ${p.key}`;
   return p.replicas?.length === 1 ? `replica ${p.key}/${p.replicas[0]}` : `service ${p.key}`;
 }
 
