@@ -367,7 +367,8 @@ static void note_node(struct orchestrator *o, uint64_t key, const Swarm__V1__Nod
 
         mark.fit = before->role != after->role || !same_message(before->spec, after->spec) ||
                    !same_message(before->description, after->description) ||
-                   strcmp(a != NULL ? a->addr : "", b != NULL ? b->addr : "") != 0;
+                   strcmp(a != NULL ? a->addr : "", b != NULL ? b->addr : "") != 0 ||
+                   (a != NULL ? a->n_problems : 0) != (b != NULL ? b->n_problems : 0);
         mark.health = (a != NULL ? a->state : 0) != (b != NULL ? b->state : 0) ||
                       (before->spec != NULL ? before->spec->availability : 0) !=
                           (after->spec != NULL ? after->spec->availability : 0);

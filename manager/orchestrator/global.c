@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * global.c - which nodes a global service runs on (SwarmKit, orchestrator/global). */
 #include "manager/orchestrator/step.h"
+#include "manager/view/problems.h"
 
 enum fitness global_fitness(const struct orch_step *x, const struct svc *s, uint64_t node)
 {
@@ -19,6 +20,21 @@ enum fitness global_fitness(const struct orch_step *x, const struct svc *s, uint
         vn->n->spec->availability == SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_PAUSE)
         return FIT_PAUSED;
     return FIT_YES;
+}
+
+bool global_is_prevented(const struct orch_step *x, const struct svc *s, uint64_t node)
+{
+    const struct view_node *vn = view_node(x->view, node);
+    const struct view_service *vs = view_service(x->view, s->key);
+    const Swarm__V1__ServiceSpec *spec = vs != NULL ? vs->s->spec : NULL;
+    bool ingress = false;
+
+    if (vn == NULL || spec == NULL)
+        return false;
+    for (size_t i = 0; spec->endpoint != NULL && i < spec->endpoint->n_ports; i++)
+        ingress =
+            ingress || spec->endpoint->ports[i]->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS;
+    return node_problem_for(x->view, vn->n, spec->task, ingress) != NULL;
 }
 
 void global_add_slots(struct orch_step *x, struct svc *s)

@@ -289,6 +289,13 @@ static void evaluate_global(struct slot_eval *v)
     }
     for (uint32_t i = 0; i < v->n; i++)
         any |= !is_removed(&v->e[i]);
+    /* An update must not stop a task whose replacement could not start. Without a running task, a
+     * new one is created, and it says why it is pending. */
+    for (uint32_t i = 0; i < v->n && fit == FIT_YES; i++) {
+        if (runs(&v->e[i]) && status_wanted(v->e[i].t) &&
+            global_is_prevented(v->x, v->svc, v->slot->id))
+            fit = FIT_PAUSED;
+    }
     if (any) {
         evaluate_replicas(v, fit == FIT_YES);
     } else if (fit == FIT_YES) {

@@ -114,6 +114,8 @@ void promote(struct slot_eval *v, struct entry *e);
 /* ---- global.c -------------------------------------------------------------------------------- */
 enum fitness { FIT_NO, FIT_AWAY, FIT_PAUSED, FIT_YES, FIT_NODE_GONE };
 enum fitness global_fitness(const struct orch_step *x, const struct svc *s, uint64_t node);
+/** global_is_prevented() - true if a problem of @node keeps new tasks of @s away from it. */
+bool global_is_prevented(const struct orch_step *x, const struct svc *s, uint64_t node);
 void global_add_slots(struct orch_step *x, struct svc *s);
 void global_note_node(struct orch_step *x, uint64_t node);
 
