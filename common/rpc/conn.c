@@ -257,18 +257,25 @@ static void on_transport_fd(void *arg, int fd)
     rpc_conn_die(c, &why, true, true);
 }
 
-static void on_transport_bytes(void *arg, uint8_t *bytes, size_t n)
+void rpc_conn_input(struct sw_rpc_conn *c, uint8_t *bytes, size_t n)
 {
-    struct sw_rpc_conn *c = arg;
     struct sw_err why;
 
     rpc_conn_hold(c);
-    c->heard_ms = rpc_conn_now_ms(c);
-    c->pinged_ms = 0;
-    c->last_look = false;
     if (rpc_conn_bytes(c, bytes, n, &why) < 0)
         rpc_conn_die(c, &why, true, true);
     rpc_conn_release(c);
+}
+
+static void on_transport_bytes(void *arg, uint8_t *bytes, size_t n)
+{
+    struct sw_rpc_conn *c = arg;
+
+    c->heard_ms = rpc_conn_now_ms(c);
+    c->pinged_ms = 0;
+    c->last_look = false;
+    if (!rpc_intake_defer_bytes(c, bytes, n))
+        rpc_conn_input(c, bytes, n);
 }
 
 static void on_transport_drained(void *arg)
@@ -276,9 +283,8 @@ static void on_transport_drained(void *arg)
     conn_turn(arg);
 }
 
-static void on_transport_closed(void *arg, int status)
+void rpc_conn_closed(struct sw_rpc_conn *c, int status)
 {
-    struct sw_rpc_conn *c = arg;
     struct sw_err why;
 
     if (status == UV_EOF || status == UV_ECONNRESET || status == UV_EPIPE)
@@ -288,6 +294,12 @@ static void on_transport_closed(void *arg, int status)
         (void)sw_err_set(&why, status, "connection to %s: %s", c->peer.address,
                          uv_strerror(status));
     rpc_conn_die(c, &why, false, true);
+}
+
+static void on_transport_closed(void *arg, int status)
+{
+    if (!rpc_intake_defer_close(arg, status))
+        rpc_conn_closed(arg, status);
 }
 
 const struct transport_cb rpc_conn_transport_cb = { on_transport_open, on_transport_fd,
@@ -334,6 +346,7 @@ struct sw_rpc_conn *rpc_conn_new(struct uv_loop_s *loop, const struct sw_rpc_lim
     sw_list_init(&c->finished);
     sw_list_init(&c->writable);
     sw_list_init(&c->server_link);
+    sw_list_init(&c->deferred.link);
     for (int i = 0; i < PRIORITIES; i++)
         sw_list_init(&c->ready[i]);
     c->next_id = 2;
@@ -399,6 +412,7 @@ void rpc_conn_die(struct sw_rpc_conn *c, const struct sw_err *why, bool tell_pee
     }
     sw_turn_fini(&c->kick);
     sw_timer_fini(&c->tick);
+    rpc_intake_drop(c);
     rpc_dial_free(c);
     rpc_handshake_free(c->hs);
     c->hs = NULL;

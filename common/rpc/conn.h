@@ -27,6 +27,7 @@
 #include "common/rpc/channel.h"
 #include "common/rpc/frame.h"
 #include "common/rpc/handshake.h"
+#include "common/rpc/intake.h"
 #include "common/rpc/rpc.h"
 #include "common/rpc/transport.h"
 
@@ -71,7 +72,8 @@ struct sw_rpc_conn {
     int64_t own_not_after_ns;
     struct sw_root *root; /* joiner: what matched the token */
     struct channel channel;
-    struct sw_buf rx;      /* an incomplete record */
+    struct sw_buf rx; /* an incomplete record */
+    struct deferred_input deferred;
     int fds[CONN_FDS_MAX]; /* arrived, not yet claimed by a frame */
     size_t n_fds;
 
@@ -177,6 +179,10 @@ void rpc_conn_go(struct sw_rpc_conn *c, enum conn_state next);
 void rpc_conn_die(struct sw_rpc_conn *c, const struct sw_err *why, bool tell_peer, bool notify);
 /** rpc_conn_attach() - take over an open transport and listen to it. */
 void rpc_conn_attach(struct sw_rpc_conn *c, struct transport *t);
+/** rpc_conn_input() - process received bytes, which may be changed in place. */
+void rpc_conn_input(struct sw_rpc_conn *c, uint8_t *bytes, size_t n);
+/** rpc_conn_closed() - process the end of the transport. @status: UV_EOF or an error. */
+void rpc_conn_closed(struct sw_rpc_conn *c, int status);
 void rpc_conn_up(struct sw_rpc_conn *c);
 /** rpc_conn_welcome() - accepting side: the peer is fine; send the welcome and be up. */
 void rpc_conn_welcome(struct sw_rpc_conn *c);

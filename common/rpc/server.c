@@ -23,15 +23,16 @@
 #include "common/rpc/conn.h"
 #include "common/rpc/limiter.h"
 
-#define UNIX_PREFIX     "unix:"
-#define BACKLOG         4096
-#define SILENT_MS       250
-#define SLOW_MS         1500
-#define TOKEN_DRAIN_MS  10000
-#define BURST_S         3
-#define RETRY_MS        5
-#define NO_FD_PAUSE_MS  200
-#define REFUSALS_LOGGED 20u /* a minute; the rest is logged at level debug */
+#define UNIX_PREFIX      "unix:"
+#define BACKLOG          4096
+#define ACCEPTS_PER_TURN 32u
+#define SILENT_MS        250
+#define SLOW_MS          1500
+#define TOKEN_DRAIN_MS   10000
+#define BURST_S          3
+#define RETRY_MS         5
+#define NO_FD_PAUSE_MS   200
+#define REFUSALS_LOGGED  20u /* a minute; the rest is logged at level debug */
 
 struct budgets {
     struct limiter tokens;
@@ -69,6 +70,8 @@ struct sw_rpc_server {
     struct sw_list conns;
     unsigned n_conns;        /* all */
     struct budgets *budgets; /* TCP */
+    struct intake intake;
+    unsigned accept_calls;
     uint64_t logged_since_ms;
     unsigned logged;
 };
@@ -245,6 +248,7 @@ static int accept_tcp(struct sw_rpc_server *s, struct transport *t, const char *
     }
     (void)snprintf(c->peer.address, sizeof(c->peer.address), "%s", address);
     c->own_not_after_ns = s->identity->cert.not_after_ns;
+    c->deferred.intake = &s->intake;
     rpc_conn_attach(c, t);
     r = rpc_handshake_new(&c->hs, &opt, err);
     if (r == 0)
@@ -270,6 +274,10 @@ static void on_connection(uv_stream_t *stream, int status)
 
     if (status < 0) {
         log_warn("accept failed port=%u reason=\"%s\"", s->port, uv_strerror(status));
+        return;
+    }
+    if (++s->accept_calls % ACCEPTS_PER_TURN == 0) {
+        sw_timer_start(&s->pause, 0); /* libuv would go on until the kernel's queue is empty */
         return;
     }
     if (!make_room(s))
@@ -474,7 +482,9 @@ static struct sw_rpc_server *server_new(const struct sw_rpc_listen *o, bool is_u
         s->limits = *o->limits;
     s->budgets = is_unix ? NULL : budgets_new(&s->limits);
     if ((!is_unix && s->budgets == NULL) ||
-        sw_timer_init(&s->pause, o->loop, on_pause_over, s, err) < 0) {
+        sw_timer_init(&s->pause, o->loop, on_pause_over, s, err) < 0 ||
+        rpc_intake_init(&s->intake, o->loop, err) < 0) {
+        sw_timer_fini(&s->pause);
         sw_free(s->budgets);
         sw_free(s);
         return NULL;
@@ -513,6 +523,7 @@ int sw_rpc_server_new(struct sw_rpc_server **out, const struct sw_rpc_listen *o,
         r = listen_tcp(s, o->address, err);
     if (r < 0) {
         sw_timer_fini(&s->pause);
+        rpc_intake_fini(&s->intake);
         if (s->uv.handle.data == NULL) /* else it frees itself when its handle has closed */
             server_release(s);
         return r;
@@ -537,6 +548,7 @@ void sw_rpc_server_free(struct sw_rpc_server *s)
     close_all(&s->half_open);
     close_all(&s->conns);
     sw_timer_fini(&s->pause);
+    rpc_intake_fini(&s->intake);
     if (s->is_unix)
         (void)unlink(s->path);
     uv_close(&s->uv.handle, on_server_closed);

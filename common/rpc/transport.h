@@ -61,6 +61,8 @@ int rpc_transport_tcp_accept(struct transport **out, struct uv_stream_s *listene
 void rpc_transport_tcp_peer(struct transport *t, char *address, size_t room);
 /** rpc_transport_tcp_read() - begin to read; callbacks follow. */
 int rpc_transport_tcp_read(struct transport *t);
+/** rpc_transport_tcp_pause() - stop reading until the next rpc_transport_tcp_read(). */
+void rpc_transport_tcp_pause(struct transport *t);
 
 /** rpc_transport_unix_new() - @fd: owned on success, connected. Reads at once. */
 int rpc_transport_unix_new(struct transport **out, struct uv_loop_s *loop, int fd,

@@ -291,3 +291,8 @@ int rpc_transport_tcp_read(struct transport *base)
 {
     return uv_read_start((uv_stream_t *)&tcp_of(base)->uv, on_alloc, on_read);
 }
+
+void rpc_transport_tcp_pause(struct transport *base)
+{
+    (void)uv_read_stop((uv_stream_t *)&tcp_of(base)->uv);
+}
