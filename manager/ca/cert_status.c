@@ -6,6 +6,7 @@
 
 #include "common/rpc/node_list.h"
 #include "manager/leader/rotation.h"
+#include "manager/view/node_index.h"
 #include "proto/pb.h"
 
 /* A revocation is kept this long after the certificate expires, to allow for clock skew. Source:
@@ -158,9 +159,10 @@ Swarm__V1__NodeList *cert_status_node_list(const struct view *v, bool managers)
 
     if (r == NULL)
         return NULL;
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    sw_list_each(l, managers ? view_managers(v) : view_list(v, VIEW_NODE))
     {
-        const Swarm__V1__Node *n = view_as_node(sw_list_entry(l, struct view_object, link))->n;
+        const Swarm__V1__Node *n = managers ? sw_list_entry(l, struct view_node, of_managers)->n
+                                            : sw_list_entry(l, struct view_object, link)->msg;
         const Swarm__V1__NodeListEntry e = entry_of(n);
 
         if ((!managers || n->role == SWARM__V1__NODE_ROLE__MANAGER) &&

@@ -6,6 +6,7 @@
 #include "common/base/level.h"
 #include "common/rpc/node_list.h"
 #include "manager/ca/ca.h"
+#include "manager/view/node_index.h"
 
 bool manager_members_is_current(const struct view *view, const Swarm__V1__ManagerFile *file,
                                 const struct sw_id *self, uint64_t applied, uint64_t start)
@@ -37,9 +38,9 @@ static bool is_news(const struct view *view, const Swarm__V1__ManagerFile *file,
 
 static bool is_taken(const struct view *view, const Swarm__V1__ManagerFile *file, uint64_t raft_id)
 {
-    sw_list_each(l, view_list(view, VIEW_NODE))
+    sw_list_each(l, view_managers(view))
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+        const struct view_node *n = sw_list_entry(l, struct view_node, of_managers);
 
         if (n->n->manager != NULL && n->n->manager->raft_id == raft_id)
             return true;

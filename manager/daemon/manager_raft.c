@@ -11,6 +11,7 @@
 #include "manager/ca/cert_status.h"
 #include "manager/daemon/manager_members.h"
 #include "manager/daemon/manager_priv.h"
+#include "manager/view/node_index.h"
 #include "proto/pb.h"
 
 /* The first of the other managers stands after 0.8 to 1.6 s without word, with two of them on the
@@ -104,9 +105,9 @@ static int add_peer(size_t *n, Swarm__V1__ManagerPeer ***out, const uint8_t *nod
 
 int manager_list_managers(const struct manager *m, size_t *n, Swarm__V1__ManagerPeer ***out)
 {
-    sw_list_each(l, view_list(m->view, VIEW_NODE))
+    sw_list_each(l, view_managers(m->view))
     {
-        const struct view_node *node = view_as_node(sw_list_entry(l, struct view_object, link));
+        const struct view_node *node = sw_list_entry(l, struct view_node, of_managers);
         const Swarm__V1__ManagerStatus *s = node->n->manager;
 
         if (s != NULL && add_peer(n, out, node->n->meta->id.data, s->addr, s->raft_id,

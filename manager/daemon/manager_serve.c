@@ -10,6 +10,7 @@
 #include "manager/daemon/manager_priv.h"
 #include "manager/dispatcher/content.h"
 #include "manager/dispatcher/image/holders.h"
+#include "manager/view/node_index.h"
 #include "proto/pb.h"
 
 #define SWEEP_MS 5000
@@ -161,14 +162,8 @@ static bool knows(const char *host, void *arg)
 {
     const struct manager *m = arg;
 
-    sw_list_each(l, view_list(m->view, VIEW_NODE))
-    {
-        const Swarm__V1__Node *n = view_as_node(sw_list_entry(l, struct view_object, link))->n;
-
-        if (n->status != NULL && strcmp(n->status->addr, host) == 0)
-            return true;
-    }
-    return view_cluster(m->view) == NULL || strcmp(host, "127.0.0.1") == 0;
+    return view_has_node_at(m->view, host) || view_cluster(m->view) == NULL ||
+           strcmp(host, "127.0.0.1") == 0;
 }
 
 enum { METHODS = 14 };

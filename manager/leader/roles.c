@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
+#include "manager/view/node_index.h"
 #include "proto/pb.h"
 
 #define LOOK_MS     1000
@@ -108,9 +109,9 @@ static bool is_member(const struct roles *r, uint64_t member)
 
 static struct view_node *node_of_member(const struct roles *r, uint64_t member)
 {
-    sw_list_each(l, view_list(r->o.view, VIEW_NODE))
+    sw_list_each(l, view_managers(r->o.view))
     {
-        struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+        struct view_node *n = sw_list_entry(l, struct view_node, of_managers);
 
         if (n->n->manager != NULL && n->n->manager->raft_id == member)
             return n;
@@ -217,7 +218,8 @@ void roles_on_timer(uv_timer_t *t)
 static void on_change(void *arg, const struct view *v, const struct view_change *c)
 {
     (void)v;
-    if (c->kind == VIEW_NODE)
+    if (c->kind == VIEW_NODE && ((c->before != NULL && view_node_is_manager(c->before)) ||
+                                 (c->after != NULL && view_node_is_manager(c->after))))
         soon(arg);
 }
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/view/level.h"
+#include "manager/view/node_index.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -19,13 +20,6 @@ uint32_t level_of_cluster(const struct view *v)
     return c != NULL ? c->feature_level : SW_LEVEL_FIRST;
 }
 
-/* This includes nodes that are being promoted or demoted. */
-static bool is_manager(const Swarm__V1__Node *n)
-{
-    return n->manager != NULL || n->role == SWARM__V1__NODE_ROLE__MANAGER ||
-           (n->spec != NULL && n->spec->desired_role == SWARM__V1__NODE_ROLE__MANAGER);
-}
-
 static const char *name_of(const struct view_node *n)
 {
     const Swarm__V1__NodeDescription *d = n->n->description;
@@ -39,11 +33,13 @@ int level_check(const struct view *v, const struct level_feature *f, struct sw_e
     size_t behind = 0;
     size_t at = 0;
 
-    sw_list_each(l, view_list(v, VIEW_NODE))
+    sw_list_each(l, f->workers ? view_list(v, VIEW_NODE) : view_managers(v))
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+        const struct view_node *n = f->workers
+                                        ? view_as_node(sw_list_entry(l, struct view_object, link))
+                                        : sw_list_entry(l, struct view_node, of_managers);
 
-        if (level_of_node(n->n) >= f->level || !(f->workers || is_manager(n->n)))
+        if (level_of_node(n->n) >= f->level)
             continue;
         if (behind++ < NAMED_MAX)
             at += (size_t)snprintf(names + at, sizeof(names) - at, "%s%.*s", at > 0 ? ", " : "",

@@ -23,6 +23,8 @@ struct view *view_new(void)
         sw_list_init(&v->objects[k]);
         sw_map_init(&v->by_name[k]);
     }
+    sw_list_init(&v->managers);
+    sw_map_init(&v->node_addresses);
     sw_list_init(&v->observers);
     sw_list_init(&v->cursors);
     v->next_key = 1;
@@ -85,6 +87,7 @@ void view_clear(struct view *v)
     sw_map_fini(&v->by_key);
     sw_map_fini(&v->uses);
     sw_map_fini(&v->origins);
+    view_clear_node_index(v);
     view_cursors_reset(v);
     v->index = 0;
     v->next_key = 1;
@@ -510,11 +513,13 @@ static int add_to_indexes(struct view *v, struct view_object *o)
 }
 
 /* Records what @msg refers to or shares with other objects. */
-static int add_references(struct view *v, enum view_kind kind, void *msg)
+static int add_references(struct view *v, struct view_object *o, void *msg)
 {
-    if (kind == VIEW_TASK)
+    if (o->kind == VIEW_NODE)
+        return view_index_node(v, view_as_node(o), msg);
+    if (o->kind == VIEW_TASK)
         return view_share_origin(v, msg);
-    return kind == VIEW_SERVICE ? view_count_uses(v, msg, 1) : 0;
+    return o->kind == VIEW_SERVICE ? view_count_uses(v, msg, 1) : 0;
 }
 
 int view_add(struct view *v, enum view_kind kind, void *msg, struct view_object **out)
@@ -524,7 +529,7 @@ int view_add(struct view *v, enum view_kind kind, void *msg, struct view_object 
 
     if (o == NULL)
         return -ENOMEM;
-    if (add_to_indexes(v, o) < 0 || add_references(v, kind, msg) < 0) {
+    if (add_to_indexes(v, o) < 0 || add_references(v, o, msg) < 0) {
         remove_from_indexes(v, o);
         free_object(o);
         return -ENOMEM;
@@ -545,6 +550,8 @@ static void withdraw(struct view *v, struct view_object *o)
     view_cursors_unlink(v, o);
     remove_from_indexes(v, o);
     v->counts[o->kind]--;
+    if (o->kind == VIEW_NODE)
+        view_unindex_node(v, view_as_node(o));
     if (o->kind == VIEW_SERVICE)
         (void)view_count_uses(v, o->msg, -1);
 }
@@ -600,7 +607,7 @@ int view_replace(struct view *v, struct view_object *o, void *msg, void **old)
         *old = o->msg;
         return rename_object(v, o, msg);
     }
-    if (add_references(v, o->kind, msg) < 0)
+    if (add_references(v, o, msg) < 0)
         return -ENOMEM;
     if (o->kind == VIEW_SERVICE)
         (void)view_count_uses(v, o->msg, -1);

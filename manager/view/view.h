@@ -55,7 +55,8 @@ struct view_service {
 struct view_node {
     struct view_object *o;
     const Swarm__V1__Node *n;
-    struct sw_list tasks; /* view_task.of_node, in order of keys */
+    struct sw_list of_managers; /* see node_index.h */
+    struct sw_list tasks;       /* view_task.of_node, in order of keys */
     uint32_t n_tasks;
 };
 

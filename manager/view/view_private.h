@@ -31,8 +31,10 @@ struct view {
     struct sorted in_order[VIEW_KINDS]; /* by key */
     struct sorted by_id[VIEW_KINDS];    /* by the first 8 bytes of the id */
     struct sw_map by_name[VIEW_KINDS];  /* view_object.name; tasks have none */
-    struct sw_map uses;    /* key of a network, secret or config -> references from services */
-    struct sw_map origins; /* hash of the encoding -> the origin that tasks share */
+    struct sw_map uses;      /* key of a network, secret or config -> references from services */
+    struct sw_map origins;   /* hash of the encoding -> the origin that tasks share */
+    struct sw_list managers; /* view_node.of_managers */
+    struct sw_map node_addresses; /* see node_index.c */
     struct sw_list observers;
     struct sw_list cursors; /* view_cursor.link */
     uint64_t index;
@@ -76,5 +78,10 @@ int view_check_refs(const struct view *v, const Swarm__V1__Transaction *txn,
 void view_cursors_unlink(struct view *v, const struct view_object *o);
 /* view_cursors_reset() - cursor.c: all objects were removed or replaced. */
 void view_cursors_reset(struct view *v);
+/* view_index_node() - node_index.c: index @node by the message @n. If it was indexed before, that
+ * was by node->n. Return: 0; -ENOMEM, and nothing has changed. */
+int view_index_node(struct view *v, struct view_node *node, const Swarm__V1__Node *n);
+void view_unindex_node(struct view *v, struct view_node *node);
+void view_clear_node_index(struct view *v);
 
 #endif
