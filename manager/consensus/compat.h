@@ -19,8 +19,10 @@
 #define RAFT_IO_INSTALL_SNAPSHOT      RAFT_INSTALL_SNAPSHOT
 #define RAFT_IO_TIMEOUT_NOW           RAFT_TIMEOUT_NOW
 #define CONS_APPLY_MAX                1 /* raft_apply() takes one entry */
+#define CONS_CAN_PAUSE_APPLY          false
 #else
-#define CONS_APPLY_MAX 1024
+#define CONS_APPLY_MAX       1024
+#define CONS_CAN_PAUSE_APPLY true /* see backlog.c */
 #endif
 
 /* Is the peer at @i of the configuration being probed? Then the leader repeats itself at every
@@ -73,6 +75,39 @@ static inline uint64_t cons_compat_match_index(const struct raft *r, unsigned i)
     if (r->state != RAFT_LEADER || r->leader_state.progress == NULL)
         return 0;
     return r->leader_state.progress[i].match_index;
+#endif
+}
+
+/* Make the leader apply entries up to @commit_index, by passing @recv an acknowledgement from the
+ * leader itself. The state "snapshot in progress" keeps libraft from replying to it. */
+static inline void cons_compat_apply_as_leader(struct raft *r, raft_io_recv_cb recv,
+                                               uint64_t commit_index)
+{
+#ifdef RAFT_VERSION_NUMBER
+    (void)r;
+    (void)recv;
+    (void)commit_index;
+#else
+    struct raft_message m = { .type = RAFT_IO_APPEND_ENTRIES_RESULT,
+                              .server_id = r->id,
+                              .server_address = r->address };
+    struct raft_progress saved;
+    unsigned i = 0;
+
+    while (i < r->configuration.n && r->configuration.servers[i].id != r->id)
+        i++;
+    if (i == r->configuration.n)
+        return;
+    saved = r->leader_state.progress[i];
+    r->leader_state.progress[i].state = 2; /* PROGRESS__SNAPSHOT */
+    r->leader_state.progress[i].snapshot_index = (raft_index)-1;
+    r->leader_state.progress[i].match_index = 0;
+    m.append_entries_result.term = r->current_term;
+    m.append_entries_result.last_log_index = r->last_stored;
+    r->commit_index = commit_index;
+    recv(r->io, &m);
+    if (r->state == RAFT_LEADER)
+        r->leader_state.progress[i] = saved;
 #endif
 }
 

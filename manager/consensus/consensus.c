@@ -93,14 +93,17 @@ void cons_tick(struct consensus *c)
     if (c->has_dir && c->ticks++ % DISK_CHECK_TICKS == 0)
         check_disk_space(c);
     prepare_connections(c);
-    if (cons_guard_may_tick(c))
+    if (cons_failure_tick(c) && cons_guard_may_tick(c))
         c->tick(&c->io);
     cons_react(c);
+    if (cons_is_usable(c))
+        cons_failure_campaign(c);
     if (!cons_is_usable(c))
         return;
     cons_member_yield(c);
     if (c->transfer.active)
         cons_kick(c);
+    cons_read_tick(c);
     cons_in_tick(c);
     cons_out_tick(c);
 }
@@ -164,6 +167,7 @@ static void close_step(struct consensus *c)
     if (!c->out.stopped) {
         c->out.stopped = true;
         cons_prop_fail(c, SW_E_CANCELED, SW_E_CANCELED);
+        cons_read_fail(c, SW_E_CANCELED);
         cons_member_fail(c, SW_E_CANCELED);
         cons_fsm_cancel(c);
         if (c->o.transport.stop != NULL)
@@ -196,6 +200,7 @@ static void tell_fatal(struct consensus *c)
     c->ready = c->leading = false;
     log_error("raft stopped member=%" PRIu64 " reason=%s", c->o.member, c->fatal.msg);
     cons_prop_fail(c, SW_E_CANCELED, SW_E_CANCELED);
+    cons_read_fail(c, SW_E_CANCELED);
     cons_member_fail(c, SW_E_CANCELED);
     cons_fsm_cancel(c);
     if (c->o.events.on_fatal != NULL)
@@ -216,8 +221,13 @@ static void on_kick(uv_idle_t *handle)
     }
     if (!cons_is_usable(c))
         return;
+    cons_apply_continue(c);
     cons_guard_release(c);
     cons_react(c);
+    if (cons_is_usable(c))
+        cons_failure_campaign(c);
+    if (cons_is_usable(c))
+        cons_read_flush(c);
     /* A promotion first: whoever gets an answer may count on it. */
     if (cons_is_usable(c))
         cons_member_flush(c);
@@ -315,7 +325,8 @@ static int check_options(const struct consensus_options *o, bool has_disk, struc
         return sw_err_set(err, SW_E_INVALID, "raft needs loop, directory, member id and address");
     if (o->heartbeat_ms == 0 || o->election_ms < 2 * o->heartbeat_ms)
         return sw_err_set(err, SW_E_INVALID, "raft election timeout below two heartbeats");
-    if (o->inflight_entries == 0 || o->trailing_entries == 0 || o->snapshot_entries == 0)
+    if (o->inflight_entries == 0 || o->trailing_entries == 0 || o->snapshot_entries == 0 ||
+        o->apply_bytes == 0)
         return sw_err_set(err, SW_E_INVALID, "raft limits must not be 0");
     if ((o->seal.seal == NULL) != (o->seal.open == NULL))
         return sw_err_set(err, SW_E_INVALID, "raft needs both seal functions or none");
@@ -382,6 +393,7 @@ int cons_create(struct consensus **out, const struct consensus_options *o, struc
     cons_guard_init(c);
     cons_out_init(c);
     cons_prop_init(c);
+    sw_list_init(&c->reads.waiting);
     sw_list_init(&c->snap.waiters);
     return prepare(c, disk, err);
 }
@@ -410,6 +422,7 @@ int cons_open(struct consensus **out, const struct consensus_options *o, struct 
     if (r < 0)
         goto fail;
     code = raft_start(&c->raft);
+    cons_apply_settle(c);
     if (code != 0 || c->failed) {
         if (c->failed)
             *err = c->fatal;

@@ -20,6 +20,7 @@
 #ifndef SWARM_MANAGER_CONSENSUS_CONSENSUS_H
 #define SWARM_MANAGER_CONSENSUS_CONSENSUS_H
 
+#include <limits.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -59,6 +60,8 @@ struct consensus_snapshot {
     void *arg;                                     /* for release() */
 };
 
+#define CONSENSUS_APPLY_AGAIN INT_MAX
+
 struct consensus_fsm {
     void *arg;
     /**
@@ -70,6 +73,9 @@ struct consensus_fsm {
      * fail. The returned number is handed to the proposer's
      * done() as @result when the proposer is this member; that call comes right behind, before
      * the next apply(), so more about the outcome may be left in the state machine. May propose.
+     * CONSENSUS_APPLY_AGAIN means that the entry needs more time: it is passed again in a later
+     * turn. Until then it counts as not applied, so no other entry and no snapshot() follows, but
+     * restore() may.
      * @data: borrowed for the call, plaintext exactly as proposed
      */
     int (*apply)(void *arg, uint64_t index, const uint8_t *data, size_t len);
@@ -110,6 +116,11 @@ struct consensus_seal {
 
 typedef void consensus_sent_cb(void *done_arg, int status);
 
+struct consensus_tcp_info {
+    uint32_t rtt_ms;     /* smoothed round-trip time */
+    uint32_t ack_age_ms; /* since the peer's kernel last sent an acknowledgement */
+};
+
 /* manager/consensus/peer.h is the one used between managers; tests have others. */
 struct consensus_transport {
     void *arg;
@@ -127,7 +138,17 @@ struct consensus_transport {
     void (*forget)(void *arg, uint64_t member);
     /** stop() - no send() follows; complete all pending ones soon (done() may run inside). */
     void (*stop)(void *arg);
+    /** tcp_info() - describe the connection to @member. Return: false if there is none, or nothing
+     * is known about it. May be NULL. */
+    bool (*tcp_info)(void *arg, uint64_t member, struct consensus_tcp_info *out);
 };
+
+/** consensus_follows() - true if @member is the leader that this member follows. A transport that
+ * loses its connection to the leader should dial again at once. */
+bool consensus_follows(const struct consensus *c, uint64_t member);
+/** consensus_refused() - a connection to @member was refused. If it is the leader, an election
+ * starts without waiting for the timeout. */
+void consensus_refused(struct consensus *c, uint64_t member);
 
 /**
  * consensus_deliver() - a message arrived.
@@ -177,13 +198,16 @@ struct consensus_options {
     uint64_t member;        /* own member id */
     const char *address;    /* own address as other members dial it, host:port; copied */
 
-    unsigned election_ms;  /* without word from a leader; randomised 1x..2x; >= 10 x loop stall */
-    unsigned heartbeat_ms; /* also the tick */
+    unsigned election_ms; /* without word from a leader; randomised 1x..2x; >= 10 x loop stall */
+    /* The election timeout grows up to this with the measured delays; 0 keeps it fixed. */
+    unsigned election_max_ms;
+    unsigned heartbeat_ms;     /* also the tick */
     unsigned snapshot_entries; /* entries behind the last snapshot that trigger one */
     size_t snapshot_bytes;     /* bytes behind the last snapshot that trigger one, too */
     unsigned trailing_entries; /* kept behind a snapshot for slow followers */
     unsigned inflight_entries; /* of a batch: one is in the log and not yet committed at a time */
     size_t inflight_bytes;
+    size_t apply_bytes;   /* of entries applied in one turn of the loop; one entry may exceed it */
     size_t queue_bytes;   /* proposals waiting for a place; beyond: SW_E_UNAVAILABLE */
     size_t reserve_bytes; /* disk space held back so that a full disk can still be repaired */
     bool no_auto_promote; /* leader leaves caught-up non-voters as they are */
@@ -200,7 +224,8 @@ struct consensus_options {
     {                                                                                              \
         .election_ms = 1000, .heartbeat_ms = 100, .snapshot_entries = 8192,                        \
         .snapshot_bytes = 64u << 20, .trailing_entries = 1024, .inflight_entries = 64,             \
-        .inflight_bytes = 4u << 20, .queue_bytes = 64u << 20, .reserve_bytes = 32u << 20           \
+        .inflight_bytes = 1u << 20, .apply_bytes = 64u << 10, .queue_bytes = 64u << 20,            \
+        .reserve_bytes = 32u << 20                                                                 \
     }
 
 /**
@@ -285,6 +310,22 @@ int consensus_propose(struct consensus *c, const void *data, size_t len, consens
  * Return: 0, @done will be called (@result is 0); SW_E_NO_LEADER; -ENOMEM.
  */
 int consensus_barrier(struct consensus *c, consensus_done_cb *done, void *arg, struct sw_err *err);
+
+#define CONSENSUS_READ_NOW 1
+/**
+ * consensus_read_barrier() - wait until the state machine may be read linearizably.
+ * @done: called with 0 when a quorum has confirmed, after this call, that this member leads, and
+ *        everything that was committed before this call has been applied (up to @index). Otherwise
+ *        called with SW_E_NO_LEADER or SW_E_CANCELED. A leader without a quorum steps down within
+ *        two election timeouts, which bounds the wait.
+ *
+ * Unlike consensus_barrier() it writes nothing. Concurrent reads share their messages.
+ *
+ * Return: 0, @done will be called; CONSENSUS_READ_NOW if this member is the only voter and may read
+ * at once, @done will not be called; SW_E_NO_LEADER; SW_E_UNAVAILABLE if stopped; -ENOMEM.
+ */
+int consensus_read_barrier(struct consensus *c, consensus_done_cb *done, void *arg,
+                           struct sw_err *err);
 
 /**
  * consensus_snapshot_now() - snapshot at or behind the last applied entry, e.g. after a new data
@@ -371,6 +412,7 @@ struct consensus_status {
     uint64_t commit_index;
     uint64_t applied_index;
     uint64_t snapshot_index; /* of the last snapshot taken or installed since the start */
+    unsigned election_ms;    /* the current election timeout */
     unsigned n_members;
     unsigned n_voters;
     uint64_t guard_hits[12]; /* [n - 1]: how often guard Gn stepped in */
@@ -395,6 +437,14 @@ struct consensus_member {
  * Return: how many there are; the first @max were written to @out.
  */
 size_t consensus_members(const struct consensus *c, struct consensus_member *out, size_t max);
+
+/**
+ * consensus_failed_leader() - the previous leader, if it failed a moment ago
+ * @delay_ms: returned: the recent peak of scheduling, disk and network delays
+ *
+ * Return: its member id; 0 if it handed over the leadership, has been heard since, or is unknown.
+ */
+uint64_t consensus_failed_leader(struct consensus *c, unsigned *delay_ms);
 
 /** consensus_is_removed() - was this member id ever removed (so must not join again)? */
 bool consensus_is_removed(const struct consensus *c, uint64_t member);

@@ -110,6 +110,37 @@ struct cons_snapshots {             /* fsm.c */
     struct sw_err err; /* of the worker */
 };
 
+struct cons_reads {         /* read.c */
+    struct sw_list waiting; /* in order of arrival */
+    uint64_t round;         /* the last one that was started; it never goes back */
+    uint64_t retry_round;   /* rounds up to this one may have been lost */
+};
+
+struct cons_backlog {      /* backlog.c */
+    uint64_t commit_index; /* the real one, if libraft's has been lowered */
+    size_t spent_bytes;    /* in this turn */
+    bool postponed;        /* raft.last_applied is one too high until cons_apply_settle() */
+    bool muted;            /* libraft is handling a message that no member sent */
+};
+
+struct cons_failure { /* failure.c; times are loop times */
+    double delay_ms;  /* decaying peak of late ticks and late messages */
+    double disk_ms;   /* the same for writes */
+    double rtt_ms;    /* the same for round trips to voters */
+    uint64_t ticked_ms;
+    uint64_t heard_ms; /* the last message from the leader, or on the leader from any follower */
+    uint64_t heard_term;
+    uint64_t probed_ms;     /* when the unacknowledged probe was sent; 0: there is none */
+    bool leader_is_slow;    /* it is silent, but its kernel acknowledges probes */
+    uint64_t failed_leader; /* known to be gone in @failed_term; 0: none */
+    uint64_t failed_term;
+    uint64_t campaign_ms; /* when to start the next pre-vote */
+    uint64_t campaign_end_ms;
+    uint64_t handed_over_by; /* the leader that sent TimeoutNow */
+    uint64_t lost_leader;    /* the previous leader, unless it handed over */
+    uint64_t lost_ms;
+};
+
 struct consensus {
     struct consensus_options o; /* strings owned */
     struct raft raft;
@@ -129,6 +160,9 @@ struct consensus {
     struct cons_out out;
     struct cons_in in;
     struct cons_proposals prop;
+    struct cons_reads reads;
+    struct cons_backlog backlog;
+    struct cons_failure failure;
     struct cons_change change;
     struct cons_transfer transfer;
     struct cons_snapshots snap;
@@ -210,6 +244,42 @@ void cons_prop_flush(struct consensus *c);
 void cons_prop_applied(struct consensus *c, uint64_t index, uint64_t chain, int result);
 /** cons_prop_fail() - complete everything: in flight with @inflight, waiting with @queued. */
 void cons_prop_fail(struct consensus *c, int inflight, int queued);
+
+/* read.c */
+/** cons_read_flush() - start a round if one is needed, and complete the reads that are ready. */
+void cons_read_flush(struct consensus *c);
+void cons_read_tick(struct consensus *c);
+/** cons_read_take_reply() - Return: true if @m answers a round and must not reach libraft. */
+bool cons_read_take_reply(struct consensus *c, struct cons_peer *peer,
+                          const struct raft_message *m);
+void cons_read_fail(struct consensus *c, int status);
+
+/* backlog.c */
+/** cons_apply_committed() - the highest index that is known to be committed. */
+uint64_t cons_apply_committed(const struct consensus *c);
+/** cons_apply_has_budget() - true if another entry may be applied in this turn. */
+bool cons_apply_has_budget(const struct consensus *c);
+/** cons_apply_charge() - inside libraft's apply: the current entry of @bytes was applied. */
+void cons_apply_charge(struct consensus *c, size_t bytes);
+/** cons_apply_postpone() - inside libraft's apply: the current entry must be passed again. */
+void cons_apply_postpone(struct consensus *c);
+/** cons_apply_settle() - call it whenever libraft returns; cons_react() does. */
+void cons_apply_settle(struct consensus *c);
+/** cons_apply_continue() - a new turn has begun: apply the next part of the backlog. */
+void cons_apply_continue(struct consensus *c);
+
+/* failure.c */
+/** cons_failure_tick() - Return: false if libraft must not get this tick. */
+bool cons_failure_tick(struct consensus *c);
+/** cons_failure_campaign() - start a pre-vote if the leader is known to be gone and it is time. */
+void cons_failure_campaign(struct consensus *c);
+/** cons_failure_timeout() - how long the leader may be silent now, in ms. */
+unsigned cons_failure_timeout(const struct consensus *c);
+void cons_failure_on_message(struct consensus *c, const struct raft_message *m);
+void cons_failure_on_write(struct consensus *c, uint64_t started_ms);
+/** cons_failure_on_vote() - this member is sending @v to a candidate. */
+void cons_failure_on_vote(struct consensus *c, const struct raft_request_vote_result *v);
+void cons_failure_on_leader_changed(struct consensus *c, uint64_t before);
 
 /* member.c */
 void cons_member_flush(struct consensus *c);    /* the change into libraft */

@@ -119,11 +119,18 @@ static int apply_entry(struct consensus *c, const struct raft_buffer *buf, struc
             return sw_err_wrap(err, "raft entry %" PRIu64, e.index);
         plain = c->plain.data;
     }
-    cons_log_applied(&c->log, e.index, chain);
-    c->snap.applied_bytes += buf->len;
-    r = c->o.fsm.apply(c->o.fsm.arg, e.index, plain, len);
+    do
+        r = c->o.fsm.apply(c->o.fsm.arg, e.index, plain, len);
+    while (r == CONSENSUS_APPLY_AGAIN && !CONS_CAN_PAUSE_APPLY);
     if (c->plain.cap > PLAIN_KEPT)
         sw_buf_fini(&c->plain);
+    if (r == CONSENSUS_APPLY_AGAIN) {
+        cons_apply_postpone(c);
+        return 0;
+    }
+    cons_log_applied(&c->log, e.index, chain);
+    c->snap.applied_bytes += buf->len;
+    cons_apply_charge(c, buf->len);
     cons_prop_applied(c, e.index, chain, r);
     set_threshold(c);
     return 0;
@@ -137,6 +144,10 @@ static int fsm_apply(struct raft_fsm *fsm, const struct raft_buffer *buf, void *
     *result = NULL;
     if (c->failed || c->closing)
         return RAFT_SHUTDOWN;
+    if (!cons_apply_has_budget(c)) {
+        cons_apply_postpone(c);
+        return 0;
+    }
     if (apply_entry(c, buf, &err) < 0) {
         cons_fatal(c, err.code, "%s", err.msg);
         return RAFT_CORRUPT;
@@ -199,7 +210,8 @@ static bool may_snapshot(struct consensus *c)
 {
     const struct cons_conf *last = cons_history_last(&c->history);
 
-    if (c->failed || c->closing || cons_now(c) < c->snap.retry_ms || cons_guard_is_cutting(c))
+    if (c->failed || c->closing || c->backlog.postponed || cons_now(c) < c->snap.retry_ms ||
+        cons_guard_is_cutting(c))
         return false;
     if (cons_guard_on(c, 6) && last != NULL && last->index > c->raft.last_applied) {
         cons_guard_hit(c, 6);

@@ -261,7 +261,7 @@ void cons_guard_forget_leader(struct consensus *c)
     leader = cons_out_find(c, c->raft.follower_state.current_leader.id);
     silence = leader == NULL ? 0 : cons_now(c) + 1 - leader->heard_ms;
     /* It may have got one heartbeat more than the one that asks. */
-    if (silence < c->o.election_ms - c->o.heartbeat_ms)
+    if (silence < cons_failure_timeout(c) - c->o.heartbeat_ms)
         return;
     c->raft.follower_state.current_leader.id = 0;
     cons_guard_hit(c, 11);
@@ -269,7 +269,7 @@ void cons_guard_forget_leader(struct consensus *c)
 
 void cons_guard_draw(struct consensus *c)
 {
-    int least = (int)c->o.election_ms;
+    int least = (int)c->raft.election_timeout;
 
     if (cons_guard_on(c, 11) && c->raft.state == RAFT_FOLLOWER)
         c->raft.follower_state.randomized_election_timeout =

@@ -110,7 +110,9 @@ static int deliver_message(struct consensus *c, uint64_t from, struct cons_frame
     r = check_message(c, &f->msg, err);
     if (r < 0)
         return r;
-    if (cons_guard_refuse_vote(c, &f->msg))
+    cons_failure_on_message(c, &f->msg);
+    if (cons_read_take_reply(c, cons_out_find(c, from), &f->msg) ||
+        cons_guard_refuse_vote(c, &f->msg))
         return 0;
     m = f->msg;
     memset(&f->msg, 0, sizeof(f->msg)); /* moved */

@@ -20,6 +20,7 @@ struct write { /* an append under way */
     uint64_t term;       /* current when submitted (G3) */
     uint64_t last_index; /* of its last entry */
     uint64_t last_term;
+    uint64_t started_ms;
     uint64_t cuts; /* truncations seen when submitted */
 };
 
@@ -286,6 +287,7 @@ static void on_written(struct raft_io_append *req, int status)
     struct write *w = req->data;
     struct consensus *c = w->c;
 
+    cons_failure_on_write(c, w->started_ms);
     c->guard.writes--;
     c->guard.cut = c->guard.cut && w->cuts != c->log.cuts;
     if (c->closing)
@@ -332,6 +334,7 @@ static int io_append(struct raft_io *io, struct raft_io_append *req,
     w->last_index = c->log.next_index - 1;
     w->last_term = entries[n - 1].term;
     w->cuts = c->log.cuts;
+    w->started_ms = cons_now(c);
     w->req.data = w;
     c->guard.writes++;
     r = c->disk->append(c->disk, &w->req, entries, n, on_written);
@@ -446,7 +449,9 @@ static int io_send(struct raft_io *io, struct raft_io_send *req, const struct ra
     struct consensus *c = self(io);
     struct raft_message copy = *m;
 
-    if (!cons_guard_filter_send(c, &copy)) {
+    if (m->type == RAFT_IO_REQUEST_VOTE_RESULT)
+        cons_failure_on_vote(c, &m->request_vote_result);
+    if (c->backlog.muted || !cons_guard_filter_send(c, &copy)) {
         cons_out_drop(c, req, cb);
         return 0;
     }

@@ -31,7 +31,8 @@ static bool is_reachable(struct consensus *c, uint64_t member)
 {
     const struct cons_peer *p = cons_out_find(c, member);
 
-    return p != NULL && p->heard_ms != 0 && cons_now(c) + 1 - p->heard_ms < c->o.election_ms;
+    return p != NULL && p->heard_ms != 0 &&
+           cons_now(c) + 1 - p->heard_ms < c->raft.election_timeout;
 }
 
 static int may_change(const struct consensus *c, struct sw_err *err)

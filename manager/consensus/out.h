@@ -35,8 +35,9 @@ struct cons_peer {
     size_t queued;                       /* bytes in queue */
     size_t window;                       /* bytes with the transport */
     struct cons_snap_out *snapshot;
-    uint64_t heard_ms; /* loop time of its last message; 0: never */
-    bool disk_low;     /* as reported in its last reply */
+    uint64_t heard_ms;   /* loop time of its last message; 0: never */
+    uint64_t read_round; /* the last round of read.c that it has confirmed */
+    bool disk_low;       /* as reported in its last reply */
 };
 
 struct cons_out {

@@ -24,6 +24,7 @@
 #define RETRY_MIN_MS 100u
 #define RETRY_MAX_MS 1000u
 #define PATIENCE_MS  1000u /* the higher id dials when there was no connection for so long */
+#define URGENT_DIALS 3     /* without back-off, after losing the connection to the leader */
 
 enum link_state { LINK_DOWN, LINK_DIALING, LINK_GREETING, LINK_UP, LINK_STATES };
 
@@ -54,6 +55,7 @@ struct link { /* one other member */
     uint64_t since_ms; /* of the state */
     uint64_t retry_ms; /* not before */
     uint64_t backoff_ms;
+    unsigned urgent_dials;
     bool met; /* was up before */
     bool forgotten;
 };
@@ -179,6 +181,8 @@ static void link_down(struct link *k)
 
     if (k->state == LINK_DOWN)
         return;
+    if (k->state == LINK_UP && k->p->c != NULL && consensus_follows(k->p->c, k->member))
+        k->urgent_dials = URGENT_DIALS;
     link_go(k, LINK_DOWN);
     k->backoff_ms = k->backoff_ms == 0 ? RETRY_MIN_MS : SW_MIN(2 * k->backoff_ms, RETRY_MAX_MS);
     k->retry_ms = uv_now(k->p->o.loop) + k->backoff_ms;
@@ -415,6 +419,8 @@ static void on_down(struct sw_rpc_conn *conn, const struct sw_err *err, void *ar
     log_debug("raft connection down member=%" PRIu64 " reason=%s", k->member, err->msg);
     k->conn = NULL;
     link_down(k);
+    if (err->code == UV_ECONNREFUSED && k->p->c != NULL)
+        consensus_refused(k->p->c, k->member);
 }
 
 static void dial(struct link *k)
@@ -470,6 +476,13 @@ static void peers_prepare(void *arg, uint64_t member, const char *address)
     k->forgotten = false;
     if (k->state == LINK_GREETING && now - k->since_ms > DIAL_MS)
         link_down(k);
+    if (k->state == LINK_UP)
+        k->urgent_dials = 0;
+    if (k->state == LINK_DOWN && k->urgent_dials > 0) {
+        k->urgent_dials--;
+        dial(k); /* shows whether the leader's process still exists */
+        return;
+    }
     if (k->state != LINK_DOWN || now < k->retry_ms)
         return;
     if (p->o.member < member || !k->met || now - k->since_ms >= PATIENCE_MS)
@@ -537,9 +550,22 @@ static void peers_stop(void *arg)
     tell_late(p);
 }
 
+static bool peers_tcp_info(void *arg, uint64_t member, struct consensus_tcp_info *out)
+{
+    const struct link *k = find_link(arg, member);
+    struct sw_rpc_tcp_info tcp;
+
+    if (k == NULL || k->state != LINK_UP || k->main == NULL ||
+        !sw_rpc_conn_tcp_info(sw_rpc_stream_conn(k->main->stream), &tcp))
+        return false;
+    *out = (struct consensus_tcp_info){ .rtt_ms = tcp.rtt_ms, .ack_age_ms = tcp.ack_age_ms };
+    return true;
+}
+
 struct consensus_transport raft_peers_transport(struct raft_peers *p)
 {
-    return (struct consensus_transport){ p, peers_send, peers_prepare, peers_forget, peers_stop };
+    return (struct consensus_transport){ p,          peers_send,    peers_prepare, peers_forget,
+                                         peers_stop, peers_tcp_info };
 }
 
 /* ---- life ------------------------------------------------------------------------------------ */

@@ -50,6 +50,7 @@ static void lost_leader(struct consensus *c)
     c->lead_barrier_ok = false;
     c->guard.barrier_index = 0;
     cons_prop_fail(c, SW_E_UNAVAILABLE, SW_E_NO_LEADER);
+    cons_read_fail(c, SW_E_NO_LEADER);
     cons_member_fail(c, SW_E_UNAVAILABLE);
     log_info("raft leadership lost member=%" PRIu64 " term=%" PRIu64, c->o.member, c->lead_term);
     if (told && c->o.events.on_leader != NULL)
@@ -100,6 +101,7 @@ static void react_leader(struct consensus *c)
     raft_leader(&c->raft, &id, &address);
     if (id == c->known_leader)
         return;
+    cons_failure_on_leader_changed(c, c->known_leader);
     c->known_leader = id;
     if (id != 0)
         cons_guard_draw(c);
@@ -111,6 +113,7 @@ static void react_leader(struct consensus *c)
 
 void cons_react(struct consensus *c)
 {
+    cons_apply_settle(c);
     if (!cons_is_usable(c))
         return;
     if (c->reacting) {

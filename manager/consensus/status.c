@@ -68,7 +68,8 @@ void consensus_status(const struct consensus *c, struct consensus_status *out)
     out->leader = leader;
     address_of(c, leader, out->leader_address);
     out->last_index = c->log.next_index - 1;
-    out->commit_index = c->raft.commit_index;
+    out->commit_index = cons_apply_committed(c);
+    out->election_ms = c->raft.election_timeout;
     out->applied_index = c->raft.last_applied;
     out->snapshot_index = c->snap.last_index;
     out->n_members = conf->n;
@@ -103,7 +104,7 @@ size_t consensus_members(const struct consensus *c, struct consensus_member *out
 
             if (p->member != s->id)
                 continue;
-            m->reachable = p->heard_ms != 0 && now + 1 - p->heard_ms < c->o.election_ms;
+            m->reachable = p->heard_ms != 0 && now + 1 - p->heard_ms < c->raft.election_timeout;
             m->disk_low = p->disk_low;
         }
     }

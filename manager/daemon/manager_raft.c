@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "common/base/time.h"
 #include "common/log/log.h"
 #include "manager/ca/cert_status.h"
 #include "manager/daemon/manager_members.h"
@@ -14,13 +15,20 @@
 #include "manager/view/node_index.h"
 #include "proto/pb.h"
 
-/* The first of the other managers stands after 0.8 to 1.6 s without word, with two of them on the
- * average after 1.07 s: a write is accepted again within 1.5 s of a leader's death as a rule. Eight
- * heartbeats may be lost, and the loop may stand still for as long (a snapshot of 100 000 tasks
- * takes it 60 ms). Docker's 10 s are for its tick of one second. */
-#define ELECTION_MS 800
+/* The timeout applies only if TCP gives no evidence about the leader; see consensus/README.md. */
+#define ELECTION_MS     800
+#define ELECTION_MAX_MS 4000
 
 /* ---- leadership ------------------------------------------------------------------------------ */
+
+static void start_dispatcher(struct manager *m)
+{
+    unsigned delay_ms;
+    uint64_t failed = consensus_failed_leader(m->consensus, &delay_ms);
+
+    dispatcher_start(m->dispatcher);
+    dispatcher_leader_failed(m->dispatcher, failed, delay_ms * SW_NS_PER_MS);
+}
 
 static void on_leader(void *arg, bool is_leader, uint64_t term)
 {
@@ -31,7 +39,7 @@ static void on_leader(void *arg, bool is_leader, uint64_t term)
     m->leading = is_leader;
     if (is_leader) {
         manager_keys_update(m);
-        dispatcher_start(m->dispatcher);
+        start_dispatcher(m);
         driver_start(m->driver);
         roles_start(m->roles, m->consensus);
         leader_announce_start(m->leader_announce);
@@ -255,6 +263,7 @@ int manager_raft_open(struct manager *m, struct sw_err *err)
     (void)snprintf(dir, sizeof(dir), "%s/raft", m->state_dir);
     o.loop = m->loop;
     o.election_ms = ELECTION_MS;
+    o.election_max_ms = ELECTION_MAX_MS;
     o.dir = dir;
     o.member = m->file->raft_id;
     o.address = m->file->advertise_addr;

@@ -30,6 +30,11 @@ static int machine_apply(void *arg, uint64_t index, const uint8_t *data, size_t 
     struct machine *m = arg;
 
     assert(index > m->last_index);
+    if (m->slices_done + 1 < m->slices) {
+        m->slices_done++;
+        return CONSENSUS_APPLY_AGAIN;
+    }
+    m->slices_done = 0;
     m->last_index = index;
     m->count++;
     m->hash = sw_hash_u64(m->hash ^ sw_hash_bytes(data, len));
@@ -264,7 +269,7 @@ int cluster_open(struct cluster *cl, unsigned i, bool bootstrap, struct sw_err *
     o.heartbeat_ms = 25;
     o.reserve_bytes = 0;
     o.fsm = machine_fsm(&n->m);
-    o.transport = (struct consensus_transport){ n, net_send, NULL, NULL, net_stop };
+    o.transport = (struct consensus_transport){ n, net_send, NULL, NULL, net_stop, NULL };
     o.events = (struct consensus_events){ .arg = n,
                                           .on_leader = on_leader,
                                           .on_leader_changed = on_leader_changed,

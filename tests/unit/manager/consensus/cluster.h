@@ -16,6 +16,8 @@
 
 /* A state machine that can tell whether two members applied the same. */
 struct machine {
+    unsigned slices; /* calls of apply() that each entry takes; 0 means 1 */
+    unsigned slices_done;
     uint64_t hash;
     uint64_t count;
     uint64_t last_index;

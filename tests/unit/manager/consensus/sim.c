@@ -156,7 +156,7 @@ void sim_open(struct sim *s, unsigned i)
     o.election_ms = 1000;
     o.heartbeat_ms = SIM_TICK;
     o.fsm = machine_fsm(&n->m);
-    o.transport = (struct consensus_transport){ n, sim_send, NULL, NULL, sim_stop };
+    o.transport = (struct consensus_transport){ n, sim_send, NULL, NULL, sim_stop, s->tcp_info };
     o.events.arg = n;
     o.events.on_fatal = on_fatal;
     o.events.on_removed = on_removed;
@@ -264,6 +264,9 @@ void sim_settle(struct sim *s)
         sim_turn(s);
         for (unsigned i = 0; i < s->n; i++)
             any = (s->node[i].c != NULL && memdisk_step(&s->node[i].disk)) || any;
+        for (unsigned i = 0; i < s->n; i++)
+            any = any || (s->node[i].c != NULL && s->node[i].c->backlog.spent_bytes > 0 &&
+                          cons_is_usable(s->node[i].c));
         any = sim_deliver(s) || any;
         if (!any)
             return;

@@ -34,6 +34,7 @@ struct sim_msg {
     uint8_t *data;
     size_t len;
     bool held;
+    uint64_t due_ms; /* for a filter that delays messages */
 };
 
 struct sim {
@@ -47,6 +48,8 @@ struct sim {
     bool (*filter)(struct sim *s, struct sim_msg *m, const struct cons_frame *f);
     void *filter_arg;
     void (*tweak)(struct consensus_options *o);
+    /* For the transport of members that are opened later; @arg is their sim_node. May be NULL. */
+    bool (*tcp_info)(void *arg, uint64_t member, struct consensus_tcp_info *out);
     int only_candidate; /* vote requests of others are lost; -1: of nobody */
     uint64_t now_ms;
     unsigned malformed; /* messages no receiver would take */

@@ -267,5 +267,5 @@ int sock_init(struct sock *s, uv_loop_t *loop, uint64_t self, uint16_t port, str
 
 struct consensus_transport sock_transport(struct sock *s)
 {
-    return (struct consensus_transport){ s, sock_send, sock_prepare, NULL, sock_stop };
+    return (struct consensus_transport){ s, sock_send, sock_prepare, NULL, sock_stop, NULL };
 }

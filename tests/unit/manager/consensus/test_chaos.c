@@ -4,6 +4,8 @@
  *
  * After every apply: no two members apply different things at one index, in any life. At the end,
  * when all is healed: all members have the same state, and every acknowledged proposal is in it.
+ * A read that passes its barrier sees all that any member had applied when it began. Even seeds
+ * add measured timeouts, refused connections and entries that take several turns to apply.
  * SWARM_SEEDS=n and SWARM_SEED=first choose others (default 60 from 1). */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -31,7 +33,13 @@ struct chaos {
     int status[ID_MAX];         /* of proposals: 1 pending, 0 acknowledged, < 0 */
     uint32_t next_id;
     unsigned voters;
-    uint64_t crashes, partitions, transfers, acked, changes;
+    uint64_t crashes, partitions, transfers, acked, changes, reads;
+    uint64_t applied; /* the highest index on any member */
+};
+
+struct read {
+    unsigned member;
+    uint64_t applied; /* when it began */
 };
 
 static struct chaos *ch;
@@ -56,6 +64,9 @@ static int apply(void *arg, uint64_t index, const uint8_t *data, size_t len)
 
     if (index >= INDEX_MAX || len < 4)
         abort();
+    if (ch->seed % 2 == 0 && rnd(4) > 0)
+        return CONSENSUS_APPLY_AGAIN;
+    ch->applied = SW_MAX(ch->applied, index);
     if (ch->agreed[index] == 0)
         ch->agreed[index] = h;
     if (ch->agreed[index] != h) {
@@ -77,6 +88,10 @@ static void tweak(struct consensus_options *o)
     o->snapshot_entries = 20;
     o->trailing_entries = 5;
     o->inflight_entries = 8;
+    if (ch->seed % 2 == 0) {
+        o->apply_bytes = 1024;
+        o->election_max_ms = 1500;
+    }
 }
 
 static void on_done(void *arg, int status, uint64_t index, int result)
@@ -102,6 +117,28 @@ static void propose(unsigned i)
     ch->status[id] = 1;
     if (consensus_propose(ch->s.node[i].c, data, 4 + rnd(60), on_done, &ch->status[id], &err) == 0)
         ch->next_id++;
+}
+
+static void on_read(void *arg, int status, uint64_t index, int result)
+{
+    struct read *r = arg;
+
+    (void)index;
+    (void)result;
+    if (status == 0 && ch->s.node[r->member].m.last_index < r->applied)
+        fail_msg("seed %lu: member %u serves a stale read", ch->seed, r->member);
+    ch->reads += status == 0;
+    free(r);
+}
+
+static void start_read(unsigned i)
+{
+    struct read *r = malloc(sizeof(*r));
+    struct sw_err err;
+
+    *r = (struct read){ i, ch->applied };
+    if (ch->s.node[i].c == NULL || consensus_read_barrier(ch->s.node[i].c, on_read, r, &err) != 0)
+        free(r);
 }
 
 static void ignore_done(void *arg, int status, uint64_t index, int result)
@@ -220,6 +257,10 @@ static void step(void)
     unsigned i = (unsigned)rnd(ch->voters);
     unsigned what = (unsigned)rnd(1000);
 
+    if (rnd(20) == 0)
+        start_read(i);
+    if (ch->seed % 2 == 0 && rnd(300) == 0 && ch->s.node[i].c != NULL)
+        consensus_refused(ch->s.node[i].c, 1 + rnd(ch->voters));
     if (what < 560) {
         if (rnd(4) == 0)
             shuffle();
@@ -338,12 +379,13 @@ static void random_schedules_lose_nothing_and_agree(void **state)
     uint64_t first = getenv("SWARM_SEED") != NULL ? strtoull(getenv("SWARM_SEED"), NULL, 10) : 1;
     uint64_t n = getenv("SWARM_SEEDS") != NULL ? strtoull(getenv("SWARM_SEEDS"), NULL, 10) : 60;
     unsigned off = getenv("SWARM_OFF") != NULL ? (unsigned)atoi(getenv("SWARM_OFF")) : 0;
-    uint64_t acked = 0, crashes = 0, transfers = 0, changes = 0, partitions = 0;
+    uint64_t acked = 0, crashes = 0, transfers = 0, changes = 0, partitions = 0, reads = 0;
 
     (void)state;
     for (uint64_t seed = first; seed < first + n; seed++) {
         run(seed, off == 0 ? 0 : SW_BIT(off));
         acked += ch->acked;
+        reads += ch->reads;
         crashes += ch->crashes;
         transfers += ch->transfers;
         changes += ch->changes;
@@ -351,9 +393,10 @@ static void random_schedules_lose_nothing_and_agree(void **state)
         free(ch);
     }
     print_message("%lu seeds: %lu acknowledged, %lu crashes, %lu partitions, %lu transfers, "
-                  "%lu membership changes\n",
-                  n, acked, crashes, partitions, transfers, changes);
+                  "%lu membership changes, %lu reads\n",
+                  n, acked, crashes, partitions, transfers, changes, reads);
     assert_true(acked > 0);
+    assert_true(reads > 0);
 }
 
 int main(void)
