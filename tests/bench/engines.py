@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """The engines that the benchmarks compare: a swarmd node and Debian's dockerd."""
 import contextlib
+import http.client
 import json
 import os
 import shutil
@@ -8,6 +9,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 sys.path.insert(0, os.path.join(TOP, "tests/integration"))
@@ -15,6 +17,7 @@ from conftest import IMAGES, ApiError, Lab, UnixHTTP, wait_for  # noqa: E402
 
 BUILD = os.environ.get("BENCH_BUILD", os.path.join(TOP, "build"))
 DOCKERD = "/usr/sbin/dockerd"
+REQUEST_ERRORS = (ApiError, OSError, http.client.HTTPException)
 
 
 def emit(bench, metric, value, unit, peer=None, peer_value=None):
@@ -22,6 +25,16 @@ def emit(bench, metric, value, unit, peer=None, peer_value=None):
     print(json.dumps({"bench": bench, "metric": metric, "value": round(value, 3), "unit": unit,
                       "peer": peer, "peer_value": round(peer_value, 3) if peer_value else None,
                       "ratio": ratio}), flush=True)
+
+
+def attempt(what: str, action: Callable[[], object]) -> bool:
+    """Runs a part of a benchmark. A failure is reported, so that the other parts can still run."""
+    try:
+        action()
+    except (AssertionError, RuntimeError, ValueError, subprocess.SubprocessError, *REQUEST_ERRORS) as e:
+        print(f"bench: {what} failed: {e!r}", file=sys.stderr)
+        return False
+    return True
 
 
 def processes_of(mount_ns):

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import http.client
 import json
 import os
 import select
@@ -17,10 +16,10 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 import turns
-from engines import BUILD, emit
+from engines import BUILD, REQUEST_ERRORS, attempt, emit
 from usage import cpu_seconds, memory_bytes, network_bytes
 
-from conftest import ApiError, Lab, UnixHTTP, make_lab, wait_for
+from conftest import Lab, UnixHTTP, make_lab, wait_for
 from own_names import LAB
 
 SIZES = os.environ.get("SCALE_SIZES", "1000:100000,5000:1000000,10000:0")
@@ -33,7 +32,6 @@ MANAGERS = (1, 2, 3)
 SERVICES = 10
 AGENT_SUBNET = "198.18.0.0/15"
 READ_INTERVAL = 0.02
-REQUEST_ERRORS = (ApiError, OSError, http.client.HTTPException)
 
 
 class Agents:
@@ -307,15 +305,6 @@ class Run:
             self.wait("removal of the tasks", lambda: self.agents.counters()["tasks"] == 0)
             self.emit("remove.tasks_per_second", self.tasks / (time.monotonic() - began), "1/s")
             self.settle()
-
-
-def attempt(what: str, action: Callable[[], None]) -> bool:
-    try:
-        action()
-    except (AssertionError, RuntimeError, ValueError, *REQUEST_ERRORS) as e:
-        print(f"bench: {what} failed: {e!r}", file=sys.stderr)
-        return False
-    return True
 
 
 def measure(nodes: int, tasks: int) -> bool:
