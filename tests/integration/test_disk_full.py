@@ -30,14 +30,15 @@ def lab():
         lab.down()
 
 
-def test_a_task_that_finds_no_room_is_rejected(lab):
+def test_node_with_a_full_disk_gets_no_tasks_until_there_is_room(lab):
     state = f"/var/lib/swarm-lab/{lab.name}/2"
     on_2 = {"Placement": {"Constraints": ["node.hostname==node2"]}}
     lab.create("first", **on_2)
     lab.wait_running("first", 1)  # the image is there now
     lab.run("exec", 2, "--", "dd", "if=/dev/zero", f"of={state}/filler", "bs=4k", check=False)
+    wait_for("the problem", lambda: "is full" in lab.api("GET", "/nodes/node2")["Status"].get("Message", ""))
     lab.create("second", **on_2)
-    wait_for("a refusal", lambda: [t for t in lab.tasks("second") if t["Status"]["State"] == "rejected"])
+    wait_for("the reason", lambda: [t for t in lab.tasks("second") if "disk-full" in t["Status"].get("Err", "")])
     lab.run("exec", 2, "--", "rm", f"{state}/filler")
     lab.wait_running("second", 1)
     lab.wait_running("first", 1)

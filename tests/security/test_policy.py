@@ -88,15 +88,29 @@ def test_policy_file_saved_on_windows_is_accepted(lab, encoding):
     assert verdict(lab, {**bind("/usr/share"), "CapabilityAdd": ["CAP_NET_ADMIN"]}) == "complete"
 
 
+def refusal(lab):
+    """Returns why no task starts. A task is rejected until the node has reported the problem, and stays pending
+    after that."""
+    name = f"s{next(NUMBERS)}"
+    lab.create(name, command=("true",), RestartPolicy={"Condition": "none"})
+    status = wait_for("a reason", lambda: [t["Status"] for t in lab.tasks(name) if t["Status"].get("Err")])[0]
+    lab.api("DELETE", "/services/" + name)
+    assert status["State"] in ("rejected", "pending")
+    return status["Err"] if status["State"] == "rejected" else lab.nodes()[0]["Status"]["Message"]
+
+
 def test_invalid_policy_line_rejects_all_tasks(lab):
     lab.policy.write_text("host-network = true\nbinds = /srv\n")
-    assert f"{lab.policy}:2" in verdict(lab)
+    said = refusal(lab)
+    lab.policy.unlink()
+    assert f"{lab.policy}:2" in said
+    assert verdict(lab) == "complete"
 
 
 def test_dangling_policy_symlink_rejects_tasks(lab):
     lab.policy.unlink(missing_ok=True)
     lab.policy.symlink_to("on-a-disk-that-is-not-mounted")
-    said = verdict(lab)
+    said = refusal(lab)
     lab.policy.unlink()
     assert "is a link to nothing" in said
 
