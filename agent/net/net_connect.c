@@ -202,6 +202,8 @@ int net_change(struct net *net, const struct net_attach *a, net_attach_cb cb, vo
         return sw_err_set(err, -ENOMEM, "change networks");
     }
     r = net_local_resolve(net, &j->a, err);
+    if (r == 0 && j->a.n_attachments > c->a.n_attachments)
+        r = net_standalone_admit(net, &j->a, err);
     if (r < 0) {
         net_spec_free(&j->a);
         sw_free(j);

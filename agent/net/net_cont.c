@@ -322,6 +322,11 @@ int net_cont_add(struct net *net, const struct net_attach *a, bool adopt, net_at
     (void)cont_new(net, a, &c, err);
     if (c == NULL)
         return err->code;
+    if (!adopt && net_standalone_admit(net, &c->a, err) < 0) {
+        (void)sw_strmap_del(&net->conts, c->a.container_id);
+        net_cont_free(c);
+        return err->code;
+    }
     c->adopt = adopt;
     if (adopt) /* a table that was not saved comes with the session, which is opened afterwards */
         c->deadline_ms = uv_now(net->loop);

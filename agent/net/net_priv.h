@@ -219,6 +219,9 @@ void net_local_names_fini(struct net_local_names *n);
 /** net_standalone_changed() - @a was added, changed or removed. If it is a standalone container on
  * an overlay network, call on_standalone_endpoints. */
 void net_standalone_changed(const struct net *net, const struct net_attach *a);
+/** net_standalone_admit() - check that the node's description has room for the endpoints of @a,
+ * which replace any that the container has. Return: 0; SW_E_EXHAUSTED; -ENOMEM. */
+int net_standalone_admit(const struct net *net, const struct net_attach *a, struct sw_err *err);
 /** net_standalone_resolve() - fill in the network keys and addresses that the managers have
  * assigned to @a. Return: whether all of its attachments are resolved. */
 bool net_standalone_resolve(const struct net *net, const struct net_attach *a);

@@ -20,6 +20,10 @@
 #include "proto/pb.h"
 
 #define SHORT_ID_LEN 12
+/* The leader ignores a description above 64 KiB or with more than 1024 endpoints. The rest is left
+ * for the node's volumes, routes and labels. */
+#define ENDPOINTS_BYTES_MAX (48 * 1024)
+#define ENDPOINTS_MAX       1024
 
 static bool is_standalone(const struct net *net, const struct net_attachment *at)
 {
@@ -100,6 +104,34 @@ int net_standalone_endpoints(const struct net *net, Swarm__V1__NodeDescription *
         r = add_standalone_endpoints(net, next != NULL ? next : &c->a, d);
     }
     return r;
+}
+
+int net_standalone_admit(const struct net *net, const struct net_attach *a, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
+    int r = d != NULL ? add_standalone_endpoints(net, a, d) : -ENOMEM;
+    const struct net_cont *c;
+    size_t it = 0;
+
+    if (r == 0 && d->n_standalone_endpoints == 0)
+        return 0;
+    while (r == 0 && (c = sw_map_next(&net->conts, &it)) != NULL) {
+        const struct net_attach *next = net_change_of(net, c->a.container_id);
+
+        if (strcmp(c->a.container_id, a->container_id) != 0)
+            r = add_standalone_endpoints(net, next != NULL ? next : &c->a, d);
+    }
+    if (r < 0)
+        return sw_err_set(err, r, "attach to an overlay network");
+    if (d->n_standalone_endpoints <= ENDPOINTS_MAX &&
+        protobuf_c_message_get_packed_size(&d->base) <= ENDPOINTS_BYTES_MAX)
+        return 0;
+    return sw_err_set(err, SW_E_EXHAUSTED,
+                      "too many standalone containers on overlay networks on this node: %zu "
+                      "attachments with their names and aliases exceed the limit of %d attachments "
+                      "or %d KiB; run some of them as services or on another node",
+                      d->n_standalone_endpoints, ENDPOINTS_MAX, ENDPOINTS_BYTES_MAX / 1024);
 }
 
 /* ---- addresses from the managers ------------------------------------------------------------- */

@@ -14,6 +14,7 @@
 #include "manager/control/control.h"
 #include "manager/scheduler/constraint.h"
 #include "manager/scheduler/local_volume.h"
+#include "manager/scheduler/place.h"
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
 
@@ -67,6 +68,10 @@ static int check_constraint(char *const *expr, struct sw_err *err)
 
 static int check_placement(const Swarm__V1__Placement *p, struct sw_err *err)
 {
+    if (p != NULL && p->n_spread > PLACE_PREFERENCES_MAX)
+        return sw_err_set(err, SW_E_INVALID,
+                          INVALID "Placement: at most %d preferences are supported",
+                          PLACE_PREFERENCES_MAX);
     for (size_t i = 0; p != NULL && i < p->n_constraints; i++) {
         int r = check_constraint(&p->constraints[i], err);
 

@@ -31,7 +31,8 @@ struct place {
     struct filter_run *f;
     int64_t since_ns; /* failures before do not count */
     struct branch root;
-    struct branch *path[16]; /* from the root to the leaf of the last choice */
+    struct branch
+        *path[PLACE_PREFERENCES_MAX + 1]; /* from the root to the leaf of the last choice */
     size_t depth;
 };
 

@@ -12,6 +12,8 @@
 
 #include "manager/scheduler/filter.h"
 
+#define PLACE_PREFERENCES_MAX 15
+
 struct place; /* opaque */
 
 /** place_new() - run the filters over all nodes. @f: borrowed. Return: NULL: memory is gone. */

@@ -88,3 +88,12 @@ def test_node_that_cannot_create_cgroups_reports_its_runtime(lab):
     finally:
         on_node2(lab, remount, "rw")
     lab.wait_running("confined", 1, timeout=60)
+
+
+def test_standalone_container_that_would_overflow_the_description_is_refused(lab):
+    """The leader would ignore the whole description, and with it the node's problems."""
+    lab.docker("network", "create", "--driver", "overlay", "--attachable", "shared")
+    aliases = [f"--network-alias={i:060}" for i in range(1100)]
+    refused = lab.docker("run", "--rm", "--network", "shared", *aliases, "busybox:1", "true", check=False)
+    assert "too many standalone containers on overlay networks" in refused.stderr, refused.stderr
+    lab.docker("run", "--rm", "--network", "shared", *aliases[:10], "busybox:1", "true")

@@ -166,6 +166,9 @@ static void updates(void **state)
     check(rows, SW_ARRAY_LEN(rows));
 }
 
+#define SPREAD   "{\"Spread\":{\"SpreadDescriptor\":\"node.labels.zone\"}}"
+#define SPREAD_5 SPREAD "," SPREAD "," SPREAD "," SPREAD "," SPREAD
+
 static void placement(void **state)
 {
     static const struct row rows[] = {
@@ -177,6 +180,13 @@ static void placement(void **state)
           "rpc error: code = Unknown desc = key 'no!de' is invalid" },
         { TASK("\"Placement\":{\"Constraints\":[\"node.labels.a==x,y\"]}"), SW_E_INTERNAL,
           "rpc error: code = Unknown desc = value 'x,y' is invalid" },
+        { TASK("\"Placement\":{\"Preferences\":[" SPREAD_5 "," SPREAD_5 "," SPREAD_5 "]}"), 0,
+          NULL },
+        { TASK("\"Placement\":{\"Preferences\":[" SPREAD_5 "," SPREAD_5 "," SPREAD_5 "," SPREAD
+               "]}"),
+          SW_E_INVALID,
+          "rpc error: code = InvalidArgument desc = Placement: at most 15 preferences are "
+          "supported" },
     };
 
     (void)state;

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "manager/visualizer/feed.h"
+#include "proto/pb.h"
 #include "tests/sim/model.h"
 
 static struct model m;
@@ -185,6 +186,31 @@ static void only_a_long_election_is_a_problem(void **state)
     assert_int_equal(json_integer_value(json_object_get(seen, "cut")), now_ms() - 4000);
 }
 
+static void set_problem(uint32_t prevents)
+{
+    struct txn *x = model_begin(&m);
+    Swarm__V1__NodeDescription *d = txn_edit_node(x, view_node(m.view, nodes[1]))->description;
+
+    if (d->n_problems == 0)
+        assert_int_equal(
+            pb_add(&d->n_problems, &d->problems, pb_new(&swarm__v1__node_problem__descriptor)), 0);
+    d->problems[0]->prevents = prevents;
+    model_commit(&m, x);
+    pass(10);
+}
+
+static void problem_of_a_node_is_listed_until_the_node_is_down(void **state)
+{
+    (void)state;
+    set_problem(0);
+    only_problem("warning");
+    set_problem(SWARM__V1__NODE_PROBLEM__PREVENTS__TASKS);
+    only_problem("impaired");
+    model_node_state(&m, nodes[1], NODE_STATE(DOWN));
+    pass(10);
+    only_problem("down");
+}
+
 static void history_shows_a_down_node_and_its_tasks(void **state)
 {
     uint64_t web = start(build_service("web", 6));
@@ -255,6 +281,8 @@ int main(void)
         cmocka_unit_test_setup_teardown(unschedulable_replicas_are_one_problem, setup, teardown),
         cmocka_unit_test_setup_teardown(only_a_long_election_is_a_problem, setup, teardown),
         cmocka_unit_test_setup_teardown(history_shows_a_down_node_and_its_tasks, setup, teardown),
+        cmocka_unit_test_setup_teardown(problem_of_a_node_is_listed_until_the_node_is_down, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(replica_counts_as_moved_before_it_runs, setup, teardown),
         cmocka_unit_test_setup_teardown(start_first_failure_is_cleared_by_the_rollback, setup,
                                         teardown),
