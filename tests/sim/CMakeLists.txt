@@ -4,8 +4,12 @@ target_include_directories(sim_model PUBLIC ${CMAKE_SOURCE_DIR})
 target_link_libraries(sim_model PUBLIC manager_orchestrator manager_scheduler manager_allocator
                       manager_view swarm_proto swarm_base)
 
-add_executable(sim_cluster sim_cluster.c world.c agent.c action.c oracle.c oracle_rest.c oracle_turn.c)
-target_link_libraries(sim_cluster PRIVATE sim_model agent_task)
+# The invariants, which both simulators check.
+add_library(sim_oracle STATIC oracle.c oracle_rest.c oracle_turn.c)
+target_link_libraries(sim_oracle PUBLIC sim_model agent_task)
+
+add_executable(sim_cluster sim_cluster.c world.c agent.c action.c)
+target_link_libraries(sim_cluster PRIVATE sim_oracle)
 set_target_properties(sim_cluster PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
 if(SWARM_SANITIZE)
     set(sim_seeds 40)
@@ -16,3 +20,4 @@ add_test(NAME sim_cluster COMMAND sim_cluster --seed 1 --seeds ${sim_seeds} --st
 set_tests_properties(sim_cluster PROPERTIES TIMEOUT 300)
 
 add_subdirectory(history)
+add_subdirectory(system)

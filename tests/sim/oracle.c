@@ -3,8 +3,6 @@
  *
  * The oracle keeps its own records from the changes it sees and never asks the loops. */
 #include <assert.h>
-#include <stdarg.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,18 +11,6 @@
 #include "manager/scheduler/constraint.h"
 #include "proto/pb.h"
 #include "tests/sim/oracle.h"
-
-void oracle_fail(struct world *w, const char *fmt, ...)
-{
-    va_list ap;
-
-    fprintf(stderr, "ORACLE at %.3f s: ", (double)(w->m.now_ns - MODEL_S(1000000)) / 1e9);
-    va_start(ap, fmt);
-    vfprintf(stderr, fmt, ap);
-    va_end(ap);
-    fprintf(stderr, "\n");
-    abort();
-}
 
 struct oracle *oracle_new(struct world *w)
 {

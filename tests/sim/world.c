@@ -2,12 +2,26 @@
 #include "tests/sim/world.h"
 
 #include <assert.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "proto/pb.h"
+
+void oracle_fail(struct world *w, const char *fmt, ...)
+{
+    va_list ap;
+
+    fprintf(stderr, "ORACLE at %.3f s: ", (double)(w->m.now_ns - MODEL_S(1000000)) / 1e9);
+    va_start(ap, fmt);
+    vfprintf(stderr, fmt, ap);
+    va_end(ap);
+    fprintf(stderr, "\n");
+    abort();
+}
 
 int64_t world_between(struct world *w, int64_t from_ns, int64_t to_ns)
 {

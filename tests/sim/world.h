@@ -126,6 +126,7 @@ void oracle_free(struct oracle *o);
 void oracle_change(struct oracle *o, const struct view_change *c); /* each applied change */
 void oracle_scan(struct oracle *o);                                /* after each step */
 void oracle_quiescent(struct oracle *o); /* at the end, when nothing moves any more */
+/** oracle_fail() - defined by each simulator; does not return. */
 void oracle_fail(struct world *w, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 
 #endif

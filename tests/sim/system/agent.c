@@ -1,0 +1,290 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * agent.c - a simulated swarmd: the real join, session and worker, connected as agent/member does.
+ * Network tables and keys are recorded (tables.h) instead of being applied to a kernel. */
+#include <stdio.h>
+#include <string.h>
+
+#include "agent/member/join.h"
+#include "agent/session/content.h"
+#include "common/base/level.h"
+#include "common/base/version.h"
+#include "common/crypto/token.h"
+#include "proto/pb.h"
+#include "tests/sim/system/cluster.h"
+#include "tests/sim/system/wrap.h"
+
+#define DATA_PORT 4789
+
+/* The real function reads /proc. */
+void __wrap_usage_sample(struct usage *u, int64_t *nano_cpus, int64_t *memory_bytes)
+{
+    (void)u;
+    *nano_cpus = 1000000;
+    *memory_bytes = 1 << 20;
+}
+
+static void add_plugin(Swarm__V1__NodeDescription *d, const char *type, const char *name)
+{
+    Swarm__V1__Plugin *p = pb_new(&swarm__v1__plugin__descriptor);
+
+    (void)pb_set_string(&p->type, type);
+    (void)pb_set_string(&p->name, name);
+    (void)pb_add(&d->n_plugins, &d->plugins, p);
+}
+
+Swarm__V1__NodeDescription *agent_describe(void *node)
+{
+    Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
+    const struct node *n = node;
+
+    d->resources = pb_new(&swarm__v1__resources__descriptor);
+    d->resources->nano_cpus = SIM_S(2 + n->host.index % 5);
+    d->resources->memory_bytes = (int64_t)(2 + n->host.index % 7) << 30;
+    d->data_port = DATA_PORT;
+    d->data_workers = 1;
+    d->ports_at_start = true;
+    d->feature_level = SW_LEVEL_OWN;
+    (void)pb_set_string(&d->hostname, n->host.name);
+    (void)pb_set_string(&d->os, "linux");
+    (void)pb_set_string(&d->arch, "x86_64");
+    (void)pb_set_string(&d->engine_version, sw_version);
+    (void)pb_set_string(&d->data_addr, n->host.address);
+    add_plugin(d, "Log", "json-file");
+    add_plugin(d, "Network", "overlay");
+    if (n->host.index % 3 != 0)
+        (void)pb_add(&d->n_images, &d->images, sw_strdup("base:latest"));
+    if (n->identity != NULL)
+        (void)pb_set_bytes(&d->trust_root, n->identity->roots[0].record,
+                           n->identity->roots[0].record_len);
+    return d;
+}
+
+/* As swarm-netd does: publish a key for each epoch, and confirm the newest one. */
+static void follow_epochs(struct node *n, const Swarm__V1__DataPlaneKeys *plane)
+{
+    Swarm__V1__NodeDataKey keys[2];
+    Swarm__V1__NodeDataKey *list[2];
+    uint64_t epochs[2] = { 0, 0 };
+    uint64_t material[2][8] = { { 0 } };
+    size_t count = SW_MIN(plane->n_epochs, SW_ARRAY_LEN(keys));
+
+    for (size_t i = 0; i < count; i++) {
+        epochs[i] = plane->epochs[plane->n_epochs - count + i]->epoch;
+        material[i][0] = epochs[i];
+        material[i][1] = n->host.index;
+        swarm__v1__node_data_key__init(&keys[i]);
+        keys[i].epoch = epochs[i];
+        keys[i].start_key = (ProtobufCBinaryData){ 32, (uint8_t *)material[i] };
+        keys[i].signature = (ProtobufCBinaryData){ 64, (uint8_t *)material[i] };
+        list[i] = &keys[i];
+    }
+    if (memcmp(epochs, n->key_epochs, sizeof(epochs)) != 0)
+        (void)session_data_keys(n->session, count, list);
+    memcpy(n->key_epochs, epochs, sizeof(epochs));
+    if (count > 0)
+        session_epoch_installed(n->session, epochs[count - 1]);
+}
+
+static void save_managers(struct node *n)
+{
+    const char *const *managers;
+    size_t count = session_managers(n->session, &managers);
+
+    sw_strs_fini(&n->managers);
+    n->managers = (struct sw_strs){ 0 };
+    for (size_t i = 0; i < count; i++)
+        sw_strs_add(&n->managers, managers[i]);
+}
+
+static void on_down(void *arg, const Swarm__V1__SessionDown *down)
+{
+    struct node *n = arg;
+
+    if (down->data_plane != NULL) {
+        Swarm__V1__DataPlaneKeysDiff k = SWARM__V1__DATA_PLANE_KEYS_DIFF__INIT;
+        k.complete = true;
+        k.settings = down->data_plane;
+        k.peers = down->data_plane->peers;
+        k.n_peers = down->data_plane->n_peers;
+        tables_apply_keys(&n->tables, &k);
+        follow_epochs(n, down->data_plane);
+    }
+    for (size_t i = 0; i < down->n_networks; i++) {
+        Swarm__V1__NetworkTableDiff k = SWARM__V1__NETWORK_TABLE_DIFF__INIT;
+        Swarm__V1__NetworkTable *t = down->networks[i];
+        k.complete = true;
+        k.key = t->key;
+        k.settings = t;
+        k.endpoints = t->endpoints;
+        k.n_endpoints = t->n_endpoints;
+        k.services = t->services;
+        k.n_services = t->n_services;
+        k.nodes = t->nodes;
+        k.n_nodes = t->n_nodes;
+        tables_apply_network(&n->tables, &k);
+    }
+    if (down->sequence == 1) {
+        uint64_t keys[64];
+        for (size_t i = 0; i < down->n_networks; i++)
+            keys[i] = down->networks[i]->key;
+        tables_retain_networks(&n->tables, keys, down->n_networks);
+    }
+    for (size_t i = 0; i < down->n_networks_gone; i++)
+        tables_remove_network(&n->tables, down->networks_gone[i]);
+    if (down->assignments != NULL)
+        worker_assign(n->worker, down->assignments);
+    if (down->info != NULL)
+        save_managers(n);
+}
+
+static void on_state(void *arg, bool up, const struct sw_err *err)
+{
+    struct node *n = arg;
+
+    (void)err;
+    if (!up)
+        return;
+    sim_note("session is up");
+    cluster.count.sessions++;
+    worker_report_all(n->worker);
+}
+
+static void on_refused(void *arg, const struct sw_err *err)
+{
+    (void)arg;
+    sim_note("refused by the cluster: %s", err->msg);
+}
+
+static struct sw_identity *identity(void *arg)
+{
+    return ((struct node *)arg)->identity;
+}
+
+static void report(void *arg, uint64_t task, const Swarm__V1__TaskStatus *status)
+{
+    const struct node *n = arg;
+
+    if (n->session != NULL)
+        session_report(n->session, task, status);
+}
+
+static int ask_content(void *arg, const Swarm__V1__ContentRequest *request,
+                       void (*done)(void *done_arg, const Swarm__V1__ContentReply *reply,
+                                    const struct sw_err *err),
+                       void *done_arg, struct sw_err *err)
+{
+    const struct node *n = arg;
+
+    if (n->session == NULL)
+        return sw_err_set(err, SW_E_UNAVAILABLE, "there is no session yet");
+    return session_ask_content(n->session, request, done, done_arg, err);
+}
+
+static void open_session(void *arg)
+{
+    struct node *n = arg;
+    const struct session_options options = { .loop = &sim.current->loop,
+                                             .identity = identity,
+                                             .describe = agent_describe,
+                                             .on_down = on_down,
+                                             .on_state = on_state,
+                                             .on_refused = on_refused,
+                                             .arg = n };
+    struct sw_err err;
+
+    memset(n->key_epochs, 0, sizeof(n->key_epochs));
+    if (session_new(&n->session, &options, &err) < 0 ||
+        session_start(n->session, (const char *const *)n->managers.v, n->managers.n, &err) < 0)
+        sim_fail("start a session: %s", err.msg);
+}
+
+/* ---- joining --------------------------------------------------------------------------------- */
+
+static void join(void *arg);
+
+static void on_joined(void *arg, struct sw_identity *id, const Swarm__V1__JoinReply *reply,
+                      const struct sw_err *err)
+{
+    struct node *n = arg;
+
+    if (err->code != 0) {
+        sim_note("join failed: %s", err->msg);
+        (void)sim_post(sim.current, sim_between(SIM_MS(200), SIM_S(2)), join, n);
+        return;
+    }
+    n->identity = id;
+    for (size_t i = 0; i < reply->n_managers; i++)
+        sw_strs_add(&n->managers, reply->managers[i]->addr);
+    open_session(n);
+    node_start(n);
+}
+
+static void token_for(const struct node *n, char out[SW_TOKEN_CHARS + 1])
+{
+    const Swarm__V1__RootCa *ca = view_cluster(cluster.committed)->root_ca;
+    struct sw_token token;
+
+    memcpy(token.digest, cluster.nodes[0]->identity->roots[0].digest, sizeof(token.digest));
+    memcpy(token.secret, (n->is_manager ? ca->manager_token_secret : ca->worker_token_secret).data,
+           sizeof(token.secret));
+    sw_token_format(&token, out);
+}
+
+static void join(void *arg)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NodeDescription *description = agent_describe(arg);
+    char token[SW_TOKEN_CHARS + 1];
+    char address[32];
+    const struct join_options options = { .loop = &sim.current->loop,
+                                          .manager = address,
+                                          .token = token,
+                                          .description = description,
+                                          .done = on_joined,
+                                          .arg = arg };
+    struct sw_err err;
+    struct join *j;
+
+    token_for(arg, token);
+    (void)snprintf(address, sizeof(address), "%s:2377", client_any_manager()->host.address);
+    if (join_start(&j, &options, &err) < 0)
+        sim_fail("join: %s", err.msg);
+}
+
+/* ---- the process ----------------------------------------------------------------------------- */
+
+static void on_worker_started(void *arg)
+{
+    struct node *n = arg;
+
+    if (n->identity != NULL)
+        open_session(n);
+    else
+        join(n);
+}
+
+static void agent_main(void *arg)
+{
+    struct node *n = arg;
+    const struct worker_options options = { .loop = &sim.current->loop,
+                                            .ctr_table = n->containers,
+                                            .hostname = n->host.name,
+                                            .report = report,
+                                            .ask_content = ask_content,
+                                            .arg = n };
+    struct sw_err err;
+
+    if (worker_new(&n->worker, &options, &err) < 0)
+        sim_fail("start a worker: %s", err.msg);
+    worker_start(n->worker, on_worker_started, n);
+}
+
+static void on_exit_called(struct process *p)
+{
+    sim_fail("the agent on %s exited: %s", p->host->name, p->last_error);
+}
+
+void agent_start(struct node *n)
+{
+    n->agent = process_new(&n->host, "agent", on_exit_called, n);
+    (void)sim_post(n->agent, SIM_MS(5), agent_main, n);
+}

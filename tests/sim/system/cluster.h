@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * cluster.h - the simulated cluster: its nodes, its clients, the faults and the checks. */
+#ifndef SWARM_TESTS_SIM_SYSTEM_CLUSTER_H
+#define SWARM_TESTS_SIM_SYSTEM_CLUSTER_H
+
+#include <jansson.h>
+
+#include "agent/session/session.h"
+#include "agent/worker/worker.h"
+#include "common/base/strs.h"
+#include "manager/view/view.h"
+#include "tests/sim/system/machine.h"
+#include "tests/sim/system/tables.h"
+
+struct manager;
+
+enum fault {
+    FAULT_KILL_MANAGER,
+    FAULT_CRASH_AT_WRITE,
+    FAULT_STOP_MANAGER,
+    FAULT_KILL_AGENT,
+    FAULT_POWER,
+    FAULT_PAUSE,
+    FAULT_ISOLATE,
+    FAULT_SPLIT,
+    FAULT_LOSS,
+    FAULT_RESET,
+    FAULT_SLOW_DISK,
+    FAULT_FULL_DISK,
+    FAULT_CLOCK,
+    FAULTS
+};
+
+/* The kind of run, which the seed chooses. */
+struct plan {
+    unsigned managers, workers; /* at the start */
+    unsigned faults;            /* SW_BIT() of each enum fault that may occur */
+    int64_t fault_gap_ns;       /* the longest time between two faults */
+    int64_t disk_ns;
+    unsigned snapshot_entries, trailing_entries;
+    bool calm;         /* containers never fail and nodes are never down, so that O7 must hold */
+    bool stable;       /* containers do not fail by themselves */
+    bool late_manager; /* one more manager joins during the faults */
+};
+
+struct node {
+    struct host host;
+    bool is_manager;
+    bool retired; /* it was removed from the cluster and switched off */
+
+    /* Kept on its disk. */
+    struct sw_identity *identity; /* NULL until it has joined */
+    struct sw_strs managers;
+    struct ctr_table *containers;
+    unsigned manager_starts;
+
+    /* swarmd. */
+    struct process *agent;
+    struct session *session; /* NULL until the worker has started */
+    struct worker *worker;
+    struct tables tables;
+    uint64_t key_epochs[2]; /* for which it has published a data plane key */
+
+    /* swarm-manager. */
+    struct process *manager_process;
+    struct manager *manager; /* NULL unless it is running */
+    struct log_reader *log_reader;
+};
+
+struct cluster {
+    struct plan plan;
+    struct node *nodes[SIM_HOSTS_MAX];
+    unsigned n_nodes;
+    struct node *managers[8];
+    unsigned n_managers;
+    bool clients_active;
+    bool healed;            /* nothing fails any more, not even a container */
+    struct view *committed; /* the state after the newest entry that any manager has applied */
+    int64_t committed_ns;   /* when that entry was applied */
+    struct {
+        unsigned faults, entries, leaders, restores, sessions, containers, operations, updates;
+    } count;
+};
+
+extern struct cluster cluster;
+
+/* node.c */
+struct node *node_add(bool is_manager);
+/** node_start() - power it on and start whichever of its programs is not running. */
+void node_start(struct node *n);
+void node_start_after(struct node *n, int64_t delay_ns);
+void node_kill_agent(struct node *n);
+void node_kill_manager(struct node *n);
+void node_power_off(struct node *n);
+/** node_object() - its object in the committed state, or NULL. */
+struct view_node *node_object(const struct node *n);
+
+/* agent.c */
+void agent_start(struct node *n);
+Swarm__V1__NodeDescription *agent_describe(void *node);
+
+/* containers.c */
+struct ctr_table *containers_new(struct node *n);
+void containers_agent_killed(struct ctr_table *t);
+void containers_power_off(struct ctr_table *t);
+unsigned containers_running(const struct ctr_table *t);
+bool containers_task_runs(const struct ctr_table *t, uint64_t task);
+
+/* manager.c */
+void manager_process_run(struct node *n);
+/** manager_process_terminate() - as SIGTERM does: hand over the leadership and stop. */
+void manager_process_terminate(struct node *n);
+/** manager_first_identity() - create the root CA and the identity of the first node. */
+void manager_first_identity(struct node *n);
+/** manager_leader() - the running manager that leads in the highest term, or NULL. */
+struct node *manager_leader(void);
+bool manager_leads(const struct node *n); /* in its own opinion */
+bool manager_is_voter(const struct node *n);
+struct http_router *manager_router(const struct node *n); /* NULL if it serves no requests */
+
+/* client.c */
+/** client_done - @status: HTTP, or 0 without a complete response. @body: borrowed; may be NULL. */
+typedef void client_done(void *arg, int status, json_t *body);
+/** client_call() - send an Engine API request to the manager on @n. @body: owned; may be NULL.
+ * @done: called once, later; may be NULL. */
+void client_call(struct node *n, json_t *body, client_done *done, void *arg, const char *method,
+                 const char *target_format, ...) __attribute__((format(printf, 6, 7)));
+struct node *client_any_manager(void);
+
+/* registers.c */
+void registers_start(void);
+void registers_check(void);
+
+/* workload.c */
+void workload_start(void);
+
+/* faults.c */
+void faults_start(void);
+void faults_heal(void);
+
+/* check_log.c */
+struct consensus_fsm;
+void check_log_init(void);
+/** check_log_attach() - check everything that the manager on @n applies through @fsm. */
+void check_log_attach(struct node *n, struct consensus_fsm *fsm);
+/** check_managers_at_rest() - all managers have the committed state, and the loops are done. */
+void check_managers_at_rest(void);
+
+/* check_node.c */
+/** check_node_at_rest() - @n has the tasks and tables that follow from the committed state. */
+void check_node_at_rest(struct node *n);
+
+#endif

@@ -1,0 +1,447 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * containers.c - simulated containers: the part of agent/container/ctr.h that agent/worker uses.
+ *
+ * The name of the image selects the behaviour: "slow" takes long to fetch, "missing" cannot be
+ * fetched, "exits" and "crashes" end with status 0 and 1, and "unhealthy" fails its health check.
+ * Containers and the node's database outlive the agent. */
+#include <sqlite3.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "manager/view/status.h"
+#include "proto/pb.h"
+#include "tests/sim/system/cluster.h"
+
+struct ctr_table {
+    struct node *node;
+    sqlite3 *db;
+    struct sw_list all;
+    unsigned created;
+};
+
+struct ctr {
+    struct sw_list link; /* ctr_table.all */
+    struct ctr_table *table;
+    Swarm__V1__ContainerConfig *spec;
+    const struct ctr_ops *ops; /* NULL: not claimed */
+    void *arg;
+    uint64_t task;
+    char id[65];
+    enum ctr_stage stage;
+    unsigned requested;     /* SW_BIT() of each enum ctr_op that has not been answered */
+    struct sim_event *next; /* the next step of an operation, or the end of the process */
+    struct container_exit exit;
+    int64_t created_ns;
+    bool unhealthy;
+};
+
+static void schedule(struct ctr *c, int64_t low_ns, int64_t high_ns, void (*fn)(void *arg))
+{
+    sim_cancel(&c->next);
+    c->next = sim_post(sim.current, sim_spread(low_ns, high_ns), fn, c);
+}
+
+static bool behaves(const struct ctr *c, const char *how)
+{
+    return !cluster.healed && strstr(c->spec->container->image, how) != NULL;
+}
+
+static void answer(struct ctr *c, enum ctr_op op, int code)
+{
+    struct sw_err err;
+
+    if ((c->requested & SW_BIT(op)) == 0)
+        return;
+    c->requested &= ~SW_BIT(op);
+    (void)sw_err_set(&err, code != 0 ? code : SW_E_INTERNAL, "simulated failure");
+    if (c->ops != NULL)
+        c->ops->done(c->arg, op, code != 0 ? &err : NULL);
+}
+
+static void destroy(struct ctr *c)
+{
+    sim_cancel(&c->next);
+    sw_list_del(&c->link);
+    pb_free(c->spec);
+    free(c);
+}
+
+static void mark_dead(struct ctr *c, int code)
+{
+    c->exit.started = c->stage == CTR_RUNNING;
+    c->exit.code = code;
+    c->exit.finished_ns = host_wall_ns(&c->table->node->host);
+    c->stage = CTR_DEAD;
+}
+
+/* ---- prepare and start ----------------------------------------------------------------------- */
+
+static void on_created(void *arg)
+{
+    struct ctr *c = arg;
+
+    c->next = NULL;
+    c->stage = CTR_PREPARED;
+    c->created_ns = host_wall_ns(sim.current->host);
+    answer(c, CTR_PREPARE, 0);
+}
+
+static void on_refused(void *arg)
+{
+    struct ctr *c = arg;
+
+    c->next = NULL;
+    answer(c, (c->requested & SW_BIT(CTR_PREPARE)) != 0 ? CTR_PREPARE : CTR_START, SW_E_INVALID);
+}
+
+static void create(struct ctr *c)
+{
+    struct sw_err err;
+
+    if (c->id[0] == '\0') {
+        (void)snprintf(c->id, sizeof(c->id), "%032x%032x", c->table->node->host.index,
+                       ++c->table->created);
+        if (c->ops->creating(c->arg, c->id, "sha256:0", &err) < 0)
+            sim_fail("create a container: %s", err.msg);
+    }
+    c->stage = CTR_CREATING;
+    schedule(c, SIM_MS(1), SIM_MS(200), on_created);
+}
+
+/* The data of each secret is its own name, which is also the name of the file. */
+static void check_files(const struct ctr *c)
+{
+    size_t n;
+    const struct container_file *files = c->ops->files(c->arg, &n);
+
+    for (size_t i = 0; i < n; i++) {
+        const char *name = strrchr(files[i].target, '/') + 1;
+
+        if (files[i].len != strlen(name) || memcmp(files[i].data, name, files[i].len) != 0)
+            sim_fail("O6: task %llu got the wrong data for %s", (unsigned long long)c->task, name);
+    }
+}
+
+void ctr_files_ready(struct ctr *c, const struct sw_err *err)
+{
+    int code = err->code;
+
+    if (code == 0)
+        check_files(c);
+    c->ops->drop_files(c->arg);
+    c->stage = CTR_IDLE;
+    if (code == 0)
+        create(c);
+    else
+        answer(c, CTR_PREPARE, code);
+}
+
+static void on_fetched(void *arg)
+{
+    struct ctr *c = arg;
+    struct sw_err err;
+    int r = behaves(c, "missing") ? SW_E_INVALID : c->ops->ask_files(c->arg, &err);
+
+    c->next = NULL;
+    c->stage = r == 0 ? CTR_AWAITING_FILES : CTR_IDLE;
+    if (r == CTR_NO_FILES)
+        create(c);
+    else if (r < 0)
+        answer(c, CTR_PREPARE, r);
+}
+
+void ctr_prepare(struct ctr *c)
+{
+    c->requested |= SW_BIT(CTR_PREPARE);
+    if (c->stage == CTR_IDLE) {
+        c->stage = CTR_FETCHING;
+        schedule(c, SIM_MS(1), behaves(c, "slow") ? SIM_S(8) : SIM_MS(50), on_fetched);
+    } else {
+        schedule(c, SIM_US(5), SIM_US(50), c->stage == CTR_PREPARED ? on_created : on_refused);
+    }
+}
+
+static void on_trouble(void *arg)
+{
+    struct ctr *c = arg;
+
+    c->next = NULL;
+    if (behaves(c, "unhealthy")) {
+        c->unhealthy = true;
+        c->ops->health(c->arg, false);
+    } else if (behaves(c, "exits") || behaves(c, "crashes")) {
+        mark_dead(c, behaves(c, "exits") ? 0 : 1);
+        c->ops->ended(c->arg, &c->exit);
+    }
+}
+
+static void on_started(void *arg)
+{
+    struct ctr *c = arg;
+    const struct view_task *t = view_task(cluster.committed, c->task);
+    const struct view_node *self = node_object(c->table->node);
+
+    c->next = NULL;
+    if (t != NULL && self != NULL && t->node != self)
+        sim_fail("O1: task %llu was started on another node", (unsigned long long)c->task);
+    if (containers_task_runs(c->table, c->task))
+        sim_fail("O1: task %llu has two running containers", (unsigned long long)c->task);
+    cluster.count.containers++;
+    c->stage = CTR_RUNNING;
+    c->exit = (struct container_exit){ .started_ns = host_wall_ns(sim.current->host) };
+    schedule(c, SIM_MS(100), SIM_S(12), on_trouble);
+    answer(c, CTR_START, 0);
+}
+
+void ctr_start(struct ctr *c)
+{
+    c->requested |= SW_BIT(CTR_START);
+    schedule(c, SIM_MS(1), SIM_MS(100), c->stage == CTR_PREPARED ? on_started : on_refused);
+}
+
+/* ---- stop and remove ------------------------------------------------------------------------- */
+
+/* A desired state never goes back, and no node knows more than what is committed. */
+static void check_may_end(const struct ctr *c)
+{
+    const struct view_task *t = view_task(cluster.committed, c->task);
+
+    if (c->stage == CTR_RUNNING && !c->unhealthy && t != NULL && t->node != NULL &&
+        status_wanted(t->t) && !status_ended(t->t))
+        sim_fail("assignment: %s stops the container of task %llu, which should run",
+                 c->table->node->host.name, (unsigned long long)c->task);
+}
+
+/* Each callback may request the removal, so only one is made per event. */
+static void on_ending(void *arg)
+{
+    struct ctr *c = arg;
+    const struct ctr_ops *ops = c->ops;
+    void *owner = c->arg;
+
+    c->next = sim_post(sim.current, 0, on_ending, c);
+    if ((c->requested & (SW_BIT(CTR_PREPARE) | SW_BIT(CTR_START))) != 0) {
+        answer(c, (c->requested & SW_BIT(CTR_PREPARE)) != 0 ? CTR_PREPARE : CTR_START,
+               SW_E_CANCELED);
+    } else if (c->stage == CTR_RUNNING || c->stage == CTR_PREPARED) {
+        mark_dead(c, 143);
+        if (ops != NULL && (c->requested & SW_BIT(CTR_REMOVE)) == 0)
+            ops->ended(owner, &c->exit);
+    } else if ((c->requested & SW_BIT(CTR_STOP)) != 0) {
+        answer(c, CTR_STOP, 0);
+    } else if ((c->requested & SW_BIT(CTR_REMOVE)) != 0) {
+        destroy(c);
+        if (ops != NULL)
+            ops->done(owner, CTR_REMOVE, NULL);
+    } else {
+        sim_cancel(&c->next);
+    }
+}
+
+static void begin_ending(struct ctr *c, enum ctr_op op, int64_t longest_ns)
+{
+    check_may_end(c);
+    if (c->stage == CTR_AWAITING_FILES)
+        c->ops->drop_files(c->arg);
+    if (c->stage < CTR_PREPARED)
+        c->stage = CTR_IDLE;
+    c->requested |= SW_BIT(op);
+    schedule(c, SIM_MS(1), longest_ns, on_ending);
+}
+
+void ctr_stop(struct ctr *c, int64_t grace_ms)
+{
+    begin_ending(c, CTR_STOP, SIM_MS(1 + SW_MIN(grace_ms, 2000)));
+}
+
+void ctr_remove(struct ctr *c)
+{
+    begin_ending(c, CTR_REMOVE, SIM_MS(100));
+}
+
+/* ---- the table ------------------------------------------------------------------------------- */
+
+struct ctr_table *containers_new(struct node *n)
+{
+    struct ctr_table *t = sim_alloc(sizeof(*t));
+
+    t->node = n;
+    sw_list_init(&t->all);
+    if (sqlite3_open(":memory:", &t->db) != SQLITE_OK)
+        sim_fail("cannot open a database");
+    return t;
+}
+
+void containers_agent_killed(struct ctr_table *t)
+{
+    if (!sqlite3_get_autocommit(t->db))
+        (void)sqlite3_exec(t->db, "ROLLBACK", NULL, NULL, NULL);
+    sw_list_each(l, &t->all)
+    {
+        struct ctr *c = sw_list_entry(l, struct ctr, link);
+
+        sim_cancel(&c->next);
+        if ((c->requested & SW_BIT(CTR_STOP)) != 0 && c->stage == CTR_RUNNING && sim_chance(50))
+            mark_dead(c, 143);
+        if (c->stage < CTR_PREPARED)
+            c->stage = CTR_IDLE;
+        c->requested = 0;
+        c->ops = NULL;
+    }
+}
+
+void containers_power_off(struct ctr_table *t)
+{
+    sw_list_each(l, &t->all)
+    {
+        struct ctr *c = sw_list_entry(l, struct ctr, link);
+
+        if (c->stage == CTR_RUNNING || c->stage == CTR_PREPARED) {
+            mark_dead(c, 255);
+            c->exit.interrupted = true;
+        }
+    }
+}
+
+unsigned containers_running(const struct ctr_table *t)
+{
+    unsigned n = 0;
+
+    sw_list_each(l, &t->all) n += sw_list_entry(l, struct ctr, link)->stage == CTR_RUNNING;
+    return n;
+}
+
+bool containers_task_runs(const struct ctr_table *t, uint64_t task)
+{
+    sw_list_each(l, &t->all)
+    {
+        const struct ctr *c = sw_list_entry(l, struct ctr, link);
+
+        if (c->task == task && c->stage == CTR_RUNNING)
+            return true;
+    }
+    return false;
+}
+
+void ctr_table_start(struct ctr_table *t, bool complete, void (*done)(void *arg), void *arg)
+{
+    if (!complete)
+        sim_fail("the worker on %s cannot read its database", t->node->host.name);
+    sw_list_each_safe(l, &t->all)
+    {
+        struct ctr *c = sw_list_entry(l, struct ctr, link);
+
+        if (c->ops == NULL) {
+            check_may_end(c);
+            destroy(c);
+        } else if (c->stage == CTR_RUNNING) {
+            schedule(c, SIM_S(1), SIM_S(12), on_trouble);
+        }
+    }
+    (void)sim_post(sim.current, sim_spread(SIM_MS(1), SIM_MS(500)), done, arg);
+}
+
+struct sqlite3 *ctr_table_db(const struct ctr_table *t)
+{
+    return t->db;
+}
+
+struct ctr *ctr_table_find(const struct ctr_table *t, const char *id)
+{
+    sw_list_each(l, &t->all)
+    {
+        struct ctr *c = sw_list_entry(l, struct ctr, link);
+
+        if (strcmp(c->id, id) == 0)
+            return c;
+    }
+    return NULL;
+}
+
+void ctr_claim(struct ctr *c, const struct ctr_ops *ops, void *arg)
+{
+    c->ops = ops;
+    c->arg = arg;
+    if (ops != NULL)
+        c->task = ops->pull_task(arg);
+}
+
+struct ctr *ctr_new(struct ctr_table *t, Swarm__V1__ContainerConfig *spec,
+                    const struct ctr_ops *ops, void *arg)
+{
+    struct ctr *c = sim_alloc(sizeof(*c));
+
+    c->table = t;
+    c->spec = spec;
+    sw_list_push_back(&t->all, &c->link);
+    ctr_claim(c, ops, arg);
+    return c;
+}
+
+struct ctr *ctr_import(struct ctr_table *t, const char *id, Swarm__V1__ContainerRecord *record)
+{
+    struct ctr *c = ctr_new(t, sw_steal(record->spec), NULL, NULL);
+
+    (void)snprintf(c->id, sizeof(c->id), "%s", id);
+    pb_free(record);
+    return c;
+}
+
+void ctr_reset(struct ctr *c)
+{
+    c->stage = CTR_IDLE;
+    c->unhealthy = false;
+}
+
+void ctr_get_info(const struct ctr *c, struct ctr_info *out)
+{
+    *out = (struct ctr_info){ .spec = c->spec,
+                              .id = c->id,
+                              .image_id = "sha256:0",
+                              .stage = c->stage,
+                              .pid = 1000,
+                              .created_ns = c->created_ns,
+                              .started_ns = c->exit.started_ns,
+                              .finished_ns = c->exit.finished_ns,
+                              .exit = &c->exit };
+}
+
+/* ---- simulated containers have no files, logs or events -------------------------------------- */
+
+const char *ctr_exit_reason(const struct container_exit *exit)
+{
+    (void)exit;
+    return NULL;
+}
+
+char *ctr_bundle(const struct ctr *c)
+{
+    return sw_strdup(c->id);
+}
+
+int ctr_log_open(const struct ctr *c, struct container_log **out,
+                 const struct container_log_options *o, struct sw_err *err)
+{
+    (void)c;
+    (void)out;
+    (void)o;
+    return sw_err_set(err, SW_E_UNSUPPORTED, "a simulated container has no log");
+}
+
+int ctr_log_readable(const struct ctr *c, struct sw_err *err)
+{
+    return ctr_log_open(c, NULL, NULL, err);
+}
+
+char *ctr_log_attributes(const struct ctr *c)
+{
+    (void)c;
+    return sw_strdup("");
+}
+
+void ctr_emit_kill(const struct ctr *c, int signo)
+{
+    (void)c;
+    (void)signo;
+}

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * main.c - sim_system: runs each seed in a child process with a temporary directory. */
+#include <errno.h>
+#include <getopt.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "common/io/remove.h"
+#include "tests/sim/system/cluster.h"
+#include "tests/sim/system/scenario.h"
+
+#define CPU_SECONDS_MAX 600 /* for one seed; ends a loop that never returns to the simulator */
+
+static const char usage[] =
+    "usage: sim_system [--seed N] [--seeds COUNT] [--replay] [--keep-going] [--summary] [-v]\n"
+    "  --seed N        the first seed (default 1)\n"
+    "  --seeds COUNT   how many consecutive seeds to run (default 1)\n"
+    "  --replay        run each seed twice and compare the hashes of the traces\n"
+    "  --keep-going    continue after a seed has failed\n"
+    "  --summary       print a line for each seed that passes\n"
+    "  -v              print all faults, requests, changes and log lines\n";
+
+struct options {
+    uint64_t seed, seeds;
+    bool replay, keep_going, summary, verbose;
+};
+
+static void print_summary(void)
+{
+    printf("seed %" PRIu64 " passed: managers=%u nodes=%u seconds=%" PRId64 " events=%" PRIu64
+           " faults=%u entries=%u restores=%u sessions=%u containers=%u updates=%u operations=%u"
+           " trace=%016" PRIx64 "\n",
+           sim.seed, cluster.n_managers, cluster.n_nodes, sim.now_ns / SIM_S(1), sim.steps,
+           cluster.count.faults, cluster.count.entries, cluster.count.restores,
+           cluster.count.sessions, cluster.count.containers, cluster.count.updates,
+           cluster.count.operations, sim.trace);
+}
+
+/* The child ends with _exit(): killed processes leave their memory behind, so a leak check would
+ * mean nothing. */
+static void run_child(const struct options *o, uint64_t seed, const char *dir, uint64_t *trace)
+{
+    const struct rlimit cpu = { CPU_SECONDS_MAX, CPU_SECONDS_MAX };
+
+    sim_init(seed, o->verbose);
+    if (setrlimit(RLIMIT_CPU, &cpu) < 0 || chdir(dir) < 0)
+        sim_fail("cannot set up the run: %s", strerror(errno));
+    scenario_run();
+    *trace = sim.trace;
+    if (o->summary)
+        print_summary();
+    _exit(0);
+}
+
+/* @trace: in memory that is shared with the child. */
+static bool run_seed(const struct options *o, uint64_t seed, uint64_t *trace)
+{
+    const char *tmp = getenv("TMPDIR");
+    struct sw_err err;
+    char dir[512];
+    int status = -1;
+    pid_t pid;
+
+    (void)snprintf(dir, sizeof(dir), "%s/sim_system.XXXXXX", tmp != NULL ? tmp : "/tmp");
+    if (mkdtemp(dir) == NULL) {
+        perror(dir);
+        return false;
+    }
+    pid = fork();
+    if (pid == 0)
+        run_child(o, seed, dir, trace);
+    if (pid < 0 || waitpid(pid, &status, 0) < 0)
+        perror("run a seed");
+    else if (WIFSIGNALED(status))
+        printf("seed %" PRIu64 ": %s\n", seed, strsignal(WTERMSIG(status)));
+    if (sw_remove_tree(dir, &err) < 0)
+        fprintf(stderr, "%s\n", err.msg);
+    return status == 0;
+}
+
+static bool check_seed(const struct options *o, uint64_t seed, uint64_t *traces)
+{
+    if (!run_seed(o, seed, &traces[0]))
+        return false;
+    if (!o->replay)
+        return true;
+    /* Moves the second run's memory, so that an order that depends on addresses is noticed. */
+    for (size_t size = 8; size < 4096; size += 40)
+        traces[1] = (uintptr_t)realloc(NULL, size);
+    if (!run_seed(o, seed, &traces[1]))
+        return false;
+    if (traces[0] != traces[1])
+        printf("seed %" PRIu64 ": two runs have different traces\n", seed);
+    return traces[0] == traces[1];
+}
+
+static bool parse_number(const char *text, uint64_t *out)
+{
+    char *end;
+
+    *out = strtoull(text, &end, 10);
+    return text[0] >= '0' && text[0] <= '9' && *end == '\0';
+}
+
+static bool parse_options(int argc, char **argv, struct options *o)
+{
+    static const struct option known[] = {
+        { "seed", required_argument, NULL, 's' }, { "seeds", required_argument, NULL, 'n' },
+        { "replay", no_argument, NULL, 'r' },     { "keep-going", no_argument, NULL, 'k' },
+        { "summary", no_argument, NULL, 'm' },    { NULL, 0, NULL, 0 },
+    };
+    int c;
+
+    while ((c = getopt_long(argc, argv, "v", known, NULL)) != -1) {
+        if (c == '?' || (c == 's' && !parse_number(optarg, &o->seed)) ||
+            (c == 'n' && !parse_number(optarg, &o->seeds)))
+            return false;
+        o->replay |= c == 'r';
+        o->keep_going |= c == 'k';
+        o->summary |= c == 'm';
+        o->verbose |= c == 'v';
+    }
+    return optind == argc;
+}
+
+int main(int argc, char **argv)
+{
+    struct options o = { .seed = 1, .seeds = 1 };
+    uint64_t *traces =
+        mmap(NULL, 2 * sizeof(*traces), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    uint64_t failed = 0;
+
+    if (!parse_options(argc, argv, &o) || traces == MAP_FAILED) {
+        fputs(usage, stderr);
+        return 2;
+    }
+    (void)setvbuf(stdout, NULL, _IOLBF, 0);
+    for (uint64_t i = 0; i < o.seeds && (failed == 0 || o.keep_going); i++) {
+        if (check_seed(&o, o.seed + i, traces))
+            continue;
+        printf("FAILED; to repeat it: %s --seed %" PRIu64 " -v\n", argv[0], o.seed + i);
+        failed++;
+    }
+    return failed != 0;
+}

@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * node.c - starting, killing and switching off the programs of a node. */
+#include "tests/sim/system/cluster.h"
+#include "tests/sim/system/disk.h"
+#include "tests/sim/system/network.h"
+
+struct cluster cluster;
+
+struct node *node_add(bool is_manager)
+{
+    struct node *n = sim_alloc(sizeof(*n));
+
+    network_add(&n->host);
+    n->is_manager = is_manager;
+    n->containers = containers_new(n);
+    cluster.nodes[cluster.n_nodes++] = n;
+    if (is_manager) {
+        n->host.disk = disk_new(sim_spread(cluster.plan.disk_ns / 2, 2 * cluster.plan.disk_ns));
+        cluster.managers[cluster.n_managers++] = n;
+    }
+    if (n->host.index == 0)
+        manager_first_identity(n);
+    return n;
+}
+
+void node_start(struct node *n)
+{
+    if (n->retired)
+        return;
+    if (!n->host.powered)
+        n->host.mono_offset_ns = SIM_MS(sim_between(5000, 500000) - sim.now_ns / SIM_MS(1));
+    n->host.powered = true;
+    if (n->agent == NULL)
+        agent_start(n);
+    if (n->is_manager && n->identity != NULL && n->manager_process == NULL)
+        manager_process_run(n);
+}
+
+static void on_start(void *arg)
+{
+    node_start(arg);
+}
+
+void node_start_after(struct node *n, int64_t delay_ns)
+{
+    (void)sim_post(NULL, delay_ns, on_start, n);
+}
+
+void node_kill_agent(struct node *n)
+{
+    if (n->agent == NULL)
+        return;
+    process_kill(n->agent);
+    containers_agent_killed(n->containers);
+    tables_clear(&n->tables);
+    n->agent = NULL;
+    n->session = NULL;
+    n->worker = NULL;
+}
+
+void node_kill_manager(struct node *n)
+{
+    if (n->manager_process == NULL)
+        return;
+    process_kill(n->manager_process);
+    disk_crash(n->host.disk);
+    n->manager_process = NULL;
+    n->manager = NULL;
+}
+
+void node_power_off(struct node *n)
+{
+    n->host.powered = false;
+    node_kill_agent(n);
+    node_kill_manager(n);
+    containers_power_off(n->containers);
+}
+
+struct view_node *node_object(const struct node *n)
+{
+    return n->identity != NULL ? view_node_by_id(cluster.committed, n->identity->cert.node_id.b)
+                               : NULL;
+}

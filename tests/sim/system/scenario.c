@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * scenario.c - a run forms a cluster, and then alternates between a time of faults and a time in
+ * which the cluster must come to rest. The seed alone determines all of it. */
+#include "tests/sim/system/scenario.h"
+
+#include "tests/sim/system/cluster.h"
+#include "tests/sim/system/network.h"
+
+#define LARGE_EVERY  50 /* seeds that are a multiple of this have hundreds of nodes */
+#define ROUNDS       2
+#define QUIET_NS     SIM_S(6)      /* without a commit, after which the checks are tried */
+#define REST_NS      SIM_S(600)    /* after which they must have passed */
+#define NODE_DOWN_NS SIM_MS(17500) /* O10: Docker's grace period and one batch */
+
+static void choose_plan(void)
+{
+    static const unsigned managers[] = { 1, 2, 3, 3, 3, 3, 3, 5, 5 };
+    struct plan *p = &cluster.plan;
+
+    p->managers = managers[sim_below(SW_ARRAY_LEN(managers))];
+    p->workers =
+        (unsigned)(sim.seed % LARGE_EVERY == 0 ? sim_between(110, 300) : sim_spread(1, 12));
+    p->calm = sim_chance(10);
+    p->stable = p->calm || sim_chance(40);
+    p->late_manager = sim_chance(30);
+    /* A run with few kinds of fault reaches states that the others would prevent. */
+    while (p->faults == 0) {
+        unsigned percent = (unsigned)sim_between(15, 90);
+
+        for (unsigned i = 0; i < FAULTS; i++)
+            p->faults |= sim_chance(percent) ? SW_BIT(i) : 0;
+    }
+    if (p->calm)
+        p->faults = SW_BIT(FAULT_KILL_MANAGER) | SW_BIT(FAULT_STOP_MANAGER);
+    p->fault_gap_ns = sim_spread(SIM_S(1), SIM_S(6));
+    p->disk_ns = sim_spread(SIM_US(100), SIM_MS(12));
+    p->snapshot_entries = (unsigned)sim_spread(16, 1000);
+    p->trailing_entries = (unsigned)sim_spread(2, 200);
+    network.latency_ns = sim_spread(SIM_US(50), SIM_MS(50));
+    network.send_buffer = (size_t)sim_spread(16 << 10, 512 << 10);
+    network.packet_max = (size_t)sim_spread(1400, 64 << 10);
+    sim_note("plan: managers=%u workers=%u calm=%d stable=%d faults=%#x latency=%.2fms disk=%.2fms",
+             p->managers, p->workers, p->calm, p->stable, p->faults,
+             (double)network.latency_ns / 1e6, (double)p->disk_ns / 1e6);
+}
+
+static void wait_for_voter(const struct node *n)
+{
+    for (int64_t deadline_ns = sim.now_ns + SIM_S(60); !manager_is_voter(n); sim_run(SIM_MS(50))) {
+        if (sim.now_ns > deadline_ns)
+            sim_fail("liveness: %s does not become a manager", n->host.name);
+    }
+}
+
+static void form_cluster(void)
+{
+    for (unsigned i = 0; i < cluster.plan.managers; i++) {
+        node_start(node_add(true));
+        wait_for_voter(cluster.managers[i]);
+    }
+    for (unsigned i = 0; i < cluster.plan.workers; i++)
+        node_start_after(node_add(false), sim_between(0, SIM_S(2)));
+    sim_run(SIM_S(2));
+}
+
+static void check_at_rest(void)
+{
+    for (unsigned i = 0; i < cluster.n_nodes; i++)
+        check_node_at_rest(cluster.nodes[i]);
+    check_managers_at_rest();
+}
+
+/* Restart delays and monitor periods make a cluster look quiet before it is, so a check that fails
+ * is repeated until the deadline. Nothing reconnects meanwhile, so a wrong table stays wrong. */
+static void settle(void (*check)(void))
+{
+    const int64_t start_ns = sim.now_ns;
+    const char *failure = "liveness: the leader does not stop writing";
+    int64_t pause_ns = SIM_S(1);
+
+    while (sim.now_ns < start_ns + REST_NS) {
+        sim_run(pause_ns);
+        if (sim.now_ns - SW_MAX(cluster.committed_ns, start_ns) < QUIET_NS)
+            continue;
+        failure = sim_try(check);
+        if (failure == NULL)
+            return;
+        sim_note("not at rest: %s", failure);
+        pause_ns = SW_MIN(2 * pause_ns, SIM_S(30));
+    }
+    if (sim.now_ns - cluster.committed_ns >= QUIET_NS)
+        check();
+    sim_fail("liveness: the leader does not stop writing");
+}
+
+/* The clients go on for a while after the faults. Otherwise the complete copies at the start of the
+ * last sessions would hide a change that was lost. */
+static void run_round(void)
+{
+    cluster.clients_active = true;
+    faults_start();
+    sim_run(sim_between(SIM_S(10), SIM_S(40)));
+    faults_heal();
+    sim_run(sim_between(0, SIM_S(10)));
+    cluster.clients_active = false;
+    sim_run(SIM_S(16)); /* the longest timeout of a client */
+    registers_check();
+    settle(check_at_rest);
+}
+
+static void check_nodes(void)
+{
+    for (unsigned i = 0; i < cluster.n_nodes; i++)
+        check_node_at_rest(cluster.nodes[i]);
+}
+
+/* O10: a node that fails is marked down in time, and the others stop sending traffic to it. */
+static void lose_node(void)
+{
+    struct node *n = cluster.nodes[sim_below(cluster.n_nodes)];
+    int64_t deadline_ns = sim.now_ns + NODE_DOWN_NS;
+
+    if (cluster.plan.calm || node_object(n) == NULL || (n->is_manager && cluster.n_managers < 3))
+        return;
+    sim_note("fault: %s fails for good", n->host.name);
+    n->retired = true;
+    node_power_off(n);
+    while (node_object(n)->n->status->state != SWARM__V1__NODE_STATE__NODE_DOWN) {
+        if (sim.now_ns > deadline_ns)
+            sim_fail("O10: %s has failed and is not marked down", n->host.name);
+        sim_run(SIM_MS(100));
+    }
+    settle(check_nodes);
+}
+
+void scenario_run(void)
+{
+    choose_plan();
+    check_log_init();
+    form_cluster();
+    workload_start();
+    registers_start();
+    for (int i = 0; i < ROUNDS; i++)
+        run_round();
+    lose_node();
+}

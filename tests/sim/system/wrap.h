@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * wrap.h - the functions that the linker redirects with --wrap; CMakeLists.txt reads this list. */
+#ifndef SWARM_TESTS_SIM_SYSTEM_WRAP_H
+#define SWARM_TESTS_SIM_SYSTEM_WRAP_H
+
+#include <fcntl.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/random.h>
+#include <sys/statvfs.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "agent/session/usage.h"
+#include "common/http/server.h"
+#include "common/log/log.h"
+#include "common/rpc/rpc.h"
+#include "manager/consensus/consensus.h"
+
+#define WRAP(name) __typeof__(name) __wrap_##name, __real_##name
+
+/* machine.c */
+WRAP(clock_gettime);
+WRAP(getrandom);
+WRAP(_Exit);
+__attribute__((format(printf, 2, 3))) WRAP(sw_log);
+
+/* disk.c */
+WRAP(flock);
+WRAP(fsync);
+WRAP(fdatasync);
+WRAP(posix_fallocate);
+WRAP(statvfs);
+
+/* manager.c */
+WRAP(http_server_new);
+WRAP(http_server_listen_unix);
+WRAP(http_server_close);
+WRAP(sw_rpc_server_new);
+WRAP(consensus_open);
+
+/* check_log.c */
+WRAP(consensus_propose);
+
+/* agent.c */
+WRAP(usage_sample);
+
+#endif
