@@ -558,8 +558,8 @@ static void withdraw(struct view *v, struct view_object *o)
 
 void *view_remove(struct view *v, struct view_object *o)
 {
-    struct view_task *t = view_as_task(o);
     void *msg = o->msg;
+    struct view_task *t = view_as_task(o);
 
     withdraw(v, o);
     view_move_tasks(o, NULL);
