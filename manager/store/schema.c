@@ -10,7 +10,7 @@ static const char *const tables[VIEW_KINDS] = {
     [VIEW_CONFIG] = "configs",   [VIEW_VOLUME] = "volumes",   [VIEW_IMAGE_NAME] = "image_names",
 };
 
-/* Tasks keep their status apart: nearly all writes change nothing else. */
+/* Only snapshots have rows in the table of tasks. */
 static const char fixed_schema[] =
     "CREATE TABLE position(one INTEGER PRIMARY KEY CHECK(one = 1), idx INTEGER NOT NULL,"
     " next_key INTEGER NOT NULL);"
@@ -31,7 +31,7 @@ static int failed(sqlite3 *db, struct sw_err *err, const char *what)
     return sw_err_set(err, SW_E_INTERNAL, "store: %s: %s", what, sqlite3_errmsg(db));
 }
 
-int schema_complete(sqlite3 *db, struct sw_err *err)
+static int create_object_tables(sqlite3 *db, struct sw_err *err)
 {
     char sql[512];
 
@@ -60,7 +60,7 @@ int schema_create(sqlite3 *db, struct sw_err *err)
     if (sqlite3_exec(db, sql, NULL, NULL, NULL) != SQLITE_OK ||
         sqlite3_exec(db, fixed_schema, NULL, NULL, NULL) != SQLITE_OK)
         return failed(db, err, "create tables");
-    return schema_complete(db, err);
+    return create_object_tables(db, err);
 }
 
 static int pragma_int(sqlite3 *db, const char *sql)
@@ -101,9 +101,6 @@ static const struct row rows[] = {
     ROW(begin, "BEGIN"),
     ROW(commit, "COMMIT"),
     ROW(rollback, "ROLLBACK"),
-    ROW(set_position, "UPDATE position SET idx = ?1, next_key = ?2"),
-    ROW(get_position, "SELECT idx, next_key FROM position"),
-    ROW(task_status, "UPDATE tasks SET version = ?2, updated = ?3, status = ?4 WHERE key = ?1"),
     ROW(claim_addr, "INSERT INTO addrs VALUES(?1, ?2, ?3)"),
     ROW(release_addrs, "DELETE FROM addrs WHERE owner = ?1"),
     ROW(claim_port, "INSERT INTO ports VALUES(?1, ?2, ?3)"),
@@ -121,29 +118,42 @@ static int prepare(sqlite3 *db, sqlite3_stmt **out, const char *sql, struct sw_e
 
 static int prepare_kind(sqlite3 *db, struct statements *st, unsigned k, struct sw_err *err)
 {
-    bool task = k == VIEW_TASK;
     char sql[256];
     int r;
 
-    (void)snprintf(sql, sizeof(sql), "INSERT INTO %s VALUES(?1, ?2, ?3, ?4, ?5, ?6%s)", tables[k],
-                   task ? ", ?7" : "");
+    (void)snprintf(sql, sizeof(sql), "INSERT INTO %s VALUES(?1, ?2, ?3, ?4, ?5, ?6)", tables[k]);
     r = prepare(db, &st->insert[k], sql, err);
     if (r < 0)
         return r;
     (void)snprintf(sql, sizeof(sql),
-                   "UPDATE %s SET version = ?3, updated = ?4, name = ?5, data = ?6%s"
+                   "UPDATE %s SET version = ?3, updated = ?4, name = ?5, data = ?6"
                    " WHERE key = ?1 AND id = ?2",
-                   tables[k], task ? ", status = ?7" : "");
+                   tables[k]);
     r = prepare(db, &st->update[k], sql, err);
     if (r < 0)
         return r;
     (void)snprintf(sql, sizeof(sql), "DELETE FROM %s WHERE key = ?1", tables[k]);
-    r = prepare(db, &st->erase[k], sql, err);
-    if (r < 0)
-        return r;
+    return prepare(db, &st->erase[k], sql, err);
+}
+
+int schema_open_memory(sqlite3 **out)
+{
+    return sqlite3_open_v2(":memory:", out,
+                           SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, NULL);
+}
+
+const char *schema_table(enum view_kind kind)
+{
+    return tables[kind];
+}
+
+int schema_select_objects(sqlite3 *db, enum view_kind kind, sqlite3_stmt **out, struct sw_err *err)
+{
+    char sql[128];
+
     (void)snprintf(sql, sizeof(sql), "SELECT version, updated, data%s FROM %s ORDER BY key",
-                   task ? ", status" : "", tables[k]);
-    return prepare(db, &st->all[k], sql, err);
+                   kind == VIEW_TASK ? ", status" : "", tables[kind]);
+    return prepare(db, out, sql, err);
 }
 
 int schema_prepare(sqlite3 *db, struct statements *st, struct sw_err *err)
@@ -156,7 +166,7 @@ int schema_prepare(sqlite3 *db, struct statements *st, struct sw_err *err)
             return r;
     }
     for (unsigned k = 0; k < VIEW_KINDS; k++) {
-        r = prepare_kind(db, st, k, err);
+        r = k != VIEW_TASK ? prepare_kind(db, st, k, err) : 0;
         if (r < 0)
             return r;
     }
@@ -171,7 +181,6 @@ void schema_finalize(struct statements *st)
         (void)sqlite3_finalize(st->insert[k]);
         (void)sqlite3_finalize(st->update[k]);
         (void)sqlite3_finalize(st->erase[k]);
-        (void)sqlite3_finalize(st->all[k]);
     }
     memset(st, 0, sizeof(*st));
 }

@@ -12,9 +12,8 @@
 #define STORE_APPLICATION_ID 0x5357524d /* "SWRM" */
 
 struct statements {
-    sqlite3_stmt *begin, *commit, *rollback, *set_position, *get_position;
-    sqlite3_stmt *insert[VIEW_KINDS], *update[VIEW_KINDS], *erase[VIEW_KINDS], *all[VIEW_KINDS];
-    sqlite3_stmt *task_status;
+    sqlite3_stmt *begin, *commit, *rollback;
+    sqlite3_stmt *insert[VIEW_KINDS], *update[VIEW_KINDS], *erase[VIEW_KINDS]; /* not for tasks */
     sqlite3_stmt *claim_addr, *release_addrs;
     sqlite3_stmt *claim_port, *release_ports;
     sqlite3_stmt *claim_vni, *release_vni;
@@ -22,9 +21,16 @@ struct statements {
 
 int schema_create(sqlite3 *db, struct sw_err *err);
 int schema_check(sqlite3 *db, struct sw_err *err); /* is this a database of ours? */
-/** schema_complete() - create the tables that a snapshot from an earlier build lacks. */
-int schema_complete(sqlite3 *db, struct sw_err *err);
 int schema_prepare(sqlite3 *db, struct statements *st, struct sw_err *err);
 void schema_finalize(struct statements *st);
+
+/** schema_open_memory() - a connection for sqlite3_deserialize(). @out: returned also on failure.
+ * Return: a SQLite result code. */
+int schema_open_memory(sqlite3 **out);
+/** schema_table() - the name of the table that holds objects of @kind. */
+const char *schema_table(enum view_kind kind);
+/** schema_select_objects() - a query for all objects of @kind in order of keys; see rows_decode().
+ * @out: returned, release with sqlite3_finalize(). Return: 0; SW_E_INTERNAL. */
+int schema_select_objects(sqlite3 *db, enum view_kind kind, sqlite3_stmt **out, struct sw_err *err);
 
 #endif
