@@ -104,6 +104,7 @@ void cons_tick(struct consensus *c)
     if (c->transfer.active)
         cons_kick(c);
     cons_read_tick(c);
+    cons_snap_tick(c);
     cons_in_tick(c);
     cons_out_tick(c);
 }
@@ -169,7 +170,7 @@ static void close_step(struct consensus *c)
         cons_prop_fail(c, SW_E_CANCELED, SW_E_CANCELED);
         cons_read_fail(c, SW_E_CANCELED);
         cons_member_fail(c, SW_E_CANCELED);
-        cons_fsm_cancel(c);
+        cons_snap_cancel(c);
         if (c->o.transport.stop != NULL)
             c->o.transport.stop(c->o.transport.arg);
     }
@@ -202,7 +203,7 @@ static void tell_fatal(struct consensus *c)
     cons_prop_fail(c, SW_E_CANCELED, SW_E_CANCELED);
     cons_read_fail(c, SW_E_CANCELED);
     cons_member_fail(c, SW_E_CANCELED);
-    cons_fsm_cancel(c);
+    cons_snap_cancel(c);
     if (c->o.events.on_fatal != NULL)
         c->o.events.on_fatal(c->o.events.arg, &c->fatal);
 }

@@ -8,7 +8,7 @@
  *
  * Rules:
  *  - One loop thread. Every function is called on it and every callback runs on it, except
- *    consensus_seal's functions, which also run on a worker thread while a snapshot is sealed.
+ *    consensus_seal's functions and those of the state machine that say so.
  *  - Callbacks given to a function fire exactly once, later, never from within that function,
  *    also when consensus is closed (with SW_E_CANCELED) or fails.
  *  - A member id is a random 64-bit number, never 0, never used again after its removal. It is not
@@ -35,7 +35,7 @@ struct consensus; /* opaque */
 #define CONSENSUS_MESSAGE_MAX  (CONSENSUS_ENTRY_MAX + 512u * 1024)
 #define CONSENSUS_MEMBERS_MAX  64
 #define CONSENSUS_ADDRESS_MAX  256
-#define CONSENSUS_SNAPSHOT_MAX (1024ull * 1024 * 1024) /* a larger state is not snapshotted */
+#define CONSENSUS_SNAPSHOT_MAX (2000ull << 20) /* libraft cannot write a file of 2 GiB */
 
 enum consensus_role {
     CONSENSUS_FOLLOWER, /* also: has no configuration yet */
@@ -57,7 +57,14 @@ struct consensus_snapshot {
     const struct consensus_piece *pieces; /* borrowed until release() */
     size_t n_pieces;
     void (*release)(struct consensus_snapshot *s); /* on the loop, exactly once; may be NULL */
-    void *arg;                                     /* for release() */
+    void *arg;                                     /* for the functions here */
+    bool disposable; /* the memory of the pieces may be discarded while they are read */
+    /* A state that is too large to capture in one turn of the loop sets these two. step() runs on
+     * the loop and returns 1 to have work() called on a worker thread and then itself again, or 0
+     * once it has set the pieces. Entries are applied meanwhile. An error of either, < 0 with @err
+     * filled, abandons this snapshot. */
+    int (*step)(struct consensus_snapshot *s, struct sw_err *err);
+    int (*work)(struct consensus_snapshot *s, struct sw_err *err);
 };
 
 #define CONSENSUS_APPLY_AGAIN INT_MAX
@@ -92,6 +99,12 @@ struct consensus_fsm {
      * Return: 0; < 0 with @err filled: fatal.
      */
     int (*restore)(void *arg, uint64_t index, const uint8_t *data, size_t len, struct sw_err *err);
+    /* Optional, all three or none: restore() in parts, for a snapshot that comes from the leader.
+     * load() decodes @data, which is borrowed, into a new @state; an error is fatal. swap()
+     * exchanges that with the current state. unload() frees @state. Only swap() runs on the loop. */
+    int (*load)(const uint8_t *data, size_t len, void **state, struct sw_err *err);
+    void (*swap)(void *arg, uint64_t index, void *state);
+    void (*unload)(void *state);
 };
 
 /* ---- encryption at rest ------------------------------------------------------------------ */
@@ -203,8 +216,8 @@ struct consensus_options {
     unsigned election_max_ms;
     unsigned heartbeat_ms;     /* also the tick */
     unsigned snapshot_entries; /* entries behind the last snapshot that trigger one */
-    size_t snapshot_bytes;     /* bytes behind the last snapshot that trigger one, too */
-    unsigned trailing_entries; /* kept behind a snapshot for slow followers */
+    size_t snapshot_bytes;     /* likewise bytes; a large state raises both (see README.md) */
+    unsigned trailing_entries; /* kept behind a snapshot for slow followers, up to 4 MiB */
     unsigned inflight_entries; /* of a batch: one is in the log and not yet committed at a time */
     size_t inflight_bytes;
     size_t apply_bytes;   /* of entries applied in one turn of the loop; one entry may exceed it */
@@ -223,7 +236,7 @@ struct consensus_options {
 #define CONSENSUS_OPTIONS_INIT                                                                     \
     {                                                                                              \
         .election_ms = 1000, .heartbeat_ms = 100, .snapshot_entries = 8192,                        \
-        .snapshot_bytes = 64u << 20, .trailing_entries = 1024, .inflight_entries = 64,             \
+        .snapshot_bytes = 16u << 20, .trailing_entries = 1024, .inflight_entries = 64,             \
         .inflight_bytes = 1u << 20, .apply_bytes = 64u << 10, .queue_bytes = 64u << 20,            \
         .reserve_bytes = 32u << 20                                                                 \
     }

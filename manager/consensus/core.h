@@ -31,6 +31,7 @@
 #include "manager/consensus/in.h"
 #include "manager/consensus/log.h"
 #include "manager/consensus/out.h"
+#include "manager/consensus/snapshot.h"
 
 struct cons_proposal {
     struct sw_list link;
@@ -91,23 +92,6 @@ struct cons_transfer {
     consensus_done_cb *done;
     void *arg;
     struct raft_transfer req;
-};
-
-struct cons_snapshots {             /* fsm.c */
-    struct consensus_snapshot user; /* being sealed */
-    bool user_held;
-    struct raft_buffer buf; /* sealed */
-    uint8_t *header;
-    size_t header_len;
-    uint64_t index; /* of the one being taken */
-    uint64_t last_index;
-    size_t last_size;
-    size_t applied_bytes; /* behind the last snapshot */
-    struct sw_list waiters;
-    bool forced;       /* the threshold is down to 1 */
-    bool want_barrier; /* an entry is needed to set it off */
-    uint64_t retry_ms;
-    struct sw_err err; /* of the worker */
 };
 
 struct cons_reads {         /* read.c */
@@ -229,13 +213,9 @@ void cons_io_init(struct consensus *c);
 #define CONS_AD_SNAPSHOT 0x3170616eull
 int cons_seal(const struct consensus *c, const uint64_t ad[3], const void *in, size_t len,
               uint8_t *out, size_t *out_len, struct sw_err *err);
+int cons_unseal(const struct consensus *c, const uint64_t ad[3], const uint8_t *in, size_t len,
+                uint8_t *out, size_t *out_len, struct sw_err *err);
 void cons_fsm_init(struct consensus *c);
-void cons_fsm_snapshot_stored(struct consensus *c, uint64_t index);
-/** cons_fsm_seal_now() - encode and encrypt the state machine as a snapshot at @index, without
- * going through libraft. Release @out->base with raft_free(). */
-int cons_fsm_seal_now(struct consensus *c, uint64_t index, struct raft_buffer *out,
-                      struct sw_err *err);
-void cons_fsm_cancel(struct consensus *c);
 
 /* propose.c */
 void cons_prop_init(struct consensus *c);

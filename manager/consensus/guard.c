@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * guard.c - see guard.h. G2 is in propose.c, G5 in io.c, G6 in io.c and fsm.c, G7 in dir.c, G8 in
+ * guard.c - see guard.h. G2 is in propose.c, G5 in io.c, G6 in io.c and snapshot.c, G7 in dir.c, G8 in
  * propose.c, entry.c and dir.c. */
 #include "manager/consensus/guard.h"
 
@@ -95,7 +95,7 @@ static bool g12_drops(struct consensus *c, const struct raft_append_entries *a)
     if (a->n_entries == 0 || a->prev_log_index + 1 >= c->log.next_index ||
         a->term <= c->log.last_term)
         return false;
-    if (!cons_guard_on(c, 12) || !c->guard.taking)
+    if (!cons_guard_on(c, 12) || !c->guard.storing)
         return cons_guard_is_cutting(c);
     cons_guard_hit(c, 12);
     return true;

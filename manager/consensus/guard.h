@@ -72,6 +72,7 @@ struct cons_guard {
     unsigned writes;     /* G4: appends under way */
     bool installing;     /* G4: a received snapshot is being written */
     bool taking;         /* own snapshot under way: a received one waits */
+    bool storing;        /* that snapshot is being written to the disk */
     struct sw_list held; /* G4: cons_held */
 
     bool cut; /* G12: no append has completed since the log was truncated */

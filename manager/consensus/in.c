@@ -11,7 +11,7 @@
 #include "manager/consensus/core.h"
 
 /* What sealing and our header may add to the largest state. */
-#define SNAPSHOT_SLACK (64ull << 20)
+#define SNAPSHOT_SLACK (32ull << 20)
 
 void cons_in_fini(struct consensus *c)
 {

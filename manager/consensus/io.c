@@ -28,8 +28,8 @@ struct put { /* a snapshot being written */
     struct consensus *c;
     struct raft_io_snapshot_put req;
     struct raft_io_snapshot_put *orig;
-    bool install;
-    uint64_t index;
+    const struct raft_snapshot *snapshot; /* libraft's, until its callback */
+    unsigned trailing;                    /* 0: it came from the leader and replaces the log */
 };
 
 static struct consensus *self(struct raft_io *io)
@@ -378,20 +378,46 @@ static int io_truncate(struct raft_io *io, raft_index index)
 
 /* ---- snapshots ----------------------------------------------------------------------------- */
 
+static void finish_put(void *arg, int code)
+{
+    struct put *p = arg;
+    struct consensus *c = p->c;
+    uint64_t index = p->snapshot->index;
+
+    if (p->trailing == 0)
+        c->guard.installing = false;
+    p->orig->cb(p->orig, code);
+    if (code == 0)
+        cons_snap_stored(c, index);
+    sw_free(p);
+    cons_react(c);
+}
+
 static void on_put(struct raft_io_snapshot_put *req, int status)
 {
     struct put *p = req->data;
-    struct consensus *c = p->c;
 
-    if (status != 0)
-        disk_failed(c, status, "write a raft snapshot");
-    if (p->install)
-        c->guard.installing = false;
-    p->orig->cb(p->orig, status);
-    if (status == 0)
-        cons_fsm_snapshot_stored(c, p->index);
-    sw_free(p);
-    cons_react(c);
+    if (status == 0) {
+        cons_snap_written(p->c, p->trailing == 0 ? p->snapshot->bufs : NULL, finish_put, p);
+        return;
+    }
+    disk_failed(p->c, status, "write a raft snapshot");
+    finish_put(p, status);
+}
+
+static int start_put(struct put *p)
+{
+    return p->c->disk->snapshot_put(p->c->disk, p->trailing, &p->req, p->snapshot, on_put);
+}
+
+static void on_built(void *arg, int code)
+{
+    struct put *p = arg;
+
+    if (code == 0)
+        code = checked(p->c, start_put(p), "write a raft snapshot");
+    if (code != 0)
+        finish_put(p, code);
 }
 
 /* The whole log will be replaced by a received snapshot. */
@@ -422,11 +448,10 @@ static int io_snapshot_put(struct raft_io *io, unsigned trailing, struct raft_io
     if (r == 0 && trailing == 0)
         r = prepare_install(c, snapshot);
     if (r == 0) {
-        *p = (struct put){ .c = c, .orig = req, .install = trailing == 0 };
-        p->index = snapshot->index;
+        *p = (struct put){ .c = c, .orig = req, .snapshot = snapshot, .trailing = trailing };
         p->req.data = p;
         req->cb = cb;
-        r = c->disk->snapshot_put(c->disk, trailing, &p->req, snapshot, on_put);
+        r = trailing == 0 ? start_put(p) : cons_snap_build(c, on_built, p);
     }
     if (r != 0)
         sw_free(p);
@@ -492,23 +517,12 @@ static void io_close(struct raft_io *io, raft_io_close_cb cb)
     c->disk->close(c->disk, on_disk_closed);
 }
 
-#ifndef RAFT_VERSION_NUMBER
-static int io_async_work(struct raft_io *io, struct raft_io_async_work *req,
-                         raft_io_async_work_cb cb)
-{
-    struct consensus *c = self(io);
-
-    return c->disk->async_work(c->disk, req, cb);
-}
-#endif
-
 void cons_io_init(struct consensus *c)
 {
     c->io = *c->disk;
     c->io.data = &c->raft; /* both needed before raft_init(), which calls io_init() */
     c->disk->data = &c->raft;
     c->raft.data = c;
-    c->io.version = 2; /* 0.15 leaves 1, which forbids asynchronous snapshots */
     c->io.init = io_init;
     c->io.close = io_close;
     c->io.load = io_load;
@@ -524,7 +538,4 @@ void cons_io_init(struct consensus *c)
     c->io.snapshot_get = io_snapshot_get;
     c->io.time = io_time;
     c->io.random = io_random;
-#ifndef RAFT_VERSION_NUMBER
-    c->io.async_work = io_async_work;
-#endif
 }

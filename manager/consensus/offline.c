@@ -49,7 +49,7 @@ static int seed(struct consensus *c, struct raft_snapshot *first, struct sw_err 
     struct raft_buffer buf = { 0 };
     int code;
 
-    if (cons_fsm_seal_now(c, snapshot.index, &buf, err) < 0)
+    if (cons_snap_seal_now(c, snapshot.index, &buf, err) < 0)
         return err->code;
     snapshot.bufs = &buf;
     snapshot.n_bufs = 1;

@@ -31,6 +31,8 @@ struct cons_snap_out {
     bool lost;      /* one of them failed */
     uint64_t moved_ms;
     uint64_t resent_ms;
+    struct cons_job discard; /* counts as a part */
+    int code;                /* for cb */
 };
 
 static void destroy(struct cons_snap_out *s)
@@ -39,14 +41,40 @@ static void destroy(struct cons_snap_out *s)
     sw_free(s);
 }
 
+static void hand_back(struct cons_snap_out *s)
+{
+    s->cb(s->req, s->code);
+    if (s->parts == 0)
+        destroy(s);
+}
+
+static void discard_work(struct cons_job *job)
+{
+    const struct cons_snap_out *s = sw_container_of(job, struct cons_snap_out, discard);
+
+    sw_heap_discard((void *)(uintptr_t)s->chunk.data, (size_t)s->chunk.total);
+}
+
+static void discard_done(struct cons_job *job)
+{
+    struct cons_snap_out *s = sw_container_of(job, struct cons_snap_out, discard);
+
+    s->parts--;
+    hand_back(s);
+}
+
+/* libraft frees the snapshot in its callback, which would take long for a large one. */
 static void finish(struct cons_snap_out *s, int code)
 {
     if (s->peer != NULL)
         s->peer->snapshot = NULL;
     s->peer = NULL;
-    s->cb(s->req, code);
-    if (s->parts == 0)
-        destroy(s);
+    s->code = code;
+    s->c->snap.sending--;
+    s->parts++;
+    if (s->chunk.total < CONS_SNAP_LARGE ||
+        !cons_job_start(s->c, &s->discard, discard_work, discard_done))
+        discard_done(&s->discard);
 }
 
 static void part_done(void *arg, int status)
@@ -133,6 +161,7 @@ void cons_snap_out_start(struct consensus *c, struct cons_peer *peer, struct raf
     };
     s->moved_ms = s->resent_ms = cons_now(c);
     peer->snapshot = s;
+    c->snap.sending++;
     set_patience(c, s->chunk.total);
     log_info("sending raft snapshot member=%llu index=%llu bytes=%llu",
              (unsigned long long)peer->member, (unsigned long long)s->chunk.last_index,

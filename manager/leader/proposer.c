@@ -8,6 +8,7 @@
 #include "common/base/id.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
+#include "manager/store/snapshot.h"
 #include "manager/view/patch.h"
 #include "proto/pb.h"
 
@@ -17,9 +18,9 @@ struct proposer {
     struct consensus *consensus;
     void (*on_fatal)(void *arg, const struct sw_err *err);
     void *fatal_arg;
-    struct sw_err last; /* why the store refused the entry applied last */
-    uint64_t next_key;  /* keys below may be in transactions under way */
-    struct sw_buf snapshot;
+    struct sw_err last;              /* why the store refused the entry applied last */
+    uint64_t next_key;               /* keys below may be in transactions under way */
+    struct store_snapshot *snapshot; /* the one being taken, or NULL */
     struct consensus_piece piece;
 };
 
@@ -66,9 +67,6 @@ int proposer_new(struct proposer **out, struct store *store, struct view *view,
 
 void proposer_free(struct proposer *p)
 {
-    if (p == NULL)
-        return;
-    sw_buf_fini(&p->snapshot);
     sw_free(p);
 }
 
@@ -93,44 +91,87 @@ static void snapshot_release(struct consensus_snapshot *s)
 {
     struct proposer *p = s->arg;
 
-    sw_buf_fini(&p->snapshot);
+    store_snapshot_free(sw_steal(p->snapshot));
+}
+
+static int snapshot_step(struct consensus_snapshot *s, struct sw_err *err)
+{
+    struct proposer *p = s->arg;
+    int r = store_snapshot_step(p->snapshot, err);
+
+    if (r == 0) {
+        p->piece.base = store_snapshot_data(p->snapshot, &p->piece.len);
+        s->pieces = &p->piece;
+        s->n_pieces = 1;
+    }
+    return r;
+}
+
+static int snapshot_work(struct consensus_snapshot *s, struct sw_err *err)
+{
+    const struct proposer *p = s->arg;
+
+    return store_snapshot_work(p->snapshot, err);
 }
 
 static int on_snapshot(void *arg, struct consensus_snapshot *out, struct sw_err *err)
 {
     struct proposer *p = arg;
-    int r;
 
-    if (p->snapshot.data != NULL)
+    if (p->snapshot != NULL)
         return sw_err_set(err, SW_E_UNAVAILABLE, "the last snapshot is still being written");
-    r = store_snapshot(p->store, &p->snapshot, err);
-    if (r < 0) {
-        sw_buf_fini(&p->snapshot);
-        return r;
-    }
-    p->piece = (struct consensus_piece){ p->snapshot.data, p->snapshot.len };
-    out->pieces = &p->piece;
-    out->n_pieces = 1;
-    out->release = snapshot_release;
-    out->arg = p;
-    return 0;
+    *out = (struct consensus_snapshot){ .release = snapshot_release,
+                                        .arg = p,
+                                        .disposable = true,
+                                        .step = snapshot_step,
+                                        .work = snapshot_work };
+    return store_snapshot_begin(&p->snapshot, p->store, err);
+}
+
+static int on_load(const uint8_t *data, size_t len, void **state, struct sw_err *err)
+{
+    struct store *loaded = NULL;
+    int r = store_load(&loaded, data, len, err);
+
+    *state = loaded;
+    return r;
+}
+
+static void on_swap(void *arg, uint64_t index, void *state)
+{
+    struct proposer *p = arg;
+
+    store_swap(p->store, state);
+    log_info("store restored index=%llu tasks=%zu", (unsigned long long)index,
+             view_count(p->view, VIEW_TASK));
+}
+
+static void on_unload(void *state)
+{
+    store_free(state);
 }
 
 static int on_restore(void *arg, uint64_t index, const uint8_t *data, size_t len,
                       struct sw_err *err)
 {
-    struct proposer *p = arg;
-    int r = store_restore(p->store, data, len, err);
+    void *state = NULL;
+    int r = on_load(data, len, &state, err);
 
     if (r == 0)
-        log_info("store restored index=%llu bytes=%zu tasks=%zu", (unsigned long long)index, len,
-                 view_count(p->view, VIEW_TASK));
+        on_swap(arg, index, state);
+    on_unload(state);
     return r;
 }
 
 struct consensus_fsm proposer_fsm(struct proposer *p)
 {
-    return (struct consensus_fsm){ p, on_apply, on_snapshot, on_restore };
+    return (struct consensus_fsm){ .arg = p,
+                                   .apply = on_apply,
+                                   .snapshot = on_snapshot,
+                                   .restore = on_restore,
+                                   .load = on_load,
+                                   .swap = on_swap,
+                                   .unload = on_unload };
 }
 
 /* ---- proposing ------------------------------------------------------------------------------- */

@@ -199,7 +199,7 @@ static void start_member(unsigned i)
     o.member = i + 1;
     o.address = address;
     o.reserve_bytes = 0;
-    o.fsm = (struct consensus_fsm){ NULL, apply, snapshot, restore };
+    o.fsm = (struct consensus_fsm){ .apply = apply, .snapshot = snapshot, .restore = restore };
     o.seal = (struct consensus_seal){ &b.ring, SW_SEAL_OVERHEAD + 32, seal, unseal };
     o.transport = raft_peers_transport(b.peers);
     o.events.on_fatal = on_fatal;

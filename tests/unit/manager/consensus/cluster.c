@@ -104,7 +104,10 @@ void machine_fini(struct machine *m)
 
 struct consensus_fsm machine_fsm(struct machine *m)
 {
-    return (struct consensus_fsm){ m, machine_apply, machine_snapshot_cb, machine_restore };
+    return (struct consensus_fsm){ .arg = m,
+                                   .apply = machine_apply,
+                                   .snapshot = machine_snapshot_cb,
+                                   .restore = machine_restore };
 }
 
 /* ---- the network ----------------------------------------------------------------------------- */

@@ -194,7 +194,9 @@ void member_main(const char *dir, uint32_t id, bool bootstrap, int fd)
     o.snapshot_entries = 1500;
     o.trailing_entries = 300;
     o.reserve_bytes = 0;
-    o.fsm = (struct consensus_fsm){ NULL, ids_apply, ids_snapshot, ids_restore };
+    o.fsm = (struct consensus_fsm){ .apply = ids_apply,
+                                    .snapshot = ids_snapshot,
+                                    .restore = ids_restore };
     o.transport = sock_transport(&me->sock);
     o.events.on_leader = on_leader;
     o.events.on_fatal = on_fatal;

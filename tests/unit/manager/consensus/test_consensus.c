@@ -396,6 +396,7 @@ static void malformed_messages_are_refused(void **state)
 
 static void with_reserve(struct consensus_options *o)
 {
+    o->snapshot_bytes = 64u << 20; /* an earlier snapshot would keep the disk from filling */
     o->reserve_bytes = 32 << 20;
 }
 

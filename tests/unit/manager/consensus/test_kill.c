@@ -308,7 +308,9 @@ static void check_acked(struct fixture *f, int i)
     o.member = (uint64_t)i + 1;
     o.address = "127.0.0.1:21509";
     o.reserve_bytes = 0;
-    o.fsm = (struct consensus_fsm){ NULL, ids_apply, ids_snapshot, ids_restore };
+    o.fsm = (struct consensus_fsm){ .apply = ids_apply,
+                                    .snapshot = ids_snapshot,
+                                    .restore = ids_restore };
     assert_int_equal(consensus_open(&me->c, &o, &err), 0);
     while (!consensus_is_ready(me->c) && now_ms() < end)
         uv_run(&loop, UV_RUN_ONCE);

@@ -1,0 +1,27 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * job.h - run a function on a worker thread of the disk half, which waits for it when it closes. */
+#ifndef SWARM_MANAGER_CONSENSUS_JOB_H
+#define SWARM_MANAGER_CONSENSUS_JOB_H
+
+#include "manager/consensus/compat.h"
+
+struct consensus;
+struct cons_job;
+
+typedef void cons_job_fn(struct cons_job *job);
+
+struct cons_job {
+#ifndef RAFT_VERSION_NUMBER
+    struct raft_io_async_work req;
+#endif
+    cons_job_fn *work;
+    cons_job_fn *done;
+    bool ran; /* false in done() if the disk half closed first */
+};
+
+/** cons_job_start() - call @work on a worker thread and then @done on the loop. @job is borrowed
+ * until then. Return: false if consensus is closing or memory ran out; neither is called then. */
+bool cons_job_start(struct consensus *c, struct cons_job *job, cons_job_fn *work,
+                    cons_job_fn *done);
+
+#endif
