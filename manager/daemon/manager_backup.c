@@ -3,19 +3,20 @@
  * identity.
  *
  * 1. Ask the leader for its index, and wait until the local store has reached it.
- * 2. Copy the state.
- * 3. On a worker thread, encrypt it, and verify the result by decrypting it and loading it into a
- *    scratch store.
+ * 2. Take a snapshot in steps (manager/store/snapshot.h).
+ * 3. On a worker thread, encrypt it, and verify the result by decrypting and decoding it.
  *
  * A backup therefore has every write that was acknowledged before the request. A manager that is
  * partitioned from the leader returns an error rather than stale state. Only one backup runs at a
- * time, because each needs several times the state's size in memory. */
+ * time, because each needs twice the snapshot's size in memory. */
 #include <errno.h>
+#include <string.h>
 
 #include "common/base/time.h"
 #include "common/crypto/backup.h"
 #include "common/log/log.h"
 #include "manager/daemon/manager_priv.h"
+#include "manager/store/snapshot.h"
 #include "manager/view/level.h"
 #include "proto/pb.h"
 
@@ -30,6 +31,7 @@ struct backup {
     uint64_t index; /* the store must reach this index; 0 until the leader has answered */
     struct sw_timer timer;
     uv_work_t work; /* while it runs, the worker thread owns the members below */
+    struct store_snapshot *snapshot;
     struct sw_backup plain;
     struct sw_buf file;
     struct sw_err err;
@@ -47,35 +49,28 @@ static void finish(struct backup *b)
     }
     b->m->backing_up = false;
     sw_timer_fini(&b->timer);
+    store_snapshot_free(b->snapshot);
     sw_backup_fini(&b->plain);
     sw_buf_fini(&b->file);
     sw_secret_free(b);
 }
 
-static int test_restore(const struct sw_buf *state, struct sw_err *err)
-{
-    struct view *view = view_new();
-    struct store *store = NULL;
-    int r =
-        view != NULL ? store_new(&store, view, err) : sw_err_set(err, -ENOMEM, "check the backup");
-
-    if (r == 0)
-        r = store_restore(store, state->data, state->len, err);
-    store_free(store);
-    view_free(view);
-    return r;
-}
-
 static void seal_and_check(uv_work_t *work)
 {
     struct backup *b = work->data;
-    int r = sw_backup_seal(&b->plain, b->key, &b->file, &b->err);
+    struct sw_backup plain = { .head = b->plain.head };
+    int r;
 
+    plain.state.data = store_snapshot_data(b->snapshot, &plain.state.len);
+    r = sw_backup_seal(&plain, b->key, &b->file, &b->err);
+    explicit_bzero(plain.state.data, plain.state.len);
+    sw_heap_discard(plain.state.data, plain.state.len);
     sw_backup_fini(&b->plain);
     if (r == 0)
         r = sw_backup_open(b->file.data, b->file.len, b->key, &b->plain, &b->err);
     if (r == 0)
-        r = test_restore(&b->plain.state, &b->err);
+        r = store_check(b->plain.state.data, b->plain.state.len, &b->err);
+    sw_backup_fini(&b->plain);
     b->err.code = r;
 }
 
@@ -85,7 +80,32 @@ static void on_sealed(uv_work_t *work, int status)
     finish(work->data);
 }
 
-static int copy_state(struct backup *b)
+static void build_snapshot(uv_work_t *work)
+{
+    struct backup *b = work->data;
+
+    b->err.code = store_snapshot_work(b->snapshot, &b->err);
+}
+
+static void continue_snapshot(uv_work_t *work, int status)
+{
+    struct backup *b = work->data;
+    int r = b->err.code;
+
+    (void)status; /* never canceled */
+    if (r == 0 && b->m->stopping)
+        r = sw_err_set(&b->err, SW_E_UNAVAILABLE, "this manager is stopping");
+    if (r == 0)
+        r = store_snapshot_step(b->snapshot, &b->err);
+    if (r < 0)
+        finish(b);
+    else if (r > 0)
+        (void)uv_queue_work(b->m->loop, &b->work, build_snapshot, continue_snapshot);
+    else
+        (void)uv_queue_work(b->m->loop, &b->work, seal_and_check, on_sealed);
+}
+
+static int begin_snapshot(struct backup *b)
 {
     SW_CLEANUP(sw_secret_buf_fini) struct sw_buf identity = SW_BUF_INIT;
     Swarm__V1__BackupHead head = SWARM__V1__BACKUP_HEAD__INIT;
@@ -99,7 +119,7 @@ static int copy_state(struct backup *b)
     head.data_path_port = view_cluster(m->view)->data_path_port;
     if (pb_pack(&head, &b->plain.head) < 0)
         return sw_err_set(&b->err, -ENOMEM, "make a backup");
-    return store_snapshot(m->store, &b->plain.state, &b->err);
+    return store_snapshot_begin(&b->snapshot, m->store, &b->err);
 }
 
 static void on_leaders_index(const uint8_t *bytes, size_t len, const struct sw_err *err, void *arg)
@@ -150,10 +170,13 @@ static void poll_backup(void *arg)
     } else if (!is_ready(b)) {
         if (b->index != 0 || ask_leader(b) < 0)
             sw_timer_start(&b->timer, POLL_MS);
-    } else if (copy_state(b) < 0) {
+    } else if (store_is_applying(b->m->store)) {
+        sw_timer_start(&b->timer, POLL_MS);
+    } else if (begin_snapshot(b) < 0) {
         finish(b);
     } else {
-        (void)uv_queue_work(b->m->loop, &b->work, seal_and_check, on_sealed);
+        b->err.code = 0; /* an earlier question to the leader may have failed */
+        continue_snapshot(&b->work, 0);
     }
 }
 

@@ -51,7 +51,7 @@ static int copy_table(sqlite3 *to, sqlite3 *from, const char *table, struct sw_e
     return rc == SQLITE_DONE ? 0 : failed(rc, table, err);
 }
 
-static int load_objects(struct view *v, sqlite3 *from, enum view_kind kind, struct sw_err *err)
+static int load_objects(struct store *s, sqlite3 *from, enum view_kind kind, struct sw_err *err)
 {
     SW_CLEANUP(finalize_ptr) sqlite3_stmt *stmt = NULL;
     int rc;
@@ -63,7 +63,9 @@ static int load_objects(struct view *v, sqlite3 *from, enum view_kind kind, stru
 
         if (rows_decode(kind, stmt, &msg, err) < 0)
             return err->code;
-        if (view_load(v, kind, msg) < 0) {
+        if (kind == VIEW_TASK && s->drops_tasks) {
+            pb_free(msg);
+        } else if (view_load(s->view, kind, msg) < 0) {
             pb_free(msg);
             return failed(SQLITE_NOMEM, schema_table(kind), err);
         }
@@ -102,7 +104,7 @@ static int load_tables(struct store *s, sqlite3 *from, struct sw_err *err)
 
         if (k != VIEW_TASK && is_missing(from, table))
             continue;
-        r = load_objects(s->view, from, (enum view_kind)k, err);
+        r = load_objects(s, from, (enum view_kind)k, err);
         if (r == 0 && k != VIEW_TASK)
             r = copy_table(s->db, from, table, err);
     }
@@ -134,14 +136,18 @@ static int load(struct store *s, const void *data, size_t len, struct sw_err *er
     return r;
 }
 
-int store_load(struct store **out, const void *data, size_t len, struct sw_err *err)
+static int new_store(struct store **out, const void *data, size_t len, bool drops_tasks,
+                     struct sw_err *err)
 {
     struct view *view = view_new();
     struct store *s = NULL;
+    int r = view != NULL ? store_new(&s, view, err) : sw_err_set(err, -ENOMEM, "create a view");
 
-    if (view == NULL)
-        return sw_err_set(err, -ENOMEM, "restore a snapshot of %zu bytes", len);
-    if (store_new(&s, view, err) < 0 || load(s, data, len, err) < 0) {
+    if (s != NULL) {
+        s->drops_tasks = drops_tasks;
+        r = load(s, data, len, err);
+    }
+    if (s == NULL || r < 0) {
         store_free(s);
         view_free(view);
         return sw_err_wrap(err, "restore a snapshot of %zu bytes", len);
@@ -149,6 +155,20 @@ int store_load(struct store **out, const void *data, size_t len, struct sw_err *
     s->owns_view = true;
     *out = s;
     return 0;
+}
+
+int store_load(struct store **out, const void *data, size_t len, struct sw_err *err)
+{
+    return new_store(out, data, len, false, err);
+}
+
+int store_check(const void *data, size_t len, struct sw_err *err)
+{
+    struct store *s = NULL;
+    int r = new_store(&s, data, len, true, err);
+
+    store_free(s);
+    return r;
 }
 
 void store_swap(struct store *s, struct store *loaded)

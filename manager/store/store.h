@@ -64,6 +64,9 @@ int store_snapshot(struct store *s, struct sw_buf *out, struct sw_err *err);
  * SW_E_INTERNAL.
  */
 int store_load(struct store **out, const void *data, size_t len, struct sw_err *err);
+/** store_check() - check that store_load() would succeed, without keeping the tasks in memory. Any
+ * thread. Return: as store_load(). */
+int store_check(const void *data, size_t len, struct sw_err *err);
 /** store_swap() - exchange the state of @s with that of @loaded, which came from store_load(), in
  * constant time. The observers of the view of @s get on_reset. */
 void store_swap(struct store *s, struct store *loaded);
