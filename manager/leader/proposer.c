@@ -81,10 +81,11 @@ static int on_apply(void *arg, uint64_t index, const uint8_t *data, size_t len)
 {
     struct proposer *p = arg;
     struct sw_err err;
+    int r = store_apply_step(p->store, index, data, len, &p->last, &err);
 
-    if (store_apply(p->store, index, data, len, &p->last, &err) < 0)
+    if (r < 0)
         p->on_fatal(p->fatal_arg, &err);
-    return p->last.code;
+    return r == STORE_AGAIN ? CONSENSUS_APPLY_AGAIN : p->last.code;
 }
 
 static void snapshot_release(struct consensus_snapshot *s)
