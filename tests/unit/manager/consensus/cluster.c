@@ -67,11 +67,34 @@ static void machine_release(struct consensus_snapshot *s)
         sw_free((void *)(uintptr_t)s->pieces[1].base);
 }
 
+static int machine_step(struct consensus_snapshot *s, struct sw_err *err)
+{
+    struct machine *m = s->arg;
+
+    if (m->fail_snapshot) {
+        m->fail_snapshot = false;
+        return sw_err_set(err, SW_E_INTERNAL, "the test fails this snapshot");
+    }
+    return m->hold_snapshot || m->steps_left-- > 0;
+}
+
+static int machine_work(struct consensus_snapshot *s, struct sw_err *err)
+{
+    (void)s;
+    (void)err;
+    return 0;
+}
+
 static int machine_snapshot_cb(void *arg, struct consensus_snapshot *out, struct sw_err *err)
 {
     int r = machine_snapshot(arg, out, err);
 
     out->release = machine_release;
+    out->arg = arg;
+    out->disposable = true;
+    out->step = machine_step;
+    out->work = machine_work;
+    ((struct machine *)arg)->steps_left = 2;
     return r;
 }
 
@@ -92,6 +115,32 @@ static int machine_restore(void *arg, uint64_t index, const uint8_t *data, size_
     return 0;
 }
 
+static int machine_load(const uint8_t *data, size_t len, void **state, struct sw_err *err)
+{
+    struct sw_buf *copy = sw_calloc(1, sizeof(*copy));
+
+    (void)err;
+    sw_buf_add(copy, data, len);
+    *state = copy;
+    return 0;
+}
+
+static void machine_swap(void *arg, uint64_t index, void *state)
+{
+    const struct sw_buf *copy = state;
+    struct sw_err err;
+    int r = machine_restore(arg, index, copy->data, copy->len, &err);
+
+    assert(r == 0);
+    ((struct machine *)arg)->swaps++;
+}
+
+static void machine_unload(void *state)
+{
+    sw_buf_fini(state);
+    sw_free(state);
+}
+
 void machine_init(struct machine *m)
 {
     memset(m, 0, sizeof(*m));
@@ -107,7 +156,10 @@ struct consensus_fsm machine_fsm(struct machine *m)
     return (struct consensus_fsm){ .arg = m,
                                    .apply = machine_apply,
                                    .snapshot = machine_snapshot_cb,
-                                   .restore = machine_restore };
+                                   .restore = machine_restore,
+                                   .load = machine_load,
+                                   .swap = machine_swap,
+                                   .unload = machine_unload };
 }
 
 /* ---- the network ----------------------------------------------------------------------------- */

@@ -25,6 +25,10 @@ struct machine {
     uint64_t snapshots;
     struct sw_buf state; /* everything applied, when `keep`: makes snapshots large */
     bool keep;
+    unsigned steps_left; /* of the snapshot being taken */
+    bool hold_snapshot;  /* it does not complete while this is set */
+    bool fail_snapshot;  /* its next step fails, once */
+    uint64_t swaps;      /* the restores that were loaded on a worker thread */
     uint8_t head[24];
     struct consensus_piece pieces[2];
     int (*verdict)(const uint8_t *data, size_t len);

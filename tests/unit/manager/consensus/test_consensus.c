@@ -318,6 +318,87 @@ static void a_snapshot_is_taken_when_asked_for(void **state)
     assert_int_equal(f->cl.n[0].m.count, 20);
 }
 
+static bool snapshot_begun(struct cluster *cl, void *arg)
+{
+    (void)arg;
+    return cl->n[0].m.snapshots > 0;
+}
+
+/* Leaves member 0 in the middle of a snapshot, with 20 entries applied since it began. */
+static void write_during_a_snapshot(struct fixture *f, struct tally *t)
+{
+    assert_int_equal(cluster_open(&f->cl, 0, true, &f->err), 0);
+    assert_int_equal(cluster_leader(&f->cl, 5000), 0);
+    f->cl.n[0].m.hold_snapshot = true;
+    assert_int_equal(consensus_snapshot_now(f->cl.n[0].c, on_tally, t, &f->err), 0);
+    assert_true(cluster_until(&f->cl, snapshot_begun, NULL, 5000));
+    for (int i = 0; i < 20; i++)
+        assert_int_equal(cluster_propose(&f->cl, 0, "state", 5, NULL), 0);
+    assert_int_equal(t->ok, 0);
+}
+
+static void entries_are_committed_while_a_snapshot_is_built(void **state)
+{
+    struct fixture *f = *state;
+    struct tally t = { 0 };
+
+    write_during_a_snapshot(f, &t);
+    f->cl.n[0].m.hold_snapshot = false;
+    assert_true(cluster_until(&f->cl, tally_one, &t, 5000));
+    cluster_close(&f->cl, 0);
+    assert_int_equal(cluster_open(&f->cl, 0, false, &f->err), 0);
+    assert_int_equal(cluster_leader(&f->cl, 5000), 0);
+    assert_int_equal(f->cl.n[0].m.restores, 1);
+    assert_int_equal(f->cl.n[0].m.count, 20);
+}
+
+static void a_failed_snapshot_is_tried_again(void **state)
+{
+    struct fixture *f = *state;
+    struct tally t = { 0 };
+
+    write_during_a_snapshot(f, &t);
+    f->cl.n[0].m.fail_snapshot = true;
+    f->cl.n[0].m.hold_snapshot = false;
+    for (int i = 0; i < 100 && !cluster_until(&f->cl, tally_one, &t, 100); i++)
+        assert_int_equal(cluster_propose(&f->cl, 0, "state", 5, NULL), 0);
+    assert_int_equal(t.ok, 1);
+    assert_int_equal(f->cl.n[0].m.snapshots, 2);
+}
+
+static void closing_abandons_a_snapshot_that_is_being_built(void **state)
+{
+    struct fixture *f = *state;
+    struct tally t = { 0 };
+
+    write_during_a_snapshot(f, &t);
+    cluster_close(&f->cl, 0);
+    assert_int_equal(cluster_open(&f->cl, 0, false, &f->err), 0);
+    assert_int_equal(cluster_leader(&f->cl, 5000), 0);
+    assert_int_equal(f->cl.n[0].m.restores, 0);
+    assert_int_equal(f->cl.n[0].m.count, 20);
+}
+
+/* 1,024 entries may be kept, but these 60 take more than 4 MiB. */
+static void the_log_before_a_snapshot_is_limited_in_bytes(void **state)
+{
+    static uint8_t data[100000];
+    struct fixture *f = *state;
+    struct tally t = { 0 };
+
+    cluster_grow(&f->cl, 3);
+    assert_int_equal(cluster_propose(&f->cl, 0, "state", 5, NULL), 0);
+    assert_true(cluster_converged(&f->cl, 5000));
+    cluster_close(&f->cl, 2);
+    for (int i = 0; i < 60; i++)
+        assert_int_equal(cluster_propose(&f->cl, 0, data, sizeof(data), NULL), 0);
+    assert_int_equal(consensus_snapshot_now(f->cl.n[0].c, on_tally, &t, &f->err), 0);
+    assert_true(cluster_until(&f->cl, tally_one, &t, 10000));
+    assert_int_equal(cluster_open(&f->cl, 2, false, &f->err), 0);
+    assert_true(cluster_converged(&f->cl, 20000));
+    assert_int_equal(f->cl.n[2].m.swaps, 1);
+}
+
 static void by_bytes(struct consensus_options *o)
 {
     o->snapshot_bytes = 1 << 20;
@@ -376,7 +457,7 @@ static void a_large_snapshot_is_sent_in_parts(void **state)
     assert_int_equal(cluster_open(&f->cl, 2, false, &f->err), 0);
     assert_true(cluster_converged(&f->cl, 20000));
     assert_int_equal(f->cl.n[2].m.state.len, 100 * 100000);
-    assert_true(f->cl.n[2].m.restores >= 1);
+    assert_true(f->cl.n[2].m.swaps >= 1);
     assert_in_range(f->cl.largest, 200000, 400000);
     assert_int_equal(f->cl.n[0].lost_events, 0);
     free(data);
@@ -478,6 +559,10 @@ int main(void)
         T(a_deposed_leader_says_what_it_does_not_know),
         T(a_barrier_comes_after_everything_proposed_before),
         T(a_snapshot_is_taken_when_asked_for),
+        T(entries_are_committed_while_a_snapshot_is_built),
+        T(a_failed_snapshot_is_tried_again),
+        T(closing_abandons_a_snapshot_that_is_being_built),
+        T(the_log_before_a_snapshot_is_limited_in_bytes),
         T(many_bytes_trigger_a_snapshot),
         T(a_long_log_is_sent_in_pieces),
         T(a_large_snapshot_is_sent_in_parts),
