@@ -43,7 +43,7 @@ void api_proxy(struct http_request *req, void *arg)
 {
     const struct agent_api *a = arg;
     struct sw_err err = { 0 };
-    struct http_proxy_options opt = { 0 };
+    struct http_proxy_options opt = { .json_stall_s = HTTP_STALL_S };
 
     if (api_manager(a, &opt.to, &err))
         http_proxy(req, a->loop, &opt);

@@ -279,6 +279,7 @@ static void on_start(void *transport, const struct http_answer_head *head)
     c->started = true;
     c->status = head->status;
     c->kind = head->kind;
+    c->stall_s = head->stall_s;
     if (head->kind == HTTP_ANSWER_HIJACK && head->status != 101) {
         c->raw_head = head_text(head);
         c->drop = c->raw_head == NULL;
@@ -458,6 +459,8 @@ static enum MHD_Result last_call(struct conn *c)
         raw_begin(c, conn_fd(c), NULL, 0);
         return MHD_YES;
     }
+    if (c->stall_s != 0) /* this timeout does not run while the connection is suspended */
+        MHD_set_connection_option(c->mhd, MHD_CONNECTION_OPTION_TIMEOUT, c->stall_s);
     r = MHD_queue_response(c->mhd, (unsigned)c->status, c->response);
     MHD_destroy_response(c->response); /* libmicrohttpd has its own reference */
     c->response = NULL;

@@ -7,6 +7,7 @@
 
 #include <jansson.h>
 
+#include "common/base/buf.h"
 #include "common/http/http.h"
 
 #define DOCKER_API_VERSION     "1.44"
@@ -15,12 +16,17 @@
 /* From swarmd to its manager, beside a service's specification: what its image's name stands for.
  */
 #define DOCKER_IMAGE_DIGEST_HEADER "X-Swarm-Image-Digest"
+/* The Warning header of an answer that no leader has confirmed (RFC 7234, 5.5.1). */
+#define DOCKER_STALE_WARNING "110 swarm \"no leader responds: this answer may be stale\""
 /* Registry credentials, as base64-encoded JSON. */
 #define DOCKER_AUTH_HEADER "X-Registry-Auth"
 #define DOCKER_API_MIN     124u
 
 /* ---- JSON ---------------------------------------------------------------------------------- */
 
+/** http_json_append() - append the compact text of @value, which is owned, to @out. If @value is
+ * NULL or memory runs out, @out is marked as failed. */
+void http_json_append(struct sw_buf *out, json_t *value);
 /** http_reply_json() - finish with @value and a newline. @value is owned (json_decref). */
 void http_reply_json(struct http_request *req, int status, json_t *value);
 /** http_stream_json() - one object and "\r\n" on a started stream. @value is owned. */

@@ -32,6 +32,7 @@ struct http_answer_head {
     size_t n_headers;
     void *body; /* WHOLE: owned by the transport, sw_free(); may be NULL */
     size_t len;
+    unsigned stall_s; /* see http_set_stall_timeout(); 0 for no limit */
 };
 
 struct http_exchange_ops {

@@ -31,6 +31,7 @@ struct http_router;  /* opaque, router.c */
 
 #define HTTP_BODY_MAX_DEFAULT ((size_t)4 << 20)   /* bytes of a body kept in memory */
 #define HTTP_STREAM_HIGH      ((size_t)256 << 10) /* a producer pauses above this many unsent bytes */
+#define HTTP_STALL_S          60                  /* for http_set_stall_timeout() */
 
 struct http_header {
     const char *name;
@@ -111,6 +112,11 @@ void http_body_resume(struct http_request *req);
 
 /** http_set_header() - for the answer; replaces an equal name. Copied. Before it is started. */
 void http_set_header(struct http_request *req, const char *name, const char *value);
+
+/** http_set_stall_timeout() - close the connection if there is output to send and the client
+ * accepts none of it for @seconds. Call it before the answer is started. The default is no limit,
+ * which suits logs that are read through a pager. */
+void http_set_stall_timeout(struct http_request *req, unsigned seconds);
 
 /** http_reply() - finish with a whole body. @body is copied; @content_type may be NULL. */
 void http_reply(struct http_request *req, int status, const char *content_type, const void *body,

@@ -13,17 +13,21 @@ static int append(const char *text, size_t len, void *arg)
     return sw_buf_failed(arg) ? -1 : 0;
 }
 
+void http_json_append(struct sw_buf *out, json_t *value)
+{
+    if (value == NULL || json_dump_callback(value, append, out, JSON_COMPACT | JSON_ENCODE_ANY) < 0)
+        out->failed = true;
+    json_decref(value);
+}
+
 void http_reply_json(struct http_request *req, int status, json_t *value)
 {
     struct sw_buf b = SW_BUF_INIT;
     size_t len;
-    int r = -1;
 
-    if (value != NULL)
-        r = json_dump_callback(value, append, &b, JSON_COMPACT | JSON_ENCODE_ANY);
-    json_decref(value);
+    http_json_append(&b, value);
     sw_buf_putc(&b, '\n');
-    if (r < 0 || sw_buf_failed(&b)) {
+    if (sw_buf_failed(&b)) {
         sw_buf_fini(&b);
         http_abort(req);
         return;

@@ -74,6 +74,7 @@ struct conn {
     bool cut;     /* aborted; further output is discarded */
 
     int status;
+    unsigned stall_s;
     enum http_answer kind;
     struct MHD_Response *response;
     struct sw_buf out; /* STREAM: unsent bytes */

@@ -38,6 +38,7 @@ struct proxy {
     struct sw_buf body; /* COLLECT: of the request; WHOLE: of the answer */
     int status;
     char *content_type;
+    unsigned json_stall_s;
     bool paused;
 };
 
@@ -90,6 +91,8 @@ static void on_head(struct http_call *c, const struct http_call_head *head, void
     (void)c;
     p->status = head->status;
     copy_answer_headers(p, head);
+    if (p->content_type != NULL && strcmp(p->content_type, "application/json") == 0)
+        http_set_stall_timeout(p->req, p->json_stall_s);
     if (head->hijacked) {
         p->phase = PROXY_STREAM;
         http_hijack(p->req, p->content_type == NULL ? "application/vnd.docker.raw-stream"
@@ -271,6 +274,7 @@ void http_proxy(struct http_request *req, struct uv_loop_s *loop,
     p->req = req;
     p->loop = loop;
     p->to = opt->to;
+    p->json_stall_s = opt->json_stall_s;
     p->to.socket_path = sw_strdup(opt->to.socket_path);
     if (p->to.socket_path == NULL || proxy_headers(p, opt) < 0) {
         proxy_free(p);

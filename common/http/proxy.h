@@ -7,6 +7,7 @@
 #ifndef SWARM_COMMON_HTTP_PROXY_H
 #define SWARM_COMMON_HTTP_PROXY_H
 
+#include "common/base/buf.h"
 #include "common/http/client.h"
 
 struct uv_loop_s;
@@ -15,6 +16,7 @@ struct http_proxy_options {
     struct http_daemon to;
     const struct http_header *add; /* more request headers, may be NULL */
     size_t n_add;
+    unsigned json_stall_s; /* http_set_stall_timeout() for answers in JSON; 0 for no limit */
 };
 
 /** http_proxy() - takes the request over and finishes it. @opt is copied. 503: nobody listens, and
@@ -33,5 +35,35 @@ int http_fetch(struct uv_loop_s *loop, const struct http_daemon *to, const char 
                void (*done)(int status, const char *body, size_t len, const struct sw_err *err,
                             void *arg),
                void *arg, struct sw_err *err);
+
+#define HTTP_RELAY_WHOLE ((size_t)64 << 10) /* http_relay() streams what is longer than this */
+
+struct http_relay_ops {
+    /**
+     * begin() - edit the beginning of a long answer with status 200
+     * @body: what has arrived so far; borrowed, zero-terminated
+     * @out:  receives the text that is sent in place of @body
+     *
+     * Return: true; false to be called again when more has arrived.
+     */
+    bool (*begin)(const char *body, size_t len, struct sw_buf *out, void *arg);
+    /** done() - as for http_fetch(). It is called if begin() has not returned true, and must then
+     * finish the request. */
+    void (*done)(int status, const char *body, size_t len, const struct sw_err *err, void *arg);
+    /** release() - the last call, in every case. */
+    void (*release)(void *arg);
+};
+
+/**
+ * http_relay() - answer @req with an edited copy of another daemon's JSON answer to the same GET
+ * @ops: borrowed, static. No callback runs inside this call.
+ *
+ * A short answer is passed to done() whole. A long one is streamed with back pressure after its
+ * beginning has been edited, and the client's connection is cut if it fails. A Warning header is
+ * passed on.
+ * Return: 0; -ENOMEM or another errno, in which case @req and @arg stay with the caller.
+ */
+int http_relay(struct http_request *req, struct uv_loop_s *loop, const struct http_daemon *to,
+               const struct http_relay_ops *ops, void *arg, struct sw_err *err);
 
 #endif

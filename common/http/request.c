@@ -257,11 +257,16 @@ void http_set_header(struct http_request *req, const char *name, const char *val
         req->n_out++;
 }
 
+void http_set_stall_timeout(struct http_request *req, unsigned seconds)
+{
+    req->stall_s = seconds;
+}
+
 static void request_start(struct http_request *req, int status, enum http_answer kind, void *body,
                           size_t len)
 {
     struct http_header headers[REQUEST_HEADERS_MAX];
-    struct http_answer_head head = { status, kind, headers, 0, body, len };
+    struct http_answer_head head = { status, kind, headers, 0, body, len, req->stall_s };
 
     assert(req->state == REQ_BODY || req->state == REQ_OPEN);
     router_headers(req->router, req);

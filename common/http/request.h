@@ -68,6 +68,7 @@ struct http_request {
 
     struct request_out_header out[REQUEST_HEADERS_MAX];
     size_t n_out;
+    unsigned stall_s;
 };
 
 /** request_call() - run the route's handler (the body, if wanted whole, is complete). */

@@ -9,6 +9,8 @@
 #include "common/base/alloc.h"
 #include "common/io/timer.h"
 #include "manager/api/api_priv.h"
+#include "manager/api/barrier.h"
+#include "manager/api/forward.h"
 
 int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
 {
@@ -19,16 +21,20 @@ int api_new(struct api **out, const struct api_options *o, struct sw_err *err)
     a->o = *o;
     a->control = o->control;
     a->view = o->control->view;
-    if (api_waiting_new(&a->waiting, o->loop, API_WAIT_MS, err) < 0) {
-        sw_free(a);
-        return err->code;
-    }
-    if (api_events_new(&a->events, a->view, err) < 0) {
-        api_waiting_free(a->waiting);
-        sw_free(a);
-        return err->code;
-    }
+    sw_list_init(&a->forwarded);
     api_logs_init(a);
+    a->task_json = task_json_new(a->view);
+    if (a->task_json == NULL) {
+        api_free(a);
+        return sw_err_set(err, -ENOMEM, "create the API");
+    }
+    if (api_waiting_new(&a->waiting, o->loop, API_WAIT_MS, err) < 0 ||
+        api_barrier_new(&a->barrier, a, err) < 0 ||
+        api_lists_new(&a->lists, o->loop, o->list_stall_ms, err) < 0 ||
+        api_events_new(&a->events, a->view, err) < 0) {
+        api_free(a);
+        return err->code;
+    }
     *out = a;
     return 0;
 }
@@ -37,7 +43,12 @@ void api_stop(struct api *a)
 {
     api_waiting_free(a->waiting);
     a->waiting = NULL;
-    api_events_stop(a->events);
+    api_barrier_free(a->barrier);
+    a->barrier = NULL;
+    api_lists_free(a->lists);
+    a->lists = NULL;
+    if (a->events != NULL)
+        api_events_stop(a->events);
 }
 
 void api_free(struct api *a)
@@ -47,13 +58,19 @@ void api_free(struct api *a)
     api_stop(a);
     api_logs_fini(a);
     api_events_free(a->events);
+    task_json_free(a->task_json);
     sw_free(a);
 }
 
 void api_leader_found(struct api *a)
 {
-    if (a->waiting != NULL)
-        api_wait_over(a->waiting);
+    struct sw_err err;
+
+    if (a->waiting == NULL)
+        return;
+    if (!sw_list_empty(&a->forwarded))
+        forward_restart_reads(&a->forwarded, a->o.leader_conn(a->o.arg, &err));
+    api_wait_over(a->waiting);
 }
 
 void api_put_off(struct api *a, struct http_request *req, const struct sw_err *err)
@@ -88,13 +105,29 @@ enum api_lock api_lock_state(const struct api *a)
     return a->o.lock != NULL ? a->o.lock(a->o.arg) : API_UNLOCKED;
 }
 
+static void put_off(void *arg, struct http_request *req, const struct sw_err *err)
+{
+    api_put_off(arg, req, err);
+}
+
+static int forward(struct api *a, struct http_request *req, struct sw_err *err)
+{
+    struct sw_rpc_conn *conn = a->o.leader_conn(a->o.arg, err);
+
+    if (conn == NULL)
+        return err->code;
+    forward_request(conn, req, &(struct forward_put_off){ put_off, a }, &a->forwarded);
+    return 0;
+}
+
 bool api_enter(struct api *a, struct http_request *req)
 {
     char reason[256 + SW_ERR_MSG_MAX];
     struct sw_err err;
 
-    if (a->o.is_leader(a->o.arg))
-        return true;
+    /* Writes are confirmed too, because the view decides whether they are refused. */
+    if (a->o.is_leader(a->o.arg) && a->barrier != NULL)
+        return api_barrier_pass(a->barrier, req);
     if (http_refuse(req))
         return false; /* the manager that passed it on looks for the leader itself */
     if (api_lock_state(a) == API_LOCKED) {
@@ -102,11 +135,8 @@ bool api_enter(struct api *a, struct http_request *req)
         return false;
     }
     if (!a->o.has_leader(a->o.arg))
-        (void)snprintf(reason, sizeof(reason),
-                       "rpc error: code = Unknown desc = The swarm does not have a leader. It's "
-                       "possible that too few managers are online. Make sure more than half of the "
-                       "managers are online.");
-    else if (a->o.forward(a->o.arg, req, &err) < 0)
+        (void)snprintf(reason, sizeof(reason), "%s", API_NO_LEADER_TEXT);
+    else if (forward(a, req, &err) < 0)
         (void)snprintf(reason, sizeof(reason), "rpc error: code = Unavailable desc = %s", err.msg);
     else
         return false;
@@ -121,7 +151,10 @@ bool api_enter_reading(struct api *a, struct http_request *req)
 {
     if (a->o.is_leader(a->o.arg) || a->o.has_leader(a->o.arg))
         return api_enter(a, req);
-    return !http_refuse(req);
+    if (http_refuse(req))
+        return false;
+    http_set_header(req, "Warning", DOCKER_STALE_WARNING);
+    return true;
 }
 
 struct view_object *api_find(struct api *a, struct http_request *req, enum view_kind kind)

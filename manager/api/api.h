@@ -30,9 +30,11 @@ struct api_options {
     bool (*is_leader)(void *arg);
     /** has_leader() - does anybody lead, as far as is known here? */
     bool (*has_leader)(void *arg);
-    /** forward() - pass the whole request to the leader and finish it. Return: 0; SW_E_NO_LEADER,
-     * untouched, when there is no way to the leader now. */
-    int (*forward)(void *arg, struct http_request *req, struct sw_err *err);
+    /** leader_conn() - the connection to the leader, borrowed. Return: NULL with @err if there is
+     * none now. */
+    struct sw_rpc_conn *(*leader_conn)(void *arg, struct sw_err *err);
+    /** read_barrier() - consensus_read_barrier(). If this is NULL, is_leader() is trusted. */
+    int (*read_barrier)(void *arg, consensus_done_cb *done, void *done_arg, struct sw_err *err);
     /** reachability() - of a Raft member, as the API says it: "reachable": in touch with the
      * leader, and its vote counts; "unknown": it does not vote yet; "unreachable". */
     const char *(*reachability)(void *arg, uint64_t raft_id);
@@ -50,6 +52,7 @@ struct api_options {
     int (*unlock_key)(void *arg, bool in_force, char out[SW_UNLOCK_KEY_CHARS + 1],
                       struct sw_err *err);
     void *arg;
+    unsigned list_stall_ms; /* 0 for API_LIST_STALL_MS */
 };
 
 /** api_read_swarm() - apply the "Spec" of POST /swarm/init to @spec.
@@ -61,12 +64,13 @@ void api_free(struct api *a);
 /**
  * api_leader_found() - this manager leads now, or its way to the leader is open
  *
- * Requests that came while there was none wait up to five seconds for this call.
+ * Requests that came while there was none wait up to five seconds for this call. Reads that an
+ * earlier leader has not answered yet are started again.
  */
 void api_leader_found(struct api *a);
 /** api_put_off() - @req found no leader, and certainly nothing of it was done: it waits for one. */
 void api_put_off(struct api *a, struct http_request *req, const struct sw_err *err);
-/** api_stop() - no more waiting: answers those that wait. */
+/** api_stop() - no more waiting: answers those that wait, and fails lists in progress. */
 void api_stop(struct api *a);
 /** api_add_routes() - @router keeps pointers into @a. */
 int api_add_routes(struct api *a, struct http_router *router, struct sw_err *err);

@@ -5,17 +5,28 @@
 
 #include <jansson.h>
 
+#include "common/base/ip.h"
 #include "common/http/docker.h"
 #include "common/http/logs.h"
 #include "manager/api/api.h"
+#include "manager/api/list.h"
 #include "manager/api/spec_codec.h"
+#include "manager/api/task_json.h"
 #include "manager/api/wait.h"
+
+#define API_NO_LEADER_TEXT                                                                         \
+    "rpc error: code = Unknown desc = The swarm does not have a leader. It's possible that too "   \
+    "few managers are online. Make sure more than half of the managers are online."
 
 struct api {
     struct api_options o;
     struct control *control;
     struct view *view;
     struct api_waiting *waiting; /* for a leader; NULL once stopped */
+    struct api_barrier *barrier; /* NULL once stopped */
+    struct api_lists *lists;     /* NULL once stopped */
+    struct task_json *task_json;
+    struct sw_list forwarded; /* see forward.h */
     struct view_observer observer;
     struct sw_list follows; /* logs of services that new tasks join: logs.c */
     struct api_events *events;
@@ -45,14 +56,19 @@ void api_ok_created(struct http_request *req, const char *id);
 void api_ok_warnings(struct http_request *req, const char *id);
 
 enum api_lock api_lock_state(const struct api *a);
-/** api_enter() - first line of every handler. Return: false: the request was forwarded or refused.
- */
+/** api_enter() - first line of every handler. Return: true if this manager leads and its view is
+ * confirmed to be current. Otherwise the request has been taken over, and the handler may be run
+ * again later. */
 bool api_enter(struct api *a, struct http_request *req);
 /** api_enter_reading() - like api_enter(), for reads that must work without a leader. This manager
- * then answers at once from its own state, which may be stale. */
+ * then answers at once from its own state, with a Warning header that it may be stale. */
 bool api_enter_reading(struct api *a, struct http_request *req);
 /** api_find() - view_find() of the request's {id}; answers 404 itself. NULL: answered. */
 struct view_object *api_find(struct api *a, struct http_request *req, enum view_kind kind);
+/** api_find_node() - view_find() for nodes, which can also be named by hostname. With @loosely,
+ * case is ignored, and a node that was given a name is still found by its hostname. */
+int api_find_node(const struct view *v, const char *what, bool loosely, struct view_object **out,
+                  struct sw_err *err);
 /** api_version_of() - the query's version. Return: 0; SW_E_INVALID "invalid node version ''...". */
 int api_version_of(struct http_request *req, const char *kind, uint64_t *out, struct sw_err *err);
 
@@ -61,9 +77,14 @@ int api_version_of(struct http_request *req, const char *kind, uint64_t *out, st
 /** api_head() - {"ID","Version":{"Index"},"CreatedAt","UpdatedAt"} to begin an object with. */
 json_t *api_head(const struct view_object *o);
 void api_set_time(json_t *o, const char *name, uint64_t ns);
-json_t *api_service_json(const struct api *a, const struct view_service *s, bool defaults,
-                         bool status);
-json_t *api_task_json(const struct view *v, const struct view_task *t);
+json_t *api_service_json(const struct api *a, const struct view_service *s, bool defaults);
+#define API_TASK_NAME_MAX 192
+/** api_task_name() - "service.slot.id", or "service.node.id" for a task of a global service. */
+void api_task_name(const struct view_task *t, char out[API_TASK_NAME_MAX]);
+/** api_address_text() - an address on network @n with its prefix length. */
+struct sw_ip_text api_address_text(const Swarm__V1__Network *n, uint32_t addr);
+/** api_attached_network_json() - a network as it appears inside a task. */
+json_t *api_attached_network_json(const struct view_object *o);
 json_t *api_node_json(const struct api *a, const struct view_node *n);
 /** api_is_docker_program() - true if the request comes from the program "docker". */
 bool api_is_docker_program(const struct http_request *req);
@@ -83,10 +104,10 @@ const char *api_task_state(int state);
 
 /* ---- logs (logs.c) --------------------------------------------------------------------------- */
 
-/** api_logs() - stream the logs of @n tasks (keys) and finish the request. @service: key; whoever
- * follows its logs gets those of later tasks, too. 0: these tasks alone. */
-void api_logs(struct api *a, struct http_request *req, uint64_t service, const uint64_t *tasks,
-              size_t n, const struct docker_log_query *r);
+/** api_logs() - stream the logs of @of, a service or a task, and finish the request. Whoever
+ * follows a service gets the logs of later tasks, too. */
+void api_logs(struct api *a, struct http_request *req, const struct view_object *of,
+              const struct docker_log_query *r);
 /** api_logs_init() - before the first api_logs(): observes the view until api_logs_fini(). */
 void api_logs_init(struct api *a);
 void api_logs_fini(struct api *a);

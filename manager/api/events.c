@@ -16,7 +16,8 @@
 #include "manager/api/api_priv.h"
 #include "manager/api/event_codec.h"
 
-#define API_EVENTS_KEPT 256
+#define API_EVENTS_KEPT  256
+#define API_EVENTS_BYTES ((size_t)2 << 20) /* they are replayed in one turn of the loop */
 
 struct line {
     uint64_t index;
@@ -34,6 +35,7 @@ struct api_events {
     json_t *now; /* events of the transaction being applied; NULL if none so far */
     struct line lines[API_EVENTS_KEPT];
     size_t n;
+    size_t bytes;
     uint64_t gone;  /* index of the newest line that was discarded; 0 if none */
     uint64_t index; /* index of the last transaction */
     struct sw_list subscribers;
@@ -124,7 +126,9 @@ static void add(struct api_events *e, uint64_t index, json_t *o)
             write_line(sw_list_entry(l, struct subscriber, link), lost_line(index, lost));
         return;
     }
-    if (e->n == API_EVENTS_KEPT) {
+    e->bytes += strlen(text);
+    while (e->n == API_EVENTS_KEPT || (e->n > 0 && e->bytes > API_EVENTS_BYTES)) {
+        e->bytes -= strlen(e->lines[0].text);
         e->gone = e->lines[0].index;
         free(e->lines[0].text);
         memmove(&e->lines[0], &e->lines[1], --e->n * sizeof(e->lines[0]));

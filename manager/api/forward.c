@@ -12,19 +12,30 @@
 #include "swarm/v1/dispatcher.pb-c.h"
 
 struct forward {
+    struct sw_list link; /* among the reads without an answer, or in no list */
     struct sw_rpc_stream *stream;
     struct http_request *req;
     struct forward_put_off put_off;
     bool started;
 };
 
+static bool is_read(const struct http_request *req)
+{
+    return strcmp(http_method(req), "GET") == 0 || http_is_head(req);
+}
+
+static void forward_free(struct forward *f)
+{
+    sw_list_del(&f->link);
+    sw_free(f);
+}
+
 /* There was no answer, only @err. */
 static void unanswered(const struct forward *f, const struct sw_err *err)
 {
     struct sw_err local = *err;
 
-    if (err->code == SW_E_NO_LEADER || strcmp(http_method(f->req), "GET") == 0 ||
-        http_is_head(f->req)) {
+    if (err->code == SW_E_NO_LEADER || is_read(f->req)) {
         http_on_close(f->req, NULL, NULL);
         http_on_drain(f->req, NULL, NULL);
         f->put_off.fn(f->put_off.arg, f->req, err);
@@ -45,7 +56,7 @@ static void finish(struct forward *f, const struct sw_err *err)
         http_stream_end(f->req);
     else
         http_reply_error(f->req, 500, "the leader gave no answer");
-    sw_free(f);
+    forward_free(f);
 }
 
 static void start(struct forward *f, const uint8_t *bytes, size_t len)
@@ -65,16 +76,19 @@ static void start(struct forward *f, const uint8_t *bytes, size_t len)
         else if (strcasecmp(r->headers[i]->key, "content-length") != 0)
             http_set_header(f->req, r->headers[i]->key, r->headers[i]->value);
     }
+    if (type != NULL && strcmp(type, "application/json") == 0)
+        http_set_stall_timeout(f->req, HTTP_STALL_S);
     if (!r->more) {
         sw_rpc_stream_cancel(f->stream);
         if (r->body.len > 0 || type != NULL)
             http_reply(f->req, (int)r->status, type, r->body.data, r->body.len);
         else
             http_reply_empty(f->req, (int)r->status);
-        sw_free(f);
+        forward_free(f);
         return;
     }
     f->started = true;
+    sw_list_del(&f->link);
     http_stream_start(f->req, (int)r->status, type);
     if (r->body.len > 0)
         (void)http_stream_write(f->req, r->body.data, r->body.len);
@@ -114,7 +128,7 @@ static void on_client_gone(struct http_request *req, void *arg)
 
     sw_rpc_stream_cancel(f->stream);
     http_abort(req);
-    sw_free(f);
+    forward_free(f);
 }
 
 static const struct sw_rpc_stream_cb forward_cb = { on_message, on_end, NULL, on_close };
@@ -151,7 +165,7 @@ static int send_request(struct forward *f, struct sw_err *err)
 }
 
 void forward_request(struct sw_rpc_conn *conn, struct http_request *req,
-                     const struct forward_put_off *put_off)
+                     const struct forward_put_off *put_off, struct sw_list *reads)
 {
     struct forward *f = sw_calloc(1, sizeof(*f));
     struct sw_rpc_open open = { .method = SWARM__V1__METHOD__METHOD_API,
@@ -163,11 +177,12 @@ void forward_request(struct sw_rpc_conn *conn, struct http_request *req,
         http_reply_error(req, 500, "out of memory");
         return;
     }
+    sw_list_init(&f->link);
     f->req = req;
     f->put_off = *put_off;
     if (sw_rpc_stream_open(&f->stream, conn, &open, &err) < 0) {
         put_off->fn(put_off->arg, req, &err); /* the connection has just gone */
-        sw_free(f);
+        forward_free(f);
         return;
     }
     if (send_request(f, &err) < 0) {
@@ -177,4 +192,24 @@ void forward_request(struct sw_rpc_conn *conn, struct http_request *req,
     }
     http_on_close(req, on_client_gone, f);
     http_on_drain(req, on_drain, f);
+    if (is_read(req))
+        sw_list_push_back(reads, &f->link);
+}
+
+void forward_restart_reads(struct sw_list *reads, const struct sw_rpc_conn *current)
+{
+    /* A handler that forwards its request again adds it at the end, with the current connection. */
+    sw_list_each_safe(l, reads)
+    {
+        struct forward *f = sw_list_entry(l, struct forward, link);
+        struct http_request *req = f->req;
+
+        if (sw_rpc_stream_conn(f->stream) == current)
+            continue;
+        sw_rpc_stream_cancel(f->stream);
+        forward_free(f);
+        http_on_close(req, NULL, NULL);
+        http_on_drain(req, NULL, NULL);
+        http_again(req);
+    }
 }

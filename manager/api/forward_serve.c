@@ -48,7 +48,7 @@ static void send_piece(struct serve *s, const void *data, size_t len)
     struct sw_err err;
     int r;
 
-    if (s->stream == NULL || len == 0)
+    if (s->stream == NULL || s->lost || len == 0)
         return;
     r = sw_rpc_stream_send(s->stream, data, len, &err);
     if (r == SW_RPC_FULL)
@@ -64,6 +64,7 @@ static void op_start(void *transport, const struct http_answer_head *head)
     struct serve *s = transport;
     struct sw_err err;
 
+    s->lost = true; /* until the head has been sent */
     if (s->stream != NULL && r != NULL) {
         bool fits = head->len <= PIECE_MAX;
 
@@ -72,6 +73,7 @@ static void op_start(void *transport, const struct http_answer_head *head)
         if (add_headers(r, head) == 0 &&
             (!fits || pb_set_bytes(&r->body, head->body, head->len) == 0) &&
             sw_rpc_stream_send_msg(s->stream, &r->base, &err) >= 0) {
+            s->lost = false;
             for (size_t at = 0; !fits && at < head->len; at += PIECE_MAX)
                 send_piece(s, (const char *)head->body + at, SW_MIN(head->len - at, PIECE_MAX));
         }

@@ -5,43 +5,40 @@
 #include "common/base/ip.h"
 #include "common/rules/predefined.h"
 #include "manager/api/api_priv.h"
+#include "manager/view/status.h"
 #include "proto/pb.h"
 
-/* A network is in use if a service or a leftover task is attached to it. The ingress network is
- * always in use. */
-static bool is_used(const struct view *v, const struct view_object *o)
+/* ---- list ------------------------------------------------------------------------------------ */
+
+struct network_list {
+    struct api_list list;
+    int dangling; /* the value of the filter: 1, 0, or -1 if it is absent */
+    /* For that filter, the services and then the tasks are searched for networks in use. */
+    struct view_cursor users;
+    struct sw_map used; /* a set of keys */
+};
+
+/* A network is in use if a service or an unfinished task is attached to it. */
+static int note_use(struct network_list *l, const struct view_object *o)
 {
-    if (((const Swarm__V1__Network *)o->msg)->spec->ingress)
-        return true;
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
-    {
-        const struct view_object *s = sw_list_entry(l, struct view_object, link);
-        const Swarm__V1__TaskSpec *t = ((const Swarm__V1__Service *)s->msg)->spec->task;
+    const Swarm__V1__Task *t = o->kind == VIEW_TASK ? o->msg : NULL;
+    const Swarm__V1__TaskSpec *spec = t == NULL ? view_as_service(o)->s->spec->task : NULL;
+    int r = 0;
 
-        for (size_t i = 0; t != NULL && i < t->n_networks; i++)
-            if (t->networks[i]->network == o->key)
-                return true;
-    }
-    sw_list_each(l, view_list(v, VIEW_TASK))
-    {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_object, link)->msg;
-
-        for (size_t i = 0; i < t->n_networks; i++)
-            if (t->networks[i]->network == o->key && t->status != NULL &&
-                t->status->state <= SWARM__V1__TASK_STATE__TASK_RUNNING)
-                return true;
-    }
-    return false;
+    for (size_t i = 0; r == 0 && spec != NULL && i < spec->n_networks; i++)
+        r = sw_map_put(&l->used, spec->networks[i]->network, l);
+    for (size_t i = 0; r == 0 && t != NULL && !status_ended(t) && i < t->n_networks; i++)
+        r = sw_map_put(&l->used, t->networks[i]->network, l);
+    return r;
 }
 
-/* @dangling is the value of the filter: 1, 0, or -1 if it is absent. */
-static bool matches(const struct view *v, const struct docker_filters *f, int dangling,
-                    const struct view_object *o)
+static bool matches(const struct network_list *l, const struct view_object *o)
 {
+    const struct docker_filters *f = l->list.filters;
     const Swarm__V1__Network *n = o->msg;
+    bool used = n->spec->ingress || sw_map_get(&l->used, o->key) != NULL;
 
-    return (dangling < 0 || is_used(v, o) == (dangling == 0)) &&
-           docker_filters_part(f, "id", o->id) &&
+    return (l->dangling < 0 || used == (l->dangling == 0)) && docker_filters_part(f, "id", o->id) &&
            docker_filters_part(f, "name", n->spec->annotations->name) &&
            docker_filters_match(f, "driver", n->spec->driver) &&
            docker_filters_match(f, "scope", "swarm") &&
@@ -55,54 +52,72 @@ static bool is_predefined(const struct view_object *o)
     return sw_predefined_drives(((const Swarm__V1__Network *)o->msg)->spec->driver);
 }
 
+static int list_step(struct api_list *list, struct sw_err *err)
+{
+    struct network_list *l = sw_container_of(list, struct network_list, list);
+    const struct view_object *o;
+
+    if (l->users.view != NULL) {
+        o = api_list_advance(list, &l->users);
+        if (o == NULL && l->users.kind == VIEW_SERVICE)
+            view_cursor_open(&l->users, list->a->view, VIEW_TASK);
+        else if (o == NULL)
+            view_cursor_close(&l->users);
+        else if (note_use(l, o) < 0)
+            return sw_err_set(err, -ENOMEM, "out of memory");
+        return API_LIST_MORE;
+    }
+    o = api_list_next(list, VIEW_NETWORK);
+    if (o == NULL)
+        return API_LIST_END;
+    if (!is_predefined(o) && matches(l, o))
+        api_list_add(list, api_network_json(list->a->view, o));
+    return API_LIST_MORE;
+}
+
+static void list_fini(struct api_list *list)
+{
+    struct network_list *l = sw_container_of(list, struct network_list, list);
+
+    view_cursor_close(&l->users);
+    sw_map_fini(&l->used);
+}
+
 static void list(struct http_request *req, void *arg)
 {
     static const char *const keys[] = { "id",    "name", "driver",   "scope",
                                         "label", "type", "dangling", NULL };
-    struct docker_filters *f;
+    static const struct api_list_ops ops = { sizeof(struct network_list), keys, list_step,
+                                             list_fini };
     struct api *a = arg;
+    struct network_list *l = api_enter_reading(a, req) ? api_list_new(a, req, &ops) : NULL;
     bool dangling = false;
     struct sw_err err;
-    json_t *out;
     size_t asked;
 
-    if (!api_enter_reading(a, req))
+    if (l == NULL)
         return;
-    if (docker_filters_of(&f, req, keys, &err) < 0) {
-        http_reply_err(req, &err);
-        return;
-    }
-    if (docker_filters_bool(f, "dangling", false, &dangling, &err) < 0) {
-        docker_filters_free(f);
-        http_reply_err(req, &err);
+    if (docker_filters_bool(l->list.filters, "dangling", false, &dangling, &err) < 0) {
+        api_list_fail(&l->list, &err);
         return;
     }
-    docker_filters_get(f, "dangling", &asked);
-    out = json_array();
-    sw_list_each(l, view_list(a->view, VIEW_NETWORK))
-    {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
-
-        if (!is_predefined(o) && matches(a->view, f, asked > 0 ? dangling : -1, o))
-            (void)json_array_append_new(out, api_network_json(a->view, o));
-    }
-    docker_filters_free(f);
-    http_reply_json(req, 200, out);
+    (void)docker_filters_get(l->list.filters, "dangling", &asked);
+    l->dangling = asked > 0 ? dangling : -1;
+    if (asked > 0)
+        view_cursor_open(&l->users, a->view, VIEW_SERVICE);
+    api_list_start(&l->list, view_count(a->view, VIEW_NETWORK));
 }
 
+/* ---- inspect --------------------------------------------------------------------------------- */
+
 /* One task on a network, as libnetwork's resolver shows it. */
-static json_t *endpoint_json(const struct view_service *s, const struct view_task *t, uint32_t addr)
+static json_t *endpoint_json(const struct view_task *t, uint32_t addr)
 {
     const Swarm__V1__NodeStatus *st = t->node != NULL ? t->node->n->status : NULL;
     json_t *o = json_object();
-    char text[192];
+    char text[API_TASK_NAME_MAX];
 
-    if (t->t->slot != 0)
-        (void)snprintf(text, sizeof(text), "%s.%llu.%s", s->s->spec->annotations->name,
-                       (unsigned long long)t->t->slot, t->o->id);
-    else
-        (void)snprintf(text, sizeof(text), "%s.%s.%s", s->s->spec->annotations->name,
-                       t->node != NULL ? t->node->o->id : "", t->o->id);
+    api_task_name(t, text);
     (void)json_object_set_new(o, "Name", json_string(text));
     (void)json_object_set_new(o, "EndpointID", json_string(t->o->id));
     (void)json_object_set_new(o, "EndpointIP", json_string(sw_ip4_text(addr).s));
@@ -110,24 +125,6 @@ static json_t *endpoint_json(const struct view_service *s, const struct view_tas
         o, "Info",
         st != NULL && st->addr[0] != '\0' ? json_pack("{s:s}", "Host IP", st->addr) : json_null());
     return o;
-}
-
-static json_t *endpoints_json(const struct view_service *s, uint64_t network)
-{
-    json_t *tasks = json_array();
-
-    sw_list_each(k, &s->tasks)
-    {
-        const struct view_task *t = sw_list_entry(k, struct view_task, of_service);
-
-        if (t->t->status == NULL || t->t->status->state != SWARM__V1__TASK_STATE__TASK_RUNNING)
-            continue;
-        for (size_t i = 0; i < t->t->n_networks; i++) {
-            if (t->t->networks[i]->network == network)
-                (void)json_array_append_new(tasks, endpoint_json(s, t, t->t->networks[i]->addr));
-        }
-    }
-    return tasks;
 }
 
 static json_t *ports_json(const Swarm__V1__Endpoint *e)
@@ -153,45 +150,109 @@ static json_t *vip_json(const Swarm__V1__Endpoint *e, uint64_t network)
     return json_string("");
 }
 
-/* verbose=true: who is on it. {"web":{"VIP","Ports","LocalLBIndex","Tasks":[...]}} */
-static json_t *services_json(const struct api *a, const struct view_object *net)
+/* verbose=true adds "Services":{"web":{"VIP","Ports","LocalLBIndex","Tasks":[...]}}. It must be the
+ * last member, because swarmd edits what comes before it and streams the rest. */
+struct verbose {
+    struct api_list list;
+    uint64_t network;
+    bool ingress;
+    struct view_cursor tasks; /* of the current service; closed between two services */
+    size_t n_tasks;           /* written for the current service */
+};
+
+static void add_endpoint(struct verbose *l, const struct view_task *t, uint32_t addr)
 {
-    bool ingress = ((const Swarm__V1__Network *)net->msg)->spec->ingress;
-    json_t *out = json_object();
+    const Swarm__V1__Service *s = t->service->s;
 
-    sw_list_each(l, view_list(a->view, VIEW_SERVICE))
-    {
-        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
-        json_t *tasks = endpoints_json(s, net->key);
-
-        if (json_array_size(tasks) > 0)
-            (void)json_object_set_new(out, s->s->spec->annotations->name,
-                                      json_pack("{s:o,s:o,s:i,s:o}", "VIP",
-                                                vip_json(s->s->endpoint, net->key), "Ports",
-                                                ingress ? ports_json(s->s->endpoint) : json_array(),
-                                                "LocalLBIndex", 0, "Tasks", tasks));
-        else
-            json_decref(tasks);
+    if (l->n_tasks++ > 0) {
+        sw_buf_putc(&l->list.out, ',');
+    } else {
+        api_list_add(&l->list, json_string(s->spec->annotations->name));
+        sw_buf_putc(&l->list.out, ':');
+        api_list_dump_open(&l->list,
+                           json_pack("{s:o,s:o,s:i}", "VIP", vip_json(s->endpoint, l->network),
+                                     "Ports", l->ingress ? ports_json(s->endpoint) : json_array(),
+                                     "LocalLBIndex", 0));
+        sw_buf_puts(&l->list.out, ",\"Tasks\":[");
     }
-    return out;
+    api_list_dump(&l->list, endpoint_json(t, addr));
+}
+
+static void verbose_step_task(struct verbose *l)
+{
+    const struct view_task *t = view_as_task(api_list_advance(&l->list, &l->tasks));
+
+    if (t == NULL) {
+        view_cursor_close(&l->tasks);
+        if (l->n_tasks > 0)
+            sw_buf_puts(&l->list.out, "]}");
+        return;
+    }
+    if (status_state(t->t) != SWARM__V1__TASK_STATE__TASK_RUNNING || view_task_is_away(t))
+        return;
+    for (size_t i = 0; i < t->t->n_networks; i++) {
+        if (t->t->networks[i]->network == l->network)
+            add_endpoint(l, t, t->t->networks[i]->addr);
+    }
+}
+
+static int verbose_step(struct api_list *list, struct sw_err *err)
+{
+    struct verbose *l = sw_container_of(list, struct verbose, list);
+    const struct view_object *o;
+
+    (void)err;
+    if (l->tasks.view != NULL) {
+        verbose_step_task(l);
+        return API_LIST_MORE;
+    }
+    o = api_list_next(list, VIEW_SERVICE);
+    if (o == NULL)
+        return API_LIST_END;
+    l->n_tasks = 0;
+    view_cursor_open_tasks(&l->tasks, list->a->view, o->key);
+    return API_LIST_MORE;
+}
+
+static void verbose_fini(struct api_list *list)
+{
+    view_cursor_close(&sw_container_of(list, struct verbose, list)->tasks);
+}
+
+static void inspect_verbose(struct api *a, struct http_request *req, const struct view_object *o)
+{
+    static const struct api_list_ops ops = { sizeof(struct verbose), NULL, verbose_step,
+                                             verbose_fini };
+    struct verbose *l = api_list_new(a, req, &ops);
+
+    if (l == NULL)
+        return;
+    l->network = o->key;
+    l->ingress = ((const Swarm__V1__Network *)o->msg)->spec->ingress;
+    sw_buf_clear(&l->list.out); /* the response is an object */
+    api_list_dump_open(&l->list, api_network_json(a->view, o));
+    sw_buf_puts(&l->list.out, ",\"Services\":{");
+    l->list.suffix = "}}\n";
+    api_list_start(&l->list, view_count(a->view, VIEW_TASK));
 }
 
 static void inspect(struct http_request *req, void *arg)
 {
     struct api *a = arg;
     struct view_object *o;
-    json_t *j;
 
     if (!api_enter_reading(a, req))
         return;
     o = api_find(a, req, VIEW_NETWORK);
     if (o == NULL)
         return;
-    j = api_network_json(a->view, o);
     if (http_query_bool(req, "verbose", false))
-        (void)json_object_set_new(j, "Services", services_json(a, o));
-    http_reply_json(req, 200, j);
+        inspect_verbose(a, req, o);
+    else
+        http_reply_json(req, 200, api_network_json(a->view, o));
 }
+
+/* ---- writes ---------------------------------------------------------------------------------- */
 
 static void ok_network(struct http_request *req, const char *id)
 {

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
 #include <string.h>
+#include <strings.h>
 
 #include "common/base/alloc.h"
 #include "manager/api/api_priv.h"
@@ -35,6 +36,35 @@ static const char *engine_label(const void *labels, const char *name)
     return NULL;
 }
 
+/* Docker ignores case and empty values in the filters that select one of two states. */
+static bool state_matches(const struct docker_filters *f, const char *key, const char *state)
+{
+    size_t n;
+    const char *const *values = docker_filters_get(f, key, &n);
+    bool restricted = false;
+
+    for (size_t i = 0; i < n; i++) {
+        if (strcasecmp(values[i], state) == 0)
+            return true;
+        restricted |= values[i][0] != '\0';
+    }
+    return !restricted;
+}
+
+static int check_states(const struct docker_filters *f, const char *key, const char *one,
+                        const char *other, struct sw_err *err)
+{
+    size_t n;
+    const char *const *values = docker_filters_get(f, key, &n);
+
+    for (size_t i = 0; i < n; i++) {
+        if (values[i][0] != '\0' && strcasecmp(values[i], one) != 0 &&
+            strcasecmp(values[i], other) != 0)
+            return sw_err_set(err, SW_E_INVALID, "Invalid %s filter: '%s'", key, values[i]);
+    }
+    return 0;
+}
+
 static bool matches(const struct docker_filters *f, const struct view_node *n)
 {
     struct engine_labels labels = { n->n->description };
@@ -44,52 +74,55 @@ static bool matches(const struct docker_filters *f, const struct view_node *n)
             docker_filters_prefix(f, "name", api_node_host(n))) &&
            docker_filters_labels(f, "label", engine_label, &labels) &&
            docker_filters_labels(f, "node.label", api_label, n->n->spec->annotations) &&
-           docker_filters_match(
-               f, "role", n->n->role == SWARM__V1__NODE_ROLE__MANAGER ? "manager" : "worker") &&
-           docker_filters_match(f, "membership", "accepted");
+           state_matches(f, "role",
+                         n->n->role == SWARM__V1__NODE_ROLE__MANAGER ? "manager" : "worker") &&
+           state_matches(f, "membership", "accepted");
+}
+
+static int step(struct api_list *l, struct sw_err *err)
+{
+    const struct view_node *n = view_as_node(api_list_next(l, VIEW_NODE));
+
+    (void)err;
+    if (n == NULL)
+        return API_LIST_END;
+    if (matches(l->filters, n))
+        api_list_add(l, api_listed_node_json(l->a, n, api_is_docker_program(l->req)));
+    return API_LIST_MORE;
 }
 
 static void list(struct http_request *req, void *arg)
 {
     static const char *const keys[] = { "id",   "name",       "label", "node.label",
                                         "role", "membership", NULL };
-    struct docker_filters *f;
+    static const struct api_list_ops ops = { sizeof(struct api_list), keys, step, NULL };
     struct api *a = arg;
+    struct api_list *l = api_enter(a, req) ? api_list_new(a, req, &ops) : NULL;
     struct sw_err err;
-    json_t *out;
 
-    if (!api_enter(a, req))
+    if (l == NULL)
         return;
-    if (docker_filters_of(&f, req, keys, &err) < 0) {
-        http_reply_err(req, &err);
-        return;
-    }
-    out = json_array();
-    sw_list_each(l, view_list(a->view, VIEW_NODE))
-    {
-        struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
-
-        if (matches(f, n))
-            (void)json_array_append_new(out,
-                                        api_listed_node_json(a, n, api_is_docker_program(req)));
-    }
-    docker_filters_free(f);
-    http_reply_json(req, 200, out);
+    if (check_states(l->filters, "role", "manager", "worker", &err) < 0 ||
+        check_states(l->filters, "membership", "accepted", "pending", &err) < 0)
+        api_list_fail(l, &err);
+    else
+        api_list_start(l, view_count(a->view, VIEW_NODE));
 }
 
 /* By id, given name, hostname (unless several have it), prefix of an id. */
-static int find(struct api *a, const char *what, struct view_object **out, struct sw_err *err)
+int api_find_node(const struct view *v, const char *what, bool loosely, struct view_object **out,
+                  struct sw_err *err)
 {
     struct view_object *found = NULL;
     unsigned n = 0;
 
-    if (view_by_id(a->view, VIEW_NODE, what) == NULL &&
-        view_by_name(a->view, VIEW_NODE, what) == NULL) {
-        sw_list_each(l, view_list(a->view, VIEW_NODE))
+    if (view_by_id(v, VIEW_NODE, what) == NULL && view_by_name(v, VIEW_NODE, what) == NULL) {
+        sw_list_each(l, view_list(v, VIEW_NODE))
         {
             struct view_object *o = sw_list_entry(l, struct view_object, link);
 
-            if (strcmp(api_node_name(view_as_node(o)), what) == 0) {
+            if (loosely ? strcasecmp(api_node_host(view_as_node(o)), what) == 0
+                        : strcmp(api_node_name(view_as_node(o)), what) == 0) {
                 found = o;
                 n++;
             }
@@ -102,7 +135,12 @@ static int find(struct api *a, const char *what, struct view_object **out, struc
         *out = found;
         return 0;
     }
-    return view_find(a->view, VIEW_NODE, what, out, err);
+    return view_find(v, VIEW_NODE, what, out, err);
+}
+
+static int find(struct api *a, const char *what, struct view_object **out, struct sw_err *err)
+{
+    return api_find_node(a->view, what, false, out, err);
 }
 
 static void inspect(struct http_request *req, void *arg)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * object_codec.c - services, tasks and networks as the API shows them. */
+ * object_codec.c - services and networks as the API shows them. Tasks are in task_json.c. */
 #include <stdio.h>
 #include <string.h>
 
@@ -29,6 +29,13 @@ json_t *api_head(const struct view_object *o)
 static json_t *address(uint32_t addr, unsigned len)
 {
     return json_string(len == 0 ? sw_ip4_text(addr).s : sw_prefix_text(sw_prefix4(addr, len)).s);
+}
+
+struct sw_ip_text api_address_text(const Swarm__V1__Network *n, uint32_t addr)
+{
+    if (n->subnet_len == 0)
+        return sw_ip4_text(addr);
+    return sw_prefix_text(sw_prefix4(addr, n->subnet_len));
 }
 
 /* ---- services -------------------------------------------------------------------------------- */
@@ -110,8 +117,8 @@ static json_t *endpoint_json(const struct view *v, const Swarm__V1__Service *s)
 
             if (n == NULL)
                 continue;
-            (void)json_array_append_new(list, json_pack("{s:s,s:o}", "NetworkID", net->id, "Addr",
-                                                        address(e->vips[i]->addr, n->subnet_len)));
+            (void)json_array_append_new(list, json_pack("{s:s,s:s}", "NetworkID", net->id, "Addr",
+                                                        api_address_text(n, e->vips[i]->addr).s));
         }
         (void)json_object_set_new(o, "VirtualIPs", list);
     }
@@ -138,40 +145,7 @@ static json_t *update_status_json(const Swarm__V1__UpdateStatus *u)
     return o;
 }
 
-static bool wants(const struct view_task *t, const Swarm__V1__Service *s)
-{
-    if (view_task_is_away(t))
-        return false;
-    return t->t->desired == SWARM__V1__TASK_STATE__TASK_RUNNING ||
-           (t->t->desired == SWARM__V1__TASK_STATE__TASK_COMPLETE && s->job_status != NULL);
-}
-
-static json_t *service_status_json(const struct view_service *s)
-{
-    uint64_t running = 0;
-    uint64_t wanted = 0;
-    uint64_t completed = 0;
-
-    sw_list_each(l, &s->tasks)
-    {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-        int state = t->t->status != NULL ? (int)t->t->status->state : 0;
-
-        running += state == SWARM__V1__TASK_STATE__TASK_RUNNING && wants(t, s->s);
-        wanted += wants(t, s->s) && state <= SWARM__V1__TASK_STATE__TASK_RUNNING;
-        completed += state == SWARM__V1__TASK_STATE__TASK_COMPLETE && s->s->job_status != NULL &&
-                     t->t->job_iteration == s->s->job_status->iteration;
-    }
-    if (s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
-        wanted = s->s->spec->replicated->replicas;
-    if (s->s->spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
-        wanted = s->s->spec->replicated_job->max_concurrent; /* also when all is done */
-    return json_pack("{s:I,s:I,s:I}", "RunningTasks", (json_int_t)running, "DesiredTasks",
-                     (json_int_t)wanted, "CompletedTasks", (json_int_t)completed);
-}
-
-json_t *api_service_json(const struct api *a, const struct view_service *s, bool defaults,
-                         bool status)
+json_t *api_service_json(const struct api *a, const struct view_service *s, bool defaults)
 {
     json_t *o = api_head(s->o);
     json_t *spec = codec_write(&codec_service_spec, s->s->spec);
@@ -185,8 +159,6 @@ json_t *api_service_json(const struct api *a, const struct view_service *s, bool
     (void)json_object_set_new(o, "Endpoint", endpoint_json(a->view, s->s));
     if (s->s->update_status != NULL && s->s->update_status->state != 0)
         (void)json_object_set_new(o, "UpdateStatus", update_status_json(s->s->update_status));
-    if (status)
-        (void)json_object_set_new(o, "ServiceStatus", service_status_json(s));
     if (s->s->job_status != NULL) {
         json_t *j = json_pack("{s:{s:I}}", "JobIteration", "Index",
                               (json_int_t)s->s->job_status->iteration);
@@ -216,111 +188,6 @@ const char *api_task_state(int state)
             return names[i].name;
     }
     return "unknown";
-}
-
-static json_t *task_status_json(const Swarm__V1__TaskStatus *s)
-{
-    json_t *o = json_object();
-    json_t *ports = json_object();
-
-    if (s == NULL)
-        return json_pack("{s:s,s:o}", "State", "new", "PortStatus", ports);
-    api_set_time(o, "Timestamp", s->timestamp_ns);
-    (void)json_object_set_new(o, "State", json_string(api_task_state((int)s->state)));
-    if (s->message[0] != '\0')
-        (void)json_object_set_new(o, "Message", json_string(s->message));
-    if (s->err[0] != '\0')
-        (void)json_object_set_new(o, "Err", json_string(s->err));
-    if (s->container_id[0] != '\0')
-        (void)json_object_set_new(o, "ContainerStatus",
-                                  json_pack("{s:s,s:i,s:i}", "ContainerID", s->container_id, "PID",
-                                            (int)s->pid, "ExitCode", (int)s->exit_code));
-    if (s->n_host_ports > 0) {
-        json_t *list = json_array();
-
-        for (size_t i = 0; i < s->n_host_ports; i++)
-            (void)json_array_append_new(list, codec_write(&codec_port, s->host_ports[i]));
-        (void)json_object_set_new(ports, "Ports", list);
-    }
-    (void)json_object_set_new(o, "PortStatus", ports);
-    return o;
-}
-
-/* A network inside a task: the object, not the shape of GET /networks. */
-static json_t *attached_json(const struct view_object *o);
-
-static json_t *attachments_json(const struct view *v, const Swarm__V1__Task *t)
-{
-    json_t *list = json_array();
-
-    for (size_t i = 0; i < t->n_networks; i++) {
-        const struct view_object *o = view_object(v, t->networks[i]->network);
-        const Swarm__V1__Network *n = o != NULL && o->kind == VIEW_NETWORK ? o->msg : NULL;
-
-        if (n == NULL)
-            continue;
-        if (t->networks[i]->addr == 0) /* a node-local network */
-            (void)json_array_append_new(list, json_pack("{s:o}", "Network", attached_json(o)));
-        else
-            (void)json_array_append_new(
-                list, json_pack("{s:o,s:[o]}", "Network", attached_json(o), "Addresses",
-                                address(t->networks[i]->addr, n->subnet_len)));
-    }
-    return list;
-}
-
-/* "VolumeNote" is an extension. If the task's data was left on another node, the note also becomes
- * the task's error, which every client shows. */
-static void add_volume_note(json_t *task, const Swarm__V1__TaskVolume *volume)
-{
-    json_t *status = json_object_get(task, "Status");
-
-    (void)json_object_set_new(task, "VolumeNote", json_string(volume->note));
-    if (volume->left && json_object_get(status, "Err") == NULL)
-        (void)json_object_set_new(status, "Err", json_string(volume->note));
-}
-
-json_t *api_task_json(const struct view *v, const struct view_task *t)
-{
-    const Swarm__V1__TaskSpec *spec = view_task_spec(t, NULL);
-    const Swarm__V1__Task *task = t->t;
-    char service_id[SW_ID_CHARS + 1];
-    json_t *o = api_head(t->o);
-
-    (void)json_object_set_new(o, "Labels", json_object());
-    (void)json_object_set_new(o, "Spec",
-                              spec != NULL ? codec_write(&codec_task_spec, spec) : json_object());
-    if (view_task_service_id(t, service_id)[0] != '\0')
-        (void)json_object_set_new(o, "ServiceID", json_string(service_id));
-    if (task->slot != 0)
-        (void)json_object_set_new(o, "Slot", json_integer((json_int_t)task->slot));
-    if (t->node != NULL)
-        (void)json_object_set_new(o, "NodeID", json_string(t->node->o->id));
-    (void)json_object_set_new(o, "Status", task_status_json(task->status));
-    (void)json_object_set_new(o, "DesiredState", json_string(api_task_state((int)task->desired)));
-    if (task->volume != NULL)
-        add_volume_note(o, task->volume);
-    if (task->n_networks > 0)
-        (void)json_object_set_new(o, "NetworksAttachments", attachments_json(v, task));
-    if (task->n_assigned_generic > 0) {
-        json_t *list = json_array();
-
-        for (size_t i = 0; i < task->n_assigned_generic; i++) {
-            const Swarm__V1__GenericResource *g = task->assigned_generic[i];
-
-            (void)json_array_append_new(
-                list, g->value[0] != '\0'
-                          ? json_pack("{s:{s:s,s:s}}", "NamedResourceSpec", "Kind", g->kind,
-                                      "Value", g->value)
-                          : json_pack("{s:{s:s,s:I}}", "DiscreteResourceSpec", "Kind", g->kind,
-                                      "Value", (json_int_t)g->count));
-        }
-        (void)json_object_set_new(o, "GenericResources", list);
-    }
-    if (t->service != NULL && t->service->s->job_status != NULL)
-        (void)json_object_set_new(o, "JobIteration",
-                                  json_pack("{s:I}", "Index", (json_int_t)task->job_iteration));
-    return o;
 }
 
 /* ---- networks -------------------------------------------------------------------------------- */
@@ -395,7 +262,7 @@ static json_t *ipam_options_json(const Swarm__V1__Network *n)
     return o;
 }
 
-static json_t *attached_json(const struct view_object *o)
+json_t *api_attached_network_json(const struct view_object *o)
 {
     const Swarm__V1__Network *n = o->msg;
     const Swarm__V1__NetworkSpec *s = n->spec;

@@ -47,36 +47,36 @@ static json_t *object_json(const struct view *v, const struct view_object *o)
     return j;
 }
 
+static int step(struct api_list *l, struct sw_err *err)
+{
+    const struct view_object *o = api_list_next(l, kind_of(l->req));
+    const struct docker_filters *f = l->filters;
+    const Swarm__V1__Annotations *ann;
+
+    (void)err;
+    if (o == NULL)
+        return API_LIST_END;
+    ann = view_annotations(o->kind, o->msg);
+    if (revision_owner(o->kind, o->msg) != 0 || !docker_filters_prefix(f, "id", o->id) ||
+        !docker_filters_prefix(f, "name", ann->name) ||
+        !docker_filters_match(f, "names", ann->name) ||
+        !docker_filters_labels(f, "label", api_label, ann))
+        return API_LIST_MORE;
+    api_list_add(l, object_json(l->a->view, o));
+    if (revision_held(o) > 1) /* add_revisions() has searched the list */
+        l->work += view_count(l->a->view, o->kind) * API_WORK_OBJECT / 4;
+    return API_LIST_MORE;
+}
+
 static void list(struct http_request *req, void *arg)
 {
     static const char *const keys[] = { "id", "name", "names", "label", NULL };
-    enum view_kind kind = kind_of(req);
-    struct docker_filters *f;
+    static const struct api_list_ops ops = { sizeof(struct api_list), keys, step, NULL };
     struct api *a = arg;
-    struct sw_err err;
-    json_t *out;
+    struct api_list *l = api_enter(a, req) ? api_list_new(a, req, &ops) : NULL;
 
-    if (!api_enter(a, req))
-        return;
-    if (docker_filters_of(&f, req, keys, &err) < 0) {
-        http_reply_err(req, &err);
-        return;
-    }
-    out = json_array();
-    sw_list_each(l, view_list(a->view, kind))
-    {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
-        const Swarm__V1__Annotations *ann = view_annotations(kind, o->msg);
-
-        if (revision_owner(kind, o->msg) != 0)
-            continue;
-        if (docker_filters_prefix(f, "id", o->id) && docker_filters_prefix(f, "name", ann->name) &&
-            docker_filters_match(f, "names", ann->name) &&
-            docker_filters_labels(f, "label", api_label, ann))
-            (void)json_array_append_new(out, object_json(a->view, o));
-    }
-    docker_filters_free(f);
-    http_reply_json(req, 200, out);
+    if (l != NULL)
+        api_list_start(l, view_count(a->view, kind_of(req)));
 }
 
 static void inspect(struct http_request *req, void *arg)

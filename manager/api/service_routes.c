@@ -5,6 +5,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/api/api_priv.h"
+#include "manager/view/status.h"
 #include "proto/pb.h"
 
 #define AUTH_MAX 16384 /* characters */
@@ -26,37 +27,117 @@ static const char *mode_name(const Swarm__V1__ServiceSpec *s)
     return "replicated";
 }
 
+/* ---- list ------------------------------------------------------------------------------------ */
+
+struct service_list {
+    struct api_list list;
+    bool with_status;
+    struct view_cursor tasks; /* open while the tasks of a service are being counted */
+    struct task_counts {
+        uint64_t running;
+        uint64_t desired;
+        uint64_t completed;
+    } counts;
+};
+
+static bool matches(const struct docker_filters *f, const struct view_service *s)
+{
+    const Swarm__V1__Annotations *a = s->s->spec->annotations;
+
+    return docker_filters_prefix(f, "id", s->o->id) && docker_filters_prefix(f, "name", a->name) &&
+           docker_filters_labels(f, "label", api_label, a) &&
+           docker_filters_match(f, "mode", mode_name(s->s->spec));
+}
+
+static void count_task(struct task_counts *c, const struct view_task *t)
+{
+    const Swarm__V1__JobStatus *job = t->service->s->job_status;
+    Swarm__V1__TaskState desired = api_task_desired(t);
+    Swarm__V1__TaskState state = status_state(t->t);
+    bool wanted = desired == SWARM__V1__TASK_STATE__TASK_RUNNING ||
+                  (desired == SWARM__V1__TASK_STATE__TASK_COMPLETE && job != NULL);
+
+    c->running += wanted && state == SWARM__V1__TASK_STATE__TASK_RUNNING;
+    c->desired += wanted && state <= SWARM__V1__TASK_STATE__TASK_RUNNING;
+    c->completed += state == SWARM__V1__TASK_STATE__TASK_COMPLETE && job != NULL &&
+                    t->t->job_iteration == job->iteration;
+}
+
+static json_t *status_json(const Swarm__V1__ServiceSpec *spec, const struct task_counts *c)
+{
+    uint64_t desired = c->desired;
+
+    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED)
+        desired = spec->replicated->replicas;
+    if (spec->mode_case == SWARM__V1__SERVICE_SPEC__MODE_REPLICATED_JOB)
+        desired = spec->replicated_job->max_concurrent; /* also when all is done */
+    return json_pack("{s:I,s:I,s:I}", "RunningTasks", (json_int_t)c->running, "DesiredTasks",
+                     (json_int_t)desired, "CompletedTasks", (json_int_t)c->completed);
+}
+
+/* Counts one more task, or adds the service once all are counted. */
+static void step_status(struct service_list *l)
+{
+    const struct view_object *o = api_list_advance(&l->list, &l->tasks);
+    const struct view_service *s;
+    json_t *j;
+
+    if (o != NULL) {
+        count_task(&l->counts, view_as_task(o));
+        return;
+    }
+    s = view_service(l->list.a->view, l->tasks.owner);
+    view_cursor_close(&l->tasks);
+    if (s == NULL || !matches(l->list.filters, s))
+        return; /* it was removed or changed in the meantime */
+    j = api_service_json(l->list.a, s, false);
+    (void)json_object_set_new(j, "ServiceStatus", status_json(s->s->spec, &l->counts));
+    api_list_add(&l->list, j);
+}
+
+static int step(struct api_list *list, struct sw_err *err)
+{
+    struct service_list *l = sw_container_of(list, struct service_list, list);
+    const struct view_service *s;
+
+    (void)err;
+    if (l->tasks.view != NULL) {
+        step_status(l);
+        return API_LIST_MORE;
+    }
+    s = view_as_service(api_list_next(list, VIEW_SERVICE));
+    if (s == NULL)
+        return API_LIST_END;
+    if (!matches(list->filters, s))
+        return API_LIST_MORE;
+    if (l->with_status) {
+        l->counts = (struct task_counts){ 0 };
+        view_cursor_open_tasks(&l->tasks, list->a->view, s->o->key);
+    } else {
+        api_list_add(list, api_service_json(list->a, s, false));
+    }
+    return API_LIST_MORE;
+}
+
+static void fini(struct api_list *list)
+{
+    view_cursor_close(&sw_container_of(list, struct service_list, list)->tasks);
+}
+
 static void list(struct http_request *req, void *arg)
 {
     static const char *const keys[] = { "id", "name", "label", "mode", "runtime", NULL };
-    struct docker_filters *f;
+    static const struct api_list_ops ops = { sizeof(struct service_list), keys, step, fini };
     struct api *a = arg;
-    struct sw_err err;
-    json_t *out;
-    bool status;
+    struct service_list *l = api_enter(a, req) ? api_list_new(a, req, &ops) : NULL;
 
-    if (!api_enter(a, req))
+    if (l == NULL)
         return;
-    if (docker_filters_of(&f, req, keys, &err) < 0) {
-        http_reply_err(req, &err);
-        return;
-    }
-    status = http_query_bool(req, "status", false);
-    out = json_array();
-    sw_list_each(l, view_list(a->view, VIEW_SERVICE))
-    {
-        struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
-        const Swarm__V1__Annotations *ann = s->s->spec->annotations;
-
-        if (docker_filters_prefix(f, "id", s->o->id) &&
-            docker_filters_prefix(f, "name", ann->name) &&
-            docker_filters_labels(f, "label", api_label, ann) &&
-            docker_filters_match(f, "mode", mode_name(s->s->spec)))
-            (void)json_array_append_new(out, api_service_json(a, s, false, status));
-    }
-    docker_filters_free(f);
-    http_reply_json(req, 200, out);
+    l->with_status = http_query_bool(req, "status", false);
+    api_list_start(&l->list, view_count(a->view, VIEW_SERVICE));
 }
+
+/* ---- one service ----------------------------------------------------------------------------- */
 
 static void inspect(struct http_request *req, void *arg)
 {
@@ -67,9 +148,9 @@ static void inspect(struct http_request *req, void *arg)
         return;
     o = api_find(a, req, VIEW_SERVICE);
     if (o != NULL)
-        http_reply_json(req, 200,
-                        api_service_json(a, view_as_service(o),
-                                         http_query_bool(req, "insertDefaults", false), false));
+        http_reply_json(
+            req, 200,
+            api_service_json(a, view_as_service(o), http_query_bool(req, "insertDefaults", false)));
 }
 
 /* What the API itself fills in when a specification is posted. */
@@ -219,52 +300,28 @@ static void remove_service(struct http_request *req, void *arg)
 
 /* ---- logs ------------------------------------------------------------------------------------ */
 
-static void service_logs(struct http_request *req, void *arg)
+static void logs(struct api *a, struct http_request *req, enum view_kind kind)
 {
-    struct api *a = arg;
+    const struct view_object *o = api_enter(a, req) ? api_find(a, req, kind) : NULL;
     struct docker_log_query r;
-    struct view_object *o;
     struct sw_err err;
-    uint64_t *keys;
-    size_t n = 0;
 
-    if (!api_enter(a, req))
-        return;
-    o = api_find(a, req, VIEW_SERVICE);
     if (o == NULL)
         return;
-    if (docker_log_query(req, &r, &err) < 0) {
+    if (docker_log_query(req, &r, &err) < 0)
         http_reply_err(req, &err);
-        return;
-    }
-    keys = sw_calloc(view_as_service(o)->n_tasks + 1, sizeof(*keys));
-    if (keys == NULL) {
-        http_reply_error(req, 500, "out of memory");
-        return;
-    }
-    sw_list_each(l, &view_as_service(o)->tasks) keys[n++] =
-        sw_list_entry(l, struct view_task, of_service)->o->key;
-    api_logs(a, req, o->key, keys, n, &r);
-    sw_free(keys);
+    else
+        api_logs(a, req, o, &r);
+}
+
+static void service_logs(struct http_request *req, void *arg)
+{
+    logs(arg, req, VIEW_SERVICE);
 }
 
 static void task_logs(struct http_request *req, void *arg)
 {
-    struct api *a = arg;
-    struct docker_log_query r;
-    struct view_object *o;
-    struct sw_err err;
-
-    if (!api_enter(a, req))
-        return;
-    o = api_find(a, req, VIEW_TASK);
-    if (o == NULL)
-        return;
-    if (docker_log_query(req, &r, &err) < 0) {
-        http_reply_err(req, &err);
-        return;
-    }
-    api_logs(a, req, 0, &o->key, 1, &r);
+    logs(arg, req, VIEW_TASK);
 }
 
 const struct http_route api_service_routes[] = {

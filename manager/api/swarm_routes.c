@@ -8,6 +8,7 @@
 #include "manager/api/api_priv.h"
 #include "manager/ca/ca.h"
 #include "manager/leader/rotation.h"
+#include "manager/view/node_index.h"
 #include "proto/pb.h"
 
 #define DEFAULT_POOL     0x0a000000u /* 10.0.0.0/8 */
@@ -135,16 +136,15 @@ static void unlock_key(struct http_request *req, void *arg)
 static json_t *info_json(const struct api *a)
 {
     const Swarm__V1__Cluster *c = view_cluster(a->view);
+    json_int_t nodes = (json_int_t)view_count(a->view, VIEW_NODE);
     json_t *remote = json_array();
     json_int_t managers = 0;
-    json_int_t nodes = 0;
     json_t *o;
 
-    sw_list_each(l, view_list(a->view, VIEW_NODE))
+    sw_list_each(l, view_managers(a->view))
     {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+        const struct view_node *n = sw_list_entry(l, struct view_node, of_managers);
 
-        nodes++;
         if (n->n->manager == NULL)
             continue;
         managers++;
@@ -156,11 +156,7 @@ static json_t *info_json(const struct api *a)
     if (c != NULL)
         (void)json_object_set_new(o, "Cluster", swarm_json(a, false));
     if (!a->o.has_leader(a->o.arg))
-        (void)json_object_set_new(
-            o, "Error",
-            json_string("rpc error: code = Unknown desc = The swarm does not have a leader. It's "
-                        "possible that too few managers are online. Make sure more than half of "
-                        "the managers are online."));
+        (void)json_object_set_new(o, "Error", json_string(API_NO_LEADER_TEXT));
     if (api_lock_state(a) == API_KEY_UNSEEN)
         (void)json_object_set_new(
             o, "Warnings",

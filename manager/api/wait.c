@@ -10,7 +10,10 @@
 #include "common/base/time.h"
 #include "common/io/timer.h"
 
-#define LOOK_MS 100
+/* A new leader refuses requests until its first entry is committed, and tells nobody when that has
+ * happened, so waiting requests are retried. The interval grows with their number. */
+#define RETRY_MS       10
+#define WAITERS_PER_MS 4
 
 struct waiter {
     struct sw_list link;
@@ -54,9 +57,13 @@ static void arm(struct api_waiting *w)
         sw_timer_stop(&w->timer);
         return;
     }
+    if (sw_timer_is_running(&w->timer))
+        return; /* steady arrivals must not postpone it */
     oldest = sw_list_entry(w->waiters.next, struct waiter, link);
     left = oldest->deadline_ns - sw_mono_ns();
-    sw_timer_start(&w->timer, left > 0 ? SW_MIN((uint64_t)left / 1000000 + 1, LOOK_MS) : 0);
+    sw_timer_start(&w->timer,
+                   left > 0 ? SW_MIN((uint64_t)left / 1000000 + 1, RETRY_MS + w->n / WAITERS_PER_MS)
+                            : 0);
 }
 
 static void on_timer(void *arg)

@@ -9,7 +9,6 @@
 #include "common/base/alloc.h"
 #include "common/io/file.h"
 #include "common/log/log.h"
-#include "manager/api/forward.h"
 #include "manager/ca/cert_status.h"
 #include "manager/daemon/manager_priv.h"
 #include "proto/pb.h"
@@ -72,22 +71,19 @@ static const char *trouble(void *arg, uint64_t raft_id)
     return NULL;
 }
 
-static void put_off(void *arg, struct http_request *req, const struct sw_err *err)
-{
-    api_put_off(((struct manager *)arg)->api, req, err);
-}
-
-static int api_forward(void *arg, struct http_request *req, struct sw_err *err)
+static struct sw_rpc_conn *leader_conn(void *arg, struct sw_err *err)
 {
     struct manager *m = arg;
-    struct sw_rpc_conn *conn = m->link != NULL ? leader_link_conn(m->link, err) : NULL;
 
-    if (m->link == NULL)
-        return sw_err_set(err, SW_E_NO_LEADER, "this manager is stopping");
-    if (conn == NULL)
-        return err->code;
-    forward_request(conn, req, &(struct forward_put_off){ put_off, m });
-    return 0;
+    if (m->link != NULL)
+        return leader_link_conn(m->link, err);
+    (void)sw_err_set(err, SW_E_NO_LEADER, "this manager is stopping");
+    return NULL;
+}
+
+static int read_barrier(void *arg, consensus_done_cb *done, void *done_arg, struct sw_err *err)
+{
+    return consensus_read_barrier(((struct manager *)arg)->consensus, done, done_arg, err);
 }
 
 static void on_link_up(void *arg)
@@ -203,7 +199,8 @@ static int build_api(struct manager *m, struct sw_err *err)
                              .control = &m->control,
                              .is_leader = is_leader,
                              .has_leader = has_leader,
-                             .forward = api_forward,
+                             .leader_conn = leader_conn,
+                             .read_barrier = read_barrier,
                              .reachability = reachability,
                              .trouble = trouble,
                              .leader = leader,

@@ -183,6 +183,7 @@ static int detach_from_service(struct view *v, struct view_service *s, uint64_t 
 {
     SW_CLEANUP(sw_map_fini) struct sw_map made = { 0 };
 
+    s->detaching = true;
     for (; *budget > 0 && s->n_tasks > 0; --*budget) {
         struct view_task *t = sw_list_entry(s->tasks.next, struct view_task, of_service);
 

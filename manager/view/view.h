@@ -50,6 +50,7 @@ struct view_service {
     const Swarm__V1__Service *s; /* current message; changes with every update */
     struct sw_list tasks;        /* view_task.of_service, in order of keys */
     uint32_t n_tasks;
+    bool detaching; /* it is being deleted, and view_detach_tasks() has begun to empty @tasks */
 };
 
 struct view_node {

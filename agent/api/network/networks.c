@@ -60,8 +60,10 @@ struct list_wait {
     json_t *known; /* the swarm networks in use here, in case no manager responds */
 };
 
-static void list_wait_free(struct list_wait *w)
+static void list_wait_free(void *arg)
 {
+    struct list_wait *w = arg;
+
     json_decref(w->list);
     json_decref(w->known);
     sw_free(w);
@@ -84,8 +86,23 @@ static void on_managers_list(int status, const char *body, size_t len, const str
         http_reply_json(w->req, 200, json_incref(w->list));
     }
     json_decref(theirs);
-    list_wait_free(w);
 }
+
+/* Inserts the local networks behind the opening bracket. A long list is not empty. */
+static bool begin_long_list(const char *body, size_t len, struct sw_buf *out, void *arg)
+{
+    const struct list_wait *w = arg;
+
+    sw_buf_putc(out, '[');
+    for (size_t i = 0; i < json_array_size(w->list); i++) {
+        http_json_append(out, json_incref(json_array_get(w->list, i)));
+        sw_buf_putc(out, ',');
+    }
+    sw_buf_add(out, body + 1, len - 1);
+    return true;
+}
+
+static const struct http_relay_ops list_ops = { begin_long_list, on_managers_list, list_wait_free };
 
 static const char *label_of(const void *labels, const char *name)
 {
@@ -181,7 +198,7 @@ static void on_list(struct http_request *req, void *arg)
     *w = (struct list_wait){ req, local_list(a, f), known_list(a, f) };
     docker_filters_free(f);
     if (api_manager(a, &manager, &err) &&
-        http_fetch(a->loop, &manager, http_target(req), FETCH_MAX, on_managers_list, w, &err) == 0)
+        http_relay(req, a->loop, &manager, &list_ops, w, &err) == 0)
         return;
     json_array_extend(w->list, w->known);
     http_reply_json(req, 200, json_incref(w->list));
@@ -232,8 +249,10 @@ static void on_managers_network(int status, const char *body, size_t len, const 
     struct one_wait *w = arg;
     json_t *n = err == NULL && status == 200 ? json_loadb(body, len, 0, NULL) : NULL;
 
-    if (n == NULL && (err != NULL || status >= 500))
+    if (n == NULL && (err != NULL || status >= 500)) {
+        http_set_header(w->req, "Warning", DOCKER_STALE_WARNING);
         n = workers_network(w->a, http_arg(w->req, "id"));
+    }
     if (n == NULL && err != NULL) {
         http_reply_error(w->req, 503, "the network is not known: %s", err->msg);
     } else if (json_is_object(n)) {
@@ -243,8 +262,31 @@ static void on_managers_network(int status, const char *body, size_t len, const 
         http_reply(w->req, status, "application/json", body, len);
     }
     json_decref(n);
-    sw_free(w);
 }
+
+/* "Services" is the last member, and the only one that grows with the cluster. */
+static bool begin_long_network(const char *body, size_t len, struct sw_buf *out, void *arg)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf head = SW_BUF_INIT;
+    const char *services = strstr(body, ",\"Services\":{");
+    const struct one_wait *w = arg;
+    json_t *n;
+
+    if (services == NULL)
+        return false;
+    sw_buf_add(&head, body, (size_t)(services - body));
+    sw_buf_putc(&head, '}');
+    n = json_loads(sw_buf_str(&head), 0, NULL);
+    api_overlay_add_members(w->a, n);
+    http_json_append(out, n);
+    if (!sw_buf_failed(out))
+        out->len--; /* the closing brace */
+    sw_buf_add(out, services, len - (size_t)(services - body));
+    return true;
+}
+
+static const struct http_relay_ops network_ops = { begin_long_network, on_managers_network,
+                                                   sw_free };
 
 static void managers_network(struct http_request *req, struct agent_api *a)
 {
@@ -259,8 +301,7 @@ static void managers_network(struct http_request *req, struct agent_api *a)
     }
     w->a = a;
     w->req = req;
-    if (http_fetch(a->loop, &manager, http_target(req), FETCH_MAX, on_managers_network, w, &err) ==
-        0)
+    if (http_relay(req, a->loop, &manager, &network_ops, w, &err) == 0)
         return;
     sw_free(w);
     http_reply_err(req, &err);

@@ -19,6 +19,8 @@ struct fixture {
     struct sw_rpc_conn *conn[2]; /* the follower's, the leader's */
     struct sw_rpc_method method;
     struct sw_rpc_stream *stream; /* as the leader has it */
+    struct sw_list reads;
+    bool leads; /* the handler answers by itself */
     unsigned put_off;
     struct sw_err err;
 };
@@ -36,7 +38,10 @@ static void handler(struct http_request *req, void *arg)
 {
     struct fixture *f = arg;
 
-    forward_request(f->conn[0], req, &(struct forward_put_off){ on_put_off, f });
+    if (f->leads)
+        http_reply(req, 200, "text/plain", "local", 5);
+    else
+        forward_request(f->conn[0], req, &(struct forward_put_off){ on_put_off, f }, &f->reads);
 }
 
 static const struct http_route routes[] = { { "*", "/x", handler, HTTP_BODY_WHOLE, 0 } };
@@ -78,6 +83,7 @@ static int setup(void **state)
     struct sw_rpc_end leader;
 
     *state = f;
+    sw_list_init(&f->reads);
     f->method = (struct sw_rpc_method){
         SWARM__V1__METHOD__METHOD_API, "api", SW_RPC_MANAGER, 0, on_request, NULL, f
     };
@@ -156,11 +162,32 @@ static void a_write_is_not_repeated_when_the_leader_dies(void **state)
     answer_is(&a, 503, "may or may not have been carried out");
 }
 
+static void only_reads_are_restarted_when_another_manager_leads(void **state)
+{
+    struct fixture *f = *state;
+    struct answer read;
+    struct answer write;
+
+    answer_ask(&read, f->router, "GET", "/x", NULL);
+    answer_ask(&write, f->router, "POST", "/x", "{}");
+    turn(f);
+    f->leads = true;
+    forward_restart_reads(&f->reads, f->conn[0]);
+    assert_non_null(read.req);
+    forward_restart_reads(&f->reads, NULL);
+    answer_is(&read, 200, "local");
+    assert_non_null(write.req);
+    sw_rpc_conn_close(sw_steal(f->conn[1]));
+    turn(f);
+    answer_is(&write, 503, "may or may not have been carried out");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
 #define T(fn) cmocka_unit_test_setup_teardown(fn, setup, teardown)
         T(who_does_not_lead_leaves_a_request_as_it_was),
+        T(only_reads_are_restarted_when_another_manager_leads),
         T(a_question_is_asked_again_when_the_leader_dies),
         T(a_write_is_not_repeated_when_the_leader_dies),
     };

@@ -31,6 +31,9 @@ static struct {
     size_t got;     /* bytes of the answer */
     size_t untaken; /* bytes that the client has not read yet */
     size_t most;
+    bool hold; /* the node keeps its streams open in @held */
+    struct sw_rpc_stream *held[512];
+    size_t n_held;
 } t;
 
 /* ---- a node with a long log ------------------------------------------------------------------ */
@@ -67,6 +70,10 @@ static void on_asked(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, 
     (void)bytes;
     (void)len;
     (void)arg;
+    if (t.hold) {
+        t.held[t.n_held++] = s;
+        return;
+    }
     t.log = s;
     send_more();
 }
@@ -215,10 +222,36 @@ static void a_slow_reader_gets_every_line(void **state)
     assert_true(t.most < 4 * HTTP_STREAM_HIGH);
 }
 
+static void logs_of_many_tasks_are_read_a_few_at_a_time(void **state)
+{
+    static const struct http_exchange_ops ops = { on_start, on_write, on_read, on_end };
+    struct http_exchange_head head = { .method = "GET", .target = "/services/web/logs?stdout=1" };
+    struct sw_err err;
+    size_t asked = 0;
+
+    (void)state;
+    t.hold = true;
+    (void)model_node(&f.m, "a", 4000000000, 1 << 30);
+    (void)model_create(&f.m, VIEW_SERVICE, build_service("web", 300));
+    model_run(&f.m);
+    assert_int_equal(http_exchange_new(&t.req, t.router, &head, &ops, &t, &err), 0);
+    for (int i = 0; i < 100 && t.req != NULL; i++) {
+        turns();
+        assert_in_range(t.n_held, 0, 64);
+        asked += t.n_held;
+        while (t.n_held > 0)
+            sw_rpc_stream_end(t.held[--t.n_held]);
+    }
+    assert_null(t.req);
+    assert_int_equal(asked, 300);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(a_slow_reader_gets_every_line, setup, teardown),
+        cmocka_unit_test_setup_teardown(logs_of_many_tasks_are_read_a_few_at_a_time, setup,
+                                        teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
