@@ -13,16 +13,26 @@
 #define RUNNING  SWARM__V1__TASK_STATE__TASK_RUNNING
 #define SHUTDOWN SWARM__V1__TASK_STATE__TASK_SHUTDOWN
 
+/* Most entries are replaced before anybody asks for them, so their JSON is built on demand. The
+ * texts have room for one more character than is shown, so that text_put() marks a cut. */
 struct entry {
     uint64_t seq;
-    uint64_t id;  /* seq of its beginning */
-    uint64_t key; /* of a task whose entry may be continued, else 0 */
+    uint64_t id; /* seq of its beginning */
+    uint64_t key;
+    uint64_t service;
+    uint64_t node;
+    uint64_t slot;
     int64_t at_ms;
-    char from[20];
-    json_t *json;
+    bool continues;   /* a later change of the same task may replace it */
+    const char *kind; /* static */
+    char from[24];
+    char to[32];
+    char name[STATE_NAME_MAX + 8];
+    char error[STATE_ERROR_MAX + 8];
 };
 
-#define GONE_MAX 16
+#define RESET_TASKS 4096 /* the newest tasks that changes_reset() examines */
+#define GONE_MAX    16
 
 struct changes {
     /* Services removed last: their tasks go on for a while. A ring. */
@@ -31,7 +41,8 @@ struct changes {
         char name[STATE_NAME_MAX + 1];
     } gone[GONE_MAX];
     size_t next_gone;
-    struct entry list[CHANGES_MAX]; /* oldest first */
+    struct entry entries[CHANGES_MAX];
+    struct entry *list[CHANGES_MAX]; /* the first @n of @entries, oldest first */
     size_t n;
     uint64_t seq;
 };
@@ -42,6 +53,7 @@ struct news {
     uint64_t key;
     uint64_t service;
     uint64_t node;
+    uint64_t slot;
     const char *name;
     const char *from;
     const char *to;
@@ -54,18 +66,8 @@ struct changes *changes_new(void)
     return sw_calloc(1, sizeof(struct changes));
 }
 
-static void clear(struct changes *c)
-{
-    for (size_t i = 0; i < c->n; i++)
-        json_decref(c->list[i].json);
-    c->n = 0;
-}
-
 void changes_free(struct changes *c)
 {
-    if (c == NULL)
-        return;
-    clear(c);
     sw_free(c);
 }
 
@@ -74,64 +76,87 @@ uint64_t changes_last(const struct changes *c)
     return c->seq;
 }
 
+static json_t *entry_json(const struct entry *e)
+{
+    json_t *j =
+        json_pack("{s:I,s:I,s:I,s:s,s:I}", "seq", (json_int_t)e->seq, "id", (json_int_t)e->id, "at",
+                  (json_int_t)e->at_ms, "kind", e->kind, "key", (json_int_t)e->key);
+    char name[sizeof(e->name) + 24];
+
+    if (e->slot != 0)
+        (void)snprintf(name, sizeof(name), "%s.%" PRIu64, e->name, e->slot);
+    state_put_int(j, "service", (int64_t)e->service);
+    state_put_int(j, "node", (int64_t)e->node);
+    text_put(j, "name", e->slot != 0 ? name : e->name, STATE_NAME_MAX);
+    text_put(j, "from", e->from, STATE_NAME_MAX);
+    text_put(j, "to", e->to, STATE_NAME_MAX);
+    text_put(j, "error", e->error, STATE_ERROR_MAX);
+    return j;
+}
+
 json_t *changes_json(const struct changes *c, uint64_t after)
 {
     json_t *list = json_array();
 
     for (size_t i = 0; i < c->n; i++) {
-        if (c->list[i].seq > after)
-            (void)json_array_append(list, c->list[i].json);
+        if (c->list[i]->seq > after)
+            (void)json_array_append_new(list, entry_json(c->list[i]));
     }
     return list;
 }
 
-static void drop(struct changes *c, size_t i)
+static void copy_text(char *out, size_t size, const char *text)
 {
-    json_decref(c->list[i].json);
-    memmove(&c->list[i], &c->list[i + 1], (c->n - i - 1) * sizeof(c->list[0]));
-    c->n--;
+    size_t len = text != NULL ? strnlen(text, size - 1) : 0;
+
+    if (len > 0)
+        memcpy(out, text, len);
+    out[len] = '\0';
 }
 
-static json_t *news_json(const struct news *w, uint64_t seq, uint64_t id, const char *from)
+/* Return: the position of the entry that @w continues, or @c->n. */
+static size_t find_continued(const struct changes *c, const struct news *w)
 {
-    json_t *j = json_pack("{s:I,s:I,s:I,s:s,s:I}", "seq", (json_int_t)seq, "id", (json_int_t)id,
-                          "at", (json_int_t)w->at_ms, "kind", w->kind, "key", (json_int_t)w->key);
+    for (size_t i = c->n; i-- > 0;) {
+        if (c->list[i]->key == w->key && c->list[i]->continues)
+            return w->at_ms - c->list[i]->at_ms <= CHANGES_MERGE_MS ? i : c->n;
+    }
+    return c->n;
+}
 
-    if (j == NULL)
-        return NULL;
-    if (w->service != 0)
-        (void)json_object_set_new(j, "service", json_integer((json_int_t)w->service));
-    if (w->node != 0)
-        (void)json_object_set_new(j, "node", json_integer((json_int_t)w->node));
-    text_put(j, "name", w->name, STATE_NAME_MAX);
-    text_put(j, "from", from, STATE_NAME_MAX);
-    text_put(j, "to", w->to, STATE_NAME_MAX);
-    text_put(j, "error", w->error, STATE_ERROR_MAX);
-    return j;
+static struct entry *move_to_end(struct changes *c, size_t i)
+{
+    struct entry *e = c->list[i];
+
+    memmove(&c->list[i], &c->list[i + 1], (c->n - i - 1) * sizeof(struct entry *));
+    c->list[c->n - 1] = e;
+    return e;
 }
 
 static void note(struct changes *c, const struct news *w, bool continues)
 {
-    struct entry e = { .id = c->seq + 1, .at_ms = w->at_ms, .key = continues ? w->key : 0 };
+    size_t i = continues ? find_continued(c, w) : c->n;
+    bool begins = i == c->n;
+    struct entry *e;
 
-    (void)snprintf(e.from, sizeof(e.from), "%s", w->from != NULL ? w->from : "");
-    for (size_t i = c->n; continues && i-- > 0;) {
-        if (c->list[i].key != w->key)
-            continue;
-        if (w->at_ms - c->list[i].at_ms <= CHANGES_MERGE_MS) {
-            memcpy(e.from, c->list[i].from, sizeof(e.from));
-            e.id = c->list[i].id;
-            drop(c, i);
-        }
-        break;
+    if (begins && c->n < CHANGES_MAX)
+        c->list[c->n++] = &c->entries[i];
+    e = move_to_end(c, i < CHANGES_MAX ? i : 0);
+    e->seq = ++c->seq;
+    if (begins) {
+        e->id = e->seq;
+        copy_text(e->from, sizeof(e->from), w->from);
     }
-    e.json = news_json(w, c->seq + 1, e.id, e.from);
-    if (e.json == NULL)
-        return; /* an entry fewer */
-    if (c->n == CHANGES_MAX)
-        drop(c, 0);
-    e.seq = ++c->seq;
-    c->list[c->n++] = e;
+    e->key = w->key;
+    e->service = w->service;
+    e->node = w->node;
+    e->slot = w->slot;
+    e->at_ms = w->at_ms;
+    e->continues = continues;
+    e->kind = w->kind;
+    copy_text(e->to, sizeof(e->to), w->to);
+    copy_text(e->name, sizeof(e->name), w->name);
+    copy_text(e->error, sizeof(e->error), w->error);
 }
 
 /* ---- tasks ----------------------------------------------------------------------------------- */
@@ -179,22 +204,19 @@ static void keep_name(struct changes *c, const Swarm__V1__Service *s)
 static void task_news(struct changes *c, const struct view *v, const Swarm__V1__Task *t,
                       const char *from)
 {
-    char name[STATE_NAME_MAX + 24];
     struct news w = {
         .kind = "task",
         .key = t->meta->key,
         .service = t->service,
         .node = t->node,
-        .name = name,
+        .slot = t->slot,
+        .name = name_of(c, v, t->service),
         .from = from,
         .to = shown(t),
         .error = state_task_error(t),
         .at_ms = (int64_t)(t->meta->updated_ns / (uint64_t)SW_NS_PER_MS),
     };
 
-    (void)snprintf(name, sizeof(name), "%.*s", STATE_NAME_MAX, name_of(c, v, t->service));
-    if (t->slot != 0)
-        (void)snprintf(name + strlen(name), sizeof(name) - strlen(name), ".%" PRIu64, t->slot);
     note(c, &w, true);
 }
 
@@ -350,10 +372,13 @@ void changes_leader(struct changes *c, const struct view *v, uint64_t raft_id, i
 /* The newest CHANGES_MAX tasks by the time of their state, oldest first. */
 static size_t newest(const struct view *v, const struct view_task **out)
 {
+    const struct sw_list *all = view_list(v, VIEW_TASK);
+    const struct sw_list *first = all;
     size_t n = 0;
 
-    sw_list_each(l, view_list(v, VIEW_TASK))
-    {
+    for (size_t i = 0; i < RESET_TASKS && first->prev != all; i++)
+        first = first->prev;
+    for (const struct sw_list *l = first; l != all; l = l->next) {
         const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
         uint64_t at = t->t->meta->updated_ns;
         size_t i = n;
@@ -379,7 +404,7 @@ void changes_reset(struct changes *c, const struct view *v)
     const struct view_task *tasks[CHANGES_MAX];
     size_t n = newest(v, tasks);
 
-    clear(c);
+    c->n = 0;
     for (size_t i = 0; i < n; i++)
         task_news(c, v, tasks[i]->t, "");
 }

@@ -77,6 +77,7 @@ static void count(struct failures *f, const Swarm__V1__Task *t, bool may_loop)
     if (r == NULL)
         return;
     r->count++;
+    r->counted = f->sweep;
     r->task = t->meta->key;
     r->exit_code = state_task_exit(t);
     sw_free(r->error);
@@ -102,36 +103,60 @@ static void service_changed(struct failures *f, const Swarm__V1__Service *before
     }
 }
 
-void failures_add(struct failures *f, const struct view_change *c)
-{
-    if (c->kind == VIEW_TASK && has_failed(c->after) && !has_failed(c->before))
-        count(f, c->after, true);
-    else if (c->kind == VIEW_SERVICE && c->before != NULL && c->after != NULL)
-        service_changed(f, c->before, c->after);
-}
-
-void failures_sweep(struct failures *f, const struct view *v)
+static void service_removed(struct failures *f, uint64_t service)
 {
     struct failed_replica *r;
 
-    if (f->replicas.len == 0)
-        return;
-    for (size_t it = 0; (r = sw_map_next(&f->replicas, &it)) != NULL;)
-        r->newest = 0;
-    sw_list_each(l, view_list(v, VIEW_TASK))
-    {
-        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
-
-        r = sw_map_get(&f->replicas, failures_replica(t->t));
-        if (r == NULL || t->service == NULL || t->t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE)
-            continue;
-        /* In a start-first update the new task may have failed while the older one keeps
-         * running. */
-        if (r->newest == 0 || status_wanted(t->t) || !status_wanted(view_task(v, r->newest)->t))
-            r->newest = t->o->key;
-    }
     for (size_t it = 0; (r = sw_map_next(&f->replicas, &it)) != NULL;) {
-        if (r->newest == 0)
+        if (r->service == service)
+            replica_free(sw_map_del(&f->replicas, r->id));
+    }
+}
+
+static bool will_recount(const struct failures *f, uint64_t task)
+{
+    return f->recount.view != NULL && task > f->recount.key && task < f->recount_end;
+}
+
+void failures_add(struct failures *f, const struct view *v, const struct view_change *c)
+{
+    const Swarm__V1__Task *t = c->kind == VIEW_TASK ? c->after : NULL;
+
+    if (has_failed(t) && !has_failed(c->before) && !will_recount(f, c->key) &&
+        view_service(v, t->service) != NULL)
+        count(f, t, true);
+    else if (c->kind == VIEW_SERVICE && c->after == NULL)
+        service_removed(f, c->key);
+    else if (c->kind == VIEW_SERVICE && c->before != NULL)
+        service_changed(f, c->before, c->after);
+}
+
+void failures_sweep_begin(struct failures *f)
+{
+    f->sweep++;
+}
+
+void failures_sweep_task(struct failures *f, const Swarm__V1__Task *t)
+{
+    struct failed_replica *r = sw_map_get(&f->replicas, failures_replica(t));
+
+    if (r == NULL || t->desired >= SWARM__V1__TASK_STATE__TASK_REMOVE)
+        return;
+    /* In a start-first update the new task may have failed while the older one keeps running. */
+    if (r->swept != f->sweep || status_wanted(t) || !r->newest_wanted) {
+        r->newest = t->meta->key;
+        r->newest_wanted = status_wanted(t);
+    }
+    r->swept = f->sweep;
+}
+
+void failures_sweep_end(struct failures *f, uint64_t service)
+{
+    struct failed_replica *r;
+
+    /* A replica that first failed during the sweep may have been passed before it had a record. */
+    for (size_t it = 0; (r = sw_map_next(&f->replicas, &it)) != NULL;) {
+        if (r->service == service && r->swept != f->sweep && r->counted != f->sweep)
             replica_free(sw_map_del(&f->replicas, r->id));
     }
 }
@@ -139,19 +164,28 @@ void failures_sweep(struct failures *f, const struct view *v)
 void failures_reset(struct failures *f, const struct view *v)
 {
     failures_fini(f);
-    sw_list_each(l, view_list(v, VIEW_TASK))
-    {
-        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
+    view_cursor_open(&f->recount, v, VIEW_TASK);
+    f->recount_end = view_next_key(v);
+}
 
-        if (t->service != NULL && has_failed(t->t))
+bool failures_recount(struct failures *f, size_t max)
+{
+    for (size_t i = 0; i < max && f->recount.view != NULL; i++) {
+        const struct view_task *t = view_as_task(view_cursor_next(&f->recount));
+
+        if (t == NULL || t->o->key >= f->recount_end)
+            view_cursor_close(&f->recount);
+        else if (t->service != NULL && has_failed(t->t))
             count(f, t->t, state_is_current(t->service->s, t->t->spec_version));
     }
+    return f->recount.view != NULL;
 }
 
 void failures_fini(struct failures *f)
 {
     struct failed_replica *r;
 
+    view_cursor_close(&f->recount);
     for (size_t it = 0; (r = sw_map_next(&f->replicas, &it)) != NULL;)
         replica_free(r);
     sw_map_fini(&f->replicas);

@@ -10,7 +10,7 @@
 #ifndef SWARM_MANAGER_VISUALIZER_FAILURES_H
 #define SWARM_MANAGER_VISUALIZER_FAILURES_H
 
-#include "manager/view/view.h"
+#include "manager/view/cursor.h"
 
 #define FAILURES_LOOP         3
 #define FAILURES_WINDOW_MS    300000
@@ -27,23 +27,33 @@ struct failed_replica {
     uint64_t task;   /* key of the task that failed last */
     int exit_code;   /* of that task */
     char *error;     /* of that task; may be NULL */
-    /* its newest task, preferring those that should run; set by failures_sweep() */
+    /* its newest task, preferring those that should run; set by failures_sweep_task() */
     uint64_t newest;
+    bool newest_wanted;
+    uint64_t swept;   /* the last sweep that found a task of it */
+    uint64_t counted; /* the sweep during or after which its last failure was counted */
 };
 
-struct failures {           /* {0} is empty */
-    struct sw_map replicas; /* id -> struct failed_replica, owned */
+struct failures {               /* {0} is empty */
+    struct sw_map replicas;     /* id -> struct failed_replica, owned */
+    uint64_t sweep;             /* the number of the current or last sweep */
+    struct view_cursor recount; /* open from failures_reset() until all tasks are counted */
+    uint64_t recount_end;       /* tasks from this key on are newer than the recount */
 };
 
 void failures_fini(struct failures *f);
-/** failures_reset() - recount from the tasks in @v. If memory runs out, some failures are
- * missed. */
+/** failures_reset() - begin to recount from the tasks in @v, which is borrowed. If memory runs out,
+ * some failures are missed. */
 void failures_reset(struct failures *f, const struct view *v);
+/** failures_recount() - continue the recount with up to @max tasks. Return: true if more remain. */
+bool failures_recount(struct failures *f, size_t max);
 /** failures_add() - update the counts for one applied change. */
-void failures_add(struct failures *f, const struct view_change *c);
-/** failures_sweep() - forget the replicas that no longer exist. It makes one pass over all
- * tasks. */
-void failures_sweep(struct failures *f, const struct view *v);
+void failures_add(struct failures *f, const struct view *v, const struct view_change *c);
+/** failures_sweep_begin(), _task(), _end() - find the newest task of each replica of one service,
+ * and forget the replicas that no longer exist. Pass all its tasks in the order of their keys. */
+void failures_sweep_begin(struct failures *f);
+void failures_sweep_task(struct failures *f, const Swarm__V1__Task *t);
+void failures_sweep_end(struct failures *f, uint64_t service);
 
 /** failures_replica() - an id that all tasks of one replica share. */
 uint64_t failures_replica(const Swarm__V1__Task *t);

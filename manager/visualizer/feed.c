@@ -7,21 +7,25 @@
 
 #include "common/base/alloc.h"
 #include "common/base/map.h"
+#include "common/http/docker.h"
 #include "manager/view/status.h"
 #include "manager/visualizer/changes.h"
 #include "manager/visualizer/problems.h"
 #include "manager/visualizer/spans.h"
 #include "manager/visualizer/state.h"
 
-#define PRESENT  INT64_MAX /* the time that selects the current state */
-#define RETRY_MS 1000      /* delay after an allocation failure */
+#define DUMP_OBJECTS 8192 /* examined in one slice */
+#define RETRY_MS     1000 /* delay after an allocation failure */
 
 struct feed {
     struct feed_options o;
     struct view_observer observer;
     struct changes *changes;
     struct failures failures;
+    struct problems *problems;
     struct past past;
+    int64_t versions_second; /* the second in which */
+    unsigned n_versions;     /* this many versions were stored */
     struct spans spans;
     bool output;
     struct sw_map usage; /* node key -> struct state_usage, owned */
@@ -84,6 +88,14 @@ static void remember(struct feed *f, const struct view_change *c, int64_t now_ms
 
     if (c->before == NULL || !past_wants(&f->past, written_ms(c->before), to_ms))
         return;
+    if (f->versions_second != now_ms / 1000)
+        f->n_versions = 0;
+    f->versions_second = now_ms / 1000;
+    if (++f->n_versions > FEED_VERSIONS_PER_S &&
+        view_count(f->o.view, VIEW_TASK) > FEED_TASKS_MAX) {
+        past_restart(&f->past, to_ms);
+        return;
+    }
     version = object_json(f, c->kind, c->before, false);
     past_keep(&f->past, fields[c->kind], version, written_ms(c->before), to_ms);
     json_decref(version);
@@ -117,18 +129,23 @@ static int64_t cut_ms(const struct feed *f)
 
 int64_t feed_judge(struct feed *f)
 {
-    const struct problems_input in = { f->o.view, &f->failures, f->o.now_ms(),
-                                       f->leader == 0 ? f->leader_ms : 0 };
-    int64_t due_ms;
+    int64_t now_ms = f->o.now_ms();
     json_t *problems;
+    int64_t due_ms;
+    int r;
 
-    failures_sweep(&f->failures, f->o.view);
-    problems = problems_find(&in, &due_ms);
-    if (problems == NULL)
-        return RETRY_MS;
-    spans_update(&f->spans, problems, in.now_ms);
+    if (failures_recount(&f->failures, PROBLEMS_SLICE_STEPS))
+        return FEED_MORE;
+    r = problems_find(f->problems, now_ms, f->leader == 0 ? f->leader_ms : 0, &problems);
+    if (r != 0)
+        return r == PROBLEMS_MORE ? FEED_MORE : RETRY_MS;
+    if (problems != NULL)
+        spans_update(&f->spans, problems, now_ms);
+    else
+        spans_expire(&f->spans, now_ms);
     json_decref(problems);
-    return due_ms != 0 ? due_ms - in.now_ms : 0;
+    due_ms = problems_due_ms(f->problems);
+    return due_ms != 0 ? SW_MAX(due_ms - now_ms, 1) : 0;
 }
 
 void feed_expire(struct feed *f)
@@ -178,12 +195,15 @@ bool feed_overflowed(const struct feed *f)
 static void on_change(void *arg, const struct view *v, const struct view_change *c)
 {
     struct feed *f = arg;
+    int64_t now_ms;
 
     if (fields[c->kind] == NULL)
         return;
-    remember(f, c, f->o.now_ms());
-    failures_add(&f->failures, c);
-    changes_add(f->changes, v, c, f->o.now_ms());
+    now_ms = f->o.now_ms();
+    remember(f, c, now_ms);
+    failures_add(&f->failures, v, c);
+    problems_note(f->problems, c);
+    changes_add(f->changes, v, c, now_ms);
     dirty(f, c->key);
     if (c->kind == VIEW_NODE && c->after == NULL)
         sw_free(sw_map_del(&f->usage, c->key));
@@ -203,6 +223,8 @@ static void on_reset(void *arg, const struct view *v)
 
     changes_reset(f->changes, v);
     failures_reset(&f->failures, v);
+    (void)failures_recount(&f->failures, PROBLEMS_SLICE_STEPS);
+    problems_reset(f->problems);
     forget_past(f); /* the changes that the snapshot skipped are unknown */
     f->overflow = true;
     f->o.changed(f->o.arg);
@@ -271,78 +293,13 @@ static char *event(const char *name, json_t *data)
     return text;
 }
 
-/* Builds the common part of an event: the changes after number @after, and empty object lists. */
+/* Builds the common part of an event, with the changes after number @after. */
 static json_t *head(const struct feed *f, int64_t now_ms, uint64_t after)
 {
-    return json_pack("{s:I,s:o,s:o,s:I,s:I,s:[],s:[],s:[],s:o}", "now", (json_int_t)now_ms, "self",
+    return json_pack("{s:I,s:o,s:o,s:I,s:I,s:o}", "now", (json_int_t)now_ms, "self",
                      raft_json(f->self), "leader", raft_json(f->leader), "cut",
-                     (json_int_t)cut_ms(f), "kept", (json_int_t)f->past.begin_ms, "nodes",
-                     "services", "tasks", "changes", changes_json(f->changes, after));
-}
-
-/* Adds the objects that have not changed since @at_ms. For tasks, @ended selects those that have
- * ended or those that have not. */
-static void add_objects(const struct feed *f, json_t *state, enum view_kind kind, int64_t at_ms,
-                        bool ended)
-{
-    json_t *list = json_object_get(state, fields[kind]);
-
-    sw_list_each(l, view_list(f->o.view, kind))
-    {
-        const void *msg = sw_list_entry(l, struct view_object, link)->msg;
-
-        if (kind == VIEW_TASK && json_array_size(list) >= FEED_TASKS_MAX)
-            return;
-        if (written_ms(msg) <= at_ms && (kind != VIEW_TASK || status_ended(msg) == ended))
-            (void)json_array_append_new(list, object_json(f, kind, msg, at_ms == PRESENT));
-    }
-}
-
-static void add_unchanged(const struct feed *f, json_t *state, int64_t at_ms)
-{
-    size_t all = view_count(f->o.view, VIEW_TASK);
-    bool full;
-
-    add_objects(f, state, VIEW_NODE, at_ms, false);
-    add_objects(f, state, VIEW_SERVICE, at_ms, false);
-    add_objects(f, state, VIEW_TASK, at_ms, false);
-    add_objects(f, state, VIEW_TASK, at_ms, true);
-    full = json_array_size(json_object_get(state, "tasks")) == FEED_TASKS_MAX;
-    (void)json_object_set_new(state, "problems", spans_problems(&f->spans, at_ms));
-    (void)json_object_set_new(state, "output", json_boolean(f->output));
-    (void)json_object_set_new(state, "hidden",
-                              json_integer(full ? (json_int_t)(all - FEED_TASKS_MAX) : 0));
-}
-
-json_t *feed_state_json(const struct feed *f)
-{
-    json_t *j = head(f, f->o.now_ms(), 0);
-
-    if (j == NULL)
-        return NULL;
-    add_unchanged(f, j, PRESENT);
-    (void)json_object_set_new(j, "spans", spans_json(&f->spans));
-    return j;
-}
-
-json_t *feed_past_json(const struct feed *f, int64_t at_ms)
-{
-    int64_t moment_ms = past_moment(&f->past, SW_MIN(at_ms, f->o.now_ms()));
-    json_t *j = head(f, moment_ms, changes_last(f->changes));
-
-    if (j == NULL)
-        return NULL;
-    (void)json_object_del(j, "cut");
-    add_unchanged(f, j, moment_ms);
-    if (past_fill(&f->past, moment_ms, j) == 0)
-        return j;
-    json_decref(j);
-    return NULL;
-}
-
-char *feed_state(const struct feed *f)
-{
-    return event("state", feed_state_json(f));
+                     (json_int_t)cut_ms(f), "kept", (json_int_t)f->past.begin_ms, "changes",
+                     changes_json(f->changes, after));
 }
 
 static json_t *change_json(const struct feed *f)
@@ -350,6 +307,7 @@ static json_t *change_json(const struct feed *f)
     json_t *j = head(f, f->o.now_ms(), f->told_change);
     json_t *gone = json_array();
 
+    (void)json_object_update_new(j, json_pack("{s:[],s:[],s:[]}", "nodes", "services", "tasks"));
     for (size_t i = 0; i < f->n_dirty; i++) {
         const struct view_object *o = view_object(f->o.view, f->dirty[i]);
 
@@ -361,7 +319,7 @@ static json_t *change_json(const struct feed *f)
     }
     (void)json_object_set_new(j, "gone", gone);
     if (f->spans.problems_moved)
-        (void)json_object_set_new(j, "problems", spans_problems(&f->spans, PRESENT));
+        (void)json_object_set_new(j, "problems", spans_problems(&f->spans, FEED_PRESENT));
     if (f->spans.spans_moved)
         (void)json_object_set_new(j, "spans", spans_json(&f->spans));
     return j;
@@ -384,6 +342,104 @@ char *feed_beat(const struct feed *f)
     return event("beat", json_pack("{s:I}", "now", (json_int_t)f->o.now_ms()));
 }
 
+/* ---- the whole state ------------------------------------------------------------------------- */
+
+enum { PART_HEAD, PART_NODES, PART_SERVICES, PART_TASKS, PART_ENDED_TASKS, PART_DONE };
+
+void feed_dump_init(struct feed_dump *d, int64_t at_ms)
+{
+    *d = (struct feed_dump){ .at_ms = at_ms };
+}
+
+void feed_dump_fini(struct feed_dump *d)
+{
+    view_cursor_close(&d->cursor);
+}
+
+static json_t *dump_head(const struct feed *f, int64_t at_ms)
+{
+    bool present = at_ms == FEED_PRESENT;
+    json_t *j = present ? head(f, f->o.now_ms(), 0) : head(f, at_ms, changes_last(f->changes));
+
+    (void)json_object_set_new(j, "problems", spans_problems(&f->spans, at_ms));
+    (void)json_object_set_new(j, "output", json_boolean(f->output));
+    if (present) {
+        (void)json_object_set_new(j, "spans", spans_json(&f->spans));
+        return j;
+    }
+    (void)json_object_del(j, "cut");
+    if (past_fill(&f->past, at_ms, j) == 0)
+        return j;
+    json_decref(j);
+    return NULL;
+}
+
+/* Ends the current part and begins the next. */
+static void dump_next_part(const struct feed *f, struct feed_dump *d, struct sw_buf *out)
+{
+    static const enum view_kind kinds[] = { [PART_NODES] = VIEW_NODE,
+                                            [PART_SERVICES] = VIEW_SERVICE,
+                                            [PART_TASKS] = VIEW_TASK,
+                                            [PART_ENDED_TASKS] = VIEW_TASK };
+    size_t all = view_count(f->o.view, VIEW_TASK);
+    bool full = d->n_items >= FEED_TASKS_MAX && all > FEED_TASKS_MAX;
+
+    if (d->part != PART_HEAD && d->part != PART_TASKS) {
+        if (d->at_ms != FEED_PRESENT)
+            past_write(&f->past, d->at_ms, fields[kinds[d->part]], out, &d->n_items);
+        sw_buf_putc(out, ']');
+        d->n_items = 0;
+    }
+    if (++d->part == PART_DONE) {
+        sw_buf_printf(out, ",\"hidden\":%zu}", full ? all - FEED_TASKS_MAX : 0);
+        view_cursor_close(&d->cursor);
+        return;
+    }
+    if (d->part != PART_ENDED_TASKS)
+        sw_buf_printf(out, ",\"%s\":[", fields[kinds[d->part]]);
+    view_cursor_open(&d->cursor, f->o.view, kinds[d->part]);
+}
+
+/* Writes the next object, unless it has changed since the moment or belongs to another part. */
+static void dump_step(const struct feed *f, struct feed_dump *d, struct sw_buf *out)
+{
+    bool full = d->part >= PART_TASKS && d->n_items >= FEED_TASKS_MAX;
+    const struct view_object *o = !full ? view_cursor_next(&d->cursor) : NULL;
+
+    if (o == NULL || o->key >= d->end_key) {
+        dump_next_part(f, d, out);
+        return;
+    }
+    if (written_ms(o->msg) > d->at_ms ||
+        (o->kind == VIEW_TASK && status_ended(o->msg) != (d->part == PART_ENDED_TASKS)))
+        return;
+    if (d->n_items++ > 0)
+        sw_buf_putc(out, ',');
+    http_json_append(out, object_json(f, o->kind, o->msg, d->at_ms == FEED_PRESENT));
+}
+
+int feed_dump_more(const struct feed *f, struct feed_dump *d, struct sw_buf *out)
+{
+    size_t limit = out->len + FEED_SLICE_BYTES;
+
+    if (d->part == PART_HEAD) {
+        if (d->at_ms != FEED_PRESENT)
+            d->at_ms = past_moment(&f->past, SW_MIN(d->at_ms, f->o.now_ms()));
+        d->end_key = view_next_key(f->o.view);
+        http_json_append(out, dump_head(f, d->at_ms));
+        if (sw_buf_failed(out))
+            return -ENOMEM;
+        out->len--; /* the closing brace */
+        dump_next_part(f, d, out);
+    } else if (d->cursor.reset ||
+               (d->at_ms != FEED_PRESENT && past_moment(&f->past, d->at_ms) != d->at_ms)) {
+        return -ESTALE;
+    }
+    for (size_t i = 0; i < DUMP_OBJECTS && d->part != PART_DONE && out->len < limit; i++)
+        dump_step(f, d, out);
+    return sw_buf_failed(out) ? -ENOMEM : d->part != PART_DONE;
+}
+
 /* ---- life ------------------------------------------------------------------------------------ */
 
 int feed_new(struct feed **out, const struct feed_options *o, struct sw_err *err)
@@ -394,7 +450,10 @@ int feed_new(struct feed **out, const struct feed_options *o, struct sw_err *err
         return sw_err_set(err, -ENOMEM, "create the visualizer's feed");
     f->o = *o;
     f->changes = changes_new();
-    if (f->changes == NULL) {
+    f->problems = problems_new(o->view, &f->failures);
+    if (f->changes == NULL || f->problems == NULL) {
+        changes_free(f->changes);
+        problems_free(f->problems);
         sw_free(f);
         return sw_err_set(err, -ENOMEM, "create the visualizer's feed");
     }
@@ -402,6 +461,7 @@ int feed_new(struct feed **out, const struct feed_options *o, struct sw_err *err
     sw_map_init(&f->is_dirty);
     changes_reset(f->changes, o->view);
     failures_reset(&f->failures, o->view);
+    (void)failures_recount(&f->failures, PROBLEMS_SLICE_STEPS);
     f->leader_ms = o->now_ms();
     past_init(&f->past, f->leader_ms);
     spans_init(&f->spans, &f->past);
@@ -428,6 +488,7 @@ void feed_free(struct feed *f)
     sw_map_fini(&f->usage);
     sw_map_fini(&f->is_dirty);
     changes_free(f->changes);
+    problems_free(f->problems);
     failures_fini(&f->failures);
     spans_fini(&f->spans);
     past_fini(&f->past);

@@ -4,7 +4,8 @@
  * How it works: observes the view and notes the keys of changed objects; an event holds those
  * objects only, however large the cluster is. When more than FEED_DIRTY_MAX changed between two
  * events the feed says so once (feed_overflowed()) and everybody gets the whole state again, which
- * is bounded too: FEED_TASKS_MAX tasks at most, those that have not ended first. No I/O, no timers.
+ * is bounded too: FEED_TASKS_MAX tasks at most, those that have not ended first. The state is
+ * written in slices (struct feed_dump). No I/O, no timers.
  *
  * Events (HTML standard, 9.2.6):
  *   event: state   {now, self, leader, cut, kept, nodes, services, tasks, changes, problems, spans,
@@ -29,11 +30,18 @@
 
 #include <jansson.h>
 
+#include "common/base/buf.h"
 #include "common/base/err.h"
-#include "manager/view/view.h"
+#include "manager/view/cursor.h"
 
 #define FEED_TASKS_MAX 4000
 #define FEED_DIRTY_MAX 1000
+/* In a cluster of more than FEED_TASKS_MAX tasks, the history restarts if it would have to store
+ * more versions than this in one second. */
+#define FEED_VERSIONS_PER_S 1000
+#define FEED_SLICE_BYTES    ((size_t)64 << 10) /* of objects, written by one feed_dump_more() */
+#define FEED_PRESENT        INT64_MAX          /* the time that selects the current state */
+#define FEED_MORE           (-1)
 
 struct feed; /* opaque */
 
@@ -57,22 +65,35 @@ void feed_set_usage(struct feed *f, uint64_t node, int64_t nano_cpus, int64_t me
  * no. */
 void feed_set_output(struct feed *f, bool output);
 
-/** feed_judge() - recompute the problems, in one pass over all tasks. Call it after changed(), even
- * if there are no viewers.
- * Return: the time in ms after which it must be called again even without a change; 0 for
- * never. */
+/** feed_judge() - do one slice of updating the problems. Call it after changed(), even if there are
+ * no viewers.
+ * Return: FEED_MORE if it must be called again in the next turn of the loop. Otherwise the time in
+ * ms after which it must be called again even without a change; 0 for never. */
 int64_t feed_judge(struct feed *f);
 /** feed_expire() - discard history older than an hour. Call it periodically. */
 void feed_expire(struct feed *f);
 
-/** feed_past_json() - the state at the recorded moment for @at_ms (see past.h), with that moment as
- * "now". It has no changes, spans, cut or usage.
- * Return: a value to release with json_decref(); NULL if out of memory. */
-json_t *feed_past_json(const struct feed *f, int64_t at_ms);
-/** feed_state_json() - everything, as in the state event. json_decref(); NULL: memory. */
-json_t *feed_state_json(const struct feed *f);
-/** feed_state() - the state event. Return: sw_free(); NULL when memory is gone. */
-char *feed_state(const struct feed *f);
+/* The whole state as one JSON object, written over several turns of the loop. Each object has a
+ * value that it had during that time. An object that changes meanwhile may appear twice; the
+ * later one counts. The members are private to feed.c. */
+struct feed_dump {
+    int64_t at_ms;
+    unsigned part; /* 0 before the head; then nodes, services, tasks, ended tasks */
+    struct view_cursor cursor;
+    uint64_t end_key;
+    size_t n_items;
+};
+
+/** feed_dump_init() - prepare for the state at FEED_PRESENT, or at the recorded moment for @at_ms
+ * (see past.h). A past state has that moment as "now", and no changes, spans, cut or usage. */
+void feed_dump_init(struct feed_dump *d, int64_t at_ms);
+/** feed_dump_fini() - legal on a zeroed struct and twice. Call it before the view is freed. */
+void feed_dump_fini(struct feed_dump *d);
+/** feed_dump_more() - append the next slice to @out. The text has no line breaks.
+ * Return: 1 if there is more; 0 at the end; -ENOMEM; -ESTALE if the view was replaced or the moment
+ * has been dropped from the history. */
+int feed_dump_more(const struct feed *f, struct feed_dump *d, struct sw_buf *out);
+
 /**
  * feed_change() - what changed since the last call or feed_forget()
  * @out: returned, sw_free(); NULL when there is nothing to tell

@@ -7,13 +7,14 @@
 #include "common/base/list.h"
 #include "common/log/log.h"
 
-enum viewer_state { VIEWER_FRESH, VIEWER_LIVE, VIEWER_SLOW };
+enum viewer_state { VIEWER_FRESH, VIEWER_LOADING, VIEWER_LIVE, VIEWER_SLOW };
 
 struct viewer {
     struct sw_list link;
     struct hub *hub;
     struct http_request *req;
     enum viewer_state state;
+    size_t limit; /* queued bytes above which it is slow */
     int64_t slow_since_ms;
 };
 
@@ -23,6 +24,8 @@ struct hub {
     void *arg;
     struct sw_list viewers;
     size_t n;
+    struct feed_dump dump;
+    size_t dumped; /* bytes of the state that is being sent; 0 if there is none */
 };
 
 struct hub *hub_new(struct feed *feed, void (*wake)(void *arg), void *arg)
@@ -52,6 +55,8 @@ static void viewer_end(struct viewer *w)
 void hub_clear(struct hub *h)
 {
     sw_list_each_safe(l, &h->viewers) viewer_end(sw_list_entry(l, struct viewer, link));
+    feed_dump_fini(&h->dump);
+    h->dumped = 0;
 }
 
 void hub_free(struct hub *h)
@@ -109,7 +114,7 @@ void hub_join(struct hub *h, struct http_request *req)
 static void send(struct viewer *w, const char *text, size_t len, int64_t mono_ms)
 {
     w->state = VIEWER_LIVE;
-    if (http_stream_write(w->req, text, len) <= HTTP_STREAM_HIGH)
+    if (http_stream_write(w->req, text, len) <= w->limit)
         return;
     w->state = VIEWER_SLOW;
     w->slow_since_ms = mono_ms;
@@ -138,38 +143,71 @@ static void send_all(struct hub *h, enum viewer_state to, const char *text, int6
     }
 }
 
-static void all_fresh(struct hub *h)
+static void move_all(struct hub *h, enum viewer_state from, enum viewer_state to)
 {
     sw_list_each(l, &h->viewers)
     {
         struct viewer *w = sw_list_entry(l, struct viewer, link);
 
-        if (w->state == VIEWER_LIVE)
-            w->state = VIEWER_FRESH;
+        if (w->state == from)
+            w->state = to;
     }
 }
 
-void hub_push(struct hub *h, int64_t mono_ms)
+/* Return: true if there is more. Viewers of a state that fails are disconnected and try again. */
+static bool send_state_slice(struct hub *h, int64_t mono_ms)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf text = SW_BUF_INIT;
+    int r;
+
+    if (h->dumped == 0) {
+        feed_dump_init(&h->dump, FEED_PRESENT);
+        sw_buf_puts(&text, "event: state\ndata: ");
+    }
+    r = feed_dump_more(h->feed, &h->dump, &text);
+    if (r == 0)
+        sw_buf_puts(&text, "\n\n");
+    h->dumped += text.len;
+    sw_list_each_safe(l, &h->viewers)
+    {
+        struct viewer *w = sw_list_entry(l, struct viewer, link);
+
+        if (w->state != VIEWER_LOADING)
+            continue;
+        w->limit = HTTP_STREAM_HIGH + (h->dumped > HTTP_STREAM_HIGH ? h->dumped : 0);
+        if (r < 0 || sw_buf_failed(&text))
+            viewer_end(w);
+        else if (r == 0)
+            send(w, sw_buf_str(&text), text.len, mono_ms);
+        else
+            (void)http_stream_write(w->req, text.data, text.len);
+    }
+    if (any(h, VIEWER_LOADING))
+        return true;
+    feed_dump_fini(&h->dump);
+    h->dumped = 0;
+    return false;
+}
+
+bool hub_push(struct hub *h, int64_t mono_ms)
 {
     SW_CLEANUP(sw_free_ptr) char *change = NULL;
-    SW_CLEANUP(sw_free_ptr) char *state = NULL;
 
+    if (h->dumped > 0)
+        return send_state_slice(h, mono_ms);
     if (feed_overflowed(h->feed))
-        all_fresh(h);
+        move_all(h, VIEWER_LIVE, VIEWER_FRESH);
     if (any(h, VIEWER_LIVE)) {
         if (feed_change(h->feed, &change) < 0)
-            all_fresh(h);
+            move_all(h, VIEWER_LIVE, VIEWER_FRESH);
         else if (change != NULL)
             send_all(h, VIEWER_LIVE, change, mono_ms);
     }
     feed_forget(h->feed);
     if (!any(h, VIEWER_FRESH))
-        return;
-    state = feed_state(h->feed);
-    if (state != NULL)
-        send_all(h, VIEWER_FRESH, state, mono_ms);
-    else
-        log_warn("visualizer state not sent: out of memory"); /* with the next push, then */
+        return false;
+    move_all(h, VIEWER_FRESH, VIEWER_LOADING);
+    return send_state_slice(h, mono_ms);
 }
 
 void hub_beat(struct hub *h, int64_t mono_ms)

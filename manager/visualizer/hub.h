@@ -1,12 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0
  * hub.h - who watches, and what each of them is to get.
  *
- *            hub_push()                    queue above HTTP_STREAM_HIGH
- *   FRESH --whole state--> LIVE --changes--------------------------> SLOW --drained--> FRESH
- *                                                                     \--HUB_SLOW_MS--> dropped
+ *          hub_push()                             queue above the viewer's limit
+ *   FRESH --> LOADING --whole state--> LIVE --changes--> SLOW --drained--> FRESH
+ *                                                          \--HUB_SLOW_MS--> dropped
+ *
+ * The state is sent in slices. Changes made meanwhile follow it as an ordinary event. The limit is
+ * HTTP_STREAM_HIGH, plus the size of the state if that is larger.
  *
  * Bounds: HUB_VIEWERS_MAX viewers; one text per push, shared; a slow reader is sent nothing more,
- * so its queue never exceeds the mark and one event; it is dropped when it stays slow. What it
+ * so its queue never exceeds the limit and one event; it is dropped when it stays slow. What it
  * missed is in the whole state that it gets when it has read its queue, and so is what was missed
  * by one that reconnects. No timers: whoever owns the hub calls. */
 #ifndef SWARM_MANAGER_VISUALIZER_HUB_H
@@ -32,8 +35,9 @@ void hub_clear(struct hub *h);
 /** hub_join() - the request becomes a viewer, or is answered 503 when there are too many. Its
  * headers must be set already. */
 void hub_join(struct hub *h, struct http_request *req);
-/** hub_push() - send what changed to the live ones, the state to the fresh ones. */
-void hub_push(struct hub *h, int64_t mono_ms);
+/** hub_push() - send what changed to the live ones, the state to the fresh ones.
+ * Return: true if the state is not complete yet: call it again in the next turn of the loop. */
+bool hub_push(struct hub *h, int64_t mono_ms);
 /** hub_beat() - a sign of life for proxies and pages; drops who was slow for too long. */
 void hub_beat(struct hub *h, int64_t mono_ms);
 size_t hub_count(const struct hub *h);

@@ -99,6 +99,11 @@ static void make_room(struct past *p, int64_t now_ms)
     }
 }
 
+void past_restart(struct past *p, int64_t to_ms)
+{
+    p->begin_ms = SW_MAX(p->begin_ms, to_ms);
+}
+
 void past_keep(struct past *p, const char *field, const json_t *version, int64_t from_ms,
                int64_t to_ms)
 {
@@ -115,7 +120,7 @@ void past_keep(struct past *p, const char *field, const json_t *version, int64_t
         sw_list_push_back(&p->versions, &k->link);
         p->bytes += cost(k);
     } else {
-        p->begin_ms = to_ms;
+        past_restart(p, to_ms);
     }
     free(json); /* jansson's allocator */
     if (p->bytes > PAST_BYTES_MAX)
@@ -143,10 +148,27 @@ int past_fill(const struct past *p, int64_t moment_ms, json_t *state)
         if (moment_ms < k->from_ms || moment_ms >= k->to_ms)
             continue;
         list = json_object_get(state, k->field);
+        if (list == NULL)
+            continue;
         version = json_loads(k->json, JSON_DECODE_ANY, NULL);
         if ((json_is_array(list) ? json_array_append_new(list, version)
                                  : json_object_set_new(state, k->field, version)) < 0)
             return -ENOMEM;
     }
     return 0;
+}
+
+void past_write(const struct past *p, int64_t moment_ms, const char *field, struct sw_buf *out,
+                size_t *n)
+{
+    sw_list_each(l, &p->versions)
+    {
+        const struct version *k = sw_list_entry(l, struct version, link);
+
+        if (moment_ms < k->from_ms || moment_ms >= k->to_ms || strcmp(k->field, field) != 0)
+            continue;
+        if ((*n)++ > 0)
+            sw_buf_putc(out, ',');
+        sw_buf_puts(out, k->json);
+    }
 }

@@ -18,6 +18,7 @@
 
 #include <jansson.h>
 
+#include "common/base/buf.h"
 #include "common/base/list.h"
 
 #define PAST_MS        3600000
@@ -44,13 +45,21 @@ bool past_wants(const struct past *p, int64_t from_ms, int64_t to_ms);
  */
 void past_keep(struct past *p, const char *field, const json_t *version, int64_t from_ms,
                int64_t to_ms);
+/** past_restart() - a version that was valid until @to_ms is not stored, so the history begins
+ * there. */
+void past_restart(struct past *p, int64_t to_ms);
 /** past_expire() - discard versions older than PAST_MS. */
 void past_expire(struct past *p, int64_t now_ms);
 /** past_moment() - the last recorded moment at or before @at_ms, or else the first recorded one. */
 int64_t past_moment(const struct past *p, int64_t at_ms);
 /** past_fill() - add the versions valid at @moment_ms, a result of past_moment(), to @state. A
- * version is appended if its field is an array, and replaces the field otherwise.
+ * version is appended if its field is an array, and replaces the field otherwise. Fields that
+ * @state does not have are left out.
  * Return: 0; -ENOMEM. */
 int past_fill(const struct past *p, int64_t moment_ms, json_t *state);
+/** past_write() - append the text of each version of @field that was valid at @moment_ms to @out.
+ * @n counts the elements of the JSON array that is being written, for the commas. */
+void past_write(const struct past *p, int64_t moment_ms, const char *field, struct sw_buf *out,
+                size_t *n);
 
 #endif

@@ -1,7 +1,24 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ *
+ * How it works. The problems of the nodes, and those of each service, are kept until a change that
+ * can affect them marks them as dirty, or until the time at which they change by themselves. Most
+ * changes, such as those of a healthy task, mark nothing. A round recomputes what is dirty, one
+ * object per step:
+ *
+ *   NODES     find the nodes that are down, and the replicas that were on them
+ *   MOVES     find the newest task of each such replica, in the tasks of its service
+ *   SERVICES  for each dirty service, find the newest task of each replica that has failed, and
+ *             then group the tasks by problem
+ *
+ * The view may change between two slices of a round. Such a change marks its part as dirty again,
+ * so the next round corrects the result. */
 #include "manager/visualizer/problems.h"
 
+#include <errno.h>
+
 #include "common/base/alloc.h"
+#include "common/base/buf.h"
+#include "manager/view/cursor.h"
 #include "manager/view/problems.h"
 #include "manager/view/status.h"
 #include "manager/visualizer/state.h"
@@ -9,10 +26,23 @@
 
 #define STATE(x) SWARM__V1__TASK_STATE__TASK_##x
 
-struct search {
-    const struct problems_input *in;
-    json_t *found;
-    int64_t due_ms;
+#define PROBLEM_STEPS    32    /* the cost of building one problem */
+#define REPLICAS_IN_ALL  10000 /* after a round has listed this many replicas, */
+#define REPLICAS_AT_LAST 10    /* each further problem lists only this many */
+
+enum phase { PHASE_IDLE, PHASE_NODES, PHASE_MOVES, PHASE_SERVICES };
+
+/* What has become of a replica that was on a node that is down. */
+enum move { MOVE_NONE, MOVE_STARTING, MOVE_RUNNING, MOVES };
+
+struct tally {
+    struct down_node *node;
+    int64_t n;
+};
+
+struct down_node {
+    json_t *problem; /* borrowed from problems.of_nodes */
+    struct tally replicas[MOVES];
 };
 
 /* Replicas of one service that have the same kind of problem. */
@@ -22,207 +52,574 @@ struct group {
     int64_t failures;
     int64_t since_ms;
     int64_t last_ms;
-    const char *error; /* from the latest failure */
+    struct sw_buf error; /* from the latest failure */
     int exit_code;
 };
 
-/* Return: true if @at_ms has been reached. Otherwise it is noted as a time to search again. */
-static bool has_come(struct search *s, int64_t at_ms)
+/* The search in one service. */
+struct scan {
+    bool grouping; /* the second pass */
+    struct group loop, failed, waiting;
+    struct group latest; /* only the error of the latest failure */
+    int64_t due_ms;
+};
+
+/* Exists for each service that has a problem, may get one at a known time, or is dirty. */
+struct finding {
+    json_t *problems;
+    int64_t due_ms;
+    bool dirty;
+};
+
+struct problems {
+    const struct view *view;
+    struct failures *failures;
+    int64_t now_ms;
+    int64_t cut_ms;
+    int64_t due_ms; /* when the result changes by itself; 0 for never */
+    bool dirty;     /* a round is needed */
+    bool nodes_dirty;
+    uint64_t unseen_key;    /* all services from this key on are dirty */
+    struct sw_map findings; /* service key -> struct finding, owned */
+
+    json_t *of_nodes;
+    struct down_node down[PROBLEMS_MAX];
+    size_t n_down;
+    struct sw_map stranded;          /* failures_replica() -> the struct tally that counts it */
+    struct sw_map stranded_services; /* a set of keys */
+
+    enum phase phase;
+    struct view_cursor owners; /* nodes or services */
+    struct view_cursor tasks;  /* of the current owner; closed between two owners */
+    struct scan scan;
+    json_t *found; /* the result so far */
+    size_t n_replicas;
+    size_t steps;
+};
+
+static void note_due(int64_t *due_ms, int64_t at_ms)
 {
-    if (at_ms <= s->in->now_ms)
-        return true;
-    if (s->due_ms == 0 || at_ms < s->due_ms)
-        s->due_ms = at_ms;
-    return false;
+    if (at_ms != 0 && (*due_ms == 0 || at_ms < *due_ms))
+        *due_ms = at_ms;
 }
 
-/* Return: the new problem, borrowed from the list; NULL if the list is full. jansson's setters
- * accept NULL. */
-static json_t *add(struct search *s, const char *kind, uint64_t key, const char *name,
-                   int64_t since_ms)
+/* Return: true if @at_ms has been reached. Otherwise it is noted in @due_ms. */
+static bool has_come(const struct problems *p, int64_t *due_ms, int64_t at_ms)
 {
-    json_t *p;
+    if (at_ms > p->now_ms)
+        note_due(due_ms, at_ms);
+    return at_ms <= p->now_ms;
+}
 
-    if (json_array_size(s->found) >= PROBLEMS_MAX)
+/* Return: the new problem, borrowed from @list; NULL if the list is full. jansson's setters accept
+ * NULL. */
+static json_t *add(json_t *list, const char *kind, uint64_t key, const char *name, int64_t since_ms)
+{
+    json_t *j;
+
+    if (json_array_size(list) >= PROBLEMS_MAX)
         return NULL;
-    p = json_pack("{s:s,s:I,s:I}", "kind", kind, "key", (json_int_t)key, "since",
+    j = json_pack("{s:s,s:I,s:I}", "kind", kind, "key", (json_int_t)key, "since",
                   (json_int_t)since_ms);
-    text_put(p, "name", name, STATE_NAME_MAX);
-    return json_array_append_new(s->found, p) == 0 ? p : NULL;
+    text_put(j, "name", name, STATE_NAME_MAX);
+    return json_array_append_new(list, j) == 0 ? j : NULL;
+}
+
+static void add_to_result(struct problems *p, const json_t *list)
+{
+    for (size_t i = 0; i < json_array_size(list) && json_array_size(p->found) < PROBLEMS_MAX; i++) {
+        json_t *problem = json_array_get(list, i);
+
+        p->n_replicas += json_array_size(json_object_get(problem, "replicas"));
+        (void)json_array_append(p->found, problem);
+    }
+}
+
+static void enter_services(struct problems *p)
+{
+    add_to_result(p, p->of_nodes);
+    p->phase = PHASE_SERVICES;
+    view_cursor_open(&p->owners, p->view, VIEW_SERVICE);
 }
 
 /* ---- nodes ----------------------------------------------------------------------------------- */
 
-static void increment(json_t *p, const char *field)
+static bool is_down(const Swarm__V1__Node *n)
 {
-    state_put_int(p, field, json_integer_value(json_object_get(p, field)) + 1);
+    return n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
 }
 
-/* Adds the problem, and maps each replica that was on the node to it in @stranded. */
-static void node_down(struct search *s, const struct view_node *n, struct sw_map *stranded)
+static bool node_has_problem(const Swarm__V1__Node *n)
 {
-    const char *name = n->n->description != NULL ? n->n->description->hostname : n->o->id;
-    json_t *p = add(s, "down", n->o->key, name, state_ms(n->n->status->since_ns));
-
-    if (p == NULL)
-        return;
-    text_put(p, "error", n->n->status->message, STATE_ERROR_MAX);
-    sw_list_each(l, &n->tasks)
-    {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_node)->t;
-
-        if (t->slot != 0 && !status_ended(t) && t->desired < STATE(REMOVE))
-            /* on failure the replica is not counted */
-            (void)sw_map_put(stranded, failures_replica(t), p);
-    }
+    return n != NULL && (is_down(n) || node_problem_worst(n) != NULL);
 }
 
-static void node_impaired(struct search *s, const struct view_node *n)
+static void forget_nodes(struct problems *p)
+{
+    json_decref(sw_steal(p->of_nodes));
+    p->n_down = 0;
+    sw_map_fini(&p->stranded);
+    sw_map_init(&p->stranded);
+    sw_map_fini(&p->stranded_services);
+    sw_map_init(&p->stranded_services);
+}
+
+static void add_node(struct problems *p, const struct view_node *n)
 {
     const char *name = n->n->description != NULL ? n->n->description->hostname : n->o->id;
     const Swarm__V1__NodeProblem *worst = node_problem_worst(n->n);
+    struct down_node *d;
+    json_t *j;
 
-    if (worst != NULL)
-        text_put(add(s, worst->prevents != 0 ? "impaired" : "warning", n->o->key, name,
+    p->steps += PROBLEM_STEPS;
+    if (!is_down(n->n)) {
+        text_put(add(p->of_nodes, worst->prevents != 0 ? "impaired" : "warning", n->o->key, name,
                      state_ms(worst->since_ns)),
                  "error", worst->message, STATE_ERROR_MAX);
+        return;
+    }
+    j = add(p->of_nodes, "down", n->o->key, name, state_ms(n->n->status->since_ns));
+    if (j == NULL)
+        return;
+    text_put(j, "error", n->n->status->message, STATE_ERROR_MAX);
+    d = &p->down[p->n_down++];
+    d->problem = j;
+    for (size_t i = 0; i < MOVES; i++)
+        d->replicas[i] = (struct tally){ d, 0 };
+    view_cursor_open_tasks(&p->tasks, p->view, n->o->key);
 }
 
-static void find_in_nodes(struct search *s)
+/* If memory runs out, the replica is not counted. */
+static void count_replica(struct problems *p, const Swarm__V1__Task *t, struct tally *in)
 {
-    SW_CLEANUP(sw_map_fini) struct sw_map stranded = { 0 };
-    const struct sw_list *tasks = view_list(s->in->view, VIEW_TASK);
+    struct tally *was = sw_map_get(&p->stranded, failures_replica(t));
 
-    sw_list_each(l, view_list(s->in->view, VIEW_NODE))
-    {
-        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
-
-        if (n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN)
-            node_down(s, n, &stranded);
-        else
-            node_impaired(s, n);
-    }
-    /* Iterate backwards, because only the newest task of each replica matters. */
-    for (struct sw_list *l = tasks->prev; l != tasks && stranded.len > 0; l = l->prev) {
-        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
-        json_t *p = sw_map_del(&stranded, failures_replica(t->t));
-
-        if (p == NULL || view_task_is_away(t))
-            continue;
-        increment(p, "moved");
-        if (status_state(t->t) == STATE(RUNNING))
-            increment(p, "running");
-    }
+    if (sw_map_put(&p->stranded, failures_replica(t), in) < 0)
+        return;
+    in->n++;
+    if (was != NULL)
+        was->n--;
 }
 
-/* ---- services -------------------------------------------------------------------------------- */
+/* Return: the next task of the current owner, or NULL after closing the cursor. */
+static const struct view_task *next_task(struct problems *p)
+{
+    const struct view_task *t = view_as_task(view_cursor_next(&p->tasks));
+
+    if (t == NULL)
+        view_cursor_close(&p->tasks);
+    return t;
+}
+
+static void step_nodes(struct problems *p)
+{
+    const struct view_node *n;
+
+    if (p->tasks.view != NULL) {
+        const struct view_task *t = next_task(p);
+
+        if (t != NULL && t->t->slot != 0 && !status_ended(t->t) && t->t->desired < STATE(REMOVE) &&
+            sw_map_put(&p->stranded_services, t->t->service, p) == 0)
+            count_replica(p, t->t, &p->down[p->n_down - 1].replicas[MOVE_NONE]);
+        return;
+    }
+    n = view_as_node(view_cursor_next(&p->owners));
+    if (n != NULL && json_array_size(p->of_nodes) < PROBLEMS_MAX) {
+        if (node_has_problem(n->n))
+            add_node(p, n);
+        return;
+    }
+    p->phase = PHASE_MOVES;
+    view_cursor_open(&p->owners, p->view, VIEW_SERVICE);
+}
+
+static void step_moves(struct problems *p)
+{
+    const struct view_object *service;
+
+    if (p->tasks.view != NULL) { /* a later task of a replica replaces an earlier one */
+        const struct view_task *t = next_task(p);
+        struct tally *was = t != NULL ? sw_map_get(&p->stranded, failures_replica(t->t)) : NULL;
+
+        if (was != NULL && view_task_is_away(t))
+            count_replica(p, t->t, &was->node->replicas[MOVE_NONE]);
+        else if (was != NULL)
+            count_replica(
+                p, t->t,
+                &was->node->replicas[status_state(t->t) == STATE(RUNNING) ? MOVE_RUNNING
+                                                                          : MOVE_STARTING]);
+        return;
+    }
+    service = p->stranded.len > 0 ? view_cursor_next(&p->owners) : NULL;
+    if (service != NULL) {
+        if (sw_map_get(&p->stranded_services, service->key) != NULL)
+            view_cursor_open_tasks(&p->tasks, p->view, service->key);
+        return;
+    }
+    for (size_t i = 0; i < p->n_down; i++) {
+        const struct tally *r = p->down[i].replicas;
+
+        state_put_int(p->down[i].problem, "moved", r[MOVE_STARTING].n + r[MOVE_RUNNING].n);
+        state_put_int(p->down[i].problem, "running", r[MOVE_RUNNING].n);
+    }
+    enter_services(p);
+}
+
+/* ---- one service ----------------------------------------------------------------------------- */
+
+static void group_fini(struct group *g)
+{
+    json_decref(g->replicas);
+    sw_buf_fini(&g->error);
+}
+
+static void scan_clear(struct scan *s)
+{
+    group_fini(&s->loop);
+    group_fini(&s->failed);
+    group_fini(&s->waiting);
+    group_fini(&s->latest);
+    *s = (struct scan){ 0 };
+}
+
+static void group_set_error(struct group *g, int64_t at_ms, const char *error, int exit_code)
+{
+    if (at_ms < g->last_ms)
+        return;
+    g->last_ms = at_ms;
+    g->exit_code = exit_code;
+    sw_buf_clear(&g->error);
+    sw_buf_puts(&g->error, error != NULL ? error : "");
+}
 
 /* Adds a replica to the group. The error is taken from @r, or from the task if @r is NULL. */
-static void group_add(struct group *g, const Swarm__V1__Task *t, const struct failed_replica *r,
-                      int64_t since_ms, int64_t last_ms)
+static void group_add(const struct problems *p, struct group *g, const Swarm__V1__Task *t,
+                      const struct failed_replica *r, int64_t since_ms, int64_t last_ms)
 {
     if (g->count++ == 0) {
         g->replicas = json_array();
         g->since_ms = since_ms;
     }
-    if (g->count <= PROBLEMS_REPLICAS_MAX)
+    if (g->count <= (p->n_replicas < REPLICAS_IN_ALL ? PROBLEMS_REPLICAS_MAX : REPLICAS_AT_LAST))
         (void)json_array_append_new(g->replicas,
                                     json_integer((json_int_t)(t->slot != 0 ? t->slot : t->node)));
     g->since_ms = SW_MIN(g->since_ms, since_ms);
-    if (last_ms < g->last_ms)
-        return;
-    g->last_ms = last_ms;
-    g->error = r != NULL ? r->error : state_task_error(t);
-    g->exit_code = r != NULL ? r->exit_code : 0;
+    group_set_error(g, last_ms, r != NULL ? r->error : state_task_error(t),
+                    r != NULL ? r->exit_code : 0);
 }
 
-static void add_group(struct search *s, const char *kind, const struct view_service *v,
+static void add_group(json_t *list, const char *kind, const struct view_service *v,
                       const struct group *g)
 {
-    json_t *p;
+    json_t *j;
 
     if (g->count == 0)
         return;
-    p = add(s, kind, v->o->key, state_service_name(v->s), g->since_ms);
-    (void)json_object_set_new(p, "replicas", g->replicas);
-    state_put_int(p, "count", g->count);
-    state_put_int(p, "failures", g->failures);
-    state_put_int(p, "last", g->last_ms);
-    state_put_int(p, "exit", g->exit_code);
-    text_put(p, "error", g->error, STATE_ERROR_MAX);
+    j = add(list, kind, v->o->key, state_service_name(v->s), g->since_ms);
+    (void)json_object_set(j, "replicas", g->replicas);
+    state_put_int(j, "count", g->count);
+    state_put_int(j, "failures", g->failures);
+    state_put_int(j, "last", g->last_ms);
+    state_put_int(j, "exit", g->exit_code);
+    text_put(j, "error", sw_buf_str(&g->error), STATE_ERROR_MAX);
+}
+
+static bool is_paused(const Swarm__V1__Service *s)
+{
+    const Swarm__V1__UpdateStatus *u = s != NULL ? s->update_status : NULL;
+
+    return u != NULL && (u->state == SWARM__V1__UPDATE_STATUS__STATE__PAUSED ||
+                         u->state == SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_PAUSED);
 }
 
 /* The update's own message only names a task, which is soon deleted, so the error is taken from
- * @latest. */
-static void add_paused(struct search *s, const struct view_service *v,
-                       const struct failed_replica *latest)
+ * @latest. Its time is 0 if there was no failure since the update began. */
+static void add_paused(json_t *list, const struct view_service *v, const struct group *latest)
 {
-    const Swarm__V1__UpdateStatus *u = v->s->update_status;
-    json_t *p;
+    bool failed = latest->last_ms != 0;
+    json_t *j;
 
-    if (u == NULL || (u->state != SWARM__V1__UPDATE_STATUS__STATE__PAUSED &&
-                      u->state != SWARM__V1__UPDATE_STATUS__STATE__ROLLBACK_PAUSED))
+    if (!is_paused(v->s))
         return;
-    if (latest != NULL && latest->at_ms[0] == 0)
-        latest = NULL; /* that failure predates this update */
-    p = add(s, "paused", v->o->key, state_service_name(v->s), state_ms(v->s->meta->updated_ns));
-    text_put(p, "error", latest != NULL ? latest->error : u->message, STATE_ERROR_MAX);
-    state_put_int(p, "exit", latest != NULL ? latest->exit_code : 0);
+    j = add(list, "paused", v->o->key, state_service_name(v->s), state_ms(v->s->meta->updated_ns));
+    text_put(j, "error", failed ? sw_buf_str(&latest->error) : v->s->update_status->message,
+             STATE_ERROR_MAX);
+    state_put_int(j, "exit", failed ? latest->exit_code : 0);
 }
 
 static bool is_stuck(const Swarm__V1__Task *t)
 {
-    return status_wanted(t) && status_state(t) < STATE(RUNNING) && state_task_error(t)[0] != '\0';
+    return t != NULL && status_wanted(t) && status_state(t) < STATE(RUNNING) &&
+           state_task_error(t)[0] != '\0';
 }
 
-static void find_in_service(struct search *s, const struct view_service *v)
+static void group_task(struct problems *p, const Swarm__V1__Task *t)
 {
-    const struct failed_replica *latest = NULL;
-    struct group loop = { 0 };
-    struct group failed = { 0 };
-    struct group waiting = { 0 };
+    const struct failed_replica *r = failures_of(p->failures, t);
+    int64_t created_ms = state_ms(t->meta->created_ns);
+    struct scan *s = &p->scan;
 
-    sw_list_each(l, &v->tasks)
-    {
-        const Swarm__V1__Task *t = sw_list_entry(l, struct view_task, of_service)->t;
-        const struct failed_replica *r = failures_of(s->in->failures, t);
-        int64_t created_ms = state_ms(t->meta->created_ns);
-
-        /* In a crash loop each new attempt may wait on its node. Do not report that as a second
-         * problem. */
-        if (is_stuck(t) && (t->node == 0 || r == NULL || r->in_loop == 0) &&
-            has_come(s, created_ms + PROBLEMS_GRACE_MS))
-            group_add(&waiting, t, NULL, created_ms, created_ms);
-        if (r == NULL || r->newest != t->meta->key)
-            continue;
-        if (latest == NULL || r->at_ms[0] > latest->at_ms[0])
-            latest = r;
-        if (r->task == r->newest && has_come(s, state_task_ms(t) + PROBLEMS_GRACE_MS) &&
-            !status_wanted(t)) {
-            group_add(&failed, t, r, state_task_ms(t), state_task_ms(t));
-        } else if (r->in_loop > 0 && status_state(t) != STATE(COMPLETE) &&
-                   !has_come(s, r->at_ms[0] + FAILURES_WINDOW_MS)) {
-            group_add(&loop, t, r, r->loop_ms, r->at_ms[0]);
-            loop.failures += r->in_loop;
-        }
+    /* In a crash loop each new attempt may wait on its node. Do not report that as a second
+     * problem. */
+    if (is_stuck(t) && (t->node == 0 || r == NULL || r->in_loop == 0) &&
+        has_come(p, &s->due_ms, created_ms + PROBLEMS_GRACE_MS))
+        group_add(p, &s->waiting, t, NULL, created_ms, created_ms);
+    if (r == NULL || r->newest != t->meta->key)
+        return;
+    if (r->at_ms[0] > s->latest.last_ms)
+        group_set_error(&s->latest, r->at_ms[0], r->error, r->exit_code);
+    if (r->task == r->newest && has_come(p, &s->due_ms, state_task_ms(t) + PROBLEMS_GRACE_MS) &&
+        !status_wanted(t)) {
+        group_add(p, &s->failed, t, r, state_task_ms(t), state_task_ms(t));
+    } else if (r->in_loop > 0 && status_state(t) != STATE(COMPLETE) &&
+               !has_come(p, &s->due_ms, r->at_ms[0] + FAILURES_WINDOW_MS)) {
+        group_add(p, &s->loop, t, r, r->loop_ms, r->at_ms[0]);
+        s->loop.failures += r->in_loop;
     }
-    add_paused(s, v, latest);
-    add_group(s, "loop", v, &loop);
-    add_group(s, "failed", v, &failed);
-    add_group(s, "waiting", v, &waiting);
 }
 
-json_t *problems_find(const struct problems_input *in, int64_t *due_ms)
-{
-    struct search s = { .in = in, .found = json_array() };
+/* ---- all services ---------------------------------------------------------------------------- */
 
-    if (in->cut_ms != 0 && has_come(&s, in->cut_ms + PROBLEMS_GRACE_MS))
-        (void)add(&s, "cut", 0, NULL, in->cut_ms);
-    find_in_nodes(&s);
-    sw_list_each(l, view_list(in->view, VIEW_SERVICE))
-    {
-        find_in_service(&s, view_as_service(sw_list_entry(l, struct view_object, link)));
+static void finding_free(struct finding *f)
+{
+    if (f != NULL)
+        json_decref(f->problems);
+    sw_free(f);
+}
+
+/* Return: NULL if memory runs out. All services are then searched in the next round. */
+static struct finding *finding_of(struct problems *p, uint64_t service)
+{
+    struct finding *f = sw_map_get(&p->findings, service);
+
+    if (f != NULL)
+        return f;
+    f = sw_calloc(1, sizeof(*f));
+    if (f != NULL && sw_map_put(&p->findings, service, f) == 0)
+        return f;
+    sw_free(f);
+    p->unseen_key = 0;
+    p->dirty = true;
+    return NULL;
+}
+
+static void use_finding(struct problems *p, const struct finding *f)
+{
+    add_to_result(p, f->problems);
+    note_due(&p->due_ms, f->due_ms);
+}
+
+static void end_scan(struct problems *p, uint64_t key)
+{
+    const struct view_service *v = view_service(p->view, key);
+    struct finding *f = v != NULL ? finding_of(p, key) : NULL;
+
+    if (f != NULL) {
+        json_decref(f->problems);
+        f->problems = json_array();
+        f->due_ms = p->scan.due_ms;
+        add_paused(f->problems, v, &p->scan.latest);
+        add_group(f->problems, "loop", v, &p->scan.loop);
+        add_group(f->problems, "failed", v, &p->scan.failed);
+        add_group(f->problems, "waiting", v, &p->scan.waiting);
+        p->steps += PROBLEM_STEPS * json_array_size(f->problems);
+        use_finding(p, f);
+        if (!f->dirty && f->due_ms == 0 && json_array_size(f->problems) == 0)
+            finding_free(sw_map_del(&p->findings, key));
     }
-    *due_ms = s.due_ms;
-    return s.found;
+    scan_clear(&p->scan);
+}
+
+static void step_scan(struct problems *p)
+{
+    uint64_t service = p->tasks.owner;
+    const struct view_task *t = next_task(p);
+
+    if (t != NULL && p->scan.grouping) {
+        group_task(p, t->t);
+    } else if (t != NULL) {
+        failures_sweep_task(p->failures, t->t);
+    } else if (p->scan.grouping) {
+        end_scan(p, service);
+    } else {
+        p->steps += p->failures->replicas.len / 4;
+        failures_sweep_end(p->failures, service);
+        p->scan.grouping = true;
+        view_cursor_open_tasks(&p->tasks, p->view, service);
+    }
+}
+
+/* Services that do not fit in the result any more stay dirty. */
+static void step_services(struct problems *p)
+{
+    const struct view_object *o;
+    struct finding *f;
+
+    if (p->tasks.view != NULL) {
+        step_scan(p);
+        return;
+    }
+    o = view_cursor_next(&p->owners);
+    if (o == NULL)
+        p->unseen_key = UINT64_MAX;
+    if (o == NULL || json_array_size(p->found) >= PROBLEMS_MAX) {
+        view_cursor_close(&p->owners);
+        p->phase = PHASE_IDLE;
+        return;
+    }
+    f = sw_map_get(&p->findings, o->key);
+    if (o->key >= p->unseen_key) {
+        p->unseen_key = o->key + 1;
+    } else if (f == NULL) {
+        return;
+    } else if (!f->dirty && (f->due_ms == 0 || f->due_ms > p->now_ms)) {
+        use_finding(p, f);
+        return;
+    }
+    if (f != NULL)
+        f->dirty = false;
+    p->scan.grouping = p->failures->replicas.len == 0;
+    failures_sweep_begin(p->failures);
+    view_cursor_open_tasks(&p->tasks, p->view, o->key);
+}
+
+/* ---- rounds ---------------------------------------------------------------------------------- */
+
+static int begin_round(struct problems *p)
+{
+    p->found = json_array();
+    if (p->found == NULL)
+        return -ENOMEM;
+    p->dirty = false;
+    p->due_ms = 0;
+    p->n_replicas = 0;
+    if (p->cut_ms != 0 && has_come(p, &p->due_ms, p->cut_ms + PROBLEMS_GRACE_MS))
+        (void)add(p->found, "cut", 0, NULL, p->cut_ms);
+    if (!p->nodes_dirty) {
+        enter_services(p);
+        return 0;
+    }
+    forget_nodes(p);
+    p->of_nodes = json_array();
+    p->nodes_dirty = p->of_nodes == NULL;
+    p->phase = PHASE_NODES;
+    view_cursor_open(&p->owners, p->view, VIEW_NODE);
+    return 0;
+}
+
+int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **out)
+{
+    *out = NULL;
+    p->dirty |= cut_ms != p->cut_ms;
+    p->cut_ms = cut_ms;
+    p->now_ms = now_ms;
+    if (p->phase == PHASE_IDLE && !p->dirty && (p->due_ms == 0 || p->due_ms > now_ms))
+        return 0;
+    if (p->phase == PHASE_IDLE && begin_round(p) < 0)
+        return -ENOMEM;
+    for (p->steps = 0; p->phase != PHASE_IDLE; p->steps++) {
+        if (p->steps >= PROBLEMS_SLICE_STEPS)
+            return PROBLEMS_MORE;
+        if (p->phase == PHASE_NODES)
+            step_nodes(p);
+        else if (p->phase == PHASE_MOVES)
+            step_moves(p);
+        else
+            step_services(p);
+    }
+    *out = sw_steal(p->found);
+    return 0;
+}
+
+int64_t problems_due_ms(const struct problems *p)
+{
+    return p->dirty ? p->now_ms : p->due_ms;
+}
+
+/* ---- changes --------------------------------------------------------------------------------- */
+
+static void mark_service(struct problems *p, uint64_t key)
+{
+    struct finding *f = finding_of(p, key);
+
+    if (f != NULL)
+        f->dirty = true;
+    p->dirty = true;
+}
+
+static void mark_nodes(struct problems *p)
+{
+    p->dirty = p->nodes_dirty = true;
+}
+
+static void task_changed(struct problems *p, const Swarm__V1__Task *before,
+                         const Swarm__V1__Task *after)
+{
+    const Swarm__V1__Task *t = after != NULL ? after : before;
+
+    if ((is_stuck(before) || is_stuck(after) || failures_of(p->failures, t) != NULL) &&
+        view_service(p->view, t->service) != NULL)
+        mark_service(p, t->service);
+    if (p->n_down > 0 && !p->nodes_dirty) {
+        const struct view_node *n = view_node(p->view, t->node);
+
+        if ((n != NULL && is_down(n->n)) || sw_map_get(&p->stranded, failures_replica(t)) != NULL)
+            mark_nodes(p);
+    }
+}
+
+void problems_note(struct problems *p, const struct view_change *c)
+{
+    if (c->kind == VIEW_TASK) {
+        task_changed(p, c->before, c->after);
+    } else if (c->kind == VIEW_NODE) {
+        if (node_has_problem(c->before) || node_has_problem(c->after))
+            mark_nodes(p);
+    } else if (c->kind == VIEW_SERVICE && c->after == NULL) {
+        p->dirty |= sw_map_get(&p->findings, c->key) != NULL;
+        finding_free(sw_map_del(&p->findings, c->key));
+        if (sw_map_get(&p->stranded_services, c->key) != NULL)
+            mark_nodes(p);
+    } else if (c->kind == VIEW_SERVICE &&
+               (is_paused(c->after) || sw_map_get(&p->findings, c->key) != NULL)) {
+        mark_service(p, c->key);
+    }
+}
+
+void problems_reset(struct problems *p)
+{
+    struct finding *f;
+
+    for (size_t it = 0; (f = sw_map_next(&p->findings, &it)) != NULL;)
+        finding_free(f);
+    sw_map_fini(&p->findings);
+    sw_map_init(&p->findings);
+    forget_nodes(p);
+    scan_clear(&p->scan);
+    view_cursor_close(&p->owners);
+    view_cursor_close(&p->tasks);
+    json_decref(sw_steal(p->found));
+    p->phase = PHASE_IDLE;
+    p->unseen_key = 0;
+    mark_nodes(p);
+}
+
+struct problems *problems_new(const struct view *v, struct failures *failures)
+{
+    struct problems *p = sw_calloc(1, sizeof(*p));
+
+    if (p == NULL)
+        return NULL;
+    p->view = v;
+    p->failures = failures;
+    problems_reset(p);
+    return p;
+}
+
+void problems_free(struct problems *p)
+{
+    if (p == NULL)
+        return;
+    problems_reset(p);
+    sw_free(p);
 }

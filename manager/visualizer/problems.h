@@ -26,19 +26,29 @@
 #define PROBLEMS_REPLICAS_MAX 500  /* replicas listed in one problem */
 #define PROBLEMS_GRACE_MS     3000 /* an election or a wait shorter than this is not a problem */
 
-struct problems_input { /* all borrowed */
-    const struct view *view;
-    const struct failures *failures; /* failures_sweep() must have run since the last change */
-    int64_t now_ms;
-    int64_t cut_ms; /* since when there has been no leader; 0 if there is one */
-};
+#define PROBLEMS_SLICE_STEPS 4096 /* objects that one call of problems_find() examines */
+#define PROBLEMS_MORE        1
 
+struct problems; /* opaque */
+
+/** problems_new() - @v and @failures are borrowed. Return: NULL if out of memory. */
+struct problems *problems_new(const struct view *v, struct failures *failures);
+void problems_free(struct problems *p); /* NULL is legal */
+/** problems_note() - look at one applied change, after failures_add(). It takes constant time. */
+void problems_note(struct problems *p, const struct view_change *c);
+/** problems_reset() - everything was replaced: the next round searches all objects. */
+void problems_reset(struct problems *p);
 /**
- * problems_find() - find the problems, in at most two passes over all tasks
- * @due_ms: set to the time when the result will change even if the state does not; 0 for never
+ * problems_find() - do one slice of bringing the problems up to date
+ * @cut_ms: since when there has been no leader; 0 if there is one
+ * @out:    set to an array of all problems, to release with json_decref(), when a round ends;
+ *          otherwise to NULL, which includes the case that nothing can have changed
  *
- * Return: an array to release with json_decref(); NULL if out of memory.
+ * Return: 0; PROBLEMS_MORE if the round is not finished; -ENOMEM.
  */
-json_t *problems_find(const struct problems_input *in, int64_t *due_ms);
+int problems_find(struct problems *p, int64_t now_ms, int64_t cut_ms, json_t **out);
+/** problems_due_ms() - after a round: the time from which another one is needed even if the state
+ * does not change any more; 0 for never. */
+int64_t problems_due_ms(const struct problems *p);
 
 #endif

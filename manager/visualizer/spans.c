@@ -102,6 +102,16 @@ void spans_update(struct spans *s, const json_t *problems, int64_t now_ms)
         if (span->problem != NULL && !span->found)
             change(s, span, NULL, now_ms);
         span->found = false;
+    }
+    spans_expire(s, now_ms);
+}
+
+void spans_expire(struct spans *s, int64_t now_ms)
+{
+    sw_list_each_safe(l, &s->list)
+    {
+        struct span *span = sw_list_entry(l, struct span, link);
+
         if (span->problem == NULL && (s->n > SPANS_MAX || span->changed_ms < now_ms - PAST_MS))
             drop(s, span);
     }

@@ -25,6 +25,8 @@ void spans_fini(struct spans *s);
 /** spans_update() - set the current @problems, taking a reference to each. If memory runs out, a
  * span starts at a later call instead. */
 void spans_update(struct spans *s, const json_t *problems, int64_t now_ms);
+/** spans_expire() - discard spans that ended more than an hour ago. spans_update() does so too. */
+void spans_expire(struct spans *s, int64_t now_ms);
 /** spans_json() - all spans. Return: an array to release with json_decref(); NULL if out of
  * memory. */
 json_t *spans_json(const struct spans *s);

@@ -2,7 +2,8 @@
  * visualizer.c - the page, its files and its stream over HTTP.
  *
  * The first change after a calm goes out at once, those that follow within COALESCE_MS together:
- * the cost of a push is bounded by the feed, their number by this. */
+ * the cost of a push is bounded by the feed, their number by this. Work that takes several slices
+ * runs in consecutive turns of the loop, and is followed by a pause in proportion to it. */
 #include "manager/visualizer/visualizer.h"
 
 #include <errno.h>
@@ -15,6 +16,7 @@
 #include "common/io/timer.h"
 #include "common/log/log.h"
 #include "manager/visualizer/admit.h"
+#include "manager/visualizer/download.h"
 #include "manager/visualizer/feed.h"
 #include "manager/visualizer/hub.h"
 #include "manager/visualizer/page.h"
@@ -26,7 +28,8 @@
 #define REQUEST_MS      10000
 #define ANSWER_MS       60000
 #define JUDGE_MS        200 /* delay between a change and the search for problems */
-#define JUDGED_PER_MS   50  /* plus 1 ms per this many tasks, since the search visits them all */
+#define JUDGE_SLICE_MS  20  /* added to that delay for each further slice of the last search */
+#define PUSH_SLICE_MS   50  /* added to COALESCE_MS for each further slice of the last state */
 
 struct visualizer {
     const struct view *view;
@@ -38,6 +41,12 @@ struct visualizer {
     struct sw_timer push;
     struct sw_timer beat;
     struct sw_timer judge;
+    struct sw_turn push_more;
+    struct sw_turn judge_more;
+    unsigned push_slices;  /* done so far by the push in progress; 0 if there is none */
+    unsigned judge_slices; /* likewise for the search for problems */
+    int64_t judge_rest_ms; /* the pause after the last search lasts until then */
+    struct downloads downloads;
     struct sw_timer poll; /* runs while somebody watches */
     void (*on_poll)(void *arg);
     void *poll_arg;
@@ -105,7 +114,7 @@ static void state(struct http_request *req, void *arg)
     struct visualizer *v = arg;
 
     if (admit(v, req))
-        http_reply_json(req, 200, feed_state_json(v->feed));
+        downloads_add(&v->downloads, req, FEED_PRESENT);
 }
 
 static void past(struct http_request *req, void *arg)
@@ -119,7 +128,7 @@ static void past(struct http_request *req, void *arg)
     if (http_query_int(req, "at", -1, &at_ms, &err) < 0 || at_ms < 0)
         refuse(req, 400, "at: expected a time in milliseconds since 1970\n");
     else
-        http_reply_json(req, 200, feed_past_json(v->feed, at_ms));
+        downloads_add(&v->downloads, req, SW_MIN(at_ms, FEED_PRESENT - 1));
 }
 
 static void watch(struct visualizer *v, struct http_request *req)
@@ -170,12 +179,21 @@ static const struct http_route routes[] = {
 
 /* ---- events ---------------------------------------------------------------------------------- */
 
+static void wake(void *arg);
+
 static void on_push(void *arg)
 {
     struct visualizer *v = arg;
+    unsigned earlier_slices = v->push_slices++;
 
-    v->pushed_ms = mono_ms();
-    hub_push(v->hub, v->pushed_ms);
+    if (hub_push(v->hub, mono_ms())) {
+        sw_turn_ask(&v->push_more);
+        return;
+    }
+    v->push_slices = 0;
+    v->pushed_ms = mono_ms() + (int64_t)earlier_slices * PUSH_SLICE_MS;
+    if (earlier_slices > 0) /* for the changes and viewers that came meanwhile */
+        wake(v);
 }
 
 static void on_beat(void *arg)
@@ -203,7 +221,8 @@ static void wake(void *arg)
     struct visualizer *v = arg;
     int64_t wait_ms;
 
-    if (v->hub == NULL || hub_count(v->hub) == 0 || sw_timer_is_running(&v->push))
+    if (v->hub == NULL || hub_count(v->hub) == 0 || v->push_slices > 0 ||
+        sw_timer_is_running(&v->push))
         return;
     wait_ms = v->pushed_ms + COALESCE_MS - mono_ms();
     sw_timer_start(&v->push, wait_ms > 0 ? (uint64_t)wait_ms : 0);
@@ -211,7 +230,7 @@ static void wake(void *arg)
 
 static uint64_t judge_pause_ms(const struct visualizer *v)
 {
-    return JUDGE_MS + view_count(v->view, VIEW_TASK) / JUDGED_PER_MS;
+    return (uint64_t)SW_MAX(v->judge_rest_ms - mono_ms(), 0) + JUDGE_MS;
 }
 
 static void on_judge(void *arg)
@@ -219,6 +238,14 @@ static void on_judge(void *arg)
     struct visualizer *v = arg;
     int64_t again_ms = feed_judge(v->feed);
 
+    if (again_ms == FEED_MORE) {
+        v->unjudged = true; /* changes must not start the timer meanwhile */
+        v->judge_slices++;
+        sw_turn_ask(&v->judge_more);
+        return;
+    }
+    v->judge_rest_ms = mono_ms() + (int64_t)v->judge_slices * JUDGE_SLICE_MS;
+    v->judge_slices = 0;
     v->unjudged = false;
     if (again_ms > 0)
         sw_timer_start(&v->judge, SW_MAX((uint64_t)again_ms, judge_pause_ms(v)));
@@ -255,7 +282,11 @@ int visualizer_new(struct visualizer **out, const struct visualizer_options *o, 
         sw_timer_init(&v->beat, o->loop, on_beat, v, err) < 0 ||
         sw_timer_init(&v->judge, o->loop, on_judge, v, err) < 0 ||
         sw_timer_init(&v->poll, o->loop, on_poll, v, err) < 0 ||
-        feed_new(&v->feed, &feed, err) < 0 || http_router_new(&v->router, &router, err) < 0 ||
+        sw_turn_init(&v->push_more, o->loop, on_push, v, err) < 0 ||
+        sw_turn_init(&v->judge_more, o->loop, on_judge, v, err) < 0 ||
+        feed_new(&v->feed, &feed, err) < 0 ||
+        downloads_init(&v->downloads, o->loop, v->feed, err) < 0 ||
+        http_router_new(&v->router, &router, err) < 0 ||
         http_router_add(v->router, routes, SW_ARRAY_LEN(routes), v, err) < 0)
         goto fail;
     v->hub = hub_new(v->feed, wake, v);
@@ -331,6 +362,9 @@ void visualizer_free(struct visualizer *v)
     sw_timer_fini(&v->beat);
     sw_timer_fini(&v->judge);
     sw_timer_fini(&v->poll);
+    sw_turn_fini(&v->push_more);
+    sw_turn_fini(&v->judge_more);
+    downloads_fini(&v->downloads);
     hub_free(sw_steal(v->hub));
     feed_free(sw_steal(v->feed));
     if (v->http != NULL)

@@ -13,6 +13,7 @@
 #include "manager/visualizer/feed.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
+#include "tests/unit/manager/visualizer/dump.h"
 
 struct fixture {
     struct model m;
@@ -117,7 +118,7 @@ static void the_state_has_everything(void **state)
     build_reserve(s, 500000000, 1 << 20);
     model_create(&f->m, VIEW_SERVICE, s);
     model_run(&f->m);
-    j = data(feed_state(f->feed), "state");
+    j = dump_at(f->feed, FEED_PRESENT);
     assert_int_equal(number(j, "now"), 1234567);
     assert_int_equal(number(j, "hidden"), 0);
     assert_int_equal(count(j, "nodes"), 1);
@@ -218,7 +219,7 @@ static void the_list_of_changes_is_bounded(void **state)
 
     model_create(&f->m, VIEW_SERVICE, build_service("web", 3 * CHANGES_MAX));
     model_run(&f->m);
-    j = data(feed_state(f->feed), "state");
+    j = dump_at(f->feed, FEED_PRESENT);
     assert_int_equal(count(j, "changes"), CHANGES_MAX);
     json_decref(j);
 }
@@ -242,7 +243,7 @@ static void the_state_is_bounded_and_says_what_is_missing(void **state)
 
     model_create(&f->m, VIEW_SERVICE, build_service("web", FEED_TASKS_MAX + 5));
     model_run(&f->m);
-    j = data(feed_state(f->feed), "state");
+    j = dump_at(f->feed, FEED_PRESENT);
     assert_int_equal(count(j, "tasks"), FEED_TASKS_MAX);
     assert_int_equal(number(j, "hidden"), 5);
     json_decref(j);

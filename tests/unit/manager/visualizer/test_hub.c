@@ -245,6 +245,33 @@ static void too_many_changes_become_one_state(void **state)
     assert_int_equal(changes(&f->v[0]), 0);
 }
 
+static void large_state_is_sent_once_in_slices_and_changes_follow_it(void **state)
+{
+    struct fixture *f = *state;
+    unsigned slices = 0;
+    bool more = true;
+
+    model_create(&f->m, VIEW_SERVICE, build_service("big", FEED_TASKS_MAX));
+    model_run(&f->m);
+    open_viewer(f, 0);
+    f->v[0].waiting = HTTP_STREAM_HIGH + 1; /* it has not read the state when that ends */
+    while (more) {
+        size_t before = f->v[0].got.len;
+
+        more = hub_push(f->hub, 0);
+        assert_true(f->v[0].got.len - before < 2 * FEED_SLICE_BYTES);
+        if (++slices == 2)
+            something_changes(f);
+        assert_true(slices < 100);
+    }
+    assert_true(slices > 4);
+    assert_int_equal(changes(&f->v[0]), 0);
+    http_exchange_drained(f->req[0]);
+    assert_false(hub_push(f->hub, 100));
+    assert_int_equal(states(&f->v[0]), 1);
+    assert_int_equal(events(&f->v[0], "\"hidden\":0}\n\nevent: change\n"), 1);
+}
+
 int main(void)
 {
 #define CASE(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
@@ -253,6 +280,7 @@ int main(void)
         CASE(a_slow_reader_gets_nothing_until_it_has_read),
         CASE(one_that_stays_slow_is_dropped),
         CASE(viewers_are_limited),
+        CASE(large_state_is_sent_once_in_slices_and_changes_follow_it),
         CASE(a_beat_shows_life),
         CASE(too_many_changes_become_one_state),
     };

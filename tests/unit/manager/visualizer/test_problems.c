@@ -9,6 +9,7 @@
 #include "manager/visualizer/feed.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
+#include "tests/unit/manager/visualizer/dump.h"
 
 static struct model m;
 static struct feed *feed;
@@ -53,7 +54,7 @@ static void look(void)
 {
     (void)feed_judge(feed);
     json_decref(seen);
-    seen = feed_state_json(feed);
+    seen = dump_at(feed, FEED_PRESENT);
 }
 
 static void pass(int seconds)
@@ -228,7 +229,7 @@ static void history_shows_a_down_node_and_its_tasks(void **state)
     pass(10);
     assert_int_equal(count("problems") + count("tasks"), 0);
     json_decref(seen);
-    seen = feed_past_json(feed, then_ms);
+    seen = dump_at(feed, then_ms);
     only_problem("down");
     assert_int_equal(number("problems", "moved"), 3);
     assert_int_equal(number("problems", "running"), 3);
@@ -268,11 +269,73 @@ static void start_first_failure_is_cleared_by_the_rollback(void **state)
     assert_int_equal(count("problems"), 0);
 }
 
+/* Return: the number of slices that the search for problems takes. */
+static unsigned judge_all(void)
+{
+    unsigned slices = 1;
+
+    while (feed_judge(feed) == FEED_MORE)
+        assert_true(++slices < 100);
+    return slices;
+}
+
+static void search_is_sliced_and_skips_services_that_did_not_change(void **state)
+{
+    Swarm__V1__Service *big = build_service("big", 10000);
+    uint64_t web;
+
+    (void)state;
+    build_constraint(big, "node.hostname==nowhere");
+    (void)model_create(&m, VIEW_SERVICE, big);
+    model_run(&m);
+    model_advance(&m, MODEL_S(10));
+    assert_true(judge_all() >= 3);
+    look();
+    only_problem("waiting");
+    web = model_create(&m, VIEW_SERVICE, build_service("web", 2));
+    model_run(&m);
+    assert_int_equal(judge_all(), 1);
+    for (int i = 0; i < 3; i++) {
+        model_report(&m, model_in_slot(&m, web, 1), TASK_STATE(FAILED));
+        model_run(&m);
+        model_advance(&m, MODEL_S(10));
+        model_run(&m);
+        assert_int_equal(judge_all(), 1);
+    }
+    look();
+    assert_int_equal(count("problems"), 2);
+    view_told_reset(m.view);
+    assert_true(judge_all() >= 5);
+    look();
+    assert_int_equal(count("problems"), 2);
+}
+
+static void burst_in_a_large_cluster_restarts_the_history(void **state)
+{
+    Swarm__V1__Service *s = build_service("big", FEED_TASKS_MAX + 2 * FEED_VERSIONS_PER_S);
+    uint64_t big = model_create(&m, VIEW_SERVICE, s);
+    int64_t kept_ms;
+
+    (void)state;
+    pass(10);
+    kept_ms = json_integer_value(json_object_get(seen, "kept"));
+    model_scale(&m, big, FEED_TASKS_MAX + 2 * FEED_VERSIONS_PER_S - 100);
+    pass(10);
+    assert_int_equal(json_integer_value(json_object_get(seen, "kept")), kept_ms);
+    model_scale(&m, big, FEED_TASKS_MAX + 100);
+    pass(10);
+    assert_true(json_integer_value(json_object_get(seen, "kept")) >= kept_ms + 20000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(
             crash_loop_starts_at_three_failures_and_ends_after_five_minutes, setup, teardown),
+        cmocka_unit_test_setup_teardown(search_is_sliced_and_skips_services_that_did_not_change,
+                                        setup, teardown),
+        cmocka_unit_test_setup_teardown(burst_in_a_large_cluster_restarts_the_history, setup,
+                                        teardown),
         cmocka_unit_test_setup_teardown(rarer_failures_are_only_counted, setup, teardown),
         cmocka_unit_test_setup_teardown(
             crash_loop_survives_scaling_and_snapshots_but_not_a_new_image, setup, teardown),
