@@ -44,12 +44,21 @@ const char *js_str(const json_t *root, const char *path)
     return s != NULL ? s : "";
 }
 
+int64_t js_truncate(double x)
+{
+    if (x >= 0x1p63)
+        return INT64_MAX;
+    if (x >= -0x1p63)
+        return (int64_t)x;
+    return x < 0 ? INT64_MIN : 0;
+}
+
 int64_t js_int(const json_t *root, const char *path)
 {
     const json_t *v = js_get(root, path);
 
     if (json_is_real(v))
-        return (int64_t)json_real_value(v);
+        return js_truncate(json_real_value(v));
     return json_integer_value(v);
 }
 

@@ -46,4 +46,7 @@ void js_sorted_keys(const json_t *object, struct strv *out);
 /** js_sort_strings() - an array of strings, by bytes, in place. */
 void js_sort_strings(json_t *array);
 
+/** js_truncate() - @x without its fraction, or the nearest 64-bit integer; 0 if it is NaN. */
+int64_t js_truncate(double x);
+
 #endif

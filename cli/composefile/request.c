@@ -104,7 +104,7 @@ json_t *request_copy(json_t *to, const json_t *from, const struct request_field 
         else if (f->unit == SENT_BYTES)
             js_set_int(to, f->to, strtoll(js_text(v), NULL, 10));
         else if (f->unit == SENT_BILLIONTHS)
-            js_set_int(to, f->to, llround(json_number_value(v) * 1e9));
+            js_set_int(to, f->to, js_truncate(round(json_number_value(v) * 1e9)));
         else if (sw_duration_parse(js_text(v), &ns))
             js_set_int(to, f->to, f->unit == SENT_NS ? ns : ns / SW_NS_PER_S);
     }

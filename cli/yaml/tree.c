@@ -203,7 +203,7 @@ const char *yn_text(const struct yn *n)
 int64_t yn_number(const struct yn *n)
 {
     if (yn_is(n, YN_FLOAT))
-        return (int64_t)n->real;
+        return js_truncate(n->real);
     return yn_is(n, YN_INT) ? n->number : 0;
 }
 

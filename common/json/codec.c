@@ -248,7 +248,8 @@ static int read_integer(const struct codec_field *f, void *msg, const json_t *v,
     json_int_t n = json_integer_value(v);
 
     /* A client in JavaScript or Lua may send 1e9 for an integer. */
-    if (json_is_real(v) && json_real_value(v) == (double)(json_int_t)json_real_value(v))
+    if (json_is_real(v) && json_real_value(v) >= -0x1p63 && json_real_value(v) < 0x1p63 &&
+        json_real_value(v) == (double)(json_int_t)json_real_value(v))
         n = (json_int_t)json_real_value(v);
     else if (!json_is_integer(v))
         return codec_type_error(v, f->json, "int64", err);

@@ -74,9 +74,21 @@ static void base64_both_ways(void **state)
     sw_buf_fini(&b);
 }
 
+static void numbers_beyond_64_bits_become_the_nearest_integer(void **state)
+{
+    json_auto_t *o = json_pack("{s:f,s:f,s:f}", "high", 1e30, "low", -1e30, "plain", -2.5);
+
+    (void)state;
+    assert_true(js_int(o, "high") == INT64_MAX);
+    assert_true(js_int(o, "low") == INT64_MIN);
+    assert_true(js_int(o, "plain") == -2);
+    assert_true(js_truncate(__builtin_nan("")) == 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(numbers_beyond_64_bits_become_the_nearest_integer),
         cmocka_unit_test(paths_read_and_build),
         cmocka_unit_test(bytes_that_are_not_text_are_replaced),
         cmocka_unit_test(base64_both_ways),

@@ -231,6 +231,15 @@ static void local_drivers_and_invalid_subnets_are_refused(void **state)
            "one.yml:7: networks.b.ipam.config.0: the subnet overlaps the subnet on line 6");
 }
 
+static void integers_beyond_64_bits_are_refused(void **state)
+{
+    (void)state;
+    expect(WEB "    ports:\n      - target: 9.55556e+38\n",
+           "one.yml:5: services.web.ports.0.target must be a integer");
+    expect(WEB "    ports:\n      - target: -.inf\n",
+           "one.yml:5: services.web.ports.0.target must be a integer");
+}
+
 static void stack_names(void **state)
 {
     struct sw_err err;
@@ -250,6 +259,7 @@ int main(void)
         cmocka_unit_test(invalid_names_ports_and_mounts_are_refused_before_deploying),
         cmocka_unit_test(invalid_deploy_settings_are_refused_before_deploying),
         cmocka_unit_test(local_drivers_and_invalid_subnets_are_refused),
+        cmocka_unit_test(integers_beyond_64_bits_are_refused),
         cmocka_unit_test(stack_names),
     };
 
