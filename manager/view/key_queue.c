@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/view/key_queue.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+
+#define KEPT_MAX 1024 /* an empty queue keeps no more room than this */
+
+int keys_push(struct keys *k, uint64_t key)
+{
+    if (k->head + k->n == k->cap) {
+        if (k->head > k->n) {
+            memmove(k->v, k->v + k->head, k->n * sizeof(*k->v));
+        } else {
+            size_t cap = k->cap != 0 ? k->cap * 2 : 16;
+            uint64_t *grown = sw_realloc(k->v, cap * sizeof(*grown));
+
+            if (grown == NULL)
+                return -ENOMEM;
+            memmove(grown, grown + k->head, k->n * sizeof(*grown));
+            k->v = grown;
+            k->cap = cap;
+        }
+        k->head = 0;
+    }
+    k->v[k->head + k->n++] = key;
+    return 0;
+}
+
+bool keys_pop(struct keys *k, uint64_t *key)
+{
+    if (k->n == 0)
+        return false;
+    *key = k->v[k->head++];
+    if (--k->n == 0)
+        k->head = 0;
+    if (k->n == 0 && k->cap > KEPT_MAX)
+        keys_fini(k);
+    return true;
+}
+
+void keys_fini(struct keys *k)
+{
+    sw_free(k->v);
+    memset(k, 0, sizeof(*k));
+}
