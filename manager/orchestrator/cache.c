@@ -6,7 +6,11 @@
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "manager/orchestrator/removal_order.h"
 #include "proto/pb.h"
+
+#define ORDER_SEARCH_MAX 64 /* slots */
+#define FREES_PER_STEP   10000
 
 struct svc *cache_svc(const struct orchestrator *o, uint64_t key)
 {
@@ -50,6 +54,8 @@ static struct svc *make_svc(struct orchestrator *o, uint64_t key)
     sw_list_init(&s->slots);
     sw_list_init(&s->dirty);
     sw_list_init(&s->global);
+    sw_list_init(&s->dirty_slots);
+    sw_list_init(&s->queued);
     sw_list_init(&s->outdated);
     sw_list_init(&s->busy);
     return s;
@@ -71,6 +77,8 @@ static void svc_free(struct svc *s)
     sw_list_each_safe(l, &s->slots) slot_free(sw_list_entry(l, struct slot, order));
     sw_list_del(&s->dirty);
     sw_list_del(&s->global);
+    sw_list_del(&s->queued);
+    removal_order_free(s->removal);
     sw_map_fini(&s->by_id);
     constraint_fini(&s->constraints);
     sw_free(s->versions);
@@ -91,27 +99,33 @@ void cache_dirty_svc(struct orchestrator *o, struct svc *s)
 
 /* ---- slots ---------------------------------------------------------------------------------- */
 
+static void enqueue_svc(struct orchestrator *o, struct svc *s)
+{
+    if (sw_list_empty(&s->queued))
+        sw_list_push_back(&o->queue, &s->queued);
+}
+
 void cache_dirty_slot(struct orchestrator *o, struct slot *slot)
 {
     if (!sw_list_empty(&slot->dirty))
         return;
-    sw_list_push_back(&o->dirty_slots, &slot->dirty);
-    slot->svc->n_dirty++;
+    sw_list_push_back(&slot->svc->dirty_slots, &slot->dirty);
+    enqueue_svc(o, slot->svc);
 }
 
 void cache_clean_slot(struct slot *slot)
 {
-    if (sw_list_empty(&slot->dirty))
-        return;
     sw_list_del(&slot->dirty);
-    slot->svc->n_dirty--;
 }
 
+/* The order only decides which slot an update takes first, so it is not worth a long search. */
 static void insert_in_order(struct svc *s, struct slot *slot)
 {
     struct sw_list *pos = s->slots.prev;
 
-    while (pos != &s->slots && sw_list_entry(pos, struct slot, order)->id > slot->id)
+    for (unsigned n = 0; n < ORDER_SEARCH_MAX && pos != &s->slots &&
+                         sw_list_entry(pos, struct slot, order)->id > slot->id;
+         n++)
         pos = pos->prev;
     sw_list_insert_after(pos, &slot->order);
 }
@@ -152,6 +166,10 @@ void cache_drop_slot(struct orchestrator *o, struct slot *slot)
     (void)sw_map_del(&s->by_id, slot->id);
     if (slot->id < s->free_hint)
         s->free_hint = slot->id;
+    if (s->sweep_next == &slot->order)
+        s->sweep_next = slot->order.next;
+    if (s->removal_next == &slot->order)
+        s->removal_next = slot->order.next;
     slot_free(slot);
     cache_dirty_svc(o, s);
 }
@@ -284,9 +302,26 @@ static void read_constraints(struct orchestrator *o, struct svc *s)
         o->stale = true;
 }
 
-static void dirty_all_slots(struct orchestrator *o, struct svc *s)
+static void start_sweep(struct orchestrator *o, struct svc *s)
 {
-    sw_list_each(l, &s->slots) cache_dirty_slot(o, sw_list_entry(l, struct slot, order));
+    s->sweep_next = s->slots.next;
+    enqueue_svc(o, s);
+}
+
+/* True if only the number of replicas or the service's labels differ, and no slot was last
+ * evaluated in a way that depends on the number of the specification's version. */
+static bool slots_are_unaffected(const struct svc *s, const Swarm__V1__Service *before,
+                                 const Swarm__V1__Service *after)
+{
+    const Swarm__V1__ServiceSpec *a = before->spec;
+    const Swarm__V1__ServiceSpec *b = after->spec;
+
+    if (s->mode != SVC_REPLICATED || a == NULL || b == NULL || b->task == NULL ||
+        s->n_touched > 0 || s->n_outdated > 0 ||
+        (b->task->restart != NULL && b->task->restart->max_attempts > 0))
+        return false;
+    return pb_equal(a->task, b->task) && pb_equal(a->endpoint, b->endpoint) &&
+           pb_equal(a->update, b->update) && pb_equal(a->rollback, b->rollback);
 }
 
 static bool status_changed(const Swarm__V1__Service *a, const Swarm__V1__Service *b)
@@ -310,7 +345,7 @@ static void note_service(struct orchestrator *o, uint64_t key, const Swarm__V1__
     cache_dirty_svc(o, s);
     if (after == NULL) {
         sw_list_del(&s->global);
-        dirty_all_slots(o, s);
+        start_sweep(o, s);
         return;
     }
     s->mode = mode_of(after);
@@ -320,8 +355,8 @@ static void note_service(struct orchestrator *o, uint64_t key, const Swarm__V1__
         iteration = after->job_status->iteration;
     if (before != NULL && before->job_status != NULL)
         old_iteration = before->job_status->iteration;
-    if (before != NULL && before->spec_version == after->spec_version &&
-        !status_changed(before, after) && iteration == old_iteration)
+    if (before != NULL && !status_changed(before, after) && iteration == old_iteration &&
+        (before->spec_version == after->spec_version || slots_are_unaffected(s, before, after)))
         return;
     read_constraints(o, s);
     s->last_done_ns = 0;
@@ -332,7 +367,7 @@ static void note_service(struct orchestrator *o, uint64_t key, const Swarm__V1__
             sw_list_push_back(&o->globals, &s->global);
         s->nodes_missing |= before == NULL;
     }
-    dirty_all_slots(o, s);
+    start_sweep(o, s);
 }
 
 static bool same_message(const void *a, const void *b)
@@ -421,10 +456,27 @@ void cache_clear(struct orchestrator *o)
     sw_free(o->nodes);
     sw_free(o->timers);
     memset(o, 0, sizeof(*o));
-    sw_list_init(&o->dirty_slots);
     sw_list_init(&o->dirty_svcs);
     sw_list_init(&o->globals);
+    sw_list_init(&o->queue);
     o->history_limit = ORCH_TASK_HISTORY;
+}
+
+bool cache_clear_some(struct orchestrator *o)
+{
+    size_t budget = FREES_PER_STEP;
+    struct svc *s;
+    size_t it = 0;
+
+    while ((s = sw_map_next(&o->svcs, &it)) != NULL) {
+        for (; budget > 0 && !sw_list_empty(&s->slots); budget--)
+            slot_free(sw_list_entry(sw_list_pop_front(&s->slots), struct slot, order));
+        if (budget-- == 0)
+            return false;
+        cache_drop_svc(o, s);
+    }
+    cache_clear(o);
+    return true;
 }
 
 /* ---- timers --------------------------------------------------------------------------------- */
@@ -488,7 +540,8 @@ void cache_wake_svc(struct orchestrator *o, struct svc *s, int64_t at_ns)
 
 int64_t cache_run_timers(struct orchestrator *o, int64_t now_ns)
 {
-    while (o->n_timers > 0 && o->timers[0].at_ns <= now_ns) {
+    for (size_t n = ORCH_LOOKS_PER_STEP; n > 0 && o->n_timers > 0 && o->timers[0].at_ns <= now_ns;
+         n--) {
         struct timer t = timer_pop(o);
         struct svc *s = cache_svc(o, t.svc);
         struct slot *slot = s != NULL && t.of_slot ? cache_slot(s, t.slot) : NULL;

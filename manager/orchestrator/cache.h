@@ -2,7 +2,8 @@
  * cache.h - slots of services: which tasks share one, and which are to be looked at.
  *
  * Fed by orchestrator_note() alone. A service's counters are sums over its slots as they were at
- * their last evaluation (slot.c), hence they are right whenever the service has no dirty slot. */
+ * their last evaluation (slot.c), hence they are right whenever the service has no dirty slot and
+ * no sweep. A sweep makes all slots of a service dirty, a few in each step. */
 #ifndef SWARM_MANAGER_ORCHESTRATOR_CACHE_H
 #define SWARM_MANAGER_ORCHESTRATOR_CACHE_H
 
@@ -14,13 +15,13 @@
 #include "common/base/map.h"
 #include "manager/orchestrator/orchestrator.h"
 #include "manager/scheduler/constraint.h"
+#include "manager/view/loader.h"
 
-/* The loop that steps also sends heartbeats: no step may last. */
-#define ORCH_SLOTS_PER_STEP 4000
-#define ORCH_LOADS_PER_STEP 4000  /* tasks taken into the cache */
-#define ORCH_LOOKS_PER_STEP 10000 /* tasks of nodes that changed */
-#define ORCH_NOT_BUSY       INT64_MIN
-#define ORCH_BUSY           INT64_MAX
+/* What one step may do, so that it fits one turn of the event loop. */
+#define ORCH_LOOKS_PER_STEP   4000 /* tasks, slots and services evaluated */
+#define ORCH_CHANGES_PER_STEP 500
+#define ORCH_NOT_BUSY         INT64_MIN
+#define ORCH_BUSY             INT64_MAX
 
 enum slot_class {
     SLOT_VACANT, /* nothing in it that should run: its number is free */
@@ -45,12 +46,13 @@ struct version {
 };
 
 struct svc;
+struct removal_order;
 
 struct slot {
     struct svc *svc;
     uint64_t id;             /* slot number; node key for global services */
-    struct sw_list order;    /* svc.slots, in order of ids */
-    struct sw_list dirty;    /* orchestrator.dirty_slots */
+    struct sw_list order;    /* svc.slots */
+    struct sw_list dirty;    /* svc.dirty_slots */
     struct sw_list outdated; /* svc.outdated: waits to be updated */
     uint64_t *tasks; /* keys in ascending order; points to @only while there is at most one */
     uint64_t only;
@@ -70,14 +72,18 @@ struct svc {
     uint64_t key;
     const Swarm__V1__Service *msg; /* borrowed from the view; NULL: the service is gone */
     enum svc_mode mode;
-    struct sw_map by_id;   /* slot id -> struct slot */
-    struct sw_list slots;  /* slot.order */
-    struct sw_list dirty;  /* orchestrator.dirty_svcs */
-    struct sw_list global; /* orchestrator.globals */
+    struct sw_map by_id;           /* slot id -> struct slot */
+    struct sw_list slots;          /* slot.order; in order of ids, except in large services */
+    struct sw_list dirty_slots;    /* slot.dirty */
+    struct sw_list queued;         /* orchestrator.queue */
+    struct sw_list *sweep_next;    /* in @slots: the next one to make dirty; NULL: none */
+    struct removal_order *removal; /* scale.c: NULL unless a large scale-down is in progress */
+    struct sw_list *removal_next;  /* in @slots: the next one to add to @removal */
+    struct sw_list dirty;          /* orchestrator.dirty_svcs */
+    struct sw_list global;         /* orchestrator.globals */
     struct sw_list outdated;
-    struct sw_list busy;
-    uint64_t free_hint; /* no free slot number below */
-    uint32_t n_dirty;   /* slots of it in orchestrator.dirty_slots */
+    struct sw_list busy; /* slots whose new task is not running yet come first */
+    uint64_t free_hint;  /* no free slot number below */
     uint32_t n_class[4];
     uint32_t n_touched, n_outdated, n_failures;
     uint64_t failed_task; /* newest of them */
@@ -87,7 +93,8 @@ struct svc {
     size_t n_versions;
     struct constraint_set constraints;
     bool constraints_bad;
-    bool nodes_missing; /* global: slots for all nodes are to be made */
+    bool nodes_missing;   /* global: slots for all nodes are to be made */
+    uint64_t nodes_after; /* the nodes up to this key have theirs */
     int64_t wake_ns;
 };
 
@@ -106,10 +113,10 @@ struct node_mark { /* a node to be looked at */
 
 struct orchestrator {
     bool stale; /* rebuild from the view */
-    bool loading;
-    uint64_t loaded; /* while loading: tasks with larger keys are not in the cache yet */
+    struct view_loader loader;
     struct sw_map svcs;
-    struct sw_list dirty_slots, dirty_svcs, globals;
+    struct sw_list dirty_svcs, globals;
+    struct sw_list queue; /* services with dirty slots or a sweep */
     struct node_mark *nodes;
     size_t n_nodes, cap_nodes;
     struct timer *timers; /* binary heap, earliest first */
@@ -130,6 +137,8 @@ void cache_dirty_svc(struct orchestrator *o, struct svc *s);
 void cache_drop_svc(struct orchestrator *o, struct svc *s);
 void cache_note(struct orchestrator *o, const struct view_change *c);
 void cache_clear(struct orchestrator *o);
+/** cache_clear_some() - free a part of the cache. Return: true when it is empty. */
+bool cache_clear_some(struct orchestrator *o);
 struct version *cache_version(struct svc *s, uint64_t version);
 
 /** cache_mark_node() - look at a node at the next step. */
@@ -138,7 +147,7 @@ void cache_mark_node(struct orchestrator *o, struct node_mark mark);
 /** cache_wake_slot(), cache_wake_svc() - make dirty at @at_ns. */
 void cache_wake_slot(struct orchestrator *o, struct slot *slot, int64_t at_ns);
 void cache_wake_svc(struct orchestrator *o, struct svc *s, int64_t at_ns);
-/** cache_run_timers() - make dirty whose time has come. Return: the next time, 0: none. */
+/** cache_run_timers() - make dirty whose time has come, as many as fit a step. Return: the next time, 0: none. */
 int64_t cache_run_timers(struct orchestrator *o, int64_t now_ns);
 
 #endif

@@ -37,11 +37,15 @@ bool global_is_prevented(const struct orch_step *x, const struct svc *s, uint64_
     return node_problem_for(x->view, vn->n, spec->task, ingress) != NULL;
 }
 
-void global_add_slots(struct orch_step *x, struct svc *s)
+void global_add_slot(struct orch_step *x, struct svc *s)
 {
-    s->nodes_missing = false;
-    sw_list_each(l, view_list(x->view, VIEW_NODE))(void)
-        cache_make_slot(x->o, s, sw_list_entry(l, struct view_object, link)->key);
+    const struct view_object *node = view_after(x->view, VIEW_NODE, s->nodes_after);
+
+    s->nodes_missing = node != NULL;
+    if (node == NULL)
+        return;
+    s->nodes_after = node->key;
+    (void)cache_make_slot(x->o, s, node->key);
 }
 
 void global_note_node(struct orch_step *x, uint64_t node)
@@ -55,5 +59,6 @@ void global_note_node(struct orch_step *x, uint64_t node)
 
         if (slot != NULL)
             cache_dirty_slot(x->o, slot);
+        step_spend(x, 1);
     }
 }

@@ -107,11 +107,10 @@ void job_step(struct orch_step *x, struct svc *s)
 
         if (slot != NULL && slot->class != SLOT_VACANT)
             continue;
-        if (x->budget == 0) {
+        if (!step_may_change(x)) {
             cache_dirty_svc(x->o, s);
             return;
         }
-        x->budget--;
         task_create(x, s, &plan);
         txn_mark(x->txn);
         n--;

@@ -7,6 +7,8 @@
 #include "common/base/macro.h"
 #include "manager/orchestrator/step.h"
 
+#define SLOTS_PER_TURN 128
+
 struct orchestrator *orchestrator_new(void)
 {
     struct orchestrator *o = sw_calloc(1, sizeof(*o));
@@ -28,7 +30,7 @@ void orchestrator_free(struct orchestrator *o)
 
 void orchestrator_note(struct orchestrator *o, const struct view_change *c)
 {
-    if (o->stale || (o->loading && c->kind == VIEW_TASK && c->key > o->loaded))
+    if (o->stale || !view_loader_has_passed(&o->loader, c))
         return; /* is taken from the view in its turn */
     cache_note(o, c);
 }
@@ -76,40 +78,22 @@ void orchestrator_retry(struct orchestrator *o, const struct view *v,
     }
 }
 
-/* Tasks are loaded in pieces, one a step: a cluster may have a million. */
-static void load_tasks(struct orchestrator *o, const struct view *v)
+static void load_one(void *arg, const struct view_change *c)
 {
-    const struct view_object *obj = NULL;
-
-    for (size_t n = ORCH_LOADS_PER_STEP; n > 0; n--) {
-        struct view_change c = { VIEW_TASK, 0, NULL, NULL };
-
-        obj = view_after(v, VIEW_TASK, o->loaded);
-        if (obj == NULL)
-            break;
-        c.key = obj->key;
-        c.after = obj->msg;
-        cache_note(o, &c);
-        o->loaded = obj->key;
-    }
-    o->loading = obj != NULL;
+    cache_note(arg, c);
 }
 
-static void rebuild(struct orchestrator *o, const struct view *v)
+/* Return: true when the cache is complete. */
+static bool load(struct orchestrator *o, const struct view *v)
 {
-    static const enum view_kind order[] = { VIEW_CLUSTER, VIEW_NODE, VIEW_SERVICE };
+    static const enum view_kind order[] = { VIEW_CLUSTER, VIEW_NODE, VIEW_SERVICE, VIEW_TASK };
 
-    cache_clear(o);
-    for (size_t i = 0; i < SW_ARRAY_LEN(order); i++) {
-        sw_list_each(l, view_list(v, order[i]))
-        {
-            const struct view_object *obj = sw_list_entry(l, struct view_object, link);
-            struct view_change c = { order[i], obj->key, NULL, obj->msg };
-
-            cache_note(o, &c);
-        }
+    if (o->stale) {
+        if (!cache_clear_some(o))
+            return false;
+        view_loader_start(&o->loader, order, SW_ARRAY_LEN(order));
     }
-    o->loading = true;
+    return view_loader_run(&o->loader, v, load_one, o) && !o->stale;
 }
 
 /* Whose slots a change of the node concerns: when it died or came back, all that are wanted there
@@ -129,17 +113,16 @@ static bool concerns(const struct orchestrator *o, const struct node_mark *mark,
 static void look_at_nodes(struct orch_step *x)
 {
     struct orchestrator *o = x->o;
-    size_t budget = ORCH_LOOKS_PER_STEP;
     size_t i;
 
-    for (i = 0; i < o->n_nodes && budget > 0; i++) {
+    for (i = 0; i < o->n_nodes && step_has_time(x); i++) {
         const struct view_node *vn = view_node(x->view, o->nodes[i].key);
 
         global_note_node(x, o->nodes[i].key);
-        budget--;
+        step_spend(x, 1);
         if (vn == NULL)
             continue;
-        budget -= SW_MIN(budget, vn->n_tasks);
+        step_spend(x, vn->n_tasks);
         sw_list_each(l, &vn->tasks)
         {
             const struct view_task *vt = sw_list_entry(l, struct view_task, of_node);
@@ -155,21 +138,44 @@ static void look_at_nodes(struct orch_step *x)
         memmove(o->nodes, o->nodes + i, o->n_nodes * sizeof(*o->nodes));
 }
 
-static void add_missing_slots(struct orch_step *x)
+static bool has_slots_to_evaluate(const struct svc *s)
 {
-    sw_list_each(l, &x->o->dirty_svcs)
-    {
-        struct svc *s = sw_list_entry(l, struct svc, dirty);
+    return !sw_list_empty(&s->dirty_slots) || s->sweep_next != NULL;
+}
 
-        if (s->nodes_missing && s->msg != NULL)
-            global_add_slots(x, s);
+/* Evaluates a dirty slot of @s, or else advances its sweep. */
+static void look_at_slot(struct orch_step *x, struct svc *s)
+{
+    if (!sw_list_empty(&s->dirty_slots)) {
+        struct slot *slot = sw_list_entry(s->dirty_slots.next, struct slot, dirty);
+
+        step_spend(x, SW_MAX(slot->n_tasks, 1));
+        slot_evaluate(x, slot);
+    } else if (s->sweep_next != &s->slots) {
+        cache_dirty_slot(x->o, sw_list_entry(s->sweep_next, struct slot, order));
+        s->sweep_next = s->sweep_next->next;
+    } else if (s->nodes_missing && s->msg != NULL) {
+        global_add_slot(x, s);
+    } else {
+        s->sweep_next = NULL;
+        step_spend(x, 1);
+        cache_dirty_svc(x->o, s);
     }
 }
 
+/* Services take turns, so that a large one does not delay the restart of another one's task. */
 static void look_at_slots(struct orch_step *x)
 {
-    for (size_t n = ORCH_SLOTS_PER_STEP; n > 0 && !sw_list_empty(&x->o->dirty_slots); n--)
-        slot_evaluate(x, sw_list_entry(x->o->dirty_slots.next, struct slot, dirty));
+    while (!sw_list_empty(&x->o->queue) && step_has_time(x) && !x->o->stale) {
+        struct svc *s = sw_list_entry(x->o->queue.next, struct svc, queued);
+
+        for (unsigned n = SLOTS_PER_TURN; n > 0 && has_slots_to_evaluate(s) && step_has_time(x);
+             n--)
+            look_at_slot(x, s);
+        sw_list_del(&s->queued);
+        if (has_slots_to_evaluate(s))
+            sw_list_push_back(&x->o->queue, &s->queued);
+    }
 }
 
 static void look_at_svc(struct orch_step *x, struct svc *s)
@@ -192,39 +198,43 @@ static void look_at_svc(struct orch_step *x, struct svc *s)
  * on the way wait for the next step. */
 static void look_at_svcs(struct orch_step *x)
 {
-    size_t n = 0;
+    const struct sw_list *last = x->o->dirty_svcs.prev;
+    bool done = sw_list_empty(&x->o->dirty_svcs);
 
-    sw_list_each(l, &x->o->dirty_svcs) n++;
-    for (; n > 0; n--) {
+    while (!done && step_has_time(x)) {
         struct svc *s = sw_list_entry(sw_list_pop_front(&x->o->dirty_svcs), struct svc, dirty);
 
-        if (s->n_dirty > 0)
+        done = &s->dirty == last;
+        step_spend(x, 1);
+        if (has_slots_to_evaluate(s))
             cache_dirty_svc(x->o, s);
         else
             look_at_svc(x, s);
     }
 }
 
+/* Each phase has a budget of its own, so that none can starve a later one. */
+static void run_phase(struct orch_step *x, void (*phase)(struct orch_step *x))
+{
+    x->looks = ORCH_LOOKS_PER_STEP;
+    x->txn_max = txn_len(x->txn) + ORCH_CHANGES_PER_STEP;
+    phase(x);
+}
+
 int64_t orchestrator_step(struct orchestrator *o, const struct view *v, int64_t now_ns,
                           struct txn *txn)
 {
-    struct orch_step x = { o, v, now_ns, txn, ORCH_SLOTS_PER_STEP };
+    struct orch_step x = { .o = o, .view = v, .now_ns = now_ns, .txn = txn };
     int64_t wake;
 
-    if (o->stale)
-        rebuild(o, v);
-    if (o->loading)
-        load_tasks(o, v);
-    if (o->stale || o->loading)
+    if (!load(o, v))
         return now_ns;
     (void)cache_run_timers(o, now_ns);
-    look_at_nodes(&x);
-    add_missing_slots(&x);
-    look_at_slots(&x);
-    look_at_svcs(&x);
+    run_phase(&x, look_at_nodes);
+    run_phase(&x, look_at_slots);
+    run_phase(&x, look_at_svcs);
     wake = cache_run_timers(o, now_ns);
-    if (o->stale || o->n_nodes > 0 || !sw_list_empty(&o->dirty_slots) ||
-        !sw_list_empty(&o->dirty_svcs))
+    if (o->stale || o->n_nodes > 0 || !sw_list_empty(&o->queue) || !sw_list_empty(&o->dirty_svcs))
         return now_ns;
     return wake;
 }

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0
  * scale.c - as many slots as replicas. */
-#include <stdlib.h>
+#include <errno.h>
 
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
+#include "manager/orchestrator/removal_order.h"
 #include "manager/orchestrator/step.h"
 
 uint64_t scale_lowest_free(struct svc *s)
@@ -32,10 +33,11 @@ static void scale_up(struct orch_step *x, struct svc *s, uint64_t missing)
 {
     uint64_t number = scale_lowest_free(s);
 
-    for (; missing > 0 && x->budget > 0; number++) {
+    for (; missing > 0 && step_may_change(x); number++) {
         const struct slot *slot = cache_slot(s, number);
         struct task_plan plan = { .slot = number, .desired = SWARM__V1__TASK_STATE__TASK_RUNNING };
 
+        step_spend(x, 1);
         if (slot != NULL && slot->class != SLOT_VACANT)
             continue;
         if (is_occupied(x, slot))
@@ -43,23 +45,15 @@ static void scale_up(struct orch_step *x, struct svc *s, uint64_t missing)
         task_create(x, s, &plan);
         txn_mark(x->txn);
         missing--;
-        x->budget--;
     }
     if (missing > 0)
         cache_dirty_svc(x->o, s);
 }
 
-struct candidate {
-    struct slot *slot;
-    uint64_t node; /* 0: not assigned or not a single task */
-    uint64_t nth;  /* how many of this service its node has up to here */
-    bool running;
-};
-
-static struct candidate candidate_of(struct orch_step *x, struct slot *slot)
+static struct removal_candidate candidate_of(struct orch_step *x, struct slot *slot)
 {
     SW_CLEANUP(sw_free_ptr) struct entry *e = NULL;
-    struct candidate c = { .slot = slot };
+    struct removal_candidate c = { .slot = slot->id };
     uint32_t n = slot_entries(x, slot, &e);
     unsigned wanted = 0;
 
@@ -72,45 +66,6 @@ static struct candidate candidate_of(struct orch_step *x, struct slot *slot)
     return c;
 }
 
-static int by_running(const void *pa, const void *pb)
-{
-    const struct candidate *a = pa;
-    const struct candidate *b = pb;
-
-    if (a->running != b->running)
-        return a->running ? -1 : 1;
-    return a->slot->id < b->slot->id ? -1 : a->slot->id > b->slot->id;
-}
-
-/* Those to stay come first. */
-static int by_balance(const void *pa, const void *pb)
-{
-    const struct candidate *a = pa;
-    const struct candidate *b = pb;
-
-    if (a->nth != b->nth) /* unassigned ones, numbered 0, go before all others */
-        return a->nth - 1 < b->nth - 1 ? -1 : 1;
-    return by_running(pa, pb);
-}
-
-static void number_per_node(struct candidate *c, size_t n, bool *failed)
-{
-    struct sw_map seen;
-
-    sw_map_init(&seen);
-    for (size_t i = 0; i < n; i++) {
-        uintptr_t k;
-
-        if (c[i].node == 0)
-            continue;
-        k = (uintptr_t)sw_map_get(&seen, c[i].node) + 1;
-        c[i].nth = k;
-        if (sw_map_put(&seen, c[i].node, (void *)k) < 0)
-            *failed = true;
-    }
-    sw_map_fini(&seen);
-}
-
 static void give_up(struct orch_step *x, struct slot *slot)
 {
     SW_CLEANUP(sw_free_ptr) struct entry *e = NULL;
@@ -121,32 +76,65 @@ static void give_up(struct orch_step *x, struct slot *slot)
     txn_mark(x->txn);
 }
 
-static void scale_down(struct orch_step *x, struct svc *s, uint64_t keep)
+static void end_scale_down(struct svc *s)
 {
-    size_t n = s->n_class[SLOT_LIVE] + s->n_class[SLOT_ENDED];
-    SW_CLEANUP(sw_free_ptr) struct candidate *c = sw_calloc(n, sizeof(*c));
-    size_t i = 0;
+    removal_order_free(sw_steal(s->removal));
+    s->removal_next = NULL;
+}
 
-    if (c == NULL) {
-        x->o->stale = true;
-        return;
-    }
-    sw_list_each(l, &s->slots)
-    {
-        struct slot *slot = sw_list_entry(l, struct slot, order);
+/* Return: 0 when s->removal has all slots in order; 1 if that needs another step; -ENOMEM. */
+static int rank_slots(struct orch_step *x, struct svc *s)
+{
+    int r;
 
-        if (slot->class != SLOT_VACANT && i < n)
-            c[i++] = candidate_of(x, slot);
+    if (s->removal == NULL) {
+        s->removal = removal_order_new();
+        s->removal_next = s->slots.next;
     }
-    qsort(c, i, sizeof(*c), by_running);
-    number_per_node(c, i, &x->o->stale);
-    qsort(c, i, sizeof(*c), by_balance);
-    while (i > keep && x->budget > 0) {
-        give_up(x, c[--i].slot);
-        x->budget--;
+    if (s->removal == NULL)
+        return -ENOMEM;
+    for (; s->removal_next != NULL && s->removal_next != &s->slots; step_spend(x, 1)) {
+        struct slot *slot = sw_list_entry(s->removal_next, struct slot, order);
+
+        if (x->looks == 0)
+            return 1;
+        if (slot->class != SLOT_VACANT && removal_order_add(s->removal, candidate_of(x, slot)) < 0)
+            return -ENOMEM;
+        s->removal_next = s->removal_next->next;
     }
-    if (i > keep)
+    s->removal_next = NULL;
+    do {
+        r = removal_order_rank(s->removal);
+        step_spend(x, 1);
+    } while (r > 0 && x->looks > 0);
+    return r;
+}
+
+/* A large service takes several steps, and its slots can change meanwhile. That may make the choice
+ * of slots less than ideal, but never their number, which each step takes from the counters. */
+static void scale_down(struct orch_step *x, struct svc *s, uint64_t excess)
+{
+    int r = rank_slots(x, s);
+    uint64_t id;
+
+    x->o->stale |= r < 0;
+    while (r == 0 && excess > 0 && step_may_change(x)) {
+        struct slot *slot;
+
+        if (!removal_order_next(s->removal, &id)) {
+            end_scale_down(s); /* some were refused or are newer than the ranking: start again */
+            break;
+        }
+        slot = cache_slot(s, id);
+        if (slot != NULL && slot->class != SLOT_VACANT) {
+            give_up(x, slot);
+            excess--;
+        }
+    }
+    if (excess > 0)
         cache_dirty_svc(x->o, s);
+    else
+        end_scale_down(s);
 }
 
 void scale_step(struct orch_step *x, struct svc *s)
@@ -157,8 +145,10 @@ void scale_step(struct orch_step *x, struct svc *s)
                         ? spec->replicated->replicas
                         : 0;
 
+    if (have <= want)
+        end_scale_down(s);
     if (have < want)
         scale_up(x, s, want - have);
     else if (have > want)
-        scale_down(x, s, want);
+        scale_down(x, s, have - want);
 }

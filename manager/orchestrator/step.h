@@ -12,8 +12,27 @@ struct orch_step {
     const struct view *view;
     int64_t now_ns;
     struct txn *txn;
-    size_t budget; /* tasks that may still be created or changed by scaling in this step */
+    size_t looks;   /* what is left of the current phase's budget; see step_spend() */
+    size_t txn_max; /* the phase ends when @txn has this many changes */
 };
+
+/* step_spend() - count @n tasks, slots or services as evaluated. */
+static inline void step_spend(struct orch_step *x, size_t n)
+{
+    x->looks -= SW_MIN(x->looks, n);
+}
+
+/* step_may_change() - false when the phase has made as many changes as it may. */
+static inline bool step_may_change(const struct orch_step *x)
+{
+    return txn_len(x->txn) < x->txn_max && !txn_failed(x->txn);
+}
+
+/* step_has_time() - false when what is left must wait for the next step. */
+static inline bool step_has_time(const struct orch_step *x)
+{
+    return x->looks > 0 && step_may_change(x);
+}
 
 /* A task of the slot under evaluation, with what this round decided about it. */
 struct entry {
@@ -116,7 +135,8 @@ enum fitness { FIT_NO, FIT_AWAY, FIT_PAUSED, FIT_YES, FIT_NODE_GONE };
 enum fitness global_fitness(const struct orch_step *x, const struct svc *s, uint64_t node);
 /** global_is_prevented() - true if a problem of @node keeps new tasks of @s away from it. */
 bool global_is_prevented(const struct orch_step *x, const struct svc *s, uint64_t node);
-void global_add_slots(struct orch_step *x, struct svc *s);
+/** global_add_slot() - make the slot of the next node, or else clear svc.nodes_missing. */
+void global_add_slot(struct orch_step *x, struct svc *s);
 void global_note_node(struct orch_step *x, uint64_t node);
 
 /* ---- update.c -------------------------------------------------------------------------------- */

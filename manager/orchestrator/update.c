@@ -117,7 +117,9 @@ void update_measure(struct slot_eval *v)
     v->svc->in_place |= last->in_place && update_start_first(v->svc);
     slot->busy_until_ns = slot->done_ns != 0 ? step_later(slot->done_ns, c->delay_ns) : ORCH_BUSY;
     v->svc->last_done_ns = SW_MAX(v->svc->last_done_ns, slot->done_ns);
-    if (slot->busy_until_ns > v->x->now_ns)
+    if (slot->busy_until_ns == ORCH_BUSY)
+        sw_list_insert_after(&v->svc->busy, &slot->busy);
+    else if (slot->busy_until_ns > v->x->now_ns)
         sw_list_push_back(&v->svc->busy, &slot->busy);
 }
 
@@ -272,8 +274,12 @@ static void start_slot(struct orch_step *x, struct slot *slot)
                               .desired = slot_running(s),
                               .by_update = true };
 
-    if (old == NULL)
+    sw_list_del(&slot->outdated);
+    s->n_outdated--;
+    if (old == NULL) { /* this step has deleted its last task */
+        cache_dirty_slot(x->o, slot);
         return;
+    }
     plan.replaces = old->vt->o->key;
     for (uint32_t i = 0; i < n; i++) {
         if (!slot_is_over(x, e[i].t) || succeed_may_return(x, s, &e[i]))
@@ -282,22 +288,25 @@ static void start_slot(struct orch_step *x, struct slot *slot)
     task_create(x, s, &plan);
     txn_mark(x->txn);
 
-    sw_list_del(&slot->outdated);
-    s->n_outdated--;
     s->n_touched += !slot->touched;
     slot->touched = true;
     slot->done_ns = 0;
     slot->busy_until_ns = ORCH_BUSY;
     sw_list_del(&slot->busy);
-    sw_list_push_back(&s->busy, &slot->busy);
+    sw_list_insert_after(&s->busy, &slot->busy);
 }
 
-/* Return: busy slots; @unfinished: some of them are not even running yet. */
-static uint64_t count_busy(struct orch_step *x, struct svc *s, bool *unfinished)
+/* True if the new task of some slot is not running yet. */
+static bool is_unfinished(const struct svc *s)
+{
+    return !sw_list_empty(&s->busy) &&
+           sw_list_entry(s->busy.next, struct slot, busy)->busy_until_ns == ORCH_BUSY;
+}
+
+static uint64_t count_busy(struct orch_step *x, struct svc *s)
 {
     uint64_t n = 0;
 
-    *unfinished = false;
     sw_list_each_safe(l, &s->busy)
     {
         struct slot *slot = sw_list_entry(l, struct slot, busy);
@@ -307,10 +316,10 @@ static uint64_t count_busy(struct orch_step *x, struct svc *s, bool *unfinished)
             continue;
         }
         n++;
-        *unfinished |= slot->done_ns == 0;
         if (slot->busy_until_ns != ORCH_BUSY)
             cache_wake_svc(x->o, s, slot->busy_until_ns);
     }
+    step_spend(x, n);
     return n;
 }
 
@@ -334,7 +343,6 @@ void update_step(struct orch_step *x, struct svc *s)
     update_state state = state_of(s);
     bool active = update_is_active(s);
     uint64_t places = config_of(s)->parallelism;
-    bool unfinished;
     uint64_t busy;
 
     if (state == STATE(PAUSED) || state == STATE(ROLLBACK_PAUSED) ||
@@ -346,19 +354,18 @@ void update_step(struct orch_step *x, struct svc *s)
     }
     if (active)
         report_in_place(x, s);
-    busy = count_busy(x, s, &unfinished);
     if (active && s->n_outdated == 0) {
-        if (!unfinished)
+        if (!is_unfinished(s))
             complete(x, s);
         return;
     }
     if (state == STATE(UNKNOWN))
         (void)set_status(x, s, STATE(UPDATING), "update in progress");
-    while (s->n_outdated > 0 && (places == 0 || busy < places) && x->budget > 0) {
+    busy = places != 0 ? count_busy(x, s) : 0;
+    while (s->n_outdated > 0 && (places == 0 || busy < places) && step_may_change(x)) {
         start_slot(x, sw_list_entry(s->outdated.next, struct slot, outdated));
         busy++;
-        x->budget--;
     }
-    if (s->n_outdated > 0 && x->budget == 0)
+    if (s->n_outdated > 0 && !step_may_change(x))
         cache_dirty_svc(x->o, s);
 }

@@ -114,6 +114,8 @@ static void check_assignment(struct oracle *o, const struct view_task *vt)
 
     if (vn == NULL || spec == NULL || o->w->disturbed)
         return; /* the node went or changed while the decision was under way */
+    if (!status_wanted(vt->t))
+        return; /* it was told to stop in the same round, so it never starts */
     sw_list_each(l, &vn->tasks)
     {
         const struct view_task *other = sw_list_entry(l, struct view_task, of_node);
