@@ -11,16 +11,19 @@
 #include "common/base/map.h"
 #include "manager/allocator/allocator.h"
 #include "manager/allocator/pool.h"
+#include "manager/view/key_queue.h"
+#include "manager/view/loader.h"
 
-#define ALLOC_TASKS_PER_STEP 4000
-
-struct keys { /* growing array of object keys, first in first out */
-    uint64_t *v;
-    size_t head, n, cap;
-};
+/* What one step may evaluate. Changing a network, service or node copies the whole object. */
+#define ALLOC_NETWORKS_PER_STEP 4
+#define ALLOC_SERVICES_PER_STEP 64
+#define ALLOC_NODES_PER_STEP    64
+#define ALLOC_TASKS_PER_STEP    500
+#define ALLOC_WAKES_PER_STEP    2000
 
 struct waiters { /* objects that wait for the same thing, each listed once */
     struct keys keys;
+    size_t due;  /* this many from the front are still to be woken */
     uint64_t id; /* of the list: a network's key or one of those below */
 };
 #define WAIT_NETWORKS UINT64_MAX
@@ -62,6 +65,7 @@ struct alloc_node {
 
 struct allocator {
     bool stale;
+    struct view_loader loader;
     struct sw_map nets;  /* key -> struct net */
     struct sw_map nodes; /* key -> struct alloc_node */
     struct sw_map vnis;  /* vni -> anything */
@@ -69,9 +73,10 @@ struct allocator {
     uint64_t ingress; /* key of the ingress network, 0: none */
     struct keys dirty_nets, dirty_services, dirty_tasks, dirty_nodes;
     struct keys freed_nets;
-    struct waiters waiting;       /* for a network object to appear or get its subnet */
-    struct waiters waiting_ports; /* for a published port */
-    struct sw_map waits;          /* who is in which list of waiters */
+    struct waiters waiting;        /* for a network object to appear or get its subnet */
+    struct waiters waiting_ports;  /* for a published port */
+    struct sw_map waits;           /* who is in which list of waiters */
+    struct sw_map service_waiters; /* service -> struct keys: tasks that wait for its endpoint */
     struct claim *claims;
     size_t n_claims, cap_claims;
     bool networks_changed, ports_freed;
@@ -90,13 +95,13 @@ struct alloc_step {
     struct sw_buf service_why;
 };
 
-int keys_push(struct keys *k, uint64_t key); /* 0 or -ENOMEM */
-bool keys_pop(struct keys *k, uint64_t *key);
-void keys_fini(struct keys *k);
-
 /** alloc_wait() - Return: false when @owner is listed there already. */
 bool alloc_wait(struct allocator *a, struct waiters *w, uint64_t owner);
 bool alloc_next_waiter(struct allocator *a, struct waiters *w, uint64_t *owner);
+/** alloc_wait_for_service() - evaluate @task again after the next attempt at its service. */
+void alloc_wait_for_service(struct allocator *a, uint64_t service, uint64_t task);
+/** alloc_wake_tasks() - make the tasks dirty that wait for @service. */
+void alloc_wake_tasks(struct allocator *a, uint64_t service);
 
 /** alloc_current() - the message of an object with what this round decided. */
 const void *alloc_current(const struct alloc_step *s, const struct view_object *o);
@@ -115,8 +120,6 @@ bool alloc_publishes(const Swarm__V1__EndpointSpec *e); /* any ingress port */
 void alloc_network(struct alloc_step *s, const struct view_object *o);
 /** alloc_service() - Return: false with the reason in @why when something cannot be had. */
 bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct sw_buf *why);
-/** alloc_wake_tasks() - look again at its NEW tasks. */
-void alloc_wake_tasks(struct alloc_step *s, const struct view_service *vs);
 void alloc_task(struct alloc_step *s, const struct view_task *vt);
 void alloc_node(struct alloc_step *s, const struct view_node *vn);
 void alloc_standalone_endpoints(struct alloc_step *s, const struct view_node *vn);

@@ -27,7 +27,7 @@ void allocator_free(struct allocator *a)
 
 void allocator_note(struct allocator *a, const struct view_change *c)
 {
-    if (!a->stale)
+    if (!a->stale && view_loader_has_passed(&a->loader, c))
         alloc_cache_note(a, c);
 }
 
@@ -37,21 +37,22 @@ void allocator_reset(struct allocator *a, const struct view *v)
     a->stale = true;
 }
 
-/* Networks first: what lies on them is counted only when they are known. */
-static void rebuild(struct allocator *a, const struct view *v)
+static void load_one(void *arg, const struct view_change *c)
 {
+    alloc_cache_note(arg, c);
+}
+
+/* Return: true when the cache is complete. Nothing may be allocated before that. */
+static bool load(struct allocator *a, const struct view *v)
+{
+    /* Networks come first, because an address is only counted on a known network. */
     static const enum view_kind order[] = { VIEW_NETWORK, VIEW_NODE, VIEW_SERVICE, VIEW_TASK };
 
-    alloc_cache_clear(a);
-    for (size_t i = 0; i < SW_ARRAY_LEN(order); i++) {
-        sw_list_each(l, view_list(v, order[i]))
-        {
-            const struct view_object *o = sw_list_entry(l, struct view_object, link);
-            struct view_change c = { order[i], o->key, NULL, o->msg };
-
-            alloc_cache_note(a, &c);
-        }
+    if (a->stale) {
+        alloc_cache_clear(a);
+        view_loader_start(&a->loader, order, SW_ARRAY_LEN(order));
     }
+    return view_loader_run(&a->loader, v, load_one, a) && !a->stale;
 }
 
 static void redo(struct allocator *a, const struct view_object *o)
@@ -161,37 +162,49 @@ static void wake(struct alloc_step *s, uint64_t key)
         alloc_dirty_node(s->a, key);
 }
 
+static void wake_due(struct alloc_step *s, struct waiters *w, size_t *budget)
+{
+    uint64_t key;
+
+    for (; w->due > 0 && *budget > 0; --*budget) {
+        w->due--;
+        if (alloc_next_waiter(s->a, w, &key))
+            wake(s, key);
+    }
+}
+
 /* Those waiting for something that is there now become dirty, never more of them than there is
  * room for. */
 static void wake_waiting(struct alloc_step *s)
 {
     struct allocator *a = s->a;
     struct net *n;
+    size_t budget = ALLOC_WAKES_PER_STEP;
     size_t it = 0;
     uint64_t key;
 
-    if (a->networks_changed) {
+    if (a->networks_changed && a->dirty_nets.n <= ALLOC_NETWORKS_PER_STEP) {
         a->networks_changed = false;
         while ((n = sw_map_next(&a->nets, &it)) != NULL) {
             if (n->pool.bits == NULL)
                 make_dirty(s, &a->dirty_nets, n->key);
         }
-        while (alloc_next_waiter(a, &a->waiting, &key))
-            wake(s, key);
+        a->waiting.due = a->waiting.keys.n;
     }
-    while (keys_pop(&a->freed_nets, &key)) {
+    if (a->ports_freed) {
+        a->ports_freed = false;
+        a->waiting_ports.due = a->waiting_ports.keys.n;
+    }
+    wake_due(s, &a->waiting, &budget);
+    wake_due(s, &a->waiting_ports, &budget);
+    while (budget > 0 && keys_pop(&a->freed_nets, &key)) {
         n = alloc_net(a, key);
         if (n == NULL)
             continue;
         n->freed = false;
         a->recheck = true;
-        for (uint32_t i = 0; i < n->pool.room && alloc_next_waiter(a, &n->waiting, &key); i++)
-            wake(s, key);
-    }
-    if (a->ports_freed) {
-        a->ports_freed = false;
-        while (alloc_next_waiter(a, &a->waiting_ports, &key))
-            wake(s, key);
+        n->waiting.due = SW_MIN(n->waiting.keys.n, n->pool.room);
+        wake_due(s, &n->waiting, &budget); /* recheck() takes care of those beyond the budget */
     }
 }
 
@@ -213,59 +226,80 @@ static void recheck(struct allocator *a)
     }
 }
 
+static void do_networks(struct alloc_step *s)
+{
+    uint64_t key;
+
+    for (size_t n = ALLOC_NETWORKS_PER_STEP; n > 0 && keys_pop(&s->a->dirty_nets, &key); n--) {
+        const struct view_object *o = view_object(s->view, key);
+
+        if (o != NULL && o->kind == VIEW_NETWORK)
+            alloc_network(s, o);
+    }
+}
+
 static void do_services(struct alloc_step *s)
 {
     uint64_t key;
 
-    for (size_t n = s->a->dirty_services.n; n > 0 && keys_pop(&s->a->dirty_services, &key); n--) {
+    for (size_t n = ALLOC_SERVICES_PER_STEP; n > 0 && keys_pop(&s->a->dirty_services, &key); n--) {
         SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
         const struct view_service *vs = view_service(s->view, key);
 
-        if (vs != NULL && !alloc_service(s, vs, &why))
-            alloc_wake_tasks(s, vs); /* they tell the reason */
+        if (vs != NULL)
+            (void)alloc_service(s, vs, &why);
+        alloc_wake_tasks(s->a, key); /* they proceed, or show the new reason */
     }
+}
+
+static void do_nodes(struct alloc_step *s)
+{
+    uint64_t key;
+
+    for (size_t n = ALLOC_NODES_PER_STEP; n > 0 && keys_pop(&s->a->dirty_nodes, &key); n--) {
+        const struct view_node *vn = view_node(s->view, key);
+        struct alloc_node *an = sw_map_get(&s->a->nodes, key);
+
+        if (an != NULL)
+            an->dirty = false;
+        if (vn != NULL)
+            alloc_node(s, vn);
+    }
+}
+
+static void do_tasks(struct alloc_step *s)
+{
+    uint64_t key;
+
+    for (size_t n = ALLOC_TASKS_PER_STEP; n > 0 && keys_pop(&s->a->dirty_tasks, &key); n--) {
+        const struct view_task *vt = view_task(s->view, key);
+
+        if (vt != NULL && !txn_is_deleted(s->txn, key))
+            alloc_task(s, vt);
+    }
+}
+
+static bool has_work(const struct allocator *a)
+{
+    return a->stale || a->dirty_nets.n > 0 || a->dirty_services.n > 0 || a->dirty_nodes.n > 0 ||
+           a->dirty_tasks.n > 0 || a->freed_nets.n > 0 || a->pressed || a->networks_changed ||
+           a->waiting.due > 0 || a->waiting_ports.due > 0;
 }
 
 int64_t allocator_step(struct allocator *a, const struct view *v, int64_t now_ns, struct txn *txn)
 {
     struct alloc_step s = { .a = a, .view = v, .now_ns = now_ns, .txn = txn };
-    size_t budget = ALLOC_TASKS_PER_STEP;
-    uint64_t key;
 
-    if (a->stale)
-        rebuild(a, v);
+    if (!load(a, v))
+        return now_ns;
     alloc_settle_claims(a, v);
     wake_waiting(&s);
     alloc_look_at_idle(&s);
-    while (keys_pop(&a->dirty_nets, &key)) {
-        const struct view_object *o = view_object(v, key);
-
-        if (o != NULL && o->kind == VIEW_NETWORK)
-            alloc_network(&s, o);
-    }
+    do_networks(&s);
     do_services(&s);
-    while (budget > 0 && keys_pop(&a->dirty_nodes, &key)) {
-        const struct view_node *vn = view_node(v, key);
-        struct alloc_node *an = sw_map_get(&a->nodes, key);
-
-        if (an != NULL)
-            an->dirty = false;
-        if (vn != NULL)
-            alloc_node(&s, vn);
-        budget--;
-    }
-    budget = ALLOC_TASKS_PER_STEP;
-    while (budget > 0 && keys_pop(&a->dirty_tasks, &key)) {
-        const struct view_task *vt = view_task(v, key);
-
-        if (vt != NULL && !txn_is_deleted(txn, key))
-            alloc_task(&s, vt);
-        budget--;
-    }
+    do_nodes(&s);
+    do_tasks(&s);
     sw_buf_fini(&s.service_why);
     recheck(a);
-    if (a->stale || a->dirty_tasks.n > 0 || a->dirty_nodes.n > 0 || a->dirty_services.n > 0 ||
-        a->freed_nets.n > 0 || a->pressed)
-        return now_ns;
-    return a->idle_wake_ns;
+    return has_work(a) ? now_ns : a->idle_wake_ns;
 }

@@ -9,43 +9,6 @@
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
-int keys_push(struct keys *k, uint64_t key)
-{
-    if (k->head + k->n == k->cap) {
-        if (k->head > k->n) {
-            memmove(k->v, k->v + k->head, k->n * sizeof(*k->v));
-        } else {
-            size_t cap = k->cap != 0 ? k->cap * 2 : 16;
-            uint64_t *grown = sw_realloc(k->v, cap * sizeof(*grown));
-
-            if (grown == NULL)
-                return -ENOMEM;
-            memmove(grown, grown + k->head, k->n * sizeof(*grown));
-            k->v = grown;
-            k->cap = cap;
-        }
-        k->head = 0;
-    }
-    k->v[k->head + k->n++] = key;
-    return 0;
-}
-
-bool keys_pop(struct keys *k, uint64_t *key)
-{
-    if (k->n == 0)
-        return false;
-    *key = k->v[k->head++];
-    if (--k->n == 0)
-        k->head = 0;
-    return true;
-}
-
-void keys_fini(struct keys *k)
-{
-    sw_free(k->v);
-    memset(k, 0, sizeof(*k));
-}
-
 static void push(struct allocator *a, struct keys *k, uint64_t key)
 {
     if (keys_push(k, key) < 0)
@@ -69,7 +32,36 @@ bool alloc_next_waiter(struct allocator *a, struct waiters *w, uint64_t *owner)
     if (!keys_pop(&w->keys, owner))
         return false;
     (void)sw_map_del(&a->waits, sw_hash_u64(w->id) ^ *owner);
+    w->due = SW_MIN(w->due, w->keys.n);
     return true;
+}
+
+void alloc_wait_for_service(struct allocator *a, uint64_t service, uint64_t task)
+{
+    struct keys *tasks = sw_map_get(&a->service_waiters, service);
+
+    if (tasks == NULL) {
+        tasks = sw_calloc(1, sizeof(*tasks));
+        if (tasks == NULL || sw_map_put(&a->service_waiters, service, tasks) < 0) {
+            sw_free(tasks);
+            a->stale = true;
+            return;
+        }
+    }
+    push(a, tasks, task);
+}
+
+void alloc_wake_tasks(struct allocator *a, uint64_t service)
+{
+    struct keys *tasks = sw_map_del(&a->service_waiters, service);
+    uint64_t key;
+
+    if (tasks == NULL)
+        return;
+    while (keys_pop(tasks, &key))
+        push(a, &a->dirty_tasks, key);
+    keys_fini(tasks);
+    sw_free(tasks);
 }
 
 struct net *alloc_net(const struct allocator *a, uint64_t key)
@@ -340,7 +332,10 @@ static void note_network(struct allocator *a, const Swarm__V1__Network *before,
 {
     struct net *n;
 
-    a->networks_changed = true;
+    /* Each allocated address changes the network too, but helps nobody who waits. */
+    a->networks_changed |= before == NULL || after == NULL ||
+                           before->next_addr == after->next_addr ||
+                           before->subnet != after->subnet || before->vni != after->vni;
     if (before != NULL && before->vni != 0)
         (void)sw_map_del(&a->vnis, before->vni);
     if (after == NULL || after->pending_delete)
@@ -389,6 +384,8 @@ void alloc_cache_note(struct allocator *a, const struct view_change *c)
         hold_service(a, c->after, true);
         if (c->after != NULL)
             push(a, &a->dirty_services, c->key);
+        else
+            alloc_wake_tasks(a, c->key);
         break;
     case VIEW_NODE:
         note_node(a, c->key, c->before, c->after);
@@ -410,6 +407,7 @@ void alloc_cache_clear(struct allocator *a)
 {
     struct net *n;
     struct alloc_node *node;
+    struct keys *tasks;
     size_t it = 0;
 
     while ((n = sw_map_next(&a->nets, &it)) != NULL) {
@@ -422,6 +420,12 @@ void alloc_cache_clear(struct allocator *a)
         sw_free(node->nets);
         sw_free(node);
     }
+    it = 0;
+    while ((tasks = sw_map_next(&a->service_waiters, &it)) != NULL) {
+        keys_fini(tasks);
+        sw_free(tasks);
+    }
+    sw_map_fini(&a->service_waiters);
     sw_map_fini(&a->nets);
     sw_map_fini(&a->nodes);
     sw_map_fini(&a->vnis);

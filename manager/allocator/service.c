@@ -5,7 +5,6 @@
 
 #include "common/base/alloc.h"
 #include "manager/allocator/alloc_private.h"
-#include "manager/view/status.h"
 #include "proto/pb.h"
 
 bool alloc_publishes(const Swarm__V1__EndpointSpec *e)
@@ -190,18 +189,6 @@ fail:
     return NULL;
 }
 
-void alloc_wake_tasks(struct alloc_step *s, const struct view_service *vs)
-{
-    sw_list_each(l, &vs->tasks)
-    {
-        const struct view_task *vt = sw_list_entry(l, struct view_task, of_service);
-
-        if (status_state(vt->t) == SWARM__V1__TASK_STATE__TASK_NEW &&
-            keys_push(&s->a->dirty_tasks, vt->o->key) < 0)
-            s->a->stale = true;
-    }
-}
-
 static void store_endpoint(struct alloc_step *s, const struct view_service *vs,
                            Swarm__V1__Endpoint *next)
 {
@@ -222,7 +209,7 @@ static void store_endpoint(struct alloc_step *s, const struct view_service *vs,
     pb_free(edit->endpoint);
     edit->endpoint = next;
     txn_mark(s->txn);
-    alloc_wake_tasks(s, vs);
+    alloc_wake_tasks(s->a, vs->o->key);
 }
 
 bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct sw_buf *why)

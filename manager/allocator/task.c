@@ -159,7 +159,8 @@ void alloc_task(struct alloc_step *s, const struct view_task *vt)
     if (status_state(cur) != SWARM__V1__TASK_STATE__TASK_NEW || !status_wanted(cur) ||
         vt->service == NULL)
         return;
-    if (!service_is_allocated(s, vt->service)) { /* its success wakes the tasks */
+    if (!service_is_allocated(s, vt->service)) {
+        alloc_wait_for_service(s->a, vt->service->o->key, vt->o->key);
         tell_why(s, vt, sw_buf_str(&s->service_why));
         return;
     }
