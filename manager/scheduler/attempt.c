@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
+#include "manager/scheduler/local_volume.h"
 #include "manager/scheduler/place.h"
 #include "manager/scheduler/scheduler_priv.h"
 #include "manager/scheduler/volume_affinity.h"
@@ -166,14 +167,28 @@ static bool try_in_place(struct attempt *a, const struct view_task *vt)
 
 /* ---- preassigned and unassigned tasks -------------------------------------------------------- */
 
-/* What the allocator made PENDING in this very round comes back with the note of that change. */
-static void keep(struct attempt *a, const struct view_task *vt, size_t *kept)
+/* Lists a task that fits nowhere. @why_hash is 0 unless the reason holds for every ordinary task,
+ * that is, one without a node, a predecessor or a volume of its own. */
+static void keep_waiting(struct attempt *a, const struct view_task *vt, uint64_t why_hash)
 {
-    if (status_state(vt->t) == SWARM__V1__TASK_STATE__TASK_PENDING || a->put_off != 0)
-        a->spec->pending[(*kept)++] = vt->o->key;
+    struct spec *p = a->spec;
+
+    /* What the allocator made PENDING in this round comes back with the note of that change. */
+    if (status_state(vt->t) != SWARM__V1__TASK_STATE__TASK_PENDING)
+        return;
+    if (keys_push(&p->waiting, vt->o->key) < 0)
+        a->s->stale = true;
+    if (why_hash != p->why_hash)
+        p->alike = 0;
+    p->why_hash = why_hash;
+    p->alike += why_hash != 0;
+    if (sw_list_empty(&p->blocked)) {
+        p->not_before_ns = a->now_ns + SCHED_RETRY_NS;
+        sw_list_push_back(&a->s->blocked, &p->blocked);
+    }
 }
 
-static void try_preassigned(struct attempt *a, const struct view_task *vt, size_t *kept)
+static void try_preassigned(struct attempt *a, const struct view_task *vt)
 {
     uint32_t node = nodes_find(&a->s->nodes, current(a, vt)->node);
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
@@ -189,11 +204,11 @@ static void try_preassigned(struct attempt *a, const struct view_task *vt, size_
         return;
     filter_explain(&a->f, &why);
     explain(a, vt, sw_buf_str(&why));
-    keep(a, vt, kept);
+    keep_waiting(a, vt, 0);
 }
 
 /* Return: false if no volume ties the task to a node, so that it is placed normally. */
-static bool try_volume_node(struct attempt *a, const struct view_task *vt, size_t *kept)
+static bool try_volume_node(struct attempt *a, const struct view_task *vt)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
     SW_CLEANUP(volume_affinity_fini) struct volume_affinity affinity = { 0 };
@@ -213,7 +228,7 @@ static bool try_volume_node(struct attempt *a, const struct view_task *vt, size_
         return true;
     volume_affinity_explain(&affinity, &why);
     explain(a, vt, sw_buf_str(&why));
-    keep(a, vt, kept);
+    keep_waiting(a, vt, 0);
     return true;
 }
 
@@ -245,14 +260,8 @@ static size_t place_beside(struct attempt *a, const struct view_task **todo, siz
     if (p == NULL)
         a->s->stale = true;
     while (done < n && !a->s->stale) {
-        uint32_t node;
+        uint32_t node = place_choose(p);
 
-        /* Listed twice: a task that the budget left over comes once more when it is PENDING. */
-        if (!is_ready_to_place(current(a, todo[done]))) {
-            done++;
-            continue;
-        }
-        node = place_choose(p);
         if (node == NODES_NONE)
             break;
         if (place_count(p) > a->most) {
@@ -269,18 +278,23 @@ static size_t place_beside(struct attempt *a, const struct view_task **todo, siz
 static void explain_group(struct attempt *a, const struct view_task **todo, size_t n)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
+    uint64_t hash;
 
     memset(a->f.refused, 0, sizeof(a->f.refused)); /* once more: some nodes filled up meanwhile */
     for (size_t i = 0; i < a->s->nodes.n; i++)
         (void)filter_node(&a->f, (uint32_t)i);
     filter_explain(&a->f, &why);
-    for (size_t i = 0; i < n; i++)
+    hash = sw_hash_bytes(why.data, why.len) | 1;
+    for (size_t i = 0; i < n; i++) {
+        bool ordinary = predecessor(a, todo[i]) == NULL && !local_volume_any(a->spec->task);
+
         explain(a, todo[i], sw_buf_str(&why));
+        keep_waiting(a, todo[i], ordinary ? hash : 0);
+    }
+    a->full = hash == a->spec->why_hash;
 }
 
-/* Return: how many tasks remain; they are moved to the front of @todo. The part of the pending list
- * that was beyond the budget is not touched. */
-static size_t place_group(struct attempt *a, const struct view_task **todo, size_t n)
+static void place_group(struct attempt *a, const struct view_task **todo, size_t n)
 {
     size_t done, left = 0;
 
@@ -288,62 +302,58 @@ static size_t place_group(struct attempt *a, const struct view_task **todo, size
     done = place_beside(a, todo, n);
     sw_map_fini(&a->f.leaving);
     for (size_t i = done; i < n && !a->s->stale; i++) {
-        if (a->put_off != 0 || !try_in_place(a, todo[i]))
+        if (a->put_off != 0) /* only deferred for fairness, so it does not wait for a change */
+            a->s->stale |= keys_push(&a->spec->pending, todo[i]->o->key) < 0;
+        else if (!try_in_place(a, todo[i]))
             todo[left++] = todo[i];
     }
-    if (a->put_off == 0 && left > 0)
+    if (left > 0)
         explain_group(a, todo, left);
-    return left;
 }
 
-/* Tasks that fit nowhere wait for a change in the cluster. Tasks that were only deferred for
- * fairness do not. */
-static void block(struct attempt *a)
+/* Tasks that have waited go before new ones. */
+static bool next_task(struct spec *p, uint64_t *key)
 {
-    struct spec *p = a->spec;
-
-    p->not_before_ns = a->now_ns + SCHED_RETRY_NS;
-    sw_list_del(&p->dirty);
-    if (sw_list_empty(&p->blocked))
-        sw_list_push_back(&a->s->blocked, &p->blocked);
+    if (p->due == 0 || !keys_pop(&p->waiting, key))
+        return keys_pop(&p->pending, key);
+    p->due--;
+    p->alike = SW_MIN(p->alike, p->waiting.n);
+    return true;
 }
 
-/* Tasks with a node are only checked, all at once: all of a specification's tasks have one or none
- * has. For the others the filters run over all nodes, for one task as for many. Return: what it
- * cost of the budget. */
+/* Tasks with a node are only checked, one by one. For the others the filters run over all nodes,
+ * once for the whole group. */
 size_t attempt_run(struct attempt *a, size_t budget)
 {
     struct spec *p = a->spec;
     SW_CLEANUP(sw_free_ptr) const struct view_task **todo = NULL;
+    SW_CLEANUP(sw_map_fini) struct sw_map seen = { 0 };
     size_t looked = 0;
-    size_t kept = 0;
     size_t n = 0;
-    bool grouped;
+    uint64_t key;
 
-    budget = SW_MIN(p->n_pending, budget);
+    budget = SW_MIN(p->due + p->pending.n, budget);
     todo = sw_calloc(budget + 1, sizeof(*todo));
-    if (todo == NULL) {
-        a->s->stale = true;
-        return 0;
-    }
-    while (looked < p->n_pending && n < budget) {
-        const struct view_task *vt = view_task(a->f.view, p->pending[looked++]);
+    a->s->stale |= todo == NULL;
+    for (; todo != NULL && looked < budget && next_task(p, &key); looked++) {
+        const struct view_task *vt = view_task(a->f.view, key);
         const Swarm__V1__Task *t = vt != NULL ? current(a, vt) : NULL;
 
-        if (t == NULL || txn_is_deleted(a->txn, vt->o->key) || !is_ready_to_place(t))
+        if (t == NULL || txn_is_deleted(a->txn, key) || !is_ready_to_place(t))
             continue; /* a note brings it back when it becomes PENDING */
+        if (sw_map_get(&seen, key) != NULL)
+            continue;
+        a->s->stale |= sw_map_put(&seen, key, p) < 0;
         if (t->node != 0)
-            try_preassigned(a, vt, &kept);
-        else if (!try_volume_node(a, vt, &kept))
+            try_preassigned(a, vt);
+        else if (!try_volume_node(a, vt))
             todo[n++] = vt;
     }
-    grouped = n > 0;
-    n = grouped ? place_group(a, todo, n) : 0;
-    for (size_t i = 0; i < n; i++)
-        keep(a, todo[i], &kept);
-    memmove(p->pending + kept, p->pending + looked, (p->n_pending - looked) * sizeof(*p->pending));
-    p->n_pending -= looked - kept;
-    if (kept > 0 && a->put_off == 0)
-        block(a);
-    return looked + (grouped ? a->s->nodes.n / SCHED_NODES_PER_TASK : 0);
+    if (n == 0)
+        return looked;
+    place_group(a, todo, n);
+    /* The other waiting tasks would fail for the reason that they already show. */
+    if (a->full && p->alike == p->waiting.n)
+        p->due = 0;
+    return looked + a->s->nodes.n / SCHED_NODES_PER_TASK;
 }

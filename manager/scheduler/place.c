@@ -21,7 +21,8 @@ struct branch {
     const char *value; /* borrowed from the node's message */
     struct branch **kids;
     size_t n_kids;
-    uint64_t tasks; /* of this service, below this branch */
+    struct sw_map by_value; /* of @kids */
+    uint64_t tasks;         /* of this service, below this branch */
     bool full;
     struct candidate *heap;
     size_t n, cap;
@@ -29,7 +30,7 @@ struct branch {
 
 struct place {
     struct filter_run *f;
-    int64_t since_ns; /* failures before do not count */
+    struct sw_map failures; /* node index -> the number of recent failures there */
     struct branch root;
     struct branch
         *path[PLACE_PREFERENCES_MAX + 1]; /* from the root to the leaf of the last choice */
@@ -76,10 +77,8 @@ static uint32_t less(uint32_t n, uint32_t by)
 static struct candidate candidate_of(const struct place *p, uint32_t node)
 {
     const struct filter_run *f = p->f;
-    unsigned failures = 0;
+    unsigned failures = (unsigned)(uintptr_t)sw_map_get(&p->failures, node);
 
-    if (f->svc->n_failures > 0)
-        failures = specs_failures(f->svc, f->spec->version, node, p->since_ns);
     return (struct candidate){
         .failures = failures >= SCHED_MAX_FAILURES ? failures : 0,
         .of_service = less(specs_count(f->svc, node), filter_leaving(f, node)),
@@ -107,12 +106,10 @@ static int add_candidate(struct place *p, struct branch *b, uint32_t node)
 static struct branch *kid_of(struct branch *b, const char *value)
 {
     struct branch **grown;
-    struct branch *kid;
+    struct branch *kid = sw_strmap_get(&b->by_value, value);
 
-    for (size_t i = 0; i < b->n_kids; i++) {
-        if (strcmp(b->kids[i]->value, value) == 0)
-            return b->kids[i];
-    }
+    if (kid != NULL)
+        return kid;
     grown = sw_realloc(b->kids, (b->n_kids + 1) * sizeof(struct branch *));
     if (grown == NULL)
         return NULL;
@@ -122,7 +119,7 @@ static struct branch *kid_of(struct branch *b, const char *value)
         return NULL;
     kid->value = value;
     b->kids[b->n_kids++] = kid;
-    return kid;
+    return sw_strmap_put(&b->by_value, value, kid) == 0 ? kid : NULL;
 }
 
 /* Value of a preference's label on a node; other preferences than labels are ignored. */
@@ -198,7 +195,21 @@ static void branch_fini(struct branch *b)
         sw_free(b->kids[i]);
     }
     sw_free(b->kids);
+    sw_map_fini(&b->by_value);
     sw_free(b->heap);
+}
+
+static int count_failures(struct place *p, int64_t since_ns)
+{
+    for (size_t i = 0; i < p->f->svc->n_failures; i++) {
+        const struct spec_failure *f = &p->f->svc->failures[i];
+        uintptr_t n = (uintptr_t)sw_map_get(&p->failures, f->node);
+
+        if (f->version == p->f->spec->version && f->at_ns > since_ns &&
+            sw_map_put(&p->failures, f->node, (void *)(n + 1)) < 0)
+            return -ENOMEM;
+    }
+    return 0;
 }
 
 struct place *place_new(struct filter_run *f, int64_t now_ns)
@@ -208,7 +219,10 @@ struct place *place_new(struct filter_run *f, int64_t now_ns)
     if (p == NULL)
         return NULL;
     p->f = f;
-    p->since_ns = now_ns - SCHED_FAILURE_WINDOW_NS;
+    if (count_failures(p, now_ns - SCHED_FAILURE_WINDOW_NS) < 0) {
+        place_free(p);
+        return NULL;
+    }
     for (size_t i = 0; i < f->nodes->n; i++) {
         if (f->nodes->rare[i].msg != NULL && add_node(p, (uint32_t)i) < 0) {
             place_free(p);
@@ -224,6 +238,7 @@ void place_free(struct place *p)
     if (p == NULL)
         return;
     branch_fini(&p->root);
+    sw_map_fini(&p->failures);
     sw_free(p);
 }
 

@@ -7,7 +7,6 @@
 #include "manager/scheduler/scheduler.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "common/base/alloc.h"
@@ -141,12 +140,10 @@ static void release_task(struct scheduler *s, const Swarm__V1__Task *t)
 
     if (spec == NULL || spec->refs == 0)
         return;
-    if (node != NODES_NONE) {
+    if (node != NODES_NONE)
         release(s, svc, spec, node, t->assigned_generic, t->n_assigned_generic, status_wanted(t));
-        s->event = true;
-    } else {
+    else
         specs_unref(&s->specs, svc, spec);
-    }
 }
 
 static void drop_tentative(struct scheduler *s, uint64_t task)
@@ -163,7 +160,6 @@ static void drop_tentative(struct scheduler *s, uint64_t task)
 
 static void make_dirty(struct scheduler *s, struct spec *p)
 {
-    sw_list_del(&p->blocked);
     if (sw_list_empty(&p->dirty))
         sw_list_push_back(&s->dirty, &p->dirty);
 }
@@ -175,18 +171,8 @@ static void enqueue(struct scheduler *s, const Swarm__V1__Task *t)
 
     if (p == NULL)
         return; /* its service is gone: the orchestrator removes it */
-    if (p->n_pending == p->cap_pending) {
-        size_t cap = p->cap_pending != 0 ? p->cap_pending * 2 : 8;
-        uint64_t *grown = sw_realloc(p->pending, cap * sizeof(*grown));
-
-        if (grown == NULL) {
-            s->stale = true;
-            return;
-        }
-        p->pending = grown;
-        p->cap_pending = cap;
-    }
-    p->pending[p->n_pending++] = t->meta->key;
+    if (keys_push(&p->pending, t->meta->key) < 0)
+        s->stale = true;
     make_dirty(s, p);
 }
 
@@ -225,8 +211,11 @@ static void note_task(struct scheduler *s, const Swarm__V1__Task *before,
     /* Charge first, so that a version used by both is not forgotten in between. */
     if (after != NULL && is_charged(after))
         charge_task(s, after);
-    if (before != NULL && is_charged(before))
+    if (before != NULL && is_charged(before)) {
         release_task(s, before);
+        s->event |= after == NULL || !is_charged(after) || before->desired != after->desired ||
+                    volume_nodes_has_run(before) != volume_nodes_has_run(after);
+    }
     if (after == NULL)
         return;
     if (is_unplaced(after) && (before == NULL || status_state(before) != status_state(after)))
@@ -237,10 +226,10 @@ static void note_task(struct scheduler *s, const Swarm__V1__Task *before,
         note_run(s, after);
 }
 
-void scheduler_note(struct scheduler *s, const struct view_change *c)
+static void note(void *arg, const struct view_change *c)
 {
-    if (s->stale || (s->loading && c->kind == VIEW_TASK && c->key > s->loaded))
-        return; /* is taken from the view in its turn */
+    struct scheduler *s = arg;
+
     switch (c->kind) {
     case VIEW_NODE:
         s->volume_nodes.sweep = true;
@@ -272,74 +261,36 @@ void scheduler_note(struct scheduler *s, const struct view_change *c)
     }
 }
 
-/* Tasks are loaded in pieces, one a step: a cluster may have a million. */
-static void load_tasks(struct scheduler *s, const struct view *v)
+void scheduler_note(struct scheduler *s, const struct view_change *c)
 {
-    const struct view_object *o = NULL;
-
-    for (size_t n = SCHED_LOADS_PER_STEP; n > 0; n--) {
-        o = view_after(v, VIEW_TASK, s->loaded);
-        if (o == NULL)
-            break;
-        note_task(s, NULL, o->msg);
-        s->loaded = o->key;
-    }
-    s->loading = o != NULL;
+    if (!s->stale && view_loader_has_passed(&s->loader, c))
+        note(s, c);
 }
 
-static void rebuild(struct scheduler *s, const struct view *v)
+/* Return: true when the tables are complete. */
+static bool load(struct scheduler *s, const struct view *v)
 {
-    clear(s);
-    s->stale = false;
-    s->loading = true;
-    s->loaded = 0;
-    s->volume_nodes.sweep = true;
-    s->event = true;
-    sw_list_each(l, view_list(v, VIEW_NODE))
-    {
-        if (nodes_put(&s->nodes, sw_list_entry(l, struct view_object, link)->msg) < 0)
-            s->stale = true;
+    static const enum view_kind order[] = { VIEW_NODE, VIEW_SERVICE, VIEW_TASK };
+
+    if (s->stale) {
+        if (!specs_clear_some(&s->specs))
+            return false;
+        clear(s);
+        s->stale = false;
+        s->volume_nodes.sweep = true;
+        view_loader_start(&s->loader, order, SW_ARRAY_LEN(order));
     }
-    sw_list_each(l, view_list(v, VIEW_SERVICE))
-    {
-        if (specs_put(&s->specs, sw_list_entry(l, struct view_object, link)->msg) < 0)
-            s->stale = true;
-    }
-}
-
-static int compare_keys(const void *a, const void *b)
-{
-    uint64_t x = *(const uint64_t *)a;
-    uint64_t y = *(const uint64_t *)b;
-
-    return x < y ? -1 : x > y;
-}
-
-/* A retried task may be listed twice. */
-static void drop_doubles(struct spec *p)
-{
-    size_t n = 0;
-
-    if (p->n_pending == 0)
-        return;
-    qsort(p->pending, p->n_pending, sizeof(*p->pending), compare_keys);
-    for (size_t i = 0; i < p->n_pending; i++) {
-        if (n == 0 || p->pending[n - 1] != p->pending[i])
-            p->pending[n++] = p->pending[i];
-    }
-    p->n_pending = n;
+    return view_loader_run(&s->loader, v, note, s) && !s->stale;
 }
 
 void scheduler_retry(struct scheduler *s, const struct view *v,
                      const Swarm__V1__Transaction *failed)
 {
-    if (s->stale || s->loading)
+    if (s->stale || s->loader.n_kinds > 0)
         return;
     for (size_t i = 0; i < failed->n_changes; i++) {
         const Swarm__V1__Change *c = failed->changes[i];
         const struct view_task *vt;
-        struct service_specs *svc;
-        struct spec *p;
 
         s->volume_nodes.sweep |= c->action == SWARM__V1__CHANGE__ACTION__DELETE;
         if (c->object_case == SWARM__V1__CHANGE__OBJECT_VOLUME &&
@@ -349,17 +300,21 @@ void scheduler_retry(struct scheduler *s, const struct view *v,
             continue;
         drop_tentative(s, c->task->meta->key);
         vt = view_task(v, c->task->meta->key);
-        if (vt == NULL || !is_unplaced(vt->t))
-            continue;
-        enqueue(s, vt->t);
-        svc = specs_service(&s->specs, vt->t->service);
-        p = svc != NULL ? specs_find(svc, vt->t->spec_version) : NULL;
-        if (p != NULL)
-            drop_doubles(p);
+        if (vt != NULL && is_unplaced(vt->t))
+            enqueue(s, vt->t);
     }
 }
 
 /* ---- a step --------------------------------------------------------------------------------- */
+
+/* Tasks that have waited go before new ones, unless there are so many that new ones might never get
+ * their turn. */
+static bool may_retry(const struct spec *p, int64_t now_ns)
+{
+    if (p->due > 0)
+        return false;
+    return p->pending.n > 0 ? p->waiting.n <= SCHED_TASKS_PER_STEP / 2 : p->not_before_ns <= now_ns;
+}
 
 /* Something was freed: what fitted nowhere may fit now. Return: when to look again. */
 static int64_t unblock(struct scheduler *s, int64_t now_ns)
@@ -373,7 +328,9 @@ static int64_t unblock(struct scheduler *s, int64_t now_ns)
     {
         struct spec *p = sw_list_entry(l, struct spec, blocked);
 
-        if (p->not_before_ns <= now_ns) {
+        if (may_retry(p, now_ns)) {
+            sw_list_del(&p->blocked);
+            p->due = p->waiting.n;
             make_dirty(s, p);
         } else {
             s->event = true;
@@ -405,9 +362,10 @@ static size_t try_spec(struct scheduler *s, struct spec *p, uint32_t most, struc
     a->spec = p;
     a->most = most;
     a->put_off = 0;
+    a->full = false;
     a->f = (struct filter_run){ .view = a->f.view, .nodes = &s->nodes, .svc = svc, .spec = p };
     cost = attempt_run(a, budget);
-    if (p->n_pending == 0) {
+    if (p->pending.n == 0 && p->due == 0) {
         sw_list_del(&p->dirty);
         specs_tidy(&s->specs, svc);
     }
@@ -450,18 +408,14 @@ int64_t scheduler_step(struct scheduler *s, const struct view *v, int64_t now_ns
     struct attempt a = { .now_ns = now_ns, .txn = txn, .f = { .view = v } };
     int64_t wake;
 
-    if (s->stale)
-        rebuild(s, v);
-    if (s->loading)
-        load_tasks(s, v);
-    if (s->stale || s->loading)
+    if (!load(s, v))
         return now_ns;
     settle(s);
     if (volume_nodes_step(&s->volume_nodes, v, txn) < 0)
         s->stale = true;
     wake = unblock(s, now_ns);
     place_all(s, &a);
-    if (s->stale || !sw_list_empty(&s->dirty))
+    if (s->stale || !sw_list_empty(&s->dirty) || volume_nodes_has_work(&s->volume_nodes))
         return now_ns;
     return wake;
 }

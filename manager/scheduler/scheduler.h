@@ -29,8 +29,7 @@ struct scheduler; /* opaque */
 
 #define SCHED_MAX_FAILURES      5 /* as many in the window below put a node last */
 #define SCHED_FAILURE_WINDOW_NS (300 * 1000000000ll)
-#define SCHED_TASKS_PER_STEP    4000 /* keeps a step below some ten milliseconds */
-#define SCHED_LOADS_PER_STEP    4000 /* tasks a new leader looks at in a step */
+#define SCHED_TASKS_PER_STEP    1000 /* so that a step fits one turn of the event loop */
 #define SCHED_NODES_PER_TASK    32 /* so many nodes are looked at in the time of placing one task */
 #define SCHED_RETRY_NS          (100 * 1000000ll) /* between two tries of what fitted nowhere */
 

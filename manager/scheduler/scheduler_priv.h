@@ -14,6 +14,7 @@
 #include "manager/scheduler/scheduler.h"
 #include "manager/scheduler/specs.h"
 #include "manager/scheduler/volume_nodes.h"
+#include "manager/view/loader.h"
 #include "manager/view/txn.h"
 
 struct tentative {
@@ -33,10 +34,9 @@ struct scheduler {
     struct sw_list dirty;    /* spec.dirty: to be tried */
     struct sw_list blocked;  /* spec.blocked: fitted nowhere */
     bool stale;              /* rebuild from the view */
-    bool loading;
-    uint64_t loaded; /* while loading: tasks with larger keys were not looked at yet */
-    bool hurry;      /* the last step exhausted its budget */
-    bool event;      /* something was freed or a node changed since the last step */
+    struct view_loader loader;
+    bool hurry; /* the last step exhausted its budget */
+    bool event; /* something was freed or a node changed since the last step */
 };
 
 struct attempt {
@@ -49,6 +49,7 @@ struct attempt {
     uint32_t most; /* skip nodes that already have more than this many tasks of the service */
     /* output: the service's task count on the node of a deferred task; 0 if none was deferred */
     uint32_t put_off;
+    bool full; /* output: no node could take another ordinary task */
 };
 
 /** attempt_run() - try at most @budget of the specification's pending tasks; decisions go to

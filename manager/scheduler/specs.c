@@ -9,6 +9,7 @@
 #include "proto/pb.h"
 
 #define MAX_FAILURES_KEPT 1024
+#define FREES_PER_STEP    500 /* services */
 
 static void spec_free(struct spec *p)
 {
@@ -18,7 +19,8 @@ static void spec_free(struct spec *p)
     sw_list_del(&p->blocked);
     constraint_fini(&p->constraints);
     sw_free(p->host_ports);
-    sw_free(p->pending);
+    keys_fini(&p->pending);
+    keys_fini(&p->waiting);
     pb_free(p->task);
     sw_free(p);
 }
@@ -105,6 +107,18 @@ void specs_fini(struct specs *s)
     while ((svc = sw_map_next(&s->services, &it)) != NULL)
         service_free(svc);
     sw_map_fini(&s->services);
+}
+
+bool specs_clear_some(struct specs *s)
+{
+    struct service_specs *svc;
+    size_t it = 0;
+
+    for (size_t n = FREES_PER_STEP; n > 0 && (svc = sw_map_next(&s->services, &it)) != NULL; n--) {
+        (void)sw_map_del(&s->services, svc->key);
+        service_free(svc);
+    }
+    return s->services.len == 0;
 }
 
 struct service_specs *specs_service(const struct specs *s, uint64_t key)
@@ -217,7 +231,7 @@ void specs_tidy(struct specs *s, struct service_specs *svc)
     for (size_t i = 0; i < svc->n_specs; i++) {
         struct spec *p = svc->specs[i];
 
-        if (p->refs == 0 && p->n_pending == 0 && !in_history(svc, p->version))
+        if (p->refs == 0 && p->pending.n == 0 && p->waiting.n == 0 && !in_history(svc, p->version))
             spec_free(p);
         else
             svc->specs[n++] = p;

@@ -14,6 +14,7 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "manager/scheduler/constraint.h"
+#include "manager/view/key_queue.h"
 #include "swarm/v1/objects.pb-c.h"
 
 struct service_specs;
@@ -36,8 +37,12 @@ struct spec {
     /* unplaced tasks of this version */
     struct sw_list dirty;   /* scheduler.dirty while there is something to try */
     struct sw_list blocked; /* scheduler.blocked: waits for a node or resource */
-    uint64_t *pending;      /* keys; those no longer pending are skipped */
-    size_t n_pending, cap_pending;
+    /* In both queues, a task may be listed twice or no longer be pending. */
+    struct keys pending; /* not tried yet */
+    struct keys waiting; /* tried, and their status says why they fit nowhere */
+    size_t due;          /* this many at the front of @waiting are to be tried again */
+    size_t alike;        /* this many at its back are ordinary tasks with the reason @why_hash */
+    uint64_t why_hash;
     int64_t not_before_ns; /* of the next try */
 };
 
@@ -69,6 +74,8 @@ struct specs {
 
 void specs_init(struct specs *s);
 void specs_fini(struct specs *s);
+/** specs_clear_some() - forget some hundred services. Return: true when none is left. */
+bool specs_clear_some(struct specs *s);
 /** specs_put() - a service is new or changed. Return: 0 or -ENOMEM. */
 int specs_put(struct specs *s, const Swarm__V1__Service *msg);
 /** specs_del() - it is gone; what its tasks use stays until they end. */

@@ -9,7 +9,9 @@
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
-#define NAME_BYTES 128 /* a service name has at most 63 characters */
+#define NAME_BYTES      128 /* a service name has at most 63 characters */
+#define WRITES_PER_STEP 200
+#define CHECKS_PER_STEP 500
 
 void volume_nodes_fini(struct volume_nodes *h)
 {
@@ -108,17 +110,30 @@ static bool is_needed(const struct view *v, const Swarm__V1__Volume *record)
     return false;
 }
 
-static void sweep(const struct view *v, struct txn *x)
+static void sweep(struct volume_nodes *h, const struct view *v, struct txn *x)
 {
-    sw_list_each(l, view_list(v, VIEW_VOLUME))
-    {
-        const Swarm__V1__Volume *record = sw_list_entry(l, struct view_object, link)->msg;
+    if (h->sweep && !h->sweeping) {
+        h->sweep = false;
+        h->sweeping = true;
+        h->swept = 0;
+    }
+    for (size_t n = CHECKS_PER_STEP; h->sweeping && n > 0; n--) {
+        const struct view_object *o = view_after(v, VIEW_VOLUME, h->swept);
 
-        if (!is_needed(v, record)) {
-            txn_delete(x, VIEW_VOLUME, record);
+        h->sweeping = o != NULL;
+        if (o == NULL)
+            return;
+        h->swept = o->key;
+        if (!is_needed(v, o->msg)) {
+            txn_delete(x, VIEW_VOLUME, o->msg);
             txn_mark(x);
         }
     }
+}
+
+bool volume_nodes_has_work(const struct volume_nodes *h)
+{
+    return h->n > 0 || h->sweep || h->sweeping;
 }
 
 int volume_nodes_step(struct volume_nodes *h, const struct view *v, struct txn *x)
@@ -127,15 +142,16 @@ int volume_nodes_step(struct volume_nodes *h, const struct view *v, struct txn *
     int r = 0;
 
     sw_map_init(&written);
-    while (r == 0 && h->n > 0) { /* newest first, so that it wins within a slot */
+    /* The newest comes first, so that it wins within a slot. */
+    for (size_t n = WRITES_PER_STEP; r == 0 && n > 0 && h->n > 0; n--) {
         const struct view_task *t = view_task(v, h->started[--h->n]);
 
         if (t != NULL)
             r = write_volume_node(v, t, &written, x);
     }
     sw_map_fini(&written);
-    if (h->sweep)
-        sweep(v, x);
-    volume_nodes_fini(h);
+    sweep(h, v, x);
+    if (!volume_nodes_has_work(h))
+        volume_nodes_fini(h);
     return r;
 }

@@ -17,6 +17,8 @@ struct volume_nodes {  /* pending work; {0} is none */
     uint64_t *started; /* keys of the tasks to record */
     size_t n, cap;
     bool sweep; /* a service or a node's volume may have been removed */
+    bool sweeping;
+    uint64_t swept; /* while sweeping: the key of the last record that was checked */
 };
 
 void volume_nodes_fini(struct volume_nodes *h);
@@ -25,8 +27,10 @@ void volume_nodes_fini(struct volume_nodes *h);
 bool volume_nodes_has_run(const Swarm__V1__Task *t);
 /** volume_nodes_note() - note that a task with local volumes has run. Return: 0; -ENOMEM. */
 int volume_nodes_note(struct volume_nodes *h, uint64_t task);
-/** volume_nodes_step() - add the noted changes to @x. Return: 0; -ENOMEM. */
+/** volume_nodes_step() - add some of the noted changes to @x. Return: 0; -ENOMEM. */
 int volume_nodes_step(struct volume_nodes *h, const struct view *v, struct txn *x);
+/** volume_nodes_has_work() - true if another step is needed. */
+bool volume_nodes_has_work(const struct volume_nodes *h);
 /** volume_nodes_find() - the record for the slot of @t, borrowed from the view, or NULL. */
 const Swarm__V1__Volume *volume_nodes_find(const struct view *v, const struct view_task *t);
 
