@@ -14,6 +14,8 @@
 #include "manager/leader/proposer.h"
 #include "manager/view/view.h"
 
+struct port_index;
+
 struct control {
     struct view *view;         /* borrowed */
     struct proposer *proposer; /* borrowed */
@@ -22,7 +24,11 @@ struct control {
      * is set to the generation for that unlock key. */
     int (*prepare_lock)(void *arg, uint64_t *generation, struct sw_err *err);
     void *arg;
+    struct port_index *ports; /* NULL until a port is first checked */
 };
+
+/** control_fini() - free the indexes of @c. Call it before the view is freed. */
+void control_fini(struct control *c);
 
 /** @id: of the object, "" where there is none; borrowed. @err: code 0 when it is committed. */
 typedef void control_done(void *arg, const char *id, const struct sw_err *err);

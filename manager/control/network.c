@@ -178,6 +178,45 @@ static int check_unpublished(struct control *c, struct sw_err *err)
     return 0;
 }
 
+/* True if tasks of an earlier specification of @s can be on network @n. */
+static bool was_attached(const Swarm__V1__Service *s, const Swarm__V1__Network *n)
+{
+    for (size_t i = 0; i < s->n_history; i++) {
+        const Swarm__V1__ServiceSpecVersion *h = s->history[i];
+
+        if (n->spec->ingress && h->endpoint != NULL && h->endpoint->n_ports > 0)
+            return true;
+        for (size_t k = 0; h->task != NULL && k < h->task->n_networks; k++) {
+            if (h->task->networks[k]->network == n->meta->key)
+                return true;
+        }
+    }
+    return false;
+}
+
+static int check_tasks_of(const struct view_service *s, const struct view_object *network,
+                          struct sw_err *err)
+{
+    sw_list_each(l, &s->tasks)
+    {
+        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
+
+        /* Tasks that are about to end do not hold the network. */
+        if (t->t->desired > SWARM__V1__TASK_STATE__TASK_RUNNING ||
+            (t->t->status != NULL && t->t->status->state > SWARM__V1__TASK_STATE__TASK_RUNNING))
+            continue;
+        for (size_t i = 0; i < t->t->n_networks; i++) {
+            if (t->t->networks[i]->network == network->key)
+                return sw_err_set(
+                    err, SW_E_PRECONDITION,
+                    "rpc error: code = FailedPrecondition desc = network %s is in use "
+                    "by task %s",
+                    network->id, t->o->id);
+        }
+    }
+    return 0;
+}
+
 static int check_unused(struct control *c, const struct view_object *o, struct sw_err *err)
 {
     const Swarm__V1__Network *n = o->msg;
@@ -198,22 +237,12 @@ static int check_unused(struct control *c, const struct view_object *o, struct s
                     o->id, so->id);
         }
     }
-    sw_list_each(l, view_list(c->view, VIEW_TASK))
+    sw_list_each(l, view_list(c->view, VIEW_SERVICE))
     {
-        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
+        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
 
-        /* Tasks that are about to end, or whose service was removed, do not hold it. */
-        if (t->service == NULL || t->t->desired > SWARM__V1__TASK_STATE__TASK_RUNNING ||
-            (t->t->status != NULL && t->t->status->state > SWARM__V1__TASK_STATE__TASK_RUNNING))
-            continue;
-        for (size_t i = 0; i < t->t->n_networks; i++) {
-            if (t->t->networks[i]->network == o->key)
-                return sw_err_set(
-                    err, SW_E_PRECONDITION,
-                    "rpc error: code = FailedPrecondition desc = network %s is in use "
-                    "by task %s",
-                    o->id, t->o->id);
-        }
+        if (was_attached(s->s, n) && check_tasks_of(s, o, err) < 0)
+            return err->code;
     }
     return 0;
 }

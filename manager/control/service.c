@@ -8,6 +8,7 @@
 #include "common/base/time.h"
 #include "common/rules/predefined.h"
 #include "manager/control/names.h"
+#include "manager/control/port_index.h"
 #include "manager/control/rotate.h"
 #include "manager/control/submit.h"
 #include "manager/scheduler/local_volume.h"
@@ -105,35 +106,22 @@ static const char *ingress_clash(const Swarm__V1__PortConfig *want,
     return want->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS ? "a host-published" : NULL;
 }
 
-static int check_ports_of(const Swarm__V1__EndpointSpec *want, const struct view_object *other,
-                          struct sw_err *err)
+static int check_port_of(const Swarm__V1__PortConfig *want, const struct view_object *other,
+                         struct sw_err *err)
 {
     const Swarm__V1__Service *s = other->msg;
-    bool allocated = s->endpoint != NULL && s->endpoint->n_ports > 0;
-    const Swarm__V1__EndpointSpec *spec = s->spec->endpoint;
-    size_t n = allocated ? s->endpoint->n_ports : (spec != NULL ? spec->n_ports : 0);
+    Swarm__V1__PortConfig **ports;
+    size_t n = port_index_ports(s, &ports);
 
-    for (size_t i = 0; i < want->n_ports; i++) {
-        for (size_t k = 0; k < n; k++) {
-            const char *how =
-                ingress_clash(want->ports[i], allocated ? s->endpoint->ports[k] : spec->ports[k]);
+    for (size_t i = 0; i < n; i++) {
+        const char *how = ingress_clash(want, ports[i]);
 
-            if (how != NULL)
-                return sw_err_set(err, SW_E_INVALID,
-                                  INVALID "port '%u' is already in use by service '%s' (%s) as %s "
-                                          "port",
-                                  want->ports[i]->published, s->spec->annotations->name, other->id,
-                                  how);
-        }
+        if (how != NULL)
+            return sw_err_set(err, SW_E_INVALID,
+                              INVALID "port '%u' is already in use by service '%s' (%s) as %s port",
+                              want->published, s->spec->annotations->name, other->id, how);
     }
     return 0;
-}
-
-static uint32_t port_of(const char *address)
-{
-    const char *colon = strrchr(address, ':');
-
-    return colon != NULL ? (uint32_t)strtoul(colon + 1, NULL, 10) : 0;
 }
 
 /* Unencrypted overlay networks use the port after the data path port. */
@@ -166,18 +154,10 @@ static const char *own_use(const struct control *c, const Swarm__V1__PortConfig 
         return cluster != NULL && is_data_port(cluster, p->published) ? "overlay networks" : NULL;
     if (p->protocol != SWARM__V1__PORT_CONFIG__PROTOCOL__TCP)
         return NULL;
-    if (p->published == PEER_PORT)
+    if (p->published == PEER_PORT || port_index_is_listening(c->ports, PORT_OF_NODES, p->published))
         return "its nodes";
-    sw_list_each(l, view_list(c->view, VIEW_NODE))
-    {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
-
-        if (n->manager != NULL && port_of(n->manager->addr) == p->published)
-            return "its managers";
-        if (n->description != NULL && port_of(n->description->peer_addr) == p->published)
-            return "its nodes";
-    }
-    return NULL;
+    return port_index_is_listening(c->ports, PORT_OF_MANAGERS, p->published) ? "its managers"
+                                                                             : NULL;
 }
 
 /* The mesh takes a published port away from whoever listens on it, on every node. Were it one of
@@ -202,17 +182,26 @@ static int check_ports(struct control *c, const Swarm__V1__EndpointSpec *want, u
 {
     if (want == NULL || want->n_ports == 0)
         return 0;
+    if (port_index_update(&c->ports, c->view) < 0)
+        return sw_err_set(err, -ENOMEM, "out of memory");
     if (check_own_ports(c, want, self, err) < 0)
         return err->code;
-    sw_list_each(l, view_list(c->view, VIEW_SERVICE))
-    {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
-        int r = o->key != self ? check_ports_of(want, o, err) : 0;
+    for (size_t i = 0; i < want->n_ports; i++) {
+        const uint64_t *keys;
+        size_t n = port_index_services(c->ports, want->ports[i], &keys);
 
-        if (r < 0)
-            return r;
+        for (size_t k = 0; k < n; k++) {
+            if (keys[k] != self &&
+                check_port_of(want->ports[i], view_object(c->view, keys[k]), err) < 0)
+                return err->code;
+        }
     }
     return 0;
+}
+
+void control_fini(struct control *c)
+{
+    port_index_free(sw_steal(c->ports));
 }
 
 static bool waits_for_volume(const Swarm__V1__ServiceSpec *s)

@@ -355,6 +355,7 @@ void manager_free(struct manager *m)
     ca_free(m->ca);
     proposer_free(m->proposer);
     store_free(m->store);
+    control_fini(&m->control);
     view_free(m->view);
     pb_free(m->file);
     sw_identity_unref(m->identity);

@@ -139,6 +139,7 @@ int fake_teardown(void **state)
 {
     (void)state;
     assert_int_equal(f.n, 0);
+    control_fini(&f.c);
     model_fini(&f.m);
     return 0;
 }

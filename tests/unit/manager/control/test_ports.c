@@ -89,11 +89,38 @@ static void no_service_gets_a_port_that_the_nodes_need(void **state)
     }
 }
 
+static int create_on_port(const char *name, uint32_t port)
+{
+    Swarm__V1__Service *s = build_service(name, 0);
+    struct outcome o = { 0 };
+    struct sw_err err;
+    int r;
+
+    build_publish(s, port, 80, false);
+    r = control_service_create(&f.c, spec_of(s), on_done, &o, &err);
+    if (r == 0)
+        decide();
+    return r;
+}
+
+static void port_check_follows_later_changes_of_services(void **state)
+{
+    (void)state;
+    assert_int_equal(create_on_port("a", 8080), 0);
+    assert_int_equal(create_on_port("b", 8080), SW_E_INVALID);
+    assert_int_equal(create_on_port("dynamic", 0), 0);
+    model_settle(&f.m);
+    assert_int_equal(create_on_port("b", 30000), SW_E_INVALID);
+    model_delete(&f.m, view_by_name(f.m.view, VIEW_SERVICE, "a")->key);
+    assert_int_equal(create_on_port("b", 8080), 0);
+}
+
 #define T(fn) cmocka_unit_test_setup_teardown(fn, fake_setup, fake_teardown)
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        T(port_check_follows_later_changes_of_services),
         T(a_published_port_is_one_services),
         T(no_service_gets_a_port_that_the_nodes_need),
     };
