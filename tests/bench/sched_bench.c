@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <time.h>
 
 #include "common/base/time.h"
 #include "proto/pb.h"
@@ -113,6 +114,56 @@ static double restart_some(struct model *m)
     return (double)busy / 1e3 / 100;
 }
 
+static int64_t cpu_ns(void)
+{
+    struct timespec t;
+
+    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    return t.tv_sec * SW_NS_PER_S + t.tv_nsec;
+}
+
+/* Runs rounds until all tasks are where they are wanted, and prints the processor time of the
+ * longest one. That includes applying its changes to the view. */
+static void print_longest_round(struct model *m, const char *metric)
+{
+    int64_t longest = 0;
+    uint64_t index;
+
+    do {
+        bool busy = true;
+
+        index = m->index;
+        while (busy) {
+            int64_t start = cpu_ns();
+
+            busy = model_round(m) > 0 || (m->wake_ns != 0 && m->wake_ns <= m->now_ns);
+            start = cpu_ns() - start;
+            longest = start > longest ? start : longest;
+        }
+        model_obey(m);
+    } while (m->index != index);
+    print(metric, (double)longest / 1e6, "ms");
+}
+
+static void change_large_service(struct model *m, uint64_t replicas)
+{
+    uint64_t key = model_create(m, VIEW_SERVICE, build_service("large", replicas));
+    Swarm__V1__Service *s;
+
+    print_longest_round(m, "longest_round_create");
+    s = model_edit(m, key);
+    build_image(s, "other");
+    (void)build_update(s, 0, 0, 0);
+    model_update(m, s);
+    print_longest_round(m, "longest_round_update");
+    model_new_leader(m);
+    print_longest_round(m, "longest_round_new_leader");
+    model_scale(m, key, replicas / 2);
+    print_longest_round(m, "longest_round_scale_down");
+    model_delete(m, key);
+    print_longest_round(m, "longest_round_remove");
+}
+
 int main(int argc, char **argv)
 {
     uint64_t nodes = argc > 1 ? strtoull(argv[1], NULL, 10) : 5000;
@@ -146,6 +197,7 @@ int main(int argc, char **argv)
     print("one_restart", restart_some(&m), "us");
     (void)getrusage(RUSAGE_SELF, &usage);
     print("memory_per_task", (double)usage.ru_maxrss * 1024 / (double)tasks, "bytes");
+    change_large_service(&m, tasks < 100000 ? tasks : 100000);
     model_fini(&m);
     return 0;
 }

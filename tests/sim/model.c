@@ -298,6 +298,10 @@ bool model_is_quiet(struct model *m)
     scheduler_reset(s, m->view);
     orchestrator_reset(o, m->view);
     fresh = step(m, a, s, o, &wake);
+    while (txn_len(fresh) == 0 && wake != 0 && wake <= m->now_ns) { /* they are still loading */
+        txn_free(fresh);
+        fresh = step(m, a, s, o, &wake);
+    }
     quiet = take_stock(m, mine, "these") == 0;
     quiet &= take_stock(m, fresh, "fresh") == 0;
     txn_free(mine);

@@ -3,3 +3,4 @@ swarm_test(test_raft_join SOURCES test_raft_join.c ../control/fake.c
     ${CMAKE_SOURCE_DIR}/tests/unit/common/rpc/world.c USES sim_model manager_control manager_leader
     swarm_rpc PkgConfig::UV)
 swarm_test(test_driver SOURCES test_driver.c USES sim_model manager_leader PkgConfig::UV)
+swarm_test(test_large_services SOURCES test_large.c USES sim_model)
