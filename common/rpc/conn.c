@@ -475,6 +475,11 @@ void *sw_rpc_conn_data(const struct sw_rpc_conn *c)
     return c->data;
 }
 
+bool sw_rpc_conn_has_input(const struct sw_rpc_conn *c)
+{
+    return !sw_list_empty(&c->deferred.link);
+}
+
 bool sw_rpc_conn_tcp_info(const struct sw_rpc_conn *c, struct sw_rpc_tcp_info *out)
 {
     struct transport *t = c->transport;

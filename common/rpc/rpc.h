@@ -284,6 +284,8 @@ void sw_rpc_conn_set_data(struct sw_rpc_conn *conn, void *data);
 void *sw_rpc_conn_data(const struct sw_rpc_conn *conn);
 /** sw_rpc_conn_queued() - bytes waiting for the socket, all streams. */
 size_t sw_rpc_conn_queued(const struct sw_rpc_conn *conn);
+/** sw_rpc_conn_has_input() - true if input has been read and waits for a later turn. */
+bool sw_rpc_conn_has_input(const struct sw_rpc_conn *conn);
 
 struct sw_rpc_tcp_info {
     uint32_t rtt_ms;     /* smoothed round-trip time */

@@ -143,7 +143,9 @@ static void give_up_leader(struct consensus *c, const char *reason)
     uint64_t leader = leader_of(c);
     unsigned rank = 0;
 
-    log_info("raft leader failed member=%" PRIu64 " reason=%s", leader, reason);
+    log_info("raft leader failed member=%" PRIu64 " silence_ms=%" PRIu64
+             " delay_ms=%.0f disk_ms=%.0f rtt_ms=%.0f reason=%s",
+             leader, cons_now(c) - f->heard_ms, f->delay_ms, f->disk_ms, f->rtt_ms, reason);
     for (unsigned i = 0; i < conf->n; i++) {
         const struct raft_server *s = &conf->servers[i];
 

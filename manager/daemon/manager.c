@@ -147,11 +147,26 @@ static void on_described(void *arg)
     pull_queue_review(((struct manager *)arg)->pull_queue);
 }
 
+static bool is_reachable(void *arg, uint64_t raft_id)
+{
+    const struct manager *m = arg;
+    struct consensus_member members[CONSENSUS_MEMBERS_MAX];
+    size_t n = consensus_members(m->consensus, members, CONSENSUS_MEMBERS_MAX);
+
+    for (size_t i = 0; i < n && i < CONSENSUS_MEMBERS_MAX; i++) {
+        if (members[i].member == raft_id)
+            return members[i].reachable;
+    }
+    return false;
+}
+
 static int build_core(struct manager *m, struct sw_err *err)
 {
-    struct dispatcher_options d = {
-        .loop = m->loop, .managers = session_managers, .on_described = on_described, .arg = m
-    };
+    struct dispatcher_options d = { .loop = m->loop,
+                                    .managers = session_managers,
+                                    .is_reachable = is_reachable,
+                                    .on_described = on_described,
+                                    .arg = m };
     struct leader_link_options l = {
         .loop = m->loop, .identity = identity, .on_up = on_link_up, .arg = m
     };

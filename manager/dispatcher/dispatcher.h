@@ -23,6 +23,9 @@ struct dispatcher_options {
     /** managers() - append the managers as known now to @info->managers, the leader marked.
      * Return: 0, -ENOMEM. */
     int (*managers)(void *arg, Swarm__V1__SessionInfo *info);
+    /** is_reachable() - true if the Raft member @raft_id is this manager or has been heard
+     * recently. May be NULL. */
+    bool (*is_reachable)(void *arg, uint64_t raft_id);
     /** on_described() - the result of dispatcher_description() may have changed. May be NULL. */
     void (*on_described)(void *arg);
     void *arg;

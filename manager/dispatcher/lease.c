@@ -153,9 +153,12 @@ void lease_on_close(struct session *s, const struct sw_err *err)
 {
     bool orderly = err == NULL || err->code == SW_E_CANCELED || err->code == SW_E_PERMISSION;
 
-    s->lease.interval_ns = 0;
-    if (orderly && (s->lease.state == LEASE_SHORT || s->lease.state == LEASE_PROBED))
+    if (orderly)
+        s->lease.interval_ns = 0;
+    /* A killed agent gets the whole short lease to be restarted. */
+    if (s->lease.state == LEASE_SHORT || s->lease.state == LEASE_PROBED)
         session_touch(s);
+    s->lease.interval_ns = 0;
 }
 
 void lease_retry(struct session *s)
@@ -179,6 +182,15 @@ static bool probe_was_acknowledged(const struct session *s, int64_t now_ns)
            tcp.ack_age_ms * SW_NS_PER_MS <= now_ns - s->lease.probed_ns + CHECK_NS;
 }
 
+static bool manager_is_reachable(const struct session *s)
+{
+    const struct dispatcher_options *o = &s->d->o;
+    const struct view_node *n = view_node(s->d->view, s->node);
+
+    return n != NULL && n->n->manager != NULL && o->is_reachable != NULL &&
+           o->is_reachable(o->arg, n->n->manager->raft_id);
+}
+
 static void expire(struct session *s)
 {
     struct sw_err err;
@@ -193,11 +205,15 @@ static void on_due(struct session *s, int64_t now_ns)
 {
     struct lease *l = &s->lease;
 
-    if (l->state == LEASE_SHORT) {
+    if (s->stream != NULL && sw_rpc_conn_has_input(sw_rpc_stream_conn(s->stream))) {
+        schedule(s, l->state,
+                 clock_ns(&s->d->leases) + CHECK_NS); /* it is the leader that is behind */
+    } else if (l->state == LEASE_SHORT) {
         l->probed_ns = now_ns;
         send_empty(s);
-        schedule(s, LEASE_PROBED, l->due_ns + PROBE_NS);
-    } else if (l->state == LEASE_PROBED && probe_was_acknowledged(s, now_ns)) {
+        schedule(s, LEASE_PROBED, clock_ns(&s->d->leases) + PROBE_NS);
+    } else if (l->state == LEASE_PROBED &&
+               (probe_was_acknowledged(s, now_ns) || manager_is_reachable(s))) {
         grant_full(s);
     } else {
         expire(s);
