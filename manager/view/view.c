@@ -110,6 +110,7 @@ static void take_content(struct view *v, struct view copy, const struct view *fr
     *v = copy;
     for (unsigned k = 0; k < VIEW_KINDS; k++)
         relink_head(&v->objects[k], &from->objects[k]);
+    relink_head(&v->managers, &from->managers);
 }
 
 void view_swap(struct view *a, struct view *b)

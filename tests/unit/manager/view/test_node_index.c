@@ -83,6 +83,20 @@ static void managers_follow_promotion_demotion_and_removal(void **state)
     assert_false(view_has_node_at(m.view, "10.0.0.3"));
 }
 
+static void managers_move_with_a_swap(void **state)
+{
+    struct view *other = view_new();
+
+    (void)state;
+    edit(model_node(&m, "a", 1, 1), true, "10.0.0.1");
+    view_swap(m.view, other);
+    assert_true(sw_list_empty(view_managers(m.view)));
+    assert_ptr_equal(view_managers(other)->next->next, view_managers(other));
+    view_swap(m.view, other);
+    assert_string_equal(managers(), "a");
+    view_free(other);
+}
+
 static void shared_address_is_known_until_its_last_node_leaves(void **state)
 {
     uint64_t a = model_node(&m, "a", 1, 1);
@@ -104,6 +118,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(managers_follow_promotion_demotion_and_removal, setup,
                                         teardown),
+        cmocka_unit_test_setup_teardown(managers_move_with_a_swap, setup, teardown),
         cmocka_unit_test_setup_teardown(shared_address_is_known_until_its_last_node_leaves, setup,
                                         teardown),
     };
