@@ -67,6 +67,7 @@ static const struct sw_calls calls[] = {
           "pipe2" },
     { .names = "mmap mprotect", .when = { { 2, PROT_EXEC, 0 } } },
     { .names = "mlock2 geteuid rt_sigaction fstat newfstatat rseq set_robust_list" },
+    { .names = "sysinfo" }, /* qsort(3) of a large array asks for the size of the memory */
     { 0 },
 };
 
