@@ -175,6 +175,7 @@ class Run:
         """Reports what all phases have in common, also if the phase fails."""
         self.leader = wait_for("a leader", lambda: self.find_leader(1), TIMEOUT)
         elections, down = self.logged("raft leadership gained"), self.logged("node down node=")
+        netd = self.logged("swarm-netd ended")
         cpu = {pid: cpu_seconds(pid) for pid in self.pids.values()}
         slow = {pid: turns.read(pid, reset=True)[0].above(20) for pid in self.pids.values()}
         reads = SmallReads(self.lab)
@@ -186,6 +187,7 @@ class Run:
             reads.stop()
             self.emit(f"{name}.elections", self.logged("raft leadership gained") - elections, "count")
             self.emit(f"{name}.nodes_declared_down", self.logged("node down node=") - down, "count")
+            self.emit(f"{name}.netd_restarts", self.logged("swarm-netd ended") - netd, "count")
             if reads.latencies:
                 self.emit(f"{name}.small_read_p99", sorted(reads.latencies)[len(reads.latencies) * 99 // 100] * 1000,
                           "ms")
@@ -261,22 +263,20 @@ class Run:
             self.emit("list_tasks.time", time.monotonic() - began, "s")
             self.emit("list_tasks.size", size / 2**20, "MiB")
 
-    def set_snapshot_interval(self, entries: int) -> None:
+    def set_autolock(self, on: bool) -> None:
+        """Either change rotates the data key, which makes every manager take a snapshot."""
+        stored = {i: self.logged("raft snapshot stored", (i,)) for i in MANAGERS}
         swarm = self.api("GET", "/swarm")
-        swarm["Spec"]["Raft"]["SnapshotInterval"] = entries
-        self.api("POST", f"/swarm/update?version={swarm['Version']['Index']}", swarm["Spec"])
+        self.api("POST", f"/swarm/update?version={swarm['Version']['Index']}",
+                 {**swarm["Spec"], "EncryptionConfig": {"AutoLockManagers": on}})
+        self.wait("snapshots", lambda: all(self.logged("raft snapshot stored", (i,)) > n for i, n in stored.items()))
 
     def snapshot(self) -> None:
-        usual = self.api("GET", "/swarm")["Spec"]["Raft"]["SnapshotInterval"]
-        stored = {i: self.logged("raft snapshot stored", (i,)) for i in MANAGERS}
         with self.phase("snapshot"):
             began = time.monotonic()
-            self.set_snapshot_interval(1)
-            self.lab.update("small", lambda spec: spec.update(Labels={"snapshot": "now"}), self.leader)
-            self.wait("snapshots", lambda: all(self.logged("raft snapshot stored", (i,)) > n
-                                               for i, n in stored.items()))
-            self.emit("snapshot.time", time.monotonic() - began, "s")
-            self.set_snapshot_interval(usual)
+            self.set_autolock(True)
+            self.set_autolock(False)
+            self.emit("snapshot.time", (time.monotonic() - began) / 2, "s")
             self.settle()
 
     def failover(self) -> None:
