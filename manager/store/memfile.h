@@ -15,7 +15,7 @@ struct memfile { /* {0} is an empty file */
     size_t size; /* bytes */
 };
 
-/** memfile_open() - create an empty database. @out: returned also on failure, for sqlite3_close().
+/** memfile_open() - create an empty database, whose temporary files are in memory too. @out: returned also on failure, for sqlite3_close().
  * Any thread. Return: a SQLite result code. */
 int memfile_open(sqlite3 **out);
 /** memfile_copy() - the file of @db, which must not be in a transaction. @out: returned, release

@@ -7,6 +7,7 @@
 #include <stdio.h>
 
 #include "common/base/alloc.h"
+#include "manager/store/memfile.h"
 #include "manager/store/rows.h"
 #include "manager/store/store_private.h"
 #include "proto/pb.h"
@@ -120,7 +121,7 @@ static int load_tables(struct store *s, sqlite3 *from, struct sw_err *err)
 static int load(struct store *s, const void *data, size_t len, struct sw_err *err)
 {
     sqlite3 *from = NULL;
-    int rc = schema_open_memory(&from);
+    int rc = memfile_open(&from);
     int r;
 
     if (rc == SQLITE_OK)

@@ -10,12 +10,12 @@ static const char *const tables[VIEW_KINDS] = {
     [VIEW_CONFIG] = "configs",   [VIEW_VOLUME] = "volumes",   [VIEW_IMAGE_NAME] = "image_names",
 };
 
-/* Only snapshots have rows in the table of tasks. */
+/* Only snapshots have rows in the table of tasks, and the unique index on their ids. */
 static const char fixed_schema[] =
     "CREATE TABLE position(one INTEGER PRIMARY KEY CHECK(one = 1), idx INTEGER NOT NULL,"
     " next_key INTEGER NOT NULL);"
     "INSERT INTO position VALUES(1, 0, 1);"
-    "CREATE TABLE tasks(key INTEGER PRIMARY KEY, id BLOB NOT NULL UNIQUE,"
+    "CREATE TABLE tasks(key INTEGER PRIMARY KEY, id BLOB NOT NULL,"
     " version INTEGER NOT NULL, updated INTEGER NOT NULL, name TEXT, data BLOB NOT NULL,"
     " status BLOB);"
     "CREATE TABLE addrs(network INTEGER NOT NULL, addr INTEGER NOT NULL, owner INTEGER NOT NULL,"
@@ -134,12 +134,6 @@ static int prepare_kind(sqlite3 *db, struct statements *st, unsigned k, struct s
         return r;
     (void)snprintf(sql, sizeof(sql), "DELETE FROM %s WHERE key = ?1", tables[k]);
     return prepare(db, &st->erase[k], sql, err);
-}
-
-int schema_open_memory(sqlite3 **out)
-{
-    return sqlite3_open_v2(":memory:", out,
-                           SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE | SQLITE_OPEN_NOMUTEX, NULL);
 }
 
 const char *schema_table(enum view_kind kind)

@@ -24,9 +24,6 @@ int schema_check(sqlite3 *db, struct sw_err *err); /* is this a database of ours
 int schema_prepare(sqlite3 *db, struct statements *st, struct sw_err *err);
 void schema_finalize(struct statements *st);
 
-/** schema_open_memory() - a connection for sqlite3_deserialize(). @out: returned also on failure.
- * Return: a SQLite result code. */
-int schema_open_memory(sqlite3 **out);
 /** schema_table() - the name of the table that holds objects of @kind. */
 const char *schema_table(enum view_kind kind);
 /** schema_select_objects() - a query for all objects of @kind in order of keys; see rows_decode().

@@ -161,7 +161,7 @@ static int open_database(struct store_snapshot *snap)
     sqlite3_int64 limit = (sqlite3_int64)STORE_SNAPSHOT_MAX_MIB << 20;
     sqlite3_int64 size = (sqlite3_int64)snap->base.size;
     uint8_t *copy;
-    int rc = size <= limit ? schema_open_memory(&snap->db) : SQLITE_FULL;
+    int rc = size <= limit ? memfile_open(&snap->db) : SQLITE_FULL;
 
     if (rc != SQLITE_OK)
         return rc;
@@ -175,8 +175,9 @@ static int open_database(struct store_snapshot *snap)
                              SQLITE_DESERIALIZE_FREEONCLOSE | SQLITE_DESERIALIZE_RESIZEABLE);
     if (rc == SQLITE_OK)
         rc = sqlite3_file_control(snap->db, "main", SQLITE_FCNTL_SIZE_LIMIT, &limit);
+    /* With temporary files, which are memfiles, SQLite sorts without one allocation per row. */
     if (rc == SQLITE_OK)
-        rc = sqlite3_exec(snap->db, "PRAGMA journal_mode = OFF; PRAGMA cache_size = -8192; BEGIN",
+        rc = sqlite3_exec(snap->db, "PRAGMA journal_mode = OFF; PRAGMA temp_store = FILE; BEGIN",
                           NULL, NULL, NULL);
     if (rc == SQLITE_OK)
         rc = sqlite3_prepare_v2(snap->db, "INSERT INTO tasks VALUES(?1, ?2, ?3, ?4, '', ?5, ?6)",
@@ -213,10 +214,12 @@ static int insert_batch(struct store_snapshot *snap)
 static int finish(struct store_snapshot *snap)
 {
     sqlite3_int64 size = 0;
-    char sql[128];
+    char sql[192];
     int rc;
 
+    /* Sorting the random ids once is faster than inserting each into an index. */
     (void)sqlite3_snprintf(sizeof(sql), sql,
+                           "CREATE UNIQUE INDEX tasks_id ON tasks(id);"
                            "UPDATE position SET idx = %lld, next_key = %lld; COMMIT",
                            (long long)snap->index, (long long)snap->next_key);
     rc = sqlite3_exec(snap->db, sql, NULL, NULL, NULL);

@@ -12,6 +12,7 @@
 
 #include "common/base/alloc.h"
 #include "manager/store/snapshot.h"
+#include "manager/view/node_index.h"
 #include "manager/view/status.h"
 #include "manager/view/txn.h"
 #include "proto/pb.h"
@@ -343,6 +344,23 @@ static void a_snapshot_holds_the_state_at_its_start_while_writes_continue(void *
     assert_int_equal(store_verify(f.store, &f.err), 0);
 }
 
+static void the_list_of_managers_is_valid_after_a_restore(void **state)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf snap = SW_BUF_INIT;
+    const struct sw_list *head = view_managers(f.view);
+    struct txn *x;
+
+    (void)state;
+    populate(0);
+    x = begin();
+    txn_edit_node(x, view_node(f.view, f.node))->role = SWARM__V1__NODE_ROLE__MANAGER;
+    assert_int_equal(commit(x), 0);
+    assert_int_equal(store_snapshot(f.store, &snap, &f.err), 0);
+    assert_int_equal(store_restore(f.store, snap.data, snap.len, &f.err), 0);
+    assert_ptr_equal(head->next, &view_node(f.view, f.node)->of_managers);
+    assert_ptr_equal(head->next->next, head);
+}
+
 static void a_restore_ends_a_snapshot_in_progress(void **state)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf other = SW_BUF_INIT;
@@ -456,6 +474,7 @@ int main(void)
         T(addresses_follow_the_order_of_changes_in_a_transaction),
         T(two_tasks_never_share_an_id),
         T(a_snapshot_holds_the_state_at_its_start_while_writes_continue),
+        T(the_list_of_managers_is_valid_after_a_restore),
         T(a_restore_ends_a_snapshot_in_progress),
         T(a_snapshot_is_a_complete_database_of_format_1),
         T(a_failed_snapshot_or_restore_leaves_the_store_unchanged),
