@@ -80,25 +80,39 @@ static int check_service(const struct view *v, const Swarm__V1__Service *s, stru
     return r;
 }
 
-static int count_use(struct view *v, uint64_t key, int delta)
+static int count(struct sw_map *counts, uint64_t key, int delta)
 {
-    uintptr_t n = (uintptr_t)sw_map_get(&v->uses, key) + (uintptr_t)(intptr_t)delta;
+    uintptr_t n = (uintptr_t)sw_map_get(counts, key) + (uintptr_t)(intptr_t)delta;
 
     if (n != 0)
-        return sw_map_put(&v->uses, key, (void *)n);
-    (void)sw_map_del(&v->uses, key);
+        return sw_map_put(counts, key, (void *)n);
+    (void)sw_map_del(counts, key);
     return 0;
+}
+
+static int count_revisions(struct view *v, const Swarm__V1__TaskSpec *t, int delta)
+{
+    int r = 0;
+
+    for (size_t i = 0; r == 0 && i < revision_refs(t); i++) {
+        struct revision_ref ref = revision_ref_at(t, i);
+
+        r = count(&v->revision_uses, view_revision_key(ref.key, ref.number), delta);
+    }
+    return r;
 }
 
 int view_count_uses(struct view *v, const Swarm__V1__Service *s, int delta)
 {
     const Swarm__V1__TaskSpec *t = task_of(s->spec);
-    int r = 0;
+    int r = count_revisions(v, t, delta);
 
+    if (r == 0)
+        r = count_revisions(v, task_of(s->previous_spec), delta);
     for (size_t i = 0; r == 0 && t != NULL && i < t->n_networks; i++)
-        r = count_use(v, t->networks[i]->network, delta);
+        r = count(&v->uses, t->networks[i]->network, delta);
     for (size_t i = 0; r == 0 && i < revision_refs(t); i++)
-        r = count_use(v, revision_ref_at(t, i).key, delta);
+        r = count(&v->uses, revision_ref_at(t, i).key, delta);
     return r;
 }
 

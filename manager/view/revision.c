@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "manager/view/status.h"
+#include "manager/view/view_private.h"
 #include "proto/pb.h"
 
 struct revision_fields revision_fields(enum view_kind kind, void *msg)
@@ -42,14 +43,15 @@ uint64_t revision_owner(enum view_kind kind, const void *msg)
 const struct view_object *revision_find(const struct view *v, uint64_t key, uint64_t number)
 {
     const struct view_object *newest = view_object(v, key);
+    struct sorted_position at = sorted_seek(&v->revisions, key);
+    const struct sorted_entry *e;
 
     if (newest == NULL || revision_held(newest) == number)
         return newest;
-    sw_list_each(l, view_list(v, newest->kind))
-    {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
+    while ((e = sorted_next(&v->revisions, &at)) != NULL && e->key == key) {
+        const struct view_object *o = e->value;
 
-        if (revision_owner(o->kind, o->msg) == key && revision_held(o) == number)
+        if (o->kind == newest->kind && revision_held(o) == number)
             return o;
     }
     return NULL;
@@ -106,7 +108,7 @@ static bool has_wanted_task(const struct view_service *s, uint64_t spec_version)
     return false;
 }
 
-static bool service_uses(const struct view_service *vs, const struct view_object *kept)
+static bool older_tasks_use(const struct view_service *vs, const struct view_object *kept)
 {
     const Swarm__V1__Service *s = vs->s;
 
@@ -115,39 +117,38 @@ static bool service_uses(const struct view_service *vs, const struct view_object
             has_wanted_task(vs, s->history[i]->spec_version))
             return true;
     }
-    return spec_uses(s->spec->task, kept) ||
-           (s->previous_spec != NULL && spec_uses(s->previous_spec->task, kept));
+    return false;
 }
 
 static bool is_used(const struct view *v, const struct view_object *kept)
 {
-    if (view_object(v, revision_owner(kept->kind, kept->msg)) == NULL)
+    uint64_t owner = revision_owner(kept->kind, kept->msg);
+
+    if (view_object(v, owner) == NULL)
         return false;
+    if (sw_map_get(&v->revision_uses, view_revision_key(owner, revision_held(kept))) != NULL)
+        return true;
     sw_list_each(l, view_list(v, VIEW_SERVICE))
     {
-        if (service_uses(view_as_service(sw_list_entry(l, struct view_object, link)), kept))
+        if (older_tasks_use(view_as_service(sw_list_entry(l, struct view_object, link)), kept))
             return true;
     }
     return false;
 }
 
-static void sweep(const struct view *v, enum view_kind kind, struct txn *x)
+void revision_sweep(const struct view *v, struct txn *x)
 {
-    sw_list_each(l, view_list(v, kind))
-    {
-        const struct view_object *o = sw_list_entry(l, struct view_object, link);
+    struct sorted_position at = sorted_seek(&v->revisions, 0);
+    const struct sorted_entry *e;
 
-        if (revision_owner(kind, o->msg) != 0 && !is_used(v, o)) {
-            txn_delete(x, kind, o->msg);
+    while ((e = sorted_next(&v->revisions, &at)) != NULL) {
+        const struct view_object *o = e->value;
+
+        if (!is_used(v, o)) {
+            txn_delete(x, o->kind, o->msg);
             txn_mark(x);
         }
     }
-}
-
-void revision_sweep(const struct view *v, struct txn *x)
-{
-    sweep(v, VIEW_SECRET, x);
-    sweep(v, VIEW_CONFIG, x);
 }
 
 int revision_expand(const struct view *v, Swarm__V1__Change *c)

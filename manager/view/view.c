@@ -86,6 +86,8 @@ void view_clear(struct view *v)
     }
     sw_map_fini(&v->by_key);
     sw_map_fini(&v->uses);
+    sw_map_fini(&v->revision_uses);
+    sorted_fini(&v->revisions);
     sw_map_fini(&v->origins);
     view_clear_node_index(v);
     view_cursors_reset(v);
@@ -494,6 +496,8 @@ static void remove_from_indexes(struct view *v, struct view_object *o)
 {
     if (o->kind != VIEW_TASK)
         (void)sw_map_del(&v->by_key, o->key);
+    if (revision_owner(o->kind, o->msg) != 0)
+        sorted_remove(&v->revisions, revision_owner(o->kind, o->msg), o);
     sorted_remove(&v->in_order[o->kind], o->key, o);
     sorted_remove(&v->by_id[o->kind], id_key_of(o->msg), o);
     if (o->name[0] != '\0' && sw_strmap_get(&v->by_name[o->kind], o->name) == o)
@@ -504,9 +508,11 @@ static void remove_from_indexes(struct view *v, struct view_object *o)
 static int add_to_indexes(struct view *v, struct view_object *o)
 {
     struct view_object *next = view_after(v, o->kind, o->key);
+    uint64_t owner = revision_owner(o->kind, o->msg);
 
     sw_list_push_back(next != NULL ? &next->link : &v->objects[o->kind], &o->link);
     if ((o->kind != VIEW_TASK && sw_map_put(&v->by_key, o->key, o) < 0) ||
+        (owner != 0 && sorted_add(&v->revisions, owner, o) < 0) ||
         sorted_add(&v->in_order[o->kind], o->key, o) < 0 ||
         sorted_add(&v->by_id[o->kind], id_key_of(o->msg), o) < 0)
         return -ENOMEM;
@@ -572,8 +578,8 @@ void *view_remove(struct view *v, struct view_object *o)
     return msg;
 }
 
-/* The name is part of the allocation, so the object is replaced by a new one. */
-static int rename_object(struct view *v, struct view_object *o, void *msg)
+/* For a change of the name, which is part of the allocation, or of another indexed field. */
+static int add_again(struct view *v, struct view_object *o, void *msg)
 {
     struct view_object *fresh = NULL;
     int r;
@@ -604,9 +610,10 @@ int view_replace(struct view *v, struct view_object *o, void *msg, void **old)
         if (pb_set_bytes(&view_meta(msg)->id, id->data, id->len) < 0)
             return -ENOMEM;
     }
-    if (o->kind != VIEW_TASK && strcasecmp(name_of(o->kind, msg), o->name) != 0) {
+    if (o->kind != VIEW_TASK && (strcasecmp(name_of(o->kind, msg), o->name) != 0 ||
+                                 revision_owner(o->kind, msg) != revision_owner(o->kind, o->msg))) {
         *old = o->msg;
-        return rename_object(v, o, msg);
+        return add_again(v, o, msg);
     }
     if (add_references(v, o, msg) < 0)
         return -ENOMEM;

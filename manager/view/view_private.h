@@ -35,6 +35,8 @@ struct view {
     struct sw_map origins;   /* hash of the encoding -> the origin that tasks share */
     struct sw_list managers; /* view_node.of_managers */
     struct sw_map node_addresses; /* see node_index.c */
+    struct sw_map revision_uses;  /* view_revision_key() -> current and previous specifications */
+    struct sorted revisions;      /* key of a secret or config -> its earlier revisions */
     struct sw_list observers;
     struct sw_list cursors; /* view_cursor.link */
     uint64_t index;
@@ -67,7 +69,12 @@ int view_share_origin(struct view *v, Swarm__V1__Task *t);
 /* view_release_origin() - origin.c: take the shared origin, if any, out of @t. */
 void view_release_origin(struct view *v, Swarm__V1__Task *t);
 
-/* view_count_uses() - refs.c: add @delta, 1 or -1, to view.uses for each reference of @s.
+static inline uint64_t view_revision_key(uint64_t key, uint64_t number)
+{
+    return sw_hash_u64(key) ^ number;
+}
+
+/* view_count_uses() - refs.c: add @delta, 1 or -1, to the counts of what @s refers to.
  * Return: 0; -ENOMEM, only when adding. */
 int view_count_uses(struct view *v, const Swarm__V1__Service *s, int delta);
 /* view_check_refs() - refs.c: of one change of @txn. Return: 0; SW_E_NOT_FOUND; SW_E_PRECONDITION.
