@@ -32,10 +32,10 @@
 #define RETRY_MS           1000u
 #define RETRY_TOO_LARGE_MS 60000u
 
-/* A large state is worth a snapshot after one entry for every so many of its bytes. The number has
- * a maximum because libraft frees all those entries in one turn of the loop. */
-#define STATE_BYTES_PER_ENTRY 4096u
-#define SCALED_ENTRIES_MAX    32768u
+/* The configured number of entries between snapshots counts once for every so many bytes of state.
+ * The product has a maximum because libraft frees all those entries in one turn of the loop. */
+#define STATE_BYTES_PER_INTERVAL ((size_t)16 << 20)
+#define SCALED_ENTRIES_MAX       ((size_t)32768)
 
 static struct consensus *of_job(struct cons_job *job)
 {
@@ -71,14 +71,10 @@ static size_t log_bytes_max(const struct consensus *c)
 
 static void set_threshold(struct consensus *c)
 {
-    size_t entries = c->o.snapshot_entries;
+    size_t scaled = c->o.snapshot_entries * (c->snap.last_size / STATE_BYTES_PER_INTERVAL);
+    size_t entries = SW_MIN(scaled, SCALED_ENTRIES_MAX);
 
-    if (c->snap.last_size >= CONS_SNAP_LARGE) {
-        size_t scaled =
-            SW_MIN(c->snap.last_size / STATE_BYTES_PER_ENTRY, (size_t)SCALED_ENTRIES_MAX);
-
-        entries = SW_MAX(entries, scaled);
-    }
+    entries = SW_MAX(entries, (size_t)c->o.snapshot_entries);
     if (!sw_list_empty(&c->snap.waiters) || c->snap.applied_bytes >= log_bytes_max(c))
         entries = 1; /* libraft takes a snapshot after the next entry */
     raft_set_snapshot_threshold(&c->raft, (unsigned)entries);

@@ -8,7 +8,7 @@
 #include "manager/consensus/consensus.h"
 #include "manager/consensus/job.h"
 
-/* From this size on, a buffer is released on a worker thread, and snapshots are taken less often. */
+/* From this size on, the buffer of a snapshot is released on a worker thread. */
 #define CONS_SNAP_LARGE ((size_t)16 << 20)
 /* The entries that are kept before a snapshot take at most about this many times 256 KiB. */
 #define CONS_SNAP_MARKS 16
