@@ -104,6 +104,26 @@ static void many_unknown_writes_are_handled(void **state)
     history_fini(&h);
 }
 
+/* Any of the unknown operations could explain any of the refusals. */
+static void many_refusals_after_unknown_writes_are_handled(void **state)
+{
+    struct history h = { 0 };
+
+    (void)state;
+    for (uint64_t i = 1; i <= 100; i++) {
+        int64_t t = 100 + 10 * (int64_t)i;
+
+        history_add(&h, &(struct history_op){ 1, 0, HISTORY_UNKNOWN, HISTORY_CAS, 0, i });
+        history_add(&h, &(struct history_op){ 1, 0, HISTORY_UNKNOWN, HISTORY_WRITE, 0, 0 });
+        history_add(&h, &(struct history_op){ 1, t, t + 1, HISTORY_MISMATCH, 0, 0 });
+        history_add(&h, &(struct history_op){ 1, t + 2, t + 3, HISTORY_READ, 0, 0 });
+    }
+    assert_true(history_check(&h, &stuck));
+    history_add(&h, &(struct history_op){ 1, 9000, 9001, HISTORY_MISMATCH, 0, 0 });
+    assert_false(history_check(&h, &stuck));
+    history_fini(&h);
+}
+
 /* The definition, without any shortcut. @left has a bit for each operation not yet ordered. */
 static bool any_order(const struct history *h, unsigned left, uint64_t value)
 {
@@ -143,7 +163,7 @@ static void search_agrees_with_trying_every_order(void **state)
             int64_t ret = (r >> 8) % 3 == 0 ? HISTORY_UNKNOWN : call + (int64_t)((r >> 16) % 8);
 
             history_add(&h, &(struct history_op){ 1, call, ret, (enum history_kind)((r >> 24) % 4),
-                                                  (r >> 32) % 3, (r >> 40) % 3 });
+                                                  (r >> 32) % 3, (r >> 40) % 4 });
         }
         ok = history_check(&h, &stuck);
         assert_int_equal(ok, any_order(&h, 127, 0));
@@ -163,6 +183,7 @@ int main(void)
         cmocka_unit_test(registers_are_independent),
         cmocka_unit_test(malformed_lines_are_refused),
         cmocka_unit_test(many_unknown_writes_are_handled),
+        cmocka_unit_test(many_refusals_after_unknown_writes_are_handled),
         cmocka_unit_test(search_agrees_with_trying_every_order),
     };
 
