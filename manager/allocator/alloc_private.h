@@ -29,16 +29,25 @@ struct waiters { /* objects that wait for the same thing, each listed once */
 #define WAIT_NETWORKS UINT64_MAX
 #define WAIT_PORTS    (UINT64_MAX - 1)
 
+struct holders { /* of addresses on one network; containers hold the rest */
+    uint32_t nodes, services;
+};
+
 struct net { /* one network object */
     uint64_t key;
-    struct pool pool; /* bits NULL while no subnet is allocated */
+    struct pool pool;  /* bits NULL while no subnet is allocated */
+    struct pool *more; /* for Network.more_subnets */
+    size_t n_more;
+    struct holders holders;     /* in the view */
+    struct holders new_holders; /* that got their address in step number @new_step */
+    uint64_t new_step;
     uint32_t
         next_addr;  /* where the search goes on, ahead of the object while a change is under way */
     uint32_t users; /* task attachments and VIPs */
     bool pending_delete;
     struct waiters waiting; /* objects that found no address here */
     bool freed;             /* listed in allocator.freed_nets */
-    char why[128];          /* what kept it from getting a subnet */
+    char why[160];          /* what kept it from getting a subnet */
 };
 
 enum claim_kind { CLAIM_ADDR, CLAIM_PORT, CLAIM_VNI };
@@ -71,6 +80,11 @@ struct allocator {
     struct sw_map vnis;  /* vni -> anything */
     uint64_t ports[3][65536 / 64];
     uint64_t ingress; /* key of the ingress network, 0: none */
+    /* Enlarging the ingress network was checked, or tried, and nothing has changed since that could
+     * give another result. */
+    bool growth_checked, growth_tried;
+    struct sw_err growth_refusal; /* that result; code 0: no refusal */
+    uint64_t step;                /* counts the calls of allocator_step() */
     struct keys dirty_nets, dirty_services, dirty_tasks, dirty_nodes;
     struct keys freed_nets;
     struct waiters waiting;        /* for a network object to appear or get its subnet */
@@ -93,6 +107,7 @@ struct alloc_step {
     uint64_t service; /* the last one that a task asked for: most tasks in a row are of one */
     bool service_ok;
     struct sw_buf service_why;
+    bool growing; /* the last address was refused only because a subnet is about to be added */
 };
 
 /** alloc_wait() - Return: false when @owner is listed there already. */
@@ -120,6 +135,8 @@ bool alloc_publishes(const Swarm__V1__EndpointSpec *e); /* any ingress port */
 void alloc_network(struct alloc_step *s, const struct view_object *o);
 /** alloc_service() - Return: false with the reason in @why when something cannot be had. */
 bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct sw_buf *why);
+/** alloc_service_error() - store @why as the service's allocation error; "" clears it. */
+void alloc_service_error(struct alloc_step *s, const struct view_service *vs, const char *why);
 void alloc_task(struct alloc_step *s, const struct view_task *vt);
 void alloc_node(struct alloc_step *s, const struct view_node *vn);
 void alloc_standalone_endpoints(struct alloc_step *s, const struct view_node *vn);
@@ -128,6 +145,37 @@ void alloc_look_at_idle(struct alloc_step *s);
 
 bool alloc_port_used(const struct allocator *a, unsigned protocol, unsigned port);
 void alloc_port_set(struct allocator *a, unsigned protocol, unsigned port, bool used);
+
+/* addresses.c */
+/** alloc_pool_of() - the pool of the subnet that contains @addr, or else the first. */
+struct pool *alloc_pool_of(struct net *n, uint32_t addr);
+uint32_t alloc_room(const struct net *n); /* free addresses in all subnets */
+/** alloc_next_free() - the first free address from n->next_addr on, wrapping around; 0 if none. */
+uint32_t alloc_next_free(struct net *n);
+/** alloc_add_pools() - create the pools for new entries of more_subnets. Return: 0 or -ENOMEM. */
+int alloc_add_pools(struct net *n, const Swarm__V1__Network *network);
+void alloc_net_free(struct net *n);
+/** alloc_new_holders() - the counters of those that got an address on @n in this step. */
+struct holders *alloc_new_holders(const struct allocator *a, struct net *n);
+/** alloc_will_grow() - true if @network can be expected to get another subnet when it is full. */
+bool alloc_will_grow(const struct alloc_step *s, uint64_t network);
+/** alloc_plan_growth() - make the ingress network dirty if somebody waits for an address on it. */
+void alloc_plan_growth(struct allocator *a);
+/** alloc_grow() - enlarge @o if it is the ingress network and somebody waits for an address. Call it
+ * before any address is allocated in the step, so that the network and the feature level change in
+ * one transaction. */
+void alloc_grow(struct alloc_step *s, const struct view_object *o);
+/** alloc_explain_full() - append to @why that the network @o is full, with counts and the remedy. */
+void alloc_explain_full(struct alloc_step *s, const struct view_object *o, struct sw_buf *why);
+
+/* node_problems.c */
+/** alloc_found_problem() - add a problem that concerns @network to the list in @found. */
+void alloc_found_problem(struct alloc_step *s, Swarm__V1__NodeStatus *found, const char *kind,
+                         uint64_t network, const char *message);
+/** alloc_store_problems() - make the list in @found the node's, if it differs. The caller still
+ * frees @found. */
+void alloc_store_problems(struct alloc_step *s, const struct view_node *vn,
+                          Swarm__V1__NodeStatus *found);
 
 /* claims.c */
 void alloc_claim(struct allocator *a, struct claim c);

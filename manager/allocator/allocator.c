@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "common/base/alloc.h"
-#include "common/base/ip.h"
 #include "common/base/macro.h"
 #include "manager/allocator/alloc_private.h"
 
@@ -116,15 +115,16 @@ bool alloc_has_room(struct alloc_step *s, uint64_t network, uint64_t owner, stru
     if (!alloc_is_addressed(o->msg))
         return true;
     if (n->pool.bits == NULL) {
+        s->growing = n->why[0] == '\0';
         sw_buf_printf(why, "network %s: %s", o->name,
                       n->why[0] != '\0' ? n->why : "has no subnet yet");
         (void)alloc_wait(s->a, &s->a->waiting, owner);
         return false;
     }
-    if (pool_next(&n->pool, n->next_addr) != 0)
+    if (alloc_room(n) > 0)
         return true;
-    sw_buf_printf(why, "network %s: no free address in %s", o->name,
-                  sw_prefix_text(sw_prefix4(n->pool.net.base, n->pool.net.len)).s);
+    alloc_explain_full(s, o, why);
+    s->growing = alloc_will_grow(s, network);
     s->a->pressed |= alloc_wait(s->a, &n->waiting, owner);
     return false;
 }
@@ -140,8 +140,8 @@ uint32_t alloc_addr(struct alloc_step *s, uint64_t network, uint64_t owner, stru
     edit = txn_edit(s->txn, view_object(s->view, network));
     if (edit == NULL)
         return 0;
-    addr = pool_next(&n->pool, n->next_addr);
-    pool_take(&n->pool, addr);
+    addr = alloc_next_free(n);
+    pool_take(alloc_pool_of(n, addr), addr);
     alloc_claim(s->a, (struct claim){ CLAIM_ADDR, addr, owner, network });
     n->next_addr = addr + 1;
     edit->next_addr = addr + 1;
@@ -203,7 +203,7 @@ static void wake_waiting(struct alloc_step *s)
             continue;
         n->freed = false;
         a->recheck = true;
-        n->waiting.due = SW_MIN(n->waiting.keys.n, n->pool.room);
+        n->waiting.due = SW_MIN(n->waiting.keys.n, alloc_room(n));
         wake_due(s, &n->waiting, &budget); /* recheck() takes care of those beyond the budget */
     }
 }
@@ -218,7 +218,7 @@ static void recheck(struct allocator *a)
         return;
     a->recheck = false;
     while ((n = sw_map_next(&a->nets, &it)) != NULL) {
-        if (n->freed || n->waiting.keys.n == 0 || n->pool.room == 0)
+        if (n->freed || n->waiting.keys.n == 0 || alloc_room(n) == 0)
             continue;
         n->freed = true;
         if (keys_push(&a->freed_nets, n->key) < 0)
@@ -246,8 +246,9 @@ static void do_services(struct alloc_step *s)
         SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
         const struct view_service *vs = view_service(s->view, key);
 
-        if (vs != NULL)
-            (void)alloc_service(s, vs, &why);
+        s->growing = false;
+        if (vs != NULL && (alloc_service(s, vs, &why) || !s->growing))
+            alloc_service_error(s, vs, sw_buf_str(&why));
         alloc_wake_tasks(s->a, key); /* they proceed, or show the new reason */
     }
 }
@@ -292,6 +293,7 @@ int64_t allocator_step(struct allocator *a, const struct view *v, int64_t now_ns
 
     if (!load(a, v))
         return now_ns;
+    a->step++;
     alloc_settle_claims(a, v);
     wake_waiting(&s);
     alloc_look_at_idle(&s);
@@ -301,5 +303,6 @@ int64_t allocator_step(struct allocator *a, const struct view *v, int64_t now_ns
     do_tasks(&s);
     sw_buf_fini(&s.service_why);
     recheck(a);
+    alloc_plan_growth(a);
     return has_work(a) ? now_ns : a->idle_wake_ns;
 }

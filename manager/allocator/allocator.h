@@ -12,8 +12,8 @@
  *   task     -> one address for each network of its service; then NEW becomes PENDING
  *   node     -> one address for each network on which it has tasks, and on ingress always
  *
- * What cannot be had leaves the object as it is, with the reason in the task's status.err; it is
- * tried again as soon as something is freed.
+ * If a resource is exhausted, the object records the reason and is tried again as soon as one is
+ * freed. A full ingress network gets another subnet (ingress.h).
  *
  * Pure: time comes with the call, changes go into the collection. One thread.
  * Source: SwarmKit manager/allocator. */
@@ -31,6 +31,8 @@ struct allocator; /* opaque */
 #define ALLOC_VNI_LIMIT  (1u << 24)
 #define ALLOC_PORT_FIRST 30000u
 #define ALLOC_PORT_LAST  32767u
+/* When those are taken, the dynamic ports of RFC 6335 follow, from 65535 down to this. */
+#define ALLOC_MORE_PORTS_FIRST 49152u
 /* A node keeps its address on a network for so long after its last task there: a task that is being
  * replaced must not change it. Given up at once when others wait for an address. */
 #define ALLOC_LINGER_NS (60 * 1000000000ll)

@@ -6,6 +6,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/allocator/alloc_private.h"
+#include "manager/view/level.h"
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
@@ -112,6 +113,14 @@ void alloc_dirty_node(struct allocator *a, uint64_t key)
     push(a, &a->dirty_nodes, key);
 }
 
+static void wake_later(struct allocator *a, struct net *n)
+{
+    if (!n->freed && n->waiting.keys.n > 0) {
+        n->freed = true;
+        push(a, &a->freed_nets, n->key);
+    }
+}
+
 void alloc_hold(struct allocator *a, uint64_t network, uint32_t addr, bool taken)
 {
     struct net *n = alloc_net(a, network);
@@ -119,14 +128,19 @@ void alloc_hold(struct allocator *a, uint64_t network, uint32_t addr, bool taken
     if (n == NULL || addr == 0)
         return;
     if (taken) {
-        pool_take(&n->pool, addr);
+        pool_take(alloc_pool_of(n, addr), addr);
     } else {
-        pool_give(&n->pool, addr);
-        if (!n->freed && n->waiting.keys.n > 0) {
-            n->freed = true;
-            push(a, &a->freed_nets, network);
-        }
+        pool_give(alloc_pool_of(n, addr), addr);
+        wake_later(a, n);
     }
+}
+
+static void count_holder(struct allocator *a, uint64_t network, bool is_node, bool taken)
+{
+    struct net *n = alloc_net(a, network);
+
+    if (n != NULL)
+        *(is_node ? &n->holders.nodes : &n->holders.services) += taken ? 1 : (uint32_t)-1;
 }
 
 static void use(struct allocator *a, uint64_t network, int delta)
@@ -239,6 +253,7 @@ static void hold_service(struct allocator *a, const Swarm__V1__Service *s, bool 
     for (size_t i = 0; e != NULL && i < e->n_vips; i++) {
         alloc_hold(a, e->vips[i]->network, e->vips[i]->addr, taken);
         use(a, e->vips[i]->network, taken ? 1 : -1);
+        count_holder(a, e->vips[i]->network, false, taken);
     }
     for (size_t i = 0; e != NULL && i < e->n_ports; i++) {
         const Swarm__V1__PortConfig *p = e->ports[i];
@@ -250,8 +265,10 @@ static void hold_service(struct allocator *a, const Swarm__V1__Service *s, bool 
 
 static void hold_node(struct allocator *a, const Swarm__V1__Node *n, bool taken)
 {
-    for (size_t i = 0; n != NULL && i < n->n_network_addrs; i++)
+    for (size_t i = 0; n != NULL && i < n->n_network_addrs; i++) {
         alloc_hold(a, n->network_addrs[i]->network, n->network_addrs[i]->addr, taken);
+        count_holder(a, n->network_addrs[i]->network, true, taken);
+    }
     for (size_t i = 0; n != NULL && i < n->n_standalone_endpoints; i++) {
         alloc_hold(a, n->standalone_endpoints[i]->network, n->standalone_endpoints[i]->addr, taken);
         use(a, n->standalone_endpoints[i]->network, taken ? 1 : -1);
@@ -272,9 +289,28 @@ static bool same_standalone_endpoints(const Swarm__V1__Node *a, const Swarm__V1_
     return true;
 }
 
+static void reconsider_growth(struct allocator *a)
+{
+    a->growth_checked = false;
+    a->growth_tried = false;
+}
+
+static size_t routes_of(const Swarm__V1__Node *n)
+{
+    return n->description != NULL ? n->description->n_site_subnets : 0;
+}
+
 static void note_node(struct allocator *a, uint64_t key, const Swarm__V1__Node *before,
                       const Swarm__V1__Node *after)
 {
+    bool upgraded =
+        before != NULL && after != NULL && level_of_node(before) != level_of_node(after);
+
+    /* This node may have been the reason why the ingress network could not grow. */
+    if (after == NULL || upgraded || (before != NULL && routes_of(before) != routes_of(after)))
+        reconsider_growth(a);
+    a->ports_freed |=
+        after == NULL || upgraded; /* or why the second range of ports could not be used */
     hold_node(a, before, false);
     hold_node(a, after, true);
     if (after == NULL) {
@@ -284,7 +320,7 @@ static void note_node(struct allocator *a, uint64_t key, const Swarm__V1__Node *
             sw_free(n->nets);
         sw_free(n);
     } else if (before == NULL ? node_of(a, key) != NULL
-                              : !same_standalone_endpoints(before, after)) {
+                              : upgraded || !same_standalone_endpoints(before, after)) {
         alloc_dirty_node(a, key);
     }
 }
@@ -309,9 +345,7 @@ static void forget_net(struct allocator *a, const Swarm__V1__Network *before)
         return;
     while (alloc_next_waiter(a, &n->waiting, &key))
         (void)alloc_wait(a, &a->waiting, key);
-    keys_fini(&n->waiting.keys);
-    pool_fini(&n->pool);
-    sw_free(n);
+    alloc_net_free(n);
 }
 
 static void dirty_nodes_on(struct allocator *a, uint64_t network)
@@ -343,6 +377,7 @@ static void note_network(struct allocator *a, const Swarm__V1__Network *before,
     if (after == NULL) {
         if (a->ingress == before->meta->key)
             a->ingress = 0;
+        reconsider_growth(a);
         forget_net(a, before);
         return;
     }
@@ -353,6 +388,7 @@ static void note_network(struct allocator *a, const Swarm__V1__Network *before,
         size_t it = 0;
 
         a->ingress = after->meta->key;
+        a->growth_refusal.code = 0;
         while ((node = sw_map_next(&a->nodes, &it)) != NULL)
             alloc_dirty_node(a, node->key);
     }
@@ -368,6 +404,12 @@ static void note_network(struct allocator *a, const Swarm__V1__Network *before,
             pool_init(&n->pool, net, range_of(after, net)) < 0)
             a->stale = net.len >= POOL_LEN_MIN && net.len <= 32;
         pool_take(&n->pool, after->gateway);
+    }
+    if (n->n_more < after->n_more_subnets) {
+        a->stale |= alloc_add_pools(n, after) < 0;
+        reconsider_growth(a);
+        a->growth_refusal.code = 0;
+        wake_later(a, n);
     }
     if (after->subnet == 0 || after->vni == 0 || after->pending_delete)
         push(a, &a->dirty_nets, after->meta->key);
@@ -410,11 +452,8 @@ void alloc_cache_clear(struct allocator *a)
     struct keys *tasks;
     size_t it = 0;
 
-    while ((n = sw_map_next(&a->nets, &it)) != NULL) {
-        keys_fini(&n->waiting.keys);
-        pool_fini(&n->pool);
-        sw_free(n);
-    }
+    while ((n = sw_map_next(&a->nets, &it)) != NULL)
+        alloc_net_free(n);
     it = 0;
     while ((node = sw_map_next(&a->nodes, &it)) != NULL) {
         sw_free(node->nets);

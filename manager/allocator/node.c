@@ -2,6 +2,7 @@
  * node.c - a node's own addresses: on ingress, and on each network on which it has tasks. */
 #include "common/base/alloc.h"
 #include "manager/allocator/alloc_private.h"
+#include "manager/view/level.h"
 #include "proto/pb.h"
 
 /* Do others wait for an address of this network, or is it going away? */
@@ -9,7 +10,7 @@ static bool is_pressed(const struct allocator *a, uint64_t network)
 {
     const struct net *n = alloc_net(a, network);
 
-    return n == NULL || n->pending_delete || (n->pool.room == 0 && n->waiting.keys.n > 0);
+    return n == NULL || n->pending_delete || (alloc_room(n) == 0 && n->waiting.keys.n > 0);
 }
 
 static bool node_needs(const struct alloc_step *s, struct alloc_node *n, uint64_t network)
@@ -80,7 +81,37 @@ static void drop_entries(const struct alloc_step *s, const struct view_node *vn,
     an->n_nets = n;
 }
 
-static void give_addr(struct alloc_step *s, const struct view_node *vn, uint64_t network)
+/* Waiting for a subnet that is about to be allocated is not a problem. */
+static void report_no_address(struct alloc_step *s, const Swarm__V1__Network *n, const char *why,
+                              Swarm__V1__NodeStatus *found)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf message = SW_BUF_INIT;
+    uint64_t key = n->meta->key;
+
+    if (n->subnet == 0 ? n->allocation_error[0] == '\0' : alloc_will_grow(s, key))
+        return;
+    sw_buf_printf(&message, "%s: %s",
+                  key == s->a->ingress
+                      ? "it refuses published ports because it has no ingress address"
+                      : "it has no address of its own on a network",
+                  why);
+    alloc_found_problem(s, found, "no-address", key, sw_buf_str(&message));
+}
+
+/* Such a node was downgraded after the network had grown. It rejects the network's table. */
+static void report_old_version(struct alloc_step *s, const struct view_node *vn,
+                               Swarm__V1__NodeStatus *found)
+{
+    const Swarm__V1__Network *n = view_network(s->view, s->a->ingress);
+
+    if (n != NULL && n->n_more_subnets > 0 && level_of_node(vn->n) < SW_LEVEL_SCALE)
+        alloc_found_problem(s, found, "old-version", s->a->ingress,
+                            "its version of swarm does not support an ingress network with several "
+                            "subnets: upgrade it");
+}
+
+static void give_addr(struct alloc_step *s, const struct view_node *vn, uint64_t network,
+                      Swarm__V1__NodeStatus *found)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf why = SW_BUF_INIT;
     const Swarm__V1__Node *cur = alloc_current(s, vn->o);
@@ -92,8 +123,11 @@ static void give_addr(struct alloc_step *s, const struct view_node *vn, uint64_t
     if (n == NULL || !alloc_is_addressed(n) || addr_of(cur, network) != 0)
         return;
     addr = alloc_addr(s, network, vn->o->key, &why);
-    if (addr == 0)
-        return; /* waits there; the node has nobody to tell */
+    if (addr == 0) {
+        report_no_address(s, n, sw_buf_str(&why), found);
+        return;
+    }
+    alloc_new_holders(s->a, alloc_net(s->a, network))->nodes++;
     edit = txn_edit_node(s->txn, vn);
     na = edit != NULL ? pb_new(&swarm__v1__node_network_addr__descriptor) : NULL;
     if (na == NULL || pb_add(&edit->n_network_addrs, &edit->network_addrs, na) < 0) {
@@ -110,19 +144,24 @@ static void give_addr(struct alloc_step *s, const struct view_node *vn, uint64_t
 
 void alloc_node(struct alloc_step *s, const struct view_node *vn)
 {
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__NodeStatus *found = pb_new(&swarm__v1__node_status__descriptor);
     struct alloc_node *an = sw_map_get(&s->a->nodes, vn->o->key);
 
-    if (an == NULL)
+    s->a->stale |= found == NULL;
+    if (an == NULL || found == NULL)
         return;
     drop_unneeded(s, vn, an);
     drop_entries(s, vn, an);
     alloc_standalone_endpoints(s, vn);
     if (s->a->ingress != 0)
-        give_addr(s, vn, s->a->ingress);
+        give_addr(s, vn, s->a->ingress, found);
+    report_old_version(s, vn, found);
     for (size_t i = 0; i < an->n_nets; i++) {
-        if (an->nets[i].tasks > 0)
-            give_addr(s, vn, an->nets[i].network);
+        if (an->nets[i].tasks > 0 && an->nets[i].network != s->a->ingress)
+            give_addr(s, vn, an->nets[i].network, found);
     }
+    alloc_store_problems(s, vn, found);
 }
 
 void alloc_look_at_idle(struct alloc_step *s)

@@ -5,7 +5,11 @@
 
 #include "common/base/alloc.h"
 #include "manager/allocator/alloc_private.h"
+#include "manager/view/level.h"
 #include "proto/pb.h"
+
+/* An earlier leader would not recognize such a port as a dynamic one, and would choose another. */
+static const struct level_feature more_ports = { "choosing a higher port", SW_LEVEL_SCALE, false };
 
 bool alloc_publishes(const Swarm__V1__EndpointSpec *e)
 {
@@ -31,6 +35,15 @@ static bool listed(const Swarm__V1__Endpoint *e, const Swarm__V1__PortConfig *li
     return false;
 }
 
+static bool was_dynamic(const Swarm__V1__Endpoint *old, size_t i)
+{
+    uint32_t port = old->ports[i]->published;
+
+    return (port >= ALLOC_PORT_FIRST && port <= ALLOC_PORT_LAST) ||
+           (port >= ALLOC_MORE_PORTS_FIRST && old->spec != NULL && i < old->spec->n_ports &&
+            old->spec->ports[i]->published == 0);
+}
+
 /* The number that the same port of the specification had before. */
 static uint32_t earlier_port(const Swarm__V1__Endpoint *old, const Swarm__V1__Endpoint *next,
                              const Swarm__V1__PortConfig *p)
@@ -39,8 +52,7 @@ static uint32_t earlier_port(const Swarm__V1__Endpoint *old, const Swarm__V1__En
         const Swarm__V1__PortConfig *o = old->ports[i];
 
         if (is_ingress(o) && o->protocol == p->protocol && o->target == p->target &&
-            o->published >= ALLOC_PORT_FIRST && o->published <= ALLOC_PORT_LAST &&
-            strcmp(o->name, p->name) == 0 && !listed(next, p, o->published))
+            was_dynamic(old, i) && strcmp(o->name, p->name) == 0 && !listed(next, p, o->published))
             return o->published;
     }
     return 0;
@@ -55,18 +67,50 @@ static bool is_data_port(const struct alloc_step *s, const Swarm__V1__PortConfig
            (port == c->data_path_port || port == c->data_path_port + 1);
 }
 
+static bool is_free(const struct alloc_step *s, const Swarm__V1__Endpoint *next,
+                    const Swarm__V1__PortConfig *p, uint32_t port)
+{
+    return !alloc_port_used(s->a, p->protocol, port) && !listed(next, p, port) &&
+           !is_data_port(s, p, port);
+}
+
+static bool is_word_full(const struct alloc_step *s, const Swarm__V1__PortConfig *p, uint32_t port)
+{
+    return s->a->ports[p->protocol % 3][port / 64] == UINT64_MAX;
+}
+
+/* The second range is used from the top, because Linux takes its ephemeral ports from below 61000.
+ * Return: the port; 0, with the reason in @why. */
 static uint32_t dynamic_port(const struct alloc_step *s, const Swarm__V1__Endpoint *old,
-                             const Swarm__V1__Endpoint *next, const Swarm__V1__PortConfig *p)
+                             const Swarm__V1__Endpoint *next, const Swarm__V1__PortConfig *p,
+                             struct sw_buf *why)
 {
     uint32_t port = earlier_port(old, next, p);
+    struct sw_err err;
 
     if (port != 0)
         return port;
     for (port = ALLOC_PORT_FIRST; port <= ALLOC_PORT_LAST; port++) {
-        if (!alloc_port_used(s->a, p->protocol, port) && !listed(next, p, port) &&
-            !is_data_port(s, p, port))
+        if (is_word_full(s, p, port))
+            port |= 63;
+        else if (is_free(s, next, p, port))
             return port;
     }
+    if (level_of_cluster(s->view) < more_ports.level &&
+        level_use(s->view, &more_ports, s->txn, &err) < 0) {
+        sw_buf_printf(why, "no free port in %u-%u (%u in use); %s", ALLOC_PORT_FIRST,
+                      ALLOC_PORT_LAST, ALLOC_PORT_LAST - ALLOC_PORT_FIRST + 1, err.msg);
+        return 0;
+    }
+    for (port = UINT16_MAX; port >= ALLOC_MORE_PORTS_FIRST; port--) {
+        if (is_word_full(s, p, port))
+            port &= ~63u;
+        else if (is_free(s, next, p, port))
+            return port;
+    }
+    sw_buf_printf(why, "no free port in %u-%u and %u-%u (%u in use); specify the published port",
+                  ALLOC_PORT_FIRST, ALLOC_PORT_LAST, ALLOC_MORE_PORTS_FIRST, UINT16_MAX,
+                  ALLOC_PORT_LAST - ALLOC_PORT_FIRST + UINT16_MAX - ALLOC_MORE_PORTS_FIRST + 2);
     return 0;
 }
 
@@ -84,11 +128,9 @@ static bool fill_ports(const struct alloc_step *s, const Swarm__V1__Endpoint *ol
             sw_buf_printf(why, "port %u is already in use", p->published);
             return false;
         }
-        p->published = dynamic_port(s, old, next, p);
-        if (p->published == 0) {
-            sw_buf_printf(why, "no free port in %u-%u", ALLOC_PORT_FIRST, ALLOC_PORT_LAST);
+        p->published = dynamic_port(s, old, next, p, why);
+        if (p->published == 0)
             return false;
-        }
     }
     return true;
 }
@@ -118,10 +160,12 @@ static int add_vip(struct alloc_step *s, const struct view_service *vs, uint64_t
 
     if (vip_on(next, network) != 0 || (n != NULL && !alloc_is_addressed(n)))
         return 1;
-    if (addr == 0)
+    if (addr == 0) {
         addr = alloc_addr(s, network, vs->o->key, why);
-    if (addr == 0)
-        return 0;
+        if (addr == 0)
+            return 0;
+        alloc_new_holders(s->a, alloc_net(s->a, network))->services++;
+    }
     vip = pb_new(&swarm__v1__virtual_ip__descriptor);
     if (vip == NULL || pb_add(&next->n_vips, &next->vips, vip) < 0) {
         pb_free(vip);
@@ -162,7 +206,7 @@ static void give_back(struct alloc_step *s, const Swarm__V1__Endpoint *old,
         struct net *n = alloc_net(s->a, next->vips[i]->network);
 
         if (n != NULL && vip_on(old, next->vips[i]->network) != next->vips[i]->addr)
-            pool_give(&n->pool, next->vips[i]->addr);
+            pool_give(alloc_pool_of(n, next->vips[i]->addr), next->vips[i]->addr);
     }
 }
 
@@ -244,4 +288,17 @@ bool alloc_service(struct alloc_step *s, const struct view_service *vs, struct s
     }
     store_endpoint(s, vs, next);
     return true;
+}
+
+void alloc_service_error(struct alloc_step *s, const struct view_service *vs, const char *why)
+{
+    const Swarm__V1__Service *cur = alloc_current(s, vs->o);
+    Swarm__V1__Service *edit;
+
+    if (strcmp(cur->allocation_error, why) == 0)
+        return;
+    edit = txn_edit_service(s->txn, vs);
+    if (edit != NULL && pb_set_string(&edit->allocation_error, why) < 0)
+        s->a->stale = true;
+    txn_mark(s->txn);
 }

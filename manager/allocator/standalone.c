@@ -78,6 +78,20 @@ static const Swarm__V1__Network *find_network(const struct alloc_step *s, const 
     return NULL;
 }
 
+/* A node without tasks on a network gives up its address there when somebody waits for one. */
+static bool has_idle_node(const struct alloc_step *s, uint64_t network)
+{
+    const struct alloc_node *n;
+
+    for (size_t it = 0; (n = sw_map_next(&s->a->nodes, &it)) != NULL;) {
+        for (size_t i = 0; i < n->n_nets; i++) {
+            if (n->nets[i].network == network && n->nets[i].tasks == 0)
+                return true;
+        }
+    }
+    return false;
+}
+
 /* Return: the address; 0 with @why set if the request is refused; 0 without it if an address may
  * become free later. */
 static uint32_t take_addr(struct alloc_step *s, const struct view_node *vn, uint64_t network,
@@ -86,8 +100,15 @@ static uint32_t take_addr(struct alloc_step *s, const struct view_node *vn, uint
     SW_CLEANUP(sw_buf_fini) struct sw_buf later = SW_BUF_INIT;
     struct net *n = alloc_net(s->a, network);
 
-    if (requested == 0 || n == NULL || n->pool.bits == NULL)
-        return alloc_addr(s, network, vn->o->key, &later);
+    if (requested == 0 || n == NULL || n->pool.bits == NULL) {
+        uint32_t addr;
+
+        s->growing = false;
+        addr = alloc_addr(s, network, vn->o->key, &later);
+        if (addr == 0 && later.len > 0 && !s->growing && !has_idle_node(s, network))
+            (void)sw_err_set(why, SW_E_EXHAUSTED, "%s", sw_buf_str(&later));
+        return addr;
+    }
     if (pool_taken(&n->pool, requested)) {
         (void)sw_err_set(why, SW_E_CONFLICT, "Address already in use");
         return 0;

@@ -21,7 +21,7 @@ static void attachments_free(struct alloc_step *s, struct attachments *a)
         struct net *n = alloc_net(s->a, a->v[i]->network);
 
         if (n != NULL && a->v[i]->addr != 0)
-            pool_give(&n->pool, a->v[i]->addr);
+            pool_give(alloc_pool_of(n, a->v[i]->addr), a->v[i]->addr);
         pb_free(a->v[i]);
     }
     sw_free(a->v);

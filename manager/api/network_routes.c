@@ -305,10 +305,37 @@ static void remove_network(struct http_request *req, void *arg)
         api_refuse(w, &err);
 }
 
+/* This route is an extension. Its body is optional: {"Subnet": "10.200.0.0/16"}. */
+static void enlarge(struct http_request *req, void *arg)
+{
+    json_auto_t *body = NULL;
+    const char *subnet = "";
+    struct api *a = arg;
+    struct api_write *w;
+    struct sw_err err;
+
+    if (!api_enter(a, req))
+        return;
+    if (http_body_json(req, true, &body, &err) < 0) {
+        http_reply_err(req, &err);
+        return;
+    }
+    if (body != NULL && json_unpack(body, "{s?s!}", "Subnet", &subnet) < 0) {
+        http_reply_error(req, 400,
+                         "the body must be an object whose only member is the string \"Subnet\"");
+        return;
+    }
+    w = api_write_new(a, req, api_ok_empty);
+    if (w != NULL &&
+        control_network_enlarge(a->control, http_arg(req, "id"), subnet, api_done, w, &err) < 0)
+        api_refuse(w, &err);
+}
+
 const struct http_route api_network_routes[] = {
     { "GET", "/networks", list, HTTP_BODY_WHOLE, 0 },
     { "POST", "/networks/create", create, HTTP_BODY_WHOLE, 0 },
     { "GET", "/networks/{id}", inspect, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/networks/{id}/enlarge", enlarge, HTTP_BODY_WHOLE, 0 },
     { "DELETE", "/networks/{id}", remove_network, HTTP_BODY_WHOLE, 0 },
 };
 const size_t api_network_routes_n = SW_ARRAY_LEN(api_network_routes);

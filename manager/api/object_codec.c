@@ -6,6 +6,7 @@
 #include "common/base/ip.h"
 #include "common/base/time.h"
 #include "manager/api/api_priv.h"
+#include "manager/view/subnets.h"
 #include "proto/pb.h"
 
 void api_set_time(json_t *o, const char *name, uint64_t ns)
@@ -35,7 +36,7 @@ struct sw_ip_text api_address_text(const Swarm__V1__Network *n, uint32_t addr)
 {
     if (n->subnet_len == 0)
         return sw_ip4_text(addr);
-    return sw_prefix_text(sw_prefix4(addr, n->subnet_len));
+    return sw_prefix_text(sw_prefix4(addr, network_prefix_len(n, addr)));
 }
 
 /* ---- services -------------------------------------------------------------------------------- */
@@ -101,6 +102,8 @@ static json_t *endpoint_json(const struct view *v, const Swarm__V1__Service *s)
                               s->spec->endpoint != NULL
                                   ? codec_write(&codec_endpoint_spec, s->spec->endpoint)
                                   : json_object());
+    if (s->allocation_error[0] != '\0') /* an extension */
+        (void)json_object_set_new(o, "AllocationError", json_string(s->allocation_error));
     if (e == NULL)
         return o;
     if (e->n_ports > 0) {
@@ -206,6 +209,13 @@ static json_t *ipam_json(const Swarm__V1__Network *n)
         (void)json_object_set_new(c, "Gateway", address(n->gateway, 0));
         (void)json_array_append_new(config, c);
     }
+    for (size_t i = 0; i < n->n_more_subnets; i++) {
+        const Swarm__V1__Subnet *s = n->more_subnets[i];
+
+        (void)json_array_append_new(config,
+                                    json_pack("{s:o,s:o}", "Subnet", address(s->addr, s->len),
+                                              "Gateway", address(s->addr + 1, 0)));
+    }
     return json_pack("{s:s,s:n,s:o}", "Driver", "default", "Options", "Config", config);
 }
 
@@ -237,6 +247,8 @@ json_t *api_network_json(const struct view *v, const struct view_object *o)
     (void)json_object_set_new(j, "Driver", json_string(s->driver));
     (void)json_object_set_new(j, "EnableIPv6", json_boolean(s->ipv6));
     (void)json_object_set_new(j, "IPAM", ipam_json(n));
+    if (n->subnet_len == 0 && n->allocation_error[0] != '\0') /* an extension */
+        (void)json_object_set_new(j, "AllocationError", json_string(n->allocation_error));
     (void)json_object_set_new(j, "Internal", json_boolean(s->internal));
     (void)json_object_set_new(j, "Attachable", json_boolean(s->attachable));
     (void)json_object_set_new(j, "Ingress", json_boolean(s->ingress));

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "manager/ca/subnet_check.h"
 
-#include "common/base/ip.h"
+#include "common/base/level.h"
+#include "manager/view/subnets.h"
 
 static const Swarm__V1__Network *ingress_of(const struct view *v)
 {
@@ -19,18 +20,24 @@ int subnet_check(const struct view *v, const Swarm__V1__NodeDescription *d, stru
 {
     const Swarm__V1__Network *n = ingress_of(v);
 
-    for (size_t i = 0; n != NULL && d != NULL && i < d->n_site_subnets; i++) {
-        const Swarm__V1__SiteSubnet *s = d->site_subnets[i];
-        struct sw_prefix own = sw_prefix4(s->subnet, s->subnet_len);
-        struct sw_prefix mesh = sw_prefix4(n->subnet, n->subnet_len);
+    if (n == NULL || d == NULL)
+        return 0;
+    if (n->n_more_subnets > 0 && d->feature_level < SW_LEVEL_SCALE)
+        return sw_err_set(err, SW_E_PRECONDITION,
+                          "the swarm's ingress network has several subnets, which needs a newer "
+                          "version of swarm (feature level %d) on this node: upgrade it first",
+                          SW_LEVEL_SCALE);
+    for (size_t i = 0; i < network_subnet_count(n); i++) {
+        const Swarm__V1__SiteSubnet *s = network_hidden_route(d, network_subnet(n, i));
 
-        if (own.bits < mesh.bits || !sw_prefix_has(mesh, own.ip))
-            continue;
-        return sw_err_set(
-            err, SW_E_CONFLICT,
-            "this node's network %s (%s) collides with the swarm's network %s, %s: on a manager, "
-            "remove the swarm's network and create it again with --ingress and another --subnet",
-            sw_prefix_text(own).s, s->link, n->spec->annotations->name, sw_prefix_text(mesh).s);
+        if (s != NULL)
+            return sw_err_set(err, SW_E_CONFLICT,
+                              "this node's network %s (%s) collides with the swarm's network %s, "
+                              "%s: on a manager, "
+                              "remove the swarm's network and create it again with --ingress and "
+                              "another --subnet",
+                              sw_prefix_text(sw_prefix4(s->subnet, s->subnet_len)).s, s->link,
+                              n->spec->annotations->name, sw_prefix_text(network_subnet(n, i)).s);
     }
     return 0;
 }

@@ -15,7 +15,8 @@
  * company, is allowed, because the more specific ingress route takes precedence only for its own
  * addresses.
  *
- * Return: 0; SW_E_CONFLICT, naming both networks.
+ * Return: 0; SW_E_CONFLICT, naming both networks; SW_E_PRECONDITION if the network has been enlarged
+ * and the node's version does not support that.
  */
 int subnet_check(const struct view *v, const Swarm__V1__NodeDescription *d, struct sw_err *err);
 

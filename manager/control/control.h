@@ -74,6 +74,10 @@ int control_node_drop(struct control *c, const char *what, control_done *done, v
 
 int control_network_create(struct control *c, Swarm__V1__NetworkSpec *spec, control_done *done,
                            void *arg, struct sw_err *err);
+/** control_network_enlarge() - add a subnet to the ingress network; see ingress_enlarge(). @subnet is
+ * copied. */
+int control_network_enlarge(struct control *c, const char *what, const char *subnet,
+                            control_done *done, void *arg, struct sw_err *err);
 int control_network_remove(struct control *c, const char *what, control_done *done, void *arg,
                            struct sw_err *err);
 

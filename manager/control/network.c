@@ -7,7 +7,9 @@
 #include "common/base/ip.h"
 #include "common/rules/name.h"
 #include "common/rules/predefined.h"
+#include "manager/allocator/ingress.h"
 #include "manager/control/submit.h"
+#include "manager/view/subnets.h"
 #include "proto/pb.h"
 
 #define INVALID "rpc error: code = InvalidArgument desc = "
@@ -16,21 +18,6 @@
 static bool parse_subnet(const char *s, struct sw_prefix *out)
 {
     return sw_prefix_parse(s, out) && out->ip.len == 4 && out->bits >= 8 && out->bits <= 29;
-}
-
-/* Does the network have such addresses, or will it once the allocator comes to it? */
-static bool overlaps(const Swarm__V1__Network *n, struct sw_prefix subnet)
-{
-    if (n->subnet_len != 0)
-        return sw_prefix_overlap(sw_prefix4(n->subnet, n->subnet_len), subnet);
-    for (size_t i = 0; n->spec->ipam != NULL && i < n->spec->ipam->n_configs; i++) {
-        struct sw_prefix want;
-
-        if (parse_subnet(n->spec->ipam->configs[i]->subnet, &want) &&
-            sw_prefix_overlap(want, subnet))
-            return true;
-    }
-    return false;
 }
 
 /* Return: true if @s is an address in @subnet other than the network address. */
@@ -68,7 +55,7 @@ static int check_ipam(struct control *c, Swarm__V1__NetworkSpec *spec, struct sw
         {
             const Swarm__V1__Network *n = sw_list_entry(l, struct view_object, link)->msg;
 
-            if (overlaps(n, subnet))
+            if (network_overlaps(n, subnet))
                 return sw_err_set(err, SW_E_INVALID, INVALID "subnet %s overlaps with network %s",
                                   cfg->subnet, n->spec->annotations->name);
         }
@@ -290,4 +277,25 @@ int control_network_remove(struct control *c, const char *what, control_done *do
     static const struct control_change how = { VIEW_NETWORK, remove_make, NULL };
 
     return control_change(c, &how, what, NULL, done, arg, err);
+}
+
+static int enlarge_make(struct control *c, void *subnet, const struct view_object *o, struct txn *x,
+                        struct sw_err *err)
+{
+    if (!((const Swarm__V1__Network *)o->msg)->spec->ingress)
+        return sw_err_set(err, SW_E_INVALID,
+                          "network %s is not the ingress network; no other network can be enlarged",
+                          o->name);
+    return ingress_enlarge(c->view, x, o, subnet, err);
+}
+
+int control_network_enlarge(struct control *c, const char *what, const char *subnet,
+                            control_done *done, void *arg, struct sw_err *err)
+{
+    static const struct control_change how = { VIEW_NETWORK, enlarge_make, sw_free };
+    char *copy = sw_strdup(subnet);
+
+    if (copy == NULL)
+        return sw_err_set(err, -ENOMEM, "out of memory");
+    return control_change(c, &how, what, copy, done, arg, err);
 }

@@ -431,6 +431,7 @@ static const struct http_route routes[] = {
     { "GET", "/networks", on_list, HTTP_BODY_WHOLE, 0 },
     { "POST", "/networks/create", on_create, HTTP_BODY_WHOLE, 0 },
     { "GET", "/networks/{id}", on_inspect, HTTP_BODY_WHOLE, 0 },
+    { "POST", "/networks/{id}/enlarge", api_proxy, HTTP_BODY_STREAM, 0 },
     { "DELETE", "/networks/{id}", on_delete, HTTP_BODY_WHOLE, 0 },
 };
 const struct api_table api_networks = { routes, SW_ARRAY_LEN(routes) };

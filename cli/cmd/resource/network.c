@@ -115,6 +115,24 @@ static int run_create(struct cli *cli, const struct args *args, struct sw_err *e
     return 0;
 }
 
+/* Prints the subnet that was added. */
+static int run_enlarge(struct cli *cli, const struct args *args, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf url = SW_BUF_INIT;
+    json_auto_t *body = json_object();
+    json_auto_t *network = NULL;
+    const json_t *subnets;
+
+    js_set_str(body, "Subnet", args_str(args, "subnet"));
+    url_path(&url, "/networks/", args->pos.v[0], "/enlarge");
+    if (cmd_post(cli, sw_buf_str(&url), body, err) < 0 ||
+        cmd_get(cli, "/networks/", args->pos.v[0], &network, err) < 0)
+        return err->code;
+    subnets = js_get(network, "IPAM.Config");
+    printf("%s\n", js_str(json_array_get(subnets, json_array_size(subnets) - 1), "Subnet"));
+    return 0;
+}
+
 static int remove_one(struct cli *cli, const struct args *args, const char *name,
                       struct sw_err *err)
 {
@@ -267,6 +285,12 @@ static const struct option disconnect_options[] = {
       false },
     OPTION_END,
 };
+static const struct option enlarge_options[] = {
+    { "subnet", 0, OPT_STRING, NULL,
+      "Subnet to add, in CIDR format (default: one from the swarm's address pool)", NULL, NULL,
+      false },
+    OPTION_END,
+};
 static const struct option inspect_options[] = {
     OPTION_INSPECT_FORMAT,
     { "verbose", 'v', OPT_BOOL, NULL, "Verbose output for diagnostics", NULL, NULL, false },
@@ -299,6 +323,13 @@ const struct command cmd_network[] = {
       .min = 2,
       .max = 2,
       .run = run_disconnect },
+    { .name = "enlarge",
+      .usage = "[OPTIONS] NETWORK",
+      .summary = "Add a subnet to the ingress network",
+      .options = enlarge_options,
+      .min = 1,
+      .max = 1,
+      .run = run_enlarge },
     { .name = "inspect",
       .usage = "[OPTIONS] NETWORK [NETWORK...]",
       .summary = "Display detailed information on one or more networks",

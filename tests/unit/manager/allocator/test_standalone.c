@@ -110,6 +110,20 @@ static void refused_endpoint_gets_the_reason(void **state)
                         "rpc error: code = NotFound desc = network nosuch not found");
 }
 
+static void endpoint_on_a_full_network_is_refused_with_the_counts(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t small = model_network(&f->m, "small", "10.9.0.0/30");
+    struct txn *x = model_begin(&f->m);
+
+    ((Swarm__V1__Network *)txn_edit(x, view_object(f->m.view, small)))->spec->attachable = true;
+    model_commit(&f->m, x);
+    assert_int_equal(request(f, "c1", "small", 0)->standalone_endpoints[0]->addr, 0x0a090002);
+    assert_string_equal(request(f, "c2", "small", 0)->standalone_endpoints[1]->why,
+                        "network small: no free address in 10.9.0.0/30 (1 in use: nodes 0, "
+                        "services 0, containers 1); use a network with a larger --subnet");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -117,6 +131,7 @@ int main(void)
         T(each_endpoint_gets_an_address_and_keeps_it),
         T(static_address_is_granted_only_once),
         T(refused_endpoint_gets_the_reason),
+        T(endpoint_on_a_full_network_is_refused_with_the_counts),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
