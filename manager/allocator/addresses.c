@@ -2,7 +2,7 @@
  * addresses.c - the addresses of one network across its subnets, and what happens when none is left:
  * the ingress network grows, and any other says who holds them. */
 #include <errno.h>
-#include <stdio.h>
+#include <string.h>
 
 #include "common/base/alloc.h"
 #include "manager/allocator/alloc_private.h"
@@ -195,4 +195,16 @@ void alloc_explain_full(struct alloc_step *s, const struct view_object *o, struc
         sw_buf_printf(why, "; add a subnet with \"swarm network enlarge %s\"", o->name);
     else
         sw_buf_puts(why, "; use a network with a larger --subnet");
+}
+
+bool alloc_same_reason(const char *a, const char *b)
+{
+    static const char counts[] = " in use: ";
+    const char *x = strstr(a, counts);
+    const char *y = strstr(b, counts);
+
+    if (x == NULL || y == NULL)
+        return strcmp(a, b) == 0;
+    return x - a == y - b && strncmp(a, b, (size_t)(x - a)) == 0 &&
+           strcmp(x + strcspn(x, ")"), y + strcspn(y, ")")) == 0;
 }

@@ -167,6 +167,9 @@ void alloc_plan_growth(struct allocator *a);
 void alloc_grow(struct alloc_step *s, const struct view_object *o);
 /** alloc_explain_full() - append to @why that the network @o is full, with counts and the remedy. */
 void alloc_explain_full(struct alloc_step *s, const struct view_object *o, struct sw_buf *why);
+/** alloc_same_reason() - compare two reasons, ignoring the counts of nodes, services and containers.
+ * Those change with every task and are not worth a write, so they stay as they were first. */
+bool alloc_same_reason(const char *a, const char *b);
 
 /* node_problems.c */
 /** alloc_found_problem() - add a problem that concerns @network to the list in @found. */

@@ -52,7 +52,8 @@ void alloc_store_problems(struct alloc_step *s, const struct view_node *vn,
 
         if (known != NULL)
             found->problems[i]->since_ns = known->since_ns;
-        same = same && pb_equal(known, found->problems[i]);
+        same =
+            same && known != NULL && alloc_same_reason(known->message, found->problems[i]->message);
     }
     edit = same ? NULL : txn_edit_node(s->txn, vn);
     if (edit == NULL)

@@ -295,7 +295,7 @@ void alloc_service_error(struct alloc_step *s, const struct view_service *vs, co
     const Swarm__V1__Service *cur = alloc_current(s, vs->o);
     Swarm__V1__Service *edit;
 
-    if (strcmp(cur->allocation_error, why) == 0)
+    if (alloc_same_reason(cur->allocation_error, why))
         return;
     edit = txn_edit_service(s->txn, vs);
     if (edit != NULL && pb_set_string(&edit->allocation_error, why) < 0)

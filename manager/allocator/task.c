@@ -129,7 +129,7 @@ static void tell_why(struct alloc_step *s, const struct view_task *vt, const cha
     const Swarm__V1__Task *cur = alloc_current(s, vt->o);
     Swarm__V1__Task *t;
 
-    if (cur->status != NULL && strcmp(cur->status->err, why) == 0)
+    if (cur->status != NULL && alloc_same_reason(cur->status->err, why))
         return;
     t = txn_edit_task(s->txn, vt);
     if (t == NULL || status_write(t, SWARM__V1__TASK_STATE__TASK_NEW, s->now_ns,
