@@ -60,6 +60,21 @@ static void apply_info(struct member *m, const Swarm__V1__SessionInfo *i)
         promote_apply_role(m);
 }
 
+/* ---- whole tables, from a leader of an earlier version ---------------------------------------- */
+
+static void retain_networks_of(struct member *m, const Swarm__V1__SessionDown *down)
+{
+    SW_CLEANUP(sw_free_ptr) uint64_t *keys = sw_calloc(down->n_networks + 1, sizeof(*keys));
+
+    if (keys == NULL) {
+        log_error("cannot remove stale networks: out of memory");
+        return;
+    }
+    for (size_t i = 0; i < down->n_networks; i++)
+        keys[i] = down->networks[i]->key;
+    net_retain_networks(m->with.net, keys, down->n_networks);
+}
+
 static void apply_networks(struct member *m, const Swarm__V1__SessionDown *down)
 {
     struct sw_err err;
@@ -68,21 +83,46 @@ static void apply_networks(struct member *m, const Swarm__V1__SessionDown *down)
         if (net_apply_network(m->with.net, down->networks[i], &err) < 0)
             log_error("network=%s: %s", down->networks[i]->name, err.msg);
     }
-    for (size_t i = 0; i < down->n_networks_gone; i++)
-        net_remove_network(m->with.net, down->networks_gone[i]);
     /* The first complete message of a session lists every network. Networks that it omits were
      * removed while this node had no session. */
     if (!m->networks_complete || down->assignments == NULL || !down->assignments->complete)
         return;
     m->networks_complete = false;
-    uint64_t keys[256];
-    size_t n = 0;
-
-    for (size_t i = 0; i < down->n_networks && n < SW_ARRAY_LEN(keys); i++)
-        keys[n++] = down->networks[i]->key;
-    if (n == down->n_networks)
-        net_retain_networks(m->with.net, keys, n);
+    retain_networks_of(m, down);
 }
+
+/* ---- differences ----------------------------------------------------------------------------- */
+
+static int on_network(void *arg, const Swarm__V1__NetworkTableDiff *diff)
+{
+    struct sw_err err;
+    int r = net_apply_network_diff(((struct member *)arg)->with.net, diff, &err);
+
+    if (r < 0)
+        log_error("network update failed, requesting a complete copy key=%llu: %s",
+                  (unsigned long long)diff->key, err.msg);
+    return r;
+}
+
+static int on_keys(void *arg, const Swarm__V1__DataPlaneKeysDiff *diff)
+{
+    struct sw_err err;
+    int r = net_apply_keys_diff(((struct member *)arg)->with.net, diff, &err);
+
+    if (r < 0)
+        log_error("data plane keys: %s", err.msg);
+    return r;
+}
+
+static void on_synced(void *arg, const uint64_t *networks, size_t n)
+{
+    struct member *m = arg;
+
+    m->networks_complete = false;
+    net_retain_networks(m->with.net, networks, n);
+}
+
+/* ---- the session ----------------------------------------------------------------------------- */
 
 static void on_down(void *arg, const Swarm__V1__SessionDown *down)
 {
@@ -93,7 +133,11 @@ static void on_down(void *arg, const Swarm__V1__SessionDown *down)
         peers_set_node_list(m, down->node_list);
     if (down->data_plane != NULL && net_apply_keys(m->with.net, down->data_plane, &err) < 0)
         log_error("data plane keys: %s", err.msg);
+    if (down->revoked != NULL)
+        peers_set_revoked(m, down->revoked);
     apply_networks(m, down);
+    for (size_t i = 0; i < down->n_networks_gone; i++)
+        net_remove_network(m->with.net, down->networks_gone[i]);
     if (down->assignments != NULL)
         worker_assign(m->with.worker, down->assignments);
     if (down->info != NULL)
@@ -153,6 +197,7 @@ int member_active_new_session(struct member *m, struct sw_err *err)
         .identity = identity,
         .describe = describe_node,
         .on_down = on_down,
+        .tables = { on_network, on_keys, peers_on_node_list, on_synced },
         .on_state = on_state,
         .on_refused = on_refused,
         .verify = peers_verify_manager,

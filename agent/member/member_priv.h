@@ -78,10 +78,12 @@ struct member {
     struct image_fetcher *fetcher;
     struct sw_rpc_server *peers; /* server on the peer port, 7946 by default */
     struct sw_rpc_method peer_methods[IMAGE_PEER_METHODS + 1];
-    Swarm__V1__NodeList *node_list; /* NULL until the leader has sent one */
-    bool no_node_list;              /* the leader is an earlier version that sends no node list */
-    struct sw_timer resume;         /* retries member_active_resume() */
-    struct sw_timer describe;       /* sends the node's description periodically */
+    struct sw_map node_list;      /* NodeListEntry by the hash of its id; see peers.c */
+    struct sw_map node_list_copy; /* likewise, while a complete copy is arriving */
+    bool node_list_copying;
+    bool no_node_list;        /* the leader is an earlier version that sends no node list */
+    struct sw_timer resume;   /* retries member_active_resume() */
+    struct sw_timer describe; /* sends the node's description periodically */
 
     struct sw_timer renew;
     int64_t renew_at_ns; /* wall clock time at which to renew the certificate */
@@ -151,6 +153,10 @@ int renew_sign_data_key(void *arg, Swarm__V1__NodeDataKey *key);
 /** peers_set_node_list() - store a copy of @node_list and disconnect the peers that are not on it. NULL
  * means that the leader is too old to send a list. */
 void peers_set_node_list(struct member *m, const Swarm__V1__NodeList *node_list);
+/** peers_on_node_list() - implements table_sink.on_node_list; @arg is the member. */
+int peers_on_node_list(void *arg, const Swarm__V1__TableUpdate *update);
+/** peers_set_revoked() - store the `removed` of @list in node.pb, if they have changed. */
+void peers_set_revoked(struct member *m, const Swarm__V1__NodeList *list);
 void peers_forget(struct member *m);
 /** peers_verify() - implements sw_rpc_listen.verify for the peer port; @arg is the member. */
 int peers_verify(struct sw_rpc_peer *peer, void *arg, struct sw_err *err);

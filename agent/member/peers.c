@@ -8,17 +8,37 @@
  * A manager whose key has been replaced is treated as unlisted rather than revoked, because it may
  * have been restored from a backup. This gives an attacker nothing: anyone who has a manager's old
  * state also has the root CA's key, until that is rotated. */
+#include <errno.h>
+#include <string.h>
+
 #include "agent/member/files.h"
 #include "agent/member/member_priv.h"
 #include "common/log/log.h"
 #include "common/rpc/node_list.h"
 #include "proto/pb.h"
 
+static uint64_t key_of(const ProtobufCBinaryData *id)
+{
+    return sw_hash_bytes(id->data, id->len);
+}
+
+static const Swarm__V1__NodeListEntry *find(const struct member *m, const struct sw_rpc_peer *peer)
+{
+    const Swarm__V1__NodeListEntry *e =
+        sw_map_get(&m->node_list, sw_hash_bytes(peer->node_id.b, SW_ID_BYTES));
+
+    if (e == NULL || e->node_id.len != SW_ID_BYTES ||
+        memcmp(e->node_id.data, peer->node_id.b, SW_ID_BYTES) != 0)
+        return NULL;
+    return e;
+}
+
 static int look_up(const struct member *m, struct sw_rpc_peer *peer, struct sw_err *err)
 {
-    const Swarm__V1__NodeList *kept = m->node != NULL ? m->node->revoked : NULL;
-    const Swarm__V1__NodeListEntry *e = sw_node_list_find(m->node_list, peer);
-    int r = sw_node_list_verify(m->node_list != NULL ? m->node_list : kept, peer, err);
+    const Swarm__V1__NodeList *revoked = m->node != NULL ? m->node->revoked : NULL;
+    const Swarm__V1__NodeListEntry *e = find(m, peer);
+    int r = e != NULL ? sw_node_list_verify_entry(e, peer, err)
+                      : sw_node_list_verify(revoked, peer, err);
 
     if (r < 0 && e != NULL && peer->role == SW_ROLE_MANAGER && peer->serial >= e->min_serial)
         return SW_NODE_LIST_UNLISTED;
@@ -61,20 +81,20 @@ static void disconnect_if_unlisted(struct sw_rpc_conn *conn, void *arg)
     const struct member *m = arg;
     struct sw_err why;
 
-    if (sw_node_list_find(m->node_list, sw_rpc_conn_peer(conn)) != NULL)
+    if (find(m, sw_rpc_conn_peer(conn)) != NULL)
         return;
     (void)sw_node_list_not_member(sw_rpc_conn_peer(conn), &why);
     sw_rpc_conn_fail(conn, &why);
 }
 
-static void save_removed(struct member *m)
+void peers_set_revoked(struct member *m, const Swarm__V1__NodeList *list)
 {
     Swarm__V1__NodeList removed = SWARM__V1__NODE_LIST__INIT;
     Swarm__V1__NodeList *copy;
     struct sw_err err;
 
-    removed.n_removed = m->node_list->n_removed;
-    removed.removed = m->node_list->removed;
+    removed.n_removed = list->n_removed;
+    removed.removed = list->removed;
     if (m->node->revoked != NULL ? pb_equal(&removed, m->node->revoked) : removed.n_removed == 0)
         return;
     copy = pb_clone(&removed);
@@ -86,21 +106,75 @@ static void save_removed(struct member *m)
         log_error("%s", err.msg);
 }
 
+static void clear(struct sw_map *entries)
+{
+    void *e;
+
+    for (size_t it = 0; (e = sw_map_next(entries, &it)) != NULL;)
+        pb_free(e);
+    sw_map_fini(entries);
+}
+
+static int put(struct sw_map *entries, const Swarm__V1__NodeListEntry *e)
+{
+    void *old = sw_map_get(entries, key_of(&e->node_id));
+    void *copy = pb_clone(e);
+
+    if (copy == NULL || sw_map_put(entries, key_of(&e->node_id), copy) < 0) {
+        pb_free(copy);
+        return -ENOMEM;
+    }
+    pb_free(old);
+    return 0;
+}
+
+int peers_on_node_list(void *arg, const Swarm__V1__TableUpdate *update)
+{
+    struct member *m = arg;
+    bool in_copy = m->node_list_copying || update->complete;
+    struct sw_map *entries = in_copy ? &m->node_list_copy : &m->node_list;
+
+    if (update->complete)
+        clear(entries);
+    m->node_list_copying = update->more;
+    for (size_t i = 0; i < update->n_unlisted; i++)
+        pb_free(sw_map_del(entries, key_of(&update->unlisted[i])));
+    for (size_t i = 0; i < update->n_listed; i++) {
+        if (put(entries, update->listed[i]) < 0)
+            return -ENOMEM;
+    }
+    if (update->more)
+        return 0;
+    if (in_copy) {
+        clear(&m->node_list);
+        m->node_list = m->node_list_copy;
+        sw_map_init(&m->node_list_copy);
+        m->no_node_list = false;
+    }
+    if (m->peers != NULL && (in_copy || update->n_unlisted > 0))
+        sw_rpc_server_each(m->peers, disconnect_if_unlisted, m);
+    return 0;
+}
+
 void peers_set_node_list(struct member *m, const Swarm__V1__NodeList *node_list)
 {
+    Swarm__V1__TableUpdate copy = SWARM__V1__TABLE_UPDATE__INIT;
+
     peers_forget(m);
     m->no_node_list = node_list == NULL;
     if (node_list == NULL)
         return;
-    m->node_list = pb_clone(node_list); /* if out of memory, every node is treated as unlisted */
-    if (m->node_list != NULL)
-        save_removed(m);
-    if (m->peers != NULL)
-        sw_rpc_server_each(m->peers, disconnect_if_unlisted, m);
+    peers_set_revoked(m, node_list);
+    copy.complete = true;
+    copy.n_listed = node_list->n_nodes;
+    copy.listed = node_list->nodes;
+    (void)peers_on_node_list(m, &copy); /* if out of memory, every node is treated as unlisted */
 }
 
 void peers_forget(struct member *m)
 {
-    pb_free(sw_steal(m->node_list));
+    clear(&m->node_list);
+    clear(&m->node_list_copy);
+    m->node_list_copying = false;
     m->no_node_list = false;
 }

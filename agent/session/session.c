@@ -37,40 +37,59 @@ static void send_up(struct session *s, Swarm__V1__NodeUp *up)
 
 static void on_flush(void *arg)
 {
+    SW_CLEANUP(sw_buf_fini) struct sw_buf message = SW_BUF_INIT;
     struct session *s = arg;
-    Swarm__V1__NodeUp up = SWARM__V1__NODE_UP__INIT;
-    SW_CLEANUP(pb_free_ptr) Swarm__V1__StatusUpdate *update = sw_steal(s->statuses);
+    struct sw_err err;
 
-    if (update == NULL)
-        return;
-    up.what_case = SWARM__V1__NODE_UP__WHAT_STATUS;
-    up.status = update;
-    send_up(s, &up);
+    while (!s->full && !report_queue_is_empty(&s->reports)) {
+        int r;
+
+        sw_buf_clear(&message);
+        if (report_queue_take(&s->reports, &message) < 0)
+            r = sw_err_set(&err, -ENOMEM, "report a status");
+        else
+            r = sw_rpc_stream_send(s->stream, message.data, message.len, &err);
+        if (r < 0) {
+            lost(s, &err);
+            return;
+        }
+        s->full = r == SW_RPC_FULL;
+    }
+}
+
+static void on_writable(struct sw_rpc_stream *stream, void *arg)
+{
+    struct session *s = arg;
+
+    (void)stream;
+    s->full = false;
+    on_flush(s);
 }
 
 void session_report(struct session *s, uint64_t task, const Swarm__V1__TaskStatus *status)
 {
-    Swarm__V1__TaskStatusReport *r;
+    struct sw_err err;
 
     if (s->state != UP)
         return;
-    if (s->statuses == NULL)
-        s->statuses = pb_new(&swarm__v1__status_update__descriptor);
-    r = pb_new(&swarm__v1__task_status_report__descriptor);
-    if (r != NULL)
-        r->status = pb_clone(status);
-    if (s->statuses == NULL || r == NULL || r->status == NULL ||
-        pb_add(&s->statuses->n_tasks, &s->statuses->tasks, r) < 0) {
-        struct sw_err err;
-
-        pb_free(r);
+    if (report_queue_add(&s->reports, task, status) < 0) {
         (void)sw_err_set(&err, -ENOMEM, "report a status"); /* the next session reports all */
         lost(s, &err);
         return;
     }
-    r->task = task;
-    if (!sw_timer_is_running(&s->flush))
+    if (!s->full && !sw_timer_is_running(&s->flush))
         sw_timer_start(&s->flush, FLUSH_MS);
+}
+
+static void request_failed_tables(struct session *s)
+{
+    Swarm__V1__NodeUp up = SWARM__V1__NODE_UP__INIT;
+    Swarm__V1__TableState table = SWARM__V1__TABLE_STATE__INIT;
+
+    up.what_case = SWARM__V1__NODE_UP__WHAT_RESEND;
+    up.resend = &table;
+    while (table_receiver_next_resend(&s->tables, &table.key))
+        send_up(s, &up);
 }
 
 /* How long a manager may be silent before the others are asked who leads. The interval grows with
@@ -98,6 +117,8 @@ static void on_beat(void *arg)
     }
     usage_sample(&s->usage, &beat.used_nano_cpus, &beat.used_memory_bytes);
     send_up(s, &up);
+    table_receiver_tick(&s->tables);
+    request_failed_tables(s);
     if (s->state == UP)
         sw_timer_start(&s->beat, next_ms);
 }
@@ -200,6 +221,55 @@ static void become_up(struct session *s)
         s->o.on_state(s->o.arg, true, NULL);
 }
 
+/* Passes @down to the owner, with the next slice of assignments if one is ready. No further message
+ * is read until the last slice has been passed on, which holds the leader back as well. */
+static void pass_down(struct session *s, const Swarm__V1__SessionDown *down)
+{
+    SW_CLEANUP(task_slice_fini) struct task_slice slice = { 0 };
+    Swarm__V1__SessionDown with_slice = *down;
+    struct sw_err err;
+
+    with_slice.assignments = task_receiver_has_slice(&s->tasks) ? &slice.assignments : NULL;
+    if (with_slice.assignments != NULL && task_receiver_slice(&s->tasks, &slice, &err) < 0) {
+        lost(s, &err);
+        return;
+    }
+    if (task_receiver_has_slice(&s->tasks)) {
+        sw_rpc_stream_pause(s->stream);
+        sw_turn_ask(&s->slice);
+    } else {
+        sw_rpc_stream_resume(s->stream);
+    }
+    s->o.on_down(s->o.arg, &with_slice);
+}
+
+static void on_slice(void *arg)
+{
+    const Swarm__V1__SessionDown nothing = SWARM__V1__SESSION_DOWN__INIT;
+    struct session *s = arg;
+
+    if (!task_receiver_has_slice(&s->tasks))
+        return;            /* the session has ended */
+    leader_search_stop(s); /* the leader's answers are not being read */
+    pass_down(s, &nothing);
+}
+
+static void receive(struct session *s, Swarm__V1__SessionDown *down)
+{
+    struct sw_err err;
+
+    if (down->sequence == 1 && !down->differences)
+        table_receiver_reset(&s->tables); /* whole tables are about to replace the owner's */
+    if ((down->assignments != NULL && task_receiver_take(&s->tasks, down->assignments, &err) < 0) ||
+        table_receiver_take(&s->tables, down, &err) < 0) {
+        lost(s, &err);
+        return;
+    }
+    request_failed_tables(s);
+    if (s->state == UP)
+        pass_down(s, down);
+}
+
 static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_t len, void *arg)
 {
     SW_CLEANUP(pb_free_ptr) Swarm__V1__SessionDown *down = NULL;
@@ -235,7 +305,7 @@ static void on_message(struct sw_rpc_stream *stream, const uint8_t *bytes, size_
     if (s->state == OPENING)
         become_up(s);
     if (s->state == UP)
-        s->o.on_down(s->o.arg, down);
+        receive(s, down);
 }
 
 static void on_end(struct sw_rpc_stream *stream, void *arg)
@@ -258,7 +328,7 @@ static void on_close(struct sw_rpc_stream *stream, const struct sw_err *err, voi
     lost(s, err != NULL ? err : &local);
 }
 
-static const struct sw_rpc_stream_cb stream_cb = { on_message, on_end, NULL, on_close };
+static const struct sw_rpc_stream_cb stream_cb = { on_message, on_end, on_writable, on_close };
 
 static int open_stream(struct session *s, struct sw_err *err)
 {
@@ -269,7 +339,7 @@ static int open_stream(struct session *s, struct sw_err *err)
                                 .arg = s };
     int r;
 
-    if (req == NULL)
+    if (req == NULL || table_receiver_open(&s->tables, req) < 0)
         return sw_err_set(err, -ENOMEM, "open a session");
     req->description = s->o.describe(s->o.arg);
     req->names = names_now(s);
@@ -367,7 +437,9 @@ static void disconnect(struct session *s)
     sw_timer_stop(&s->beat);
     sw_timer_stop(&s->flush);
     leader_search_stop(s);
-    pb_free(sw_steal(s->statuses));
+    report_queue_clear(&s->reports);
+    task_receiver_reset(&s->tasks);
+    s->full = false;
     /* The leader gives a longer lease to a node that closes its session in order. */
     (void)sw_err_set(&why, SW_E_CANCELED, "the node closed its session");
     if (conn != NULL && sw_rpc_conn_is_up(conn))
@@ -444,12 +516,15 @@ int session_new(struct session **out, const struct session_options *o, struct sw
     s->o = *o;
     if (s->o.faith_ms == 0)
         s->o.faith_ms = ANNOUNCE_GRACE_MS;
+    table_receiver_init(&s->tables, &o->tables, o->arg);
+    report_queue_init(&s->reports);
     s->leader = -1;
     s->heartbeat_ms = HEARTBEAT_MS;
     sw_backoff_init(&s->backoff, BACKOFF_MS, BACKOFF_MAX);
     if (sw_timer_init(&s->retry, o->loop, dial, s, err) < 0 ||
         sw_timer_init(&s->linger, o->loop, close_last, s, err) < 0 ||
         leader_search_init(s, err) < 0 || sw_timer_init(&s->beat, o->loop, on_beat, s, err) < 0 ||
+        sw_turn_init(&s->slice, o->loop, on_slice, s, err) < 0 ||
         sw_timer_init(&s->flush, o->loop, on_flush, s, err) < 0) {
         session_free(s);
         return err->code;
@@ -461,6 +536,7 @@ int session_new(struct session **out, const struct session_options *o, struct sw
 int session_start(struct session *s, const char *const *managers, size_t n, struct sw_err *err)
 {
     session_stop(s);
+    table_receiver_reset(&s->tables);
     if (session_keep_managers(s, managers, n) < 0)
         return sw_err_set(err, -ENOMEM, "start the session");
     s->down_ns = sw_mono_ns();
@@ -515,6 +591,8 @@ void session_free(struct session *s)
     sw_timer_fini(&s->beat);
     leader_search_fini(s);
     sw_timer_fini(&s->flush);
+    sw_turn_fini(&s->slice);
+    table_receiver_reset(&s->tables);
     sw_strs_fini(&s->managers);
     pb_free(s->keys);
     sw_free(s);
@@ -527,7 +605,7 @@ bool session_is_up(const struct session *s)
 
 bool session_is_sending(const struct session *s)
 {
-    return s->state == UP && sw_rpc_stream_queued(s->stream) > 0;
+    return s->state == UP && (sw_rpc_stream_queued(s->stream) > 0 || s->full);
 }
 
 uint64_t session_down_ms(const struct session *s)

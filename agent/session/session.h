@@ -12,6 +12,7 @@
 
 #include <stdbool.h>
 
+#include "agent/session/table_receiver.h"
 #include "common/crypto/identity.h"
 #include "common/rpc/rpc.h"
 #include "swarm/v1/dispatcher.pb-c.h"
@@ -24,9 +25,12 @@ struct session_options {
     struct sw_identity *(*identity)(void *arg);
     /** describe() - this node as of now; returned, pb_free(). NULL: memory is gone. */
     Swarm__V1__NodeDescription *(*describe)(void *arg);
-    /** on_down() - the leader's message, in order; borrowed. The first one of a session is
-     * complete. */
+    /** on_down() - the leader's message, in order; borrowed. Assignments come in slices of a few
+     * tasks, one per turn of the loop (task_receiver.h), and the first of a session is complete.
+     * Whole tables (`networks`, `data_plane`, `node_list`) come only from a leader of an earlier
+     * version. Those of a current leader go to @tables first. */
     void (*on_down)(void *arg, const Swarm__V1__SessionDown *down);
+    struct table_sink tables;
     /** on_state() - the session is up or not; with why it is not. */
     void (*on_state)(void *arg, bool up, const struct sw_err *err);
     /** on_refused() - this node is no longer a member (it was removed or its certificate was
@@ -51,7 +55,7 @@ struct session_options {
 int session_new(struct session **out, const struct session_options *o, struct sw_err *err);
 void session_free(struct session *s);
 
-/** session_start() - @managers: "host:2377", copied. */
+/** session_start() - @managers: "host:2377", copied. The owner is assumed to have no tables. */
 int session_start(struct session *s, const char *const *managers, size_t n, struct sw_err *err);
 void session_stop(struct session *s);
 /** session_again() - close and connect anew, with the identity as of now. */

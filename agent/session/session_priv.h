@@ -4,11 +4,14 @@
 #define SWARM_AGENT_SESSION_SESSION_PRIV_H
 
 #include "agent/session/leader_search.h"
+#include "agent/session/report_queue.h"
 #include "agent/session/session.h"
+#include "agent/session/task_receiver.h"
 #include "agent/session/usage.h"
 #include "common/base/strs.h"
 #include "common/io/backoff.h"
 #include "common/io/timer.h"
+#include "common/io/turn.h"
 
 enum state { IDLE, DIALING, OPENING, UP };
 
@@ -35,9 +38,13 @@ struct session {
     int64_t hurried_ns; /* monotonic time at which a call last skipped the back-off */
     struct usage usage;
     uint64_t sequence;
-    Swarm__V1__StatusUpdate *statuses; /* waiting for the flush */
-    Swarm__V1__DataKeyUpdate *keys;    /* last known */
-    bool keys_late;                    /* they changed after the session's request was sent */
+    struct table_receiver tables;
+    struct task_receiver tasks;
+    struct sw_turn slice;           /* passes on the next slice of @tasks */
+    struct report_queue reports;    /* waiting for @flush, or for credit */
+    bool full;                      /* the stream has no credit for @reports */
+    Swarm__V1__DataKeyUpdate *keys; /* last known */
+    bool keys_late;                 /* they changed after the session's request was sent */
     bool description_late;
     Swarm__V1__ImageNames *(*names)(void *arg);
     void *names_arg;

@@ -66,6 +66,7 @@ struct unit *unit_new(struct worker *w, uint64_t key)
         return NULL;
     u->w = w;
     u->key = key;
+    sw_list_init(&u->unlisted);
     if (sw_timer_init(&u->step, w->o.loop, on_step, u, &err) < 0 ||
         sw_timer_init(&u->answer, w->o.loop, on_answer, u, &err) < 0 ||
         sw_map_put(&w->by_key, key, u) < 0) {
@@ -91,6 +92,7 @@ void unit_free(struct unit *u)
     sw_timer_fini(&u->step);
     sw_timer_fini(&u->answer);
     sw_list_del(&u->link);
+    sw_list_del(&u->unlisted);
     if (sw_map_get(&w->by_key, u->key) == u)
         (void)sw_map_del(&w->by_key, u->key);
     task_free(u->task);

@@ -17,16 +17,19 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "common/io/timer.h"
+#include "common/io/turn.h"
 
 struct unit {
-    struct sw_list link; /* worker.units */
+    struct sw_list link;     /* worker.units */
+    struct sw_list unlisted; /* worker.unlisted, while it waits to be forgotten */
     struct worker *w;
     uint64_t key;
-    struct task *task;           /* NULL until adoption is complete */
-    struct ctr *ctr;             /* NULL before the first prepare and after the removal */
-    struct contents *contents;   /* secrets and configs, until the sandbox is created; or NULL */
-    struct log_tail *log_tail;   /* set while the log is read, which delays task_on_stopped() */
-    struct contents *reloading;  /* new secrets and configs for an existing sandbox, or NULL */
+    uint64_t listed;            /* the last complete assignment that had it; see worker.completes */
+    struct task *task;          /* NULL until adoption is complete */
+    struct ctr *ctr;            /* NULL before the first prepare and after the removal */
+    struct contents *contents;  /* secrets and configs, until the sandbox is created; or NULL */
+    struct log_tail *log_tail;  /* set while the log is read, which delays task_on_stopped() */
+    struct contents *reloading; /* new secrets and configs for an existing sandbox, or NULL */
     struct volume_user *volumes; /* NULL if it writes to no named volume */
     uint64_t signals_due;        /* see AssignedTask.signals_due */
     struct sw_timer step;        /* calls task_step() at the time it asked for */
@@ -48,6 +51,9 @@ struct worker {
     struct sw_map volumes; /* by name; see volume_wait.c */
     uint64_t volume_seq;   /* orders the stops and starts of tasks with volumes */
     bool started;
+    uint64_t completes;      /* complete assignments so far */
+    struct sw_list unlisted; /* units that are forgotten a few in each turn of the loop */
+    struct sw_turn forget_more;
     Swarm__V1__Assignments *waiting; /* received before adoption was complete */
     void (*start_done)(void *arg);
     void *start_arg;

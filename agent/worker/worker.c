@@ -8,7 +8,10 @@
 #include "common/log/log.h"
 #include "proto/pb.h"
 
+#define FORGET_MAX 16 /* units in one turn of the loop */
+
 static void on_forget_limit(void *arg);
+static void forget_some(void *arg);
 
 int worker_new(struct worker **out, const struct worker_options *o, struct sw_err *err)
 {
@@ -19,12 +22,15 @@ int worker_new(struct worker **out, const struct worker_options *o, struct sw_er
         return sw_err_set(err, -ENOMEM, "create the worker");
     w->o = *o;
     sw_list_init(&w->units);
+    sw_list_init(&w->unlisted);
     sw_map_init(&w->by_key);
     sw_map_init(&w->volumes);
     w->hostname = sw_strdup(o->hostname);
     (void)uname(&w->machine);
     r = w->hostname == NULL ? sw_err_set(err, -ENOMEM, "create the worker")
                             : sw_timer_init(&w->forget_limit, o->loop, on_forget_limit, w, err);
+    if (r == 0)
+        r = sw_turn_init(&w->forget_more, o->loop, forget_some, w, err);
     if (r == 0)
         r = db_open(&w->db, ctr_table_db(o->ctr_table), err);
     if (r < 0) {
@@ -41,6 +47,7 @@ void worker_free(struct worker *w)
         return;
     sw_list_each_safe(l, &w->units) unit_free(sw_list_entry(l, struct unit, link));
     sw_timer_fini(&w->forget_limit);
+    sw_turn_fini(&w->forget_more);
     sw_map_fini(&w->by_key);
     sw_map_fini(&w->volumes);
     db_close(&w->db);
@@ -63,6 +70,7 @@ static void assign_one(struct worker *w, const Swarm__V1__AssignedTask *t)
     struct unit *u = sw_map_get(&w->by_key, t->key);
 
     if (u != NULL) {
+        sw_list_del(&u->unlisted);
         unit_note_revisions(u, t);
         if (task_update(u->task, t) < 0)
             log_error("no memory to update task=%s", t->id);
@@ -98,19 +106,59 @@ static void save_as_stopping(struct unit *u)
 
 static void forget_one(struct unit *u)
 {
+    sw_list_del(&u->unlisted);
     if (u->volumes != NULL && !task_is_ending(u->task))
         save_as_stopping(u);
     task_forget(u->task);
     unit_run(u);
 }
 
-static bool is_listed(const Swarm__V1__Assignments *a, uint64_t key)
+static void forget_some(void *arg)
 {
-    for (size_t i = 0; i < a->n_tasks; i++) {
-        if (a->tasks[i]->key == key)
-            return true;
+    struct worker *w = arg;
+
+    for (unsigned n = 0; n < FORGET_MAX && !sw_list_empty(&w->unlisted); n++)
+        forget_one(sw_list_entry(w->unlisted.next, struct unit, unlisted));
+    if (!sw_list_empty(&w->unlisted))
+        sw_turn_ask(&w->forget_more);
+}
+
+static void forget_soon(struct unit *u)
+{
+    sw_list_del(&u->unlisted);
+    sw_list_push_back(&u->w->unlisted, &u->unlisted);
+}
+
+static void mark_listed(struct worker *w, uint64_t key)
+{
+    struct unit *u = sw_map_get(&w->by_key, key);
+
+    if (u == NULL)
+        return;
+    u->listed = w->completes;
+    sw_list_del(&u->unlisted);
+}
+
+static void forget_unlisted(struct worker *w, const Swarm__V1__Assignments *a)
+{
+    w->completes++;
+    for (size_t i = 0; i < a->n_tasks; i++)
+        mark_listed(w, a->tasks[i]->key);
+    for (size_t i = 0; i < a->n_kept; i++)
+        mark_listed(w, a->kept[i]);
+    sw_list_each_safe(l, &w->units)
+    {
+        struct unit *u = sw_list_entry(l, struct unit, link);
+
+        if (u->listed == w->completes)
+            continue;
+        /* A task that is about to start must find that the user of its volume is stopping. */
+        if (u->volumes != NULL && !task_is_ending(u->task))
+            forget_one(u);
+        else
+            forget_soon(u);
     }
-    return false;
+    forget_some(w);
 }
 
 void worker_assign(struct worker *w, const Swarm__V1__Assignments *a)
@@ -123,15 +171,8 @@ void worker_assign(struct worker *w, const Swarm__V1__Assignments *a)
              is opened only afterwards */
         return;
     }
-    if (a->complete) {
-        sw_list_each_safe(l, &w->units)
-        {
-            struct unit *u = sw_list_entry(l, struct unit, link);
-
-            if (!is_listed(a, u->key))
-                forget_one(u);
-        }
-    }
+    if (a->complete)
+        forget_unlisted(w, a);
     for (size_t i = 0; i < a->n_removed; i++) {
         struct unit *u = sw_map_get(&w->by_key, a->removed[i]);
 
@@ -188,7 +229,8 @@ void worker_forget_all(struct worker *w, uint64_t limit_ms, void (*done)(void *a
     w->forget_done = done;
     w->forget_arg = arg;
     sw_timer_start(&w->forget_limit, sw_list_empty(&w->units) ? 0 : limit_ms);
-    sw_list_each_safe(l, &w->units) forget_one(sw_list_entry(l, struct unit, link));
+    sw_list_each(l, &w->units) forget_soon(sw_list_entry(l, struct unit, link));
+    forget_some(w);
 }
 
 /* ---- lists ----------------------------------------------------------------------------------- */

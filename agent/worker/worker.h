@@ -42,7 +42,8 @@ void worker_free(struct worker *w);
  * tasks. @done: called once, on the loop. Assignments that arrive earlier wait until then. */
 void worker_start(struct worker *w, void (*done)(void *arg), void *arg);
 
-/** worker_assign() - what the managers want; complete or a change. Borrowed. */
+/** worker_assign() - what the managers want; complete or a change. Borrowed. Its tasks are handled
+ * at once, so the caller passes a large set in slices (Assignments.kept). */
 void worker_assign(struct worker *w, const Swarm__V1__Assignments *a);
 /** worker_report_all() - a new session: say every status again. */
 void worker_report_all(struct worker *w);

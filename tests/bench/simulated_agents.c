@@ -247,6 +247,8 @@ static void on_down(void *arg, const Swarm__V1__SessionDown *down)
     counters.messages++;
     if (down->data_plane != NULL)
         apply_epochs(arg, down->data_plane);
+    if (down->epochs != NULL)
+        apply_epochs(arg, down->epochs);
     if (down->assignments != NULL)
         apply_assignments(arg, down->assignments);
 }

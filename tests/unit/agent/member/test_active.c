@@ -24,6 +24,7 @@ static struct {
     char expect_calls[512];         /* log of the stubs' calls: "apply 5, remove 6, retain 5 7, " */
     const char *managers[2];
     size_t n_managers;
+    size_t retained;
 } f;
 
 static void record(const char *what, uint64_t n)
@@ -90,6 +91,23 @@ int net_apply_network(struct net *net, const Swarm__V1__NetworkTable *t, struct 
     return 0;
 }
 
+int net_apply_network_diff(struct net *net, const Swarm__V1__NetworkTableDiff *d,
+                           struct sw_err *err)
+{
+    (void)net;
+    (void)err;
+    record("diff", d->key);
+    return 0;
+}
+
+int net_apply_keys_diff(struct net *net, const Swarm__V1__DataPlaneKeysDiff *d, struct sw_err *err)
+{
+    (void)net;
+    (void)err;
+    record("keys diff", d->version);
+    return 0;
+}
+
 void net_remove_network(struct net *net, uint64_t key)
 {
     (void)net;
@@ -99,6 +117,7 @@ void net_remove_network(struct net *net, uint64_t key)
 void net_retain_networks(struct net *net, const uint64_t *keys, size_t n)
 {
     (void)net;
+    f.retained = n;
     record("retain", n);
     for (size_t i = 0; i < n; i++)
         record("-", keys[i]);
@@ -288,6 +307,38 @@ static void first_complete_message_of_a_session_prunes_networks(void **state)
     expect_calls("retain, assign, ");
 }
 
+static void networks_are_pruned_however_many_remain(void **state)
+{
+    static Swarm__V1__NetworkTable *list[300];
+    Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
+    Swarm__V1__Assignments a = SWARM__V1__ASSIGNMENTS__INIT;
+    Swarm__V1__NetworkTable table = SWARM__V1__NETWORK_TABLE__INIT;
+
+    (void)state;
+    for (; down.n_networks < SW_ARRAY_LEN(list); down.n_networks++)
+        list[down.n_networks] = &table;
+    down.networks = list;
+    a.complete = true;
+    down.assignments = &a;
+    f.session.on_state(f.session.arg, true, NULL);
+    f.session.on_down(f.session.arg, &down);
+    assert_int_equal(f.retained, 300);
+}
+
+/* With differences, the message that has the complete assignment lists no network. */
+static void complete_assignment_after_differences_removes_no_network(void **state)
+{
+    Swarm__V1__NetworkTableDiff diff = SWARM__V1__NETWORK_TABLE_DIFF__INIT;
+
+    (void)state;
+    diff.key = 5;
+    f.session.on_state(f.session.arg, true, NULL);
+    assert_int_equal(f.session.tables.on_network(f.session.arg, &diff), 0);
+    f.session.tables.on_synced(f.session.arg, &diff.key, 1);
+    receive_networks((const uint64_t[]){ 0 }, true);
+    expect_calls("report all, up, diff 5, retain 1, - 5, assign, ");
+}
+
 static void keys_and_networks_are_applied_before_tasks(void **state)
 {
     Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
@@ -355,6 +406,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(first_complete_message_of_a_session_prunes_networks),
         T(keys_and_networks_are_applied_before_tasks),
+        T(networks_are_pruned_however_many_remain),
+        T(complete_assignment_after_differences_removes_no_network),
         T(manager_addresses_are_saved_when_they_change),
         T(demoted_node_ends_its_manager_at_once),
     };

@@ -40,6 +40,13 @@ static void end(void)
     pb_free(m.node);
 }
 
+static Swarm__V1__NodeListEntry *only_entry(void)
+{
+    size_t it = 0;
+
+    return sw_map_next(&m.node_list, &it);
+}
+
 static void send_node_list(struct sw_identity *listed, struct sw_identity *removed)
 {
     Swarm__V1__NodeList node_list = SWARM__V1__NODE_LIST__INIT;
@@ -79,6 +86,32 @@ static void removed_node_is_disconnected_and_refused(void **state)
     end();
 }
 
+static void node_list_changes_by_differences_and_by_whole_copies_only(void **state)
+{
+    Swarm__V1__TableUpdate u = SWARM__V1__TABLE_UPDATE__INIT;
+    struct fixture *f = *state;
+    ProtobufCBinaryData id = { SW_ID_BYTES, f->w.worker->cert.node_id.b };
+    struct sw_rpc_peer worker = { .role = SW_ROLE_WORKER, .node_id = f->w.worker->cert.node_id };
+
+    begin(f);
+    send_node_list(f->w.worker, NULL);
+    u.complete = u.more = true;
+    assert_int_equal(peers_on_node_list(&m, &u), 0);
+    assert_int_equal(peers_verify(&worker, &m, &f->w.err), 0);
+    u.complete = u.more = false;
+    assert_int_equal(peers_on_node_list(&m, &u), 0);
+    assert_int_equal(peers_verify(&worker, &m, &f->w.err), SW_E_PERMISSION);
+
+    send_node_list(f->w.worker, NULL);
+    (void)dial_up(f, &(struct sw_rpc_dial){ 0 });
+    u.n_unlisted = 1;
+    u.unlisted = &id;
+    assert_int_equal(peers_on_node_list(&m, &u), 0);
+    run_until(&f->w, &f->at_dialer.downs, 1);
+    refused(f, f->w.worker);
+    end();
+}
+
 static void unlisted_manager_is_anonymous_and_removed_manager_is_refused(void **state)
 {
     struct fixture *f = *state;
@@ -113,11 +146,11 @@ static void restored_manager_is_accepted_unless_it_was_demoted(void **state)
 
     begin(f);
     send_node_list(f->w.manager, NULL);
-    m.node_list->nodes[0]->ended_serial = 2;
+    only_entry()->ended_serial = 2;
     assert_int_equal(peers_verify_manager(&m, &old, &f->w.err), 0);
     assert_int_equal(peers_verify(&old, &m, &f->w.err), 0);
     assert_int_equal(old.kind, SW_RPC_ANONYMOUS);
-    m.node_list->nodes[0]->min_serial = 3;
+    only_entry()->min_serial = 3;
     assert_int_equal(peers_verify_manager(&m, &old, &f->w.err), SW_E_UNAVAILABLE);
     end();
 }
@@ -137,6 +170,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         T(removed_node_is_disconnected_and_refused),
+        T(node_list_changes_by_differences_and_by_whole_copies_only),
         T(unlisted_manager_is_anonymous_and_removed_manager_is_refused),
         T(restored_manager_is_accepted_unless_it_was_demoted),
         T(certificate_suffices_if_the_leader_sends_no_node_list),
