@@ -21,7 +21,7 @@ static const Swarm__V1__RootCa *root_ca(const struct view *v)
 }
 
 /* The result borrows from @n. */
-static Swarm__V1__NodeListEntry entry_of(const Swarm__V1__Node *n)
+Swarm__V1__NodeListEntry cert_status_entry(const Swarm__V1__Node *n)
 {
     Swarm__V1__NodeListEntry e = SWARM__V1__NODE_LIST_ENTRY__INIT;
 
@@ -52,7 +52,7 @@ int cert_status_verify(const struct view *v, const Swarm__V1__Node *n, struct sw
                        struct sw_err *err)
 {
     const Swarm__V1__NodeCertificate *c = n->certificate;
-    const Swarm__V1__NodeListEntry e = entry_of(n);
+    const Swarm__V1__NodeListEntry e = cert_status_entry(n);
 
     if (sw_node_list_verify_entry(&e, peer, err) < 0)
         return err->code;
@@ -163,7 +163,7 @@ Swarm__V1__NodeList *cert_status_node_list(const struct view *v, bool managers)
     {
         const Swarm__V1__Node *n = managers ? sw_list_entry(l, struct view_node, of_managers)->n
                                             : sw_list_entry(l, struct view_object, link)->msg;
-        const Swarm__V1__NodeListEntry e = entry_of(n);
+        const Swarm__V1__NodeListEntry e = cert_status_entry(n);
 
         if ((!managers || n->role == SWARM__V1__NODE_ROLE__MANAGER) &&
             add_copy(&r->n_nodes, &r->nodes, &e) < 0)

@@ -37,6 +37,8 @@ bool cert_status_must_renew(const struct view *v, const Swarm__V1__Node *n);
 int cert_status_revoke(const struct view *v, const Swarm__V1__Node *n, int64_t now_ns,
                        struct txn *x);
 
+/** cert_status_entry() - the entry of @n in the node list. It points into @n. */
+Swarm__V1__NodeListEntry cert_status_entry(const Swarm__V1__Node *n);
 /** cert_status_node_list() - build the list of all nodes, or of the @managers only.
  * Return: a message to release with pb_free(); NULL if out of memory. */
 Swarm__V1__NodeList *cert_status_node_list(const struct view *v, bool managers);

@@ -30,69 +30,58 @@ void assign_task_name(const struct view_task *t, char *out, size_t cap)
                        t->o->id);
 }
 
-/* Copies of submessages that the view goes on owning. */
-static int copy_all(size_t n, void *items, size_t *out_n, void *out)
+void assign_view_init(struct assign_view *a)
 {
-    void **src = items;
-
-    for (size_t i = 0; i < n; i++) {
-        void *copy = pb_clone(src[i]);
-
-        if (copy == NULL || pb_add(out_n, out, copy) < 0) {
-            pb_free(copy);
-            return -1;
-        }
-    }
-    return 0;
+    swarm__v1__assigned_task__init(&a->task);
 }
 
-static int fill(Swarm__V1__AssignedTask *a, const struct view_task *t)
+void assign_view_common(struct assign_view *a, const struct view_task *t)
 {
-    const Swarm__V1__TaskSpec *spec = view_task_spec(t, NULL);
     const Swarm__V1__Annotations *service = view_task_service(t);
-    const Swarm__V1__Task *task = t->t;
-    char service_id[SW_ID_CHARS + 1];
-    char name[256];
 
-    assign_task_name(t, name, sizeof(name));
-    a->key = t->o->key;
-    a->service = task->service;
-    a->slot = task->slot;
-    a->desired = task->desired;
-    a->state = task->status->state;
-    a->spec_version = task->spec_version;
-    a->in_place = task->in_place;
-    if (pb_set_string(&a->id, t->o->id) < 0 || pb_set_string(&a->name, name) < 0 ||
-        pb_set_string(&a->service_name, service_name(t)) < 0 ||
-        pb_set_string(&a->service_id, view_task_service_id(t, service_id)) < 0 ||
-        pb_set_string(&a->node_id, t->node != NULL ? t->node->o->id : "") < 0)
-        return -1;
-    if (copy_all(task->n_networks, task->networks, &a->n_networks, &a->networks) < 0 ||
-        copy_all(task->n_ports, task->ports, &a->n_ports, &a->ports) < 0 ||
-        copy_all(task->n_assigned_generic, task->assigned_generic, &a->n_generic, &a->generic) < 0)
-        return -1;
-    if (service != NULL &&
-        copy_all(service->n_labels, service->labels, &a->n_service_labels, &a->service_labels) < 0)
-        return -1;
-    if (spec != NULL) {
-        a->spec = pb_clone(spec);
-        if (a->spec == NULL)
-            return -1;
-    }
-    return 0;
+    /* The generated struct has no const members, but it is only read. */
+    a->task.spec = (Swarm__V1__TaskSpec *)(uintptr_t)view_task_spec(t, NULL);
+    (void)view_task_service_id(t, a->service_id);
+    a->task.service_id = a->service_id;
+    if (service == NULL)
+        return;
+    a->task.service_name = service->name;
+    a->task.n_service_labels = service->n_labels;
+    a->task.service_labels = service->labels;
+}
+
+void assign_view_own(struct assign_view *a, const struct view_task *t)
+{
+    const Swarm__V1__Task *task = t->t;
+
+    assign_task_name(t, a->name, sizeof(a->name));
+    a->task.key = t->o->key;
+    a->task.id = t->o->id;
+    a->task.name = a->name;
+    a->task.service = task->service;
+    a->task.slot = task->slot;
+    a->task.desired = task->desired;
+    a->task.state = task->status->state;
+    a->task.spec_version = task->spec_version;
+    a->task.in_place = task->in_place;
+    a->task.n_networks = task->n_networks;
+    a->task.networks = task->networks;
+    a->task.n_ports = task->n_ports;
+    a->task.ports = task->ports;
+    a->task.n_generic = task->n_assigned_generic;
+    a->task.generic = task->assigned_generic;
+    if (t->node != NULL)
+        a->task.node_id = t->node->o->id;
 }
 
 Swarm__V1__AssignedTask *assign_task(const struct view_task *t)
 {
-    Swarm__V1__AssignedTask *a = pb_new(&swarm__v1__assigned_task__descriptor);
+    struct assign_view a;
 
-    if (a == NULL)
-        return NULL;
-    if (fill(a, t) < 0) {
-        pb_free(a);
-        return NULL;
-    }
-    return a;
+    assign_view_init(&a);
+    assign_view_common(&a, t);
+    assign_view_own(&a, t);
+    return pb_clone(&a.task);
 }
 
 bool assign_differs(const Swarm__V1__Task *before, const Swarm__V1__Task *after)

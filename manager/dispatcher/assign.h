@@ -19,6 +19,20 @@ bool assign_is_for_node(const Swarm__V1__Task *t);
  */
 Swarm__V1__AssignedTask *assign_task(const struct view_task *t);
 
+/* An AssignedTask whose fields point into the view or into this struct. It is valid until the view
+ * changes, must not be copied, and is not freed. */
+struct assign_view {
+    Swarm__V1__AssignedTask task;
+    char name[256];
+    char service_id[SW_ID_CHARS + 1];
+};
+
+void assign_view_init(struct assign_view *a);
+/** assign_view_common() - set the fields that the tasks of one service and specification share. */
+void assign_view_common(struct assign_view *a, const struct view_task *t);
+/** assign_view_own() - set the other fields. */
+void assign_view_own(struct assign_view *a, const struct view_task *t);
+
 /** assign_differs() - does the change matter to the node? Reported statuses do not. */
 bool assign_differs(const Swarm__V1__Task *before, const Swarm__V1__Task *after);
 

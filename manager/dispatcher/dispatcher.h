@@ -16,6 +16,8 @@
 
 struct dispatcher; /* opaque */
 
+#define DISPATCHER_SMALL_CLUSTER 100
+
 struct dispatcher_options {
     struct uv_loop_s *loop;    /* borrowed */
     struct view *view;         /* borrowed */
@@ -29,6 +31,9 @@ struct dispatcher_options {
     /** on_described() - the result of dispatcher_description() may have changed. May be NULL. */
     void (*on_described)(void *arg);
     void *arg;
+    /* Up to this many nodes, each gets the whole node list and all members of the ingress network
+     * (table/subscription.h). 0 means DISPATCHER_SMALL_CLUSTER. */
+    size_t small_cluster;
 };
 
 int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, struct sw_err *err);

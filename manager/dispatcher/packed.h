@@ -1,9 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * packed.h - what many nodes are told alike, as the bytes of a push.
+ * packed.h - whole tables for nodes of earlier versions, which do not take differences.
  *
- * The table of a network and the keys of the data plane are the same for every node. They are built
- * and encoded once a push, however many sessions want them: each appends the bytes to its own part
- * of the message. A protobuf message may be put together so: fields of one kind add up. */
+ * The table of a network and the keys of the data plane are the same for every such node. They are
+ * built and encoded once, and each session appends the bytes to its own part of the message. */
 #ifndef SWARM_MANAGER_DISPATCHER_PACKED_H
 #define SWARM_MANAGER_DISPATCHER_PACKED_H
 

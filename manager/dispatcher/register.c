@@ -145,10 +145,7 @@ static void registered(struct session *s)
 {
     if (s->stream != NULL && !s->up) {
         s->up = true;
-        s->all = true;
-        s->info = true;
-        s->keys = true;
-        dispatcher_arm_push(s->d);
+        outbox_wake(s);
     }
 }
 
@@ -190,6 +187,7 @@ void register_describe(struct session *s, Swarm__V1__NodeDescription *d)
         return;
     pb_free(s->said);
     s->said = d;
+    outbox_review(s);
     if (s->d->o.on_described != NULL)
         s->d->o.on_described(s->d->o.arg);
 }

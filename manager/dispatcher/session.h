@@ -9,14 +9,12 @@
 #ifndef SWARM_MANAGER_DISPATCHER_SESSION_H
 #define SWARM_MANAGER_DISPATCHER_SESSION_H
 
-#include <uv.h>
-
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "manager/dispatcher/dispatcher.h"
 #include "manager/dispatcher/image/names.h"
 #include "manager/dispatcher/lease.h"
-#include "manager/dispatcher/packed.h"
+#include "manager/dispatcher/push.h"
 #include "manager/dispatcher/status.h"
 #include "manager/dispatcher/write_limit.h"
 
@@ -33,18 +31,12 @@ struct session {
     struct write_limit renewals;
     /* monotonic time after which @said is written even if nothing waits for it */
     int64_t describe_ns;
-    bool describing; /* the transaction in progress has a new description */
-    bool put_off;    /* @request or @said is deferred by the rate limit */
-    bool warned;     /* an oversized report has been logged */
-    uint64_t sequence;
+    bool describing;   /* the transaction in progress has a new description */
+    bool put_off;      /* @request or @said is deferred by the rate limit */
+    bool warned;       /* an oversized report has been logged */
     int64_t used_cpus; /* billionths, as the last heartbeat said */
     int64_t used_memory;
-    /* What has to go out with the next push. */
-    bool all; /* complete assignments and every table */
-    bool info;
-    bool keys;
-    struct sw_map tasks;                /* key -> (void *)1 */
-    struct sw_map known;                /* networks whose table the node has */
+    struct outbox out;
     bool greeted;                       /* the first message of this stream was read */
     Swarm__V1__SessionRequest *request; /* to be written to the store */
     Swarm__V1__SessionRequest *sent;    /* being written */
@@ -61,26 +53,15 @@ struct dispatcher {
     struct names *names;
     struct sw_list sessions;
     struct sw_map by_node;
-    uv_timer_t push; /* changes that come together go out together */
     struct leases leases;
-    struct sw_map changed; /* networks whose table changed since the last push: key -> (void *)1 */
-    struct packed packed;  /* during a push */
+    struct push push;
     bool leading;
-    bool push_armed;
-    unsigned open_handles;
-    bool freed;
 };
 
 struct session *session_get(struct dispatcher *d, uint64_t node); /* made when absent; or NULL */
 void session_free(struct session *s);
-/* session_push() - send what is marked. */
-void session_push(struct session *s);
-/* session_mark_task(), dispatcher_mark_network() - remember for the next push and arm it. */
-void session_mark_task(struct session *s, uint64_t task);
-void dispatcher_mark_network(struct dispatcher *d, uint64_t network);
-void dispatcher_arm_push(struct dispatcher *d);
-/* dispatcher_push() - to every session what is marked. */
-void dispatcher_push(struct dispatcher *d);
+/* session_detach() - the stream is gone: forget what was to be sent. */
+void session_detach(struct session *s);
 /* session_close() - end the stream with an error, keep the lease. */
 void session_close(struct session *s, const struct sw_err *err);
 

@@ -11,9 +11,13 @@
 #include "manager/view/status.h"
 #include "proto/pb.h"
 
-#define FLUSH_MS  2 /* statuses of one burst travel together */
-#define BATCH_MAX 10000
-#define RETRY_MS  100 /* after one that could not be written */
+#define FLUSH_MS 2   /* statuses of one burst travel together */
+#define RETRY_MS 100 /* after one that could not be written */
+
+/* A batch is encoded in one turn of the loop, and applied in one turn on every manager. */
+#define BATCH_MAX       1000
+#define BATCH_BYTES_MAX (512 * 1024)
+#define LOOK_MAX        4000 /* held entries examined by one status_queue_look() */
 
 #define BYTES_MAX   4096 /* size limit of a status without its ports */
 #define PORT_BYTES  128  /* allowance per port besides its name, for both address families */
@@ -43,8 +47,9 @@ struct status_queue {
     struct sw_list entries;
     struct sw_list held; /* entries deferred by their node's rate limit */
     struct sw_list sent; /* of the batch under way, in case it is refused */
-    bool busy;           /* a batch is under way */
-    bool armed;          /* the timer runs */
+    struct sw_map sent_by_task;
+    bool busy;  /* a batch is under way */
+    bool armed; /* the timer runs */
     bool freed;
 };
 
@@ -59,6 +64,7 @@ struct status_queue *status_queue_new(struct uv_loop_s *loop, struct view *view,
     q->proposer = proposer;
     sw_map_init(&q->by_task);
     sw_map_init(&q->reporters);
+    sw_map_init(&q->sent_by_task);
     sw_list_init(&q->entries);
     sw_list_init(&q->held);
     sw_list_init(&q->sent);
@@ -80,6 +86,12 @@ static void drop(struct status_queue *q, struct entry *e)
     entry_free(e);
 }
 
+static void drop_sent(struct status_queue *q)
+{
+    sw_list_each_safe(l, &q->sent) entry_free(sw_list_entry(l, struct entry, link));
+    sw_map_fini(&q->sent_by_task);
+}
+
 void status_queue_clear(struct status_queue *q)
 {
     struct reporter *by;
@@ -89,7 +101,7 @@ void status_queue_clear(struct status_queue *q)
     sw_map_fini(&q->reporters);
     sw_list_each_safe(l, &q->held) drop(q, sw_list_entry(l, struct entry, link));
     sw_list_each_safe(l, &q->entries) drop(q, sw_list_entry(l, struct entry, link));
-    sw_list_each_safe(l, &q->sent) entry_free(sw_list_entry(l, struct entry, link));
+    drop_sent(q);
 }
 
 static void release(struct status_queue *q)
@@ -138,6 +150,12 @@ static void take_back(struct status_queue *q)
     }
 }
 
+/* A full batch gains nothing by waiting for more statuses. */
+static uint64_t next_ms(const struct status_queue *q)
+{
+    return q->by_task.len >= BATCH_MAX ? 1 : FLUSH_MS;
+}
+
 static void on_written(void *arg, uint64_t index, const struct sw_err *err)
 {
     struct status_queue *q = arg;
@@ -152,8 +170,8 @@ static void on_written(void *arg, uint64_t index, const struct sw_err *err)
         log_debug("status batch refused: %s", err->msg);
         take_back(q);
     }
-    sw_list_each_safe(l, &q->sent) entry_free(sw_list_entry(l, struct entry, link));
-    arm(q, err->code == 0 || err->code == SW_E_NOT_FOUND ? FLUSH_MS : RETRY_MS);
+    drop_sent(q);
+    arm(q, err->code == 0 || err->code == SW_E_NOT_FOUND ? next_ms(q) : RETRY_MS);
 }
 
 /* When it was taken, and since when the task runs: the failures of an update are judged by that. */
@@ -201,30 +219,36 @@ static void set_held(struct status_queue *q, struct entry *e, bool held)
     sw_list_push_back(held ? &q->held : &q->entries, &e->link);
 }
 
-static void put_into(struct status_queue *q, struct entry *e, struct txn *x)
+/* Return: the bytes that were added to @x. */
+static size_t put_into(struct status_queue *q, struct entry *e, struct txn *x)
 {
     const struct view_task *t = view_task(q->view, e->task);
     Swarm__V1__TaskStatus *copy;
+    size_t bytes;
 
     if (t == NULL || is_old(t->t->status, e->status)) { /* something else was written meanwhile */
         drop(q, e);
-        return;
+        return 0;
     }
     if (!may_write(t->t, e)) {
         set_held(q, e, true);
-        return;
+        return 0;
     }
     copy = pb_clone(e->status);
-    if (copy == NULL)
-        return; /* stays for the next batch */
+    if (copy == NULL || sw_map_put(&q->sent_by_task, e->task, e) < 0) {
+        pb_free(copy);
+        return 0; /* stays for the next batch */
+    }
+    bytes = size_of(copy);
     if (!advances_state(t->t, copy))
-        write_limit_charge(&e->by->write_limit, size_of(copy));
+        write_limit_charge(&e->by->write_limit, bytes);
     stamp(copy, t->t->status);
     txn_task_status(x, e->task, copy);
     txn_mark(x);
     (void)sw_map_del(&q->by_task, e->task);
     sw_list_del(&e->link);
     sw_list_push_back(&q->sent, &e->link);
+    return bytes;
 }
 
 static void flush(uv_timer_t *timer)
@@ -232,6 +256,7 @@ static void flush(uv_timer_t *timer)
     struct status_queue *q = timer->data;
     struct txn *x;
     struct sw_err err;
+    size_t bytes = 0;
     size_t n = 0;
 
     q->armed = false;
@@ -244,9 +269,9 @@ static void flush(uv_timer_t *timer)
     }
     sw_list_each_safe(l, &q->entries)
     {
-        if (n++ == BATCH_MAX)
+        if (n++ == BATCH_MAX || bytes >= BATCH_BYTES_MAX)
             break;
-        put_into(q, sw_list_entry(l, struct entry, link), x);
+        bytes += put_into(q, sw_list_entry(l, struct entry, link), x);
     }
     q->busy = true;
     if (proposer_propose_all(q->proposer, x, on_written, q, &err) < 0) {
@@ -255,8 +280,8 @@ static void flush(uv_timer_t *timer)
             log_debug("task statuses not written now: %s", err.msg);
             take_back(q);
         }
-        sw_list_each_safe(l, &q->sent) entry_free(sw_list_entry(l, struct entry, link));
-        arm(q, RETRY_MS);
+        drop_sent(q);
+        arm(q, err.code == SW_E_NOT_MODIFIED ? next_ms(q) : RETRY_MS);
     }
 }
 
@@ -270,15 +295,21 @@ static void arm(struct status_queue *q, uint64_t ms)
 
 void status_queue_look(struct status_queue *q)
 {
-    sw_list_each_safe(l, &q->held)
-    {
-        struct entry *e = sw_list_entry(l, struct entry, link);
+    const struct entry *first_kept = NULL;
+
+    for (size_t n = 0; n < LOOK_MAX && !sw_list_empty(&q->held); n++) {
+        struct entry *e = sw_list_entry(q->held.next, struct entry, link);
         const struct view_task *t = view_task(q->view, e->task);
 
-        if (t == NULL)
+        if (e == first_kept)
+            break;
+        if (t == NULL) {
             drop(q, e);
-        else if (may_write(t->t, e))
-            set_held(q, e, false);
+            continue;
+        }
+        set_held(q, e, !may_write(t->t, e)); /* the next call goes on with the others */
+        if (e->held && first_kept == NULL)
+            first_kept = e;
     }
     arm(q, FLUSH_MS);
 }
@@ -340,12 +371,12 @@ static struct entry *entry_new(struct status_queue *q, uint64_t task, struct rep
     return e;
 }
 
-/* Return: the stored status; NULL while a batch that may change it is in progress. put_into()
+/* Return: the stored status; NULL while a batch that changes it is in progress. put_into()
  * checks again. */
 static const Swarm__V1__TaskStatus *last_written(const struct status_queue *q,
                                                  const struct view_task *t)
 {
-    return q->busy ? NULL : t->t->status;
+    return sw_map_get(&q->sent_by_task, t->o->key) != NULL ? NULL : t->t->status;
 }
 
 void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__TaskStatusReport *r)
@@ -358,6 +389,8 @@ void status_queue_add(struct status_queue *q, uint64_t node, const Swarm__V1__Ta
 
     if (r->status == NULL || t == NULL || t->t->node != node)
         return;
+    if (e == NULL && is_old(last_written(q, t), r->status))
+        return; /* like most of those that a node repeats at the start of a session */
     by = reporter_get(q, node);
     copy = pb_clone(r->status);
     if (by == NULL || copy == NULL)

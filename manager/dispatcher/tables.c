@@ -74,16 +74,26 @@ static int copy_strings(size_t n, char *const *src, size_t *out_n, char ***out)
     return 0;
 }
 
-static int add_endpoint(Swarm__V1__NetworkTable *tab, const struct view_task *t,
-                        const Swarm__V1__NetworkAttachment *at)
+/* Appends @item, which is owned and may be NULL. Return: 0; -1 without memory. */
+static int add(size_t *n, void *array, void *item)
 {
+    if (item != NULL && pb_add(n, array, item) == 0)
+        return 0;
+    pb_free(item);
+    return -1;
+}
+
+Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
+                                            const Swarm__V1__NetworkAttachment *at)
+{
+    SW_CLEANUP(pb_free_ptr)
     Swarm__V1__NetworkEndpoint *e = pb_new(&swarm__v1__network_endpoint__descriptor);
     SW_CLEANUP(sw_free_ptr) char *hostname = NULL;
     char name[256];
     struct sw_err err;
 
     if (e == NULL)
-        return -1;
+        return NULL;
     assign_task_name(t, name, sizeof(name));
     e->task = t->o->key;
     e->service = t->t->service;
@@ -91,17 +101,11 @@ static int add_endpoint(Swarm__V1__NetworkTable *tab, const struct view_task *t,
     e->addr = at->addr;
     e->serving = tables_task_serves(t->t) && !view_task_is_away(t);
     if (hostname_of_task(t, &hostname, &err) == -ENOMEM ||
-        (hostname != NULL && pb_set_string(&e->hostname, hostname) < 0)) {
-        pb_free(e);
-        return -1;
-    }
-    if (pb_set_string(&e->task_id, t->o->id) < 0 || pb_set_string(&e->container_name, name) < 0 ||
-        copy_strings(at->n_aliases, at->aliases, &e->n_aliases, &e->aliases) < 0 ||
-        pb_add(&tab->n_endpoints, &tab->endpoints, e) < 0) {
-        pb_free(e);
-        return -1;
-    }
-    return 0;
+        (hostname != NULL && pb_set_string(&e->hostname, hostname) < 0) ||
+        pb_set_string(&e->task_id, t->o->id) < 0 || pb_set_string(&e->container_name, name) < 0 ||
+        copy_strings(at->n_aliases, at->aliases, &e->n_aliases, &e->aliases) < 0)
+        return NULL;
+    return sw_steal(e);
 }
 
 static const Swarm__V1__NetworkAttachmentSpec *attachment_spec(const Swarm__V1__Service *s,
@@ -125,63 +129,54 @@ static uint32_t vip_on(const Swarm__V1__Service *s, uint64_t network)
     return 0;
 }
 
-static int fill_service(Swarm__V1__NetworkService *out, const struct view_service *svc,
-                        const Swarm__V1__NetworkTable *tab)
+bool tables_service_attaches(const Swarm__V1__Service *s, uint64_t network)
 {
-    const Swarm__V1__NetworkAttachmentSpec *as = attachment_spec(svc->s, tab->key);
+    return attachment_spec(s, network) != NULL || vip_on(s, network) != 0;
+}
+
+Swarm__V1__NetworkService *tables_service(const struct view_service *svc, uint64_t network,
+                                          bool ingress)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__NetworkService *out = pb_new(&swarm__v1__network_service__descriptor);
+    const Swarm__V1__NetworkAttachmentSpec *as = attachment_spec(svc->s, network);
     const Swarm__V1__Annotations *a = view_annotations(VIEW_SERVICE, svc->s);
 
+    if (out == NULL || pb_set_string(&out->name, a != NULL ? a->name : "") < 0)
+        return NULL;
     out->key = svc->o->key;
-    out->vip = vip_on(svc->s, tab->key);
-    if (pb_set_string(&out->name, a != NULL ? a->name : "") < 0)
-        return -1;
+    out->vip = vip_on(svc->s, network);
     if (as != NULL && copy_strings(as->n_aliases, as->aliases, &out->n_aliases, &out->aliases) < 0)
-        return -1;
-    for (size_t i = 0; tab->ingress && svc->s->endpoint != NULL && i < svc->s->endpoint->n_ports;
-         i++) {
+        return NULL;
+    for (size_t i = 0; ingress && svc->s->endpoint != NULL && i < svc->s->endpoint->n_ports; i++) {
         const Swarm__V1__PortConfig *p = svc->s->endpoint->ports[i];
-        Swarm__V1__PortConfig *copy;
 
-        if (p->mode != SWARM__V1__PORT_CONFIG__MODE__INGRESS || p->published == 0)
-            continue;
-        copy = pb_clone(p);
-        if (copy == NULL || pb_add(&out->n_ports, &out->ports, copy) < 0) {
-            pb_free(copy);
-            return -1;
-        }
+        if (p->mode == SWARM__V1__PORT_CONFIG__MODE__INGRESS && p->published != 0 &&
+            add(&out->n_ports, &out->ports, pb_clone(p)) < 0)
+            return NULL;
     }
-    return 0;
+    return sw_steal(out);
+}
+
+/* Return: the task's attachment if it has an endpoint on the network; otherwise NULL. */
+static const Swarm__V1__NetworkAttachment *endpoint_on(const Swarm__V1__Task *t, uint64_t network)
+{
+    const Swarm__V1__NetworkAttachment *at = attachment(t, network);
+
+    return at != NULL && at->addr != 0 && tables_task_is_live(t) ? at : NULL;
 }
 
 /* A service shows on a network that it attaches to, has a VIP on, or has tasks on still. */
-static int add_service(Swarm__V1__NetworkTable *tab, const struct view_service *svc)
+static bool service_is_on(const struct view_service *svc, uint64_t network)
 {
-    bool shown = attachment_spec(svc->s, tab->key) != NULL || vip_on(svc->s, tab->key) != 0;
-    Swarm__V1__NetworkService *out;
-
+    if (tables_service_attaches(svc->s, network))
+        return true;
     sw_list_each(l, &svc->tasks)
     {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_service);
-        const Swarm__V1__NetworkAttachment *at;
-
-        if (!tables_task_is_live(t->t))
-            continue;
-        at = attachment(t->t, tab->key);
-        if (at == NULL || at->addr == 0)
-            continue;
-        shown = true;
-        if (add_endpoint(tab, t, at) < 0)
-            return -1;
+        if (endpoint_on(sw_list_entry(l, struct view_task, of_service)->t, network) != NULL)
+            return true;
     }
-    if (!shown)
-        return 0;
-    out = pb_new(&swarm__v1__network_service__descriptor);
-    if (out == NULL || fill_service(out, svc, tab) < 0 ||
-        pb_add(&tab->n_services, &tab->services, out) < 0) {
-        pb_free(out);
-        return -1;
-    }
-    return 0;
+    return false;
 }
 
 static const Swarm__V1__StandaloneEndpoint *
@@ -196,59 +191,64 @@ standalone_of(const Swarm__V1__Node *n, const Swarm__V1__StandaloneEndpointAddr 
     return NULL;
 }
 
-/* Adds the endpoints of the node's standalone containers. */
+bool tables_node_is_down(const Swarm__V1__Node *n)
+{
+    return n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
+}
+
+int tables_standalone_endpoint(const struct view_node *n,
+                               const Swarm__V1__StandaloneEndpointAddr *a,
+                               Swarm__V1__NetworkEndpoint **out)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkEndpoint *e = NULL;
+    const Swarm__V1__StandaloneEndpoint *g = standalone_of(n->n, a);
+
+    *out = NULL;
+    if (g == NULL)
+        return 0;
+    e = pb_new(&swarm__v1__network_endpoint__descriptor);
+    if (e == NULL || pb_set_string(&e->task_id, g->container_id) < 0 ||
+        pb_set_string(&e->container_name, g->container_name) < 0 ||
+        pb_set_string(&e->hostname, g->hostname) < 0 ||
+        copy_strings(g->n_aliases, g->aliases, &e->n_aliases, &e->aliases) < 0)
+        return -ENOMEM;
+    e->node = n->o->key;
+    e->addr = a->addr;
+    e->serving = !tables_node_is_down(n->n);
+    *out = sw_steal(e);
+    return 0;
+}
+
 static int add_standalone_endpoints(Swarm__V1__NetworkTable *tab, const struct view_node *n)
 {
-    bool down = n->n->status != NULL && n->n->status->state == SWARM__V1__NODE_STATE__NODE_DOWN;
-
     for (size_t i = 0; i < n->n->n_standalone_endpoints; i++) {
-        const Swarm__V1__StandaloneEndpointAddr *a = n->n->standalone_endpoints[i];
-        const Swarm__V1__StandaloneEndpoint *g =
-            a->network == tab->key ? standalone_of(n->n, a) : NULL;
         Swarm__V1__NetworkEndpoint *e;
 
-        if (g == NULL)
+        if (n->n->standalone_endpoints[i]->network != tab->key)
             continue;
-        e = pb_new(&swarm__v1__network_endpoint__descriptor);
-        if (e == NULL || pb_set_string(&e->task_id, g->container_id) < 0 ||
-            pb_set_string(&e->container_name, g->container_name) < 0 ||
-            pb_set_string(&e->hostname, g->hostname) < 0 ||
-            copy_strings(g->n_aliases, g->aliases, &e->n_aliases, &e->aliases) < 0 ||
-            pb_add(&tab->n_endpoints, &tab->endpoints, e) < 0) {
-            pb_free(e);
+        if (tables_standalone_endpoint(n, n->n->standalone_endpoints[i], &e) < 0 ||
+            (e != NULL && add(&tab->n_endpoints, &tab->endpoints, e) < 0))
             return -1;
-        }
-        e->node = n->o->key;
-        e->addr = a->addr;
-        e->serving = !down;
     }
     return 0;
 }
 
-static int add_node(Swarm__V1__NetworkTable *tab, const struct view_node *n,
-                    const Swarm__V1__Network *net)
+Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network, bool ingress)
 {
-    Swarm__V1__NetworkNode *out;
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__NetworkNode *out = pb_new(&swarm__v1__network_node__descriptor);
 
-    if (n->n->description == NULL || !tables_node_takes_part(n, net))
-        return 0;
-    out = pb_new(&swarm__v1__network_node__descriptor);
-    if (out == NULL)
-        return -1;
+    if (out == NULL || pb_set_string(&out->data_addr, n->n->description->data_addr) < 0)
+        return NULL;
     out->key = n->o->key;
     out->data_port = n->n->description->data_port;
-    if (net->spec != NULL && net->spec->ingress)
+    if (ingress)
         out->addr = n->n->ingress_addr;
     for (size_t i = 0; i < n->n->n_network_addrs; i++) {
-        if (n->n->network_addrs[i]->network == net->meta->key)
+        if (n->n->network_addrs[i]->network == network)
             out->addr = n->n->network_addrs[i]->addr;
     }
-    if (pb_set_string(&out->data_addr, n->n->description->data_addr) < 0 ||
-        pb_add(&tab->n_nodes, &tab->nodes, out) < 0) {
-        pb_free(out);
-        return -1;
-    }
-    return 0;
+    return sw_steal(out);
 }
 
 static int fill_head(Swarm__V1__NetworkTable *tab, const struct view *v,
@@ -257,7 +257,6 @@ static int fill_head(Swarm__V1__NetworkTable *tab, const struct view *v,
     const struct view_object *o = view_object(v, net->meta->key);
 
     tab->key = net->meta->key;
-    tab->version = view_index(v);
     tab->subnet = net->subnet;
     tab->subnet_len = net->subnet_len;
     tab->gateway = net->gateway;
@@ -281,90 +280,103 @@ static int fill_head(Swarm__V1__NetworkTable *tab, const struct view *v,
                                          : "");
 }
 
+Swarm__V1__NetworkTable *tables_settings(const struct view *v, const Swarm__V1__Network *net)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__NetworkTable *tab = pb_new(&swarm__v1__network_table__descriptor);
+
+    return tab != NULL && fill_head(tab, v, net) == 0 ? sw_steal(tab) : NULL;
+}
+
 Swarm__V1__NetworkTable *tables_network(const struct view *v, const Swarm__V1__Network *net)
 {
-    Swarm__V1__NetworkTable *tab = pb_new(&swarm__v1__network_table__descriptor);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkTable *tab = tables_settings(v, net);
 
     if (tab == NULL)
         return NULL;
-    if (fill_head(tab, v, net) < 0)
-        goto fail;
+    tab->version = view_index(v);
     sw_list_each(l, view_list(v, VIEW_SERVICE))
     {
-        if (add_service(tab, view_as_service(sw_list_entry(l, struct view_object, link))) < 0)
-            goto fail;
+        const struct view_service *s = view_as_service(sw_list_entry(l, struct view_object, link));
+
+        if (service_is_on(s, tab->key) &&
+            add(&tab->n_services, &tab->services, tables_service(s, tab->key, tab->ingress)) < 0)
+            return NULL;
+    }
+    /* A task keeps its endpoint until it ends, even if its service has been removed. */
+    sw_list_each(l, view_list(v, VIEW_TASK))
+    {
+        const struct view_task *t = view_as_task(sw_list_entry(l, struct view_object, link));
+        const Swarm__V1__NetworkAttachment *at = endpoint_on(t->t, tab->key);
+
+        if (at != NULL && add(&tab->n_endpoints, &tab->endpoints, tables_endpoint(t, at)) < 0)
+            return NULL;
     }
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
         const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
 
-        if (add_node(tab, n, net) < 0 || add_standalone_endpoints(tab, n) < 0)
-            goto fail;
+        if (n->n->description != NULL && tables_node_takes_part(n, net) &&
+            add(&tab->n_nodes, &tab->nodes, tables_node(n, tab->key, tab->ingress)) < 0)
+            return NULL;
+        if (add_standalone_endpoints(tab, n) < 0)
+            return NULL;
     }
-    return tab;
-fail:
-    pb_free(tab);
-    return NULL;
+    return sw_steal(tab);
 }
 
-static int add_peer(Swarm__V1__DataPlaneKeys *k, const struct view_node *n)
+bool tables_node_has_keys(const Swarm__V1__Node *n)
 {
-    const Swarm__V1__Node *node = n->n;
-    Swarm__V1__DataPeer *p;
+    return n->n_data_keys > 0 && n->description != NULL && n->certificate != NULL;
+}
 
-    if (node->n_data_keys == 0 || node->description == NULL || node->certificate == NULL)
-        return 0;
-    p = pb_new(&swarm__v1__data_peer__descriptor);
-    if (p == NULL)
-        return -1;
-    p->node = n->o->key;
-    p->data_port = node->description->data_port;
-    p->workers = node->description->data_workers;
-    if (pb_set_bytes(&p->node_id, node->meta->id.data, node->meta->id.len) < 0 ||
+Swarm__V1__DataPeer *tables_peer(const struct view_node *n)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__DataPeer *p = pb_new(&swarm__v1__data_peer__descriptor);
+    const Swarm__V1__Node *node = n->n;
+
+    if (p == NULL || pb_set_bytes(&p->node_id, node->meta->id.data, node->meta->id.len) < 0 ||
         pb_set_bytes(&p->public_key, node->certificate->public_key.data,
                      node->certificate->public_key.len) < 0 ||
         pb_set_string(&p->data_addr, node->description->data_addr) < 0)
-        goto fail;
+        return NULL;
+    p->node = n->o->key;
+    p->data_port = node->description->data_port;
+    p->workers = node->description->data_workers;
     for (size_t i = 0; i < node->n_data_keys; i++) {
-        void *copy = pb_clone(node->data_keys[i]);
-
-        if (copy == NULL || pb_add(&p->n_keys, &p->keys, copy) < 0) {
-            pb_free(copy);
-            goto fail;
-        }
+        if (add(&p->n_keys, &p->keys, pb_clone(node->data_keys[i])) < 0)
+            return NULL;
     }
-    if (pb_add(&k->n_peers, &k->peers, p) < 0)
-        goto fail;
-    return 0;
-fail:
-    pb_free(p);
-    return -1;
+    return sw_steal(p);
+}
+
+Swarm__V1__DataPlaneKeys *tables_epochs(const struct view *v)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__DataPlaneKeys *k = pb_new(&swarm__v1__data_plane_keys__descriptor);
+    const Swarm__V1__Cluster *c = view_cluster(v);
+
+    for (size_t i = 0; k != NULL && c != NULL && i < c->n_epochs; i++) {
+        if (add(&k->n_epochs, &k->epochs, pb_clone(c->epochs[i])) < 0)
+            return NULL;
+        if (i == 0 || c->epochs[i]->send_ns != 0)
+            k->send_epoch = c->epochs[i]->epoch;
+    }
+    return sw_steal(k);
 }
 
 Swarm__V1__DataPlaneKeys *tables_keys(const struct view *v)
 {
-    Swarm__V1__DataPlaneKeys *k = pb_new(&swarm__v1__data_plane_keys__descriptor);
-    const Swarm__V1__Cluster *c = view_cluster(v);
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__DataPlaneKeys *k = tables_epochs(v);
 
     if (k == NULL)
         return NULL;
-    for (size_t i = 0; c != NULL && i < c->n_epochs; i++) {
-        void *copy = pb_clone(c->epochs[i]);
-
-        if (copy == NULL || pb_add(&k->n_epochs, &k->epochs, copy) < 0) {
-            pb_free(copy);
-            goto fail;
-        }
-        if (i == 0 || c->epochs[i]->send_ns != 0)
-            k->send_epoch = c->epochs[i]->epoch;
-    }
     sw_list_each(l, view_list(v, VIEW_NODE))
     {
-        if (add_peer(k, view_as_node(sw_list_entry(l, struct view_object, link))) < 0)
-            goto fail;
+        const struct view_node *n = view_as_node(sw_list_entry(l, struct view_object, link));
+
+        if (tables_node_has_keys(n->n) && add(&k->n_peers, &k->peers, tables_peer(n)) < 0)
+            return NULL;
     }
-    return k;
-fail:
-    pb_free(k);
-    return NULL;
+    return sw_steal(k);
 }

@@ -20,6 +20,34 @@ bool tables_differ(const Swarm__V1__Task *before, const Swarm__V1__Task *after);
  * in the ingress network. */
 bool tables_node_takes_part(const struct view_node *n, const Swarm__V1__Network *net);
 
+bool tables_node_is_down(const Swarm__V1__Node *n);
+/** tables_node_has_keys() - true if the node is a peer of the data plane. */
+bool tables_node_has_keys(const Swarm__V1__Node *n);
+/** tables_service_attaches() - true if the service names the network or has a VIP on it. */
+bool tables_service_attaches(const Swarm__V1__Service *s, uint64_t network);
+
+/* Single entries. Return: release with pb_free(); NULL without memory. */
+
+/** tables_settings() - a network's table without endpoints, services, nodes and version. */
+Swarm__V1__NetworkTable *tables_settings(const struct view *v, const Swarm__V1__Network *net);
+Swarm__V1__NetworkEndpoint *tables_endpoint(const struct view_task *t,
+                                            const Swarm__V1__NetworkAttachment *at);
+Swarm__V1__NetworkService *tables_service(const struct view_service *svc, uint64_t network,
+                                          bool ingress);
+/** tables_node() - @n must have a description. */
+Swarm__V1__NetworkNode *tables_node(const struct view_node *n, uint64_t network, bool ingress);
+/** tables_peer() - tables_node_has_keys() must be true. */
+Swarm__V1__DataPeer *tables_peer(const struct view_node *n);
+/** tables_epochs() - tables_keys() without the peers. */
+Swarm__V1__DataPlaneKeys *tables_epochs(const struct view *v);
+/** tables_standalone_endpoint() - @out: release with pb_free(); NULL if the node no longer asks for
+ * the address @a. Return: 0 or -ENOMEM. */
+int tables_standalone_endpoint(const struct view_node *n,
+                               const Swarm__V1__StandaloneEndpointAddr *a,
+                               Swarm__V1__NetworkEndpoint **out);
+
+/* Whole tables, built from the view, for nodes that do not take differences. */
+
 /** tables_network() - everything about one network. Return: pb_free(); NULL: memory is gone. */
 Swarm__V1__NetworkTable *tables_network(const struct view *v, const Swarm__V1__Network *net);
 

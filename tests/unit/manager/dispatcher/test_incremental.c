@@ -1,359 +1,297 @@
 /* SPDX-License-Identifier: Apache-2.0
- * After any change, the incremental messages that a node has received must add up to what the
- * managers' view says about it. Nothing is sent twice, so a missed update would be permanent. */
+ * After any sequence of changes, stalls, reconnects and elections, the messages that a node has
+ * received must add up to the tables that are built from the view. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include <cmocka.h>
-#include <uv.h>
 
-#include "manager/dispatcher/assign.h"
-#include "manager/dispatcher/session.h"
-#include "manager/dispatcher/tables.h"
+#include "common/base/alloc.h"
 #include "proto/pb.h"
-#include "tests/sim/model.h"
+#include "tests/unit/manager/dispatcher/cluster.h"
 
-#define GIB    (1ll << 30)
-#define CPU    1000000000ll
-#define METHOD 7
+enum { SEEDS = 12, STEPS = 120, SERVICES = 5, NETWORKS = 3, SMALL_CLUSTER = 5 };
 
-enum { NODES = 2, TASKS = 64, NETWORKS = 4 };
+struct run {
+    struct cluster *c;
+    struct model *m;
+    uint64_t services[SERVICES];
+    uint64_t networks[NETWORKS];
+    unsigned names;
+};
 
-struct keyed { /* the common prefix of AssignedTask and NetworkTable */
-    ProtobufCMessage base;
+static uint64_t below(struct run *r, uint64_t n)
+{
+    return model_below(r->m, n);
+}
+
+/* Node 0 is never removed. */
+static struct node *some_node(struct run *r)
+{
+    struct node *n = &r->c->n[below(r, r->c->n_nodes)];
+
+    return n->key != 0 ? n : &r->c->n[0];
+}
+
+/* ---- changes of the cluster ------------------------------------------------------------------ */
+
+static void create_service(struct run *r, uint64_t *key)
+{
+    Swarm__V1__Service *s;
+    char name[32];
+
+    (void)snprintf(name, sizeof(name), "s%u", r->names++);
+    s = below(r, 5) == 0 ? build_global(name) : build_service(name, below(r, 5));
+    for (unsigned i = 0; i < NETWORKS; i++) {
+        if (below(r, 3) == 0)
+            build_network(s, r->networks[i]);
+    }
+    if (below(r, 3) == 0)
+        build_publish(s, 8000 + r->names, 80, false);
+    if (below(r, 2) == 0)
+        assert_int_equal(pb_set_string(&s->spec->task->container->hostname,
+                                       "{{.Node.Hostname}}-{{index .Service.Labels \"zone\"}}"),
+                         0);
+    *key = model_create(r->m, VIEW_SERVICE, s);
+}
+
+static void update_service(struct run *r, uint64_t key)
+{
+    Swarm__V1__Service *s = model_edit(r->m, key);
+    Swarm__V1__Annotations *a = s->spec->annotations;
+    char text[32];
+
+    (void)snprintf(text, sizeof(text), "v%u", r->names++);
+    if (below(r, 2) == 0) {
+        build_image(s, text);
+    } else {
+        if (a->n_labels == 0)
+            assert_int_equal(
+                pb_add(&a->n_labels, &a->labels, pb_new(&swarm__v1__label__descriptor)), 0);
+        assert_int_equal(pb_set_string(&a->labels[0]->key, "zone"), 0);
+        assert_int_equal(pb_set_string(&a->labels[0]->value, text), 0);
+    }
+    model_update(r->m, s);
+}
+
+static void change_service(struct run *r)
+{
+    uint64_t *key = &r->services[below(r, SERVICES)];
+    uint64_t what = below(r, 4);
+
+    if (*key == 0) {
+        create_service(r, key);
+    } else if (what == 0) {
+        model_delete(r->m, *key);
+        *key = 0;
+    } else if (what == 1 || view_service(r->m->view, *key)->s->spec->mode_case !=
+                                SWARM__V1__SERVICE_SPEC__MODE_REPLICATED) {
+        update_service(r, *key);
+    } else {
+        model_scale(r->m, *key, below(r, 7));
+    }
+}
+
+static void fail_task(struct run *r)
+{
+    const struct view_node *n = view_node(r->m->view, some_node(r)->key);
+
+    if (n->n_tasks > 0)
+        model_report(r->m, sw_list_entry(n->tasks.prev, struct view_task, of_node)->o->key,
+                     TASK_STATE(FAILED));
+}
+
+static void toggle_standalone_container(struct run *r, Swarm__V1__NodeDescription *d)
+{
+    Swarm__V1__StandaloneEndpoint *e;
+
+    if (d->n_standalone_endpoints > 0 && below(r, 2) == 0) {
+        pb_free(d->standalone_endpoints[--d->n_standalone_endpoints]);
+        return;
+    }
+    e = pb_new(&swarm__v1__standalone_endpoint__descriptor);
+    e->container_id = sw_asprintf("%064u", r->names++);
+    e->network = sw_asprintf("net%u", (unsigned)below(r, NETWORKS));
+    assert_int_equal(pb_add(&d->n_standalone_endpoints, &d->standalone_endpoints, e), 0);
+}
+
+static void edit_node(struct run *r)
+{
+    struct txn *x = model_begin(r->m);
+    Swarm__V1__Node *n = txn_edit_node(x, view_node(r->m->view, some_node(r)->key));
+    Swarm__V1__NodeDescription *d = n->description;
+    char text[32];
+
+    (void)snprintf(text, sizeof(text), "10.1.0.%u", r->names++ % 250);
+    switch (below(r, 7)) {
+    case 0:
+        assert_int_equal(pb_set_string(&d->data_addr, text), 0);
+        break;
+    case 1:
+        assert_int_equal(pb_set_string(&d->hostname, text), 0);
+        break;
+    case 2:
+        assert_int_equal(pb_add(&d->n_images, &d->images, sw_strdup(text)), 0);
+        break;
+    case 3:
+        n->certificate->min_serial = 1;
+        break;
+    default:
+        toggle_standalone_container(r, d);
+    }
+    model_commit(r->m, x);
+}
+
+static void join_or_remove_node(struct run *r)
+{
+    struct node *n = some_node(r);
+
+    if (below(r, 2) == 0 || n == &r->c->n[0]) {
+        cluster_connect(r->c, cluster_add_node(r->c));
+        return;
+    }
+    model_node_remove(r->m, n->key);
+    cluster_disconnect(n);
+    n->key = 0;
+}
+
+static void add_epoch(struct run *r)
+{
+    struct txn *x = model_begin(r->m);
+    Swarm__V1__Cluster *c =
+        txn_edit(x, view_object(r->m->view, view_cluster(r->m->view)->meta->key));
+    Swarm__V1__EpochSecret *e = pb_new(&swarm__v1__epoch_secret__descriptor);
+
+    e->epoch = ++r->names;
+    assert_int_equal(pb_add(&c->n_epochs, &c->epochs, e), 0);
+    model_commit(r->m, x);
+}
+
+/* ---- faults of the sessions ------------------------------------------------------------------ */
+
+static void disturb_session(struct run *r)
+{
+    struct node *n = some_node(r);
+
+    switch (below(r, 6)) {
+    case 0:
+        cluster_disconnect(n);
+        break;
+    case 1:
+        cluster_disconnect(n);
+        n->whole = below(r, 3) == 0;
+        cluster_connect(r->c, n);
+        break;
+    case 2:
+        n->replica.refuse_diffs = !n->whole;
+        break;
+    case 3:
+        cluster_elect(r->c);
+        break;
+    default:
+        if (n->stream != NULL)
+            sw_rpc_stream_pause(n->stream);
+    }
+}
+
+static void heal_and_check(struct run *r)
+{
+    for (size_t i = 0; i < r->c->n_nodes; i++) {
+        struct node *n = &r->c->n[i];
+
+        n->replica.refuse_diffs = 0;
+        if (n->stream != NULL)
+            sw_rpc_stream_resume(n->stream);
+        /* A table that has failed twice waits for heartbeats, which these nodes do not send. */
+        if (n->key != 0 && (n->stream == NULL || n->tables.any_failed))
+            cluster_connect(r->c, n);
+    }
+    cluster_check(r->c);
+}
+
+static void step(struct run *r)
+{
+    uint64_t what = below(r, 20);
+
+    if (what < 5)
+        change_service(r);
+    else if (what < 7)
+        fail_task(r);
+    else if (what < 10)
+        edit_node(r);
+    else if (what < 12)
+        join_or_remove_node(r);
+    else if (what < 13)
+        cluster_set_keys(r->c, some_node(r), r->names++);
+    else if (what < 14)
+        add_epoch(r);
+    else if (what < 16)
+        model_node_state(r->m, some_node(r)->key,
+                         below(r, 2) == 0 ? NODE_STATE(DOWN) : NODE_STATE(READY));
+    else
+        disturb_session(r);
+    if (below(r, 3) > 0)
+        model_settle(r->m);
+    if (below(r, 2) > 0)
+        model_obey(r->m);
+    if (below(r, 8) == 0)
+        model_advance(r->m, MODEL_S(20));
+    for (uint64_t n = below(r, 4); n > 0; n--)
+        cluster_turn(r->c);
+}
+
+static uint64_t create_network(struct model *m, unsigned number)
+{
+    char name[32];
     uint64_t key;
-};
+    struct txn *x;
 
-struct node { /* a worker's state: a complete list replaces it, a partial one updates it */
-    uint64_t key;
-    struct sw_rpc_conn *ends[2];
-    struct sw_rpc_method method;
-    void *task[TASKS];   /* AssignedTask */
-    void *net[NETWORKS]; /* NetworkTable */
-    Swarm__V1__DataPlaneKeys *keys;
-    Swarm__V1__NodeAvailability availability;
-};
-
-struct fixture {
-    uv_loop_t loop;
-    struct model m;
-    struct dispatcher *d;
-    struct node n[NODES];
-    uint64_t net, web;
-};
-
-/* ---- a node applies the messages that it receives -------------------------------------------- */
-
-/* Return: the index of @key, or @n if it is absent. */
-static unsigned find(void *const *places, unsigned n, uint64_t key)
-{
-    unsigned i = 0;
-
-    while (i < n && (places[i] == NULL || ((const struct keyed *)places[i])->key != key))
-        i++;
-    return i;
+    (void)snprintf(name, sizeof(name), "net%u", number);
+    key = model_network(m, name, "");
+    x = model_begin(m);
+    ((Swarm__V1__Network *)txn_edit(x, view_object(m->view, key)))->spec->attachable = true;
+    model_commit(m, x);
+    return key;
 }
 
-/* Stores a copy of @msg under @key, or deletes the entry if @msg is NULL. */
-static void keep(void **places, unsigned n, uint64_t key, const void *msg)
+static void run_seed(uint64_t seed)
 {
-    unsigned i = find(places, n, key);
+    struct run r = { .c = cluster_new(seed, 4, SMALL_CLUSTER) };
 
-    for (unsigned k = 0; i == n && k < n; k++)
-        if (places[k] == NULL)
-            i = k;
-    assert_true(i < n);
-    pb_free(places[i]);
-    places[i] = msg != NULL ? pb_clone(msg) : NULL;
-}
-
-static void keep_assignments(struct node *n, const Swarm__V1__Assignments *a)
-{
-    for (unsigned i = 0; a->complete && i < TASKS; i++) {
-        pb_free(n->task[i]);
-        n->task[i] = NULL;
+    print_message("seed %llu\n", (unsigned long long)seed);
+    r.m = &r.c->m;
+    for (unsigned i = 0; i < NETWORKS; i++)
+        r.networks[i] = create_network(r.m, i);
+    model_settle(r.m);
+    for (unsigned i = 0; i < STEPS; i++) {
+        step(&r);
+        if (below(&r, 4) == 0)
+            heal_and_check(&r);
     }
-    for (size_t i = 0; i < a->n_removed; i++)
-        keep(n->task, TASKS, a->removed[i], NULL);
-    for (size_t i = 0; i < a->n_tasks; i++)
-        keep(n->task, TASKS, a->tasks[i]->key, a->tasks[i]);
+    heal_and_check(&r);
+    cluster_free(r.c);
 }
 
-static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
+/* SWARM_TEST_SEEDS=N runs more seeds. */
+static void applied_differences_equal_tables_built_from_the_view(void **state)
 {
-    Swarm__V1__SessionDown *down = NULL;
-    struct node *n = arg;
-    struct sw_err err;
+    const char *more = getenv("SWARM_TEST_SEEDS");
+    uint64_t seeds = more != NULL ? strtoull(more, NULL, 10) : SEEDS;
 
-    (void)s;
-    assert_int_equal(pb_unpack(&swarm__v1__session_down__descriptor, bytes, len, &down, &err), 0);
-    if (down->assignments != NULL)
-        keep_assignments(n, down->assignments);
-    for (size_t i = 0; i < down->n_networks_gone; i++)
-        keep(n->net, NETWORKS, down->networks_gone[i], NULL);
-    for (size_t i = 0; i < down->n_networks; i++)
-        keep(n->net, NETWORKS, down->networks[i]->key, down->networks[i]);
-    if (down->info != NULL)
-        n->availability = down->info->availability;
-    if (down->data_plane != NULL) {
-        pb_free(n->keys);
-        n->keys = pb_clone(down->data_plane);
-    }
-    pb_free(down);
-}
-
-static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
-{
-    (void)s;
-    (void)err;
-    (void)arg;
-}
-
-static const struct sw_rpc_stream_cb node_cb = { on_message, NULL, NULL, on_close };
-static const struct sw_rpc_stream_cb manager_cb = { NULL, NULL, NULL, on_close };
-
-static void on_open(struct sw_rpc_stream *s, void *arg)
-{
-    sw_rpc_stream_set_cb(s, &node_cb, arg);
-}
-
-/* ---- comparing that with the view ------------------------------------------------------------ */
-
-static unsigned in_use(void *const *places, unsigned n)
-{
-    unsigned used = 0;
-
-    for (unsigned i = 0; i < n; i++)
-        used += places[i] != NULL;
-    return used;
-}
-
-static void check_tasks(struct fixture *f, const struct node *n)
-{
-    unsigned want = 0;
-
-    sw_list_each(l, &view_node(f->m.view, n->key)->tasks)
-    {
-        const struct view_task *t = sw_list_entry(l, struct view_task, of_node);
-        Swarm__V1__AssignedTask *a;
-        unsigned i = find(n->task, TASKS, t->o->key);
-
-        if (!assign_is_for_node(t->t))
-            continue;
-        want++;
-        assert_true(i < TASKS);
-        a = assign_task(t);
-        /* the node reports the state itself */
-        a->state = ((Swarm__V1__AssignedTask *)n->task[i])->state;
-        assert_true(pb_equal(n->task[i], a));
-        pb_free(a);
-    }
-    assert_int_equal(in_use(n->task, TASKS), want);
-}
-
-static void check_networks(struct fixture *f, const struct node *n)
-{
-    unsigned want = 0;
-
-    sw_list_each(l, view_list(f->m.view, VIEW_NETWORK))
-    {
-        uint64_t key = sw_list_entry(l, struct view_object, link)->key;
-        const Swarm__V1__Network *net = view_network(f->m.view, key);
-        Swarm__V1__NetworkTable *t;
-        unsigned i = find(n->net, NETWORKS, key);
-
-        if (net->vni == 0 || !tables_node_takes_part(view_node(f->m.view, n->key), net))
-            continue;
-        want++;
-        assert_true(i < NETWORKS);
-        t = tables_network(f->m.view, net);
-        t->version = ((Swarm__V1__NetworkTable *)n->net[i])->version;
-        assert_true(pb_equal(n->net[i], t));
-        pb_free(t);
-    }
-    assert_int_equal(in_use(n->net, NETWORKS), want);
-}
-
-static void turn(struct fixture *f)
-{
-    for (unsigned i = 0; i < 20; i++)
-        (void)uv_run(&f->loop, UV_RUN_NOWAIT);
-}
-
-/* Pushes only what the dispatcher has marked by itself, then compares. */
-static void check(struct fixture *f)
-{
-    Swarm__V1__DataPlaneKeys *keys = tables_keys(f->m.view);
-
-    dispatcher_push(f->d);
-    turn(f);
-    for (unsigned i = 0; i < NODES; i++) {
-        check_tasks(f, &f->n[i]);
-        check_networks(f, &f->n[i]);
-        assert_true(pb_equal(f->n[i].keys, keys));
-        assert_int_equal(f->n[i].availability,
-                         view_node(f->m.view, f->n[i].key)->n->spec->availability);
-    }
-    pb_free(keys);
-}
-
-/* ---- the tests ------------------------------------------------------------------------------- */
-
-static int no_managers(void *arg, Swarm__V1__SessionInfo *info)
-{
-    (void)arg;
-    (void)info;
-    return 0;
-}
-
-static void connect_node(struct fixture *f, struct node *n)
-{
-    struct sw_rpc_open open = { .method = METHOD, .cb = &manager_cb };
-    struct sw_rpc_end a = { 0 };
-    struct sw_rpc_end b = { 0 };
-    struct session *s = session_get(f->d, n->key);
-    struct sw_err err;
-
-    n->method = (struct sw_rpc_method){
-        .method = METHOD, .name = "push", .allow = SW_RPC_MANAGER, .on_open = on_open, .arg = n
-    };
-    a.sees.purpose = b.sees.purpose = SW_RPC_NODE;
-    a.sees.kind = SW_RPC_WORKER;
-    b.sees.kind = SW_RPC_MANAGER;
-    b.methods = &n->method;
-    b.n_methods = 1;
-    assert_int_equal(sw_rpc_pair(&f->loop, &a, &b, n->ends, &err), 0);
-    turn(f);
-    assert_int_equal(sw_rpc_stream_open(&s->stream, n->ends[0], &open, &err), 0);
-    s->up = s->all = s->keys = true;
-}
-
-static int setup(void **state)
-{
-    static struct fixture f;
-    static const char *const names[NODES] = { "n0", "n1" };
-    struct dispatcher_options o = { .managers = no_managers };
-    struct sw_err err;
-    Swarm__V1__Service *s = build_service("web", 4);
-
-    memset(&f, 0, sizeof(f));
-    assert_int_equal(uv_loop_init(&f.loop), 0);
-    model_init(&f.m, 3);
-    for (unsigned i = 0; i < NODES; i++)
-        f.n[i].key = model_node(&f.m, names[i], 4 * CPU, 8 * GIB);
-    f.net = model_network(&f.m, "front", "");
-    build_network(s, f.net);
-    f.web = model_create(&f.m, VIEW_SERVICE, s);
-    model_run(&f.m);
-    o.loop = &f.loop;
-    o.view = f.m.view;
-    assert_int_equal(dispatcher_new(&f.d, &o, &err), 0);
-    dispatcher_start(f.d);
-    for (unsigned i = 0; i < NODES; i++)
-        connect_node(&f, &f.n[i]);
-    check(&f);
-    *state = &f;
-    return 0;
-}
-
-static int teardown(void **state)
-{
-    struct fixture *f = *state;
-
-    dispatcher_free(f->d);
-    turn(f);
-    for (unsigned i = 0; i < NODES; i++) {
-        sw_rpc_conn_close(f->n[i].ends[0]);
-        sw_rpc_conn_close(f->n[i].ends[1]);
-        for (unsigned k = 0; k < TASKS; k++)
-            pb_free(f->n[i].task[k]);
-        for (unsigned k = 0; k < NETWORKS; k++)
-            pb_free(f->n[i].net[k]);
-        pb_free(f->n[i].keys);
-    }
-    model_fini(&f->m);
-    (void)uv_run(&f->loop, UV_RUN_DEFAULT);
-    assert_int_equal(uv_loop_close(&f->loop), 0);
-    return 0;
-}
-
-static void a_node_knows_its_tasks_while_a_service_grows_shrinks_and_goes(void **state)
-{
-    struct fixture *f = *state;
-
-    model_scale(&f->m, f->web, 9);
-    model_settle(&f->m);
-    check(f);
-    model_run(&f->m);
-    check(f);
-    model_scale(&f->m, f->web, 3);
-    model_settle(&f->m); /* told to stop, not stopped yet */
-    check(f);
-    model_run(&f->m); /* stopped, and their objects deleted */
-    check(f);
-    model_delete(&f->m, f->web);
-    model_settle(&f->m);
-    check(f);
-    model_run(&f->m);
-    check(f);
-}
-
-static void a_node_knows_that_it_is_drained_and_used_again(void **state)
-{
-    struct fixture *f = *state;
-
-    model_node_availability(&f->m, f->n[0].key, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_DRAIN);
-    model_settle(&f->m);
-    check(f);
-    model_run(&f->m);
-    check(f);
-    model_node_availability(&f->m, f->n[0].key, SWARM__V1__NODE_AVAILABILITY__AVAILABILITY_ACTIVE);
-    model_scale(&f->m, f->web, 8);
-    model_run(&f->m);
-    check(f);
-}
-
-static void a_node_knows_who_serves_while_another_is_down(void **state)
-{
-    struct fixture *f = *state;
-
-    model_node_state(&f->m, f->n[1].key, SWARM__V1__NODE_STATE__NODE_DOWN);
-    check(f);
-    model_node_state(&f->m, f->n[1].key, SWARM__V1__NODE_STATE__NODE_READY);
-    check(f); /* its tasks ran all the time */
-    model_node_state(&f->m, f->n[1].key, SWARM__V1__NODE_STATE__NODE_DOWN);
-    model_run(&f->m); /* and are replaced now */
-    check(f);
-}
-
-static void a_node_knows_a_network_that_its_tasks_join(void **state)
-{
-    struct fixture *f = *state;
-    Swarm__V1__Service *s = build_service("db", 2);
-    uint64_t back = model_network(&f->m, "back", "");
-    uint64_t db;
-
-    build_network(s, back);
-    build_publish(s, 5432, 5432, false);
-    db = model_create(&f->m, VIEW_SERVICE, s);
-    model_run(&f->m);
-    check(f);
-    model_delete(&f->m, db);
-    model_run(&f->m);
-    check(f);
+    (void)state;
+    for (uint64_t seed = 1; seed <= seeds; seed++)
+        run_seed(seed);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-#define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
-        T(a_node_knows_its_tasks_while_a_service_grows_shrinks_and_goes),
-        T(a_node_knows_that_it_is_drained_and_used_again),
-        T(a_node_knows_who_serves_while_another_is_down),
-        T(a_node_knows_a_network_that_its_tasks_join),
+        cmocka_unit_test(applied_differences_equal_tables_built_from_the_view),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,251 +1,399 @@
 /* SPDX-License-Identifier: Apache-2.0
- * What sessions are sent: tables are built once for all of them, and arrive whole. */
+ * What a change costs: which sessions are visited, and how many bytes they are sent. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 
 #include <cmocka.h>
-#include <uv.h>
 
 #include "common/base/alloc.h"
-#include "common/base/time.h"
-#include "manager/dispatcher/session.h"
 #include "proto/pb.h"
-#include "tests/sim/model.h"
+#include "tests/unit/manager/dispatcher/cluster.h"
 
-#define GIB    (1ll << 30)
-#define CPU    1000000000ll
-#define METHOD 7
+#define LARGE 4 /* a value of small_cluster that the clusters here exceed */
+#define SMALL DISPATCHER_SMALL_CLUSTER
 
-enum { NODES = 3 };
-
-struct node { /* what arrived at one node */
-    uint64_t key;
-    struct sw_rpc_conn *ends[2];
-    struct sw_rpc_method method;
-    struct session *session;
-    unsigned messages;
-    Swarm__V1__SessionDown *last;
-};
-
-struct fixture {
-    uv_loop_t loop;
-    struct model m;
-    struct dispatcher d;
-    struct node n[NODES];
-    uint64_t net, web;
-};
-
-static void on_message(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
-{
-    struct node *n = arg;
-    struct sw_err err;
-
-    (void)s;
-    pb_free(n->last);
-    n->last = NULL;
-    assert_int_equal(pb_unpack(&swarm__v1__session_down__descriptor, bytes, len, &n->last, &err),
-                     0);
-    assert_int_equal(n->last->sequence, ++n->messages);
-}
-
-static void on_close(struct sw_rpc_stream *s, const struct sw_err *err, void *arg)
-{
-    (void)s;
-    (void)err;
-    (void)arg;
-}
-
-static const struct sw_rpc_stream_cb node_cb = { on_message, NULL, NULL, on_close };
-static const struct sw_rpc_stream_cb manager_cb = { NULL, NULL, NULL, on_close };
-
-static void on_open(struct sw_rpc_stream *s, void *arg)
-{
-    sw_rpc_stream_set_cb(s, &node_cb, arg);
-}
-
-static int no_managers(void *arg, Swarm__V1__SessionInfo *info)
-{
-    (void)arg;
-    (void)info;
-    return 0;
-}
-
-static void turn(struct fixture *f)
-{
-    for (unsigned i = 0; i < 20; i++)
-        (void)uv_run(&f->loop, UV_RUN_NOWAIT);
-}
-
-/* The dispatcher's parts that a push needs; registration has its own tests in the lab. */
-static void connect_node(struct fixture *f, struct node *n)
-{
-    struct sw_rpc_open open = { .method = METHOD, .cb = &manager_cb };
-    struct sw_rpc_end a = { 0 };
-    struct sw_rpc_end b = { 0 };
-    struct sw_err err;
-
-    n->method = (struct sw_rpc_method){
-        .method = METHOD, .name = "push", .allow = SW_RPC_MANAGER, .on_open = on_open, .arg = n
-    };
-    a.sees.purpose = b.sees.purpose = SW_RPC_NODE;
-    a.sees.kind = SW_RPC_WORKER;
-    b.sees.kind = SW_RPC_MANAGER;
-    b.methods = &n->method;
-    b.n_methods = 1;
-    assert_int_equal(sw_rpc_pair(&f->loop, &a, &b, n->ends, &err), 0);
-    turn(f);
-    n->session = session_get(&f->d, n->key);
-    assert_int_equal(sw_rpc_stream_open(&n->session->stream, n->ends[0], &open, &err), 0);
-    n->session->up = n->session->all = n->session->keys = true;
-}
-
-static int setup(void **state)
-{
-    static struct fixture f;
-    static const char *const names[NODES] = { "n0", "n1", "n2" };
-    Swarm__V1__Service *s = build_service("web", 2);
-
-    memset(&f, 0, sizeof(f));
-    assert_int_equal(uv_loop_init(&f.loop), 0);
-    model_init(&f.m, 3);
-    for (unsigned i = 0; i < NODES; i++)
-        f.n[i].key = model_node(&f.m, names[i], 4 * CPU, 8 * GIB);
-    f.net = model_network(&f.m, "front", "");
-    build_network(s, f.net);
-    build_publish(s, 8080, 80, false);
-    f.web = model_create(&f.m, VIEW_SERVICE, s);
-    model_run(&f.m);
-    f.d.loop = &f.loop;
-    f.d.view = f.m.view;
-    f.d.o.managers = no_managers;
-    f.d.leading = true;
-    sw_list_init(&f.d.sessions);
-    packed_init(&f.d.packed);
-    assert_int_equal(uv_timer_init(&f.loop, &f.d.push), 0);
-    f.d.push.data = &f.d;
-    for (unsigned i = 0; i < NODES; i++)
-        connect_node(&f, &f.n[i]);
-    *state = &f;
-    return 0;
-}
+static struct cluster *c;
 
 static int teardown(void **state)
 {
-    struct fixture *f = *state;
-
-    uv_close((uv_handle_t *)&f->d.push, NULL);
-    for (unsigned i = 0; i < NODES; i++) {
-        f->n[i].session->stream = NULL;
-        session_free(f->n[i].session);
-        sw_rpc_conn_close(f->n[i].ends[0]);
-        sw_rpc_conn_close(f->n[i].ends[1]);
-        pb_free(f->n[i].last);
-    }
-    sw_map_fini(&f->d.by_node);
-    sw_map_fini(&f->d.changed);
-    model_fini(&f->m);
-    turn(f);
-    (void)uv_run(&f->loop, UV_RUN_DEFAULT);
-    assert_int_equal(uv_loop_close(&f->loop), 0);
+    (void)state;
+    cluster_free(sw_steal(c));
     return 0;
 }
 
-static void push(struct fixture *f)
+static uint64_t ingress(void)
 {
-    f->d.packed.built = 0;
-    dispatcher_push(&f->d);
-    turn(f);
+    return view_by_name(c->m.view, VIEW_NETWORK, "ingress")->key;
 }
 
-static const Swarm__V1__NetworkTable *table(const struct node *n, uint64_t network)
+static void settle(void)
 {
-    for (size_t i = 0; i < n->last->n_networks; i++) {
-        if (n->last->networks[i]->key == network)
-            return n->last->networks[i];
+    model_run(&c->m);
+    cluster_check(c);
+}
+
+static uint64_t run_service(Swarm__V1__Service *s)
+{
+    uint64_t key = model_create(&c->m, VIEW_SERVICE, s);
+
+    settle();
+    return key;
+}
+
+static Swarm__V1__Service *on_node(Swarm__V1__Service *s, unsigned node)
+{
+    char constraint[64];
+
+    (void)snprintf(constraint, sizeof(constraint), "node.hostname==n%u", node);
+    build_constraint(s, constraint);
+    return s;
+}
+
+static Swarm__V1__Service *on_network(Swarm__V1__Service *s, uint64_t network)
+{
+    build_network(s, network);
+    return s;
+}
+
+static Swarm__V1__Service *published(Swarm__V1__Service *s, uint32_t port)
+{
+    build_publish(s, port, 80, false);
+    return s;
+}
+
+static Swarm__V1__Service *with_env(Swarm__V1__Service *s, int bytes)
+{
+    Swarm__V1__ContainerSpec *spec = s->spec->task->container;
+
+    assert_int_equal(pb_add(&spec->n_env, &spec->env, sw_asprintf("A=%*s", bytes, "")), 0);
+    return s;
+}
+
+/* ---- who gets a change ----------------------------------------------------------------------- */
+
+static void label_change_sends_nothing(void **state)
+{
+    Swarm__V1__Label *label = pb_new(&swarm__v1__label__descriptor);
+    Swarm__V1__Service *s;
+
+    (void)state;
+    c = cluster_new(1, 3, SMALL);
+    s = model_edit(&c->m, run_service(published(build_service("web", 3), 80)));
+    cluster_reset_counts(c);
+    assert_int_equal(pb_set_string(&label->key, "a"), 0);
+    assert_int_equal(pb_add(&s->spec->annotations->n_labels, &s->spec->annotations->labels, label),
+                     0);
+    model_update(&c->m, s);
+    settle();
+    assert_int_equal(c->d->push.visits, 0);
+}
+
+static void change_of_a_network_visits_only_its_members(void **state)
+{
+    uint64_t net, web;
+
+    (void)state;
+    c = cluster_new(1, 30, SMALL);
+    net = model_network(&c->m, "front", "");
+    (void)run_service(on_node(on_network(build_service("db", 100), net), 0));
+    web = run_service(on_node(on_network(build_service("web", 1), net), 1));
+    cluster_reset_counts(c);
+    model_scale(&c->m, web, 2);
+    settle();
+    assert_in_range(c->d->push.visits, 2, 3);
+    assert_in_range(c->n[0].bytes, 1, 200); /* one endpoint of 102 */
+    assert_int_equal(c->n[2].messages, 0);
+}
+
+static void join_costs_each_node_of_a_small_cluster_one_entry(void **state)
+{
+    (void)state;
+    c = cluster_new(1, 40, SMALL);
+    cluster_reset_counts(c);
+    cluster_connect(c, cluster_add_node(c));
+    settle();
+    assert_in_range(c->n[0].bytes, 1, 600);
+    assert_int_equal(replica_count(&c->n[0].replica, ingress(), REPLICA_NODES), 41);
+}
+
+static void join_in_a_large_cluster_reaches_only_nodes_with_published_tasks(void **state)
+{
+    (void)state;
+    c = cluster_new(1, 20, LARGE);
+    (void)run_service(on_node(published(build_service("web", 1), 80), 0));
+    cluster_reset_counts(c);
+    cluster_connect(c, cluster_add_node(c));
+    settle();
+    assert_int_equal(c->n[1].messages, 0);
+    assert_int_equal(replica_count(&c->n[0].replica, ingress(), REPLICA_NODES), 21);
+    assert_int_equal(replica_count(&c->n[20].replica, ingress(), REPLICA_NODES), 2);
+    assert_int_equal(c->n[20].replica.keys.live.entries[REPLICA_NODES].len, 2);
+}
+
+/* Otherwise it could not answer the first packet from one of them. */
+static void node_knows_all_ingress_members_before_its_first_published_task(void **state)
+{
+    struct node *n;
+
+    (void)state;
+    c = cluster_new(1, 20, LARGE);
+    n = &c->n[3];
+    (void)model_create(&c->m, VIEW_SERVICE, on_node(published(build_service("web", 1), 80), 3));
+    model_settle(&c->m);
+    for (unsigned i = 0; n->replica.tasks.len == 0; i++) {
+        assert_true(i < 100);
+        cluster_turn(c);
     }
-    return NULL;
+    assert_int_equal(replica_count(&n->replica, ingress(), REPLICA_NODES), 20);
+    assert_int_equal(n->replica.keys.live.entries[REPLICA_NODES].len, 20);
 }
 
-static void every_node_gets_whole_tables_that_were_built_once(void **state)
+static void one_turn_visits_a_bounded_number_of_sessions(void **state)
 {
-    struct fixture *f = *state;
-    unsigned with = 0;
+    (void)state;
+    c = cluster_new(1, 250, LARGE);
+    cluster_reset_counts(c);
+    dispatcher_managers_changed(c->d);
+    push_run(c->d);
+    assert_in_range(c->d->push.visits, 1, 200);
+    cluster_flush(c);
+    assert_int_equal(c->d->push.visits, 250);
+}
 
-    push(f);
-    assert_int_equal(f->d.packed.built, 3); /* ingress, front, keys */
-    for (unsigned i = 0; i < NODES; i++) {
-        const struct node *n = &f->n[i];
-        const Swarm__V1__NetworkTable *front = table(n, f->net);
+/* ---- sizes ----------------------------------------------------------------------------------- */
 
-        assert_int_equal(n->messages, 1);
-        assert_non_null(n->last->data_plane);
-        assert_non_null(n->last->info);
-        assert_true(n->last->assignments->complete);
-        assert_int_equal(n->last->n_networks, 1 + (front != NULL));
-        assert_true(n->last->networks[0]->ingress);
-        assert_int_equal(n->last->networks[0]->n_endpoints, 2);
-        if (front == NULL)
-            continue;
-        with++;
-        assert_int_equal(front->n_endpoints, 2);
-        assert_string_equal(front->services[0]->name, "web");
-        assert_int_equal(n->last->assignments->n_tasks, 1);
+static void specification_is_sent_once(void **state)
+{
+    uint64_t big;
+
+    (void)state;
+    c = cluster_new(1, 1, SMALL);
+    cluster_reset_counts(c);
+    big = run_service(with_env(build_service("big", 40), 300000)); /* 12 MB as separate tasks */
+    assert_in_range(c->n[0].bytes, 300000, 320000);
+    cluster_reset_counts(c);
+    model_scale(&c->m, big, 20);
+    settle();
+    assert_in_range(c->n[0].bytes, 1, 20000);
+}
+
+static void assignment_above_the_message_limit_arrives_in_pieces(void **state)
+{
+    (void)state;
+    c = cluster_new(1, 1, SMALL);
+    cluster_disconnect(&c->n[0]);
+    for (unsigned i = 0; i < 300; i++) { /* also more specifications than a node keeps */
+        char name[32];
+
+        (void)snprintf(name, sizeof(name), "s%u", i);
+        (void)model_create(&c->m, VIEW_SERVICE, with_env(build_service(name, 1), 30000));
     }
-    assert_int_equal(with, 2); /* the third node has no task on it */
+    model_run(&c->m);
+    cluster_connect(c, &c->n[0]);
+    cluster_check(c);
+    assert_true(c->n[0].bytes > SW_RPC_MESSAGE_MAX);
+    assert_true(c->n[0].largest_bytes < 2 * OUTBOX_PIECE_BYTES);
+    assert_int_equal(c->n[0].tasks.common.len, TASK_STREAM_COMMON_MAX);
 }
 
-static uint64_t task_on(const struct fixture *f, const struct node *n)
-{
-    const struct view_node *vn = view_node(f->m.view, n->key);
+/* ---- slow nodes and new sessions ------------------------------------------------------------- */
 
-    return vn->n_tasks == 0 ? 0 : sw_list_entry(vn->tasks.next, struct view_task, of_node)->o->key;
+static uint64_t large_network(uint64_t *service)
+{
+    uint64_t net = model_network(&c->m, "wide", "10.64.0.0/16");
+    Swarm__V1__Service *b = on_network(build_service("b", 1), net);
+
+    (void)run_service(on_node(on_network(build_service("a", 1), net), 1));
+    build_constraint(b, "node.hostname!=n1");
+    *service = run_service(b);
+    return net;
 }
 
-static void a_change_is_told_to_those_on_the_network_alone(void **state)
+/* The orchestrator spreads a large change over time. */
+static void scale(uint64_t service, unsigned replicas)
 {
-    struct fixture *f = *state;
-
-    push(f);
-    dispatcher_mark_network(&f->d, f->net);
-    dispatcher_mark_network(&f->d, f->net);
-    push(f);
-    assert_int_equal(f->d.packed.built, 1);
-    for (unsigned i = 0; i < NODES; i++) {
-        bool on = task_on(f, &f->n[i]) != 0;
-
-        assert_int_equal(f->n[i].messages, on ? 2 : 1);
-        if (on) {
-            assert_int_equal(f->n[i].last->n_networks, 1);
-            assert_null(f->n[i].last->assignments);
-        }
+    model_scale(&c->m, service, replicas);
+    for (unsigned i = 0; view_service(c->m.view, service)->n_tasks != replicas; i++) {
+        assert_true(i < 100);
+        model_advance(&c->m, MODEL_S(1));
+        model_run(&c->m);
     }
-    push(f); /* nothing is left over */
-    assert_int_equal(f->d.packed.built, 0);
 }
 
-static void who_left_a_network_is_told_that_it_is_gone(void **state)
+static void stalled_node_costs_bounded_memory_and_delays_nobody(void **state)
 {
-    struct fixture *f = *state;
-    struct node *n = task_on(f, &f->n[0]) != 0 ? &f->n[0] : &f->n[1];
+    uint64_t net, service;
+    struct session *stalled;
 
-    push(f);
-    model_report(&f->m, task_on(f, n), TASK_STATE(FAILED));
-    dispatcher_mark_network(&f->d, f->net);
-    push(f);
-    assert_int_equal(n->last->n_networks_gone, 1);
-    assert_int_equal(n->last->networks_gone[0], f->net);
-    assert_int_equal(n->last->n_networks, 0);
+    (void)state;
+    c = cluster_new(1, 7, SMALL);
+    net = large_network(&service);
+    stalled = cluster_session(c, &c->n[1]);
+    sw_rpc_stream_pause(c->n[1].stream);
+    cluster_reset_counts(c);
+    for (unsigned i = 0; i < 3; i++) {
+        scale(service, 2000);
+        cluster_flush(c);
+        assert_int_equal(replica_count(&c->n[0].replica, net, REPLICA_ENDPOINTS), 2001);
+        scale(service, 1);
+        cluster_flush(c);
+    }
+    assert_true(stalled->out.full);
+    assert_true(sw_rpc_stream_queued(stalled->stream) < 2 * OUTBOX_PIECE_BYTES);
+    assert_true(catalog_user(c->d->push.catalog, service)->uses[0].network->entries.n_tombstones <
+                FEED_TOMBSTONES + 10);
+    sw_rpc_stream_resume(c->n[1].stream);
+    cluster_check(c);
+    assert_true(c->n[1].replica.copies > 0); /* it had a gap */
+}
+
+static void table_that_changes_during_its_copy_arrives_whole(void **state)
+{
+    uint64_t net, service;
+    struct node *n;
+
+    (void)state;
+    c = cluster_new(1, 7, SMALL);
+    n = &c->n[1];
+    net = large_network(&service);
+    cluster_disconnect(n);
+    table_receiver_reset(&n->tables);
+    scale(service, 5000);
+    settle();
+    cluster_reset_counts(c);
+    cluster_connect(c, n);
+    for (unsigned i = 0; n->bytes < OUTBOX_PIECE_BYTES; i++) {
+        assert_true(i < 100);
+        cluster_turn(c);
+    }
+    assert_int_equal(replica_count(&n->replica, net, REPLICA_ENDPOINTS), 2);
+    scale(service, 4000);
+    settle();
+    assert_true(n->largest_bytes < 2 * OUTBOX_PIECE_BYTES);
+}
+
+static void election_causes_no_copy_of_tables(void **state)
+{
+    uint64_t web;
+
+    (void)state;
+    c = cluster_new(1, 10, LARGE);
+    web = run_service(on_node(published(build_service("web", 50), 80), 0));
+    cluster_elect(c);
+    cluster_flush(c);
+    model_scale(&c->m, web, 51); /* before the nodes have found the new leader */
+    model_run(&c->m);
+    cluster_reset_counts(c);
+    for (unsigned i = 0; i < 10; i++)
+        cluster_connect(c, &c->n[i]);
+    cluster_check(c);
+    for (unsigned i = 0; i < 10; i++)
+        assert_int_equal(c->n[i].replica.copies, 0);
+    assert_in_range(c->n[1].bytes, 1, 400);
+}
+
+static void first_build_of_the_catalog_spans_turns_and_sees_changes(void **state)
+{
+    uint64_t service;
+
+    (void)state;
+    c = cluster_new(1, 7, SMALL);
+    (void)large_network(&service);
+    scale(service, 1500);
+    settle();
+    cluster_elect(c);
+    push_run(c->d);
+    assert_false(c->d->push.catalog->ready);
+    scale(service, 100);
+    cluster_connect(c, &c->n[0]);
+    cluster_connect(c, &c->n[1]);
+    cluster_check(c);
+}
+
+static void node_that_fails_to_apply_a_difference_gets_a_copy(void **state)
+{
+    (void)state;
+    c = cluster_new(1, 1, SMALL);
+    cluster_reset_counts(c);
+    c->n[0].replica.refuse_diffs = 1;
+    (void)run_service(published(build_service("web", 1), 80));
+    assert_int_equal(c->n[0].replica.copies, 1);
+}
+
+static void nodes_of_an_earlier_version_share_one_encoding(void **state)
+{
+    size_t built;
+
+    (void)state;
+    c = cluster_new(1, 5, LARGE);
+    for (unsigned i = 0; i < 5; i++) {
+        cluster_disconnect(&c->n[i]);
+        c->n[i].whole = true;
+        cluster_connect(c, &c->n[i]);
+    }
+    cluster_check(c);
+    built = c->d->push.packed.built;
+    (void)run_service(published(build_service("web", 1), 80));
+    assert_int_equal(c->d->push.packed.built, built + 1);
+}
+
+/* ---- what nodes send ------------------------------------------------------------------------- */
+
+static void standalone_container_cannot_replace_the_endpoint_of_a_task(void **state)
+{
+    Swarm__V1__StandaloneEndpoint *e = pb_new(&swarm__v1__standalone_endpoint__descriptor);
+    Swarm__V1__StandaloneEndpointAddr *a = pb_new(&swarm__v1__standalone_endpoint_addr__descriptor);
+    const struct replica_slot *table;
+    const struct view_task *t;
+    Swarm__V1__Node *n;
+    uint64_t service;
+    struct txn *x;
+
+    (void)state;
+    c = cluster_new(1, 2, SMALL);
+    a->network = large_network(&service);
+    t = view_task(c->m.view, model_in_slot(&c->m, service, 1));
+    x = model_begin(&c->m);
+    n = txn_edit_node(x, view_node(c->m.view, c->n[1].key));
+    e->container_id = sw_strdup(t->o->id);
+    a->container_id = sw_strdup(t->o->id);
+    a->addr = 0x0a400909;
+    table = sw_map_get(&c->n[0].replica.networks, a->network);
+    assert_int_equal(pb_add(&n->n_standalone_endpoints, &n->standalone_endpoints, a), 0);
+    assert_int_equal(
+        pb_add(&n->description->n_standalone_endpoints, &n->description->standalone_endpoints, e),
+        0);
+    model_commit(&c->m, x);
+    cluster_flush(c);
+    assert_int_equal(
+        ((Swarm__V1__NetworkEndpoint *)sw_map_get(&table->live.entries[REPLICA_ENDPOINTS],
+                                                  sw_hash_bytes(t->o->id, SW_ID_CHARS)))
+            ->task,
+        t->o->key);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-#define T(x) cmocka_unit_test_setup_teardown(x, setup, teardown)
-        T(every_node_gets_whole_tables_that_were_built_once),
-        T(a_change_is_told_to_those_on_the_network_alone),
-        T(who_left_a_network_is_told_that_it_is_gone),
+#define T(x) cmocka_unit_test_teardown(x, teardown)
+        T(label_change_sends_nothing),
+        T(change_of_a_network_visits_only_its_members),
+        T(join_costs_each_node_of_a_small_cluster_one_entry),
+        T(join_in_a_large_cluster_reaches_only_nodes_with_published_tasks),
+        T(node_knows_all_ingress_members_before_its_first_published_task),
+        T(one_turn_visits_a_bounded_number_of_sessions),
+        T(specification_is_sent_once),
+        T(assignment_above_the_message_limit_arrives_in_pieces),
+        T(stalled_node_costs_bounded_memory_and_delays_nobody),
+        T(table_that_changes_during_its_copy_arrives_whole),
+        T(election_causes_no_copy_of_tables),
+        T(first_build_of_the_catalog_spans_turns_and_sees_changes),
+        T(node_that_fails_to_apply_a_difference_gets_a_copy),
+        T(nodes_of_an_earlier_version_share_one_encoding),
+        T(standalone_container_cannot_replace_the_endpoint_of_a_task),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,291 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/dispatcher/outbox.h"
+
+#include <errno.h>
+
+#include "common/base/alloc.h"
+#include "common/log/log.h"
+#include "manager/ca/cert_status.h"
+#include "manager/dispatcher/session.h"
+#include "proto/pb.h"
+
+/* Tasks and epochs wait for at most this many messages behind tables that keep changing. */
+#define OVERTAKEN_MAX 16
+
+#define MESSAGE_WORK   15 /* units, mostly for the system call */
+#define BYTES_PER_WORK 400
+
+/* ---- marks ----------------------------------------------------------------------------------- */
+
+void outbox_init(struct session *s)
+{
+    s->out = (struct outbox){ .info = true, .epochs = true, .review = true };
+    sw_list_init(&s->out.link);
+    subscriptions_init(&s->out.tables, s);
+    task_stream_reset(&s->out.tasks);
+}
+
+void outbox_clear(struct session *s)
+{
+    sw_list_del(&s->out.link);
+    if (!sw_list_empty(&s->out.tables.list))
+        subscriptions_clear(&s->out.tables, s->d->push.catalog);
+    task_stream_reset(&s->out.tasks);
+    pb_free(s->out.resume);
+    outbox_init(s);
+}
+
+void outbox_open(struct session *s, Swarm__V1__SessionRequest *request)
+{
+    s->out.differences = request->differences;
+    push_review_heartbeat(s->d);
+    if (!request->differences || request->n_tables == 0)
+        return;
+    s->out.resume = pb_new(&swarm__v1__session_request__descriptor);
+    if (s->out.resume == NULL)
+        return; /* the node gets complete copies */
+    s->out.resume->n_tables = request->n_tables;
+    s->out.resume->tables = sw_steal(request->tables);
+    request->n_tables = 0;
+}
+
+void outbox_wake(struct session *s)
+{
+    if (!s->up || s->out.full || !sw_list_empty(&s->out.link))
+        return;
+    sw_list_push_back(&s->d->push.queue, &s->out.link);
+    push_arm(s->d);
+}
+
+void outbox_on_writable(struct session *s)
+{
+    s->out.full = false;
+    outbox_wake(s);
+}
+
+void outbox_mark_task(struct session *s, uint64_t task)
+{
+    const struct view_node *n = s->up ? view_node(s->d->view, s->node) : NULL;
+
+    if (n == NULL)
+        return;
+    task_stream_mark(&s->out.tasks, task, n->n_tasks);
+    outbox_wake(s);
+}
+
+void outbox_mark_info(struct session *s)
+{
+    s->out.info = true;
+    outbox_wake(s);
+}
+
+void outbox_mark_epochs(struct session *s)
+{
+    s->out.epochs = true;
+    outbox_wake(s);
+}
+
+void outbox_review(struct session *s)
+{
+    s->out.review = true;
+    outbox_wake(s);
+}
+
+void outbox_resend(struct session *s, uint64_t table)
+{
+    subscriptions_restart(&s->out.tables, table);
+    outbox_wake(s);
+}
+
+/* ---- the parts of a message ------------------------------------------------------------------ */
+
+/* A message is @head, encoded, after the bytes in @body. */
+struct message {
+    struct session *s;
+    const struct view_node *node;
+    Swarm__V1__SessionDown *head;
+    struct sw_buf *body;
+    size_t work;
+    bool more; /* the session has more to send */
+};
+
+static int fill_info(struct message *m)
+{
+    struct dispatcher *d = m->s->d;
+    const Swarm__V1__Cluster *c = view_cluster(d->view);
+    const Swarm__V1__Node *n = m->node->n;
+    Swarm__V1__SessionInfo *i = pb_new(&swarm__v1__session_info__descriptor);
+
+    if (i == NULL)
+        return -ENOMEM;
+    m->head->info = i;
+    i->node_key = m->s->node;
+    i->role = n->role;
+    i->availability = n->spec != NULL ? n->spec->availability : 0;
+    lease_fill_info(d, i);
+    i->min_serial = n->certificate != NULL ? n->certificate->min_serial : 0;
+    for (size_t k = 0; k < n->n_standalone_endpoints; k++) {
+        void *copy =
+            n->standalone_endpoints[k]->addr == 0 ? pb_clone(n->standalone_endpoints[k]) : NULL;
+
+        if (copy != NULL && pb_add(&i->n_refused, &i->refused, copy) < 0) {
+            pb_free(copy);
+            return -ENOMEM;
+        }
+    }
+    if (pb_set_bytes(&i->node_id, n->meta->id.data, n->meta->id.len) < 0)
+        return -ENOMEM;
+    if (c != NULL && pb_set_bytes(&i->cluster_id, c->meta->id.data, c->meta->id.len) < 0)
+        return -ENOMEM;
+    i->renew = cert_status_must_renew(d->view, n);
+    if (cert_status_roots(d->view, &i->n_roots, &i->roots, &i->succession) < 0)
+        return -ENOMEM;
+    return d->o.managers(d->o.arg, i);
+}
+
+static int review_tables(struct message *m)
+{
+    struct dispatcher *d = m->s->d;
+    struct outbox *out = &m->s->out;
+    const Swarm__V1__NodeDescription *description = dispatcher_description(d, m->node->n);
+    struct subscription_needs needs = { .node = m->s->node, .whole_tables = !out->differences };
+
+    out->has_images |= description != NULL && description->n_images > 0;
+    needs.all_members = !d->push.large || !out->differences;
+    needs.all_nodes =
+        needs.all_members || out->has_images || m->node->n->role == SWARM__V1__NODE_ROLE__MANAGER;
+    if (subscriptions_update(&out->tables, d->push.catalog, &needs, m->head) < 0)
+        return -ENOMEM;
+    for (size_t i = 0; out->resume != NULL && i < out->resume->n_tables; i++)
+        subscriptions_resume(&out->tables, out->resume->tables[i]);
+    pb_free(sw_steal(out->resume));
+    m->work += out->tables.by_key.len;
+    out->review = false;
+    return 0;
+}
+
+static struct task_stream_source tasks_of(const struct message *m)
+{
+    return (struct task_stream_source){ m->s->d->view, m->node, &m->s->d->push.specs };
+}
+
+static int fill_differences(struct message *m)
+{
+    const struct task_stream_source from = tasks_of(m);
+    const struct sw_buf *cluster = &m->s->d->push.cluster;
+    struct outbox *out = &m->s->out;
+    int r = subscriptions_write(&out->tables, m->body, OUTBOX_PIECE_BYTES, &m->work);
+
+    if (r < 0)
+        return r;
+    m->more = r > 0;
+    if (m->more && (++out->overtaken < OVERTAKEN_MAX ||
+                    (!out->synced && !subscriptions_are_whole(&out->tables))))
+        return 0;
+    out->overtaken = 0;
+    m->head->synced = !out->synced;
+    out->synced = true;
+    if (out->epochs)
+        sw_buf_add(m->body, cluster->data, cluster->len);
+    out->epochs = false;
+    if (!task_stream_is_pending(&out->tasks))
+        return 0;
+    r = task_stream_write(&out->tasks, &from, m->body, m->body->len + OUTBOX_PIECE_BYTES, &m->work);
+    m->more |= task_stream_is_pending(&out->tasks);
+    return r;
+}
+
+/* A node of an earlier version gets everything in one message, with each changed table whole. */
+static int fill_whole(struct message *m)
+{
+    const struct task_stream_source from = tasks_of(m);
+    struct packed *packed = &m->s->d->push.packed;
+    struct outbox *out = &m->s->out;
+    size_t built = packed->built;
+
+    sw_list_each(l, &out->tables.list)
+    {
+        struct subscription *table = sw_list_entry(l, struct subscription, link);
+        const Swarm__V1__Network *net = view_network(from.view, table->key);
+
+        if (!subscription_is_behind(table))
+            continue;
+        subscription_skip(table);
+        if (table->key == SUBSCRIPTION_NODE_LIST)
+            out->epochs = true;
+        else if (net != NULL && packed_network(packed, from.view, net, m->body) < 0)
+            return -ENOMEM;
+    }
+    if (out->epochs && packed_keys(packed, from.view, m->body) < 0)
+        return -ENOMEM;
+    out->epochs = false;
+    m->work += (packed->built - built) * view_count(from.view, VIEW_TASK);
+    if (!task_stream_is_pending(&out->tasks))
+        return 0;
+    m->head->assignments = pb_new(&swarm__v1__assignments__descriptor);
+    if (m->head->assignments == NULL)
+        return -ENOMEM;
+    m->work += out->tasks.all ? 5 * m->node->n_tasks : 5 * out->tasks.marked.n;
+    return task_stream_fill(&out->tasks, &from, m->head->assignments);
+}
+
+static int fill(struct message *m)
+{
+    struct outbox *out = &m->s->out;
+
+    /* This does not wait for the catalog: the node sends no heartbeats before its first message. */
+    if (out->info && fill_info(m) < 0)
+        return -ENOMEM;
+    out->info = false;
+    if (!m->s->d->push.catalog->ready)
+        return 0;
+    if (out->review && review_tables(m) < 0)
+        return -ENOMEM;
+    return out->differences ? fill_differences(m) : fill_whole(m);
+}
+
+/* ---- sending --------------------------------------------------------------------------------- */
+
+static bool is_empty(const struct message *m)
+{
+    return m->body->len == 0 && m->head->info == NULL && m->head->assignments == NULL &&
+           m->head->n_networks_gone == 0 && !m->head->synced;
+}
+
+static int fill_and_send(struct message *m, struct sw_err *err)
+{
+    struct outbox *out = &m->s->out;
+    int r;
+
+    if (m->head == NULL || fill(m) < 0 || sw_buf_failed(m->body))
+        return sw_err_set(err, -ENOMEM, "prepare a message for the node");
+    if (is_empty(m))
+        return 0;
+    m->head->differences = out->differences && out->sequence == 0;
+    m->head->sequence = ++out->sequence;
+    if (pb_pack(m->head, m->body) < 0)
+        return sw_err_set(err, -ENOMEM, "prepare a message for the node");
+    m->work += MESSAGE_WORK + m->body->len / BYTES_PER_WORK;
+    r = sw_rpc_stream_send(m->s->stream, m->body->data, m->body->len, err);
+    out->full = r == SW_RPC_FULL;
+    return r;
+}
+
+size_t outbox_send(struct session *s)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__SessionDown *head = pb_new(&swarm__v1__session_down__descriptor);
+    struct message m = { s, view_node(s->d->view, s->node), head, &s->d->push.message, 1, false };
+    struct sw_err err;
+
+    if (m.node == NULL)
+        return m.work;
+    sw_buf_clear(m.body);
+    if (fill_and_send(&m, &err) < 0) {
+        log_warn("session push failed node=%s: %s", m.node->o->id, err.msg);
+        session_close(s, &err);
+    } else if (m.more) {
+        outbox_wake(s);
+    }
+    return m.work;
+}

@@ -1,0 +1,343 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "manager/dispatcher/push.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "common/base/alloc.h"
+#include "common/base/time.h"
+#include "common/log/log.h"
+#include "manager/ca/cert_status.h"
+#include "manager/dispatcher/session.h"
+#include "manager/dispatcher/tables.h"
+#include "proto/pb.h"
+
+#define BURST_MS 1   /* changes of one burst travel together */
+#define RETRY_MS 500 /* after memory ran out */
+
+/* The budgets of one turn. A unit of work is about a microsecond. */
+#define CATALOG_WORK 2000
+#define SEND_WORK    3000
+#define WAKE_READERS 20000
+#define FREE_RECORDS 20000
+
+/* A feed wakes its readers at most once in this time per reader, which is about what a message to
+ * each costs. The changes of a table with 5000 readers thus go out every 125 ms. */
+#define WAKE_NS_PER_READER 25000
+
+/* ---- marking --------------------------------------------------------------------------------- */
+
+void push_arm(struct dispatcher *d)
+{
+    if (d->push.armed)
+        return;
+    d->push.armed = true;
+    sw_timer_start(&d->push.timer, BURST_MS);
+}
+
+void push_task(struct dispatcher *d, const Swarm__V1__Task *t)
+{
+    struct session *s = sw_map_get(&d->by_node, t->node);
+
+    if (s != NULL)
+        outbox_mark_task(s, t->meta->key);
+}
+
+void push_info(struct dispatcher *d)
+{
+    sw_list_each(l, &d->sessions) outbox_mark_info(sw_list_entry(l, struct session, link));
+}
+
+void push_review_heartbeat(struct dispatcher *d)
+{
+    Swarm__V1__SessionInfo info = SWARM__V1__SESSION_INFO__INIT;
+    uint64_t sent_ms = d->push.fast_heartbeat_ms;
+
+    lease_fill_info(d, &info);
+    if (4 * SW_MAX(info.fast_heartbeat_ms, sent_ms) < 5 * SW_MIN(info.fast_heartbeat_ms, sent_ms))
+        return;
+    d->push.fast_heartbeat_ms = info.fast_heartbeat_ms;
+    push_info(d);
+}
+
+/* ---- the cluster object ---------------------------------------------------------------------- */
+
+/* Return: 1 if the encoding of @msg differs from @kept and has replaced it; 0; -ENOMEM. */
+static int keep_encoded(struct sw_buf *kept, const void *msg)
+{
+    struct sw_buf now = SW_BUF_INIT;
+    int r = pb_pack(msg, &now);
+
+    if (r == 0 &&
+        (now.len != kept->len || memcmp(sw_buf_str(&now), sw_buf_str(kept), now.len) != 0))
+        r = 1;
+    sw_buf_fini(r == 1 ? kept : &now);
+    if (r == 1)
+        *kept = now;
+    return r;
+}
+
+static int refresh_epochs(struct dispatcher *d)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__DataPlaneKeys *epochs = tables_epochs(d->view);
+    SW_CLEANUP(sw_free_ptr) ProtobufCBinaryData *removed = NULL;
+    Swarm__V1__SessionDown down = SWARM__V1__SESSION_DOWN__INIT;
+    Swarm__V1__NodeList revoked = SWARM__V1__NODE_LIST__INIT;
+    const Swarm__V1__Cluster *c = view_cluster(d->view);
+
+    revoked.n_removed = c != NULL ? c->n_removed_nodes : 0;
+    revoked.removed = removed = sw_calloc(revoked.n_removed + 1, sizeof(*removed));
+    if (epochs == NULL || removed == NULL)
+        return -ENOMEM;
+    for (size_t i = 0; c != NULL && i < revoked.n_removed; i++)
+        removed[i] = c->removed_nodes[i]->node_id;
+    down.epochs = epochs;
+    down.revoked = &revoked;
+    return keep_encoded(&d->push.cluster, &down);
+}
+
+static int refresh_trust(struct dispatcher *d)
+{
+    SW_CLEANUP(pb_free_ptr)
+    Swarm__V1__SessionInfo *i = pb_new(&swarm__v1__session_info__descriptor);
+
+    if (i == NULL || cert_status_roots(d->view, &i->n_roots, &i->roots, &i->succession) < 0)
+        return -ENOMEM;
+    lease_fill_info(d, i);
+    i->fast_heartbeat_ms = 0; /* see push_review_heartbeat() */
+    return keep_encoded(&d->push.trust, i);
+}
+
+/* Every join changes the cluster object, but nothing in it that other nodes need. */
+static void refresh_cluster(struct dispatcher *d)
+{
+    int epochs = refresh_epochs(d);
+    int trust = refresh_trust(d);
+
+    if (epochs < 0 || trust < 0)
+        d->push.catalog->broken = true;
+    if (trust > 0)
+        push_info(d);
+    if (epochs <= 0)
+        return;
+    sw_list_each(l, &d->sessions) outbox_mark_epochs(sw_list_entry(l, struct session, link));
+}
+
+/* ---- the catalog ----------------------------------------------------------------------------- */
+
+static void on_node(void *arg, uint64_t node)
+{
+    struct session *s = sw_map_get(&((struct dispatcher *)arg)->by_node, node);
+
+    if (s != NULL)
+        outbox_review(s);
+}
+
+static void on_task(void *arg, const Swarm__V1__Task *t)
+{
+    push_task(arg, t);
+}
+
+static bool is_large(const struct dispatcher *d)
+{
+    return view_count(d->view, VIEW_NODE) >
+           (d->o.small_cluster != 0 ? d->o.small_cluster : DISPATCHER_SMALL_CLUSTER);
+}
+
+static void open_catalog(struct dispatcher *d)
+{
+    const struct catalog_options o = { d->view, on_node, on_task, d };
+
+    d->push.large = is_large(d);
+    d->push.catalog = catalog_new(&o);
+    if (d->push.catalog != NULL)
+        refresh_cluster(d);
+}
+
+static void close_catalog(struct push *p)
+{
+    if (p->catalog == NULL)
+        return;
+    catalog_close(p->catalog);
+    sw_list_push_back(&p->closed, &sw_steal(p->catalog)->link);
+}
+
+/* The nodes reconnect, and resume from the next catalog what is still valid. */
+static void drop_broken_catalog(struct dispatcher *d)
+{
+    struct sw_err err;
+
+    (void)sw_err_set(&err, -ENOMEM, "update the tables for the nodes");
+    log_error("%s", err.msg);
+    sw_list_each(l, &d->sessions) session_close(sw_list_entry(l, struct session, link), &err);
+    close_catalog(&d->push);
+}
+
+void push_on_change(struct dispatcher *d, const struct view_change *change)
+{
+    struct push *p = &d->push;
+    struct catalog *c = p->catalog;
+
+    packed_clear(&p->packed);
+    if (c == NULL)
+        return;
+    catalog_on_change(c, change);
+    if (change->kind == VIEW_CLUSTER)
+        refresh_cluster(d);
+    if (change->kind == VIEW_NODE && p->large != is_large(d)) {
+        p->large = !p->large;
+        catalog_refresh_nodes(c);
+    }
+    if (c->broken || catalog_has_work(c) || !sw_list_empty(&c->changed))
+        push_arm(d);
+}
+
+static void work_on_catalog(struct dispatcher *d)
+{
+    struct catalog *c = d->push.catalog;
+    bool was_ready = c->ready;
+
+    (void)catalog_work(c, CATALOG_WORK);
+    if (was_ready || !c->ready)
+        return;
+    sw_list_each(l, &d->sessions) outbox_wake(sw_list_entry(l, struct session, link));
+}
+
+/* ---- one turn -------------------------------------------------------------------------------- */
+
+/* Return: the monotonic time at which the next feed is due; INT64_MAX if none is waiting. */
+static int64_t wake_readers(struct catalog *c, int64_t now_ns)
+{
+    int64_t next_ns = INT64_MAX;
+    size_t woken = 0;
+
+    sw_list_each_safe(l, &c->changed)
+    {
+        struct feed *f = sw_list_entry(l, struct feed, link);
+
+        if (woken >= WAKE_READERS)
+            return now_ns;
+        if (f->wake_ns > now_ns) {
+            next_ns = SW_MIN(next_ns, f->wake_ns);
+            continue;
+        }
+        sw_list_del(l);
+        /* The push timer already spaces the messages of a feed with few readers. */
+        if ((int64_t)f->n_readers * WAKE_NS_PER_READER > BURST_MS * SW_NS_PER_MS)
+            f->wake_ns = now_ns + (int64_t)f->n_readers * WAKE_NS_PER_READER;
+        woken += f->n_readers;
+        sw_list_each(k, &f->readers)
+        {
+            struct feed_reader *r = sw_list_entry(k, struct feed_reader, link);
+
+            if (feed_is_behind(r))
+                outbox_wake(r->owner);
+        }
+    }
+    return next_ns;
+}
+
+static void send_to_queue(struct push *p)
+{
+    struct sw_list *l;
+
+    for (size_t work = 0; work < SEND_WORK && (l = sw_list_pop_front(&p->queue)) != NULL;) {
+        p->visits++;
+        work += outbox_send(sw_list_entry(l, struct session, out.link));
+    }
+    if (!sw_list_empty(&p->queue))
+        return;
+    packed_clear(&p->packed);
+    sw_buf_fini(&p->message);
+}
+
+/* Return: the time in milliseconds after which there is more to do; 0 at once; -1 never. */
+static int64_t lead(struct dispatcher *d)
+{
+    struct push *p = &d->push;
+    int64_t now_ns = sw_mono_ns();
+    int64_t next_ns;
+
+    if (p->catalog == NULL)
+        open_catalog(d);
+    if (p->catalog != NULL && !p->catalog->broken)
+        work_on_catalog(d);
+    if (p->catalog != NULL && p->catalog->broken)
+        drop_broken_catalog(d);
+    if (p->catalog == NULL)
+        return RETRY_MS;
+    next_ns = wake_readers(p->catalog, now_ns);
+    send_to_queue(p);
+    if (next_ns <= now_ns || !sw_list_empty(&p->queue) || p->catalog->broken ||
+        catalog_has_work(p->catalog))
+        return 0;
+    return next_ns == INT64_MAX ? -1 : (next_ns - now_ns) / SW_NS_PER_MS + 1;
+}
+
+void push_run(struct dispatcher *d)
+{
+    struct push *p = &d->push;
+    int64_t wait_ms = -1;
+
+    p->armed = true; /* what is woken during this turn is found below */
+    sw_timer_stop(&p->timer);
+    if (d->leading)
+        wait_ms = lead(d);
+    if (!sw_list_empty(&p->closed)) {
+        (void)catalog_dispose(sw_list_entry(p->closed.next, struct catalog, link), FREE_RECORDS);
+        if (!sw_list_empty(&p->closed))
+            wait_ms = 0;
+    }
+    p->armed = wait_ms == 0;
+    if (wait_ms == 0)
+        sw_turn_ask(&p->turn);
+    else if (wait_ms > 0)
+        sw_timer_start(&p->timer, (uint64_t)wait_ms);
+}
+
+static void on_due(void *arg)
+{
+    push_run(arg);
+}
+
+/* ---- start and stop -------------------------------------------------------------------------- */
+
+int push_init(struct dispatcher *d, struct sw_err *err)
+{
+    struct push *p = &d->push;
+
+    sw_list_init(&p->queue);
+    sw_list_init(&p->closed);
+    packed_init(&p->packed);
+    if (sw_timer_init(&p->timer, d->loop, on_due, d, err) < 0)
+        return err->code;
+    return sw_turn_init(&p->turn, d->loop, on_due, d, err);
+}
+
+void push_start(struct dispatcher *d)
+{
+    push_arm(d);
+}
+
+void push_stop(struct dispatcher *d)
+{
+    struct push *p = &d->push;
+
+    close_catalog(p);
+    spec_cache_clear(&p->specs);
+    packed_clear(&p->packed);
+    sw_buf_fini(&p->cluster);
+    sw_buf_fini(&p->trust);
+    sw_buf_fini(&p->message);
+    push_arm(d);
+}
+
+void push_fini(struct dispatcher *d)
+{
+    struct push *p = &d->push;
+
+    while (p->closed.next != NULL && !sw_list_empty(&p->closed))
+        (void)catalog_dispose(sw_list_entry(p->closed.next, struct catalog, link), SIZE_MAX);
+    sw_timer_fini(&p->timer);
+    sw_turn_fini(&p->turn);
+}
