@@ -22,6 +22,7 @@
 #define TICK_MS     1000u
 #define RECLAIM_MS  20u
 #define BACKLOG_MAX 1024u /* events are dropped when swarmd does not read */
+static_assert(NETD_LIVENESS_NEWS < BACKLOG_MAX, "the events of one tick fit");
 
 struct conn { /* freed when its poll handle has closed */
     uv_poll_t poll;
@@ -39,14 +40,12 @@ static int64_t now_ms(void)
 
 static int publish(struct netd_control *c)
 {
-    struct vtep_table *t;
-    size_t n_peers, n_rx;
+    struct vtep_table *t = vtep_table_new(netd_networks_slots(c->networks));
 
-    netd_keyring_sizes(c->keys, &n_peers, &n_rx);
-    t = vtep_table_new(netd_networks_slots(c->networks), n_peers, n_rx);
-    if (t == NULL)
+    if (t == NULL || netd_keyring_fill(c->keys, t) < 0) {
+        vtep_table_free(t);
         return -ENOMEM;
-    netd_keyring_fill(c->keys, t);
+    }
     netd_networks_fill(c->networks, t);
     netd_workers_publish(c->workers, t);
     netd_networks_watch(c->networks);

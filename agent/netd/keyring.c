@@ -13,6 +13,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/crypto/secret.h"
+#include "proto/network_diff.h"
 
 int netd_keyring_new(struct netd_keyring **out, unsigned workers,
                      const struct netd_keyring_hooks *hooks, struct sw_err *err)
@@ -25,6 +26,7 @@ int netd_keyring_new(struct netd_keyring **out, unsigned workers,
     k->workers = workers;
     k->hooks = *hooks;
     sw_list_init(&k->peers);
+    sw_list_init(&k->changed);
     sw_map_init(&k->by_node);
     *out = k;
     return 0;
@@ -48,6 +50,7 @@ static void epoch_erase(struct netd_keyring *k, struct epoch *e)
         netd_peer_drop_epoch(k, sw_list_entry(l, struct peer, link), e->number);
     }
     keymem_put(e->key);
+    keymem_put(e->secret);
     k->n_epochs--;
     memmove(e, e + 1, (size_t)(k->epochs + k->n_epochs - e) * sizeof(*e));
 }
@@ -58,7 +61,7 @@ static int epoch_room(struct netd_keyring *k, struct sw_err *err)
     if (k->n_epochs < NETD_EPOCHS_MAX)
         return 0;
     for (size_t i = 0; i < k->n_epochs; i++) {
-        if (!k->epochs[i].listed) {
+        if (k->epochs[i].secret == NULL) {
             epoch_erase(k, &k->epochs[i]);
             return 0;
         }
@@ -116,7 +119,17 @@ bool netd_keyring_expire(struct netd_keyring *k, int64_t now_ms)
     return any;
 }
 
-static void epochs_list(struct netd_keyring *k, const Swarm__V1__DataPlaneKeys *m, int64_t now_ms)
+/* Return: 32 bytes, borrowed from @m; NULL if the epoch is not listed. */
+static const uint8_t *epoch_secret(const Swarm__V1__DataPlaneKeys *m, uint64_t epoch)
+{
+    for (size_t i = 0; i < m->n_epochs; i++) {
+        if (m->epochs[i]->epoch == epoch)
+            return m->epochs[i]->secret.data;
+    }
+    return NULL;
+}
+
+static int epochs_list(struct netd_keyring *k, const Swarm__V1__DataPlaneKeys *m, int64_t now_ms)
 {
     uint64_t newest = 0;
 
@@ -124,31 +137,47 @@ static void epochs_list(struct netd_keyring *k, const Swarm__V1__DataPlaneKeys *
         newest = SW_MAX(newest, m->epochs[i]->epoch);
     for (size_t i = 0; i < k->n_epochs; i++) {
         struct epoch *e = &k->epochs[i];
+        const uint8_t *secret = epoch_secret(m, e->number);
 
-        e->listed = netd_epoch_secret(m, e->number) != NULL;
-        if (e->listed || e->number > newest) /* just made: managers do not know it yet */
+        if (secret == NULL)
+            keymem_put(sw_steal(e->secret));
+        else if (e->secret == NULL && (e->secret = keymem_get()) == NULL)
+            return -ENOMEM;
+        else
+            memcpy(e->secret, secret, SW_KEY_BYTES);
+        if (secret != NULL || e->number > newest) /* just made: managers do not know it yet */
             e->drop_at_ms = 0;
         else if (e->drop_at_ms == 0)
             e->drop_at_ms = now_ms + NETD_EPOCH_GRACE_MS;
     }
+    return 0;
 }
 
 /* ---------------------------------------------------------------------------------------- peers */
 
-static int peers_check(const Swarm__V1__NetdSetPeers *m, struct sw_err *err)
+static int peers_check(const struct netd_keyring *k, const Swarm__V1__NetdChangePeers *m,
+                       struct sw_err *err)
 {
-    if (m->node == 0 || m->node_id.len != SW_ID_BYTES || m->keys == NULL)
+    const Swarm__V1__DataPlaneKeysDiff *d = m->diff;
+
+    if (m->node == 0 || m->node_id.len != SW_ID_BYTES || d == NULL)
         return sw_err_set(err, SW_E_INVALID, "peers without this node's identity");
-    for (size_t i = 0; i < m->keys->n_epochs; i++) {
-        if (m->keys->epochs[i]->secret.len != SW_KEY_BYTES)
+    if (d->complete != (d->settings != NULL))
+        return sw_err_set(err, SW_E_INVALID, "epochs belong in the first piece of a complete copy");
+    for (size_t i = 0; d->complete && i < d->settings->n_epochs; i++) {
+        const Swarm__V1__EpochSecret *e = d->settings->epochs[i];
+
+        if (e->secret.len != SW_KEY_BYTES)
             return sw_err_set(err, SW_E_INVALID, "secret of epoch %llu has %zu bytes",
-                              (unsigned long long)m->keys->epochs[i]->epoch,
-                              m->keys->epochs[i]->secret.len);
+                              (unsigned long long)e->epoch, e->secret.len);
     }
-    for (size_t i = 0; i < m->keys->n_peers; i++) {
-        if (m->keys->peers[i]->node == 0)
+    for (size_t i = 0; i < d->n_peers; i++) {
+        if (d->peers[i]->node == 0)
             return sw_err_set(err, SW_E_INVALID, "peer without a key");
     }
+    if (!d->complete &&
+        (m->node != k->self || memcmp(m->node_id.data, k->self_id.b, SW_ID_BYTES) != 0))
+        return sw_err_set(err, SW_E_CONFLICT, "a complete copy of the peers is needed");
     return 0;
 }
 
@@ -166,6 +195,7 @@ static struct peer *peer_get(struct netd_keyring *k, uint64_t node)
     p->node = node;
     p->n_count = k->workers;
     sw_list_init(&p->pairs);
+    sw_list_init(&p->changed);
     sw_list_push_back(&k->peers, &p->link);
     return p;
 }
@@ -175,133 +205,111 @@ static void peer_free(struct netd_garbage *g)
     sw_free(sw_container_of(g, struct peer, garbage));
 }
 
-static void peers_sweep(struct netd_keyring *k)
+void netd_peer_retire(struct netd_keyring *k, struct peer *p)
 {
-    sw_list_each_safe(l, &k->peers)
+    sw_list_del(&p->link);
+    sw_list_del(&p->changed);
+    (void)sw_map_del(&k->by_node, p->node);
+    p->garbage.free = peer_free;
+    k->hooks.retire(k->hooks.ctx, &p->garbage);
+}
+
+/* The peer keeps its pairs, see keyring.h. */
+static void peer_remove(struct netd_keyring *k, struct peer *p)
+{
+    if (p == NULL || !p->present)
+        return;
+    p->present = false;
+    p->send = NULL;
+    k->n_present--;
+    netd_peer_changed(k, p);
+}
+
+static int peer_set(struct netd_keyring *k, const Swarm__V1__DataPeer *d, int64_t now_ms)
+{
+    struct peer *p = peer_get(k, d->node);
+    char why[160] = "";
+    int r;
+
+    if (p == NULL)
+        return -ENOMEM;
+    if (!p->present && p->liveness.heard_ms != 0) /* no heartbeats were expected meanwhile */
+        p->liveness.heard_ms = now_ms;
+    k->n_present += !p->present;
+    p->present = true;
+    p->copy = k->copy;
+    p->send = NULL;
+    netd_peer_changed(k, p);
+    r = netd_peer_update(k, p, d, why, sizeof(why));
+    if (why[0] != 0 && !p->mute)
+        k->hooks.no_key(k->hooks.ctx, p->node, why);
+    p->mute = why[0] != 0;
+    return r;
+}
+
+static int copy_begin(struct netd_keyring *k, const Swarm__V1__NetdChangePeers *m, int64_t now_ms)
+{
+    k->self = m->node;
+    memcpy(k->self_id.b, m->node_id.data, SW_ID_BYTES);
+    k->send_epoch = m->diff->settings->send_epoch;
+    k->copy++;
+    k->copying = true;
+    return epochs_list(k, m->diff->settings, now_ms);
+}
+
+static void copy_end(struct netd_keyring *k)
+{
+    k->copying = false;
+    sw_list_each(l, &k->peers)
     {
         struct peer *p = sw_list_entry(l, struct peer, link);
 
-        if (p->present || !sw_list_empty(&p->pairs))
-            continue;
-        sw_list_del(&p->link);
-        (void)sw_map_del(&k->by_node, p->node);
-        p->garbage.free = peer_free;
-        k->hooks.retire(k->hooks.ctx, &p->garbage);
+        if (p->copy != k->copy)
+            peer_remove(k, p);
     }
 }
 
-static int peers_update(struct netd_keyring *k, const Swarm__V1__NetdSetPeers *m,
-                        struct sw_err *err)
+int netd_keyring_change_peers(struct netd_keyring *k, const Swarm__V1__NetdChangePeers *m,
+                              int64_t now_ms, struct sw_err *err)
 {
-    int result = 0;
+    const Swarm__V1__DataPlaneKeysDiff *d = m->diff;
+    int r = peers_check(k, m, err);
 
-    for (size_t i = 0; i < m->keys->n_peers; i++) {
-        const Swarm__V1__DataPeer *d = m->keys->peers[i];
-        struct peer *p;
-        char why[160];
-
-        if (d->node == m->node)
-            continue;
-        p = peer_get(k, d->node);
-        if (p == NULL)
-            return sw_err_set(err, -ENOMEM, "peers");
-        p->present = true;
-        why[0] = 0;
-        if (netd_peer_update(k, p, d, m->keys, why, sizeof(why)) < 0)
-            result = sw_err_set(err, -ENOMEM, "peers");
-        if (why[0] != 0 && !p->mute)
-            k->hooks.no_key(k->hooks.ctx, p->node, why);
-        p->mute = why[0] != 0;
-    }
-    return result;
+    if (r < 0)
+        return r;
+    if (d->complete && copy_begin(k, m, now_ms) < 0)
+        return sw_err_set(err, -ENOMEM, "epochs");
+    for (size_t i = 0; i < d->n_removed_peers; i++)
+        peer_remove(k, sw_map_get(&k->by_node, d->removed_peers[i]));
+    for (size_t i = 0; i < d->n_peers; i++)
+        if (d->peers[i]->node != m->node && peer_set(k, d->peers[i], now_ms) < 0)
+            r = sw_err_set(err, -ENOMEM, "peers");
+    if (k->copying && !d->more)
+        copy_end(k);
+    return r;
 }
 
 int netd_keyring_set_peers(struct netd_keyring *k, const Swarm__V1__NetdSetPeers *m, int64_t now_ms,
                            struct sw_err *err)
 {
-    int r = peers_check(m, err);
+    Swarm__V1__NetdChangePeers change = SWARM__V1__NETD_CHANGE_PEERS__INIT;
+    Swarm__V1__DataPlaneKeysDiff diff;
 
-    if (r < 0)
-        return r;
-    k->self = m->node;
-    memcpy(k->self_id.b, m->node_id.data, SW_ID_BYTES);
-    k->send_epoch = m->keys->send_epoch;
-    epochs_list(k, m->keys, now_ms);
-    sw_list_each(l, &k->peers)
-    {
-        struct peer *p = sw_list_entry(l, struct peer, link);
-
-        p->present = false;
-        p->send = NULL;
+    change.node = m->node;
+    change.node_id = m->node_id;
+    if (m->keys != NULL) {
+        diff = keys_as_diff(m->keys);
+        change.diff = &diff;
     }
-    r = peers_update(k, m, err);
-    peers_sweep(k);
-    return r;
+    return netd_keyring_change_peers(k, &change, now_ms, err);
 }
 
-/* ---------------------------------------------------------------------------------------- table */
-
-void netd_keyring_sizes(const struct netd_keyring *k, size_t *n_peers, size_t *n_rx)
-{
-    *n_peers = 0;
-    *n_rx = 0;
-    sw_list_each(l, &k->peers)
-    {
-        const struct peer *p = sw_list_entry(l, struct peer, link);
-
-        if (!p->present)
-            continue;
-        ++*n_peers;
-        sw_list_each(pl, &p->pairs)
-        {
-            const struct pair *pair = sw_list_entry(pl, struct pair, link);
-
-            *n_rx += pair->live ? pair->n_rx : 0;
-        }
-    }
-}
-
-static int peer_order(const void *a, const void *b)
-{
-    uint64_t x = ((const struct vtep_peer *)a)->node;
-    uint64_t y = ((const struct vtep_peer *)b)->node;
-
-    return x < y ? -1 : x > y;
-}
-
-void netd_keyring_fill(const struct netd_keyring *k, struct vtep_table *t)
-{
-    size_t n = 0;
-
-    t->self = k->self;
-    sw_list_each(l, &k->peers)
-    {
-        struct peer *p = sw_list_entry(l, struct peer, link);
-        struct vtep_peer *v;
-
-        if (!p->present)
-            continue;
-        v = &t->peers[n++];
-        v->node = p->node;
-        v->count = p->count;
-        v->tx = p->send != NULL ? p->send->tx : NULL;
-        v->addr_len = p->addr_len;
-        memcpy(v->addr, &p->addr, p->addr_len);
-        sw_list_each(pl, &p->pairs)
-        {
-            struct pair *pair = sw_list_entry(pl, struct pair, link);
-
-            for (unsigned i = 0; pair->live && i < pair->n_rx; i++)
-                vtep_table_add_rx(t, pair->rx[i]);
-        }
-    }
-    assert(n == t->n_peers);
-    qsort(t->peers, n, sizeof(t->peers[0]), peer_order);
-}
+/* ------------------------------------------------------------------------ liveness, statistics */
 
 static enum liveness_change peer_liveness(struct peer *p, unsigned interval, int64_t now_ms,
                                           bool late)
 {
+    unsigned promised = atomic_load_explicit(&p->count[0].beat_promised, memory_order_relaxed);
     uint64_t beats = 0;
     uint64_t packets = 0;
 
@@ -309,25 +317,27 @@ static enum liveness_change peer_liveness(struct peer *p, unsigned interval, int
         beats += atomic_load_explicit(&p->count[w].rx_beats, memory_order_relaxed);
         packets += atomic_load_explicit(&p->count[w].rx_packets, memory_order_relaxed);
     }
-    return liveness_check(&p->liveness, beats, packets, interval, now_ms, late);
+    return liveness_check(&p->liveness, beats, packets, promised != 0 ? promised : interval, now_ms,
+                          late);
 }
 
 unsigned netd_keyring_liveness(struct netd_keyring *k, int64_t now_ms,
                                void (*tell)(void *ctx, uint64_t node, bool heard), void *ctx)
 {
     bool late = now_ms - k->liveness_ms > 2 * LIVENESS_TICK_MS;
-    size_t n_peers, n_rx;
-    unsigned interval;
+    unsigned interval = liveness_interval((unsigned)k->n_present);
+    unsigned told = 0;
 
-    netd_keyring_sizes(k, &n_peers, &n_rx);
-    interval = liveness_interval((unsigned)n_peers);
     k->liveness_ms = now_ms;
     sw_list_each(l, &k->peers)
     {
         struct peer *p = sw_list_entry(l, struct peer, link);
-        enum liveness_change news =
-            p->present ? peer_liveness(p, interval, now_ms, late) : LIVENESS_SAME;
+        enum liveness_change news = LIVENESS_SAME;
 
+        /* A peer that is skipped keeps its state, and its change is found by a later call. */
+        if (p->present && told < NETD_LIVENESS_NEWS)
+            news = peer_liveness(p, interval, now_ms, late);
+        told += news != LIVENESS_SAME;
         if (news != LIVENESS_SAME)
             tell(ctx, p->node, news == LIVENESS_HEARD);
     }
@@ -360,10 +370,7 @@ static void peer_stats(const struct peer *p, Swarm__V1__NetdPeerStats *s)
 
 int netd_keyring_stats(const struct netd_keyring *k, Swarm__V1__NetdStats *s)
 {
-    size_t n_peers, n_rx;
-
-    netd_keyring_sizes(k, &n_peers, &n_rx);
-    s->peers = calloc(n_peers + 1, sizeof(s->peers[0]));
+    s->peers = calloc(k->n_present + 1, sizeof(s->peers[0]));
     s->epochs = calloc(k->n_epochs + 1, sizeof(s->epochs[0]));
     if (s->peers == NULL || s->epochs == NULL)
         return -ENOMEM;
@@ -379,7 +386,7 @@ int netd_keyring_stats(const struct netd_keyring *k, Swarm__V1__NetdStats *s)
         peer_stats(p, s->peers[s->n_peers++]);
     }
     for (size_t i = 0; i < k->n_epochs; i++) {
-        if (k->epochs[i].listed)
+        if (k->epochs[i].secret != NULL)
             s->epochs[s->n_epochs++] = k->epochs[i].number;
     }
     s->send_epoch = k->send_epoch;
@@ -392,11 +399,11 @@ void netd_keyring_free(struct netd_keyring *k)
         return;
     while (k->n_epochs > 0)
         epoch_erase(k, &k->epochs[0]);
-    sw_list_each(l, &k->peers)
+    netd_keyring_unpublish(k);
+    sw_list_each_safe(l, &k->peers)
     {
-        sw_list_entry(l, struct peer, link)->present = false;
+        netd_peer_retire(k, sw_list_entry(l, struct peer, link));
     }
-    peers_sweep(k);
     sw_map_fini(&k->by_node);
     sw_free(k);
 }

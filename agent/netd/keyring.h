@@ -27,6 +27,7 @@
 #define NETD_EPOCHS_MAX     4u
 #define NETD_EPOCH_GRACE_MS 300000
 #define NETD_PAIRS_MAX      65536u /* all peers and epochs: bounds what lying managers can cost */
+#define NETD_LIVENESS_NEWS  512u   /* changes that one netd_keyring_liveness() reports */
 
 struct netd_keyring; /* opaque, secret */
 
@@ -68,12 +69,24 @@ size_t netd_keyring_epochs(const struct netd_keyring *k,
  */
 int netd_keyring_set_peers(struct netd_keyring *k, const Swarm__V1__NetdSetPeers *m, int64_t now_ms,
                            struct sw_err *err);
+/**
+ * netd_keyring_change_peers() - like netd_keyring_set_peers(), for a difference or for a piece of a
+ * complete copy
+ *
+ * Only the first piece of a complete copy may have epochs. The peers of each piece take effect at
+ * once, and the last piece removes those that the copy did not list.
+ *
+ * Return: also SW_E_CONFLICT if there has been no complete copy for this identity.
+ */
+int netd_keyring_change_peers(struct netd_keyring *k, const Swarm__V1__NetdChangePeers *m,
+                              int64_t now_ms, struct sw_err *err);
 /** netd_keyring_expire() - erase epochs whose grace is over. Return: true when something went. */
 bool netd_keyring_expire(struct netd_keyring *k, int64_t now_ms);
 
-/** netd_keyring_sizes() - peers and receiving paths that netd_keyring_fill() will put in. */
-void netd_keyring_sizes(const struct netd_keyring *k, size_t *n_peers, size_t *n_rx);
-void netd_keyring_fill(const struct netd_keyring *k, struct vtep_table *t);
+/** netd_keyring_fill() - give the new table @t the peers and the receiving paths. The time depends
+ * on how many peers have changed since the last call. Return: 0; -ENOMEM, and @t must not be
+ * published. */
+int netd_keyring_fill(struct netd_keyring *k, struct vtep_table *t);
 
 /** netd_keyring_liveness() - update the liveness of every peer (see liveness.h) and call @tell for
  * each change. Return: the heartbeat interval in ticks, for netd_workers_beat(). */

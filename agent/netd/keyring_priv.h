@@ -13,7 +13,7 @@
 struct epoch {
     uint64_t number;
     struct sw_dh_key *key; /* a slot of keymem */
-    bool listed;           /* managers hold a secret for it */
+    uint8_t *secret;       /* from the managers, in a slot of keymem; NULL: they do not list it */
     int64_t drop_at_ms;    /* 0: not to be dropped */
 };
 
@@ -45,6 +45,9 @@ struct peer {
     struct sw_list link;
     struct netd_garbage garbage;
     uint64_t node;
+    struct sw_list changed;      /* in netd_keyring.changed */
+    struct published *published; /* what the workers' maps have of it; NULL: nothing */
+    uint64_t copy;               /* the last complete copy that listed it */
     bool present;
     bool mute; /* has no usable key, and that was told */
     struct sockaddr_storage addr;
@@ -70,14 +73,24 @@ struct netd_keyring {
     struct epoch epochs[NETD_EPOCHS_MAX]; /* ascending */
     struct sw_list peers;
     struct sw_map by_node;
+    size_t n_present;
+    uint64_t copy;                    /* counts the complete copies */
+    bool copying;                     /* the latest is unfinished */
+    struct sw_list changed;           /* peers that are out of date in the maps */
+    struct vtep_map peer_map, rx_map; /* as in struct vtep_table */
 };
 
-/** netd_epoch_secret() - Return: 32 bytes, borrowed from @m; NULL when the epoch is not listed. */
-const uint8_t *netd_epoch_secret(const Swarm__V1__DataPlaneKeys *m, uint64_t epoch);
 /** netd_peer_update() - address, keys and pairs of one peer.
  * @why: filled when it ends without a sending path. Return: 0, -ENOMEM. */
 int netd_peer_update(struct netd_keyring *k, struct peer *p, const Swarm__V1__DataPeer *d,
-                     const Swarm__V1__DataPlaneKeys *m, char *why, size_t why_size);
+                     char *why, size_t why_size);
 void netd_peer_drop_epoch(struct netd_keyring *k, struct peer *p, uint64_t epoch);
+/** netd_peer_retire() - remove @p, which has no pairs and is not in the maps. */
+void netd_peer_retire(struct netd_keyring *k, struct peer *p);
+
+/** netd_peer_changed() - let the next netd_keyring_fill() update @p in the maps. */
+void netd_peer_changed(struct netd_keyring *k, struct peer *p);
+/** netd_keyring_unpublish() - empty the maps and mark every peer as changed. */
+void netd_keyring_unpublish(struct netd_keyring *k);
 
 #endif

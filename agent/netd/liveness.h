@@ -31,7 +31,7 @@ unsigned liveness_interval(unsigned peers);
  * liveness_check() - update a peer's state; call once per tick
  * @beats:    total heartbeats received from the peer
  * @packets:  total data packets received from it, which also show that it is alive
- * @interval: from liveness_interval()
+ * @interval: what the peer has promised (packet/beat.h), or else from liveness_interval()
  * @late:     this process was itself stalled, so the peer's timeout starts again
  *
  * Return: the new state if it has to be reported, otherwise LIVENESS_SAME.

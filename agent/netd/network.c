@@ -9,10 +9,12 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "agent/netd/owners.h"
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "common/base/map.h"
 #include "common/log/log.h"
+#include "proto/network_diff.h"
 
 #ifndef TUN_F_USO4 /* Linux 6.2 */
 #define TUN_F_USO4 0x20
@@ -27,6 +29,12 @@ struct taps {
     int fds[VTEP_WORKERS];
 };
 
+/* What is derived from a network's table. Both are NULL if there is none. */
+struct content {
+    struct netd_owners *owners;
+    struct dns_names *names;
+};
+
 struct network {
     struct netd_garbage garbage;
     struct sw_list link;
@@ -36,8 +44,9 @@ struct network {
     struct taps *taps;
     bool watched;
     uint64_t version;
-    struct vtep_net *net;    /* owners of addresses; NULL: no table yet */
-    struct dns_names *names; /* likewise */
+    struct content table;
+    struct content copy; /* an unfinished complete copy */
+    bool needs_copy;     /* a change has failed */
     unsigned n_count;
     struct vtep_net_count count[];
 };
@@ -219,7 +228,7 @@ int netd_networks_add(struct netd_networks *ns, const Swarm__V1__NetdAddNetwork 
     if (r < 0) {
         for (size_t i = 0; i < n_fds; i++)
             (void)close(fds[i]);
-        if (n->taps == NULL && n->net == NULL)
+        if (n->taps == NULL && n->table.owners == NULL)
             netd_networks_remove(ns, m->key);
         return r;
     }
@@ -228,49 +237,67 @@ int netd_networks_add(struct netd_networks *ns, const Swarm__V1__NetdAddNetwork 
     return 0;
 }
 
-static struct vtep_net *net_build(const Swarm__V1__NetworkTable *t)
+static void content_clear(struct content *c)
 {
-    struct vtep_net *net = vtep_net_new(t->subnet, t->subnet_len, t->n_endpoints + t->n_nodes);
+    netd_owners_free(sw_steal(c->owners));
+    dns_names_free(sw_steal(c->names));
+}
 
-    if (net == NULL)
-        return NULL;
-    for (size_t i = 0; i < t->n_nodes; i++)
-        vtep_net_add(net, t->nodes[i]->addr, t->nodes[i]->key);
-    for (size_t i = 0; i < t->n_endpoints; i++)
-        vtep_net_add(net, t->endpoints[i]->addr, t->endpoints[i]->node);
-    return net;
+static bool content_change(struct content *c, const Swarm__V1__NetworkTableDiff *d)
+{
+    return c->owners != NULL && c->names != NULL && netd_owners_change(c->owners, d) == 0 &&
+           dns_names_change(c->names, d) == 0;
+}
+
+static int network_change(struct network *n, const Swarm__V1__NetworkTableDiff *d,
+                          struct sw_err *err)
+{
+    bool copying = d->complete || n->copy.owners != NULL;
+
+    if (!copying && (n->needs_copy || n->table.owners == NULL || d->more))
+        return sw_err_set(err, SW_E_CONFLICT, "network %llu needs a complete copy of its table",
+                          (unsigned long long)n->key);
+    if (d->complete) {
+        content_clear(&n->copy);
+        n->copy = (struct content){ netd_owners_new(d->settings), dns_names_empty(d->settings) };
+    }
+    n->needs_copy = !content_change(copying ? &n->copy : &n->table, d);
+    if (n->needs_copy) {
+        content_clear(&n->copy);
+        return sw_err_set(err, -ENOMEM, "table of network %llu", (unsigned long long)n->key);
+    }
+    if (d->more)
+        return 0;
+    if (copying) {
+        content_clear(&n->table); /* tables that workers see hold their own references */
+        n->table = n->copy;
+        n->copy = (struct content){ 0 };
+    }
+    n->version = d->version;
+    return 0;
+}
+
+int netd_networks_change_table(struct netd_networks *ns, const Swarm__V1__NetworkTableDiff *d,
+                               struct sw_err *err)
+{
+    struct network *n;
+
+    if (d->key == 0 || d->complete != (d->settings != NULL) ||
+        (d->complete && d->settings->subnet_len > 32))
+        return sw_err_set(err, SW_E_INVALID, "table of network %llu", (unsigned long long)d->key);
+    if (!d->complete && sw_map_get(&ns->by_key, d->key) == NULL)
+        return sw_err_set(err, SW_E_CONFLICT, "network %llu is unknown",
+                          (unsigned long long)d->key);
+    n = network_get(ns, d->key, err);
+    return n != NULL ? network_change(n, d, err) : err->code;
 }
 
 int netd_networks_set_table(struct netd_networks *ns, const Swarm__V1__NetworkTable *t,
                             struct sw_err *err)
 {
-    struct dns_names *names = NULL;
-    struct vtep_net *net;
-    struct network *n;
-    int r;
+    Swarm__V1__NetworkTableDiff d = table_as_diff(t);
 
-    if (t->key == 0 || t->subnet_len > 32)
-        return sw_err_set(err, SW_E_INVALID, "table of network '%s'", t->name);
-    r = dns_names_new(&names, t, err);
-    if (r < 0)
-        return r;
-    net = net_build(t);
-    if (net == NULL) {
-        dns_names_free(names);
-        return sw_err_set(err, -ENOMEM, "table of network '%s'", t->name);
-    }
-    n = network_get(ns, t->key, err);
-    if (n == NULL) {
-        dns_names_free(names);
-        vtep_net_unref(net);
-        return err->code;
-    }
-    vtep_net_unref(n->net); /* tables that workers see hold their own reference */
-    dns_names_free(n->names);
-    n->net = net;
-    n->names = names;
-    n->version = t->version;
-    return 0;
+    return netd_networks_change_table(ns, &d, err);
 }
 
 static void network_free(struct netd_garbage *g)
@@ -287,8 +314,8 @@ void netd_networks_remove(struct netd_networks *ns, uint64_t key)
     taps_retire(ns, n);
     if (n->slot != NO_SLOT)
         ns->slots[n->slot] = NULL;
-    vtep_net_unref(n->net);
-    dns_names_free(n->names);
+    content_clear(&n->table);
+    content_clear(&n->copy);
     sw_list_del(&n->link);
     ns->n--;
     n->garbage.free = network_free;
@@ -312,7 +339,7 @@ const struct dns_names *netd_networks_names(const struct netd_networks *ns, uint
 {
     const struct network *n = sw_map_get(&ns->by_key, key);
 
-    return n != NULL ? n->names : NULL;
+    return n != NULL ? n->table.names : NULL;
 }
 
 size_t netd_networks_slots(const struct netd_networks *ns)
@@ -326,10 +353,10 @@ void netd_networks_fill(const struct netd_networks *ns, struct vtep_table *t)
     for (size_t i = 0; i < ns->n_slots; i++) {
         struct network *n = ns->slots[i];
 
-        if (n == NULL || n->net == NULL || n->taps == NULL)
+        if (n == NULL || n->table.owners == NULL || n->taps == NULL)
             continue;
         t->slots[i] = (struct vtep_slot){
-            .net = vtep_net_ref(n->net),
+            .net = netd_owners_share(n->table.owners),
             .vni = n->vni,
             .mtu = n->mtu,
             .count = n->count,
@@ -344,7 +371,7 @@ void netd_networks_watch(struct netd_networks *ns)
         struct network *n = ns->slots[i];
         struct sw_err err;
 
-        if (n == NULL || n->net == NULL || n->taps == NULL || n->watched)
+        if (n == NULL || n->table.owners == NULL || n->taps == NULL || n->watched)
             continue;
         if (netd_workers_watch_tap(ns->ws, n->slot, n->taps->fds, &err) < 0)
             log_error("tap is not watched network=%llu err=\"%s\"", (unsigned long long)n->key,

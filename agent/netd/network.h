@@ -37,6 +37,17 @@ int netd_networks_add(struct netd_networks *ns, const Swarm__V1__NetdAddNetwork 
 /** netd_networks_set_table() - replaces the former one. Return: 0; SW_E_INVALID; -ENOMEM. */
 int netd_networks_set_table(struct netd_networks *ns, const Swarm__V1__NetworkTable *t,
                             struct sw_err *err);
+/**
+ * netd_networks_change_table() - apply a difference, or add a piece to a complete copy
+ *
+ * Only the first piece of a complete copy may have settings. The former table stays in force until
+ * the last piece.
+ *
+ * Return: 0; SW_E_INVALID; SW_E_CONFLICT if a complete copy is needed; SW_E_EXHAUSTED; -ENOMEM,
+ * after which a complete copy is needed.
+ */
+int netd_networks_change_table(struct netd_networks *ns, const Swarm__V1__NetworkTableDiff *d,
+                               struct sw_err *err);
 void netd_networks_remove(struct netd_networks *ns, uint64_t key);
 
 /** netd_networks_names() - Return: borrowed until the next change; NULL when unknown. */

@@ -10,15 +10,6 @@
 #include "common/crypto/secret.h"
 #include "common/io/hostport.h"
 
-const uint8_t *netd_epoch_secret(const Swarm__V1__DataPlaneKeys *m, uint64_t epoch)
-{
-    for (size_t i = 0; i < m->n_epochs; i++) {
-        if (m->epochs[i]->epoch == epoch)
-            return m->epochs[i]->secret.data;
-    }
-    return NULL;
-}
-
 /* ---------------------------------------------------------------------------------------- pairs */
 
 static void pair_free(struct netd_garbage *g)
@@ -44,6 +35,7 @@ void netd_peer_drop_epoch(struct netd_keyring *k, struct peer *p, uint64_t epoch
             continue;
         if (p->send == pair)
             p->send = NULL;
+        netd_peer_changed(k, p);
         sw_list_del(&pair->link);
         k->n_pairs--;
         pair->garbage.free = pair_free;
@@ -184,7 +176,7 @@ static bool key_verified(struct peer *p, const Swarm__V1__DataPeer *d,
 }
 
 static int key_use(struct netd_keyring *k, struct peer *p, const Swarm__V1__DataPeer *d,
-                   const Swarm__V1__NodeDataKey *key, const struct epoch *e, const uint8_t *secret)
+                   const Swarm__V1__NodeDataKey *key, const struct epoch *e)
 {
     struct pair want = { .live = true, .epoch = key->epoch, .self_id = k->self_id };
     struct pair *pair;
@@ -195,7 +187,7 @@ static int key_use(struct netd_keyring *k, struct peer *p, const Swarm__V1__Data
         return SW_E_UNSUPPORTED;
     memcpy(want.peer_id.b, d->node_id.data, SW_ID_BYTES);
     memcpy(want.peer_key, key->start_key.data, SW_KEY_BYTES);
-    memcpy(want.epoch_secret, secret, SW_KEY_BYTES);
+    memcpy(want.epoch_secret, e->secret, SW_KEY_BYTES);
     pair = pair_find(p, &want);
     if (pair == NULL)
         pair = pair_make(k, p, e, &want, &r);
@@ -219,7 +211,7 @@ static const struct epoch *own_epoch(const struct netd_keyring *k, uint64_t numb
 }
 
 int netd_peer_update(struct netd_keyring *k, struct peer *p, const Swarm__V1__DataPeer *d,
-                     const Swarm__V1__DataPlaneKeys *m, char *why, size_t why_size)
+                     char *why, size_t why_size)
 {
     bool addr_ok = addr_set(p, d);
     const char *text = "it has published no key of an epoch in use";
@@ -236,16 +228,15 @@ int netd_peer_update(struct netd_keyring *k, struct peer *p, const Swarm__V1__Da
     for (size_t i = 0; i < d->n_keys; i++) {
         const Swarm__V1__NodeDataKey *key = d->keys[i];
         const struct epoch *e = own_epoch(k, key->epoch);
-        const uint8_t *secret = netd_epoch_secret(m, key->epoch);
         int r;
 
-        if (e == NULL || secret == NULL)
+        if (e == NULL || e->secret == NULL)
             continue;
         if (!key_verified(p, d, key)) {
             text = "the signature of a peer's overlay key cannot be verified";
             continue;
         }
-        r = key_use(k, p, d, key, e, secret);
+        r = key_use(k, p, d, key, e);
         if (r == -ENOMEM)
             result = r;
         else if (r == SW_E_UNSUPPORTED)

@@ -19,12 +19,14 @@ void netd_close_fds(const int *fds, size_t n)
 
 void netd_request_free(Swarm__V1__NetdRequest *m)
 {
-    if (m->what_case == SWARM__V1__NETD_REQUEST__WHAT_SET_PEERS && m->set_peers->keys != NULL) {
-        const Swarm__V1__DataPlaneKeys *k = m->set_peers->keys;
+    const Swarm__V1__DataPlaneKeys *k = NULL;
 
-        for (size_t i = 0; i < k->n_epochs; i++)
-            sw_wipe(k->epochs[i]->secret.data, k->epochs[i]->secret.len);
-    }
+    if (m->what_case == SWARM__V1__NETD_REQUEST__WHAT_SET_PEERS)
+        k = m->set_peers->keys;
+    if (m->what_case == SWARM__V1__NETD_REQUEST__WHAT_CHANGE_PEERS && m->change_peers->diff != NULL)
+        k = m->change_peers->diff->settings;
+    for (size_t i = 0; k != NULL && i < k->n_epochs; i++)
+        sw_wipe(k->epochs[i]->secret.data, k->epochs[i]->secret.len);
     swarm__v1__netd_request__free_unpacked(m, NULL);
 }
 
@@ -88,6 +90,7 @@ static int do_hello(struct netd_control *c, const Swarm__V1__NetdHello *m, struc
     h->udp_addr = c->udp_addr;
     h->udp_port = c->udp_port;
     h->dns_tcp = true;
+    h->differences = true;
     h->n_keys = netd_keyring_epochs(c->keys, a->keys);
     h->keys = a->key_ptrs;
     for (size_t i = 0; i < h->n_keys; i++) {
@@ -198,7 +201,12 @@ static int do_plain(struct netd_control *c, const Swarm__V1__NetdRequest *m, str
     case SWARM__V1__NETD_REQUEST__WHAT_GET_STATS:
         return do_stats(c, a, err);
     case SWARM__V1__NETD_REQUEST__WHAT_CHANGE_TABLE:
+        c->dirty = true;
+        return netd_networks_change_table(c->networks, m->change_table, err);
     case SWARM__V1__NETD_REQUEST__WHAT_CHANGE_PEERS:
+        c->dirty = true;
+        return netd_keyring_change_peers(c->keys, m->change_peers, sw_mono_ns() / SW_NS_PER_MS,
+                                         err);
     case SWARM__V1__NETD_REQUEST__WHAT_CONFIGURE_UDP:
     case SWARM__V1__NETD_REQUEST__WHAT_ADD_NETWORK:
     case SWARM__V1__NETD_REQUEST__WHAT_DNS_ATTACH:

@@ -14,6 +14,8 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 
+#define RECLAIM_MAX 1024u /* objects freed by one call */
+
 unsigned netd_workers_count(unsigned cpus)
 {
     if (cpus <= 1)
@@ -40,7 +42,7 @@ bool netd_workers_reclaim(struct netd_workers *ws)
 {
     uint64_t oldest = oldest_seen(ws);
 
-    while (!sw_list_empty(&ws->garbage)) {
+    for (unsigned n = 0; n < RECLAIM_MAX && !sw_list_empty(&ws->garbage); n++) {
         struct netd_garbage *g = sw_list_entry(ws->garbage.next, struct netd_garbage, link);
 
         if (g->gen > oldest)
@@ -153,7 +155,7 @@ int netd_workers_new(struct netd_workers **out, unsigned n, unsigned cpus, struc
     sw_list_init(&ws->garbage);
     ws->spin = cpus > 1;
     atomic_store(&ws->gen, 1);
-    atomic_store(&ws->table, vtep_table_new(0, 0, 0));
+    atomic_store(&ws->table, vtep_table_new(0));
     if (atomic_load(&ws->table) == NULL) {
         free(ws);
         return sw_err_set(err, -ENOMEM, "packet workers");
@@ -197,7 +199,8 @@ void netd_workers_free(struct netd_workers *ws)
             (void)pthread_join(ws->workers[i].id, NULL);
     }
     netd_workers_publish(ws, NULL);
-    assert(sw_list_empty(&ws->garbage));
+    while (netd_workers_reclaim(ws))
+        assert(oldest_seen(ws) == UINT64_MAX);
     for (unsigned i = 0; i < ws->n; i++)
         worker_fini(&ws->workers[i]);
     free(ws);

@@ -52,8 +52,8 @@ void netd_workers_unwatch_tap(struct netd_workers *ws, const int *fds);
 /** netd_workers_set_uso() - the kernel's TAPs take UDP super-frames. */
 void netd_workers_set_uso(struct netd_workers *ws, bool uso);
 
-/** netd_workers_beat() - send a heartbeat to one in @interval peers. Successive calls cover all
- * peers. */
+/** netd_workers_beat() - send the heartbeats that are due (packet/beat.h). Call it once a second.
+ * @interval: the seconds that this node wants between two heartbeats to or from one peer. */
 void netd_workers_beat(struct netd_workers *ws, unsigned interval);
 
 /** netd_workers_retire() - free @g some time after the next publish. Owned. */

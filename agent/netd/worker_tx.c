@@ -13,6 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "agent/netd/packet/beat.h"
 #include "agent/netd/worker_priv.h"
 #include "common/base/time.h"
 
@@ -204,23 +205,32 @@ void netd_sender_flush(struct netd_worker *w)
     s->left = false;
 }
 
-/* With many peers, each call covers a different subset of them. */
-void netd_sender_beat(struct netd_worker *w, const struct vtep_table *t)
+struct beat_round {
+    struct netd_worker *w;
+    unsigned interval;
+};
+
+static void beat_peer(void *arg, uint64_t value)
 {
-    static const uint8_t nothing[VTEP_VXLAN + VTEP_ETH];
-    unsigned interval = w->index == 0 ? atomic_exchange(&w->ws->beat, 0) : 0;
+    const struct beat_round *round = arg;
+    const struct vtep_peer *peer = (const struct vtep_peer *)(uintptr_t)value;
+    struct netd_worker *w = round->w;
+    uint8_t plain[VTEP_BEAT_BYTES];
     uint8_t packet[VTEP_PKT_MIN];
 
-    if (interval == 0)
+    if (peer->tx != NULL && vtep_beat_is_due(peer, w->sender.beat, round->interval, plain) &&
+        vtep_seal(&peer->tx[w->index], VTEP_C_BEAT, plain, sizeof(plain), packet))
+        send_run(w, peer, packet, sizeof(packet), sizeof(packet));
+}
+
+void netd_sender_beat(struct netd_worker *w, const struct vtep_table *t)
+{
+    struct beat_round round = { w, w->index == 0 ? atomic_exchange(&w->ws->beat, 0) : 0 };
+
+    if (round.interval == 0)
         return;
     w->sender.beat++;
-    for (size_t i = w->sender.beat % interval; i < t->n_peers; i += interval) {
-        const struct vtep_peer *peer = &t->peers[i];
-
-        if (peer->tx != NULL &&
-            vtep_seal(&peer->tx[w->index], VTEP_C_BEAT, nothing, sizeof(nothing), packet))
-            send_run(w, peer, packet, sizeof(packet), sizeof(packet));
-    }
+    vtep_map_each(&t->peers, beat_peer, &round);
 }
 
 int netd_sender_init(struct netd_worker *w, struct sw_err *err)

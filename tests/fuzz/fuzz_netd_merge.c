@@ -28,7 +28,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct vtep_merge m;
 
     if (net == NULL) {
-        net = vtep_net_new(0x0a5a0000, 24, 2);
+        net = vtep_net_new(0x0a5a0000, 24);
         vtep_net_add(net, 0x0a5a0001, 1);
     }
     vtep_merge_init(&m, buf);

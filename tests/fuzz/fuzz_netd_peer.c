@@ -24,12 +24,12 @@ static void on_emit(void *ctx, int slot, const uint8_t *p, size_t n)
 static struct vtep_table *table(struct vtep_rx_sa *sa)
 {
     static struct vtep_net_count count;
-    struct vtep_table *t = vtep_table_new(1, 0, 1);
-    struct vtep_net *net = vtep_net_new(0x0a5a0000, 24, 2);
+    struct vtep_table *t = vtep_table_new(1);
+    struct vtep_net *net = vtep_net_new(0x0a5a0000, 24);
 
     vtep_net_add(net, 0x0a5a0001, 1);
     t->slots[0] = (struct vtep_slot){ .net = net, .vni = VNI, .mtu = 1418, .count = &count };
-    vtep_table_add_rx(t, sa);
+    vtep_map_add(&t->rx, sa->secret.index, (uintptr_t)sa);
     return t;
 }
 

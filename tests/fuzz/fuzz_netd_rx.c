@@ -30,10 +30,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (t == NULL) {
         if (sw_aead_init(&err) < 0)
             abort();
-        t = vtep_table_new(0, 0, 1);
+        t = vtep_table_new(0);
         vtep_rx_sa_init(&sa, sw_aead_get(SW_AEAD_CHACHA20_POLY1305), &secret);
         sa.count = &count;
-        vtep_table_add_rx(t, &sa);
+        vtep_map_add(&t->rx, sa.secret.index, (uintptr_t)&sa);
         vtep_merge_init(&rx.merge, buf);
         rx.merge.emit = on_emit;
         rx.drops = &drops;

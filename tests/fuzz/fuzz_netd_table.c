@@ -5,6 +5,7 @@
 
 #include "agent/netd/dns/names.h"
 #include "agent/netd/keyring.h"
+#include "agent/netd/owners.h"
 #include "swarm/v1/netd.pb-c.h"
 
 static void on_retire(void *ctx, struct netd_garbage *g)
@@ -18,6 +19,37 @@ static void on_no_key(void *ctx, uint64_t node, const char *text)
     (void)ctx;
     (void)node;
     (void)text;
+}
+
+/* The second time, the difference replaces and removes what the first has added. */
+static void change_table(const Swarm__V1__NetworkTableDiff *diff)
+{
+    struct dns_names *names = dns_names_empty(diff->settings);
+    struct netd_owners *owners = netd_owners_new(diff->settings);
+
+    for (int i = 0; i < 2; i++) {
+        struct vtep_net *published = netd_owners_share(owners);
+
+        if (dns_names_change(names, diff) < 0 || netd_owners_change(owners, diff) < 0)
+            abort();
+        vtep_net_unref(published);
+    }
+    dns_names_free(names);
+    netd_owners_free(owners);
+}
+
+static void change_peers(struct netd_keyring *k, const Swarm__V1__NetdChangePeers *m)
+{
+    struct sw_err err;
+
+    for (int i = 0; i < 2; i++) {
+        struct vtep_table *t = vtep_table_new(0);
+
+        (void)netd_keyring_change_peers(k, m, i, &err);
+        if (netd_keyring_fill(k, t) < 0)
+            abort();
+        vtep_table_free(t);
+    }
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -42,6 +74,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         (void)netd_keyring_make(k, 1, key, &err);
         (void)netd_keyring_set_peers(k, m->set_peers, 0, &err);
         (void)netd_keyring_set_peers(k, m->set_peers, 1, &err);
+        netd_keyring_free(k);
+    } else if (m->what_case == SWARM__V1__NETD_REQUEST__WHAT_CHANGE_TABLE) {
+        if (m->change_table->settings != NULL)
+            change_table(m->change_table);
+    } else if (m->what_case == SWARM__V1__NETD_REQUEST__WHAT_CHANGE_PEERS) {
+        if (netd_keyring_new(&k, 2, &hooks, &err) < 0)
+            abort();
+        (void)netd_keyring_make(k, 1, key, &err);
+        change_peers(k, m->change_peers);
         netd_keyring_free(k);
     }
     swarm__v1__netd_request__free_unpacked(m, NULL);

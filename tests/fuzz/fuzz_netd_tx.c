@@ -82,8 +82,9 @@ static void on_send(void *ctx, const struct vtep_peer *peer, const uint8_t *buf,
 static struct vtep_table *make_table(void)
 {
     static struct vtep_net_count counts[NETS];
-    struct vtep_table *t = vtep_table_new(NETS, PEERS, 0);
-    struct vtep_net *net = vtep_net_new(0x0a5a0000, 24, PEERS);
+    static struct vtep_peer targets[PEERS];
+    struct vtep_table *t = vtep_table_new(NETS);
+    struct vtep_net *net = vtep_net_new(0x0a5a0000, 24);
     struct sw_vtep_secret secret = { .key = "as many keys as there are peers" };
 
     t->self = SELF;
@@ -92,9 +93,10 @@ static struct vtep_table *make_table(void)
         vtep_tx_sa_init(&peers[i].tx, sw_aead_get(SW_AEAD_CHACHA20_POLY1305), &secret);
         vtep_rx_sa_init(&peers[i].rx, sw_aead_get(SW_AEAD_CHACHA20_POLY1305), &secret);
         vtep_net_add(net, 0x0a5a0001 + i, i + 1);
-        t->peers[i].node = i + 1;
-        t->peers[i].tx = &peers[i].tx;
-        t->peers[i].count = &peers[i].count;
+        targets[i].node = i + 1;
+        targets[i].tx = &peers[i].tx;
+        targets[i].count = &peers[i].count;
+        vtep_map_add(&t->peers, i + 1, (uintptr_t)&targets[i]);
     }
     for (uint32_t i = 0; i < NETS; i++)
         t->slots[i] = (struct vtep_slot){

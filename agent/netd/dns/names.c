@@ -1,30 +1,57 @@
-/* SPDX-License-Identifier: Apache-2.0 */
+/* SPDX-License-Identifier: Apache-2.0
+ * names.c - every service and endpoint contributes to some names. The contributions are counted, so
+ * the code that adds those of an entry also takes them back when the entry changes. */
 #include "agent/netd/dns/names.h"
 
 #include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
+#include "agent/netd/dns/addr_set.h"
 #include "common/base/alloc.h"
+#include "common/base/list.h"
 #include "common/base/map.h"
+#include "proto/network_diff.h"
+#include "proto/pb.h"
+
+/* The kinds of contributions. A name answers with the addresses of the first kind that it has. A
+ * hostname comes last because the names of services and containers take precedence. */
+enum kind { KIND_VIP, KIND_TASK, KIND_HOSTNAME, KINDS };
 
 struct name {
-    bool vip;
-    bool host; /* only a hostname; service and container names take precedence */
-    size_t n, cap;
-    uint32_t *addrs;
+    size_t refs[KINDS]; /* contributions, with or without an address */
+    struct addr_set addrs[KINDS];
     char text[];
 };
 
-struct ip6 {
-    uint8_t b[16];
+/* An owner of an address, for reverse lookups. An address may briefly have several. */
+struct owner {
+    struct owner *older;
+    const struct name *name; /* NULL: it has none */
+    const uint8_t *ip6;      /* NULL: it has none */
+};
+
+struct service {
+    uint64_t key;
+    Swarm__V1__NetworkService *m; /* NULL: only its endpoints are known */
+    struct owner owner;
+    struct sw_list endpoints;
+};
+
+struct endpoint {
+    Swarm__V1__NetworkEndpoint *m;
+    struct owner owner;
+    struct service *service;
+    struct sw_list of_service;
 };
 
 struct dns_names {
     uint32_t subnet, mask;
-    struct sw_map by_addr6; /* IPv4 address -> struct ip6, owned */
-    struct sw_map by_name;  /* struct name, owned */
-    struct sw_map by_addr;  /* struct name, borrowed */
+    bool ingress;            /* the ingress network has no names */
+    int error;               /* of the change under way, or of an earlier one */
+    struct sw_map by_name;   /* struct name */
+    struct sw_map by_addr;   /* the latest struct owner, borrowed */
+    struct sw_map services;  /* key -> struct service, which owns its endpoints */
+    struct sw_map endpoints; /* task_id -> struct endpoint, borrowed */
     char network[];
 };
 
@@ -36,196 +63,255 @@ static void lower(char *s)
     }
 }
 
-/* Return: the entry of "<prefix><text>", made if need be; NULL when memory is gone or the name is
- * none (*skip is set then). */
-static struct name *name_get(struct dns_names *d, const char *prefix, const char *text, bool *skip)
-{
-    size_t a = strlen(prefix), b = strlen(text);
-    struct name *n, *old;
+/* ---- contributions --------------------------------------------------------------------------- */
 
-    *skip = b == 0 || a + b > DNS_NAME_MAX;
-    if (*skip)
-        return NULL;
-    n = sw_calloc(1, sizeof(*n) + a + b + 1);
-    if (n == NULL)
-        return NULL;
-    memcpy(n->text, prefix, a);
-    memcpy(n->text + a, text, b + 1);
-    lower(n->text);
-    old = sw_strmap_get(&d->by_name, n->text);
-    if (old == NULL && sw_strmap_put(&d->by_name, n->text, n) == 0)
-        return n;
+static void name_free(struct name *n)
+{
+    for (size_t i = 0; i < KINDS; i++)
+        addr_set_fini(&n->addrs[i]);
     sw_free(n);
-    return old;
 }
 
-static int name_add(struct name *n, uint32_t addr)
+static struct name *name_add(struct dns_names *d, const char *text)
 {
-    for (size_t i = 0; i < n->n && i < 64;
-         i++) { /* doubles come from names that are also aliases */
-        if (n->addrs[i] == addr)
-            return 0;
-    }
-    if (n->n == n->cap) {
-        size_t cap = n->cap == 0 ? 1 : 2 * n->cap;
-        uint32_t *p = sw_realloc(n->addrs, cap * sizeof(*p));
+    size_t size = strlen(text) + 1;
+    struct name *n = sw_calloc(1, sizeof(*n) + size);
 
-        if (p == NULL)
-            return -ENOMEM;
-        n->addrs = p;
-        n->cap = cap;
+    if (n != NULL) {
+        memcpy(n->text, text, size);
+        if (sw_strmap_put(&d->by_name, n->text, n) == 0)
+            return n;
     }
-    n->addrs[n->n++] = addr;
-    return 0;
+    sw_free(n);
+    d->error = -ENOMEM;
+    return NULL;
 }
 
-/* Make a name known, with an address unless @addr is 0. A name that has virtual addresses takes no
- * others: it would be half balanced. */
-static int put(struct dns_names *d, const char *prefix, const char *text, uint32_t addr, bool vip)
+/* Add or take back a contribution to "<prefix><text>", with an address unless @addr is 0. Return:
+ * the name; NULL if it does not exist afterwards. */
+static struct name *contribute(struct dns_names *d, bool add, const char *prefix, const char *text,
+                               enum kind kind, uint32_t addr)
 {
-    bool skip;
-    struct name *n = name_get(d, prefix, text, &skip);
+    char full[DNS_NAME_MAX + 1];
+    struct name *n;
 
-    if (n == NULL)
-        return skip ? 0 : -ENOMEM;
-    if (vip && !n->vip) {
-        n->vip = true;
-        n->n = 0;
+    if (d->error < 0 || text[0] == '\0' || strlen(prefix) + strlen(text) > DNS_NAME_MAX)
+        return NULL;
+    memcpy(stpcpy(full, prefix), text, strlen(text) + 1);
+    lower(full);
+    n = sw_strmap_get(&d->by_name, full);
+    if (n == NULL && (!add || (n = name_add(d, full)) == NULL))
+        return NULL;
+    if (addr != 0)
+        d->error = (add ? addr_set_add : addr_set_remove)(&n->addrs[kind], addr);
+    n->refs[kind] = add ? n->refs[kind] + 1 : n->refs[kind] - 1;
+    if (n->refs[KIND_VIP] + n->refs[KIND_TASK] + n->refs[KIND_HOSTNAME] > 0)
+        return n;
+    name_free(sw_strmap_del(&d->by_name, full));
+    return NULL;
+}
+
+static void owner_add(struct dns_names *d, struct owner *o, uint32_t addr)
+{
+    o->older = sw_map_get(&d->by_addr, addr);
+    if (addr != 0 && d->error == 0)
+        d->error = sw_map_put(&d->by_addr, addr, o);
+}
+
+static void owner_remove(struct dns_names *d, struct owner *o, uint32_t addr)
+{
+    struct owner *at = sw_map_get(&d->by_addr, addr);
+
+    if (at == o) {
+        (void)sw_map_del(&d->by_addr, addr);
+        if (o->older != NULL && sw_map_put(&d->by_addr, addr, o->older) < 0)
+            d->error = -ENOMEM;
+        return;
     }
-    if (addr == 0 || vip != n->vip)
+    while (at != NULL && at->older != o)
+        at = at->older;
+    if (at != NULL)
+        at->older = o->older;
+}
+
+/* The names of a service exist even if it has no tasks. */
+static void contribute_service(struct dns_names *d, bool add, struct service *s)
+{
+    const Swarm__V1__NetworkService *m = s->m;
+    enum kind kind = m->vip != 0 ? KIND_VIP : KIND_TASK;
+
+    s->owner.name = contribute(d, add, "", m->name, kind, m->vip);
+    contribute(d, add, "tasks.", m->name, KIND_TASK, 0);
+    for (size_t i = 0; i < m->n_aliases; i++) {
+        contribute(d, add, "", m->aliases[i], kind, m->vip);
+        contribute(d, add, "tasks.", m->aliases[i], KIND_TASK, 0);
+    }
+    (add ? owner_add : owner_remove)(d, &s->owner, m->vip);
+}
+
+/* What an endpoint contributes to the names of its service. */
+static void contribute_backend(struct dns_names *d, bool add, const struct endpoint *e)
+{
+    const Swarm__V1__NetworkService *s = e->service->m;
+
+    for (size_t i = 0; s != NULL && e->m->serving && i <= s->n_aliases; i++) {
+        const char *text = i < s->n_aliases ? s->aliases[i] : s->name;
+
+        if (s->vip == 0)
+            contribute(d, add, "", text, KIND_TASK, e->m->addr);
+        contribute(d, add, "tasks.", text, KIND_TASK, e->m->addr);
+    }
+}
+
+static void contribute_endpoint(struct dns_names *d, bool add, struct endpoint *e)
+{
+    const Swarm__V1__NetworkEndpoint *m = e->m;
+
+    e->owner.name = contribute(d, add, "", m->container_name, KIND_TASK, m->serving ? m->addr : 0);
+    e->owner.ip6 = m->addr6.len == 16 ? m->addr6.data : NULL;
+    (add ? owner_add : owner_remove)(d, &e->owner, m->addr);
+    if (!m->serving)
+        return;
+    for (size_t i = 0; i < m->n_aliases; i++) {
+        contribute(d, add, "", m->aliases[i], KIND_TASK, m->addr);
+        contribute(d, add, "tasks.", m->aliases[i], KIND_TASK, m->addr);
+    }
+    /* Message brokers and databases find their peers by hostname. */
+    contribute(d, add, "", m->hostname, KIND_HOSTNAME, m->addr);
+    contribute_backend(d, add, e);
+}
+
+/* ---- entries --------------------------------------------------------------------------------- */
+
+static struct service *service_get(struct dns_names *d, uint64_t key)
+{
+    struct service *s = sw_map_get(&d->services, key);
+
+    if (s != NULL)
+        return s;
+    s = sw_calloc(1, sizeof(*s));
+    if (s == NULL || sw_map_put(&d->services, key, s) < 0) {
+        sw_free(s);
+        d->error = -ENOMEM;
+        return NULL;
+    }
+    s->key = key;
+    sw_list_init(&s->endpoints);
+    return s;
+}
+
+static void service_free_if_unused(struct dns_names *d, const struct service *s)
+{
+    if (s->m == NULL && sw_list_empty(&s->endpoints))
+        sw_free(sw_map_del(&d->services, s->key));
+}
+
+static void contribute_all_of(struct dns_names *d, bool add, struct service *s)
+{
+    if (s->m == NULL)
+        return;
+    contribute_service(d, add, s);
+    sw_list_each(l, &s->endpoints)
+    {
+        contribute_backend(d, add, sw_list_entry(l, struct endpoint, of_service));
+    }
+}
+
+/* Replace the service with @key by a copy of @m, or remove it if @m is NULL. */
+static void service_set(struct dns_names *d, uint64_t key, const Swarm__V1__NetworkService *m)
+{
+    struct service *s = service_get(d, key);
+
+    if (s == NULL)
+        return;
+    contribute_all_of(d, false, s);
+    pb_free(sw_steal(s->m));
+    if (m != NULL && (s->m = pb_clone(m)) == NULL)
+        d->error = -ENOMEM;
+    contribute_all_of(d, true, s);
+    service_free_if_unused(d, s);
+}
+
+static void endpoint_free(struct endpoint *e)
+{
+    sw_list_del(&e->of_service);
+    pb_free(e->m);
+    sw_free(e);
+}
+
+static void endpoint_remove(struct dns_names *d, const char *task_id)
+{
+    struct endpoint *e = sw_strmap_del(&d->endpoints, task_id);
+    const struct service *s;
+
+    if (e == NULL)
+        return;
+    s = e->service;
+    contribute_endpoint(d, false, e);
+    endpoint_free(e);
+    service_free_if_unused(d, s);
+}
+
+static void endpoint_set(struct dns_names *d, const Swarm__V1__NetworkEndpoint *m)
+{
+    struct endpoint *e;
+
+    endpoint_remove(d, m->task_id);
+    e = sw_calloc(1, sizeof(*e));
+    if (e == NULL || (e->service = service_get(d, m->service)) == NULL ||
+        (e->m = pb_clone(m)) == NULL) {
+        sw_free(e);
+        d->error = -ENOMEM;
+        return;
+    }
+    sw_list_push_back(&e->service->endpoints, &e->of_service);
+    contribute_endpoint(d, true, e);
+    if (m->task_id[0] != '\0' && sw_strmap_put(&d->endpoints, e->m->task_id, e) < 0)
+        d->error = -ENOMEM;
+}
+
+/* ---- interface ------------------------------------------------------------------------------- */
+
+int dns_names_change(struct dns_names *d, const Swarm__V1__NetworkTableDiff *diff)
+{
+    if (d->ingress)
         return 0;
-    return name_add(n, addr);
+    for (size_t i = 0; d->error == 0 && i < diff->n_removed_endpoints; i++)
+        endpoint_remove(d, diff->removed_endpoints[i]);
+    for (size_t i = 0; d->error == 0 && i < diff->n_removed_services; i++)
+        service_set(d, diff->removed_services[i], NULL);
+    for (size_t i = 0; d->error == 0 && i < diff->n_services; i++)
+        service_set(d, diff->services[i]->key, diff->services[i]);
+    for (size_t i = 0; d->error == 0 && i < diff->n_endpoints; i++)
+        endpoint_set(d, diff->endpoints[i]);
+    return d->error;
 }
 
-static int put_reverse(struct dns_names *d, const char *text, uint32_t addr)
-{
-    bool skip;
-    struct name *n = name_get(d, "", text, &skip);
-
-    if (n == NULL)
-        return skip ? 0 : -ENOMEM;
-    return addr != 0 ? sw_map_put(&d->by_addr, addr, n) : 0;
-}
-
-static int put_service(struct dns_names *d, const Swarm__V1__NetworkService *s)
-{
-    int r = put(d, "", s->name, s->vip, s->vip != 0);
-
-    if (r == 0)
-        r = put(d, "tasks.", s->name, 0, false);
-    if (r == 0)
-        r = put_reverse(d, s->name, s->vip);
-    for (size_t i = 0; r == 0 && i < s->n_aliases; i++) {
-        r = put(d, "", s->aliases[i], s->vip, s->vip != 0);
-        if (r == 0)
-            r = put(d, "tasks.", s->aliases[i], 0, false);
-    }
-    return r;
-}
-
-static int put_task(struct dns_names *d, const Swarm__V1__NetworkService *s, uint32_t addr)
-{
-    int r = put(d, "", s->name, addr, false); /* changes nothing where there is a virtual address */
-
-    if (r == 0)
-        r = put(d, "tasks.", s->name, addr, false);
-    for (size_t i = 0; r == 0 && i < s->n_aliases; i++) {
-        r = put(d, "", s->aliases[i], addr, false);
-        if (r == 0)
-            r = put(d, "tasks.", s->aliases[i], addr, false);
-    }
-    return r;
-}
-
-static int put_ip6(struct dns_names *d, const Swarm__V1__NetworkEndpoint *e)
-{
-    struct ip6 *ip;
-
-    if (e->addr6.len != sizeof(ip->b) || sw_map_get(&d->by_addr6, e->addr) != NULL)
-        return 0;
-    ip = sw_memdup(e->addr6.data, e->addr6.len);
-    if (ip == NULL || sw_map_put(&d->by_addr6, e->addr, ip) < 0) {
-        sw_free(ip);
-        return -ENOMEM;
-    }
-    return 0;
-}
-
-static int put_endpoint(struct dns_names *d, const struct sw_map *services,
-                        const Swarm__V1__NetworkEndpoint *e)
-{
-    const Swarm__V1__NetworkService *s = sw_map_get(services, e->service);
-    int r = put_reverse(d, e->container_name, e->addr);
-
-    if (r == 0)
-        r = put_ip6(d, e);
-    if (r < 0 || !e->serving)
-        return r;
-    r = put(d, "", e->container_name, e->addr, false);
-    for (size_t i = 0; r == 0 && i < e->n_aliases; i++) {
-        r = put(d, "", e->aliases[i], e->addr, false);
-        if (r == 0)
-            r = put(d, "tasks.", e->aliases[i], e->addr, false);
-    }
-    if (r == 0 && s != NULL)
-        r = put_task(d, s, e->addr);
-    return r;
-}
-
-/* Register a container's hostname, by which message brokers and databases find their peers. Called
- * after all other names are registered, because they take precedence. */
-static int put_hostname(struct dns_names *d, const Swarm__V1__NetworkEndpoint *e)
-{
-    bool skip;
-    size_t before = d->by_name.len;
-    struct name *n = name_get(d, "", e->hostname, &skip);
-
-    if (n == NULL)
-        return skip ? 0 : -ENOMEM;
-    n->host = n->host || d->by_name.len > before;
-    return n->host ? name_add(n, e->addr) : 0;
-}
-
-static int fill(struct dns_names *d, const Swarm__V1__NetworkTable *t, struct sw_map *services)
-{
-    int r = 0;
-
-    if (t->ingress) /* has no names */
-        return 0;
-    for (size_t i = 0; r == 0 && i < t->n_services; i++) {
-        r = sw_map_put(services, t->services[i]->key, t->services[i]);
-        if (r == 0)
-            r = put_service(d, t->services[i]);
-    }
-    for (size_t i = 0; r == 0 && i < t->n_endpoints; i++)
-        r = put_endpoint(d, services, t->endpoints[i]);
-    for (size_t i = 0; r == 0 && i < t->n_endpoints; i++) {
-        if (t->endpoints[i]->serving)
-            r = put_hostname(d, t->endpoints[i]);
-    }
-    return r;
-}
-
-int dns_names_new(struct dns_names **out, const Swarm__V1__NetworkTable *t, struct sw_err *err)
+struct dns_names *dns_names_empty(const Swarm__V1__NetworkTable *t)
 {
     struct dns_names *d = sw_calloc(1, sizeof(*d) + strlen(t->name) + 1);
-    struct sw_map services;
-    int r;
 
     if (d == NULL)
-        return sw_err_set(err, -ENOMEM, "names of network '%s'", t->name);
+        return NULL;
     memcpy(d->network, t->name, strlen(t->name) + 1);
     lower(d->network);
     d->mask =
         t->subnet_len == 0 ? 0 : UINT32_MAX << (32 - (t->subnet_len < 32 ? t->subnet_len : 32));
     d->subnet = t->subnet & d->mask;
+    d->ingress = t->ingress;
     sw_map_init(&d->by_name);
     sw_map_init(&d->by_addr);
-    sw_map_init(&d->by_addr6);
-    sw_map_init(&services);
-    r = fill(d, t, &services);
-    sw_map_fini(&services);
-    if (r < 0) {
+    sw_map_init(&d->services);
+    sw_map_init(&d->endpoints);
+    return d;
+}
+
+int dns_names_new(struct dns_names **out, const Swarm__V1__NetworkTable *t, struct sw_err *err)
+{
+    Swarm__V1__NetworkTableDiff diff = table_as_diff(t);
+    struct dns_names *d = dns_names_empty(t);
+
+    if (d == NULL || dns_names_change(d, &diff) < 0) {
         dns_names_free(d);
         return sw_err_set(err, -ENOMEM, "names of network '%s'", t->name);
     }
@@ -235,21 +321,25 @@ int dns_names_new(struct dns_names **out, const Swarm__V1__NetworkTable *t, stru
 
 void dns_names_free(struct dns_names *d)
 {
-    size_t it = 0;
+    struct service *s;
     struct name *n;
-    struct ip6 *ip;
 
     if (d == NULL)
         return;
-    while ((n = sw_map_next(&d->by_name, &it)) != NULL) {
-        sw_free(n->addrs);
-        sw_free(n);
+    for (size_t it = 0; (n = sw_map_next(&d->by_name, &it)) != NULL;)
+        name_free(n);
+    for (size_t it = 0; (s = sw_map_next(&d->services, &it)) != NULL;) {
+        sw_list_each_safe(l, &s->endpoints)
+        {
+            endpoint_free(sw_list_entry(l, struct endpoint, of_service));
+        }
+        pb_free(s->m);
+        sw_free(s);
     }
-    for (it = 0; (ip = sw_map_next(&d->by_addr6, &it)) != NULL;)
-        sw_free(ip);
     sw_map_fini(&d->by_name);
     sw_map_fini(&d->by_addr);
-    sw_map_fini(&d->by_addr6);
+    sw_map_fini(&d->services);
+    sw_map_fini(&d->endpoints);
     sw_free(d);
 }
 
@@ -261,25 +351,28 @@ const char *dns_names_network(const struct dns_names *d)
 bool dns_names_find(const struct dns_names *d, const char *name, struct dns_record *out)
 {
     const struct name *n = sw_strmap_get(&d->by_name, name);
+    enum kind kind = KIND_VIP;
 
     if (n == NULL)
         return false;
-    *out = (struct dns_record){ .vip = n->vip, .n = n->n, .addrs = n->addrs };
+    while (kind < KIND_HOSTNAME && n->refs[kind] == 0)
+        kind++;
+    *out = (struct dns_record){ kind == KIND_VIP, n->addrs[kind].n, n->addrs[kind].addrs };
     return true;
 }
 
 const uint8_t *dns_names_ip6(const struct dns_names *d, uint32_t addr)
 {
-    const struct ip6 *ip = sw_map_get(&d->by_addr6, addr);
+    const struct owner *o = sw_map_get(&d->by_addr, addr);
 
-    return ip != NULL ? ip->b : NULL;
+    return o != NULL ? o->ip6 : NULL;
 }
 
 const char *dns_names_reverse(const struct dns_names *d, uint32_t addr)
 {
-    const struct name *n = addr != 0 ? sw_map_get(&d->by_addr, addr) : NULL;
+    const struct owner *o = sw_map_get(&d->by_addr, addr);
 
-    return n != NULL ? n->text : NULL;
+    return o != NULL && o->name != NULL ? o->name->text : NULL;
 }
 
 bool dns_names_covers(const struct dns_names *d, uint32_t addr)

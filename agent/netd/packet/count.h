@@ -45,6 +45,9 @@ struct vtep_peer_count { /* one peer, one worker; tx_ by its sending thread, rx_
     vtep_counter tx_packets;
     vtep_counter rx_packets, rx_bad, rx_epoch;
     vtep_counter rx_beats;
+    /* The rest is used only in the element of worker 0. Intervals are in seconds; 0: unknown. */
+    _Atomic uint16_t beat_promised, beat_wanted; /* of its last heartbeat; written by any worker */
+    uint64_t beat_due; /* the round in which worker 0 sends it the next one; 0: not chosen yet */
 };
 
 struct vtep_drops { /* one thread */

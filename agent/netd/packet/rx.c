@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "agent/netd/packet/beat.h"
+
 /* A frame of a network here must come from its sender's own endpoint. It lies at vtep_merge_dst(),
  * behind room for a VXLAN header. */
 static enum vtep_verdict frame_in(struct vtep_rx *rx, const struct vtep_table *t,
@@ -113,7 +115,7 @@ static enum vtep_verdict packet_in(struct vtep_rx *rx, const struct vtep_table *
     plain = pack ? rx->pack : vtep_merge_dst(&rx->merge);
     sa = open_packet(rx, t, pkt, n, plain, &v);
     if (beat && sa != NULL)
-        vtep_count(&sa->count[rx->worker].rx_beats, 1);
+        vtep_beat_received(sa->count, rx->worker, plain);
     if (beat) /* the sender may have our key before we have its own: not a drop */
         return v == VTEP_UNKNOWN_INDEX ? VTEP_OK : v;
     if (sa != NULL) {

@@ -1,53 +1,48 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "agent/netd/packet/table.h"
 
-#include <assert.h>
+#include <errno.h>
 
 #include "common/base/alloc.h"
 
-static size_t pow2_above(size_t n)
-{
-    size_t cap = 8;
-
-    while (cap < n)
-        cap *= 2;
-    return cap;
-}
-
-static size_t hash32(uint32_t x)
-{
-    return (size_t)(((uint64_t)x * 0x9e3779b97f4a7c15ull) >> 32);
-}
-
 /* ------------------------------------------------------------------------------------ networks */
 
-struct vtep_net *vtep_net_new(uint32_t subnet, uint32_t prefix_len, size_t n_endpoints)
+struct vtep_net *vtep_net_new(uint32_t subnet, uint32_t prefix_len)
 {
-    size_t cap = pow2_above(2 * n_endpoints);
-    struct vtep_net *net = sw_calloc(1, sizeof(*net) + cap * sizeof(net->map[0]));
+    struct vtep_net *net = sw_calloc(1, sizeof(*net));
 
     if (net == NULL)
         return NULL;
     net->mask = prefix_len == 0 ? 0 : UINT32_MAX << (32 - (prefix_len < 32 ? prefix_len : 32));
     net->subnet = subnet & net->mask;
-    net->cap = cap;
     net->refs = 1;
     return net;
 }
 
-void vtep_net_add(struct vtep_net *net, uint32_t addr, uint64_t node)
+int vtep_net_unshare(struct vtep_net **net)
 {
-    if (addr == 0)
-        return;
-    for (size_t i = hash32(addr);; i++) {
-        struct vtep_endpoint *e = &net->map[i & (net->cap - 1)];
+    struct vtep_net *copy;
 
-        if (e->addr != 0 && e->addr != addr)
-            continue;
-        e->addr = addr;
-        e->node = node;
-        return;
-    }
+    if ((*net)->refs == 1)
+        return 0;
+    copy = sw_memdup(*net, sizeof(*copy));
+    if (copy == NULL)
+        return -ENOMEM;
+    copy->refs = 1;
+    copy->owners = vtep_map_share(&(*net)->owners);
+    (*net)->refs--;
+    *net = copy;
+    return 0;
+}
+
+int vtep_net_add(struct vtep_net *net, uint32_t addr, uint64_t node)
+{
+    return addr != 0 && node != 0 ? vtep_map_add(&net->owners, addr, node) : 0;
+}
+
+int vtep_net_remove(struct vtep_net *net, uint32_t addr, uint64_t node)
+{
+    return vtep_map_remove(&net->owners, addr, node);
 }
 
 struct vtep_net *vtep_net_ref(struct vtep_net *net)
@@ -58,20 +53,17 @@ struct vtep_net *vtep_net_ref(struct vtep_net *net)
 
 void vtep_net_unref(struct vtep_net *net)
 {
-    if (net != NULL && --net->refs == 0)
-        sw_free(net);
+    if (net == NULL || --net->refs > 0)
+        return;
+    vtep_map_clear(&net->owners);
+    sw_free(net);
 }
 
 uint64_t vtep_net_owner(const struct vtep_net *net, uint32_t addr)
 {
-    for (size_t i = hash32(addr);; i++) {
-        const struct vtep_endpoint *e = &net->map[i & (net->cap - 1)];
+    size_t it = 0;
 
-        if (e->addr == addr)
-            return addr != 0 ? e->node : 0;
-        if (e->addr == 0)
-            return 0;
-    }
+    return vtep_map_next(&net->owners, addr, &it);
 }
 
 uint32_t vtep_mac_addr(const uint8_t mac[6])
@@ -103,19 +95,15 @@ bool vtep_source_ok(const struct vtep_net *net, uint64_t node, const uint8_t *fr
 
 /* --------------------------------------------------------------------------------------- table */
 
-struct vtep_table *vtep_table_new(size_t n_slots, size_t n_peers, size_t n_rx)
+struct vtep_table *vtep_table_new(size_t n_slots)
 {
     struct vtep_table *t = sw_calloc(1, sizeof(*t));
 
     if (t == NULL)
         return NULL;
     t->n_slots = n_slots;
-    t->n_peers = n_peers;
-    t->rx_cap = pow2_above(2 * n_rx);
     t->slots = sw_calloc(n_slots + 1, sizeof(*t->slots));
-    t->peers = sw_calloc(n_peers + 1, sizeof(*t->peers));
-    t->rx = sw_calloc(t->rx_cap, sizeof(*t->rx));
-    if (t->slots == NULL || t->peers == NULL || t->rx == NULL) {
+    if (t->slots == NULL) {
         vtep_table_free(t);
         return NULL;
     }
@@ -129,46 +117,21 @@ void vtep_table_free(struct vtep_table *t)
     for (size_t i = 0; t->slots != NULL && i < t->n_slots; i++)
         vtep_net_unref(t->slots[i].net);
     sw_free(t->slots);
-    sw_free(t->peers);
-    sw_free(t->rx);
+    vtep_map_clear(&t->peers);
+    vtep_map_clear(&t->rx);
     sw_free(t);
-}
-
-void vtep_table_add_rx(struct vtep_table *t, struct vtep_rx_sa *sa)
-{
-    size_t i = hash32(sa->secret.index);
-
-    while (t->rx[i & (t->rx_cap - 1)] != NULL)
-        i++;
-    t->rx[i & (t->rx_cap - 1)] = sa;
 }
 
 const struct vtep_peer *vtep_table_peer(const struct vtep_table *t, uint64_t node)
 {
-    size_t lo = 0, hi = t->n_peers;
+    size_t it = 0;
 
-    while (lo < hi) {
-        size_t mid = (lo + hi) / 2;
-
-        if (t->peers[mid].node == node)
-            return &t->peers[mid];
-        if (t->peers[mid].node < node)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return NULL;
+    return (const struct vtep_peer *)(uintptr_t)vtep_map_next(&t->peers, node, &it);
 }
 
 struct vtep_rx_sa *vtep_table_rx(const struct vtep_table *t, uint32_t index, size_t *it)
 {
-    for (size_t i = hash32(index) + *it;; i++) {
-        struct vtep_rx_sa *sa = t->rx[i & (t->rx_cap - 1)];
-
-        ++*it;
-        if (sa == NULL || sa->secret.index == index)
-            return sa;
-    }
+    return (struct vtep_rx_sa *)(uintptr_t)vtep_map_next(&t->rx, index, it);
 }
 
 int vtep_table_vni(const struct vtep_table *t, uint32_t vni)

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * table.h - what the workers look at: an immutable snapshot of networks, peers and keys. Pure.
  *
- * The control thread builds a table and publishes its pointer; workers read it without locks. A
- * network's view is shared by successive tables and counted (by the control thread alone). Whoever
- * frees a table or a path first waits until no worker can still see it (worker.h). */
+ * The control thread builds a table and publishes its pointer; workers read it without locks.
+ * Successive tables share everything that has not changed (map.h). Whoever frees a table, a peer or
+ * a path first waits until no worker can still see it (worker.h). */
 #ifndef SWARM_AGENT_NETD_PACKET_TABLE_H
 #define SWARM_AGENT_NETD_PACKET_TABLE_H
 
@@ -14,30 +14,27 @@
 #include "agent/netd/packet/count.h"
 #include "agent/netd/packet/frame.h"
 #include "agent/netd/packet/garbage.h"
+#include "agent/netd/packet/map.h"
 #include "agent/netd/packet/sa.h"
 
 #define VTEP_MAC_PREFIX 0x0242u /* MAC = 02:42 and the four bytes of the address */
 
-struct vtep_endpoint { /* who owns an address of a network */
-    uint32_t addr;     /* 0: free slot */
-    uint64_t node;
-};
-
-/* The owner of every address of one network. */
+/* The owner of every address of one network. It may be changed only while it has one reference. */
 struct vtep_net {
     uint32_t subnet, mask;
-    size_t cap;    /* of the hash table: a power of two */
-    unsigned refs; /* private */
-    struct vtep_endpoint map[];
+    unsigned refs;          /* private */
+    struct vtep_map owners; /* address -> node */
 };
 
-/**
- * vtep_net_new() - @n_endpoints: how many vtep_net_add() will come, at most.
- * Return: with one reference; NULL when memory is gone.
- */
-struct vtep_net *vtep_net_new(uint32_t subnet, uint32_t prefix_len, size_t n_endpoints);
-/** vtep_net_add() - the later of two claims to one address counts. */
-void vtep_net_add(struct vtep_net *net, uint32_t addr, uint64_t node);
+/** vtep_net_new() - Return: a network with one reference and no addresses; NULL if out of memory. */
+struct vtep_net *vtep_net_new(uint32_t subnet, uint32_t prefix_len);
+/** vtep_net_unshare() - if *@net has other references, replace the caller's by a copy. Takes
+ * constant time. Return: 0 or -ENOMEM. */
+int vtep_net_unshare(struct vtep_net **net);
+/** vtep_net_add() - add a claim of @node to @addr. Of several claims to one address, the latest
+ * counts. Return: 0 or -ENOMEM. */
+int vtep_net_add(struct vtep_net *net, uint32_t addr, uint64_t node);
+int vtep_net_remove(struct vtep_net *net, uint32_t addr, uint64_t node); /* Return: 0 or -ENOMEM */
 struct vtep_net *vtep_net_ref(struct vtep_net *net);
 void vtep_net_unref(struct vtep_net *net); /* NULL is legal */
 /** vtep_net_owner() - Return: key of the node that owns @addr, 0 when nobody does. */
@@ -77,17 +74,13 @@ struct vtep_table {
     uint64_t self;
     size_t n_slots;
     struct vtep_slot *slots;
-    size_t n_peers;
-    struct vtep_peer *peers; /* ascending by node */
-    size_t rx_cap;           /* a power of two */
-    struct vtep_rx_sa **rx;  /* hash by index, open addressing; several may share an index */
+    struct vtep_map peers; /* node -> address of a struct vtep_peer */
+    struct vtep_map rx;    /* index -> address of a struct vtep_rx_sa; several may share an index */
 };
 
 /** vtep_table_new() - everything empty. Return: NULL when memory is gone. */
-struct vtep_table *vtep_table_new(size_t n_slots, size_t n_peers, size_t n_rx);
-void vtep_table_free(struct vtep_table *t); /* drops its references of networks; NULL is legal */
-/** vtep_table_add_rx() - at most as many as vtep_table_new() was told. */
-void vtep_table_add_rx(struct vtep_table *t, struct vtep_rx_sa *sa);
+struct vtep_table *vtep_table_new(size_t n_slots);
+void vtep_table_free(struct vtep_table *t); /* drops its references; NULL is legal */
 const struct vtep_peer *vtep_table_peer(const struct vtep_table *t, uint64_t node);
 /** vtep_table_rx() - iterate over the paths with this index: size_t it = 0; until NULL. */
 struct vtep_rx_sa *vtep_table_rx(const struct vtep_table *t, uint32_t index, size_t *it);

@@ -39,11 +39,11 @@ static void on_emit(void *ctx, int slot, const uint8_t *p, size_t n)
 static void make_tables(struct path *f)
 {
     for (unsigned i = 0; i < 2; i++) {
-        f->net[i] = vtep_net_new(0x0a5a0000, 24, 4);
+        f->net[i] = vtep_net_new(0x0a5a0000, 24);
         vtep_net_add(f->net[i], ADDR_A, NODE_1);
         vtep_net_add(f->net[i], ADDR_B, NODE_2);
         vtep_net_add(f->net[i], 0x0a5a0003, 103);
-        f->table[i] = vtep_table_new(2, 1, 1);
+        f->table[i] = vtep_table_new(2);
         f->table[i]->self = i == 0 ? NODE_1 : NODE_2;
         f->table[i]->slots[1] = (struct vtep_slot){
             .net = f->net[i],
@@ -51,11 +51,12 @@ static void make_tables(struct path *f)
             .mtu = 1418,
             .count = &f->net_count[i],
         };
-        f->table[i]->peers[0].node = i == 0 ? NODE_2 : NODE_1;
-        f->table[i]->peers[0].count = &f->peer_count[i];
+        f->peer[i].node = i == 0 ? NODE_2 : NODE_1;
+        f->peer[i].count = &f->peer_count[i];
+        vtep_map_add(&f->table[i]->peers, f->peer[i].node, (uintptr_t)&f->peer[i]);
     }
-    f->table[0]->peers[0].tx = &f->tx_sa;
-    vtep_table_add_rx(f->table[1], &f->rx_sa);
+    f->peer[0].tx = &f->tx_sa;
+    vtep_map_add(&f->table[1]->rx, f->rx_sa.secret.index, (uintptr_t)&f->rx_sa);
 }
 
 int path_setup(void **state)

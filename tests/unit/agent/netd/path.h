@@ -13,6 +13,7 @@ struct path {
     struct vtep_net *net[2];
     struct vtep_table *table[2];
     struct vtep_net_count net_count[2];
+    struct vtep_peer peer[2];
     struct vtep_peer_count peer_count[2];
     struct vtep_drops drops[2];
     struct vtep_tx_sa tx_sa;

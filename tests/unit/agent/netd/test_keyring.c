@@ -10,6 +10,7 @@
 
 #include "agent/netd/keyring.h"
 #include "agent/netd/netd_client.h"
+#include "agent/netd/packet/beat.h"
 #include "agent/netd/packet/keymem.h"
 #include "common/base/id.h"
 
@@ -152,12 +153,9 @@ static int tell(struct fixture *f, struct node *n, struct node *other, uint64_t 
 
 static struct vtep_table *table_of(struct node *n)
 {
-    struct vtep_table *t;
-    size_t n_peers, n_rx;
+    struct vtep_table *t = vtep_table_new(0);
 
-    netd_keyring_sizes(n->ring, &n_peers, &n_rx);
-    t = vtep_table_new(0, n_peers, n_rx);
-    netd_keyring_fill(n->ring, t);
+    assert_int_equal(netd_keyring_fill(n->ring, t), 0);
     return t;
 }
 
@@ -435,11 +433,118 @@ static void malformed_words_change_nothing(void **state)
     assert_int_equal(carry(&f->a, &f->b, 0, NULL), VTEP_OK);
 }
 
+static int change(struct fixture *f, struct node *n, Swarm__V1__DataPlaneKeysDiff *d)
+{
+    Swarm__V1__NetdChangePeers m = SWARM__V1__NETD_CHANGE_PEERS__INIT;
+
+    m.node = n->key;
+    m.node_id = (ProtobufCBinaryData){ sizeof(n->id.b), n->id.b };
+    m.diff = d;
+    return netd_keyring_change_peers(n->ring, &m, 0, &f->err);
+}
+
+static void difference_changes_only_its_own_peers(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__DataPlaneKeysDiff d = SWARM__V1__DATA_PLANE_KEYS_DIFF__INIT;
+    struct node c = { 0 };
+    Swarm__V1__DataPeer *peer;
+    struct vtep_table *before, *after;
+
+    assert_int_equal(change(f, &f->a, &d), SW_E_CONFLICT);
+    node_init(&c, 3);
+    node_epoch(&f->a, 1);
+    node_epoch(&f->b, 1);
+    node_epoch(&c, 1);
+    assert_int_equal(tell(f, &f->a, &f->b, 1, 1, 1, 0), 0);
+    assert_int_equal(tell(f, &f->b, &f->a, 1, 1, 1, 0), 0);
+    assert_int_equal(tell(f, &c, &f->a, 1, 1, 1, 0), 0);
+    before = table_of(&f->a);
+
+    peer = node_peer(&c);
+    d.peers = &peer;
+    d.n_peers = 1;
+    assert_int_equal(change(f, &f->a, &d), 0);
+    after = table_of(&f->a);
+    assert_ptr_equal(vtep_table_peer(after, f->b.key), vtep_table_peer(before, f->b.key));
+    assert_null(vtep_table_peer(before, c.key));
+    assert_int_equal(carry(&f->a, &c, 0, NULL), VTEP_OK);
+    assert_int_equal(carry(&c, &f->a, 0, NULL), VTEP_OK);
+
+    d.n_peers = 0;
+    d.removed_peers = &c.key;
+    d.n_removed_peers = 1;
+    assert_int_equal(change(f, &f->a, &d), 0);
+    assert_int_equal(carry(&f->a, &c, 0, NULL), VTEP_NO_KEY);
+    assert_int_equal(carry(&c, &f->a, 0, NULL), VTEP_UNKNOWN_INDEX);
+    assert_int_equal(carry(&f->b, &f->a, 0, NULL), VTEP_OK);
+    vtep_table_free(before);
+    vtep_table_free(after);
+    node_fini(&c);
+}
+
+static void complete_copy_removes_unlisted_peers_with_its_last_piece(void **state)
+{
+    struct fixture *f = *state;
+    Swarm__V1__DataPlaneKeysDiff first = SWARM__V1__DATA_PLANE_KEYS_DIFF__INIT;
+    Swarm__V1__DataPlaneKeysDiff last = SWARM__V1__DATA_PLANE_KEYS_DIFF__INIT;
+    Swarm__V1__DataPlaneKeys settings = SWARM__V1__DATA_PLANE_KEYS__INIT;
+
+    node_epoch(&f->a, 1);
+    node_epoch(&f->b, 1);
+    assert_int_equal(tell(f, &f->a, &f->b, 1, 1, 1, 0), 0);
+    assert_int_equal(tell(f, &f->b, &f->a, 1, 1, 1, 0), 0);
+    settings.epochs = f->epoch_ptrs;
+    settings.n_epochs = 1;
+    settings.send_epoch = 1;
+    first.settings = &settings;
+    first.complete = first.more = true;
+    assert_int_equal(change(f, &f->a, &first), 0);
+    assert_int_equal(carry(&f->a, &f->b, 0, NULL), VTEP_OK);
+    assert_int_equal(change(f, &f->a, &last), 0);
+    assert_int_equal(carry(&f->a, &f->b, 0, NULL), VTEP_NO_KEY);
+}
+
+static void count_silent(void *ctx, uint64_t node, bool heard)
+{
+    (void)node;
+    *(unsigned *)ctx += !heard;
+}
+
+/* Return: how many peers became silent from second @from to second @to. */
+static unsigned silent_during(struct node *n, int64_t from, int64_t to)
+{
+    unsigned silent = 0;
+
+    for (int64_t s = from; s <= to; s++)
+        (void)netd_keyring_liveness(n->ring, s * 1000, count_silent, &silent);
+    return silent;
+}
+
+static void peer_with_a_long_heartbeat_interval_is_not_silent_between_heartbeats(void **state)
+{
+    struct fixture *f = *state;
+    const uint8_t every_20_s[VTEP_BEAT_BYTES] = { 0, 20, 0, 20 };
+    struct vtep_table *t;
+
+    node_epoch(&f->a, 1);
+    node_epoch(&f->b, 1);
+    assert_int_equal(tell(f, &f->a, &f->b, 1, 1, 1, 0), 0);
+    t = table_of(&f->a);
+    vtep_beat_received(vtep_table_peer(t, f->b.key)->count, 1, every_20_s);
+    assert_int_equal(silent_during(&f->a, 1, 80), 0);
+    assert_int_equal(silent_during(&f->a, 81, 81), 1);
+    vtep_table_free(t);
+}
+
 int main(void)
 {
 #define TEST(t) cmocka_unit_test_setup_teardown(t, setup, teardown)
     const struct CMUnitTest tests[] = {
         TEST(two_nodes_agree_on_a_path_for_each_worker_and_direction),
+        TEST(difference_changes_only_its_own_peers),
+        TEST(complete_copy_removes_unlisted_peers_with_its_last_piece),
+        TEST(peer_with_a_long_heartbeat_interval_is_not_silent_between_heartbeats),
         TEST(saying_it_again_changes_nothing),
         TEST(a_peer_that_comes_back_with_the_same_keys_goes_on_counting),
         TEST(a_restarted_peer_has_other_keys_and_the_old_ones_are_dead),

@@ -194,9 +194,9 @@ static void what_has_no_place_to_go_never_leaves_the_node(void **state)
     path_transmit(f, &none, put_udp(path_frame(f), &fl, 64));
     fl.dst = 0x0a5a0003; /* on a node that is no peer */
     path_transmit(f, &none, put_udp(path_frame(f), &fl, 64));
-    f->table[0]->peers[0].tx = NULL; /* peer without a key */
+    f->peer[0].tx = NULL; /* peer without a key */
     path_transmit(f, &none, put_udp(path_frame(f), &flow_a, 64));
-    f->table[0]->peers[0].tx = &f->tx_sa;
+    f->peer[0].tx = &f->tx_sa;
     path_transmit(f, &none, put_udp(path_frame(f), &flow_a, 1418)); /* larger than the MTU */
     path_transmit(f, &none, 13);
     vtep_tx_flush(&f->tx);

@@ -15,7 +15,7 @@ enum { NODE_1 = 101, NODE_2 = 102 };
 
 static int setup(void **state)
 {
-    struct vtep_net *net = vtep_net_new(0x0a5a0000, 24, 3);
+    struct vtep_net *net = vtep_net_new(0x0a5a0000, 24);
 
     vtep_net_add(net, ADDR_A, NODE_1);
     vtep_net_add(net, ADDR_B, NODE_2);
@@ -42,7 +42,7 @@ static bool source_ok(const struct vtep_net *net, uint64_t node, const struct fl
 
 static void every_address_has_its_owner_and_no_other(void **state)
 {
-    struct vtep_net *big = vtep_net_new(0x0a000000, 8, 5000);
+    struct vtep_net *big = vtep_net_new(0x0a000000, 8);
 
     (void)state;
     for (uint32_t i = 1; i <= 5000; i++)
@@ -116,7 +116,7 @@ static void arp_may_claim_the_senders_own_address_only(void **state)
 
 static void paths_that_share_an_index_are_all_found(void **state)
 {
-    struct vtep_table *t = vtep_table_new(2, 3, 40);
+    struct vtep_table *t = vtep_table_new(2);
     struct vtep_rx_sa sa[40];
     size_t it = 0;
 
@@ -124,11 +124,11 @@ static void paths_that_share_an_index_are_all_found(void **state)
     memset(sa, 0, sizeof(sa));
     for (uint32_t i = 0; i < 40; i++) {
         sa[i].secret.index = i < 3 ? 5 : 1000 + i;
-        vtep_table_add_rx(t, &sa[i]);
+        vtep_map_add(&t->rx, sa[i].secret.index, (uintptr_t)&sa[i]);
     }
-    assert_ptr_equal(vtep_table_rx(t, 5, &it), &sa[0]);
-    assert_ptr_equal(vtep_table_rx(t, 5, &it), &sa[1]);
     assert_ptr_equal(vtep_table_rx(t, 5, &it), &sa[2]);
+    assert_ptr_equal(vtep_table_rx(t, 5, &it), &sa[1]);
+    assert_ptr_equal(vtep_table_rx(t, 5, &it), &sa[0]);
     assert_null(vtep_table_rx(t, 5, &it));
     it = 0;
     assert_ptr_equal(vtep_table_rx(t, 1017, &it), &sa[17]);
@@ -139,12 +139,13 @@ static void paths_that_share_an_index_are_all_found(void **state)
 
 static void peers_and_networks_are_found(void **state)
 {
-    struct vtep_table *t = vtep_table_new(3, 3, 0);
+    struct vtep_table *t = vtep_table_new(3);
+    struct vtep_peer peers[] = { { .node = 10 }, { .node = 20 }, { .node = 30 } };
 
     for (unsigned i = 0; i < 3; i++)
-        t->peers[i].node = 10 * (i + 1);
-    assert_ptr_equal(vtep_table_peer(t, 20), &t->peers[1]);
-    assert_ptr_equal(vtep_table_peer(t, 30), &t->peers[2]);
+        assert_int_equal(vtep_map_add(&t->peers, peers[i].node, (uintptr_t)&peers[i]), 0);
+    assert_ptr_equal(vtep_table_peer(t, 20), &peers[1]);
+    assert_ptr_equal(vtep_table_peer(t, 30), &peers[2]);
     assert_null(vtep_table_peer(t, 25));
     t->slots[2].net = vtep_net_ref(*state);
     t->slots[2].vni = 4097;

@@ -70,7 +70,7 @@ static void what_is_retired_waits_for_the_next_table(void **state)
     retire_one(ws, &freed);
     (void)netd_workers_reclaim(ws);
     assert_int_equal(freed, 0); /* the table in force may still lead there */
-    netd_workers_publish(ws, vtep_table_new(0, 0, 0));
+    netd_workers_publish(ws, vtep_table_new(0));
     reclaim_all(ws);
     assert_int_equal(freed, 1);
     retire_one(ws, &freed);
@@ -92,7 +92,7 @@ static void new_sockets_free_nothing_that_the_table_in_force_shows(void **state)
     assert_int_equal(netd_workers_set_udp(ws, fds, &err), 0);
     reclaim_all(ws);
     assert_int_equal(freed, 0);
-    netd_workers_publish(ws, vtep_table_new(0, 0, 0));
+    netd_workers_publish(ws, vtep_table_new(0));
     reclaim_all(ws);
     assert_int_equal(freed, 1);
     netd_workers_free(ws);
@@ -122,7 +122,7 @@ static void tables_change_under_traffic(void **state)
         for (unsigned k = 0; k < 4; k++)
             (void)!sendto(out[k], pkt, sizeof(pkt), 0, (struct sockaddr *)&to, len);
         retire_one(ws, &freed);
-        netd_workers_publish(ws, vtep_table_new(3, 2, 10));
+        netd_workers_publish(ws, vtep_table_new(3));
     }
     reclaim_all(ws);
     assert_int_equal(freed, n);
