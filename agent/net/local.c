@@ -9,6 +9,7 @@
 
 #include "agent/net/host_routes.h"
 #include "agent/net/net_priv.h"
+#include "agent/net/table_journal.h"
 #include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "common/log/log.h"
@@ -180,7 +181,7 @@ void net_local_changed(struct net *net, const struct net_attach *a)
 
         if (t == NULL || t->msg->local == NULL)
             continue;
-        t->told = false;
+        replica_rewind(t->replica, REPLICA_NETD);
         net_netd_table(net, t);
     }
 }
@@ -237,9 +238,8 @@ static int find_taken(const struct net *net, struct taken *out, struct sw_err *e
 struct local_job {
     struct net_job job;
     uint64_t key;
-    uint8_t *data; /* the packed table to save; NULL: delete the file */
-    size_t len;
-    struct table *table; /* NULL: applied to the kernel later, after readoption */
+    struct sw_buf table; /* the encoded table to save */
+    bool apply;          /* false: it is applied to the kernel later, after readoption */
     uint32_t mtu;        /* result */
     net_local_cb done;
     void *arg;
@@ -247,28 +247,38 @@ struct local_job {
 
 static void job_free(struct local_job *j)
 {
-    sw_free(j->data);
-    table_free(j->table);
+    sw_buf_fini(&j->table);
     sw_free(j);
+}
+
+static int create_apply(struct local_job *j, struct sw_err *err)
+{
+    SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkTable *t = NULL;
+    Swarm__V1__NetworkTableDiff diff;
+    Swarm__V1__NetworkTableDiff *diffs[] = { &diff };
+    struct kern *k = j->job.net->kern;
+
+    if (pb_unpack_exact(&swarm__v1__network_table__descriptor, j->table.data, j->table.len, &t,
+                        err) < 0)
+        return err->code;
+    diff = table_as_diff(t);
+    if (kern_apply(k, diffs, 1, err) < 0)
+        return err->code;
+    j->mtu = kern_net_find(k, j->key)->mtu;
+    return 0;
 }
 
 static void create_run(struct net_job *job)
 {
     struct local_job *j = (struct local_job *)job;
-    struct kern *k = job->net->kern;
-    struct table *t = sw_steal(j->table);
     struct sw_err ignored;
 
-    job->result = net_save_write(job->net, j->key, j->data, j->len, &job->err);
-    if (job->result < 0)
-        table_free(t);
-    else if (t != NULL)
-        job->result = kern_apply(k, &t, 1, &job->err);
+    job->result = table_journal_write(job->net->save_dir, j->key, &j->table, &job->err);
+    if (job->result == 0 && j->apply)
+        job->result = create_apply(j, &job->err);
     if (job->result < 0) {
-        (void)kern_remove(k, j->key, &ignored);
-        (void)net_save_write(job->net, j->key, NULL, 0, &ignored);
-    } else if (t != NULL) {
-        j->mtu = kern_net_find(k, j->key)->mtu;
+        (void)kern_remove(job->net->kern, j->key, &ignored);
+        (void)table_journal_remove(job->net->save_dir, j->key, &ignored);
     }
 }
 
@@ -298,19 +308,17 @@ static int create_submit(struct net *net, struct net_table *t, net_local_cb done
 
     if (j == NULL)
         return -ENOMEM;
-    j->len = swarm__v1__network_table__get_packed_size(t->msg);
-    j->data = sw_malloc(j->len + 1);
-    if (j->data == NULL) {
+    if (replica_encode(t->replica, &j->table) < 0) {
         job_free(j);
         return -ENOMEM;
     }
-    swarm__v1__network_table__pack(t->msg, j->data);
     j->key = t->key;
     j->done = done;
     j->arg = arg;
-    t->unsaved = false;
-    if (net->adopted)
-        j->table = sw_steal(t->next);
+    j->apply = net->adopted;
+    replica_skip(t->replica, REPLICA_DISK);
+    if (j->apply)
+        replica_skip(t->replica, REPLICA_KERNEL);
     net_job_submit(net, &j->job, create_run, create_done);
     return 0;
 }
@@ -392,7 +400,7 @@ static void remove_run(struct net_job *job)
 {
     struct local_job *j = (struct local_job *)job;
 
-    job->result = net_save_write(job->net, j->key, NULL, 0, &job->err);
+    job->result = table_journal_remove(job->net->save_dir, j->key, &job->err);
     if (job->result == 0)
         job->result = kern_remove(job->net->kern, j->key, &job->err);
 }

@@ -70,6 +70,7 @@ struct net_options {
     uint32_t bridge_subnet; /* 0: the first free subnet that @defaults allows */
     uint8_t bridge_len;     /* prefix length, 8 .. 28; 0: 16 */
     const char *bridge_name; /* copied; NULL: swarm0 */
+    const char *sysctl_dir;  /* copied; where the files of kernel_limits.h are; NULL: /proc/sys */
     struct net_defaults defaults;
 };
 
@@ -191,11 +192,16 @@ int net_apply_keys(struct net *net, const Swarm__V1__DataPlaneKeys *k, struct sw
 int net_apply_keys_diff(struct net *net, const Swarm__V1__DataPlaneKeysDiff *d, struct sw_err *err);
 
 /** net_tables() - every network that this node takes part in, as the managers told it.
- * @visit: at once; @t is borrowed for the call. */
+ * @visit: at once; @t is borrowed for the call. It has the settings, but no endpoints, services or
+ * nodes. */
 void net_tables(const struct net *net, void (*visit)(void *arg, const Swarm__V1__NetworkTable *t),
                 void *arg);
-/** net_table_of() - one of them, NULL: unknown. Borrowed until the loop's next turn. */
+/** net_table_of() - one of them, NULL: unknown. Borrowed until a table is applied or removed. */
 const Swarm__V1__NetworkTable *net_table_of(const struct net *net, uint64_t key);
+/** net_table_nodes() - call @visit at once with each NetworkNode of network @key, in no particular
+ * order. The message is borrowed for the call. Return: 0 or -ENOMEM. */
+int net_table_nodes(const struct net *net, uint64_t key, void (*visit)(void *arg, const void *node),
+                    void *arg);
 
 /** net_standalone_endpoints() - add to the node's description the standalone containers that are on
  * overlay networks or are waiting to attach to one. Return: 0 or -ENOMEM. */

@@ -150,6 +150,7 @@ static void watchdog_fire(void *arg)
     struct sw_err err;
 
     sw_timer_start(&d->watchdog_timer, NET_WATCHDOG_MS);
+    net_problem_netd(net);
     if (net_watchdog_check(&d->watchdog, unanswered,
                            pid > 0 ? net_watchdog_process_state(pid) : 'R')) {
         log_error("swarm-netd is not responding, killing it pid=%d", (int)pid);
@@ -176,6 +177,10 @@ int net_netd_start(struct net *net, struct sw_err *err)
         r = sw_restart_init(&net->netd.restart, net->loop, &policy, start_fire, net, err);
     if (r == 0)
         r = sw_timer_init(&net->netd.watchdog_timer, net->loop, watchdog_fire, net, err);
+    if (r == 0)
+        r = sw_timer_init(&net->netd.send, net->loop, net_tell_send_fire, net, err);
+    if (r == 0)
+        r = sw_timer_init(&net->netd.retry, net->loop, net_tell_retry_fire, net, err);
     if (r < 0)
         return r;
     /* Probe before the client connects, because swarm-netd serves only its latest connection. */
@@ -202,6 +207,8 @@ void net_netd_close(struct net *net)
 
     sw_timer_stop(&d->restart.timer);
     sw_timer_stop(&d->watchdog_timer);
+    sw_timer_stop(&d->send);
+    sw_timer_stop(&d->retry);
     sw_helper_close(d->process);
     if (d->client == NULL)
         return;
@@ -217,6 +224,8 @@ void net_netd_free(struct net *net)
 
     sw_timer_fini(&d->restart.timer);
     sw_timer_fini(&d->watchdog_timer);
+    sw_timer_fini(&d->send);
+    sw_timer_fini(&d->retry);
     net_tell_free(net);
 }
 

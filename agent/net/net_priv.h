@@ -1,22 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0
  * net_priv.h - the loop half of agent/net.
  *
- *   net.c        life, identity, tables, flush and repair timers
- *   net_cont.c   containers: waiting for tables, attach, adopt, detach
- *   net_connect.c   connecting and disconnecting running containers
- *   local.c      local networks
- *   net_readopt.c  containers of the last swarmd; leaving the swarm
- *   net_netd.c   swarm-netd: starting it, its life
- *   net_tell.c   ... and telling it everything again
- *   net_watch.c  monitoring nftables for changes by other software
- *   net_job.c    one job at a time on libuv's pool
- *   net_save.c   tables on disk, for a start without managers */
+ *   net.c             lifetime, identity and the repair timer
+ *   net_table.c       tables from the managers
+ *   net_flush.c       sending their changes to the kernel
+ *   net_save.c        saving them, for a start without managers
+ *   net_cont.c        containers: waiting for tables, attach, adopt, detach
+ *   net_connect.c     connecting and disconnecting running containers
+ *   local.c           local networks
+ *   net_readopt.c     containers of the last swarmd; leaving the swarm
+ *   net_netd.c        starting and supervising swarm-netd
+ *   net_tell.c        sending it sockets, TAP queues and resolvers
+ *   net_tell_table.c  sending it the changes of tables
+ *   net_tell_keys.c   sending it epochs and peers
+ *   net_watch.c       monitoring nftables for changes by other software
+ *   net_problem.c     reporting what does not work
+ *   net_job.c         one job at a time on libuv's pool */
 #ifndef SWARM_AGENT_NET_NET_PRIV_H
 #define SWARM_AGENT_NET_NET_PRIV_H
 
 #include <uv.h>
 
 #include "agent/net/kernel/kern.h"
+#include "agent/net/kernel_limits.h"
+#include "agent/net/model/replica.h"
 #include "agent/net/net.h"
 #include "agent/net/net_watchdog.h"
 #include "agent/netd/netd_client.h"
@@ -45,13 +52,12 @@ void net_job_submit(struct net *net, struct net_job *j, net_job_fn run, net_job_
 
 struct net_table {
     uint64_t key;
-    Swarm__V1__NetworkTable *msg; /* owned: swarm-netd may need it again */
-    struct table *next;           /* checked, waiting for the next flush; NULL: nothing new */
-    bool unsaved;
-    bool told;        /* this netd has the current msg */
-    bool tap_told;    /* ... and the TAP queues */
-    bool tap_job;     /* they are being opened */
-    uint32_t tap_mtu; /* what it was told of them */
+    struct replica *replica;      /* owned */
+    Swarm__V1__NetworkTable *msg; /* the replica's settings, without entries */
+    struct sw_list to_netd;       /* in net_netd.tables while netd has not been sent everything */
+    bool tap_told;                /* this netd has the TAP queues */
+    bool tap_job;                 /* they are being opened */
+    uint32_t tap_mtu;             /* what it was told of them */
     uint32_t tap_vni;
     uint32_t mtu; /* of the containers' interfaces, once in force; 0 before */
 };
@@ -83,13 +89,24 @@ struct net_cont {
 
 /* ----------------------------------------------------------------------------------------- netd */
 
+#define NET_NETD_PIECES 4 /* pieces of tables that netd may not have answered yet */
+
 struct net_netd {
     struct netd_client *client; /* NULL: no netd wanted */
     bool up;
     bool off; /* after a purge: nothing to do for it, none is started */
     uint32_t workers;
-    Swarm__V1__DataPlaneKeys *keys; /* owned; NULL: none yet */
-    struct net_data_key *made;      /* start keys of this netd */
+    bool differences;                 /* it accepts change_table and change_peers */
+    struct sw_list tables;            /* struct net_table, waiting to be sent */
+    uint64_t pieces[NET_NETD_PIECES]; /* the networks of the unanswered pieces, oldest first */
+    size_t n_pieces;
+    struct sw_timer send;      /* sends the next pieces in a later turn of the loop */
+    struct sw_timer retry;     /* netd has refused a table or the keys */
+    struct replica *keys;      /* owned; NULL: none yet */
+    bool keys_copying;         /* a complete copy of @keys is unfinished */
+    bool report_installed;     /* call on_epoch_installed when netd has all peers */
+    unsigned checks_down;      /* consecutive checks of the watchdog without a connection */
+    struct net_data_key *made; /* start keys of this netd */
     size_t n_made;
     size_t making;  /* requests under way */
     size_t telling; /* peers and epochs that netd has not taken yet */
@@ -139,13 +156,18 @@ struct net {
     bool flushing;   /* a flush job is under way */
     bool adopted;    /* net_readopt() was called: the kernel may be changed */
     bool identity_new;
-    struct sw_map tables;                /* key -> struct net_table */
-    struct sw_map copies;                /* key -> NetworkTable: unfinished complete copies */
-    Swarm__V1__DataPlaneKeys *keys_copy; /* an unfinished complete copy; NULL: none */
-    struct sw_map silent;                /* the set of keys of unreachable nodes */
-    struct sw_map conts;                 /* id -> struct net_cont */
-    struct sw_list changes;              /* struct change_job, waiting for the managers */
-    struct net_readopt *readopt;         /* NULL: not under way */
+    bool saving;          /* a save job is under way */
+    bool kernel_problems; /* net_problem_kernel() has set some; belongs to the running job */
+    struct sw_map tables; /* key -> struct net_table */
+    struct sw_map copies; /* key -> struct replica, of networks without a first complete copy */
+    struct sw_map silent; /* the set of keys of unreachable nodes */
+    struct sw_map silent_changed; /* the set of nodes whose state the kernel does not have yet */
+    char *save_dir;
+    char *sysctl_dir;
+    struct kernel_limits limits; /* what the kernel's limits were last checked against */
+    struct sw_map conts;         /* id -> struct net_cont */
+    struct sw_list changes;      /* struct change_job, waiting for the managers */
+    struct net_readopt *readopt; /* NULL: not under way */
     struct net_netd netd;
     uint64_t netd_starts;
     uint64_t failures;
@@ -157,15 +179,40 @@ struct net {
 };
 
 /* net.c */
-void net_flush_now(struct net *net); /* submit what waits, if the kernel may be changed */
-void net_flush_soon(struct net *net);
 void net_failed(struct net *net, const char *what, const struct sw_err *err);
-int net_retable(struct net *net, struct sw_err *err); /* every table anew from its message */
-/** net_node_silent() - exclude a node's endpoints from load balancing, or include them again. */
-void net_node_silent(struct net *net, uint64_t node, bool silent);
+void net_idle(struct net *net); /* after each job: is this the end? */
+
+/* net_table.c */
+/** net_table_add() - take over @replica, which has settings. Return: NULL if out of memory; the
+ * caller then still owns @replica. */
+struct net_table *net_table_add(struct net *net, struct replica *replica);
+bool net_table_is_usable(const struct net *net, const struct net_table *t);
 bool net_has_table(const struct net *net, uint64_t key);
 void net_table_drop(struct net *net, struct net_table *t);
-void net_idle(struct net *net); /* after each job: is this the end? */
+/** net_table_drop_copies() - forget the unfinished first copies of all networks. */
+void net_table_drop_copies(struct net *net);
+
+/* net_flush.c */
+void net_flush_now(struct net *net); /* submit what waits, if the kernel may be changed */
+void net_flush_soon(struct net *net);
+void net_flush_fire(void *arg);        /* the flush timer */
+void net_flush_again(struct net *net); /* send the kernel a complete copy of every table */
+/** net_node_silent() - exclude a node's endpoints from load balancing, or include them again. */
+void net_node_silent(struct net *net, uint64_t node, bool silent);
+
+/* net_problem.c */
+/** net_problem_table() - a table of network @key was rejected because of @err; NULL: accepted. */
+void net_problem_table(uint64_t key, const struct sw_err *err);
+/** net_problem_netd_table() - the same for a table that swarm-netd was sent. */
+void net_problem_netd_table(uint64_t key, const struct sw_err *err);
+/** net_problem_kernel() - report what is still not in the kernel because of @err. If @err is NULL,
+ * only clear the problems that are solved. Call it from a job. */
+void net_problem_kernel(struct net *net, const struct sw_err *err);
+void net_problem_forget(uint64_t key);  /* the network was removed */
+void net_problem_netd(struct net *net); /* call at every check of the watchdog */
+/** net_problem_limits() - check the kernel's limits if the tables need more or less than at the
+ * last check, or if @always. */
+void net_problem_limits(struct net *net, bool always);
 
 /* net_cont.c */
 /** net_cont_add() - net_attach() or one of net_readopt() */
@@ -183,6 +230,7 @@ void net_netd_free(struct net *net);
 void net_netd_end(struct net *net, bool off); /* tell the program to stop; @off: for good */
 void net_netd_wanted(struct net *net);        /* there is something to do for it */
 void net_netd_identity(struct net *net);
+/** net_netd_keys() - make missing start keys, send the peers, and report the result. */
 void net_netd_keys(struct net *net);
 void net_netd_table(struct net *net, struct net_table *t);
 void net_netd_table_gone(struct net *net, uint64_t key);
@@ -237,13 +285,11 @@ struct net_result *net_result_copy(const struct net_result *r); /* NULL if out o
 void net_result_free(struct net_result *r);
 
 /* net_save.c */
-/** net_save_write() - write a table's file, or remove it if @data is NULL. Blocks, so call it from
- * a job. Return: 0 or negative. */
-int net_save_write(const struct net *net, uint64_t key, const uint8_t *data, size_t len,
-                   struct sw_err *err);
 void net_save_soon(struct net *net);
 void net_save_remove(struct net *net, uint64_t key);
-/** net_save_load() - hand every saved table to net_apply_network(); bad ones are removed. */
+/** net_save_close() - submit a job that saves what is pending and compacts every journal. */
+void net_save_close(struct net *net);
+/** net_save_load() - add every saved table. Damaged ones are removed. */
 void net_save_load(struct net *net);
 void net_save_fire(void *arg); /* the save timer */
 

@@ -219,6 +219,7 @@ struct purge_job {
 static void purge_run(struct net_job *j)
 {
     j->result = kern_purge(j->net->kern, ((struct purge_job *)j)->egress_too, &j->err);
+    net_problem_kernel(j->net, NULL);
 }
 
 static void purge_done(struct net_job *j)
@@ -246,6 +247,10 @@ void net_purge(struct net *net, bool egress_too, void (*done)(void *arg, const s
     }
     sw_map_fini(&net->silent);
     sw_map_init(&net->silent);
+    sw_map_fini(&net->silent_changed);
+    sw_map_init(&net->silent_changed);
+    net_table_drop_copies(net);
+    net_problem_limits(net, true);
     sw_free(net->data_addr);
     net->data_addr = NULL;
     net->node_key = 0;

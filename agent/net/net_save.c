@@ -1,124 +1,165 @@
 /* SPDX-License-Identifier: Apache-2.0
- * net_save.c - the last known tables on disk: a node that boots while no manager can be reached
- * sets its networks up from them.
+ * net_save.c - saves the tables, so that a node can set up its networks while no manager is
+ * reachable.
  *
- * One file <state dir>/net/<key>.table a network, the message as it was. They hold addresses and
- * names, no secrets. Written a while after a change, so that a burst costs one write. */
+ * table_journal.h describes the files, which hold addresses and names but no secrets. Changes are saved
+ * after a short delay, so that a burst costs one write. */
 #include <dirent.h>
 #include <errno.h>
-#include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "agent/net/net_priv.h"
+#include "agent/net/table_journal.h"
 #include "common/base/alloc.h"
-#include "common/io/file.h"
 #include "common/log/log.h"
 
-#define SAVE_PAUSE_MS  200
-#define SAVE_BYTES_MAX (16u << 20)
+#define SAVE_DELAY_MS 200
+#define SAVE_RETRY_MS 10000
+
+enum save_action { SAVE_NOTHING, SAVE_SNAPSHOT, SAVE_DIFF, SAVE_REMOVE };
 
 struct save_file {
     uint64_t key;
-    uint8_t *data; /* NULL: remove the file */
-    size_t len;
+    enum save_action action;
+    struct sw_buf data;
+    bool failed; /* result */
 };
 
 struct save_job {
     struct net_job job;
-    struct save_file *files;
+    bool compact;
     size_t n;
+    struct save_file files[];
 };
 
-static char *save_path(const struct net *net, uint64_t key)
+static int save_one(const char *dir, const struct save_file *f, struct sw_err *err)
 {
-    return sw_asprintf("%s/net/%" PRIu64 ".table", net->state_dir, key);
-}
-
-int net_save_write(const struct net *net, uint64_t key, const uint8_t *data, size_t len,
-                   struct sw_err *err)
-{
-    SW_CLEANUP(sw_free_ptr) char *path = save_path(net, key);
-
-    if (path == NULL)
-        return sw_err_set(err, -ENOMEM, "save network table");
-    if (data == NULL)
-        return SW_MIN(sw_file_remove(path, err), 0);
-    if (sw_dir_make_for(path, 0700, err) < 0)
-        return err->code;
-    return sw_file_write(path, data, len, 0600, err);
+    switch (f->action) {
+    case SAVE_SNAPSHOT:
+        return table_journal_write(dir, f->key, &f->data, err);
+    case SAVE_DIFF:
+        return table_journal_append(dir, f->key, &f->data, err);
+    case SAVE_REMOVE:
+        return table_journal_remove(dir, f->key, err);
+    case SAVE_NOTHING:
+        break;
+    }
+    return 0;
 }
 
 static void save_run(struct net_job *j)
 {
     struct save_job *s = (struct save_job *)j;
+    const char *dir = j->net->save_dir;
     struct sw_err err;
 
-    for (size_t i = 0; i < s->n; i++)
-        if (net_save_write(j->net, s->files[i].key, s->files[i].data, s->files[i].len, &err) < 0 &&
-            j->result == 0) {
+    for (size_t i = 0; i < s->n; i++) {
+        struct save_file *f = &s->files[i];
+
+        f->failed = save_one(dir, f, &err) < 0 ||
+                    (s->compact && table_journal_compact(dir, f->key, &err) < 0);
+        if (f->failed) {
             j->result = err.code;
             j->err = err;
         }
+    }
+}
+
+static void remove_done(struct net_job *j)
+{
+    if (j->result < 0)
+        log_warn("cannot remove a saved network table error=%s", j->err.msg);
+    sw_free(j);
 }
 
 static void save_done(struct net_job *j)
 {
     struct save_job *s = (struct save_job *)j;
+    struct net *net = j->net;
 
+    net->saving = false;
+    for (size_t i = 0; i < s->n; i++) {
+        struct net_table *t = sw_map_get(&net->tables, s->files[i].key);
+
+        if (t != NULL && s->files[i].failed)
+            replica_rewind(t->replica, REPLICA_DISK);
+        sw_buf_fini(&s->files[i].data);
+    }
     if (j->result < 0)
         log_warn("network tables not saved error=%s", j->err.msg);
-    for (size_t i = 0; i < s->n; i++)
-        sw_free(s->files[i].data);
-    sw_free(s->files);
+    if (j->result < 0 && !net->closing)
+        sw_timer_start(&net->save, SAVE_RETRY_MS);
+    else
+        net_save_soon(net);
     sw_free(s);
 }
 
 static struct save_job *save_new(size_t n)
 {
-    struct save_job *s = sw_calloc(1, sizeof(*s));
+    return sw_calloc(1, sizeof(struct save_job) + n * sizeof(struct save_file));
+}
 
-    if (s == NULL)
-        return NULL;
-    s->files = sw_calloc(n + 1, sizeof(*s->files));
-    if (s->files == NULL) {
-        sw_free(s);
-        return NULL;
+/* Take what is unsaved out of @t. If memory runs out, it remains unread. */
+static enum save_action take_unsaved(struct net_table *t, struct sw_buf *out)
+{
+    if (!replica_has_unread(t->replica, REPLICA_DISK))
+        return SAVE_NOTHING;
+    if (!replica_is_rewound(t->replica, REPLICA_DISK))
+        return replica_read(t->replica, REPLICA_DISK, SIZE_MAX, out) == 0 ? SAVE_DIFF
+                                                                          : SAVE_NOTHING;
+    if (replica_encode(t->replica, out) < 0)
+        return SAVE_NOTHING;
+    replica_skip(t->replica, REPLICA_DISK);
+    return SAVE_SNAPSHOT;
+}
+
+static void save_submit(struct net *net, bool compact)
+{
+    struct save_job *s = save_new(net->tables.len);
+    struct net_table *t;
+
+    if (s == NULL) {
+        net_save_soon(net);
+        return;
     }
-    return s;
+    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL; s->n++) {
+        s->files[s->n].key = t->key;
+        s->files[s->n].action = take_unsaved(t, &s->files[s->n].data);
+    }
+    s->compact = compact;
+    net->saving = true;
+    net_job_submit(net, &s->job, save_run, save_done);
 }
 
 void net_save_fire(void *arg)
 {
-    struct net *net = arg;
-    struct save_job *s = save_new(net->tables.len);
-    struct net_table *t;
-    size_t it = 0;
-
-    if (s == NULL)
-        return;
-    while ((t = sw_map_next(&net->tables, &it)) != NULL) {
-        struct save_file *f = &s->files[s->n];
-
-        if (!t->unsaved)
-            continue;
-        f->key = t->key;
-        f->len = swarm__v1__network_table__get_packed_size(t->msg);
-        f->data = sw_malloc(f->len + 1);
-        if (f->data == NULL)
-            continue;
-        swarm__v1__network_table__pack(t->msg, f->data);
-        t->unsaved = false;
-        s->n++;
-    }
-    net_job_submit(net, &s->job, save_run, save_done);
+    save_submit(arg, false);
 }
 
+/* Only one save is under way at a time, because nothing may be appended after a failed write. */
 void net_save_soon(struct net *net)
 {
-    if (!net->closing && !sw_timer_is_running(&net->save))
-        sw_timer_start(&net->save, SAVE_PAUSE_MS);
+    const struct net_table *t;
+
+    if (net->closing || net->saving || sw_timer_is_running(&net->save))
+        return;
+    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;) {
+        if (replica_has_unread(t->replica, REPLICA_DISK)) {
+            sw_timer_start(&net->save, SAVE_DELAY_MS);
+            return;
+        }
+    }
+}
+
+/* The next swarmd may be an earlier version, which reads only the snapshots. */
+void net_save_close(struct net *net)
+{
+    struct net_table *t;
+
+    for (size_t it = 0; net->saving && (t = sw_map_next(&net->tables, &it)) != NULL;)
+        replica_rewind(t->replica, REPLICA_DISK); /* the save under way may yet fail */
+    save_submit(net, true);
 }
 
 void net_save_remove(struct net *net, uint64_t key)
@@ -127,52 +168,48 @@ void net_save_remove(struct net *net, uint64_t key)
 
     if (s == NULL)
         return;
-    s->files[0].key = key;
-    s->n = 1;
-    net_job_submit(net, &s->job, save_run, save_done);
+    s->files[s->n++] = (struct save_file){ .key = key, .action = SAVE_REMOVE };
+    net_job_submit(net, &s->job, save_run, remove_done);
 }
 
-/* --------------------------------------------------------------------------------------- start */
+/* ---- start ----------------------------------------------------------------------------------- */
 
-static void save_load_one(struct net *net, const char *path)
+static void load_one(struct net *net, uint64_t key)
 {
-    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-    Swarm__V1__NetworkTable *t = NULL;
-    struct net_table *have;
+    struct replica *replica = NULL;
+    bool has_journal;
     struct sw_err err;
-    int r = sw_file_read(path, SAVE_BYTES_MAX, &b, &err);
+    int r = table_journal_load(net->save_dir, key, &replica, &has_journal, &err);
 
-    if (r == 0 && b.len > 0) {
-        t = swarm__v1__network_table__unpack(NULL, b.len, b.data);
-        r = t != NULL ? net_apply_network(net, t, &err)
-                      : sw_err_set(&err, SW_E_CORRUPT, "not a network table");
+    if (r == 0 && net_table_add(net, replica) == NULL) {
+        replica_free(replica);
+        r = sw_err_set(&err, -ENOMEM, "out of memory");
     }
-    if (r < 0) {
-        log_warn("saved network table not usable path=%s error=%s", path, err.msg);
-        (void)sw_file_remove(path, &err);
-    } else if (t != NULL && (have = sw_map_get(&net->tables, t->key)) != NULL) {
-        have->unsaved = false;
-    }
-    if (t != NULL)
-        swarm__v1__network_table__free_unpacked(t, NULL);
+    if (r == 0 && !has_journal)
+        replica_skip(replica, REPLICA_DISK);
+    if (r < 0 && r != SW_E_NOT_FOUND)
+        log_warn("saved network table not usable path=%s/%llu.table error=%s", net->save_dir,
+                 (unsigned long long)key, err.msg);
+    /* A journal has no snapshot if an earlier version has removed the network. */
+    if (r == SW_E_NOT_FOUND || r == SW_E_CORRUPT || r == SW_E_INVALID)
+        (void)table_journal_remove(net->save_dir, key, &err);
 }
 
 void net_save_load(struct net *net)
 {
-    SW_CLEANUP(sw_free_ptr) char *dir = sw_asprintf("%s/net", net->state_dir);
-    DIR *d = dir != NULL ? opendir(dir) : NULL;
-    struct dirent *e;
+    DIR *d = opendir(net->save_dir);
+    const struct dirent *e;
 
-    while (d != NULL && (e = readdir(d)) != NULL) {
-        SW_CLEANUP(sw_free_ptr) char *path = NULL;
-        const char *dot = strrchr(e->d_name, '.');
+    if (d == NULL)
+        return;
+    while ((e = readdir(d)) != NULL) {
+        char *suffix;
+        uint64_t key = strtoull(e->d_name, &suffix, 10);
 
-        if (dot == NULL || strcmp(dot, ".table") != 0)
-            continue;
-        path = sw_asprintf("%s/%s", dir, e->d_name);
-        if (path != NULL)
-            save_load_one(net, path);
+        if ((strcmp(suffix, ".table") == 0 || strcmp(suffix, ".journal") == 0) &&
+            sw_map_get(&net->tables, key) == NULL)
+            load_one(net, key);
     }
-    if (d != NULL)
-        closedir(d);
+    closedir(d);
+    net_save_soon(net);
 }

@@ -152,17 +152,16 @@ static bool resolve_attachment(const struct net *net, const char *id, struct net
     size_t it = 0;
 
     while ((t = sw_map_next(&net->tables, &it)) != NULL) {
+        SW_CLEANUP(pb_free_ptr) Swarm__V1__NetworkEndpoint *e = NULL;
+
         if (t->msg->local != NULL || !matches_name_or_id(t->msg, at->name, best))
             continue;
-        for (size_t i = 0; i < t->msg->n_endpoints; i++) {
-            const Swarm__V1__NetworkEndpoint *e = t->msg->endpoints[i];
-
-            if (e->task != 0 || strcmp(e->task_id, id) != 0)
-                continue;
-            at->network = t->key;
-            at->addr = e->addr;
-            return true;
-        }
+        e = replica_endpoint(t->replica, id);
+        if (e == NULL || e->task != 0)
+            continue;
+        at->network = t->key;
+        at->addr = e->addr;
+        return true;
     }
     return false;
 }

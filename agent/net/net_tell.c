@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * net_tell.c - what swarm-netd is told: sockets, keys, networks, resolvers.
+ * net_tell.c - what swarm-netd is told: sockets, networks, resolvers.
  *
  * All of it may be said again at any time. Descriptors are passed only when the greeting did not
  * list the thing: a netd that lived on while swarmd was away keeps its queues and sockets. Opening
@@ -35,170 +35,6 @@ void net_tell(struct net *net, request *q, const int *fds, size_t n_fds, const c
 
     if (r < 0 && r != SW_E_UNAVAILABLE)
         log_warn("swarm-netd not told request=%s error=%s", what, err.msg);
-}
-
-/* ---------------------------------------------------------------------------------------- keys */
-
-static void keys_report(struct net *net)
-{
-    struct net_netd *d = &net->netd;
-
-    if (d->making == 0 && net->cb.on_data_keys != NULL)
-        net->cb.on_data_keys(net->cb.arg, d->made, d->n_made);
-}
-
-static bool keys_have(const struct net_netd *d, uint64_t epoch)
-{
-    for (size_t i = 0; i < d->n_made; i++)
-        if (d->made[i].epoch == epoch)
-            return true;
-    return false;
-}
-
-static bool keys_wanted(const struct net_netd *d, uint64_t epoch)
-{
-    for (size_t i = 0; d->keys != NULL && i < d->keys->n_epochs; i++)
-        if (d->keys->epochs[i]->epoch == epoch)
-            return true;
-    return false;
-}
-
-static void keys_add(struct net *net, const Swarm__V1__NetdEpochReply *e)
-{
-    struct net_netd *d = &net->netd;
-    struct net_data_key *made;
-
-    if (e->start_key.len != sizeof(made->start_key) || keys_have(d, e->epoch))
-        return;
-    made = sw_realloc(d->made, (d->n_made + 1) * sizeof(*made));
-    if (made == NULL) {
-        log_error("start key lost error=out of memory");
-        return;
-    }
-    d->made = made;
-    made[d->n_made] = (struct net_data_key){ .epoch = e->epoch, .suites = e->suites };
-    memcpy(made[d->n_made].start_key, e->start_key.data, e->start_key.len);
-    d->n_made++;
-}
-
-/* Keys of epochs that nobody uses any more are of no interest to the managers either. */
-static void keys_prune(struct net_netd *d)
-{
-    size_t n = 0;
-
-    for (size_t i = 0; i < d->n_made; i++)
-        if (keys_wanted(d, d->made[i].epoch))
-            d->made[n++] = d->made[i];
-    d->n_made = n;
-}
-
-static void keys_on_made(void *ctx, const struct sw_err *status, const Swarm__V1__NetdReply *reply)
-{
-    struct net *net = ctx;
-
-    net->netd.making--;
-    if (status->code == 0 && reply->what_case == SWARM__V1__NETD_REPLY__WHAT_EPOCH)
-        keys_add(net, reply->epoch);
-    else if (status->code != SW_E_CANCELED && status->code != SW_E_UNAVAILABLE)
-        log_warn("swarm-netd made no key error=%s", status->msg);
-    if (net->netd.up)
-        keys_report(net);
-}
-
-static void keys_make(struct net *net, uint64_t epoch)
-{
-    Swarm__V1__NetdNewEpoch m = SWARM__V1__NETD_NEW_EPOCH__INIT;
-    request q = SWARM__V1__NETD_REQUEST__INIT;
-    struct sw_err err;
-
-    m.epoch = epoch;
-    q.what_case = SWARM__V1__NETD_REQUEST__WHAT_NEW_EPOCH;
-    q.new_epoch = &m;
-    if (netd_client_request(net->netd.client, &q, NULL, 0, keys_on_made, net, &err) == 0)
-        net->netd.making++;
-}
-
-static void keys_on_installed(void *ctx, const struct sw_err *status,
-                              const Swarm__V1__NetdReply *reply)
-{
-    struct net *net = ctx;
-    struct net_netd *d = &net->netd;
-    uint64_t newest = 0;
-
-    tell_reply((void *)(uintptr_t) "set_peers", status, reply);
-    d->telling--;
-    if (status->code < 0 || d->keys == NULL || d->telling > 0)
-        return; /* the answer to the last one speaks for all that is known */
-    for (size_t i = 0; i < d->keys->n_epochs; i++)
-        if (d->keys->epochs[i]->known_ns != 0 && keys_have(d, d->keys->epochs[i]->epoch))
-            newest = SW_MAX(newest, d->keys->epochs[i]->epoch);
-    if (newest != 0 && net->cb.on_epoch_installed != NULL)
-        net->cb.on_epoch_installed(net->cb.arg, newest);
-}
-
-static void keys_peers(struct net *net)
-{
-    Swarm__V1__NetdSetPeers m = SWARM__V1__NETD_SET_PEERS__INIT;
-    request q = SWARM__V1__NETD_REQUEST__INIT;
-    struct sw_err err;
-
-    m.node = net->node_key;
-    m.node_id.data = net->node_id.b;
-    m.node_id.len = sizeof(net->node_id.b);
-    m.keys = net->netd.keys;
-    q.what_case = SWARM__V1__NETD_REQUEST__WHAT_SET_PEERS;
-    q.set_peers = &m;
-    if (netd_client_request(net->netd.client, &q, NULL, 0, keys_on_installed, net, &err) == 0)
-        net->netd.telling++;
-    else if (err.code != SW_E_UNAVAILABLE)
-        log_warn("swarm-netd not told request=set_peers error=%s", err.msg);
-}
-
-void net_netd_keys(struct net *net)
-{
-    struct net_netd *d = &net->netd;
-    size_t making = d->making;
-
-    if (!d->up || net->data_addr == NULL || d->keys == NULL)
-        return;
-    keys_prune(d);
-    for (size_t i = 0; i < d->keys->n_epochs; i++)
-        if (!keys_have(d, d->keys->epochs[i]->epoch))
-            keys_make(net, d->keys->epochs[i]->epoch);
-    keys_peers(net);
-    if (d->making == making && making == 0 && d->n_made > 0)
-        keys_report(net);
-}
-
-void net_tell_forget_keys(struct net *net)
-{
-    Swarm__V1__DataPlaneKeys *k = net->netd.keys;
-
-    for (size_t i = 0; k != NULL && i < k->n_epochs; i++)
-        if (k->epochs[i]->secret.len > 0)
-            explicit_bzero(k->epochs[i]->secret.data, k->epochs[i]->secret.len);
-    if (k != NULL)
-        swarm__v1__data_plane_keys__free_unpacked(k, NULL);
-    net->netd.keys = NULL;
-}
-
-int net_apply_keys(struct net *net, const Swarm__V1__DataPlaneKeys *k, struct sw_err *err)
-{
-    size_t n = swarm__v1__data_plane_keys__get_packed_size(k);
-    SW_CLEANUP(sw_free_ptr) uint8_t *bytes = sw_malloc(n + 1);
-    Swarm__V1__DataPlaneKeys *copy = NULL;
-
-    if (bytes != NULL) {
-        swarm__v1__data_plane_keys__pack(k, bytes);
-        copy = swarm__v1__data_plane_keys__unpack(NULL, n, bytes);
-        explicit_bzero(bytes, n);
-    }
-    if (copy == NULL)
-        return sw_err_set(err, -ENOMEM, "data plane keys");
-    net_tell_forget_keys(net);
-    net->netd.keys = copy;
-    net_netd_keys(net);
-    return 0;
 }
 
 /* ------------------------------------------------------------------------------------- sockets */
@@ -312,19 +148,8 @@ static void taps_open(struct net *net, struct net_table *t)
     net_job_submit(net, &f->job, taps_run, taps_done);
 }
 
-static void table_tell(struct net *net, Swarm__V1__NetworkTable *t)
-{
-    request q = SWARM__V1__NETD_REQUEST__INIT;
-
-    q.what_case = SWARM__V1__NETD_REQUEST__WHAT_SET_TABLE;
-    q.set_table = t;
-    net_tell(net, &q, NULL, 0, "set_table");
-}
-
 void net_netd_table(struct net *net, struct net_table *t)
 {
-    struct net_local_names names;
-
     if (!net->netd.up || t->mtu == 0)
         return;
     if (t->msg->encrypted && !t->tap_told && !t->tap_job)
@@ -332,19 +157,7 @@ void net_netd_table(struct net *net, struct net_table *t)
     else if (t->msg->encrypted && t->tap_told &&
              (t->tap_mtu != t->mtu || t->tap_vni != t->msg->vni))
         taps_tell(net, t, NULL, 0);
-    if (t->told)
-        return;
-    t->told = true;
-    if (t->msg->local == NULL) {
-        table_tell(net, t->msg);
-        return;
-    }
-    if (net_local_names(net, t, &names) < 0)
-        log_error("cannot send the DNS names of a network network=%s error=out of memory",
-                  t->msg->name);
-    else
-        table_tell(net, &names.table);
-    net_local_names_fini(&names);
+    net_tell_table(net, t);
 }
 
 void net_netd_table_gone(struct net *net, uint64_t key)
@@ -381,8 +194,11 @@ static void hello_networks(struct net *net, const Swarm__V1__NetdHelloReply *hel
     struct net_table *t;
     size_t it = 0;
 
-    while ((t = sw_map_next(&net->tables, &it)) != NULL)
-        t->told = t->tap_told = false;
+    while ((t = sw_map_next(&net->tables, &it)) != NULL) {
+        t->tap_told = false;
+        sw_list_del(&t->to_netd);
+        replica_rewind(t->replica, REPLICA_NETD);
+    }
     for (size_t i = 0; i < hello->n_networks; i++) {
         t = sw_map_get(&net->tables, hello->networks[i]->key);
         if (t == NULL) {
@@ -403,12 +219,15 @@ void net_tell_all(struct net *net, const Swarm__V1__NetdHelloReply *hello)
 
     d->has_udp = hello->udp;
     d->dns_tcp = hello->dns_tcp;
+    d->differences = hello->differences;
+    if (d->keys != NULL)
+        replica_rewind(d->keys, REPLICA_NETD);
     (void)snprintf(d->udp_addr, sizeof(d->udp_addr), "%s", hello->udp_addr);
     d->udp_port = hello->udp_port;
     d->n_made = 0;
     d->making = 0;
     for (size_t i = 0; i < hello->n_keys; i++)
-        keys_add(net, hello->keys[i]);
+        net_tell_add_key(net, hello->keys[i]);
     hello_dns(d, hello);
     hello_networks(net, hello);
     net_netd_identity(net);

@@ -21,7 +21,8 @@
 #define WATCH_IDLE_MS  60000
 #define WATCH_SOON_MS  300
 #define WATCH_PAUSE_MS 5000
-#define WATCH_ATTRS    3 /* attributes 1 and 2 are the table and, for rules, the chain */
+#define WATCH_READS    64 /* datagrams in one turn of the loop */
+#define WATCH_ATTRS    3  /* attributes 1 and 2 are the table and, for rules, the chain */
 
 /* ---- checks ---------------------------------------------------------------------------------- */
 
@@ -39,6 +40,7 @@ static void watch_run(struct net_job *j)
     w->lost = kern_ruleset_check(k);
     if (w->lost)
         j->result = kern_repair(k, &j->err);
+    net_problem_kernel(j->net, NULL);
     if (w->all && !k->node_hold && k->bridge != 0)
         kern_firewall(k, true);
 }
@@ -81,6 +83,7 @@ void net_watch_fire(void *arg)
     struct net *net = arg;
 
     net->guard_soon = false;
+    net_problem_limits(net, true);
     if (!watch_submit(net, true) && !net->closing)
         sw_timer_start(&net->guard, WATCH_IDLE_MS);
 }
@@ -144,7 +147,7 @@ static void watch_on_readable(uv_poll_t *p, int status, int events)
     (void)events;
     if (status < 0) /* an overflow stops libuv's polling; recv() reports it once */
         (void)uv_poll_start(p, UV_READABLE, watch_on_readable);
-    while (buf != NULL) {
+    for (unsigned i = 0; buf != NULL && i < WATCH_READS; i++) {
         n = (int)recv(net->watch_fd, buf, NET_WATCH_BUF, MSG_DONTWAIT);
         if (n < 0 && errno == ENOBUFS) { /* notifications were lost: check everything */
             change = WATCH_OURS;

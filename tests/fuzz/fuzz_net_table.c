@@ -2,7 +2,7 @@
 /* SPDX-License-Identifier: Apache-2.0
  * fuzz_net_table.c - a network table from a manager: checked, sorted, turned into rules. */
 #include "agent/net/model/rules.h"
-#include "agent/net/model/table.h"
+#include "agent/net/model/table_index.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -10,17 +10,22 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     Swarm__V1__NetworkTable *m = swarm__v1__network_table__unpack(NULL, size, data);
     struct sw_buf b = SW_BUF_INIT;
-    struct table *t = NULL;
+    Swarm__V1__NetworkTableDiff d;
+    struct table_index *index = NULL;
     struct sw_err err;
 
     if (m == NULL)
         return 0;
-    if (table_new(&t, m, 1, &err) == 0) {
+    d = table_as_diff(m);
+    if (table_index_new(&index, &d, 1, NULL, &err) == 0) {
+        struct table *t = table_index_view(index, TABLE_ALL);
+
         rules_vip(&b, NULL, t, 7);
         rules_vip(&b, t, NULL, 7);
         rules_return(&b, NULL, t, "eth0", t->own_addr, 0);
         rules_mesh(&b, NULL, t);
         table_free(t);
+        table_index_free(index);
     }
     sw_buf_fini(&b);
     swarm__v1__network_table__free_unpacked(m, NULL);

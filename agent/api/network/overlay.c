@@ -101,18 +101,23 @@ static void find_table(void *arg, const Swarm__V1__NetworkTable *t)
         w->t = t;
 }
 
-static json_t *peers_json(const Swarm__V1__NetworkTable *t)
+static void add_peer(void *peers, const void *entry)
+{
+    const Swarm__V1__NetworkNode *node = entry;
+    char name[24];
+
+    (void)snprintf(name, sizeof(name), "%012llx", (unsigned long long)node->key);
+    (void)json_array_append_new(peers, json_pack("{s:s,s:s}", "Name", name, "IP", node->data_addr));
+}
+
+static json_t *peers_json(const struct net *net, uint64_t key)
 {
     json_t *peers = json_array();
 
-    for (size_t i = 0; i < t->n_nodes; i++) {
-        char name[24];
-
-        (void)snprintf(name, sizeof(name), "%012llx", (unsigned long long)t->nodes[i]->key);
-        (void)json_array_append_new(
-            peers, json_pack("{s:s,s:s}", "Name", name, "IP", t->nodes[i]->data_addr));
-    }
-    return peers;
+    if (net_table_nodes(net, key, add_peer, peers) == 0)
+        return peers;
+    json_decref(peers);
+    return NULL;
 }
 
 void api_overlay_add_members(const struct agent_api *a, json_t *network)
@@ -128,5 +133,5 @@ void api_overlay_add_members(const struct agent_api *a, json_t *network)
     m.out = json_object();
     container_view_each(m.n, add_member, &m);
     (void)json_object_set_new(network, "Containers", m.out);
-    (void)json_object_set_new(network, "Peers", peers_json(w.t));
+    (void)json_object_set_new(network, "Peers", peers_json(a->net, w.t->key));
 }

@@ -284,7 +284,7 @@ static int cont_node_rules(struct kern *k, struct sw_err *err)
         return err->code;
     if (!k->node_dirty || k->node_hold)
         return 0;
-    r = mesh_rules(k, NULL, k->mesh != NULL ? k->mesh->t : NULL, err);
+    r = mesh_rules(k, NULL, NULL, err);
     if (r == 0 && local_rules6(k, &six) < 0) /* a failure of IPv6 must not hold up IPv4 */
         log_warn("network not repaired error=%s", six.msg);
     return r == 0 ? failclosed_update(k, err) : r;

@@ -270,14 +270,10 @@ static bool port_clash(const struct net_port *a, const struct net_port *b)
             memcmp(a->host_ip6, b->host_ip6, sizeof(any)) == 0);
 }
 
-static bool port_is_ingress(const struct table *t, const struct net_port *p)
+static bool port_is_ingress(const struct kern *k, const struct net_port *p)
 {
-    for (size_t i = 0; t != NULL && i < t->n_services; i++)
-        for (size_t j = 0; j < t->services[i].n_ports; j++)
-            if (t->services[i].ports[j].proto == (uint8_t)p->proto &&
-                t->services[i].ports[j].published == p->published)
-                return true;
-    return false;
+    return k->mesh != NULL &&
+           table_index_publishes(k->mesh->index, (uint8_t)p->proto, p->published);
 }
 
 /* Try to bind the port. If a program on the node listens on it, the DNAT rules would take over its
@@ -327,7 +323,7 @@ static bool port_is_taken(const struct kern *k, const struct kern_cont *self, si
         for (size_t i = 0; c != self && i < c->result.n_ports; i++)
             if (port_clash(&c->result.ports[i], p))
                 return true;
-    return port_is_ingress(k->mesh != NULL ? k->mesh->t : NULL, p) || port_is_bound(p);
+    return port_is_ingress(k, p) || port_is_bound(p);
 }
 
 static int port_choose(struct kern *k, struct kern_cont *c, size_t at, struct sw_err *err)

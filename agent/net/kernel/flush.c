@@ -299,12 +299,15 @@ void flush_host_ports_moved(struct kern *k, const struct kern_cont *c, uint32_t 
 
 void flush_published(struct kern *k)
 {
-    struct inside_delta d = { k->mesh, NULL, k->mesh != NULL ? k->mesh->t : NULL };
+    struct inside_delta d = { .net = k->mesh };
     struct kern_cont *c;
     size_t it = 0;
 
-    if (k->mesh != NULL)
+    if (k->mesh != NULL && (d.new = table_index_view(k->mesh->index, TABLE_SERVICES)) != NULL)
         flush_conntrack(k, &d, 1);
+    else if (k->mesh != NULL)
+        log_warn("cannot flush stale conntrack entries error=out of memory");
+    table_free(d.new);
     while ((c = sw_map_next(&k->conts, &it)) != NULL)
         flush_host_ports(k, c, false);
 }

@@ -15,30 +15,6 @@
 
 #define T "inet swarm_vxlan "
 
-static void guard_set(struct sw_buf *b, const char *name, const char *type, uint8_t len,
-                      const struct table *const *tables, size_t n)
-{
-    bool any = false;
-
-    sw_buf_printf(b, "add set inet swarm_vxlan %s { type %s ; }\n", name, type);
-    for (size_t i = 0; i < n; i++) {
-        for (size_t k = 0; k < tables[i]->n_remotes; k++) {
-            struct sw_ip ip = tables[i]->remotes[k].dst;
-
-            if (ip.len != len)
-                continue;
-            if (any)
-                sw_buf_puts(b, ", ");
-            else
-                sw_buf_printf(b, "add element inet swarm_vxlan %s { ", name);
-            sw_buf_puts(b, sw_ip_text(ip).s);
-            any = true;
-        }
-    }
-    if (any)
-        sw_buf_puts(b, " }\n");
-}
-
 static void guard_link(struct sw_buf *b, const char *name)
 {
     sw_buf_printf(b,
@@ -82,8 +58,8 @@ void rules_guard(struct sw_buf *b, uint16_t port, const struct table *const *tab
     if (n == 0)
         return;
     sw_buf_puts(b, "add table inet swarm_vxlan\n");
-    guard_set(b, "nodes", "ipv4_addr", 4, tables, n);
-    guard_set(b, "nodes6", "ipv6_addr", 16, tables, n);
+    sw_buf_puts(b, "add set " T "nodes { type ipv4_addr ; }\n"
+                   "add set " T "nodes6 { type ipv6_addr ; }\n");
     sw_buf_printf(b,
                   "add chain inet swarm_vxlan input { type filter hook input priority -10 ; }\n"
                   "add rule inet swarm_vxlan input udp dport %u ip saddr != @nodes drop\n"
@@ -105,37 +81,122 @@ static bool guard_is_needed(const struct table *const *tables, size_t n)
     return false;
 }
 
-/* The table that will be in force for a network. */
-static const struct table *guard_pick(const struct kern_net *net, struct table *const *new,
-                                      size_t n)
+/* An element of the sets. */
+struct guard_peer {
+    size_t remotes; /* of all unencrypted networks, with this underlay address */
+    struct sw_ip_text text;
+};
+
+static bool is_unencrypted_overlay(const struct table *t)
 {
-    for (size_t i = 0; i < n; i++) {
-        if (new[i]->key == net->key)
-            return NULL; /* it is among the new ones */
-    }
-    return net->t;
+    return t != NULL && t->local == NULL && !t->encrypted;
 }
 
-int guard_apply(struct kern *k, struct table *const *new, size_t n_new, struct sw_err *err)
+static void guard_element(struct sw_buf *b, const char *verb, struct sw_ip ip)
+{
+    sw_buf_printf(b, "%s element " T "%s { %s }\n", verb, ip.len == 4 ? "nodes" : "nodes6",
+                  sw_ip_text(ip).s);
+}
+
+/* Count the remotes of @t, and append a command for each address that is new. */
+static void guard_add_remotes(struct kern *k, const struct table *t, struct sw_buf *b)
+{
+    for (size_t i = 0; is_unencrypted_overlay(t) && i < t->n_remotes; i++) {
+        struct guard_peer new = { 0, sw_ip_text(t->remotes[i].dst) };
+        struct guard_peer *p = sw_strmap_get(&k->guard_peers, new.text.s);
+
+        if (p == NULL) {
+            p = sw_memdup(&new, sizeof(new));
+            if (p == NULL || sw_strmap_put(&k->guard_peers, p->text.s, p) < 0) {
+                sw_free(p);
+                b->failed = true;
+                return;
+            }
+            guard_element(b, "add", t->remotes[i].dst);
+        }
+        p->remotes++;
+    }
+}
+
+static void guard_remove_remotes(struct kern *k, const struct table *t, struct sw_buf *b)
+{
+    for (size_t i = 0; is_unencrypted_overlay(t) && i < t->n_remotes; i++) {
+        struct guard_peer *p = sw_strmap_get(&k->guard_peers, sw_ip_text(t->remotes[i].dst).s);
+
+        if (p == NULL || --p->remotes > 0)
+            continue;
+        guard_element(b, "delete", t->remotes[i].dst);
+        sw_free(sw_strmap_del(&k->guard_peers, p->text.s));
+    }
+}
+
+static void guard_clear_peers(struct kern *k)
+{
+    struct guard_peer *p;
+
+    for (size_t it = 0; (p = sw_map_next(&k->guard_peers, &it)) != NULL;)
+        sw_free(p);
+    sw_map_fini(&k->guard_peers);
+    sw_map_init(&k->guard_peers);
+}
+
+/* Replace the table by the rules in @base and the addresses of all networks in @tables. */
+static int guard_rebuild(struct kern *k, const char *base, const struct table *const *tables,
+                         size_t n, struct sw_err *err)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-    SW_CLEANUP(sw_free_ptr)
-    const struct table **list = sw_calloc(k->nets.len + n_new + 1, sizeof(*list));
+    int r;
+
+    guard_clear_peers(k);
+    sw_buf_puts(&b, base);
+    for (size_t i = 0; i < n; i++) {
+        SW_CLEANUP(table_free_ptr) struct table *all = NULL;
+
+        all = table_index_view(kern_net_find(k, tables[i]->key)->index, TABLE_REMOTES);
+        b.failed = b.failed || all == NULL;
+        guard_add_remotes(k, all, &b);
+    }
+    r = kern_nft(k, k->nft, &b, err);
+    sw_free(k->guard);
+    k->guard = r == 0 && n > 0 ? sw_strdup(base) : NULL; /* NULL: the next call tries again */
+    k->guard_stale = false;
+    if (r == 0)
+        ruleset_check_note(k, KERN_RULES_VXLAN, n > 0);
+    else
+        k->failclosed.vxlan_unguarded = n > 0 && ruleset_check_is_missing(k, KERN_RULES_VXLAN);
+    for (size_t i = 0; k->failclosed.vxlan_unguarded && i < n; i++)
+        overlay_cut(k, tables[i]);
+    return r < 0 ? sw_err_wrap(err, "rules of unencrypted networks") : 0;
+}
+
+/* Change only the elements of the sets. Return: false if the table has to be rebuilt. */
+static bool guard_update(struct kern *k, const struct inside_delta *d, size_t n)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
+    struct sw_err err;
+
+    for (size_t i = 0; i < n; i++)
+        guard_add_remotes(k, d[i].new, &b);
+    for (size_t i = 0; i < n; i++)
+        guard_remove_remotes(k, d[i].old, &b);
+    return (b.len == 0 && !sw_buf_failed(&b)) || kern_nft(k, k->nft, &b, &err) == 0;
+}
+
+int guard_apply(struct kern *k, const struct inside_delta *d, size_t n_d, struct sw_err *err)
+{
+    SW_CLEANUP(sw_buf_fini) struct sw_buf base = SW_BUF_INIT;
+    SW_CLEANUP(sw_free_ptr) const struct table **list = sw_calloc(k->nets.len + 1, sizeof(*list));
     struct kern_net *net;
     size_t it = 0;
     size_t n = 0;
-    int r;
 
-    if (list == NULL)
+    if (list == NULL) {
+        k->guard_stale = true;
         return sw_err_set(err, -ENOMEM, "rules of unencrypted networks");
-    for (size_t i = 0; i < n_new; i++) {
-        const struct table *t = new[i];
-
-        if (guard_concerns(t))
-            list[n++] = t;
     }
     while ((net = sw_map_next(&k->nets, &it)) != NULL) {
-        const struct table *t = guard_pick(net, new, n_new);
+        const struct inside_delta *change = inside_delta_of(d, n_d, net);
+        const struct table *t = change != NULL ? change->new : net->t;
 
         if (guard_concerns(t))
             list[n++] = t;
@@ -146,21 +207,21 @@ int guard_apply(struct kern *k, struct table *const *new, size_t n_new, struct s
     k->failclosed.vxlan_unguarded = false;
     if (n == 0 && k->guard == NULL)
         return 0;
-    rules_guard(&b, (uint16_t)(k->data_port + 1), list, n);
-    if (sw_buf_failed(&b))
+    rules_guard(&base, (uint16_t)(k->data_port + 1), list, n);
+    if (sw_buf_failed(&base)) {
+        k->guard_stale = true;
         return sw_err_set(err, -ENOMEM, "rules of unencrypted networks");
-    if (k->guard != NULL && strcmp(k->guard, sw_buf_str(&b)) == 0)
+    }
+    if (k->guard != NULL && !k->guard_stale && strcmp(k->guard, sw_buf_str(&base)) == 0 &&
+        guard_update(k, d, n_d))
         return 0;
-    r = kern_nft(k, k->nft, &b, err);
+    return guard_rebuild(k, sw_buf_str(&base), list, n, err);
+}
+
+void guard_fini(struct kern *k)
+{
+    guard_clear_peers(k);
     sw_free(k->guard);
-    k->guard = r == 0 && n > 0 ? sw_strdup(sw_buf_str(&b)) : NULL; /* else: again next time */
-    if (r == 0)
-        ruleset_check_note(k, KERN_RULES_VXLAN, n > 0);
-    else
-        k->failclosed.vxlan_unguarded = n > 0 && ruleset_check_is_missing(k, KERN_RULES_VXLAN);
-    for (size_t i = 0; k->failclosed.vxlan_unguarded && i < n; i++)
-        overlay_cut(k, list[i]);
-    return r < 0 ? sw_err_wrap(err, "rules of unencrypted networks") : 0;
 }
 
 void guard_forget(struct kern *k)

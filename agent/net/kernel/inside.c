@@ -109,6 +109,16 @@ static void inside_return_routes(struct nlk *nl, const struct kern_port *p, cons
     }
 }
 
+static int inside_all_return_routes(struct nlk *nl, const struct kern_port *p, struct sw_err *err)
+{
+    SW_CLEANUP(table_free_ptr) struct table *all = table_index_view(p->net->index, TABLE_NODES);
+
+    if (all == NULL)
+        return sw_err_set(err, -ENOMEM, "return routes of the routing mesh");
+    inside_return_routes(nl, p, NULL, all);
+    return 0;
+}
+
 /* Enable IPv6 on the interface if it has an IPv6 address. It is disabled everywhere else. */
 static int inside_ip6(struct nlk *nl, const struct kern_port *p, struct sw_err *err)
 {
@@ -135,8 +145,8 @@ static int inside_port(struct nlk *nl, struct kern_port *p, struct sw_err *err)
     link_addr_add(nl, p->inner, p->addr, table_subnet_of(p->net->t, p->addr).len);
     if (!(l.flags & IFF_UP))
         link_up(nl, p->inner);
-    if (p->net->t->ingress)
-        inside_return_routes(nl, p, NULL, p->net->t);
+    if (p->net->t->ingress && inside_all_return_routes(nl, p, err) < 0)
+        return err->code;
     return inside_ip6(nl, p, err);
 }
 
@@ -203,11 +213,15 @@ static void inside_full_text(struct sw_buf *b, const struct kern_cont *c)
     rules_task_base(b, !c->has_table);
     for (size_t i = 0; i < c->n_ports; i++) {
         const struct kern_port *p = &c->ports[i];
+        SW_CLEANUP(table_free_ptr) struct table *all = NULL;
 
-        if (p->net->t->ingress)
-            rules_return(b, NULL, p->net->t, p->inner_name, p->addr, c->egress_addr);
+        all = table_index_view(p->net->index, p->net->t->ingress ? TABLE_NODES : TABLE_SERVICES);
+        if (all == NULL)
+            b->failed = true;
+        else if (all->ingress)
+            rules_return(b, NULL, all, p->inner_name, p->addr, c->egress_addr);
         else
-            rules_vip(b, NULL, p->net->t, turn);
+            rules_vip(b, NULL, all, turn);
     }
 }
 
@@ -247,7 +261,7 @@ int inside_rules(struct kern *k, struct kern_cont *c, struct nft_ctx *ctx, struc
 
 /* ------------------------------------------------------------------------------------ updates */
 
-static const struct inside_delta *delta_of(const struct inside_delta *d, size_t n,
+const struct inside_delta *inside_delta_of(const struct inside_delta *d, size_t n,
                                            const struct kern_net *net)
 {
     for (size_t i = 0; i < n; i++)
@@ -266,7 +280,7 @@ static void inside_delta_text(struct sw_buf *b, const struct kern_cont *c,
     }
     for (size_t i = 0; i < c->n_ports; i++) {
         const struct kern_port *p = &c->ports[i];
-        const struct inside_delta *x = delta_of(d, n, p->net);
+        const struct inside_delta *x = inside_delta_of(d, n, p->net);
 
         if (x == NULL)
             continue;
@@ -291,18 +305,20 @@ static int inside_routes_update(struct kern_cont *c, const struct inside_delta *
 
     for (size_t i = 0; i < c->n_ports && r == 0; i++) {
         const struct kern_port *p = &c->ports[i];
-        const struct inside_delta *x = delta_of(d, n, p->net);
-        const struct table *old = c->dirty || x == NULL ? NULL : x->old;
+        const struct inside_delta *x = inside_delta_of(d, n, p->net);
+        bool all = c->dirty || (x != NULL && x->old == NULL);
 
-        if (!p->net->t->ingress || (x == NULL && !c->dirty))
-            continue;
-        if (old != NULL && nodes_same(old, p->net->t))
+        if (!p->net->t->ingress || (!all && (x == NULL || nodes_same(x->old, x->new))))
             continue;
         r = nlk_open(&nl, NETLINK_ROUTE, err);
         if (r < 0)
             return r;
-        inside_return_routes(&nl, p, old, p->net->t);
-        r = nlk_commit(&nl, err);
+        if (all)
+            r = inside_all_return_routes(&nl, p, err);
+        else
+            inside_return_routes(&nl, p, x->old, x->new);
+        if (r == 0)
+            r = nlk_commit(&nl, err);
         nlk_close(&nl);
     }
     return r;
@@ -326,15 +342,28 @@ static int inside_update_one(struct kern *k, struct kern_cont *c, const struct i
     return inside_run(k, c, *ctx, &b, err);
 }
 
+/* Whether @d can change the rules in a container. */
+static bool changes_containers(const struct inside_delta *d)
+{
+    if (d->old == NULL)
+        return true;
+    if (d->new->ingress)
+        return !nodes_same(d->old, d->new);
+    return d->old->n_services > 0 || d->new->n_services > 0;
+}
+
 static bool inside_concerned(const struct kern_cont *c, const struct inside_delta *d, size_t n)
 {
     if (!has_services(c))
         return false;
     if (c->dirty)
         return true;
-    for (size_t i = 0; i < c->n_ports; i++)
-        if (delta_of(d, n, c->ports[i].net) != NULL)
+    for (size_t i = 0; i < c->n_ports; i++) {
+        const struct inside_delta *x = inside_delta_of(d, n, c->ports[i].net);
+
+        if (x != NULL && changes_containers(x))
             return true;
+    }
     return false;
 }
 

@@ -22,12 +22,16 @@ int inside_rules(struct kern *k, struct kern_cont *c, struct nft_ctx *ctx, struc
  * Return: 0 or -errno. */
 int inside_resolver(struct kern *k, struct nft_ctx *ctx, int fds[NETD_DNS_FDS], struct sw_err *err);
 
-/* A network whose table changed; net->t is the new one already. */
+/* A change of a network: its entries before and after, as far as they may differ. */
 struct inside_delta {
-    const struct kern_net *net;
-    const struct table *old; /* NULL: there was nothing */
-    const struct table *new;
+    struct kern_net *net;
+    struct table *old; /* NULL: there was nothing */
+    struct table *new;
 };
+
+/** inside_delta_of() - Return: the change of @net among the @n in @d, or NULL. */
+const struct inside_delta *inside_delta_of(const struct inside_delta *d, size_t n,
+                                           const struct kern_net *net);
 
 /** inside_update() - take every container on one of the networks from old to new, and those that
  * are dirty from nothing. The thread visits and comes back. Return: 0 or the first failure. */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0
  * kern.c - lifecycle, tables, sweep. Containers are in attach.c.
  *
- * How a table gets into force (kern_apply): links and entries of every network first, then the
- * node's rules, then every container's. The new table becomes n->t in any case; what failed is
- * marked dirty and later made from nothing, so that nothing depends on how far it had got. */
+ * A change goes into the network's index first. Then the links and entries of every network are
+ * updated, then the node's rules, then those of the containers. What fails is marked dirty and is
+ * later rebuilt from the index, so that nothing depends on how far it had got. */
 #include "agent/net/kernel/kern.h"
 
 #include <errno.h>
@@ -47,6 +47,8 @@ int kern_new(struct kern **out, const struct kern_options *o, struct sw_err *err
     k->drop_link_local = o->drop_link_local;
     sw_map_init(&k->nets);
     sw_map_init(&k->conts);
+    sw_map_init(&k->silent);
+    sw_map_init(&k->guard_peers);
     k->state_dir = sw_strdup(o->state_dir);
     k->bridge_name = sw_strdup(o->bridge_name != NULL ? o->bridge_name : NET_BRIDGE_NAME);
     k->nft = nft_open();
@@ -72,6 +74,8 @@ static void kern_net_free(struct kern *k, struct kern_net *n)
     sw_map_del(&k->nets, n->key);
     if (k->mesh == n)
         k->mesh = NULL;
+    k->guard_stale = k->guard_stale || (n->t != NULL && n->t->local == NULL && !n->t->encrypted);
+    table_index_free(n->index);
     table_free(n->t);
     sw_free(n);
 }
@@ -99,7 +103,8 @@ void kern_free(struct kern *k)
     sw_close_ptr(&k->overlay);
     sw_free(k->state_dir);
     sw_free(k->bridge_name);
-    sw_free(k->guard);
+    guard_fini(k);
+    sw_map_fini(&k->silent);
     sw_free(k->foreign);
     sw_free(k);
 }
@@ -187,8 +192,8 @@ static void kern_note(struct kern *k, int r, const struct sw_err *one, int *firs
     }
 }
 
-static void kern_apply_links(struct kern *k, struct kern_net *n, const struct table *t, int *first,
-                             struct sw_err *err)
+static void kern_apply_links(struct kern *k, struct kern_net *n, const struct table *old,
+                             const struct table *t, int *first, struct sw_err *err)
 {
     struct sw_err one;
     uint32_t mtu = n->mtu;
@@ -196,7 +201,7 @@ static void kern_apply_links(struct kern *k, struct kern_net *n, const struct ta
     size_t n_more = n->t != NULL ? n->t->n_more : 0;
     int r = t->local != NULL ? local_apply(k, n, t, &one)
             : t->encrypted || k->guard != NULL
-                ? overlay_apply(k, n, t, &one)
+                ? overlay_apply(k, n, old, t, &one)
                 : sw_err_set(&one, SW_E_UNAVAILABLE, "network %llu: not without its rules",
                              (unsigned long long)n->key);
 
@@ -205,6 +210,8 @@ static void kern_apply_links(struct kern *k, struct kern_net *n, const struct ta
     kern_note(k, r, &one, first, err);
     if (r < 0 || !t->ingress)
         return;
+    /* The rules have not followed the changes of a network that was not the mesh. */
+    k->node_dirty = k->node_dirty || (k->mesh != n && (old != NULL || n->t != NULL));
     k->mesh = n;
     if (n->has_leg && own == t->own_addr && n_more == t->n_more && mtu == n->mtu)
         return;
@@ -223,17 +230,15 @@ static bool kern_needs_ip6(const struct inside_delta *d, size_t n)
 
 static int kern_apply_deltas(struct kern *k, struct inside_delta *d, size_t n, struct sw_err *err)
 {
-    const struct table *old = k->mesh != NULL ? k->mesh->t : NULL;
+    const struct inside_delta *mesh = k->mesh != NULL ? inside_delta_of(d, n, k->mesh) : NULL;
     bool anew = !k->node_hold && k->node_dirty;
     struct sw_err one;
     int first = 0;
 
-    for (size_t i = 0; i < n; i++)
-        if (d[i].net == k->mesh)
-            old = d[i].old;
-    if (!k->node_hold && (k->node_dirty || (k->mesh != NULL && old != k->mesh->t)))
-        kern_note(k, mesh_rules(k, old, k->mesh != NULL ? k->mesh->t : NULL, &one), &one, &first,
-                  err);
+    if (anew)
+        kern_note(k, mesh_rules(k, NULL, NULL, &one), &one, &first, err);
+    else if (!k->node_hold && mesh != NULL)
+        kern_note(k, mesh_rules(k, mesh->old, mesh->new, &one), &one, &first, err);
     if (local_rules6(k, &one) < 0 && kern_needs_ip6(d, n))
         kern_note(k, one.code, &one, &first, err);
     kern_note(k, failclosed_update(k, &one), &one, &first, err);
@@ -244,7 +249,92 @@ static int kern_apply_deltas(struct kern *k, struct inside_delta *d, size_t n, s
     return first;
 }
 
-int kern_apply(struct kern *k, struct table **tables, size_t n, struct sw_err *err)
+/* Mark everything that depends on the entries of @n for rebuilding. */
+static void kern_net_distrust(struct kern *k, struct kern_net *n)
+{
+    struct kern_cont *c;
+
+    n->dirty = true;
+    k->guard_stale = true;
+    k->node_dirty = k->node_dirty || n == k->mesh;
+    for (size_t it = 0; (c = sw_map_next(&k->conts, &it)) != NULL;)
+        for (size_t i = 0; i < c->n_ports; i++)
+            c->dirty = c->dirty || c->ports[i].net == n;
+}
+
+/* Replace the index of a network, which may be new, by the complete copy @diff. */
+static int kern_index_replace(struct kern *k, const Swarm__V1__NetworkTableDiff *diff,
+                              struct inside_delta *out, struct sw_err *err)
+{
+    SW_CLEANUP(table_index_free_ptr) struct table_index *index = NULL;
+    SW_CLEANUP(table_free_ptr) struct table *old = NULL;
+    SW_CLEANUP(table_free_ptr) struct table *new = NULL;
+    struct kern_net *n = kern_net_find(k, diff->key);
+
+    if (table_index_new(&index, diff, k->node_key, &k->silent, err) < 0)
+        return err->code;
+    new = table_index_view(index, TABLE_ALL);
+    if (new == NULL || (n != NULL && (old = table_index_view(n->index, TABLE_ALL)) == NULL))
+        return sw_err_set(err, -ENOMEM, "network %llu", (unsigned long long)diff->key);
+    n = kern_net_get(k, diff->key, err);
+    if (n == NULL)
+        return err->code;
+    if (n->needs_copy)
+        kern_net_distrust(k, n);
+    n->needs_copy = false;
+    table_index_free(n->index);
+    n->index = sw_steal(index);
+    *out = (struct inside_delta){ n, sw_steal(old), sw_steal(new) };
+    return 0;
+}
+
+static int kern_index_change(struct kern *k, const Swarm__V1__NetworkTableDiff *diff,
+                             struct inside_delta *out, struct sw_err *err)
+{
+    struct kern_net *n = kern_net_find(k, diff->key);
+    int r;
+
+    out->net = n;
+    if (diff->complete)
+        r = kern_index_replace(k, diff, out, err);
+    else if (n == NULL || n->needs_copy)
+        r = sw_err_set(err, SW_E_CONFLICT, "network %llu needs a complete copy of its table",
+                       (unsigned long long)diff->key);
+    else if ((r = table_index_change(n->index, diff, &out->old, &out->new)) < 0)
+        (void)sw_err_set(err, r, "network %llu", (unsigned long long)diff->key);
+    if (r < 0 && n != NULL)
+        n->needs_copy = true;
+    return r;
+}
+
+/* Put the changes @d, which the indexes contain already, into the kernel. Takes their tables. */
+static void kern_commit(struct kern *k, struct inside_delta *d, size_t n, int *first,
+                        struct sw_err *err)
+{
+    struct sw_err one;
+
+    kern_note(k, guard_apply(k, d, n, &one), &one, first, err);
+    for (size_t i = 0; i < n; i++) {
+        struct kern_net *net = d[i].net;
+
+        kern_apply_links(k, net, d[i].old, d[i].new, first, err);
+        if (net->t == NULL && d[i].new->local != NULL)
+            local_admit(k, d[i].new, true);
+        table_free(net->t);
+        net->t = d[i].new;
+        if (d[i].old == NULL && net_has_own_link(net) && !k->node_hold)
+            kern_firewall_link(net->t->local->link, true);
+    }
+    if (n > 0 || k->node_dirty)
+        kern_note(k, kern_apply_deltas(k, d, n, &one), &one, first, err);
+    for (size_t i = 0; i < n; i++) {
+        table_free(d[i].old);
+        table_drop_lists(d[i].new);
+    }
+}
+
+int kern_apply(struct kern *k, Swarm__V1__NetworkTableDiff *const *diffs, size_t n,
+               struct sw_err *err)
 {
     SW_CLEANUP(sw_free_ptr) struct inside_delta *d = sw_calloc(n + 1, sizeof(*d));
     struct sw_err one;
@@ -253,30 +343,54 @@ int kern_apply(struct kern *k, struct table **tables, size_t n, struct sw_err *e
 
     if (d == NULL) {
         for (size_t i = 0; i < n; i++)
-            table_free(tables[i]);
+            kern_net_needs_copy(k, diffs[i]->key);
         return sw_err_set(err, -ENOMEM, "network tables");
     }
-    kern_note(k, guard_apply(k, tables, n, &one), &one, &first, err);
     for (size_t i = 0; i < n; i++) {
-        struct kern_net *net = kern_net_get(k, tables[i]->key, &one);
+        int r = kern_index_change(k, diffs[i], &d[n_d], &one);
 
-        if (net == NULL) {
-            kern_note(k, one.code, &one, &first, err);
-            table_free(tables[i]);
-            continue;
-        }
-        kern_apply_links(k, net, tables[i], &first, err);
-        if (net->t == NULL && tables[i]->local != NULL)
-            local_admit(k, tables[i], true);
-        d[n_d++] = (struct inside_delta){ net, net->t, tables[i] };
-        net->t = tables[i];
-        if (d[n_d - 1].old == NULL && net_has_own_link(net) && !k->node_hold)
-            kern_firewall_link(net->t->local->link, true);
+        kern_note(k, r, &one, &first, err);
+        n_d += r == 0;
     }
-    if (n_d > 0 || k->node_dirty)
-        kern_note(k, kern_apply_deltas(k, d, n_d, &one), &one, &first, err);
-    for (size_t i = 0; i < n_d; i++)
-        table_free((struct table *)(uintptr_t)d[i].old);
+    kern_commit(k, d, n_d, &first, err);
+    return first;
+}
+
+void kern_net_needs_copy(struct kern *k, uint64_t key)
+{
+    struct kern_net *n = kern_net_find(k, key);
+
+    if (n != NULL)
+        n->needs_copy = true;
+}
+
+int kern_silence(struct kern *k, const uint64_t *nodes, size_t n_silent, size_t n_heard,
+                 struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr) struct inside_delta *d = sw_calloc(k->nets.len + 1, sizeof(*d));
+    struct kern_net *net;
+    size_t n_d = 0;
+    int first = 0;
+
+    for (size_t i = 0; i < n_silent + n_heard; i++) {
+        if (i >= n_silent)
+            (void)sw_map_del(&k->silent, nodes[i]);
+        else if (sw_map_put(&k->silent, nodes[i], k) < 0)
+            first = sw_err_set(err, -ENOMEM, "unreachable nodes");
+    }
+    for (size_t it = 0; (net = sw_map_next(&k->nets, &it)) != NULL;) {
+        if (net->gone || net->needs_copy)
+            continue;
+        if (d == NULL || table_index_silence(net->index, nodes, n_silent + n_heard, &d[n_d].old,
+                                             &d[n_d].new) < 0) {
+            net->needs_copy = true;
+            first = sw_err_set(err, -ENOMEM, "unreachable nodes");
+        } else if (d[n_d].new != NULL) {
+            d[n_d++].net = net;
+        }
+    }
+    if (n_d > 0)
+        kern_commit(k, d, n_d, &first, err);
     return first;
 }
 
@@ -309,9 +423,12 @@ int kern_remove(struct kern *k, uint64_t key, struct sw_err *err)
             kern_firewall_link(n->t->local->link, false);
     }
     if (n == k->mesh) {
-        r = mesh_rules(k, n->t, NULL, err);
-        mesh_leg_delete(k, n);
+        SW_CLEANUP(table_free_ptr) struct table *all = table_index_view(n->index, TABLE_SERVICES);
+
         k->mesh = NULL;
+        k->node_dirty = k->node_dirty || all == NULL;
+        r = mesh_rules(k, all, NULL, err);
+        mesh_leg_delete(k, n);
         k->node_dirty = true; /* should it come back, its old table is no base for a difference */
     }
     if (n->users == 0) {
@@ -342,7 +459,7 @@ int kern_repair(struct kern *k, struct sw_err *err)
         if (n->gone || n->t == NULL)
             continue;
         if (n->dirty || (n->t->ingress && n->t->own_addr != 0 && !n->has_leg))
-            kern_apply_links(k, n, n->t, &first, err);
+            kern_apply_links(k, n, NULL, n->t, &first, err);
     }
     kern_note(k, kern_apply_deltas(k, NULL, 0, &one), &one, &first, err);
     kern_note(k, antispoof_build(k, &one), &one, &first, err);
@@ -512,6 +629,8 @@ int kern_purge(struct kern *k, bool egress_too, struct sw_err *err)
         k->node_dirty = true;
     }
     k->node_key = 0;
+    sw_map_fini(&k->silent);
+    sw_map_init(&k->silent);
     if (local)
         return first;
     antispoof_close(k);

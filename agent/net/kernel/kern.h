@@ -15,7 +15,7 @@
 #include <stdint.h>
 
 #include "agent/net/kernel/failclosed.h"
-#include "agent/net/model/table.h"
+#include "agent/net/model/table_index.h"
 #include "agent/net/net.h"
 #include "agent/net/netlink/link.h"
 #include "agent/net/netlink/nlk.h"
@@ -40,8 +40,10 @@ struct kern_options {
 /* A network that is in the kernel. */
 struct kern_net {
     uint64_t key;
-    struct table *t; /* in force; never NULL */
-    int bridge;      /* link indexes in the overlay namespace; 0: not there */
+    struct table *t;           /* the settings in force, without lists; never NULL */
+    struct table_index *index; /* the entries */
+    bool needs_copy;           /* @index has missed a change, so only a complete copy is accepted */
+    int bridge;                /* link indexes in the overlay namespace; 0: not there */
     int uplink;
     uint32_t mtu;       /* of the containers' interfaces */
     struct sw_ip local; /* underlay address the uplink was made with */
@@ -146,6 +148,9 @@ struct kern {
     bool has_ip6_table; /* the table "ip6 swarm_local" exists */
     bool ip6_dirty;     /* that table must be rebuilt */
     char *guard;        /* rules of unencrypted networks in force; NULL: none, or unknown */
+    struct sw_map guard_peers; /* guard.c: the addresses in the sets of those rules */
+    bool guard_stale;          /* @guard_peers must be counted again */
+    struct sw_map silent;      /* the set of keys of unreachable nodes */
     uint32_t next_egress,
         next_default_bridge; /* where egress_addr_take() continues; 0: at the start */
     uint64_t nft_runs;
@@ -162,12 +167,21 @@ int kern_identity(struct kern *k, uint64_t node_key, const struct sw_ip *addr, u
                   struct sw_err *err);
 
 /**
- * kern_apply() - new tables for networks
- * @tables: each is owned, whatever the outcome
+ * kern_apply() - apply changes of the networks' tables
+ * @diffs: borrowed for the call; at most one for each network. Each is a complete copy in one
+ *         piece, or a difference without settings that has been checked.
  *
- * Every network is tried. Return: 0, or the first failure: something is dirty now.
+ * Every network is tried. Return: 0, or the first failure. Something is then dirty, or a network
+ * needs a complete copy.
  */
-int kern_apply(struct kern *k, struct table **tables, size_t n, struct sw_err *err);
+int kern_apply(struct kern *k, Swarm__V1__NetworkTableDiff *const *diffs, size_t n,
+               struct sw_err *err);
+/** kern_silence() - exclude the endpoints on the @n_silent nodes in @nodes from load balancing, and
+ * include those on the @n_heard nodes that follow them. Return: as kern_apply(). */
+int kern_silence(struct kern *k, const uint64_t *nodes, size_t n_silent, size_t n_heard,
+                 struct sw_err *err);
+/** kern_net_needs_copy() - record that a change of network @key was lost. */
+void kern_net_needs_copy(struct kern *k, uint64_t key);
 int kern_remove(struct kern *k, uint64_t key, struct sw_err *err);
 /** kern_repair() - build everything dirty anew. Return: 0 or the first failure. */
 int kern_repair(struct kern *k, struct sw_err *err);

@@ -26,9 +26,10 @@ bool name_is_egress(const char *name);
 /* overlay.c */
 /** overlay_ns() - create or reopen the overlay namespace and its netlink socket. */
 int overlay_ns(struct kern *k, struct sw_err *err);
-/** overlay_apply() - make the bridge, the uplink and their entries match @t. n->t is still the
- * previous table, or NULL. Sets n->dirty on failure. */
-int overlay_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
+/** overlay_apply() - make the bridge, the uplink and their entries follow the change from @old,
+ * which may be NULL, to @t. n->t is still the previous table, or NULL. Sets n->dirty on failure. */
+int overlay_apply(struct kern *k, struct kern_net *n, const struct table *old,
+                  const struct table *t, struct sw_err *err);
 /** overlay_cut() - delete an unencrypted network's VXLAN device until the next overlay_apply(). */
 void overlay_cut(struct kern *k, const struct table *t);
 void overlay_delete(struct kern *k, struct kern_net *n);
@@ -49,16 +50,17 @@ void local_admit(struct kern *k, const struct table *t, bool add);
 /* mesh.c: the gateway link of the ingress network, and the node's rules */
 int mesh_leg(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err);
 void mesh_leg_delete(struct kern *k, struct kern_net *n);
-/** mesh_rules() - update the rules from table @old to @new, or rebuild them if k->node_dirty is
- * set. */
+/** mesh_rules() - update the rules from table @old to @new, or rebuild them from the index of
+ * k->mesh if k->node_dirty is set. */
 int mesh_rules(struct kern *k, const struct table *old, const struct table *new,
                struct sw_err *err);
 
 /* guard.c */
-/** guard_apply() - update which nodes may send to the kernel's VXLAN port. The tables in @new take
- * the place of the current ones with the same keys. After a failure the caller must not bring up
- * an unencrypted network. */
-int guard_apply(struct kern *k, struct table *const *new, size_t n_new, struct sw_err *err);
+/** guard_apply() - update which nodes may send to the kernel's VXLAN port. The indexes contain the
+ * changes @d already; kern_net.t does not. After a failure the caller must not bring up an
+ * unencrypted network. */
+int guard_apply(struct kern *k, const struct inside_delta *d, size_t n, struct sw_err *err);
+void guard_fini(struct kern *k);   /* leaves the rules in place */
 void guard_forget(struct kern *k); /* call when its table was removed */
 
 /* failclosed.c */

@@ -127,8 +127,9 @@ void mesh_leg_delete(struct kern *k, struct kern_net *n)
     n->has_leg = false;
 }
 
-static void mesh_everything(struct kern *k, struct sw_buf *b, const struct table *new)
+static void mesh_everything(struct kern *k, struct sw_buf *b)
 {
+    SW_CLEANUP(table_free_ptr) struct table *mesh = NULL;
     struct rules_node base = { .egress = KERN_EGRESS_PREFIX,
                                .leg = KERN_LEG_NAME,
                                .bridge_subnet = k->bridge_subnet,
@@ -143,7 +144,9 @@ static void mesh_everything(struct kern *k, struct sw_buf *b, const struct table
     rules_node_base(b, &base, false);
     while ((c = sw_map_next(&k->conts, &it)) != NULL)
         egress_ports_text(b, c, true);
-    rules_mesh(b, NULL, new);
+    if (k->mesh != NULL && (mesh = table_index_view(k->mesh->index, TABLE_SERVICES)) == NULL)
+        b->failed = true;
+    rules_mesh(b, NULL, mesh);
     for (it = 0; (n = sw_map_next(&k->nets, &it)) != NULL;)
         if (n->t != NULL && n->t->local != NULL && !n->gone)
             local_text(b, n->t, true);
@@ -156,7 +159,7 @@ int mesh_rules(struct kern *k, const struct table *old, const struct table *new,
     int r = 0;
 
     if (anew)
-        mesh_everything(k, &b, new);
+        mesh_everything(k, &b);
     else
         rules_mesh(&b, old, new);
     if (b.len > 0 || sw_buf_failed(&b))

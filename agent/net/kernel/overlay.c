@@ -307,6 +307,16 @@ static void overlay_entry(struct kern *k, struct kern_net *n, const struct table
     }
 }
 
+/* Compare all entries of the network with a dump of the kernel's. */
+static int overlay_entries_all(struct kern *k, struct kern_net *n, struct sw_err *err)
+{
+    SW_CLEANUP(table_free_ptr) struct table *all = table_index_view(n->index, TABLE_REMOTES);
+
+    if (all == NULL)
+        return sw_err_set(err, -ENOMEM, "forwarding entries");
+    return overlay_entries_scan(k, n, all, err);
+}
+
 static int overlay_entries_diff(struct kern *k, struct kern_net *n, const struct table *old,
                                 const struct table *new, struct sw_err *err)
 {
@@ -343,9 +353,10 @@ static bool overlay_links_changed(const struct kern *k, const struct kern_net *n
            !sw_ip_equal(n->local, k->data_addr);
 }
 
-int overlay_apply(struct kern *k, struct kern_net *n, const struct table *t, struct sw_err *err)
+int overlay_apply(struct kern *k, struct kern_net *n, const struct table *old,
+                  const struct table *t, struct sw_err *err)
 {
-    bool anew = overlay_links_changed(k, n, t);
+    bool anew = old == NULL || overlay_links_changed(k, n, t);
     int r = overlay_ns(k, err);
 
     if (r == 0 && anew) {
@@ -358,7 +369,7 @@ int overlay_apply(struct kern *k, struct kern_net *n, const struct table *t, str
             r = overlay_uplink(k, n, t, err);
     }
     if (r == 0)
-        r = anew ? overlay_entries_scan(k, n, t, err) : overlay_entries_diff(k, n, n->t, t, err);
+        r = anew ? overlay_entries_all(k, n, err) : overlay_entries_diff(k, n, old, t, err);
     n->dirty = r < 0;
     return r < 0 ? sw_err_wrap(err, "overlay network %llu", (unsigned long long)n->key) : 0;
 }

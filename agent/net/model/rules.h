@@ -78,10 +78,10 @@ struct rules_local {
 /** rules_local() - add or delete the set elements of one local network. */
 void rules_local(struct sw_buf *b, const struct rules_local *l, bool add);
 
-/** rules_guard() - the table "inet swarm_vxlan": only the nodes of the unencrypted networks in
- * @tables may send to @port, and this node's containers and programs may not. @tables also
- * contains the local bridge networks, for the names of their gateway links. If @n is 0, the table
- * is deleted. */
+/** rules_guard() - the table "inet swarm_vxlan": only the addresses in its sets, which are empty,
+ * may send to @port, and this node's containers and programs may not. @tables are the unencrypted
+ * networks, and the local bridge networks for the names of their gateway links. If @n is 0, the
+ * table is deleted. */
 void rules_guard(struct sw_buf *b, uint16_t port, const struct table *const *tables, size_t n);
 
 /* A host-mode port in force. */

@@ -228,24 +228,6 @@ static void mesh_del(struct sw_buf *b, const struct table_service *s, const stru
                   proto, p->published, proto, p->published, proto, p->published);
 }
 
-static const struct table_service *mesh_find(const struct table *t, uint64_t key)
-{
-    size_t lo = 0;
-    size_t hi = t != NULL ? t->n_services : 0;
-
-    while (lo < hi) {
-        size_t mid = (lo + hi) / 2;
-
-        if (t->services[mid].key == key)
-            return &t->services[mid];
-        if (t->services[mid].key < key)
-            lo = mid + 1;
-        else
-            hi = mid;
-    }
-    return NULL;
-}
-
 /* Removals of all services come first: a port may move from one service to another. */
 static void mesh_each(struct sw_buf *b, const struct table *from, const struct table *other,
                       void (*fn)(struct sw_buf *b, const struct table_service *s,
@@ -253,7 +235,7 @@ static void mesh_each(struct sw_buf *b, const struct table *from, const struct t
 {
     for (size_t i = 0; from != NULL && i < from->n_services; i++) {
         const struct table_service *s = &from->services[i];
-        const struct table_service *o = mesh_find(other, s->key);
+        const struct table_service *o = table_service_find(other, s->key);
 
         if (o != NULL && table_service_same(s, o))
             continue;

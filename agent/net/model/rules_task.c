@@ -110,42 +110,33 @@ static void vip_del(struct sw_buf *b, const struct table *t, const struct table_
     sw_buf_putc(b, '\n');
 }
 
-static void vip_change(struct sw_buf *b, const struct table *t, const struct table_service *old,
-                       const struct table_service *new, uint32_t turn)
+/* Whether the chain and the map element of @old can stay, so that only the rule is replaced. */
+static bool vip_stays(const struct table_service *old, const struct table_service *new)
 {
-    if (old->vip == new->vip && old->n_backends != 0 && new->n_backends != 0) {
-        if (new->vip == 0)
-            return;
-        vip_flush(b, t, new);
-        vip_fill(b, t, new, turn);
-        return;
-    }
-    vip_del(b, t, old);
-    vip_add(b, t, new, turn);
+    return old->vip == new->vip && (old->n_backends == 0) == (new->n_backends == 0);
 }
 
 void rules_vip(struct sw_buf *b, const struct table *old, const struct table *new, uint32_t turn)
 {
     size_t n_old = old != NULL ? old->n_services : 0;
     size_t n_new = new != NULL ? new->n_services : 0;
-    size_t i = 0;
-    size_t j = 0;
 
-    while (i < n_old || j < n_new) {
-        const struct table_service *o = i < n_old ? &old->services[i] : NULL;
-        const struct table_service *n = j < n_new ? &new->services[j] : NULL;
+    /* All removals come first, because a VIP may move from one service to another. */
+    for (size_t i = 0; i < n_old; i++) {
+        const struct table_service *s = table_service_find(new, old->services[i].key);
 
-        if (n == NULL || (o != NULL && o->key < n->key)) {
-            vip_del(b, old, o);
-            i++;
-        } else if (o == NULL || n->key < o->key) {
-            vip_add(b, new, n, turn);
-            j++;
-        } else {
-            if (!table_service_same(o, n))
-                vip_change(b, new, o, n, turn);
-            i++;
-            j++;
+        if (s == NULL || !vip_stays(&old->services[i], s))
+            vip_del(b, old, &old->services[i]);
+    }
+    for (size_t i = 0; i < n_new; i++) {
+        const struct table_service *s = &new->services[i];
+        const struct table_service *before = table_service_find(old, s->key);
+
+        if (before == NULL || !vip_stays(before, s)) {
+            vip_add(b, new, s, turn);
+        } else if (s->vip != 0 && s->n_backends != 0 && !table_service_same(before, s)) {
+            vip_flush(b, new, s);
+            vip_fill(b, new, s, turn);
         }
     }
 }

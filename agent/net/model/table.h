@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0
- * table.h - one network as this node sees it: checked, sorted, ready to be compared.
+ * table.h - the settings of one network and sorted lists of its entries.
  *
- * Made from a NetworkTable and never changed afterwards. Everything derived from it (kernel
- * entries, nftables text) is a difference between two of these. Pure. */
+ * The lists come from an index (table_index.h) and hold only the entries that were asked for.
+ * Kernel entries and nftables commands are derived by comparing two tables. Does no I/O. */
 #ifndef SWARM_AGENT_NET_MODEL_TABLE_H
 #define SWARM_AGENT_NET_MODEL_TABLE_H
 
@@ -13,7 +13,7 @@
 #include "agent/net/netlink/link.h"
 #include "common/base/alloc.h"
 #include "common/base/err.h"
-#include "common/base/map.h"
+#include "proto/network_diff.h"
 #include "swarm/v1/network.pb-c.h"
 
 /* An address that is reached through another node. */
@@ -83,7 +83,7 @@ struct table {
     size_t n_services;
     uint32_t *nodes; /* addresses of all nodes on it, this one too, ascending */
     size_t n_nodes;
-    uint32_t *addrs; /* every endpoint's address, ascending */
+    uint32_t *addrs; /* endpoints that a VIP or a published port may have led to, ascending */
     size_t n_addrs;
     uint32_t *silent; /* endpoints excluded because their node is unreachable, ascending */
     size_t n_silent;
@@ -92,24 +92,16 @@ struct table {
     struct table_port *port_pool;
 };
 
-/**
- * table_new() - check and sort
- * @out: returned, release with table_free()
- * @t: borrowed for the call
- * @node_key: this node; its own endpoints are no remotes
- *
- * Endpoints on nodes without a usable underlay address are left out of the remotes: they cannot be
- * reached until it is known.
- *
- * Return: 0; SW_E_INVALID; -ENOMEM.
- */
-int table_new(struct table **out, const Swarm__V1__NetworkTable *t, uint64_t node_key,
-              struct sw_err *err);
-/** table_new_without() - like table_new(), but endpoints on unreachable nodes are not backends,
- * unless that would leave a service without any. @silent is borrowed for the call; its keys are
- * those nodes. It may be NULL. */
-int table_new_without(struct table **out, const Swarm__V1__NetworkTable *t, uint64_t node_key,
-                      const struct sw_map *silent, struct sw_err *err);
+/** table_check_diff() - check the @settings of a network, and the entries of @d against them.
+ * Return: 0; SW_E_INVALID for an invalid subnet, VNI or MTU, an address outside of the subnets, or
+ * an endpoint without a task_id. */
+int table_check_diff(const Swarm__V1__NetworkTable *settings, const Swarm__V1__NetworkTableDiff *d,
+                     struct sw_err *err);
+/** table_new() - a table with the settings of @t and empty lists. Release @out with table_free().
+ * Return: 0; SW_E_INVALID; -ENOMEM. */
+int table_new(struct table **out, const Swarm__V1__NetworkTable *t, struct sw_err *err);
+/** table_drop_lists() - free the lists and keep the settings. */
+void table_drop_lists(struct table *t);
 void table_free(struct table *t);
 SW_DEFINE_CLEANUP(table_free, struct table *);
 
@@ -130,6 +122,8 @@ uint32_t table_local_pick(const struct table *t, uint32_t *used, size_t n);
 /** table_subnet_of() - the subnet of @t that contains @addr; its first one if none does. */
 struct table_subnet table_subnet_of(const struct table *t, uint32_t addr);
 
+/** table_service_find() - Return: the service with @key; NULL if it is not listed or @t is NULL. */
+const struct table_service *table_service_find(const struct table *t, uint64_t key);
 bool table_service_same(const struct table_service *a, const struct table_service *b);
 uint32_t table_mask(uint8_t prefix_len);
 

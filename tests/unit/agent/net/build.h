@@ -5,9 +5,10 @@
 
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <string.h>
 
-#include "swarm/v1/network.pb-c.h"
+#include "agent/net/model/table_index.h"
 
 #define BUILD_MAX 32
 
@@ -18,6 +19,7 @@ struct build {
     Swarm__V1__NetworkNode no[BUILD_MAX], *no_p[BUILD_MAX];
     Swarm__V1__PortConfig po[BUILD_MAX], *po_p[BUILD_MAX];
     size_t n_po;
+    char task_ids[BUILD_MAX][16];
 };
 
 static inline void build_start(struct build *b, uint64_t key, uint32_t subnet, uint32_t len)
@@ -54,6 +56,8 @@ static inline Swarm__V1__NetworkEndpoint *build_endpoint(struct build *b, uint64
 
     swarm__v1__network_endpoint__init(e);
     e->task = 100 + b->t.n_endpoints;
+    e->task_id = b->task_ids[b->t.n_endpoints];
+    snprintf(e->task_id, sizeof(b->task_ids[0]), "task%u", (unsigned)e->task);
     e->service = service;
     e->node = node;
     e->addr = addr;
@@ -89,6 +93,19 @@ static inline void build_port(struct build *b, Swarm__V1__PortConfig__Protocol p
         s->ports = &b->po_p[b->n_po];
     s->n_ports++;
     b->n_po++;
+}
+
+/* All lists of @t as node 1 sees them. @silent may be NULL. Return: as table_index_new(). */
+static inline int build_view(struct table **out, const Swarm__V1__NetworkTable *t,
+                             const struct sw_map *silent, struct sw_err *err)
+{
+    SW_CLEANUP(table_index_free_ptr) struct table_index *index = NULL;
+    Swarm__V1__NetworkTableDiff d = table_as_diff(t);
+    int r = table_index_new(&index, &d, 1, silent, err);
+
+    if (r == 0)
+        *out = table_index_view(index, TABLE_ALL);
+    return r;
 }
 
 #endif

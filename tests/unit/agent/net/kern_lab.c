@@ -33,11 +33,11 @@ int kern_lab_teardown(void **state)
 
 static void apply_one(struct fixture *f, unsigned node)
 {
-    struct table *t = NULL;
+    Swarm__V1__NetworkTableDiff d = table_as_diff(&f->b.t);
+    Swarm__V1__NetworkTableDiff *diffs[] = { &d };
     struct kern *k = lab_in(&f->lab, node);
 
-    assert_int_equal(table_new(&t, &f->b.t, node + 1, &f->err), 0);
-    if (kern_apply(k, &t, 1, &f->err) < 0)
+    if (kern_apply(k, diffs, 1, &f->err) < 0)
         fail_msg("%s", f->err.msg);
     lab_out(&f->lab);
 }

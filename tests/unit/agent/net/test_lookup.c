@@ -21,6 +21,8 @@ static struct {
 static int teardown(void **state)
 {
     (void)state;
+    for (size_t i = 0; i < 3; i++)
+        replica_free(f.tables[i].replica);
     sw_map_fini(&f.net.tables);
     memset(&f, 0, sizeof(f));
     return 0;
@@ -31,6 +33,8 @@ static const Swarm__V1__NetworkTable *put(uint64_t key, const char *name, const 
                                           bool local)
 {
     struct build *b = &f.b[key];
+    Swarm__V1__NetworkTableDiff d;
+    struct sw_err err;
 
     build_start(b, key, 0x0a000000, 24);
     b->t.name = (char *)(uintptr_t)name;
@@ -43,7 +47,12 @@ static const Swarm__V1__NetworkTable *put(uint64_t key, const char *name, const 
         e->task = 0;
         e->task_id = (char *)(uintptr_t) "c0";
     }
-    f.tables[key] = (struct net_table){ .key = key, .msg = &b->t };
+    replica_free(f.tables[key].replica);
+    f.tables[key] =
+        (struct net_table){ .key = key, .msg = &b->t, .replica = replica_new_table(key) };
+    d = table_as_diff(&b->t);
+    if (!local)
+        assert_int_equal(replica_apply_table(f.tables[key].replica, &d, &err), 0);
     assert_true(sw_map_put(&f.net.tables, key, &f.tables[key]) >= 0);
     return &b->t;
 }

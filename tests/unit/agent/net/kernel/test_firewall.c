@@ -109,7 +109,7 @@ static struct table *mesh(struct build *b)
     struct table *t = NULL;
     struct sw_err err;
 
-    if (table_new(&t, &b->t, 1, &err) < 0)
+    if (build_view(&t, &b->t, NULL, &err) < 0)
         fail_msg("%s", err.msg);
     return t;
 }

@@ -226,12 +226,9 @@ static void udp_clients_move_away_from_an_unreachable_node(void **state)
 {
     struct fixture *f = *state;
     int client = lab_udp(f->lab.client, 0, 0);
-    struct table *t = NULL;
-    struct sw_map silent;
+    const uint64_t silent = 2;
     int s[2];
 
-    sw_map_init(&silent);
-    assert_int_equal(sw_map_put(&silent, 2, f), 0);
     mesh_network(f);
     s[0] = lab_udp(f->c[1], 0, 53);
     assert_true(lab_udp_echo(client, NODE1, 5353, s[0], CLIENT));
@@ -240,11 +237,9 @@ static void udp_clients_move_away_from_an_unreachable_node(void **state)
     attach(f, 0, 0, 0, IP(10, 0, 0, 5));
     s[1] = lab_udp(f->c[0], 0, 53);
     assert_true(lab_udp_echo(client, NODE1, 5353, s[0], CLIENT)); /* same backend */
-    assert_int_equal(table_new_without(&t, &f->b.t, 1, &silent, &f->err), 0);
-    assert_int_equal(kern_apply(lab_in(&f->lab, 0), &t, 1, &f->err), 0);
+    assert_int_equal(kern_silence(lab_in(&f->lab, 0), &silent, 1, 0, &f->err), 0);
     lab_out(&f->lab);
     assert_true(lab_udp_echo(client, NODE1, 5353, s[1], CLIENT));
-    sw_map_fini(&silent);
     close(s[0]);
     close(s[1]);
     close(client);

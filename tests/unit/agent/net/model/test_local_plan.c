@@ -202,7 +202,7 @@ static void macvlan_and_ipvlan_accept_only_their_own_modes(void **state)
             continue;
         }
         assert_int_equal(net_local_plan(f->t, &f->taken, &f->err), 0);
-        assert_int_equal(table_new(&t, f->t, 1, &f->err), 0);
+        assert_int_equal(table_new(&t, f->t, &f->err), 0);
         assert_true(t->local->macvlan && t->local->macvlan_mode == rows[i].number);
         assert_int_equal(t->local->ipvlan, strcmp(rows[i].driver, "ipvlan") == 0);
         assert_string_equal(t->local->link, "eth0");
@@ -219,7 +219,7 @@ static void allocation_respects_ip_range_and_auxiliary_addresses(void **state)
 
     label(&s->n_reserved, &s->reserved, "printer", "10.1.2.129");
     assert_int_equal(net_local_plan(f->t, &f->taken, &f->err), 0);
-    assert_int_equal(table_new(&t, f->t, 0, &f->err), 0);
+    assert_int_equal(table_new(&t, f->t, &f->err), 0);
     assert_int_equal(table_local_pick(t, used, 0), IP(10, 1, 2, 130));
     assert_int_equal(table_local_pick(t, used, 2), IP(10, 1, 2, 130));
     used[0] = IP(10, 1, 2, 130);
@@ -245,7 +245,7 @@ static void driver_options_are_copied_to_the_table(void **state)
     option(f, NET_LOCAL_MTU, "1400");
     option(f, "com.example.any", "thing");
     assert_int_equal(net_local_plan(f->t, &f->taken, &f->err), 0);
-    assert_int_equal(table_new(&t, f->t, 0, &f->err), 0);
+    assert_int_equal(table_new(&t, f->t, &f->err), 0);
     assert_string_equal(t->local->link, "lan0");
     assert_string_equal(t->local->alt_name, "");
     assert_true(t->local->isolated && t->local->no_masquerade);
@@ -260,7 +260,7 @@ static void defaults_are_icc_masquerade_and_dockers_bridge_name(void **state)
     struct table *t = NULL;
 
     assert_int_equal(net_local_plan(f->t, &f->taken, &f->err), 0);
-    assert_int_equal(table_new(&t, f->t, 0, &f->err), 0);
+    assert_int_equal(table_new(&t, f->t, &f->err), 0);
     assert_int_equal(strncmp(t->local->link, "swn", 3), 0);
     assert_string_equal(t->local->alt_name, "br-0123456789ab");
     assert_false(t->local->isolated || t->local->no_masquerade);

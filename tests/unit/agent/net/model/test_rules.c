@@ -18,7 +18,7 @@ static struct table *made(const struct build *b)
     struct table *t = NULL;
     struct sw_err err;
 
-    if (table_new(&t, &b->t, 1, &err) < 0)
+    if (build_view(&t, &b->t, NULL, &err) < 0)
         fail_msg("%s", err.msg);
     return t;
 }
@@ -98,8 +98,8 @@ static void only_what_differs_is_changed(void **state)
            "delete element ip swarm vips { 10.0.1.2 }\n"
            "flush chain ip swarm n7s28\n"
            "delete chain ip swarm n7s28\n"
-           "add element ip swarm dead { 10.0.1.2 }\n"
            "delete element ip swarm dead { 10.0.1.3 }\n"
+           "add element ip swarm dead { 10.0.1.2 }\n"
            "add chain ip swarm n7s29\n"
            "add rule ip swarm n7s29 dnat to 10.0.1.9\n"
            "add element ip swarm vips { 10.0.1.3 : goto n7s29 }\n");
@@ -123,6 +123,24 @@ static void a_service_that_comes_or_goes_leaves_the_others_alone(void **state)
            "flush chain ip swarm n7s28\n"
            "delete chain ip swarm n7s28\n"
            "add element ip swarm dead { 10.0.1.2 }\n");
+    table_free(old);
+    table_free(new);
+}
+
+static void vip_is_removed_before_a_service_with_a_lower_key_gets_it(void **state)
+{
+    struct build b;
+    struct table *old;
+    struct table *new;
+
+    (void)state;
+    base(&b);
+    old = made(&b);
+    b.sv[1].key = 0x27;
+    new = made(&b);
+    expect(old, new, 0,
+           "delete element ip swarm dead { 10.0.1.3 }\n"
+           "add element ip swarm dead { 10.0.1.3 }\n");
     table_free(old);
     table_free(new);
 }
@@ -196,7 +214,6 @@ static void only_nodes_may_send_to_the_port_of_unencrypted_networks(void **state
                "add table inet swarm_vxlan\ndelete table inet swarm_vxlan\n"
                "add table inet swarm_vxlan\n"
                "add set inet swarm_vxlan nodes { type ipv4_addr ; }\n"
-               "add element inet swarm_vxlan nodes { 192.0.2.2 }\n"
                "add set inet swarm_vxlan nodes6 { type ipv6_addr ; }\n"
                "add chain inet swarm_vxlan input { type filter hook input priority -10 ; }\n"
                "add rule inet swarm_vxlan input udp dport 4790 ip saddr != @nodes drop\n"
@@ -228,6 +245,7 @@ int main(void)
         cmocka_unit_test(a_vip_is_a_chain_and_one_without_backend_is_dead),
         cmocka_unit_test(only_what_differs_is_changed),
         cmocka_unit_test(a_service_that_comes_or_goes_leaves_the_others_alone),
+        cmocka_unit_test(vip_is_removed_before_a_service_with_a_lower_key_gets_it),
         cmocka_unit_test(a_published_port_is_one_element_whoever_serves_it),
         cmocka_unit_test(only_nodes_may_send_to_the_port_of_unencrypted_networks),
         cmocka_unit_test(a_nodes_mark_is_its_host_number_and_stays),

@@ -28,7 +28,7 @@ static int verdict(const struct build *b)
 {
     struct table *t = NULL;
     struct sw_err err = { 0 };
-    int r = table_new(&t, &b->t, 1, &err);
+    int r = build_view(&t, &b->t, NULL, &err);
 
     if (r == 0)
         table_free(t);
@@ -49,7 +49,7 @@ static void remotes_are_the_endpoints_and_nodes_elsewhere_in_order(void **state)
     build_endpoint(&b, 0, 1, IP(10, 0, 1, 8));
     build_endpoint(&b, 0, 2, IP(10, 0, 1, 7));
     build_endpoint(&b, 0, 3, IP(10, 0, 1, 6)); /* of a node that is not in the table */
-    assert_int_equal(table_new(&t, &b.t, 1, &err), 0);
+    assert_int_equal(build_view(&t, &b.t, NULL, &err), 0);
     assert_int_equal(t->n_remotes, 3);
     assert_int_equal(t->remotes[0].addr, IP(10, 0, 1, 7));
     assert_int_equal(t->remotes[1].addr, IP(10, 0, 1, 9));
@@ -57,7 +57,7 @@ static void remotes_are_the_endpoints_and_nodes_elsewhere_in_order(void **state)
     assert_memory_equal(t->remotes[0].dst.b, "\xc0\x00\x02\x02", 4);
     assert_int_equal(t->own_addr, IP(10, 0, 1, 250));
     assert_int_equal(t->n_nodes, 2);
-    assert_int_equal(t->n_addrs, 4);
+    assert_int_equal(t->n_addrs, 0); /* none is behind a VIP, so none needs a conntrack flush */
     table_free(t);
 }
 
@@ -76,7 +76,7 @@ static void only_serving_endpoints_are_backends_of_their_own_service(void **stat
     build_endpoint(&b, 40, 2, IP(10, 0, 1, 7));
     build_endpoint(&b, 40, 2, IP(10, 0, 1, 6))->serving = false;
     build_endpoint(&b, 99, 2, IP(10, 0, 1, 5)); /* service unknown */
-    assert_int_equal(table_new(&t, &b.t, 1, &err), 0);
+    assert_int_equal(build_view(&t, &b.t, NULL, &err), 0);
     assert_int_equal(t->services[0].key, 40);
     assert_int_equal(t->services[0].n_backends, 2);
     assert_int_equal(t->services[0].backends[0], IP(10, 0, 1, 7));
@@ -121,8 +121,7 @@ static void nonsense_is_refused(void **state)
     build_service(&b, 40, IP(10, 0, 2, 1));
     assert_int_equal(verdict(&b), SW_E_INVALID);
     base(&b);
-    build_service(&b, 40, 0);
-    build_service(&b, 40, 0);
+    build_endpoint(&b, 0, 1, IP(10, 0, 1, 9))->task_id[0] = '\0';
     assert_int_equal(verdict(&b), SW_E_INVALID);
 }
 
@@ -140,7 +139,7 @@ static void ports_that_are_not_of_the_mesh_are_left_out(void **state)
     build_port(&b, SWARM__V1__PORT_CONFIG__PROTOCOL__TCP, 0, 80);
     build_port(&b, SWARM__V1__PORT_CONFIG__PROTOCOL__TCP, 8081, 80);
     b.po[3].mode = SWARM__V1__PORT_CONFIG__MODE__HOST;
-    assert_int_equal(table_new(&t, &b.t, 1, &err), 0);
+    assert_int_equal(build_view(&t, &b.t, NULL, &err), 0);
     assert_int_equal(t->services[0].n_ports, 1);
     assert_int_equal(t->services[0].ports[0].proto, IPPROTO_SCTP);
     assert_int_equal(t->services[0].ports[0].published, 9000);
@@ -300,7 +299,7 @@ static void unreachable_backends_are_excluded_unless_none_would_remain(void **st
     build_endpoint(&b, 0x28, 1, IP(10, 0, 1, 6));
     build_endpoint(&b, 0x28, 2, IP(10, 0, 1, 7));
     build_endpoint(&b, 0x29, 2, IP(10, 0, 1, 8));
-    assert_int_equal(table_new_without(&t, &b.t, 1, &silent, &err), 0);
+    assert_int_equal(build_view(&t, &b.t, &silent, &err), 0);
     assert_int_equal(t->services[0].n_backends, 1);
     assert_int_equal(t->services[0].backends[0], IP(10, 0, 1, 6));
     assert_int_equal(t->services[1].n_backends, 1);

@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: Apache-2.0
+ * net_flush.c - sends the changes of tables and of the set of unreachable nodes to the kernel.
+ *
+ * Changes wait in the replicas until the flush timer fires or a container needs them. One job then
+ * takes all of them. The loop only copies their encoding; the job decodes it. */
+#include <errno.h>
+
+#include "agent/net/net_priv.h"
+#include "common/base/alloc.h"
+#include "common/log/log.h"
+#include "proto/pb.h"
+
+#define FLUSH_MS 20
+
+struct flush_table {
+    uint64_t key;
+    struct sw_buf diff; /* an encoded NetworkTableDiff */
+    uint32_t mtu;       /* result */
+};
+
+struct flush_job {
+    struct net_job job;
+    struct flush_table *tables;
+    size_t n;
+    uint64_t *nodes; /* first those that became unreachable, then those that answer again */
+    size_t n_silent, n_heard;
+    bool identity;
+    bool identity_failed; /* result: no table was applied */
+    uint64_t node_key;
+    struct sw_ip data_ip;
+    uint16_t data_port;
+    struct sw_buf lost; /* result: the keys of the networks that need a complete copy */
+};
+
+static void flush_free(struct flush_job *f)
+{
+    for (size_t i = 0; i < f->n; i++)
+        sw_buf_fini(&f->tables[i].diff);
+    sw_buf_fini(&f->lost);
+    sw_free(f->tables);
+    sw_free(f->nodes);
+    sw_free(f);
+}
+
+/* ---- in the job ------------------------------------------------------------------------------ */
+
+static int apply_tables(struct flush_job *f, struct kern *k, struct sw_err *err)
+{
+    SW_CLEANUP(sw_free_ptr)
+    Swarm__V1__NetworkTableDiff **diffs = sw_calloc(f->n + 1, sizeof(*diffs));
+    size_t n = 0;
+    int r;
+
+    while (diffs != NULL && n < f->n &&
+           pb_unpack(&swarm__v1__network_table_diff__descriptor, f->tables[n].diff.data,
+                     f->tables[n].diff.len, &diffs[n], err) == 0)
+        n++;
+    for (size_t i = n; i < f->n; i++)
+        kern_net_needs_copy(k, f->tables[i].key);
+    r = kern_apply(k, diffs, n, err);
+    for (size_t i = 0; i < n; i++)
+        pb_free(diffs[i]);
+    return n < f->n ? sw_err_set(err, -ENOMEM, "network tables") : r;
+}
+
+static void collect_results(struct flush_job *f, const struct kern *k, bool failed)
+{
+    const struct kern_net *n;
+
+    for (size_t i = 0; i < f->n; i++) {
+        n = kern_net_find(k, f->tables[i].key);
+        if (n == NULL || n->gone)
+            sw_buf_add(&f->lost, &f->tables[i].key, sizeof(uint64_t));
+        else if (n->uplink != 0 || n->t->local != NULL)
+            f->tables[i].mtu = n->mtu;
+    }
+    for (size_t it = 0; failed && (n = sw_map_next(&k->nets, &it)) != NULL;)
+        if (n->needs_copy)
+            sw_buf_add(&f->lost, &n->key, sizeof(n->key));
+}
+
+static void flush_run(struct net_job *j)
+{
+    struct flush_job *f = (struct flush_job *)j;
+    struct kern *k = j->net->kern;
+    struct sw_err err;
+
+    if (f->n_silent + f->n_heard > 0)
+        j->result = kern_silence(k, f->nodes, f->n_silent, f->n_heard, &j->err);
+    f->identity_failed =
+        f->identity && kern_identity(k, f->node_key, &f->data_ip, f->data_port, &err) < 0;
+    for (size_t i = 0; f->identity_failed && i < f->n; i++)
+        kern_net_needs_copy(k, f->tables[i].key);
+    if (f->identity_failed || ((f->n > 0 || f->identity) && apply_tables(f, k, &err) < 0)) {
+        j->result = err.code;
+        j->err = err;
+    }
+    collect_results(f, k, j->result < 0);
+    net_problem_kernel(j->net, NULL);
+}
+
+/* ---- on the loop ----------------------------------------------------------------------------- */
+
+static void flush_done(struct net_job *j)
+{
+    struct flush_job *f = (struct flush_job *)j;
+    const uint64_t *lost = (const void *)f->lost.data;
+    struct net *net = j->net;
+    struct net_table *t;
+
+    net->flushing = false;
+    if (j->result < 0)
+        net_failed(net, "networks not set up", &j->err);
+    else
+        sw_backoff_reset(&net->repair_pause);
+    net->identity_new = net->identity_new || f->identity_failed;
+    if (f->identity_failed || sw_buf_failed(&f->lost))
+        net_flush_again(net);
+    for (size_t i = 0; i < f->lost.len / sizeof(*lost); i++)
+        if ((t = sw_map_get(&net->tables, lost[i])) != NULL)
+            replica_rewind(t->replica, REPLICA_KERNEL);
+    for (size_t i = 0; i < f->n; i++) {
+        t = sw_map_get(&net->tables, f->tables[i].key);
+        if (t == NULL)
+            continue;
+        t->mtu = f->tables[i].mtu;
+        net_netd_table(net, t);
+    }
+    flush_free(f);
+    net_problem_limits(net, false);
+    net_flush_soon(net); /* for changes that arrived meanwhile */
+}
+
+static bool table_is_waiting(const struct net *net, const struct net_table *t)
+{
+    return replica_has_unread(t->replica, REPLICA_KERNEL) && net_table_is_usable(net, t);
+}
+
+static size_t count_waiting(const struct net *net)
+{
+    const struct net_table *t;
+    size_t n = 0;
+
+    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;)
+        n += table_is_waiting(net, t);
+    return n;
+}
+
+static bool identity_is_pending(const struct net *net)
+{
+    return net->identity_new && net->data_addr != NULL;
+}
+
+static bool flush_is_needed(const struct net *net)
+{
+    return identity_is_pending(net) || net->silent_changed.len > 0 || count_waiting(net) > 0;
+}
+
+static void take_silent_nodes(struct net *net, struct flush_job *f)
+{
+    size_t n = net->silent_changed.len;
+    uint64_t node;
+
+    for (size_t it = 0; sw_map_next_key(&net->silent_changed, &it, &node) != NULL;) {
+        if (sw_map_get(&net->silent, node) != NULL)
+            f->nodes[f->n_silent++] = node;
+        else
+            f->nodes[n - ++f->n_heard] = node;
+    }
+    sw_map_fini(&net->silent_changed);
+    sw_map_init(&net->silent_changed);
+}
+
+static struct flush_job *flush_new(struct net *net)
+{
+    struct flush_job *f = sw_calloc(1, sizeof(*f));
+    struct net_table *t;
+
+    if (f == NULL)
+        return NULL;
+    f->tables = sw_calloc(count_waiting(net) + 1, sizeof(*f->tables));
+    f->nodes = sw_calloc(net->silent_changed.len + 1, sizeof(*f->nodes));
+    if (f->tables == NULL || f->nodes == NULL) {
+        flush_free(f);
+        return NULL;
+    }
+    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;) {
+        struct flush_table *to = &f->tables[f->n];
+
+        if (!table_is_waiting(net, t))
+            continue;
+        to->key = t->key;
+        if (replica_read(t->replica, REPLICA_KERNEL, SIZE_MAX, &to->diff) == 0)
+            f->n++;
+        else
+            sw_buf_fini(&to->diff); /* the next flush gets a complete copy */
+    }
+    take_silent_nodes(net, f);
+    f->identity = identity_is_pending(net);
+    f->node_key = net->node_key;
+    f->data_ip = net->data_ip;
+    f->data_port = net->data_port;
+    net->identity_new = net->identity_new && !f->identity;
+    return f;
+}
+
+void net_flush_now(struct net *net)
+{
+    struct flush_job *f;
+
+    if (net->closing || !net->adopted || !flush_is_needed(net))
+        return;
+    f = flush_new(net);
+    if (f == NULL) {
+        log_error("networks not set up error=out of memory");
+        net_flush_soon(net);
+        return;
+    }
+    sw_timer_stop(&net->flush);
+    net->flushing = true;
+    net_job_submit(net, &f->job, flush_run, flush_done);
+}
+
+void net_flush_soon(struct net *net)
+{
+    if (!net->closing && !net->flushing && !sw_timer_is_running(&net->flush) &&
+        flush_is_needed(net))
+        sw_timer_start(&net->flush, FLUSH_MS);
+}
+
+void net_flush_fire(void *arg)
+{
+    net_flush_now(arg);
+}
+
+void net_flush_again(struct net *net)
+{
+    struct net_table *t;
+
+    for (size_t it = 0; (t = sw_map_next(&net->tables, &it)) != NULL;)
+        replica_rewind(t->replica, REPLICA_KERNEL);
+    net_flush_soon(net);
+}
+
+void net_node_silent(struct net *net, uint64_t node, bool silent)
+{
+    if ((sw_map_get(&net->silent, node) != NULL) == silent)
+        return;
+    if (silent)
+        log_warn("node does not answer: new connections go elsewhere node=%llu",
+                 (unsigned long long)node);
+    else
+        log_info("node answers again node=%llu", (unsigned long long)node);
+    if (sw_map_put(&net->silent_changed, node, net) < 0 ||
+        (silent && sw_map_put(&net->silent, node, net) < 0))
+        log_error("cannot update the backends of services error=out of memory");
+    else if (!silent)
+        (void)sw_map_del(&net->silent, node);
+    net_flush_soon(net);
+}
