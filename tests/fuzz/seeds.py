@@ -188,6 +188,16 @@ def member_files() -> Seeds:
 
 
 @generator
+def net_diff() -> Seeds:
+    diffs = ("complete: true more: true settings { subnet: 0x0a000000 subnet_len: 24 vni: 4097 ingress: true }",
+             'version: 1 nodes { key: 2 data_addr: "192.0.2.2" addr: 0x0a000002 }',
+             "base_version: 1 version: 2 services { key: 1 vip: 0x0a000003 ports { target: 80 published: 8080 } }",
+             'base_version: 2 version: 3 endpoints { task_id: "a" service: 1 node: 2 addr: 0x0a000004 serving: true }',
+             'base_version: 3 version: 4 removed_endpoints: "a" removed_services: 1 removed_nodes: 2')
+    yield prefixed("B", *(protobuf("NetworkTableDiff", text) for text in diffs))
+
+
+@generator
 def netd_cut() -> Seeds:
     for gso_type, protocol, ipv6 in ((0, 6, False), (1, 6, False), (4, 6, True), (5, 17, False)):
         start = 54 if ipv6 else 34
