@@ -161,7 +161,7 @@ static int add_node(struct place *p, uint32_t node)
     const Swarm__V1__Placement *pl = p->f->spec->task->placement;
     const Swarm__V1__Node *n = p->f->nodes->rare[node].msg;
     struct branch *b = &p->root;
-    uint32_t count = staying(p, node);
+    uint32_t count = pl != NULL && pl->n_spread > 0 ? staying(p, node) : 0;
     size_t depth = 1;
 
     b->tasks += count;
