@@ -130,6 +130,8 @@ void sw_heap_frugal(void)
     /* libc's values, but fixed: it would raise them with the first large block that is freed. */
     (void)mallopt(M_MMAP_THRESHOLD, 128 * 1024);
     (void)mallopt(M_TRIM_THRESHOLD, 128 * 1024);
+    /* libc merges all of its fast bins at once, which takes 100 ms after a million frees. */
+    (void)mallopt(M_MXFAST, 0);
 }
 
 static void trim(void)

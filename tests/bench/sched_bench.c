@@ -13,6 +13,7 @@
 #include <sys/resource.h>
 #include <time.h>
 
+#include "common/base/alloc.h"
 #include "common/base/time.h"
 #include "proto/pb.h"
 #include "tests/sim/model.h"
@@ -175,6 +176,7 @@ int main(int argc, char **argv)
     double placed;
     int64_t start;
 
+    sw_heap_frugal(); /* as swarm-manager does */
     model_init(&m, 1);
     add_nodes(&m, nodes);
     model_settle(&m);
