@@ -23,7 +23,6 @@ struct entry {
     uint64_t node;
     uint64_t slot;
     int64_t at_ms;
-    bool continues;   /* a later change of the same task may replace it */
     const char *kind; /* static */
     char from[24];
     char to[32];
@@ -42,7 +41,10 @@ struct changes {
     } gone[GONE_MAX];
     size_t next_gone;
     struct entry entries[CHANGES_MAX];
-    struct entry *list[CHANGES_MAX]; /* the first @n of @entries, oldest first */
+    struct listed {
+        struct entry *e;
+        uint64_t task;   /* key of the task whose next change may continue it, or 0 */
+    } list[CHANGES_MAX]; /* the first @n of @entries, oldest first */
     size_t n;
     uint64_t seq;
 };
@@ -99,8 +101,8 @@ json_t *changes_json(const struct changes *c, uint64_t after)
     json_t *list = json_array();
 
     for (size_t i = 0; i < c->n; i++) {
-        if (c->list[i]->seq > after)
-            (void)json_array_append_new(list, entry_json(c->list[i]));
+        if (c->list[i].e->seq > after)
+            (void)json_array_append_new(list, entry_json(c->list[i].e));
     }
     return list;
 }
@@ -118,18 +120,18 @@ static void copy_text(char *out, size_t size, const char *text)
 static size_t find_continued(const struct changes *c, const struct news *w)
 {
     for (size_t i = c->n; i-- > 0;) {
-        if (c->list[i]->key == w->key && c->list[i]->continues)
-            return w->at_ms - c->list[i]->at_ms <= CHANGES_MERGE_MS ? i : c->n;
+        if (c->list[i].task == w->key)
+            return w->at_ms - c->list[i].e->at_ms <= CHANGES_MERGE_MS ? i : c->n;
     }
     return c->n;
 }
 
 static struct entry *move_to_end(struct changes *c, size_t i)
 {
-    struct entry *e = c->list[i];
+    struct entry *e = c->list[i].e;
 
-    memmove(&c->list[i], &c->list[i + 1], (c->n - i - 1) * sizeof(struct entry *));
-    c->list[c->n - 1] = e;
+    memmove(&c->list[i], &c->list[i + 1], (c->n - i - 1) * sizeof(c->list[0]));
+    c->list[c->n - 1].e = e;
     return e;
 }
 
@@ -140,7 +142,7 @@ static void note(struct changes *c, const struct news *w, bool continues)
     struct entry *e;
 
     if (begins && c->n < CHANGES_MAX)
-        c->list[c->n++] = &c->entries[i];
+        c->list[c->n++].e = &c->entries[i];
     e = move_to_end(c, i < CHANGES_MAX ? i : 0);
     e->seq = ++c->seq;
     if (begins) {
@@ -152,7 +154,7 @@ static void note(struct changes *c, const struct news *w, bool continues)
     e->node = w->node;
     e->slot = w->slot;
     e->at_ms = w->at_ms;
-    e->continues = continues;
+    c->list[c->n - 1].task = continues ? w->key : 0;
     e->kind = w->kind;
     copy_text(e->to, sizeof(e->to), w->to);
     copy_text(e->name, sizeof(e->name), w->name);

@@ -24,8 +24,12 @@ struct feed {
     struct failures failures;
     struct problems *problems;
     struct past past;
-    int64_t versions_second; /* the second in which */
-    unsigned n_versions;     /* this many versions were stored */
+    struct {
+        int64_t second;
+        unsigned n_changes;  /* in that second */
+        unsigned n_versions; /* that the history wanted in that second */
+        bool exceeded;
+    } rate;
     struct spans spans;
     bool output;
     struct sw_map usage; /* node key -> struct state_usage, owned */
@@ -78,6 +82,21 @@ static int64_t written_ms(const void *msg)
 
 /* ---- history and problems -------------------------------------------------------------------- */
 
+/* Once the limit has been exceeded, nothing is stored until a second with few changes has passed,
+ * because the next restart would discard it. */
+static void count_change(struct feed *f, int64_t now_ms)
+{
+    int64_t second = now_ms / 1000;
+
+    if (f->rate.second != second) {
+        f->rate.exceeded = f->rate.exceeded && second == f->rate.second + 1 &&
+                           f->rate.n_changes > FEED_VERSIONS_PER_S;
+        f->rate.second = second;
+        f->rate.n_changes = f->rate.n_versions = 0;
+    }
+    f->rate.n_changes++;
+}
+
 /* Records the old version of a changed object. It uses the objects' own timestamps, so that changes
  * that a manager catches up on appear at the time when they happened. A deletion has no
  * timestamp. */
@@ -86,13 +105,11 @@ static void remember(struct feed *f, const struct view_change *c, int64_t now_ms
     int64_t to_ms = c->after != NULL ? written_ms(c->after) : now_ms;
     json_t *version;
 
+    count_change(f, now_ms);
     if (c->before == NULL || !past_wants(&f->past, written_ms(c->before), to_ms))
         return;
-    if (f->versions_second != now_ms / 1000)
-        f->n_versions = 0;
-    f->versions_second = now_ms / 1000;
-    if (++f->n_versions > FEED_VERSIONS_PER_S &&
-        view_count(f->o.view, VIEW_TASK) > FEED_TASKS_MAX) {
+    f->rate.exceeded |= ++f->rate.n_versions > FEED_VERSIONS_PER_S;
+    if (f->rate.exceeded && view_count(f->o.view, VIEW_TASK) > FEED_TASKS_MAX) {
         past_restart(&f->past, to_ms);
         return;
     }
