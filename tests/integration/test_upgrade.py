@@ -14,6 +14,7 @@ import earlier
 from clocks import Clocks
 from conftest import TOP, Lab, wait_for
 from own_names import own_folder
+from test_catch_up import make_it_lead, snapshots_every
 from writers import Writer
 
 STATES = os.path.join(TOP, "tests/integration/states")
@@ -297,3 +298,43 @@ def test_three_managers_are_upgraded_under_load(lab, commit):
     wait_for("an open identity", lambda: "is not sealed" in lab.log(3))
     change_version(lab, 3, lab.bin, ending=both)
     wait_for("the earlier one keeps away from the state", lambda: "data key is missing" in lab.log(3))
+
+
+# ---- snapshots between versions ----
+
+def remove_with_stopping_tasks(lab, name):
+    """The tasks ignore SIGTERM, so they stay in the store after their service is gone."""
+    lab.create(name, replicas=2, Placement={"Constraints": ["node.role==worker"]}, ContainerSpec={
+        "Image": "busybox:1", "Command": ["sleep", "100000"], "Env": [f"FROM={name}"], "StopGracePeriod": 600 * 10**9})
+    lab.wait_running(name, 2, 60)
+    lab.api("DELETE", f"/services/{name}")
+
+
+def task_summary(lab, node):
+    return {t["ID"]: (t["Version"]["Index"], t["DesiredState"], t["Spec"]["ContainerSpec"]["Env"])
+            for t in lab.api("GET", "/tasks", node=node)}
+
+
+def catch_up_by_snapshot(lab, node, programs):
+    lab.run("kill", node, "swarmd")
+    lab.run("kill", node, "swarm-manager")
+    for i in range(30):
+        lab.create(f"missed-by-{node}-{i}", replicas=0)
+    before = len(lab.log(node))
+    change_version(lab, node, programs, ending=())
+    wait_for("a restored snapshot", lambda: "store restored" in lab.log(node)[before:].partition(
+        "received raft snapshot")[2], 60)
+
+
+@pytest.mark.parametrize("commit", earlier.COMMITS[-1:])
+def test_snapshots_pass_between_versions_in_both_directions(lab, commit):
+    snapshots_every(lab, 10)
+    remove_with_stopping_tasks(lab, "old")
+    catch_up_by_snapshot(lab, 2, earlier.TODAYS)
+    roll(lab, 1, earlier.TODAYS)
+    remove_with_stopping_tasks(lab, "new")
+    catch_up_by_snapshot(lab, 3, lab.bin)  # both of the others run this version now
+    expected = task_summary(lab, 1)
+    assert sorted(env for _, _, env in expected.values()) == [["FROM=new"]] * 2 + [["FROM=old"]] * 2
+    make_it_lead(lab, 3)
+    assert task_summary(lab, 3) == expected
