@@ -5,13 +5,15 @@
 
 #include "agent/session/session_priv.h"
 #include "common/base/alloc.h"
+#include "common/base/time.h"
 #include "common/io/backoff.h"
 #include "common/log/log.h"
 #include "proto/pb.h"
 
-#define ANSWER_MS 2000 /* for the connection, and for each answer */
-#define REPEAT_MS 200  /* between questions to the same manager */
-#define NEXT_MS   1000 /* at most, before the next manager is tried */
+#define ANSWER_MS         2000 /* for the connection, and for each answer */
+#define REPEAT_MS         200  /* between questions to the same manager */
+#define MANAGER_REPEAT_MS 50   /* managers are few, and a user may be waiting */
+#define NEXT_MS           1000 /* at most, before the next manager is tried */
 
 static void try_next_manager(struct session *s)
 {
@@ -44,7 +46,9 @@ static void on_answer(const uint8_t *bytes, size_t len, const struct sw_err *err
     } else if (names_other_leader(s, info)) {
         session_move(s, info);
     } else {
-        sw_timer_start(&s->search.timer, REPEAT_MS);
+        bool is_manager = s->o.identity(s->o.arg)->cert.role == SW_ROLE_MANAGER;
+
+        sw_timer_start(&s->search.timer, is_manager ? MANAGER_REPEAT_MS : REPEAT_MS);
     }
 }
 
@@ -131,8 +135,13 @@ void leader_search_fini(struct session *s)
 
 void leader_search_arm(struct session *s, uint64_t ms)
 {
-    if (s->search.conn == NULL && !sw_timer_is_running(&s->search.timer))
-        sw_timer_start(&s->search.timer, ms);
+    int64_t start_ns = sw_mono_ns() + (int64_t)ms * SW_NS_PER_MS;
+
+    if (s->search.conn != NULL ||
+        (sw_timer_is_running(&s->search.timer) && s->search.start_ns <= start_ns))
+        return;
+    s->search.start_ns = start_ns;
+    sw_timer_start(&s->search.timer, ms);
 }
 
 void leader_search_stop(struct session *s)

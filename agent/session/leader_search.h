@@ -18,6 +18,7 @@ struct session;
 struct leader_search {
     struct sw_timer timer;
     struct sw_rpc_conn *conn;        /* to another manager; NULL if there is none */
+    int64_t start_ns;                /* monotonic time at which the search starts */
     size_t next;                     /* index of the next manager to ask */
     char silent[SW_RPC_ADDRESS_MAX]; /* the session's manager, as in the list of managers */
 };
@@ -25,7 +26,7 @@ struct leader_search {
 /** leader_search_init() - Return: 0; -ENOMEM. */
 int leader_search_init(struct session *s, struct sw_err *err);
 void leader_search_fini(struct session *s);
-/** leader_search_arm() - start searching in @ms, unless a search is already armed or running. */
+/** leader_search_arm() - start searching in @ms, unless a search starts earlier. */
 void leader_search_arm(struct session *s, uint64_t ms);
 /** leader_search_stop() - the session's manager has answered, or the session has ended. */
 void leader_search_stop(struct session *s);

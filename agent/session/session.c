@@ -21,6 +21,7 @@
 #define PING_MAX_MS         10000
 #define LINGER_MS           10000
 #define ANNOUNCE_GRACE_MS   10000
+#define CALL_SILENCE_MS     250
 #define SKIP_BACKOFF_NS     (50 * SW_NS_PER_MS)
 
 static void lost(struct session *s, const struct sw_err *err);
@@ -627,6 +628,19 @@ static void skip_backoff(struct session *s)
     sw_timer_start(&s->retry, 1);
 }
 
+/* For the same reason, a manager sends its next heartbeat with the call, and asks the other
+ * managers who leads if the answer does not come at once. */
+static void check_leader(struct session *s)
+{
+    if (s->state != UP || s->fast_heartbeat_ms == 0 ||
+        s->o.identity(s->o.arg)->cert.role != SW_ROLE_MANAGER ||
+        sw_mono_ns() - s->hurried_ns < CALL_SILENCE_MS * SW_NS_PER_MS)
+        return;
+    s->hurried_ns = sw_mono_ns();
+    sw_timer_start(&s->beat, 0);
+    leader_search_arm(s, CALL_SILENCE_MS);
+}
+
 int session_call(struct session *s, const struct sw_rpc_call *call, struct sw_err *err)
 {
     struct sw_rpc_conn *conn = s->state == UP ? s->conn : s->last;
@@ -635,6 +649,7 @@ int session_call(struct session *s, const struct sw_rpc_call *call, struct sw_er
         skip_backoff(s);
         return sw_err_set(err, SW_E_UNAVAILABLE, "this node has no session with a manager");
     }
+    check_leader(s);
     return sw_rpc_call(conn, call, err);
 }
 

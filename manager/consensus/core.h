@@ -116,9 +116,8 @@ struct cons_failure { /* failure.c; times are loop times */
     uint64_t heard_term;
     uint64_t probed_ms;     /* when the unacknowledged probe was sent; 0: there is none */
     bool leader_is_slow;    /* it is silent, but its kernel acknowledges probes */
-    uint64_t failed_leader; /* known to be gone in @failed_term; 0: none */
-    uint64_t failed_term;
-    uint64_t campaign_ms; /* when to start the next pre-vote */
+    uint64_t campaign_term; /* in which to campaign before the timeout; 0: none */
+    uint64_t campaign_ms;   /* when to do so next */
     uint64_t campaign_end_ms;
     uint64_t handed_over_by; /* the leader that sent TimeoutNow */
     uint64_t lost_leader;    /* the previous leader, unless it handed over */
@@ -257,6 +256,7 @@ void cons_failure_campaign(struct consensus *c);
 unsigned cons_failure_timeout(const struct consensus *c);
 void cons_failure_on_message(struct consensus *c, const struct raft_message *m);
 void cons_failure_on_write(struct consensus *c, uint64_t started_ms);
+void cons_failure_on_vote_request(struct consensus *c, const struct raft_request_vote *v);
 /** cons_failure_on_vote() - this member is sending @v to a candidate. */
 void cons_failure_on_vote(struct consensus *c, const struct raft_request_vote_result *v);
 void cons_failure_on_leader_changed(struct consensus *c, uint64_t before);

@@ -76,7 +76,7 @@ void cons_failure_on_message(struct consensus *c, const struct raft_message *m)
     f->heard_ms = cons_now(c);
     f->probed_ms = 0;
     f->leader_is_slow = false;
-    f->failed_leader = 0;
+    f->campaign_term = 0;
 }
 
 static void discount_stall(struct consensus *c, uint64_t now)
@@ -131,7 +131,14 @@ unsigned cons_failure_timeout(const struct consensus *c)
 /* Long enough for another candidate's pre-vote and vote request to arrive. */
 static uint64_t step_ms(const struct consensus *c)
 {
-    return c->o.heartbeat_ms + (uint64_t)(2 * c->failure.rtt_ms + 2 * c->failure.disk_ms);
+    return c->o.heartbeat_ms / 2 + (uint64_t)(2 * c->failure.rtt_ms + 2 * c->failure.disk_ms);
+}
+
+static void plan_campaign(struct consensus *c, unsigned steps)
+{
+    c->failure.campaign_term = c->raft.current_term;
+    c->failure.campaign_ms = cons_now(c) + steps * step_ms(c);
+    c->failure.campaign_end_ms = cons_now(c) + c->raft.election_timeout;
 }
 
 /* All followers notice the failure at the same time. They campaign in the order of their ids, so
@@ -151,10 +158,7 @@ static void give_up_leader(struct consensus *c, const char *reason)
 
         rank += s->role == RAFT_VOTER && s->id != leader && s->id < c->o.member;
     }
-    f->failed_leader = leader;
-    f->failed_term = c->raft.current_term;
-    f->campaign_ms = cons_now(c) + rank * step_ms(c);
-    f->campaign_end_ms = cons_now(c) + c->raft.election_timeout;
+    plan_campaign(c, rank);
     f->leader_is_slow = false;
     c->raft.follower_state.current_leader.id = 0;
     cons_kick(c);
@@ -166,7 +170,7 @@ void cons_failure_on_vote(struct consensus *c, const struct raft_request_vote_re
         c->failure.campaign_ms = cons_now(c) + 2 * step_ms(c);
 }
 
-/* Only pre-votes are repeated. A real election changes the term and gets the whole timeout. */
+/* A plan holds for one term. So pre-votes are repeated, but a real election is not interrupted. */
 void cons_failure_campaign(struct consensus *c)
 {
     struct cons_failure *f = &c->failure;
@@ -174,9 +178,9 @@ void cons_failure_campaign(struct consensus *c)
     unsigned self = cons_conf_find(&r->configuration, c->o.member);
     uint64_t now = cons_now(c);
 
-    if (f->failed_leader == 0 || f->failed_term != r->current_term || now < f->campaign_ms ||
-        now >= f->campaign_end_ms || self == r->configuration.n ||
-        r->configuration.servers[self].role != RAFT_VOTER || !cons_guard_may_tick(c))
+    if (f->campaign_term != r->current_term || now < f->campaign_ms || now >= f->campaign_end_ms ||
+        self == r->configuration.n || r->configuration.servers[self].role != RAFT_VOTER ||
+        !cons_guard_may_tick(c))
         return;
     if (r->state == RAFT_FOLLOWER)
         r->follower_state.randomized_election_timeout = 0;
@@ -238,6 +242,20 @@ static void probe_silent_leader(struct consensus *c, uint64_t now)
     } else if (now - f->probed_ms >= wait_ms) {
         give_up_leader(c, "its machine does not answer");
     }
+}
+
+void cons_failure_on_vote_request(struct consensus *c, const struct raft_request_vote *v)
+{
+    const struct raft *r = &c->raft;
+    uint64_t now = cons_now(c);
+
+    /* The candidate may have noticed the failure a tick before this member does. */
+    if (c->failure.probed_ms != 0 && now - c->failure.ticked_ms <= c->o.heartbeat_ms)
+        probe_silent_leader(c, now);
+    /* Two candidates have split the vote. The one with the lower id tries again soon. */
+    if (is_adaptive(c) && r->state == RAFT_CANDIDATE && !r->candidate_state.in_pre_vote &&
+        !v->pre_vote && v->term == r->current_term && c->o.member < v->candidate_id)
+        plan_campaign(c, 1);
 }
 
 bool cons_failure_tick(struct consensus *c)

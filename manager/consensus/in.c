@@ -47,8 +47,10 @@ void cons_in_recv(struct consensus *c, struct raft_message *m)
             a->term > c->raft.current_term)
             c->raft.configuration_uncommitted_index = 0;
     }
-    if (m->type == RAFT_IO_REQUEST_VOTE)
+    if (m->type == RAFT_IO_REQUEST_VOTE) {
+        cons_failure_on_vote_request(c, &m->request_vote);
         cons_guard_forget_leader(c);
+    }
     if (m->type == RAFT_IO_APPEND_ENTRIES_RESULT && m->append_entries_result.rejected != 0)
         on_rejected(c, m->server_id);
     m->server_address = cons_out_address(c, m->server_id);

@@ -17,7 +17,7 @@
 
 #define MEMBERS 3
 #define STEP_MS 10
-#define SEEDS   9
+#define SEEDS   15
 
 struct world {
     struct sim s;
@@ -148,7 +148,7 @@ static int compare(const void *a, const void *b)
     return *(const int *)a - *(const int *)b;
 }
 
-/* Return: the median time from @fault() to the next leader. */
+/* Return: the longest time from @fault() to the next leader. */
 static int failover_ms(unsigned rtt_ms, void (*fault)(unsigned leader))
 {
     int ms[SEEDS];
@@ -168,7 +168,7 @@ static int failover_ms(unsigned rtt_ms, void (*fault)(unsigned leader))
     qsort(ms, SEEDS, sizeof(ms[0]), compare);
     print_message("round trip %u ms: failover in %d to %d ms, median %d\n", rtt_ms, ms[0],
                   ms[SEEDS - 1], ms[SEEDS / 2]);
-    return ms[SEEDS / 2];
+    return ms[SEEDS - 1];
 }
 
 /* The followers find the closed port one after the other. */
@@ -197,7 +197,7 @@ static void hang(unsigned leader)
 static void killed_leader_is_replaced_at_once(void **state)
 {
     (void)state;
-    assert_in_range(failover_ms(0, kill_process), 0, 300);
+    assert_in_range(failover_ms(0, kill_process), 0, 400);
     assert_in_range(failover_ms(200, kill_process), 0, 1600);
 }
 
