@@ -17,7 +17,6 @@
 #include "common/base/list.h"
 #include "common/base/map.h"
 #include "common/io/timer.h"
-#include "common/io/turn.h"
 
 struct unit {
     struct sw_list link;     /* worker.units */
@@ -53,7 +52,7 @@ struct worker {
     bool started;
     uint64_t completes;      /* complete assignments so far */
     struct sw_list unlisted; /* units that are forgotten a few in each turn of the loop */
-    struct sw_turn forget_more;
+    struct sw_timer forget_more;
     Swarm__V1__Assignments *waiting; /* received before adoption was complete */
     void (*start_done)(void *arg);
     void *start_arg;

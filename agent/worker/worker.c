@@ -30,7 +30,7 @@ int worker_new(struct worker **out, const struct worker_options *o, struct sw_er
     r = w->hostname == NULL ? sw_err_set(err, -ENOMEM, "create the worker")
                             : sw_timer_init(&w->forget_limit, o->loop, on_forget_limit, w, err);
     if (r == 0)
-        r = sw_turn_init(&w->forget_more, o->loop, forget_some, w, err);
+        r = sw_timer_init(&w->forget_more, o->loop, forget_some, w, err);
     if (r == 0)
         r = db_open(&w->db, ctr_table_db(o->ctr_table), err);
     if (r < 0) {
@@ -47,7 +47,7 @@ void worker_free(struct worker *w)
         return;
     sw_list_each_safe(l, &w->units) unit_free(sw_list_entry(l, struct unit, link));
     sw_timer_fini(&w->forget_limit);
-    sw_turn_fini(&w->forget_more);
+    sw_timer_fini(&w->forget_more);
     sw_map_fini(&w->by_key);
     sw_map_fini(&w->volumes);
     db_close(&w->db);
@@ -120,7 +120,7 @@ static void forget_some(void *arg)
     for (unsigned n = 0; n < FORGET_MAX && !sw_list_empty(&w->unlisted); n++)
         forget_one(sw_list_entry(w->unlisted.next, struct unit, unlisted));
     if (!sw_list_empty(&w->unlisted))
-        sw_turn_ask(&w->forget_more);
+        sw_timer_start(&w->forget_more, 1); /* with 0 ms, libuv would run it in this turn */
 }
 
 static void forget_soon(struct unit *u)

@@ -31,6 +31,22 @@ static void a_task_is_prepared_started_stopped_and_removed(void **state)
     world_expect_calls(w, "remove, ");
 }
 
+static void task_in_a_later_slice_of_a_complete_assignment_is_kept(void **state)
+{
+    struct world *w = *state;
+    Swarm__V1__Assignments a = SWARM__V1__ASSIGNMENTS__INIT;
+
+    (void)world_run(w);
+    a.complete = true;
+    a.kept = &w->task.key;
+    a.n_kept = 1;
+    worker_assign(w->worker, &a);
+    world_expect_calls(w, "");
+    a.n_kept = 0;
+    worker_assign(w->worker, &a);
+    world_expect_calls(w, "stop 0 10000, ");
+}
+
 static void stop_uses_the_grace_period_of_the_service(void **state)
 {
     struct world *w = *state;
@@ -349,6 +365,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         WORLD_CASE(a_task_is_prepared_started_stopped_and_removed),
         WORLD_CASE(stop_uses_the_grace_period_of_the_service),
+        WORLD_CASE(task_in_a_later_slice_of_a_complete_assignment_is_kept),
         WORLD_CASE(task_with_a_network_is_drained_before_the_stop_signal),
         WORLD_CASE(task_on_the_host_network_is_not_attached),
         WORLD_CASE(the_network_bridge_has_no_interface_of_its_own),
