@@ -60,6 +60,8 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     struct dispatcher *d = arg;
 
     (void)v;
+    if (c->kind == VIEW_NODE)
+        image_index_update(d, c->key);
     if (!d->leading)
         return;
     if (c->kind == VIEW_TASK && assign_differs(c->before, c->after))
@@ -67,6 +69,12 @@ static void on_change(void *arg, const struct view *v, const struct view_change 
     else if (c->kind == VIEW_NODE)
         node_changed(d, c->key, c->before, c->after);
     push_on_change(d, c);
+}
+
+static void on_reset(void *arg, const struct view *v)
+{
+    (void)v;
+    image_index_clear(((struct dispatcher *)arg)->images);
 }
 
 /* ---- messages of a node ---------------------------------------------------------------------- */
@@ -211,6 +219,7 @@ void dispatcher_on_session(struct sw_rpc_stream *stream, void *arg)
     pb_free(s->request);
     s->request = NULL;
     pb_free(sw_steal(s->said));
+    image_index_update(d, s->node);
     pb_free(sw_steal(s->sent)); /* do not retry it: it may be signed with an earlier key */
     s->peer = peer;
     s->stream = stream;
@@ -239,10 +248,12 @@ int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, 
     d->view = o->view;
     d->proposer = o->proposer;
     d->statuses = status_queue_new(o->loop, o->view, o->proposer);
-    if (d->statuses == NULL || leases_init(d, err) < 0 || push_init(d, err) < 0 ||
-        names_new(&d->names, o->loop, o->view, o->proposer, err) < 0) {
+    d->images = image_index_new();
+    if (d->statuses == NULL || d->images == NULL || leases_init(d, err) < 0 ||
+        push_init(d, err) < 0 || names_new(&d->names, o->loop, o->view, o->proposer, err) < 0) {
         push_fini(d);
         leases_fini(d);
+        image_index_free(d->images);
         status_queue_free(d->statuses);
         sw_free(d);
         return sw_err_set(err, -ENOMEM, "create the dispatcher");
@@ -250,6 +261,7 @@ int dispatcher_new(struct dispatcher **out, const struct dispatcher_options *o, 
     sw_list_init(&d->sessions);
     sw_map_init(&d->by_node);
     d->observer.on_change = on_change;
+    d->observer.on_reset = on_reset;
     d->observer.arg = d;
     view_observe(o->view, &d->observer);
     *out = d;
@@ -285,6 +297,7 @@ void dispatcher_stop(struct dispatcher *d)
         session_free(s);
     }
     push_stop(d);
+    image_index_clear(d->images); /* it has seen descriptions that were never stored */
 }
 
 void dispatcher_managers_changed(struct dispatcher *d)
@@ -300,6 +313,7 @@ void dispatcher_free(struct dispatcher *d)
     view_unobserve(&d->observer);
     status_queue_free(d->statuses);
     names_free(d->names);
+    image_index_free(d->images);
     push_fini(d);
     leases_fini(d);
     sw_map_fini(&d->by_node);

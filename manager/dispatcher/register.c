@@ -187,6 +187,7 @@ void register_describe(struct session *s, Swarm__V1__NodeDescription *d)
         return;
     pb_free(s->said);
     s->said = d;
+    image_index_update(s->d, s->node);
     outbox_review(s);
     if (s->d->o.on_described != NULL)
         s->d->o.on_described(s->d->o.arg);
@@ -348,6 +349,7 @@ void register_down(struct session *s)
     }
     pb_free(sw_steal(s->request)); /* a deferred update would mark the node ready again */
     pb_free(sw_steal(s->said));
+    image_index_update(s->d, s->node);
     log_info("node down node=%s: heartbeat failure", n->o->id);
     x = txn_new(proposer_keys(s->d->proposer), sw_now_ns(), proposer_random());
     copy = x != NULL ? txn_edit_node(x, n) : NULL;

@@ -13,6 +13,7 @@
 #include "common/base/map.h"
 #include "manager/dispatcher/dispatcher.h"
 #include "manager/dispatcher/image/names.h"
+#include "manager/dispatcher/image/node_index.h"
 #include "manager/dispatcher/lease.h"
 #include "manager/dispatcher/push.h"
 #include "manager/dispatcher/status.h"
@@ -51,6 +52,7 @@ struct dispatcher {
     struct view_observer observer;
     struct status_queue *statuses;
     struct names *names;
+    struct image_index *images;
     struct sw_list sessions;
     struct sw_map by_node;
     struct leases leases;

@@ -13,9 +13,12 @@
 static void add_holder(Swarm__V1__LocateImageReply *reply, const Swarm__V1__NodeDescription *d,
                        bool ready)
 {
-    char *copy = sw_strdup(ready ? d->peer_addr : d->hostname);
+    char *copy;
     int r = -ENOMEM;
 
+    if ((ready ? reply->n_peer_addrs : reply->n_down) >= HOLDERS_MAX)
+        return;
+    copy = sw_strdup(ready ? d->peer_addr : d->hostname);
     if (copy != NULL)
         r = ready ? pb_add(&reply->n_peer_addrs, &reply->peer_addrs, copy)
                   : pb_add(&reply->n_down, &reply->down, copy);
@@ -34,11 +37,6 @@ static void rotate_peers(Swarm__V1__LocateImageReply *r, size_t first)
     }
 }
 
-static bool is_ready(const Swarm__V1__Node *n)
-{
-    return n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY;
-}
-
 static bool is_name(const char *reference)
 {
     return strchr(reference, '/') != NULL; /* a fully qualified name includes its registry */
@@ -51,14 +49,9 @@ static bool is_trusted_for(const Swarm__V1__Node *n, const char *reference)
 
 static bool is_held(const struct dispatcher *d, const char *digest)
 {
-    sw_list_each(l, view_list(d->view, VIEW_NODE))
-    {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
+    const struct image_nodes *have = image_index_get(d, digest);
 
-        if (description_has_image(dispatcher_description(d, n), digest))
-            return true;
-    }
-    return false;
+    return have != NULL && have->n > 0;
 }
 
 /* Takes the newest claim that belongs to a manager or whose image is still on some node. *@out
@@ -74,46 +67,52 @@ static int find_digest(const struct dispatcher *d, const char *name, char **out)
     return row != NULL ? 0 : -ENOMEM;
 }
 
-/* Adds the nodes whose image list is truncated, since they may have the image without listing
- * it. */
-static void add_unsure(const struct dispatcher *d, const char *reference,
-                       Swarm__V1__LocateImageReply *reply)
+/* Adds the nodes in @have until the reply is full. With more nodes than fit, @rotation chooses which.
+ * Return: the hostname of a node that was left out because it is a worker; or NULL. */
+static const char *add_holders(const struct dispatcher *d, const struct image_nodes *have,
+                               const char *reference, size_t rotation,
+                               Swarm__V1__LocateImageReply *reply)
 {
-    sw_list_each(l, view_list(d->view, VIEW_NODE))
-    {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
-        const Swarm__V1__NodeDescription *description = dispatcher_description(d, n);
+    size_t first = have->n > HOLDERS_MAX ? rotation % have->n : 0;
+    const char *worker = NULL;
 
-        if (is_ready(n) && is_trusted_for(n, reference) && description_is_full(description))
-            add_holder(reply, description, true);
+    for (size_t i = 0; i < have->n && reply->n_peer_addrs < HOLDERS_MAX; i++) {
+        const struct image_node *at = &have->nodes[(first + i) % have->n];
+        const struct view_node *n = view_node(d->view, at->key);
+        const Swarm__V1__NodeDescription *said = n != NULL ? dispatcher_description(d, n->n) : NULL;
+
+        if (said == NULL)
+            continue;
+        if (!is_trusted_for(n->n, reference))
+            worker = said->hostname;
+        else if (have->truncated
+                     ? at->ready
+                     : reply->digest[0] == '\0' || description_has_image(said, reply->digest))
+            add_holder(reply, said, at->ready);
     }
+    return worker;
 }
 
 int holders_of(const struct dispatcher *d, const Swarm__V1__LocateImageRequest *req,
                size_t rotation, Swarm__V1__LocateImageReply *reply, struct sw_err *err)
 {
     const char *reference = req->reference;
-    const char *worker = NULL;
+    const struct image_nodes *have;
+    const char *worker;
 
     if (is_name(reference) && find_digest(d, reference, &reply->digest) < 0)
         return sw_err_set(err, -ENOMEM, "locate an image");
     if (req->takes_digest && reply->digest[0] != '\0')
         reference = reply->digest;
-    sw_list_each(l, view_list(d->view, VIEW_NODE))
-    {
-        const Swarm__V1__Node *n = sw_list_entry(l, struct view_object, link)->msg;
-        const Swarm__V1__NodeDescription *description = dispatcher_description(d, n);
-
-        if (!description_has_image(description, reference))
-            continue;
-        if (!is_trusted_for(n, reference))
-            worker = description->hostname;
-        else if (reply->digest[0] == '\0' || description_has_image(description, reply->digest))
-            add_holder(reply, description, is_ready(n));
-    }
-    if (reply->n_peer_addrs == 0)
-        add_unsure(d, reference, reply);
-    rotate_peers(reply, rotation);
+    have = image_index_get(d, reference);
+    if (have == NULL)
+        return sw_err_set(err, -ENOMEM, "locate an image");
+    worker = add_holders(d, have, reference, rotation, reply);
+    /* A node whose image list is truncated may have the image without listing it. */
+    have = reply->n_peer_addrs == 0 ? image_index_get(d, NULL) : NULL;
+    if (have != NULL)
+        (void)add_holders(d, have, reference, rotation, reply);
+    rotate_peers(reply, rotation % SW_MAX(reply->n_peer_addrs, 1));
     if (reply->n_peer_addrs + reply->n_down == 0 && worker != NULL)
         return sw_err_set(err, SW_E_NOT_FOUND,
                           "the worker %.40s has an image with that name, but workers' names are "

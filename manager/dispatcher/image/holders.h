@@ -11,6 +11,8 @@
 
 #include "manager/dispatcher/dispatcher.h"
 
+#define HOLDERS_MAX 32 /* nodes in each list of a reply */
+
 /**
  * holders_of() - fill @reply, best node first. If memory runs out, it lists fewer nodes.
  * @req:      its reference is a fully qualified name or a digest

@@ -8,6 +8,7 @@
 #include "common/base/time.h"
 #include "common/io/timer.h"
 #include "common/log/log.h"
+#include "manager/dispatcher/image/node_index.h"
 #include "manager/view/description.h"
 #include "proto/pb.h"
 #include "swarm/v1/dispatcher.pb-c.h"
@@ -24,6 +25,7 @@ struct pull_queue {
     struct view_observer observer;
     struct sw_list wanted;
     struct sw_timer later;
+    bool reviewing; /* @later is due within SOON_MS, and further changes must not postpone it */
 };
 
 struct wanted { /* an image that nodes are waiting for */
@@ -55,16 +57,9 @@ static bool has_image(const struct pull_queue *all, const Swarm__V1__Node *n, co
 
 static unsigned holders(const struct pull_queue *all, const char *reference)
 {
-    unsigned count = 0;
+    const struct image_nodes *have = image_index_get(all->dispatcher, reference);
 
-    sw_list_each(l, view_list(all->view, VIEW_NODE))
-    {
-        const Swarm__V1__Node *n = view_as_node(sw_list_entry(l, struct view_object, link))->n;
-
-        count += n->status != NULL && n->status->state == SWARM__V1__NODE_STATE__NODE_READY &&
-                 has_image(all, n, reference);
-    }
-    return count;
+    return have != NULL ? (unsigned)have->n_ready : 0;
 }
 
 static void slot_free(struct slot *t)
@@ -91,17 +86,15 @@ static bool is_stuck(const struct slot *t, unsigned have)
            sw_mono_ns() - t->moved_ns >= STUCK_MS * SW_NS_PER_MS;
 }
 
-/* Return: true if @node is already pulling the image. Its other tasks share that pull. */
-static bool node_is_pulling(const struct wanted *w, const struct sw_id *node)
+static uint64_t node_of(const struct slot *t)
 {
-    sw_list_each(l, &w->slots)
-    {
-        const struct slot *t = sw_list_entry(l, struct slot, link);
+    return sw_hash_bytes(t->node.b, SW_ID_BYTES);
+}
 
-        if (t->state != SLOT_WAITING && sw_id_equal(&t->node, node))
-            return true;
-    }
-    return false;
+/* Without memory, the node's other tasks wait for slots of their own. */
+static void note_pulling(struct sw_map *pulling, struct slot *t)
+{
+    (void)sw_map_put(pulling, node_of(t), t);
 }
 
 static void grant(struct slot *t)
@@ -118,6 +111,8 @@ static void grant(struct slot *t)
 /* Grants as many slots as are allowed. Return: false if the queue is empty and @w was freed. */
 static bool settle(struct wanted *w)
 {
+    /* The nodes that are pulling the image. Their other tasks share that pull. */
+    SW_CLEANUP(sw_map_fini) struct sw_map pulling = { 0 };
     unsigned have = holders(w->all, w->reference);
     unsigned room = (have > 0 ? have * SERVES : 1) << w->failed;
     unsigned active = 0;
@@ -126,19 +121,22 @@ static bool settle(struct wanted *w)
     {
         struct slot *t = sw_list_entry(l, struct slot, link);
 
-        if (t->state == SLOT_DONE && is_reported(t))
+        if (t->state == SLOT_DONE && is_reported(t)) {
             slot_free(t);
-        else
-            active += t->state != SLOT_WAITING && !is_stuck(t, have);
+        } else if (t->state != SLOT_WAITING) {
+            active += !is_stuck(t, have);
+            note_pulling(&pulling, t);
+        }
     }
     sw_list_each(l, &w->slots)
     {
         struct slot *t = sw_list_entry(l, struct slot, link);
-        bool shared = t->state == SLOT_WAITING && node_is_pulling(w, &t->node);
+        bool shared = t->state == SLOT_WAITING && sw_map_get(&pulling, node_of(t)) != NULL;
 
         if (t->state != SLOT_WAITING || (active >= room && !shared))
             continue;
         grant(t);
+        note_pulling(&pulling, t);
         active += !shared;
     }
     if (!sw_list_empty(&w->slots))
@@ -153,6 +151,7 @@ static void on_later(void *arg)
     struct pull_queue *all = arg;
     bool more = false;
 
+    all->reviewing = false;
     sw_list_each_safe(l, &all->wanted)
     {
         more = settle(sw_list_entry(l, struct wanted, link)) || more;
@@ -163,8 +162,10 @@ static void on_later(void *arg)
 
 void pull_queue_review(struct pull_queue *all)
 {
-    if (!sw_list_empty(&all->wanted))
-        sw_timer_start(&all->later, SOON_MS);
+    if (sw_list_empty(&all->wanted) || all->reviewing)
+        return;
+    all->reviewing = true;
+    sw_timer_start(&all->later, SOON_MS);
 }
 
 static void on_change(void *arg, const struct view *v, const struct view_change *c)

@@ -20,7 +20,7 @@
 
 struct pull_queue; /* opaque */
 
-/** pull_queue_new() - all arguments are borrowed; @d is used for dispatcher_description().
+/** pull_queue_new() - all arguments are borrowed; @d knows which nodes have an image.
  * Return: 0; -ENOMEM. */
 int pull_queue_new(struct pull_queue **out, struct uv_loop_s *loop, struct view *view,
                    const struct dispatcher *d, struct sw_err *err);

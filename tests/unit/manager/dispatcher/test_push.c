@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "common/base/alloc.h"
+#include "manager/dispatcher/image/holders.h"
 #include "proto/pb.h"
 #include "tests/unit/manager/dispatcher/cluster.h"
 
@@ -375,6 +376,43 @@ static void standalone_container_cannot_replace_the_endpoint_of_a_task(void **st
         t->o->key);
 }
 
+static size_t locate(char *digest)
+{
+    Swarm__V1__LocateImageReply *reply = pb_new(&swarm__v1__locate_image_reply__descriptor);
+    Swarm__V1__LocateImageRequest request = SWARM__V1__LOCATE_IMAGE_REQUEST__INIT;
+    struct sw_err err;
+    size_t n;
+
+    request.reference = digest;
+    assert_int_equal(holders_of(c->d, &request, 7, reply, &err), 0);
+    n = reply->n_peer_addrs;
+    pb_free(reply);
+    return n;
+}
+
+static void image_that_spreads_is_located_without_visiting_all_nodes_again(void **state)
+{
+    char digest[] = "sha256:1234";
+    uint64_t scans;
+
+    (void)state;
+    c = cluster_new(1, 40, SMALL);
+    assert_int_equal(locate(digest), 0);
+    scans = c->d->images->scans;
+    for (unsigned i = 0; i < 40; i++) {
+        Swarm__V1__NodeDescription *d = pb_new(&swarm__v1__node_description__descriptor);
+
+        assert_int_equal(pb_add(&d->n_images, &d->images, sw_strdup(digest)), 0);
+        register_describe(cluster_session(c, &c->n[i]), d);
+        assert_int_equal(locate(digest), SW_MIN(i + 1, HOLDERS_MAX));
+    }
+    for (unsigned i = 0; i < 38; i++)
+        model_node_state(&c->m, c->n[i].key, NODE_STATE(DOWN));
+    model_node_remove(&c->m, c->n[38].key);
+    assert_int_equal(locate(digest), 1);
+    assert_int_equal(c->d->images->scans, scans);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -393,6 +431,7 @@ int main(void)
         T(first_build_of_the_catalog_spans_turns_and_sees_changes),
         T(node_that_fails_to_apply_a_difference_gets_a_copy),
         T(nodes_of_an_earlier_version_share_one_encoding),
+        T(image_that_spreads_is_located_without_visiting_all_nodes_again),
         T(standalone_container_cannot_replace_the_endpoint_of_a_task),
     };
 

@@ -30,6 +30,7 @@ struct node {
 struct fixture {
     uv_loop_t loop;
     struct model m;
+    struct dispatcher *d;
     struct pull_queue *pull_queue;
     struct sw_rpc_method method;
     struct node n[NODES];
@@ -99,7 +100,11 @@ static int setup(void **state)
     memset(&f, 0, sizeof(f));
     assert_int_equal(uv_loop_init(&f.loop), 0);
     model_init(&f.m, 3);
-    assert_int_equal(pull_queue_new(&f.pull_queue, &f.loop, f.m.view, NULL, &err), 0);
+    assert_int_equal(
+        dispatcher_new(&f.d, &(struct dispatcher_options){ .loop = &f.loop, .view = f.m.view },
+                       &err),
+        0);
+    assert_int_equal(pull_queue_new(&f.pull_queue, &f.loop, f.m.view, f.d, &err), 0);
     f.method = (struct sw_rpc_method){
         .method = METHOD, .name = "turn", .allow = SW_RPC_WORKER, .on_open = on_open, .arg = &f
     };
@@ -124,6 +129,7 @@ static int teardown(void **state)
         sw_rpc_conn_close(f->n[i].ends[1]);
     }
     pull_queue_free(f->pull_queue);
+    dispatcher_free(f->d);
     model_fini(&f->m);
     for (unsigned i = 0; i < 20; i++)
         (void)uv_run(&f->loop, UV_RUN_NOWAIT);
