@@ -30,6 +30,8 @@ static void node_objects(struct sw_buf *b)
 {
     sw_buf_puts(b, "add table ip swarm\n"
                    "add map " T "ingress { type inet_proto . inet_service : verdict ; }\n"
+                   "add map " T "ingress_single { type inet_proto . inet_service : ipv4_addr . "
+                   "inet_service ; }\n"
                    "add set " T "refused { type inet_proto . inet_service ; }\n"
                    "add map " T "host_ports { type inet_proto . inet_service : ipv4_addr . "
                    "inet_service ; }\n"
@@ -169,12 +171,14 @@ void rules_node_base(struct sw_buf *b, const struct rules_node *n, bool fresh)
         node_forward_drop(b, n);
     /* The kernel discards a packet for 127.0.0.1 from another host only when it routes it, which is
      * after DNAT. Such packets must therefore be excluded here. */
-    sw_buf_puts(b, "add rule " T "nat_pre ip daddr != 127.0.0.0/8 fib daddr type local jump ports\n"
-                   "add rule " T "nat_out fib daddr type local jump ports\n"
-                   "add rule " T "ports " L4
-                   "dnat ip to ip daddr . meta l4proto . th dport map @host_addr_ports\n"
-                   "add rule " T "ports " L4 "dnat ip to meta l4proto . th dport map @host_ports\n"
-                   "add rule " T "ports " L4 "meta l4proto . th dport vmap @ingress\n");
+    sw_buf_puts(b,
+                "add rule " T "nat_pre ip daddr != 127.0.0.0/8 fib daddr type local jump ports\n"
+                "add rule " T "nat_out fib daddr type local jump ports\n"
+                "add rule " T "ports " L4
+                "dnat ip to ip daddr . meta l4proto . th dport map @host_addr_ports\n"
+                "add rule " T "ports " L4 "dnat ip to meta l4proto . th dport map @host_ports\n"
+                "add rule " T "ports " L4 "dnat ip to meta l4proto . th dport map @ingress_single\n"
+                "add rule " T "ports " L4 "meta l4proto . th dport vmap @ingress\n");
     node_sources(b, n);
 }
 
@@ -193,6 +197,38 @@ void rules_local(struct sw_buf *b, const struct rules_local *l, bool add)
 
 /* --------------------------------------------------------------------------------------- mesh */
 
+/* Every chain and every set makes each later transaction slower, and the kernel needs quadratic time
+ * to create many sets. A port with one backend is therefore only a map element, and a chain gets a
+ * map of its own only above this number of backends. */
+#define MESH_RULES_MAX 16
+
+/* Round robin with one rule for each backend: the first takes every nth connection, the second
+ * every (n-1)th of the rest, and so on. */
+static void mesh_backend_rules(struct sw_buf *b, const struct table_service *s,
+                               const struct table_port *p)
+{
+    const char *proto = proto_name(p->proto);
+
+    for (size_t i = 0; i < s->n_backends; i++) {
+        sw_buf_printf(b, "add rule " T "p_%s_%u meta l4proto %s ", proto, p->published, proto);
+        if (i + 1 < s->n_backends)
+            sw_buf_printf(b, "numgen inc mod %zu == 0 ", s->n_backends - i);
+        sw_buf_printf(b, "dnat to %s:%u\n", sw_ip4_text(s->backends[i]).s, p->target);
+    }
+}
+
+static void mesh_backend_map(struct sw_buf *b, const struct table_service *s,
+                             const struct table_port *p)
+{
+    const char *proto = proto_name(p->proto);
+
+    sw_buf_printf(b, "add rule " T "p_%s_%u meta l4proto %s dnat to numgen inc mod %zu map {",
+                  proto, p->published, proto, s->n_backends);
+    for (size_t i = 0; i < s->n_backends; i++)
+        sw_buf_printf(b, "%s %zu : %s", i == 0 ? "" : ",", i, sw_ip4_text(s->backends[i]).s);
+    sw_buf_printf(b, " } : %u\n", p->target);
+}
+
 static void mesh_add(struct sw_buf *b, const struct table_service *s, const struct table_port *p)
 {
     const char *proto = proto_name(p->proto);
@@ -201,24 +237,27 @@ static void mesh_add(struct sw_buf *b, const struct table_service *s, const stru
         sw_buf_printf(b, "add element " T "refused { %s . %u }\n", proto, p->published);
         return;
     }
-    sw_buf_printf(b,
-                  "add chain " T "p_%s_%u\n"
-                  "add rule " T "p_%s_%u meta l4proto %s dnat to numgen inc mod %zu map {",
-                  proto, p->published, proto, p->published, proto, s->n_backends);
-    for (size_t i = 0; i < s->n_backends; i++)
-        sw_buf_printf(b, "%s %zu : %s", i == 0 ? "" : ",", i, sw_ip4_text(s->backends[i]).s);
-    sw_buf_printf(b,
-                  " } : %u\n"
-                  "add element " T "ingress { %s . %u : goto p_%s_%u }\n",
-                  p->target, proto, p->published, proto, p->published);
+    if (s->n_backends == 1) {
+        sw_buf_printf(b, "add element " T "ingress_single { %s . %u : %s . %u }\n", proto,
+                      p->published, sw_ip4_text(s->backends[0]).s, p->target);
+        return;
+    }
+    sw_buf_printf(b, "add chain " T "p_%s_%u\n", proto, p->published);
+    if (s->n_backends <= MESH_RULES_MAX)
+        mesh_backend_rules(b, s, p);
+    else
+        mesh_backend_map(b, s, p);
+    sw_buf_printf(b, "add element " T "ingress { %s . %u : goto p_%s_%u }\n", proto, p->published,
+                  proto, p->published);
 }
 
 static void mesh_del(struct sw_buf *b, const struct table_service *s, const struct table_port *p)
 {
     const char *proto = proto_name(p->proto);
 
-    if (s->n_backends == 0) {
-        sw_buf_printf(b, "delete element " T "refused { %s . %u }\n", proto, p->published);
+    if (s->n_backends <= 1) {
+        sw_buf_printf(b, "delete element " T "%s { %s . %u }\n",
+                      s->n_backends == 0 ? "refused" : "ingress_single", proto, p->published);
         return;
     }
     sw_buf_printf(b,

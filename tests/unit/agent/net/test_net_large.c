@@ -129,7 +129,7 @@ static void add_endpoint(Swarm__V1__NetworkTableDiff *d, unsigned task, unsigned
     append(&d->n_endpoints, &d->endpoints, e);
 }
 
-/* A service with one task. */
+/* A service with one task, or with two if @key is a multiple of four. */
 static void add_service(Swarm__V1__NetworkTableDiff *d, unsigned key)
 {
     Swarm__V1__NetworkService *s = pb_new(&swarm__v1__network_service__descriptor);
@@ -143,6 +143,8 @@ static void add_service(Swarm__V1__NetworkTableDiff *d, unsigned key)
     append(&s->n_ports, &s->ports, p);
     append(&d->n_services, &d->services, s);
     add_endpoint(d, key, key, 2 + key % (NODES - 1));
+    if (key % 4 == 0)
+        add_endpoint(d, 2 * SERVICES + key, key, 2);
 }
 
 static Swarm__V1__NetworkTableDiff *diff_new(void)

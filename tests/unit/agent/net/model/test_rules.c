@@ -164,24 +164,14 @@ static void a_published_port_is_one_element_whoever_serves_it(void **state)
     rules_mesh(&s, NULL, old);
     assert_string_equal(sw_buf_str(&s),
                         "add element ip swarm own_mesh { 10.0.0.0/24 }\n"
-                        "add chain ip swarm p_tcp_8080\n"
-                        "add rule ip swarm p_tcp_8080 meta l4proto tcp dnat to numgen inc mod 1 "
-                        "map { 0 : 10.0.0.6 } : 80\n"
-                        "add element ip swarm ingress { tcp . 8080 : goto p_tcp_8080 }\n"
-                        "add chain ip swarm p_udp_53\n"
-                        "add rule ip swarm p_udp_53 meta l4proto udp dnat to numgen inc mod 1 map "
-                        "{ 0 : 10.0.0.6 } : 5353\n"
-                        "add element ip swarm ingress { udp . 53 : goto p_udp_53 }\n");
+                        "add element ip swarm ingress_single { tcp . 8080 : 10.0.0.6 . 80 }\n"
+                        "add element ip swarm ingress_single { udp . 53 : 10.0.0.6 . 5353 }\n");
     sw_buf_clear(&s);
     b.ep[0].serving = false;
     new = made(&b);
     rules_mesh(&s, old, new);
-    assert_string_equal(sw_buf_str(&s), "delete element ip swarm ingress { tcp . 8080 }\n"
-                                        "flush chain ip swarm p_tcp_8080\n"
-                                        "delete chain ip swarm p_tcp_8080\n"
-                                        "delete element ip swarm ingress { udp . 53 }\n"
-                                        "flush chain ip swarm p_udp_53\n"
-                                        "delete chain ip swarm p_udp_53\n"
+    assert_string_equal(sw_buf_str(&s), "delete element ip swarm ingress_single { tcp . 8080 }\n"
+                                        "delete element ip swarm ingress_single { udp . 53 }\n"
                                         "add element ip swarm refused { tcp . 8080 }\n"
                                         "add element ip swarm refused { udp . 53 }\n");
     sw_buf_clear(&s);
@@ -197,6 +187,42 @@ static void a_published_port_is_one_element_whoever_serves_it(void **state)
     sw_buf_fini(&s);
     table_free(old);
     table_free(new);
+}
+
+static void published_port_has_its_own_map_only_with_many_backends(void **state)
+{
+    struct sw_buf s = SW_BUF_INIT;
+    struct table *few;
+    struct table *many;
+    struct build b;
+
+    (void)state;
+    build_start(&b, 3, IP(10, 0, 0, 0), 24);
+    build_service(&b, 0x28, 0);
+    build_port(&b, SWARM__V1__PORT_CONFIG__PROTOCOL__TCP, 81, 80);
+    for (unsigned i = 0; i < 17; i++)
+        build_endpoint(&b, 0x28, 1, IP(10, 0, 0, 10 + i));
+    many = made(&b);
+    b.t.n_endpoints = 3;
+    few = made(&b);
+    rules_mesh(&s, many, few);
+    assert_string_equal(
+        sw_buf_str(&s),
+        "delete element ip swarm ingress { tcp . 81 }\n"
+        "flush chain ip swarm p_tcp_81\n"
+        "delete chain ip swarm p_tcp_81\n"
+        "add chain ip swarm p_tcp_81\n"
+        "add rule ip swarm p_tcp_81 meta l4proto tcp numgen inc mod 3 == 0 dnat to 10.0.0.10:80\n"
+        "add rule ip swarm p_tcp_81 meta l4proto tcp numgen inc mod 2 == 0 dnat to 10.0.0.11:80\n"
+        "add rule ip swarm p_tcp_81 meta l4proto tcp dnat to 10.0.0.12:80\n"
+        "add element ip swarm ingress { tcp . 81 : goto p_tcp_81 }\n");
+    rules_mesh(&s, few, many);
+    assert_non_null(
+        strstr(sw_buf_str(&s), "tcp dnat to numgen inc mod 17 map { 0 : 10.0.0.10, 1 "));
+    assert_non_null(strstr(sw_buf_str(&s), ", 16 : 10.0.0.26 } : 80\n"));
+    sw_buf_fini(&s);
+    table_free(few);
+    table_free(many);
 }
 
 static void only_nodes_may_send_to_the_port_of_unencrypted_networks(void **state)
@@ -247,6 +273,7 @@ int main(void)
         cmocka_unit_test(a_service_that_comes_or_goes_leaves_the_others_alone),
         cmocka_unit_test(vip_is_removed_before_a_service_with_a_lower_key_gets_it),
         cmocka_unit_test(a_published_port_is_one_element_whoever_serves_it),
+        cmocka_unit_test(published_port_has_its_own_map_only_with_many_backends),
         cmocka_unit_test(only_nodes_may_send_to_the_port_of_unencrypted_networks),
         cmocka_unit_test(a_nodes_mark_is_its_host_number_and_stays),
     };
