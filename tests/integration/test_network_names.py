@@ -101,9 +101,10 @@ def test_a_network_in_use_cannot_be_removed(lab):
 def test_addresses_are_not_used_again_at_once(lab):
     lab.create("brief", networks=["net1"])
     lab.wait_running("brief", 1)
+    task = lab.running("brief")[0]["ID"]
     gone = set(addresses(lab, "brief")) | set(vips(lab, "brief").values())
     remove(lab, "brief")
-    wait_for("its task is gone", lambda: not lab.tasks("brief"), 20)
+    wait_for("its task is gone", lambda: all(t["ID"] != task for t in lab.api("GET", "/tasks")), 20)
     lab.create("later", networks=["net1"])
     lab.wait_running("later", 1)
     assert not gone & (set(addresses(lab, "later")) | set(vips(lab, "later").values()))
