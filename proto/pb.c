@@ -60,16 +60,6 @@ int pb_pack(const void *msg, struct sw_buf *out)
     return 0;
 }
 
-void *pb_clone(const void *msg)
-{
-    const ProtobufCMessage *m = msg;
-    SW_CLEANUP(sw_buf_fini) struct sw_buf b = SW_BUF_INIT;
-
-    if (pb_pack(m, &b) < 0)
-        return NULL;
-    return protobuf_c_message_unpack(m->descriptor, &pb_allocator, b.len, b.data);
-}
-
 bool pb_equal(const void *a, const void *b)
 {
     SW_CLEANUP(sw_buf_fini) struct sw_buf x = SW_BUF_INIT;

@@ -1,0 +1,1 @@
+swarm_test(test_pb_clone SOURCES test_pb_clone.c USES swarm_proto test_lib)
