@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
  * main.c - swarm-manager: parse options, build the manager, run the loop. */
+#include <malloc.h>
 #include <signal.h>
 #include <stddef.h>
 #include <uv.h>
@@ -71,6 +72,14 @@ static void on_signal(uv_signal_t *h, int signum)
     manager_retire(m);
 }
 
+/* A manager allocates and frees millions of small objects. glibc merges all its fast bins whenever
+ * a large block is requested, which takes time in proportion to what was freed since. */
+static void tune_heap(void)
+{
+    sw_heap_frugal();
+    (void)mallopt(M_MXFAST, 0);
+}
+
 int main(int argc, char **argv)
 {
     struct options o;
@@ -84,7 +93,7 @@ int main(int argc, char **argv)
     if (!sw_conf_program(&conf, sw_version, argc, argv, &o, &status))
         return status;
     sw_log_init("swarm-manager", (enum sw_log_level)o.log_level);
-    sw_heap_frugal();
+    tune_heap();
     sw_loaded_release();
     sw_private_memory();
     (void)signal(SIGPIPE, SIG_IGN);
