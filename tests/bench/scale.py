@@ -2,7 +2,9 @@
 """Three real managers with thousands of simulated agents. README.md describes the method and the settings."""
 from __future__ import annotations
 
+import concurrent.futures
 import contextlib
+import itertools
 import json
 import os
 import select
@@ -32,6 +34,7 @@ MANAGERS = (1, 2, 3)
 SERVICES = 10
 AGENT_SUBNET = "198.18.0.0/15"
 READ_INTERVAL = 0.02
+READS_AT_ONCE = 128
 
 
 class Agents:
@@ -66,26 +69,31 @@ class Agents:
 
 
 class SmallReads(threading.Thread):
-    """Inspects a service at each manager in turn, on a fixed schedule. Latency counts from the scheduled time, so a
-    stall also shows in the reads that it has delayed."""
+    """Inspects a service at each manager in turn, on a fixed schedule, without waiting for earlier reads. Latency
+    counts from the scheduled time."""
 
     def __init__(self, lab: Lab) -> None:
         super().__init__(daemon=True)
         self.lab = lab
         self.stopped = threading.Event()
         self.latencies: list[float] = []
-        self.failures = 0
+        self.failures: list[Exception] = []
+
+    def read(self, node: int, due: float) -> None:
+        try:
+            self.lab.api("GET", "/services/small", node=node, timeout=10)
+            self.latencies.append(time.monotonic() - due)
+        except REQUEST_ERRORS as e:
+            self.failures.append(e)
 
     def run(self) -> None:
         due = time.monotonic()
-        while not self.stopped.wait(max(0.0, due - time.monotonic())):
-            node = MANAGERS[(len(self.latencies) + self.failures) % len(MANAGERS)]
-            try:
-                self.lab.api("GET", "/services/small", node=node, timeout=10)
-                self.latencies.append(time.monotonic() - due)
-            except REQUEST_ERRORS:
-                self.failures += 1
-            due += READ_INTERVAL
+        with concurrent.futures.ThreadPoolExecutor(READS_AT_ONCE) as pool:
+            for node in itertools.cycle(MANAGERS):
+                if self.stopped.wait(max(0.0, due - time.monotonic())):
+                    break
+                pool.submit(self.read, node, due)
+                due += READ_INTERVAL
 
     def stop(self) -> None:
         self.stopped.set()
@@ -191,7 +199,7 @@ class Run:
             if reads.latencies:
                 self.emit(f"{name}.small_read_p99", sorted(reads.latencies)[len(reads.latencies) * 99 // 100] * 1000,
                           "ms")
-            self.emit(f"{name}.small_reads_failed", reads.failures, "count")
+            self.emit(f"{name}.small_reads_failed", len(reads.failures), "count")
             followers = (f"follower{n}" for n in (1, 2))
             for i, pid in self.pids.items():
                 who = f"{name}.{'leader' if i == self.leader else next(followers) if pid in cpu else 'restarted'}"
