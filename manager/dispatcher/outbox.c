@@ -21,6 +21,7 @@ void outbox_init(struct session *s)
 {
     s->out = (struct outbox){ .info = true, .epochs = true, .review = true };
     sw_list_init(&s->out.link);
+    sw_list_init(&s->out.paced_link);
     subscriptions_init(&s->out.tables, s);
     task_stream_reset(&s->out.tasks);
 }
@@ -28,6 +29,7 @@ void outbox_init(struct session *s)
 void outbox_clear(struct session *s)
 {
     sw_list_del(&s->out.link);
+    sw_list_del(&s->out.paced_link);
     if (!sw_list_empty(&s->out.tables.list))
         subscriptions_clear(&s->out.tables, s->d->push.catalog);
     task_stream_reset(&s->out.tasks);
@@ -70,7 +72,12 @@ void outbox_mark_task(struct session *s, uint64_t task)
     if (n == NULL)
         return;
     task_stream_mark(&s->out.tasks, task, n->n_tasks);
-    outbox_wake(s);
+    if (!s->d->push.large) {
+        outbox_wake(s);
+    } else if (sw_list_empty(&s->out.paced_link)) {
+        sw_list_push_back(&s->d->push.paced, &s->out.paced_link);
+        push_arm(s->d);
+    }
 }
 
 void outbox_mark_info(struct session *s)

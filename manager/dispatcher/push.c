@@ -25,6 +25,12 @@
  * each costs. The changes of a table with 5000 readers thus go out every 125 ms. */
 #define WAKE_NS_PER_READER 25000
 
+/* The sustained rate of messages for changed tasks is 1000 a second. The burst is two messages to
+ * each session, so that a single change of a global service is not delayed. */
+#define PACED_NS          SW_NS_PER_MS
+#define PACED_BURST       2
+#define PACED_INTERVAL_NS (10 * SW_NS_PER_MS)
+
 /* ---- marking --------------------------------------------------------------------------------- */
 
 void push_arm(struct dispatcher *d)
@@ -237,6 +243,20 @@ static int64_t wake_readers(struct catalog *c, int64_t now_ns)
     return next_ns;
 }
 
+/* Return: the monotonic time at which more sessions are due; INT64_MAX if none is waiting. */
+static int64_t wake_paced(struct dispatcher *d, int64_t now_ns)
+{
+    struct push *p = &d->push;
+    struct sw_list *l;
+
+    p->paced_ns = SW_MAX(p->paced_ns, now_ns - (int64_t)d->by_node.len * PACED_BURST * PACED_NS);
+    while (p->paced_ns + PACED_NS <= now_ns && (l = sw_list_pop_front(&p->paced)) != NULL) {
+        p->paced_ns += PACED_NS;
+        outbox_wake(sw_list_entry(l, struct session, out.paced_link));
+    }
+    return sw_list_empty(&p->paced) ? INT64_MAX : now_ns + PACED_INTERVAL_NS;
+}
+
 static void send_to_queue(struct push *p)
 {
     struct sw_list *l;
@@ -256,6 +276,7 @@ static int64_t lead(struct dispatcher *d)
 {
     struct push *p = &d->push;
     int64_t now_ns = sw_mono_ns();
+    int64_t paced_ns;
     int64_t next_ns;
 
     if (p->catalog == NULL)
@@ -267,6 +288,8 @@ static int64_t lead(struct dispatcher *d)
     if (p->catalog == NULL)
         return RETRY_MS;
     next_ns = wake_readers(p->catalog, now_ns);
+    paced_ns = wake_paced(d, now_ns);
+    next_ns = SW_MIN(next_ns, paced_ns);
     send_to_queue(p);
     if (next_ns <= now_ns || !sw_list_empty(&p->queue) || p->catalog->broken ||
         catalog_has_work(p->catalog))
@@ -307,6 +330,8 @@ int push_init(struct dispatcher *d, struct sw_err *err)
     struct push *p = &d->push;
 
     sw_list_init(&p->queue);
+    sw_list_init(&p->paced);
+    p->paced_ns = INT64_MIN;
     sw_list_init(&p->closed);
     packed_init(&p->packed);
     if (sw_timer_init(&p->timer, d->loop, on_due, d, err) < 0)

@@ -4,7 +4,10 @@
  *
  * A change wakes the sessions that it concerns, which then wait in a queue. Each turn sends one
  * message to as many of them as its budget allows, and those with more to send go to the end of the
- * queue. Idle sessions, and those whose stream has no credit, are not visited. */
+ * queue. Idle sessions, and those whose stream has no credit, are not visited.
+ *
+ * In a large cluster, sessions are woken for changed tasks at a limited rate. Under sustained load a
+ * message then carries many tasks, where otherwise each task would cost a round trip. */
 #ifndef SWARM_MANAGER_DISPATCHER_PUSH_H
 #define SWARM_MANAGER_DISPATCHER_PUSH_H
 
@@ -20,6 +23,8 @@ struct push { /* part of the dispatcher */
     struct sw_turn turn;
     bool armed;              /* @timer or @turn is about to run */
     struct sw_list queue;    /* outbox.link */
+    struct sw_list paced;    /* outbox.paced_link: sessions with changed tasks, not yet woken */
+    int64_t paced_ns;        /* monotonic time up to which their rate limit is used up */
     struct catalog *catalog; /* NULL on a follower, or without memory */
     struct sw_list closed;   /* catalogs that are being freed */
     struct spec_cache specs;

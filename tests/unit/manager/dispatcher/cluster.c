@@ -101,6 +101,7 @@ void cluster_turn(struct cluster *c)
             sw_list_entry(l, struct feed, link)->wake_ns = 0;
         }
     }
+    c->d->push.paced_ns = INT64_MIN;
     push_run(c->d);
     run_loop(c);
 }

@@ -11,6 +11,7 @@
 #include "common/base/alloc.h"
 #include "manager/dispatcher/image/holders.h"
 #include "proto/pb.h"
+#include "tests/lib/test_clock.h"
 #include "tests/unit/manager/dispatcher/cluster.h"
 
 #define LARGE 4 /* a value of small_cluster that the clusters here exceed */
@@ -162,6 +163,26 @@ static void one_turn_visits_a_bounded_number_of_sessions(void **state)
     assert_in_range(c->d->push.visits, 1, 200);
     cluster_flush(c);
     assert_int_equal(c->d->push.visits, 250);
+}
+
+static void task_messages_of_a_large_cluster_are_paced(void **state)
+{
+    (void)state;
+    c = cluster_new(1, 20, LARGE);
+    (void)run_service(build_service("web", 20));
+    cluster_reset_counts(c);
+    for (int round = 0; round < 10; round++) {
+        sw_list_each(l, view_list(c->m.view, VIEW_TASK))
+        {
+            push_task(c->d, sw_list_entry(l, struct view_object, link)->msg);
+        }
+        push_run(c->d);
+    }
+    assert_int_equal(c->d->push.visits, 40); /* the burst */
+    test_clock_pass(15);
+    assert_in_range(c->d->push.visits, 50, 55);
+    test_clock_pass(100);
+    assert_int_equal(c->d->push.visits, 60);
 }
 
 /* ---- sizes ----------------------------------------------------------------------------------- */
@@ -423,6 +444,7 @@ int main(void)
         T(join_in_a_large_cluster_reaches_only_nodes_with_published_tasks),
         T(node_knows_all_ingress_members_before_its_first_published_task),
         T(one_turn_visits_a_bounded_number_of_sessions),
+        T(task_messages_of_a_large_cluster_are_paced),
         T(specification_is_sent_once),
         T(assignment_above_the_message_limit_arrives_in_pieces),
         T(stalled_node_costs_bounded_memory_and_delays_nobody),
