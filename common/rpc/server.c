@@ -72,6 +72,7 @@ struct sw_rpc_server {
     struct budgets *budgets; /* TCP */
     struct intake intake;
     unsigned accept_calls;
+    uint64_t warn_full_ms; /* no warning about the connection limit before this time */
     uint64_t logged_since_ms;
     unsigned logged;
 };
@@ -260,9 +261,17 @@ static int accept_tcp(struct sw_rpc_server *s, struct transport *t, const char *
     return r;
 }
 
-static bool is_full(const struct sw_rpc_server *s)
+static bool is_full(struct sw_rpc_server *s)
 {
-    return s->n_conns >= (s->limits.conns != 0 ? s->limits.conns : 20000);
+    unsigned max = s->limits.conns != 0 ? s->limits.conns : 20000;
+
+    if (s->n_conns < max)
+        return false;
+    if (uv_now(s->loop) >= s->warn_full_ms) {
+        log_warn("connection limit reached, new connections are closed limit=%u", max);
+        s->warn_full_ms = uv_now(s->loop) + 60000;
+    }
+    return true;
 }
 
 static void on_connection(uv_stream_t *stream, int status)
