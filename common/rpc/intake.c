@@ -12,6 +12,10 @@
 #define BYTES_PER_COST 16u
 #define HANDSHAKE_COST 200u /* each of the server's two steps */
 #define CLOSE_COST     40u
+/* A long queue gets up to BUDGETS_MAX budgets per turn. Otherwise, while other work makes turns
+ * long, heartbeats would arrive faster than they are served. */
+#define WAITING_PER_BUDGET 256u
+#define BUDGETS_MAX        4u
 /* Beyond this, further input stays in the kernel. Below it, no system call is needed to defer. */
 #define PAUSE_BYTES (16u * 1024u)
 
@@ -35,6 +39,7 @@ static bool must_wait(struct sw_rpc_conn *c, size_t cost)
     }
     /* The budget is renewed only here, so that a quiet server needs no additional turns. */
     sw_list_push_back(&in->waiting, &c->deferred.link);
+    in->n_waiting++;
     sw_turn_ask(&in->turn);
     return true;
 }
@@ -73,6 +78,8 @@ bool rpc_intake_defer_close(struct sw_rpc_conn *c, int status)
 
 void rpc_intake_drop(struct sw_rpc_conn *c)
 {
+    if (!sw_list_empty(&c->deferred.link))
+        c->deferred.intake->n_waiting--;
     sw_list_del(&c->deferred.link);
     sw_buf_fini(&c->deferred.bytes);
 }
@@ -106,13 +113,15 @@ static void serve(struct intake *in, struct sw_rpc_conn *c)
 static void on_turn(void *arg)
 {
     struct intake *in = arg;
+    size_t budget = BUDGET * SW_MIN(1 + in->n_waiting / WAITING_PER_BUDGET, (size_t)BUDGETS_MAX);
     struct sw_list *l;
 
     in->spent = 0;
     /* A callback may free the server, but its memory remains until a later turn. */
-    while (in->spent < BUDGET && (l = sw_list_pop_front(&in->waiting)) != NULL) {
+    while (in->spent < budget && (l = sw_list_pop_front(&in->waiting)) != NULL) {
         struct sw_rpc_conn *c = sw_list_entry(l, struct sw_rpc_conn, deferred.link);
 
+        in->n_waiting--;
         rpc_conn_hold(c);
         serve(in, c);
         rpc_conn_release(c);
@@ -124,6 +133,7 @@ static void on_turn(void *arg)
 int rpc_intake_init(struct intake *in, struct uv_loop_s *loop, struct sw_err *err)
 {
     sw_list_init(&in->waiting);
+    in->n_waiting = 0;
     in->spent = 0;
     return sw_turn_init(&in->turn, loop, on_turn, in, err);
 }

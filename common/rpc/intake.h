@@ -4,7 +4,7 @@
  * Thousands of nodes may start a handshake, report their tasks or disconnect at the same moment.
  * Each such event is charged to a budget. While the budget lasts, input is processed as it is read.
  * After that it is kept with its connection, and the connections are served in order of arrival,
- * one budget per turn. Costs are fixed estimates rather than measured times, so that the order of
+ * one budget per turn, or a few if the queue is long. Costs are fixed estimates rather than measured times, so that the order of
  * events is reproducible.
  *
  * Managers are exempt once they are authenticated: Raft must not wait behind the workers. */
@@ -24,6 +24,7 @@ struct sw_rpc_conn;
 struct intake { /* of a server */
     struct sw_turn turn;
     struct sw_list waiting; /* sw_rpc_conn.deferred.link */
+    size_t n_waiting;
     size_t spent;
 };
 

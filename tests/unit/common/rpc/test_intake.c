@@ -111,6 +111,23 @@ static void simultaneous_messages_take_several_turns(void **state)
     close_all(conns);
 }
 
+static void long_queue_is_served_faster(void **state)
+{
+    struct sw_rpc_conn *conns[6 * DIALERS];
+    const unsigned n = SW_ARRAY_LEN(conns);
+    struct fixture *f = *state;
+
+    dial_all(f, conns);
+    run_until(&f->w, &f->at_dialer.ups, DIALERS);
+    for (unsigned i = DIALERS; i < n; i++)
+        conns[i] = dial_up(f, &(struct sw_rpc_dial){ 0 });
+    for (unsigned i = 0; i < n; i++)
+        send_one(f, conns[i]);
+    assert_in_range(most_in_one_turn(f, &from_workers, n), 4, 8); /* two fit in one budget */
+    for (unsigned i = 0; i < n; i++)
+        sw_rpc_conn_close(conns[i]);
+}
+
 static void manager_does_not_wait_behind_workers(void **state)
 {
     struct sw_rpc_conn *conns[DIALERS];
@@ -168,6 +185,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         T(simultaneous_handshakes_take_several_turns),
         T(simultaneous_messages_take_several_turns),
+        T(long_queue_is_served_faster),
         T(manager_does_not_wait_behind_workers),
         T(deferred_message_is_delivered_before_the_close),
         T(server_is_freed_with_deferred_input),
