@@ -270,6 +270,10 @@ static const char *check_tasks(const struct replica *r, const struct view_node *
         if (has == NULL)
             return "a task is missing";
         count++;
+        /* The view forgets the name of a task that had ended when its service was removed. */
+        if (view_task_service(t) == NULL && !tables_task_is_live(t->t) &&
+            has->desired == t->t->desired)
+            continue;
         want = assign_task(t);
         want->state = has->state; /* the node reports the state itself */
         /* A task is not sent again for a new label of its service. */
