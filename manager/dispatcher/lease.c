@@ -125,14 +125,20 @@ void session_touch(struct session *s)
                  l->heard_ns + l->interval_ns + MARGIN_NS - PROBE_NS + LATE_TIMES * l->late_ns);
 }
 
+static bool is_blocked(const struct session *s)
+{
+    return s->stream != NULL && (s->out.full || sw_rpc_stream_queued(s->stream) > 0);
+}
+
 /* An empty SessionDown has no sequence number, and tells the node only that the leader is alive.
- * Queued messages do that as well. */
+ * Queued messages do that as well. Empty messages add no queued bytes, so only the stream's credit
+ * bounds their number. */
 static void send_empty(struct session *s)
 {
     struct sw_err ignored; /* the node then asks the other managers who leads */
 
-    if (s->stream != NULL && sw_rpc_stream_queued(s->stream) == 0)
-        (void)sw_rpc_stream_send(s->stream, "", 0, &ignored);
+    if (s->stream != NULL && !is_blocked(s))
+        s->out.full = sw_rpc_stream_send(s->stream, "", 0, &ignored) == SW_RPC_FULL;
 }
 
 void lease_on_heartbeat(struct session *s, const Swarm__V1__Heartbeat *heartbeat)
@@ -213,8 +219,8 @@ static void on_due(struct session *s, int64_t now_ns)
         send_empty(s);
         schedule(s, LEASE_PROBED, clock_ns(&s->d->leases) + PROBE_NS);
     } else if (l->state == LEASE_PROBED &&
-               (probe_was_acknowledged(s, now_ns) || manager_is_reachable(s))) {
-        grant_full(s);
+               (probe_was_acknowledged(s, now_ns) || is_blocked(s) || manager_is_reachable(s))) {
+        grant_full(s); /* a blocked stream carries no probe, so the silence proves nothing */
     } else {
         expire(s);
     }

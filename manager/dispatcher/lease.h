@@ -7,7 +7,7 @@
  * - The short lease ends 2.8 s after the next heartbeat was due. It applies only to a node that
  *   announces its next heartbeat, and only while nothing suggests that its machine is alive. The
  *   node gets the full one if it closes its session in order, if its kernel still acknowledges
- *   data, or if its manager is reachable.
+ *   data, if flow control keeps the probe from being sent, or if its manager is reachable.
  *
  * Both grow with the measured lateness of the node's heartbeats. They run on a clock that stops
  * while this process is stalled, and while nodes are reconnecting after an election.

@@ -9,7 +9,7 @@
 #include "manager/dispatcher/session.h"
 #include "proto/pb.h"
 
-/* Tasks and epochs wait for at most this many messages behind tables that keep changing. */
+/* Tasks and epochs wait for at most this many messages behind tables that are large or keep changing. */
 #define OVERTAKEN_MAX 16
 
 #define MESSAGE_WORK   15 /* units, mostly for the system call */

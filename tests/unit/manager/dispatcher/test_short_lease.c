@@ -25,6 +25,7 @@ static struct {
     struct dispatcher *d;
     uint64_t node;
     struct sw_rpc_conn *ends[2];
+    struct sw_rpc_stream *node_stream;
     unsigned answers; /* empty messages that the node has received */
     bool kernel_acknowledges;
     bool has_input;
@@ -65,6 +66,7 @@ static void on_open(struct sw_rpc_stream *s, void *arg)
 {
     static const struct sw_rpc_stream_cb cb = { .on_message = on_message };
 
+    f.node_stream = s;
     sw_rpc_stream_set_cb(s, &cb, arg);
 }
 
@@ -232,6 +234,43 @@ static void stalled_agent_has_the_full_lease(void **state)
     assert_int_equal(ms_until_down(), 6600);
 }
 
+/* No probe can be sent, so the node's kernel has nothing to acknowledge. */
+static void stalled_agent_whose_stream_has_no_credit_has_the_full_lease(void **state)
+{
+    static const uint8_t piece[64 * 1024];
+    struct sw_err err;
+
+    (void)state;
+    start_with_node();
+    sw_rpc_stream_pause(f.node_stream);
+    for (unsigned i = 0; sw_rpc_stream_queued(session()->stream) == 0; i++) {
+        assert_true(i < 100);
+        assert_true(sw_rpc_stream_send(session()->stream, piece, sizeof(piece), &err) >= 0);
+        turn();
+    }
+    assert_int_equal(ms_until_down(), 6600);
+}
+
+static void answers_are_not_queued_for_a_node_that_does_not_read(void **state)
+{
+    const unsigned sent = 200000;
+
+    (void)state;
+    start_with_node();
+    sw_rpc_stream_pause(f.node_stream);
+    for (unsigned i = 0; i < sent; i++) {
+        heartbeat(session());
+        if (i % 100 == 0)
+            turn();
+    }
+    sw_rpc_stream_resume(f.node_stream);
+    for (unsigned before = 0; before != f.answers;) {
+        before = f.answers;
+        turn();
+    }
+    assert_in_range(f.answers, 100, sent / 2);
+}
+
 static void killed_agent_of_a_reachable_manager_has_the_full_lease(void **state)
 {
     (void)state;
@@ -359,6 +398,8 @@ int main(void)
         T(killed_agent_is_down_after_the_short_lease),
         T(agent_that_stops_in_order_has_the_full_lease),
         T(stalled_agent_has_the_full_lease),
+        T(stalled_agent_whose_stream_has_no_credit_has_the_full_lease),
+        T(answers_are_not_queued_for_a_node_that_does_not_read),
         T(killed_agent_of_a_reachable_manager_has_the_full_lease),
         T(lease_does_not_expire_while_input_is_queued),
         T(late_heartbeat_lengthens_the_lease),
