@@ -204,7 +204,7 @@ int tables_standalone_endpoint(const struct view_node *n,
     const Swarm__V1__StandaloneEndpoint *g = standalone_of(n->n, a);
 
     *out = NULL;
-    if (g == NULL)
+    if (g == NULL || g->container_id[0] == '\0') /* nodes refuse a table with an empty ID */
         return 0;
     e = pb_new(&swarm__v1__network_endpoint__descriptor);
     if (e == NULL || pb_set_string(&e->task_id, g->container_id) < 0 ||

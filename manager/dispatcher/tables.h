@@ -41,7 +41,7 @@ Swarm__V1__DataPeer *tables_peer(const struct view_node *n);
 /** tables_epochs() - tables_keys() without the peers. */
 Swarm__V1__DataPlaneKeys *tables_epochs(const struct view *v);
 /** tables_standalone_endpoint() - @out: release with pb_free(); NULL if the node no longer asks for
- * the address @a. Return: 0 or -ENOMEM. */
+ * the address @a, or has given the container no ID. Return: 0 or -ENOMEM. */
 int tables_standalone_endpoint(const struct view_node *n,
                                const Swarm__V1__StandaloneEndpointAddr *a,
                                Swarm__V1__NetworkEndpoint **out);

@@ -244,6 +244,13 @@ bool feed_has_gap(const struct feed_reader *r)
     return SW_MAX(r->position, r->since) < r->feed->floor;
 }
 
+bool feed_will_remove(const struct feed_reader *r, uint64_t key)
+{
+    const struct record *record = sw_map_get(&r->feed->by_key, key);
+
+    return record != NULL && record->removed && record->version > SW_MAX(r->position, r->since);
+}
+
 size_t feed_read(struct feed_reader *r, struct sw_buf *out, size_t limit_bytes)
 {
     const struct feed *f = r->feed;

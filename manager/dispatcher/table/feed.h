@@ -82,6 +82,8 @@ void feed_skip(struct feed_reader *r);
 bool feed_is_behind(const struct feed_reader *r);
 /** feed_has_gap() - true if @r must be rewound before it reads on. */
 bool feed_has_gap(const struct feed_reader *r);
+/** feed_will_remove() - true if the record @key was removed and @r has yet to read the tombstone. */
+bool feed_will_remove(const struct feed_reader *r, uint64_t key);
 /** feed_read() - append records to @out until it has at least @limit_bytes or none is left. The
  * caller checks sw_buf_failed(). Return: the number of log entries visited. */
 size_t feed_read(struct feed_reader *r, struct sw_buf *out, size_t limit_bytes);

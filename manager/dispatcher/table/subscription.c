@@ -107,6 +107,7 @@ static int want_network(struct subscriptions *all, struct catalog *c,
         if (s->self == NULL)
             return -ENOMEM;
         feed_init(s->self, NULL);
+        s->node = needs->node;
     }
     if (s->reduced)
         catalog_put_member(c, s->self, n, needs->node);
@@ -218,11 +219,18 @@ bool subscriptions_are_whole(const struct subscriptions *all)
 
 /* ---- writing --------------------------------------------------------------------------------- */
 
+/* A node may have been a backend for a while without being told. Its removal from the backends would
+ * delete the entry that it has from @s->self. */
+static bool would_lose_own_entry(const struct subscription *s, const struct feed_reader *r)
+{
+    return s->self != NULL && r->feed == &s->network->backends && feed_will_remove(r, s->node);
+}
+
 /* Return: true if the next update begins a complete copy. */
 static bool begin_copy_if_needed(struct subscription *s)
 {
     for (size_t i = 0; i < s->n_readers; i++) {
-        if (feed_has_gap(&s->readers[i]))
+        if (feed_has_gap(&s->readers[i]) || would_lose_own_entry(s, &s->readers[i]))
             s->state = SUBSCRIPTION_NEW;
     }
     if (s->state != SUBSCRIPTION_NEW)

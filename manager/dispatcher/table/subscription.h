@@ -23,6 +23,7 @@ struct subscription {
     struct feed_reader readers[SUBSCRIPTION_FEEDS]; /* read in this order */
     size_t n_readers;
     struct feed *self; /* the node's own entry, in a reduced ingress table; or NULL */
+    uint64_t node;     /* the key of that entry */
     uint64_t version;  /* of the last update that was written */
     enum { SUBSCRIPTION_NEW, SUBSCRIPTION_COPYING, SUBSCRIPTION_RESUMED, SUBSCRIPTION_LIVE } state;
     bool reduced;

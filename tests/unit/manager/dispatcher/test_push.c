@@ -317,6 +317,22 @@ static void election_causes_no_copy_of_tables(void **state)
     assert_in_range(c->n[1].bytes, 1, 400);
 }
 
+/* The node's own entry is among the backends while it has the task, and is then removed from them. */
+static void node_keeps_its_ingress_address_after_a_published_task_that_it_never_saw(void **state)
+{
+    uint64_t web;
+
+    (void)state;
+    c = cluster_new(1, 10, LARGE);
+    cluster_disconnect(&c->n[3]);
+    web = run_service(on_node(published(build_service("web", 1), 80), 3));
+    model_scale(&c->m, web, 0);
+    (void)run_service(on_node(published(build_service("other", 1), 81), 0));
+    cluster_connect(c, &c->n[3]);
+    cluster_check(c);
+    assert_int_equal(replica_count(&c->n[3].replica, ingress(), REPLICA_NODES), 2);
+}
+
 static void first_build_of_the_catalog_spans_turns_and_sees_changes(void **state)
 {
     uint64_t service;
@@ -364,32 +380,49 @@ static void nodes_of_an_earlier_version_share_one_encoding(void **state)
 
 /* ---- what nodes send ------------------------------------------------------------------------- */
 
-static void standalone_container_cannot_replace_the_endpoint_of_a_task(void **state)
+static void attach_standalone(const struct node *node, uint64_t network, const char *id)
 {
     Swarm__V1__StandaloneEndpoint *e = pb_new(&swarm__v1__standalone_endpoint__descriptor);
     Swarm__V1__StandaloneEndpointAddr *a = pb_new(&swarm__v1__standalone_endpoint_addr__descriptor);
-    const struct replica_slot *table;
-    const struct view_task *t;
-    Swarm__V1__Node *n;
-    uint64_t service;
-    struct txn *x;
+    struct txn *x = model_begin(&c->m);
+    Swarm__V1__Node *n = txn_edit_node(x, view_node(c->m.view, node->key));
 
-    (void)state;
-    c = cluster_new(1, 2, SMALL);
-    a->network = large_network(&service);
-    t = view_task(c->m.view, model_in_slot(&c->m, service, 1));
-    x = model_begin(&c->m);
-    n = txn_edit_node(x, view_node(c->m.view, c->n[1].key));
-    e->container_id = sw_strdup(t->o->id);
-    a->container_id = sw_strdup(t->o->id);
+    assert_int_equal(pb_set_string(&e->container_id, id), 0);
+    assert_int_equal(pb_set_string(&a->container_id, id), 0);
+    a->network = network;
     a->addr = 0x0a400909;
-    table = sw_map_get(&c->n[0].replica.networks, a->network);
     assert_int_equal(pb_add(&n->n_standalone_endpoints, &n->standalone_endpoints, a), 0);
     assert_int_equal(
         pb_add(&n->description->n_standalone_endpoints, &n->description->standalone_endpoints, e),
         0);
     model_commit(&c->m, x);
     cluster_flush(c);
+}
+
+/* Every node would refuse a table that has such an endpoint. */
+static void standalone_container_without_an_id_gets_no_endpoint(void **state)
+{
+    uint64_t net, service;
+
+    (void)state;
+    c = cluster_new(1, 2, SMALL);
+    net = large_network(&service);
+    attach_standalone(&c->n[1], net, "");
+    assert_int_equal(replica_count(&c->n[0].replica, net, REPLICA_ENDPOINTS), 2);
+}
+
+static void standalone_container_cannot_replace_the_endpoint_of_a_task(void **state)
+{
+    const struct replica_slot *table;
+    const struct view_task *t;
+    uint64_t net, service;
+
+    (void)state;
+    c = cluster_new(1, 2, SMALL);
+    net = large_network(&service);
+    t = view_task(c->m.view, model_in_slot(&c->m, service, 1));
+    attach_standalone(&c->n[1], net, t->o->id);
+    table = sw_map_get(&c->n[0].replica.networks, net);
     assert_int_equal(
         ((Swarm__V1__NetworkEndpoint *)sw_map_get(&table->live.entries[REPLICA_ENDPOINTS],
                                                   sw_hash_bytes(t->o->id, SW_ID_CHARS)))
@@ -450,10 +483,12 @@ int main(void)
         T(stalled_node_costs_bounded_memory_and_delays_nobody),
         T(table_that_changes_during_its_copy_arrives_whole),
         T(election_causes_no_copy_of_tables),
+        T(node_keeps_its_ingress_address_after_a_published_task_that_it_never_saw),
         T(first_build_of_the_catalog_spans_turns_and_sees_changes),
         T(node_that_fails_to_apply_a_difference_gets_a_copy),
         T(nodes_of_an_earlier_version_share_one_encoding),
         T(image_that_spreads_is_located_without_visiting_all_nodes_again),
+        T(standalone_container_without_an_id_gets_no_endpoint),
         T(standalone_container_cannot_replace_the_endpoint_of_a_task),
     };
 
