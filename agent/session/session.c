@@ -13,7 +13,7 @@
 
 #define DIAL_MS             4000
 #define BACKOFF_MS          100
-#define BACKOFF_MAX         4000 /* below the leader's patience for a lost node */
+#define BACKOFF_MAX         4000 /* below the full lease and the grace period after an election */
 #define MANAGER_BACKOFF_MAX 500  /* managers are few, and may have a short grace period */
 #define FLUSH_MS            1    /* statuses of one burst travel together */
 #define HEARTBEAT_MS        2000 /* until the leader says otherwise */

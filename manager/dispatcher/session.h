@@ -4,8 +4,8 @@
  *   ABSENT --stream opened--> OPENING --registered--> UP --stream gone--> ABSENT
  *      \--------------------- lease ran out, in any state -------------> the node is DOWN
  *
- * The lease is touched by every message of the node; it outlives the stream, so that a restarted
- * node agent costs nothing. */
+ * Every message of the node renews its lease. The lease outlives the stream, so a node agent that
+ * restarts within it keeps its tasks (lease.h). */
 #ifndef SWARM_MANAGER_DISPATCHER_SESSION_H
 #define SWARM_MANAGER_DISPATCHER_SESSION_H
 

@@ -135,6 +135,29 @@ static void join_in_a_large_cluster_reaches_only_nodes_with_published_tasks(void
     assert_int_equal(c->n[20].replica.keys.live.entries[REPLICA_NODES].len, 2);
 }
 
+static void tables_follow_the_cluster_across_the_size_limit_in_both_directions(void **state)
+{
+    struct node *last;
+
+    (void)state;
+    c = cluster_new(1, LARGE, LARGE);
+    (void)run_service(on_node(published(build_service("web", 1), 80), 0));
+    assert_int_equal(replica_count(&c->n[1].replica, ingress(), REPLICA_NODES), LARGE);
+    last = cluster_add_node(c);
+    cluster_connect(c, last);
+    settle();
+    assert_int_equal(replica_count(&c->n[0].replica, ingress(), REPLICA_NODES), LARGE + 1);
+    assert_int_equal(replica_count(&c->n[1].replica, ingress(), REPLICA_NODES), 2);
+    cluster_disconnect(last);
+    cluster_disconnect(&c->n[2]); /* it comes back with the digests of a reduced table */
+    model_node_remove(&c->m, last->key);
+    settle();
+    cluster_connect(c, &c->n[2]);
+    cluster_check(c);
+    assert_int_equal(replica_count(&c->n[1].replica, ingress(), REPLICA_NODES), LARGE);
+    assert_int_equal(replica_count(&c->n[2].replica, ingress(), REPLICA_NODES), LARGE);
+}
+
 /* Otherwise it could not answer the first packet from one of them. */
 static void node_knows_all_ingress_members_before_its_first_published_task(void **state)
 {
@@ -475,6 +498,7 @@ int main(void)
         T(change_of_a_network_visits_only_its_members),
         T(join_costs_each_node_of_a_small_cluster_one_entry),
         T(join_in_a_large_cluster_reaches_only_nodes_with_published_tasks),
+        T(tables_follow_the_cluster_across_the_size_limit_in_both_directions),
         T(node_knows_all_ingress_members_before_its_first_published_task),
         T(one_turn_visits_a_bounded_number_of_sessions),
         T(task_messages_of_a_large_cluster_are_paced),
