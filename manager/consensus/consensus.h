@@ -341,12 +341,13 @@ int consensus_read_barrier(struct consensus *c, consensus_done_cb *done, void *a
                            struct sw_err *err);
 
 /**
- * consensus_snapshot_now() - snapshot at or behind the last applied entry, e.g. after a new data
- * key; done(0, @index of the snapshot). Any role; it is taken behind the next committed entry, for
- * which the leader provides one.
+ * consensus_snapshot_now() - take a snapshot, for example after the data key has changed.
  *
- * Return: 0, @done will be called; SW_E_CONFLICT one was already asked for; SW_E_PRECONDITION
- * nothing was ever applied; -ENOMEM.
+ * @done gets the index of a snapshot that this member began after the call. Several requests may
+ * share one. It begins after the next committed entry; a leader appends one for that purpose.
+ *
+ * Return: 0, @done will be called; SW_E_PRECONDITION if no entry has been applied yet;
+ * SW_E_UNAVAILABLE if stopped; -ENOMEM.
  */
 int consensus_snapshot_now(struct consensus *c, consensus_done_cb *done, void *arg,
                            struct sw_err *err);

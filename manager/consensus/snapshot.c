@@ -32,8 +32,8 @@
 #define RETRY_MS           1000u
 #define RETRY_TOO_LARGE_MS 60000u
 
-/* The configured number of entries between snapshots counts once for every so many bytes of state.
- * The product has a maximum because libraft frees all those entries in one turn of the loop. */
+/* The configured number of entries between snapshots is multiplied by the size of the state in
+ * units of 16 MiB. The result is limited, because libraft frees those entries in one turn. */
 #define STATE_BYTES_PER_INTERVAL ((size_t)16 << 20)
 #define SCALED_ENTRIES_MAX       ((size_t)32768)
 
@@ -142,8 +142,6 @@ int consensus_snapshot_now(struct consensus *c, consensus_done_cb *done, void *a
 
     if (!cons_is_usable(c))
         return sw_err_set(err, SW_E_UNAVAILABLE, "raft is stopped");
-    if (!sw_list_empty(&c->snap.waiters))
-        return sw_err_set(err, SW_E_CONFLICT, "a raft snapshot was already asked for");
     if (c->raft.last_applied == 0)
         return sw_err_set(err, SW_E_PRECONDITION, "nothing to snapshot yet");
     w = sw_calloc(1, sizeof(*w));
@@ -152,9 +150,9 @@ int consensus_snapshot_now(struct consensus *c, consensus_done_cb *done, void *a
     w->done = done;
     w->arg = arg;
     sw_list_push_back(&c->snap.waiters, &w->link);
-    c->snap.want_another = c->guard.taking; /* that one may be sealed with an earlier key */
+    c->snap.want_another = true; /* one that has begun may be encrypted with an earlier key */
     set_threshold(c);
-    c->snap.want_barrier = true; /* libraft looks only behind a newly applied entry */
+    c->snap.want_barrier = true; /* libraft checks the threshold only after it applies an entry */
     cons_kick(c);
     return 0;
 }
@@ -225,7 +223,7 @@ static void release_user(struct consensus *c)
         c->snap.user.release(&c->snap.user);
 }
 
-/* On the loop: what the worker must not read from live state. */
+/* Runs on the loop, because the chain and the removed members change while the worker runs. */
 static int write_header(struct consensus *c)
 {
     const struct cons_history *h = &c->history;
@@ -344,9 +342,10 @@ static void retry_later(struct consensus *c, const struct sw_err *err)
     else
         log_warn("no raft snapshot now reason=%s", err->msg);
     c->snap.retry_ms = cons_now(c) + (err->code == -EFBIG ? RETRY_TOO_LARGE_MS : RETRY_MS);
+    c->snap.want_another = !sw_list_empty(&c->snap.waiters);
 }
 
-/* Only "busy" may be said: anything else stops libraft's core. */
+/* Every failure is reported as RAFT_BUSY, because any other error stops libraft. */
 static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsigned *n_bufs)
 {
     struct consensus *c = fsm->data;
@@ -368,13 +367,24 @@ static int fsm_snapshot(struct raft_fsm *fsm, struct raft_buffer *bufs[], unsign
     return 0;
 }
 
-void cons_snap_tick(struct consensus *c)
+static void write_when_possible(struct consensus *c)
 {
     if (!c->snap.waits_for_disk || cons_guard_is_cutting(c))
         return;
     c->snap.waits_for_disk = false;
     c->guard.storing = true;
     complete(c, 0);
+}
+
+void cons_snap_tick(struct consensus *c)
+{
+    /* A requested snapshot that failed or had to wait needs another entry to start. */
+    if (c->snap.want_another && !c->guard.taking && c->ready && cons_now(c) >= c->snap.retry_ms &&
+        c->raft.last_applied == raft_last_index(&c->raft)) {
+        c->snap.want_barrier = true;
+        cons_kick(c);
+    }
+    write_when_possible(c);
 }
 
 static void build_work(struct cons_job *job)
@@ -393,7 +403,7 @@ static void build_done(struct cons_job *job)
     } else if (c->snap.result == 0 && c->snap.user_complete) {
         release_user(c);
         c->snap.waits_for_disk = true;
-        cons_snap_tick(c);
+        write_when_possible(c);
     } else if (c->snap.result < 0 || step(c, &c->snap.err) < 0) {
         retry_later(c, &c->snap.err);
         complete(c, RAFT_CANCELED);
@@ -504,7 +514,7 @@ static int open_snapshot(struct consensus *c, const struct raft_buffer *buf, str
 
     if (r < 0)
         return r;
-    /* A seal's open() may use room for the sealed length: leave some behind the end. */
+    /* The seal's open() may write as many bytes as its input has, so add room at the end. */
     *plain = sw_malloc((size_t)h->plain + overhead(c) + 64);
     if (*plain == NULL)
         return sw_err_set(err, -ENOMEM, "open raft snapshot of %" PRIu64 " bytes", h->plain);

@@ -44,8 +44,8 @@ struct cons_snapshots {
     size_t bytes_since_mark;
     unsigned sending; /* snapshots on their way to other members */
     struct sw_list waiters;
-    bool want_another; /* they asked after the current one had begun */
-    bool want_barrier; /* an entry is needed to set it off */
+    bool want_another; /* the waiters need a snapshot that has not begun yet */
+    bool want_barrier; /* the leader must append an entry to start it */
     uint64_t retry_ms;
 };
 
@@ -56,7 +56,7 @@ void cons_snap_applied(struct consensus *c, uint64_t index, size_t bytes);
 /** cons_snap_build() - complete and seal the snapshot that libraft has begun. @done is called when
  * it may be written, or has failed. Return: 0; RAFT_NOMEM, and @done is not called. */
 int cons_snap_build(struct consensus *c, cons_snap_cb *done, void *arg);
-/** cons_snap_tick() - continue a snapshot that waits for the disk. */
+/** cons_snap_tick() - retry a requested snapshot, or continue one that waits for the disk. */
 void cons_snap_tick(struct consensus *c);
 /** cons_snap_written() - a snapshot is on the disk. Do on a worker thread what would otherwise
  * block libraft's callback, and then call @done, possibly at once.

@@ -306,7 +306,6 @@ static void a_snapshot_is_taken_when_asked_for(void **state)
     for (int i = 0; i < 20; i++)
         assert_int_equal(cluster_propose(&f->cl, 0, "state", 5, NULL), 0);
     assert_int_equal(consensus_snapshot_now(f->cl.n[0].c, on_tally, &t, &f->err), 0);
-    assert_int_equal(consensus_snapshot_now(f->cl.n[0].c, on_tally, &t, &f->err), SW_E_CONFLICT);
     assert_true(cluster_until(&f->cl, tally_one, &t, 5000));
     assert_int_equal(t.ok, 1);
     consensus_status(f->cl.n[0].c, &s);
@@ -352,6 +351,54 @@ static void entries_are_committed_while_a_snapshot_is_built(void **state)
     assert_int_equal(f->cl.n[0].m.count, 20);
 }
 
+/* The data key may have changed again, so the snapshot that has begun is not sufficient. */
+static void a_second_request_gets_a_snapshot_that_begins_after_it(void **state)
+{
+    struct fixture *f = *state;
+    struct tally first = { 0 };
+    struct tally second = { 0 };
+
+    write_during_a_snapshot(f, &first);
+    assert_int_equal(consensus_snapshot_now(f->cl.n[0].c, on_tally, &second, &f->err), 0);
+    f->cl.n[0].m.hold_snapshot = false;
+    assert_true(cluster_until(&f->cl, tally_one, &second, 5000));
+    assert_int_equal(first.ok, 1);
+    assert_int_equal(second.ok, 1);
+    assert_int_equal(f->cl.n[0].m.snapshots, 2);
+}
+
+/* The leader may have encrypted its snapshot with an earlier data key. */
+static void a_received_snapshot_does_not_complete_a_request(void **state)
+{
+    static uint8_t data[100000];
+    struct fixture *f = *state;
+    struct tally leader = { 0 };
+    struct tally follower = { 0 };
+
+    cluster_grow(&f->cl, 3);
+    assert_int_equal(cluster_propose(&f->cl, 0, "state", 5, NULL), 0);
+    assert_true(cluster_converged(&f->cl, 5000));
+    /* With a snapshot of its own, the follower accepts a request directly after its restart. */
+    assert_int_equal(consensus_snapshot_now(f->cl.n[2].c, on_tally, &follower, &f->err), 0);
+    for (int i = 0; i < 100 && !cluster_until(&f->cl, tally_one, &follower, 100); i++)
+        assert_int_equal(cluster_propose(&f->cl, 0, "state", 5, NULL), 0);
+    cluster_close(&f->cl, 2);
+    for (int i = 0; i < 60; i++)
+        assert_int_equal(cluster_propose(&f->cl, 0, data, sizeof(data), NULL), 0);
+    assert_int_equal(consensus_snapshot_now(f->cl.n[0].c, on_tally, &leader, &f->err), 0);
+    assert_true(cluster_until(&f->cl, tally_one, &leader, 10000));
+    assert_int_equal(cluster_open(&f->cl, 2, false, &f->err), 0);
+    follower = (struct tally){ 0 };
+    f->cl.n[2].m.snapshots = 0;
+    assert_int_equal(consensus_snapshot_now(f->cl.n[2].c, on_tally, &follower, &f->err), 0);
+    assert_true(cluster_converged(&f->cl, 20000));
+    for (int i = 0; i < 100 && !cluster_until(&f->cl, tally_one, &follower, 100); i++)
+        assert_int_equal(cluster_propose(&f->cl, 0, "state", 5, NULL), 0);
+    assert_int_equal(follower.ok, 1);
+    assert_int_equal(f->cl.n[2].m.swaps, 1);
+    assert_true(f->cl.n[2].m.snapshots > 0);
+}
+
 static void a_failed_snapshot_is_tried_again(void **state)
 {
     struct fixture *f = *state;
@@ -360,8 +407,7 @@ static void a_failed_snapshot_is_tried_again(void **state)
     write_during_a_snapshot(f, &t);
     f->cl.n[0].m.fail_snapshot = true;
     f->cl.n[0].m.hold_snapshot = false;
-    for (int i = 0; i < 100 && !cluster_until(&f->cl, tally_one, &t, 100); i++)
-        assert_int_equal(cluster_propose(&f->cl, 0, "state", 5, NULL), 0);
+    assert_true(cluster_until(&f->cl, tally_one, &t, 10000)); /* without another write */
     assert_int_equal(t.ok, 1);
     assert_int_equal(f->cl.n[0].m.snapshots, 2);
 }
@@ -560,6 +606,8 @@ int main(void)
         T(a_barrier_comes_after_everything_proposed_before),
         T(a_snapshot_is_taken_when_asked_for),
         T(entries_are_committed_while_a_snapshot_is_built),
+        T(a_second_request_gets_a_snapshot_that_begins_after_it),
+        T(a_received_snapshot_does_not_complete_a_request),
         T(a_failed_snapshot_is_tried_again),
         T(closing_abandons_a_snapshot_that_is_being_built),
         T(the_log_before_a_snapshot_is_limited_in_bytes),
