@@ -199,6 +199,7 @@ static void kern_apply_links(struct kern *k, struct kern_net *n, const struct ta
     uint32_t mtu = n->mtu;
     uint32_t own = n->t != NULL ? n->t->own_addr : 0;
     size_t n_more = n->t != NULL ? n->t->n_more : 0;
+    bool was_dirty = n->dirty; /* then the leg may not match n->t */
     int r = t->local != NULL ? local_apply(k, n, t, &one)
             : t->encrypted || k->guard != NULL
                 ? overlay_apply(k, n, old, t, &one)
@@ -213,7 +214,7 @@ static void kern_apply_links(struct kern *k, struct kern_net *n, const struct ta
     /* The rules have not followed the changes of a network that was not the mesh. */
     k->node_dirty = k->node_dirty || (k->mesh != n && (old != NULL || n->t != NULL));
     k->mesh = n;
-    if (n->has_leg && own == t->own_addr && n_more == t->n_more && mtu == n->mtu)
+    if (!was_dirty && n->has_leg && own == t->own_addr && n_more == t->n_more && mtu == n->mtu)
         return;
     kern_note(k, mesh_leg(k, n, t, &one), &one, first, err);
 }

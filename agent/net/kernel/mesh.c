@@ -15,7 +15,7 @@
 #include "common/log/log.h"
 
 /* Gives the leg its address, and a route to each subnet that does not contain that address. The leg
- * must be up. */
+ * must be up. A route that the host already has to such a subnet stays in use. */
 static void leg_address(struct kern *k, int index, const struct table *t)
 {
     struct table_subnet own = table_subnet_of(t, t->own_addr);
@@ -23,7 +23,7 @@ static void leg_address(struct kern *k, int index, const struct table *t)
     link_addr_add(&k->node, index, t->own_addr, own.len);
     for (size_t i = 0; i <= t->n_more; i++) {
         struct table_subnet s = i < t->n_more ? t->more[i] : table_subnet_of(t, t->subnet);
-        struct link_route route = { .dst = s.base, .dst_len = s.len, .oif = index };
+        struct link_route route = { .dst = s.base, .dst_len = s.len, .oif = index, .append = true };
 
         if (s.base != own.base)
             link_route_add(&k->node, &route);

@@ -138,6 +138,7 @@ struct link_route {
     int oif;
     uint32_t table; /* 0: main */
     bool onlink;    /* @gateway is on the link although it is in none of the link's subnets */
+    bool append;    /* an existing route to @dst is not replaced and keeps precedence */
 };
 void link_route_add(struct nlk *k, const struct link_route *r);
 void link_route_del(struct nlk *k, const struct link_route *r);

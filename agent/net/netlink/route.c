@@ -250,11 +250,15 @@ static void route_queue(struct nlk *k, int type, const struct link_route *r)
                         .rtm_scope = r->gateway != 0 ? RT_SCOPE_UNIVERSE : RT_SCOPE_LINK,
                         .rtm_type = RTN_UNICAST,
                         .rtm_flags = r->onlink ? RTNH_F_ONLINK : 0 };
-    int flags = type == RTM_NEWROUTE ? NLM_F_CREATE | NLM_F_REPLACE : 0;
+    int flags = NLM_F_CREATE | (r->append ? NLM_F_APPEND : NLM_F_REPLACE);
+    int tolerate = r->append ? EEXIST : 0;
     struct nl_msg *m;
 
-    if (type == RTM_DELROUTE)
+    if (type == RTM_DELROUTE) {
         rt.rtm_scope = RT_SCOPE_NOWHERE;
+        flags = 0;
+        tolerate = ESRCH;
+    }
     m = nlk_msg(type, flags, &rt, sizeof(rt));
     if (m != NULL) {
         if (r->dst_len != 0)
@@ -264,7 +268,7 @@ static void route_queue(struct nlk *k, int type, const struct link_route *r)
         nla_put_u32(m, RTA_OIF, (uint32_t)r->oif);
         nla_put_u32(m, RTA_TABLE, r->table != 0 ? r->table : RT_TABLE_MAIN);
     }
-    nlk_queue(k, m, type == RTM_DELROUTE ? ESRCH : 0, "route");
+    nlk_queue(k, m, tolerate, "route");
 }
 
 void link_route_add(struct nlk *k, const struct link_route *r)

@@ -12,6 +12,9 @@
 
 #include <cmocka.h>
 
+#include "agent/net/kernel/kern_priv.h"
+#include "agent/net/net_priv.h"
+#include "agent/problem/problem.h"
 #include "common/log/log.h"
 #include "tests/unit/agent/net/kern_lab.h"
 
@@ -330,6 +333,113 @@ static void a_network_may_go_and_come_back(void **state)
     close(l);
 }
 
+/* Add 10.9.0.0/24 to the table in f->b. */
+static void add_subnet(struct fixture *f)
+{
+    static Swarm__V1__Subnet subnet = SWARM__V1__SUBNET__INIT;
+    static Swarm__V1__Subnet *subnets[] = { &subnet };
+
+    subnet.addr = IP(10, 9, 0, 0);
+    subnet.len = 24;
+    f->b.t.more_subnets = subnets;
+    f->b.t.n_more_subnets = 1;
+}
+
+static int apply_on_first_node(struct fixture *f)
+{
+    Swarm__V1__NetworkTableDiff d = table_as_diff(&f->b.t);
+    Swarm__V1__NetworkTableDiff *diffs[] = { &d };
+    int r = kern_apply(lab_in(&f->lab, 0), diffs, 1, &f->err);
+
+    lab_out(&f->lab);
+    return r;
+}
+
+/* Repair the first node and update its problems, as the repair job of @net does. */
+static int repair_first_node(struct fixture *f, struct net *net)
+{
+    int r;
+
+    net->kern = lab_in(&f->lab, 0);
+    r = kern_repair(net->kern, &f->err);
+    net_problem_kernel(net, r < 0 ? &f->err : NULL);
+    lab_out(&f->lab);
+    return r;
+}
+
+static bool added_subnet_is_routed_to(struct fixture *f, const char *link)
+{
+    return lab_run(f->lab.nodes[0].ns, "ip route get 10.9.0.7 | grep -q 'dev %s '", link) == 0;
+}
+
+static void a_repair_routes_a_subnet_that_was_added_by_a_failed_update(void **state)
+{
+    struct fixture *f = *state;
+    struct lab_node *node = &f->lab.nodes[0];
+    struct net net = { 0 };
+
+    mesh_network(f);
+    /* The kernel refuses a second VXLAN device with the same VNI and port. */
+    assert_int_equal(
+        lab_run(node->ns, "ip link add other type vxlan id 77 dstport %d", node->k->data_port + 1),
+        0);
+    f->b.t.vni = 77;
+    add_subnet(f);
+    assert_true(apply_on_first_node(f) < 0);
+    assert_true(repair_first_node(f, &net) < 0);
+    assert_true(problem_is_set("network-setup", MESH));
+
+    assert_int_equal(lab_run(node->ns, "ip link del other"), 0);
+    assert_int_equal(repair_first_node(f, &net), 0);
+    assert_false(problem_is_set("network-setup", MESH));
+    assert_true(added_subnet_is_routed_to(f, KERN_LEG_NAME));
+}
+
+static void an_added_subnet_does_not_replace_a_route_of_the_host(void **state)
+{
+    struct fixture *f = *state;
+    struct lab_node *node = &f->lab.nodes[0];
+
+    mesh_network(f);
+    assert_int_equal(lab_run(node->ns, "ip link add lan up type veth peer name lan-peer && "
+                                       "ip link set lan-peer up && "
+                                       "ip addr add 10.9.0.200/24 dev lan"),
+                     0);
+    add_subnet(f);
+    apply(f);
+    assert_true(added_subnet_is_routed_to(f, "lan"));
+
+    /* A restarted swarmd finds its route in place. */
+    lab_kern_stop(&f->lab, 0);
+    lab_kern_start(&f->lab, 0);
+    apply(f);
+    assert_int_equal(kern_remove(lab_in(&f->lab, 0), MESH, &f->err), 0);
+    lab_out(&f->lab);
+    assert_true(added_subnet_is_routed_to(f, "lan"));
+}
+
+static void a_refused_ingress_interface_is_a_problem_until_it_is_repaired(void **state)
+{
+    struct fixture *f = *state;
+    struct lab_node *node = &f->lab.nodes[0];
+    char peer[NET_IFNAME_MAX];
+    struct net net = { 0 };
+
+    mesh_network(f);
+    /* Another interface takes the name of the veth peer, and a new address needs a new pair. */
+    name_of_net(peer, 'L', MESH);
+    assert_int_equal(lab_run(node->ns, "ip link del " KERN_LEG_NAME), 0);
+    assert_int_equal(lab_run(node->k->overlay, "ip link add %s type bridge", peer), 0);
+    f->b.no[0].addr = IP(10, 0, 0, 9);
+    assert_true(apply_on_first_node(f) < 0);
+    assert_true(repair_first_node(f, &net) < 0);
+    assert_true(problem_is_set("published-ports", 0));
+
+    assert_int_equal(lab_run(node->k->overlay, "ip link del %s", peer), 0);
+    assert_int_equal(repair_first_node(f, &net), 0);
+    assert_false(problem_is_set("published-ports", 0));
+}
+
 /* ---------------------------------------------------------------------------------- egress */
 
 static void a_container_without_network_gets_out_masqueraded(void **state)
@@ -440,6 +550,9 @@ int main(void)
         T(a_published_port_without_task_refuses),
         T(the_mesh_drains_when_a_backend_stops_serving),
         T(a_network_may_go_and_come_back),
+        T(a_repair_routes_a_subnet_that_was_added_by_a_failed_update),
+        T(an_added_subnet_does_not_replace_a_route_of_the_host),
+        T(a_refused_ingress_interface_is_a_problem_until_it_is_repaired),
         T(what_is_not_published_stays_out_of_reach),
         T(a_container_without_network_gets_out_masqueraded),
         T(containers_on_the_bridge_cannot_talk_to_each_other),
