@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0
- * net_tell_keys.c - has swarm-netd make its start keys, and sends it the epochs and the peers.
+ * net_tell_keys.c - requests start keys from swarm-netd, and sends it the epochs and the peers.
  *
  * netd verifies a signature and derives keys for each peer that it is sent, which takes about
  * 0.15 ms for each epoch. It is therefore sent a few peers at a time, and only those that have
@@ -261,7 +261,7 @@ int net_apply_keys_diff(struct net *net, const Swarm__V1__DataPlaneKeysDiff *dif
     d->keys_copying = r == 0 && diff->more;
     if (r < 0 || diff->more)
         return r;
-    /* A change of another node alone gives the managers no news about this one. */
+    /* If only other nodes have changed, this node's keys need not be reported again. */
     if (in_copy || concerns_this_node(net, diff))
         net_netd_keys(net);
     else

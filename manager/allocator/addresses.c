@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0
- * addresses.c - the addresses of one network across its subnets, and what happens when none is left:
- * the ingress network grows, and any other says who holds them. */
+ * addresses.c - allocates addresses across the subnets of a network. When none is free, the ingress
+ * network gets another subnet; for other networks, the error says what uses the addresses. */
 #include <errno.h>
 #include <string.h>
 
@@ -89,7 +89,7 @@ struct holders *alloc_new_holders(const struct allocator *a, struct net *n)
 
 /* ---- a full network -------------------------------------------------------------------------- */
 
-/* Somebody who has chosen the subnet also wants to choose the further ones. */
+/* An ingress network that was created with --subnet grows only by "swarm network enlarge". */
 static bool grows_by_itself(const Swarm__V1__Network *n)
 {
     const Swarm__V1__IpamOptions *ipam = n->spec != NULL ? n->spec->ipam : NULL;
@@ -139,8 +139,8 @@ void alloc_grow(struct alloc_step *s, const struct view_object *o)
         return;
     }
     a->stale |= err.code == -ENOMEM;
-    /* Those that wait were told that a subnet is coming. Evaluate them again, so that they show why
-     * it is not. */
+    /* The waiting objects show "waiting for an additional subnet". Evaluate them again, so that
+     * they show why none can be added. */
     if (a->growth_refusal.code == 0) {
         while (alloc_next_waiter(a, &net->waiting, &key))
             (void)alloc_wait(a, &a->waiting, key);
