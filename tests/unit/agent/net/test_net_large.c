@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "agent/net/net_priv.h"
+#include "agent/net/net_tell.h"
 #include "agent/problem/problem.h"
 #include "common/base/time.h"
 #include "common/crypto/keys.h"
@@ -33,7 +34,8 @@ static struct {
     struct net *net;
     uint64_t version;
     uint64_t installed_epoch;
-    size_t netd_bytes; /* of all requests with tables or peers */
+    size_t netd_bytes;   /* of all requests with tables or peers */
+    bool corrupt_tables; /* make swarm-netd refuse the changes of tables */
     struct sw_sign_key signer;
     struct sw_err err;
 } f;
@@ -54,6 +56,8 @@ int __wrap_netd_client_request(struct netd_client *c, Swarm__V1__NetdRequest *re
 {
     if (req->what_case != SWARM__V1__NETD_REQUEST__WHAT__NOT_SET)
         f.netd_bytes += swarm__v1__netd_request__get_packed_size(req);
+    if (f.corrupt_tables && req->what_case == SWARM__V1__NETD_REQUEST__WHAT_CHANGE_TABLE)
+        req->change_table->key = 0;
     return __real_netd_client_request(c, req, fds, n_fds, reply, ctx, err);
 }
 
@@ -66,20 +70,26 @@ static bool is_busy(void)
            sw_timer_is_running(&net->netd.send);
 }
 
-/* Run the loop until all work is done. Return: its cost. */
-static struct cost settle(void)
+static void run_until_idle(void)
 {
-    static struct cost before;
     int64_t deadline = sw_mono_ns() + 200 * SW_NS_PER_S;
-    struct cost now, spent;
-    struct net_stats stats;
-    struct stat st = { 0 };
-    char path[128];
 
     while (is_busy()) {
         assert_true(sw_mono_ns() < deadline);
         uv_run(&f.loop, UV_RUN_ONCE);
     }
+}
+
+/* Run the loop until all work is done. Return: its cost. */
+static struct cost settle(void)
+{
+    static struct cost before;
+    struct cost now, spent;
+    struct net_stats stats;
+    struct stat st = { 0 };
+    char path[128];
+
+    run_until_idle();
     net_stats(f.net, &stats);
     assert_int_equal(stats.failures, 0);
     assert_false(sw_timer_is_running(&f.net->netd.retry));
@@ -345,6 +355,27 @@ static void invalid_difference_is_a_problem_until_one_is_accepted(void **state)
     assert_false(problem_is_set("network-table", KEY));
 }
 
+static void table_that_netd_refuses_is_a_problem_until_a_retry_succeeds(void **state)
+{
+    Swarm__V1__NetworkTableDiff *d;
+
+    (void)state;
+    (void)settle();
+    d = diff_new();
+    add_service(d, SERVICES + 2);
+    f.corrupt_tables = true;
+    apply(d);
+    run_until_idle();
+    assert_true(problem_is_set("netd-table", KEY));
+    assert_true(sw_timer_is_running(&f.net->netd.retry));
+
+    f.corrupt_tables = false;
+    sw_timer_stop(&f.net->netd.retry);
+    net_tell_retry_fire(f.net);
+    (void)settle();
+    assert_false(problem_is_set("netd-table", KEY));
+}
+
 static void netd_is_a_problem_after_ten_seconds_without_it(void **state)
 {
     static struct net net;
@@ -419,6 +450,7 @@ int main(void)
         cmocka_unit_test(one_more_node_costs_only_its_own_entries),
         cmocka_unit_test(silent_node_changes_only_the_services_that_have_other_backends),
         cmocka_unit_test(invalid_difference_is_a_problem_until_one_is_accepted),
+        cmocka_unit_test(table_that_netd_refuses_is_a_problem_until_a_retry_succeeds),
         cmocka_unit_test(netd_is_a_problem_after_ten_seconds_without_it),
     };
 
