@@ -7,6 +7,7 @@
 #include "common/base/alloc.h"
 #include "common/base/macro.h"
 #include "manager/orchestrator/removal_order.h"
+#include "manager/view/status.h"
 #include "proto/pb.h"
 
 #define ORDER_SEARCH_MAX 64 /* slots */
@@ -243,6 +244,21 @@ static void count_version(struct orchestrator *o, struct svc *s, uint64_t versio
 
 /* ---- notes ---------------------------------------------------------------------------------- */
 
+static uint64_t live_on(const Swarm__V1__Task *t)
+{
+    return t != NULL && !status_ended(t) ? t->node : 0;
+}
+
+static void count_live(struct orchestrator *o, uint64_t node, intptr_t delta)
+{
+    intptr_t n = (intptr_t)sw_map_get(&o->live_tasks, node) + delta;
+
+    if (node == 0 || n <= 0)
+        (void)sw_map_del(&o->live_tasks, node);
+    else if (sw_map_put(&o->live_tasks, node, (void *)n) < 0)
+        o->stale = true;
+}
+
 static void note_task(struct orchestrator *o, const Swarm__V1__Task *before,
                       const Swarm__V1__Task *after)
 {
@@ -250,6 +266,10 @@ static void note_task(struct orchestrator *o, const Swarm__V1__Task *before,
     struct svc *s = make_svc(o, t->service);
     struct slot *slot;
 
+    if (live_on(before) != live_on(after)) {
+        count_live(o, live_on(before), -1);
+        count_live(o, live_on(after), 1);
+    }
     if (s == NULL)
         return;
     slot = cache_make_slot(o, s, slot_id(s, t));
@@ -396,6 +416,10 @@ static void note_node(struct orchestrator *o, uint64_t key, const Swarm__V1__Nod
 {
     struct node_mark mark = { key, true, true };
 
+    /* The removal of a node orphans its tasks, except those that were assigned while it was being
+     * committed. The view no longer lists them under the node, so only a rebuild finds them. */
+    if (after == NULL && sw_map_get(&o->live_tasks, key) != NULL)
+        o->stale = true;
     if (before != NULL && after != NULL) {
         const Swarm__V1__NodeStatus *a = before->status;
         const Swarm__V1__NodeStatus *b = after->status;
@@ -453,6 +477,7 @@ void cache_clear(struct orchestrator *o)
     while ((s = sw_map_next(&o->svcs, &it)) != NULL)
         svc_free(s);
     sw_map_fini(&o->svcs);
+    sw_map_fini(&o->live_tasks);
     sw_free(o->nodes);
     sw_free(o->timers);
     memset(o, 0, sizeof(*o));

@@ -119,7 +119,8 @@ struct orchestrator {
     struct sw_list queue; /* services with dirty slots or a sweep */
     struct node_mark *nodes;
     size_t n_nodes, cap_nodes;
-    struct timer *timers; /* binary heap, earliest first */
+    struct sw_map live_tasks; /* node key -> the number of its tasks that have not ended */
+    struct timer *timers;     /* binary heap, earliest first */
     size_t n_timers, cap_timers;
     int32_t history_limit;
 };

@@ -185,6 +185,24 @@ static void removing_a_node_orphans_and_replaces_its_tasks(void **state)
     assert_int_equal(model_count(&f->m, web, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 3);
 }
 
+static void task_assigned_during_the_removal_of_its_node_is_replaced(void **state)
+{
+    struct fixture *f = *state;
+    uint64_t web = model_create(&f->m, VIEW_SERVICE, build_service("web", 3));
+    struct txn *x;
+
+    model_settle(&f->m);
+    assert_int_equal(view_node(f->m.view, f->n3)->n_tasks, 1);
+    x = model_begin(&f->m); /* as it was built before the assignment: without any task */
+    txn_delete(x, VIEW_NODE, view_node(f->m.view, f->n3)->n);
+    model_commit(&f->m, x);
+    model_settle(&f->m);
+    for (uint64_t slot = 1; slot <= 3; slot++)
+        assert_int_not_equal(model_task(&f->m, model_in_slot(&f->m, web, slot))->node, f->n3);
+    model_run(&f->m);
+    assert_int_equal(model_count(&f->m, web, TASK_STATE(RUNNING), TASK_STATE(RUNNING)), 3);
+}
+
 static void a_service_on_a_network_gets_a_vip_and_each_task_an_address(void **state)
 {
     struct fixture *f = *state;
@@ -261,6 +279,7 @@ int main(void)
         T(tasks_of_a_dead_node_are_replaced_without_delay),
         T(draining_a_node_moves_its_tasks_and_they_do_not_come_back),
         T(removing_a_node_orphans_and_replaces_its_tasks),
+        T(task_assigned_during_the_removal_of_its_node_is_replaced),
         T(a_service_on_a_network_gets_a_vip_and_each_task_an_address),
         T(a_new_leader_learns_in_pieces),
     };
