@@ -266,18 +266,26 @@ static int io_recover(struct raft_io *io, const struct raft_configuration *conf)
 
 /* ---- term and vote ------------------------------------------------------------------------- */
 
+/* libraft frees an invalid pointer if this fails while it starts an election. Nothing leaves a
+ * failed member any more (see on_written()), so libraft is told that the write succeeded. */
+static int checked_metadata(struct consensus *c, int code, const char *what)
+{
+    code = checked(c, code, what);
+    return c->failed ? 0 : code;
+}
+
 static int io_set_term(struct raft_io *io, raft_term term)
 {
     struct consensus *c = self(io);
 
-    return checked(c, c->disk->set_term(c->disk, term), "store the raft term");
+    return checked_metadata(c, c->disk->set_term(c->disk, term), "store the raft term");
 }
 
 static int io_set_vote(struct raft_io *io, raft_id id)
 {
     struct consensus *c = self(io);
 
-    return checked(c, c->disk->set_vote(c->disk, id), "store the raft vote");
+    return checked_metadata(c, c->disk->set_vote(c->disk, id), "store the raft vote");
 }
 
 /* ---- the log ------------------------------------------------------------------------------- */

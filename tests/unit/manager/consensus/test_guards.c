@@ -307,6 +307,36 @@ static void a_failed_disk_write_stops_the_member(void **state)
     assert_true(stops_after_a_failed_write(0));
 }
 
+static int refuse_term(struct raft_io *io, raft_term term)
+{
+    (void)io;
+    (void)term;
+    return RAFT_IOERR;
+}
+
+static void ignore_result(void *arg, int status, uint64_t index, int result)
+{
+    (void)arg;
+    (void)status;
+    (void)index;
+    (void)result;
+}
+
+static void failed_term_write_during_a_transfer_stops_the_member(void **state)
+{
+    struct sw_err err;
+    struct sim s;
+
+    (void)state;
+    begin(&s, 3, 0);
+    s.node[2].disk.io.set_term = refuse_term;
+    assert_int_equal(consensus_transfer(s.node[0].c, s.node[2].id, ignore_result, NULL, &err), 0);
+    sim_pass(&s, 3 * SIM_TICK);
+    assert_true(s.node[2].fatal);
+    assert_int_equal(s.node[1].disk.term, s.node[2].disk.term);
+    sim_fini(&s);
+}
+
 /* ---- G6 -------------------------------------------------------------------------------------- */
 
 /* Only member 0's: the others can still send it the log. */
@@ -549,6 +579,7 @@ int main(void)
         cmocka_unit_test(leftovers_of_an_old_term_are_not_acknowledged),
         cmocka_unit_test(no_vote_is_asked_or_given_upon_entries_that_are_not_stored),
         cmocka_unit_test(a_failed_disk_write_stops_the_member),
+        cmocka_unit_test(failed_term_write_during_a_transfer_stops_the_member),
         cmocka_unit_test(a_change_that_was_not_committed_is_forgotten),
         cmocka_unit_test(libraft_alone_keeps_it_after_a_restart),
         cmocka_unit_test(libraft_alone_dies_when_the_configuration_before_is_compacted),
