@@ -203,6 +203,9 @@ void manager_tell_address(struct manager *m, const Swarm__V1__Node *n);
 /* manager_is_current() - is it? Notices when it has become so. */
 bool manager_is_current(struct manager *m);
 
+/* manager_session.c */
+void manager_on_session(struct sw_rpc_stream *stream, void *arg);
+
 /* manager_usage.c */
 void manager_on_usage(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg);
 /* manager_poll_usage() - bring the visualizer's figures up to date; @arg: the manager. */

@@ -129,11 +129,6 @@ static void on_raft_join(struct sw_rpc_stream *s, const uint8_t *bytes, size_t l
     roles_on_raft_join(s, bytes, len, ((struct manager *)arg)->roles);
 }
 
-static void on_session(struct sw_rpc_stream *s, void *arg)
-{
-    dispatcher_on_session(s, ((struct manager *)arg)->dispatcher);
-}
-
 static void on_find_leader(struct sw_rpc_stream *s, const uint8_t *bytes, size_t len, void *arg)
 {
     SW_CLEANUP(pb_free_ptr)
@@ -178,8 +173,8 @@ static void fill_methods(struct manager *m)
         { SWARM__V1__METHOD__METHOD_RENEW, "ca.renew", SW_RPC_MEMBER | SW_RPC_OUTDATED, 0, NULL,
           on_renew, m },
         { SWARM__V1__METHOD__METHOD_LEAVE, "ca.leave", SW_RPC_MEMBER, 0, NULL, on_leave, m },
-        { SWARM__V1__METHOD__METHOD_SESSION, "dispatcher.session", SW_RPC_MEMBER, 0, on_session,
-          NULL, m },
+        { SWARM__V1__METHOD__METHOD_SESSION, "dispatcher.session", SW_RPC_MEMBER, 0,
+          manager_on_session, NULL, m },
         { SWARM__V1__METHOD__METHOD_FIND_LEADER, "manager.find-leader", SW_RPC_MEMBER, 0, NULL,
           on_find_leader, m },
         { SWARM__V1__METHOD__METHOD_LOCATE_IMAGE, "image.locate", SW_RPC_MEMBER, 0, NULL,
